@@ -194,3 +194,18 @@ func TestThePageOutlivesItsPeer(t *testing.T) {
 		}
 	}
 }
+
+// The stream writes its stretch of time into the address. It once undid a click of the same moment.
+func TestAViewDoesNotTakeBackWhoLeavesIt(t *testing.T) {
+	url, _ := serve(t, "empty")
+	p := browsertest.Open(t, url+"#/stream")
+	p.Wait(shown)
+	const leave = `import(new URL("route.js", document.querySelector("script[type=module]").src)).then((route) => {
+		location.hash = "#/jobs";
+		route.change({ from: "" });
+		return location.hash;
+	})`
+	if at := browsertest.Value[string](p, leave); at != "#/jobs" {
+		t.Errorf("the page is at %s", at)
+	}
+}

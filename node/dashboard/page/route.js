@@ -47,6 +47,7 @@ export function go(view, id, query) {
 
 /** change gives the query of this view other values; the reader's way back stays as it is. */
 export function change(query) {
+  if (location.hash !== hash.peek()) return; // the reader has just left this view: hashchange is on its way
   const { view, id, query: now } = route.value;
   const all = {};
   for (const name of now.keys()) all[name] = now.getAll(name);
