@@ -95,10 +95,12 @@ func (r *ring[T]) backward() iter.Seq2[int, *T] {
 	}
 }
 
-// newest are copies of them.
-func (r *ring[T]) newest() []T {
-	all := make([]T, 0, len(r.all))
+// newest copies values from the newest on, as long as they are recent.
+func (r *ring[T]) newest(recent func(*T) bool) (all []T) {
 	for _, v := range r.backward() {
+		if !recent(v) {
+			break
+		}
 		all = append(all, *v)
 	}
 	return all
@@ -273,25 +275,6 @@ func (b *book) endedSince(before int) (all []attempt, fresh int) {
 		all[i] = records[i].unpack()
 	}
 	return all, fresh
-}
-
-// newestFirst calls f with the attempts that are kept until it returns false. The book is
-// held for some at a time.
-func (b *book) newestFirst(f func(*record) bool) {
-	part := make([]record, 0, 4*historyPart)
-	for at := b.everEnded(); ; at -= len(part) {
-		b.mu.Lock()
-		part = b.attempts.before(at, part[:0])
-		b.mu.Unlock()
-		if len(part) == 0 {
-			return
-		}
-		for i := range part {
-			if !f(&part[i]) {
-				return
-			}
-		}
-	}
 }
 
 // belongs notes whose a job is that has come here.

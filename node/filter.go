@@ -155,9 +155,6 @@ func (f *filter[R]) count(n int) {
 	f.rows.Truncated = f.rows.Total > f.limit
 }
 
-// full reports whether further rows only have to be counted.
-func (f *filter[R]) full() bool { return len(f.conditions) == 0 && len(f.rows.Rows) >= f.limit }
-
 // one resolves an ID that may be a unique prefix of what is listed.
 func one(what, prefix string, ids []string) (string, error) {
 	found := map[string]bool{}

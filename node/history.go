@@ -88,10 +88,19 @@ type history struct {
 	limit int
 	ever  int
 	parts []*[historyPart]record
+
+	digests []*digest // by the number of their block, in a ring
 }
 
 func newHistory(limit int) history {
-	return history{limit: limit, parts: make([]*[historyPart]record, (limit+historyPart-1)/historyPart)}
+	parts := (limit + historyPart - 1) / historyPart
+	return history{limit: limit, parts: make([]*[historyPart]record, parts), digests: make([]*digest, parts)}
+}
+
+// at is the attempt with that number. It must still be kept.
+func (h *history) at(i int) *record {
+	i %= h.limit
+	return &h.parts[i/historyPart][i%historyPart]
 }
 
 // slot is where the next attempt goes.
@@ -116,8 +125,7 @@ func (h *history) first() time.Time {
 	if h.ever == 0 {
 		return time.Time{}
 	}
-	at := h.dropped() % h.limit
-	r := &h.parts[at/historyPart][at%historyPart]
+	r := h.at(h.dropped())
 	return fromNanos(cmp.Or(r.started, r.ended)) // one that never ran only ended
 }
 
@@ -125,8 +133,7 @@ func (h *history) first() time.Time {
 func (h *history) copy() []record {
 	all := make([]record, 0, h.len())
 	for i := h.dropped(); i < h.ever; i++ {
-		at := i % h.limit
-		all = append(all, h.parts[at/historyPart][at%historyPart])
+		all = append(all, *h.at(i))
 	}
 	return all
 }
@@ -134,8 +141,7 @@ func (h *history) copy() []record {
 // before appends to part what came before the attempt of that number, newest first.
 func (h *history) before(at int, part []record) []record {
 	for i := at - 1; i >= h.dropped() && len(part) < cap(part); i-- {
-		k := i % h.limit
-		part = append(part, h.parts[k/historyPart][k%historyPart])
+		part = append(part, *h.at(i))
 	}
 	return part
 }
@@ -143,23 +149,33 @@ func (h *history) before(at int, part []record) []record {
 // peersOf adds the other peers that ran attempts of a task, or of a job if that
 // is zero.
 func (h *history) peersOf(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
-	for i := h.dropped(); i < h.ever; i++ {
-		at := i % h.limit
-		r := &h.parts[at/historyPart][at%historyPart]
-		if r.peer != nil && r.task.Job() == job && (task.IsZero() || r.task == task) {
+	h.each(task, func(r *record) {
+		if r.peer != nil && r.task.Job() == job {
 			peers[peerNamed(*r.peer)] = true
 		}
-	}
+	})
 }
 
 // of are the attempts of one task, oldest first.
-func (h *history) of(task raygo.TaskID) []attempt {
-	var all []attempt
-	for i := h.dropped(); i < h.ever; i++ {
-		at := i % h.limit
-		if r := &h.parts[at/historyPart][at%historyPart]; r.task == task {
-			all = append(all, r.unpack())
-		}
+func (h *history) of(task raygo.TaskID) (all []attempt) {
+	if !task.IsZero() {
+		h.each(task, func(r *record) { all = append(all, r.unpack()) })
 	}
 	return all
+}
+
+// each calls f with the attempts of a task, or with all if that is zero, oldest first.
+func (h *history) each(task raygo.TaskID, f func(*record)) {
+	all := task.IsZero()
+	for i := h.dropped(); i < h.ever; i++ {
+		if !all && i%historyPart == 0 {
+			if d := h.digest(i / historyPart); d != nil && !d.tasks.covers(task) {
+				i += historyPart - 1
+				continue
+			}
+		}
+		if r := h.at(i); all || r.task == task {
+			f(r)
+		}
+	}
 }

@@ -91,14 +91,19 @@ func TestConditionsWithoutARow(t *testing.T) {
 		{task: task, parent: task, function: "g", state: raygo.Finished, peer: &peer, started: 1, ended: 2},
 		{task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), function: "f", state: raygo.Failed, ended: 2},
 	}
-	for _, column := range []string{"func_name", "state", "error_type", "peer_id", "job_id", "parent_task_id", "worker_pid", "attempt", "depth"} {
+	for _, column := range []string{
+		"func_name", "state", "error_type", "peer_id", "job_id", "parent_task_id", "worker_pid", "attempt", "depth",
+		"task_id", "number",
+	} {
 		for _, value := range []string{"", "f", "RUNNING", "FAILED", "NONE", "self", peer, job.String(), task.String(), "7", "0"} {
 			for _, op := range []string{"=", "!="} {
 				f, err := newFilter[ipc.TaskRow](&ipc.Query{Filters: []string{column + op + value}})
 				if err != nil {
 					t.Fatal(err)
 				}
-				tests, rest, _ := testsOf(f.conditions, "self")
+				l := taskList{filter: &filter[ipc.TaskRow]{conditions: f.conditions}}
+				l.plan("self")
+				tests, rest := l.tests, l.conditions
 				if len(tests) != 1 || len(rest) != 0 {
 					t.Fatalf("%s: %d tests", column, len(tests))
 				}

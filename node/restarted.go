@@ -38,11 +38,11 @@ func (b *book) forgets(peer string) {
 	delete(b.peers, peer)
 	gone, h := b.peerName(peer+before), &b.attempts
 	for i := h.dropped(); i < h.ever; i++ {
-		at := i % h.limit
-		if r := &h.parts[at/historyPart][at%historyPart]; r.peer != nil && *r.peer == peer {
+		if r := h.at(i); r.peer != nil && *r.peer == peer {
 			r.peer = gone
 		}
 	}
+	clear(h.digests)
 	b.tallies.rename(peer, *gone)
 }
 

@@ -88,29 +88,64 @@ func (n *Node) objectRows(a *asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], err
 		return nil, err
 	}
 	f.veil = n.veilObjects(a)
-	var views []sched.ObjectView
-	add := func(v *sched.ObjectView) {
-		if f.full() {
-			f.count(1)
-			return
+	var job raygo.JobID // is told without a row, which takes a hundred times as long
+	f.conditions = slices.DeleteFunc(f.conditions, func(c condition) bool {
+		id, err := raygo.ParseJobID(c.value)
+		if c.column != "job_id" || c.not || err != nil || id.IsZero() || !job.IsZero() {
+			return false
 		}
-		row := n.objectRow(v)
-		f.add(&row)
-	}
-	n.eachObject(func(v *sched.ObjectView) {
-		if len(views) < maxRows {
-			views = append(views, *v)
-			return
-		}
-		add(v)
+		job = id
+		return true
 	})
-	if q.Op == ipc.QueryMemory { // what holds most comes first
-		slices.SortStableFunc(views, func(a, b sched.ObjectView) int { return cmp.Compare(bytesOf(&b.Value), bytesOf(&a.Value)) })
-	}
-	for i := range views {
-		add(&views[i])
+	page := objectPage{most: f.limit, bySize: q.Op == ipc.QueryMemory}
+	n.eachObject(func(v *sched.ObjectView) {
+		if !job.IsZero() && v.ID.Job() != job {
+			return
+		}
+		if len(f.conditions) > 0 {
+			if row := n.objectRow(v); !f.meets(&row) {
+				return
+			}
+		}
+		f.count(1)
+		page.add(v)
+	})
+	page.cut()
+	for i := range page.views {
+		row := n.objectRow(&page.views[i])
+		f.veil(&row)
+		f.rows.Rows = append(f.rows.Rows, row)
 	}
 	return &f.rows, nil
+}
+
+// objectPage keeps the first objects that it is given or, by size, the largest.
+type objectPage struct {
+	most   int
+	bySize bool
+	views  []sched.ObjectView
+	least  uint64 // bytes that an object must have to get onto the page
+}
+
+func (p *objectPage) add(v *sched.ObjectView) {
+	if !p.bySize && len(p.views) == p.most || bytesOf(&v.Value) < p.least {
+		return
+	}
+	if p.views = append(p.views, *v); len(p.views) == 2*p.most {
+		p.cut()
+	}
+}
+
+func (p *objectPage) cut() {
+	if !p.bySize {
+		return
+	}
+	slices.SortStableFunc(p.views, func(a, b sched.ObjectView) int {
+		return cmp.Compare(bytesOf(&b.Value), bytesOf(&a.Value))
+	})
+	if len(p.views) >= p.most {
+		p.views, p.least = p.views[:p.most], bytesOf(&p.views[p.most-1].Value)+1
+	}
 }
 
 // bytesOf is the memory that a value takes.

@@ -32,6 +32,10 @@ type scene struct {
 	order                 []*lane // those that did something last come first
 	functions             map[string]int
 	stream                *ipc.Stream
+
+	// What was looked up last. Attempts in a row mostly have one worker and one function.
+	lastLane     *lane
+	lastFunction int
 }
 
 // laneKey is a worker of this peer or, if it tells nothing any more, of another one. Process 0
@@ -66,18 +70,14 @@ func (n *Node) stream(a *asker, q *ipc.Query) (*ipc.Stream, error) {
 		}
 	}
 	n.mu.Unlock()
-	away := n.tellers()
-	n.book.newestFirst(func(r *record) bool {
-		s.stream.First = fromNanos(r.ended)
-		if r.ended >= s.from && (r.peer == nil || !away[*r.peer]) {
-			s.ended(r)
-		}
-		return r.ended >= s.from
-	})
+	s.history(n.book, n.tellers())
 	sees := n.seesInto(a.whom)
 	n.book.mu.Lock()
 	first, missing := n.book.attempts.first(), n.book.attempts.dropped()+n.book.missing
-	spans, waits, transfers := n.book.spans.newest(), n.book.waits.newest(), n.book.transfers.newest()
+	since := s.from - int64(time.Minute) // they are noted in about the order of their ends
+	spans := n.book.spans.newest(func(v *span) bool { return v.note.End.UnixNano() >= since })
+	waits := n.book.waits.newest(func(v *waited) bool { return v.end >= since })
+	transfers := n.book.transfers.newest(func(v *transfer) bool { return v.end >= since })
 	n.book.mu.Unlock()
 	if s.stream.First = first; first.After(s.stream.From) {
 		s.stream.Missing = missing
@@ -112,30 +112,44 @@ func newScene(q *ipc.Query, job raygo.JobID) *scene {
 		from = to.Add(-streamSpan)
 	}
 	width := min(max(cmp.Or(q.Width, streamWidth), 1), maxWidth)
+	s := blankScene(from.UnixNano(), to.UnixNano(), max(int64(to.Sub(from))/int64(width), 1), job)
+	s.now, s.most = now.UnixNano(), cmp.Or(max(q.Limit, 0), maxBars)
+	s.stream.From, s.stream.To = from, to
+	return s
+}
+
+func blankScene(from, to, column int64, job raygo.JobID) *scene {
 	return &scene{
-		from: from.UnixNano(), to: to.UnixNano(), now: now.UnixNano(), column: max(int64(to.Sub(from))/int64(width), 1),
-		most: cmp.Or(max(q.Limit, 0), maxBars), job: job, lanes: map[laneKey]*lane{}, functions: map[string]int{},
-		stream: &ipc.Stream{From: from, To: to, Functions: []string{}, Lanes: []ipc.Lane{}, Peers: ipc.Asked{Asked: 1, Answered: 1}},
+		from: from, to: to, column: column, job: job, lanes: map[laneKey]*lane{}, functions: map[string]int{},
+		stream: &ipc.Stream{Functions: []string{}, Lanes: []ipc.Lane{}, Peers: ipc.Asked{Asked: 1, Answered: 1}},
 	}
 }
 
 func (s *scene) lane(k laneKey) *lane {
+	if s.lastLane != nil && s.lastLane.laneKey == k {
+		return s.lastLane
+	}
 	l := s.lanes[k]
 	if l == nil {
 		l = &lane{laneKey: k, next: math.MaxInt64, ran: drawing{column: s.column}, waits: drawing{column: s.column}, spans: drawing{column: s.column}}
 		s.lanes[k] = l
 		s.order = append(s.order, l)
 	}
+	s.lastLane = l
 	return l
 }
 
 func (s *scene) function(name string) int {
+	if names := s.stream.Functions; len(names) > 0 && names[s.lastFunction] == name {
+		return s.lastFunction
+	}
 	i, ok := s.functions[name]
 	if !ok {
 		i = len(s.stream.Functions)
 		s.functions[name] = i
 		s.stream.Functions = append(s.stream.Functions, name)
 	}
+	s.lastFunction = i
 	return i
 }
 

@@ -82,17 +82,21 @@ func (n *Node) sumObjects(s *summing, job raygo.JobID) {
 		bytes int64
 	}
 	sums := map[kind]*sum{}
+	var last kind // neighbours are mostly of one kind
+	var into *sum
 	n.eachObject(func(v *sched.ObjectView) {
 		if !job.IsZero() && v.ID.Job() != job {
 			return
 		}
 		state, size, _ := n.valueState(&v.Value)
-		k := kind{v.ID.Job(), v.Function, state}
-		if sums[k] == nil {
-			sums[k] = &sum{}
+		if k := (kind{v.ID.Job(), v.Function, state}); k != last {
+			if sums[k] == nil {
+				sums[k] = &sum{}
+			}
+			last, into = k, sums[k]
 		}
-		sums[k].count++
-		sums[k].bytes += size
+		into.count++
+		into.bytes += size
 	})
 	for k, v := range sums {
 		s.add(ipc.SummaryGroup{JobID: k.job.String(), FuncName: k.function, States: map[string]int{k.state: v.count}, Bytes: v.bytes})

@@ -23,16 +23,10 @@ func (n *Node) taskRows(a *asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], error) 
 		return nil, err
 	}
 	f.veil, f.rows.Peers = n.veilTasks(a), n.alone()
-	for _, c := range f.conditions {
-		l.nested = l.nested || c.column == "parent_task_id" && !c.not && c.value != ""
-		if c.column == "job_id" && !c.not {
-			l.job, _ = raygo.ParseJobID(c.value) // what is none has no tasks
-		}
-	}
-	l.tests, f.conditions, l.byClass = testsOf(f.conditions, n.id)
+	l.plan(n.id)
 	before, counted := n.countEnded(l.job, l.away)
 	l.unfinished()
-	l.ended(n.book.everEnded() - before)
+	l.ended(n.book, before)
 	f.rows.Forgotten = max(counted-l.listed, 0)
 	l.cut()
 	l.waiting()
@@ -59,11 +53,13 @@ type taskList struct {
 	pick
 	tests   []func(*record) bool
 	byClass bool            // the conditions are met by all tasks of a class and state, or by none
+	byGroup bool            // likewise by all attempts of a digest's group
 	away    map[string]bool // peers that tell of what they have
 
-	nested bool        // children of one task are asked for
-	job    raygo.JobID // that is asked for, if it is one
-	listed int         // attempts of it that ended and are kept
+	task   raygo.TaskID // that is asked for, if it is one
+	parent raygo.TaskID // whose children are asked for, likewise
+	job    raygo.JobID  // that is asked for, if it is one
+	listed int          // attempts of it that ended and are kept
 
 	waits bool // some that have no place meet them
 	class *class
@@ -156,7 +152,7 @@ func (l *taskList) waiting() {
 		}
 		full = false
 		n.core.Unplaced(parts[i], func(v *sched.TaskView) {
-			full = full || l.nested && v.Parent.IsZero() // a driver's: so are all others of that process
+			full = full || !l.parent.IsZero() && v.Parent.IsZero() // a driver's: so are all others of that process
 			if v.NoEvents || full {
 				return
 			}
@@ -173,18 +169,59 @@ func (l *taskList) waiting() {
 	}
 }
 
-// ended takes the attempts that are kept, but for the last ones, which have just been
-// unfinished.
-func (l *taskList) ended(fresh int) {
-	l.n.book.newestFirst(func(r *record) bool {
-		if fresh--; fresh < 0 && (r.peer == nil || !l.away[*r.peer]) {
-			if l.job.IsZero() || r.task.Job() == l.job {
+// ended takes the attempts before number end. Later ones have just been taken as unfinished.
+func (l *taskList) ended(b *book, end int) {
+	b.blocks(end, func(d *digest, read func() []record) bool {
+		if d != nil && l.countBlock(d) {
+			return true
+		}
+		records := read()
+		for i := range records {
+			if r := &records[i]; l.lists(r) {
 				l.listed++
+				l.take(r)
 			}
-			l.take(r)
 		}
 		return true
 	})
+}
+
+// lists reports whether an attempt is of the job asked for, and no other peer tells of it.
+func (l *taskList) lists(r *record) bool {
+	return (r.peer == nil || !l.away[*r.peer]) && (l.job.IsZero() || r.task.Job() == l.job)
+}
+
+// countBlock counts a block by its digest. It reports false, and counts nothing, if the block
+// must be read: it may have rows of the page, or the digest cannot tell what meets the conditions.
+func (l *taskList) countBlock(d *digest) bool {
+	if d.groups == nil {
+		return false
+	}
+	none := !l.parent.IsZero() && !d.parents.covers(l.parent) || !l.task.IsZero() && !d.tasks.covers(l.task)
+	listed, wanted := 0, 0
+	for i := range d.groups {
+		g := &d.groups[i]
+		if !l.lists(&g.first) {
+			continue
+		}
+		if !none && !l.byGroup {
+			return false
+		}
+		if listed += g.count; !none && l.admits(&g.first) {
+			wanted += g.count
+		}
+	}
+	switch {
+	case wanted == 0:
+	case l.after != nil && (l.after.waits || d.began.first > l.after.at): // on pages before this one
+	case l.last != nil && !l.last.waits && d.began.last < l.last.at:
+		l.more = true
+	default:
+		return false
+	}
+	l.listed += listed
+	l.rows.Total += wanted
+	return true
 }
 
 // record is an unfinished task as if it was kept. The loop is held.
@@ -232,24 +269,37 @@ func (n *Node) addReasons(rows []ipc.TaskRow, kept []picked) {
 // reasonsAtOnce is for how many tasks the loop is held.
 const reasonsAtOnce = 100
 
-// testsOf makes tests of conditions that can be told without a row, which takes a hundred
-// times as long. The other conditions are left. byClass reports whether nothing but the
-// class and state of a task matters.
-func testsOf(conditions []condition, self string) (tests []func(*record) bool, rest []condition, byClass bool) {
-	byClass = true
+// plan finds out how much of each task the conditions need. It turns into tests those that can be
+// told without a row, which takes a hundred times as long. The other conditions stay.
+func (l *taskList) plan(self string) {
+	conditions := l.conditions
+	l.conditions, l.byClass, l.byGroup = nil, true, true
 	for _, c := range conditions {
-		byClass = byClass && slices.Contains([]string{"func_name", "state", "job_id", "error_type"}, c.column)
-		is := testOf(c, self)
-		switch {
-		case is == nil:
-			rest = append(rest, c)
-		case c.not:
-			tests = append(tests, func(r *record) bool { return !is(r) })
+		switch c.column {
+		case "func_name", "state", "job_id", "error_type", "peer_id", "worker_pid":
+		case "attempt", "depth":
+			l.byClass = false
 		default:
-			tests = append(tests, is)
+			l.byClass, l.byGroup = false, false
+		}
+		switch { // the test of a wrong ID admits nothing
+		case c.not:
+		case c.column == "job_id":
+			l.job, _ = raygo.ParseJobID(c.value)
+		case c.column == "task_id":
+			l.task, _ = raygo.ParseTaskID(c.value)
+		case c.column == "parent_task_id":
+			l.parent, _ = raygo.ParseTaskID(c.value)
+		}
+		switch is := testOf(c, self); {
+		case is == nil:
+			l.conditions = append(l.conditions, c)
+		case c.not:
+			l.tests = append(l.tests, func(r *record) bool { return !is(r) })
+		default:
+			l.tests = append(l.tests, is)
 		}
 	}
-	return tests, rest, byClass
 }
 
 func testOf(c condition, self string) func(*record) bool {
@@ -267,6 +317,11 @@ func testOf(c condition, self string) func(*record) bool {
 	case "job_id":
 		job, err := raygo.ParseJobID(c.value)
 		return func(r *record) bool { return err == nil && r.task.Job() == job }
+	case "task_id":
+		task, err := raygo.ParseTaskID(c.value)
+		return func(r *record) bool { return err == nil && r.task == task }
+	case "number":
+		return isNumber(c.value, func(r *record) int { return int(r.task.Seq()) })
 	case "parent_task_id":
 		parent, err := raygo.ParseTaskID(c.value)
 		return func(r *record) bool { return (err == nil || c.value == "") && r.parent == parent }

@@ -10,6 +10,10 @@ import (
 // million of them the scheduler must not stand still while somebody counts.
 const walkPart = 4096
 
+// objectsAtOnce is walkPart for objects, a few milliseconds. On a busy peer it takes longer than
+// that to get the loop back.
+const objectsAtOnce = 1 << 16
+
 // eachTask calls f for each unfinished task, with the loop held. Others get it
 // every so often; up to walkPart tasks are seen as of one moment.
 func (n *Node) eachTask(f func(*sched.TaskView)) {
@@ -34,7 +38,7 @@ func (n *Node) eachObject(f func(*sched.ObjectView)) {
 	seen := 0
 	n.core.Objects(func(v *sched.ObjectView) bool {
 		f(v)
-		if seen++; seen%walkPart == 0 {
+		if seen++; seen%objectsAtOnce == 0 {
 			n.letOthers()
 		}
 		return true

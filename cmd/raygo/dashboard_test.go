@@ -18,7 +18,7 @@ import (
 )
 
 // openPage runs raygo dashboard until the test ends, and gives the address that it prints.
-func openPage(t *testing.T, args ...string) (url string) {
+func openPage(t testing.TB, args ...string) (url string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context())) // it ends after the browser that shows it
 	in, out := io.Pipe()

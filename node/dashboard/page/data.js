@@ -36,6 +36,9 @@ export function share(old, next) {
   return same ? old : next;
 }
 
+// Peers have other work: a slow question rests so many times as long as it took, up to so many milliseconds.
+const restFactor = 100, longestRest = 15_000;
+
 /**
  * useAnswer asks for a path and again every so many milliseconds, while the page is seen. It
  * gives a signal of { value, error, busy }; the last value stays while another is on its way.
@@ -46,6 +49,7 @@ export function useAnswer(path, every = 0) {
     const stop = new AbortController();
     let timer;
     const ask = async () => {
+      const began = Date.now();
       try {
         const value = share(answer.peek().value, await get(path, { signal: stop.signal }));
         answer.value = share(answer.peek(), { value, error: '', busy: false });
@@ -53,7 +57,8 @@ export function useAnswer(path, every = 0) {
         if (stop.signal.aborted) return;
         answer.value = { value: answer.peek().value, error: err.message, busy: false };
       }
-      if (every && !recorded) timer = setTimeout(whenSeen, every);
+      const rest = answer.peek().error ? 0 : Math.min(restFactor * (Date.now() - began), longestRest);
+      if (every && !recorded) timer = setTimeout(whenSeen, Math.max(every, rest));
     };
     const whenSeen = () => {
       if (!document.hidden) return ask();
