@@ -86,3 +86,11 @@ func TestNames(t *testing.T) {
 		}
 	}
 }
+
+// With an overhead of 12 µs a task, half efficiency is at 12 µs of work, 24 in all.
+func TestHalfEfficiency(t *testing.T) {
+	got, err := halfEfficiency(func(work float64) (float64, error) { return work / (work + 12), nil })
+	if err != nil || got < 23.5 || got > 24.5 {
+		t.Errorf("the granularity is %g µs, %v", got, err)
+	}
+}

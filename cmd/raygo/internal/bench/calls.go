@@ -20,6 +20,7 @@ func callWorkloads() []workload {
 		},
 		asyncWorkload("single_client_tasks_async_1000", 1000),
 		asyncWorkload("single_client_tasks_async_10000", 10_000),
+		grainWorkload("metg", 0, 50),
 		{
 			name: "task_events", what: "calls with 10,000 under way, whose rows, times and counts are kept", unit: "tasks/s", higher: true,
 			target: target{ratio: 0.95}, beside: "the same with EnableTaskEvents(false)",

@@ -23,10 +23,10 @@ func clusterWorkloads(peers int, o *Options) []workload {
 	} else {
 		two = append(two, transfer(64<<20, 0), transfer(1<<30, 3))
 	}
-	two = append(two, joinWorkload())
+	two = append(append(two, joinWorkload()), detachedWorkloads()...)
 	all := append(two, broadcast(2, o)...)
 	if peers >= 4 {
-		all = append(append(all, remoteRate(4)), broadcast(4, o)...)
+		all = append(append(all, remoteRate(4), grainWorkload("metg_4_peers", 4, 200)), broadcast(4, o)...)
 	}
 	if peers >= 8 {
 		all = append(all, broadcast(8, o)...)
