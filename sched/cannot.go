@@ -18,7 +18,7 @@ func (c *Core) unbuilt(cl *class) string {
 			continue
 		}
 		if !p.draining && !cl.job.built(p) && c.hasFor(cl, p) {
-			return fmt.Sprintf("there is no build of the program for %s, which peer %s is; add one with: raygo run --platform %s", p.platform, p.id, p.platform)
+			return raygo.Lacks(p.id, p.platform, cl.job.builds)
 		}
 	}
 	return ""

@@ -86,7 +86,8 @@ func (c *Core) chooseSelector(cl *class) {
 
 // built reports whether there is a build of the job's program for a peer.
 func (j *job) built(p *peer) bool {
-	return len(j.builds) == 0 || p.platform == "" || slices.Contains(j.builds, p.platform)
+	return len(j.builds) == 0 || p.platform == "" ||
+		slices.ContainsFunc(j.builds, func(b string) bool { return raygo.Runs(p.platform, b) })
 }
 
 // suits reports whether a peer as a whole could run tasks of the class.
