@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -48,10 +49,24 @@ var anyOrder = map[string]string{
 // TestSchedIsPure holds the core to what replay needs: the same events give the
 // same effects.
 func TestSchedIsPure(t *testing.T) {
-	p := typed(t, module+"/sched")
+	for _, p := range core(t) {
+		pure(t, typed(t, p.ImportPath))
+	}
+}
+
+// core lists sched and its parts.
+func core(t *testing.T) []*pkg {
+	return slices.DeleteFunc(packages(t), func(p *pkg) bool { return !inCore(p.ImportPath) })
+}
+
+func inCore(path string) bool {
+	return strings.HasPrefix(path+"/", module+"/sched/") && path != module+"/sched/transcript"
+}
+
+func pure(t *testing.T, p *checked) {
 	for _, f := range p.files {
 		for _, imp := range f.Imports {
-			if path, _ := strconv.Unquote(imp.Path.Value); !slices.Contains(pureImports, path) {
+			if path, _ := strconv.Unquote(imp.Path.Value); !slices.Contains(pureImports, path) && !inCore(path) {
 				t.Errorf("%s: sched imports %s: the core does no I/O, has no clock, lock or log; let an event bring what it needs, or an effect ask for it", p.fset.Position(imp.Pos()), path)
 			}
 		}

@@ -26,9 +26,12 @@ var allowed = map[string]struct {
 	".": {},
 
 	// Five siblings: none imports another. (gossip and dht come with clusters.)
-	"sched": {own: []string{"."}},
+	"sched": {own: []string{".", "sched/..."}},
+	// The parts of the core share a vocabulary and a few containers. None imports another.
+	"sched/msg":          {own: []string{"."}},
+	"sched/internal/...": {},
 	// What happens to a core, as text.
-	"sched/transcript": {own: []string{".", "sched"}},
+	"sched/transcript": {own: []string{".", "sched", "sched/msg"}},
 	"objects":          {own: []string{"."}, other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/multiformats/go-multihash", "github.com/fxamacker/cbor/v2"}},
 	// Blocks between peers, over streams that somebody else opens.
 	"objects/swarm": {own: []string{".", "objects"}, other: []string{"github.com/ipfs/go-cid"}},
@@ -47,7 +50,7 @@ var allowed = map[string]struct {
 
 	// What joins them.
 	"node": {
-		own:   []string{".", "sched", "sched/transcript", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/archive", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/otlp", "node/wire"},
+		own:   []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/archive", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/otlp", "node/wire"},
 		other: []string{"golang.org/x/sync", "golang.org/x/sys", "github.com/fxamacker/cbor/v2", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
 	},
 	"node/host":   {own: []string{"internal/door"}, other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
@@ -55,7 +58,7 @@ var allowed = map[string]struct {
 	"node/member": {own: []string{"internal/nowait"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/multiformats/go-multiaddr-dns", "github.com/multiformats/go-multistream", "github.com/prometheus/client_golang", "github.com/quic-go/quic-go"}},
 	// Written out: the official exporter makes every peer 3 MB larger.
 	"node/otlp": {other: []string{"google.golang.org/protobuf"}},
-	"node/wire": {own: []string{".", "sched"}, other: []string{"github.com/fxamacker/cbor/v2"}},
+	"node/wire": {own: []string{".", "sched", "sched/msg"}, other: []string{"github.com/fxamacker/cbor/v2"}},
 	// Files of what ran, and nothing of how.
 	"node/archive": {own: []string{".", "sdk/ipc"}},
 	"node/cgroup":  {other: []string{"golang.org/x/sys"}},
@@ -96,7 +99,7 @@ var allowed = map[string]struct {
 	"sdk/behaviours":       {},
 	"simnet/hosts":         {other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}}, // only _test files import it
 	"simnet":               {own: []string{".", "node", "node/member", "sched", "gossip", "sdk", "sdk/ipc", "simnet/hosts", "simnet/world"}, other: []string{"github.com/libp2p/go-libp2p"}},
-	"simnet/world":         {own: []string{".", "sched", "sched/transcript", "gossip"}},
+	"simnet/world":         {own: []string{".", "sched", "sched/msg", "sched/transcript", "gossip"}},
 
 	"sdk/gen":                   {}, // writes sdk/tasks_gen.go
 	"sdk/examples/...":          {own: []string{"sdk", "sdk/p2p"}},

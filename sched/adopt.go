@@ -181,7 +181,7 @@ func (c *Core) adoptObjects(j *job, w *records, here map[raygo.ObjectID]struct{}
 		r := w.objects[id]
 		o := c.newObject(j, id)
 		o.value, o.streamHold = r.Value, r.Untaken
-		c.weighValue(j, o.value.kept())
+		c.weighValue(j, kept(&o.value))
 		if r.Refs > 0 {
 			o.refs = r.Refs
 			driver.refs.set(id, r.Refs)

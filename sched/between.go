@@ -26,9 +26,9 @@ func (c *Core) repeat(j *job, msg Message) {
 	case *Replicate:
 		a.late = append(a.late, m)
 	case *Done:
-		a.early = append(a.early, &ownWord{m})
+		a.early = append(a.early, &ownWord{msg: m})
 	case *Yielded:
-		a.early = append(a.early, &ownWord{m})
+		a.early = append(a.early, &ownWord{msg: m})
 	case *Holds:
 		a.late = append(a.late, &Copied{Object: m.Objects[0]})
 	case *Drops:
@@ -39,7 +39,10 @@ func (c *Core) repeat(j *job, msg Message) {
 }
 
 // ownWord is what this peer said as the executor of a task that is its own now.
-type ownWord struct{ msg Message }
+type ownWord struct {
+	Tick
+	msg Message
+}
 
 func (c *Core) ownWord(e *ownWord) {
 	switch m := e.msg.(type) {
@@ -67,7 +70,7 @@ func (c *Core) tooEarly(ev Event) bool {
 	if !ok {
 		return false
 	}
-	if p := c.procs[r.asker()]; p != nil && p.job.adopting != nil && !p.job.adopting.closing {
+	if p := c.procs[r.Asker()]; p != nil && p.job.adopting != nil && !p.job.adopting.closing {
 		c.putOff(p.job, ev)
 		return true
 	}
@@ -89,7 +92,7 @@ func (c *Core) putOff(j *job, ev Event) {
 // tooEarlyFrom is tooEarly for processes elsewhere. What their peer says again comes
 // before all else that it says.
 func (c *Core) tooEarlyFrom(p *peer, r Request) bool {
-	pr := c.procs[r.asker()]
+	pr := c.procs[r.Asker()]
 	if pr == nil || pr.job.adopting == nil || pr.job.adopting.closing {
 		return false
 	}

@@ -63,7 +63,7 @@ func TestStartsHereWithoutAMessage(t *testing.T) {
 	}
 	tw.run(5 * time.Second)
 	a.all(ids)
-	if n := tw.sent["*sched.Call"] + tw.sent["*sched.Assign"]; n > 0 || a.ran != 4 {
+	if n := tw.sent["*msg.Call"] + tw.sent["*msg.Assign"]; n > 0 || a.ran != 4 {
 		t.Fatalf("%d ran here, with %v", a.ran, tw.sent)
 	}
 }
@@ -210,14 +210,14 @@ func TestLeases(t *testing.T) {
 	if held != 4 {
 		t.Fatalf("%d CPUs are taken for 4 tasks", held)
 	}
-	before := tw.sent["*sched.Call"]
+	before := tw.sent["*msg.Call"]
 	for range 50 {
 		tw.run(30 * time.Millisecond)
 		ids = append(ids, a.burst(cl, 4)...)
 	}
 	tw.run(time.Second)
 	a.all(ids)
-	if n := tw.sent["*sched.Call"] - before; n > 20 {
+	if n := tw.sent["*msg.Call"] - before; n > 20 {
 		t.Errorf("%d calls for 200 tasks that follow each other", n)
 	}
 }
@@ -273,7 +273,7 @@ func TestUnbegunTasksMove(t *testing.T) {
 	before := x.ran
 	tw.run(450 * time.Millisecond)
 	a.all(ids)
-	if n := x.ran - before; n > 0 || tw.sent["*sched.RecallTasks"] == 0 {
+	if n := x.ran - before; n > 0 || tw.sent["*msg.RecallTasks"] == 0 {
 		t.Errorf("the busy peer began %d more; %v", n, tw.sent)
 	}
 }

@@ -244,7 +244,7 @@ func (c *Core) checkLoad() error {
 			}
 		}
 		for _, o := range j.objects.all() {
-			l.add(0, 0, o.value.kept())
+			l.add(0, 0, kept(&o.value))
 		}
 		if l != j.load {
 			return fmt.Errorf("job %s counts a load of %+v, it is %+v", j.id, j.load, l)

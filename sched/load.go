@@ -112,16 +112,16 @@ func (c *Core) heedless(j *job) bool {
 // fill gives an object its value. A small one for which there is no room is a failure,
 // as a large one is.
 func (c *Core) fill(o *object, v Value) {
-	if has, n := o.job.load.values, int64(v.kept()); n > 0 && has+n > haltAt*max(0, c.cfg.MaxValues-c.load.values-n)+underWayBytes {
+	if has, n := o.job.load.values, int64(kept(&v)); n > 0 && has+n > haltAt*max(0, c.cfg.MaxValues-c.load.values-n)+underWayBytes {
 		v = failed(raygo.Fail(raygo.CodeStoreFull, "this job has %d bytes of small values at peer %s, which takes %d of all jobs: release some", has, c.cfg.Self, c.cfg.MaxValues))
 	}
-	c.weighValue(o.job, v.kept()-o.value.kept())
+	c.weighValue(o.job, kept(&v)-kept(&o.value))
 	o.value = v
 }
 
 // kept is how many bytes a value has in this peer's memory. Failures are shared by what
 // fails of them.
-func (v *Value) kept() int {
+func kept(v *Value) int {
 	if v.Kind == Inline {
 		return len(v.Bytes)
 	}

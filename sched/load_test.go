@@ -62,7 +62,7 @@ func load80(b *testing.B, n int) {
 	q := func(f float64) time.Duration { return waits[int(f*float64(len(waits)-1))].Round(time.Microsecond) }
 	ctl := 0
 	for k, v := range tw.sent {
-		if k != "*sched.Assign" && k != "*sched.Done" && k != "*sched.Notify" {
+		if k != "*msg.Assign" && k != "*msg.Done" && k != "*msg.Notify" {
 			ctl += v
 		}
 	}

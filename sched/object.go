@@ -142,7 +142,7 @@ func (c *Core) sweep() {
 			continue
 		}
 		o.job.objects.drop(o.id)
-		c.weighValue(o.job, -o.value.kept())
+		c.weighValue(o.job, -kept(&o.value))
 		delete(o.job.short, o.id)
 		c.markObject(o.job, o.id)
 		if ln := o.job.lineage[o.id.Task()]; ln != nil {

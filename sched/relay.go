@@ -16,7 +16,7 @@ func (c *Core) tellOwner(ev Event) bool {
 	if !ok {
 		return false
 	}
-	p := c.procs[r.asker()]
+	p := c.procs[r.Asker()]
 	if p == nil || p.job.owner == nil || p.peer != nil {
 		return false
 	}
@@ -64,7 +64,7 @@ func (c *Core) requestFrom(from *peer, r Request) {
 	if c.tooEarlyFrom(from, r) {
 		return
 	}
-	if p := c.procs[r.asker()]; p == nil || p.peer != from {
+	if p := c.procs[r.Asker()]; p == nil || p.peer != from {
 		c.unattached(from, r)
 		return
 	}
@@ -100,7 +100,7 @@ func (c *Core) submitFrom(from *peer, r *Submit) {
 // tell tells a process something, wherever it is attached.
 func (c *Core) tell(a Answer) {
 	if len(c.peers) > 0 {
-		if p := c.procs[a.reader()]; p != nil && p.peer != nil {
+		if p := c.procs[a.Reader()]; p != nil && p.peer != nil {
 			c.send(p.peer, a)
 			return
 		}
@@ -110,7 +110,7 @@ func (c *Core) tell(a Answer) {
 
 // answerFrom hands an owner's answer to the process.
 func (c *Core) answerFrom(from *peer, a Answer) {
-	p := c.procs[a.reader()]
+	p := c.procs[a.Reader()]
 	if p == nil || p.peer != nil || p.job.owner != from {
 		return
 	}
@@ -151,7 +151,7 @@ func (c *Core) procJoined(from *peer, m *ProcJoined) {
 
 // unattached answers a process for which there was no room.
 func (c *Core) unattached(from *peer, r Request) {
-	id := r.asker()
+	id := r.Asker()
 	if c.procs[id] != nil || raygo.PeerTag(id) != from.tag {
 		return
 	}

@@ -100,8 +100,6 @@ func (c *Core) claim(p *peer, j *job) {
 	}
 }
 
-func (*ownWord) event() {}
-
 // rejoined takes what an executor has.
 func (c *Core) rejoined(p *peer, m *Rejoin) {
 	j := c.jobs[m.Job]

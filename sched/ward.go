@@ -143,37 +143,22 @@ func (w *records) take(m *Guard) {
 	}
 	for i := range m.Objects {
 		r := &m.Objects[i]
-		w.bytes += r.size() - w.objects[r.ID].size()
+		w.bytes += r.Size() - w.objects[r.ID].Size()
 		w.objects[r.ID] = r
 	}
 	for i := range m.Tasks {
 		r := &m.Tasks[i]
-		w.bytes += r.size() - w.tasks[r.ID].size()
+		w.bytes += r.Size() - w.tasks[r.ID].Size()
 		w.tasks[r.ID] = r
 	}
 	for _, id := range m.NoObject {
-		w.bytes -= w.objects[id].size()
+		w.bytes -= w.objects[id].Size()
 		delete(w.objects, id)
 	}
 	for _, id := range m.NoTask {
-		w.bytes -= w.tasks[id].size()
+		w.bytes -= w.tasks[id].Size()
 		delete(w.tasks, id)
 	}
-}
-
-// size is about what a record takes; nothing for none.
-func (r *ObjectRecord) size() int {
-	if r == nil {
-		return 0
-	}
-	return 300 + len(r.Value.Bytes) + 24*len(r.Nested)
-}
-
-func (r *TaskRecord) size() int {
-	if r == nil {
-		return 0
-	}
-	return 400 + len(r.Args) + 24*(len(r.Deps)+len(r.Pins))
 }
 
 func (c *Core) dropWard(w *ward) {

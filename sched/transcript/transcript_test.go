@@ -17,7 +17,7 @@ import (
 
 // TestEveryKindHasAName holds the lists of kinds.go against sched's own source.
 func TestEveryKindHasAName(t *testing.T) {
-	files, err := filepath.Glob("../*.go")
+	files, err := filepath.Glob("../msg/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestEveryKindHasAName(t *testing.T) {
 		for _, m := range marker.FindAllStringSubmatch(string(src), -1) {
 			found++
 			if kinds := map[string]map[string]reflect.Type{"event": events, "message": messages}[m[2]]; kinds[lower(m[1])] == nil {
-				t.Errorf("sched.%s is missing in kinds.go", m[1])
+				t.Errorf("msg.%s is missing in kinds.go", m[1])
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package sched
+package msg
 
 import raygo "github.com/raygo/raygo"
 
@@ -26,14 +26,15 @@ type Value struct {
 	Store   raygo.ObjectID `cbor:"8,keyasint,omitempty"`
 }
 
-func failed(f *raygo.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
+// Fail is the value of an object that failed.
+func Fail(f *raygo.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
 
-// sound is v, or a failure if v is nothing that a process may send as a value.
-func sound(v Value) Value {
+// Sound is v, or a failure if v is nothing that a process may send as a value.
+func Sound(v Value) Value {
 	if v.Kind == Inline || v.Kind == Stored || v.Kind == Failed && (v.Failure != nil || v.Bytes != nil) {
 		return v
 	}
-	return failed(raygo.Fail(raygo.CodeRefused, "a process sent a value of kind %d where one is given", v.Kind))
+	return Fail(raygo.Fail(raygo.CodeRefused, "a process sent a value of kind %d where one is given", v.Kind))
 }
 
 // Outcome is one result of an attempt.

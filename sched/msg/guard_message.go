@@ -1,4 +1,4 @@
-package sched
+package msg
 
 import (
 	"time"
@@ -183,3 +183,19 @@ func (*Safe) message()      {}
 func (*TakeNow) message()   {}
 func (*JobTaken) message()  {}
 func (*Rejoin) message()    {}
+
+// Size is about how many bytes the record takes.
+func (r *ObjectRecord) Size() int {
+	if r == nil {
+		return 0
+	}
+	return 300 + len(r.Value.Bytes) + 24*len(r.Nested)
+}
+
+// Size is about how many bytes the record takes.
+func (r *TaskRecord) Size() int {
+	if r == nil {
+		return 0
+	}
+	return 400 + len(r.Args) + 24*(len(r.Deps)+len(r.Pins))
+}

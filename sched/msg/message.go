@@ -1,4 +1,4 @@
-package sched
+package msg
 
 import (
 	"time"
@@ -127,6 +127,10 @@ type TaskResult struct {
 	Missing  []raygo.ObjectID `cbor:"9,keyasint,omitempty"`  // as in ArgsFailed
 	Denied   []string         `cbor:"10,keyasint,omitempty"` // holders that said so
 	PID      int              `cbor:"11,keyasint,omitempty"` // of the worker that had it
+
+	// Only an owner on the executor's own machine is told these.
+	Worker  WorkerID `cbor:"-"`
+	Started int64    `cbor:"-"` // Unix nanoseconds; 0: it never began
 }
 
 // Yielded is an item of a generator.

@@ -1,0 +1,81 @@
+package msg
+
+import raygo "github.com/raygo/raygo"
+
+// Request is what a process asks of its job: an event at the peer that owns the job, and
+// a message to it from the peer that the process is attached to.
+type Request interface {
+	Event
+	Message
+	Asker() raygo.ProcID
+}
+
+// Asker is the process that asks.
+func (e *Submit) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Put) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Want) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Borrow) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Release) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Cancel) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *StreamOpen) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *StreamTaken) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *StreamClose) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *FetchLost) Asker() raygo.ProcID { return e.Proc }
+
+// Asker is the process that asks.
+func (e *Replicate) Asker() raygo.ProcID { return e.Proc }
+
+func (*Submit) message()      {}
+func (*Put) message()         {}
+func (*Want) message()        {}
+func (*Borrow) message()      {}
+func (*Release) message()     {}
+func (*Cancel) message()      {}
+func (*StreamOpen) message()  {}
+func (*StreamTaken) message() {}
+func (*StreamClose) message() {}
+func (*FetchLost) message()   {}
+func (*Replicate) message()   {}
+
+// Answer is what a process is told: an effect at the peer that it is attached to, and a
+// message to that one from the peer that owns the job.
+type Answer interface {
+	Effect
+	Message
+	Reader() raygo.ProcID
+}
+
+// Reader is the process that is told.
+func (e *Notify) Reader() raygo.ProcID { return e.Proc }
+
+// Reader is the process that is told.
+func (e *StreamState) Reader() raygo.ProcID { return e.Proc }
+
+// Reader is the process that is told.
+func (e *Cancelled) Reader() raygo.ProcID { return e.Proc }
+
+// Reader is the process that is told.
+func (e *Limits) Reader() raygo.ProcID { return e.Proc }
+
+func (*Notify) message()      {}
+func (*StreamState) message() {}
+func (*Cancelled) message()   {}
+func (*Limits) message()      {}
