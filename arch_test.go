@@ -50,7 +50,7 @@ var allowed = map[string]struct {
 
 	// What joins them.
 	"node": {
-		own:   []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/archive", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/otlp", "node/wire"},
+		own:   []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/archive", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/otlp", "node/python", "node/wire"},
 		other: []string{"golang.org/x/sync", "golang.org/x/sys", "github.com/fxamacker/cbor/v2", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
 	},
 	"node/host":   {own: []string{"internal/door"}, other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
@@ -65,6 +65,7 @@ var allowed = map[string]struct {
 	"node/launch":  {own: []string{".", "node/cgroup", "node/launch/cell"}, other: []string{"golang.org/x/sys"}},
 	// It runs before a program's main, in a process of its own.
 	"node/launch/cell": {other: []string{"golang.org/x/sys"}},
+	"node/python":      {own: []string{"sdk/ipc"}},
 	"node/procs":       {own: []string{"internal/nowait"}},
 	// The page of a cluster: it asks whoever answers, a peer inside or one outside.
 	"node/dashboard": {own: []string{".", "sdk/ipc"}},
@@ -76,7 +77,7 @@ var allowed = map[string]struct {
 		other: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/tools"},
 	},
 	"cmd/raygo/internal/...": {
-		own:   []string{".", "cmd/internal/...", "cmd/raygo/internal/...", "node/procs", "sdk", "sdk/ipc", "sdk/p2p"},
+		own:   []string{".", "cmd/internal/...", "cmd/raygo/internal/...", "node/procs", "node/python", "sdk", "sdk/ipc", "sdk/p2p"},
 		other: []string{"github.com/dustin/go-humanize", "github.com/vbauerster/mpb/v8", "golang.org/x/sys", "golang.org/x/term", "github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p"},
 	},
 	"cmd/raygo-peer": {

@@ -36,6 +36,7 @@ type Advert struct {
 	Wire        [2]uint16                 `cbor:"11,keyasint"` // versions it speaks
 	HTTP        string                    `cbor:"12,keyasint,omitempty"`
 	Left        bool                      `cbor:"13,keyasint,omitempty"` // it has gone, of its own will
+	Pythons     []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
 	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // of the rest, by its key
 
 	later map[uint64]cbor.RawMessage // fields of a later version: the signature is of them too
@@ -44,9 +45,8 @@ type Advert struct {
 // fields are the advert without its own way of being encoded.
 type fields Advert
 
-// lastField is the highest key that this version knows; unused is one below it
-// that it does not.
-const lastField, unusedField = 15, 14
+// lastField is the highest key that this version knows.
+const lastField = 15
 
 // MarshalCBOR writes the advert with what a later version said in it, so that
 // peers hand on what they do not understand.
@@ -76,7 +76,7 @@ func (a *Advert) UnmarshalCBOR(b []byte) error {
 	if err := decoding.Unmarshal(b, &all); err != nil {
 		return err
 	}
-	maps.DeleteFunc(all, func(key uint64, _ cbor.RawMessage) bool { return key <= lastField && key != unusedField })
+	maps.DeleteFunc(all, func(key uint64, _ cbor.RawMessage) bool { return key <= lastField })
 	*a = Advert(f)
 	if len(all) > 0 {
 		a.later = all

@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/gossip/topic"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/otlp"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -38,6 +39,8 @@ type Node struct {
 	res      sched.Resources
 	store    *objects.Store
 	launcher *launch.Launcher
+	pythons  []python.Interpreter
+	packages *python.Cache
 	listener *net.UnixListener
 	socket   os.FileInfo // of the listener's file
 	http     string
@@ -109,7 +112,8 @@ type class struct {
 
 	here *tally // of its attempts that ended here; the book's
 
-	command []string // the driver's, with which a replay starts the program
+	command []string    // the driver's, with which a replay starts the program
+	python  *ipc.Python // likewise
 }
 
 // New validates cfg and prepares a peer: its directory, key and socket. Run

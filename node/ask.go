@@ -143,7 +143,7 @@ func (n *Node) replay(ctx context.Context, a *asker, q *ipc.Query) (*ipc.ReplayS
 	}
 	spec := &ipc.ReplaySpec{
 		Program: program, CID: cid, Class: cl.def, Task: id.String(), Attempt: e.Attempt,
-		Args: e.Args, Values: map[string][]byte{}, Env: cl.def.Options.Env, Command: cl.command,
+		Args: e.Args, Values: map[string][]byte{}, Env: cl.def.Options.Env, Command: cl.command, Python: cl.python,
 	}
 	for i := range e.Values {
 		b, err := n.replayValue(ctx, &e.Values[i])

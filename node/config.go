@@ -46,6 +46,9 @@ type Config struct {
 	// written to it. Default 0.95.
 	DiskHigh float64
 
+	// Pythons are the interpreters for tasks of other peers' jobs, one for each version.
+	// Default: those that python.Find finds.
+	Pythons []string
 	// Isolation is the strongest of launch.Tiers to use for tasks. Default: the
 	// strongest that the machine allows.
 	Isolation string

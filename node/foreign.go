@@ -29,10 +29,14 @@ const programRetry = 500 * time.Millisecond
 
 // info is what peers that run tasks of a job are told of it.
 func (j *job) info() []byte {
+	var py []byte
+	if j.python != nil {
+		py = ipc.Marshal(j.python)
+	}
 	return wire.Encoded(&wire.JobInfo{
 		Name: j.name, Program: j.binary, Functions: j.functions, Dir: j.dir, Logs: j.logs, Platforms: j.platforms,
 		Started: j.started.UnixNano(), PID: j.pid, Detached: j.detached,
-		Args: j.args, Env: j.env, BelongsTo: j.identity, Cleanup: j.cleanup,
+		Args: j.args, Env: j.env, BelongsTo: j.identity, Cleanup: j.cleanup, Python: py,
 	})
 }
 
@@ -42,12 +46,17 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		return
 	}
 	var info wire.JobInfo
-	if err := wire.Decoded(e.Info, &info); err != nil {
+	var py *ipc.Python
+	err := wire.Decoded(e.Info, &info)
+	if err == nil && info.Python != nil {
+		err = ipc.Unmarshal(info.Python, &py)
+	}
+	if err != nil {
 		n.log.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
 	j := &job{
 		id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions, dir: info.Dir, pid: info.PID,
-		args: info.Args, env: info.Env, cleanup: info.Cleanup,
+		args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
 		started: time.Unix(0, info.Started), logs: info.Logs, platforms: info.Platforms, detached: info.Detached,
 		interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
 	}
@@ -57,7 +66,6 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 	n.book.belongs(e.Job, j.identity)
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(n.ctx)
-	var err error
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
 		j.unusable = fmt.Sprintf("open the job's arena: %v", err)
 		close(j.kept)
@@ -76,7 +84,7 @@ func (n *Node) classKnown(e *sched.ClassKnown) {
 	cl.row = sched.Shape(&cl.def.Options)
 	n.classes[cl.id] = cl
 	if j := n.jobs[e.Job]; j != nil {
-		cl.command = j.args
+		cl.command, cl.python = j.args, j.python
 		j.known = append(j.known, cl.id)
 	}
 }
@@ -125,7 +133,7 @@ func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string
 		prog, err := launch.OpenProgram(os.Getpid())
 		return prog, "", err
 	}
-	if len(j.platforms) > 0 && !slices.Contains(j.platforms, platform) {
+	if j.python == nil && len(j.platforms) > 0 && !slices.Contains(j.platforms, platform) {
 		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; add one with: raygo run --platform %s",
 			j.binary, j.id, errForGood, platform, j.platforms, platform)
 	}
@@ -200,12 +208,12 @@ func (n *Node) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wire.Pro
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if q.Platform != platform {
+	if q.Platform != platform && j.python == nil { // a bundle is for all platforms
 		name = j.builds[q.Platform]
 	}
 	switch {
 	case name != "":
-	case !slices.Contains(j.platforms, q.Platform):
+	case j.python == nil && !slices.Contains(j.platforms, q.Platform):
 		return nil, raygo.Fail(raygo.CodeUnschedulable, "there is no build of %s for %s; add one with: raygo run --platform %s", j.binary, q.Platform, q.Platform)
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)

@@ -15,6 +15,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -59,6 +60,9 @@ type job struct {
 	builds    map[string]string      // CIDs of binaries; complete when kept is closed
 	unusable  string                 // why another peer's job cannot run here; likewise
 	cancel    context.CancelFunc     // of what goes on for another peer's job
+
+	python     *ipc.Python // if set, program is a bundle
+	pythonHere *pythonJob
 }
 
 // owner is the peer that the job is of, "" for this one.
@@ -246,6 +250,7 @@ func (n *Node) closedTo(j *job) *raygo.Failure {
 // discard gives back what jobFor took.
 func (n *Node) discard(j *job) {
 	n.store.CloseJob(j.id)
+	n.endPython(j)
 	if n.launcher != nil {
 		n.launcher.EndJob(j.id)
 	}
@@ -267,7 +272,7 @@ func (n *Node) jobFor(p *proc) (*job, error) {
 	if err := h.CheckInvocation(); err != nil {
 		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
 	}
-	prog, err := launch.OpenProgram(p.pid)
+	prog, err := openProgram(p.pid, h.Python)
 	if err != nil {
 		return nil, fmt.Errorf("open the program of process %d: %w", p.pid, err)
 	}
@@ -277,6 +282,9 @@ func (n *Node) jobFor(p *proc) (*job, error) {
 		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
 		platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform), binaries: h.Binaries, builds: map[string]string{},
 		identity: n.self().identity,
+	}
+	if h.Python != nil {
+		j.python, j.platforms, j.binaries = h.Python, python.Builds(h.Python), nil
 	}
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
 		_ = prog.Close()
@@ -312,7 +320,7 @@ func (n *Node) internClass(j *job, def *ipc.Class) sched.ClassID {
 		return id
 	}
 	n.nextClass++
-	cl := &class{id: n.nextClass, job: j.id, command: j.args, def: *def, row: sched.Shape(&def.Options)}
+	cl := &class{id: n.nextClass, job: j.id, command: j.args, python: j.python, def: *def, row: sched.Shape(&def.Options)}
 	n.classes[cl.id] = cl
 	j.interned[key] = cl.id
 	n.step(&sched.ClassDefined{Class: cl.id, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})

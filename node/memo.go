@@ -142,6 +142,7 @@ func (n *Node) memoKey(ctx context.Context, j *job, cl *class, args *ipc.Args, v
 	text([]byte(program))
 	text([]byte(cl.def.Function))
 	text([]byte(cl.def.Signature))
+	text(cl.def.Code)
 	text([]byte(raygo.EnvKey(cl.def.Options.Env)))
 	content := map[raygo.ObjectID]*sched.Value{}
 	for i := range values {

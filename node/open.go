@@ -124,7 +124,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("prepare to start workers: %w", err)
 	}
-	if err = n.checkIsolation(); err != nil {
+	if err = errors.Join(n.checkIsolation(), n.findPythons()); err != nil {
 		return err
 	}
 	if n.book, err = newBook(n.cfg, logs); err != nil {

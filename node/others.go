@@ -142,7 +142,8 @@ func (w *whoIsThere) rows() []ipc.NodeRow {
 func rowOf(a *gossip.Advert) ipc.NodeRow {
 	r := ipc.NodeRow{
 		PeerID: a.Peer, Addrs: a.Addrs, Labels: a.Labels, Platform: a.Platform, Version: a.Version, Tier: a.Tier,
-		Total: map[string]float64{}, Free: map[string]float64{},
+		Pythons: a.Pythons,
+		Total:   map[string]float64{}, Free: map[string]float64{},
 	}
 	for name, q := range a.Totals {
 		if r.Total[name] = q.Float(); name == "memory" {

@@ -10,6 +10,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -282,6 +283,7 @@ func (n *Node) ownRow() ipc.NodeRow {
 	c := n.core.Counts()
 	r := ipc.NodeRow{
 		PeerID: n.id, Alive: true, State: "ALIVE", Addrs: n.mesh.addrs(), Labels: n.cfg.Labels, Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Pythons: python.Versions(n.pythons),
 		Version: Version, Tier: n.tier(), Workers: len(n.workers), Pending: c.Ready, Running: c.Running,
 		Store: n.storeUsage(), Started: n.born, Hostname: host, PID: os.Getpid(),
 	}

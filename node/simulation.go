@@ -38,7 +38,7 @@ type process interface {
 func (n *Node) startProcess(w *worker, spec launch.Spec) (process, *ipc.Conn, error) {
 	s := n.cfg.Simulation
 	if s == nil {
-		p, err := n.launcher.Start(n.ctx, spec)
+		p, err := n.launchWorker(w.job, spec)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 )
@@ -94,6 +95,7 @@ func (w *whoIsThere) describe(draining bool) error {
 	a := gossip.Advert{
 		Peer: n.id, Incarnation: m.incarnation, Addrs: m.addrs(), Labels: n.cfg.Labels, Platform: platform, Tier: n.tier(),
 		Version: Version, Wire: [2]uint16{wire.Version, wire.Version}, HTTP: n.http, Draining: draining,
+		Pythons: python.Versions(n.pythons),
 	}
 	if !n.cfg.Client {
 		a.Totals = map[string]raygo.Quantity{
@@ -309,7 +311,8 @@ func (w *whoIsThere) up(id string, role member.Role, h *link.Hello) (*sched.Peer
 
 // upOf is what the scheduler is told of a peer.
 func upOf(a *gossip.Advert) *sched.PeerUp {
-	up := &sched.PeerUp{Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Platform: a.Platform, Tier: a.Tier, Draining: a.Draining}
+	up := &sched.PeerUp{Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier, Draining: a.Draining}
+	up.Platform = python.Platform(a.Platform, a.Pythons)
 	if id, err := peer.Decode(a.Peer); err == nil {
 		up.Tag = tagOf([]byte(id))
 	}

@@ -122,6 +122,8 @@ func (n *Node) welcomeWorker(w *worker, p *proc) error {
 	_ = p.conn.SetReadDeadline(time.Now().Add(n.cfg.WorkerStart))
 	t, b, err := p.conn.Read()
 	switch {
+	case err != nil && w.job.python != nil:
+		return fmt.Errorf("the worker did not register: %w", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?", n.cfg.WorkerStart)
 	case err != nil:

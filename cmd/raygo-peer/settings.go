@@ -61,6 +61,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "worker processes at most (default 64 + 16 per CPU)")
 	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
 	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart, "how long a worker process may take to its first message")
+	fs.StringArrayVar(&n.Pythons, "python", nil, "`PATH` of a Python for tasks of other peers, one for each version (repeatable; default those found)")
 	tiers := []string{"user", "namespaces", "landlock", "process-group"}
 	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, its machine and each other (default the first of these that works here)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation", "how far other peers must isolate tasks to be given any by this one (default any)")

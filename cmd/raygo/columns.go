@@ -68,6 +68,7 @@ var (
 		{Head: "object_store", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Bytes(r.Store.Used) + " of " + show.Bytes(r.Store.Limit) }},
 		{Head: "isolation_tier", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Tier }},
 		{Head: "platform", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Platform }},
+		{Head: "pythons", Detail: true, Cell: func(r ipc.NodeRow) string { return strings.Join(r.Pythons, ",") }},
 		{Head: "version", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Version }},
 		{Head: "pid", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Int(r.PID) }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Time(r.Started) }},

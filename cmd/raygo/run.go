@@ -20,7 +20,7 @@ func newRun(s *shared) *cobra.Command {
 	tags, race, show := "", false, false
 	var platforms []string
 	cmd := &cobra.Command{
-		Use:   "run [flags] PACKAGE [ARGUMENT]...",
+		Use:   "run [flags] PACKAGE|SCRIPT.py [ARGUMENT]...",
 		Short: "Build a program and run it as the driver, with a private peer if none serves",
 		Long: `Build a Go program and run it as the driver of a job. Its standard input and
 output are yours, signals reach it, and its exit code is raygo's. When no peer
@@ -34,8 +34,12 @@ With --address MULTIADDR the job is of the cluster of that peer, which is reache
 through a bridge for as long as the program runs.
 
 The program is built for this platform, and without cgo for every other that
-peers of the cluster have, or that --platform names for peers still to come.`,
+peers of the cluster have, or that --platform names for peers still to come.
+
+A file that ends in .py is run by the python3 on PATH, which needs the package
+raygo. The script may say "import ray".`,
 		Example: `  raygo run ./cmd/mine --input data.csv
+  raygo run train.py --epochs 3
   raygo run github.com/raygo/raygo/sdk/examples/mapreduce
   raygo --address unix:///tmp/other.sock run .
   raygo run --address /ip4/10.0.0.1/tcp/4001/p2p/12D3… --platform linux/arm64 .`,
@@ -54,6 +58,9 @@ peers of the cluster have, or that --platform names for peers still to come.`,
 					return usagef("--race and --platform: the race detector needs cgo, and builds for other platforms have none")
 				}
 				b.flags = append(b.flags, "-race")
+			}
+			if strings.HasSuffix(args[0], ".py") && len(b.flags)+len(named) > 0 {
+				return usagef("--tags, --race and --platform are for Go programs, and %s is Python", args[0])
 			}
 			return b.run(cmd.Context(), s, args, named, show)
 		},
@@ -74,7 +81,13 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	binary := filepath.Join(dir, programName(args[0]))
-	if err := b.build(ctx, args[0], binary); err != nil {
+	command, script := append([]string{binary}, args[1:]...), strings.HasSuffix(args[0], ".py")
+	if script {
+		command, err = pythonCommand(ctx, args)
+	} else {
+		err = b.build(ctx, args[0], binary)
+	}
+	if err != nil {
 		return err
 	}
 	h, err := hostPeer(ctx, &s.place, b.notes)
@@ -83,7 +96,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 	}
 	defer func() { err = errors.Join(err, h.stop()) }()
 	byName := len(platforms) > 0
-	if !byName {
+	if !byName && !script {
 		if platforms, err = clusterPlatforms(ctx, h.address); err != nil {
 			return err
 		}
@@ -97,7 +110,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 		env = append(env, others)
 	}
 	if !show {
-		return runDriver(ctx, binary, args[1:], env)
+		return runDriver(ctx, command[0], command[1:], env)
 	}
 	p, err := servePage(ctx, h.address, 0)
 	if err != nil {
@@ -105,7 +118,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 	}
 	defer func() { err = errors.Join(err, p.close()) }()
 	fmt.Fprintln(b.notes, "raygo: see the program run:", p.url)
-	err = runDriver(ctx, binary, args[1:], env)
+	err = runDriver(ctx, command[0], command[1:], env)
 	if ctx.Err() == nil && isTerminal(b.notes) { // a script goes on
 		fmt.Fprintf(b.notes, "raygo: the program ended%s; the page stays until Ctrl-C: %s\n", endedHow(err), p.url)
 		p.wait(ctx)

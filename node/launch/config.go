@@ -91,6 +91,11 @@ type Spec struct {
 	Away   bool
 	// Env is set on top of that.
 	Env map[string]string
+	// Adjust, if set, changes the environment after that.
+	Adjust func(vars map[string]string)
+	// Show lists directories that workers may read although they lie in hidden or closed ones.
+	// All workers of a job have the same. With Show, Program is not shown under its name.
+	Show []string
 	// Memory is what the worker and all that it starts may use together, in bytes,
 	// besides what any worker needs to run; 0 does not bound it.
 	Memory int64

@@ -62,6 +62,9 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 	for k, v := range s.Env {
 		vars[k] = v
 	}
+	if s.Adjust != nil {
+		s.Adjust(vars)
+	}
 	vars["RAYGO_WORKER_FD"] = workerFD
 	if hasGPUs || len(s.GPUIDs) > 0 {
 		vars["CUDA_VISIBLE_DEVICES"] = strings.Join(s.GPUIDs, ",")

@@ -90,6 +90,9 @@ func (p *Program) Size() int64 {
 	return st.Size()
 }
 
+// ReadAt reads the program's bytes.
+func (p *Program) ReadAt(b []byte, at int64) (int, error) { return p.file.ReadAt(b, at) }
+
 // ID computes the program's content ID with sum, typically objects.CIDOf.
 func (p *Program) ID(sum func(r io.ReaderAt, size int64) (string, error)) (string, error) {
 	p.Hold()

@@ -98,7 +98,9 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	if !s.Trusted && l.cfg.MaxTier.AtLeast(TierLandlock) {
 		p.Confined = true
 		p.Hide, p.Keep = l.hidden(), []string{r.dir}
-		if _, err := os.Stat(s.Program.Name()); err == nil {
+		if len(s.Show) > 0 {
+			l.show(&p, s.Show)
+		} else if _, err := os.Stat(s.Program.Name()); err == nil {
 			p.Keep = append(p.Keep, s.Program.Name()) // programs that start themselves do so by name
 		}
 		if len(s.GPUIDs) > 0 {

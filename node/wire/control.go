@@ -106,6 +106,7 @@ type JobInfo struct {
 	Env       []string          `cbor:"11,keyasint,omitempty"`
 	BelongsTo string            `cbor:"12,keyasint,omitempty"` // the identity that submitted it
 	Cleanup   time.Duration     `cbor:"13,keyasint,omitempty"` // as in the driver's Hello
+	Python    []byte            `cbor:"20,keyasint,omitempty"` // likewise, in CBOR
 }
 
 // Encoded is a body of this file in CBOR. It panics on a type that cannot be

@@ -40,6 +40,7 @@ type Hello struct {
 	Env         []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
 	Cleanup     time.Duration     `cbor:"15,keyasint,omitempty"` // what CleanupOf makes of it
 	Expire      time.Duration     `cbor:"16,keyasint,omitempty"` // how long a detached job is kept that nobody uses; 0: for ever
+	Python      *Python           `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every
@@ -105,9 +106,10 @@ type Welcome struct {
 // Class is a function with the options of its calls.
 type Class struct {
 	Function  string        `cbor:"1,keyasint"`
-	Signature string        `cbor:"2,keyasint"` // hash, compared across programs
+	Signature string        `cbor:"2,keyasint"` // hash, compared across programs; "" in a call from another language
 	Options   raygo.Options `cbor:"3,keyasint"`
 	Caller    string        `cbor:"4,keyasint,omitempty"` // file:line of the registration, for messages
+	Code      []byte        `cbor:"5,keyasint,omitempty"` // a pickled Python function; peers do not read it
 }
 
 // Note reports what a running task says of itself.

@@ -105,6 +105,8 @@ type NodeRow struct {
 	// Ways are the means against a router between peers that are on: relay,
 	// hole-punch, port-map.
 	Ways []string `cbor:"21,keyasint,omitempty" json:"reachability_by,omitempty"`
+	// Pythons are the versions of Python that it runs tasks of other peers with.
+	Pythons []string `cbor:"30,keyasint,omitempty" json:"pythons,omitempty"`
 	// Use is what its machine and the peer itself use; nil if it does not answer.
 	Use *MachineUse `cbor:"22,keyasint,omitempty" json:"use,omitempty"`
 }
@@ -306,6 +308,7 @@ type ReplaySpec struct {
 	Values  map[string][]byte `cbor:"7,keyasint" json:"values"` // object ID to format byte and bytes
 	Env     map[string]string `cbor:"8,keyasint,omitempty" json:"env,omitempty"`
 	Command []string          `cbor:"9,keyasint,omitempty" json:"command,omitempty"` // the driver's command line
+	Python  *Python           `cbor:"10,keyasint,omitempty" json:"python,omitempty"` // if set, Program is a bundle
 }
 
 // Invite is the answer to QueryInvite: a string that one newcomer swaps for its

@@ -54,13 +54,15 @@ func (p *Plan) furnish() error {
 
 // kept is something below a hidden directory that is to be there again.
 type kept struct {
-	path string
-	fd   int
-	dir  bool
+	path     string
+	fd       int
+	dir      bool
+	writable bool
 }
 
 // hide makes what is hidden empty, but for what is kept.
 func (p *Plan) hide() error {
+	defer unix.Umask(unix.Umask(0o022)) // other users pass the directories that are made here
 	hidden := outermost(p.Hide)
 	var again []kept
 	defer func() {
@@ -68,7 +70,7 @@ func (p *Plan) hide() error {
 			_ = unix.Close(k.fd)
 		}
 	}()
-	for _, path := range resolved(p.Keep) {
+	for i, path := range append(resolved(p.Keep), tops(slices.Clone(p.Show))...) {
 		if !slices.ContainsFunc(hidden, func(h string) bool { return below(path, h) }) {
 			continue
 		}
@@ -77,7 +79,8 @@ func (p *Plan) hide() error {
 			return fmt.Errorf("keep %s: %w", path, err)
 		}
 		st, err := os.Stat(path)
-		again = append(again, kept{path, fd, err == nil && st.IsDir()})
+		dir := err == nil && st.IsDir()
+		again = append(again, kept{path, fd, dir, dir && i < len(p.Keep)})
 	}
 	var dirs []string
 	for _, path := range hidden {
@@ -131,7 +134,7 @@ func (k *kept) restore() error {
 	if err != nil {
 		return err
 	}
-	if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", k.fd), k.path, "", unix.MS_BIND|unix.MS_REC, ""); err != nil || k.dir {
+	if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", k.fd), k.path, "", unix.MS_BIND|unix.MS_REC, ""); err != nil || k.writable {
 		return err
 	}
 	return readOnly(k.path, 0)
@@ -180,8 +183,10 @@ func resolved(paths []string) []string {
 }
 
 // outermost are the paths that lie in none of the others.
-func outermost(paths []string) []string {
-	paths = resolved(paths)
+func outermost(paths []string) []string { return tops(resolved(paths)) }
+
+// tops is outermost for paths as they are written. It reorders them.
+func tops(paths []string) []string {
 	slices.Sort(paths)
 	var out []string
 	for _, p := range slices.Compact(paths) {

@@ -73,8 +73,10 @@ func (p *Plan) landlock() error {
 				return err
 			}
 		}
-		if err := allow(rules, groups, unix.LANDLOCK_ACCESS_FS_READ_FILE); err != nil {
-			return err
+		for _, path := range append([]string{groups}, p.Show...) {
+			if err := allow(rules, path, unix.LANDLOCK_ACCESS_FS_READ_FILE); err != nil {
+				return err
+			}
 		}
 	}
 	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, uintptr(rules), 0, 0); errno != 0 {

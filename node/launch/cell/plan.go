@@ -32,6 +32,8 @@ type Plan struct {
 	Hide []string
 	// Keep lists what stays although it lies in a directory of Hide.
 	Keep []string
+	// Show lists directories that stay likewise, but only to be read. They are absolute.
+	Show []string
 	// Landlock is the kernel's version of it, 0 to do without.
 	Landlock int
 	// DataLimit bounds the private memory of each worker (RLIMIT_DATA), in bytes; 0

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +28,20 @@ type process struct {
 // ones.
 const workerFD = 3
 
-func startProcess(spec *ipc.ReplaySpec, out, errOut io.Writer) (*process, error) {
+// workerCommand is how a worker of the program is started. Files that it needs go to dir.
+func workerCommand(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut io.Writer) (*exec.Cmd, error) {
+	if spec.Python != nil {
+		return pythonWorker(ctx, spec, dir, errOut)
+	}
+	cmd := exec.Command(spec.Program)
+	if len(spec.Command) > 0 {
+		cmd.Args = spec.Command
+	}
+	cmd.Env = environment(spec.Env)
+	return cmd, nil
+}
+
+func startProcess(cmd *exec.Cmd, out, errOut io.Writer) (*process, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("make a socket for the process: %w", err)
@@ -40,11 +54,6 @@ func startProcess(spec *ipc.ReplaySpec, out, errOut io.Writer) (*process, error)
 	if err != nil {
 		return nil, fmt.Errorf("make a socket for the process: %w", err)
 	}
-	cmd := exec.Command(spec.Program)
-	if len(spec.Command) > 0 {
-		cmd.Args = spec.Command
-	}
-	cmd.Env = environment(spec.Env)
 	cmd.Stdout, cmd.Stderr = out, errOut
 	cmd.ExtraFiles = []*os.File{theirs}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -39,7 +39,16 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, out, errOut io.Writer) error
 	if err != nil {
 		return err
 	}
-	p, err := startProcess(spec, out, errOut)
+	dir, err := os.MkdirTemp("", "raygo-replay-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	cmd, err := workerCommand(ctx, spec, dir, errOut)
+	if err != nil {
+		return fmt.Errorf("prepare the program: %w", err)
+	}
+	p, err := startProcess(cmd, out, errOut)
 	if err != nil {
 		return err
 	}
@@ -129,6 +138,7 @@ func (s *session) welcome() error {
 		return err
 	}
 	switch want, have := s.spec.Class.Signature, h.Functions[s.spec.Class.Function]; {
+	case s.spec.Env[ipc.PythonVariable] != "": // Python registers nothing
 	case have == "":
 		return fmt.Errorf("the program has no function %s", s.spec.Class.Function)
 	case want != "" && have != want:

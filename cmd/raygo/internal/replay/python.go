@@ -1,0 +1,84 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// pythonWorker is the command of a worker of a program with Python code. It runs the modules that
+// the bundle has, not what has become of them since. Its files go to dir.
+func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut io.Writer) (*exec.Cmd, error) {
+	f, err := os.Open(spec.Program)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	st, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	r := &room{dir: dir, env: environment(spec.Env), errOut: errOut}
+	job := &python.Job{
+		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local,
+		Cache: &python.Cache{Dir: filepath.Join(dir, "cache")},
+	}
+	if job.Have, err = python.Find(nil, r.Sees); err != nil {
+		return nil, err
+	}
+	if own, err := python.Look(spec.Python.Executable); err == nil {
+		job.Have = append([]python.Interpreter{own}, job.Have...)
+	}
+	c, err := job.Worker(ctx, r, io.NewSectionReader(f, 0, st.Size()), ".", spec.Env)
+	if err != nil {
+		return nil, err
+	}
+	return r.command(ctx, c), nil
+}
+
+// room is a python.Room without walls: a replay has the rights of who asks for it.
+type room struct {
+	dir    string
+	env    []string
+	errOut io.Writer
+}
+
+func (r *room) Dir() string     { return r.dir }
+func (r *room) User() int       { return -1 }
+func (r *room) Say(text string) { fmt.Fprintln(r.errOut, "raygo:", text) }
+
+func (r *room) Sees(dir string) bool {
+	_, err := os.Stat(dir)
+	return err == nil
+}
+
+func (r *room) Run(ctx context.Context, c *python.Command) error {
+	if out, err := r.command(ctx, c).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w:\n%s", err, out)
+	}
+	return nil
+}
+
+func (r *room) command(ctx context.Context, c *python.Command) *exec.Cmd {
+	vars := map[string]string{}
+	for _, kv := range r.env {
+		name, value, _ := strings.Cut(kv, "=")
+		vars[name] = value
+	}
+	if c.Adjust != nil {
+		c.Adjust(vars)
+	}
+	cmd := exec.CommandContext(ctx, "/usr/bin/env", c.Args...)
+	cmd.Dir = c.Dir
+	for name, value := range vars {
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
+	return cmd
+}

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// envProgram starts the processes of a Python job. It finds a command with the worker's own $PATH
+// and rights, and runs scripts too.
+const envProgram = "/usr/bin/env"
+
+// pythonJob is what a peer keeps of a job with Python code, once the job needs a worker.
+type pythonJob struct {
+	python.Job
+	over     context.Context // ends with the job
+	end      context.CancelFunc
+	starting sync.WaitGroup
+}
+
+// findPythons looks for the interpreters that this peer offers to others.
+func (n *Node) findPythons() (err error) {
+	n.packages = &python.Cache{Dir: filepath.Join(n.dir.path, "python")}
+	if n.launcher == nil || n.cfg.Private && n.cfg.alone() {
+		return nil
+	}
+	if n.pythons, err = python.Find(n.cfg.Pythons, n.launcher.CanShow); err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	return nil
+}
+
+// openProgram opens a driver's executable, or its bundle.
+func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
+	if py == nil {
+		return launch.OpenProgram(pid)
+	}
+	path := fmt.Sprintf("/proc/%d/fd/%d", pid, py.Bundle)
+	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() {
+		return nil, fmt.Errorf("its bundle, descriptor %d, is no file", py.Bundle)
+	}
+	return launch.OpenFile(path)
+}
+
+// holdPython counts the start of a worker in, and holds the bundle. It is nil if the job has ended.
+func (n *Node) holdPython(j *job) *pythonJob {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if j.ended {
+		return nil
+	}
+	if j.pythonHere == nil {
+		py := &pythonJob{Job: python.Job{
+			Program: j.python, Args: j.args, Away: j.guest,
+			Have: n.pythons, Only: len(n.cfg.Pythons) > 0, Cache: n.packages, Identity: j.identity,
+		}}
+		py.over, py.end = context.WithCancel(n.ctx)
+		j.pythonHere = py
+	}
+	j.pythonHere.starting.Add(1)
+	j.program.Hold()
+	return j.pythonHere
+}
+
+// endPython stops what is being installed for a job that has ended. The loop is held.
+func (n *Node) endPython(j *job) {
+	py := j.pythonHere
+	if py == nil {
+		return
+	}
+	py.end()
+	n.wg.Go(func() {
+		py.starting.Wait()
+		n.packages.Release(&py.Job)
+	})
+}
+
+// launchWorker starts the process of a worker. For a job with Python code spec.Program is the
+// bundle, and what to execute is found here.
+func (n *Node) launchWorker(j *job, spec launch.Spec) (*launch.Process, error) {
+	if j.python == nil {
+		if _, wanted := spec.Env[ipc.PythonVariable]; wanted {
+			return nil, errors.New("the job has no Python code: give raygo.PythonDir to raygo.Main or raygo.Init")
+		}
+		return n.launcher.Start(n.ctx, spec)
+	}
+	py := n.holdPython(j)
+	if py == nil {
+		return nil, errors.New("the job has ended")
+	}
+	defer py.starting.Done()
+	defer spec.Program.Close()
+	var err error
+	if spec.Show, err = py.Needs(); err != nil {
+		return nil, err
+	}
+	visit, err := n.launcher.Visit(py.over, spec)
+	if err != nil {
+		return nil, err
+	}
+	defer visit.Leave()
+	room := pythonRoom{visit, n, spec}
+	c, err := py.Worker(py.over, room, spec.Program, spec.Dir, spec.Env)
+	if err != nil {
+		return nil, err
+	}
+	return room.start(py.over, c)
+}
+
+// pythonRoom is a job's room as package python uses it.
+type pythonRoom struct {
+	*launch.Visit
+	n    *Node
+	spec launch.Spec
+}
+
+func (r pythonRoom) start(ctx context.Context, c *python.Command) (*launch.Process, error) {
+	env, err := launch.OpenFile(envProgram)
+	if err != nil {
+		return nil, err
+	}
+	defer env.Close()
+	s := r.spec
+	s.Program, s.Name, s.Args, s.Dir, s.Adjust = env, "env", c.Args, c.Dir, c.Adjust
+	return r.n.launcher.Start(ctx, s)
+}
+
+// Run implements python.Room.
+func (r pythonRoom) Run(ctx context.Context, c *python.Command) error {
+	r.spec.Memory, r.spec.Output = 0, func(bool, []byte) {} // both are meant for tasks
+	p, err := r.start(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer p.Conn().Close()
+	defer context.AfterFunc(ctx, p.Kill)()
+	if exit := p.Exit(); exit.Code != 0 {
+		return errors.New(exitText(exit))
+	}
+	return nil
+}
+
+// Say implements python.Room.
+func (r pythonRoom) Say(text string) { r.spec.Output(true, []byte(text)) }

@@ -1,0 +1,9 @@
+// Package python owns what a peer does to run Python: it finds interpreters, unpacks a job's
+// bundle, installs packages, and makes the command line of a worker.
+//
+// It executes nothing itself. Installing a package can run the package's code, so an installer
+// runs where the job's workers do, with their rights (see Room). The peer then copies the result
+// into a cache that workers can only read.
+//
+// The bundle's layout and what a driver says of itself are in sdk/ipc, at Python.
+package python

@@ -1,0 +1,129 @@
+package python
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Interpreter is a Python on this machine.
+type Interpreter struct {
+	// Version is major.minor, with a "t" for a build without the global lock.
+	Version string
+	// Path is what to execute.
+	Path string
+	// Dirs are the directories that it reads: its installation, and its virtual environment.
+	Dirs []string
+
+	real string // Path without links
+}
+
+// versioned matches the name of a Python's executable or library, from 3.10 on.
+var versioned = regexp.MustCompile(`^python(3\.[1-9][0-9]t?)$`)
+
+// Look tells from its files what an interpreter is. It does not start it: that would slow the
+// start of every peer, also where nobody uses Python.
+func Look(path string) (Interpreter, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return Interpreter{}, err
+	}
+	real, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return Interpreter{}, err
+	}
+	in := Interpreter{Path: real, Dirs: []string{prefix(real)}, real: real}
+	if cfg, err := os.ReadFile(filepath.Join(prefix(path), "pyvenv.cfg")); err == nil {
+		in.Path, in.Dirs = path, append(in.Dirs, prefix(path))
+		for line := range strings.Lines(string(cfg)) {
+			if home, ok := strings.CutPrefix(line, "home = "); ok {
+				in.Dirs = append(in.Dirs, filepath.Dir(strings.TrimSpace(home)))
+			}
+		}
+	}
+	// A launcher such as pyenv's has a Python's name, but no library beside it.
+	name := filepath.Base(real)
+	if name == "python" || name == "python3" {
+		name = "python3.*"
+	}
+	for _, lib := range glob(prefix(real), "lib*", name) {
+		if m := versioned.FindStringSubmatch(filepath.Base(lib)); m != nil {
+			in.Version = m[1]
+			return in, nil
+		}
+	}
+	return Interpreter{}, fmt.Errorf("%s is no Python 3.10 or later: name the path that sys.executable has", path)
+}
+
+// Find lists one interpreter for each version, ordered by version. These are the named ones, if
+// any. Otherwise they are the first found beside this program (where the wheel puts it), on $PATH,
+// and among those of pyenv and uv. An interpreter counts only if usable holds for all its Dirs.
+func Find(named []string, usable func(dir string) bool) ([]Interpreter, error) {
+	paths := named
+	if len(named) == 0 {
+		paths = candidates()
+	}
+	var found []Interpreter
+	for _, path := range paths {
+		in, err := Look(path)
+		if err == nil && !all(in.Dirs, usable) {
+			err = closed(&in)
+		}
+		if err != nil && len(named) > 0 {
+			return nil, err
+		}
+		if err == nil && !slices.Contains(Versions(found), in.Version) {
+			found = append(found, in)
+		}
+	}
+	slices.SortFunc(found, func(a, b Interpreter) int { return cmp.Compare(a.Version, b.Version) })
+	return found, nil
+}
+
+func candidates() []string {
+	var dirs, paths []string
+	if self, err := os.Executable(); err == nil {
+		dirs = append(dirs, filepath.Dir(self))
+	}
+	dirs = append(dirs, filepath.SplitList(os.Getenv("PATH"))...)
+	if home, err := os.UserHomeDir(); err == nil {
+		dirs = append(dirs, glob(cmp.Or(os.Getenv("PYENV_ROOT"), home+"/.pyenv"), "versions/*/bin")...)
+		dirs = append(dirs, glob(cmp.Or(os.Getenv("UV_PYTHON_INSTALL_DIR"), home+"/.local/share/uv/python"), "*/bin")...)
+	}
+	for _, dir := range dirs {
+		if filepath.IsAbs(dir) {
+			paths = append(paths, glob(dir, "python3*")...)
+		}
+	}
+	return paths
+}
+
+// Versions are the versions of the interpreters.
+func Versions(list []Interpreter) []string {
+	var versions []string
+	for _, in := range list {
+		versions = append(versions, in.Version)
+	}
+	return versions
+}
+
+func closed(in *Interpreter) error {
+	return fmt.Errorf("tasks run as other users, who cannot read %s: use a Python in a directory that is open "+
+		"to all, such as /opt, or start the peer with --isolation landlock", in.Path)
+}
+
+// prefix is P of P/bin/python.
+func prefix(executable string) string { return filepath.Dir(filepath.Dir(executable)) }
+
+func glob(parts ...string) []string {
+	paths, _ := filepath.Glob(filepath.Join(parts...)) // a directory with a name like "[" has no match
+	return paths
+}
+
+func all(dirs []string, holds func(string) bool) bool {
+	return !slices.ContainsFunc(dirs, func(d string) bool { return !holds(d) })
+}

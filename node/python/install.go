@@ -1,0 +1,142 @@
+package python
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const (
+	installSeconds = 600
+	// failureKept is how long a job does not try a failed installation again. All its workers that
+	// waited would try one after another, and each of them several times.
+	failureKept = 30 * time.Second
+	// workVariable lets a requirement name a file of the working directory. The name is Ray's.
+	workVariable = "RAY_RUNTIME_ENV_CREATE_WORKING_DIR"
+)
+
+type failed struct {
+	err error
+	at  time.Time
+}
+
+// local matches a requirement whose text does not say what it installs: a file, or a variable.
+var local = regexp.MustCompile(`^\s*(-[rce]|--(requirement|constraint|editable)|[./]|[\w.-]+/)|file:|\$\{|^[^:]*\.(whl|gz|zip)\b`)
+
+// packages is a directory with the packages, which it installs unless the cache has them. The
+// installer runs in the directory and the environment of like.
+func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, like Command) (string, error) {
+	shelf, err := j.Cache.shelf(j.Identity)
+	if err != nil {
+		return "", err
+	}
+	key := slices.Concat([]string{in.Version, in.Path, p.Tool}, p.Options, p.Requirements)
+	if slices.ContainsFunc(p.Requirements, local.MatchString) {
+		key = append(key, room.Dir(), like.Dir) // the next job's files may differ
+	}
+	dir := filepath.Join(shelf, hash(key...))
+	unlock, err := j.Cache.lock(ctx, j, dir)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	if !exists(dir) {
+		if err := j.unlessFailed(dir, func() error { return j.install(ctx, room, in, p, like, dir) }); err != nil {
+			return "", fmt.Errorf("install %s: %w", summary(p), err)
+		}
+	}
+	if room.Sees(dir) {
+		return dir, nil
+	}
+	own := filepath.Join(room.Dir(), "packages-"+filepath.Base(dir))
+	if exists(own) {
+		return own, nil
+	}
+	return own, copyTree(os.DirFS(dir), own)
+}
+
+func (j *Job) unlessFailed(dir string, install func() error) error {
+	j.mu.Lock()
+	last := j.failed[dir]
+	j.mu.Unlock()
+	if last.err != nil && time.Since(last.at) < failureKept {
+		return last.err
+	}
+	err := install()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.failed == nil {
+		j.failed = map[string]failed{}
+	}
+	j.failed[dir] = failed{err, time.Now()}
+	return err
+}
+
+// installer chooses the tool with the worker's $PATH and rights, which the peer does not have.
+const installer = `tool=$1 python=$2; shift 2
+if [ "$tool" != pip ] && uv --version >/dev/null 2>&1; then exec uv pip install --python "$python" --compile-bytecode "$@"; fi
+if [ "$tool" != uv ] && "$python" -c 'import pip' 2>/dev/null; then exec "$python" -m pip install --no-input "$@"; fi
+echo "${tool:-uv or pip} is needed on this peer: install it beside $python" >&2; exit 127`
+
+// install runs the installer in the room, and copies what it made to dir.
+func (j *Job) install(ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, dir string) (err error) {
+	if seconds := cmp.Or(p.Timeout, installSeconds); seconds > 0 {
+		var cancel context.CancelFunc
+		late := fmt.Errorf("not done after %d s: raise setup_timeout_seconds in the config of runtime_env", seconds)
+		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(seconds)*time.Second, late)
+		defer cancel()
+	}
+	root, err := os.OpenRoot(room.Dir())
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	stage := "install-" + rand.Text()
+	list, target := stage+"/requirements.txt", stage+"/packages"
+	defer func() { err = errors.Join(err, root.RemoveAll(stage)) }()
+	lines := []byte(strings.Join(p.Requirements, "\n") + "\n")
+	err = errors.Join(root.MkdirAll(target, 0o700), root.WriteFile(list, lines, 0o600), give(root, stage, room.User()))
+	if err != nil {
+		return err
+	}
+	room.Say("installing " + summary(p))
+	c.Args = append([]string{
+		"/bin/sh", "-c", installer, "sh", p.Tool, in.Path,
+		"--target", filepath.Join(room.Dir(), target), "-r", filepath.Join(room.Dir(), list),
+	}, p.Options...)
+	if err := room.Run(ctx, &c); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	made, err := fs.Sub(root.FS(), target) // a link in there leads nowhere outside of the room
+	if err != nil {
+		return err
+	}
+	return errors.Join(copyTree(made, dir), j.Cache.prune())
+}
+
+var packageName = regexp.MustCompile(`^\w[\w.-]*(\[[\w,-]*\])?([<>=!~]=?[\w.*]+)?`)
+
+// summary names the first packages. It leaves addresses out, which may hold passwords.
+func summary(p *ipc.Packages) string {
+	var names []string
+	for _, line := range p.Requirements {
+		if name := packageName.FindString(line); name != "" {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
+	}
+	return cmp.Or(strings.Join(names, ", "), "packages")
+}

@@ -1,0 +1,277 @@
+package python
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Room is where the workers of a job run.
+type Room interface {
+	// Dir is a directory that workers see, and that goes with the job.
+	Dir() string
+	// User is who workers are, -1 for the user of this process.
+	User() int
+	// Sees reports whether workers can enter a directory.
+	Sees(dir string) bool
+	// Run runs a command to its end, with the rights of a worker. An error has its last output.
+	Run(ctx context.Context, c *Command) error
+	// Say tells the job's user why tasks wait.
+	Say(text string)
+}
+
+// Command is a process to start.
+type Command struct {
+	// Args begin with the program, which is looked up on the process's own $PATH.
+	Args []string
+	// Dir is the working directory.
+	Dir string
+	// Adjust changes the environment that the process would have otherwise.
+	Adjust func(vars map[string]string)
+}
+
+// Bundle is the file of a program.
+type Bundle interface {
+	io.ReaderAt
+	Size() int64
+}
+
+// Job makes the commands for the workers of one job. It is safe for concurrent use.
+type Job struct {
+	// Program and Args are what the driver said of itself.
+	Program *ipc.Python
+	Args    []string
+	// Away says that the driver is at another peer. Its paths are then not trusted.
+	Away bool
+	// Have are the peer's interpreters. Only says that the peer's user named them.
+	Have []Interpreter
+	Only bool
+	// Cache keeps installed packages. Jobs share them if they have the same Identity.
+	Cache    *Cache
+	Identity string
+
+	mu     sync.Mutex        // guards the fields below, and is held while the bundle is unpacked
+	failed map[string]failed // installations, by their directory in the cache
+}
+
+// Platform is what a peer tells the scheduler that it has: see raygo.Runs.
+func Platform(machine string, versions []string) string {
+	return strings.Join(append([]string{machine}, versions...), "+python")
+}
+
+// Builds is what a program tells the scheduler that it needs: see raygo.Runs.
+func Builds(p *ipc.Python) []string {
+	if len(p.Go) == 0 {
+		return []string{"python" + p.Version}
+	}
+	var builds []string
+	for _, machine := range p.Go {
+		builds = append(builds, Platform(machine, []string{p.Version}))
+	}
+	return builds
+}
+
+// Needs are the directories that the job's workers must be able to read.
+func (j *Job) Needs() ([]string, error) {
+	in, err := j.interpreter()
+	if err != nil {
+		return nil, err
+	}
+	shelf, err := j.Cache.shelf(j.Identity)
+	return append([]string{shelf}, in.Dirs...), err
+}
+
+// interpreter is the driver's own at the driver's peer, and elsewhere the peer's of that version.
+func (j *Job) interpreter() (Interpreter, error) {
+	if !j.Away {
+		if in, err := Look(j.Program.Executable); err == nil {
+			return in, nil
+		}
+		return Interpreter{Version: j.Program.Version, Path: j.Program.Executable}, nil // an unusual layout
+	}
+	for _, in := range j.Have {
+		if in.Version == j.Program.Version {
+			return in, nil
+		}
+	}
+	return Interpreter{}, fmt.Errorf("the program needs Python %s, and this peer has %v: install it, "+
+		"or name it with raygo-peer --python", j.Program.Version, Versions(j.Have))
+}
+
+// interpreterIn prefers the driver's virtual environment where another peer has it as well: on the
+// same machine, a shared file system, or the same image. Workers are shown nothing for that.
+func (j *Job) interpreterIn(room Room) (Interpreter, error) {
+	in, err := j.interpreter()
+	if err != nil {
+		return in, err
+	}
+	if j.Away && !j.Only {
+		same, err := Look(j.Program.Executable)
+		if err == nil && same.Path != same.real && same.Version == in.Version && all(same.Dirs, room.Sees) {
+			return same, nil
+		}
+	}
+	if !room.Sees(filepath.Dir(in.Path)) || len(in.Dirs) > 0 && !room.Sees(in.Dirs[0]) {
+		return in, closed(&in)
+	}
+	return in, nil
+}
+
+// Worker is the command of a worker for a class with the Env env. dir is the driver's working
+// directory. It waits while packages are installed.
+func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env map[string]string) (*Command, error) {
+	files, err := j.files(room, b, "program")
+	if err != nil {
+		return nil, fmt.Errorf("unpack the program: %w", err)
+	}
+	c := &Command{Dir: dir}
+	if work := filepath.Join(files, "work"); exists(work) {
+		c.Dir = work
+	} else if !room.Sees(dir) {
+		c.Dir = files
+	}
+	text, isPython := env[ipc.PythonVariable]
+	if !isPython {
+		program := filepath.Join(files, "go", runtime.GOOS+"-"+runtime.GOARCH)
+		if !exists(program) {
+			return nil, errors.New(`the job has no Go program: name one with raygo.init(runtime_env={"go": PATH})`)
+		}
+		c.Args = append([]string{program}, j.Args[min(1, len(j.Args)):]...)
+		return c, nil
+	}
+	var setup ipc.PythonEnv
+	if err := json.Unmarshal([]byte(text), &setup); err != nil {
+		return nil, fmt.Errorf("read the runtime environment: %w", err)
+	}
+	in, err := j.interpreterIn(room)
+	if err != nil {
+		return nil, err
+	}
+	c.Adjust = func(vars map[string]string) { j.adjust(vars, &in, &setup, c.Dir) }
+	s := j.startOf(room, files)
+	s.Env = json.RawMessage(text)
+	for i, own := range [][]byte{setup.Work, setup.Modules} {
+		from := files
+		if own != nil {
+			if from, err = j.files(room, bytes.NewReader(own), "files-"+hash(string(own))); err != nil {
+				return nil, fmt.Errorf("unpack the files of the runtime environment: %w", err)
+			}
+		}
+		s.First = append(s.First, filepath.Join(from, []string{"work", "modules"}[i]))
+	}
+	if setup.Work != nil {
+		c.Dir = s.First[0]
+	}
+	if setup.Install != nil && len(setup.Install.Requirements) > 0 {
+		if s.Packages, err = j.packages(ctx, room, &in, setup.Install, *c); err != nil {
+			return nil, err
+		}
+	}
+	file, err := s.write(room)
+	if len(setup.Command) == 0 {
+		setup.Command = []string{in.Path}
+	}
+	c.Args = slices.Concat(setup.Command, []string{filepath.Join(s.SDK, "raygo", "_boot.py"), file})
+	return c, err
+}
+
+// files is the directory of the unpacked bundle. Each room has its own, since tasks write there.
+func (j *Job) files(room Room, b Bundle, name string) (string, error) {
+	tmp := name + partial
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	dir := filepath.Join(room.Dir(), name)
+	if exists(dir) {
+		return dir, nil
+	}
+	root, err := os.OpenRoot(room.Dir())
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	if err = unpack(b, b.Size(), root, tmp); err == nil {
+		err = give(root, tmp, room.User())
+	}
+	if err != nil {
+		return "", errors.Join(err, root.RemoveAll(tmp))
+	}
+	return dir, root.Rename(tmp, name)
+}
+
+// start is what raygo/_boot.py reads. It is a file, since a lock file is too long for a variable.
+type start struct {
+	Argv     []string        `json:"argv,omitempty"`
+	First    []string        `json:"first,omitempty"` // these come first in sys.path
+	Packages string          `json:"packages"`        // then this
+	Path     []string        `json:"path,omitempty"`  // then these, then the interpreter's own
+	SDK      string          `json:"sdk"`
+	Env      json.RawMessage `json:"env"`
+}
+
+func (j *Job) startOf(room Room, files string) *start {
+	s := &start{Argv: j.Args, SDK: filepath.Join(files, "sdk")}
+	if !j.Away {
+		// The originals have their data files beside them, and are compiled already.
+		s.Path = slices.DeleteFunc(slices.Clone(j.Program.Path), func(dir string) bool { return !room.Sees(dir) })
+		if room.Sees(j.Program.SDK) {
+			s.SDK = j.Program.SDK
+		}
+	}
+	s.Path = append(s.Path, filepath.Join(files, "own"))
+	return s
+}
+
+// write names the file by its content, so that the workers of a class share one.
+func (s *start) write(room Room) (string, error) {
+	b, err := json.Marshal(s)
+	if err != nil {
+		return "", err
+	}
+	root, err := os.OpenRoot(room.Dir())
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	name, tmp := "start-"+hash(string(b))+".json", rand.Text()
+	err = errors.Join(root.WriteFile(tmp, b, 0o600), give(root, tmp, room.User()), root.Rename(tmp, name))
+	return filepath.Join(room.Dir(), name), err
+}
+
+var reference = regexp.MustCompile(`\$\{\w+\}`)
+
+// adjust makes the environment of a Python process from that of any worker.
+func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *ipc.PythonEnv, dir string) {
+	delete(vars, ipc.PythonVariable)
+	if j.Away {
+		for _, name := range []string{"PYTHONPATH", "PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX"} {
+			delete(vars, name) // they name directories of the driver's machine
+		}
+	}
+	if bin := filepath.Dir(in.Path); !slices.Contains(filepath.SplitList(vars["PATH"]), bin) {
+		vars["PATH"] = strings.TrimSuffix(bin+":"+vars["PATH"], ":")
+	}
+	vars[workVariable] = dir
+	before := maps.Clone(vars)
+	for name, value := range setup.Vars {
+		vars[name] = reference.ReplaceAllStringFunc(value, func(ref string) string { return before[ref[2:len(ref)-1]] })
+	}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

@@ -1,0 +1,56 @@
+package ipc
+
+// Python describes a program with Python code. Its driver says this in the Hello.
+//
+// Such a program is a bundle: a zip file that peers keep and fetch by CID, as they do a Go
+// executable. All of its folders are optional:
+//
+//	work/        the working directory of tasks (working_dir)
+//	modules/     modules that the driver named (py_modules)
+//	own/         modules that were found beside the driver
+//	sdk/         the package raygo and what it imports
+//	go/OS-ARCH   a Go executable that registers functions
+type Python struct {
+	// Version is the driver's major.minor. Workers have the same: functions travel as bytecode.
+	Version string `cbor:"1,keyasint" json:"version"`
+	// Executable, Path and SDK are the driver's interpreter, its sys.path and the folder that has
+	// its package raygo. Workers on the driver's machine use them.
+	Executable string   `cbor:"2,keyasint" json:"executable"`
+	Path       []string `cbor:"3,keyasint,omitempty" json:"path"`
+	SDK        string   `cbor:"4,keyasint" json:"sdk"`
+	// Bundle is the descriptor under which the driver has the bundle open until it is welcomed.
+	Bundle int `cbor:"5,keyasint" json:"bundle"`
+	// Go lists the os/arch of the Go executables in the bundle.
+	Go []string `cbor:"6,keyasint,omitempty" json:"go"`
+	// Local says that the bundle lacks own/ and sdk/: the driver has a peer to itself.
+	Local bool `cbor:"7,keyasint,omitempty" json:"local"`
+}
+
+// PythonVariable in the Env of a class says that its tasks run in Python workers. All other tasks
+// run in Go workers. Its value is a PythonEnv in JSON; peers pass on fields that they do not know.
+const PythonVariable = "RAYGO_RUNTIME_ENV"
+
+// PythonEnv says how the Python workers of a class are set up.
+type PythonEnv struct {
+	// Vars are environment variables. ${NAME} in a value stands for the worker's own.
+	Vars map[string]string `json:"env_vars,omitempty"`
+	// Command takes the place of the interpreter, as "uv run python" does.
+	Command []string `json:"command,omitempty"`
+	// Install are packages that come before those of the interpreter.
+	Install *Packages `json:"install,omitempty"`
+	// Work and Modules are small bundles that take the place of the job's work/ and modules/.
+	Work    []byte `json:"work,omitempty"`
+	Modules []byte `json:"modules,omitempty"`
+}
+
+// Packages are Python packages to install. A peer installs equal ones once.
+type Packages struct {
+	// Requirements are the lines of a requirements file.
+	Requirements []string `json:"requirements"`
+	// Tool is "uv" or "pip", and Options are flags of its install command. Without a Tool it is
+	// uv where the peer has that, else pip.
+	Tool    string   `json:"tool,omitempty"`
+	Options []string `json:"options,omitempty"`
+	// Timeout bounds the installation, in seconds. 0 is ten minutes; less is no bound.
+	Timeout int `json:"timeout,omitempty"`
+}
