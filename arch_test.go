@@ -50,9 +50,25 @@ var allowed = map[string]struct {
 
 	// What joins them.
 	"node": {
-		own:   []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/archive", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/otlp", "node/python", "node/wire"},
-		other: []string{"golang.org/x/sync", "golang.org/x/sys", "github.com/fxamacker/cbor/v2", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
+		own: []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/memo", "node/python", "node/wire",
+			"node/fetch", "node/inspect", "node/mesh", "node/output", "node/usage", "internal/atomicfile", "internal/scrape"},
+		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/prometheus/client_golang"},
 	},
+	"node/mesh": {
+		own:   []string{".", "sched", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/atomicfile", "internal/beat", "internal/scrape", "node/host", "node/launch", "node/link", "node/member", "node/python", "node/wire"},
+		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
+	},
+	"node/inspect": {
+		own:   []string{".", "sched", "objects", "sdk/ipc", "internal/beat", "internal/scrape", "node/archive", "node/machine", "node/member", "node/otlp", "node/output", "node/usage", "node/wire"},
+		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},
+	},
+	"node/fetch": {
+		own:   []string{".", "sched", "objects", "objects/swarm", "node/mesh"},
+		other: []string{"golang.org/x/sync", "github.com/ipfs/go-cid"},
+	},
+	"node/memo":   {own: []string{".", "sched", "objects", "sdk/ipc"}},
+	"node/output": {own: []string{".", "sched", "sdk/ipc"}},
+	"node/usage":  {own: []string{"sdk/ipc", "internal/beat", "internal/scrape", "node/machine"}},
 	"node/host":   {own: []string{"internal/door"}, other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
 	"node/link":   {own: []string{"internal/beat"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
 	"node/member": {own: []string{"internal/nowait"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/multiformats/go-multiaddr-dns", "github.com/multiformats/go-multistream", "github.com/prometheus/client_golang", "github.com/quic-go/quic-go"}},
@@ -88,6 +104,9 @@ var allowed = map[string]struct {
 		own:   []string{".", "sdk/ipc"},
 		other: []string{"github.com/spf13/cobra", "github.com/dustin/go-humanize", "github.com/jedib0t/go-pretty/v6", "go.yaml.in/yaml/v3"},
 	},
+
+	"internal/atomicfile": {},
+	"internal/scrape":     {other: []string{"github.com/prometheus/client_golang"}},
 
 	"internal/nowait": {},
 	"internal/beat":   {},

@@ -19,7 +19,7 @@ const (
 
 // behind reports whether a peer does not keep up with what is sent to it.
 func (n *Node) behind(peer string) bool {
-	return n.mesh.links.Queued(peer, link.Task) > linkBacklog
+	return n.mesh.Links.Queued(peer, link.Task) > linkBacklog
 }
 
 // waitForOwner keeps a process of another peer's job from asking for more while
@@ -58,28 +58,31 @@ func (p *proc) pause(look time.Duration, wait func() bool) {
 
 // hold keeps an answer to a process elsewhere back while its peer does not keep
 // up, and those after it, since they are told in order. The loop is held.
-func (n *Node) hold(r *remote, m sched.Message) bool {
-	if _, ok := m.(sched.Answer); !ok || len(r.held) == 0 && !n.behind(r.id) {
+func (r *remote) hold(m sched.Message) bool {
+	if _, ok := m.(sched.Answer); !ok || len(r.held) == 0 && !r.n.behind(r.id) {
 		return false
 	}
 	if len(r.held) >= maxHeld {
 		r.full = true
-		n.mesh.dropLater(r.id, "it does not read: too many answers wait for its processes")
+		r.n.mesh.Drop(r.id, "it does not read: too many answers wait for its processes")
 		return true
 	}
 	r.held = append(r.held, m)
-	n.lookLate(latePeriod)
+	r.n.lookLate(latePeriod)
 	return true
 }
 
-// letGo sends what was held back, as far as peers keep up. It reports whether some
+// letGo sends output that waits and answers that were held back, as far as peers keep up. It reports whether some
 // is left. The loop is held.
 func (n *Node) letGo() (left bool) {
 	for _, r := range n.remotes {
+		if len(r.logs) > 0 {
+			r.flushLogs()
+		}
 		for len(r.held) > 0 && !r.full && !n.behind(r.id) {
 			m := r.held[0]
 			r.held = r.held[1:]
-			n.say(r, m)
+			r.say(m)
 		}
 		if len(r.held) == 0 {
 			r.held = nil

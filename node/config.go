@@ -1,11 +1,14 @@
 package node
 
 import (
+	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/node/cgroup"
+	"github.com/raygo/raygo/node/launch"
 )
 
 // Config says what a peer is and may use. The zero value, completed by New, is
@@ -151,3 +154,50 @@ type Ready struct {
 
 // Version is the version of this build.
 const Version = "0.1.0"
+
+// defaultHistory is how many bytes of history a peer keeps if nobody says.
+const defaultHistory = 256 << 20
+
+// complete fills in defaults and checks the rest.
+func (c *Config) complete() error {
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	for field, d := range map[*time.Duration]time.Duration{
+		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.DrainTimeout: 30 * time.Second, &c.MemoryCheck: 250 * time.Millisecond,
+		&c.PutWait: 30 * time.Second,
+	} {
+		if *field < 0 {
+			return fmt.Errorf("a time of %s is negative", *field)
+		}
+		if *field == 0 {
+			*field = d
+		}
+	}
+	for field, d := range map[*int]int{&c.MaxTasks: 4_000_000, &c.MaxEvents: 500_000} {
+		if *field < 0 {
+			return fmt.Errorf("a limit of %d is negative", *field)
+		}
+		if *field == 0 {
+			*field = d
+		}
+	}
+	if c.HistorySize == 0 {
+		c.HistorySize = defaultHistory
+	}
+	if c.MemoryHigh == 0 {
+		c.MemoryHigh = 0.95
+	}
+	if c.MemoryHigh < 0 {
+		return fmt.Errorf("memory share %v is negative", c.MemoryHigh)
+	}
+	for _, tier := range []string{c.Isolation, c.RequireIsolation} {
+		if tier != "" && !slices.Contains(launch.Tiers, launch.Tier(tier)) {
+			return fmt.Errorf("no such isolation as %q: want one of %v", tier, launch.Tiers)
+		}
+	}
+	if c.MaxWorkers < 0 {
+		return fmt.Errorf("%d workers", c.MaxWorkers)
+	}
+	return nil
+}

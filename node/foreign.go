@@ -14,7 +14,9 @@ import (
 	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched"
@@ -55,15 +57,15 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		n.log.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
 	j := &job{
-		id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions, dir: info.Dir, pid: info.PID,
+		n: n, id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions, dir: info.Dir, pid: info.PID,
 		args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
 		started: time.Unix(0, info.Started), logs: info.Logs, platforms: info.Platforms, detached: info.Detached,
 		interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
 	}
 	j.of.Store(&e.Owner)
-	j.identity = n.mesh.submitter(e.Owner, info.BelongsTo)
+	j.identity = n.mesh.Submitter(e.Owner, info.BelongsTo)
 	n.jobs[e.Job] = j
-	n.book.belongs(e.Job, j.identity)
+	n.book.Belongs(e.Job, j.identity)
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(n.ctx)
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
@@ -71,21 +73,21 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		close(j.kept)
 		return
 	}
-	n.wg.Go(func() { n.bringProgram(ctx, j) })
+	n.wg.Go(func() { j.bringProgram(ctx) })
 }
 
 // classKnown notes a class that another peer defined. The loop is held.
 func (n *Node) classKnown(e *sched.ClassKnown) {
-	cl := &class{id: e.Class, job: e.Job}
-	if err := ipc.Unmarshal(e.Def, &cl.def); err != nil {
+	cl := &inspect.Class{ID: e.Class, Job: e.Job}
+	if err := ipc.Unmarshal(e.Def, &cl.Def); err != nil {
 		n.log.Warn("a peer's description of a function", "job", e.Job, "err", err)
 		return
 	}
-	cl.row = sched.Shape(&cl.def.Options)
-	n.classes[cl.id] = cl
+	cl.Demand = sched.Shape(&cl.Def.Options)
+	n.classes[cl.ID] = cl
 	if j := n.jobs[e.Job]; j != nil {
-		cl.command, cl.python = j.args, j.python
-		j.known = append(j.known, cl.id)
+		cl.Command, cl.Python = j.args, j.python
+		j.known = append(j.known, cl.ID)
 	}
 }
 
@@ -94,41 +96,42 @@ var errForGood = errors.New("cannot be had")
 
 // bringProgram gets the program of another peer's job, trying until the job
 // ends.
-func (n *Node) bringProgram(ctx context.Context, j *job) {
+func (j *job) bringProgram(ctx context.Context) {
 	for {
-		prog, name, err := n.programFrom(ctx, j)
+		prog, name, err := j.programFrom(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
-			n.log.Warn("bring a program", "job", j.id, "owner", j.owner(), "err", err)
+			j.n.log.Warn("bring a program", "job", j.id, "owner", j.owner(), "err", err)
 			select {
 			case <-ctx.Done():
 			case <-time.After(programRetry):
 				continue
 			}
 		}
-		n.mu.Lock()
-		switch {
-		case err != nil:
-			j.unusable = err.Error()
-		case j.ended:
-			_ = prog.Close()
-			j.unusable = "the job has ended"
-		default:
-			if st, err := os.Stat(j.dir); err != nil || !st.IsDir() {
-				j.dir = "" // the driver's directory is on its own machine
+		j.n.turn(func() {
+			switch {
+			case err != nil:
+				j.unusable = err.Error()
+			case j.ended:
+				_ = prog.Close()
+				j.unusable = "the job has ended"
+			default:
+				if st, err := os.Stat(j.dir); err != nil || !st.IsDir() {
+					j.dir = "" // the driver's directory is on its own machine
+				}
+				j.program = prog
+				j.cid.Store(&name)
+				j.n.step(&sched.ProgramHere{Job: j.id})
 			}
-			j.program = prog
-			j.cid.Store(&name)
-			n.step(&sched.ProgramHere{Job: j.id})
-		}
-		close(j.kept)
-		n.endTurn()
+			close(j.kept)
+		})
 		return
 	}
 }
 
 // programFrom asks the owner for the program's name, or others if it is gone, and
 // brings it.
-func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string, error) {
+func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) {
+	n := j.n
 	if n.cfg.Simulation != nil {
 		prog, err := launch.OpenProgram(os.Getpid())
 		return prog, "", err
@@ -137,7 +140,7 @@ func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string
 		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; add one with: raygo run --platform %s",
 			j.binary, j.id, errForGood, platform, j.platforms, platform)
 	}
-	a, from, err := n.askForProgram(ctx, j)
+	a, from, err := j.askForProgram(ctx)
 	if err != nil {
 		var f *raygo.Failure
 		if errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
@@ -157,10 +160,10 @@ func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		n.log.Warn("a kept program is fetched anew", "job", j.id, "err", err)
 	}
-	_, err = n.mesh.swarm.Fetch(ctx, swarm.Want{
+	_, err = n.mesh.Swarm.Fetch(ctx, swarm.Want{
 		CID: c, Size: a.Size, Maker: from, Priority: swarm.ForArguments,
 		Holders: func() []string { return []string{from} },
-		Find:    func(ctx context.Context) []string { return n.mesh.providers(ctx, c) },
+		Find:    func(ctx context.Context) []string { return n.mesh.Providers(ctx, c) },
 	})
 	if err != nil {
 		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.id, err)
@@ -168,7 +171,7 @@ func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string
 	prog, err := launch.OpenFile(path)
 	if err == nil {
 		n.usedProgram(name)
-		if err := n.mesh.dht.Provide(c); err != nil {
+		if err := n.mesh.DHT.Provide(c); err != nil {
 			n.log.Debug("announce a program", "cid", c, "err", err)
 		}
 	}
@@ -177,19 +180,20 @@ func (n *Node) programFrom(ctx context.Context, j *job) (*launch.Program, string
 
 // askForProgram asks the owner of a job what its program is called, and peers that
 // have run tasks of it when the owner is gone.
-func (n *Node) askForProgram(ctx context.Context, j *job) (a wire.ProgramAnswer, from string, err error) {
+func (j *job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from string, err error) {
+	n := j.n
 	q := &wire.ProgramAsk{Job: j.id, Platform: platform}
 	from = j.owner()
-	err = errPeerGone
-	if from != "" && n.mesh.who.isLinked(from) {
+	err = mesh.ErrPeerGone
+	if from != "" && n.mesh.IsLinked(from) {
 		var f *raygo.Failure
-		err = n.mesh.askFor(ctx, from, wire.OpProgram, q, &a)
+		err = n.mesh.Ask(ctx, from, wire.OpProgram, q, &a)
 		if err == nil || errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
 			return a, from, err
 		}
 	}
-	for _, other := range n.mesh.linked() {
-		if other != from && n.mesh.askFor(ctx, other, wire.OpProgram, q, &a) == nil {
+	for _, other := range n.mesh.Linked() {
+		if other != from && n.mesh.Ask(ctx, other, wire.OpProgram, q, &a) == nil {
 			return a, other, nil
 		}
 	}
@@ -197,7 +201,8 @@ func (n *Node) askForProgram(ctx context.Context, j *job) (a wire.ProgramAnswer,
 }
 
 // programAnswer names the build of a job's program for a platform.
-func (n *Node) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wire.ProgramAnswer, error) {
+func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wire.ProgramAnswer, error) {
+	n := h.n
 	n.mu.Lock()
 	j := n.jobs[q.Job]
 	n.mu.Unlock()
@@ -226,16 +231,16 @@ func (n *Node) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wire.Pro
 }
 
 // launchable is the job's program, for which it waits if it is on its way.
-func (n *Node) launchable(ctx context.Context, j *job) (*launch.Program, error) {
+func (j *job) launchable(ctx context.Context) (*launch.Program, error) {
 	if !j.guest {
 		return j.program, nil
 	}
-	t := time.NewTimer(n.cfg.WorkerStart)
+	t := time.NewTimer(j.n.cfg.WorkerStart)
 	defer t.Stop()
 	select {
 	case <-j.kept:
 	case <-t.C:
-		return nil, fmt.Errorf("the program of job %s did not arrive within %s", j.id, n.cfg.WorkerStart)
+		return nil, fmt.Errorf("the program of job %s did not arrive within %s", j.id, j.n.cfg.WorkerStart)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -16,16 +16,17 @@ const soleEvery = 50 * time.Millisecond
 // handOver waits until no other peer needs an object that only this one has: the
 // owners copy them away since they were told that it leaves. A job may change its owner
 // between two questions, so all have to say so twice; who does not answer has not said it.
-func (n *Node) handOver(ctx context.Context) error {
+func (d *detachedJobs) handOver(ctx context.Context) error {
+	n := d.n
 	tick := time.NewTicker(soleEvery)
 	defer tick.Stop()
 	for said, sure := -1, false; ; {
 		n.mu.Lock()
 		left := n.core.SoleHere()
 		n.mu.Unlock()
-		for _, peer := range n.mesh.linked() {
+		for _, peer := range n.mesh.Linked() {
 			var a wire.SoleAnswer
-			if err := n.mesh.askFor(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
+			if err := n.mesh.Ask(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
 				n.log.Debug("ask what only this peer has", "peer", peer, "err", err)
 				var refused *raygo.Failure
 				if !errors.As(err, &refused) {
@@ -40,7 +41,7 @@ func (n *Node) handOver(ctx context.Context) error {
 			n.log.Debug("handing over what only this peer has", "objects", left)
 		}
 		if left == 0 && sure {
-			n.yieldJobs(ctx)
+			d.yieldJobs(ctx)
 			return nil
 		}
 		sure = left == 0

@@ -14,7 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/door"
+	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -62,13 +64,14 @@ func (d *dataDir) token() (string, error) {
 		return "", err
 	}
 	t := rand.Text()
-	return t, replaceFile(path, []byte(t+"\n"))
+	return t, atomicfile.Write(path, []byte(t+"\n"))
 }
 
 // httpAccess tells a command of this machine's user how to reach the port.
-func (n *Node) httpAccess(a *asker) (*ipc.HTTPAccess, error) {
+func (c commands) httpAccess(a *inspect.Asker) (*ipc.HTTPAccess, error) {
+	n := c.n
 	switch {
-	case !a.governs:
+	case !a.Governs:
 		return nil, raygo.Fail(raygo.CodeRefused, "the token of the HTTP port is for the raygo command on the peer's machine")
 	case n.http == "":
 		return nil, raygo.Fail(raygo.CodeRefused, "this peer has no HTTP port: it was started with --http off, or is inside a program")

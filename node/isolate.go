@@ -26,11 +26,11 @@ func (n *Node) secrets() []string {
 }
 
 // maxTier is the strongest tier that jobs here need.
-func (n *Node) maxTier() launch.Tier {
-	if n.cfg.Private && n.cfg.alone() && n.cfg.Isolation == "" {
+func (c *Config) maxTier() launch.Tier {
+	if c.Private && c.alone() && c.Isolation == "" {
 		return launch.TierLandlock // nobody but its own program comes here
 	}
-	return launch.Tier(n.cfg.Isolation)
+	return launch.Tier(c.Isolation)
 }
 
 // checkIsolation says what tasks here can do that they should not, and refuses what
@@ -49,23 +49,8 @@ func (n *Node) checkIsolation() error {
 	return nil
 }
 
-// trusts reports whether a job is of the program that this peer belongs to: it may do
+// trusted reports whether a job is of the program that this peer belongs to: it may do
 // what that may do anyway.
-func (n *Node) trusts(j *job) bool {
-	return !j.guest && (n.cfg.Private || j.pid == os.Getpid())
-}
-
-// closedToWorkers refuses a connection that a task made, however it found the socket:
-// who speaks there may do what the peer's user may. It looks at once, since the number
-// of a process that has ended may come to be another's.
-func closedToWorkers(c *ipc.Conn) error {
-	pid, _, err := c.PeerCred()
-	if err != nil {
-		return err
-	}
-	within, err := launch.IsWorker(pid)
-	if err == nil && within {
-		err = fmt.Errorf("process %d belongs to a task: tasks reach the cluster by the context that they are given, not by the peer's socket", pid)
-	}
-	return err
+func (j *job) trusted() bool {
+	return !j.guest && (j.n.cfg.Private || j.pid == os.Getpid())
 }

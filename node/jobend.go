@@ -33,12 +33,12 @@ func (p *proc) farewell(b []byte) error {
 }
 
 // driverEnded notes how a job ends whose driver is gone; a detached one goes on.
-func (n *Node) driverEnded(p *proc) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (p *proc) driverEnded() {
+	p.n.mu.Lock()
+	defer p.n.mu.Unlock()
 	j := p.job
 	switch g := p.goodbye; {
-	case j == nil || j.detached || n.stopped:
+	case j == nil || j.detached || p.n.stopped:
 	case g != nil:
 		j.endsAs(g.State, g.Reason)
 	default:
@@ -47,8 +47,8 @@ func (n *Node) driverEnded(p *proc) {
 }
 
 // howEnded is how a job ended of which nothing runs any more. The loop is held.
-func (n *Node) howEnded(j *job) *ipc.Goodbye {
-	if n.stopped {
+func (j *job) howEnded() *ipc.Goodbye {
+	if j.n.stopped {
 		j.endsAs(ipc.JobStopped, "the peer stopped")
 	}
 	j.endsAs(ipc.JobFinished, "")

@@ -1,119 +1,214 @@
 package node
 
 import (
-	"errors"
+	"context"
+	"fmt"
+	"maps"
+	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p"
+	"github.com/libp2p/go-libp2p/core/crypto"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip"
-	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/host"
+	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// newLinks prepares the links to other peers.
-func (m *mesh) newLinks() (*link.Mesh, error) {
-	m.n.metrics.registry.MustRegister(scraped(m.metrics))
-	return link.New(link.Config{
-		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
-		Registerer: m.n.metrics.registry, Logger: m.n.log,
+// meshHandler is the peer as the mesh sees it: a mesh.Handler.
+type meshHandler struct{ n *Node }
+
+// openMesh prepares the links to other peers. Nothing is sent before Run.
+func (n *Node) openMesh(key crypto.PrivKey, known *mesh.Known) (err error) {
+	if n.membership == nil {
+		return nil
+	}
+	c := &n.cfg
+	cfg := mesh.Config{
+		Dir: n.dir.path, Membership: n.membership, Known: known, Bootstrap: c.Bootstrap,
+		Client: c.Client, KeepPort: len(c.Listen) == 0 && !c.Private && !c.Client,
+		RequireIsolation: c.RequireIsolation, Store: n.store, Programs: n.dir.programs(),
+		Handler: meshHandler{n}, Registerer: n.metrics.registry, Logger: n.log,
+		Host: host.Config{
+			Key: key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,
+			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS,
+		},
+		Advert: gossip.Advert{
+			Peer: n.id, Labels: c.Labels, Platform: platform, Tier: n.tier(), Version: Version, HTTP: n.http,
+			Pythons: python.Versions(n.pythons),
+		},
+	}
+	if !c.Client {
+		cfg.Advert.Totals = map[string]raygo.Quantity{
+			raygo.CPU:    n.res.CPU,
+			raygo.Memory: raygo.Quantity(n.res.Memory),
+			raygo.GPU:    raygo.Quantity(len(n.res.GPUIDs)) * raygo.Unit,
+		}
+		maps.Copy(cfg.Advert.Totals, n.res.Custom)
+	}
+	if s := c.Simulation; s != nil {
+		cfg.Host.Transport = libp2p.ChainOptions(s.Transport, n.membership.Security())
+	}
+	n.mesh, err = mesh.New(n.ctx, cfg)
+	return orChoose(err, "--listen")
+}
+
+// LinkUp makes a link known to the core.
+func (h meshHandler) LinkUp(peer string, role member.Role, up *sched.PeerUp) {
+	n := h.n
+	n.turn(func() {
+		if n.remotes[peer] != nil || n.stopped {
+			return
+		}
+		n.remotes[peer] = &remote{n: n, id: peer, client: role != member.RolePeer}
+		delete(n.dead, peer)
+		n.step(up)
+		n.book.PeerUp(peer, up.Incarnation) // after what that ended of its last run
 	})
 }
 
-// hello is what this peer says first on every link.
-func (m *mesh) hello() link.Hello {
-	advert := m.who.ownAdvert()
-	return link.Hello{
-		Versions: [2]uint16{wire.Version, wire.Version}, Cluster: m.stand.ClusterID(),
-		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs,
-	}
+// PeerChanged makes known what a linked peer offers now.
+func (h meshHandler) PeerChanged(up *sched.PeerUp) {
+	h.n.turn(func() {
+		if h.n.remotes[up.Peer] != nil {
+			h.n.step(up)
+		}
+	})
 }
 
-// admit lets members have links; what they may say on them depends on their
-// roles.
-func (m *mesh) admit(c network.Conn) error {
-	if _, ok := m.stand.RoleOf(c); !ok {
-		return errors.New("it has shown no membership")
-	}
-	return nil
-}
-
-// linkHandler is the mesh as its links see it.
-type linkHandler mesh
-
-// Up takes a new link: its peer is made known with what it offers.
-func (h *linkHandler) Up(peer string, hello link.Hello) {
-	m := (*mesh)(h)
-	role := m.roleOf(peer)
-	if !role.Allows(member.RoleClient) {
-		return // it asks, and there is nothing else between us
-	}
-	up, err := m.who.up(peer, role, &hello)
-	if err != nil {
-		m.n.log.Warn("a peer's hello", "peer", peer, "err", err)
-		m.dropLater(peer, err.Error())
-		return
-	}
-	if m.n.reads {
-		return
-	}
-	m.n.linkUp(peer, role, up)
-	m.work.Go(func() { m.compareClocks(peer) })
-}
-
-// Down takes the end of a link.
-func (h *linkHandler) Down(peer, reason string) {
-	m := (*mesh)(h)
-	left := m.who.down(peer)
-	m.asks.peerGone(peer)
-	m.swarm.Forget(peer)
-	m.n.linkDown(peer, reason)
-	if left {
-		m.n.peerDead(peer, "it left")
-	}
-}
-
-// Frames takes what a peer said.
-func (h *linkHandler) Frames(peer string, c link.Class, frames [][]byte) {
-	m := (*mesh)(h)
-	var err error
-	if c == link.Task {
-		m.who.mark(peer)
-		err = m.n.taskFrames(peer, frames)
-	} else {
-		for _, frame := range frames {
-			if err = m.controlFrame(peer, frame); err != nil {
-				break
+// LinkDown makes its end known.
+func (h meshHandler) LinkDown(peer, reason string) {
+	n := h.n
+	n.turn(func() {
+		if n.remotes[peer] == nil {
+			return
+		}
+		delete(n.remotes, peer)
+		for _, j := range n.jobs {
+			delete(j.readers, peer)
+			if j.reads == peer {
+				j.reads = ""
 			}
 		}
-	}
-	if err != nil {
-		m.n.log.Warn("a peer broke the protocol", "peer", peer, "err", err)
-		m.links.Ban(peer, err.Error())
-	}
+		n.step(&sched.PeerDown{Peer: peer, Reason: reason})
+		if why, dead := n.dead[peer]; dead {
+			delete(n.dead, peer)
+			n.step(&sched.PeerDead{Peer: peer, Reason: why})
+		}
+	})
 }
 
-// controlFrame takes one frame of a control stream.
-func (m *mesh) controlFrame(peer string, frame []byte) error {
-	k, body, err := wire.KindOf(frame)
-	if err != nil {
-		return err
-	}
-	switch k {
-	case wire.KindGossip:
-		m.who.tell(&gossip.Frame{From: peer, Bytes: body})
-	case wire.KindAsk:
-		var q wire.Ask
-		if err := wire.Decoded(body, &q); err != nil {
-			return err
+// PeerDead makes a peer's death known to the core, once its link is down.
+func (h meshHandler) PeerDead(peer, reason string) {
+	n := h.n
+	n.turn(func() {
+		if n.remotes[peer] != nil {
+			n.dead[peer] = reason
+		} else {
+			n.step(&sched.PeerDead{Peer: peer, Reason: reason})
 		}
-		m.asked(peer, &q)
-	case wire.KindAnswer:
-		var a wire.Answer
-		if err := wire.Decoded(body, &a); err != nil {
-			return err
-		}
-		m.asks.answered(peer, &a)
+	})
+}
+
+// Frames lets what another core said happen, all of it in one hold of the
+// loop.
+func (h meshHandler) Frames(peer string, frames [][]byte) error {
+	n := h.n
+	n.mu.Lock()
+	r := n.remotes[peer]
+	n.mu.Unlock()
+	if r == nil {
+		return nil
 	}
+	evs := make([]sched.Event, 0, len(frames))
+	for _, frame := range frames {
+		k, m, body, err := r.reader.Read(frame)
+		switch {
+		case err != nil:
+			n.do(evs...)
+			return err
+		case m != nil && r.client && ofExecutor(m):
+			n.do(evs...)
+			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
+		case m != nil && r.client:
+			if m = r.heed(m); m != nil {
+				evs = append(evs, &sched.Received{From: peer, Msg: m})
+			}
+		case m != nil:
+			evs = append(evs, &sched.Received{From: peer, Msg: m})
+		case k == wire.KindLog:
+			r.foreignLog(body)
+		case k == wire.KindReadsLogs:
+			r.readsLogs(body)
+		}
+	}
+	r.do(evs)
 	return nil
+}
+
+// Reply answers another peer's question.
+func (h meshHandler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
+	n, peer := h.n, q.From
+	switch q.Op {
+	case wire.OpQuery, wire.OpLook, wire.OpQueryAll:
+		return h.replyQuery(ctx, q)
+	case wire.OpProgram:
+		var ask wire.ProgramAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if n.mesh.RoleOf(peer) != member.RolePeer {
+			if err := n.book.MayUse(n.mesh.CallerAt(peer), ask.Job); err != nil {
+				return nil, err
+			}
+		}
+		a, err := h.programAnswer(ctx, &ask)
+		if err != nil {
+			return nil, err
+		}
+		return wire.Encoded(a), nil
+	case wire.OpShow:
+		var ask wire.ShowAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := n.detached.show(peer, ask.Job)
+		if err != nil {
+			return nil, err
+		}
+		return wire.Encoded(a), nil
+	case wire.OpClock:
+		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
+	case wire.OpSole:
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return wire.Encoded(&wire.SoleAnswer{Objects: n.core.SoleAt(peer)}), nil
+	}
+	return nil, raygo.Fail(raygo.CodeRefused, "peer %s (raygo %s) does not know question %d", n.id, Version, q.Op)
+}
+
+// replyQuery answers what a command asked of another peer.
+func (h meshHandler) replyQuery(ctx context.Context, ask *mesh.Question) (last []byte, err error) {
+	var q ipc.Query
+	if err := ipc.Unmarshal(ask.Body, &q); err != nil {
+		return nil, err
+	}
+	if err := h.n.mesh.MayQuery(ask.From, q.Op); err != nil {
+		return nil, err
+	}
+	a := &inspect.Asker{
+		Wide: ask.Op == wire.OpQueryAll, Lists: ask.Lists, Part: ask.Part,
+		Gone: func() bool { return ctx.Err() != nil },
+	}
+	if ask.Op == wire.OpQuery {
+		a.Caller = h.n.mesh.CallerAt(ask.From)
+	}
+	err = h.n.inspector.Answer(ctx, a, &q, func(b []byte) error { last = b; return nil })
+	return last, err
 }

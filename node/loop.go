@@ -7,14 +7,38 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
+// turn takes the loop and runs f, which may step the core and append frames but must not block.
+// Then it sets the timers, releases the loop, and flushes the connections that were written to.
+// This is the only way to step the core. Code that only reads or notes something locks n.mu.
+func (n *Node) turn(f func()) {
+	n.mu.Lock()
+	f()
+	n.afterTurn()
+	procs, remotes := n.dirty, n.dirtyRemotes
+	n.dirty, n.dirtyRemotes = nil, nil
+	for _, p := range procs {
+		p.dirty = false
+	}
+	for _, r := range remotes {
+		r.dirty = false
+	}
+	n.mu.Unlock()
+	for _, r := range remotes {
+		n.mesh.Links.Flush(r.id)
+	}
+	for _, p := range procs {
+		_ = p.conn.Flush() // its reader sees the end of a broken connection
+	}
+}
+
 // do lets events happen, carries out what follows, and flushes.
 func (n *Node) do(evs ...sched.Event) {
-	n.mu.Lock()
-	now := time.Now()
-	for _, ev := range evs {
-		n.stepAt(now, ev)
-	}
-	n.endTurn()
+	n.turn(func() {
+		now := time.Now()
+		for _, ev := range evs {
+			n.stepAt(now, ev)
+		}
+	})
 }
 
 // step lets one event happen, and whatever its effects give rise to at once.
@@ -41,27 +65,6 @@ func (n *Node) stepOnce(now time.Time, ev sched.Event) {
 // later queues an event for the end of the step that is being carried out.
 func (n *Node) later(ev sched.Event) { n.pending = append(n.pending, ev) }
 
-// endTurn ends a hold of the loop that let something happen: timers are set, the lock is
-// given back, and then the connections are flushed that were written to.
-func (n *Node) endTurn() {
-	n.afterTurn()
-	procs, remotes := n.dirty, n.dirtyRemotes
-	n.dirty, n.dirtyRemotes = nil, nil
-	for _, p := range procs {
-		p.dirty = false
-	}
-	for _, r := range remotes {
-		r.dirty = false
-	}
-	n.mu.Unlock()
-	for _, r := range remotes {
-		n.mesh.links.Flush(r.id)
-	}
-	for _, p := range procs {
-		_ = p.conn.Flush() // its reader sees the end of a broken connection
-	}
-}
-
 func (n *Node) afterTurn() {
 	if next := n.core.Next(); !next.IsZero() && (n.armed.IsZero() || next.Before(n.armed)) {
 		n.armed = next
@@ -86,10 +89,10 @@ func (n *Node) keepTime(ctx context.Context) error {
 			return nil
 		case <-n.timer.C:
 		}
-		n.mu.Lock()
-		n.armed = time.Time{}
-		n.step(&sched.Tick{})
-		n.endTurn()
+		n.turn(func() {
+			n.armed = time.Time{}
+			n.step(&sched.Tick{})
+		})
 	}
 }
 
@@ -118,15 +121,22 @@ func (n *Node) pushLate(ctx context.Context) error {
 			return nil
 		case <-n.lateTimer.C:
 		}
-		n.mu.Lock()
-		n.lookAt = time.Time{}
-		for p := range n.late {
-			n.catchUp(p)
-		}
-		n.flushAllLogs()
-		if n.letGo() || len(n.late) > 0 {
-			n.lookLate(latePeriod)
-		}
-		n.endTurn()
+		n.turn(func() {
+			n.lookAt = time.Time{}
+			for p := range n.late {
+				p.catchUp()
+			}
+			if n.letGo() || len(n.late) > 0 {
+				n.lookLate(latePeriod)
+			}
+		})
 	}
 }
+
+// fetchLoop is the loop as package fetch uses it.
+type fetchLoop struct{ n *Node }
+
+func (l fetchLoop) Turn(f func())        { l.n.turn(f) }
+func (l fetchLoop) Step(ev sched.Event)  { l.n.step(ev) }
+func (l fetchLoop) Later(ev sched.Event) { l.n.later(ev) }
+func (l fetchLoop) Go(f func())          { l.n.wg.Go(f) }

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sched"
 )
 
@@ -23,7 +23,7 @@ type measured struct {
 
 // measure tells the core of round trips, transfer rates and the store, when they
 // have changed by enough to matter, until ctx ends.
-func (m *mesh) measure(ctx context.Context) error {
+func (n *Node) measure(ctx context.Context) error {
 	told := map[string]measured{}
 	used := 0.0
 	tick := beat.New(measureEvery)
@@ -36,29 +36,29 @@ func (m *mesh) measure(ctx context.Context) error {
 			tick.Next()
 		}
 		var evs []sched.Event
-		for _, s := range m.links.Peers() {
-			if ev := m.changed(told, &s); ev != nil {
+		for _, s := range n.mesh.Links.Peers() {
+			if ev := remeasured(n.mesh, told, &s); ev != nil {
 				evs = append(evs, ev)
 			}
 		}
-		m.n.mu.Lock()
-		_, free := m.n.core.Capacity()
-		queued := m.n.core.Counts().Ready
-		m.n.mu.Unlock()
-		m.who.tell(&gossip.SelfLoad{Free: int64(free[raygo.CPU] * 1000), Queued: uint32(queued)})
-		u := m.n.store.Usage()
+		n.mu.Lock()
+		_, free := n.core.Capacity()
+		queued := n.core.Counts().Ready
+		n.mu.Unlock()
+		n.mesh.SetLoad(free[raygo.CPU], queued)
+		u := n.store.Usage()
 		if now := float64(u.Used) / float64(max(u.Limit, 1)); now-used > 0.02 || used-now > 0.02 {
 			used = now
 			evs = append(evs, &sched.StoreUsed{Used: now})
 		}
 		if len(evs) > 0 {
-			m.n.do(evs...)
+			n.do(evs...)
 		}
 	}
 }
 
-// changed is what to tell of one peer, if anything.
-func (m *mesh) changed(told map[string]measured, s *link.Status) sched.Event {
+// remeasured is what to tell of one peer, if anything.
+func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) sched.Event {
 	if !s.Up {
 		delete(told, s.Peer)
 		return nil
@@ -67,7 +67,7 @@ func (m *mesh) changed(told map[string]measured, s *link.Status) sched.Event {
 	if now.rtt == 0 {
 		now.rtt = s.RTT
 	}
-	if r, ok := m.swarm.Rate(s.Peer); ok {
+	if r, ok := m.Swarm.Rate(s.Peer); ok {
 		now.rate = r.Rate
 	}
 	was := told[s.Peer]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,12 +39,12 @@ func (c *Config) InCluster() bool {
 // Met reports whether the peer at an address, a multiaddr with /p2p/ID, is one that
 // an earlier run with this data directory met.
 func (c *Config) Met(addr string) bool {
-	info, err := peerOf(addr)
+	info, err := mesh.ParseAddr(addr)
 	if err != nil {
 		return false
 	}
-	known, err := openKnown(filepath.Join(c.DataDir, knownFile), time.Now())
-	return err == nil && known.has(info.ID.String())
+	known, err := mesh.OpenKnown(filepath.Join(c.DataDir, mesh.KnownFile), time.Now())
+	return err == nil && known.Has(info.ID.String())
 }
 
 // memberDir keeps the peer's membership, among its keys.
@@ -51,26 +53,20 @@ const memberDir = "cluster"
 // joinWait bounds how long a newcomer's invite may take to be swapped.
 const joinWait = 30 * time.Second
 
-// place is where a peer stands in its cluster, and whom of it it met before.
-type place struct {
-	stand *member.Opened
-	known *knownPeers
-}
-
 // joinCluster makes the peer a member, unless it is to be alone. One whose role
 // is not that of a peer offers nothing, whatever else it was told.
-func (n *Node) joinCluster(key crypto.PrivKey) (*place, error) {
+func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
 	if n.cfg.alone() {
 		return nil, nil
 	}
 	if err := checkBootstrap(n.cfg.Bootstrap); err != nil {
 		return nil, err
 	}
-	known, err := openKnown(filepath.Join(n.dir.path, knownFile), time.Now())
+	known, err := mesh.OpenKnown(filepath.Join(n.dir.path, mesh.KnownFile), time.Now())
 	if err != nil {
 		n.log.Warn("start without the peers of the last run", "err", err)
 	}
-	stand, err := n.enroll(n.ctx, key, known.addrs())
+	stand, err := n.enroll(n.ctx, key, known.Addrs())
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +75,8 @@ func (n *Node) joinCluster(key crypto.PrivKey) (*place, error) {
 		n.cfg.Client = true
 	}
 	n.reads = stand.Role() == member.RoleRead
-	return &place{stand: stand, known: known}, nil
+	n.membership = stand
+	return known, nil
 }
 
 // enroll finds or makes the peer's membership. Members at the known addresses
@@ -118,9 +115,33 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 // checkBootstrap refuses addresses that nobody can be found at.
 func checkBootstrap(addrs []string) error {
 	for _, s := range addrs {
-		if _, err := peerOf(s); err != nil {
+		if _, err := mesh.ParseAddr(s); err != nil {
 			return fmt.Errorf("%w: find other peers at %q: want a multiaddr with the peer's ID, as /ip4/10.0.0.1/tcp/4001/p2p/12D3…: %w", ErrConfig, s, err)
 		}
 	}
 	return nil
+}
+
+// CreateCluster makes the key of a new cluster in a file that only its owner may
+// read, by default in the user's data directory, and returns the file and the
+// cluster's ID. It replaces no file.
+func CreateCluster(file string) (path, id string, err error) {
+	if file == "" {
+		dir, err := defaultDataDir()
+		if err != nil {
+			return "", "", err
+		}
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return "", "", fmt.Errorf("make the data directory: %w", err)
+		}
+		file = member.DefaultKeyFile(dir)
+	}
+	if file, err = filepath.Abs(file); err != nil {
+		return "", "", err
+	}
+	a, err := member.NewAuthority()
+	if err != nil {
+		return "", "", err
+	}
+	return file, a.ClusterID(), a.Save(file)
 }

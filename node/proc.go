@@ -251,7 +251,7 @@ func (p *proc) decodeResult(b []byte) (sched.Event, error) {
 		return nil, p.bad("a result from a process that is no worker")
 	}
 	if r.Status != ipc.StatusOK {
-		p.n.keepStack(p.self, &r)
+		p.self.keepStack(&r)
 	}
 	ev := p.batch.result(len(r.Outcomes))
 	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, sched.Status(r.Status)
@@ -306,21 +306,6 @@ func (p *proc) take(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
 		return p.seal(id, v)
 	}
 	return sched.Value{}, p.bad("object %s: a value of kind %d where one is given", id, v.Kind)
-}
-
-func (p *proc) seal(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
-	p.n.mu.Lock()
-	r, ok := p.allocs[id]
-	delete(p.allocs, id)
-	p.n.mu.Unlock()
-	if !ok || v.ID != id || v.Size != r.size {
-		return sched.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given", id, v.ID, v.Size)
-	}
-	size, err := p.n.store.SealAs(r.draft, id)
-	if err != nil {
-		return sched.Value{}, p.bad("object %s: %v", id, err)
-	}
-	return sched.Value{Kind: sched.Stored, Format: uint8(v.Format), Size: size, Store: id}, nil
 }
 
 func (p *proc) decodeIDs(t ipc.Type, b []byte) (sched.Event, error) {
@@ -404,8 +389,44 @@ func (p *proc) defineClass(b []byte) error {
 		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
 	}
 	n := p.n
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	p.classes[local] = n.internClass(p.job, &def)
+	n.turn(func() { p.classes[local] = p.job.internClass(&def) })
 	return nil
+}
+
+// note decodes what a worker says of its task.
+func (p *proc) note(b []byte) error {
+	var n ipc.Note
+	if err := ipc.Unmarshal(b, &n); err != nil {
+		return err
+	}
+	if p.self != nil && p.self.quiet.Load() {
+		return nil
+	}
+	if len(n.Span) > 256 {
+		n.Span = n.Span[:256]
+	}
+	p.n.book.Note(p.pid, &n)
+	if p.n.spans != nil && n.Span != "" && n.In != nil {
+		p.n.spans.Part(&n)
+	}
+	return nil
+}
+
+// contextOver has the core cancel calls whose context has ended.
+func (p *proc) contextOver(b []byte) (sched.Event, error) {
+	var m ipc.ContextOver
+	if err := ipc.Unmarshal(b, &m); err != nil {
+		return nil, err
+	}
+	if m.Why == nil || m.Why.Code != raygo.CodeCancelled || len(m.Calls)%2 != 0 {
+		return nil, p.bad("the end of a context without a reason, or with half a range of calls")
+	}
+	if n := len(ipc.Marshal(m.Why)); n > ipc.MaxWhy {
+		return nil, p.bad("the end of a context for a reason of %d bytes, the limit is %d", n, ipc.MaxWhy)
+	}
+	ev := &sched.Cancel{Proc: p.id, Why: m.Why}
+	for i := 0; i < len(m.Calls); i += 2 {
+		ev.Calls = append(ev.Calls, sched.Span{From: m.Calls[i], To: m.Calls[i+1]})
+	}
+	return ev, nil
 }

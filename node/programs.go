@@ -11,12 +11,12 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // keepProgram copies a program into the data directory by CID, behind the
 // driver's back, so that an attempt can be run again after it ended.
-func (n *Node) keepProgram(j *job) {
+func (j *job) keepProgram() {
+	n := j.n
 	if n.cfg.Simulation != nil {
 		close(j.kept)
 		return
@@ -33,12 +33,13 @@ func (n *Node) keepProgram(j *job) {
 			n.log.Warn("keep the program for replay", "err", err)
 		}
 		_ = held.Close()
-		n.keepBuilds(j)
+		j.keepBuilds()
 	})
 }
 
 // keepBuilds does the same for the builds that peers of other platforms run.
-func (n *Node) keepBuilds(j *job) {
+func (j *job) keepBuilds() {
+	n := j.n
 	for platform, path := range j.binaries {
 		prog, err := launch.OpenFile(path)
 		if err != nil {
@@ -69,20 +70,17 @@ func (j *job) programName(ctx context.Context) string {
 
 // programOf finds the kept program of a job, running or ended. The copy of a
 // running job's is waited for.
-func (n *Node) programOf(ctx context.Context, id raygo.JobID) (path, cid string) {
+func (c commands) programOf(ctx context.Context, id raygo.JobID) (path, cid string) {
+	n := c.n
 	n.mu.Lock()
 	j := n.jobs[id]
 	n.mu.Unlock()
 	if j != nil {
 		cid = j.programName(ctx)
 	}
-	n.book.mu.Lock()
-	n.book.jobs.each(func(r *ipc.JobRow) {
-		if r.JobID == id.String() {
-			cid = r.CID
-		}
-	})
-	n.book.mu.Unlock()
+	if r := n.book.Job(id); r != nil {
+		cid = r.CID
+	}
 	if cid == "" {
 		return "", ""
 	}

@@ -50,7 +50,8 @@ func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
 }
 
 // holdPython counts the start of a worker in, and holds the bundle. It is nil if the job has ended.
-func (n *Node) holdPython(j *job) *pythonJob {
+func (j *job) holdPython() *pythonJob {
+	n := j.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if j.ended {
@@ -70,28 +71,29 @@ func (n *Node) holdPython(j *job) *pythonJob {
 }
 
 // endPython stops what is being installed for a job that has ended. The loop is held.
-func (n *Node) endPython(j *job) {
+func (j *job) endPython() {
 	py := j.pythonHere
 	if py == nil {
 		return
 	}
 	py.end()
-	n.wg.Go(func() {
+	j.n.wg.Go(func() {
 		py.starting.Wait()
-		n.packages.Release(&py.Job)
+		j.n.packages.Release(&py.Job)
 	})
 }
 
 // launchWorker starts the process of a worker. For a job with Python code spec.Program is the
 // bundle, and what to execute is found here.
-func (n *Node) launchWorker(j *job, spec launch.Spec) (*launch.Process, error) {
+func (j *job) launchWorker(spec launch.Spec) (*launch.Process, error) {
+	n := j.n
 	if j.python == nil {
 		if _, wanted := spec.Env[ipc.PythonVariable]; wanted {
 			return nil, errors.New("the job has no Python code: give raygo.PythonDir to raygo.Main or raygo.Init")
 		}
 		return n.launcher.Start(n.ctx, spec)
 	}
-	py := n.holdPython(j)
+	py := j.holdPython()
 	if py == nil {
 		return nil, errors.New("the job has ended")
 	}

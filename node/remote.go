@@ -2,12 +2,10 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 )
@@ -15,6 +13,7 @@ import (
 // remote is another peer to whose core there is a link. The loop guards it, but
 // for the reader, which is the link's.
 type remote struct {
+	n      *Node
 	id     string
 	client bool // it has jobs, and runs no tasks
 	reader wire.Reader
@@ -32,40 +31,41 @@ func (n *Node) sendTo(e *sched.Send) {
 	if r == nil || r.full {
 		return // its end is on its way to the core
 	}
-	if !n.hold(r, e.Msg) {
-		n.say(r, e.Msg)
+	if !r.hold(e.Msg) {
+		r.say(e.Msg)
 	}
 }
 
 // say sends one message. The loop is held.
-func (n *Node) say(r *remote, m sched.Message) {
+func (r *remote) say(m sched.Message) {
 	if len(r.logs) > 0 {
-		n.flushLogs(r)
+		r.flushLogs()
 	}
-	err := wire.Encode(m, func(frame []byte) error { return n.mesh.links.Send(r.id, link.Task, frame) })
+	err := wire.Encode(m, func(frame []byte) error { return r.n.mesh.Links.Send(r.id, link.Task, frame) })
 	switch {
 	case errors.Is(err, wire.ErrTooLarge):
-		n.tooLarge(r, m, err)
+		r.tooLarge(m, err)
 	case err != nil:
 		r.full = true
-		n.log.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
-		n.mesh.dropLater(r.id, "messages to it were not sent: "+err.Error())
+		r.n.log.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
+		r.n.mesh.Drop(r.id, "messages to it were not sent: "+err.Error())
 		return
 	}
-	n.touch(r)
+	r.touch()
 }
 
 // touch has what was sent to a peer flushed at the end of the turn.
-func (n *Node) touch(r *remote) {
+func (r *remote) touch() {
 	if !r.dirty {
 		r.dirty = true
-		n.dirtyRemotes = append(n.dirtyRemotes, r)
+		r.n.dirtyRemotes = append(r.n.dirtyRemotes, r)
 	}
 }
 
 // tooLarge answers for a message that cannot be sent: a single task, result or
 // item that is longer than all messages. The loop is held.
-func (n *Node) tooLarge(r *remote, m sched.Message, err error) {
+func (r *remote) tooLarge(m sched.Message, err error) {
+	n := r.n
 	f := raygo.Fail(raygo.CodeRefused, "its values are too large to travel between peers in one piece: %v", err)
 	switch m := m.(type) {
 	case *sched.Assign:
@@ -83,119 +83,19 @@ func (n *Node) tooLarge(r *remote, m sched.Message, err error) {
 	default:
 		n.log.Error("a message is too large to be sent", "peer", r.id, "err", err)
 		r.full = true
-		n.mesh.dropLater(r.id, err.Error())
+		n.mesh.Drop(r.id, err.Error())
 	}
 }
 
-// linkUp makes a link known to the core.
-func (n *Node) linkUp(peer string, role member.Role, up *sched.PeerUp) {
-	n.mu.Lock()
-	if n.remotes[peer] != nil || n.stopped {
-		n.mu.Unlock()
-		return
-	}
-	n.remotes[peer] = &remote{id: peer, client: role != member.RolePeer}
-	delete(n.dead, peer)
-	n.step(up)
-	n.book.peerUp(peer, up.Incarnation) // after what that ended of its last run
-	n.endTurn()
-}
-
-// peerChanged makes known what a linked peer offers now.
-func (n *Node) peerChanged(up *sched.PeerUp) {
-	n.mu.Lock()
-	if n.remotes[up.Peer] != nil {
-		n.step(up)
-	}
-	n.endTurn()
-}
-
-// linkDown makes its end known.
-func (n *Node) linkDown(peer, reason string) {
-	n.mu.Lock()
-	if n.remotes[peer] == nil {
-		n.mu.Unlock()
-		return
-	}
-	delete(n.remotes, peer)
-	for _, j := range n.jobs {
-		delete(j.readers, peer)
-		if j.reads == peer {
-			j.reads = ""
-		}
-	}
-	n.step(&sched.PeerDown{Peer: peer, Reason: reason})
-	if why, dead := n.dead[peer]; dead {
-		delete(n.dead, peer)
-		n.step(&sched.PeerDead{Peer: peer, Reason: why})
-	}
-	n.endTurn()
-}
-
-// peerDead makes a peer's death known to the core, once its link is down.
-func (n *Node) peerDead(peer, reason string) {
-	n.mu.Lock()
-	if n.remotes[peer] != nil {
-		n.dead[peer] = reason
-	} else {
-		n.step(&sched.PeerDead{Peer: peer, Reason: reason})
-	}
-	n.endTurn()
-}
-
-// taskFrames lets what another core said happen, all of it in one hold of the
-// loop.
-func (n *Node) taskFrames(peer string, frames [][]byte) error {
-	n.mu.Lock()
-	r := n.remotes[peer]
-	n.mu.Unlock()
-	if r == nil {
-		return nil
-	}
-	evs := make([]sched.Event, 0, len(frames))
-	for _, frame := range frames {
-		k, m, body, err := r.reader.Read(frame)
-		switch {
-		case err != nil:
-			n.do(evs...)
-			return err
-		case m != nil && r.client && ofExecutor(m):
-			n.do(evs...)
-			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
-		case m != nil && r.client:
-			if m = n.heed(r, m); m != nil {
-				evs = append(evs, &sched.Received{From: peer, Msg: m})
-			}
-		case m != nil:
-			evs = append(evs, &sched.Received{From: peer, Msg: m})
-		case k == wire.KindLog:
-			n.foreignLog(peer, body)
-		case k == wire.KindReadsLogs:
-			n.readsLogs(peer, body)
-		}
-	}
-	n.doFrom(r, evs)
-	return nil
-}
-
-// doFrom lets events of a link happen unless it has ended meanwhile: what another
+// do lets events of a link happen unless it has ended meanwhile: what another
 // session said is void.
-func (n *Node) doFrom(r *remote, evs []sched.Event) {
-	n.mu.Lock()
-	if n.remotes[r.id] == r {
-		now := time.Now()
-		for _, ev := range evs {
-			n.stepAt(now, ev)
+func (r *remote) do(evs []sched.Event) {
+	r.n.turn(func() {
+		if r.n.remotes[r.id] == r {
+			now := time.Now()
+			for _, ev := range evs {
+				r.n.stepAt(now, ev)
+			}
 		}
-	}
-	n.endTurn()
-}
-
-// tagOf is the tag of a peer's processes.
-func tagOf(raw []byte) uint32 {
-	if len(raw) < 4 {
-		return 1
-	}
-	b := raw[len(raw)-4:]
-	return (uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])) | 1
+	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/libp2p/go-libp2p"
 
-	"github.com/raygo/raygo/node/host"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -35,19 +34,19 @@ type process interface {
 }
 
 // startProcess starts a worker process and gives the connection with it.
-func (n *Node) startProcess(w *worker, spec launch.Spec) (process, *ipc.Conn, error) {
-	s := n.cfg.Simulation
+func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
+	s := w.n.cfg.Simulation
 	if s == nil {
-		p, err := n.launchWorker(w.job, spec)
+		p, err := w.job.launchWorker(spec)
 		if err != nil {
 			return nil, nil, err
 		}
 		return p, ipc.NewConn(p.Conn(), 0), nil
 	}
 	ours, theirs := ipc.Pipe(0)
-	ctx, cancel := context.WithCancel(n.ctx)
+	ctx, cancel := context.WithCancel(w.n.ctx)
 	p := &simulated{cancel: cancel, conn: theirs, done: make(chan struct{})}
-	n.wg.Go(func() {
+	w.n.wg.Go(func() {
 		err := s.Worker(ctx, theirs)
 		cancel()
 		p.end(err)
@@ -97,7 +96,7 @@ func (p *simulated) Exit() launch.Exit { return p.exit }
 func (p *simulated) DrainOutput() {}
 
 // Attach serves a program over a connection inside this process, to its end.
-func (n *Node) Attach(conn *ipc.Conn) { n.wg.Go(func() { n.serve(conn) }) }
+func (n *Node) Attach(conn *ipc.Conn) { n.wg.Go(func() { n.socket.serve(conn) }) }
 
 // tier is how workers are isolated here.
 func (n *Node) tier() string {
@@ -107,19 +106,5 @@ func (n *Node) tier() string {
 	return string(n.launcher.Tier())
 }
 
-// Linked are the IDs of the peers that this one has a link with.
-func (n *Node) Linked() []string {
-	if n.mesh == nil {
-		return nil
-	}
-	return n.mesh.who.linkedPeers()
-}
-
-// wired has the host of a simulated machine use its network, with the handshake
-// of all members.
-func (m *mesh) wired(cfg host.Config) host.Config {
-	if s := m.n.cfg.Simulation; s != nil {
-		cfg.Transport = libp2p.ChainOptions(s.Transport, m.stand.Membership.Security())
-	}
-	return cfg
-}
+// Linked lists the peers that this one has a link to.
+func (n *Node) Linked() []string { return n.mesh.Linked() }

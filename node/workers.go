@@ -19,6 +19,7 @@ const stopGrace = 5 * time.Second
 
 // worker is a worker process of this peer.
 type worker struct {
+	n       *Node
 	id      sched.WorkerID
 	job     *job
 	gpus    []string
@@ -43,30 +44,31 @@ func (n *Node) startWorker(e *sched.StartWorker) {
 		n.later(&sched.WorkerFailed{Worker: e.Worker, Reason: "the peer is stopping"})
 		return
 	}
-	w := &worker{id: e.Worker, job: j, gpus: e.GPUs, memory: e.Memory, started: time.Now()}
+	w := &worker{n: n, id: e.Worker, job: j, gpus: e.GPUs, memory: e.Memory, started: time.Now()}
 	n.workers[w.id] = w
-	n.wg.Go(func() { n.runWorker(w, e.Env) })
+	n.wg.Go(func() { w.run(e.Env) })
 }
 
-func (n *Node) runWorker(w *worker, env map[string]string) {
-	program, err := n.launchable(n.ctx, w.job)
+func (w *worker) run(env map[string]string) {
+	n := w.n
+	program, err := w.job.launchable(n.ctx)
 	if err != nil {
-		n.workerFailed(w, err.Error())
+		w.failed(err.Error())
 		return
 	}
 	spec := launch.Spec{
 		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.dir,
 		Driver: w.job.env, Away: w.job.guest,
-		Name: fmt.Sprintf("worker-%d", w.id), Trusted: n.trusts(w.job),
+		Name: fmt.Sprintf("worker-%d", w.id), Trusted: w.job.trusted(),
 		Cleanup: ipc.CleanupOf(w.job.cleanup),
-		Output:  func(stderr bool, line []byte) { n.output(w, stderr, line) },
+		Output:  func(stderr bool, line []byte) { w.output(stderr, line) },
 	}
 	if len(w.job.args) > 0 {
 		spec.Name, spec.Args = w.job.args[0], w.job.args[1:]
 	}
-	process, conn, err := n.startProcess(w, spec)
+	process, conn, err := w.startProcess(spec)
 	if err != nil {
-		n.workerFailed(w, err.Error())
+		w.failed(err.Error())
 		return
 	}
 	n.mu.Lock()
@@ -78,12 +80,12 @@ func (n *Node) runWorker(w *worker, env map[string]string) {
 	}
 	p := n.newProc(conn)
 	p.pid = process.PID()
-	err = n.welcomeWorker(w, p)
+	err = w.welcome(p)
 	if err != nil {
 		process.Kill()
 		<-process.Done()
 		_ = p.conn.Close()
-		n.workerFailed(w, fmt.Sprintf("%v (%s)", err, exitText(process.Exit())))
+		w.failed(fmt.Sprintf("%v (%s)", err, exitText(process.Exit())))
 		return
 	}
 	p.serve()
@@ -106,7 +108,8 @@ func (n *Node) runWorker(w *worker, env map[string]string) {
 	n.do(gone)
 }
 
-func (n *Node) workerFailed(w *worker, reason string) {
+func (w *worker) failed(reason string) {
+	n := w.n
 	n.mu.Lock()
 	delete(n.workers, w.id)
 	wanted := !w.doomed && !n.stopped
@@ -117,15 +120,15 @@ func (n *Node) workerFailed(w *worker, reason string) {
 	n.do(&sched.WorkerFailed{Worker: w.id, Reason: reason})
 }
 
-// welcomeWorker speaks the handshake with a fresh worker.
-func (n *Node) welcomeWorker(w *worker, p *proc) error {
-	_ = p.conn.SetReadDeadline(time.Now().Add(n.cfg.WorkerStart))
+// welcome speaks the handshake with a fresh worker.
+func (w *worker) welcome(p *proc) error {
+	_ = p.conn.SetReadDeadline(time.Now().Add(w.n.cfg.WorkerStart))
 	t, b, err := p.conn.Read()
 	switch {
 	case err != nil && w.job.python != nil:
 		return fmt.Errorf("the worker did not register: %w", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?", n.cfg.WorkerStart)
+		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?", w.n.cfg.WorkerStart)
 	case err != nil:
 		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? %w", err)
 	}
@@ -141,11 +144,14 @@ func (n *Node) welcomeWorker(w *worker, p *proc) error {
 		return fmt.Errorf("the process says it is a %s", h.Role)
 	}
 	p.hello, p.role, p.worker, p.self, p.job = h, h.Role, w.id, w, w.job
-	n.mu.Lock()
-	defer n.endTurn()
-	n.nextProc++
-	p.id = raygo.ProcID(uint64(n.tag)<<32 | uint64(n.nextProc))
-	n.procs[p.id] = p
+	w.n.turn(func() { err = w.enter(p, version) })
+	return err
+}
+
+// enter registers the worker's process and welcomes it. The loop is held.
+func (w *worker) enter(p *proc, version uint16) error {
+	n := w.n
+	p.register()
 	w.proc = p
 	welcome := &ipc.Welcome{
 		Version: version, Job: w.job.id, Proc: p.id, Peer: n.id, Socket: n.cfg.Socket, ArenaSize: w.job.arenaSize,
@@ -173,19 +179,20 @@ func (n *Node) stopWorker(e *sched.StopWorker) {
 		w.leaves = true
 		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
 		w.proc.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
-		n.killAfter(w.process, ipc.CleanupOf(w.job.cleanup))
+		w.killAfter(ipc.CleanupOf(w.job.cleanup))
 	case e.Kill || w.proc == nil:
 		w.doomed = true
 		w.process.Kill()
 	default:
 		w.proc.send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeShutdown); return ipc.End(b, at) })
-		n.killAfter(w.process, stopGrace)
+		w.killAfter(stopGrace)
 	}
 }
 
 // killAfter kills a process that has not ended by itself after a while.
-func (n *Node) killAfter(p process, d time.Duration) {
-	n.wg.Go(func() {
+func (w *worker) killAfter(d time.Duration) {
+	p := w.process
+	w.n.wg.Go(func() {
 		t := time.NewTimer(d)
 		defer t.Stop()
 		select {
@@ -207,3 +214,6 @@ func exitText(x launch.Exit) string {
 	}
 	return text
 }
+
+// waits notes that the worker's task begins to wait.
+func (w *worker) waits() { w.waitsSince.Store(time.Now().UnixNano()) }

@@ -1,0 +1,107 @@
+package node
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A client may speak only about its own jobs: see member.Caller. This file enforces that.
+
+// self is this machine's user.
+func (n *Node) self() member.Caller {
+	if n.mesh == nil {
+		return member.Caller{Identity: n.id, HasKey: true}
+	}
+	return n.membership.Certificate().Caller()
+}
+
+// caller is on whose behalf a process of this machine asks: a task, whoever sent it
+// here, sees into no job.
+func (p *proc) caller() member.Caller {
+	if p.role == ipc.RoleWorker {
+		return member.Caller{}
+	}
+	return p.n.self()
+}
+
+// MayFetch decides whom bytes are served to: all peers, which run tasks, and
+// clients whose job it is.
+func (h meshHandler) MayFetch(id string, k swarm.Key) bool {
+	if h.n.mesh.RoleOf(id) == member.RolePeer {
+		return true
+	}
+	w, n := h.n.mesh.CallerAt(id), h.n
+	if !k.Object.IsZero() {
+		return w.MayUse(n.book.IdentityOf(k.Object.Job()))
+	}
+	if w.HasKey {
+		return true
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, j := range n.jobs {
+		if name := j.cid.Load(); name != nil && *name == k.CID.String() && w.MayUse(j.identity) {
+			return true
+		}
+	}
+	return false
+}
+
+// heed is what a client's message comes to. About a job that is not theirs it says
+// nothing, but that it has no part in it, for which a new owner of the job waits.
+func (r *remote) heed(m sched.Message) sched.Message {
+	if h, ok := m.(*sched.Holds); ok {
+		for _, id := range h.Objects {
+			if !r.heeds(id.Job()) {
+				return nil
+			}
+		}
+		return m
+	}
+	if id := aboutJob(m); id.IsZero() || r.heeds(id) {
+		return m
+	}
+	if m, ok := m.(*sched.Rejoin); ok {
+		return &sched.Rejoin{Job: m.Job, Epoch: m.Epoch, Unknown: true, Last: true}
+	}
+	return nil
+}
+
+func (r *remote) heeds(id raygo.JobID) bool {
+	n := r.n
+	n.mu.Lock()
+	j := n.jobs[id]
+	n.mu.Unlock()
+	return j == nil || n.mesh.CallerAt(r.id).MayUse(j.identity)
+}
+
+// aboutJob is the job that a message has to do with by which a member comes to have a
+// part in it; zero for others, which change nothing for who has none.
+func aboutJob(m sched.Message) raygo.JobID {
+	switch m := m.(type) {
+	case *sched.ProcJoined:
+		return m.Job
+	case *sched.ClassOf:
+		return m.Job
+	case *sched.Rejoin:
+		return m.Job
+	case *sched.JobTaken:
+		return m.Job
+	case *sched.NamedAs:
+		return m.Object.Job()
+	}
+	return raygo.JobID{}
+}
+
+// ofExecutor reports whether a message is one that only who runs tasks has to
+// say.
+func ofExecutor(m sched.Message) bool {
+	switch m.(type) {
+	case *sched.Bid, *sched.Done, *sched.Yielded:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,165 @@
+package node
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// dataDir is the peer's directory, locked against other peers.
+type dataDir struct {
+	path    string
+	lock    *os.File
+	private bool
+}
+
+const (
+	lockName      = "lock"
+	privatePrefix = "raygo-private-"
+)
+
+// sweepPrivate removes the directories of private peers that were killed. Those
+// of living ones are locked; what is not ours to open stays.
+func sweepPrivate(own string) {
+	dirs, err := filepath.Glob(filepath.Join(filepath.Dir(own), privatePrefix+"*"))
+	if err != nil {
+		return
+	}
+	for _, dir := range dirs {
+		f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0)
+		if err != nil {
+			continue
+		}
+		if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+			_ = os.RemoveAll(dir) // what cannot be removed is tried again by the next peer
+		}
+		_ = f.Close()
+	}
+}
+
+func openDataDir(c *Config) (*dataDir, error) {
+	d := &dataDir{path: c.DataDir, private: c.Private}
+	var err error
+	switch {
+	case c.Private && c.DataDir == "":
+		d.path, err = os.MkdirTemp("", privatePrefix)
+	case c.DataDir == "":
+		d.path, err = defaultDataDir()
+	default: // workers run elsewhere, and their directories are in it
+		d.path, err = filepath.Abs(c.DataDir)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("choose a data directory: %w", err)
+	}
+	if err := os.MkdirAll(d.path, 0o700); err != nil {
+		return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
+	}
+	if c.Socket == "" {
+		if c.Socket = ipc.DefaultSocket(); c.Private {
+			c.Socket = filepath.Join(d.path, "peer.sock")
+		}
+	}
+	name := lockName
+	if private := c.Private && c.DataDir == ""; private {
+		sweepPrivate(d.path)
+		name = ".locking" // it gets its name when it is locked, or a sweep could come between
+	}
+	d.lock, err = os.OpenFile(filepath.Join(d.path, name), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the data directory is not ours to write: %w", ErrConfig, err)
+	}
+	if err := unix.Flock(int(d.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		holder, _ := io.ReadAll(io.LimitReader(d.lock, 32))
+		_ = d.lock.Close()
+		return nil, fmt.Errorf("data directory %s is %w (process %s): stop that one, or choose another with --data-dir", d.path, ErrInUse, holder)
+	}
+	_ = d.lock.Truncate(0)
+	_, _ = d.lock.WriteAt([]byte(fmt.Sprint(os.Getpid())), 0)
+	if name != lockName {
+		if err := os.Rename(d.lock.Name(), filepath.Join(d.path, lockName)); err != nil {
+			d.close()
+			return nil, fmt.Errorf("name the data directory's lock: %w", err)
+		}
+	}
+	for _, sub := range []string{"keys", "tmp", "logs", "programs"} {
+		if err := os.MkdirAll(filepath.Join(d.path, sub), 0o700); err != nil {
+			d.close()
+			return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
+		}
+	}
+	return d, nil
+}
+
+func defaultDataDir() (string, error) {
+	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "raygo"), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("%w; set --data-dir", err)
+	}
+	return filepath.Join(home, ".local", "share", "raygo"), nil
+}
+
+// keysDir is the directory of the peer's keys in its data directory.
+const keysDir = "keys"
+
+func (d *dataDir) keys() string { return filepath.Join(d.path, keysDir) }
+
+func (d *dataDir) programs() string { return filepath.Join(d.path, "programs") }
+
+func (d *dataDir) spill(configured string) (string, error) {
+	switch configured {
+	case "off":
+		return "", nil
+	case "":
+		configured = filepath.Join(d.path, "spill")
+		if err := os.MkdirAll(configured, 0o700); err != nil {
+			return "", fmt.Errorf("%w: make the spill directory: %w", ErrConfig, err)
+		}
+	}
+	return configured, nil
+}
+
+// key reads the peer's Ed25519 key, or makes one.
+func (d *dataDir) key() (crypto.PrivKey, error) {
+	path := filepath.Join(d.keys(), "peer.key")
+	b, err := os.ReadFile(path)
+	if err == nil {
+		key, err := crypto.UnmarshalPrivateKey(b)
+		if err != nil {
+			return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: it has a new ID then, and needs a new invite if it was in a cluster", path, err)
+		}
+		return key, nil
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	if b, err = crypto.MarshalPrivateKey(key); err != nil {
+		return nil, err
+	}
+	return key, atomicfile.Write(path, b) // half a key would be a damaged one
+}
+
+func (d *dataDir) close() {
+	if d == nil {
+		return
+	}
+	if d.private {
+		_ = os.RemoveAll(d.path)
+	}
+	_ = d.lock.Close()
+}

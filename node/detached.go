@@ -1,0 +1,267 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// detachedJobs looks after the jobs that outlive their driver and their owner. It publishes who owns
+// them, finds them for programs that attach, and hands them over when this peer leaves.
+type detachedJobs struct {
+	n          *Node
+	publishing sync.Mutex // held while a record of a job's owner is put
+}
+
+// Times of attaching to a job and of giving it away.
+const (
+	attachWait  = 15 * time.Second // for a job that changes hands
+	attachRetry = 200 * time.Millisecond
+	shownLook   = 2 * time.Millisecond
+	yieldWait   = 5 * time.Second
+)
+
+// jobTook makes another peer's job one of this peer's. The loop is held.
+func (d *detachedJobs) jobTook(e *sched.JobTook) {
+	n := d.n
+	j := n.jobs[e.Job]
+	if j == nil {
+		return
+	}
+	j.of.Store(nil)
+	j.detached, j.reads = true, ""
+	n.book.JobChanged(e.Job, j.row(&sched.JobView{}))
+	n.metrics.jobsTaken.Inc()
+	n.log.Warn("took a job over", "job", e.Job, "from", e.From, "epoch", e.Epoch)
+}
+
+// jobMoved notes who owns another peer's job now. The loop is held.
+func (d *detachedJobs) jobMoved(e *sched.JobMoved) {
+	if j := d.n.jobs[e.Job]; j != nil {
+		j.of.Store(&e.Owner)
+		j.tellReads()
+	}
+}
+
+// jobGuarded has it published where a job is to be found. The loop is held.
+func (d *detachedJobs) jobGuarded(e *sched.JobGuarded) {
+	n := d.n
+	j := n.jobs[e.Job]
+	if n.mesh == nil || n.stopped || j == nil {
+		return
+	}
+	j.guarded = e
+	n.wg.Go(func() { d.publish(e.Job) })
+}
+
+// publish puts the record of a job as it is now, one at a time: the last word is
+// the one that stays, and that of a job which ended meanwhile does not.
+func (d *detachedJobs) publish(id raygo.JobID) {
+	n := d.n
+	m := n.mesh
+	d.publishing.Lock()
+	defer d.publishing.Unlock()
+	now := func() *sched.JobGuarded {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if j := n.jobs[id]; j != nil && j.owner() == "" {
+			return j.guarded
+		}
+		return nil
+	}
+	e := now()
+	if e == nil {
+		return
+	}
+	r := dht.OwnerRecord{Job: id, Epoch: uint64(e.Epoch), Peer: n.membership.Certificate().Peer}
+	for _, g := range e.Guardians {
+		if p, err := peer.Decode(g); err == nil {
+			r.Guardians = append(r.Guardians, p)
+		}
+	}
+	if err := m.DHT.PutOwner(n.ctx, r); err != nil && n.ctx.Err() == nil {
+		n.log.Warn("publish where a job is", "job", id, "err", err)
+	}
+	if now() == nil {
+		m.DHT.DropOwner(id)
+	}
+}
+
+// show makes a detached job of this peer known to another, where a program
+// attaches to it. A job of which it has only heard may be found in a while.
+func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, error) {
+	n := d.n
+	a := &wire.ShowAnswer{}
+	var err error
+	n.turn(func() {
+		j := n.jobs[id]
+		switch {
+		case j == nil || j.ended:
+			if n.book.Job(id) != nil {
+				err = raygo.Fail(raygo.CodeJobEnded, "job %s is over", id)
+			}
+		case j.owner() != "":
+			a.Heard = true
+		case !j.detached:
+			err = notDetached(id)
+		case !n.mesh.CallerAt(peer).MayUse(j.identity):
+			err = inspect.NotYours(id, j.identity)
+		default:
+			a.Shown = true
+			n.step(&sched.JobShown{Job: id, Peer: peer})
+		}
+	})
+	return a, err
+}
+
+func notDetached(id raygo.JobID) *raygo.Failure {
+	return raygo.Fail(raygo.CodeRefused, "job %s is not detached: only its own driver may use it", id)
+}
+
+// jobToAttach finds the job that a driver goes on with, wherever it is.
+func (d *detachedJobs) jobToAttach(h *ipc.Hello) (*job, error) {
+	id, err := raygo.ParseJobID(h.Attach)
+	if err != nil {
+		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+	}
+	ctx, cancel := context.WithTimeout(d.n.ctx, attachWait)
+	defer cancel()
+	j, err := d.jobHere(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if diff := registryDiff(j.functions, h.Functions); diff != "" {
+		return nil, raygo.Fail(raygo.CodeRefused, "this program is not the job's: %s", diff)
+	}
+	return j, nil
+}
+
+// jobHere is a detached job that this peer owns, or that its owner has made known
+// here. One that changes hands is waited for.
+func (d *detachedJobs) jobHere(ctx context.Context, id raygo.JobID) (*job, error) {
+	n := d.n
+	for {
+		n.mu.Lock()
+		j := n.jobs[id]
+		n.mu.Unlock()
+		if j != nil && j.owner() == "" {
+			if !j.detached {
+				return nil, notDetached(id)
+			}
+			return j, n.book.MayUse(n.self(), id)
+		}
+		again, err := d.seekJob(ctx, id, j)
+		if err == nil {
+			if j, err = d.jobShown(ctx, id); err == nil {
+				return j, nil
+			}
+		}
+		if !again {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(attachRetry):
+		}
+	}
+}
+
+// seekJob asks the owner of a job to make it known here. It reports whether it is
+// worth trying again: somebody has heard of the job.
+func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) (again bool, err error) {
+	n := d.n
+	none := raygo.Fail(raygo.CodeRefused, "there is no job %s on this peer or on others that it knows of; list jobs shows those there are", id)
+	if r := n.book.Job(id); r != nil {
+		none = raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s: %s", id, r.State, cmp.Or(r.Reason, "its driver returned"))
+	}
+	if n.mesh == nil {
+		return false, none
+	}
+	var owners []string
+	if known != nil {
+		owners, again = append(owners, known.owner()), true
+	}
+	if r, err := n.mesh.DHT.Owner(ctx, id); err == nil {
+		owners, again = append(owners, r.Peer.String()), true
+	}
+	owners = append(owners, n.mesh.Linked()...)
+	for _, p := range owners {
+		if !n.mesh.IsLinked(p) {
+			continue
+		}
+		var a wire.ShowAnswer
+		var f *raygo.Failure
+		err := n.mesh.Ask(ctx, p, wire.OpShow, &wire.ShowAsk{Job: id}, &a)
+		again = again || a.Heard
+		switch {
+		case a.Shown:
+			return true, nil
+		case errors.As(err, &f) && (f.Code == raygo.CodeRefused || f.Code == raygo.CodeNotYours):
+			return false, f
+		case errors.As(err, &f) && f.Code == raygo.CodeJobEnded:
+			none = f // unless another one has it: it may have changed hands
+		}
+	}
+	return again, none
+}
+
+// jobShown waits until the core knows a job that its owner makes known.
+func (d *detachedJobs) jobShown(ctx context.Context, id raygo.JobID) (*job, error) {
+	ctx, cancel := context.WithTimeout(ctx, mesh.AskWait)
+	defer cancel()
+	for {
+		d.n.mu.Lock()
+		j := d.n.jobs[id]
+		d.n.mu.Unlock()
+		if j != nil && !j.ended {
+			return j, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("job %s was not made known here: %w", id, ctx.Err())
+		case <-time.After(shownLook):
+		}
+	}
+}
+
+// yieldJobs gives the jobs that outlive this peer away, and waits a little until
+// others have them.
+func (d *detachedJobs) yieldJobs(ctx context.Context) {
+	n := d.n
+	ctx, cancel := context.WithTimeout(ctx, yieldWait)
+	defer cancel()
+	n.do(&sched.HandOver{})
+	for {
+		left := 0
+		n.mu.Lock()
+		for id, j := range n.jobs {
+			if j.owner() == "" && n.core.HasHeir(id) {
+				left++
+			}
+		}
+		n.mu.Unlock()
+		if left == 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			n.log.Warn("jobs that were given away have not been taken: their guardians will find this peer dead", "jobs", left)
+			return
+		case <-time.After(soleEvery):
+		}
+	}
+}

@@ -1,0 +1,215 @@
+package node
+
+import (
+	"cmp"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// carry does what the core decided. Nothing here blocks; the loop is held.
+func (n *Node) carry(e sched.Effect) {
+	switch e := e.(type) {
+	case *sched.Execute:
+		n.execute(e)
+	case *sched.Notify:
+		n.notify(e)
+	case *sched.Send:
+		n.sendTo(e)
+	case *sched.Ended:
+		n.ended(e)
+	case *sched.Limits:
+		if p := n.procs[e.Proc]; p != nil {
+			p.halted.Store(e.Halt)
+			p.send(func(b []byte) []byte { return ipc.AppendLimits(b, ipc.Limits{Halt: e.Halt, Inline: e.Inline}) })
+		}
+	case *sched.Delete:
+		n.store.Delete(e.Object)
+		n.mesh.Withdraw(e.Object)
+	case *sched.StreamState:
+		n.streamState(e)
+	case *sched.Credit:
+		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
+			w.proc.send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
+		}
+	case *sched.Fetch:
+		n.fetcher.Arguments(e)
+	case *sched.Unpin:
+		n.fetcher.Unpin(e)
+	case *sched.Resume:
+		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
+			if since := w.waitsSince.Swap(0); since != 0 && !w.quiet.Load() {
+				n.book.Waited(e.Task, w.proc.pid, since)
+			}
+		}
+		n.workers[e.Worker].mark(ipc.TypeResume, ipc.Mark{Task: e.Task, Award: e.Award})
+	case *sched.Stop:
+		n.workers[e.Worker].mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
+	case *sched.Recall:
+		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
+			w.proc.send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeRecall); return ipc.End(b, at) })
+		}
+	default:
+		n.carryRare(e)
+	}
+}
+
+func (n *Node) carryRare(e sched.Effect) {
+	switch e := e.(type) {
+	case *sched.StartWorker:
+		n.startWorker(e)
+	case *sched.StopWorker:
+		n.stopWorker(e)
+	case *sched.Memo:
+		n.memoLookup(e)
+	case *sched.MemoKeep:
+		n.memos.Keep(e.Task, e.Value)
+	case *sched.Cancelled:
+		n.cancelled(e)
+	case *sched.Warn:
+		n.warn(e.Job, e.Text, e.Hint)
+	case *sched.OOMKill:
+		if e.Worker == 0 {
+			n.log.Debug("short of memory, and no task runs", "why", e.Reason)
+			return
+		}
+		n.log.Warn("killed for memory", "worker", e.Worker, "task", e.Task, "function", e.Function, "why", e.Reason)
+	case *sched.JobDone:
+		n.jobDone(e)
+	case *sched.JobOpened:
+		n.jobOpened(e)
+	case *sched.ClassKnown:
+		n.classKnown(e)
+	case *sched.CopyHere:
+		n.fetcher.CopyHere(e)
+	case *sched.JobTook:
+		n.detached.jobTook(e)
+	case *sched.JobMoved:
+		n.detached.jobMoved(e)
+	case *sched.JobGuarded:
+		n.detached.jobGuarded(e)
+	}
+}
+
+// mark tells a worker about one of its tasks, unless the worker is gone (nil).
+func (w *worker) mark(t ipc.Type, m ipc.Mark) {
+	if w != nil && w.proc != nil {
+		w.proc.send(func(b []byte) []byte { return ipc.AppendMark(b, t, m) })
+	}
+}
+
+func (n *Node) cancelled(e *sched.Cancelled) {
+	if e.Proc == 0 {
+		if ch := n.commands[e.Request]; ch != nil {
+			delete(n.commands, e.Request)
+			ch <- e.Outcome // buffered by its maker
+		}
+		return
+	}
+	if p := n.procs[e.Proc]; p != nil {
+		p.send(func(b []byte) []byte { return ipc.AppendCancelled(b, e.Request, ipc.CancelOutcome(e.Outcome)) })
+	}
+}
+
+// execute sends a task to its worker, with the class if the worker is new to it.
+func (n *Node) execute(e *sched.Execute) {
+	w := n.workers[e.Worker]
+	if w == nil || w.proc == nil {
+		return
+	}
+	p := w.proc
+	cl := n.classes[e.Class]
+	if cl != nil && cl.Def.Options.NoEvents != w.quiet.Load() {
+		w.quiet.Store(cl.Def.Options.NoEvents)
+	}
+	if cl != nil && !p.sent[e.Class] {
+		p.sent[e.Class] = true
+		p.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, uint32(e.Class), &cl.Def) })
+	}
+	x := ipc.Execute{Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args}}
+	if len(e.Values) > 0 {
+		x.Values = make([]ipc.Resolved, len(e.Values))
+		pinned := n.fetcher.Extents(e.Task)
+		for i := range e.Values {
+			r := &e.Values[i]
+			x.Values[i] = ipc.Resolved{ID: r.ID, Value: valueOf(&r.Value)}
+			if r.Value.Kind == sched.Stored && pinned != nil {
+				x.Values[i].Value = storedAt(&r.Value, pinned[r.Value.Store])
+			}
+		}
+	}
+	p.send(func(b []byte) []byte {
+		if e.Stream && (e.From > 0 || e.Taken > 0) {
+			b = ipc.AppendStreamState(b, &ipc.StreamState{Task: e.Task, Produced: e.From})
+			b = ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.Taken)
+		}
+		return ipc.AppendExecute(b, &x)
+	})
+}
+
+// valueOf is a value as the protocol carries it. Stored bytes are Elsewhere until
+// they are pinned for the reader.
+func valueOf(v *sched.Value) ipc.Value {
+	switch v.Kind {
+	case sched.Inline:
+		return ipc.Value{Kind: ipc.ValueInline, Format: ipc.Format(v.Format), Bytes: v.Bytes}
+	case sched.Failed:
+		if v.Bytes == nil && v.Failure != nil {
+			v.Bytes = ipc.Marshal(v.Failure)
+		}
+		return ipc.Value{Kind: ipc.ValueFailed, Code: v.Code, Bytes: v.Bytes}
+	case sched.Composite:
+		return ipc.Value{Kind: ipc.ValueComposite, Parts: v.Parts}
+	default:
+		return ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(v.Format), Size: v.Size}
+	}
+}
+
+func storedAt(v *sched.Value, x objects.Extent) ipc.Value {
+	return ipc.Value{Kind: ipc.ValueStored, Format: ipc.Format(v.Format), ID: v.Store, Offset: x.Offset, Size: v.Size}
+}
+
+func (n *Node) ended(e *sched.Ended) {
+	if e.Peer == "" {
+		n.endedHere++
+		if e.State == raygo.Failed {
+			n.failedHere++
+		}
+	}
+	cl := n.classes[e.Class]
+	n.book.Ended(e, cl)
+	if n.spans != nil && cl != nil {
+		n.spans.Attempt(e, cl)
+	}
+}
+
+// memoLookup answers whether the result of a call is known. Hashing stored
+// arguments can take its time and is done aside. The loop is held.
+func (n *Node) memoLookup(e *sched.Memo) {
+	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
+	answer := &sched.MemoAnswer{Task: e.Task, Award: e.Award}
+	if cl == nil || j == nil {
+		n.later(answer)
+		return
+	}
+	args, err := ipc.ParseArgs(e.Args)
+	if err != nil || len(args.Nested) > 0 {
+		n.later(answer) // a ref inside has no content yet
+		return
+	}
+	n.wg.Go(func() {
+		call := memo.Call{Identity: j.identity, Class: &cl.Def, Args: args.List, Values: e.Values}
+		call.Program = cmp.Or(j.programName(n.ctx), j.id.String()) // without a CID no other job shares results
+		key, ok := call.Key(n.ctx, n.store)
+		exists := func(id raygo.ObjectID) bool { _, ok := n.core.Object(id); return ok }
+		n.turn(func() {
+			if ok {
+				answer.Value = n.memos.Find(e.Task, key, exists)
+			}
+			n.step(answer)
+		})
+	})
+}

@@ -1,0 +1,228 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched"
+)
+
+// Arguments brings a task's stored arguments into memory, all or none. The loop is held.
+func (f *Fetcher) Arguments(e *sched.Fetch) {
+	args := &arguments{award: e.Award, ids: e.Objects}
+	f.fetches[e.Task] = args
+	if xs, ok := f.Store.TryPin(e.Objects); ok {
+		args.pinned(xs)
+		f.Loop.Later(&sched.ArgsReady{Task: e.Task, Award: e.Award})
+		return
+	}
+	ctx, cancel := context.WithCancel(f.ctx)
+	args.cancel = cancel
+	order := *e
+	f.Loop.Go(func() { f.lendCPU(ctx, &order) })
+	f.Loop.Go(func() {
+		defer cancel()
+		xs, absent, err := f.bringArgs(ctx, &order)
+		f.Loop.Turn(func() {
+			switch {
+			case f.fetches[order.Task] != args: // withdrawn meanwhile
+				if err == nil {
+					f.Store.Unpin(order.Objects...)
+				}
+			case err != nil:
+				delete(f.fetches, order.Task)
+				f.Loop.Step(f.argsFailed(&order, absent, err))
+			default:
+				args.cancel = nil
+				args.pinned(xs)
+				f.Loop.Step(&sched.ArgsReady{Task: order.Task, Award: order.Award})
+			}
+		})
+	})
+}
+
+// absent is an argument that could not be brought.
+type absent struct {
+	id  raygo.ObjectID
+	src *sched.Source // nil if the core thought that it was here
+	err error
+}
+
+// argsFailed is what the core is told of them. The loop is held.
+func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.ArgsFailed {
+	failed := &sched.ArgsFailed{Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err)}
+	for _, a := range gone {
+		denied := f.DeniedBy(a.id, a.src, a.err)
+		if len(denied) == 0 {
+			denied = []string{""}
+		}
+		for _, p := range denied {
+			failed.Missing, failed.Denied = append(failed.Missing, a.id), append(failed.Denied, p)
+		}
+	}
+	return failed
+}
+
+// bringArgs pins a task's arguments. What is not here is brought and pinned one by one,
+// since the store may drop a copy at any time. Tasks that have half of theirs could wait
+// for each other's room for ever, so those under way together have half of the store at
+// most, or there is one of them.
+func (f *Fetcher) bringArgs(ctx context.Context, e *sched.Fetch) ([]objects.Extent, []absent, error) {
+	xs, err := f.pin(ctx, e.Objects)
+	if !errors.Is(err, objects.ErrNotFound) {
+		return xs, nil, err
+	}
+	size := min(f.sizeOf(e), f.gatherMost)
+	if !f.gathering.TryAcquire(size) {
+		f.do(&sched.ArgsWait{Task: e.Task, Award: e.Award})
+		if err := f.gathering.Acquire(ctx, size); err != nil {
+			return nil, nil, err
+		}
+	}
+	defer f.gathering.Release(size)
+	var pinned []raygo.ObjectID
+	defer func() { f.Store.Unpin(pinned...) }()
+	for {
+		got, gone, err := f.bringAbsent(ctx, e)
+		pinned = append(pinned, got...)
+		if err != nil {
+			return nil, gone, err
+		}
+		// One that was here may have been dropped meanwhile. Each turn pins one more.
+		xs, err := f.pin(ctx, e.Objects)
+		if !errors.Is(err, objects.ErrNotFound) {
+			return xs, nil, err
+		}
+	}
+}
+
+// sizeOf is what a task's arguments take of the store.
+func (f *Fetcher) sizeOf(e *sched.Fetch) int64 {
+	var size uint64
+	for _, id := range e.Objects {
+		if src := sourceOf(e.Sources, id); src != nil {
+			size += src.Size
+		} else if info, ok := f.Store.Info(id); ok {
+			size += info.Size
+		}
+	}
+	return int64(size)
+}
+
+// bringAbsent brings and pins what is not here, all at the same time.
+func (f *Fetcher) bringAbsent(ctx context.Context, e *sched.Fetch) (got []raygo.ObjectID, gone []absent, err error) {
+	var mu sync.Mutex // guards the results
+	var wg sync.WaitGroup
+	seen := map[raygo.ObjectID]bool{}
+	for _, id := range e.Objects {
+		if _, ok := f.Store.Info(id); ok || seen[id] {
+			continue
+		}
+		seen[id] = true
+		wg.Go(func() {
+			a := absent{id: id, src: sourceOf(e.Sources, id), err: objects.ErrNotFound}
+			if a.src != nil {
+				a.err = f.bring(ctx, a.src, swarm.ForArguments, true)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if a.err == nil {
+				got = append(got, id)
+				return
+			}
+			err = fmt.Errorf("object %s: %w", id, a.err)
+			if !NoRoom(a.err) {
+				gone = append(gone, a)
+			}
+		})
+	}
+	wg.Wait()
+	return got, gone, err
+}
+
+func sourceOf(all []sched.Source, id raygo.ObjectID) *sched.Source {
+	for i := range all {
+		if all[i].Object == id {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// arguments is the bytes of a task's arguments on their way or here.
+type arguments struct {
+	award   uint32
+	extents map[raygo.ObjectID]objects.Extent
+	cancel  context.CancelFunc // while they are on their way
+	ids     []raygo.ObjectID
+}
+
+func (args *arguments) pinned(xs []objects.Extent) {
+	args.extents = make(map[raygo.ObjectID]objects.Extent, len(xs))
+	for i, id := range args.ids {
+		args.extents[id] = xs[i]
+	}
+}
+
+// Unpin releases a task's arguments, or stops bringing them. The loop is held.
+func (f *Fetcher) Unpin(e *sched.Unpin) {
+	args := f.fetches[e.Task]
+	if args == nil || args.award != e.Award {
+		return
+	}
+	delete(f.fetches, e.Task)
+	switch {
+	case args.extents != nil:
+		f.Store.Unpin(args.ids...)
+	case args.cancel != nil:
+		args.cancel()
+	}
+}
+
+// roomLook is how often it is looked whether arguments that are being brought wait
+// for room.
+const roomLook = 20 * time.Millisecond
+
+// lendCPU tells the core if the arguments of a task wait for room: the task needs no
+// CPU then.
+func (f *Fetcher) lendCPU(ctx context.Context, e *sched.Fetch) {
+	tick := time.NewTicker(roomLook)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if f.Store.Waits(e.Task.Job()) {
+			f.do(&sched.ArgsWait{Task: e.Task, Award: e.Award})
+			return
+		}
+	}
+}
+
+// Extents says where a task's pinned arguments lie in the arena. The loop is held.
+func (f *Fetcher) Extents(task raygo.TaskID) map[raygo.ObjectID]objects.Extent {
+	if args := f.fetches[task]; args != nil {
+		return args.extents
+	}
+	return nil
+}
+
+// EndJob stops bringing the arguments of a job's tasks. The loop is held.
+func (f *Fetcher) EndJob(id raygo.JobID) {
+	for t, args := range f.fetches {
+		if t.Job() == id {
+			delete(f.fetches, t)
+			if args.cancel != nil {
+				args.cancel()
+			}
+		}
+	}
+}

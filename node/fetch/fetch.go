@@ -1,0 +1,65 @@
+// Package fetch owns getting stored objects into this peer's memory: a task's arguments, a value
+// that a program asked for, a copy that the owner wants here. It reads them back from disk or brings
+// them from their holders, and tells the core how that ended.
+//
+// A task's arguments are pinned all together or not at all, so no two tasks evict each other's by
+// turns. The core, not this package, decides what happens when no holder has an object.
+package fetch
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+)
+
+// Loop is the peer's loop, through which the core is reached.
+type Loop interface {
+	// Turn runs f with the loop held.
+	Turn(f func())
+	// Step gives the core an event, inside Turn.
+	Step(sched.Event)
+	// Later is Step while an effect is being carried out: the event follows the current one.
+	Later(sched.Event)
+	// Go starts a goroutine that the peer waits for when it stops.
+	Go(f func())
+}
+
+// Config is what a Fetcher works with.
+type Config struct {
+	Self  string // this peer's ID
+	Store *objects.Store
+	Mesh  *mesh.Mesh // nil for a peer that works alone
+	Loop  Loop
+	// Brought is told of each object that came from another peer.
+	Brought func(id raygo.ObjectID, bytes uint64, since time.Time)
+	Logger  *slog.Logger
+}
+
+// Fetcher gets objects for one peer.
+type Fetcher struct {
+	Config
+	ctx context.Context
+
+	gathering  *semaphore.Weighted // bytes of arguments that are pinned one by one
+	gatherMost int64               // its size
+
+	fetches map[raygo.TaskID]*arguments // the loop guards it
+}
+
+// New returns a Fetcher whose transfers end with ctx.
+func New(ctx context.Context, cfg Config) *Fetcher {
+	half := cfg.Store.Usage().Limit / 2
+	return &Fetcher{
+		Config: cfg, ctx: ctx, gathering: semaphore.NewWeighted(half), gatherMost: half,
+		fetches: map[raygo.TaskID]*arguments{},
+	}
+}
+
+func (f *Fetcher) do(ev sched.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }

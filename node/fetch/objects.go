@@ -1,0 +1,195 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched"
+)
+
+// errNoHolder is what bringing an object fails with when nobody has it.
+var errNoHolder = errors.New("no peer that can be reached has it")
+
+// bring fetches an object of which others have the bytes, unless it is here.
+func (f *Fetcher) bring(ctx context.Context, src *sched.Source, p swarm.Priority, pin bool) error {
+	if f.Mesh == nil {
+		return errNoHolder
+	}
+	name := cid.Undef
+	if src.CID != "" {
+		name, _ = cid.Decode(src.CID) // what is no CID is none
+	}
+	want := swarm.Want{
+		Object: src.Object, CID: name, Size: src.Size, Priority: p, Pin: pin,
+		Holders: func() []string { return f.Mesh.Alive(src.Holders) },
+	}
+	if len(src.Holders) > 0 {
+		want.Maker = src.Holders[0]
+	}
+	if name.Defined() {
+		want.Find = func(ctx context.Context) []string { return f.Mesh.Providers(ctx, name) }
+	}
+	began := time.Now()
+	got, err := f.Mesh.Swarm.Fetch(ctx, want)
+	if err != nil {
+		return err
+	}
+	if !got.Present {
+		f.Brought(src.Object, src.Size, began)
+	}
+	f.tellWhether(src.Object)
+	if !got.Present {
+		f.Mesh.Provide(src.Object, got.CID)
+	}
+	return nil
+}
+
+// tellWhether tells the core whether objects are here, as it is at this moment. The store
+// brings and drops them without the loop, and news of that comes late and in no order:
+// with the last of it the core knows what is true.
+func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
+	f.Loop.Turn(func() {
+		for _, id := range ids {
+			if _, ok := f.Store.Info(id); ok {
+				f.Loop.Step(&sched.Copied{Object: id})
+			} else {
+				f.Loop.Step(&sched.Evicted{Object: id})
+			}
+		}
+	})
+}
+
+// NoRoom reports whether an object could be had but not be taken. Whatever else keeps
+// one from here is for the core to judge, which knows who may have it and how it is made.
+func NoRoom(err error) bool {
+	return errors.Is(err, objects.ErrStoreFull) || errors.Is(err, objects.ErrOutOfDisk) || errors.Is(err, objects.ErrTooLarge)
+}
+
+// DeniedBy is who says that he does not have an object which could not be brought. The
+// loop is held.
+func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *sched.Source, err error) (names []string) {
+	var gone *swarm.GoneError
+	if src != nil && errors.As(err, &gone) {
+		names = slices.DeleteFunc(slices.Clone(gone.Denied), func(p string) bool { return !slices.Contains(src.Holders, p) })
+	}
+	if _, ok := f.Store.Info(id); !ok {
+		names = append(names, f.Self)
+	}
+	return names
+}
+
+// pin pins objects that are here. What is damaged on disk is not: others may have it, or
+// it is made again.
+func (f *Fetcher) pin(ctx context.Context, ids []raygo.ObjectID) ([]objects.Extent, error) {
+	for {
+		xs, err := f.Store.Pin(ctx, ids)
+		var bad *objects.RestoreError
+		if !errors.As(err, &bad) || !errors.Is(err, objects.ErrCorrupt) {
+			return xs, err
+		}
+		f.Store.Delete(bad.Object)
+	}
+}
+
+// Pin pins a stored object, bringing it if it is not here. src may be nil.
+func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *sched.Source) (objects.Extent, error) {
+	ids := []raygo.ObjectID{id}
+	xs, err := f.pin(ctx, ids)
+	if errors.Is(err, objects.ErrNotFound) && src != nil {
+		if err = f.bring(ctx, src, swarm.ForGet, true); err == nil {
+			xs, err = f.Store.Pin(ctx, ids)
+			f.Store.Unpin(ids...)
+		}
+	}
+	if err != nil {
+		return objects.Extent{}, err
+	}
+	return xs[0], nil
+}
+
+// CopyHere has a copy here that is not dropped when memory is short, made behind
+// everything else if there is none. The loop is held.
+func (f *Fetcher) CopyHere(e *sched.CopyHere) {
+	src := e.Source
+	if f.Store.Keep(src.Object) {
+		f.Loop.Later(&sched.Copied{Object: src.Object})
+		return
+	}
+	f.Loop.Go(func() {
+		wait := copyRetry
+		for try := 1; ; try++ {
+			err := f.bring(f.ctx, &src, swarm.ForCopy, true)
+			if err == nil {
+				f.Store.Keep(src.Object)
+				f.Store.Unpin(src.Object)
+				return
+			}
+			if f.ctx.Err() != nil {
+				return
+			}
+			f.Logger.Warn("keep a copy of an object", "object", src.Object, "holders", src.Holders, "try", try, "err", err)
+			if try == copyTries {
+				f.tellWhether(src.Object) // whoever wants it here asks another peer
+				return
+			}
+			select {
+			case <-time.After(wait):
+				wait *= 2
+			case <-f.ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// A copy is tried so often, with pauses that double: a peer that leaves waits
+// for it.
+const (
+	copyTries = 6
+	copyRetry = 250 * time.Millisecond
+)
+
+// Evicted tells the core of copies that the store dropped.
+func (f *Fetcher) Evicted(ids []raygo.ObjectID) {
+	for _, id := range ids {
+		f.Mesh.Withdraw(id)
+	}
+	f.tellWhether(ids...)
+}
+
+// Named tells the core the CID of a value made here, and others that it is here.
+func (f *Fetcher) Named(id raygo.ObjectID, c cid.Cid) {
+	if f.Mesh == nil || !f.Mesh.Joined() {
+		return
+	}
+	f.do(&sched.Named{Object: id, CID: c.String()})
+	f.Mesh.Provide(id, c)
+}
+
+func storeCode(err error) raygo.Code {
+	switch {
+	case errors.Is(err, objects.ErrOutOfDisk):
+		return raygo.CodeOutOfDisk
+	case errors.Is(err, objects.ErrStoreFull), errors.Is(err, objects.ErrTooLarge):
+		return raygo.CodeStoreFull
+	case errors.Is(err, objects.ErrNotFound):
+		return raygo.CodeObjectFreed
+	default:
+		return raygo.CodeObjectLost
+	}
+}
+
+// Failure turns an error of the store into what a program is told; what is a verb.
+func Failure(what string, id raygo.ObjectID, err error) *raygo.Failure {
+	if id.IsZero() {
+		return raygo.Fail(storeCode(err), "%s this task: %v", what, err)
+	}
+	return raygo.Fail(storeCode(err), "%s object %s: %v", what, id, err)
+}

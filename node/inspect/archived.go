@@ -1,0 +1,181 @@
+package inspect
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// What was asked of a job that ended before this peer was started is found in the archive.
+// It is read into a book of its own, and that is asked as this peer's own would be: the
+// same code tells of what runs and of what ran long ago. The job's owner was told all that
+// its tasks did anywhere, so it answers alone.
+
+// keptBook is how long a book that was filled is kept for the next question.
+const keptBook = time.Minute
+
+// lookback is the last job that was looked at.
+type lookback struct {
+	mu   sync.Mutex // guards all below; held while a book is filled
+	job  raygo.JobID
+	past *Inspector
+	end  *time.Timer
+}
+
+// askedOf is the job that a question is about alone, zero for none: one whose answer can
+// be read from an archive.
+func askedOf(q *ipc.Query) raygo.JobID {
+	switch q.Op {
+	case ipc.QueryTask, ipc.QueryExplain, ipc.QueryFunctions, ipc.QueryStream:
+		if len(q.ID) >= 2*jobSize { // the beginning of a task's ID is its job's
+			id, _ := raygo.ParseJobID(q.ID[:2*jobSize]) // what is none has no archive either
+			return id
+		}
+	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline:
+		for _, f := range q.Filters {
+			if text, ok := strings.CutPrefix(f, "job_id="); ok && (q.Op != ipc.QuerySummary || q.ID != "objects") {
+				id, _ := raygo.ParseJobID(text)
+				return id
+			}
+		}
+	}
+	return raygo.JobID{}
+}
+
+// isPast reports whether a job of this peer ended before it was started.
+func (in *Inspector) isPast(id raygo.JobID) bool {
+	r := in.book.Job(id)
+	return r != nil && r.Past
+}
+
+// knowsJob reports whether a job runs here, or ended here lately.
+func (in *Inspector) knowsJob(id raygo.JobID) bool {
+	in.state.Lock()
+	defer in.state.Unlock()
+	_, runs := in.state.Jobs()[id]
+	return runs || in.book.Job(id) != nil
+}
+
+// lookBack is what a question is put to, and how: to this peer as it is, or to what it has of
+// the job in its archive. A stream of that is of all its time if the question does not say.
+func (in *Inspector) lookBack(q *ipc.Query) (*Inspector, *ipc.Query, error) {
+	id := askedOf(q)
+	if id.IsZero() || !in.isPast(id) {
+		return in, q, nil
+	}
+	if row := in.book.Job(id); q.Op == ipc.QueryStream && q.To.IsZero() && row != nil {
+		all := *q
+		all.To = row.Ended
+		if !q.From.Before(all.To) || q.From.IsZero() {
+			all.From = row.Started
+		}
+		q = &all
+	}
+	past, err := in.pastOf(id)
+	return past, q, err
+}
+
+// pastOf is a peer that knows one job that is over, and nothing else.
+func (in *Inspector) pastOf(id raygo.JobID) (*Inspector, error) {
+	l := &in.lookback
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.past != nil && l.job == id {
+		l.end.Reset(keptBook)
+		return l.past, nil
+	}
+	b := NewBook(in.book.attempts.limit)
+	missing, err := in.past.fill(b, id, func(*archive.Attempt) {})
+	if err != nil {
+		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
+	}
+	counts, err := in.past.archive.Counts(id)
+	if err != nil {
+		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
+	}
+	if len(counts) > 0 { // they are of all, and not every attempt may be there
+		b.tallies = tallies{}
+		b.recall(id, in.id, counts)
+	}
+	b.missing = missing
+	row := in.book.Job(id)
+	b.Belongs(id, row.BelongsTo)
+	b.Left(id)
+	l.job, l.past = id, &Inspector{
+		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b, core: sched.New(sched.Config{Self: in.id}), looksBack: true,
+	}
+	if l.end != nil {
+		l.end.Stop()
+	}
+	l.end = time.AfterFunc(keptBook, in.forgetPast)
+	return l.past, nil
+}
+
+func (in *Inspector) forgetPast() {
+	in.lookback.mu.Lock()
+	defer in.lookback.mu.Unlock()
+	in.lookback.past = nil
+}
+
+// ended is the State of a job that is over: nothing runs.
+type ended struct{ sync.Mutex }
+
+func (*ended) Class(sched.ClassID) *Class               { return nil }
+func (*ended) Worker(sched.WorkerID) (Worker, bool)     { return Worker{}, false }
+func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
+func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
+func (*ended) Linked() map[string]bool                  { return nil }
+
+// unfinished is what this peer's jobs have not ended. Tasks that just began are only counted.
+func (in *Inspector) unfinished() *archive.Running {
+	r := &archive.Running{Time: time.Now(), Jobs: map[string]archive.Unfinished{}}
+	in.state.Lock()
+	defer in.state.Unlock()
+	own := in.state.Jobs()
+	for _, k := range in.core.Census(r.Time) {
+		cl := in.state.Class(k.Class)
+		if cl == nil || cl.Def.Options.NoEvents || !own[cl.Job] {
+			continue
+		}
+		u := r.Jobs[cl.Job.String()]
+		if u.Tasks == nil {
+			u.Tasks = map[string]int{}
+			r.Jobs[cl.Job.String()] = u
+		}
+		for _, tasks := range k.States {
+			u.Tasks[k.Function] += tasks
+		}
+		for _, tasks := range k.Away {
+			u.Tasks[k.Function] += tasks
+		}
+	}
+	begun := 0
+	in.core.Placed(func(v *sched.TaskView) {
+		if v.Given.IsZero() || v.NoEvents || r.Time.Sub(v.Given) < pastEvery || begun == maxBegun {
+			return
+		}
+		id := v.Job.String()
+		u, own := r.Jobs[id]
+		if !own {
+			return
+		}
+		begun++
+		u.Tasks[v.Function]--
+		u.Begun = append(u.Begun, archive.Attempt{
+			Task: v.ID, Parent: v.Parent, Class: &archive.Class{Function: v.Function, Resources: in.state.Class(v.Class).Demand}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
+			State: raygo.Failed, Created: nanos(v.Created), Started: nanos(v.Given),
+		})
+		r.Jobs[id] = u
+	})
+	in.book.mu.Lock()
+	defer in.book.mu.Unlock()
+	r.Peers = maps.Clone(in.book.runs)
+	return r
+}

@@ -1,0 +1,291 @@
+package inspect
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// What the tasks of this peer's jobs did, here and elsewhere, is written to an archive, so
+// that it can be looked at after a restart and when the peers that ran them are gone. The
+// book is the queue: one goroutine copies what is new in it. No task waits for that. If
+// more ends than can be written the book forgets the oldest, and the archive is told how
+// many attempts it missed.
+
+const (
+	pastEvery = time.Second
+	pastPart  = historyPart // attempts that are copied at once: few enough to stay in the processor's cache
+)
+
+// jobSize is how many bytes of a task's ID are its job's.
+const jobSize = len(raygo.JobID{})
+
+// archiver is what one goroutine needs to write the archive. Once that runs it owns all of it
+// but the archive, which others read.
+type archiver struct {
+	book    *Book
+	log     *slog.Logger
+	running func() *archive.Running
+
+	archive archive.Archive
+	missed  prometheus.Counter
+	written int // attempts of the book that were looked at
+	jobs    map[raygo.JobID]*keeping
+	records []record          // room for those that are copied
+	ended   []archive.Attempt // and for what the archive is given
+	failed  bool              // the last write did, which is said once
+}
+
+// keeping is a job that runs.
+type keeping struct {
+	told    int // attempts that the archive has
+	classes map[*Class]*archive.Class
+}
+
+// openArchiver opens the archive and enters its jobs into the book.
+func openArchiver(cfg *Config, running func() *archive.Running) (*archiver, error) {
+	files, err := archive.Open(cfg.HistoryDir, cfg.HistorySize)
+	if err != nil {
+		return nil, err
+	}
+	p := &archiver{book: cfg.Book, log: cfg.Logger, running: running, archive: files, jobs: map[raygo.JobID]*keeping{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, since it could not be written as fast as they ended.",
+	})}
+	ran := files.Ran()
+	for _, row := range files.Jobs() {
+		id, err := raygo.ParseJobID(row.JobID)
+		if err != nil {
+			continue
+		}
+		if row.Ended.IsZero() {
+			if err := p.lost(id, &row, &ran); err != nil {
+				return nil, err
+			}
+		}
+		row.Past = true
+		p.book.Belongs(id, row.BelongsTo)
+		p.book.Left(id)
+		p.book.jobs.add(row)
+		counts, err := files.Counts(id)
+		if err != nil {
+			return nil, err
+		}
+		p.book.recall(id, cfg.Self, counts)
+	}
+	p.book.wake = make(chan struct{}, 1)
+	cfg.Registerer.MustRegister(p.missed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "raygo_history_bytes", Help: "Bytes of the history on disk.",
+	}, func() float64 { return float64(files.Size()) }))
+	return p, nil
+}
+
+// fill reads what a job did into a book, and calls f with it.
+func (p *archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
+	classes := map[*archive.Class]*Class{}
+	return p.archive.Read(id, func(a *archive.Attempt) {
+		cl := classes[a.Class]
+		if cl == nil {
+			cl = &Class{Job: id, Def: ipc.Class{Function: a.Class.Function}, Demand: a.Class.Resources}
+			classes[a.Class] = cl
+		}
+		b.enter(endedOf(a, id), cl)
+		f(a)
+	})
+}
+
+// run writes what is new to the archive until ctx ends, and then once more.
+func (p *archiver) run(ctx context.Context) error {
+	tick := beat.New(pastEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			p.write()
+			return nil
+		case <-p.book.wake:
+		case <-tick.C:
+			tick.Next()
+			p.writeRunning()
+			continue
+		}
+		p.write()
+	}
+}
+
+// writeRunning also writes what has not ended, which is of before the rest.
+func (p *archiver) writeRunning() {
+	if len(p.jobs) == 0 {
+		p.write()
+		return
+	}
+	ran := p.running()
+	p.write()
+	p.wrote(p.archive.Runs(ran))
+}
+
+// write writes what is new in the book.
+func (p *archiver) write() {
+	jobs, ever := p.book.news()
+	for i := range jobs {
+		if jobs[i].row.Ended.IsZero() {
+			p.jobs[jobs[i].id] = &keeping{classes: map[*Class]*archive.Class{}}
+			p.wrote(p.archive.Job(&jobs[i].row))
+		}
+	}
+	for p.written < ever {
+		p.records, p.written = p.book.since(p.written, min(ever-p.written, pastPart), p.records[:0])
+		p.writeEnded()
+	}
+	for i := range jobs {
+		k := p.jobs[jobs[i].id]
+		if jobs[i].row.Ended.IsZero() || k == nil {
+			continue
+		}
+		if missed := jobs[i].attempts - k.told; missed > 0 {
+			p.missed.Add(float64(missed))
+			p.wrote(p.archive.Add(jobs[i].id, nil, missed))
+		}
+		p.wrote(p.archive.Job(&jobs[i].row, jobs[i].counts...))
+		delete(p.jobs, jobs[i].id)
+	}
+}
+
+// writeEnded writes the attempts that were copied, those of each job together.
+func (p *archiver) writeEnded() {
+	p.ended = p.ended[:0]
+	var last raygo.JobID
+	var k *keeping
+	mixed := false
+	for i := range p.records {
+		if id := p.records[i].task.Job(); k == nil || id != last {
+			if k = p.jobs[id]; k == nil {
+				continue
+			}
+			mixed, last = mixed || len(p.ended) > 0, id
+		}
+		p.ended = append(p.ended, k.attempt(&p.records[i]))
+	}
+	clear(p.records)
+	if mixed {
+		slices.SortStableFunc(p.ended, func(a, b archive.Attempt) int { return bytes.Compare(a.Task[:jobSize], b.Task[:jobSize]) })
+	}
+	for from, to := 0, 0; from < len(p.ended); from = to {
+		id := p.ended[from].Task.Job()
+		for to = from; to < len(p.ended) && (!mixed || p.ended[to].Task.Job() == id); to++ {
+		}
+		p.wrote(p.archive.Add(id, p.ended[from:to], 0))
+		p.jobs[id].told += to - from
+	}
+	clear(p.ended)
+}
+
+// wrote says that the archive cannot be written, and when it can again.
+func (p *archiver) wrote(err error) {
+	if failed := err != nil; failed != p.failed {
+		p.failed = failed
+		if failed {
+			p.log.Warn("what tasks did is not kept for later", "err", err)
+		} else {
+			p.log.Info("what tasks did is kept for later again")
+		}
+	}
+}
+
+// attempt is a record of the book as the archive has it.
+func (k *keeping) attempt(r *record) archive.Attempt {
+	cl := k.classes[r.class]
+	if cl == nil {
+		cl = &archive.Class{Function: r.function, Resources: r.class.Demand}
+		k.classes[r.class] = cl
+	}
+	a := archive.Attempt{
+		Task: r.task, Parent: r.parent, Class: cl, PID: int(r.pid), Number: r.attempt, Depth: int(r.depth), State: r.state,
+		Created: r.created, Started: r.started, Ended: r.ended,
+	}
+	if r.peer != nil {
+		a.Peer = peerNamed(*r.peer)
+	}
+	if r.failure != nil {
+		a.Failure = &archive.Failure{Code: r.failure.Code}
+		if f := failureOf(r.failure); f != nil {
+			a.Failure.Message, a.Failure.Stack = f.Message, f.Stack
+			a.Failure.Cause, a.Failure.CauseFunction = causeOf(f, r.task.String())
+		}
+	}
+	return a
+}
+
+// endedOf is an attempt of the archive as the core told of it once, with its class.
+func endedOf(a *archive.Attempt, job raygo.JobID) *sched.Ended {
+	e := &sched.Ended{
+		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth, PID: a.PID, Peer: a.Peer, State: a.State,
+		Created: fromNanos(a.Created), Started: fromNanos(a.Started), Ended: fromNanos(a.Ended),
+	}
+	if f := a.Failure; f != nil {
+		e.Failure = sched.Value{Kind: sched.Failed, Code: f.Code, Failure: &raygo.Failure{
+			Code: f.Code, Message: f.Message, Stack: f.Stack, TaskID: f.Cause, Function: f.CauseFunction,
+		}}
+	}
+	return e
+}
+
+// jobNews is what became of a job of this peer.
+type jobNews struct {
+	id       raygo.JobID
+	row      ipc.JobRow
+	attempts int // that ended, of one that is over
+	counts   []archive.Count
+}
+
+// JobChanged notes for the archive that a job of this peer began, or has ended.
+func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.wake == nil {
+		return
+	}
+	news := jobNews{id: id, row: row}
+	if !row.Ended.IsZero() {
+		for _, t := range b.tallies.all {
+			if t.job == id {
+				news.attempts += t.finished + t.failed
+			}
+		}
+		news.counts = b.countsOf(id)
+	}
+	b.jobNews = append(b.jobNews, news)
+}
+
+// news is what became of jobs since it was asked last, and how many attempts there were
+// ever.
+func (b *Book) news() (jobs []jobNews, ever int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	jobs, b.jobNews = b.jobNews, nil
+	return jobs, b.attempts.ever
+}
+
+// since appends to part at most so many attempts that followed the first n ever, and says
+// how many there were up to the last of them.
+func (b *Book) since(n, most int, part []record) (_ []record, upTo int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h := &b.attempts
+	n = max(n, h.dropped())
+	upTo = min(n+most, h.ever)
+	for ; n < upTo; n++ {
+		at := n % h.limit
+		part = append(part, h.parts[at/historyPart][at%historyPart])
+	}
+	return part, upTo
+}

@@ -1,0 +1,119 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// detailMost is how many arguments, results and children of a task are shown.
+const detailMost = 100
+
+// detail is what this peer knows of a task, as figures.
+func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
+	d := &ipc.TaskDetail{Attempts: attempts}
+	children, err := in.taskRows(a, &ipc.Query{Filters: []string{"parent_task_id=" + id.String()}, Limit: detailMost})
+	if err != nil {
+		return nil, err
+	}
+	d.Children, d.ChildrenN = children.Rows, children.Total
+	kept, _, _ := in.book.Replay(id)
+	in.state.Lock()
+	if decision, ok := in.core.Explain(id); ok {
+		d.Bids = in.bids(&decision)
+	}
+	arguments := in.core.ArgumentsOf(id)
+	if kept != nil && len(arguments) == 0 {
+		for i := range kept.Values {
+			arguments = append(arguments, kept.Values[i].ID)
+		}
+	}
+	for _, arg := range arguments[:min(len(arguments), detailMost)] {
+		d.Arguments = append(d.Arguments, in.objectKnown(arg, kept))
+	}
+	for _, result := range in.core.ResultsOf(id, detailMost) {
+		d.Results = append(d.Results, in.objectKnown(result, nil))
+	}
+	in.state.Unlock()
+	veil := in.veilObjects(a)
+	for _, rows := range [][]ipc.ObjectRow{d.Arguments, d.Results} {
+		for i := range rows {
+			veil(&rows[i])
+		}
+	}
+	if kept != nil && in.book.MayUse(a.Caller, id.Job()) == nil {
+		d.Replay = "raygo replay " + id.String()
+	}
+	return d, nil
+}
+
+// objectKnown is the row of an object that may be gone; then kept may still have its value.
+// The loop is held.
+func (in *Inspector) objectKnown(id raygo.ObjectID, kept *sched.Ended) ipc.ObjectRow {
+	if v, ok := in.core.Object(id); ok {
+		r := in.objectRow(&v)
+		r.Holders = in.core.HoldersOf(id)
+		return r
+	}
+	r := ipc.ObjectRow{ObjectID: id.String(), State: "RELEASED", JobID: id.Job().String(), TaskID: id.Task().String(), PeerID: in.id}
+	if kept != nil {
+		for i := range kept.Values {
+			if v := &kept.Values[i]; v.ID == id {
+				r.Size = int64(bytesOf(&v.Value))
+			}
+		}
+	}
+	return r
+}
+
+func (in *Inspector) bids(d *sched.Decision) []ipc.Bid {
+	var all []ipc.Bid
+	for i := range d.Bids {
+		b := &d.Bids[i]
+		all = append(all, ipc.Bid{
+			PeerID: cmp.Or(b.Peer, in.id), Won: b.Peer == d.Winner, Total: b.Total, Run: b.Run, Program: b.Program, Start: b.Start, Move: b.Move,
+			Load: b.Load, Bytes: int64(b.Bytes), Slots: b.Slots,
+		})
+	}
+	return all
+}
+
+// joinDetails adds what another peer knows of the same task. Only the one that is asked can
+// run it again.
+func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
+	if o == nil {
+		return d
+	}
+	if d == nil {
+		o.Replay = ""
+		return o
+	}
+	d.Attempts = mergeTasks(append(d.Attempts, o.Attempts...))
+	slices.SortStableFunc(d.Attempts, func(a, b ipc.TaskRow) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	d.ChildrenN += o.ChildrenN
+	before := len(d.Children) + len(o.Children)
+	d.Children = mergeTasks(append(d.Children, o.Children...))
+	d.ChildrenN -= before - len(d.Children)
+	d.Children = d.Children[:min(len(d.Children), detailMost)]
+	d.Bids = append(d.Bids, o.Bids...)
+	d.Arguments = joinObjects(d.Arguments, o.Arguments)
+	d.Results = joinObjects(d.Results, o.Results)
+	return d
+}
+
+// joinObjects keeps one row of each object: the owner's, who knows where its copies are.
+func joinObjects(rows, more []ipc.ObjectRow) []ipc.ObjectRow {
+	for _, r := range more {
+		i := slices.IndexFunc(rows, func(have ipc.ObjectRow) bool { return have.ObjectID == r.ObjectID })
+		switch {
+		case i < 0:
+			rows = append(rows, r)
+		case rows[i].State == "RELEASED" || len(r.Holders) > len(rows[i].Holders):
+			rows[i] = r
+		}
+	}
+	return rows
+}

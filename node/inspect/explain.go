@@ -1,0 +1,105 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// explain says why a task is where it is and what became of its attempts. To other peers it
+// gives the rows too, of which the one that was asked makes the text.
+func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
+	rows, err := in.taskAttempts(a, q)
+	if err != nil {
+		return nil, err
+	}
+	x := &ipc.Explanation{Task: rows.Rows[len(rows.Rows)-1], Detail: &ipc.TaskDetail{Attempts: rows.Rows}}
+	id, err := raygo.ParseTaskID(x.Task.TaskID)
+	if err != nil {
+		return nil, err
+	}
+	if q.Detail {
+		if x.Detail, err = in.detail(a, id, rows.Rows); err != nil {
+			return nil, err
+		}
+	} else {
+		in.state.Lock()
+		if decision, ok := in.core.Explain(id); ok {
+			x.Detail.Bids = in.bids(&decision)
+		}
+		in.state.Unlock()
+	}
+	if a.Wide { // nobody else is asked
+		inWords(x, q.Detail)
+	}
+	return x, nil
+}
+
+// inWords tells of each attempt, and of who was chosen for the last. The rows stay if they
+// are wanted.
+func inWords(x *ipc.Explanation, detail bool) {
+	x.Decisions = nil
+	for i := range x.Detail.Attempts {
+		x.Decisions = append(x.Decisions, attemptText(&x.Detail.Attempts[i]))
+	}
+	if bids := x.Detail.Bids; len(bids) > 1 {
+		if i := slices.IndexFunc(bids, func(b ipc.Bid) bool { return b.Won }); i >= 0 {
+			x.Decisions = append(x.Decisions, fmt.Sprintf("peer %s was chosen for it, of %d that were compared", bids[i].PeerID, len(bids)))
+		}
+	}
+	if !detail {
+		x.Detail = nil
+	}
+}
+
+// attemptText tells of one attempt in a line.
+func attemptText(r *ipc.TaskRow) string {
+	text := "first attempt: " + r.State
+	if r.Attempt > 0 {
+		text = fmt.Sprintf("retry %d: %s", r.Attempt, r.State)
+	}
+	where := ""
+	if r.PeerID != "" {
+		where = " on peer " + r.PeerID
+	}
+	if r.WorkerPID != 0 {
+		where += fmt.Sprintf(", in process %d", r.WorkerPID)
+	}
+	over := r.State == raygo.Finished.String() || r.State == raygo.Failed.String()
+	switch {
+	case r.Started.IsZero() && over:
+		text += ", and it never ran"
+	case r.Started.IsZero() && r.Reason != "":
+		text += ": " + r.Reason
+	case r.Started.IsZero():
+	case over:
+		text += fmt.Sprintf(" after it ran %s%s", threeDigits(r.Ended.Sub(r.Started)), where)
+	default:
+		text += fmt.Sprintf(" for %s%s", threeDigits(time.Since(r.Started)), where)
+		if r.Reason != fmt.Sprintf("it runs in process %d", r.WorkerPID) && r.Reason != "" {
+			text += ": " + r.Reason
+		}
+	}
+	if r.CauseTaskID != "" {
+		text += fmt.Sprintf(", since task %s of %s failed, which makes an argument of it", r.CauseTaskID, r.CauseFuncName)
+	}
+	if r.ErrorType != "" {
+		text += fmt.Sprintf(": %s %s", r.ErrorType, r.ErrorMessage)
+	}
+	return strings.TrimSpace(text)
+}
+
+// threeDigits is a duration without the digits that do not matter.
+func threeDigits(d time.Duration) time.Duration {
+	for _, unit := range []time.Duration{time.Minute, time.Second, time.Millisecond} {
+		if d >= unit {
+			return d.Round(cmp.Or(unit/100, 1))
+		}
+	}
+	return d.Round(time.Microsecond)
+}

@@ -1,0 +1,110 @@
+package inspect
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of the failures that are kept apart for one function.
+const (
+	maxFailureGroups = 20
+	maxFailureText   = 300 // bytes
+)
+
+// tries is what the last of several attempts says more than the others.
+var tries = regexp.MustCompile(`^after \d+ attempts?: `)
+
+// failures groups failures that say the same, but for numbers, IDs and addresses in them.
+type failures map[string]*ipc.FailureGroup
+
+// add counts a group, or a single failure as a group of one. Beyond the bound the rest is
+// counted together.
+func (fs *failures) add(g *ipc.FailureGroup) {
+	if *fs == nil {
+		*fs = failures{}
+	}
+	key := g.Type + " " + g.CauseFuncName + " " + gist(tries.ReplaceAllString(g.Message, ""))
+	have := (*fs)[key]
+	if have == nil && len(*fs) >= maxFailureGroups && g.Type != ipc.OtherFailures {
+		other := *g
+		other.Type, other.Message, other.CauseTaskID, other.CauseFuncName = ipc.OtherFailures, "", "", ""
+		fs.add(&other)
+		return
+	}
+	if have == nil {
+		own := *g
+		(*fs)[key] = &own
+		return
+	}
+	have.Count += g.Count
+	if g.First.Before(have.First) {
+		have.First, have.TaskID, have.Message, have.CauseTaskID = g.First, g.TaskID, g.Message, g.CauseTaskID
+	}
+	if g.Last.After(have.Last) {
+		have.Last = g.Last
+	}
+}
+
+// list has the causes before what was passed on, and the most frequent ones first.
+func (fs failures) list() []ipc.FailureGroup {
+	var all []ipc.FailureGroup
+	for _, g := range fs {
+		all = append(all, *g)
+	}
+	slices.SortFunc(all, func(a, b ipc.FailureGroup) int {
+		return cmp.Or(strings.Compare(a.CauseFuncName, b.CauseFuncName), cmp.Compare(b.Count, a.Count), a.First.Compare(b.First), cmp.Compare(a.Message, b.Message))
+	})
+	return all
+}
+
+// shorten cuts a text where a letter ends.
+func shorten(text string) string {
+	if len(text) <= maxFailureText {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxFailureText], "") + "…"
+}
+
+// gist is a message with "#" for each word that has a digit in it. Such words with nothing
+// but .:+-/ between them are one, so that an address is, whatever its form.
+func gist(message string) string {
+	b := make([]byte, 0, len(message))
+	for i := 0; i < len(message); {
+		start, digit, hex := i, false, true
+		for ; i < len(message) && isWord(message[i]); i++ {
+			c := message[i]
+			digit = digit || '0' <= c && c <= '9'
+			hex = hex && ('0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'f')
+		}
+		if i == start {
+			b = append(b, message[i])
+			i++
+			continue
+		}
+		joint := len(b)
+		for joint > 0 && strings.IndexByte(".:+-/", b[joint-1]) >= 0 {
+			joint--
+		}
+		follows := joint > 0 && b[joint-1] == '#'
+		switch {
+		case follows && (digit || hex && joint < len(b) && b[joint] == ':'):
+			b = b[:joint]
+		case !digit:
+			b = append(b, message[start:i]...)
+		default:
+			if k := len(b); k > 0 && (b[k-1] == '-' || b[k-1] == '+') && (k == 1 || !isWord(b[k-2])) {
+				b = b[:k-1] // a sign
+			}
+			b = append(b, '#')
+		}
+	}
+	return string(b)
+}
+
+func isWord(c byte) bool {
+	return '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z' || c == '_' || c >= 0x80
+}

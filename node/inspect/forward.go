@@ -1,0 +1,98 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// askKeeper asks the peer that has a job in its archive, if there is one elsewhere and this
+// peer knows nothing of the job. Without one there is no answer.
+func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (answer any, err error) {
+	id := askedOf(q)
+	if id.IsZero() || in.knowsJob(id) {
+		return nil, nil
+	}
+	keeper := in.keeperOf(ctx, id)
+	if keeper == "" {
+		return nil, nil
+	}
+	op := wire.OpQuery
+	if a.Caller == (member.Caller{}) {
+		op = wire.OpLook
+	}
+	last, err := in.forward(ctx, a, keeper, op, q)
+	if x := new(ipc.Explanation); err == nil && q.Op == ipc.QueryExplain { // who was asked first puts it in words
+		if err = ipc.Unmarshal(last, x); err == nil && x.Detail != nil {
+			inWords(x, q.Detail)
+		}
+		return x, err
+	}
+	return cbor.RawMessage(last), err
+}
+
+// keeperOf asks the others for who has a job in an archive.
+func (in *Inspector) keeperOf(ctx context.Context, id raygo.JobID) (keeper string) {
+	q := &ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id.String()}}
+	g := &gathering{in: in, peers: in.cfg.Peers.Linked(), q: q, op: wire.OpLook}
+	runs := false
+	each(ctx, g, gatherWait, func(peer string, part *ipc.Rows[ipc.JobRow]) {
+		for i := range part.Rows {
+			if part.Rows[i].Past {
+				keeper = peer
+			} else {
+				runs = true
+			}
+		}
+	})
+	if runs { // another one went on with it
+		return ""
+	}
+	return keeper
+}
+
+// throughWait bounds a question that another peer puts to all.
+const throughWait = 30 * time.Second
+
+// askThrough has the first of the peers that answers ask all others: who may only
+// read has no part in the cluster's gossip, and knows nobody else.
+func (in *Inspector) askThrough(ctx context.Context, a *Asker, q *ipc.Query, peers []string) (any, error) {
+	wait := throughWait
+	if q.Follow {
+		wait = followWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	err := error(raygo.Fail(raygo.CodeRefused, "no peer of the cluster is connected"))
+	for _, p := range peers {
+		var last []byte
+		last, err = in.forward(ctx, a, p, wire.OpQueryAll, q)
+		var refused *raygo.Failure
+		if err == nil {
+			return cbor.RawMessage(last), nil
+		}
+		if errors.As(err, &refused) || last != nil || ctx.Err() != nil {
+			break
+		}
+	}
+	return nil, err
+}
+
+// forward lets one peer answer. It passes on all parts but the last, which it returns.
+func (in *Inspector) forward(ctx context.Context, a *Asker, peer string, op wire.Op, q *ipc.Query) (last []byte, err error) {
+	err = in.cfg.Peers.AskParts(ctx, peer, op, ipc.Marshal(q), func(b []byte) error {
+		if last != nil {
+			a.Part(last)
+		}
+		last = b
+		return nil
+	})
+	return last, err
+}

@@ -1,0 +1,192 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// functionRows is how many functions an answer has when nobody says, and functionsSent how
+// many are sent to another peer at once.
+const (
+	functionRows  = 200
+	functionsSent = 100
+)
+
+// functions counts what this peer knows of each function: unfinished tasks that it has, and
+// attempts that ended here. Of those that others have or ran, they tell themselves, as long
+// as they are there.
+func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
+	job, err := jobIn(q)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	f := joined{}
+	live := func(job, function string, states map[string]int, ran time.Duration) {
+		f.add(&ipc.FunctionRow{JobID: job, FuncName: function, States: states, Ran: ran})
+	}
+	in.eachCount(job, live, func(t *tally) {
+		row := t.row(now)
+		f.add(&row)
+	})
+	sees := in.seesInto(a.Caller)
+	for _, r := range f {
+		if sees(r.JobID) {
+			continue
+		}
+		for i := range r.Failures {
+			r.Failures[i].Message = "" // in the words of the program
+		}
+	}
+	if a.Wide { // nobody else is asked
+		x := f.answer(now, q)
+		x.Peers = in.alone()
+		return x, nil
+	}
+	return f.answer(now, &ipc.Query{Limit: len(f)}), nil
+}
+
+// eachCount gives live the unfinished tasks of each class and done what ended, as of one
+// moment. Both are called with the loop and the book held.
+func (in *Inspector) eachCount(job raygo.JobID, live func(job, function string, states map[string]int, ran time.Duration), done func(*tally)) {
+	in.state.Lock()
+	defer in.state.Unlock()
+	away := in.state.Linked()
+	for _, k := range in.core.Census(time.Now()) {
+		cl := in.state.Class(k.Class)
+		if cl == nil || cl.Def.Options.NoEvents || !job.IsZero() && cl.Job != job {
+			continue
+		}
+		if states := liveStates(&k, away); len(states) > 0 {
+			live(cl.Job.String(), k.Function, states, k.Ran)
+		}
+	}
+	in.book.mu.Lock()
+	defer in.book.mu.Unlock()
+	for _, t := range in.book.tallies.all {
+		if !away[t.peer] && (job.IsZero() || t.job == job) {
+			done(t)
+		}
+	}
+}
+
+// liveStates are a class's unfinished tasks by state, without those that a peer has which
+// tells of them.
+func liveStates(k *sched.ClassCount, away map[string]bool) map[string]int {
+	states := map[string]int{}
+	for s, tasks := range k.States {
+		if tasks > 0 {
+			states[raygo.TaskState(s).String()] = tasks
+		}
+	}
+	for peer, tasks := range k.Away {
+		if !away[peer] {
+			states[raygo.SubmittedToWorker.String()] += tasks
+		}
+	}
+	return states
+}
+
+func (t *tally) row(now time.Time) ipc.FunctionRow {
+	return ipc.FunctionRow{
+		JobID: t.jobID(), FuncName: t.function, States: t.states(), Rate: t.lately.perSecond(now),
+		Run: t.run, Wait: t.wait, Failures: t.failures.list(), Retries: t.retries, Stopped: t.stopped,
+	}
+}
+
+func (t *tally) jobID() string {
+	if t.job.IsZero() {
+		return ""
+	}
+	return t.job.String()
+}
+
+func (t *tally) states() map[string]int {
+	states := map[string]int{}
+	if t.finished > 0 {
+		states[raygo.Finished.String()] = t.finished
+	}
+	if t.failed > 0 {
+		states[raygo.Failed.String()] = t.failed
+	}
+	return states
+}
+
+// joined are the counts of functions, put together from several places.
+type joined map[functionKey]*ipc.FunctionRow
+
+type functionKey struct{ job, function string }
+
+func (f joined) add(r *ipc.FunctionRow) {
+	k := functionKey{r.JobID, r.FuncName}
+	have := f[k]
+	if have == nil {
+		have = &ipc.FunctionRow{JobID: r.JobID, FuncName: r.FuncName, States: map[string]int{}}
+		f[k] = have
+	}
+	for state, tasks := range r.States {
+		have.States[state] += tasks
+	}
+	have.Rate += r.Rate
+	have.Ran += r.Ran
+	have.Retries += r.Retries
+	have.Stopped += r.Stopped
+	have.Run.Merge(&r.Run)
+	have.Wait.Merge(&r.Wait)
+	if len(r.Failures) > 0 {
+		var all failures
+		for _, list := range [][]ipc.FailureGroup{have.Failures, r.Failures} {
+			for i := range list {
+				all.add(&list[i])
+			}
+		}
+		have.Failures = all.list()
+	}
+}
+
+// answer has the functions with most tasks first, as many as the question wants.
+func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
+	all := &ipc.Functions{Time: now, Rows: make([]ipc.FunctionRow, 0, len(f)), Total: len(f), Peers: ipc.Asked{Asked: 1, Answered: 1}}
+	tasks := make(map[functionKey]int, len(f))
+	for k, r := range f {
+		for _, n := range r.States {
+			tasks[k] += n
+		}
+		r.Run.Close()
+		r.Wait.Close()
+		all.Rows = append(all.Rows, *r)
+	}
+	slices.SortFunc(all.Rows, func(a, b ipc.FunctionRow) int {
+		return cmp.Or(
+			cmp.Compare(tasks[functionKey{b.JobID, b.FuncName}], tasks[functionKey{a.JobID, a.FuncName}]),
+			strings.Compare(a.FuncName, b.FuncName), strings.Compare(a.JobID, b.JobID))
+	})
+	all.Rows = all.Rows[:min(len(all.Rows), cmp.Or(max(q.Limit, 0), functionRows))]
+	return all
+}
+
+// functions joins the counts of all peers.
+func (g *gathering) functions(ctx context.Context, a *Asker) (*ipc.Functions, error) {
+	all := here[ipc.Functions](ctx, g, a)
+	if all == nil {
+		return nil, g.err
+	}
+	f := joined{}
+	add := func(_ string, part *ipc.Functions) {
+		for i := range part.Rows {
+			f.add(&part.Rows[i])
+		}
+	}
+	add("", all)
+	each(ctx, g, gatherWait, add)
+	all = f.answer(all.Time, g.q)
+	all.Peers = g.answered()
+	return all, nil
+}

@@ -1,0 +1,468 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of questions to all peers.
+const (
+	gatherWait  = 3 * time.Second // for the answers of others
+	gatherAtAll = 64              // peers asked at the same time
+)
+
+// ask finds the answer to a question, with what other peers know if that is
+// wanted.
+func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, error) {
+	if !a.Wide || in.cfg.Peers == nil || q.Op == ipc.QueryHTTP {
+		return in.askHere(ctx, a, q)
+	}
+	peers := in.cfg.Peers.Linked()
+	if in.cfg.Reader {
+		return in.askThrough(ctx, a, q, peers)
+	}
+	if in.isPast(askedOf(q)) {
+		return in.askHere(ctx, a, q)
+	}
+	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {
+		return answer, err
+	}
+	self := 1
+	if in.cfg.Client {
+		self = 0 // a bridge is no peer to those who ask through it
+	}
+	g := &gathering{in: in, peers: peers, q: q, op: wire.OpQuery, asked: ipc.Asked{Asked: self + len(peers), Answered: self}}
+	if a.Caller == (member.Caller{}) {
+		g.op = wire.OpLook // others would take it for this peer's question
+	}
+	switch q.Op {
+	case ipc.QueryStatus:
+		return g.status(ctx, a)
+	case ipc.QueryTasks:
+		return g.tasks(ctx, a)
+	case ipc.QueryTask:
+		return gatherRows(ctx, g, a, mergeTasks)
+	case ipc.QueryObjects, ipc.QueryObject:
+		return gatherRows[ipc.ObjectRow](ctx, g, a, nil)
+	case ipc.QueryNodes:
+		return g.nodes(ctx, a)
+	case ipc.QueryWorkers:
+		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
+	case ipc.QueryJobs:
+		return gatherRows(ctx, g, a, mergeJobs)
+	case ipc.QuerySummary:
+		return g.summary(ctx, a)
+	case ipc.QueryExplain:
+		return g.explain(ctx, a)
+	case ipc.QueryCancel:
+		return g.cancel(ctx, a)
+	case ipc.QueryMemory:
+		return g.memory(ctx, a)
+	case ipc.QueryLogs:
+		return g.logs(ctx, a)
+	case ipc.QueryTimeline:
+		return g.timeline(ctx, a)
+	case ipc.QueryFunctions:
+		return g.functions(ctx, a)
+	case ipc.QuerySeries:
+		return g.series(ctx, a)
+	case ipc.QueryStream:
+		return g.stream(ctx, a)
+	}
+	return in.askHere(ctx, a, q)
+}
+
+// gathering is one question to all peers.
+type gathering struct {
+	in    *Inspector
+	peers []string
+	q     *ipc.Query
+	op    wire.Op // by which others are asked
+
+	mu     sync.Mutex // guards all below
+	asked  ipc.Asked
+	silent []string // those that were asked and did not answer
+	err    error    // why the last peer refused
+}
+
+// here answers for this peer alone. A refusal is kept: others may know more.
+func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
+	body, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
+	if err != nil {
+		g.err = err
+		return nil
+	}
+	return body.(*T)
+}
+
+// each asks the other peers at the same time and calls add with the parts of
+// their answers, one call at a time.
+func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func(peer string, part *T)) {
+	body := ipc.Marshal(g.q)
+	slots := make(chan struct{}, gatherAtAll)
+	var wg sync.WaitGroup
+	for _, peer := range g.peers {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(ctx, wait)
+			defer cancel()
+			err := g.in.cfg.Peers.AskParts(ctx, peer, g.op, body, func(b []byte) error {
+				part := new(T)
+				if err := ipc.Unmarshal(b, part); err != nil {
+					return err
+				}
+				g.mu.Lock()
+				defer g.mu.Unlock()
+				add(peer, part)
+				return nil
+			})
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			var f *raygo.Failure
+			switch {
+			case err == nil:
+				g.asked.Answered++
+			case errors.As(err, &f):
+				g.asked.Answered++
+				if g.err == nil || f.Code == raygo.CodeNotYours { // that one knows what is asked for
+					g.err = f
+				}
+			default:
+				g.silent = append(g.silent, peer)
+				g.in.log.Debug("ask all peers", "peer", peer, "op", g.q.Op, "err", err)
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// answered says who answered, and who is missing: those that did not, and those that could
+// not be asked since they are gone or out of reach. Who left took nothing along.
+func (g *gathering) answered() ipc.Asked {
+	a, missing := g.asked, slices.Clone(g.silent)
+	for _, r := range g.in.cfg.Peers.Silent(nil) {
+		if (r.State == "DEAD" || r.State == "UNREACHABLE") && !slices.Contains(g.peers, r.PeerID) {
+			a.Asked++
+			missing = append(missing, r.PeerID)
+		}
+	}
+	slices.Sort(missing)
+	a.Missing = missing[:min(len(missing), ipc.MaxMissing)]
+	return a
+}
+
+// alone says that this peer answers for itself, or from what it keeps of a job that is over.
+func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.looksBack} }
+
+// gatherRows joins the rows of all peers. merge, if any, puts them in order and
+// leaves out what is told twice.
+func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {
+	limit := g.q.Limit
+	if limit == 0 {
+		limit = defaultRows
+	}
+	all := here[ipc.Rows[R]](ctx, g, a)
+	known := all != nil
+	if !known {
+		all = &ipc.Rows[R]{Rows: []R{}}
+	}
+	totals, forgotten := map[string]int{}, map[string]int{} // every part of an answer says it
+	each(ctx, g, gatherWait, func(peer string, part *ipc.Rows[R]) {
+		all.Rows = append(all.Rows, part.Rows...)
+		totals[peer] = part.Total
+		forgotten[peer] = part.Forgotten
+		all.Next = cmp.Or(all.Next, part.Next)
+		known = true
+	})
+	for peer, k := range totals {
+		all.Total += k
+		all.Forgotten += forgotten[peer]
+	}
+	if !known && g.err != nil {
+		return nil, g.err
+	}
+	if merge != nil {
+		before := len(all.Rows)
+		all.Rows = merge(all.Rows)
+		all.Total -= before - len(all.Rows)
+	}
+	if len(all.Rows) > limit {
+		all.Rows = all.Rows[:limit]
+	}
+	all.Truncated = all.Total > len(all.Rows)
+	all.Peers = g.answered()
+	return all, nil
+}
+
+// mergeTasks keeps one row of each attempt, the executor's if there is one, and
+// orders them as one peer does.
+func mergeTasks(rows []ipc.TaskRow) []ipc.TaskRow {
+	type key struct {
+		task    string
+		attempt int
+	}
+	at := make(map[key]int, len(rows))
+	kept := rows[:0]
+	for i := range rows {
+		k := key{rows[i].TaskID, rows[i].Attempt}
+		j, twice := at[k]
+		switch {
+		case !twice:
+			at[k] = len(kept)
+			kept = append(kept, rows[i])
+		case saysMore(&rows[i], &kept[j]):
+			kept[j] = rows[i]
+		}
+	}
+	return inOrder(kept)
+}
+
+// saysMore reports whether a row of the same attempt is to be preferred: who ran
+// it knows its process, who saw its end knows more than who waits for it.
+func saysMore(a, b *ipc.TaskRow) bool {
+	rank := func(r *ipc.TaskRow) int {
+		k := 0
+		if r.WorkerPID != 0 {
+			k += 4
+		}
+		if !r.Ended.IsZero() {
+			k += 2
+		}
+		if !r.Started.IsZero() {
+			k++
+		}
+		return k
+	}
+	return cmp.Compare(rank(a), rank(b)) > 0
+}
+
+// mergeJobs lists each job once: one that another peer went on with, as that one has it.
+func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
+	at := make(map[string]int, len(rows))
+	kept := rows[:0]
+	for _, r := range rows {
+		i, twice := at[r.JobID]
+		switch {
+		case !twice:
+			at[r.JobID] = len(kept)
+			kept = append(kept, r)
+		case r.Ended.IsZero() || !kept[i].Ended.IsZero() && r.Ended.After(kept[i].Ended):
+			kept[i] = r
+		}
+	}
+	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
+	return kept
+}
+
+// nodes are all peers: those that answer, and those that are known and do not.
+func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow], error) {
+	limited := *g.q
+	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows} // filters are for all rows, those of the dead too
+	rows, err := gatherRows[ipc.NodeRow](ctx, g, a, nil)
+	if err != nil {
+		return nil, err
+	}
+	f, err := newFilter[ipc.NodeRow](&limited)
+	if err != nil {
+		return nil, err
+	}
+	all := append(rows.Rows, g.in.cfg.Peers.Silent(rows.Rows)...)
+	for i := range all {
+		f.add(&all[i])
+	}
+	f.rows.Peers = g.answered()
+	return &f.rows, nil
+}
+
+func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, error) {
+	s := here[ipc.ClusterStatus](ctx, g, a)
+	if s == nil {
+		return nil, g.err
+	}
+	each(ctx, g, gatherWait, func(_ string, part *ipc.ClusterStatus) {
+		s.Nodes.Rows = append(s.Nodes.Rows, part.Nodes.Rows...)
+		s.Demands = append(s.Demands, part.Demands...)
+		s.Jobs += part.Jobs
+	})
+	s.Nodes.Rows = append(s.Nodes.Rows, g.in.cfg.Peers.Silent(s.Nodes.Rows)...)
+	s.Nodes.Total, s.Nodes.Peers = len(s.Nodes.Rows), g.answered()
+	return s, nil
+}
+
+// explain joins what the owner decided with what the executors saw.
+func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, error) {
+	x := here[ipc.Explanation](ctx, g, a)
+	each(ctx, g, gatherWait, func(_ string, part *ipc.Explanation) {
+		if part.Detail == nil {
+			return
+		}
+		if x == nil {
+			x = part
+			x.Detail = joinDetails(nil, part.Detail)
+			return
+		}
+		x.Detail = joinDetails(x.Detail, part.Detail)
+		if saysMore(&part.Task, &x.Task) {
+			x.Task = part.Task
+		}
+	})
+	if x == nil {
+		return nil, g.err
+	}
+	inWords(x, g.q.Detail)
+	return x, nil
+}
+
+// cancel reaches the owner, wherever it is: others do not have the job.
+func (g *gathering) cancel(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
+	r := here[ipc.CancelReport](ctx, g, a)
+	if r != nil {
+		return r, nil
+	}
+	var f *raygo.Failure
+	if errors.As(g.err, &f) && f.Code == raygo.CodeNotYours { // this peer owns it
+		return nil, g.err
+	}
+	each(ctx, g, CancelWait, func(_ string, part *ipc.CancelReport) { r = part })
+	if r == nil {
+		return nil, g.err
+	}
+	return r, nil
+}
+
+func (g *gathering) memory(ctx context.Context, a *Asker) (*ipc.MemoryReport, error) {
+	m := here[ipc.MemoryReport](ctx, g, a)
+	if m == nil {
+		return nil, g.err
+	}
+	each(ctx, g, gatherWait, func(_ string, part *ipc.MemoryReport) {
+		m.Objects.Rows = append(m.Objects.Rows, part.Objects.Rows...)
+		m.Objects.Total += part.Objects.Total
+		m.Workers = append(m.Workers, part.Workers...)
+		m.Host.OOMKills += part.Host.OOMKills
+		addUsage(&m.Store, &part.Store)
+	})
+	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
+	limit := g.q.Limit
+	if limit == 0 {
+		limit = defaultRows
+	}
+	if len(m.Objects.Rows) > limit {
+		m.Objects.Rows = m.Objects.Rows[:limit]
+	}
+	m.Objects.Truncated, m.Objects.Peers = m.Objects.Total > len(m.Objects.Rows), g.answered()
+	return m, nil
+}
+
+func addUsage(to, u *ipc.StoreUsage) {
+	to.Limit += u.Limit
+	to.Used += u.Used
+	to.Retained += u.Retained
+	to.Pinned += u.Pinned
+	to.Spilled += u.Spilled
+	to.Objects += u.Objects
+	to.SpilledEver += u.SpilledEver
+	to.Restored += u.Restored
+	to.Waiting += u.Waiting
+}
+
+// logs passes on what the workers of every peer wrote, as it comes.
+func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wait := gatherWait
+	if g.q.Follow {
+		wait = followWait
+	}
+	known := false
+	ran := map[string]bool{}
+	var others sync.WaitGroup
+	others.Go(func() {
+		each(ctx, g, wait, func(_ string, part *ipc.LogChunk) {
+			known = true
+			for _, peer := range part.Ran {
+				ran[peer] = true
+			}
+			if len(part.Lines) > 0 {
+				a.Part(ipc.Marshal(part))
+			}
+		})
+	})
+	last, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
+	done := make(chan struct{})
+	go func() { others.Wait(); close(done) }()
+	tick := time.NewTicker(followEvery)
+	defer tick.Stop()
+	for waiting := true; waiting; {
+		select {
+		case <-done:
+			waiting = false
+		case <-tick.C:
+			if a.Gone() {
+				cancel() // ends the questions to the others
+			}
+		}
+	}
+	end := &ipc.LogChunk{Lines: []string{}}
+	switch {
+	case err == nil:
+		end = last.(*ipc.LogChunk)
+	case !known && g.err != nil:
+		return nil, g.err
+	case !known:
+		return nil, err
+	}
+	for _, peer := range end.Ran {
+		ran[peer] = true
+	}
+	end.Ran, end.Missing = nil, g.missing(ran)
+	return end, nil
+}
+
+// missing are those of the peers that did not answer or could not be asked.
+func (g *gathering) missing(peers map[string]bool) []string {
+	var all []string
+	for _, peer := range slices.Sorted(maps.Keys(peers)) {
+		if peer != g.in.id && (!slices.Contains(g.peers, peer) || slices.Contains(g.silent, peer)) {
+			all = append(all, peer)
+		}
+	}
+	return all
+}
+
+// timeline joins the histories of all peers, each in a lane of its own.
+func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, error) {
+	g.q = &ipc.Query{Op: ipc.QueryTimeline, ID: fmt.Sprint(g.in.born.UnixNano()), Filters: g.q.Filters}
+	lanes := map[string]int{g.in.id: ownLane}
+	for i, peer := range slices.Sorted(slices.Values(g.peers)) {
+		lanes[peer] = i + 2
+	}
+	last := here[ipc.Timeline](ctx, g, a)
+	if last == nil {
+		return nil, g.err
+	}
+	for peer, lane := range lanes {
+		last.Events = append(last.Events, laneName(lane, peer))
+	}
+	each(ctx, g, gatherWait, func(peer string, part *ipc.Timeline) {
+		for i := range part.Events {
+			if part.Events[i].PID == ownLane {
+				part.Events[i].PID = lanes[peer]
+			}
+		}
+		a.Part(ipc.Marshal(part))
+	})
+	return last, nil
+}

@@ -1,0 +1,174 @@
+// Package inspect owns the answers to questions about a cluster: status, lists, summaries, explain,
+// logs, timelines, and what the dashboard draws. It changes nothing.
+//
+// [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
+// book of what has ended. gather.go asks all peers and merges their answers. Each attempt is reported
+// once: by the peer that ran it while that peer is linked, and by the job's owner afterwards.
+//
+// Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
+package inspect
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/usage"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// State is what a peer knows beside its core. The lock is the peer's loop: it must be held to read
+// the core and to call the other methods.
+type State interface {
+	sync.Locker
+	// Class returns a class of a running job, or nil.
+	Class(sched.ClassID) *Class
+	// Worker returns a living worker.
+	Worker(sched.WorkerID) (Worker, bool)
+	// Jobs returns a new map of the jobs that run here: true for those that this peer owns.
+	Jobs() map[raygo.JobID]bool
+	// JobRow describes a job if this peer owns it.
+	JobRow(*sched.JobView) (ipc.JobRow, bool)
+	// Linked returns a new set of the peers that the core has a link to.
+	Linked() map[string]bool
+}
+
+// Worker is what a peer knows of a worker process and its core does not.
+type Worker struct {
+	Program    string
+	GPUs       []string
+	Started    time.Time
+	Quiet      bool  // its task leaves no events
+	WaitsSince int64 // when its task began to wait, in Unix nanoseconds; 0 if it does not
+}
+
+// Peers is the way to the other peers. A *mesh.Mesh is one.
+type Peers interface {
+	// Linked lists the peers that can be asked.
+	Linked() []string
+	// AskParts asks one peer and calls each with the parts of its answer.
+	AskParts(ctx context.Context, peer string, op wire.Op, body []byte, each func([]byte) error) error
+	// Silent describes the known peers that are not among those that answered.
+	Silent(answered []ipc.NodeRow) []ipc.NodeRow
+}
+
+// Config is what an Inspector reads.
+type Config struct {
+	Self    string // this peer's ID
+	Started time.Time
+	Client  bool // it offers nothing, and is not listed as a node
+	Reader  bool // it may only look, and lets another peer gather its answers
+
+	Core   *sched.Core
+	State  State
+	Peers  Peers // nil for a peer that works alone
+	Book   *Book
+	Store  *objects.Store
+	Output *output.Files
+	Meter  *usage.Meter
+
+	// Row describes this peer. It is called without the lock.
+	Row func() ipc.NodeRow
+	// Command takes the queries that this package does not know, such as cancel.
+	Command func(context.Context, *Asker, *ipc.Query) (any, error)
+
+	HistoryDir  string // where the book is archived; "" for nowhere
+	HistorySize int64  // bytes there, at most
+
+	Registerer prometheus.Registerer
+	Logger     *slog.Logger
+}
+
+// Inspector answers questions at one peer. It is safe for concurrent use.
+type Inspector struct {
+	cfg   Config
+	log   *slog.Logger
+	id    string
+	born  time.Time
+	state State
+	core  *sched.Core
+	book  *Book
+	names functionNames
+
+	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
+	// must not share a bound.
+	lists, parts lists
+
+	past      *archiver // nil without an archive
+	lookback  lookback
+	looksBack bool // it knows one archived job and nothing else: see pastOf
+}
+
+// New returns an Inspector. It fails if the archive cannot be opened.
+func New(cfg Config) (in *Inspector, err error) {
+	in = &Inspector{
+		cfg: cfg, log: cfg.Logger, id: cfg.Self, born: cfg.Started, state: cfg.State, core: cfg.Core, book: cfg.Book,
+		lists: make(lists, maxLists), parts: make(lists, maxLists),
+	}
+	for job, identity := range cfg.Output.Earlier() {
+		in.book.Belongs(job, identity)
+		in.book.Left(job)
+	}
+	if cfg.HistoryDir != "" {
+		if in.past, err = openArchiver(&cfg, in.unfinished); err != nil {
+			return nil, err
+		}
+	}
+	cfg.Registerer.MustRegister(scrape.Func(in.metrics))
+	return in, nil
+}
+
+// Run keeps the archive up to date until ctx ends.
+func (in *Inspector) Run(ctx context.Context) error {
+	if in.past == nil {
+		<-ctx.Done()
+		return nil
+	}
+	return in.past.run(ctx)
+}
+
+// Answer answers a question. It gives the last part to last, and those before it to a.Part. A long
+// answer waits for its turn, and fails with raygo.CodeQueueFull after ten seconds without one.
+func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last func(body []byte) error) error {
+	if isList(q.Op) {
+		all := in.parts
+		if a.Wide {
+			all = in.lists
+		}
+		if f := all.enter(ctx, a.Lists); f != nil {
+			return f
+		}
+		defer all.leave(a.Lists)
+	}
+	body, err := in.ask(ctx, a, q)
+	if err != nil {
+		return err
+	}
+	return last(ipc.Marshal(a.rows(body)))
+}
+
+// Asker is the party that put a question.
+type Asker struct {
+	Caller member.Caller // on whose behalf it asks
+	// Wide asks for what the whole cluster knows, not only this peer.
+	Wide bool
+	// Governs lets it decide who is a member. Commands of this machine's user may; tasks and other
+	// peers may not.
+	Governs bool
+	// Lists bounds its long answers: each holds a place in the channel until it is sent.
+	Lists chan struct{}
+	// Part takes each part of the answer but the last. Several goroutines may call it at once.
+	Part func(body []byte)
+	// Gone reports that the answer is no longer wanted.
+	Gone func() bool
+}

@@ -1,0 +1,128 @@
+package inspect
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// answerLogs sends what a task or a job has written; with Follow it goes on
+// until that has ended.
+func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.LogChunk, error) {
+	job, task, err := in.whoseLog(q.ID)
+	if err != nil {
+		return nil, err
+	}
+	if err := in.book.MayUse(a.Caller, job); err != nil {
+		return nil, err
+	}
+	log, running := in.logSource(job, task)
+	tick := time.NewTicker(followEvery)
+	defer tick.Stop()
+	last := &ipc.LogChunk{} // the answer that has no successor is the last one
+	size := 0
+	for {
+		more := q.Follow && running() && !a.Gone()
+		for {
+			b, err := log.Next()
+			if err != nil {
+				return nil, err
+			}
+			if len(b) == 0 {
+				break
+			}
+			if size += len(b); size > logAnswer {
+				a.logs(last)
+				last, size = &ipc.LogChunk{}, len(b)
+			}
+			log.AddTo(last, b, in.id)
+		}
+		if !more {
+			last.Ran = in.ranElsewhere(job, task)
+			return last, nil
+		}
+		a.logs(last)
+		last, size = &ipc.LogChunk{}, 0
+		select {
+		case <-ctx.Done():
+			return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+		case <-tick.C:
+		}
+	}
+}
+
+// logAnswer is how many bytes of lines are sent in one piece, unless they were read in one.
+const logAnswer = 256 << 10
+
+func (a *Asker) logs(c *ipc.LogChunk) {
+	if len(c.Lines) > 0 {
+		a.Part(ipc.Marshal(c))
+	}
+}
+
+// whoseLog is the job, or if it is one the task, of that ID. Jobs that other
+// peers owned are in no book here once they have ended, but what their tasks
+// wrote is kept.
+func (in *Inspector) whoseLog(id string) (raygo.JobID, raygo.TaskID, error) {
+	job, _, err := in.FindJob(id)
+	if err != nil {
+		job, err = resolveJob(id, in.cfg.Output.Jobs())
+	}
+	if err == nil {
+		return job, raygo.TaskID{}, nil
+	}
+	task, err := in.FindTask(id)
+	if err != nil {
+		return raygo.JobID{}, raygo.TaskID{}, raygo.Fail(raygo.CodeRefused, "there is no task or job %s here", id)
+	}
+	return task.Job(), task, nil
+}
+
+// logSource is what the task, or the job if that is zero, wrote here, and
+// whether more may come.
+func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.Reader, running func() bool) {
+	if task.IsZero() {
+		return in.cfg.Output.OfJob(job), func() bool {
+			in.state.Lock()
+			defer in.state.Unlock()
+			_, runs := in.state.Jobs()[job]
+			return runs
+		}
+	}
+	return in.cfg.Output.OfTask(task), func() bool {
+		in.state.Lock()
+		defer in.state.Unlock()
+		_, ok := in.core.Task(task)
+		return ok
+	}
+}
+
+// ranElsewhere are the other peers that are known here to have run attempts of a
+// task, or of a job if that is zero.
+func (in *Inspector) ranElsewhere(job raygo.JobID, task raygo.TaskID) []string {
+	peers := map[string]bool{}
+	in.state.Lock()
+	in.core.Tasks(func(v *sched.TaskView) bool {
+		if v.Peer != "" && v.Job == job && (task.IsZero() || v.ID == task) {
+			peers[v.Peer] = true
+		}
+		return true
+	})
+	in.state.Unlock()
+	in.book.ranElsewhere(job, task, peers)
+	if in.isPast(job) {
+		past, err := in.pastOf(job)
+		if err != nil {
+			in.log.Warn("find out who has more output of a job", "job", job, "err", err)
+		} else {
+			past.book.ranElsewhere(job, task, peers)
+		}
+	}
+	return slices.Sorted(maps.Keys(peers))
+}

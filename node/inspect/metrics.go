@@ -1,0 +1,119 @@
+package inspect
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// maxFunctionNames bounds the values of the label function: the first so many that were
+// seen have series of their own for as long as the peer lives.
+const maxFunctionNames = 50
+
+// functionNames are those that have.
+type functionNames struct {
+	mu    sync.Mutex
+	known map[string]bool
+}
+
+// label is the value for a function: its name, or scrape.Other. The mutex is held.
+func (f *functionNames) label(name string) string {
+	if !f.known[name] {
+		if len(f.known) >= maxFunctionNames || name == ipc.OtherFunctions {
+			return scrape.Other
+		}
+		if f.known == nil {
+			f.known = map[string]bool{}
+		}
+		f.known[name] = true
+	}
+	return name
+}
+
+// functionCount is what is said of one function.
+type functionCount struct {
+	waiting, running int
+	ended            tally
+}
+
+// metrics reads what became of tasks, where they were. Each is counted once in a cluster.
+func (in *Inspector) metrics(s scrape.Sink) {
+	in.names.mu.Lock()
+	defer in.names.mu.Unlock()
+	all := map[string]*functionCount{}
+	of := func(name string) *functionCount {
+		name = in.names.label(name)
+		if all[name] == nil {
+			all[name] = new(functionCount)
+		}
+		return all[name]
+	}
+	var states [raygo.Finished]int
+	in.state.Lock()
+	for _, c := range in.core.Census(time.Now()) {
+		for state, k := range c.States {
+			states[state] += k
+		}
+		cl := in.state.Class(c.Class)
+		if cl == nil || cl.Def.Options.NoEvents {
+			continue
+		}
+		f := of(cmp.Or(cl.Def.Options.Name, cl.Def.Function))
+		for state, k := range c.States {
+			if raygo.TaskState(state) < raygo.Running {
+				f.waiting += k
+			} else {
+				f.running += k
+			}
+		}
+	}
+	in.state.Unlock()
+	in.book.mu.Lock()
+	for k, t := range in.book.tallies.all {
+		if k.peer == "" {
+			sum := &of(k.function).ended
+			sum.finished, sum.failed = sum.finished+t.finished, sum.failed+t.failed
+			sum.run.Merge(&t.run)
+			sum.wait.Merge(&t.wait)
+		}
+	}
+	failures, dropped := in.book.failedBy, in.book.attempts.dropped()
+	in.book.mu.Unlock()
+	s.Counter("task_events_dropped_total", "Ended attempts that are no longer kept.", float64(dropped))
+
+	for state, k := range states {
+		s.Gauge("tasks", "Unfinished tasks by state, where they are.", float64(k), "state", raygo.TaskState(state).String())
+	}
+	for name, f := range all {
+		const unfinished = "Unfinished tasks by function, where they are."
+		s.Gauge("function_tasks", unfinished, float64(f.waiting), "function", name, "state", "waiting")
+		s.Gauge("function_tasks", unfinished, float64(f.running), "function", name, "state", "running")
+		const ended = "Attempts that ended here, by function."
+		s.Counter("task_attempts_total", ended, float64(f.ended.finished), "function", name, "outcome", "finished")
+		s.Counter("task_attempts_total", ended, float64(f.ended.failed), "function", name, "outcome", "failed")
+		histogram(s, "task_run_seconds", "How long attempts ran here.", &f.ended.run, "function", name)
+		histogram(s, "task_wait_seconds", "How long tasks waited that began here, from their call on.", &f.ended.wait, "function", name)
+	}
+	for code := raygo.CodeApp; code.Known(); code++ {
+		s.Counter("task_failures_total", "Attempts that failed, by error. Those of a peer that died are counted where their job is.", float64(failures[code]), "error", code.String())
+	}
+}
+
+// The bounds of histograms are powers of two nanoseconds, from a quarter of a millisecond
+// to an hour: those of ipc.Histogram are among them, so that nothing is guessed.
+const (
+	firstBound = 18
+	lastBound  = 42
+)
+
+func histogram(s scrape.Sink, name, help string, h *ipc.Histogram, labels ...string) {
+	buckets := make(map[float64]uint64, lastBound-firstBound+1)
+	for power := firstBound; power <= lastBound; power++ {
+		buckets[float64(uint64(1)<<power)/1e9] = h.Below(power)
+	}
+	s.Histogram(name, help, h.Count, h.Sum.Seconds(), buckets, labels...)
+}

@@ -1,0 +1,140 @@
+package inspect
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// position is where an attempt stands in a list of tasks, whoever makes the list. What began
+// comes first, the last start at the top, and stays there when it ends. What has not begun
+// follows, the oldest first.
+type position struct {
+	waits   bool
+	at      int64 // of its start or, if it waits, its submission, in Unix nanoseconds
+	task    raygo.TaskID
+	attempt uint32
+}
+
+func (r *record) position() position {
+	p := position{at: cmp.Or(r.started, r.ended), task: r.task, attempt: r.attempt} // some fail before they begin
+	if p.at == 0 {
+		p.waits, p.at = true, r.created
+	}
+	return p
+}
+
+func positionOf(r *ipc.TaskRow) position {
+	task, _ := raygo.ParseTaskID(r.TaskID) // what is none stands at the end of its moment
+	k := record{task: task, attempt: uint32(r.Attempt), created: nanos(r.Created), started: nanos(r.Started), ended: nanos(r.Ended)}
+	return k.position()
+}
+
+// inOrder sorts the rows of several peers.
+func inOrder(rows []ipc.TaskRow) []ipc.TaskRow {
+	type placed struct {
+		at  position
+		row *ipc.TaskRow
+	}
+	all := make([]placed, len(rows))
+	for i := range rows {
+		all[i] = placed{positionOf(&rows[i]), &rows[i]}
+	}
+	slices.SortFunc(all, func(a, b placed) int { return a.at.compare(b.at) })
+	sorted := make([]ipc.TaskRow, len(rows))
+	for i := range all {
+		sorted[i] = *all[i].row
+	}
+	return sorted
+}
+
+func (p position) compare(q position) int {
+	if p.waits != q.waits {
+		if q.waits {
+			return -1
+		}
+		return 1
+	}
+	if p.at != q.at {
+		if (p.at > q.at) != p.waits {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(bytes.Compare(p.task[:], q.task[:]), cmp.Compare(q.attempt, p.attempt))
+}
+
+// page is a position as the Next of a list.
+func (p position) page() string {
+	mark := ""
+	if p.waits {
+		mark = "w"
+	}
+	return fmt.Sprintf("%s%d-%s-%d", mark, p.at, p.task, p.attempt)
+}
+
+// parsePage reads the page that a question asks for; nil is the first one.
+func parsePage(s string) (*position, error) {
+	if s == "" {
+		return nil, nil
+	}
+	text, waits := strings.CutPrefix(s, "w")
+	parts := append(strings.Split(text, "-"), "", "")
+	at, err1 := strconv.ParseInt(parts[0], 10, 64)
+	task, err2 := raygo.ParseTaskID(parts[1])
+	attempt, err3 := strconv.ParseUint(parts[2], 10, 32)
+	p := &position{waits: waits, at: at, task: task, attempt: uint32(attempt)}
+	if errors.Join(err1, err2, err3) != nil || p.page() != s {
+		return nil, raygo.Fail(raygo.CodeRefused, "page %q: it is none that a list of tasks gave as its next", s)
+	}
+	return p, nil
+}
+
+// pick keeps the first attempts after a position, as many as a page has.
+type pick struct {
+	after *position
+	most  int
+	kept  []picked
+	last  *position // no later one is wanted any more
+	more  bool
+}
+
+type picked struct {
+	at     position
+	record record
+}
+
+// add reports whether a later one cannot be on the page any more.
+func (p *pick) add(r *record) (full bool) {
+	at := r.position()
+	if p.after != nil && at.compare(*p.after) <= 0 {
+		return false
+	}
+	if p.last != nil && at.compare(*p.last) >= 0 {
+		p.more = true
+		return true
+	}
+	if p.kept = append(p.kept, picked{at, *r}); len(p.kept) >= 2*p.most+64 {
+		p.cut()
+	}
+	return false
+}
+
+// cut leaves a page, in order.
+func (p *pick) cut() {
+	slices.SortFunc(p.kept, func(a, b picked) int { return a.at.compare(b.at) })
+	if len(p.kept) > p.most {
+		p.kept, p.more = p.kept[:p.most], true
+	}
+	if len(p.kept) == p.most {
+		last := p.kept[p.most-1].at
+		p.last = &last
+	}
+}

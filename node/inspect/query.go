@@ -1,0 +1,247 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of questions.
+const (
+	cidWait     = time.Second
+	followEvery = 100 * time.Millisecond
+	followWait  = 10 * time.Minute // for other peers, while a log is followed
+	CancelWait  = 10 * time.Second
+)
+
+// rowsPerAnswer keeps answers well below what a frame takes.
+const rowsPerAnswer = 5_000
+
+// rows sends what a long list has before its last part, and returns that.
+func (a *Asker) rows(body any) any {
+	switch b := body.(type) {
+	case *ipc.Rows[ipc.TaskRow]:
+		sendRows(a, b)
+	case *ipc.Rows[ipc.ObjectRow]:
+		sendRows(a, b)
+	case *ipc.Functions:
+		for !a.Wide && len(b.Rows) > functionsSent { // who asks all peers puts them together
+			a.Part(ipc.Marshal(&ipc.Functions{Rows: b.Rows[:functionsSent]}))
+			b.Rows = b.Rows[functionsSent:]
+		}
+	case *ipc.Stream:
+		if !a.Wide {
+			b.Lanes = sendLanes(a, b)
+		}
+	}
+	return body
+}
+
+func sendRows[R any](a *Asker, rows *ipc.Rows[R]) {
+	for len(rows.Rows) > rowsPerAnswer {
+		part := *rows
+		part.Rows = rows.Rows[:rowsPerAnswer]
+		a.Part(ipc.Marshal(&part))
+		rows.Rows = rows.Rows[rowsPerAnswer:]
+	}
+}
+
+// askHere finds what this peer alone knows.
+func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, error) {
+	in, q, err := in.lookBack(q)
+	if err != nil {
+		return nil, err
+	}
+	switch q.Op {
+	case ipc.QueryStatus:
+		return in.status(), nil
+	case ipc.QueryTasks:
+		return in.taskRows(a, q)
+	case ipc.QueryObjects:
+		return in.objectRows(a, q)
+	case ipc.QueryNodes:
+		f, err := newFilter[ipc.NodeRow](q)
+		if err != nil {
+			return nil, err
+		}
+		if row := in.cfg.Row(); !in.cfg.Client {
+			f.add(&row)
+		}
+		return &f.rows, nil
+	case ipc.QueryWorkers:
+		return in.workerRows(q)
+	case ipc.QueryJobs:
+		return in.jobRows(a, q)
+	case ipc.QuerySummary:
+		return in.summary(q)
+	case ipc.QueryTask:
+		return in.taskAttempts(a, q)
+	case ipc.QueryObject:
+		return in.oneObject(ctx, a, q)
+	case ipc.QueryExplain:
+		return in.explain(a, q)
+	case ipc.QueryLogs:
+		return in.answerLogs(ctx, a, q)
+	case ipc.QueryTimeline:
+		return in.answerTimeline(a, q)
+	case ipc.QueryMemory:
+		return in.memory(a, q)
+	case ipc.QueryResources:
+		row := in.cfg.Row()
+		return &row, nil
+	case ipc.QuerySeries:
+		return in.seriesHere(q), nil
+	case ipc.QueryFunctions:
+		return in.functions(a, q)
+	case ipc.QueryStream:
+		return in.stream(a, q)
+	}
+	return in.cfg.Command(ctx, a, q)
+}
+
+// FindTask resolves a task's ID or a unique beginning of one.
+func (in *Inspector) FindTask(prefix string) (raygo.TaskID, error) {
+	if id, err := raygo.ParseTaskID(prefix); err == nil {
+		return id, nil
+	}
+	var ids []string
+	match := func(id raygo.TaskID) {
+		if s := id.String(); strings.HasPrefix(s, prefix) {
+			ids = append(ids, s)
+		}
+	}
+	in.eachTask(func(v *sched.TaskView) { match(v.ID) })
+	ended, _ := in.book.endedSince(0)
+	for i := range ended {
+		match(ended[i].task)
+	}
+	s, err := Resolve("task", prefix, ids)
+	if err != nil {
+		return raygo.TaskID{}, err
+	}
+	return raygo.ParseTaskID(s)
+}
+
+// taskAttempts lists every attempt of one task.
+func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], error) {
+	id, err := in.FindTask(q.ID)
+	if err != nil {
+		return nil, err
+	}
+	rows := &ipc.Rows[ipc.TaskRow]{Rows: []ipc.TaskRow{}, Peers: in.alone()}
+	in.book.mu.Lock()
+	for _, done := range in.book.attempts.of(id) {
+		row := done.row(in.id)
+		if f := failureOf(&done.failure); f != nil {
+			row.ErrorStack = f.Stack
+		}
+		rows.Rows = append(rows.Rows, row)
+	}
+	progress := in.book.progress[id]
+	in.book.mu.Unlock()
+	in.state.Lock()
+	if v, ok := in.core.Task(id); ok && !v.NoEvents {
+		row := in.liveRow(&v, map[raygo.TaskID]ipc.Note{progress.Task: progress})
+		row.Resources = v.Demand
+		rows.Rows = append(rows.Rows, row)
+	}
+	in.state.Unlock()
+	if rows.Total = len(rows.Rows); rows.Total == 0 {
+		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or it left no events", q.ID)
+	}
+	veil := in.veilTasks(a)
+	for i := range rows.Rows {
+		veil(&rows.Rows[i])
+	}
+	return rows, nil
+}
+
+// oneObject shows an object with its CID, which may have to be computed.
+func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
+	id, err := raygo.ParseObjectID(q.ID)
+	if err != nil {
+		var ids []string
+		in.state.Lock()
+		in.core.Objects(func(v *sched.ObjectView) bool { ids = append(ids, v.ID.String()); return true })
+		in.state.Unlock()
+		full, err := Resolve("object", q.ID, ids)
+		if err != nil {
+			return nil, err
+		}
+		id, _ = raygo.ParseObjectID(full)
+	}
+	in.state.Lock()
+	v, ok := in.core.Object(id)
+	in.state.Unlock()
+	if !ok {
+		return nil, raygo.Fail(raygo.CodeObjectFreed, "there is no object %s here: it was released, or is of a job that ended", q.ID)
+	}
+	row := in.objectRow(&v)
+	in.state.Lock()
+	row.Holders = in.core.HoldersOf(id)
+	in.state.Unlock()
+	switch v.Value.Kind {
+	case sched.Inline:
+		row.CID = objects.SumBytes(v.Value.Bytes).String()
+	case sched.Stored:
+		ctx, cancel := context.WithTimeout(ctx, cidWait)
+		defer cancel()
+		if c, err := in.cfg.Store.CID(ctx, v.Value.Store); err == nil {
+			row.CID = c.String()
+		}
+	}
+	in.veilObjects(a)(&row)
+	return &ipc.Rows[ipc.ObjectRow]{Rows: []ipc.ObjectRow{row}, Total: 1, Peers: in.alone()}, nil
+}
+
+func (in *Inspector) memory(a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
+	all := *q
+	rows, err := in.objectRows(a, &all)
+	if err != nil {
+		return nil, err
+	}
+	workers, err := in.workerRows(&ipc.Query{Limit: maxRows})
+	if err != nil {
+		return nil, err
+	}
+	m := &ipc.MemoryReport{Store: StoreUsage(in.cfg.Store), Objects: *rows, Workers: workers.Rows}
+	m.Host.Total, m.Host.Available, _ = machine.Memory()
+	in.state.Lock()
+	m.Host.OOMKills = in.core.Counts().OOMKills
+	in.state.Unlock()
+	return m, nil
+}
+
+func workerName(id sched.WorkerID) string { return fmt.Sprintf("w%d", id) }
+
+// FindJob resolves a job's ID or a unique prefix of one, and reports whether the job still runs.
+func (in *Inspector) FindJob(prefix string) (id raygo.JobID, running bool, err error) {
+	in.state.Lock()
+	live := in.state.Jobs()
+	in.state.Unlock()
+	var ids []string
+	for id := range live {
+		ids = append(ids, id.String())
+	}
+	for _, r := range in.book.Jobs() {
+		ids = append(ids, r.JobID)
+	}
+	id, err = resolveJob(prefix, ids)
+	_, running = live[id]
+	return id, running, err
+}
+
+func resolveJob(prefix string, ids []string) (raygo.JobID, error) {
+	id, err := Resolve("job", prefix, ids)
+	if err != nil {
+		return raygo.JobID{}, err
+	}
+	return raygo.ParseJobID(id)
+}

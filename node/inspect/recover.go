@@ -1,0 +1,121 @@
+package inspect
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A peer may be killed with jobs that have not ended. So the archive also has what they still
+// had to do, as of a second ago.
+
+const (
+	maxBegun  = 1_000 // tasks that are kept one by one
+	maxCounts = 1_000 // functions and peers of a job
+)
+
+// lost notes the end of a job that still ran when this peer ended: the last sign of life
+// that there is of either.
+func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
+	const why = "its peer ended before it did: the process was killed, or the machine stopped"
+	left := ran.Jobs[id.String()]
+	if left.Tasks == nil {
+		left.Tasks = map[string]int{}
+	}
+	end := row.Started
+	if ran.Time.After(end) {
+		end = ran.Time
+	}
+	ended := map[raygo.TaskID]bool{} // since then
+	b := NewBook(1)
+	maps.Copy(b.runs, ran.Peers)
+	missing, err := p.fill(b, id, func(a *archive.Attempt) {
+		if at := fromNanos(a.Ended); at.After(ran.Time) {
+			ended[a.Task] = true
+			left.Tasks[a.Class.Function]--
+			if at.After(end) {
+				end = at
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, a := range left.Begun {
+		if ended[a.Task] {
+			left.Tasks[a.Class.Function]++ // it was not counted there
+		}
+	}
+	left.Begun = slices.DeleteFunc(left.Begun, func(a archive.Attempt) bool { return ended[a.Task] })
+	for i := range left.Begun {
+		a := &left.Begun[i]
+		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: raygo.CodeJobEnded, Message: why}
+		b.enter(endedOf(a, id), &Class{Job: id})
+	}
+	for function, tasks := range left.Tasks {
+		if tasks > 0 {
+			t := b.tallies.of(tallyKey{job: id, function: function}, anyJob)
+			t.failed, t.stopped = t.failed+tasks, t.stopped+tasks
+		}
+	}
+	if err := p.archive.Add(id, left.Begun, 0); err != nil {
+		return err
+	}
+	row.Ended, row.Finished, row.Failed, row.Stopped = end, 0, 0, 0
+	for _, t := range b.tallies.all {
+		row.Finished, row.Failed, row.Stopped = row.Finished+t.finished, row.Failed+t.failed-t.retries, row.Stopped+t.stopped
+	}
+	row.Tasks = row.Finished + row.Failed + missing
+	row.State, row.Reason = ipc.JobFailed, why+"; if another peer went on with it, that one has the rest"
+	return p.archive.Job(row, b.countsOf(id)...)
+}
+
+// countsOf is what the book counted of a job, for the archive. The book is held, or nobody
+// else has it.
+func (b *Book) countsOf(id raygo.JobID) []archive.Count {
+	var all []archive.Count
+	for _, t := range b.tallies.all {
+		if t.job != id || len(all) == maxCounts {
+			continue
+		}
+		row := t.row(time.Time{})
+		row.Failures = row.Failures[:min(len(row.Failures), 3)]
+		all = append(all, archive.Count{Peer: t.peer, Run: b.runs[t.peer], Row: row})
+	}
+	return all
+}
+
+// recall counts what a job did before this peer was started. What it ran itself then has
+// the name of a peer that is gone, as what others ran that were started again since.
+func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range counts {
+		c := &counts[i]
+		peer := c.Peer
+		if peer == "" {
+			peer = self + before
+		} else {
+			peer = *b.peerName(peer)
+			if c.Run != 0 {
+				b.runsAs(peer, c.Run)
+			}
+		}
+		t := b.tallies.of(tallyKey{job: id, function: c.Row.FuncName, peer: peer}, anyJob)
+		t.take(tallyFrom(&c.Row))
+	}
+}
+
+func anyJob(raygo.JobID) bool { return true }
+
+func tallyFrom(r *ipc.FunctionRow) *tally {
+	t := &tally{finished: r.States[raygo.Finished.String()], failed: r.States[raygo.Failed.String()], retries: r.Retries, stopped: r.Stopped, run: r.Run, wait: r.Wait}
+	for i := range r.Failures {
+		t.failures.add(&r.Failures[i])
+	}
+	return t
+}

@@ -1,0 +1,79 @@
+package inspect
+
+import (
+	"strings"
+)
+
+// A peer tells of what ran there as long as it is there, and nobody else does. When it is
+// started again it knows nothing of before: then who was told tells of that. The book has
+// such attempts under another name of the peer, which no peer that is there has.
+const before = "~"
+
+// peerNamed is the peer that has a name in the book.
+func peerNamed(name string) string { return strings.TrimSuffix(name, before) }
+
+// PeerUp notes in which of its runs a peer is there.
+func (b *Book) PeerUp(peer string, run uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.runsAs(peer, run)
+}
+
+// runsAs is peerUp with the book held.
+func (b *Book) runsAs(peer string, run uint64) {
+	last, known := b.runs[peer]
+	if !known && len(b.runs) >= maxPeerNames {
+		return
+	}
+	b.runs[peer] = run
+	if known && last != run {
+		b.forgets(peer)
+	}
+}
+
+// forgets renames a peer in all that is known of it. The book is held.
+func (b *Book) forgets(peer string) {
+	name := b.peers[peer]
+	if name == nil {
+		return
+	}
+	delete(b.peers, peer)
+	gone, h := b.peerName(peer+before), &b.attempts
+	for i := h.dropped(); i < h.ever; i++ {
+		if r := h.at(i); r.peer != nil && *r.peer == peer {
+			r.peer = gone
+		}
+	}
+	clear(h.digests)
+	b.tallies.rename(peer, *gone)
+}
+
+// rename counts what a peer ran under another name.
+func (ts *tallies) rename(peer, name string) {
+	kept := ts.old[:0]
+	for _, t := range ts.old {
+		if t.peer != peer {
+			kept = append(kept, t)
+		}
+	}
+	var renamed []*tally
+	for k, t := range ts.all {
+		if k.peer == peer {
+			delete(ts.all, k)
+			renamed = append(renamed, t)
+		}
+	}
+	clear(ts.old[len(kept):])
+	ts.old = kept
+	for _, t := range renamed {
+		t.peer = name
+		if have := ts.all[t.tallyKey]; have != nil {
+			have.take(t)
+			continue
+		}
+		ts.all[t.tallyKey] = t
+		if !t.job.IsZero() {
+			ts.old = append(ts.old, t)
+		}
+	}
+}

@@ -1,0 +1,304 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const normalTask = "NORMAL_TASK"
+
+// liveRow is the row of an unfinished task.
+func (in *Inspector) liveRow(v *sched.TaskView, progress map[raygo.TaskID]ipc.Note) ipc.TaskRow {
+	r := ipc.TaskRow{
+		TaskID: v.ID.String(), Attempt: int(v.Attempt), FuncName: v.Function, State: v.State.String(), JobID: v.Job.String(),
+		PeerID: in.id, WorkerPID: v.PID, Type: normalTask, Created: v.Created, Started: v.Started, Depth: v.Depth, Reason: v.Reason,
+		Number: int(v.ID.Seq()),
+	}
+	if !v.Parent.IsZero() {
+		r.ParentTaskID = v.Parent.String()
+	}
+	if v.Peer != "" {
+		r.PeerID = v.Peer
+	}
+	if p, ok := progress[v.ID]; ok {
+		r.Progress = progressText(&p)
+	}
+	return r
+}
+
+// row is the row of an attempt that ended.
+func (a *attempt) row(peer string) ipc.TaskRow {
+	r := ipc.TaskRow{
+		TaskID: a.task.String(), Attempt: int(a.attempt), FuncName: a.function, State: a.state.String(), JobID: a.task.Job().String(),
+		PeerID: peer, WorkerPID: a.pid, Type: normalTask, Created: a.created, Started: a.started, Ended: a.ended, Depth: a.depth,
+		Number: int(a.task.Seq()),
+	}
+	if a.class != nil {
+		r.Resources = a.class.Demand
+	}
+	if a.peer != "" {
+		r.PeerID = peerNamed(a.peer)
+	}
+	if !a.parent.IsZero() {
+		r.ParentTaskID = a.parent.String()
+	}
+	if a.state == raygo.Failed {
+		r.ErrorType = a.failure.Code.String()
+		if f := failureOf(&a.failure); f != nil {
+			r.ErrorMessage = f.Message
+			r.CauseTaskID, r.CauseFuncName = causeOf(f, r.TaskID)
+		}
+	}
+	return r
+}
+
+// causeOf is the task that a failure was passed on from; "" if it is the task's own.
+func causeOf(f *raygo.Failure, task string) (id, function string) {
+	if f.TaskID == "" || f.TaskID == task {
+		return "", ""
+	}
+	return f.TaskID, f.Function
+}
+
+func failureOf(v *sched.Value) *raygo.Failure {
+	if v.Failure != nil {
+		return v.Failure
+	}
+	var f raygo.Failure
+	if v.Bytes == nil || ipc.Unmarshal(v.Bytes, &f) != nil {
+		return nil
+	}
+	return &f
+}
+
+// objectRows lists the objects of this peer's jobs.
+func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
+	f, err := newFilter[ipc.ObjectRow](q)
+	if err != nil {
+		return nil, err
+	}
+	f.veil = in.veilObjects(a)
+	var job raygo.JobID // is told without a row, which takes a hundred times as long
+	f.conditions = slices.DeleteFunc(f.conditions, func(c condition) bool {
+		id, err := raygo.ParseJobID(c.value)
+		if c.column != "job_id" || c.not || err != nil || id.IsZero() || !job.IsZero() {
+			return false
+		}
+		job = id
+		return true
+	})
+	page := objectPage{most: f.limit, bySize: q.Op == ipc.QueryMemory}
+	in.eachObject(func(v *sched.ObjectView) {
+		if !job.IsZero() && v.ID.Job() != job {
+			return
+		}
+		if len(f.conditions) > 0 {
+			if row := in.objectRow(v); !f.meets(&row) {
+				return
+			}
+		}
+		f.count(1)
+		page.add(v)
+	})
+	page.cut()
+	for i := range page.views {
+		row := in.objectRow(&page.views[i])
+		f.veil(&row)
+		f.rows.Rows = append(f.rows.Rows, row)
+	}
+	return &f.rows, nil
+}
+
+// objectPage keeps the first objects that it is given or, by size, the largest.
+type objectPage struct {
+	most   int
+	bySize bool
+	views  []sched.ObjectView
+	least  uint64 // bytes that an object must have to get onto the page
+}
+
+func (p *objectPage) add(v *sched.ObjectView) {
+	if !p.bySize && len(p.views) == p.most || bytesOf(&v.Value) < p.least {
+		return
+	}
+	if p.views = append(p.views, *v); len(p.views) == 2*p.most {
+		p.cut()
+	}
+}
+
+func (p *objectPage) cut() {
+	if !p.bySize {
+		return
+	}
+	slices.SortStableFunc(p.views, func(a, b sched.ObjectView) int {
+		return cmp.Compare(bytesOf(&b.Value), bytesOf(&a.Value))
+	})
+	if len(p.views) >= p.most {
+		p.views, p.least = p.views[:p.most], bytesOf(&p.views[p.most-1].Value)+1
+	}
+}
+
+// bytesOf is the memory that a value takes.
+func bytesOf(v *sched.Value) uint64 {
+	if v.Kind == sched.Stored {
+		return v.Size
+	}
+	return uint64(len(v.Bytes))
+}
+
+func (in *Inspector) objectRow(v *sched.ObjectView) ipc.ObjectRow {
+	r := ipc.ObjectRow{
+		ObjectID: v.ID.String(), JobID: v.ID.Job().String(), TaskID: v.ID.Task().String(), PeerID: in.id,
+		Refs: v.Refs, TaskPins: v.TaskPins, Contains: v.Contained, FuncName: v.Function,
+	}
+	var info objects.Info
+	r.State, r.Size, info = in.valueState(&v.Value)
+	r.CID, r.Mapped = info.CID, info.Pins
+	return r
+}
+
+// valueState is where an object's value is, and its size. The store's own record is there
+// if it has the bytes.
+func (in *Inspector) valueState(v *sched.Value) (state string, size int64, info objects.Info) {
+	switch v.Kind {
+	case sched.Inline:
+		return "INLINE", int64(len(v.Bytes)), info
+	case sched.Composite:
+		return "INLINE", int64(v.Size), info
+	case sched.Failed:
+		return "FAILED", int64(v.Size), info
+	case sched.Stored:
+		info, here := in.cfg.Store.Info(v.Store)
+		switch {
+		case !here:
+			return "IN_MEMORY", int64(v.Size), info
+		case info.State == objects.Spilled:
+			return "SPILLED", int64(info.Size), info
+		}
+		return "IN_MEMORY", int64(info.Size), info
+	}
+	return "PENDING", int64(v.Size), info
+}
+
+func (in *Inspector) workerRows(q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
+	f, err := newFilter[ipc.WorkerRow](q)
+	if err != nil {
+		return nil, err
+	}
+	in.state.Lock()
+	rows := in.workersNow()
+	in.state.Unlock()
+	for i := range rows {
+		rows[i].RSS, _ = machine.ProcessRSS(rows[i].PID)
+		f.add(&rows[i])
+	}
+	return &f.rows, nil
+}
+
+// workersNow are the rows of the workers. The loop is held.
+func (in *Inspector) workersNow() []ipc.WorkerRow {
+	var rows []ipc.WorkerRow
+	for _, v := range in.core.Workers() {
+		r := ipc.WorkerRow{PID: v.PID, State: v.State, JobID: v.Job.String(), FuncName: v.Func, PeerID: in.id, Calls: v.Calls}
+		r.WorkerID = workerName(v.ID)
+		if !v.Task.IsZero() {
+			r.TaskID = v.Task.String()
+		}
+		if w, ok := in.state.Worker(v.ID); ok {
+			r.Program, r.GPUIDs, r.Started = w.Program, w.GPUs, w.Started
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], error) {
+	f, err := newFilter[ipc.JobRow](q)
+	if err != nil {
+		return nil, err
+	}
+	f.veil = in.veilJobs(a)
+	in.state.Lock()
+	var rows []ipc.JobRow
+	for _, v := range in.core.Jobs() {
+		if row, ok := in.state.JobRow(&v); ok {
+			rows = append(rows, row)
+		}
+	}
+	in.state.Unlock()
+	rows = append(rows, in.book.Jobs()...)
+	slices.SortStableFunc(rows, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
+	for i := range rows {
+		f.add(&rows[i])
+	}
+	return &f.rows, nil
+}
+
+// StoreUsage is how full a store is, as answers show it.
+func StoreUsage(store *objects.Store) ipc.StoreUsage {
+	u := store.Usage()
+	s := ipc.StoreUsage{
+		Limit: u.Limit, Used: u.Used - u.Retained, Retained: u.Retained, Pinned: u.Pinned, Spilled: u.Spilled, Objects: u.Objects,
+		SpilledEver: u.SpilledEver, Restored: u.Restored, Waiting: u.Waiting,
+	}
+	if u.Waiting > 0 && u.MostBytes > 0 {
+		s.MostJob, s.MostBytes = u.Most.String(), u.MostBytes
+	}
+	return s
+}
+
+func (in *Inspector) status() *ipc.ClusterStatus {
+	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}}
+	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: []ipc.NodeRow{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
+	if !in.cfg.Client {
+		s.Nodes.Rows, s.Nodes.Total = append(s.Nodes.Rows, in.cfg.Row()), 1
+	}
+	in.state.Lock()
+	defer in.state.Unlock()
+	for _, d := range in.core.Demands() {
+		s.Demands = append(s.Demands, ipc.Demand{Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits})
+	}
+	for _, own := range in.state.Jobs() {
+		if own {
+			s.Jobs++
+		}
+	}
+	return s
+}
+
+// progressText is how far a task says it is.
+func progressText(n *ipc.Note) string {
+	if n.Total <= 0 {
+		return fmt.Sprint(n.Done)
+	}
+	return fmt.Sprintf("%d/%d", n.Done, n.Total)
+}
+
+// seriesHere answers for this peer.
+func (in *Inspector) seriesHere(q *ipc.Query) *ipc.Series {
+	s := &ipc.Series{Rows: []ipc.PeerSeries{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
+	if !in.cfg.Client {
+		s.Rows = append(s.Rows, in.cfg.Meter.After(in.id, q.From, q.Width))
+	}
+	return s
+}
+
+// series passes on the figures of each peer as they come.
+func (g *gathering) series(ctx context.Context, a *Asker) (*ipc.Series, error) {
+	last := here[ipc.Series](ctx, g, a)
+	if last == nil {
+		return nil, g.err
+	}
+	each(ctx, g, gatherWait, func(_ string, part *ipc.Series) { a.Part(ipc.Marshal(&ipc.Series{Rows: part.Rows})) })
+	last.Peers = g.answered()
+	return last, nil
+}

@@ -1,0 +1,60 @@
+package inspect
+
+import (
+	"runtime"
+
+	"github.com/raygo/raygo/sched"
+)
+
+// walkPart is how many tasks are looked at in one hold of the loop: with a
+// million of them the scheduler must not stand still while somebody counts.
+const walkPart = 4096
+
+// objectsAtOnce is walkPart for objects, a few milliseconds. On a busy peer it takes longer than
+// that to get the loop back.
+const objectsAtOnce = 1 << 16
+
+// eachTask calls f for each unfinished task, with the loop held. Others get it
+// every so often; up to walkPart tasks are seen as of one moment.
+func (in *Inspector) eachTask(f func(*sched.TaskView)) {
+	in.state.Lock()
+	defer in.state.Unlock()
+	seen := 0
+	in.core.Tasks(func(v *sched.TaskView) bool {
+		if !v.State.Done() { // it ended while others had the loop
+			f(v)
+		}
+		if seen++; seen%walkPart == 0 {
+			in.letOthers()
+		}
+		return true
+	})
+}
+
+// eachObject is eachTask for objects.
+func (in *Inspector) eachObject(f func(*sched.ObjectView)) {
+	in.state.Lock()
+	defer in.state.Unlock()
+	seen := 0
+	in.core.Objects(func(v *sched.ObjectView) bool {
+		f(v)
+		if seen++; seen%objectsAtOnce == 0 {
+			in.letOthers()
+		}
+		return true
+	})
+}
+
+// letOthers gives the loop away for a moment.
+func (in *Inspector) letOthers() {
+	in.state.Unlock()
+	runtime.Gosched()
+	in.state.Lock()
+}
+
+// tellers are the peers that can be asked for what they have.
+func (in *Inspector) tellers() map[string]bool {
+	in.state.Lock()
+	defer in.state.Unlock()
+	return in.state.Linked()
+}

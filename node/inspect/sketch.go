@@ -1,0 +1,101 @@
+package inspect
+
+import (
+	"math"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// maxSketch is the most marks that are kept for one block: a tenth of the block's own size.
+const maxSketch = 128
+
+// A sketch is one block of the history, drawn. It serves every stream whose columns are at least
+// as wide. It does not change.
+type sketch struct {
+	column    int64
+	job       raygo.JobID // that it shows; zero for all
+	functions []string
+	lanes     []*lane // nil if they have more than maxSketch marks
+}
+
+// history draws the attempts that have ended, but for those of the peers that draw their own.
+func (s *scene) history(b *Book, away map[string]bool) {
+	shown := func(r *record) bool {
+		return (r.peer == nil || !away[*r.peer]) && (s.job.IsZero() || r.task.Job() == s.job)
+	}
+	b.blocks(b.everEnded(), func(d *digest, read func() []record) bool {
+		if d != nil && d.ended.first >= s.from && s.block(d, read, shown) {
+			return true
+		}
+		records := read()
+		for i := range records {
+			if r := &records[i]; r.ended < s.from {
+				return false
+			} else if shown(r) {
+				s.ended(r)
+			}
+		}
+		return true
+	})
+}
+
+// block draws a whole block at once. It reports false if the attempts must be drawn one by one.
+func (s *scene) block(d *digest, read func() []record, shown func(*record) bool) bool {
+	if d.groups == nil {
+		return false
+	}
+	some, job := false, raygo.JobID{}
+	for i := range d.groups {
+		switch r := &d.groups[i].first; {
+		case shown(r) && r.peer != nil: // a lost peer's lanes depend on what is drawn already
+			return false
+		case shown(r):
+			some = true
+		case r.peer == nil:
+			job = s.job // the sketch of all jobs would show too much
+		}
+	}
+	if !some {
+		return true
+	}
+	if d.ended.last >= s.to {
+		return false
+	}
+	k := d.sketch.Load()
+	if k == nil || k.job != job || k.column > s.column || k.lanes == nil && k.column < s.column/2 {
+		// Columns differ a little from one question to the next.
+		k = newSketch(read(), max(s.column*3/4, 1), job)
+		d.sketch.Store(k)
+	}
+	for _, drawn := range k.lanes {
+		l := s.lane(drawn.laneKey)
+		for _, m := range drawn.ran.marks {
+			m.function = s.function(k.functions[m.function])
+			m.end = min(m.end, l.next) // as in ended: a worker runs one task after the other
+			m.start = min(m.start, m.end-m.busy)
+			l.next = m.start
+			l.ran.put(m)
+		}
+	}
+	return k.lanes != nil
+}
+
+// newSketch draws the attempts that this peer ran.
+func newSketch(records []record, column int64, job raygo.JobID) *sketch {
+	s := blankScene(0, math.MaxInt64, column, job)
+	for i := range records {
+		if records[i].peer == nil {
+			s.ended(&records[i])
+		}
+	}
+	k, marks := &sketch{column: column, job: job, functions: s.stream.Functions}, 0
+	for _, l := range s.order {
+		marks += len(l.ran.marks)
+		l.ran.marks = slices.Clone(l.ran.marks) // without the room to grow
+	}
+	if marks <= maxSketch {
+		k.lanes = s.order
+	}
+	return k
+}

@@ -1,0 +1,116 @@
+package inspect
+
+import (
+	"cmp"
+	"encoding/binary"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/otlp"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Tracer reports attempts as OpenTelemetry spans.
+type Tracer struct {
+	*otlp.Exporter
+	id string // of this peer
+}
+
+// NewTracer reads from the environment whether spans of tasks are to be reported. What is
+// wrong there may be meant for other programs, and keeps no peer from its work.
+// It returns nil if no spans are wanted.
+func NewTracer(peer, version string, log *slog.Logger) *Tracer {
+	cfg, err := otlp.FromEnvironment(os.Getenv)
+	if err != nil {
+		log.Warn("spans of tasks are not reported", "err", err)
+		return nil
+	}
+	host, _ := os.Hostname()
+	cfg.Describe("service.name", "raygo")
+	cfg.Describe("service.version", version)
+	cfg.Describe("service.instance.id", peer)
+	cfg.Describe("host.name", host)
+	if e := otlp.New(cfg, version, log); e != nil {
+		return &Tracer{e, peer}
+	}
+	return nil
+}
+
+// Attempt hands on the span of an attempt that ended. Each attempt is reported where it ran,
+// and by its owner if that peer died. The loop is held: what takes time is left to who sends
+// the span.
+func (t *Tracer) Attempt(e *sched.Ended, cl *Class) {
+	in := ipc.SpanOf(e.Args)
+	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
+		return
+	}
+	var r record
+	r.fill(e, cl)
+	r.failure = nil // it can be large
+	why, kind := "", ""
+	if e.State == raygo.Failed {
+		if kind = e.Failure.Code.String(); e.Failure.Failure != nil || e.Failure.Bytes != nil {
+			why = otlp.Clip(failureOf(&e.Failure).Error())
+		}
+	}
+	peer := cmp.Or(e.Peer, t.id)
+	t.Add(func() otlp.Span {
+		s := attemptSpan(&r, peer, in)
+		if kind != "" {
+			s.Error = cmp.Or(why, kind)
+			s.Attributes = append(s.Attributes, otlp.Attribute{Key: "error.type", Text: kind})
+		}
+		return s
+	})
+}
+
+// attemptSpan is the span of an attempt: the time that it ran, or waited if it never did.
+func attemptSpan(r *record, peer string, in ipc.SpanContext) otlp.Span {
+	s := otlp.Span{
+		Trace: in.Trace, ID: ipc.AttemptSpan(r.task, r.attempt), Parent: in.Span, Kind: otlp.Asked, Name: r.function,
+		Start: fromNanos(cmp.Or(r.started, r.created)), End: fromNanos(r.ended),
+		Attributes: []otlp.Attribute{
+			{Key: "raygo.job", Text: r.task.Job().String()},
+			{Key: "raygo.task", Text: r.task.String()},
+			{Key: "raygo.attempt", Number: int64(r.attempt)},
+			{Key: "raygo.peer", Text: peer},
+		},
+	}
+	if r.attempt > 0 {
+		s.Link = ipc.AttemptSpan(r.task, r.attempt-1)
+	}
+	if r.started > 0 {
+		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "raygo.waited_ms", Number: (r.started - r.created) / 1e6})
+	}
+	if r.pid > 0 {
+		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "process.pid", Number: int64(r.pid)})
+	}
+	return s
+}
+
+// Part hands on the span of a part of a task that this named.
+func (t *Tracer) Part(note *ipc.Note) {
+	in, name := *note.In, otlp.Clip(note.Span)
+	start, end, task := note.Start, note.End, note.Task
+	t.Add(func() otlp.Span {
+		s := otlp.Span{
+			Trace: in.Trace, Parent: in.Span, Kind: otlp.Within, Name: name, Start: start, End: end,
+			Attributes: []otlp.Attribute{{Key: "raygo.task", Text: task.String()}},
+		}
+		binary.LittleEndian.PutUint64(s.ID[:], rand.Uint64()|1)
+		return s
+	})
+}
+
+// Metrics counts what the collector of traces was sent.
+func (t *Tracer) Metrics(s scrape.Sink) {
+	sent, noRoom, refused := t.Counts()
+	s.Counter("spans_exported_total", "Spans of tasks that the collector took.", float64(sent))
+	const dropped = "Spans of tasks that were dropped, by reason: full, too many waited; collector, it did not take them."
+	s.Counter("spans_dropped_total", dropped, float64(noRoom), "reason", "full")
+	s.Counter("spans_dropped_total", dropped, float64(refused), "reason", "collector")
+}

@@ -1,0 +1,122 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// summing counts tasks of functions, or objects of their makers, by state. With apart, each
+// job has groups of its own.
+type summing struct {
+	ipc.Summary
+	apart bool
+	at    map[functionKey]int
+}
+
+func newSumming(q *ipc.Query) *summing {
+	s := &summing{apart: q.Detail, at: map[functionKey]int{}}
+	s.Time, s.Groups, s.Peers = time.Now(), []ipc.SummaryGroup{}, ipc.Asked{Asked: 1, Answered: 1}
+	return s
+}
+
+// add takes a group. Its states are its own from then on.
+func (s *summing) add(g ipc.SummaryGroup) {
+	if !s.apart {
+		g.JobID = ""
+	}
+	k := functionKey{g.JobID, g.FuncName}
+	i, ok := s.at[k]
+	if !ok {
+		i = len(s.Groups)
+		s.at[k] = i
+		s.Groups = append(s.Groups, ipc.SummaryGroup{JobID: g.JobID, FuncName: g.FuncName, Type: g.Type, States: map[string]int{}})
+	}
+	for state, n := range g.States {
+		s.Groups[i].States[state] += n
+		s.Total += n
+	}
+	s.Groups[i].Bytes += g.Bytes
+	s.Bytes += g.Bytes
+}
+
+// answer has the groups by the names of their functions.
+func (s *summing) answer() *ipc.Summary {
+	slices.SortFunc(s.Groups, func(a, b ipc.SummaryGroup) int {
+		return cmp.Or(strings.Compare(a.FuncName, b.FuncName), strings.Compare(a.JobID, b.JobID))
+	})
+	return &s.Summary
+}
+
+// summary counts tasks by function and state, or objects by maker.
+func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
+	job, err := jobAsked(q)
+	if err != nil {
+		return nil, err
+	}
+	s := newSumming(q)
+	if q.ID == "objects" {
+		in.sumObjects(s, job)
+		return s.answer(), nil
+	}
+	count := func(job, function string, states map[string]int, _ time.Duration) {
+		s.add(ipc.SummaryGroup{JobID: job, FuncName: function, Type: normalTask, States: states})
+	}
+	in.eachCount(job, count, func(t *tally) { count(t.jobID(), t.function, t.states(), 0) })
+	return s.answer(), nil
+}
+
+func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
+	type kind struct {
+		job             raygo.JobID
+		function, state string
+	}
+	type sum struct {
+		count int
+		bytes int64
+	}
+	sums := map[kind]*sum{}
+	var last kind // neighbours are mostly of one kind
+	var into *sum
+	in.eachObject(func(v *sched.ObjectView) {
+		if !job.IsZero() && v.ID.Job() != job {
+			return
+		}
+		state, size, _ := in.valueState(&v.Value)
+		if k := (kind{v.ID.Job(), v.Function, state}); k != last {
+			if sums[k] == nil {
+				sums[k] = &sum{}
+			}
+			last, into = k, sums[k]
+		}
+		into.count++
+		into.bytes += size
+	})
+	for k, v := range sums {
+		s.add(ipc.SummaryGroup{JobID: k.job.String(), FuncName: k.function, States: map[string]int{k.state: v.count}, Bytes: v.bytes})
+	}
+}
+
+// summary joins those of all peers.
+func (g *gathering) summary(ctx context.Context, a *Asker) (*ipc.Summary, error) {
+	own := here[ipc.Summary](ctx, g, a)
+	if own == nil {
+		return nil, g.err
+	}
+	s := newSumming(g.q)
+	add := func(_ string, part *ipc.Summary) {
+		for _, group := range part.Groups {
+			s.add(group)
+		}
+	}
+	add("", own)
+	each(ctx, g, gatherWait, add)
+	s.Peers = g.answered()
+	return s.answer(), nil
+}

@@ -1,0 +1,368 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// taskRows is a page of the tasks that this peer tells of. All are counted that meet the
+// filters, wherever the page begins.
+func (in *Inspector) taskRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], error) {
+	f, err := newFilter[ipc.TaskRow](q)
+	if err != nil {
+		return nil, err
+	}
+	l := &taskList{in: in, filter: f, pick: pick{most: f.limit}, away: in.tellers()}
+	if l.after, err = parsePage(q.Page); err != nil {
+		return nil, err
+	}
+	f.veil, f.rows.Peers = in.veilTasks(a), in.alone()
+	l.plan(in.id)
+	before, counted := in.countEnded(l.job, l.away)
+	l.unfinished()
+	l.ended(in.book, before)
+	f.rows.Forgotten = max(counted-l.listed, 0)
+	l.cut()
+	l.waiting()
+	l.cut()
+	for i := range l.kept {
+		a := l.kept[i].record.unpack()
+		f.rows.Rows = append(f.rows.Rows, a.row(in.id))
+	}
+	in.addReasons(f.rows.Rows, l.kept)
+	for i := range f.rows.Rows {
+		f.veil(&f.rows.Rows[i])
+	}
+	f.rows.Truncated = f.rows.Total > len(f.rows.Rows)
+	if l.more {
+		f.rows.Next = l.kept[len(l.kept)-1].at.page()
+	}
+	return &f.rows, nil
+}
+
+// taskList is a page that is being put together.
+type taskList struct {
+	in *Inspector
+	*filter[ipc.TaskRow]
+	pick
+	tests   []func(*record) bool
+	byClass bool            // the conditions are met by all tasks of a class and state, or by none
+	byGroup bool            // likewise by all attempts of a digest's group
+	away    map[string]bool // peers that tell of what they have
+
+	task   raygo.TaskID // that is asked for, if it is one
+	parent raygo.TaskID // whose children are asked for, likewise
+	job    raygo.JobID  // that is asked for, if it is one
+	listed int          // attempts of it that ended and are kept
+
+	waits bool // some that have no place meet them
+	class *Class
+}
+
+// admits reports whether an attempt meets all conditions.
+func (l *taskList) admits(r *record) bool {
+	for _, test := range l.tests {
+		if !test(r) {
+			return false
+		}
+	}
+	if len(l.conditions) == 0 {
+		return true
+	}
+	a := r.unpack()
+	row := a.row(l.in.id)
+	return l.meets(&row)
+}
+
+// take counts an attempt if it is wanted, and may put it on the page.
+func (l *taskList) take(r *record) (full bool) {
+	if !l.admits(r) {
+		return false
+	}
+	l.rows.Total++
+	return l.pick.add(r)
+}
+
+// countEnded is how many attempts the book was told of, and how many ended of a job, or of all,
+// that this peer tells of.
+func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
+	in.book.mu.Lock()
+	defer in.book.mu.Unlock()
+	for k, t := range in.book.tallies.all {
+		if !away[k.peer] && (job.IsZero() || k.job == job) {
+			told += t.finished + t.failed
+		}
+	}
+	return in.book.attempts.ever, told
+}
+
+// unfinished takes the tasks that have a place, and counts the others if that is possible
+// without a look at each.
+func (l *taskList) unfinished() {
+	in := l.in
+	in.state.Lock()
+	defer in.state.Unlock()
+	in.core.Placed(func(v *sched.TaskView) {
+		if !v.NoEvents && !l.away[v.Peer] {
+			r := l.record(v)
+			l.take(&r)
+		}
+	})
+	l.waits = !l.byClass
+	if !l.byClass {
+		return
+	}
+	for _, k := range in.core.Census(time.Now()) {
+		cl := in.state.Class(k.Class)
+		if cl == nil || cl.Def.Options.NoEvents {
+			continue
+		}
+		for s, tasks := range k.Waiting {
+			r := record{task: raygo.NewTaskID(cl.Job, 0, 0), class: cl, function: k.Function, state: raygo.TaskState(s)}
+			if tasks > 0 && l.admits(&r) {
+				l.rows.Total += tasks
+				l.waits = true
+			}
+		}
+	}
+}
+
+// waiting takes the tasks that have no place. If they are counted it ends when the page is full.
+func (l *taskList) waiting() {
+	if l.byClass && l.last != nil && !l.last.waits { // the page is full of those that began
+		l.more = l.more || l.waits
+		return
+	}
+	if !l.waits {
+		return
+	}
+	in := l.in
+	in.state.Lock()
+	defer in.state.Unlock()
+	parts := in.core.Parts()
+	for i, full := 0, false; i < len(parts); i++ {
+		if full && parts[i].Follows(parts[i-1]) {
+			continue // they are younger
+		}
+		full = false
+		in.core.Unplaced(parts[i], func(v *sched.TaskView) {
+			full = full || !l.parent.IsZero() && v.Parent.IsZero() // a driver's: so are all others of that process
+			if v.NoEvents || full {
+				return
+			}
+			r := l.record(v)
+			if !l.byClass {
+				l.take(&r)
+			} else if l.admits(&r) {
+				full = l.pick.add(&r)
+			}
+		})
+		if (i+1)%(walkPart/64) == 0 {
+			in.letOthers()
+		}
+	}
+}
+
+// ended takes the attempts before number end. Later ones have just been taken as unfinished.
+func (l *taskList) ended(b *Book, end int) {
+	b.blocks(end, func(d *digest, read func() []record) bool {
+		if d != nil && l.countBlock(d) {
+			return true
+		}
+		records := read()
+		for i := range records {
+			if r := &records[i]; l.lists(r) {
+				l.listed++
+				l.take(r)
+			}
+		}
+		return true
+	})
+}
+
+// lists reports whether an attempt is of the job asked for, and no other peer tells of it.
+func (l *taskList) lists(r *record) bool {
+	return (r.peer == nil || !l.away[*r.peer]) && (l.job.IsZero() || r.task.Job() == l.job)
+}
+
+// countBlock counts a block by its digest. It reports false, and counts nothing, if the block
+// must be read: it may have rows of the page, or the digest cannot tell what meets the conditions.
+func (l *taskList) countBlock(d *digest) bool {
+	if d.groups == nil {
+		return false
+	}
+	none := !l.parent.IsZero() && !d.parents.covers(l.parent) || !l.task.IsZero() && !d.tasks.covers(l.task)
+	listed, wanted := 0, 0
+	for i := range d.groups {
+		g := &d.groups[i]
+		if !l.lists(&g.first) {
+			continue
+		}
+		if !none && !l.byGroup {
+			return false
+		}
+		if listed += g.count; !none && l.admits(&g.first) {
+			wanted += g.count
+		}
+	}
+	switch {
+	case wanted == 0:
+	case l.after != nil && (l.after.waits || d.began.first > l.after.at): // on pages before this one
+	case l.last != nil && !l.last.waits && d.began.last < l.last.at:
+		l.more = true
+	default:
+		return false
+	}
+	l.listed += listed
+	l.rows.Total += wanted
+	return true
+}
+
+// record is an unfinished task as if it was kept. The loop is held.
+func (l *taskList) record(v *sched.TaskView) record {
+	if l.class == nil || l.class.ID != v.Class {
+		l.class = l.in.state.Class(v.Class)
+	}
+	r := record{
+		task: v.ID, parent: v.Parent, class: l.class, function: v.Function, created: nanos(v.Created), started: nanos(v.Started),
+		attempt: v.Attempt, depth: int32(v.Depth), pid: int32(v.PID), state: v.State,
+	}
+	if v.Peer != "" {
+		peer := v.Peer
+		r.peer = &peer
+	}
+	return r
+}
+
+// addReasons says of unfinished tasks why they wait, and how far they are.
+func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
+	in.book.mu.Lock()
+	for i := range kept {
+		if note, ok := in.book.progress[kept[i].record.task]; ok && !kept[i].record.state.Done() {
+			rows[i].Progress = progressText(&note)
+		}
+	}
+	in.book.mu.Unlock()
+	var wait []int
+	for i := range kept {
+		if kept[i].record.state < raygo.Running {
+			wait = append(wait, i)
+		}
+	}
+	for part := range slices.Chunk(wait, reasonsAtOnce) {
+		in.state.Lock()
+		for _, i := range part {
+			if v, ok := in.core.Task(kept[i].record.task); ok && v.Attempt == kept[i].record.attempt {
+				rows[i].Reason = v.Reason
+			}
+		}
+		in.state.Unlock()
+	}
+}
+
+// reasonsAtOnce is for how many tasks the loop is held.
+const reasonsAtOnce = 100
+
+// plan finds out how much of each task the conditions need. It turns into tests those that can be
+// told without a row, which takes a hundred times as long. The other conditions stay.
+func (l *taskList) plan(self string) {
+	conditions := l.conditions
+	l.conditions, l.byClass, l.byGroup = nil, true, true
+	for _, c := range conditions {
+		switch c.column {
+		case "func_name", "state", "job_id", "error_type", "peer_id", "worker_pid":
+		case "attempt", "depth":
+			l.byClass = false
+		default:
+			l.byClass, l.byGroup = false, false
+		}
+		switch { // the test of a wrong ID admits nothing
+		case c.not:
+		case c.column == "job_id":
+			l.job, _ = raygo.ParseJobID(c.value)
+		case c.column == "task_id":
+			l.task, _ = raygo.ParseTaskID(c.value)
+		case c.column == "parent_task_id":
+			l.parent, _ = raygo.ParseTaskID(c.value)
+		}
+		switch is := testOf(c, self); {
+		case is == nil:
+			l.conditions = append(l.conditions, c)
+		case c.not:
+			l.tests = append(l.tests, func(r *record) bool { return !is(r) })
+		default:
+			l.tests = append(l.tests, is)
+		}
+	}
+}
+
+func testOf(c condition, self string) func(*record) bool {
+	switch c.column {
+	case "func_name":
+		return func(r *record) bool { return r.function == c.value }
+	case "state":
+		return func(r *record) bool { return r.state.String() == c.value }
+	case "error_type":
+		return func(r *record) bool { return r.errorType() == c.value }
+	case "peer_id":
+		return func(r *record) bool {
+			return r.peer == nil && self == c.value || r.peer != nil && peerNamed(*r.peer) == c.value
+		}
+	case "job_id":
+		job, err := raygo.ParseJobID(c.value)
+		return func(r *record) bool { return err == nil && r.task.Job() == job }
+	case "task_id":
+		task, err := raygo.ParseTaskID(c.value)
+		return func(r *record) bool { return err == nil && r.task == task }
+	case "number":
+		return isNumber(c.value, func(r *record) int { return int(r.task.Seq()) })
+	case "parent_task_id":
+		parent, err := raygo.ParseTaskID(c.value)
+		return func(r *record) bool { return (err == nil || c.value == "") && r.parent == parent }
+	case "worker_pid":
+		return isNumber(c.value, func(r *record) int { return int(r.pid) })
+	case "attempt":
+		return isNumber(c.value, func(r *record) int { return int(r.attempt) })
+	case "depth":
+		return isNumber(c.value, func(r *record) int { return int(r.depth) })
+	}
+	return nil
+}
+
+func isNumber(text string, of func(*record) int) func(*record) bool {
+	k, err := strconv.Atoi(text)
+	return func(r *record) bool { return err == nil && of(r) == k }
+}
+
+func (r *record) errorType() string {
+	switch {
+	case r.state != raygo.Failed:
+		return ""
+	case r.failure == nil:
+		return raygo.CodeNone.String()
+	}
+	return r.failure.Code.String()
+}
+
+// tasks joins the pages of all peers.
+func (g *gathering) tasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
+	found := 0
+	rows, err := gatherRows(ctx, g, a, func(all []ipc.TaskRow) []ipc.TaskRow {
+		all = mergeTasks(all)
+		found = len(all)
+		return all
+	})
+	if err != nil {
+		return nil, err
+	}
+	if n := len(rows.Rows); n > 0 && (found > n || rows.Next != "") { // some peer has more
+		rows.Next = positionOf(&rows.Rows[n-1]).page()
+	}
+	return rows, nil
+}

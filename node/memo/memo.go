@@ -1,0 +1,160 @@
+// Package memo owns the results of pure functions, kept by what they were computed from.
+package memo
+
+import (
+	"container/list"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of the results kept by content.
+const (
+	maxMemos     = 10_000
+	maxMemoBytes = 64 << 20
+)
+
+// Table holds results by key and drops the least recently used. It is not safe for concurrent use.
+type Table struct {
+	byKey  map[Key]*list.Element
+	recent *list.List // of *entry, most recently used first
+	bytes  int
+	asked  map[raygo.TaskID]Key // tasks that run because nothing was found
+}
+
+// Key is the hash of a program, a function and its arguments' content.
+type Key [32]byte
+
+type entry struct {
+	key   Key
+	value sched.Value
+}
+
+// New returns an empty table.
+func New() *Table {
+	return &Table{byKey: map[Key]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]Key{}}
+}
+
+// Find returns the result kept under a key. A stored result counts only within its own job, and
+// while it exists. Without a result Find returns the zero Value and remembers the key for Keep.
+func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) sched.Value {
+	el := m.byKey[key]
+	if el != nil {
+		v := el.Value.(*entry).value
+		usable := v.Kind == sched.Inline
+		if v.Kind == sched.Stored && v.Store.Job() == task.Job() {
+			usable = exists(v.Store)
+		}
+		if usable {
+			m.recent.MoveToFront(el)
+			return v
+		}
+	}
+	if len(m.asked) >= maxMemos {
+		for t := range m.asked { // most likely of a task that failed
+			delete(m.asked, t)
+			break
+		}
+	}
+	m.asked[task] = key
+	return sched.Value{}
+}
+
+// Keep keeps the result of a task that Find found nothing for.
+func (m *Table) Keep(task raygo.TaskID, v sched.Value) {
+	key, ok := m.asked[task]
+	delete(m.asked, task)
+	if !ok || v.Kind != sched.Inline && v.Kind != sched.Stored {
+		return
+	}
+	if el := m.byKey[key]; el != nil {
+		m.drop(el)
+	}
+	m.byKey[key] = m.recent.PushFront(&entry{key, v})
+	m.bytes += len(v.Bytes)
+	for m.recent.Len() > maxMemos || m.bytes > maxMemoBytes {
+		m.drop(m.recent.Back())
+	}
+}
+
+func (m *Table) drop(el *list.Element) {
+	old := m.recent.Remove(el).(*entry)
+	delete(m.byKey, old.key)
+	m.bytes -= len(old.value.Bytes)
+}
+
+// EndJob drops what was asked for by tasks of a job that ended.
+func (m *Table) EndJob(job raygo.JobID) {
+	for t := range m.asked {
+		if t.Job() == job {
+			delete(m.asked, t)
+		}
+	}
+}
+
+// Call is everything that a result is computed from.
+type Call struct {
+	Identity string // that the job belongs to
+	Program  string // its CID
+	Class    *ipc.Class
+	Args     []ipc.Arg
+	Values   []sched.Resolved // of the refs among Args
+}
+
+// Key hashes the call, each argument by its content. That may take long for stored values. A call
+// with a stream, or with a ref that has no plain value, has no key.
+func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool) {
+	h := sha256.New()
+	text := func(b []byte) {
+		var size [8]byte
+		binary.LittleEndian.PutUint64(size[:], uint64(len(b)))
+		_, _ = h.Write(size[:])
+		_, _ = h.Write(b)
+	}
+	text([]byte(c.Identity)) // what others computed is theirs
+	text([]byte(c.Program))
+	text([]byte(c.Class.Function))
+	text([]byte(c.Class.Signature))
+	text(c.Class.Code)
+	text([]byte(raygo.EnvKey(c.Class.Options.Env)))
+	content := map[raygo.ObjectID]*sched.Value{}
+	for i := range c.Values {
+		content[c.Values[i].ID] = &c.Values[i].Value
+	}
+	for i := range c.Args {
+		a := &c.Args[i]
+		text([]byte{byte(a.Kind), byte(a.Format)})
+		switch a.Kind {
+		case ipc.ArgInline:
+			text([]byte(objects.SumBytes(a.Bytes).KeyString()))
+		case ipc.ArgStream:
+			return key, false
+		}
+		for _, id := range a.Refs {
+			v := content[id]
+			switch {
+			case v == nil:
+				return key, false
+			case v.Kind == sched.Inline:
+				text([]byte{v.Format})
+				text([]byte(objects.SumBytes(v.Bytes).KeyString()))
+			case v.Kind == sched.Stored:
+				name, err := store.CID(ctx, v.Store)
+				if err != nil {
+					return key, false
+				}
+				text([]byte{v.Format})
+				text([]byte(name.KeyString()))
+			default:
+				return key, false
+			}
+		}
+	}
+	h.Sum(key[:0])
+	return key, true
+}

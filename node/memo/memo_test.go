@@ -1,0 +1,120 @@
+package memo
+
+import (
+	"context"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func inlineArg(s string) ipc.Arg { return ipc.Arg{Kind: ipc.ArgInline, Bytes: []byte(s)} }
+
+// memoStore is a store that has these objects.
+func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store, []sched.Resolved) {
+	t.Helper()
+	store, err := objects.Open(objects.Config{Limit: 8 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- store.Run(ctx) }()
+	t.Cleanup(func() { cancel(); <-ended })
+	if _, _, err := store.OpenJob(job); err != nil {
+		t.Fatal(err)
+	}
+	var values []sched.Resolved
+	for i, s := range content {
+		id := raygo.NewTaskID(job, 1, uint32(i+1)).Object(0)
+		if err := store.PutBytes(t.Context(), id, []byte(s)); err != nil {
+			t.Fatal(err)
+		}
+		values = append(values, sched.Resolved{ID: id, Value: sched.Value{Kind: sched.Stored, Size: uint64(len(s)), Store: id}})
+	}
+	return store, values
+}
+
+// What a key follows from, and what it does not.
+func TestMemoKeys(t *testing.T) {
+	const j = "program"
+	job := raygo.NewJobID()
+	store, stored := memoStore(t, job, "large", "other", "large")
+	small := sched.Resolved{ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: sched.Value{Kind: sched.Inline, Bytes: []byte("large")}}
+	values := append(stored, small)
+	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{values[i].ID}} }
+	f := &ipc.Class{Function: "f", Signature: "s"}
+	key := func(program string, cl *ipc.Class, list ...ipc.Arg) Key {
+		t.Helper()
+		k, ok := (&Call{Program: program, Class: cl, Args: list, Values: values}).Key(t.Context(), store)
+		if !ok {
+			t.Fatal("there is no key")
+		}
+		return k
+	}
+	base := key(j, f, ref(0), inlineArg("x"))
+	for name, same := range map[string]Key{
+		"an object with the same content":           key(j, f, ref(2), inlineArg("x")),
+		"the same content that is not in the store": key(j, f, ref(3), inlineArg("x")),
+	} {
+		if same != base {
+			t.Errorf("%s makes another key", name)
+		}
+	}
+	env := &ipc.Class{Function: "f", Signature: "s", Options: raygo.Options{Env: map[string]string{"A": "1"}}}
+	for name, other := range map[string]Key{
+		"other content":                        key(j, f, ref(1), inlineArg("x")),
+		"another argument":                     key(j, f, ref(0), inlineArg("y")),
+		"arguments split elsewhere":            key(j, f, ref(0), inlineArg("x"), inlineArg("")),
+		"another function":                     key(j, &ipc.Class{Function: "g", Signature: "s"}, ref(0), inlineArg("x")),
+		"another signature":                    key(j, &ipc.Class{Function: "f", Signature: "r"}, ref(0), inlineArg("x")),
+		"another environment":                  key(j, env, ref(0), inlineArg("x")),
+		"another program":                      key("other", f, ref(0), inlineArg("x")),
+		"a program without a name, of its job": key(job.String(), f, ref(0), inlineArg("x")),
+	} {
+		if other == base {
+			t.Errorf("%s makes the same key", name)
+		}
+	}
+	for name, list := range map[string][]ipc.Arg{
+		"a stream":            {{Kind: ipc.ArgStream}},
+		"a ref without value": {{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{{1}}}},
+	} {
+		if _, ok := (&Call{Program: j, Class: f, Args: list, Values: values}).Key(t.Context(), store); ok {
+			t.Errorf("%s has a key", name)
+		}
+	}
+}
+
+func TestMemosAreBounded(t *testing.T) {
+	m := New()
+	job := raygo.NewJobID()
+	ask := func(i int, k byte) sched.Value {
+		return m.Find(raygo.NewTaskID(job, 1, uint32(i)), Key{k, byte(i), byte(i >> 8)}, nil)
+	}
+	big := make([]byte, 1<<20)
+	for i := range 100 {
+		if v := ask(i, 1); v.Kind != sched.None {
+			t.Fatalf("result %d is known before it was made", i)
+		}
+		m.Keep(raygo.NewTaskID(job, 1, uint32(i)), sched.Value{Kind: sched.Inline, Bytes: big})
+		if ask(0, 1).Kind != sched.Inline {
+			t.Fatalf("what is used most was dropped at %d", i)
+		}
+	}
+	if m.bytes > maxMemoBytes || ask(1, 1).Kind != sched.None || ask(99, 1).Kind != sched.Inline {
+		t.Errorf("%d bytes are kept, or not what was used last", m.bytes)
+	}
+	for i := range maxMemos + 10 { // tasks that never have a result
+		ask(i, 2)
+	}
+	if len(m.asked) > maxMemos {
+		t.Errorf("%d questions are remembered", len(m.asked))
+	}
+	m.EndJob(job)
+	if len(m.asked) != 0 {
+		t.Errorf("%d questions of a job that ended", len(m.asked))
+	}
+}

@@ -1,0 +1,108 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/sched"
+)
+
+// topUsers is how many of the workers with most memory a kill names.
+const topUsers = 5
+
+// memoryGuard keeps the machine from running out of memory.
+type memoryGuard struct{ n *Node }
+
+// run kills a worker when the machine is about to run out of memory,
+// rather than to let the kernel choose. One kill a cycle; the next one waits
+// until the victim is gone and memory was read again.
+func (g memoryGuard) run(ctx context.Context) error {
+	n := g.n
+	if n.cfg.MemoryHigh > 1 {
+		<-ctx.Done()
+		return nil
+	}
+	probe := n.cfg.MemoryProbe
+	if probe == nil {
+		probe = func() (int64, int64) {
+			total, available, err := machine.Memory()
+			if err != nil {
+				return 0, 0 // a machine that does not say cannot be guarded
+			}
+			return total, available
+		}
+	}
+	tick := beat.New(n.cfg.MemoryCheck)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			tick.Next()
+		}
+		if !g.busy() { // and it takes a dozen files to know how much memory there is
+			continue
+		}
+		total, available := probe()
+		if total <= 0 {
+			continue
+		}
+		used := 1 - float64(available)/float64(total)
+		if used < n.cfg.MemoryHigh || g.victimDying() {
+			continue
+		}
+		own, top := g.memoryUsers()
+		n.do(&sched.KillForMemory{Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
+			100*used, total>>20, 100*n.cfg.MemoryHigh, top)})
+	}
+}
+
+// busy reports whether a worker runs something: others are not killed.
+func (g memoryGuard) busy() bool {
+	g.n.mu.Lock()
+	defer g.n.mu.Unlock()
+	return g.n.core.Counts().Running > 0
+}
+
+// victimDying reports whether a worker that was killed is still there.
+func (g memoryGuard) victimDying() bool {
+	g.n.mu.Lock()
+	defer g.n.mu.Unlock()
+	for _, w := range g.n.workers {
+		if w.doomed {
+			return true
+		}
+	}
+	return false
+}
+
+// memoryUsers says what each worker has for itself, and names those with most.
+func (g memoryGuard) memoryUsers() (own map[sched.WorkerID]int64, top string) {
+	g.n.mu.Lock()
+	workers := g.n.core.Workers()
+	g.n.mu.Unlock()
+	pids := make([]int, len(workers))
+	for i := range workers {
+		pids[i] = workers[i].PID
+	}
+	of := machine.OwnMemory(pids)
+	own = make(map[sched.WorkerID]int64, len(workers))
+	for i := range workers {
+		own[workers[i].ID] = of[workers[i].PID]
+	}
+	slices.SortFunc(workers, func(a, b sched.WorkerView) int { return cmp.Compare(own[b.ID], own[a.ID]) })
+	var users []string
+	for _, w := range workers[:min(topUsers, len(workers))] {
+		users = append(users, fmt.Sprintf("%d (%s, %d MiB)", w.PID, cmp.Or(w.Func, "idle"), own[w.ID]>>20))
+	}
+	if users == nil {
+		return own, "processes that are not this peer's"
+	}
+	return own, strings.Join(users, ", ")
+}

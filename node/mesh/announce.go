@@ -1,0 +1,113 @@
+package mesh
+
+import (
+	"context"
+	"math"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/node/member"
+)
+
+// farewell bounds how long it may take to say that this peer goes.
+const farewell = 500 * time.Millisecond
+
+// newTopic joins what is told to the whole cluster at once.
+func (m *Mesh) newTopic() (err error) {
+	m.topic, err = topic.New(topic.Config{
+		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Admit: m.mayAnnounce, Registerer: m.cfg.Registerer, Logger: m.log,
+		Advert: func(a gossip.Advert) { m.roster.tell(&gossip.Learnt{Advert: a}) }, Notice: m.noticed,
+	})
+	return err
+}
+
+// mayAnnounce reports whether what a peer says of itself concerns all: a client
+// offers nothing.
+func (m *Mesh) mayAnnounce(p peer.ID) bool {
+	cert, known := m.membership.CertificateOf(p)
+	return !known || cert.Role == member.RolePeer
+}
+
+// noticed takes an event of the cluster.
+func (m *Mesh) noticed(from string, e topic.Notice) {
+	switch e.Kind {
+	case topic.Denied:
+		list, err := member.ParseDenyList(e.Body)
+		if err == nil {
+			err = m.keeper.Take(list)
+		}
+		if err != nil {
+			m.log.Warn("a deny list that a peer passed on", "peer", from, "err", err)
+		}
+	case topic.Leaving:
+		m.roster.left(from, e.Incarnation)
+	}
+}
+
+// announce tells the cluster what this peer is.
+func (m *Mesh) announce(a *gossip.Advert) {
+	if m.cfg.Client {
+		return
+	}
+	if err := m.topic.SetAdvert(a); err != nil {
+		m.log.Warn("tell the cluster what this peer is", "err", err)
+	}
+}
+
+// tell tells the cluster of an event. Who misses it finds out in another way.
+func (m *Mesh) tell(e topic.Notice) {
+	if m == nil || m.cfg.Client || !m.Joined() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+	defer cancel()
+	e.Incarnation = m.incarnation
+	if err := m.topic.Tell(ctx, e); err != nil {
+		m.log.Debug("tell the cluster of an event", "kind", e.Kind, "err", err)
+	}
+}
+
+// Advertise makes known that what this peer is has changed.
+func (m *Mesh) Advertise(draining bool) {
+	if m == nil {
+		return
+	}
+	if err := m.roster.describe(draining); err != nil {
+		m.log.Error("describe this peer", "err", err)
+		return
+	}
+	a := m.roster.ownAdvert()
+	if err := m.Links.Advertise(a.Bytes(), a.Addrs); err != nil {
+		m.log.Warn("describe this peer on new links", "err", err)
+	}
+	m.roster.tell(&gossip.SelfAdvert{Advert: a})
+	m.announce(&a)
+}
+
+// nextIncarnation is greater than that of every earlier run, whatever became of
+// the clock.
+func nextIncarnation(path string, now time.Time) uint64 {
+	next := uint64(now.UnixNano())
+	if b, err := os.ReadFile(path); err == nil {
+		if last, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64); err == nil && last < math.MaxUint64/2 {
+			next = max(next, last+1)
+		}
+	}
+	_ = atomicfile.Write(path, strconv.AppendUint(nil, next, 10)) // without it the clock alone must do
+	return next
+}
+
+// Leave tells the cluster that this peer stops, so that nobody waits to find it dead.
+func (m *Mesh) Leave() { m.tell(topic.Notice{Kind: topic.Leaving}) }
+
+// SetLoad has gossip spread how many CPUs are free here and how many tasks wait.
+func (m *Mesh) SetLoad(freeCPUs float64, queued int) {
+	m.roster.tell(&gossip.SelfLoad{Free: int64(freeCPUs * 1000), Queued: uint32(queued)})
+}

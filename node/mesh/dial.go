@@ -1,0 +1,198 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/sec"
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/beat"
+)
+
+// How other peers are sought.
+const (
+	seekEvery = 250 * time.Millisecond // how often it is looked who is there
+	saveEvery = 2 * time.Second        // the known peers
+	seekKnown = 2 * time.Minute        // how long peers of an earlier run are dialled in vain
+	goneFor   = time.Minute            // how long one that died is dialled on
+	maxKept   = 2048                   // peers that are dialled
+)
+
+// target is a peer that is dialled whenever there is no link to it.
+type target struct {
+	configured bool // by the user: never given up
+	addrs      []string
+	until      time.Time // given up then, unless it is there
+}
+
+// dialer has links kept: to the configured addresses, to the peers that were met
+// before, and to those that others tell of. Its goroutine owns it.
+type dialer struct {
+	m    *Mesh
+	kept map[string]*target
+}
+
+// keepLinks keeps links until ctx ends.
+func (m *Mesh) keepLinks(ctx context.Context) error {
+	s := &dialer{m: m, kept: map[string]*target{}}
+	now := time.Now()
+	for _, addr := range append(m.cfg.Bootstrap, m.membership.Addrs...) {
+		s.configured(addr)
+	}
+	for _, p := range m.known.all() {
+		s.want(p.Peer, p.Addrs, now.Add(seekKnown))
+	}
+	tick := beat.New(seekEvery)
+	defer tick.Stop()
+	save := beat.New(saveEvery)
+	defer save.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			tick.Next()
+			s.look(time.Now())
+		case p := <-m.near:
+			var addrs []string
+			for _, a := range p.Addrs {
+				addrs = append(addrs, a.String()+"/p2p/"+p.ID.String())
+			}
+			s.want(p.ID.String(), addrs, time.Now().Add(goneFor))
+		case <-save.C:
+			save.Next()
+			if err := m.known.save(); err != nil {
+				m.log.Warn("remember the other peers", "err", err)
+			}
+		}
+	}
+}
+
+// configured has an address dialled for as long as this peer runs.
+func (s *dialer) configured(addr string) {
+	info, err := ParseAddr(addr)
+	if err != nil {
+		s.m.log.Warn("an address to find other peers by is of no use", "addr", addr, "err", err)
+		return
+	}
+	id := info.ID.String()
+	if id == s.m.id {
+		return
+	}
+	var addrs []string
+	if have := s.kept[id]; have != nil {
+		addrs = have.addrs
+	}
+	s.kept[id] = &target{configured: true, addrs: append(addrs, addr)}
+	if err := s.m.Links.Keep(id, s.kept[id].addrs...); err != nil {
+		s.m.log.Warn("dial a peer", "peer", id, "err", err)
+	}
+}
+
+// want has a peer dialled for a while.
+func (s *dialer) want(id string, addrs []string, until time.Time) {
+	if id == s.m.id || len(addrs) == 0 {
+		return
+	}
+	addrs = addrs[:min(len(addrs), maxAddrs)]
+	have := s.kept[id]
+	switch {
+	case have == nil && len(s.kept) >= maxKept:
+		return
+	case have == nil:
+		have = &target{}
+		s.kept[id] = have
+	case have.configured:
+		return
+	case len(have.addrs) > 0 && strings.Join(have.addrs, " ") == strings.Join(addrs, " "):
+		have.until = until
+		return
+	}
+	have.addrs, have.until = addrs, until
+	if err := s.m.Links.Keep(id, addrs...); err != nil {
+		delete(s.kept, id)
+		s.m.log.Warn("dial a peer", "peer", id, "err", err)
+	}
+}
+
+// look takes up the peers that others tell of, and gives up those that were not
+// there for long.
+func (s *dialer) look(now time.Time) {
+	for _, a := range s.m.roster.living() {
+		if a.until.After(now) {
+			s.want(a.peer, a.addrs, a.until)
+		}
+	}
+	for id, p := range s.kept {
+		if !p.configured && now.After(p.until) && !s.m.roster.isLinked(id) {
+			delete(s.kept, id)
+			s.m.Links.Forget(id)
+		}
+	}
+}
+
+// How long a peer that offers nothing looks for its cluster before it serves.
+const (
+	meetWait  = 10 * time.Second // for the first peer
+	meetOther = time.Second      // for those that it tells of
+	meetLook  = 5 * time.Millisecond
+	meetAgain = 2 * time.Second // to learn why there is none
+)
+
+// Meet waits until a peer that only hands on has found whom to hand on to.
+func (m *Mesh) Meet() error {
+	if m == nil || !m.cfg.Client {
+		return nil
+	}
+	begin := time.Now()
+	first := time.Time{}
+	for {
+		linked, all := m.roster.met()
+		switch {
+		case linked > 0 && first.IsZero():
+			first = time.Now()
+		case linked > 0 && (all || time.Since(first) > meetOther):
+			return nil
+		case linked == 0 && time.Since(begin) > meetWait:
+			return fmt.Errorf("no peer of this cluster answers at %s within %s: %s", strings.Join(m.cfg.Bootstrap, ", "), meetWait, m.whyNot())
+		}
+		select {
+		case <-m.ctx.Done():
+			return nil
+		case <-time.After(meetLook):
+		}
+	}
+}
+
+// whyNot says what came of dialling the configured addresses.
+func (m *Mesh) whyNot() string {
+	ctx, cancel := context.WithTimeout(m.ctx, meetAgain)
+	defer cancel()
+	var why []string
+	for _, addr := range m.cfg.Bootstrap {
+		err := m.Links.Connect(ctx, addr)
+		why = append(why, dialFailure(err))
+	}
+	return strings.Join(slices.Compact(why), "; ")
+}
+
+// dialFailure is the error of a dial in a user's words.
+func dialFailure(err error) string {
+	var other sec.ErrPeerIDMismatch
+	switch {
+	case errors.As(err, &other):
+		return fmt.Sprintf("the peer there has another ID, %s", other.Actual)
+	case errors.Is(err, unix.ECONNREFUSED):
+		return "the connection was refused: nothing listens there"
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return "the connection timed out"
+	}
+	text := err.Error() // one line for each address that was tried
+	return text[strings.LastIndexByte(text, '\n')+1:]
+}

@@ -1,0 +1,27 @@
+// Package mesh owns a peer's dealings with other peers: finding them, keeping links to them, asking
+// them questions, and judging who is dead. It assembles node/host, node/link, node/member, gossip,
+// dht and objects/swarm. It knows nothing of jobs: what arrives goes to a [Handler].
+//
+// # Who is dead
+//
+// Each peer judges the peers it has links to, by itself (package gossip). After a silence it pings.
+// Then it suspects the peer and asks three others, who can delay the verdict if they still hear it.
+// A peer whose link broke has 1.5 s to come back. No member's word alone makes another dead.
+//
+// A killed process is found sooner (probe.go). When a link breaks, the mesh dials the addresses at
+// which it has seen that peer accept connections. If the machine refuses there, the peer is dead
+// 0.5 s after the break. A refusal anywhere else proves nothing: it may come from a router or a
+// relay. A paused peer refuses nothing.
+//
+// # Roles
+//
+// The receiver decides what a member may do, from the certificate of its handshake (roles.go). A
+// peer runs tasks and holds objects. A client has jobs and offers nothing. A reader has no part in
+// gossip, the DHT or transfers: it asks one peer, which asks the others.
+//
+// # Peers behind routers
+//
+// With --relay, members that can be dialled relay for those that cannot. With --hole-punch, two
+// relayed peers connect directly by libp2p's DCUtR. Streams do not move by themselves, so the
+// relayed connection is closed a second later and the link comes up again on the direct one.
+package mesh

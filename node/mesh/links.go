@@ -1,0 +1,120 @@
+package mesh
+
+import (
+	"errors"
+
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// newLinks prepares the links to other peers.
+func (m *Mesh) newLinks() (*link.Mesh, error) {
+	m.cfg.Registerer.MustRegister(scrape.Func(m.metrics))
+	return link.New(link.Config{
+		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
+		Registerer: m.cfg.Registerer, Logger: m.log,
+	})
+}
+
+// hello is what this peer says first on every link.
+func (m *Mesh) hello() link.Hello {
+	advert := m.roster.ownAdvert()
+	return link.Hello{
+		Versions: [2]uint16{wire.Version, wire.Version}, Cluster: m.membership.ClusterID(),
+		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs,
+	}
+}
+
+// admit lets members have links; what they may say on them depends on their
+// roles.
+func (m *Mesh) admit(c network.Conn) error {
+	if _, ok := m.membership.RoleOf(c); !ok {
+		return errors.New("it has shown no membership")
+	}
+	return nil
+}
+
+// linkHandler is the mesh as its links see it.
+type linkHandler Mesh
+
+// Up takes a new link: its peer is made known with what it offers.
+func (h *linkHandler) Up(peer string, hello link.Hello) {
+	m := (*Mesh)(h)
+	role := m.RoleOf(peer)
+	if !role.Allows(member.RoleClient) {
+		return // it asks, and there is nothing else between us
+	}
+	up, err := m.roster.up(peer, role, &hello)
+	if err != nil {
+		m.log.Warn("a peer's hello", "peer", peer, "err", err)
+		m.Drop(peer, err.Error())
+		return
+	}
+	if m.reads {
+		return
+	}
+	m.cfg.Handler.LinkUp(peer, role, up)
+	m.work.Go(func() { m.compareClocks(peer) })
+}
+
+// Down takes the end of a link.
+func (h *linkHandler) Down(peer, reason string) {
+	m := (*Mesh)(h)
+	left := m.roster.down(peer)
+	m.asks.peerGone(peer)
+	m.Swarm.Forget(peer)
+	m.cfg.Handler.LinkDown(peer, reason)
+	if left {
+		m.cfg.Handler.PeerDead(peer, "it left")
+	}
+}
+
+// Frames takes what a peer said.
+func (h *linkHandler) Frames(peer string, c link.Class, frames [][]byte) {
+	m := (*Mesh)(h)
+	var err error
+	if c == link.Task {
+		m.roster.mark(peer)
+		err = m.cfg.Handler.Frames(peer, frames)
+	} else {
+		for _, frame := range frames {
+			if err = m.controlFrame(peer, frame); err != nil {
+				break
+			}
+		}
+	}
+	if err != nil {
+		m.log.Warn("a peer broke the protocol", "peer", peer, "err", err)
+		m.Links.Ban(peer, err.Error())
+	}
+}
+
+// controlFrame takes one frame of a control stream.
+func (m *Mesh) controlFrame(peer string, frame []byte) error {
+	k, body, err := wire.KindOf(frame)
+	if err != nil {
+		return err
+	}
+	switch k {
+	case wire.KindGossip:
+		m.roster.tell(&gossip.Frame{From: peer, Bytes: body})
+	case wire.KindAsk:
+		var q wire.Ask
+		if err := wire.Decoded(body, &q); err != nil {
+			return err
+		}
+		m.asked(peer, &q)
+	case wire.KindAnswer:
+		var a wire.Answer
+		if err := wire.Decoded(body, &a); err != nil {
+			return err
+		}
+		m.asks.answered(peer, &a)
+	}
+	return nil
+}

@@ -1,0 +1,271 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/node/host"
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched"
+)
+
+// Files of the mesh in the data directory.
+const (
+	KnownFile       = "peers.json"
+	portFile        = "port"
+	incarnationFile = "incarnation"
+)
+
+// Config says how a peer takes part in its cluster.
+type Config struct {
+	Dir        string      // the data directory: the last port and incarnation are kept there
+	Host       host.Config // key, addresses and transports; New fills in the rest
+	KeepPort   bool        // listen on loopback, at the port of the last run if it is free
+	Membership *member.Opened
+	Known      *Known   // peers of earlier runs
+	Bootstrap  []string // multiaddrs with /p2p/ID, dialled for as long as the peer runs
+
+	// Advert is what the peer is and offers. The mesh adds addresses, numbers and the signature.
+	Advert gossip.Advert
+	// Client marks a peer that offers nothing and does not announce itself.
+	Client bool
+	// RequireIsolation is the weakest launch.Tier of a peer whose resources count. Default: any.
+	RequireIsolation string
+
+	Store    *objects.Store // that objects are fetched into and served from
+	Programs string         // the directory that does the same for programs
+
+	Handler    Handler
+	Registerer prometheus.Registerer
+	Logger     *slog.Logger
+}
+
+// Handler is the peer that a mesh works for. Many goroutines call it.
+type Handler interface {
+	// LinkUp and LinkDown bracket a link to a peer or client. Frames come between them, in order.
+	LinkUp(peer string, role member.Role, up *sched.PeerUp)
+	LinkDown(peer, reason string)
+	// Frames takes frames of the task stream. An error bans the sender.
+	Frames(peer string, frames [][]byte) error
+	// PeerChanged takes what a linked peer offers now.
+	PeerChanged(up *sched.PeerUp)
+	// PeerDead takes the failure detector's verdict. It may come before LinkDown.
+	PeerDead(peer, reason string)
+	// Reply returns the last part of the answer to a question. It may block until ctx ends.
+	Reply(ctx context.Context, q *Question) ([]byte, error)
+	// MayFetch reports whether a member may have the bytes of an object or a program.
+	MayFetch(peer string, k swarm.Key) bool
+}
+
+// Mesh joins one peer to the others. A peer that works alone has a nil Mesh: it has no addresses
+// and no links, and its announcements do nothing.
+type Mesh struct {
+	Links *link.Mesh   // ordered streams to each peer
+	DHT   *dht.DHT     // who holds what, and who owns which job
+	Swarm *swarm.Swarm // transfers of objects and programs
+
+	cfg         Config
+	ctx         context.Context // ends when the peer stops
+	log         *slog.Logger
+	id          string
+	incarnation uint64
+	reads       bool // this member may only look
+
+	membership *member.Opened
+	keeper     *member.Keeper
+	inviter    *member.Inviter // nil unless this peer has the cluster's key
+	host       *host.Host
+	topic      *topic.Topic
+	known      *Known
+	asks       *asks
+	roster     *roster
+	provided   provided
+
+	drops chan drop
+	near  chan peer.AddrInfo // found on the local network
+	work  sync.WaitGroup     // answers, probes, and whatever else a link starts
+}
+
+// drop is a link that is to be ended, by who must not wait.
+type drop struct{ peer, reason string }
+
+// New starts to listen and prepares all parts. Nothing is sent before Run. Answers and probes end
+// with ctx; links last until Run's context ends, so that a peer that stops can still say so.
+func New(ctx context.Context, cfg Config) (*Mesh, error) {
+	m := &Mesh{
+		cfg: cfg, ctx: ctx, log: cfg.Logger, id: cfg.Advert.Peer, membership: cfg.Membership, known: cfg.Known,
+		reads:       cfg.Membership.Role() == member.RoleRead,
+		incarnation: nextIncarnation(filepath.Join(cfg.Dir, incarnationFile), time.Now()),
+		asks:        newAsks(), drops: make(chan drop, 256), near: make(chan peer.AddrInfo, 64),
+		provided: provided{names: map[raygo.ObjectID]cid.Cid{}},
+	}
+	if err := m.openHost(); err != nil {
+		return nil, err
+	}
+	if err := m.openParts(); err != nil {
+		m.Close()
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *Mesh) openParts() (err error) {
+	if err := m.newKeeper(); err != nil {
+		return err
+	}
+	dial := func(ctx context.Context, peer string) (swarm.Stream, error) { return m.Links.OpenBulk(ctx, peer) }
+	if m.Swarm, err = swarm.New(swarm.Config{
+		Self: m.id, Dial: dial, Store: m.cfg.Store, Programs: m.cfg.Programs, May: m.cfg.Handler.MayFetch, Logger: m.log,
+	}); err != nil {
+		return err
+	}
+	if m.roster, err = newRoster(m); err != nil {
+		return err
+	}
+	if m.Links, err = m.newLinks(); err != nil {
+		return err
+	}
+	if err = m.newTopic(); err != nil {
+		return err
+	}
+	m.DHT, err = dht.New(dht.Config{
+		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Alive: m.roster.alivePeer, Member: m.mayStore, Members: m.roster.members,
+		Registerer: m.cfg.Registerer, Logger: m.log,
+	})
+	return err
+}
+
+// serveBulk serves objects on a stream that another peer opened.
+func (m *Mesh) serveBulk(peer string, s network.Stream) {
+	if !m.RoleOf(peer).Allows(member.RoleClient) {
+		_ = s.Reset()
+		return
+	}
+	if err := m.Swarm.Serve(m.ctx, s, peer); err != nil && m.ctx.Err() == nil {
+		m.log.Debug("serve objects", "peer", peer, "err", err)
+	}
+}
+
+// Run keeps the mesh until ctx ends; then its parts end in the order in which
+// they use each other.
+func (m *Mesh) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	errs := make(chan error, 8)
+	part := func(run func(context.Context) error) {
+		wg.Go(func() {
+			if err := run(ctx); err != nil && ctx.Err() == nil {
+				errs <- err
+			}
+		})
+	}
+	part(m.keeper.Run)
+	part(m.Links.Run)
+	part(m.Swarm.Run)
+	part(m.DHT.Run)
+	part(m.roster.run)
+	part(m.topic.Run)
+	part(m.keepLinks)
+	part(m.dropLinks)
+	var err error
+	select {
+	case <-ctx.Done():
+	case err = <-errs:
+	}
+	wg.Wait()
+	m.work.Wait() // nothing begins any more: the links have ended
+	err = errors.Join(err, m.known.save())
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(m.DHT.Close(), m.host.Close()) }()
+	select {
+	case closeErr := <-done:
+		return errors.Join(err, closeErr)
+	case <-time.After(hostCloseWait):
+		return errors.Join(err, fmt.Errorf("close the host: it did not end within %s", hostCloseWait))
+	}
+}
+
+// Close gives back the host of a mesh that did not run.
+func (m *Mesh) Close() {
+	if m != nil {
+		if m.topic != nil {
+			m.topic.Close()
+		}
+		_ = m.host.Close() // once more after run, which does nothing
+	}
+}
+
+// hostCloseWait bounds how long libp2p may take to end.
+const hostCloseWait = 5 * time.Second
+
+// Drop ends a link from where nothing may block. When too many wait, the
+// link ends by its own means: both its ends ping it.
+func (m *Mesh) Drop(peer, reason string) {
+	select {
+	case m.drops <- drop{peer, reason}:
+	default:
+		m.log.Error("too many links to drop at once", "peer", peer)
+	}
+}
+
+func (m *Mesh) dropLinks(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case d := <-m.drops:
+			m.Links.Drop(d.peer, d.reason)
+		}
+	}
+}
+
+// Joined reports whether there is any other peer.
+func (m *Mesh) Joined() bool { return m.roster.count.Load() > 0 }
+
+// Linked are the peers to which there is a link.
+func (m *Mesh) Linked() []string {
+	if m == nil {
+		return nil
+	}
+	return m.roster.linkedPeers()
+}
+
+// Alive are those of the peers that can be asked now.
+func (m *Mesh) Alive(peers []string) []string {
+	var out []string
+	for _, p := range peers {
+		if m.roster.isLinked(p) {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// ParseAddr splits an address with /p2p/ID.
+func ParseAddr(addr string) (*peer.AddrInfo, error) {
+	a, err := ma.NewMultiaddr(addr)
+	if err != nil {
+		return nil, err
+	}
+	return peer.AddrInfoFromP2pAddr(a)
+}
+
+// IsLinked reports whether there is a link to a peer.
+func (m *Mesh) IsLinked(peer string) bool { return m.roster.isLinked(peer) }

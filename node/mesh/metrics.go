@@ -1,0 +1,37 @@
+package mesh
+
+import (
+	"github.com/raygo/raygo/internal/scrape"
+)
+
+// metrics are of what goes on with other peers.
+func (m *Mesh) metrics(s scrape.Sink) {
+	states := map[string]int{}
+	for _, state := range []string{"ALIVE", "SUSPECTED", "UNREACHABLE", "DEAD", "LEFT", "EXPELLED"} {
+		states[state] = 0
+	}
+	for _, r := range m.roster.rows() {
+		states[r.State]++
+	}
+	for state, k := range states {
+		s.Gauge("peers", "Other peers of the cluster, by state.", float64(k), "state", state)
+	}
+	t := m.Swarm.Stats().Totals
+	const moved = "Bytes of objects and programs between peers."
+	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesIn), "direction", "in")
+	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesOut), "direction", "out")
+	const fetched = "Objects and programs brought from other peers, by outcome."
+	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
+	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
+	s.Counter("peers_refused_dead_total", "Peers named dead early, since nothing listened where they were.", float64(m.roster.dead.Load()))
+}
+
+// Moved are the bytes of objects and programs that came from other peers, and went to
+// them.
+func (m *Mesh) Moved() (in, out int64) {
+	if m == nil {
+		return 0, 0
+	}
+	t := m.Swarm.Stats().Totals
+	return t.BytesIn, t.BytesOut
+}

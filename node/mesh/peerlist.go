@@ -1,0 +1,191 @@
+package mesh
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// settled is how long after the first link the others are surely told of.
+const settled = 250 * time.Millisecond
+
+// alivePeer says whom the hash table may ask.
+func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.isLinked(p.String()) }
+
+// members are the peers that the hash table may start from.
+func (w *roster) members() []peer.AddrInfo {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var out []peer.AddrInfo
+	for id := range w.linked {
+		p, err := peer.Decode(id)
+		if err != nil {
+			continue
+		}
+		info := peer.AddrInfo{ID: p}
+		if o := w.others[id]; o != nil {
+			for _, s := range o.advert.Addrs {
+				if x, err := ParseAddr(s); err == nil {
+					info.Addrs = append(info.Addrs, x.Addrs...)
+				}
+			}
+		}
+		out = append(out, info)
+	}
+	return out
+}
+
+// met is how many peers are linked, and whether those are all that there are by
+// what the others say.
+func (w *roster) met() (linked int, all bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.linked), len(w.linked) > 0 && len(w.linked) == len(w.others) && time.Since(w.firstUp) > settled
+}
+
+// dialable is a peer with addresses.
+type dialable struct {
+	peer  string
+	addrs []string
+	until time.Time // it is worth a try until then
+}
+
+// living are the peers to which there should be links.
+func (w *roster) living() []dialable {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	out := make([]dialable, 0, len(w.others))
+	for id, o := range w.others {
+		d := dialable{id, o.advert.Addrs, o.learnt.Add(goneFor)}
+		if !o.died.IsZero() {
+			d.until = o.died.Add(goneFor)
+		}
+		if w.linked[id] != nil {
+			d.until = time.Now().Add(goneFor)
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+// maxHost is the length of the longest name that a machine may have.
+const maxHost = 255
+
+// name notes on which machines peers are: one that does not answer any more cannot say so.
+func (w *roster) name(answered []ipc.NodeRow) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range answered {
+		if o := w.others[answered[i].PeerID]; o != nil && len(answered[i].Hostname) <= maxHost {
+			o.host = answered[i].Hostname
+		}
+	}
+}
+
+// Silent are rows of the peers that are known and did not answer: those that are
+// dead, and those that are slow.
+func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
+	m.roster.name(answered)
+	told := map[string]bool{m.id: true}
+	for i := range answered {
+		told[answered[i].PeerID] = true
+	}
+	var rows []ipc.NodeRow
+	for _, r := range m.roster.rows() {
+		if !told[r.PeerID] {
+			rows = append(rows, r)
+		}
+	}
+	return rows
+}
+
+// rows are those of all peers that are known, by their adverts.
+func (w *roster) rows() []ipc.NodeRow {
+	expelled := map[string]bool{}
+	for _, d := range w.m.membership.DenyList().Peers {
+		expelled[d.Peer.String()] = true
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var rows []ipc.NodeRow
+	for id, o := range w.others {
+		if len(o.advert.Totals) == 0 { // it offers nothing, and is no node
+			continue
+		}
+		rows = append(rows, rowOf(o.advert))
+		r := &rows[len(rows)-1]
+		r.Hostname = o.host
+		switch {
+		case expelled[id]:
+			r.State = "EXPELLED"
+		case !o.died.IsZero() && o.leaves:
+			r.State = "LEFT"
+		case !o.died.IsZero():
+			r.State = "DEAD"
+		case w.linked[id] == nil:
+			r.State = "UNREACHABLE"
+		case o.suspect:
+			r.State, r.Alive = "SUSPECTED", true
+		default:
+			r.State, r.Alive = "ALIVE", true
+		}
+	}
+	slices.SortFunc(rows, func(a, b ipc.NodeRow) int { return strings.Compare(a.PeerID, b.PeerID) })
+	return rows
+}
+
+func rowOf(a *gossip.Advert) ipc.NodeRow {
+	r := ipc.NodeRow{
+		PeerID: a.Peer, Addrs: a.Addrs, Labels: a.Labels, Platform: a.Platform, Version: a.Version, Tier: a.Tier,
+		Pythons: a.Pythons,
+		Total:   map[string]float64{}, Free: map[string]float64{},
+	}
+	for name, q := range a.Totals {
+		if r.Total[name] = q.Float(); name == "memory" {
+			r.Total[name] = float64(q)
+		}
+	}
+	return r
+}
+
+// DescribeLinks adds to the row of this peer how others reach it and what went
+// over its links.
+func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
+	if m == nil {
+		return
+	}
+	reach := m.host.Reachability()
+	r.Reach, r.Advice, r.Ways = reach.Reachability, reach.Advice, reach.Ways
+	switch {
+	case len(r.Addrs) == 0:
+		r.Reach = "none"
+	case !slices.ContainsFunc(r.Addrs, fromElsewhere):
+		r.Reach = "local"
+	}
+	moved := map[string]ipc.LinkRow{}
+	for _, p := range m.Swarm.Stats().Peers {
+		moved[p.Peer] = ipc.LinkRow{PeerID: p.Peer, Fetched: p.BytesIn, Served: p.BytesOut, Rate: p.Rate}
+	}
+	for _, l := range m.Links.Peers() {
+		if !l.Up {
+			continue
+		}
+		row := moved[l.Peer]
+		row.PeerID, row.Addr, row.Relayed, row.RTT = l.Peer, l.Addr, l.Relayed, l.RTT
+		moved[l.Peer] = row
+	}
+	for _, row := range moved {
+		r.Links = append(r.Links, row)
+	}
+	slices.SortFunc(r.Links, func(a, b ipc.LinkRow) int { return strings.Compare(a.PeerID, b.PeerID) })
+}
+
+// fromElsewhere reports whether an address is of more than this machine.
+func fromElsewhere(addr string) bool {
+	return !strings.HasPrefix(addr, "/ip4/127.") && !strings.HasPrefix(addr, "/ip6/::1/")
+}

@@ -1,0 +1,125 @@
+package mesh
+
+import (
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// What is open to a member is decided by whom it speaks to, from the role in the
+// certificate of its handshake; what it says of itself does not count.
+
+// RoleOf is the role of a peer. One that this peer has not met says what it says
+// through others, who have, and is taken for a peer.
+func (m *Mesh) RoleOf(id string) member.Role {
+	p, err := peer.Decode(id)
+	if err != nil {
+		return ""
+	}
+	if cert, ok := m.membership.CertificateOf(p); ok {
+		return cert.Role
+	}
+	if m.host.Network().Connectedness(p) == network.Connected {
+		return "" // expelled, or its certificate has lapsed
+	}
+	return member.RolePeer
+}
+
+// mayStore reports whether a peer may keep records of the hash table and sign
+// them.
+func (m *Mesh) mayStore(p peer.ID) bool {
+	cert, known := m.membership.CertificateOf(p)
+	return !known || cert.Role.Allows(member.RoleClient)
+}
+
+// closedToReaders is the host for services in which who may only read has no
+// part.
+func (m *Mesh) closedToReaders() host.Host { return &guardedHost{m.host.Host, m.membership.Membership} }
+
+// guardedHost lets streams of clients and peers alone reach its handlers.
+type guardedHost struct {
+	host.Host
+	membership *member.Membership
+}
+
+// SetStreamHandler guards a handler.
+func (h *guardedHost) SetStreamHandler(p protocol.ID, handle network.StreamHandler) {
+	h.Host.SetStreamHandler(p, h.membership.Guard(member.RoleClient, handle))
+}
+
+// SetStreamHandlerMatch guards a handler of several protocols.
+func (h *guardedHost) SetStreamHandlerMatch(p protocol.ID, match func(protocol.ID) bool, handle network.StreamHandler) {
+	h.Host.SetStreamHandlerMatch(p, match, h.membership.Guard(member.RoleClient, handle))
+}
+
+// offerOf is what a member's advert comes to with its role: only peers offer
+// anything, and only those that isolate tasks as far as is asked for here.
+func (m *Mesh) offerOf(a *gossip.Advert, role member.Role) *gossip.Advert {
+	enough := launch.Tier(a.Tier).AtLeast(launch.Tier(m.cfg.RequireIsolation))
+	if role == member.RolePeer && enough || a.Totals == nil {
+		return a
+	}
+	nothing := *a
+	nothing.Totals = nil
+	return &nothing
+}
+
+// mayAsk reports why a question of a member is not answered.
+func (m *Mesh) mayAsk(peer string, op wire.Op) error {
+	role := m.RoleOf(peer)
+	if role.Allows(member.RoleClient) || op == wire.OpQuery || op == wire.OpLook || op == wire.OpQueryAll || op == wire.OpClock {
+		return nil
+	}
+	return m.notOpen(role)
+}
+
+// MayQuery is mayAsk for what commands ask.
+func (m *Mesh) MayQuery(peer, op string) error {
+	role := m.RoleOf(peer)
+	switch {
+	case role.Allows(member.RoleClient):
+		return nil
+	case role.Allows(member.RoleRead):
+		switch op {
+		case ipc.QueryStatus, ipc.QueryTasks, ipc.QueryObjects, ipc.QueryNodes, ipc.QueryWorkers, ipc.QueryJobs, ipc.QuerySummary,
+			ipc.QueryTask, ipc.QueryObject, ipc.QueryExplain, ipc.QueryLogs, ipc.QueryTimeline, ipc.QueryMemory, ipc.QueryResources, ipc.QueryMembers,
+			ipc.QueryFunctions, ipc.QueryStream, ipc.QuerySeries:
+			return nil
+		}
+	}
+	return m.notOpen(role)
+}
+
+func (m *Mesh) notOpen(role member.Role) error {
+	if role == "" {
+		return raygo.Fail(raygo.CodeRefused, "who asks peer %s is no member any more", m.id)
+	}
+	return raygo.Fail(raygo.CodeRefused, "the role %s may look, not change anything: an invite of role client or peer is needed", role)
+}
+
+// CallerAt is the member at the other end of a link.
+func (m *Mesh) CallerAt(id string) member.Caller {
+	p, err := peer.Decode(id)
+	if err != nil {
+		return member.Caller{}
+	}
+	c, _ := m.membership.CertificateOf(p)
+	return c.Caller()
+}
+
+// Submitter is whom a job belongs to that another peer made known here. A client is
+// believed about itself alone.
+func (m *Mesh) Submitter(owner, says string) string {
+	if w := m.CallerAt(owner); says == "" || m.RoleOf(owner) != member.RolePeer && !w.HasKey {
+		return w.Identity
+	}
+	return says
+}

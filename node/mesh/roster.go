@@ -1,0 +1,387 @@
+package mesh
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+)
+
+// Bounds of what is known of others.
+const (
+	gossipInbox = 1024             // events that wait for their turn; who brings more waits
+	deadShown   = 10 * time.Minute // how long a peer that died is listed
+	maxDead     = 4096
+)
+
+// roster is what is known of the other peers: the gossip core with what it
+// found out. One goroutine owns the core; others give it events and read what the
+// mutex guards.
+type roster struct {
+	m      *Mesh
+	core   *gossip.Core
+	events chan gossip.Event
+	ended  chan struct{}
+	knocks chan struct{} // has one for each knock that is under way
+	tries  chan struct{} // and one for each look at which addresses peers listen
+	count  atomic.Int32  // of linked
+	dead   atomic.Uint64 // peers that refused connections and were named dead
+
+	mu      sync.Mutex // guards all below
+	own     gossip.Advert
+	linked  map[string]*linkedPeer
+	absent  map[string]*absence // that were linked, while it is found out what became of them
+	others  map[string]*otherPeer
+	firstUp time.Time
+}
+
+// linkedPeer is a peer to which there is a link.
+type linkedPeer struct {
+	heard atomic.Bool    // something came from it since the last look
+	doors []ma.Multiaddr // where it listens, as was seen from here; the mutex guards it
+}
+
+// otherPeer is a peer of the cluster.
+type otherPeer struct {
+	advert  *gossip.Advert
+	learnt  time.Time // its advert
+	host    string    // its machine's name, from its last answer
+	suspect bool
+	leaves  bool      // of its own will
+	died    time.Time // zero: it lives, or it is not known better
+}
+
+func newRoster(m *Mesh) (*roster, error) {
+	w := &roster{
+		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
+		knocks: make(chan struct{}, maxKnocks), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{}, absent: map[string]*absence{}, others: map[string]*otherPeer{},
+	}
+	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
+	return w, w.describe(false)
+}
+
+// verified checks what a peer signed; its ID is its key.
+func verified(id string, msg, sig []byte) bool {
+	p, err := peer.Decode(id)
+	if err != nil {
+		return false
+	}
+	key, err := p.ExtractPublicKey()
+	if err != nil {
+		return false
+	}
+	ok, err := key.Verify(msg, sig)
+	return err == nil && ok
+}
+
+// describe makes this peer's advert anew.
+func (w *roster) describe(draining bool) error {
+	m, a := w.m, w.m.cfg.Advert
+	a.Incarnation, a.Addrs, a.Draining = m.incarnation, m.Addrs(), draining
+	a.Wire = [2]uint16{wire.Version, wire.Version}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	a.Seq = w.own.Seq + 1
+	if err := a.Sign(m.cfg.Host.Key.Sign); err != nil {
+		return fmt.Errorf("sign this peer's advert: %w", err)
+	}
+	w.own = a
+	return nil
+}
+
+// ownAdvert is this peer's.
+func (w *roster) ownAdvert() gossip.Advert {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.own
+}
+
+// tell gives the core an event.
+func (w *roster) tell(ev gossip.Event) {
+	select {
+	case w.events <- ev:
+	case <-w.ended:
+	}
+}
+
+// run lets the core live until ctx ends.
+func (w *roster) run(ctx context.Context) error {
+	defer close(w.ended)
+	own := w.ownAdvert()
+	w.step(&gossip.SelfAdvert{Advert: own})
+	w.m.announce(&own)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case ev := <-w.events:
+			w.step(ev)
+			for more := len(w.events); more > 0; more-- {
+				w.step(<-w.events)
+			}
+		case <-timer.C:
+			for _, p := range w.heardOf() {
+				w.step(&gossip.Heard{Peer: p})
+			}
+			w.step(&gossip.Tick{})
+			timer.Reset(max(time.Until(w.core.Next()), time.Millisecond))
+		}
+	}
+}
+
+func (w *roster) step(ev gossip.Event) {
+	for _, e := range w.core.Step(time.Now(), ev) {
+		switch e := e.(type) {
+		case *gossip.Send:
+			if w.m.Links.Send(e.To, link.Control, wire.Gossip(e.Bytes)) == nil {
+				w.m.Links.Flush(e.To)
+			}
+		case *gossip.News:
+			w.news(e.Advert)
+		case *gossip.Judged:
+			w.judged(e)
+		case *gossip.Bad:
+			w.m.log.Warn("a peer's gossip", "peer", e.Peer, "err", e.Err)
+			w.m.Links.Ban(e.Peer, e.Err.Error())
+		}
+	}
+}
+
+// heardOf are the peers that something came from since the last look.
+func (w *roster) heardOf() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var out []string
+	for id, p := range w.linked {
+		if p.heard.Swap(false) {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// mark notes that something came from a peer.
+func (w *roster) mark(id string) {
+	w.mu.Lock()
+	p := w.linked[id]
+	w.mu.Unlock()
+	if p != nil && !p.heard.Load() {
+		p.heard.Store(true)
+	}
+}
+
+// news takes an advert that was not known.
+func (w *roster) news(a *gossip.Advert) {
+	if a.Peer == w.m.id {
+		return
+	}
+	now := time.Now()
+	a = w.m.offerOf(a, w.m.RoleOf(a.Peer))
+	w.mu.Lock()
+	o := w.others[a.Peer]
+	if o == nil {
+		o = &otherPeer{}
+		w.others[a.Peer] = o
+	}
+	if !o.leaves || a.Incarnation != o.advert.Incarnation { // the last adverts of one that left come late
+		o.leaves, o.died = false, time.Time{}
+	}
+	o.advert, o.learnt = a, now
+	linked := w.linked[a.Peer] != nil
+	w.mu.Unlock()
+	w.m.known.saw(a.Peer, a.Addrs, now)
+	if linked {
+		w.m.cfg.Handler.PeerChanged(upOf(a))
+	}
+}
+
+// judged takes what the detector thinks of a peer.
+func (w *roster) judged(e *gossip.Judged) {
+	now := time.Now()
+	w.mu.Lock()
+	if e.Broken && w.linked[e.Peer] != nil { // its link is newer, and the core is about to hear of it
+		w.mu.Unlock()
+		return
+	}
+	o := w.others[e.Peer]
+	if o == nil {
+		o = &otherPeer{advert: &gossip.Advert{Peer: e.Peer}, learnt: now}
+		w.others[e.Peer] = o
+	}
+	o.suspect = e.Health == gossip.Suspected
+	switch {
+	case e.Health == gossip.Gone:
+		o.died = now
+	case !o.leaves || w.linked[e.Peer] != nil:
+		o.died = time.Time{}
+	}
+	w.forgetDead(now)
+	w.mu.Unlock()
+	w.m.log.Info("a peer's health", "peer", e.Peer, "health", [...]string{"alive", "suspected", "dead"}[e.Health], "why", e.Reason)
+	if e.Health != gossip.Gone {
+		return
+	}
+	if e.Refused {
+		w.dead.Add(1)
+	}
+	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
+	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason)
+	if id, err := peer.Decode(e.Peer); err == nil {
+		w.m.DHT.Remove(id)
+	}
+}
+
+// forgetDead drops those that died long ago. The mutex is held.
+func (w *roster) forgetDead(now time.Time) {
+	dead := 0
+	for id, o := range w.others {
+		if o.died.IsZero() {
+			continue
+		}
+		if dead++; now.Sub(o.died) > deadShown || dead > maxDead {
+			delete(w.others, id)
+		}
+	}
+}
+
+// up takes a new link.
+func (w *roster) up(id string, role member.Role, h *link.Hello) (*sched.PeerUp, error) {
+	a, err := gossip.ParseAdvert(h.Advert)
+	switch {
+	case err != nil:
+		return nil, err
+	case a.Peer != id || a.Incarnation != h.Incarnation:
+		return nil, fmt.Errorf("its advert is of peer %s, incarnation %d", a.Peer, a.Incarnation)
+	}
+	now := time.Now()
+	offer := w.m.offerOf(&a, role)
+	if role == member.RolePeer && offer != &a {
+		w.m.log.Warn("a peer isolates tasks less than is asked for: none of this peer's jobs run there", "peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
+	}
+	sure, others := w.m.doors(id, a.Addrs)
+	l := &linkedPeer{doors: sure}
+	w.mu.Lock()
+	gone := w.absent[id]
+	delete(w.absent, id)
+	w.linked[id] = l
+	w.count.Store(int32(len(w.linked)))
+	if w.firstUp.IsZero() {
+		w.firstUp = now
+	}
+	w.others[id] = &otherPeer{advert: offer, learnt: now}
+	w.mu.Unlock()
+	w.m.known.saw(id, a.Addrs, now)
+	if gone != nil {
+		gone.end()
+	}
+	if len(sure) == 0 && len(others) > 0 && !w.m.reads && w.m.cfg.Host.Transport == nil {
+		w.m.work.Go(func() { w.tryDoors(l, others) })
+	}
+	if !w.m.reads { // who reads is no one's neighbour
+		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})
+	}
+	return upOf(offer), nil
+}
+
+// upOf is what the scheduler is told of a peer.
+func upOf(a *gossip.Advert) *sched.PeerUp {
+	up := &sched.PeerUp{Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier, Draining: a.Draining}
+	up.Platform = python.Platform(a.Platform, a.Pythons)
+	if id, err := peer.Decode(a.Peer); err == nil {
+		up.Tag = TagOf([]byte(id))
+	}
+	return up
+}
+
+// down takes the end of a link. It reports whether the peer had said that it goes.
+func (w *roster) down(id string) (left bool) {
+	w.mu.Lock()
+	var doors []ma.Multiaddr
+	if l := w.linked[id]; l != nil {
+		doors = l.doors
+	}
+	delete(w.linked, id)
+	w.count.Store(int32(len(w.linked)))
+	if o := w.others[id]; o != nil && o.leaves {
+		o.died, left = time.Now(), true
+	}
+	w.mu.Unlock()
+	w.tell(&gossip.LinkDown{Peer: id})
+	if len(doors) > 0 && !left {
+		w.miss(id, doors)
+	}
+	return left
+}
+
+// miss begins to find out what became of a peer that was linked.
+func (w *roster) miss(id string, doors []ma.Multiaddr) {
+	if w.m.ctx.Err() != nil || w.m.reads {
+		return
+	}
+	select {
+	case w.knocks <- struct{}{}:
+	default:
+		return // the detector waits a little longer
+	}
+	ctx, cancel := context.WithTimeout(w.m.ctx, knockFor)
+	a := &absence{cancel: cancel}
+	w.mu.Lock()
+	w.absent[id] = a
+	w.mu.Unlock()
+	w.m.work.Go(func() {
+		defer cancel()
+		w.knock(ctx, id, a, doors)
+		w.mu.Lock()
+		if w.absent[id] == a {
+			delete(w.absent, id)
+		}
+		w.mu.Unlock()
+	})
+}
+
+// left takes a peer's word that it goes: it is dead without further waiting.
+func (w *roster) left(id string, incarnation uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
+		if o.leaves = true; w.linked[id] == nil { // its word went round longer than its link lasted
+			o.died = time.Now()
+		}
+	}
+}
+
+func (w *roster) isLinked(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.linked[id] != nil
+}
+
+func (w *roster) linkedPeers() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.linked))
+}
+
+// TagOf is the tag of a peer's processes.
+func TagOf(raw []byte) uint32 {
+	if len(raw) < 4 {
+		return 1
+	}
+	b := raw[len(raw)-4:]
+	return (uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])) | 1
+}

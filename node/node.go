@@ -1,0 +1,229 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/node/usage"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+)
+
+// ErrInUse is wrapped when another peer serves the socket or the data
+// directory.
+var ErrInUse = errors.New("in use by another peer")
+
+// ErrConfig is wrapped by errors about the configuration.
+var ErrConfig = errors.New("bad configuration")
+
+// Node is a peer.
+type Node struct {
+	cfg      Config
+	log      *slog.Logger
+	dir      *dataDir
+	id       string
+	tag      uint32
+	born     time.Time
+	res      sched.Resources
+	store    *objects.Store
+	launcher *launch.Launcher
+	pythons  []python.Interpreter
+	packages *python.Cache
+	socket   socket
+	http     string
+	token    string // that the HTTP port wants
+	metrics  *metrics
+	fetcher  *fetch.Fetcher
+	detached detachedJobs
+
+	membership *member.Opened // nil, like mesh, for a peer that works alone
+	mesh       *mesh.Mesh
+
+	inspector *inspect.Inspector
+	book      *inspect.Book
+	logs      *output.Files
+	meter     *usage.Meter
+	spans     *inspect.Tracer // nil if nobody wants them
+	paging    chan struct{}   // has one for each long answer to the HTTP port's page
+	reads     bool            // this peer is a member that may only look
+
+	ctx    context.Context // ends when the peer stops at once
+	cancel context.CancelFunc
+	wg     sync.WaitGroup // connections, workers and everything they start
+
+	mu sync.Mutex // the loop: guards core and all fields below
+
+	core         *sched.Core
+	record       recording // of what happens to it
+	procs        map[raygo.ProcID]*proc
+	jobs         map[raygo.JobID]*job
+	classes      map[sched.ClassID]*inspect.Class
+	workers      map[sched.WorkerID]*worker
+	memos        *memo.Table
+	pending      []sched.Event      // what effects gave rise to; stepped in the same turn
+	dirty        []*proc            // connections with unflushed frames
+	remotes      map[string]*remote // peers to which there is a link
+	dead         map[string]string  // of them, those that are known to be dead, and why
+	dirtyRemotes []*remote          // those with unflushed frames
+	late         map[*proc]struct{}
+	commands     map[uint32]chan sched.CancelOutcome // cancels asked for by commands
+	timer        *time.Timer
+	armed        time.Time
+	lateTimer    *time.Timer // what waits is looked at
+	lookAt       time.Time   // when; zero: nothing waits
+	nextProc     uint32
+	nextClass    sched.ClassID
+	nextAsk      uint32
+	endedHere    uint64 // attempts, without those that other peers had
+	failedHere   uint64 // of them
+	draining     bool
+	stopped      bool
+	idle         chan struct{} // closed when draining and nothing runs
+	ballast      []byte
+}
+
+// ballastSize is how much of the heap is there for the garbage collector only:
+// it makes its cycles as rare as they are in a process of that size. Nobody
+// touches it, so it takes no memory.
+const ballastSize = 32 << 20
+
+// New validates cfg and prepares a peer: its directory, key and socket. Run
+// serves it and gives everything back.
+func New(cfg Config) (*Node, error) {
+	if err := cfg.complete(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	n := &Node{
+		paging: make(chan struct{}, pageLists), book: inspect.NewBook(cfg.MaxEvents),
+		cfg: cfg, log: cfg.Logger, born: time.Now(),
+		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[sched.ClassID]*inspect.Class{},
+		remotes: map[string]*remote{}, dead: map[string]string{}, workers: map[sched.WorkerID]*worker{}, memos: memo.New(),
+		late: map[*proc]struct{}{}, commands: map[uint32]chan sched.CancelOutcome{}, idle: make(chan struct{}),
+		ballast: make([]byte, ballastSize),
+	}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.socket.n, n.detached.n = n, n
+	return n, n.open()
+}
+
+// ID is the peer's libp2p peer ID.
+func (n *Node) ID() string { return n.id }
+
+// Reads reports whether the peer is a member that may only look.
+func (n *Node) Reads() bool { return n.reads }
+
+// Run serves until ctx ends and everything the peer started has ended too. ready
+// is called once, when programs can connect.
+func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
+	defer n.close()
+	stop := context.AfterFunc(ctx, n.cancel)
+	defer stop()
+	parts := []func(context.Context) error{n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime, n.pushLate}
+	if n.mesh != nil {
+		parts = append(parts, n.mesh.Run, n.measure)
+	}
+	if !n.cfg.Client && n.cfg.Simulation == nil { // the one is no node, the other has no machine
+		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, state{n}.counts) })
+	}
+	if n.spans != nil {
+		parts = append(parts, n.spans.Run)
+	}
+	if n.cfg.Simulation == nil {
+		parts = append(parts, n.launcher.Run, n.socket.accept)
+	}
+	errs := make(chan error, len(parts))
+	inner, cancelParts := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancelParts()
+	for _, run := range parts {
+		go func() { errs <- run(inner) }()
+	}
+	ended := 0
+	first := n.mesh.Meet()
+	if first == nil {
+		ready(Ready{Ready: true, ID: n.id, Addrs: n.mesh.Addrs(), Socket: absolute(n.cfg.Socket), HTTP: n.http})
+		select {
+		case <-n.ctx.Done():
+		case first = <-errs:
+			ended++
+		}
+	}
+	n.mesh.Leave()
+	n.cancel()
+	n.endAll()
+	cancelParts()
+	for ; ended < len(parts); ended++ {
+		first = errors.Join(first, <-errs)
+	}
+	if errors.Is(first, context.Canceled) {
+		return nil
+	}
+	return first
+}
+
+// Drain stops new tasks and waits for the running ones, at most
+// Config.DrainTimeout. The second call waits for the same.
+func (n *Node) Drain(ctx context.Context) error {
+	n.turn(func() {
+		if !n.draining {
+			n.draining = true
+			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
+			n.step(&sched.Drain{})
+		}
+	})
+	n.mesh.Advertise(true)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.DrainTimeout)
+	defer cancel()
+	select {
+	case <-n.idle:
+	case <-n.ctx.Done():
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
+	}
+	return n.detached.handOver(ctx)
+}
+
+// endAll ends every job and waits until no process and no connection is left.
+func (n *Node) endAll() {
+	var procs []*proc
+	n.turn(func() {
+		n.stopped = true
+		n.step(&sched.HandOver{}) // what was not given away by a drain
+		for id, j := range n.jobs {
+			if j.owner() == "" && !n.core.HasHeir(id) {
+				n.step(&sched.JobEnded{Job: id, Reason: "the peer stopped"})
+			}
+		}
+		for id, r := range n.remotes { // what runs here for others ends too
+			r.full = true // it hears nothing more but what was said already
+			n.step(&sched.PeerDown{Peer: id, Reason: "this peer stopped"})
+			delete(n.remotes, id)
+		}
+		for id := range n.jobs { // and what goes on without this peer: nobody is told that it is over
+			n.step(&sched.JobEnded{Job: id, Reason: "the peer stopped"})
+		}
+		procs = slices.Collect(maps.Values(n.procs))
+	})
+	n.socket.close()
+	for _, p := range procs {
+		if p.worker == 0 {
+			p.hangUp(raygo.Fail(raygo.CodePeerDied, "the peer stopped"))
+		}
+	}
+	n.wg.Wait()
+}

@@ -1,0 +1,134 @@
+package node
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// notify tells a process that an object is ready: with the value if that is
+// small or was asked for.
+func (n *Node) notify(e *sched.Notify) {
+	p := n.procs[e.Proc]
+	if p == nil {
+		return
+	}
+	wantsValue := e.Wanted && ipc.WantMode(e.Mode) == ipc.WantValue
+	if p.conn.Backlog() > softBacklog {
+		p.miss(e)
+		return
+	}
+	switch {
+	case wantsValue && e.Value.Kind == sched.Stored:
+		p.deliver(e)
+		return
+	case !wantsValue && e.Value.Kind == sched.Inline && len(e.Value.Bytes) > ipc.PushLimit:
+		v := ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(e.Value.Format), Size: uint64(len(e.Value.Bytes))}
+		p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
+		return
+	}
+	v := valueOf(&e.Value)
+	p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
+}
+
+// deliver pins a stored object for a process and tells it where the bytes are.
+func (p *proc) deliver(e *sched.Notify) {
+	n := p.n
+	v := e.Value
+	if x, ok := n.store.TryPin([]raygo.ObjectID{v.Store}); ok {
+		p.giveView(e.Object, &v, x[0])
+		return
+	}
+	note := *e
+	n.wg.Go(func() {
+		x, err := n.fetcher.Pin(n.ctx, v.Store, note.Source)
+		n.turn(func() {
+			switch {
+			case p.gone:
+				if err == nil {
+					n.store.Unpin(v.Store)
+				}
+			case err == nil:
+				p.giveView(note.Object, &v, x)
+			case fetch.NoRoom(err) || n.ctx.Err() != nil:
+				p.refuse(note.Object, fetch.Failure("bring", note.Object, err))
+			default:
+				denied := n.fetcher.DeniedBy(v.Store, note.Source, err)
+				n.log.Info("an object could not be brought", "object", note.Object, "denied", denied, "err", err)
+				n.step(&sched.FetchLost{
+					Proc: p.id, Object: note.Object, Mode: note.Mode, Denied: denied, Failure: fetch.Failure("bring", note.Object, err),
+					Unreadable: note.Source == nil && len(denied) == 0,
+				})
+			}
+		})
+	})
+}
+
+// miss keeps a notice for later. A process that misses too many is cut off.
+func (p *proc) miss(e *sched.Notify) {
+	switch {
+	case p.deaf:
+	case len(p.missed) >= maxMissed:
+		p.deaf, p.missed = true, nil
+		delete(p.n.late, p)
+		p.n.wg.Go(func() {
+			p.hangUp(raygo.Fail(raygo.CodeRefused, "this program does not read: more than %d answers wait for it", maxMissed))
+		})
+	default:
+		m := missed{id: e.Object, wanted: e.Wanted, mode: e.Mode}
+		if p.job != nil && p.job.owner() != "" { // the core here will not know it then
+			note := *e
+			m.note = &note
+		}
+		p.missed = append(p.missed, m)
+		p.n.late[p] = struct{}{}
+		p.n.lookLate(latePeriod)
+	}
+}
+
+// catchUp sends the notices that waited, once the process reads again.
+func (p *proc) catchUp() {
+	n := p.n
+	for len(p.missed) > 0 && p.conn.Backlog() < softBacklog/2 {
+		m := p.missed[0]
+		p.missed = p.missed[1:]
+		if m.note != nil {
+			n.notify(m.note)
+		} else if o, ok := n.core.Object(m.id); ok && o.Value.Kind != sched.None {
+			n.notify(&sched.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
+		} else if m.wanted {
+			f := raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)
+			n.notify(&sched.Notify{Proc: p.id, Object: m.id, Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}, Wanted: true, Mode: m.mode})
+		}
+	}
+	if len(p.missed) == 0 {
+		p.missed = nil
+		delete(n.late, p)
+	}
+}
+
+func (p *proc) giveView(id raygo.ObjectID, v *sched.Value, x objects.Extent) {
+	p.pins[v.Store]++
+	out := storedAt(v, x)
+	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
+}
+
+// refuse answers that an object cannot be had. The loop is held.
+func (p *proc) refuse(id raygo.ObjectID, f *raygo.Failure) {
+	out := valueOf(&sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f})
+	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
+}
+
+func (n *Node) streamState(e *sched.StreamState) {
+	p := n.procs[e.Proc]
+	if p == nil {
+		return
+	}
+	s := ipc.StreamState{Task: e.Task, Produced: e.Produced, Ended: e.Ended}
+	if e.Failure.Kind == sched.Failed {
+		s.Failure = valueOf(&e.Failure)
+	}
+	p.send(func(b []byte) []byte { return ipc.AppendStreamState(b, &s) })
+}

@@ -1,0 +1,227 @@
+package node
+
+import (
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds of output on its way to the owner of its job. With a link that is behind,
+// lines are dropped and counted.
+const logBatch = 64 << 10 // bytes sent at once
+
+// jobLog is output that waits to be sent to the owner of its job.
+type jobLog struct {
+	job raygo.JobID
+	log ipc.Log
+}
+
+// logTo queues a line for a peer: the owner of the job, or one with drivers of it. It
+// goes before the next message to that peer, so that it is there before the result,
+// or when enough came together, or with the next beat. The loop is held.
+func (n *Node) logTo(peer string, id raygo.JobID, l *ipc.Log) {
+	r := n.remotes[peer]
+	if r == nil {
+		return
+	}
+	merged := false
+	if k := len(r.logs); k > 0 {
+		last := &r.logs[k-1]
+		if merged = last.job == id && sameSource(&last.log, l); merged {
+			last.log.Lines = append(last.log.Lines, l.Lines...)
+		}
+	}
+	if !merged {
+		own := *l
+		own.Lines = slices.Clone(l.Lines) // more may be appended
+		r.logs = append(r.logs, jobLog{id, own})
+		r.logged += len(l.Function)
+	}
+	for _, line := range l.Lines {
+		r.logged += len(line) + 16
+	}
+	if r.logged >= logBatch {
+		r.flushLogs()
+	} else {
+		n.lookLate(calmPeriod)
+	}
+}
+
+// sameSource reports whether lines may be shown together.
+func sameSource(a, b *ipc.Log) bool {
+	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer && a.Warning == b.Warning && a.Hint == b.Hint
+}
+
+// flushLogs sends the lines that wait. The loop is held.
+func (r *remote) flushLogs() {
+	n := r.n
+	logs := r.logs
+	r.logs, r.logged = nil, 0
+	if r.full || n.behind(r.id) {
+		n.metrics.logsDropped.Add(float64(len(logs)))
+		return
+	}
+	for i := range logs {
+		frame, err := wire.Frame(wire.KindLog, &wire.Log{Job: logs[i].job, Body: ipc.Marshal(&logs[i].log)})
+		if err == nil {
+			err = n.mesh.Links.Send(r.id, link.Task, frame)
+		}
+		if err != nil {
+			n.metrics.logsDropped.Add(float64(len(logs[i].log.Lines)))
+		}
+	}
+	r.touch()
+}
+
+// foreignLog hands output that another peer sent to the job's drivers: at the owner
+// from those who ran its tasks, elsewhere from the owner.
+func (r *remote) foreignLog(body []byte) {
+	var m wire.Log
+	var l ipc.Log
+	if wire.Decoded(body, &m) != nil || ipc.Unmarshal(m.Body, &l) != nil {
+		return
+	}
+	r.n.turn(func() {
+		switch j := r.n.jobs[m.Job]; {
+		case j == nil || !j.logs:
+		case j.owner() == "":
+			l.Peer = r.id
+			j.logToDrivers(&l)
+		case j.owner() == r.id:
+			j.logToDrivers(&l)
+		}
+	})
+}
+
+// logToDrivers shows lines to the job's drivers that read, here and, if the job is
+// this peer's, elsewhere. The loop is held.
+func (j *job) logToDrivers(l *ipc.Log) {
+	for _, p := range slices.Clone(j.drivers) {
+		switch {
+		case !p.hello.LogToDriver:
+		case p.conn.Backlog() < softBacklog:
+			p.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
+		default:
+			j.n.metrics.logsDropped.Inc()
+		}
+	}
+	if j.owner() == "" {
+		for peer := range j.readers {
+			j.n.logTo(peer, j.id, l)
+		}
+	}
+}
+
+// tellReads tells the owner of a job whether there are drivers of it here. The loop
+// is held.
+func (j *job) tellReads() {
+	owner := j.owner()
+	reads := ""
+	if slices.ContainsFunc(j.drivers, func(p *proc) bool { return p.hello.LogToDriver }) {
+		reads = owner
+	}
+	if owner == "" || j.ended || !j.logs || reads == j.reads {
+		return
+	}
+	r := j.n.remotes[owner]
+	if r == nil || r.full {
+		return
+	}
+	frame, err := wire.Frame(wire.KindReadsLogs, &wire.ReadsLogs{Job: j.id, Reads: reads != ""})
+	if err == nil {
+		err = j.n.mesh.Links.Send(owner, link.Task, frame)
+	}
+	if err != nil {
+		j.n.log.Warn("ask for a job's output", "job", j.id, "owner", owner, "err", err)
+		return
+	}
+	j.reads = reads
+	r.touch()
+}
+
+// readsLogs notes who is to be sent a job's output.
+func (r *remote) readsLogs(body []byte) {
+	n := r.n
+	var m wire.ReadsLogs
+	if wire.Decoded(body, &m) != nil {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	j := n.jobs[m.Job]
+	switch {
+	case j == nil || j.owner() != "" || !j.detached:
+	case !m.Reads:
+		delete(j.readers, r.id)
+	case !n.mesh.CallerAt(r.id).MayUse(j.identity):
+	case n.remotes[r.id] != nil: // not the word of a link that has ended
+		if j.readers == nil {
+			j.readers = map[string]bool{}
+		}
+		j.readers[r.id] = true
+	}
+}
+
+// output takes a line that a worker wrote: to its log file, as part of the task
+// that it runs now, and to the job's drivers.
+func (w *worker) output(stderr bool, line []byte) {
+	n := w.n
+	w.talks.Store(true)
+	var task raygo.TaskID
+	var function string
+	var source output.Worker
+	n.turn(func() {
+		task, function, _ = n.core.RunsNow(w.id)
+		source = w.source()
+		l := ipc.Log{Function: function, Peer: n.id, PID: source.PID, Stderr: stderr, Lines: []string{string(line)}}
+		switch {
+		case !w.job.logs:
+		case w.job.owner() != "":
+			n.logTo(w.job.owner(), w.job.id, &l)
+		default:
+			w.job.logToDrivers(&l)
+		}
+	})
+	if err := n.logs.Write(source, task, function, line); err != nil {
+		n.log.Warn("keep a worker's output", "worker", w.id, "err", err)
+	}
+}
+
+// keepStack puts the stack of a task's panic where the task's output is.
+func (w *worker) keepStack(r *ipc.Result) {
+	for i := range r.Outcomes {
+		v := &r.Outcomes[i].Value
+		var f raygo.Failure
+		if v.Kind != ipc.ValueFailed || v.Code != raygo.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil || f.Stack == "" {
+			continue
+		}
+		for line := range strings.Lines(f.Message + "\n" + f.Stack) {
+			if err := w.n.logs.Write(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n"))); err != nil {
+				w.n.log.Warn("keep a task's stack", "worker", w.id, "err", err)
+				return
+			}
+		}
+	}
+}
+
+// boundary makes sure that what a task wrote before its result is counted as
+// its own: the rest of the pipes is read before the result is handled.
+func (p *proc) boundary() {
+	if w := p.self; w != nil && (w.talks.Load() || !p.conn.Buffered()) && w.process != nil {
+		w.process.DrainOutput()
+	}
+}
+
+// source names the worker as a writer of output. The loop is held, or the process has started.
+func (w *worker) source() output.Worker {
+	s := output.Worker{ID: w.id, Job: w.job.id, Identity: w.job.identity}
+	if w.process != nil {
+		s.PID = w.process.PID()
+	}
+	return s
+}

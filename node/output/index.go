@@ -1,0 +1,133 @@
+package output
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Beside each log file is one that says whose the job is, and then which task wrote from
+// where on. By these the output of tasks is found that ran before the peer was started.
+
+const (
+	marksSuffix = ".tasks"
+	markSize    = len(raygo.TaskID{}) + 8
+	maxMarks    = 100_000 // of one file; what is written past them is the job's alone
+)
+
+// openMarks begins the file beside a log.
+func (f *logFile) openMarks(identity string) (err error) {
+	f.marks, err = os.OpenFile(f.path+marksSuffix, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err == nil {
+		_, err = f.marks.WriteString(strings.ReplaceAll(identity, "\n", " ") + "\n")
+	}
+	return err
+}
+
+// mark notes that a task, or none, writes from here on.
+func (f *logFile) mark(task raygo.TaskID, from int64) error {
+	if task == f.writes || f.marked == maxMarks {
+		return nil
+	}
+	if f.marked++; f.marked == maxMarks {
+		task = raygo.TaskID{}
+	}
+	f.writes = task
+	_, err := f.marks.Write(binary.LittleEndian.AppendUint64(task[:], uint64(from)))
+	return err
+}
+
+func (f *logFile) close() {
+	_ = f.f.Close()
+	if f.marks != nil {
+		_ = f.marks.Close()
+	}
+}
+
+func removeLog(path string) error {
+	if err := os.Remove(path + marksSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return os.Remove(path)
+}
+
+// openOld takes in a log of an earlier run, and says whose its job was.
+func (l *Files) openOld(path string) (job raygo.JobID, identity string, err error) {
+	f := &logFile{path: path, old: true}
+	id, rest, _ := strings.Cut(filepath.Base(path), "-worker-")
+	if f.job, err = raygo.ParseJobID(id); err != nil {
+		return job, "", nil // not ours
+	}
+	if n, _ := fmt.Sscanf(rest, "%d.%d.log", &f.worker, &f.part); n != 2 {
+		return job, "", nil
+	}
+	if f.f, err = os.Open(path); err != nil {
+		return job, "", err
+	}
+	st, err := f.f.Stat()
+	if err != nil {
+		return job, "", errors.Join(err, f.f.Close())
+	}
+	f.size = st.Size()
+	l.order = append(l.order, f)
+	_ = f.eachMark(func(raygo.TaskID, int64) bool { return false }, &identity) // without it nobody but who holds the key may read it
+	return f.job, identity, nil
+}
+
+// eachMark calls f with the marks of an old file until it returns false.
+func (f *logFile) eachMark(each func(task raygo.TaskID, from int64) bool, identity *string) error {
+	marks, err := os.Open(f.path + marksSuffix)
+	if err != nil {
+		return err
+	}
+	defer marks.Close()
+	r := bufio.NewReader(io.LimitReader(marks, 4<<10+maxMarks*int64(markSize)))
+	line, err := r.ReadString('\n')
+	if err != nil {
+		return err
+	}
+	*identity = strings.TrimSuffix(line, "\n")
+	for {
+		var b [markSize]byte
+		if _, err := io.ReadFull(r, b[:]); err != nil {
+			return nil // half a mark was written last
+		}
+		if !each(raygo.TaskID(b[:len(raygo.TaskID{})]), int64(binary.LittleEndian.Uint64(b[len(raygo.TaskID{}):]))) {
+			return nil
+		}
+	}
+}
+
+// oldSegments are what a task wrote before this peer was started.
+func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
+	l.mu.Lock()
+	files := slices.DeleteFunc(slices.Clone(l.order), func(f *logFile) bool { return !f.old || f.job != task.Job() })
+	l.mu.Unlock()
+	for _, f := range files {
+		var identity string
+		begun := int64(-1)
+		end := func(to int64) {
+			if begun >= 0 && begun < min(to, f.size) {
+				segs = append(segs, segment{file: f, from: begun, to: min(to, f.size)})
+			}
+			begun = -1
+		}
+		_ = f.eachMark(func(t raygo.TaskID, from int64) bool { // a log without them is the job's alone
+			end(from)
+			if t == task {
+				begun = from
+			}
+			return true
+		}, &identity)
+		end(f.size)
+	}
+	return segs
+}

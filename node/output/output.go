@@ -1,0 +1,238 @@
+// Package output owns what workers write to stdout and stderr: a bounded set of files, and an index
+// of which task wrote which lines. Both outlive a restart of the peer.
+package output
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+)
+
+// Bounds of what is kept of tasks' output.
+const (
+	maxLogFile  = 4 << 20
+	maxLogFiles = 256
+	maxSegments = 100_000
+	maxBursts   = 200_000
+	burstTime   = 100 * time.Millisecond // after which a line begins another burst
+)
+
+// Worker is a process that writes output.
+type Worker struct {
+	ID       sched.WorkerID
+	PID      int
+	Job      raygo.JobID
+	Identity string // that the job belongs to
+}
+
+// Files holds the output of a peer's workers. It is safe for concurrent use.
+type Files struct {
+	dir string
+
+	mu       sync.Mutex // guards all below
+	files    map[sched.WorkerID]*logFile
+	order    []*logFile
+	segments map[raygo.TaskID][]segment
+	tasks    []raygo.TaskID         // in order of their first segment
+	whose    map[raygo.JobID]string // identities of jobs of which there are logs of earlier runs
+	bursts   int                    // of all files
+}
+
+// logFile is a part of a worker's output. When it is full the next one begins.
+type logFile struct {
+	worker sched.WorkerID
+	part   int
+	path   string
+	job    raygo.JobID
+	f      *os.File
+	size   int64
+
+	pid    int
+	bursts []burst      // by which the output of a job is put in order
+	marks  *os.File     // says which task wrote what
+	marked int          // how often it was written to
+	writes raygo.TaskID // that wrote last
+	old    bool         // an earlier run of this peer wrote it
+}
+
+// segment is a stretch of a log file that one task wrote.
+type segment struct {
+	file     *logFile
+	from, to int64
+}
+
+// burst is where in a log file another function began to write, or the same one went on.
+type burst struct {
+	from     int64
+	at       time.Time
+	function string
+}
+
+// Open keeps logs in dir. Of what earlier peers left there the oldest goes.
+func Open(dir string) (*Files, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	l := &Files{dir: dir, files: map[sched.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{}, whose: map[raygo.JobID]string{}}
+	paths, err := pruneLogs(dir)
+	for _, path := range paths {
+		job, identity, err := l.openOld(path)
+		if err != nil {
+			l.Close()
+			return nil, err
+		}
+		if !job.IsZero() {
+			l.whose[job] = identity
+		}
+	}
+	return l, err
+}
+
+// pruneLogs leaves the newest files only, and lists them by age.
+func pruneLogs(dir string) ([]string, error) {
+	paths, err := filepath.Glob(filepath.Join(dir, "*-worker-*.log"))
+	if err != nil {
+		return nil, err
+	}
+	age := map[string]time.Time{}
+	for _, path := range paths {
+		st, err := os.Stat(path)
+		if err != nil {
+			return nil, err
+		}
+		age[path] = st.ModTime()
+	}
+	slices.SortFunc(paths, func(a, b string) int { return age[a].Compare(age[b]) })
+	for ; len(paths) > maxLogFiles; paths = paths[1:] {
+		if err := removeLog(paths[0]); err != nil {
+			return nil, err
+		}
+	}
+	return paths, nil
+}
+
+// Write appends a line to a worker's file and counts it as the task's. Without a function
+// it is that which wrote last.
+func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f, err := l.file(w, int64(len(line))+1)
+	if err != nil {
+		return err
+	}
+	n, err := f.f.WriteAt(append(bytes.Clone(line), '\n'), f.size)
+	if err != nil {
+		return err // what is written of the line is written over by the next
+	}
+	from := f.size
+	f.size += int64(n)
+	l.burst(f, task, function, from)
+	if err := f.mark(task, from); err != nil {
+		return err
+	}
+	if !task.IsZero() {
+		l.attribute(task, segment{file: f, from: from, to: f.size})
+	}
+	return nil
+}
+
+// burst notes who writes from here on, and when. The mutex is held.
+func (l *Files) burst(f *logFile, task raygo.TaskID, function string, from int64) {
+	now := time.Now()
+	if k := len(f.bursts); k > 0 {
+		last := &f.bursts[k-1]
+		if function == "" && task == f.writes {
+			function = last.function
+		}
+		if function == last.function && now.Sub(last.at) < burstTime || l.bursts >= maxBursts {
+			return
+		}
+	}
+	l.bursts++
+	f.bursts = append(f.bursts, burst{from, now, function})
+}
+
+func (l *Files) attribute(task raygo.TaskID, s segment) {
+	segs := l.segments[task]
+	if k := len(segs); k > 0 && segs[k-1].file == s.file && segs[k-1].to == s.from {
+		segs[k-1].to = s.to
+		return
+	}
+	if len(segs) == 0 {
+		if len(l.tasks) >= maxSegments {
+			delete(l.segments, l.tasks[0])
+			l.tasks = l.tasks[1:]
+		}
+		l.tasks = append(l.tasks, task)
+	}
+	l.segments[task] = append(segs, s)
+}
+
+// file is the worker's file with room for a line, made when there is none.
+func (l *Files) file(w Worker, room int64) (*logFile, error) {
+	part := 0
+	if f := l.files[w.ID]; f != nil {
+		if f.size+room <= maxLogFile {
+			return f, nil
+		}
+		part = f.part + 1
+	}
+	f := &logFile{worker: w.ID, job: w.Job, pid: w.PID}
+	var err error
+	for f.part = part; ; f.part++ { // workers of an earlier run had the same numbers
+		f.path = filepath.Join(l.dir, fmt.Sprintf("%s-worker-%d.%d.log", w.Job, w.ID, f.part))
+		if f.f, err = os.OpenFile(f.path, os.O_CREATE|os.O_RDWR|os.O_EXCL, 0o600); !errors.Is(err, os.ErrExist) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := f.openMarks(w.Identity); err != nil {
+		f.close()
+		return nil, err
+	}
+	l.files[w.ID] = f
+	if l.order = append(l.order, f); len(l.order) > maxLogFiles {
+		old := l.order[0]
+		l.order = l.order[1:]
+		if l.files[old.worker] == old {
+			delete(l.files, old.worker)
+		}
+		old.close()
+		l.bursts -= len(old.bursts)
+		_ = removeLog(old.path)
+	}
+	return f, nil
+}
+
+// Close closes all files.
+func (l *Files) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.order {
+		f.close()
+	}
+}
+
+// Jobs lists the IDs of the jobs whose output is kept, once for each file.
+func (l *Files) Jobs() (ids []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.order {
+		ids = append(ids, f.job.String())
+	}
+	return ids
+}
+
+// Earlier maps the jobs that left output in an earlier run to the identities they belong to.
+func (l *Files) Earlier() map[raygo.JobID]string { return maps.Clone(l.whose) }

@@ -1,0 +1,166 @@
+package output
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+)
+
+func someLogs(t *testing.T) *Files {
+	t.Helper()
+	l, err := Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return l
+}
+
+// all reads to the end of what there is.
+func (r *Reader) all(t *testing.T) string {
+	t.Helper()
+	var out strings.Builder
+	for {
+		b, err := r.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(b) == 0 {
+			return out.String()
+		}
+		out.Write(b)
+	}
+}
+
+func say(t *testing.T, l *Files, w Worker, task raygo.TaskID, line string) {
+	t.Helper()
+	if err := l.Write(w, task, "", []byte(line)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// behaviour 225
+func TestALineIsTheTasksThatWroteIt(t *testing.T) {
+	l := someLogs(t)
+	j := raygo.NewJobID()
+	w1, w2 := Worker{ID: 1, Job: j, Identity: "ann"}, Worker{ID: 2, Job: j, Identity: "ann"}
+	a, b := raygo.NewTaskID(j, 1, 1), raygo.NewTaskID(j, 1, 2)
+	running := l.OfTask(a)
+	say(t, l, w1, a, "a1")
+	say(t, l, w2, b, "b1")
+	if got := running.all(t); got != "a1\n" {
+		t.Errorf("of a while it runs: %q", got)
+	}
+	say(t, l, w1, a, "a2")
+	say(t, l, w1, raygo.TaskID{}, "nobody's")
+	say(t, l, w1, b, "b2")
+	say(t, l, w1, a, "a3")
+	if got := running.all(t); got != "a2\na3\n" {
+		t.Errorf("of a from there on: %q", got)
+	}
+	if got := l.OfTask(a).all(t); got != "a1\na2\na3\n" {
+		t.Errorf("of a: %q", got)
+	}
+	if got := l.OfTask(b).all(t); got != "b1\nb2\n" {
+		t.Errorf("of b: %q", got)
+	}
+	if got := l.OfTask(raygo.NewTaskID(j, 1, 3)).all(t); got != "" {
+		t.Errorf("of a task that said nothing: %q", got)
+	}
+}
+
+// A job's log is followed although its workers write by turns.
+func TestAJobsLogGoesOnInEveryFile(t *testing.T) {
+	l := someLogs(t)
+	j, other := raygo.NewJobID(), raygo.NewJobID()
+	r := l.OfJob(j)
+	w1, w2 := Worker{ID: 1, Job: j, Identity: "ann"}, Worker{ID: 2, Job: j, Identity: "ann"}
+	say(t, l, w1, raygo.TaskID{}, "one")
+	say(t, l, w2, raygo.TaskID{}, "two")
+	say(t, l, Worker{ID: 3, Job: other, Identity: "ann"}, raygo.TaskID{}, "another job's")
+	first := r.all(t)
+	say(t, l, w1, raygo.TaskID{}, "three")
+	say(t, l, w2, raygo.TaskID{}, "four")
+	if second := r.all(t); first != "one\ntwo\n" || second != "three\nfour\n" {
+		t.Errorf("first %q, then %q", first, second)
+	}
+}
+
+// Logs are bounded; what is not kept is said to be gone.
+func TestOldLogsGo(t *testing.T) {
+	l := someLogs(t)
+	j := raygo.NewJobID()
+	task := raygo.NewTaskID(j, 1, 1)
+	for i := range maxLogFiles + 3 {
+		say(t, l, Worker{ID: sched.WorkerID(i + 1), Job: j, Identity: "ann"}, task, fmt.Sprint("worker ", i))
+	}
+	entries, err := os.ReadDir(l.dir)
+	if err != nil || len(entries) != 2*maxLogFiles { // each with one that says who wrote
+		t.Errorf("%d files, want %d: %v", len(entries), 2*maxLogFiles, err)
+	}
+	got := l.OfTask(task).all(t)
+	if !strings.HasPrefix(got, logGone+"worker 3\n") || strings.Count(got, "\n") != maxLogFiles+1 {
+		t.Errorf("it begins with %.80q and has %d lines", got, strings.Count(got, "\n"))
+	}
+	if got := l.OfJob(j).all(t); strings.Count(got, "\n") != maxLogFiles {
+		t.Errorf("the job's log has %d lines", strings.Count(got, "\n"))
+	}
+	// The worker of a file that went begins another.
+	say(t, l, Worker{ID: 1, Job: j, Identity: "ann"}, task, "again")
+	if got := l.OfTask(task).all(t); !strings.HasSuffix(got, "again\n") {
+		t.Errorf("it ends with %q", got[len(got)-20:])
+	}
+}
+
+// A worker that writes much goes on being heard.
+func TestAFullLogFileIsFollowedByTheNext(t *testing.T) {
+	l := someLogs(t)
+	j := raygo.NewJobID()
+	w, task := Worker{ID: 1, Job: j, Identity: "ann"}, raygo.NewTaskID(j, 1, 1)
+	line := bytes.Repeat([]byte("x"), 60<<10)
+	n := 2*maxLogFile/len(line) + 2
+	for range n {
+		say(t, l, w, task, string(line))
+	}
+	if len(l.order) != 3 {
+		t.Errorf("%d files, want 3", len(l.order))
+	}
+	if got := l.OfTask(task).all(t); len(got) != n*(len(line)+1) {
+		t.Errorf("%d bytes are kept, %d were written", len(got), n*(len(line)+1))
+	}
+}
+
+// Another run of the peer finds what tasks wrote, and does not write over it.
+func TestOutputOfAnEarlierRunIsKept(t *testing.T) {
+	dir := t.TempDir()
+	j := raygo.NewJobID()
+	a, b := raygo.NewTaskID(j, 1, 1), raygo.NewTaskID(j, 1, 2)
+	for run := range 3 {
+		l, err := Open(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := Worker{ID: 1, Job: j, Identity: "ann"}
+		say(t, l, w, a, fmt.Sprint("a", run))
+		say(t, l, w, raygo.TaskID{}, "nobody's")
+		say(t, l, w, b, fmt.Sprint("b", run))
+		if got, want := l.OfTask(a).all(t), "a0\na1\na2\n"[:3*(run+1)]; got != want {
+			t.Errorf("run %d: the task wrote %q, want %q", run, got, want)
+		}
+		if got, want := l.OfTask(b).all(t), "b0\nb1\nb2\n"[:3*(run+1)]; got != want {
+			t.Errorf("run %d: the other one wrote %q, want %q", run, got, want)
+		}
+		if got := l.OfJob(j).all(t); strings.Count(got, "\n") != 3*(run+1) {
+			t.Errorf("run %d: the job wrote %q", run, got)
+		}
+		if run > 0 && l.whose[j] != "ann" {
+			t.Errorf("run %d: the job is said to be of %q", run, l.whose[j])
+		}
+		l.Close()
+	}
+}

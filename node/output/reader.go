@@ -1,0 +1,133 @@
+package output
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// maxLogRead is how much of a log is read in one piece.
+const maxLogRead = 1 << 20
+
+// logGone takes the place of output that is no longer kept.
+const logGone = "(raygo: older output is not kept any more)\n"
+
+// Reader reads what a task, or a job's workers, have written, in pieces of
+// whole lines, and goes on where it was.
+type Reader struct {
+	l    *Files
+	task raygo.TaskID
+	job  raygo.JobID // when the task is zero
+	old  []segment   // of the task, before this peer was started
+	done map[*logFile]int64
+	left []logPart // that are still to be read, before it is looked for more
+	by   *burst    // who wrote the piece that was read last, of a job
+	pid  int
+	gone bool // said that something is missing
+}
+
+// logPart is a segment with who wrote it, of a job.
+type logPart struct {
+	segment
+	by burst
+}
+
+// OfTask reads what a task wrote.
+func (l *Files) OfTask(task raygo.TaskID) *Reader {
+	return &Reader{l: l, task: task, old: l.oldSegments(task), done: map[*logFile]int64{}}
+}
+
+// OfJob reads what a job's workers wrote, in the order of time.
+func (l *Files) OfJob(job raygo.JobID) *Reader {
+	return &Reader{l: l, job: job, done: map[*logFile]int64{}}
+}
+
+// Next is the next piece; nothing when there is no more.
+func (r *Reader) Next() ([]byte, error) {
+	for {
+		if len(r.left) == 0 {
+			if r.left = r.parts(); len(r.left) == 0 {
+				return nil, nil
+			}
+		}
+		s := &r.left[0]
+		from := max(s.from, r.done[s.file])
+		if from >= s.to {
+			r.left = r.left[1:]
+			continue
+		}
+		r.by, r.pid = &s.by, s.file.pid
+		b := make([]byte, min(s.to-from, maxLogRead))
+		k, err := s.file.f.ReadAt(b, from)
+		switch {
+		case errors.Is(err, os.ErrClosed):
+			r.done[s.file] = s.to
+			if !r.gone {
+				r.gone = true
+				return []byte(logGone), nil
+			}
+			continue
+		case err != nil && !errors.Is(err, io.EOF):
+			return nil, fmt.Errorf("read the log %s: %w", s.file.path, err)
+		}
+		b = b[:bytes.LastIndexByte(b[:k], '\n')+1]
+		if len(b) == 0 {
+			return nil, fmt.Errorf("read the log %s: it has %d bytes less than were written", s.file.path, s.to-from-int64(k))
+		}
+		r.done[s.file] = from + int64(len(b))
+		return b, nil
+	}
+}
+
+// parts are what has not been read: of a task in the order in which each file was begun,
+// of a job by time. What an earlier run of this peer wrote comes first, file by file.
+func (r *Reader) parts() (all []logPart) {
+	r.l.mu.Lock()
+	defer r.l.mu.Unlock()
+	add := func(s logPart) {
+		if s.to > max(s.from, r.done[s.file]) {
+			all = append(all, s)
+		}
+	}
+	if !r.task.IsZero() {
+		for _, s := range slices.Concat(r.old, r.l.segments[r.task]) {
+			add(logPart{segment: s})
+		}
+		return all
+	}
+	for _, f := range r.l.order {
+		if f.job != r.job {
+			continue
+		}
+		if len(f.bursts) == 0 {
+			add(logPart{segment: segment{file: f, to: f.size}})
+		}
+		for i, by := range f.bursts {
+			to := f.size
+			if i+1 < len(f.bursts) {
+				to = f.bursts[i+1].from
+			}
+			add(logPart{segment{f, by.from, to}, by})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b logPart) int { return a.by.at.Compare(b.by.at) })
+	return all
+}
+
+// AddTo adds the piece that was read last to an answer, with who wrote it.
+func (r *Reader) AddTo(c *ipc.LogChunk, b []byte, peer string) {
+	before := len(c.Lines)
+	for line := range strings.Lines(string(b)) {
+		c.Lines = append(c.Lines, strings.TrimSuffix(line, "\n"))
+	}
+	if r.task.IsZero() {
+		c.By = append(c.By, ipc.LogSource{Lines: len(c.Lines) - before, Function: r.by.function, PID: r.pid, Peer: peer, Time: r.by.at})
+	}
+}

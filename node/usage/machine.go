@@ -1,0 +1,70 @@
+package usage
+
+import (
+	"context"
+
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Now is what the machine and this process use now. Shares of time are those
+// since one of the last two points of the series.
+func (m *Meter) Now() *ipc.MachineUse {
+	now := machine.ReadTimes()
+	m.mu.Lock()
+	before := m.read[0]
+	if now.At.Sub(before.At) < shareOver {
+		before = m.read[1]
+	}
+	gpus := m.gpus
+	m.mu.Unlock()
+	u := &ipc.MachineUse{CPUs: now.CPUs, GPUs: gpus}
+	if !before.At.IsZero() {
+		u.CPU, u.OwnCPU = now.Since(before)
+	}
+	total, available, err := machine.Memory()
+	if err == nil {
+		u.Memory, u.MemoryTotal = total-available, total
+	}
+	disk, err := machine.DiskUsage(m.disk)
+	if err == nil {
+		u.Disk, u.DiskTotal = disk.Total-disk.Free, disk.Total
+	}
+	u.OwnMemory, err = machine.PrivateMemory()
+	if err != nil {
+		m.log.Debug("read what this peer uses", "err", err)
+	}
+	return u
+}
+
+// readGPUs has NVIDIA's program tell what the GPUs do.
+func (m *Meter) readGPUs(ctx context.Context) {
+	read, err := machine.ReadGPUs(ctx, m.smi, gpusWait)
+	if err != nil && ctx.Err() == nil {
+		m.log.Debug("read what the GPUs do", "err", err)
+	}
+	gpus := make([]ipc.GPUUse, len(read))
+	for i := range read {
+		gpus[i] = ipc.GPUUse(read[i])
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.gpus = gpus
+}
+
+// Metrics says what is used of this peer's machine, by whatever runs there.
+func (m *Meter) Metrics(to scrape.Sink) {
+	u := m.Now()
+	to.Gauge("machine_cpus", "CPUs of the machine.", float64(u.CPUs))
+	to.Gauge("machine_cpu_busy_ratio", "Share of the machine's CPUs that are busy, 0 to 1.", u.CPU)
+	to.Gauge("machine_memory_used_bytes", "Memory in use on the machine.", float64(u.Memory))
+	to.Gauge("machine_memory_size_bytes", "Memory of the machine, or of the control group that the peer is in.", float64(u.MemoryTotal))
+	to.Gauge("machine_disk_used_bytes", "What is used of the disk that objects are written to.", float64(u.Disk))
+	to.Gauge("machine_disk_size_bytes", "Size of that disk.", float64(u.DiskTotal))
+	for _, g := range u.GPUs {
+		to.Gauge("gpu_busy_ratio", "Share of the time that a GPU is busy, 0 to 1.", g.Busy, "gpu", g.ID, "model", g.Name)
+		to.Gauge("gpu_memory_used_bytes", "Memory in use of a GPU.", float64(g.Memory), "gpu", g.ID, "model", g.Name)
+		to.Gauge("gpu_memory_size_bytes", "Memory of a GPU.", float64(g.MemoryTotal), "gpu", g.ID, "model", g.Name)
+	}
+}
