@@ -30,6 +30,8 @@ var allowed = map[string]struct {
 	// The parts of the core share a vocabulary and a few containers. None imports another.
 	"sched/msg":          {own: []string{"."}},
 	"sched/internal/...": {},
+	// Consensus is borrowed: etcd's raft is a pure state machine too.
+	"sched/replica": {other: []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf"}},
 	// What happens to a core, as text.
 	"sched/transcript": {own: []string{".", "sched", "sched/msg"}},
 	"objects":          {own: []string{"."}, other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/multiformats/go-multihash", "github.com/fxamacker/cbor/v2"}},
@@ -75,6 +77,8 @@ var allowed = map[string]struct {
 	// Written out: the official exporter makes every peer 3 MB larger.
 	"node/otlp": {other: []string{"google.golang.org/protobuf"}},
 	"node/wire": {own: []string{".", "sched", "sched/msg"}, other: []string{"github.com/fxamacker/cbor/v2"}},
+	// The logs of detached jobs on disk, as records of bytes.
+	"node/joblog": {own: []string{"."}},
 	// Files of what ran, and nothing of how.
 	"node/archive": {own: []string{".", "sdk/ipc"}},
 	"node/cgroup":  {other: []string{"golang.org/x/sys"}},

@@ -1,0 +1,164 @@
+// Package joblog keeps the logs of detached jobs on disk, so that a job outlives a restart of all
+// its peers. It stores records of bytes and does not know what they mean.
+//
+// Each job has one file, named for its ID. The file is a line that names the format, followed by
+// records. A record is its length (8 bytes), the CRC-32C of that length, the CRC-32C of its bytes,
+// and those bytes. Numbers are little-endian.
+//
+// A crash can leave the last record unfinished. Nobody was told that it was stored, so Read cuts it
+// off. Damage anywhere else is an error: a log with a hole must not vote.
+package joblog
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+)
+
+const (
+	magic    = "raygo job log 1\n"
+	headSize = 16
+	suffix   = ".log"
+	draft    = ".new" // follows suffix until the file is whole
+)
+
+// ErrDamaged says that a file is not what was written.
+var ErrDamaged = errors.New("damaged, or written by another version")
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Dir is a directory of logs. Calls for one job must not overlap.
+type Dir struct {
+	path string
+	sync bool
+}
+
+// Open makes the directory if need be, and lists the jobs in it. With sync, a write returns when it
+// would survive a loss of power. Without, it returns when it would survive the end of the process.
+func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, nil, err
+	}
+	files, err := os.ReadDir(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	var jobs []raygo.JobID
+	for _, f := range files {
+		name, isLog := strings.CutSuffix(f.Name(), suffix)
+		if job, err := raygo.ParseJobID(name); isLog && err == nil {
+			jobs = append(jobs, job)
+		} else if strings.HasSuffix(name, suffix+draft) {
+			_ = os.Remove(filepath.Join(path, name)) // if it stays, it only takes room
+		}
+	}
+	d := &Dir{path: path, sync: sync}
+	return d, jobs, d.Sync(filepath.Dir(path))
+}
+
+func (d *Dir) file(job raygo.JobID) string { return filepath.Join(d.path, job.String()+suffix) }
+
+// Replace makes record the whole log of a job. After a crash there is the old log or the new one.
+func (d *Dir) Replace(job raygo.JobID, record []byte) error {
+	name := d.file(job)
+	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, frame([]byte(magic), record)); err != nil {
+		_ = os.Remove(name + draft) // or the next Open does
+		return err
+	}
+	if err := os.Rename(name+draft, name); err != nil {
+		return err
+	}
+	return d.Sync(d.path)
+}
+
+// Append adds a record to a log that Replace has begun. After an error, Remove the log.
+func (d *Dir) Append(job raygo.JobID, record []byte) error {
+	return d.write(d.file(job), os.O_APPEND, frame(make([]byte, 0, headSize+len(record)), record))
+}
+
+// Remove deletes the log of a job, if there is one.
+func (d *Dir) Remove(job raygo.JobID) error {
+	if err := os.Remove(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return d.Sync(d.path)
+}
+
+// Read returns the records of a job, and cuts off one that is unfinished. It renames a damaged file
+// to end in ".damaged", and returns ErrDamaged.
+func (d *Dir) Read(job raygo.JobID) ([][]byte, error) {
+	name := d.file(job)
+	b, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	records, end, ok := parse(b)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("%s, byte %d: %w", name, end, ErrDamaged), os.Rename(name, name+".damaged"))
+	}
+	return records, errors.Join(os.Truncate(name, int64(end)), d.Sync(name))
+}
+
+// Sync makes a file or directory as durable as the logs are.
+func (d *Dir) Sync(path string) error {
+	if !d.sync {
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// write opens the file each time, so that a thousand jobs at rest hold no descriptors.
+func (d *Dir) write(name string, flag int, b []byte) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(b); err == nil && d.sync {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+func frame(b, record []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(b, uint64(len(record)))
+	b = le.AppendUint32(b, crc32.Checksum(b[len(b)-8:], castagnoli))
+	b = le.AppendUint32(b, crc32.Checksum(record, castagnoli))
+	return append(b, record...)
+}
+
+// parse returns the whole records of a file and where they end. It reports false if what follows is
+// more than an unfinished write. Such a write is short, or ends in zeros that the file system left.
+func parse(b []byte) (records [][]byte, end int, ok bool) {
+	if !bytes.HasPrefix(b, []byte(magic)) {
+		return nil, 0, false
+	}
+	le, written := binary.LittleEndian, len(bytes.TrimRight(b, "\x00"))
+	for end = len(magic); len(b)-end >= headSize; {
+		head, body := b[end:end+headSize], b[end+headSize:]
+		if crc32.Checksum(head[:8], castagnoli) != le.Uint32(head[8:]) {
+			return records, end, written < end+headSize
+		}
+		if le.Uint64(head) > uint64(len(body)) {
+			break
+		}
+		body = body[:le.Uint64(head)]
+		if crc32.Checksum(body, castagnoli) != le.Uint32(head[12:]) {
+			return records, end, written < end+headSize+len(body)
+		}
+		records, end = append(records, body), end+headSize+len(body)
+	}
+	return records, end, true
+}

@@ -1,0 +1,309 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+	"google.golang.org/protobuf/proto"
+)
+
+// group is who keeps a log, and when to look at that again.
+type group struct {
+	members  []Member // as of the applied index
+	lastID   uint64
+	contacts map[uint64]*contact
+	refused  map[string]bool // peers that turned an invitation down
+	retryAt  time.Time       // when they may be asked again
+	forced   bool            // see Force
+
+	review     bool // something about the members has changed
+	reviewAt   time.Time
+	lastLeader uint64
+	standAt    time.Time // for election
+	stood      int       // times without finding a leader
+}
+
+// Members lists the peers that keep the log, this one included. Voters have a whole copy. The slice
+// is the log's own.
+func (l *Log) Members() []Member { return l.members }
+
+// Leader names the peer that leads as far as this one knows, or is empty.
+func (l *Log) Leader() string {
+	if l.err != nil || l.contacts[l.leader()] == nil {
+		return ""
+	}
+	return l.contacts[l.leader()].peer
+}
+
+// CanCommit reports whether this peer owns the job, reaches a majority, and is not handing over.
+func (l *Log) CanCommit() bool {
+	return l.term != 0 && l.reachesMajority() && l.node.BasicStatus().LeadTransferee == raft.None
+}
+
+// HandOver asks a voter to take the lead. If it has not after three seconds, this peer goes on.
+func (l *Log) HandOver(peer string) {
+	for _, m := range l.members {
+		if m.Peer == peer && m.Voter && l.term != 0 && l.flush() {
+			l.node.TransferLeader(m.ID)
+			l.review = true
+		}
+	}
+}
+
+// Depose tells an owner that there is a later term.
+func (l *Log) Depose(term uint64) {
+	if l.term != 0 && term > l.term {
+		l.guarded(func() { l.stepAs(l.id, Message{Type: int32(pb.MsgAppResp), Term: l.term + 1}) })
+	}
+}
+
+// Force goes on without the voters that are out of reach, on a person's word that they are gone for
+// good. Entries that only they had are lost.
+func (l *Log) Force() {
+	if l.err != nil || l.reachesMajority() {
+		return
+	}
+	for _, m := range l.members {
+		if l.health(m.ID) >= Down {
+			l.contacts[m.ID].givenUp = true
+		}
+	}
+	l.forced, l.review = true, true
+}
+
+func (l *Log) leader() uint64 { return l.node.BasicStatus().Lead }
+
+func (l *Log) health(id uint64) Health {
+	c := l.contacts[id]
+	switch {
+	case id == l.id:
+		return Up
+	case c == nil || c.lost || c.givenUp:
+		return Exited
+	}
+	h := l.host.Health(c.peer)
+	if h == Down && !c.downSince.IsZero() && l.due(c.downSince.Add(patience)) {
+		return Dead
+	}
+	return h
+}
+
+// count counts the members that f is true of.
+func (l *Log) count(f func(Member) bool) (n int) {
+	for _, m := range l.members {
+		if f(m) {
+			n++
+		}
+	}
+	return n
+}
+
+func (l *Log) voters() int { return l.count(func(m Member) bool { return m.Voter }) }
+
+func (l *Log) isVoter(id uint64) bool {
+	return l.count(func(m Member) bool { return m.Voter && m.ID == id }) > 0
+}
+
+func (l *Log) reachesMajority() bool {
+	return 2*l.count(func(m Member) bool { return m.Voter && l.health(m.ID) < Down }) > l.voters()
+}
+
+// reviewGroup acts on the health of the members.
+func (l *Log) reviewGroup() {
+	if l.due(l.retryAt) {
+		clear(l.refused)
+		l.retryAt = time.Time{}
+	} else if len(l.refused) > 0 && l.retryAt.IsZero() {
+		l.retryAt = l.now.Add(patience)
+	}
+	l.review, l.reviewAt = false, l.retryAt
+	for _, m := range l.members {
+		if c := l.contacts[m.ID]; l.health(m.ID) == Down {
+			if c.downSince.IsZero() {
+				c.downSince = l.now
+			}
+			if at := c.downSince.Add(patience); l.reviewAt.IsZero() || at.Before(l.reviewAt) {
+				l.reviewAt = at
+			}
+		}
+	}
+	l.forgetLostLeader()
+	alone := l.standIn()
+	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost })
+	switch lead := l.leader(); {
+	case !alone && lost > 0 && lost == l.count(func(m Member) bool { return m.Voter && m.ID != l.id }),
+		l.store.base == nil && lead == raft.None:
+		l.close(ErrDismissed) // the job has ended or moved on without this peer
+	case lead == l.id:
+		l.standAt, l.stood, l.lastLeader = time.Time{}, 0, raft.None
+		if l.term != 0 && l.applied >= l.changeAt && (alone || l.reachesMajority()) {
+			l.repair()
+		}
+		l.tick()
+	case lead != raft.None || alone:
+		l.standAt, l.stood, l.tickAt, l.lastLeader = time.Time{}, 0, time.Time{}, raft.None
+	default:
+		l.tickAt = time.Time{}
+		l.stand()
+	}
+}
+
+func (l *Log) forgetLostLeader() {
+	if lead := l.leader(); lead != raft.None && l.health(lead) >= Down {
+		l.lastLeader = lead
+		must(l.node.ForgetLeader())
+	}
+}
+
+// stand stands for election when it is this member's turn. Turns go by the order of the members,
+// which keeps votes from splitting without any chance involved.
+func (l *Log) stand() {
+	others := l.count(func(m Member) bool { return m.ID != l.id && l.health(m.ID) < Down })
+	if l.health(l.lastLeader) == Down || others == 0 && !l.reachesMajority() {
+		l.standAt = time.Time{} // the leader may be right back, or there is nobody to ask
+		return
+	}
+	turn := time.Duration(l.count(func(m Member) bool { return m.ID < l.id && l.health(m.ID) < Down }))
+	if l.standAt.IsZero() {
+		if l.health(l.lastLeader) < Down || l.lastLeader == raft.None && others > 0 {
+			turn += copies // a leader or a candidate may be about to speak
+		}
+		l.standAt = l.now.Add(turn * standStep)
+	}
+	if !l.due(l.standAt) {
+		return
+	}
+	l.standAt = l.now.Add((copies + turn) * standStep << min(l.stood, 4))
+	l.stood++
+	if l.isVoter(l.id) {
+		must(l.node.Campaign())
+	} else {
+		l.broadcast(Probe)
+	}
+}
+
+// tick sends heartbeats while a follower in reach has not found its place in the log.
+func (l *Log) tick() {
+	if l.due(l.tickAt) {
+		l.node.Tick()
+		l.tickAt = time.Time{}
+	}
+	busy := l.node.BasicStatus().LeadTransferee != raft.None
+	l.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		busy = busy || p.State != tracker.StateReplicate && l.health(id) < Down
+	})
+	if busy && l.tickAt.IsZero() {
+		l.tickAt = l.now.Add(tickEvery)
+	}
+}
+
+// repair proposes the next change toward three healthy voters. The dead go first, since they count
+// against the majority. Those who leave go last, when others have their copies.
+func (l *Log) repair() {
+	progress := l.node.Status().Progress
+	change := func(kind pb.ConfChangeType, among []Member, f func(Member) bool) bool {
+		i := slices.IndexFunc(among, f)
+		if i < 0 {
+			return false
+		}
+		cc := &pb.ConfChange{Type: &kind, NodeId: &among[i].ID, Context: []byte(among[i].Peer)}
+		if l.node.ProposeConfChange(cc) == nil {
+			l.last++
+			l.changeAt, l.review = l.last, true
+		}
+		return true
+	}
+	dead := func(m Member) bool { return l.health(m.ID) >= Dead || !m.Voter && l.health(m.ID) != Up }
+	caughtUp := func(m Member) bool { return !m.Voter && progress[m.ID].State == tracker.StateReplicate }
+	leaves := func(m Member) bool { return l.health(m.ID) == Leaving }
+	fresh := func(c Member) bool {
+		return !l.refused[c.Peer] && l.count(func(m Member) bool { return m.Peer == c.Peer }) == 0
+	}
+	var candidates []Member
+	if len(l.members)-l.count(leaves) < copies {
+		for _, peer := range l.host.Candidates() {
+			candidates = append(candidates, Member{ID: l.lastID + 1, Peer: peer})
+		}
+	}
+	switch {
+	case change(pb.ConfChangeRemoveNode, l.members, dead):
+	case change(pb.ConfChangeAddLearnerNode, candidates, fresh):
+	case change(pb.ConfChangeAddNode, l.members, caughtUp):
+	case l.count(func(m Member) bool { return !m.Voter || l.health(m.ID) == Down }) == 0:
+		change(pb.ConfChangeRemoveNode, l.members, leaves)
+	}
+}
+
+// changeMembers applies a committed change.
+func (l *Log) changeMembers(e *pb.Entry) {
+	var cc pb.ConfChange
+	must(proto.Unmarshal(e.GetData(), &cc))
+	inRaft(func() { l.node.ApplyConfChange(&cc) })
+	id := cc.GetNodeId()
+	l.members, l.review = slices.DeleteFunc(l.members, func(m Member) bool { return m.ID == id }), true
+	switch {
+	case cc.GetType() != pb.ConfChangeRemoveNode:
+		m := Member{ID: id, Peer: string(cc.GetContext()), Voter: cc.GetType() == pb.ConfChangeAddNode}
+		l.members, l.lastID = append(l.members, m), max(l.lastID, id)
+		l.store.outdated = l.store.outdated || !m.Voter
+		l.meet(id, m.Peer)
+	case id == l.id:
+		l.close(ErrDismissed)
+	default:
+		l.send(id, &Message{Kind: Dismissed})
+		delete(l.contacts, id)
+	}
+	if l.term != 0 {
+		l.host.MembersChanged()
+	}
+}
+
+// standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
+// until that one is removed, and reports whether it does so.
+//
+// This is safe because two voters decide nothing without each other: the survivor has every
+// committed entry. That holds only up to the next change of members, so standIn commits that change
+// first and then looks again.
+func (l *Log) standIn() bool {
+	var gone []uint64
+	pair := l.voters() == 2 && l.isVoter(l.id)
+	for _, m := range l.members {
+		c := l.contacts[m.ID]
+		if m.Voter && (pair && c.agreed && l.health(m.ID) == Exited || l.forced && c.givenUp) {
+			c.givenUp, gone = true, append(gone, m.ID)
+		}
+	}
+	if len(gone) == 0 {
+		l.forced = false
+		return false
+	}
+	s, open := l.node.BasicStatus(), l.store.between(l.applied, l.store.last())
+	upTo, change := l.store.last(), slices.IndexFunc(open, isChange)
+	if change >= 0 {
+		upTo = open[change].GetIndex()
+	}
+	for _, id := range gone {
+		switch {
+		case s.RaftState == raft.StateLeader:
+			l.stepAs(id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm(), Index: upTo})
+		case change >= 0:
+			l.stepAs(id, Message{Type: int32(pb.MsgHeartbeat), Term: s.GetTerm(), Commit: upTo})
+		case s.RaftState == raft.StateCandidate:
+			l.stepAs(id, Message{Type: int32(pb.MsgVoteResp), Term: s.GetTerm()})
+		case s.RaftState == raft.StatePreCandidate:
+			l.stepAs(id, Message{Type: int32(pb.MsgPreVoteResp), Term: s.GetTerm() + 1})
+		default:
+			must(l.node.Campaign())
+		}
+	}
+	return true
+}
+
+// stepAs gives raft a message in the name of a member.
+func (l *Log) stepAs(id uint64, m Message) {
+	m.From, m.To = id, l.id
+	l.step(m.raft())
+}

@@ -1,0 +1,229 @@
+package replica
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var seeds = flag.Uint64("seeds", 150, "runs of TestFaults")
+
+func TestOwnersDieUntilOneIsLeft(t *testing.T) {
+	c := newCluster(t, 5, 0)
+	for left := 5; left > 0; left-- {
+		owner := c.mustWork()
+		c.mustRest(min(left, copies))
+		owner.kill()
+	}
+}
+
+func TestTheMajorityGoesOn(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	a := c.mustWork()
+	a.link(Dead)
+	read, written := a.write(""), a.write("lost")
+	if c.mustWork() == a {
+		t.Fatal("the owner goes on alone")
+	}
+	a.link(Up)
+	if c.mustRest(3); *read || *written {
+		t.Fatal("the owner answered while it was cut off")
+	}
+}
+
+func TestBrokenLinksDoNotMoveTheJob(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	a := c.mustWork()
+	a.link(Down)
+	c.run(time.Second)
+	a.link(Up)
+	c.run(time.Second)
+	a.link(Dead, c.peers[1])
+	if c.mustWork() != a || a.log.Term() != 1 {
+		t.Fatal("there was an election")
+	}
+}
+
+func TestOneOfTwoNeedsCertainty(t *testing.T) {
+	for i := range 2 {
+		c := newCluster(t, 2, 0)
+		first, second := c.peers[i], c.peers[1-i]
+		first.link(Dead)
+		c.mustWait()
+		first.kill()
+		c.mustWork()
+		second.kill()
+		first.restart()
+		first.sees(second, Exited)
+		c.mustWait() // its log is old
+		second.restart()
+		c.mustWork()
+		c.mustRest(2)
+	}
+}
+
+func TestForce(t *testing.T) {
+	for i := range 3 {
+		c := newCluster(t, 3, 0)
+		c.mustWork()
+		c.peers[(i+1)%3].kill()
+		c.peers[(i+2)%3].kill()
+		c.mustWait()
+		c.peers[i].log.Force()
+		c.peers[i].turn()
+		c.mustWork()
+		c.mustRest(1)
+	}
+}
+
+func TestAllRestart(t *testing.T) {
+	for n := 1; n <= 3; n++ {
+		c := newCluster(t, n, 0)
+		c.peers[0].log.SetHeard("x", Mark{Session: 7, N: 3})
+		c.mustWork().log.SetHeard("x", Mark{Session: 7, N: 4}) // never committed
+		for _, p := range c.peers {
+			p.kill()
+		}
+		for _, p := range c.peers {
+			p.restart()
+		}
+		if got := c.mustWork().log.Heard("x"); got != (Mark{Session: 7, N: 3}) {
+			t.Fatalf("%d peers: the mark is %v", n, got)
+		}
+	}
+}
+
+func TestSnapshotsShortenTheLogAndTravelInPieces(t *testing.T) {
+	c := newCluster(t, 4, 0)
+	a := c.mustWork()
+	for i := range 10 {
+		a.write(strings.Repeat(fmt.Sprint(i), compactBytes/8))
+		c.run(time.Second)
+	}
+	for _, p := range c.peers[:3] {
+		if len(p.disk[0].Snapshot.State) < compactBytes || len(p.disk) > 5 {
+			t.Fatalf("%s has %d records", p.name, len(p.disk))
+		}
+	}
+	a.kill()
+	c.mustRest(3)
+}
+
+func TestHandOverAndLeave(t *testing.T) {
+	c := newCluster(t, 4, 0)
+	a := c.mustWork()
+	for _, p := range c.peers[1:] {
+		p.sees(a, Leaving)
+	}
+	a.log.HandOver("c")
+	a.turn()
+	if c.mustWork().name != "c" || a.log != nil {
+		t.Fatal("the job has not moved, or its old owner is still a member")
+	}
+	c.mustRest(3)
+}
+
+func TestAnEndedJobStaysEnded(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	a := c.mustWork()
+	c.peers[2].kill()
+	a.log.End()
+	a.turn()
+	c.run(time.Second)
+	c.peers[2].restart()
+	c.mustRest(0)
+}
+
+// faults lets anything happen at any moment. Nothing released may be taken back, and the job must go
+// on when all is mended.
+func faults(t *testing.T, seed uint64) uint64 {
+	c := newCluster(t, 2+int(seed%4), seed)
+	for i := range 60 {
+		p, q := c.peers[c.rng.IntN(len(c.peers))], c.peers[c.rng.IntN(len(c.peers))]
+		switch n := c.rng.IntN(9); {
+		case p.off:
+			p.restart()
+		case n == 0:
+			p.kill()
+		case n == 1:
+			p.link(Dead)
+		case n <= 3:
+			p.link(Down+Health(n-2), q)
+		case n == 4 && p.owns():
+			p.log.HandOver(q.name)
+		default:
+			p.link(Up)
+		}
+		for _, p := range c.peers {
+			if p.owns() {
+				p.write(fmt.Sprint(p.name, i))
+			}
+		}
+		c.run(time.Millisecond << c.rng.IntN(13))
+	}
+	for _, p := range c.peers {
+		if p.off {
+			p.restart()
+		}
+		p.link(Up)
+	}
+	c.mustWork()
+	c.mustRest(min(len(c.peers), copies))
+	return c.trace.Sum64()
+}
+
+func TestFaults(t *testing.T) {
+	faults(t, 352)  // a restarted owner had forgotten that it was no longer alone
+	faults(t, 1474) // a learner kept waiting for a leader that had resigned
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if trace := faults(t, seed); seed < 10 && trace != faults(t, seed) {
+				t.Fatal("the same seed gave other messages")
+			}
+		})
+	}
+}
+
+func TestOutbox(t *testing.T) {
+	var o Outbox[string]
+	for _, m := range []string{"one", "two", "three"} {
+		o.Add(m, len(m))
+	}
+	o.Commit(1)
+	if rest, ok := o.After(2); !ok || !slices.Equal(rest, []string{"three"}) || o.Bytes() != 8 {
+		t.Fatal(rest, ok, o.Bytes())
+	}
+	for _, n := range []uint64{0, 4} {
+		if _, ok := o.After(n); ok {
+			t.Errorf("it can go on after %d", n)
+		}
+	}
+}
+
+// A faulty member may cost a copy of the log. It must not crash the peer.
+func FuzzReceive(f *testing.F) {
+	f.Add(uint8(0), uint8(8), uint8(1), uint8(0), uint8(99), false, []byte{})
+	f.Add(uint8(0), uint8(3), uint8(2), uint8(0), uint8(99), true, []byte{16, 1, 24, 1})
+	f.Add(uint8(1), uint8(0), uint8(2), uint8(9), uint8(0), true, []byte{1, 1, 0, 0, 0})
+	f.Fuzz(func(t *testing.T, kind, typ, term, ahead, commit uint8, flag bool, data []byte) {
+		c := newCluster(t, 3, 0)
+		for _, p := range c.peers[:2] {
+			l, index := p.log, p.log.store.last()+uint64(ahead)
+			l.Receive("c", &Message{
+				Kind: Kind(kind), From: 3, To: l.id, Type: int32(typ), Term: uint64(term), LogTerm: 1, Index: index,
+				Commit: uint64(commit), Reject: flag, Entries: []Entry{{uint64(term), index + 1, flag, data}},
+				Snapshot: &Snapshot{Index: index, Term: 1, Members: []Member{{ID: l.id, Voter: flag}}, State: data},
+			})
+			for range 4 {
+				l.Run(c.now)
+				l.Written()
+			}
+			if l.Err() != nil && l.Term() != 0 {
+				t.Fatal("a closed log still leads")
+			}
+		}
+	})
+}

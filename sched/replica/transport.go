@@ -1,0 +1,173 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// maxContacts bounds the members that a log has heard from before its own entries name them.
+const maxContacts = 64
+
+// contact is what this peer knows about another member. None of it is in the log.
+type contact struct {
+	peer        string
+	downSince   time.Time
+	agreed      bool // since this peer started, it has led the member or caught up with its term
+	lost        bool // it says that it does not have the log
+	givenUp     bool // this peer has answered in its name, and never speaks to it again
+	sending     *Snapshot
+	sendingTerm uint64
+}
+
+func (l *Log) meet(id uint64, peer string) {
+	if c := l.contacts[id]; c == nil || c.peer != peer {
+		l.contacts[id] = &contact{peer: peer}
+	}
+}
+
+func (l *Log) send(to uint64, m *Message) {
+	if to != l.id && l.health(to) < Down {
+		m.From, m.To = l.id, to
+		l.host.Send(l.contacts[to].peer, m)
+	}
+}
+
+func (l *Log) broadcast(kind Kind) {
+	for _, m := range l.members {
+		l.send(m.ID, &Message{Kind: kind})
+	}
+}
+
+func (l *Log) sendRaft(m *pb.Message) {
+	to := m.GetTo()
+	switch c := l.contacts[to]; {
+	case c == nil:
+	case c.givenUp:
+		l.review = true
+	case m.GetType() == pb.MsgSnap:
+		c.sending, c.sendingTerm = l.store.base, m.GetTerm()
+		l.sendPiece(to, 0)
+	default:
+		out := fromRaft(m)
+		out.Invites = l.term != 0 && !l.isVoter(to) && !c.agreed
+		l.send(to, out)
+	}
+}
+
+// Replaces reports whether a message invites this peer under a newer number. Then it was removed
+// without hearing of it: delete this log, and Join.
+func (l *Log) Replaces(m *Message) bool { return m.Invites && m.To > l.id && l.term == 0 }
+
+// Receive takes a message from a peer.
+func (l *Log) Receive(from string, m *Message) {
+	l.guarded(func() {
+		if !l.admit(from, m) {
+			return
+		}
+		switch m.Kind {
+		case Raft:
+			l.receiveRaft(m)
+		case Piece:
+			l.receivePiece(m)
+		case NextPiece:
+			l.sendPiece(m.From, m.Offset)
+		case Unknown:
+			l.contacts[m.From].lost, l.review = true, true
+			if !l.isVoter(m.From) {
+				l.refused[from] = true
+			}
+		case Dismissed:
+			l.close(ErrDismissed)
+		case Ended:
+			l.close(ErrEnded)
+		case Probe:
+			if l.leader() == m.From {
+				must(l.node.ForgetLeader())
+			}
+		}
+	})
+}
+
+// admit reports whether a message comes from a member and is meant for this one.
+func (l *Log) admit(from string, m *Message) bool {
+	removed := m.From <= l.lastID && !slices.ContainsFunc(l.members, func(x Member) bool { return x.ID == m.From })
+	if removed || m.To != l.id {
+		if answer := m.Refusal(); answer != nil {
+			if removed {
+				answer.Kind = Dismissed
+			}
+			l.host.Send(from, answer)
+		}
+		return false
+	}
+	// A member that was away may not know its new leader yet.
+	if l.contacts[m.From] == nil && m.Kind == Raft && l.leader() == raft.None && len(l.contacts) < maxContacts {
+		l.meet(m.From, from)
+	}
+	c := l.contacts[m.From]
+	return c != nil && c.peer == from && !c.givenUp && m.From != l.id
+}
+
+func (l *Log) receiveRaft(m *Message) {
+	if m.Term == 0 { // raft would take it for a local command
+		return
+	}
+	c := l.contacts[m.From]
+	switch pb.MessageType(m.Type) {
+	case pb.MsgApp, pb.MsgHeartbeat:
+		for i, e := range m.Entries {
+			if e.Index != m.Index+1+uint64(i) || e.Term > m.Term {
+				return
+			}
+		}
+	case pb.MsgAppResp:
+		if m.Term <= l.hard.GetTerm() && m.Index > l.store.last() {
+			return
+		}
+		c.agreed = c.agreed || l.leader() == l.id && m.Term == l.hard.GetTerm()
+		l.review = l.review || !l.isVoter(m.From)
+	case pb.MsgPreVote:
+		if lead := l.leader(); lead == m.From {
+			must(l.node.ForgetLeader())
+		} else if lead != raft.None {
+			if lead == l.id {
+				l.tickAt = l.now // reminds the candidate who leads
+			}
+			return
+		}
+	case pb.MsgHeartbeatResp, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:
+	default:
+		return
+	}
+	l.step(m.raft())
+}
+
+// PeerChanged says that a peer's health has changed, or whether it is a candidate.
+func (l *Log) PeerChanged(peer string) {
+	if l.err != nil {
+		return
+	}
+	l.review = true
+	down := l.host.Health(peer) >= Down
+	if down {
+		l.forgetLostLeader()
+	}
+	for _, m := range l.members {
+		if m.Peer != peer {
+			continue
+		}
+		c := l.contacts[m.ID]
+		l.standAt, l.stood = time.Time{}, 0
+		if down || !c.downSince.IsZero() { // what was on its way is lost
+			c.sending = nil
+			l.node.ReportSnapshot(m.ID, raft.SnapshotFailure)
+			l.node.ReportUnreachable(m.ID)
+		}
+		if !down {
+			c.downSince, l.tickAt = time.Time{}, l.now
+		}
+	}
+}
