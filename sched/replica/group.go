@@ -139,10 +139,10 @@ func (l *Log) reviewGroup() {
 		l.close(ErrDismissed) // the job has ended or moved on without this peer
 	case lead == l.id:
 		l.standAt, l.stood, l.lastLeader = time.Time{}, 0, raft.None
+		l.tick()
 		if l.term != 0 && l.applied >= l.changeAt && (alone || l.reachesMajority()) {
 			l.repair()
 		}
-		l.tick()
 	case lead != raft.None || alone:
 		l.standAt, l.stood, l.tickAt, l.lastLeader = time.Time{}, 0, time.Time{}, raft.None
 	default:

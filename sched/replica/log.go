@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -13,7 +14,7 @@ const (
 	copies       = 3                      // members of a log, where there are so many peers
 	batchDelay   = 5 * time.Millisecond   // entries that nobody waits for are collected so long
 	batchBytes   = 256 << 10              // a batch of this size does not wait for the one before
-	pieceBytes   = 512 << 10              // in one message, unless a single batch is larger
+	pieceBytes   = 512 << 10              // in one message, about
 	flightBytes  = 4 << 20                // on the way to one follower
 	compactBytes = 4 << 20                // a shorter log is not worth a snapshot
 	maxPending   = 1 << 30                // bytes not committed; an owner with more resigns
@@ -84,6 +85,7 @@ type Log struct {
 
 	applied uint64
 	heard   map[string]Mark
+	partial []byte // the committed pieces of a large batch
 	hard    *pb.HardState
 	writing *raft.Ready // waits for the disk
 	written bool
@@ -250,10 +252,15 @@ func (l *Log) propose() {
 
 // flush proposes the batch now. Raft refuses during a hand-over; then the batch stays.
 func (l *Log) flush() bool {
-	size := l.batchSize()
-	if l.node.Propose(seal(l.Batch, l.marks)) != nil {
+	if l.node.BasicStatus().LeadTransferee != raft.None {
 		return false
 	}
+	size, data := l.batchSize(), seal(l.Batch, l.marks)
+	for ; len(data) > pieceBytes+lengthSize; data = data[pieceBytes:] {
+		must(l.node.Propose(append(data[:pieceBytes:pieceBytes], continued...)))
+		l.last, l.flights = l.last+1, append(l.flights, flight{})
+	}
+	must(l.node.Propose(data))
 	l.last++
 	l.pending += size
 	l.flights = append(l.flights, flight{bytes: size, held: l.held})
@@ -307,12 +314,13 @@ func (l *Log) commit(e *pb.Entry) {
 	case string(e.GetData()) == endOfLog:
 		l.close(ErrEnded)
 	case len(e.GetData()) == 0: // a leader's first entry
+		l.partial = nil
 		if s := l.node.BasicStatus(); s.RaftState == raft.StateLeader && s.GetTerm() == e.GetTerm() {
 			l.owner, l.review = owner{term: e.GetTerm(), last: l.applied, marks: map[string]Mark{}}, true
 			l.host.Lead()
 		}
 	case l.term == 0:
-		l.apply(e.GetData())
+		l.applyPiece(e.GetData())
 	default:
 		f := l.flights[0]
 		l.flights[0], l.flights = flight{}, l.flights[1:]
@@ -323,6 +331,20 @@ func (l *Log) commit(e *pb.Entry) {
 	}
 	if l.draft != nil && l.draft.Index == l.applied {
 		l.compact(l.draft.State)
+	}
+}
+
+// applyPiece applies a batch when its last piece is committed. An empty piece begins a new term, so
+// the rest of an unfinished batch will never come.
+func (l *Log) applyPiece(data []byte) {
+	piece, more := bytes.CutSuffix(data, []byte(continued))
+	if more || l.partial != nil {
+		piece = append(l.partial, piece...)
+	}
+	if l.partial = nil; more {
+		l.partial = piece
+	} else if len(data) > 0 {
+		l.apply(piece)
 	}
 }
 

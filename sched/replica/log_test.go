@@ -99,8 +99,8 @@ func TestAllRestart(t *testing.T) {
 func TestSnapshotsShortenTheLogAndTravelInPieces(t *testing.T) {
 	c := newCluster(t, 4, 0)
 	a := c.mustWork()
-	for i := range 10 {
-		a.write(strings.Repeat(fmt.Sprint(i), compactBytes/8))
+	for i := range 4 {
+		a.write(strings.Repeat(fmt.Sprint(i), compactBytes/3))
 		c.run(time.Second)
 	}
 	for _, p := range c.peers[:3] {

@@ -137,7 +137,8 @@ func (s *Snapshot) raft() *pb.Snapshot {
 const (
 	lengthSize = 4
 	markSize   = 8 + 8 + lengthSize
-	endOfLog   = "end" // in place of a batch, which is always longer
+	continued  = "\xff\xff\xff\xff" // ends each piece of a large batch but the last
+	endOfLog   = "end"              // in place of a batch, which is always longer
 )
 
 var errBatch = errors.New("a batch is cut short")

@@ -108,10 +108,11 @@ func (s *storage) rebase(base *Snapshot) {
 func (l *Log) replay() {
 	l.host.Reset()
 	clear(l.heard)
+	l.partial = nil
 	l.apply(l.store.base.State)
 	for _, e := range l.store.between(l.store.base.Index, l.applied) {
-		if !isChange(e) && len(e.GetData()) > 0 {
-			l.apply(e.GetData())
+		if !isChange(e) {
+			l.applyPiece(e.GetData())
 		}
 	}
 }
@@ -120,7 +121,8 @@ func (l *Log) replay() {
 // owner's state is ahead of the commit, so its snapshot is a draft until the commit catches up.
 func (l *Log) snapshot() {
 	s := &l.store
-	if s.base == nil || l.draft != nil || !s.wanted && s.grown < max(compactBytes, 2*len(s.base.State)) {
+	busy := l.draft != nil || l.partial != nil
+	if s.base == nil || busy || !s.wanted && s.grown < max(compactBytes, 2*len(s.base.State)) {
 		return
 	}
 	if l.term == 0 {
