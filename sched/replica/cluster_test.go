@@ -57,9 +57,11 @@ func newCluster(t testing.TB, n int, seed uint64) *cluster {
 		}
 	})
 	a := c.peers[0]
-	a.log = Start(a, a.name)
+	a.log = Start(a, a.name, c.now)
 	a.turn()
-	c.run(time.Second)
+	for released := a.write("first"); !*released; {
+		c.run(time.Millisecond)
+	}
 	return c
 }
 

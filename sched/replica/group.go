@@ -233,6 +233,7 @@ func (l *Log) repair() {
 	case change(pb.ConfChangeAddLearnerNode, candidates, fresh):
 	case change(pb.ConfChangeAddNode, l.members, caughtUp):
 	case l.count(func(m Member) bool { return !m.Voter || l.health(m.ID) == Down }) == 0:
+		l.formBy = time.Time{}
 		change(pb.ConfChangeRemoveNode, l.members, leaves)
 	}
 }

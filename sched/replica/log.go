@@ -22,6 +22,7 @@ const (
 	maxSnapshot  = 4 << 30                // a follower refuses a larger one
 	tickEvery    = 500 * time.Millisecond // a leader prods followers that are behind
 	standStep    = 200 * time.Millisecond // between the candidacies of two followers
+	formWait     = 5 * time.Second        // a new job's answers wait so long for its first followers
 	patience     = 10 * time.Second       // a peer out of reach for so long counts as dead
 )
 
@@ -105,6 +106,7 @@ type owner struct {
 	ending   bool
 	changeAt uint64    // index of the last change of members
 	draft    *Snapshot // taken ahead of the commit
+	formBy   time.Time // set while a new job waits for its first followers
 	batchAt  time.Time
 	tickAt   time.Time
 }
@@ -124,7 +126,7 @@ func newLog(host Host, id uint64) *Log {
 
 // Start begins the log of a new job, from the host's present state. This peer owns it at once, in
 // term 1; Lead is not called.
-func Start(host Host, self string) *Log {
+func Start(host Host, self string, now time.Time) *Log {
 	l := newLog(host, 1)
 	first := []Member{{ID: l.id, Peer: self, Voter: true}}
 	l.install(&Snapshot{Index: 1, Term: 1, Members: first, LastID: l.id, State: seal(host.Snapshot(), nil)})
@@ -136,7 +138,7 @@ func Start(host Host, self string) *Log {
 		l.node.Advance(rd)
 	}
 	l.applied = l.store.last()
-	l.owner = owner{term: 1, last: l.applied, marks: map[string]Mark{}}
+	l.owner = owner{term: 1, last: l.applied, marks: map[string]Mark{}, formBy: now.Add(formWait)}
 	l.Hold(func() {}) // causes that write
 	return l
 }
@@ -203,7 +205,7 @@ func (l *Log) Next() (next time.Time) {
 	if l.err != nil || l.writing != nil {
 		return next
 	}
-	for _, t := range [...]time.Time{l.batchAt, l.tickAt, l.standAt, l.reviewAt} {
+	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.standAt, l.reviewAt} {
 		if t.After(l.now) && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
@@ -237,8 +239,11 @@ func (l *Log) batchSize() int { return len(l.Batch) + heldBytes*(len(l.held)+len
 
 // propose hands the batch to raft. One batch is in flight at a time, so batches grow with the load.
 func (l *Log) propose() {
+	if l.due(l.formBy) || l.ending {
+		l.formBy = time.Time{}
+	}
 	size := l.batchSize()
-	if l.term == 0 || size == 0 && !l.ending {
+	if l.term == 0 || size == 0 && !l.ending || !l.formBy.IsZero() {
 		return
 	}
 	if l.batchAt.IsZero() {
@@ -263,8 +268,12 @@ func (l *Log) flush() bool {
 	must(l.node.Propose(data))
 	l.last++
 	l.pending += size
-	l.flights = append(l.flights, flight{bytes: size, held: l.held})
-	l.Batch, l.held, l.batchAt = l.Batch[:0], nil, time.Time{} // raft has made a copy
+	f := flight{bytes: size}
+	if l.formBy.IsZero() {
+		f.held, l.held = l.held, nil
+	}
+	l.flights = append(l.flights, f)
+	l.Batch, l.batchAt = l.Batch[:0], time.Time{} // raft has made a copy
 	clear(l.marks)
 	if l.ending {
 		must(l.node.Propose([]byte(endOfLog)))

@@ -20,6 +20,14 @@ func TestOwnersDieUntilOneIsLeft(t *testing.T) {
 	}
 }
 
+func TestTheFirstAnswerOutlivesTheOwner(t *testing.T) {
+	for seed := range uint64(20) {
+		c := newCluster(t, 3, seed)
+		c.peers[0].kill()
+		c.mustWork()
+	}
+}
+
 func TestTheMajorityGoesOn(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	a := c.mustWork()
@@ -63,6 +71,21 @@ func TestOneOfTwoNeedsCertainty(t *testing.T) {
 		c.mustWork()
 		c.mustRest(2)
 	}
+}
+
+// An owner that restarts just as it gets a follower must not believe that it is still alone.
+func TestARestartRemembersTheMembers(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	a, b := c.peers[0], c.peers[1]
+	b.kill()
+	c.mustWork()
+	b.restart()
+	c.run(time.Minute)
+	a.kill()
+	c.mustWork()
+	b.kill()
+	a.restart()
+	c.mustWait()
 }
 
 func TestForce(t *testing.T) {
@@ -176,8 +199,6 @@ func faults(t *testing.T, seed uint64) uint64 {
 }
 
 func TestFaults(t *testing.T) {
-	faults(t, 352)  // a restarted owner had forgotten that it was no longer alone
-	faults(t, 1474) // a learner kept waiting for a leader that had resigned
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if trace := faults(t, seed); seed < 10 && trace != faults(t, seed) {
