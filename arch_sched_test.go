@@ -19,6 +19,8 @@ import (
 // generators made from a seed; see seeded.
 var pureImports = []string{
 	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
+	// Raft's random timeouts are never used: see sched/replica, whose tests run seeds twice.
+	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 }
 
 // clock are the names of package time that read the clock or wait.
