@@ -25,7 +25,11 @@ const million = 1_000_000
 func busyCluster(b *testing.B) (ctx context.Context, page string) {
 	c := peertest.Cluster(b, 4)
 	b.Setenv("XDG_RUNTIME_DIR", c.Dir())
-	ctx = c.Peer(0).Driver()
+	ctx, s, err := raygo.Init(b.Context(), raygo.Address("unix://"+c.Peer(0).Ready.Socket))
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = s.Close() })
 	for range 100 {
 		runCalls(ctx, b, million/100)
 	}
@@ -132,11 +136,11 @@ func BenchmarkPagesOpen(b *testing.B) {
 	ctx, page := busyCluster(b)
 	const stream = "api/stream?width=1500"
 	rate := func(pages int) float64 {
+		read(ctx, b, page+stream) // an open page has seen what ran before
 		open, shut := context.WithTimeout(ctx, 2*time.Second)
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		defer shut()
-		read(ctx, b, page+stream) // an open page has seen what ran before
 		for range pages {
 			wg.Go(func() { read(open, b, page+"api/live") })
 			wg.Go(func() {
@@ -161,6 +165,9 @@ func BenchmarkPagesOpen(b *testing.B) {
 	for b.Loop() {
 		before, with, again, after := rate(0), rate(3), rate(3), rate(0)
 		ratios = append(ratios, (with+again)/(before+after))
+	}
+	if ctx.Err() != nil {
+		b.Fatal(context.Cause(ctx))
 	}
 	spread(b, ratios, "ratio")
 }
