@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/browsertest"
 	"github.com/raygo/raygo/internal/peertest"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -78,6 +79,18 @@ func read(ctx context.Context, b *testing.B, url string) {
 	}
 }
 
+// zoomFrames zooms the stream in each of 30 frames, and gives the milliseconds between them.
+const zoomFrames = `(async () => {
+	const gaps = [], frame = () => new Promise(requestAnimationFrame);
+	for (let i = 0, last = await frame(); i < 30; i++) {
+		document.querySelector(i % 2 ? "[aria-label=Closer]" : "[aria-label=Farther]").click();
+		const now = await frame();
+		gaps.push(now - last);
+		last = now;
+	}
+	return gaps;
+})()`
+
 // BenchmarkPageViews times the question of each view: while the driver holds a million results,
 // and while it submits a million calls at a time.
 func BenchmarkPageViews(b *testing.B) {
@@ -115,6 +128,15 @@ func BenchmarkPageViews(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.Run("ended", views)
+	b.Run("frames", func(b *testing.B) {
+		p := browsertest.Open(b, page+"#/stream")
+		p.Wait(`document.querySelector("table.sums")`)
+		var gaps []float64
+		for b.Loop() {
+			gaps = append(gaps, browsertest.Value[[]float64](p, zoomFrames)...)
+		}
+		spread(b, gaps, "ms")
+	})
 	runtime.KeepAlive(held)
 
 	working, stop := context.WithCancel(ctx)
