@@ -16,15 +16,15 @@ const longHelp = `raygo-peer runs the tasks of raygo programs on this machine: i
 processes of the program's own binary, keeps objects in shared memory, and
 answers the questions of the raygo command.
 
-With no flags at all it serves: all cores, a data directory and a socket of your
-own, nothing reachable from outside this machine. When it serves it prints one
-line of JSON on stdout:
+Without flags it uses all cores and your own data directory and socket, and cannot
+be reached from other machines. When it is ready it prints one line of JSON on
+stdout (wrapped here):
 
-  {"ready":true,"id":"12D3…","addrs":["/ip4/127.0.0.1/tcp/4001/p2p/12D3…"],"socket":"/run/user/1000/raygo/peer.sock","http":"127.0.0.1:7421"}
+  {"ready":true,"id":"12D3…","addrs":["/ip4/127.0.0.1/tcp/4001/p2p/12D3…"],
+   "socket":"/run/user/1000/raygo/peer.sock","http":"127.0.0.1:7421"}
 
-Peers that you start on this machine find each other by --bootstrap and one of
-those addresses alone. Peers on several machines are a cluster with a key: see
-'raygo cluster'.
+To join your peers on one machine, pass one of those addresses to --bootstrap.
+Peers on several machines need a cluster key: see 'raygo cluster'.
 
 The log goes to stderr. SIGTERM or Ctrl-C lets running tasks end (--drain-timeout)
 and stops; a second signal stops at once.

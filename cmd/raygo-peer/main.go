@@ -58,7 +58,8 @@ func usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 // text is what an error says to a person.
 func text(err error) string {
 	if errors.Is(err, node.ErrInUse) {
-		return err.Error() + "\n  Stop that peer, or give this one a socket and a data directory of its own: --socket PATH --data-dir DIR"
+		return err.Error() + "\n  Stop that peer, or give this one a socket and a data directory of its own: " +
+			"--socket PATH --data-dir DIR"
 	}
 	return err.Error()
 }

@@ -26,7 +26,9 @@ func reachability(ctx context.Context, socket string) []machine.Finding {
 			interfaces(),
 		}
 	}
-	return append([]machine.Finding{{Name: "peer", OK: true, Value: row.PeerID + " at " + socket}, listens(row), reached(row)}, crossings(row)...)
+	return append([]machine.Finding{
+		{Name: "peer", OK: true, Value: row.PeerID + " at " + socket}, listens(row), reached(row),
+	}, crossings(row)...)
 }
 
 // ownRow asks the running peer for its own row of the list of nodes.
@@ -40,7 +42,8 @@ func ownRow(ctx context.Context, socket string) (*ipc.NodeRow, error) {
 	}
 	conn := ipc.NewConn(c.(*net.UnixConn), 0)
 	defer conn.Close()
-	if _, _, err := conn.Handshake(ctx, &ipc.Hello{Role: ipc.RoleCommand, PID: os.Getpid(), Program: "raygo-peer doctor"}); err != nil {
+	_, _, err = conn.Handshake(ctx, &ipc.Hello{Role: ipc.RoleCommand, PID: os.Getpid(), Program: "raygo-peer doctor"})
+	if err != nil {
 		return nil, err
 	}
 	if err := conn.Send(func(b []byte) []byte {
@@ -110,7 +113,8 @@ func reached(r *ipc.NodeRow) machine.Finding {
 	relay := slices.ContainsFunc(r.Addrs, func(a string) bool { return strings.Contains(a, "/p2p-circuit") })
 	switch {
 	case r.Reach == "public" && len(r.Ways) == 0:
-		f.OK, f.Value = true, "taken for granted: on one network nobody finds out (--reach, --relay, --hole-punch or --port-map say otherwise)"
+		f.OK, f.Value = true, "taken for granted: on one network nobody finds out (--reach, --relay, "+
+			"--hole-punch or --port-map say otherwise)"
 	case r.Reach == "public":
 		f.OK, f.Value = true, "directly"
 	case r.Reach == "local":
@@ -139,8 +143,14 @@ func crossings(r *ipc.NodeRow) (all []machine.Finding) {
 	needed := r.Reach == "private" || r.Reach == "unknown"
 	for _, w := range []struct{ name, way, advice string }{
 		{"relay", "relay", "behind a router: --relay, here and at a peer that others can dial"},
-		{"hole punching", "hole-punch", "behind a router: --hole-punch, at both peers, makes relayed links direct where routers let it"},
-		{"port mapping", "port-map", "behind a router of one's own: --port-map has it forward the port, if it speaks UPnP or NAT-PMP"},
+		{
+			"hole punching", "hole-punch",
+			"behind a router: --hole-punch, at both peers, makes relayed links direct where routers let it",
+		},
+		{
+			"port mapping", "port-map",
+			"behind a router of one's own: --port-map has it forward the port, if it speaks UPnP or NAT-PMP",
+		},
 	} {
 		on := slices.Contains(r.Ways, w.way)
 		f := machine.Finding{Name: w.name, OK: on || !needed, Value: "off", Advice: w.advice}

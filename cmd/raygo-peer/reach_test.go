@@ -22,19 +22,26 @@ func TestDoctorSaysHowThePeerIsReached(t *testing.T) {
 		ok   map[string]bool
 		do   string // in an advice
 	}{
-		"loopback": {nil, map[string]string{"listens at": "/ip4/127.0.0.1/tcp/", "reachable": "this machine only", "relay": "off"}, map[string]bool{"relay": true, "reachable": true}, ""},
+		"loopback": {
+			nil, map[string]string{
+				"listens at": "/ip4/127.0.0.1/tcp/", "reachable": "this machine only", "relay": "off",
+			}, map[string]bool{"relay": true, "reachable": true}, "",
+		},
 		"one network": {
 			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001"},
-			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "taken for granted"}, map[string]bool{"reachable": true}, "",
+			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "taken for granted"},
+			map[string]bool{"reachable": true}, "",
 		},
 		"behind a router": {
 			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001", "--relay", "--reach", "private"},
 			map[string]string{"reachable": "from nowhere", "relay": "on", "hole punching": "off"},
-			map[string]bool{"reachable": false, "relay": true, "hole punching": false, "port mapping": false}, "--port-map",
+			map[string]bool{"reachable": false, "relay": true, "hole punching": false, "port mapping": false},
+			"--port-map",
 		},
 		"not known": {
 			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001", "--hole-punch"},
-			map[string]string{"reachable": "not known", "hole punching": "on"}, map[string]bool{"reachable": false, "relay": false}, "--reach public",
+			map[string]string{"reachable": "not known", "hole punching": "on"},
+			map[string]bool{"reachable": false, "relay": false}, "--reach public",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

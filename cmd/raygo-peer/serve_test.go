@@ -50,7 +50,10 @@ func home(t *testing.T) string {
 // start runs raygo-peer without waiting for it.
 func start(t *testing.T, args ...string) *peer {
 	t.Helper()
-	p := &peer{Cmd: exec.Command("raygo-peer", append([]string{"--num-cpus", "1", "--http", "off", "--object-store-memory", "64MiB"}, args...)...)}
+	p := &peer{
+		Cmd: exec.Command("raygo-peer",
+			append([]string{"--num-cpus", "1", "--http", "off", "--object-store-memory", "64MiB"}, args...)...),
+	}
 	var err error
 	if p.stdin, err = p.StdinPipe(); err != nil {
 		t.Fatal(err)

@@ -42,42 +42,61 @@ func newSettings() *settings {
 func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.SortFlags = false
 	n := &s.node
-	fs.StringVar(&n.DataDir, "data-dir", n.DataDir, "`DIR` of the peer's key, kept programs, logs and spill files (default $XDG_DATA_HOME/raygo, else ~/.local/share/raygo)")
-	fs.StringVar(&n.Socket, "socket", n.Socket, "`PATH` that programs of this machine connect to (default $XDG_RUNTIME_DIR/raygo/peer.sock, else /tmp/raygo-UID/peer.sock)")
-	fs.BoolVar(&n.Private, "private", false, "serve one program: temporary data directory and socket, end when stdin reaches its end")
+	fs.StringVar(&n.DataDir, "data-dir", n.DataDir, "`DIR` of the peer's key, kept programs, "+
+		"logs and spill files (default $XDG_DATA_HOME/raygo, else ~/.local/share/raygo)")
+	fs.StringVar(&n.Socket, "socket", n.Socket, "`PATH` that programs of this machine connect to (default "+
+		"$XDG_RUNTIME_DIR/raygo/peer.sock, else /tmp/raygo-UID/peer.sock)")
+	fs.BoolVar(&n.Private, "private", false,
+		"serve one program: temporary data directory and socket, end when stdin reaches its end")
 
-	fs.Var(countValue{&s.cpus, false, "all"}, "num-cpus", "CPUs that tasks may use; 0 runs only tasks that ask for none")
+	fs.Var(countValue{&s.cpus, false, "all"}, "num-cpus",
+		"CPUs that tasks may use; 0 runs only tasks that ask for none")
 	fs.Var(countValue{&s.gpus, true, "found"}, "num-gpus", "GPUs that tasks may use")
 	fs.Var(sizeValue{&n.Memory, "70% of the machine's"}, "memory", "memory that tasks may ask for with Memory(...)")
 	fs.Var(resourcesValue(n.Resources), "resources", "custom resources, as disk=2,licence=1")
 	fs.Var(labelsValue(n.Labels), "labels", "labels for placement, as zone=eu,disk=ssd")
 
 	fs.Var(sizeValue{&n.ObjectStoreMemory, "30% of the machine's"}, "object-store-memory", "shared memory for objects")
-	fs.StringVar(&n.SpillDir, "spill-dir", n.SpillDir, "`DIR` for objects that memory has no room for, or off (default DATA-DIR/spill)")
-	fs.Var(shareValue{&n.DiskHigh, 1}, "disk-high", "share of the spill disk in use above which nothing more is spilled")
-	fs.Var(shareValue{&n.MemoryHigh, 100}, "memory-high", "share of the machine's memory in use above which a worker is ended; above 1 turns the guard off")
-	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often that share is looked at")
+	fs.StringVar(&n.SpillDir, "spill-dir", n.SpillDir,
+		"`DIR` for objects that memory has no room for, or off (default DATA-DIR/spill)")
+	fs.Var(shareValue{&n.DiskHigh, 1}, "disk-high",
+		"share of the spill disk in use above which nothing more is spilled")
+	fs.Var(shareValue{&n.MemoryHigh, 100}, "memory-high",
+		"share of the machine's memory in use above which a worker is ended; above 1 turns the guard off")
+	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often memory use is checked")
 
 	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "worker processes at most (default 64 + 16 per CPU)")
 	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
-	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart, "how long a worker process may take to its first message")
-	fs.StringArrayVar(&n.Pythons, "python", nil, "`PATH` of a Python for tasks of other peers, one for each version (repeatable; default those found)")
+	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart,
+		"how long a worker process may take to start")
+	fs.StringArrayVar(&n.Pythons, "python", nil,
+		"`PATH` of a Python for tasks of other peers, one for each version (repeatable; default those found)")
 	tiers := []string{"user", "namespaces", "landlock", "process-group"}
-	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, its machine and each other (default the first of these that works here)")
-	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation", "how far other peers must isolate tasks to be given any by this one (default any)")
-	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks, "unfinished tasks of all jobs; one alone may have three quarters, then its calls wait")
+	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, "+
+		"its machine and each other (default the first of these that works here)")
+	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
+		"weakest isolation of peers that may run this peer's tasks (default any)")
+	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
+		"unfinished tasks of all jobs; one alone may have three quarters, then its calls wait")
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "task events kept for the commands")
-	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size", "what tasks did is kept on disk for later up to this size, or off")
-	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout, "how long running tasks get when the peer is asked to stop")
+	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
+		"disk space for the history of tasks, or off")
+	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,
+		"how long running tasks get when the peer is asked to stop")
 
-	fs.StringVar(&n.HTTP, "http", n.HTTP, "loopback `ADDR` of the page and the metrics, for who has the peer's token, or off (default a free port of 127.0.0.1)")
-	fs.StringVar(&n.Record, "record", n.Record, "`FILE` for all that happens to the scheduler, for 'raygo debug replay'; it slows the peer, and ends at 1 GiB")
-	fs.Var(oneOf{&s.logLevel, []string{"debug", "info", "warn", "error"}}, "log-level", "least level of the log on stderr")
+	fs.StringVar(&n.HTTP, "http", n.HTTP, "loopback `ADDR` of the page and the metrics, "+
+		"protected by a token, or off (default a free port of 127.0.0.1)")
+	fs.StringVar(&n.Record, "record", n.Record,
+		"`FILE` to record the scheduler's events in, for 'raygo debug replay'; it slows the peer, and ends at 1 GiB")
+	fs.Var(oneOf{&s.logLevel, []string{"debug", "info", "warn", "error"}}, "log-level",
+		"least level of the log on stderr")
 	fs.Var(oneOf{&s.logFormat, []string{"text", "json"}}, "log-format", "form of the log on stderr")
 	fs.StringVar(&s.config, "config", "", "YAML `FILE` with any of these flags as keys")
 
-	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` to listen on; only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
-	fs.StringArrayVar(&n.Announce, "announce", nil, "`MULTIADDR` that others are told instead, as from behind a router (repeatable)")
+	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` to listen on; "+
+		"only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
+	fs.StringArrayVar(&n.Announce, "announce", nil,
+		"`MULTIADDR` to tell other peers instead, for example behind a router (repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil, "`MULTIADDR` of a peer to find the cluster by (repeatable)")
 	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` of the cluster's key, made by 'raygo cluster create'")
 	fs.StringVar(&n.Join, "join", "", "`INVITE` to a cluster, made by 'raygo cluster invite'")
@@ -85,9 +104,11 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&n.Relay, "relay", false, "be reached through other peers, and relay for them")
 	fs.BoolVar(&n.HolePunch, "hole-punch", false, "make direct connections between peers behind NAT")
 	fs.BoolVar(&n.PortMap, "port-map", false, "ask the router to forward the port (UPnP, NAT-PMP)")
-	fs.Var(oneOf{&n.Reach, []string{"public", "private"}}, "reach", "whether others can dial this peer, in place of finding out, which it does with the three before")
+	fs.Var(oneOf{&n.Reach, []string{"public", "private"}}, "reach",
+		"whether others can dial this peer (default detected with --relay, --hole-punch or --port-map)")
 	fs.BoolVar(&n.MDNS, "mdns", false, "find peers of the cluster on the local network")
-	fs.StringVar(&s.bridge, "bridge", "", "`MULTIADDR` of a peer to hand programs on to: offer nothing here")
+	fs.StringVar(&s.bridge, "bridge", "",
+		"`MULTIADDR` of a cluster's peer; run local programs there and offer no resources")
 }
 
 // configuration is the node's configuration, or what is wrong with the
@@ -97,7 +118,8 @@ func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	cfg.CPUs, cfg.GPUs = s.cpus, int(s.gpus)
 	cfg.Logger = s.logger(errOut)
 	if cfg.MaxWorkers < 0 || cfg.MaxTasks < 1 || cfg.MaxEvents < 0 {
-		return cfg, usagef("--max-workers, --max-tasks and --max-events are counts: they cannot be negative, and a peer holds at least one task")
+		return cfg, usagef("--max-workers, --max-tasks and --max-events are counts: " +
+			"they cannot be negative, and a peer holds at least one task")
 	}
 	for _, d := range []struct {
 		flag  string
@@ -130,7 +152,8 @@ func (s *settings) network(cfg *node.Config) error {
 		cfg.Client = true
 	}
 	if cfg.ClusterKeyFile != "" && cfg.Join != "" {
-		return usagef("--cluster-key and --join: a machine that has the cluster's key needs no invite; give one of them")
+		return usagef(
+			"--cluster-key and --join: a machine that has the cluster's key needs no invite; give one of them")
 	}
 	for _, a := range cfg.Listen {
 		loopback, err := isLoopback("listen", a)
@@ -138,8 +161,10 @@ func (s *settings) network(cfg *node.Config) error {
 			return usageError{err}
 		}
 		if !loopback && !cfg.InCluster() {
-			return usagef("--listen %s: without membership of a cluster a peer serves this machine alone and listens on loopback only; "+
-				"'raygo cluster create' makes the key of a cluster, --cluster-key FILE uses it, and --join INVITE joins one", a)
+			return usagef("--listen %s: without membership of a cluster a peer serves this machine alone and listens "+
+				"on loopback only; "+
+				"'raygo cluster create' makes the key of a cluster, --cluster-key FILE uses it, "+
+				"and --join INVITE joins one", a)
 		}
 	}
 	for _, a := range cfg.Bootstrap {

@@ -37,7 +37,8 @@ func settle(t *testing.T, args []string, env map[string]string, file string) (*s
 }
 
 func TestAFlagBeatsAVariableBeatsTheFile(t *testing.T) {
-	file := "num-cpus: 1\nmax-workers: 11\nobject-store-memory: 64MiB\nworker-idle: 5s\nresources: {disk: 2, licence: 0.5}\nlabels:\n  zone: eu\nspill_dir: /file\n"
+	file := "num-cpus: 1\nmax-workers: 11\nobject-store-memory: 64MiB\nworker-idle: 5s\nresources: {disk: " +
+		"2, licence: 0.5}\nlabels:\n  zone: eu\nspill_dir: /file\n"
 	env := map[string]string{"RAYGO_NUM_CPUS": "2", "RAYGO_MAX_WORKERS": "22", "RAYGO_HTTP": "off"}
 	s, err := settle(t, []string{"--num-cpus", "3"}, env, file)
 	if err != nil {
@@ -49,7 +50,8 @@ func TestAFlagBeatsAVariableBeatsTheFile(t *testing.T) {
 	if s.node.MaxWorkers != 22 {
 		t.Errorf("max-workers is %d, the variable says 22", s.node.MaxWorkers)
 	}
-	if s.node.ObjectStoreMemory != 64<<20 || s.node.WorkerIdle != 5*time.Second || s.node.SpillDir != "/file" || s.node.HTTP != "off" {
+	if s.node.ObjectStoreMemory != 64<<20 || s.node.WorkerIdle != 5*time.Second || s.node.SpillDir != "/file" ||
+		s.node.HTTP != "off" {
 		t.Errorf("the rest is not as the file and the variables say: %+v", s.node)
 	}
 	if d := cmp.Diff(map[string]float64{"disk": 2, "licence": 0.5}, s.node.Resources); d != "" {
@@ -62,8 +64,9 @@ func TestAFlagBeatsAVariableBeatsTheFile(t *testing.T) {
 
 func TestEveryFlagHasAVariableAndAKey(t *testing.T) {
 	values := map[string]string{
-		"size": "1GiB", "size|off": "1GiB", "share": "0.5", "number": "1", "k=v,...": "a=1", "int": "7", "duration": "7s", "bool": "true", "string": "x",
-		"stringArray": "/ip4/127.0.0.1/tcp/1", "debug|info|warn|error": "warn", "text|json": "json", "public|private": "private",
+		"size": "1GiB", "size|off": "1GiB", "share": "0.5", "number": "1", "k=v,...": "a=1", "int": "7",
+		"duration": "7s", "bool": "true", "string": "x", "stringArray": "/ip4/127.0.0.1/tcp/1",
+		"debug|info|warn|error": "warn", "text|json": "json", "public|private": "private",
 		"user|namespaces|landlock|process-group": "landlock",
 	}
 	newSettings().flagNames(func(f *pflag.Flag) {
@@ -118,7 +121,10 @@ func TestBadSettingsSayWhatIsWrong(t *testing.T) {
 		{file: "- a\n", want: "not a list of keys"},
 		{file: "a: b: c\n", want: "peer.yaml"},
 		{file: "config: other.yaml\n", want: `unknown key "config"`},
-		{env: map[string]string{"RAYGO_OBJECT_STORE_MEMORY": "lots"}, want: `$RAYGO_OBJECT_STORE_MEMORY=lots: "lots" is not a size`},
+		{
+			env:  map[string]string{"RAYGO_OBJECT_STORE_MEMORY": "lots"},
+			want: `$RAYGO_OBJECT_STORE_MEMORY=lots: "lots" is not a size`,
+		},
 		{args: []string{"--resources", "CPU=2"}, want: "CPU is not a custom resource"},
 		{args: []string{"--resources", "disk"}, want: `"disk" is not of the form key=value`},
 		{args: []string{"--resources", "disk=-1"}, want: "negative"},

@@ -78,7 +78,8 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 		name := strings.ReplaceAll(key.Value, "_", "-")
 		f := fs.Lookup(name)
 		if f == nil || commandLineOnly(name) || name == "config" {
-			return usagef("%s:%d: unknown key %q; the keys are the flags of raygo-peer without their dashes, as num-cpus", path, key.Line, key.Value)
+			return usagef("%s:%d: unknown key %q; the keys are the flags of raygo-peer without their dashes, "+
+				"as num-cpus", path, key.Line, key.Value)
 		}
 		if seen[name] {
 			return usagef("%s:%d: key %q is there twice", path, key.Line, key.Value)

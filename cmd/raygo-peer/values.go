@@ -142,7 +142,8 @@ func (v resourcesValue) Set(s string) error {
 		case n < 0:
 			return fmt.Errorf("the quantity of %q is negative", key)
 		case key == "CPU" || key == "GPU" || key == "memory":
-			return fmt.Errorf("%s is not a custom resource; it has a flag of its own (--num-cpus, --num-gpus, --memory)", key)
+			return fmt.Errorf(
+				"%s is not a custom resource; it has a flag of its own (--num-cpus, --num-gpus, --memory)", key)
 		}
 		v[key] = n
 		return nil

@@ -24,8 +24,9 @@ peer that is measured is a private one in a process of its own.
 With --peers N what peers do with each other is measured instead: calls, rates,
 transfers, broadcasts to up to N, and joining, over loopback; the floors are bare
 libp2p streams between two processes over the same transport.`,
-		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n  raygo bench --format json > before.json",
-		Args:    cobra.NoArgs,
+		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n" +
+			"  raygo bench --format json > before.json",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Runs < 0 {
 				return usagef("--runs %d: at least 1 is needed", o.Runs)

@@ -39,8 +39,8 @@ func newClusterCreate(s *shared) *cobra.Command {
 		Use:   "create [FILE]",
 		Short: "Make the key of a new cluster",
 		Long: `Make the key of a new cluster in FILE (default cluster.key in the data directory),
-for raygo-peer --cluster-key. Whoever has it decides who is a member: keep it on
-machines that may admit others. A file that is there is not replaced.`,
+for raygo-peer --cluster-key. Anyone with the key can admit and expel members, so
+keep it only on machines that should. An existing file is never replaced.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file := ""
@@ -53,7 +53,8 @@ machines that may admit others. A file that is there is not replaced.`,
 			}
 			return s.printer(cmd).Value(created{file, id}, func(w io.Writer) {
 				fmt.Fprintf(w, "made cluster %s\nits key: %s\n\n", id, file)
-				fmt.Fprintf(w, "On machines that may admit others:\n  raygo-peer --cluster-key %s --listen /ip4/0.0.0.0/tcp/4001\n", file)
+				fmt.Fprintf(w, "On machines that may admit others:\n"+
+					"  raygo-peer --cluster-key %s --listen /ip4/0.0.0.0/tcp/4001\n", file)
 				fmt.Fprintf(w, "For any other, make an invite there:\n  raygo cluster invite\n")
 			})
 		},
@@ -65,17 +66,16 @@ func newClusterInvite(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "invite",
 		Short: "Make an invite, with which one machine joins the cluster",
-		Long: `Make an invite, with which one machine joins the cluster, on a peer that was
-started with --cluster-key. It is a string with addresses and a secret that works
-once: pass it on as you would a password. That peer itself takes it, and has to
-run until then.
+		Long: `Make an invite, with which one machine joins the cluster. Run this beside a peer
+started with --cluster-key, and keep that peer running until the invite is used.
+An invite works once and contains a secret: treat it like a password.
 
-With the role peer the machine runs tasks, with client it runs programs on the
-cluster and offers nothing, with read it may look and change nothing.
+Roles: a peer runs tasks. A client runs programs on the cluster and offers no
+resources. The role read may look and change nothing.
 
-A job belongs to the machine that submitted it: others see that it is there, not its
-values and output, and cannot cancel it or attach to it. With --user all machines
-that were invited under that name have their jobs together.`,
+A job belongs to the machine that submitted it. Others see it in lists, but cannot
+read its values or output, cancel it or attach to it. Machines invited with the
+same --user share their jobs.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch role {
@@ -95,7 +95,8 @@ that were invited under that name have their jobs together.`,
 				return err
 			}
 			defer c.Close()
-			inv, err := ask.One[ipc.Invite](cmd.Context(), c, ipc.Query{Op: ipc.QueryInvite, ID: role, Filters: filters})
+			inv, err := ask.One[ipc.Invite](cmd.Context(), c,
+				ipc.Query{Op: ipc.QueryInvite, ID: role, Filters: filters})
 			if err != nil {
 				return err
 			}
@@ -104,6 +105,7 @@ that were invited under that name have their jobs together.`,
 	}
 	cmd.Flags().StringVar(&role, "role", role, "what the newcomer may do: peer, client or read")
 	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the invite can be used")
-	cmd.Flags().StringVar(&user, "user", user, "`NAME` of the person whose machine it is (default: its jobs are its own)")
+	cmd.Flags().StringVar(&user, "user", user,
+		"`NAME` of the person whose machine it is (default: its jobs are its own)")
 	return cmd
 }

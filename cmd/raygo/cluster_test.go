@@ -58,7 +58,8 @@ func TestCommandsThroughABridge(t *testing.T) {
 		t.Errorf("raygo run: %v: %s", err, b)
 	}
 	code, out, errOut = try(t, "status", "--address", second.Addrs[0])
-	if code != exitDone || !strings.Contains(out, "2 alive (2 of 2 peers answered)") || !strings.Contains(out, "/ip4/127.0.0.1/tcp/") {
+	if code != exitDone || !strings.Contains(out, "2 alive (2 of 2 peers answered)") ||
+		!strings.Contains(out, "/ip4/127.0.0.1/tcp/") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 	r := demoJSON(t, goSource(t, 3))
@@ -87,7 +88,9 @@ func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
 	})
 	t.Setenv("RAYGO_ADDRESS", p.Address())
 	s := attachTo(t, p)
-	s.until("all peers", func() bool { return strings.Contains(s.command("status"), "3 alive (3 of 3 peers answered)") })
+	s.until("all peers", func() bool {
+		return strings.Contains(s.command("status"), "3 alive (3 of 3 peers answered)")
+	})
 	var refs []raygo.Ref[int]
 	for range 5 {
 		refs = append(refs, holdTask.Remote(s.ctx, s.gate))
@@ -146,8 +149,11 @@ func TestAnInviteIsNeededOnceOnLoopbackToo(t *testing.T) {
 	if err := json.Unmarshal([]byte(invite), &i); code != exitDone || err != nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, errOut)
 	}
-	for _, args := range [][]string{{"--address", theirs, "--join", i.Text}, {"--address", theirs}, {"--address", ours}} {
-		if code, out, errOut := try(t, append(args, "status")...); code != exitDone || !strings.Contains(out, "1 of 1 peers answered") {
+	for _, args := range [][]string{
+		{"--address", theirs, "--join", i.Text}, {"--address", theirs}, {"--address", ours},
+	} {
+		if code, out, errOut := try(t, append(args, "status")...); code != exitDone ||
+			!strings.Contains(out, "1 of 1 peers answered") {
 			t.Errorf("%q: exit code %d: %s%s", args, code, out, errOut)
 		}
 	}

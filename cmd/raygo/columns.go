@@ -31,7 +31,10 @@ var (
 		{Head: "worker_pid", Cell: func(r ipc.TaskRow) string { return show.Int(r.WorkerPID) }},
 		{Head: "took", Cell: func(r ipc.TaskRow) string { return show.Took(r.Started, r.Ended) }},
 		{Head: "type", Detail: true, Cell: func(r ipc.TaskRow) string { return r.Type }},
-		{Head: "required_resources", Detail: true, Cell: func(r ipc.TaskRow) string { return show.Quantities(r.Resources) }},
+		{
+			Head: "required_resources", Detail: true,
+			Cell: func(r ipc.TaskRow) string { return show.Quantities(r.Resources) },
+		},
 		{Head: "depth", Detail: true, Cell: func(r ipc.TaskRow) string { return show.Count(r.Depth) }},
 		{Head: "creation_time", Detail: true, Cell: func(r ipc.TaskRow) string { return show.Time(r.Created) }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.TaskRow) string { return show.Time(r.Started) }},
@@ -65,7 +68,11 @@ var (
 		{Head: "pending_tasks", Cell: func(r ipc.NodeRow) string { return show.Count(r.Pending) }},
 		{Head: "running_tasks", Cell: func(r ipc.NodeRow) string { return show.Count(r.Running) }},
 		{Head: "labels", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Labels(r.Labels) }},
-		{Head: "object_store", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Bytes(r.Store.Used) + " of " + show.Bytes(r.Store.Limit) }},
+		{
+			Head: "object_store", Detail: true, Cell: func(r ipc.NodeRow) string {
+				return show.Bytes(r.Store.Used) + " of " + show.Bytes(r.Store.Limit)
+			},
+		},
 		{Head: "isolation_tier", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Tier }},
 		{Head: "platform", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Platform }},
 		{Head: "pythons", Detail: true, Cell: func(r ipc.NodeRow) string { return strings.Join(r.Pythons, ",") }},
@@ -75,7 +82,10 @@ var (
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
 		{Head: "addrs", Detail: true, Cell: func(r ipc.NodeRow) string { return strings.Join(r.Addrs, " ") }},
 		{Head: "links", Detail: true, Cell: func(r ipc.NodeRow) string { return linksText(r.Links) }},
-		{Head: "reachability_advice", Detail: true, Cell: func(r ipc.NodeRow) string { return strings.Join(r.Advice, "; ") }},
+		{
+			Head: "reachability_advice", Detail: true,
+			Cell: func(r ipc.NodeRow) string { return strings.Join(r.Advice, "; ") },
+		},
 	}
 	workerColumns = []show.Column[ipc.WorkerRow]{
 		{Head: "worker_id", Cell: func(r ipc.WorkerRow) string { return r.WorkerID }},
@@ -119,7 +129,8 @@ func linksText(links []ipc.LinkRow) string {
 		if l.Relayed {
 			way = " relayed"
 		}
-		parts[i] = fmt.Sprintf("%s%s %s in %s out %s", show.ID(l.PeerID), way, l.RTT.Round(10*time.Microsecond), show.Bytes(l.Fetched), show.Bytes(l.Served))
+		parts[i] = fmt.Sprintf("%s%s %s in %s out %s",
+			show.ID(l.PeerID), way, l.RTT.Round(10*time.Microsecond), show.Bytes(l.Fetched), show.Bytes(l.Served))
 	}
 	return strings.Join(parts, "; ")
 }

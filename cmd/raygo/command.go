@@ -16,15 +16,14 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
-const longHelp = `raygo asks a peer what runs on it, runs programs, and shows raygo at work.
+const longHelp = `raygo runs programs on a cluster and shows what their tasks do.
 
-Commands that ask find the peer by --address, else $RAYGO_ADDRESS, else the
-default socket of raygo-peer. 'raygo run' and 'raygo demo' need none: they host
-peers of their own for as long as they run when no other serves.
+Commands find the peer by --address, else $RAYGO_ADDRESS, else the default socket
+of raygo-peer. 'raygo run' and 'raygo demo' start their own peers if none runs.
 
-An address is unix:///PATH, or the multiaddr of a peer elsewhere, which is reached
-through a bridge for as long as the command runs. On another machine that takes
-membership of its cluster: --cluster-key, or once --join with an invite.
+An address is unix:///PATH, or the multiaddr of a remote peer. To reach a peer on
+another machine you must be a member of its cluster: pass --cluster-key, or pass
+--join with an invite once.
 
 Exit codes: 0 done, 1 failed, 2 bad usage, 3 no peer answers.`
 
@@ -93,12 +92,17 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	root.SetOut(out)
 	root.SetErr(errOut)
 	root.SetVersionTemplate(versionText())
-	root.PersistentFlags().StringVar(&s.address, "address", "", "`ADDRESS` of the peer, as unix:///PATH or a multiaddr (default $RAYGO_ADDRESS, else the default socket)")
-	root.PersistentFlags().StringVar(&s.clusterKey, "cluster-key", "", "`FILE` of the cluster's key, to be a member for a peer elsewhere (default $RAYGO_CLUSTER_KEY)")
-	root.PersistentFlags().StringVar(&s.join, "join", "", "`INVITE` to be a member with from now on (default $RAYGO_JOIN); what it was swapped for is kept")
+	root.PersistentFlags().StringVar(&s.address, "address", "",
+		"`ADDRESS` of the peer, as unix:///PATH or a multiaddr (default $RAYGO_ADDRESS, else the default socket)")
+	root.PersistentFlags().StringVar(&s.clusterKey, "cluster-key", "",
+		"`FILE` of the cluster's key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
+	root.PersistentFlags().StringVar(&s.join, "join", "",
+		"join a cluster with `INVITE`; the membership is kept (default $RAYGO_JOIN)")
 	root.PersistentFlags().StringVar(&s.format, "format", s.format, "`FORM` of the output: table, json or yaml")
-	_ = root.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(show.Formats, cobra.ShellCompDirectiveNoFileComp))
-	root.AddGroup(&cobra.Group{ID: "work", Title: "Work:"}, &cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	_ = root.RegisterFlagCompletionFunc("format",
+		cobra.FixedCompletions(show.Formats, cobra.ShellCompDirectiveNoFileComp))
+	root.AddGroup(&cobra.Group{ID: "work", Title: "Work:"}, &cobra.Group{ID: "look", Title: "Look:"},
+		&cobra.Group{ID: "act", Title: "Act:"})
 	group := func(id string, cmds ...*cobra.Command) {
 		for _, c := range cmds {
 			c.GroupID = id
@@ -106,7 +110,8 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		}
 	}
 	group("work", newDemo(s), newRun(s), newExec(s), newBench(s), newVet())
-	group("look", newStatus(s), newDashboard(s), newReport(s), newTop(s), newSummary(s), newList(s), newGet(s), newExplain(s), newLogs(s), newTimeline(s), newMemory(s), newMetrics(s))
+	group("look", newStatus(s), newDashboard(s), newReport(s), newTop(s), newSummary(s), newList(s), newGet(s),
+		newExplain(s), newLogs(s), newTimeline(s), newMemory(s), newMetrics(s))
 	group("act", newCancel(s), newReplay(s), newCluster(s))
 	root.AddCommand(newDebug(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{

@@ -91,8 +91,14 @@ const (
 )
 
 var someTasks = []ipc.TaskRow{
-	{TaskID: task1, FuncName: "main.square", State: "RUNNING", JobID: job1, PeerID: "12D3KooWfake", WorkerPID: 7, Type: "NORMAL_TASK"},
-	{TaskID: task2, Attempt: 1, FuncName: "main.cube", State: "FAILED", JobID: job2, ErrorType: "TASK_ERROR", ErrorMessage: "no\nluck"},
+	{
+		TaskID: task1, FuncName: "main.square", State: "RUNNING", JobID: job1, PeerID: "12D3KooWfake", WorkerPID: 7,
+		Type: "NORMAL_TASK",
+	},
+	{
+		TaskID: task2, Attempt: 1, FuncName: "main.cube", State: "FAILED", JobID: job2, ErrorType: "TASK_ERROR",
+		ErrorMessage: "no\nluck",
+	},
 }
 
 func taskAnswers(q ipc.Query) (any, *raygo.Failure) {

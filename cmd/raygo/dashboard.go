@@ -19,13 +19,12 @@ func newDashboard(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dashboard [JOB]",
 		Short: "Show the cluster in a browser: what runs where, what waits and why, what failed",
-		Long: `Serve a page that shows the cluster of the peer, live, and open it in the browser;
-with a job the page begins with that one. Ctrl-C ends it.
+		Long: `Serve a live page of the cluster and open it in the browser, until Ctrl-C. With a
+JOB the page opens on that job.
 
-The page is on loopback, for whoever has the address that is printed: there is a
-token in it, made for this run. It asks the peer as the other commands do, so a
-cluster elsewhere can be looked at with --address MULTIADDR, with membership of
-the role read, too. When the peer is gone the page waits for it to be back.
+The page is served on loopback. Its address contains a token made for this run.
+Use --address MULTIADDR for a remote cluster; the role read is enough. If the peer
+goes away, the page waits for it.
 `,
 		Example: `  raygo dashboard
   raygo --address /ip4/10.0.0.1/tcp/4001/p2p/12D3… --join INVITE dashboard
@@ -89,13 +88,15 @@ func openBrowser(notes io.Writer, url string) {
 	open, err := exec.LookPath("xdg-open")
 	switch {
 	case os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" && os.Getenv("BROWSER") == "":
-		fmt.Fprintln(notes, "There is no screen here: open it in a browser. From another machine, first: ssh -L PORT:127.0.0.1:PORT, with the port of the address.")
+		fmt.Fprintln(notes, "There is no screen here: open it in a browser. From another machine, first: "+
+			"ssh -L PORT:127.0.0.1:PORT, with the port of the address.")
 	case err != nil:
 		fmt.Fprintln(notes, "There is no xdg-open here to open it: do so in a browser.")
 	default:
 		c := exec.Command(open, url)
 		c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is not for the browser
-		go func() {                                        // ends with xdg-open, which may be as late as the browser; nobody waits
+		go func() {
+			// ends with xdg-open, which may be as late as the browser; nobody waits
 			if c.Run() != nil {
 				fmt.Fprintln(notes, "The browser could not be opened: do so yourself.")
 			}

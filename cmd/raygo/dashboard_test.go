@@ -66,19 +66,24 @@ func fetch(t *testing.T, method, url string) (int, string) {
 // behaviour 262
 func TestTheDashboardOutlivesItsPeer(t *testing.T) {
 	dir := home(t)
-	cfg := p2p.Config{NumCPUs: 1, ObjectStoreMemory: 64 << 20, DataDir: filepath.Join(dir, "peer"), Socket: filepath.Join(dir, "p.sock")}
+	cfg := p2p.Config{
+		NumCPUs: 1, ObjectStoreMemory: 64 << 20, DataDir: filepath.Join(dir, "peer"),
+		Socket: filepath.Join(dir, "p.sock"),
+	}
 	p, err := p2p.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	url := openPage(t, "--address", p.Address())
-	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusOK || !strings.Contains(body, p.ID()) {
+	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusOK ||
+		!strings.Contains(body, p.ID()) {
 		t.Errorf("%d: %s", code, body)
 	}
 	if err := p.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusBadGateway || !strings.Contains(body, "no peer answers") {
+	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusBadGateway ||
+		!strings.Contains(body, "no peer answers") {
 		t.Errorf("without a peer: %d: %s", code, body)
 	}
 	if p, err = p2p.Start(t.Context(), cfg); err != nil {
@@ -89,7 +94,8 @@ func TestTheDashboardOutlivesItsPeer(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusOK || !strings.Contains(body, p.ID()) {
+	if code, body := fetch(t, http.MethodGet, url+"api/status"); code != http.StatusOK ||
+		!strings.Contains(body, p.ID()) {
 		t.Errorf("with the peer back: %d: %s", code, body)
 	}
 }
@@ -131,7 +137,8 @@ func TestTheDashboardOfAReader(t *testing.T) {
 	if _, body := fetch(t, http.MethodGet, url+"api/self"); !strings.Contains(body, `"can_cancel":false`) {
 		t.Errorf("it offers to cancel: %s", body)
 	}
-	if code, body := fetch(t, http.MethodPost, url+"api/cancel/00"); code != http.StatusBadRequest || !strings.Contains(body, "role read") {
+	if code, body := fetch(t, http.MethodPost, url+"api/cancel/00"); code != http.StatusBadRequest ||
+		!strings.Contains(body, "role read") {
 		t.Errorf("it cancels: %d: %s", code, body)
 	}
 	cfg.Listen = p.Addrs()

@@ -27,16 +27,15 @@ func newDebugReplay() *cobra.Command {
 	task := ""
 	cmd := &cobra.Command{
 		Use:   "replay FILE",
-		Short: "Step a scheduler through what one recorded, and print what it decides",
-		Long: `Step a scheduler through what 'raygo-peer --record FILE' wrote, and print each event
-with the decisions under it. It takes no peer, and starts no task: what a task did is
-in the recording, as an event. The output is a transcript again: copied into
-sched/testdata it is a test.
+		Short: "Replay a scheduler's recording and print its decisions",
+		Long: `Replay a file written by 'raygo-peer --record FILE', and print each event with the
+scheduler's decisions under it. This needs no peer and runs no task. Copy the
+output into sched/testdata to make it a test.
 
-With --task only lines about that task are printed, and with them the bids of all
-peers when it was given its place.`,
-		Example: "  raygo-peer --record /tmp/peer.txt\n  raygo debug replay /tmp/peer.txt | less\n  raygo debug replay /tmp/peer.txt --task 4f1b…",
-		Args:    cobra.ExactArgs(1),
+--task prints only the lines about one task, with the bids of all peers for it.`,
+		Example: "  raygo-peer --record /tmp/peer.txt\n  raygo debug replay /tmp/peer.txt | less\n" +
+			"  raygo debug replay /tmp/peer.txt --task 4f1b…",
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {
@@ -49,7 +48,7 @@ peers when it was given its place.`,
 			return replayTask(cmd.OutOrStdout(), f, task)
 		},
 	}
-	cmd.Flags().StringVar(&task, "task", "", "`TASK` that the printed lines are about, by its whole ID")
+	cmd.Flags().StringVar(&task, "task", "", "print only lines about `TASK`, given by its full ID")
 	return cmd
 }
 

@@ -52,7 +52,8 @@ func account(ctx context.Context, address string, before map[pair]int64, res *de
 		return err
 	}
 	defer c.Close()
-	tasks, err := ask.List[ipc.TaskRow](ctx, c, ipc.Query{Op: ipc.QueryTasks, Filters: []string{"job_id=" + res.Job}, Limit: everyNode})
+	tasks, err := ask.List[ipc.TaskRow](ctx, c,
+		ipc.Query{Op: ipc.QueryTasks, Filters: []string{"job_id=" + res.Job}, Limit: everyNode})
 	if err != nil {
 		return fmt.Errorf("ask where tasks ran: %w", err)
 	}

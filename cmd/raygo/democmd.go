@@ -23,13 +23,12 @@ func newDemo(s *shared) *cobra.Command {
 		Use:   "demo [FOLDER]",
 		Short: "See it work: index the identifiers of Go's own source, or of a folder, on several peers",
 		Long: `Index the identifiers of Go's own source tree, or of the text files in FOLDER, as
-a map-reduce of tasks: files are put as objects, a task per batch counts, tasks
-merge the counts in a tree, and a generator streams the result.
+a map-reduce. Files become objects, one task counts each batch, more tasks merge
+the counts in a tree, and a generator streams the result.
 
-Several peers work at it: processes on this machine that find each other over
-loopback, each with a share of the CPUs, and that end with it; nothing stays
-behind. With --address, $RAYGO_ADDRESS or a peer at the default socket the work
-is done by that one's cluster instead, unless --peers is given.`,
+The demo starts several peers on this machine, each with a share of the CPUs, and
+removes them at the end. If --address, $RAYGO_ADDRESS or the default socket leads
+to a peer, it uses that cluster instead, unless you pass --peers.`,
 		Example: "  raygo demo\n  raygo demo --peers 5\n  raygo demo ~/src/mine --top 25",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,7 +62,9 @@ is done by that one's cluster instead, unless --peers is given.`,
 				o.Notes, o.Bars = io.Discard, false
 				var more *demo.Job
 				if more, err = demo.Prepare(cmd.Context(), o); err == nil {
-					err = watchDemo(cmd.Context(), h, cmd.ErrOrStderr(), func() error { return s.demo(cmd, h, job, true) }, more)
+					err = watchDemo(cmd.Context(), h, cmd.ErrOrStderr(), func() error {
+						return s.demo(cmd, h, job, true)
+					}, more)
 				}
 			} else {
 				err = s.demo(cmd, h, job, false)
@@ -72,7 +73,8 @@ is done by that one's cluster instead, unless --peers is given.`,
 		},
 	}
 	cmd.Flags().IntVar(&top, "top", top, "identifiers to show")
-	cmd.Flags().BoolVar(&watch, "dashboard", false, "serve the page of the peers, print its address, and work again and again until Ctrl-C")
+	cmd.Flags().BoolVar(&watch, "dashboard", false,
+		"serve the page of the peers, print its address, and work again and again until Ctrl-C")
 	cmd.Flags().IntVar(&peers, "peers", peers, "`N` peers to run on this machine, from 1 to 16")
 	return cmd
 }
@@ -141,7 +143,8 @@ func demoPeers(ctx context.Context, at *place, peers int, own bool, notes io.Wri
 		return nil, err
 	}
 	all := f.Peers()
-	fmt.Fprintf(notes, "Running %s on this machine; they found each other in %.2f s:\n", show.Many(len(all), "peers"), time.Since(began).Seconds())
+	fmt.Fprintf(notes, "Running %s on this machine; they found each other in %.2f s:\n",
+		show.Many(len(all), "peers"), time.Since(began).Seconds())
 	for _, p := range all {
 		fmt.Fprintln(notes, " ", p.Addrs[0])
 	}

@@ -39,27 +39,51 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 		out   string
 		err   string
 	}{
-		"text, in order":       {args: []string{"--", "sleep 0.{}; echo {}"}, stdin: "3\n1\n2\n", out: "3\n1\n2\n"},
-		"a line of several":    {args: []string{"--", "echo $(({} * 2))", ":::", "4", "5"}, out: "8\n10\n"},
-		"no braces":            {args: []string{"--", "echo", "a", ":::", "b c", "$HOME"}, out: "a b c\na $HOME\n"},
-		"quoted for the shell": {args: []string{"--", "printf '%s|'", ":::", "b c", "$HOME", "it's", ""}, out: "b c|$HOME|it's||"},
-		"a file":               {args: []string{"--", "wc -l < {}; basename {}", ":::", odd}, out: "2\nit's odd.txt\n"},
-		"a file as text":       {args: []string{"--as", "text", "--", "echo", ":::", odd}, out: odd + "\n"},
-		"a file it is not":     {args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: exitFailed, err: "ship the input"},
-		"several fail":         {args: []string{"--", "echo {}; exit {}", ":::", "0", "7", "1"}, code: exitFailed, out: "0\n7\n1\n", err: "2 of 3 commands failed"},
-		"exit code":            {args: []string{"--", "exit {}", ":::", "7"}, code: exitFailed, err: "raygo: 7: exit code 7 on peer 12D3"},
-		"a signal":             {args: []string{"--", "kill -9 $$ {}", ":::", "0"}, code: exitFailed, err: "exit code 137"},
-		"no such program":      {args: []string{"--", "no-such-program", "x", ":::", "y"}, code: exitFailed, err: `"no-such-program" is not on that machine`},
-		"its errors":           {args: []string{"--", "echo {} >&2", ":::", "oh"}, err: "oh\n"},
-		"too much output":      {args: []string{"--max-output", "5", "--", "echo 123456789 {}", ":::", "x"}, out: "12345", err: "more than is kept"},
-		"time is up":           {args: []string{"--timeout", "200ms", "--", "sleep 3600 & sleep {}", ":::", "3600"}, code: exitFailed, err: "timed out"},
-		"halt":                 {args: []string{"--halt", "--jobs", "3", "--", "sleep {}; exit 1", ":::", "0", "3600", "3600"}, code: exitFailed, err: "1 of 3 commands failed; 2 were not run"},
-		"nothing to do":        {args: []string{"--", "echo"}},
+		"text, in order":    {args: []string{"--", "sleep 0.{}; echo {}"}, stdin: "3\n1\n2\n", out: "3\n1\n2\n"},
+		"a line of several": {args: []string{"--", "echo $(({} * 2))", ":::", "4", "5"}, out: "8\n10\n"},
+		"no braces":         {args: []string{"--", "echo", "a", ":::", "b c", "$HOME"}, out: "a b c\na $HOME\n"},
+		"quoted for the shell": {
+			args: []string{"--", "printf '%s|'", ":::", "b c", "$HOME", "it's", ""}, out: "b c|$HOME|it's||",
+		},
+		"a file":         {args: []string{"--", "wc -l < {}; basename {}", ":::", odd}, out: "2\nit's odd.txt\n"},
+		"a file as text": {args: []string{"--as", "text", "--", "echo", ":::", odd}, out: odd + "\n"},
+		"a file it is not": {
+			args: []string{"--as", "file", "--", "echo", ":::", "/nowhere"}, code: exitFailed, err: "ship the input",
+		},
+		"several fail": {
+			args: []string{"--", "echo {}; exit {}", ":::", "0", "7", "1"}, code: exitFailed, out: "0\n7\n1\n",
+			err: "2 of 3 commands failed",
+		},
+		"exit code": {
+			args: []string{"--", "exit {}", ":::", "7"}, code: exitFailed, err: "raygo: 7: exit code 7 on peer 12D3",
+		},
+		"a signal": {
+			args: []string{"--", "kill -9 $$ {}", ":::", "0"}, code: exitFailed, err: "exit code 137",
+		},
+		"no such program": {
+			args: []string{"--", "no-such-program", "x", ":::", "y"}, code: exitFailed,
+			err: `"no-such-program" is not on that machine`,
+		},
+		"its errors": {args: []string{"--", "echo {} >&2", ":::", "oh"}, err: "oh\n"},
+		"too much output": {
+			args: []string{"--max-output", "5", "--", "echo 123456789 {}", ":::", "x"}, out: "12345",
+			err: "more than is kept",
+		},
+		"time is up": {
+			args: []string{"--timeout", "200ms", "--", "sleep 3600 & sleep {}", ":::", "3600"}, code: exitFailed,
+			err: "timed out",
+		},
+		"halt": {
+			args: []string{"--halt", "--jobs", "3", "--", "sleep {}; exit 1", ":::", "0", "3600", "3600"},
+			code: exitFailed, err: "1 of 3 commands failed; 2 were not run",
+		},
+		"nothing to do": {args: []string{"--", "echo"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, errOut := raygoExec(t, c.stdin, c.args...)
 			if code != c.code || out != c.out || !strings.Contains(errOut, c.err) || c.err == "" && errOut != "" {
-				t.Errorf("exit code %d, want %d; wrote %q, want %q; said %q, want %q", code, c.code, out, c.out, errOut, c.err)
+				t.Errorf("exit code %d, want %d; wrote %q, want %q; said %q, want %q",
+					code, c.code, out, c.out, errOut, c.err)
 			}
 		})
 	}
@@ -68,7 +92,10 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 
 func TestExecUsage(t *testing.T) {
 	home(t)
-	for _, args := range [][]string{{}, {"--"}, {"--", ":::", "x"}, {"--as", "what", "--", "echo"}, {"--jobs", "-1", "--", "echo"}, {"--num-cpus", "NaN", "--", "echo"}, {"--max-output", "0", "--", "echo"}} {
+	for _, args := range [][]string{
+		{}, {"--"}, {"--", ":::", "x"}, {"--as", "what", "--", "echo"}, {"--jobs", "-1", "--", "echo"},
+		{"--num-cpus", "NaN", "--", "echo"}, {"--max-output", "0", "--", "echo"},
+	} {
 		if code, _, errOut := try(t, append([]string{"exec"}, args...)...); code != exitUsage {
 			t.Errorf("%q: exit code %d: %s", args, code, errOut)
 		}
@@ -91,7 +118,8 @@ func TestExecOverACluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	code, out, errOut := raygoExec(t, "", append([]string{"--format", "json", "--", "sleep 0.2; wc -c < {}", ":::"}, files...)...)
+	code, out, errOut := raygoExec(t,
+		"", append([]string{"--format", "json", "--", "sleep 0.2; wc -c < {}", ":::"}, files...)...)
 	var rows ipc.Rows[struct {
 		Input  string `json:"input"`
 		PeerID string `json:"peer_id"`
@@ -148,7 +176,8 @@ func TestExecInterrupted(t *testing.T) {
 	if err := c.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if _ = c.Wait(); c.ProcessState.ExitCode() != exitFailed || errOut.String() != "raygo: interrupted; what ran was ended\n" {
+	if _ = c.Wait(); c.ProcessState.ExitCode() != exitFailed ||
+		errOut.String() != "raygo: interrupted; what ran was ended\n" {
 		t.Errorf("it ended with %v: %s", c.ProcessState, &errOut)
 	}
 	until("nothing of it is left", 0)

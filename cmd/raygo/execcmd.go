@@ -35,19 +35,21 @@ func newExec(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec [flags] -- COMMAND... [::: INPUT...]",
 		Short: "Run shell commands over the cluster, one for each input",
-		Long: `Run a command for each INPUT, or without ::: for each line of standard input, on the
-peers of the cluster; without one, on a private peer. {} in COMMAND is the input; where
-there is no {}, it comes last. A COMMAND of one word is a line for sh, in which
-the input is one word; of several, a program and its arguments.
+		Long: `Run a command on the cluster once for each INPUT. Without ::: the inputs are the
+lines of standard input. Without a cluster, a private peer runs them.
 
-An INPUT that names a file here is shipped: on the peer {} is the path of a copy, of the same
-name. Any other is text. --as file or --as text says so of all of them. A command runs in an
-empty directory of its own, which goes with it, with the rights of a task: what else
-it may read and write is for the peer to say (raygo-peer doctor).
+{} in COMMAND stands for the input; without {} the input is appended. A COMMAND of
+one word is run by sh, with the input quoted. Several words are a program and its
+arguments.
 
-What a command wrote is printed when it has ended, in the order of the inputs. The exit code is 0
-if all succeeded, else 1. A command that fails is run again --retries times;
-one whose peer is gone is run elsewhere in any case.`,
+An INPUT that names a local file is copied to the peer under the same name, and {}
+is the path of the copy. Any other input is text. --as overrides the guess. Each
+command runs in an empty temporary directory, isolated like any task (see
+'raygo-peer doctor').
+
+Output is printed when a command ends, in the order of the inputs. The exit code is
+0 if all succeeded, else 1. A failed command runs again --retries times. A command
+whose peer dies always runs again elsewhere.`,
 		Example: `  raygo exec -- gzip -c {} ::: *.log > all.gz
   ls *.wav | raygo exec --num-cpus 2 -- 'sox {} -n stat 2>&1 | grep RMS'
   raygo exec --as text --format json -- curl -sI {} ::: https://a.example https://b.example`,
@@ -66,7 +68,8 @@ one whose peer is gone is run elsewhere in any case.`,
 	cmd.Flags().SetInterspersed(false) // what follows is the command's
 	cmd.Flags().StringVar(&f.as, "as", f.as, "what inputs are: `KIND` auto, file or text")
 	cmd.Flags().Float64Var(&f.cpus, "num-cpus", f.cpus, "`N` CPUs that each command takes")
-	cmd.Flags().StringVar(&f.labels, "labels", "", "run only on peers whose labels `SELECTOR` fits, as zone=eu,disk!=hdd")
+	cmd.Flags().StringVar(&f.labels, "labels", "",
+		"run only on peers whose labels `SELECTOR` fits, as zone=eu,disk!=hdd")
 	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "have `N` commands under way; 0 means four for each CPU of the cluster")
 	cmd.Flags().IntVar(&f.retries, "retries", 0, "run a command that failed `N` times more")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 0, "end a command after `TIME`; 0 means never")
@@ -125,7 +128,10 @@ func (f *execFlags) options(words []string) (*shell.Options, error) {
 	case f.keep < 1 || f.keep > 1<<30:
 		return nil, usagef("--max-output %d is not from 1 to %d", f.keep, 1<<30)
 	}
-	o := &shell.Options{Words: words, As: f.as, Window: f.jobs, Retries: f.retries, Most: f.keep, Halt: f.halt, Task: []raygo.Option{raygo.NumCPUs(f.cpus)}}
+	o := &shell.Options{
+		Words: words, As: f.as, Window: f.jobs, Retries: f.retries, Most: f.keep, Halt: f.halt,
+		Task: []raygo.Option{raygo.NumCPUs(f.cpus)},
+	}
 	if f.timeout > 0 {
 		o.Task = append(o.Task, raygo.Timeout(f.timeout))
 	}
@@ -154,7 +160,8 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 		return err
 	}
 	defer func() { err = errors.Join(err, h.stop()) }()
-	ctx, session, err := raygo.Init(cmd.Context(), raygo.Address(h.address), raygo.JobName("raygo exec "+o.Words[0]), raygo.LogToDriver(false))
+	ctx, session, err := raygo.Init(cmd.Context(), raygo.Address(h.address), raygo.JobName("raygo exec "+o.Words[0]),
+		raygo.LogToDriver(false))
 	if err != nil {
 		return err
 	}
@@ -202,7 +209,8 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 	}
 	switch {
 	case halted > 0:
-		return fmt.Errorf("%s of %s failed; %s were not run to their end for it", show.Count(failed), show.Many(all.Total, "commands"), show.Count(halted))
+		return fmt.Errorf("%s of %s failed; %s were not run to their end for it",
+			show.Count(failed), show.Many(all.Total, "commands"), show.Count(halted))
 	case failed > 0:
 		return fmt.Errorf("%s of %s failed", show.Count(failed), show.Many(all.Total, "commands"))
 	}

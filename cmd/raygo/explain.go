@@ -16,9 +16,9 @@ func newExplain(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain TASK",
 		Short: "Say why a task is where it is, or why it waits",
-		Long: `Say why a task is where it is, or why it waits: what is known of it, a line for
-each attempt, and the peers that were compared when it was placed, with how long each
-was expected to need. Where nothing had to be compared there is no such table.`,
+		Long: `Say why a task is where it is, or why it waits. The output has a line for each
+attempt. If several peers bid for the task, a table shows how long each was
+expected to need.`,
 		Example: "  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,7 +49,8 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 	if e.Detail == nil || len(e.Detail.Bids) < 2 {
 		return
 	}
-	fmt.Fprintln(w, "\nWhat each was expected to need. The quickest with room is taken, by lot among near equals, unless the call says where:")
+	fmt.Fprintln(w, "\nWhat each was expected to need. The quickest with room is taken, by lot among near equals, "+
+		"unless the call says where:")
 	columns := []show.Column[ipc.Bid]{
 		{Head: "peer_id", Cell: func(b ipc.Bid) string { return b.PeerID }},
 		{Head: "in_all", Cell: func(b ipc.Bid) string { return show.Duration(b.Total) }},
@@ -66,7 +67,9 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 	} {
 		for i := range e.Detail.Bids { // a column that says nothing is left out
 			if part.of(&e.Detail.Bids[i]) > 0 {
-				columns = append(columns, show.Column[ipc.Bid]{Head: part.head, Cell: func(b ipc.Bid) string { return show.Duration(part.of(&b)) }})
+				columns = append(columns, show.Column[ipc.Bid]{
+					Head: part.head, Cell: func(b ipc.Bid) string { return show.Duration(part.of(&b)) },
+				})
 				break
 			}
 		}

@@ -24,9 +24,11 @@ const prefixRows = 10_000
 
 var (
 	taskIDs   = idKind{"task", "task_id", 40, idsOf(ipc.QueryTasks, func(r ipc.TaskRow) string { return r.TaskID })}
-	objectIDs = idKind{"object", "object_id", 48, idsOf(ipc.QueryObjects, func(r ipc.ObjectRow) string { return r.ObjectID })}
-	nodeIDs   = idKind{"node", "peer_id", 0, idsOf(ipc.QueryNodes, func(r ipc.NodeRow) string { return r.PeerID })}
-	jobIDs    = idKind{"job", "job_id", 16, idsOf(ipc.QueryJobs, func(r ipc.JobRow) string { return r.JobID })}
+	objectIDs = idKind{
+		"object", "object_id", 48, idsOf(ipc.QueryObjects, func(r ipc.ObjectRow) string { return r.ObjectID }),
+	}
+	nodeIDs = idKind{"node", "peer_id", 0, idsOf(ipc.QueryNodes, func(r ipc.NodeRow) string { return r.PeerID })}
+	jobIDs  = idKind{"job", "job_id", 16, idsOf(ipc.QueryJobs, func(r ipc.JobRow) string { return r.JobID })}
 )
 
 func idsOf[R any](op string, id func(R) string) func(context.Context, *ask.Client) ([]string, error) {

@@ -24,16 +24,25 @@ func TestHowJobsEnded(t *testing.T) {
 		{name: "it returns", arg: "word", state: "FINISHED", tasks: 1},
 		{name: "it returns an error", arg: "fail", state: "FAILED", reason: "told to fail", tasks: 1},
 		{name: "it exits", arg: "0", state: "FAILED", reason: "without a goodbye"},
-		{name: "it is interrupted", arg: "wait", state: "STOPPED", reason: "interrupted by a signal", end: func(_ ipc.JobRow, run *exec.Cmd) {
-			_ = run.Process.Signal(syscall.SIGINT)
-		}},
-		{name: "it is killed", arg: "wait", state: "FAILED", reason: "without a goodbye", end: func(job ipc.JobRow, _ *exec.Cmd) {
-			_ = syscall.Kill(job.PID, syscall.SIGKILL)
-		}},
-		{name: "it is cancelled", arg: "wait", state: "STOPPED", reason: "it was cancelled", end: func(job ipc.JobRow, run *exec.Cmd) {
-			s.command("cancel", job.JobID)
-			_ = run.Process.Signal(syscall.SIGTERM) // it waits for nothing of the job's
-		}},
+		{
+			name: "it is interrupted", arg: "wait", state: "STOPPED", reason: "interrupted by a signal",
+			end: func(_ ipc.JobRow, run *exec.Cmd) {
+				_ = run.Process.Signal(syscall.SIGINT)
+			},
+		},
+		{
+			name: "it is killed", arg: "wait", state: "FAILED", reason: "without a goodbye",
+			end: func(job ipc.JobRow, _ *exec.Cmd) {
+				_ = syscall.Kill(job.PID, syscall.SIGKILL)
+			},
+		},
+		{
+			name: "it is cancelled", arg: "wait", state: "STOPPED", reason: "it was cancelled",
+			end: func(job ipc.JobRow, run *exec.Cmd) {
+				s.command("cancel", job.JobID)
+				_ = run.Process.Signal(syscall.SIGTERM) // it waits for nothing of the job's
+			},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s.t = t
@@ -68,10 +77,12 @@ func TestHowJobsEnded(t *testing.T) {
 				job = jobs[0]
 				return !job.Ended.IsZero()
 			})
-			if job.State != c.state || !strings.Contains(job.Reason, c.reason) || c.reason == "" && job.Reason != "" || job.Tasks != c.tasks || job.Finished+job.Failed != c.tasks {
+			if job.State != c.state || !strings.Contains(job.Reason, c.reason) || c.reason == "" && job.Reason != "" ||
+				job.Tasks != c.tasks || job.Finished+job.Failed != c.tasks {
 				t.Errorf("%+v, want %+v", job, c)
 			}
-			if out := s.command("list", "jobs", "--detail"); !strings.Contains(out, c.state) || !strings.Contains(out, c.reason) {
+			if out := s.command("list", "jobs", "--detail"); !strings.Contains(out, c.state) ||
+				!strings.Contains(out, c.reason) {
 				t.Errorf("the list is\n%s", out)
 			}
 		})

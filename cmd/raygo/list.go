@@ -24,18 +24,19 @@ func newList(s *shared) *cobra.Command {
 	f := &listFlags{}
 	cmd := &cobra.Command{
 		Use:   "list tasks|objects|nodes|workers|jobs",
-		Short: "List what a peer knows of, with filters",
+		Short: "List tasks, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
   raygo list objects --detail --limit 1000
   raygo list jobs --format json`,
 		RunE: subcommandNeeded,
 	}
 	fs := cmd.PersistentFlags()
-	fs.StringArrayVar(&f.filters, "filter", nil, "keep rows with `KEY=VALUE`, or without it by KEY!=VALUE; repeated, all must hold. Keys are those of the JSON output")
+	fs.StringArrayVar(&f.filters, "filter", nil, "keep rows with `KEY=VALUE`, or without it by KEY!=VALUE; "+
+		"repeated, all must hold. Keys are those of the JSON output")
 	fs.IntVar(&f.limit, "limit", 100, "rows at most")
 	fs.BoolVar(&f.detail, "detail", false, "show every column")
 	tasks := listOf(s, f, "tasks", ipc.QueryTasks, taskColumns)
-	tasks.Flags().StringVar(&f.page, "page", "", "go on after `PAGE`, which the list before names at its end")
+	tasks.Flags().StringVar(&f.page, "page", "", "continue at `PAGE`, as printed at the end of the previous list")
 	cmd.AddCommand(
 		tasks,
 		listOf(s, f, "objects", ipc.QueryObjects, objectColumns),
@@ -63,7 +64,8 @@ func listOf[R any](s *shared, f *listFlags, what, op string, columns []show.Colu
 				return err
 			}
 			defer c.Close()
-			rows, err := ask.List[R](cmd.Context(), c, ipc.Query{Op: op, Filters: f.filters, Limit: f.limit, Detail: f.detail, Page: f.page})
+			rows, err := ask.List[R](cmd.Context(), c,
+				ipc.Query{Op: op, Filters: f.filters, Limit: f.limit, Detail: f.detail, Page: f.page})
 			if err != nil {
 				return err
 			}

@@ -19,9 +19,9 @@ func newLogs(s *shared) *cobra.Command {
 		Short: "Print what a task, or all tasks of a job, wrote to stdout and stderr",
 		Long: `Print what a task, or all tasks of a job, wrote to stdout and stderr.
 
-Lines of a job are in order of time, to a tenth of a second, and say which function
-wrote them, in which process of which peer. Those from before a peer was started last
-come first, without the function. With -f they come as they are written.`,
+A job's lines are ordered by time, to a tenth of a second. Each names the function,
+process and peer that wrote it. Lines from before a peer's last restart come first,
+without the function. -f prints new lines as they are written.`,
 		Example: "  raygo logs 4f1b… -f\n  raygo logs 4f1b… --raw | grep total",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,7 +52,8 @@ come first, without the function. With -f they come as they are written.`,
 				err = printed
 			}
 			if len(missing) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: lines of these peers are missing; they ran some of it and do not answer: %s\n", strings.Join(missing, ", "))
+				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: lines of these peers are missing; "+
+					"they ran some of it and do not answer: %s\n", strings.Join(missing, ", "))
 			}
 			if follow && cmd.Context().Err() != nil {
 				return nil // Ctrl-C is how following ends
@@ -60,8 +61,9 @@ come first, without the function. With -f they come as they are written.`,
 			return err
 		},
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what is written from now on, until the task or job ends")
-	cmd.Flags().BoolVar(&raw, "raw", false, "print the lines of a job as they were written, without who did")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false,
+		"print new lines until the task or job ends")
+	cmd.Flags().BoolVar(&raw, "raw", false, "print a job's lines without function, process and peer")
 	return cmd
 }
 

@@ -17,10 +17,12 @@ func newClusterRevoke(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke PEER",
 		Short: "Expel a peer from the cluster",
-		Long: `Expel a peer from the cluster, on a peer that was started with --cluster-key. PEER
-is its ID, or as much of its beginning as only it has. All members disconnect it and
-never let it in again; what ran there runs elsewhere. A machine that holds the
-cluster's key can admit itself under another ID: against that, make a new cluster.`,
+		Long: `Expel a peer from the cluster. Run this beside a peer started with --cluster-key.
+PEER is a peer ID or a unique prefix of one. All members disconnect the peer and
+never admit it again. Its tasks run elsewhere.
+
+A machine that has the cluster's key can admit itself under a new ID. To lock such
+a machine out, create a new cluster.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if strings.TrimSpace(args[0]) == "" {
@@ -36,7 +38,8 @@ cluster's key can admit itself under another ID: against that, make a new cluste
 				return err
 			}
 			return s.printer(cmd).Value(r, func(w io.Writer) {
-				fmt.Fprintf(w, "expelled %s; the deny list (epoch %d) names %s\n", r.PeerID, r.Epoch, show.Count(r.Denied))
+				fmt.Fprintf(w, "expelled %s; the deny list (epoch %d) names %s\n",
+					r.PeerID, r.Epoch, show.Count(r.Denied))
 			})
 		},
 	}

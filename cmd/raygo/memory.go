@@ -15,7 +15,7 @@ func newMemory(s *shared) *cobra.Command {
 	limit := 0
 	cmd := &cobra.Command{
 		Use:   "memory",
-		Short: "Show what holds memory: objects with who needs them, and worker processes",
+		Short: "Show the objects and workers that use memory",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 1 {
@@ -45,12 +45,15 @@ func newMemory(s *shared) *cobra.Command {
 
 func printMemory(w io.Writer, m *ipc.MemoryReport) {
 	st := m.Store
-	fmt.Fprintf(w, "Object store: %s of %s in %s, %s in use by processes\n", show.Bytes(st.Used), show.Bytes(st.Limit), show.Many(st.Objects, "objects"), show.Bytes(st.Pinned))
+	fmt.Fprintf(w, "Object store: %s of %s in %s, %s in use by processes\n",
+		show.Bytes(st.Used), show.Bytes(st.Limit), show.Many(st.Objects, "objects"), show.Bytes(st.Pinned))
 	if st.Retained > 0 {
 		fmt.Fprintf(w, "Free, and kept a while for the next objects: %s\n", show.Bytes(st.Retained))
 	}
-	fmt.Fprintf(w, "Spilled: %s now, %s ever, %s read back; %s waiting for room\n", show.Bytes(st.Spilled), show.Bytes(st.SpilledEver), show.Bytes(st.Restored), show.Many(st.Waiting, "puts"))
-	fmt.Fprintf(w, "Machine: %s free of %s; %s ended for want of memory\n", show.Bytes(m.Host.Available), show.Bytes(m.Host.Total), show.Many(m.Host.OOMKills, "workers"))
+	fmt.Fprintf(w, "Spilled: %s now, %s ever, %s read back; %s waiting for room\n",
+		show.Bytes(st.Spilled), show.Bytes(st.SpilledEver), show.Bytes(st.Restored), show.Many(st.Waiting, "puts"))
+	fmt.Fprintf(w, "Machine: %s free of %s; %s ended for want of memory\n",
+		show.Bytes(m.Host.Available), show.Bytes(m.Host.Total), show.Many(m.Host.OOMKills, "workers"))
 	if len(m.Workers) > 0 {
 		fmt.Fprintln(w, "\nWorkers")
 		show.Rows(w, m.Workers, workerColumns, false)

@@ -22,11 +22,11 @@ func newMetrics(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "metrics",
 		Short: "Print the metrics of this machine's peer, or what Prometheus needs to read them",
-		Long: `Print the metrics of this machine's peer in the text form of Prometheus.
+		Long: `Print the metrics of this machine's peer in the Prometheus text format.
 
-They are at the peer's HTTP port (raygo-peer --http), which answers who shows its
-token. --access prints where that is, and a configuration for a Prometheus on this
-machine; its user must be able to read the token's file, or a copy.`,
+The peer serves them on its HTTP port (raygo-peer --http), which needs a token.
+--access prints the address and a scrape configuration for a local Prometheus.
+The user that runs Prometheus must be able to read the token file, or a copy.`,
 		Example: `  raygo metrics | grep raygo_tasks
   raygo metrics --access >> prometheus.yml`,
 		Args: cobra.NoArgs,

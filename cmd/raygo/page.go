@@ -35,10 +35,15 @@ func servePage(ctx context.Context, address string, port int) (*page, error) {
 		return nil, fmt.Errorf("serve the page: %w; --port N takes another, 0 any that is free", err)
 	}
 	pool := ask.NewPool(address)
-	at := &door.Port{Token: rand.Text(), Own: dashboard.New(pool, dashboard.Options{Version: node.Version, Peer: c.Peer, CanCancel: !c.Reads})}
+	at := &door.Port{
+		Token: rand.Text(),
+		Own:   dashboard.New(pool, dashboard.Options{Version: node.Version, Peer: c.Peer, CanCancel: !c.Reads}),
+	}
 	own, stop := context.WithCancel(context.WithoutCancel(ctx))
 	root := "http://" + l.Addr().String()
-	p := &page{url: root + "/" + at.Token + "/", pass: root + at.Pass(), pool: pool, stop: stop, done: make(chan error, 1)}
+	p := &page{
+		url: root + "/" + at.Token + "/", pass: root + at.Pass(), pool: pool, stop: stop, done: make(chan error, 1),
+	}
 	go func() { p.done <- at.Serve(own, l) }() // close waits for it
 	return p, nil
 }

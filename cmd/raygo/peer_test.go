@@ -83,7 +83,8 @@ func TestDemoWithPeersOfItsOwnLeavesNothing(t *testing.T) {
 	source := goSource(t, 5)
 	dir := home(t)
 	r := demoJSON(t, source)
-	if r.Totals.Files != 5 || r.Totals.Lines != 15 || len(r.Top) != 2 || r.Top[0] != (demo.Entry{Word: "err", Count: 15}) || r.Word.Count != 20 {
+	if r.Totals.Files != 5 || r.Totals.Lines != 15 || len(r.Top) != 2 ||
+		r.Top[0] != (demo.Entry{Word: "err", Count: 15}) || r.Word.Count != 20 {
 		t.Errorf("the result is %+v", r)
 	}
 	tasks := 0
@@ -105,7 +106,8 @@ func TestDemoWithSoManyPeers(t *testing.T) {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 	for _, args := range []string{"--peers 0", "--peers 17", "--peers 2 --address unix:///tmp/x"} {
-		if code, _, errOut := try(t, append([]string{"demo"}, strings.Fields(args)...)...); code != exitUsage || !strings.Contains(errOut, "--peers") {
+		code, _, errOut := try(t, append([]string{"demo"}, strings.Fields(args)...)...)
+		if code != exitUsage || !strings.Contains(errOut, "--peers") {
 			t.Errorf("%s: exit code %d: %s", args, code, errOut)
 		}
 	}
@@ -165,9 +167,10 @@ func TestCommandsOnARealPeer(t *testing.T) {
 	list("workers")
 	id := tasks[0]["task_id"].(string)
 	for _, c := range []struct{ args, want string }{
-		{"status", "Usage:"}, {"status", "/2 CPU"}, {"summary tasks", "total_tasks: "}, {"summary tasks", "FINISHED: "}, {"summary objects", "total_objects"},
-		{"get task " + id, id}, {"get job " + r.Job, "raygo demo"}, {"get node " + p.ID()[:10], p.ID()},
-		{"explain " + id, id}, {"memory", "Object store:"}, {"timeline", `"traceEvents":[`}, {"logs " + r.Job, ""},
+		{"status", "Usage:"}, {"status", "/2 CPU"}, {"summary tasks", "total_tasks: "}, {"summary tasks", "FINISHED: "},
+		{"summary objects", "total_objects"}, {"get task " + id, id}, {"get job " + r.Job, "raygo demo"},
+		{"get node " + p.ID()[:10], p.ID()}, {"explain " + id, id}, {"memory", "Object store:"},
+		{"timeline", `"traceEvents":[`}, {"logs " + r.Job, ""},
 		{"metrics", "raygo_resource_free"}, {"metrics --access", "credentials_file"},
 		{"cancel " + id, "already done"}, {"status --format yaml", "resources_total:"},
 	} {
@@ -176,7 +179,10 @@ func TestCommandsOnARealPeer(t *testing.T) {
 			t.Errorf("raygo %s: exit code %d, %q is missing:\n%s%s", c.args, code, c.want, out, errOut)
 		}
 	}
-	for _, args := range []string{"get task " + strings.Repeat("0", 40), "get object " + strings.Repeat("0", 48), "get job " + strings.Repeat("0", 16), "explain ff"} {
+	for _, args := range []string{
+		"get task " + strings.Repeat("0", 40), "get object " + strings.Repeat("0", 48),
+		"get job " + strings.Repeat("0", 16), "explain ff",
+	} {
 		if code, out, errOut := try(t, strings.Fields(args)...); code != exitFailed {
 			t.Errorf("raygo %s: exit code %d, want 1:\n%s%s", args, code, out, errOut)
 		}

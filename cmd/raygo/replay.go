@@ -14,9 +14,9 @@ func newReplay(s *shared) *cobra.Command {
 		Use:   "replay TASK",
 		Short: "Run a task's last attempt again here: same program, same arguments",
 		Long: `Run a task's last attempt again here, in a fresh process of the same program with
-the same arguments, and print its result or its failure. The peer and its objects
-are left as they are. The process has the driver's arguments and this shell's
-environment, as GODEBUG; tasks that the call submits are refused.`,
+the same arguments, and print its result or failure. Nothing changes at the peer.
+The process gets the driver's command line and this shell's environment, so you can
+set GODEBUG, for example. The task cannot submit other tasks.`,
 		Example: "  raygo list tasks --filter state=FAILED\n  raygo replay 4f1b…",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,7 +36,8 @@ environment, as GODEBUG; tasks that the call submits are refused.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "raygo: attempt %d of %s (%s), program %s\n", spec.Attempt, spec.Class.Function, id, spec.CID)
+			fmt.Fprintf(cmd.ErrOrStderr(), "raygo: attempt %d of %s (%s), program %s\n",
+				spec.Attempt, spec.Class.Function, id, spec.CID)
 			if err := replay.Kept(&spec); err != nil {
 				return err
 			}

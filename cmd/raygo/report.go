@@ -20,13 +20,13 @@ func newReport(s *shared) *cobra.Command {
 	path := ""
 	cmd := &cobra.Command{
 		Use:   "report [JOB] -o FILE",
-		Short: "Write the page about a job to one file that opens anywhere",
-		Long: `Write what 'raygo dashboard' shows of a job, by default the newest, to one HTML
-file: for a colleague, or beside the log of a CI run. It opens in a browser without
-a peer or a network. The values of the job are not in it; errors' texts and output are.
+		Short: "Write a job's dashboard to one HTML file",
+		Long: `Write the dashboard of a job, by default the newest, to one HTML file. It opens in a
+browser without a peer or a network. It contains error messages and output, but
+no values.
 
-The file has a few megabytes at most of everything. What was left out is said here
-and in the page.`,
+Each section is limited to a few megabytes. The command and the page say what was
+left out.`,
 		Example: "  raygo report -o run.html\n  raygo report 3f2a -o - | gzip > run.html.gz",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

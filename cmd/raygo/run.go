@@ -21,17 +21,15 @@ func newRun(s *shared) *cobra.Command {
 	var platforms []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] PACKAGE|SCRIPT.py [ARGUMENT]...",
-		Short: "Build a program and run it as the driver, with a private peer if none serves",
+		Short: "Build a program and run it as the driver, with a private peer if none runs",
 		Long: `Build a Go program and run it as the driver of a job. Its standard input and
-output are yours, signals reach it, and its exit code is raygo's. When no peer
-serves, one is hosted for as long as the program runs; nothing stays behind.
+output are yours, signals reach it, and its exit code is raygo's. If no peer runs,
+raygo starts one for the program and removes it afterwards.
 
-With --dashboard the page of the cluster is there while the program runs and, if you
-sit at a terminal, until Ctrl-C: also a program that fails at once can be looked at.
-In a script raygo ends with the program.
+--dashboard serves the cluster's page while the program runs. On a terminal the page
+stays until Ctrl-C, so you can also inspect a program that fails at once.
 
-With --address MULTIADDR the job is of the cluster of that peer, which is reached
-through a bridge for as long as the program runs.
+--address MULTIADDR runs the job on the cluster of a remote peer.
 
 The program is built for this platform, and without cgo for every other that
 peers of the cluster have, or that --platform names for peers still to come.
@@ -55,7 +53,8 @@ raygo. The script may say "import ray".`,
 			}
 			if race {
 				if len(named) > 0 {
-					return usagef("--race and --platform: the race detector needs cgo, and builds for other platforms have none")
+					return usagef(
+						"--race and --platform: the race detector needs cgo, and builds for other platforms have none")
 				}
 				b.flags = append(b.flags, "-race")
 			}
@@ -67,8 +66,10 @@ raygo. The script may say "import ray".`,
 	}
 	cmd.Flags().SetInterspersed(false) // what follows PACKAGE is the program's
 	cmd.Flags().StringVar(&tags, "tags", "", "build `TAGS`, as for go build")
-	cmd.Flags().StringSliceVar(&platforms, "platform", nil, "build for peers of `OS/ARCH` too, as linux/arm64,darwin/arm64 (default those of the cluster's peers)")
-	cmd.Flags().BoolVar(&show, "dashboard", false, "serve the page of the cluster and print its address; on a terminal the page stays until Ctrl-C")
+	cmd.Flags().StringSliceVar(&platforms, "platform", nil,
+		"build for peers of `OS/ARCH` too, as linux/arm64,darwin/arm64 (default those of the cluster's peers)")
+	cmd.Flags().BoolVar(&show, "dashboard", false,
+		"serve the page of the cluster and print its address; on a terminal the page stays until Ctrl-C")
 	cmd.Flags().BoolVar(&race, "race", false, "build with the race detector")
 	return cmd
 }
@@ -164,7 +165,8 @@ func goBuild(ctx context.Context, args, env []string, errOut io.Writer) error {
 	case errors.As(err, &exit):
 		return fmt.Errorf("go build %s: the program does not build", args[len(args)-1])
 	case errors.Is(err, exec.ErrNotFound):
-		return errors.New("there is no go command on PATH to build the program with: install Go, or build the program elsewhere and start it directly")
+		return errors.New("there is no go command on PATH to build the program with: " +
+			"install Go, or build the program elsewhere and start it directly")
 	}
 	return fmt.Errorf("go build: %w", err)
 }

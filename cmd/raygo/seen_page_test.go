@@ -46,7 +46,8 @@ func (s *seen) counted() string {
 
 // onPage are the same figures, of the page.
 const onPage = `JSON.stringify([...document.querySelectorAll("main table:last-of-type tbody tr")].map((row) =>
-	[row.querySelector(".func").title, [...row.querySelectorAll(".num")].slice(0, 4).map((cell) => Number(cell.innerText.replaceAll(",", "")))])
+	[row.querySelector(".func").title,
+		[...row.querySelectorAll(".num")].slice(0, 4).map((cell) => Number(cell.innerText.replaceAll(",", "")))])
 	.sort(([a], [b]) => (a < b ? -1 : 1)))`
 
 // In a browser people see what the commands say, and see it move.
@@ -64,7 +65,8 @@ func TestThePageAgreesWithTheCommands(t *testing.T) {
 	}
 	wish := wishTask.Remote(s.ctx, 1)
 	p.Wait(`document.querySelector("main").innerText.includes("unicorn")`)
-	if text := browsertest.Value[string](p, `document.querySelector("main").innerText`); !strings.Contains(text, "index out of range [3]") {
+	text := browsertest.Value[string](p, `document.querySelector("main").innerText`)
+	if !strings.Contains(text, "index out of range [3]") {
 		t.Errorf("the overview does not say what failed: %s", text)
 	}
 
@@ -81,7 +83,8 @@ func TestThePageAgreesWithTheCommands(t *testing.T) {
 	browsertest.Value[string](p, `location.hash = "#/task/`+wish.ID()[:40]+`"`)
 	p.Wait(`document.querySelector("main").innerText.includes("It runs once a peer joins that can")`)
 	p.Wait(`document.querySelector(".title .danger")`)
-	browsertest.Value[bool](p, `document.querySelector(".title .danger").click(); document.querySelector("dialog[open] form .danger").click(); true`)
+	browsertest.Value[bool](p, `document.querySelector(".title .danger").click(); `+
+		`document.querySelector("dialog[open] form .danger").click(); true`)
 	p.Wait(`document.querySelector("dialog[open] [role=status]")?.innerText.includes("1 task will not start")`)
 	if _, err := raygo.Get(s.ctx, wish); err == nil {
 		t.Error("the task that was cancelled on the page has a value")

@@ -15,7 +15,9 @@ func TestTheStackOfAPanicIsShown(t *testing.T) {
 		t.Fatal("no error")
 	}
 	id := taskOf(ref)
-	for _, args := range [][]string{{"get", "task", id}, {"explain", id}, {"logs", id}, {"logs", s.session.JobID(), "--raw"}} {
+	for _, args := range [][]string{
+		{"get", "task", id}, {"explain", id}, {"logs", id}, {"logs", s.session.JobID(), "--raw"},
+	} {
 		out := s.command(args...)
 		if !strings.Contains(out, "raygo.panicAt(…)\n\t") || !strings.Contains(out, "seen_funcs_test.go:") {
 			t.Errorf("raygo %s has no stack:\n%s", args[0], out)

@@ -13,7 +13,8 @@ import (
 
 // jobIs is whether the page's view of jobs has one of a name in a state.
 func jobIs(name, state string) string {
-	return `[...document.querySelectorAll("main tbody tr")].some((row) => row.querySelector(".pick").innerText === "` + name +
+	return `[...document.querySelectorAll("main tbody tr")].some((row) => row.querySelector(".pick").innerText === "` +
+		name +
 		`" && row.querySelector(".state").innerText === "` + state + `")`
 }
 
@@ -25,7 +26,8 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 	t.Setenv("XDG_RUNTIME_DIR", c.Dir())
 	begin := func(p *peertest.Process, name string) (context.Context, *raygo.Session) {
 		t.Helper()
-		ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+p.Ready.Socket), raygo.JobName(name), raygo.LogToDriver(false))
+		ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+p.Ready.Socket), raygo.JobName(name),
+			raygo.LogToDriver(false))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +41,8 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 
 	ctx, before := begin(own, "before")
 	for _, id := range c.IDs() {
-		if _, err := raygo.Get(ctx, numberTask.Options(raygo.Strategy(raygo.NodeAffinity(id, false))).Remote(ctx, 1)); err != nil {
+		_, err := raygo.Get(ctx, numberTask.Options(raygo.Strategy(raygo.NodeAffinity(id, false))).Remote(ctx, 1))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -75,10 +78,13 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 	show("#/functions?job=" + before.JobID())
 	p.Wait(onPage + ` === '[["raygo.add1",[0,0,2,0]]]'`)
 
-	for _, view := range browsertest.Value[[]string](p, `[...document.querySelectorAll("nav a")].map((a) => a.hash.split("?")[0])`) {
+	for _, view := range browsertest.Value[[]string](p,
+		`[...document.querySelectorAll("nav a")].map((a) => a.hash.split("?")[0])`) {
 		show(view)
-		p.Wait(`document.querySelector("main.` + strings.TrimPrefix(view, "#/") + `")?.innerText.length > 60 && !document.querySelector("main").innerText.includes("Asks the peers")`)
-		if wrong := browsertest.Value[string](p, `document.querySelector("main .note.bad")?.innerText ?? ""`); wrong != "" {
+		p.Wait(`document.querySelector("main.` + strings.TrimPrefix(view, "#/") +
+			`")?.innerText.length > 60 && !document.querySelector("main").innerText.includes("Asks the peers")`)
+		wrong := browsertest.Value[string](p, `document.querySelector("main .note.bad")?.innerText ?? ""`)
+		if wrong != "" {
 			t.Errorf("%s shows %s", view, wrong)
 		}
 	}

@@ -137,7 +137,8 @@ func TestStatesOfTasksThatWait(t *testing.T) {
 	s.untilStates("raygo.hold", map[string]int{"RUNNING": 2, "PENDING_NODE_ASSIGNMENT": 8})
 	s.untilStates("raygo.add", map[string]int{"PENDING_ARGS_AVAIL": 1})
 	var rows ipc.Rows[ipc.TaskRow]
-	if err := json.Unmarshal([]byte(s.command("list", "tasks", "--limit", "4", "--format", "json")), &rows); err != nil {
+	err := json.Unmarshal([]byte(s.command("list", "tasks", "--limit", "4", "--format", "json")), &rows)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if len(rows.Rows) != 4 || rows.Total != 11 || !rows.Truncated {
@@ -178,7 +179,8 @@ func TestAttemptsAreRows(t *testing.T) {
 	for _, r := range rows.Rows {
 		byAttempt[r.Attempt] = r
 	}
-	if r := byAttempt[0]; r.State != "FAILED" || r.ErrorType != "TASK_ERROR" || !strings.Contains(r.ErrorMessage, "no luck at first") {
+	if r := byAttempt[0]; r.State != "FAILED" || r.ErrorType != "TASK_ERROR" ||
+		!strings.Contains(r.ErrorMessage, "no luck at first") {
 		t.Errorf("the first attempt is %+v", r)
 	}
 	if r := byAttempt[1]; r.State != "FINISHED" || r.WorkerPID == 0 {
@@ -194,7 +196,8 @@ func TestACrashIsAFailedAttempt(t *testing.T) {
 		t.Fatalf("the error is %v", err)
 	}
 	rows := s.tasks("task_id=" + taskOf(ref))
-	if len(rows) != 1 || rows[0].State != "FAILED" || rows[0].ErrorType != "WORKER_DIED" || !strings.Contains(rows[0].ErrorMessage, "3") {
+	if len(rows) != 1 || rows[0].State != "FAILED" || rows[0].ErrorType != "WORKER_DIED" ||
+		!strings.Contains(rows[0].ErrorMessage, "3") {
 		t.Errorf("the attempt is %+v", rows)
 	}
 }
@@ -269,7 +272,8 @@ func TestTheTimelineIsATrace(t *testing.T) {
 	if all := s.command("timeline"); !strings.Contains(all, "raygo.say") {
 		t.Errorf("the other job is missing in %s", all)
 	}
-	if out := s.command("top", s.session.JobID()[:12]); !strings.Contains(out, "raygo.withSpan") || strings.Contains(out, "raygo.say") {
+	if out := s.command("top", s.session.JobID()[:12]); !strings.Contains(out, "raygo.withSpan") ||
+		strings.Contains(out, "raygo.say") {
 		t.Errorf("top of one job: %s", out)
 	}
 	file := filepath.Join(t.TempDir(), "trace.json")
@@ -365,9 +369,11 @@ func TestStatusShowsWhatWaitsAndWhatNeverFits(t *testing.T) {
 		for _, d := range st.Demands {
 			have[d.FuncName] = d
 		}
-		return have["raygo.hold"].Count == 3 && have["raygo.hold"].Infeasible == "" && strings.Contains(have["raygo.wish"].Infeasible, "unicorn")
+		return have["raygo.hold"].Count == 3 && have["raygo.hold"].Infeasible == "" &&
+			strings.Contains(have["raygo.wish"].Infeasible, "unicorn")
 	})
-	if out := s.command("status"); !strings.Contains(out, "3 × raygo.hold {CPU=1}") || !strings.Contains(out, "fits no peer") {
+	if out := s.command("status"); !strings.Contains(out, "3 × raygo.hold {CPU=1}") ||
+		!strings.Contains(out, "fits no peer") {
 		t.Errorf("status shows\n%s", out)
 	}
 	if out := s.command("explain", taskOf(wish)); !strings.Contains(out, "unicorn") {
@@ -418,7 +424,8 @@ func TestReplayRunsTheSameCallAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good, bad := addTask.RemoteArgs(s.ctx, a, raygo.Val(22)), onceTask.Options(raygo.RetryExceptions(false)).Remote(s.ctx, "no luck")
+	good, bad := addTask.RemoteArgs(s.ctx, a,
+		raygo.Val(22)), onceTask.Options(raygo.RetryExceptions(false)).Remote(s.ctx, "no luck")
 	if _, err := raygo.Get(s.ctx, good); err != nil {
 		t.Fatal(err)
 	}

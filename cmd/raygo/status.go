@@ -18,7 +18,7 @@ import (
 func newStatus(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show what there is, what is in use, and what waits for a place",
+		Short: "Show peers, resources in use, and tasks that wait",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.dial(cmd)
@@ -49,7 +49,8 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		}
 	}
 	fmt.Fprintf(w, "======== Cluster status: %s ========\n", show.Time(st.Time))
-	fmt.Fprintf(w, "Peers: %d alive (%s), %s\n\n", alive, show.Answered(st.Nodes.Peers), show.Many(st.Jobs, "running jobs"))
+	fmt.Fprintf(w, "Peers: %d alive (%s), %s\n\n",
+		alive, show.Answered(st.Nodes.Peers), show.Many(st.Jobs, "running jobs"))
 	show.Rows(w, st.Nodes.Rows, []show.Column[ipc.NodeRow]{
 		{Head: "peer_id", Cell: func(r ipc.NodeRow) string { return r.PeerID }},
 		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.State }},
@@ -161,7 +162,8 @@ func printUsage(w io.Writer, nodes []ipc.NodeRow) {
 		if s := &nodes[i].Store; nodes[i].Alive && s.Waiting > 0 {
 			fmt.Fprintf(w, " %s wait for room in the store of peer %s", show.Count(s.Waiting), nodes[i].PeerID)
 			if s.MostJob != "" {
-				fmt.Fprintf(w, ": job %s has %s there that is in use or has nowhere else to go", s.MostJob, show.Bytes(s.MostBytes))
+				fmt.Fprintf(w, ": job %s has %s there that is in use or has nowhere else to go",
+					s.MostJob, show.Bytes(s.MostBytes))
 			}
 			fmt.Fprintln(w)
 		}

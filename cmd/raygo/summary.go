@@ -42,7 +42,8 @@ func summaryOf(s *shared, what string, print func(io.Writer, *ipc.Summary)) *cob
 			if err != nil {
 				return err
 			}
-			sum, err := ask.One[ipc.Summary](cmd.Context(), c, ipc.Query{Op: ipc.QuerySummary, ID: what, Filters: filters})
+			sum, err := ask.One[ipc.Summary](cmd.Context(), c,
+				ipc.Query{Op: ipc.QuerySummary, ID: what, Filters: filters})
 			if err != nil {
 				return err
 			}
@@ -85,7 +86,8 @@ func printObjectSummary(w io.Writer, sum *ipc.Summary) {
 }
 
 func summaryHeader(w io.Writer, what string, at time.Time) {
-	fmt.Fprintf(w, "\n======== %s Summary: %s ========\nStats:\n%s\n", what, at.Local().Format("2006-01-02 15:04:05.000000"), summaryRule)
+	fmt.Fprintf(w, "\n======== %s Summary: %s ========\nStats:\n%s\n",
+		what, at.Local().Format("2006-01-02 15:04:05.000000"), summaryRule)
 }
 
 // stateCounts is one state a line, in the order of their names.

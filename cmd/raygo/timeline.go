@@ -49,7 +49,8 @@ Open it in chrome://tracing or https://ui.perfetto.dev.`,
 			if err := writeTraceFile(path, &all); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "wrote %d events to %s; open it in chrome://tracing or https://ui.perfetto.dev\n", len(all.Events), path)
+			fmt.Fprintf(cmd.ErrOrStderr(), "wrote %d events to %s; "+
+				"open it in chrome://tracing or https://ui.perfetto.dev\n", len(all.Events), path)
 			return nil
 		},
 	}

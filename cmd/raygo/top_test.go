@@ -106,7 +106,8 @@ func newTerminal(t *testing.T) *terminal {
 
 func (term *terminal) resize(t *testing.T, width, height uint16) {
 	t.Helper()
-	if err := unix.IoctlSetWinsize(int(term.control.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: height, Col: width}); err != nil {
+	err := unix.IoctlSetWinsize(int(term.control.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: height, Col: width})
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -119,7 +120,8 @@ func (term *terminal) written() string {
 
 func (term *terminal) shows(t *testing.T, what string, from int) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !strings.Contains(term.written()[from:], what); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(20 * time.Second); !strings.Contains(term.written()[from:],
+		what); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("no %q within 20 s in %q", what, term.written()[from:])
 		}

@@ -21,11 +21,12 @@ func newTop(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top [JOB]",
 		Short: "Show what peers and functions do, live",
-		Long: `Show what peers and functions do, live, until q or Ctrl-C. With a job the tasks are its own. Where standard output is
-no terminal, or with --format json or yaml, one frame is printed and that is all;
---frames says how many in place of that.`,
-		Example: "  raygo top\n  raygo top --interval 500ms\n  raygo top --frames 60 --interval 1s --format json > minute.json",
-		Args:    cobra.MaximumNArgs(1),
+		Long: `Show what peers and functions do, live, until q or Ctrl-C. With a JOB, count only
+its tasks. Without a terminal, or with --format json or yaml, print one frame;
+--frames sets another number.`,
+		Example: "  raygo top\n  raygo top --interval 500ms\n  raygo top --frames 60 --interval 1s --format json > " +
+			"minute.json",
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.Interval < top.LeastInterval:

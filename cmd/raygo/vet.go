@@ -18,10 +18,9 @@ func newVet() *cobra.Command {
 	return &cobra.Command{
 		Use:   "vet [PACKAGE]...",
 		Short: "Look for habits that cost a program its parallelism",
-		Long: `vet reads the source of programs that use raygo, as 'go vet' does, and reports
-what compiles, gives right results and still is not what one wants: Get of a call
-in the loop that makes the calls, Get of refs one by one in the order of their
-submission, goroutines that outlive their task.`,
+		Long: `Check the source of programs that use raygo, as 'go vet' does. It reports code that
+works but wastes the cluster: Get inside the loop that submits, Get of refs one by
+one in submission order, and goroutines that outlive their task.`,
 		Example: "  raygo vet ./...",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
