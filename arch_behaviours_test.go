@@ -85,7 +85,9 @@ func (c *coverage) read(fset *token.FileSet, s source) {
 		}
 	}
 	for _, group := range s.file.Comments {
-		i := slices.IndexFunc(funcs, func(f *ast.FuncDecl) bool { return fset.Position(group.Pos()).Line <= fset.Position(f.End()).Line })
+		i := slices.IndexFunc(funcs, func(f *ast.FuncDecl) bool {
+			return fset.Position(group.Pos()).Line <= fset.Position(f.End()).Line
+		})
 		if i >= 0 {
 			c.note(group.Text(), s.pkg.short()+"."+funcs[i].Name.Name)
 		}
@@ -116,7 +118,8 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 		}
 		rows[number] = cell
 		if strings.TrimSpace(cell) == "" {
-			t.Errorf("%s: behaviour %s names no test: write one, with '// behaviour %s' above it, and run 'go test . -update'", table, number, number)
+			t.Errorf("%s: behaviour %s names no test: write one, with '// behaviour %s' above it, and run 'go test . "+
+				"-update'", table, number, number)
 		}
 		for _, name := range testIn.FindAllStringSubmatch(cell, -1) {
 			if !c.tests[name[1]] {
@@ -128,9 +131,11 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 		cell, ok := rows[number]
 		switch {
 		case !ok:
-			t.Errorf("%s covers behaviour %s, which has no row in %s: add one that says what it is", c.of[number][0], number, table)
+			t.Errorf("%s covers behaviour %s, which has no row in %s: add one that says what it is",
+				c.of[number][0], number, table)
 		case !strings.Contains(cell, "`"):
-			t.Errorf("%s covers behaviour %s, of which %s says %q: run 'go test . -update'", c.of[number][0], number, table, cell)
+			t.Errorf("%s covers behaviour %s, of which %s says %q: run 'go test . -update'",
+				c.of[number][0], number, table, cell)
 		}
 	}
 }

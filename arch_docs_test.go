@@ -10,7 +10,10 @@ import (
 )
 
 // documents are what people read first.
-var documents = []string{"README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs/manual.md", "docs/behaviours.md"}
+var documents = []string{
+	"README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs/manual.md", "docs/behaviours.md",
+	"docs/debugging.md",
+}
 
 var link = regexp.MustCompile(`\]\(([^)#: ]+)\)`)
 
@@ -51,7 +54,8 @@ func TestDocumentsNameWhatTheSDKHas(t *testing.T) {
 		}
 		for _, m := range quoted.FindAllStringSubmatch(string(text), -1) {
 			if !slices.Contains(have[m[1]], m[2]) {
-				t.Errorf("%s speaks of %s, which the SDK does not have: correct the one or the other", doc, m[1]+"."+m[2])
+				t.Errorf("%s speaks of %s, which the SDK does not have: correct the one or the other",
+					doc, m[1]+"."+m[2])
 			}
 		}
 	}

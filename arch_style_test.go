@@ -23,7 +23,8 @@ const (
 
 // unfinished are words of work that is not done. They are put together here so
 // that this file does not have them.
-var unfinished = regexp.MustCompile(`\b(` + "TO" + `DO|FIX` + `ME|X` + `XX|HA` + `CK)\b|(?i:\bfor ` + `now\b|not (yet )?imple` + `mented|\bunimple` + `mented)`)
+var unfinished = regexp.MustCompile(`\b(` + "TO" + `DO|FIX` + `ME|X` + `XX|HA` + `CK)\b|(?i:\bfor ` +
+	`now\b|not (yet )?imple` + `mented|\bunimple` + `mented)`)
 
 // generated is the line that says a file is written by a program.
 var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
@@ -57,7 +58,8 @@ func sources(t *testing.T) (*token.FileSet, []source) {
 			if s.text, err = os.ReadFile(s.path); err != nil {
 				t.Fatal(err)
 			}
-			if s.file, err = parser.ParseFile(fset, s.path, s.text, parser.ParseComments|parser.SkipObjectResolution); err != nil {
+			s.file, err = parser.ParseFile(fset, s.path, s.text, parser.ParseComments|parser.SkipObjectResolution)
+			if err != nil {
 				t.Fatal(err)
 			}
 			all = append(all, s)
@@ -77,7 +79,8 @@ func TestFilesAndFunctionsAreSmall(t *testing.T) {
 		}
 		n := lines(s.text)
 		if n > maxFile {
-			t.Errorf("%s has %d lines, at most %d are allowed: move one of its ideas to a file of its own", s.path, n, maxFile)
+			t.Errorf("%s has %d lines, at most %d are allowed: move one of its ideas to a file of its own",
+				s.path, n, maxFile)
 		}
 		if s.pkg.short() == "." && !s.test {
 			root += n
@@ -88,12 +91,14 @@ func TestFilesAndFunctionsAreSmall(t *testing.T) {
 				continue
 			}
 			if n := fset.Position(f.End()).Line - fset.Position(f.Pos()).Line + 1; n > maxFunction {
-				t.Errorf("%s: %s has %d lines, at most %d are allowed: give its parts names", fset.Position(f.Pos()), f.Name.Name, n, maxFunction)
+				t.Errorf("%s: %s has %d lines, at most %d are allowed: give its parts names",
+					fset.Position(f.Pos()), f.Name.Name, n, maxFunction)
 			}
 		}
 	}
 	if root >= maxRoot {
-		t.Errorf("the root package has %d lines, fewer than %d are allowed: it holds words that several packages share; move the rest to the package that uses it", root, maxRoot)
+		t.Errorf("the root package has %d lines, fewer than %d are allowed: "+
+			"it holds words that several packages share; move the rest to the package that uses it", root, maxRoot)
 	}
 }
 
@@ -118,13 +123,17 @@ func TestEveryPackageSaysWhatItOwns(t *testing.T) {
 			name = filepath.Base(p.ImportPath)
 		}
 		if !strings.HasPrefix(first, "Package "+name) && !strings.HasPrefix(first, "Command "+name) {
-			t.Errorf("package %s has no package comment: begin it with 'Package %s owns …' (or 'Command %s …') and say in that sentence what the package owns", p.short(), name, name)
+			t.Errorf("package %s has no package comment: begin it with 'Package %s owns …' (or 'Command %s …') and "+
+				"say in that sentence what the package owns", p.short(), name, name)
 		}
 	}
 }
 
 // obvious are methods whose meaning an interface of the standard library gives.
-var obvious = []string{"Error", "String", "Unwrap", "Is", "Len", "Less", "Swap", "Push", "Pop", "Write", "Read", "Close", "MarshalCBOR", "UnmarshalCBOR", "MarshalText", "UnmarshalText", "Set", "Type"}
+var obvious = []string{
+	"Error", "String", "Unwrap", "Is", "Len", "Less", "Swap", "Push", "Pop", "Write", "Read", "Close", "MarshalCBOR",
+	"UnmarshalCBOR", "MarshalText", "UnmarshalText", "Set", "Type",
+}
 
 func TestExportedNamesAreDocumented(t *testing.T) {
 	fset, all := sources(t)
@@ -133,7 +142,8 @@ func TestExportedNamesAreDocumented(t *testing.T) {
 			continue
 		}
 		missing := func(n *ast.Ident) {
-			t.Errorf("%s: exported %s has no doc comment: say what it is, beginning with its name", fset.Position(n.Pos()), n.Name)
+			t.Errorf("%s: exported %s has no doc comment: say what it is, beginning with its name",
+				fset.Position(n.Pos()), n.Name)
 		}
 		for _, d := range s.file.Decls {
 			switch d := d.(type) {

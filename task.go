@@ -54,10 +54,11 @@ const (
 
 // Strategy is a placement strategy with its parameters.
 type Strategy struct {
-	Kind     StrategyKind `cbor:"1,keyasint,omitempty"`
-	Peer     string       `cbor:"2,keyasint,omitempty"` // StrategyAffinity: a libp2p peer ID
-	Soft     bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
-	Selector string       `cbor:"4,keyasint,omitempty"` // StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
+	Kind StrategyKind `cbor:"1,keyasint,omitempty"`
+	Peer string       `cbor:"2,keyasint,omitempty"` // StrategyAffinity: a libp2p peer ID
+	Soft bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
+	// StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
+	Selector string `cbor:"4,keyasint,omitempty"`
 }
 
 // Selectors are the label selectors of a strategy: the first one, and all in their
@@ -100,9 +101,11 @@ type Options struct {
 	PendingTimeout time.Duration `cbor:"12,keyasint,omitempty"` // waiting for a place; 0: none
 	Priority       int           `cbor:"13,keyasint,omitempty"`
 
-	NumReturns        int    `cbor:"14,keyasint"`           // 1, or parts of a composite (see Parts); 0: no result is kept
-	Generator         bool   `cbor:"15,keyasint,omitempty"` // results are yielded
-	FixedYields       bool   `cbor:"16,keyasint,omitempty"` // generator: exactly NumReturns items, ready together at the end
+	// 1, or parts of a composite (see Parts); 0: no result is kept
+	NumReturns int  `cbor:"14,keyasint"`
+	Generator  bool `cbor:"15,keyasint,omitempty"` // results are yielded
+	// generator: exactly NumReturns items, ready together at the end
+	FixedYields       bool   `cbor:"16,keyasint,omitempty"`
 	BackpressureItems int    `cbor:"17,keyasint,omitempty"` // generator: unconsumed items before the producer waits
 	BackpressureBytes int64  `cbor:"18,keyasint,omitempty"`
 	NoEvents          bool   `cbor:"19,keyasint,omitempty"` // leave no task events

@@ -13,11 +13,12 @@ import (
 
 // What goes wrong here in a way that callers tell apart.
 var (
-	ErrFull     = errors.New("dht: table is full")                      // a bound of Config is reached
-	ErrClosed   = errors.New("dht: closed")                             // after Close
-	ErrNotFound = errors.New("dht: no such record")                     // nobody asked has one
-	ErrStale    = errors.New("dht: a newer record of ownership exists") // a higher epoch, or the same with a smaller peer ID
-	ErrInvalid  = errors.New("dht: invalid record of ownership")        // wrong signature, job, size or form
+	ErrFull     = errors.New("dht: table is full")  // a bound of Config is reached
+	ErrClosed   = errors.New("dht: closed")         // after Close
+	ErrNotFound = errors.New("dht: no such record") // nobody asked has one
+	// a higher epoch, or the same with a smaller peer ID
+	ErrStale   = errors.New("dht: a newer record of ownership exists")
+	ErrInvalid = errors.New("dht: invalid record of ownership") // wrong signature, job, size or form
 )
 
 // Config says how a peer takes part. The zero value of a field is its default.
@@ -43,7 +44,8 @@ type Config struct {
 	// is told.
 	Superseded func(OwnerRecord)
 
-	Reprovide     time.Duration // how often a holding is announced again (10 min); a record expires after three times that
+	// how often a holding is announced again (10 min); a record expires after three times that
+	Reprovide     time.Duration
 	OwnerAge      time.Duration // how long peers keep a record of ownership that is not put again (1 h)
 	LookupTimeout time.Duration // the longest a Providers or Owner takes (1 s)
 
@@ -94,7 +96,10 @@ func (c *Config) check() error {
 	or(&c.MaxRecords, 256<<10)
 	or(&c.Workers, 4)
 	or(&c.Logger, slog.New(slog.DiscardHandler))
-	for name, n := range map[string]int{"MaxProvided": c.MaxProvided, "MaxQueue": c.MaxQueue, "MaxOwners": c.MaxOwners, "MaxRecords": c.MaxRecords, "Workers": c.Workers} {
+	for name, n := range map[string]int{
+		"MaxProvided": c.MaxProvided, "MaxQueue": c.MaxQueue, "MaxOwners": c.MaxOwners, "MaxRecords": c.MaxRecords,
+		"Workers": c.Workers,
+	} {
 		if n < 0 {
 			return fmt.Errorf("dht: %s is %d", name, n)
 		}

@@ -155,7 +155,10 @@ type Stats struct {
 // Stats counts what is in the tables.
 func (d *DHT) Stats() Stats {
 	held, queued := d.announce.len()
-	return Stats{Peers: d.kad.RoutingTable().Size(), Provided: held, Queued: queued, Records: d.providers.len(), Owners: d.owners.len()}
+	return Stats{
+		Peers: d.kad.RoutingTable().Size(), Provided: held, Queued: queued, Records: d.providers.len(),
+		Owners: d.owners.len(),
+	}
 }
 
 // Close leaves the hash table: it stops answering, ends Run and all that is

@@ -221,7 +221,9 @@ func TestAPeerTakesBackItsOwnRecordsAlone(t *testing.T) {
 	said(t, c.peers[1])
 	eventually(t, "the record is there", func() bool { return c.peers[0].Stats().Records == 1 })
 	w := []withdrawal{{key: key(1).Hash()}}
-	if err := c.peers[0].cfg.Host.Connect(t.Context(), peer.AddrInfo{ID: c.peers[2].self, Addrs: c.peers[2].cfg.Host.Addrs()}); err != nil {
+	err := c.peers[0].cfg.Host.Connect(t.Context(),
+		peer.AddrInfo{ID: c.peers[2].self, Addrs: c.peers[2].cfg.Host.Addrs()})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.peers[2].sendWithdrawals(t.Context(), c.peers[0].self, w, []int{0}); err != nil {
@@ -335,7 +337,9 @@ func TestAPeerThatCameBackIsInTheTableAgain(t *testing.T) {
 		return c.peers[0].kad.RoutingTable().Find(back) == ""
 	})
 	// It connects before the detector believes in it, and is put in once it does.
-	if err := c.peers[2].cfg.Host.Connect(t.Context(), peer.AddrInfo{ID: c.peers[0].self, Addrs: c.peers[0].cfg.Host.Addrs()}); err != nil {
+	err := c.peers[2].cfg.Host.Connect(t.Context(),
+		peer.AddrInfo{ID: c.peers[0].self, Addrs: c.peers[0].cfg.Host.Addrs()})
+	if err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "they are connected", func() bool {

@@ -96,7 +96,8 @@ func (d *DHT) dial(ctx context.Context) {
 	var wg sync.WaitGroup
 	n := 0
 	for _, m := range all {
-		if m.ID == d.self || len(m.Addrs) == 0 || n == joinAtOnce || !d.cfg.Alive(m.ID) || d.kad.RoutingTable().Find(m.ID) != "" {
+		if m.ID == d.self || len(m.Addrs) == 0 || n == joinAtOnce || !d.cfg.Alive(m.ID) ||
+			d.kad.RoutingTable().Find(m.ID) != "" {
 			continue
 		}
 		n++

@@ -39,7 +39,8 @@ func newMetrics() *metrics {
 	m.refused = counts("refused_total", "Records not kept because a table was full, by kind.", "kind")
 	m.withdrawn = count("withdrawn_total", "Holdings withdrawn.")
 	m.unsaid = count("withdrawals_unsaid_total", "Withdrawals that no peer could be told; their records expire.")
-	m.lookups = counts("lookups_total", "Lookups by kind (providers, owner) and outcome (found, none, late).", "kind", "outcome")
+	m.lookups = counts("lookups_total", "Lookups by kind (providers, owner) and outcome (found, none, late).",
+		"kind", "outcome")
 	m.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "raygo_dht_lookup_duration_seconds", Help: "How long lookups took, by kind.",
 		Buckets: []float64{.0001, .0003, .001, .003, .01, .03, .1, .3, 1, 3},
@@ -54,7 +55,8 @@ func newMetrics() *metrics {
 // begin has every series be there from the start, with 0: a rate has no first step then.
 func (m *metrics) begin() {
 	for vec, values := range map[*prometheus.CounterVec][]string{
-		m.placed: {"placed", "nobody"}, m.full: {"provided", "queue", "owners"}, m.refused: {"provider", "owner"}, m.owners: {"placed", "later", "stale"},
+		m.placed: {"placed", "nobody"}, m.full: {"provided", "queue", "owners"}, m.refused: {"provider", "owner"},
+		m.owners: {"placed", "later", "stale"},
 	} {
 		for _, v := range values {
 			vec.WithLabelValues(v)
@@ -71,7 +73,9 @@ func (m *metrics) begin() {
 // register adds gauges that are read off d and makes all of it visible.
 func (m *metrics) register(reg prometheus.Registerer, d *DHT) error {
 	gauge := func(name, help string, f func(Stats) int) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "raygo_dht_" + name, Help: help}, func() float64 { return float64(f(d.Stats())) })
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "raygo_dht_" + name, Help: help}, func() float64 {
+			return float64(f(d.Stats()))
+		})
 	}
 	m.collectors = append(m.collectors,
 		gauge("peers", "Peers in the routing table.", func(s Stats) int { return s.Peers }),

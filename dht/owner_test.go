@@ -107,14 +107,16 @@ func TestForgedRecordsAreRefused(t *testing.T) {
 		key   string
 		value []byte
 	}{
-		"another job's key":   {ownerKey(job(6)), data},
-		"no such kind":        {"/raygo/else/00", data},
-		"a higher epoch":      {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Epoch++ })},
-		"another owner":       {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Peer = thief })},
-		"added guardians":     {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Guardians = []peer.ID{thief} })},
-		"a later word":        {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Seq++ })},
-		"no signature":        {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Sig = nil })},
-		"a changed signature": {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Sig = bytes.Clone(r.Sig); r.Sig[0] ^= 1 })},
+		"another job's key": {ownerKey(job(6)), data},
+		"no such kind":      {"/raygo/else/00", data},
+		"a higher epoch":    {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Epoch++ })},
+		"another owner":     {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Peer = thief })},
+		"added guardians":   {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Guardians = []peer.ID{thief} })},
+		"a later word":      {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Seq++ })},
+		"no signature":      {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Sig = nil })},
+		"a changed signature": {
+			ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Sig = bytes.Clone(r.Sig); r.Sig[0] ^= 1 }),
+		},
 		"an epoch to end all": {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Epoch = maxEpoch })},
 		"too large":           {ownerKey(job(5)), append(bytes.Clone(data), make([]byte, maxOwnerBytes)...)},
 		"trailing bytes":      {ownerKey(job(5)), append(bytes.Clone(data), 0)},
@@ -181,7 +183,9 @@ func TestOwnershipMovesByEpoch(t *testing.T) {
 		t.Fatalf("owner is %+v, %v", r, err)
 	}
 	// New guardians in the same epoch replace the old ones.
-	if err := first.PutOwner(ctx, OwnerRecord{Job: job(5), Epoch: 1, Guardians: []peer.ID{second.self, reader.self}}); err != nil {
+	if err := first.PutOwner(ctx, OwnerRecord{
+		Job: job(5), Epoch: 1, Guardians: []peer.ID{second.self, reader.self},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if r, err = reader.Owner(ctx, job(5)); err != nil || len(r.Guardians) != 2 {

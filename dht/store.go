@@ -40,7 +40,10 @@ type stored struct {
 }
 
 func newRecordStore(limit int, whose func(base string, value []byte) string, refused prometheus.Counter) *recordStore {
-	return &recordStore{max: limit, quota: (limit + 7) / 8, whose: whose, refused: refused, keys: map[string]map[string]stored{}, byPeer: map[string]int{}}
+	return &recordStore{
+		max: limit, quota: (limit + 7) / 8, whose: whose, refused: refused, keys: map[string]map[string]stored{},
+		byPeer: map[string]int{},
+	}
 }
 
 // provider is whose a provider record is: its key ends in it.
@@ -159,7 +162,8 @@ func (s *recordStore) Query(_ context.Context, q query.Query) (query.Results, er
 		}
 	}
 	s.mu.Unlock()
-	return query.NaiveQueryApply(query.Query{Filters: q.Filters, Orders: q.Orders, Offset: q.Offset, Limit: q.Limit}, query.ResultsWithEntries(q, found)), nil
+	return query.NaiveQueryApply(query.Query{Filters: q.Filters, Orders: q.Orders, Offset: q.Offset, Limit: q.Limit},
+		query.ResultsWithEntries(q, found)), nil
 }
 
 func appendEntries(list []query.Entry, dir string, m map[string]stored) []query.Entry {
@@ -188,7 +192,9 @@ func (s *recordStore) len() int {
 // forget drops what p said it provides under a key.
 func (s *recordStore) forget(key []byte, p peer.ID) {
 	enc := base32.StdEncoding.WithPadding(base32.NoPadding)
-	_ = s.Delete(context.Background(), ds.RawKey("/providers/"+enc.EncodeToString(key)+"/"+enc.EncodeToString([]byte(p)))) // never fails
+	// never fails
+	_ = s.Delete(context.Background(),
+		ds.RawKey("/providers/"+enc.EncodeToString(key)+"/"+enc.EncodeToString([]byte(p))))
 }
 
 // noCache keeps kad-dht from caching what recordStore finds at once, and what a

@@ -59,7 +59,9 @@ func TestRecordStoreIsBounded(t *testing.T) {
 		}
 		return len(all)
 	}
-	for prefix, want := range map[string]int{"/providers/A": 1, "/providers/C": 2, "/providers/": 5, "": 5, "/providers/X": 0, "/raygo": 0} {
+	for prefix, want := range map[string]int{
+		"/providers/A": 1, "/providers/C": 2, "/providers/": 5, "": 5, "/providers/X": 0, "/raygo": 0,
+	} {
 		if n := count(prefix); n != want {
 			t.Errorf("%d entries below %q, want %d", n, prefix, want)
 		}
@@ -135,10 +137,12 @@ func FuzzReadWithdrawals(f *testing.F) {
 
 func TestTooManyWithdrawals(t *testing.T) {
 	n := 0
-	if err := readWithdrawals(bytes.NewReader(bytes.Repeat([]byte{1, 7}, maxWithdrawn)), func([]byte) { n++ }); err != nil || n != maxWithdrawn {
+	err := readWithdrawals(bytes.NewReader(bytes.Repeat([]byte{1, 7}, maxWithdrawn)), func([]byte) { n++ })
+	if err != nil || n != maxWithdrawn {
 		t.Errorf("%d read, %v", n, err)
 	}
-	if err := readWithdrawals(bytes.NewReader(bytes.Repeat([]byte{1, 7}, maxWithdrawn+1)), func([]byte) {}); err == nil {
+	err = readWithdrawals(bytes.NewReader(bytes.Repeat([]byte{1, 7}, maxWithdrawn+1)), func([]byte) {})
+	if err == nil {
 		t.Error("one more is taken")
 	}
 	if err := readWithdrawals(bytes.NewReader([]byte{5, 1}), func([]byte) { t.Error("a cut key") }); err == nil {

@@ -150,7 +150,8 @@ func (a *Advert) check() error {
 	case a.Incarnation == 0:
 		return fmt.Errorf("%w: it has no incarnation", ErrAdvert)
 	case len(a.Addrs) > maxAddrs || len(a.Labels) > maxLabels || len(a.Totals) > maxLabels:
-		return fmt.Errorf("%w: %d addresses, %d labels, %d resources", ErrAdvert, len(a.Addrs), len(a.Labels), len(a.Totals))
+		return fmt.Errorf("%w: %d addresses, %d labels, %d resources",
+			ErrAdvert, len(a.Addrs), len(a.Labels), len(a.Totals))
 	}
 	for _, q := range a.Totals {
 		if q < 0 {

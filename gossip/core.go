@@ -132,7 +132,8 @@ type Core struct {
 func New(cfg Config) *Core {
 	return &Core{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x726f_756e_64)), view: NewView(cfg.Self, cfg.Verify),
-		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{}, own: Load{Peer: cfg.Self, Incarnation: cfg.Incarnation},
+		det: NewDetector(cfg.Times, cfg.Seed), links: map[string]bool{},
+		own: Load{Peer: cfg.Self, Incarnation: cfg.Incarnation},
 	}
 }
 
@@ -179,7 +180,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 			delete(c.links, v.peer)
 			c.view.Bury(v.peer, v.incarnation)
 		}
-		c.emit(&Judged{Peer: v.peer, Incarnation: v.incarnation, Health: v.health, Reason: v.reason, Broken: v.broken, Refused: v.refused})
+		c.emit(&Judged{
+			Peer: v.peer, Incarnation: v.incarnation, Health: v.health, Reason: v.reason, Broken: v.broken,
+			Refused: v.refused,
+		})
 	}
 	c.det.said = c.det.said[:0]
 	return c.out

@@ -86,7 +86,9 @@ type Detector struct {
 
 // NewDetector makes one.
 func NewDetector(times Times, seed uint64) *Detector {
-	return &Detector{times: times.withDefaults(), rng: rand.New(rand.NewPCG(seed, 0x676f_7373_6970)), peers: map[string]*watched{}}
+	return &Detector{
+		times: times.withDefaults(), rng: rand.New(rand.NewPCG(seed, 0x676f_7373_6970)), peers: map[string]*watched{},
+	}
 }
 
 // Up says that there is a link to an incarnation of a peer.
@@ -99,7 +101,9 @@ func (d *Detector) Up(now time.Time, peer string, incarnation uint64) {
 		d.order = slices.Insert(d.order, i, peer)
 	}
 	if w.health != Alive {
-		d.said = append(d.said, verdict{peer: peer, incarnation: incarnation, health: Alive, reason: "there is a link again"})
+		d.said = append(d.said, verdict{
+			peer: peer, incarnation: incarnation, health: Alive, reason: "there is a link again",
+		})
 	}
 	*w = watched{peer: peer, incarnation: incarnation, heard: now}
 }
@@ -144,7 +148,8 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 // incarnation.
 func (d *Detector) Knows(now time.Time, peer string) (incarnation uint64, ok bool) {
 	w := d.peers[peer]
-	if w == nil || w.broken || now.Sub(w.heard) > d.times.Suspect/2 { // it may have fallen silent a little later than for the asker
+	if w == nil || w.broken || now.Sub(w.heard) > d.times.Suspect/2 {
+		// it may have fallen silent a little later than for the asker
 		return 0, false
 	}
 	return w.incarnation, true
@@ -184,11 +189,14 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 			continue
 		}
 		switch silent := now.Sub(w.asked); {
-		case silent >= d.times.Dead, w.broken && silent >= d.times.Broken, w.broken && w.refused && silent >= d.times.Broken/3:
+		case silent >= d.times.Dead, w.broken && silent >= d.times.Broken, w.broken && w.refused &&
+			silent >= d.times.Broken/3:
 			d.declare(w, silent)
 		case w.health == Alive && (w.broken || silent >= d.times.Suspect):
 			w.health = Suspected
-			d.said = append(d.said, verdict{peer: p, incarnation: w.incarnation, health: Suspected, reason: "no answer for " + silent.String()})
+			d.said = append(d.said, verdict{
+				peer: p, incarnation: w.incarnation, health: Suspected, reason: "no answer for " + silent.String(),
+			})
 			askAbout = append(askAbout, p)
 		case w.health == Suspected:
 			askAbout = append(askAbout, p)
@@ -205,7 +213,10 @@ func (d *Detector) declare(w *watched, silent time.Duration) {
 	case w.broken:
 		reason = "its link broke and did not come back within " + silent.Round(time.Millisecond).String()
 	}
-	d.said = append(d.said, verdict{peer: w.peer, incarnation: w.incarnation, health: Gone, reason: reason, broken: w.broken, refused: w.broken && w.refused})
+	d.said = append(d.said, verdict{
+		peer: w.peer, incarnation: w.incarnation, health: Gone, reason: reason, broken: w.broken,
+		refused: w.broken && w.refused,
+	})
 	delete(d.peers, w.peer)
 	i, _ := slices.BinarySearch(d.order, w.peer)
 	d.order = slices.Delete(d.order, i, i+1)

@@ -236,7 +236,11 @@ func TestDetectorUnderRandomEvents(t *testing.T) {
 					heard[p] = a.now
 				}
 			case 3:
-				ev = &Frame{From: p, Bytes: (&message{Kind: kindVouch, About: fmt.Sprint("p", rapid.IntRange(0, 3).Draw(t, "about")), Incarnation: 1}).bytes()}
+				ev = &Frame{
+					From: p, Bytes: (&message{
+						Kind: kindVouch, About: fmt.Sprint("p", rapid.IntRange(0, 3).Draw(t, "about")), Incarnation: 1,
+					}).bytes(),
+				}
 				if _, ok := a.c.Health(p); ok && !down[p] {
 					heard[p] = a.now
 				}

@@ -109,7 +109,9 @@ func TestForgedAdvertsAreRefused(t *testing.T) {
 func TestWhoIsNotLinkedIsNotHeard(t *testing.T) {
 	c := New(Config{Self: "me", Incarnation: 1, Verify: verify})
 	a := advertOf(t, "p1", 1, 1)
-	if effects := c.Step(time.Unix(1000, 0), &Frame{From: "p1", Bytes: (&message{Kind: kindAdverts, Adverts: []Advert{a}}).bytes()}); len(effects) > 0 {
+	effects := c.Step(time.Unix(1000, 0),
+		&Frame{From: "p1", Bytes: (&message{Kind: kindAdverts, Adverts: []Advert{a}}).bytes()})
+	if len(effects) > 0 {
 		t.Errorf("%v", effects)
 	}
 }
@@ -124,9 +126,15 @@ func TestGoldenMessages(t *testing.T) {
 		{message{Kind: kindAck}, "\x01\xa1\x01\x02"},
 		{message{Kind: kindAsk, About: "p"}, "\x01\xa2\x01\x03\x02ap"},
 		{message{Kind: kindVouch, About: "p", Incarnation: 7}, "\x01\xa3\x01\x04\x02ap\x03\x07"},
-		{message{Kind: kindPush, Loads: []Load{{Peer: "p", Incarnation: 1, Beat: 2, Free: 3, Queued: 4}}}, "\x01\xa2\x01\x05\x04\x81\xa5\x01ap\x02\x01\x03\x02\x04\x03\x05\x04"},
+		{
+			message{Kind: kindPush, Loads: []Load{{Peer: "p", Incarnation: 1, Beat: 2, Free: 3, Queued: 4}}},
+			"\x01\xa2\x01\x05\x04\x81\xa5\x01ap\x02\x01\x03\x02\x04\x03\x05\x04",
+		},
 		{message{Kind: kindHashes, Hashes: []uint64{1, 2}}, "\x01\xa2\x01\x07\x05\x82\x01\x02"},
-		{message{Kind: kindStamps, Of: []int{3}, Stamps: []Stamp{{Peer: "p", Incarnation: 1, Seq: 2}}}, "\x01\xa3\x01\x08\x06\x81\x03\x07\x81\xa3\x01ap\x02\x01\x03\x02"},
+		{
+			message{Kind: kindStamps, Of: []int{3}, Stamps: []Stamp{{Peer: "p", Incarnation: 1, Seq: 2}}},
+			"\x01\xa3\x01\x08\x06\x81\x03\x07\x81\xa3\x01ap\x02\x01\x03\x02",
+		},
 		{message{Kind: kindNeed, Need: []string{"p"}}, "\x01\xa2\x01\x0a\x09\x81ap"},
 	} {
 		if got := string(g.m.bytes()); got != g.want {

@@ -58,7 +58,8 @@ func TestLargeAdvertsAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := New(Config{Self: "me", Incarnation: 1, Verify: verify})
-	if bad := blamed(t, c, (&message{Kind: kindAdverts, Adverts: []Advert{a}}).bytes()); bad == nil || c.View().Advert("p1") != nil {
+	bad := blamed(t, c, (&message{Kind: kindAdverts, Adverts: []Advert{a}}).bytes())
+	if bad == nil || c.View().Advert("p1") != nil {
 		t.Error("it was taken", bad)
 	}
 }
@@ -70,7 +71,8 @@ func TestAFullViewBlamesNobody(t *testing.T) {
 		a := Advert{Peer: fmt.Sprint("q", i), Incarnation: 1}
 		c.view.Put(&a)
 	}
-	if bad := blamed(t, c, (&message{Kind: kindAdverts, Adverts: []Advert{{Peer: "z", Incarnation: 1}}}).bytes()); bad != nil {
+	bad := blamed(t, c, (&message{Kind: kindAdverts, Adverts: []Advert{{Peer: "z", Incarnation: 1}}}).bytes())
+	if bad != nil {
 		t.Error(bad)
 	}
 }

@@ -16,8 +16,15 @@ func newCluster(t testing.TB, n int, full bool) *world {
 	w := newWorld(t, 0)
 	for i := range n {
 		m := &member{w: w, id: fmt.Sprintf("12D3KooW%s%04d", strings.Repeat("x", 40), i)}
-		m.c = New(Config{Self: m.id, Incarnation: 1, Seed: uint64(i), Verify: func(string, []byte, []byte) bool { return true }})
-		m.step(&SelfAdvert{Advert{Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001/p2p/" + m.id}, Platform: "linux/amd64", Sig: make([]byte, 64)}})
+		m.c = New(Config{
+			Self: m.id, Incarnation: 1, Seed: uint64(i), Verify: func(string, []byte, []byte) bool { return true },
+		})
+		m.step(&SelfAdvert{
+			Advert{
+				Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001/p2p/" + m.id},
+				Platform: "linux/amd64", Sig: make([]byte, 64),
+			},
+		})
 		w.peers, w.by[m.id] = append(w.peers, m), m
 	}
 	for i, m := range w.peers {
@@ -53,7 +60,10 @@ func BenchmarkCost(b *testing.B) {
 		n    int
 		full bool
 		busy bool
-	}{{10, true, false}, {10, true, true}, {100, true, false}, {100, true, true}, {1000, false, false}, {1000, false, true}} {
+	}{
+		{10, true, false}, {10, true, true}, {100, true, false}, {100, true, true}, {1000, false, false},
+		{1000, false, true},
+	} {
 		if c.n > 100 && testing.Short() {
 			continue // minutes
 		}

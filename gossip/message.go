@@ -53,7 +53,8 @@ func parse(b []byte) (*message, error) {
 	if err := decoding.Unmarshal(b[1:], &m); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFrame, err)
 	}
-	if len(m.Loads) > 4*digestMost || len(m.Hashes) > buckets || len(m.Of) > buckets || len(m.Stamps) > stampsMost || len(m.Adverts) > bundleMost || len(m.Need) > stampsMost {
+	if len(m.Loads) > 4*digestMost || len(m.Hashes) > buckets || len(m.Of) > buckets || len(m.Stamps) > stampsMost ||
+		len(m.Adverts) > bundleMost || len(m.Need) > stampsMost {
 		return nil, fmt.Errorf("%w: more than a message may have", ErrFrame)
 	}
 	return &m, nil

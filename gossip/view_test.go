@@ -26,7 +26,10 @@ func verify(peer string, msg, sig []byte) bool {
 
 func advertOf(t testing.TB, peer string, incarnation, seq uint64) Advert {
 	t.Helper()
-	a := Advert{Peer: peer, Incarnation: incarnation, Seq: seq, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}, Labels: map[string]string{"n": fmt.Sprint(seq)}}
+	a := Advert{
+		Peer: peer, Incarnation: incarnation, Seq: seq, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit},
+		Labels: map[string]string{"n": fmt.Sprint(seq)},
+	}
 	if err := a.Sign(func(msg []byte) ([]byte, error) { return ed25519.Sign(keyOf(peer), msg), nil }); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +60,10 @@ func TestMergeIsAMerge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		picks := rapid.SliceOfN(rapid.IntRange(0, len(all)-1), 1, 20).Draw(t, "adverts")
 		loads := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Load {
-			return Load{Peer: fmt.Sprint("p", rapid.IntRange(0, 3).Draw(t, "peer")), Incarnation: uint64(rapid.IntRange(1, 2).Draw(t, "inc")), Beat: uint64(rapid.IntRange(1, 4).Draw(t, "beat"))}
+			return Load{
+				Peer: fmt.Sprint("p", rapid.IntRange(0, 3).Draw(t, "peer")), Incarnation: uint64(
+					rapid.IntRange(1, 2).Draw(t, "inc")), Beat: uint64(rapid.IntRange(1, 4).Draw(t, "beat")),
+			}
 		}), 0, 10).Draw(t, "loads")
 		merged := func(order []int, again bool) *View {
 			v := NewView("me", verify)
@@ -72,7 +78,8 @@ func TestMergeIsAMerge(t *testing.T) {
 					}
 				}
 			}
-			for i := range loads { // a load is wanted anew until its advert is there, so they come last and in any order
+			for i := range loads {
+				// a load is wanted anew until its advert is there, so they come last and in any order
 				k := i
 				if again {
 					k = len(loads) - 1 - i
@@ -153,8 +160,13 @@ func TestBoundsOfAView(t *testing.T) {
 }
 
 func TestGoldenAdvert(t *testing.T) {
-	a := Advert{Peer: "p", Incarnation: 7, Seq: 2, Addrs: []string{"/ip4/127.0.0.1/tcp/1"}, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}, Platform: "linux/amd64", Wire: [2]uint16{1, 1}, Sig: []byte{9}}
-	const want = "\xa8\x01ap\x02\x07\x03\x02\x04\x81t/ip4/127.0.0.1/tcp/1\x05\xa1cCPU\x19\x27\x10\x07klinux/amd64\x0b\x82\x01\x01\x0fA\t"
+	a := Advert{
+		Peer: "p", Incarnation: 7, Seq: 2, Addrs: []string{"/ip4/127.0.0.1/tcp/1"},
+		Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}, Platform: "linux/amd64",
+		Wire: [2]uint16{1, 1}, Sig: []byte{9},
+	}
+	const want = "\xa8\x01ap\x02\x07\x03\x02\x04\x81t/ip4/127.0.0.1/tcp/1" +
+		"\x05\xa1cCPU\x19\x27\x10\x07klinux/amd64\x0b\x82\x01\x01\x0fA\t"
 	if got := a.Bytes(); string(got) != want {
 		t.Fatalf("the bytes changed\n got %q\nwant %q", got, want)
 	}
@@ -180,7 +192,11 @@ func FuzzAdvert(f *testing.F) {
 
 func FuzzFrame(f *testing.F) {
 	a := advertOf(f, "p1", 1, 1)
-	for _, m := range []*message{{Kind: kindPing}, {Kind: kindPush, Loads: []Load{{Peer: "p1", Incarnation: 1, Beat: 3}}}, {Kind: kindAdverts, Adverts: []Advert{a}, Need: []string{"p2"}}, {Kind: kindStamps, Of: []int{1, 70}, Stamps: []Stamp{{Peer: "p3", Incarnation: 1}}}} {
+	for _, m := range []*message{
+		{Kind: kindPing}, {Kind: kindPush, Loads: []Load{{Peer: "p1", Incarnation: 1, Beat: 3}}},
+		{Kind: kindAdverts, Adverts: []Advert{a}, Need: []string{"p2"}},
+		{Kind: kindStamps, Of: []int{1, 70}, Stamps: []Stamp{{Peer: "p3", Incarnation: 1}}},
+	} {
 		f.Add(m.bytes())
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

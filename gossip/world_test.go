@@ -54,7 +54,10 @@ func (q *occasions) Pop() any {
 
 // newWorld links n peers, each with up to 32 others.
 func newWorld(t testing.TB, n int) *world {
-	w := &world{t: t, now: time.Unix(1000, 0), rng: rand.New(rand.NewPCG(1, uint64(n))), by: map[string]*member{}, lag: time.Millisecond, dead: map[string]map[string]time.Time{}}
+	w := &world{
+		t: t, now: time.Unix(1000, 0), rng: rand.New(rand.NewPCG(1, uint64(n))), by: map[string]*member{},
+		lag: time.Millisecond, dead: map[string]map[string]time.Time{},
+	}
 	trust := func(string, []byte, []byte) bool { return true }
 	for i := range n {
 		m := &member{w: w, id: fmt.Sprint("p", i)}
@@ -62,7 +65,11 @@ func newWorld(t testing.TB, n int) *world {
 		w.peers, w.by[m.id] = append(w.peers, m), m
 	}
 	for i, m := range w.peers {
-		m.step(&SelfAdvert{Advert{Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001"}, Platform: "linux/amd64"}})
+		m.step(&SelfAdvert{
+			Advert{
+				Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001"}, Platform: "linux/amd64",
+			},
+		})
 		for k := 1; k <= min(n-1, 16); k++ {
 			j := (i + k) % n
 			if n > 33 && k > 8 {

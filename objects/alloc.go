@@ -122,7 +122,8 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error)
 		return nil, existsError(j.entries[id])
 	}
 	if n, _ := s.waits(); !s.mayWait(len(j.allocs), n+len(s.claims)) {
-		return nil, fmt.Errorf("%w: %d calls wait for room already, %d of them of this job", ErrStoreFull, n+len(s.claims), len(j.allocs))
+		return nil, fmt.Errorf("%w: %d calls wait for room already, %d of them of this job",
+			ErrStoreFull, n+len(s.claims), len(j.allocs))
 	}
 	w := &allocWait{id: id, size: size, job: j, done: make(chan struct{})}
 	s.queue(j)
@@ -159,7 +160,8 @@ func (s *Store) whyNoRoom(j *job) error {
 		spillErr = nil // there is nothing that could be spilled
 	}
 	if errors.Is(spillErr, ErrOutOfDisk) {
-		return fmt.Errorf("%w: nothing more can be spilled, and %d of %d bytes of memory are in use", spillErr, s.used-s.retained, s.limit)
+		return fmt.Errorf("%w: nothing more can be spilled, and %d of %d bytes of memory are in use",
+			spillErr, s.used-s.retained, s.limit)
 	}
 	why := fmt.Sprintf("limit %d, pinned %d, being written %d, this job has %d of what cannot go, no room after %v",
 		s.limit, s.count.Pinned, s.count.Writing, j.committed, s.cfg.PutWait)

@@ -13,7 +13,8 @@ const benchSize = 64 << 20
 
 func mapExtent(b *testing.B, f *os.File, e Extent) []byte {
 	b.Helper()
-	m, err := unix.Mmap(int(f.Fd()), int64(e.Offset), int(roundUp(e.Size)), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	m, err := unix.Mmap(int(f.Fd()), int64(e.Offset), int(roundUp(e.Size)), unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_SHARED)
 	if err != nil {
 		b.Fatal(err)
 	}

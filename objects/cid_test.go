@@ -24,7 +24,8 @@ func TestCIDOfSmallIsRaw(t *testing.T) {
 	for _, n := range []int{0, 1, BlockSize - 1, BlockSize, BlockSize + 1, 3 * BlockSize, 5*BlockSize + 77} {
 		b := content(1, n)
 		c := SumBytes(b)
-		if raw := n <= BlockSize; (c.Prefix().Codec == cid.Raw) != raw || (c.Prefix().Codec == cid.DagCBOR) == raw || c.Version() != 1 {
+		if raw := n <= BlockSize; (c.Prefix().Codec == cid.Raw) != raw || (c.Prefix().Codec == cid.DagCBOR) == raw ||
+			c.Version() != 1 {
 			t.Errorf("CID of %d bytes is %+v", n, c.Prefix())
 		}
 		got, err := CIDOf(bytes.NewReader(b), int64(n))

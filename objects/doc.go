@@ -23,11 +23,11 @@
 // cannot be evicted (being written, pinned, promised to earlier requests, or
 // without a disk that could take it) leaves room for all of it. The requests of a
 // job are admitted in order and wait for no other job's; the job that has least is
-// first. Without a disk a job may have seven times what it leaves to others. From then on its bytes are promised, and eviction
-// alone can make them free, so admitted requests never wait for each other. A
-// Pin is admitted as a whole and holds nothing before it is; that is why waiting
-// Pins neither deadlock nor evict each other's objects by turns. Writers go
-// before Pins: they come from tasks that run and will give back what they pin.
+// first. Without a disk a job may have seven times what it leaves to others. From then on its bytes
+// are promised, and eviction alone can make them free, so admitted requests never wait for each
+// other. A Pin is admitted as a whole and holds nothing before it is; that is why waiting Pins
+// neither deadlock nor evict each other's objects by turns. Writers go before Pins: they come from
+// tasks that run and will give back what they pin.
 //
 // How to fill a range: pwrite on the arena for pages that the writer has not
 // mapped and touched yet (2.8 GB/s into fresh pages, 5 GB/s into recycled ones,

@@ -155,11 +155,14 @@ func checkBooks(t testing.TB, s *Store) {
 			committed += c.pages()
 		}
 	}
-	if used != s.used || retained != s.retained || committed != s.committed || pinned != s.count.Pinned || writing != s.count.Writing {
+	if used != s.used || retained != s.retained || committed != s.committed || pinned != s.count.Pinned ||
+		writing != s.count.Writing {
 		t.Errorf("books: used %d, retained %d, committed %d, pinned %d, writing %d; counted %d, %d, %d, %d, %d",
-			s.used, s.retained, s.committed, s.count.Pinned, s.count.Writing, used, retained, committed, pinned, writing)
+			s.used, s.retained, s.committed, s.count.Pinned, s.count.Writing, used, retained, committed,
+			pinned, writing)
 	}
 	if s.used > s.limit || s.committed > s.limit || s.promised < 0 || s.punching < 0 || s.spilling < 0 {
-		t.Errorf("limit %d: used %d, committed %d, promised %d, punching %d, spilling %d", s.limit, s.used, s.committed, s.promised, s.punching, s.spilling)
+		t.Errorf("limit %d: used %d, committed %d, promised %d, punching %d, spilling %d",
+			s.limit, s.used, s.committed, s.promised, s.punching, s.spilling)
 	}
 }

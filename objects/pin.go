@@ -119,7 +119,8 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 	}
 	j := s.jobs[ids[0].Job()]
 	if _, n := s.waits(); !s.mayWait(len(j.pins), n) {
-		return nil, nil, fmt.Errorf("%w: %d sets of objects wait already, %d of them of this job", ErrStoreFull, n, len(j.pins))
+		return nil, nil, fmt.Errorf("%w: %d sets of objects wait already, %d of them of this job",
+			ErrStoreFull, n, len(j.pins))
 	}
 	w := &pinWait{job: j, ids: ids, admitted: make(chan struct{}), done: make(chan struct{})}
 	s.queue(j)

@@ -119,7 +119,10 @@ func TestPinIsGivenUp(t *testing.T) {
 // readers, deletions and jobs that end: nothing waits for ever.
 func TestOneWorkerDoesNotDeadlock(t *testing.T) {
 	for _, workers := range []int{1, 3} {
-		s := runStore(t, Config{Limit: 3 * mib, SpillDir: t.TempDir(), IOWorkers: workers, FuseBytes: mib, Idle: 5 * time.Millisecond, PutWait: 20 * time.Second})
+		s := runStore(t, Config{
+			Limit: 3 * mib, SpillDir: t.TempDir(), IOWorkers: workers, FuseBytes: mib, Idle: 5 * time.Millisecond,
+			PutWait: 20 * time.Second,
+		})
 		var wg sync.WaitGroup
 		for job := 1; job <= 6; job++ {
 			wg.Go(func() { churn(t, s, job) })

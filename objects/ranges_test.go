@@ -84,7 +84,8 @@ func TestRangesNeverOverlap(t *testing.T) {
 				for _, p := range m.page {
 					count[p] += pageSize
 				}
-				if r.warm.total != count['w'] || r.cold.total != count['c'] || r.held != count['h'] || r.used() != count['w']+count['h'] {
+				if r.warm.total != count['w'] || r.cold.total != count['c'] || r.held != count['h'] ||
+					r.used() != count['w']+count['h'] {
 					t.Fatalf("warm %d cold %d held %d, truth %v", r.warm.total, r.cold.total, r.held, count)
 				}
 				checkMerged(t, &r.warm)

@@ -61,7 +61,8 @@ func (s *Store) Waits(id raygo.JobID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.jobs[id]
-	return j != nil && (len(j.allocs)+len(j.pins) > 0 || slices.ContainsFunc(s.claims, func(c claim) bool { return s.claimJob(c) == j }))
+	return j != nil && (len(j.allocs)+len(j.pins) > 0 ||
+		slices.ContainsFunc(s.claims, func(c claim) bool { return s.claimJob(c) == j }))
 }
 
 // queue notes that a call of j is going to wait.

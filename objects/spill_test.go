@@ -138,7 +138,8 @@ func TestSmallObjectsAreFused(t *testing.T) {
 func TestSpillFilesAreRemoved(t *testing.T) {
 	dir := t.TempDir()
 	stale := filepath.Join(dir, spillPrefix+"of-the-dead")
-	if err := errors.Join(os.Mkdir(stale, 0o700), os.WriteFile(filepath.Join(stale, "x"), []byte("x"), 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir(stale, 0o700),
+		os.WriteFile(filepath.Join(stale, "x"), []byte("x"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := Open(Config{Limit: 2 * mib, SpillDir: dir, DiskHigh: 1, FuseBytes: 2 * mib})

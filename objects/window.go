@@ -23,7 +23,8 @@ func (w *window) bytes(j *job, size uint64) []byte {
 			return
 		}
 		_ = conn.Control(func(fd uintptr) {
-			b, err := unix.Mmap(int(fd), 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED|unix.MAP_NORESERVE)
+			b, err := unix.Mmap(int(fd), 0, int(size), unix.PROT_READ|unix.PROT_WRITE,
+				unix.MAP_SHARED|unix.MAP_NORESERVE)
 			if err == nil {
 				w.b = b
 			}

@@ -131,7 +131,8 @@ func (a *arena) window(offset, size uint64) (_ *window, warm bool, err error) {
 	if w == nil {
 		a.trim()
 		length := min(windowSize, a.size-n*windowSize)
-		mem, err := unix.Mmap(int(a.file.Fd()), int64(n*windowSize), int(length), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+		mem, err := unix.Mmap(int(a.file.Fd()), int64(n*windowSize), int(length), unix.PROT_READ|unix.PROT_WRITE,
+			unix.MAP_SHARED)
 		if err != nil {
 			return nil, false, fmt.Errorf("map the arena for writing: %w", err)
 		}

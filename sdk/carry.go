@@ -56,7 +56,8 @@ func checkTypeAt(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 		return fmt.Errorf("%s: a %s cannot be carried to another process", at, t.Kind())
 	case reflect.Interface:
 		if t.NumMethod() > 0 {
-			return fmt.Errorf("%s: an interface with methods (%s) cannot be decoded on the other side: use a concrete type, or any", at, t)
+			return fmt.Errorf("%s: an interface with methods (%s) cannot be decoded on the other side: "+
+				"use a concrete type, or any", at, t)
 		}
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return checkTypeAt(t.Elem(), at, seen)

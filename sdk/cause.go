@@ -100,7 +100,8 @@ func causeNames(errs []error) ([]string, error) {
 	for _, err := range errs {
 		k := matchCause(err)
 		if k == nil {
-			return nil, fmt.Errorf("RetryOn: %T (%v) is not registered: call raygo.RegisterSentinel or raygo.RegisterError for it first", err, err)
+			return nil, fmt.Errorf("RetryOn: %T (%v) is not registered: "+
+				"call raygo.RegisterSentinel or raygo.RegisterError for it first", err, err)
 		}
 		names = append(names, k.name)
 	}

@@ -20,7 +20,8 @@ func TestDetachAndAttach(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = stop() }()
-	first, s, err := raygo.Init(context.Background(), raygo.Address("unix://"+socket), raygo.Detached(), raygo.JobName("detached"))
+	first, s, err := raygo.Init(context.Background(), raygo.Address("unix://"+socket), raygo.Detached(),
+		raygo.JobName("detached"))
 	if err != nil {
 		t.Fatal(err)
 	}

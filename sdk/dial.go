@@ -79,7 +79,8 @@ var places sync.Map
 
 // sayPlace tells the user, once, where a program runs that left it open, and what shows it.
 func sayPlace(place, address string) {
-	if _, told := places.LoadOrStore(place, true); told || place == "" || place == "told" || os.Getenv(HintsEnv) == "off" {
+	if _, told := places.LoadOrStore(place, true); told || place == "" || place == "told" ||
+		os.Getenv(HintsEnv) == "off" {
 		return
 	}
 	see := "raygo dashboard"
@@ -100,7 +101,8 @@ func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func(
 		return conn, nil, nil
 	}
 	if !strings.HasPrefix(address, "/") || !strings.Contains(address, "/p2p/") {
-		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, or a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3…", address)
+		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, "+
+			"or a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3…", address)
 	}
 	socket, stop, err := startPeer(ctx, c.cleanup, "--private", "--bridge", address)
 	if err != nil {
@@ -147,7 +149,10 @@ const (
 func startPeer(ctx context.Context, cleanup time.Duration, args ...string) (string, func() error, error) {
 	path, err := exec.LookPath(peerCommand)
 	if err != nil {
-		return "", nil, fmt.Errorf("no raygo peer is running, and %s is not on PATH to start one: install it with `go install github.com/raygo/raygo/cmd/raygo-peer`, start the program with `raygo run`, or carry a peer inside it: import github.com/raygo/raygo/sdk/p2p and pass p2p.Embedded(p2p.Config{})", peerCommand)
+		return "", nil, fmt.Errorf("no raygo peer is running, and %s is not on PATH to start one: "+
+			"install it with `go install github.com/raygo/raygo/cmd/raygo-peer`, start the program with `raygo run`, "+
+			"or carry a peer inside it: import github.com/raygo/raygo/sdk/p2p and pass p2p.Embedded(p2p.Config{})",
+			peerCommand)
 	}
 	cmd := exec.Command(path, args...)
 	var stderr tail

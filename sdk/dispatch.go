@@ -11,7 +11,9 @@ import (
 var freed = &outcome{kind: ipc.ValueFailed, err: ErrObjectFreed}
 
 func freedError(id words.ObjectID) error {
-	return &systemError{kinds: []error{ErrObjectFreed}, text: fmt.Sprintf("%v: %s was released by this process", ErrObjectFreed, id)}
+	return &systemError{
+		kinds: []error{ErrObjectFreed}, text: fmt.Sprintf("%v: %s was released by this process", ErrObjectFreed, id),
+	}
 }
 
 // handle acts on one frame. The payload is valid until it returns. An error is

@@ -36,9 +36,10 @@ func (c *config) keepPrivate(names []string) error {
 func (c *config) environment(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")
-		return strings.HasPrefix(name, "RAYGO_") && name != HintsEnv || slices.ContainsFunc(c.private, func(pattern string) bool {
-			match, _ := path.Match(pattern, name)
-			return match
-		})
+		return strings.HasPrefix(name, "RAYGO_") && name != HintsEnv ||
+			slices.ContainsFunc(c.private, func(pattern string) bool {
+				match, _ := path.Match(pattern, name)
+				return match
+			})
 	})
 }

@@ -71,7 +71,8 @@ func TestErrorsKeepTheirIdentity(t *testing.T) {
 	c := soon(t)
 	_, err := raygo.Get(c, failing.Remote(c, 1))
 	var te *raygo.TaskError
-	if !errors.As(err, &te) || te.Function != "sdk_test.failingFn" && te.Function != "raygo_test.failingFn" || te.PID == 0 || te.PID == os.Getpid() || te.Peer != session.Peer() {
+	if !errors.As(err, &te) || te.Function != "sdk_test.failingFn" && te.Function != "raygo_test.failingFn" ||
+		te.PID == 0 || te.PID == os.Getpid() || te.Peer != session.Peer() {
 		t.Fatalf("task error: %#v", err)
 	}
 	var pe *parseError
@@ -84,7 +85,8 @@ func TestErrorsKeepTheirIdentity(t *testing.T) {
 		}
 	}
 	_, err = raygo.Get(c, panics.Remote(c, 5))
-	if !errors.As(err, &te) || !strings.Contains(te.Stack, "panicsFn") || !strings.Contains(te.Message, "out of range") {
+	if !errors.As(err, &te) || !strings.Contains(te.Stack, "panicsFn") ||
+		!strings.Contains(te.Message, "out of range") {
 		t.Fatalf("panic: %#v", err)
 	}
 	if _, err = raygo.Get(c, goexits.Remote(c)); !errors.As(err, &te) || !strings.Contains(te.Message, "Goexit") {
@@ -114,7 +116,8 @@ func TestSystemFailures(t *testing.T) {
 		t.Fatalf("timeout: %v", err)
 	}
 	info, err := raygo.Get(c, whoAmI.Remote(c))
-	if err != nil || info.JobID != session.JobID() || info.Resources["CPU"] != 0.5 || info.PID == 0 || info.TaskID == "" {
+	if err != nil || info.JobID != session.JobID() || info.Resources["CPU"] != 0.5 || info.PID == 0 ||
+		info.TaskID == "" {
 		t.Fatalf("info: %+v, %v", info, err)
 	}
 }
@@ -123,7 +126,8 @@ func TestSystemFailures(t *testing.T) {
 func TestCancel(t *testing.T) {
 	c := soon(t)
 	ref := slow.Remote(c, time.Minute)
-	if _, _, err := raygo.Wait(c, []raygo.Ref[time.Duration]{ref}, 1, raygo.WithTimeout(200*time.Millisecond)); err != nil {
+	if _, _, err := raygo.Wait(c, []raygo.Ref[time.Duration]{ref}, 1,
+		raygo.WithTimeout(200*time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
 	out, err := raygo.Cancel(c, ref)

@@ -13,7 +13,8 @@ import (
 // them and says more in its text.
 var (
 	// ErrNoSession is the error of a call whose context carries no session.
-	ErrNoSession = errors.New("the context carries no raygo session: pass the ctx that Main, Init or the running task gave you (or one derived from it), not context.Background()")
+	ErrNoSession = errors.New("the context carries no raygo session: " +
+		"pass the ctx that Main, Init or the running task gave you (or one derived from it), not context.Background()")
 	// ErrTaskCancelled is the outcome of a task that was cancelled.
 	ErrTaskCancelled = errors.New("task cancelled")
 	// ErrGetTimeout is a Get, Wait or stream whose context's deadline passed; it

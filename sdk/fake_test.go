@@ -69,7 +69,9 @@ func (p *fakePeer) serve() {
 			return
 		}
 		if t == ipc.TypeHello {
-			_ = p.conn.SendWelcome(&ipc.Welcome{Version: 1, Job: words.NewJobID(), Proc: 7, Peer: "12D3KooWFake", InlineLimit: words.InlineLimit}, nil)
+			_ = p.conn.SendWelcome(&ipc.Welcome{
+				Version: 1, Job: words.NewJobID(), Proc: 7, Peer: "12D3KooWFake", InlineLimit: words.InlineLimit,
+			}, nil)
 			continue
 		}
 		if answer := p.answer.Load(); answer != nil {

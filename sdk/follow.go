@@ -110,7 +110,8 @@ func (f *follower) end() {
 }
 
 func (s *attachment) contextOver(calls []uint32, why *words.Failure) {
-	_ = s.out.now(ipc.AppendBody(nil, ipc.TypeContextOver, &ipc.ContextOver{Calls: calls, Why: why})) // else the job ends
+	// else the job ends
+	_ = s.out.now(ipc.AppendBody(nil, ipc.TypeContextOver, &ipc.ContextOver{Calls: calls, Why: why}))
 }
 
 // whyOver is the failure of calls whose context has ended.

@@ -91,7 +91,8 @@ func TestCallsEndWithTheirContext(t *testing.T) {
 	awaitFile(t, filepath.Join(dir, "items"))
 	for _, r := range []raygo.Ref[string]{runs, waits, untilTold.Remote(c, filepath.Join(dir, "late"), 0)} {
 		_, err := raygo.Get(ctx, r)
-		if !errors.Is(err, raygo.ErrTaskCancelled) || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), why.Error()) {
+		if !errors.Is(err, raygo.ErrTaskCancelled) || !errors.Is(err, context.Canceled) ||
+			!strings.Contains(err.Error(), why.Error()) {
 			t.Errorf("the error of a call whose context ended: %v", err)
 		}
 	}
@@ -127,7 +128,8 @@ func TestCallsOutliveTheTaskThatMadeThem(t *testing.T) {
 	if v, err := get(lateChild.Remote(ctx, filepath.Join(dir, "free"), true)); err != nil || v != "finished" {
 		t.Errorf("detached from a context that was cancelled: %q, %v", v, err)
 	}
-	if v, err := get(lateChild.Remote(ctx, filepath.Join(dir, "late"), false)); !errors.Is(err, raygo.ErrTaskCancelled) {
+	v, err := get(lateChild.Remote(ctx, filepath.Join(dir, "late"), false))
+	if !errors.Is(err, raygo.ErrTaskCancelled) {
 		t.Errorf("with a context that was cancelled: %q, %v", v, err)
 	}
 }

@@ -142,7 +142,8 @@ func waitError(ctx context.Context, what string, err error) error {
 	if ctx.Err() == nil {
 		return err
 	}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(ctx.Err(), context.DeadlineExceeded) && !errors.Is(err, ErrTaskTimeout) {
+	if errors.Is(err, context.DeadlineExceeded) ||
+		errors.Is(ctx.Err(), context.DeadlineExceeded) && !errors.Is(err, ErrTaskTimeout) {
 		return timeoutError(what)
 	}
 	return &systemError{kinds: []error{err, ctx.Err()}, text: fmt.Sprintf("%s: %v", what, err)}

@@ -88,7 +88,8 @@ func (h *hints) waiting(id words.ObjectID, own words.ProcID, next uint32) {
 		return
 	}
 	if each := time.Since(h.since) / time.Duration(h.waits); each >= hintRun {
-		h.tell("waits", "the last %d calls were each waited for before the next was made, so they ran one after the other: make all calls, then Get", h.waits)
+		h.tell("waits", "the last %d calls were each waited for before the next was made, so they ran one after the "+
+			"other: make all calls, then Get", h.waits)
 	}
 	h.waits = 0
 }
@@ -102,7 +103,8 @@ func (h *hints) large(function string, b []byte) {
 		h.data, h.size, h.sum, h.times = at, len(b), sum, 0
 	}
 	if h.times++; h.times == hintSame {
-		h.tell("large", "%d calls of %s carried the same %d bytes, each a copy: Put the value once and pass the ref", h.times, shortFunction(function), len(b))
+		h.tell("large", "%d calls of %s carried the same %d bytes, each a copy: Put the value once and pass the ref",
+			h.times, shortFunction(function), len(b))
 	}
 }
 
@@ -110,7 +112,8 @@ func (h *hints) large(function string, b []byte) {
 func (h *hints) leaked(id words.ObjectID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tell("leaked", "ref %s was encoded outside of raygo's calls: nobody can know when it is done with, so its object stays until Release or the end of the job; pass refs as arguments and results", id)
+	h.tell("leaked", "ref %s was encoded outside of raygo's calls: nobody can know when it is done with, "+
+		"so its object stays until Release or the end of the job; pass refs as arguments and results", id)
 }
 
 // manyAtOnce notes that values are about to be got together, of which those
@@ -129,7 +132,8 @@ func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tell("many", "%d values of %d MiB together are got at once, and most of them copied: take them in batches, or AsCompleted", n, size>>20)
+	h.tell("many", "%d values of %d MiB together are got at once, and most of them copied: "+
+		"take them in batches, or AsCompleted", n, size>>20)
 }
 
 // hidden looks for fields that values of a function's types lose on their way.
@@ -138,7 +142,8 @@ func (h *hints) hidden(f *function) {
 	for _, c := range append([]*codec{f.result}, f.params...) {
 		if name := hiddenField(c.typ, seen); name != "" {
 			h.mu.Lock()
-			h.tell("hidden "+name, "%s takes or returns values with a field that does not travel, since it is not exported: %s arrives empty; export it, or tag it `cbor:\"-\"` if that is meant", f.name, name)
+			h.tell("hidden "+name, "%s takes or returns values with a field that does not travel, since it is not "+
+				"exported: %s arrives empty; export it, or tag it `cbor:\"-\"` if that is meant", f.name, name)
 			h.mu.Unlock()
 		}
 	}

@@ -39,11 +39,15 @@ func TestServeOn(t *testing.T) {
 		}
 		defer arena.Close()
 		job := words.NewJobID()
-		if err := peer.SendWelcome(&ipc.Welcome{Version: 1, Job: job, Proc: 7, Peer: "p", ArenaSize: 1 << 20, InlineLimit: words.InlineLimit, FirstSeq: 1}, arena); err != nil {
+		if err := peer.SendWelcome(&ipc.Welcome{
+			Version: 1, Job: job, Proc: 7, Peer: "p", ArenaSize: 1 << 20, InlineLimit: words.InlineLimit, FirstSeq: 1,
+		}, arena); err != nil {
 			t.Fatal(err)
 		}
 		task := words.NewTaskID(job, 1, 1)
-		def := ipc.Class{Function: hostedTwice.options.f.name, Signature: hostedTwice.options.f.sig, Options: words.DefaultOptions()}
+		def := ipc.Class{
+			Function: hostedTwice.options.f.name, Signature: hostedTwice.options.f.sig, Options: words.DefaultOptions(),
+		}
 		args := ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Bytes: []byte{21}}}, nil)
 		err = peer.Send(func(b []byte) []byte {
 			b = ipc.AppendNumbered(b, ipc.TypeClass, 3, &def)

@@ -74,7 +74,8 @@ func Progress(ctx context.Context, done, total int64) {
 	}
 	r := sc.task
 	now := time.Now().UnixNano()
-	if last := r.progress.Load(); done < total && (now-last < int64(progressEvery) || !r.progress.CompareAndSwap(last, now)) {
+	if last := r.progress.Load(); done < total &&
+		(now-last < int64(progressEvery) || !r.progress.CompareAndSwap(last, now)) {
 		return
 	}
 	sc.note(&ipc.Note{Done: done, Total: total})

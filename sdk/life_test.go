@@ -100,7 +100,8 @@ func TestGetCanBeGivenUpAnyTime(t *testing.T) {
 			for i := range 40 {
 				short, cancel := context.WithCancel(c)
 				time.AfterFunc(time.Duration((g*7+i)%5)*time.Millisecond, cancel)
-				if _, err := raygo.Get(short, ref); !errors.Is(err, context.Canceled) || errors.Is(err, raygo.ErrGetTimeout) {
+				if _, err := raygo.Get(short, ref); !errors.Is(err, context.Canceled) ||
+					errors.Is(err, raygo.ErrGetTimeout) {
 					t.Errorf("given up: %v", err)
 				}
 				cancel()
@@ -176,7 +177,8 @@ func TestEnvelope(t *testing.T) {
 	for i := range inputs {
 		inputs[i] = 1
 	}
-	if n, err := raygo.Get(c, sumAll.RemoteArgs(c, raygo.All(raygo.Map(c, square, inputs)))); err != nil || n != 10_000 {
+	if n, err := raygo.Get(c, sumAll.RemoteArgs(c, raygo.All(raygo.Map(c, square, inputs)))); err != nil ||
+		n != 10_000 {
 		t.Fatalf("10,000 arguments: %d, %v", n, err)
 	}
 	parts := raygo.Unpack(wrongN.Options(raygo.NumReturns(3000)).Remote(c, 3000))

@@ -43,7 +43,9 @@ func testMain(m *testing.M) int {
 }
 
 func embedded(context.Context) (string, func() error, error) {
-	n, err := node.New(node.Config{Private: true, CPUs: 2, HTTP: "off", ObjectStoreMemory: 256 << 20, DrainTimeout: time.Second})
+	n, err := node.New(node.Config{
+		Private: true, CPUs: 2, HTTP: "off", ObjectStoreMemory: 256 << 20, DrainTimeout: time.Second,
+	})
 	if err != nil {
 		return "", nil, err
 	}

@@ -58,7 +58,8 @@ func (out *outbound) take(p unsafe.Pointer) error {
 }
 
 func (out *outbound) composite(n int) {
-	out.res.Outcomes = append(out.res.Outcomes, ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueComposite, Parts: uint32(n)}})
+	out.res.Outcomes = append(out.res.Outcomes,
+		ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueComposite, Parts: uint32(n)}})
 	out.spans = append(out.spans, span{})
 }
 
@@ -145,7 +146,8 @@ func (out *outbound) conclude(ctx context.Context, err error) {
 		out.fail(r.failure(words.CodeCancelled, "the task was cancelled"))
 		out.res.Status = ipc.StatusCancelled
 	case errors.Is(cause, ErrTaskTimeout):
-		out.fail(r.failure(words.CodeTaskTimeout, fmt.Sprintf("ran longer than its Timeout of %s", r.class.class.Options.Timeout)))
+		out.fail(r.failure(words.CodeTaskTimeout,
+			fmt.Sprintf("ran longer than its Timeout of %s", r.class.class.Options.Timeout)))
 	case err == nil:
 		out.res.Status = ipc.StatusOK
 	default:

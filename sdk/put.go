@@ -49,7 +49,8 @@ func putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) 
 		return nil, err
 	}
 	if isLinked(c.typ) {
-		return nil, fmt.Errorf("put a %s: it is a ref already; pass it on as it is, or put a struct or slice that holds it", c.typ)
+		return nil, fmt.Errorf(
+			"put a %s: it is a ref already; pass it on as it is, or put a struct or slice that holds it", c.typ)
 	}
 	if err := checkType(c.typ); err != nil {
 		return nil, fmt.Errorf("put: %w", err)

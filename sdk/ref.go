@@ -133,7 +133,10 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 		return Ref[T]{h: failedHandle(sc.s, err)}
 	}
 	if id.Job() != sc.s.welcome.Job {
-		return Ref[T]{h: failedHandle(sc.s, fmt.Errorf("object %s belongs to job %s, this session to job %s: pass raygo.Attach", id, id.Job(), sc.s.welcome.Job))}
+		return Ref[T]{
+			h: failedHandle(sc.s, fmt.Errorf("object %s belongs to job %s, this session to job %s: pass raygo.Attach",
+				id, id.Job(), sc.s.welcome.Job)),
+		}
 	}
 	h := sc.s.intern(id)
 	sc.s.mu.Lock()

@@ -174,7 +174,8 @@ func TestSeveralResults(t *testing.T) {
 		t.Fatalf("the only part: %v", err)
 	}
 	var count *raygo.CountMismatchError
-	if _, err := raygo.Get(c, raygo.Unpack(one.Remote(c, 2))[0]); !errors.As(err, &count) || count.Want != 1 || count.Got != 2 {
+	if _, err := raygo.Get(c, raygo.Unpack(one.Remote(c, 2))[0]); !errors.As(err, &count) || count.Want != 1 ||
+		count.Got != 2 {
 		t.Fatalf("two in the place of one: %v", err)
 	}
 	if _, err := raygo.Get(c, noResult.Remote(c, 1)); err == nil {
@@ -191,7 +192,8 @@ func TestGetTimeout(t *testing.T) {
 	ref := slow.Remote(c, 300*time.Millisecond)
 	short, cancel := context.WithTimeout(c, 20*time.Millisecond)
 	defer cancel()
-	if _, err := raygo.Get(short, ref); !errors.Is(err, raygo.ErrGetTimeout) || !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := raygo.Get(short, ref); !errors.Is(err, raygo.ErrGetTimeout) ||
+		!errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("early: %v", err)
 	}
 	if _, err := raygo.Get(c, ref); err != nil {
@@ -311,7 +313,8 @@ func TestGetAllKeepsTheOrder(t *testing.T) {
 		t.Fatal(ds, err)
 	}
 	begun := time.Now()
-	if _, err := raygo.GetAll(c, []raygo.Ref[time.Duration]{slow.Remote(c, 15*time.Second), slowFails.Remote(c)}); err == nil || time.Since(begun) > 5*time.Second {
+	_, err = raygo.GetAll(c, []raygo.Ref[time.Duration]{slow.Remote(c, 15*time.Second), slowFails.Remote(c)})
+	if err == nil || time.Since(begun) > 5*time.Second {
 		t.Fatalf("a failure is said after %s: %v", time.Since(begun), err)
 	}
 }
@@ -327,7 +330,8 @@ func slowFailsFn(context.Context) (time.Duration, error) {
 func TestOptionsOfEachCall(t *testing.T) {
 	c := soon(t)
 	for i := range 500 {
-		task := square.Options(raygo.NumCPUs(0.5), raygo.Resource("none", 0), raygo.Env(map[string]string{"A": "1", "B": "2"}))
+		task := square.Options(raygo.NumCPUs(0.5), raygo.Resource("none", 0),
+			raygo.Env(map[string]string{"A": "1", "B": "2"}))
 		if n, err := raygo.Get(c, task.Remote(c, i)); err != nil || n != i*i {
 			t.Fatal(n, err)
 		}

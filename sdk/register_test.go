@@ -46,7 +46,9 @@ func TestRegistrationRefuses(t *testing.T) {
 		f    func()
 		want string
 	}{
-		"closure":      {func() { raygo.Func0(func(context.Context) (int, error) { return n, nil }) }, "function literal"},
+		"closure": {
+			func() { raygo.Func0(func(context.Context) (int, error) { return n, nil }) }, "function literal",
+		},
 		"method value": {func() { raygo.Func0(method{1}.call) }, "method value"},
 		"generic":      {func() { raygo.Func1(genericFn[int]) }, "generic"},
 		"nil":          {func() { raygo.Func0[int](nil) }, "nil"},

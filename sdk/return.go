@@ -27,7 +27,8 @@ func openSession(ctx context.Context, conf config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	sayPlace(s.conf.place, cmp.Or(s.conf.address, "unix://"+a.welcome.Socket)) // a private peer has no address but its socket
+	// a private peer has no address but its socket
+	sayPlace(s.conf.place, cmp.Or(s.conf.address, "unix://"+a.welcome.Socket))
 	if conf.detached || conf.attach != "" {
 		s.base = ctx // the job goes on without its driver
 	}

@@ -75,7 +75,8 @@ func (w *worker) begin(frame []byte) *running {
 	case r.class.err != nil:
 		r.refused = r.class.err
 	case len(e.Args.List) != len(r.class.f.params):
-		r.refused = words.Fail(words.CodeSetup, "%s takes %d arguments and was sent %d", r.class.f.name, len(r.class.f.params), len(e.Args.List))
+		r.refused = words.Fail(words.CodeSetup, "%s takes %d arguments and was sent %d",
+			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
 		in := &inbound{r: r, exec: &e}
 		if r.body, err = r.class.f.prepare(in); err != nil {

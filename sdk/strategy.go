@@ -80,7 +80,8 @@ func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
 	return st
 }
 
-var selectorTerm = regexp.MustCompile(`^[\w./-]+\s*(=\s*[\w./:-]*|!=\s*[\w./:-]*|\s!?in\s*\(\s*[\w./:-]+(\s*,\s*[\w./:-]+)*\s*\))$`)
+var selectorTerm = regexp.MustCompile(
+	`^[\w./-]+\s*(=\s*[\w./:-]*|!=\s*[\w./:-]*|\s!?in\s*\(\s*[\w./:-]+(\s*,\s*[\w./:-]+)*\s*\))$`)
 
 func checkSelector(selector string) error {
 	if strings.TrimSpace(selector) == "" {
@@ -95,7 +96,8 @@ func checkSelector(selector string) error {
 			depth--
 		case r == ',' && depth == 0:
 			if term := strings.TrimSpace(selector[start:i]); !selectorTerm.MatchString(term) {
-				return fmt.Errorf("Labels: %q is no term: want key=value, key!=value, key in (a,b) or key !in (a,b)", term)
+				return fmt.Errorf("Labels: %q is no term: want key=value, key!=value, key in (a,b) or key !in (a,b)",
+					term)
 			}
 			start = i + 1
 		}

@@ -64,9 +64,11 @@ func TestValuesRoundTrip(t *testing.T) {
 	c := soon(t)
 	n := 5
 	want := record{
-		I: math.MinInt64, U: math.MaxUint64, F: math.Inf(-1), S: "größer", B: true, Raw: []byte{1, 2}, Nums: []int32{-1, 7},
-		List: [][]string{{"a"}, nil, {}}, Map: map[string]map[int]float64{"x": {1: 0.5}, "y": nil},
-		When: time.Date(2026, 11, 23, 1, 2, 3, 456789, time.UTC), Ptr: &n, Any: map[string]any{"k": []any{int64(1), "z", nil, 2.5}},
+		I: math.MinInt64, U: math.MaxUint64, F: math.Inf(-1), S: "größer", B: true, Raw: []byte{1, 2},
+		Nums: []int32{-1, 7}, List: [][]string{{"a"}, nil, {}},
+		Map:  map[string]map[int]float64{"x": {1: 0.5}, "y": nil},
+		When: time.Date(2026, 11, 23, 1, 2, 3, 456789, time.UTC), Ptr: &n,
+		Any:  map[string]any{"k": []any{int64(1), "z", nil, 2.5}},
 		Tree: &tree{Name: "root", Left: &tree{Name: "leaf"}}, Array: [4]float64{1, 2, 3, 4}, Dur: time.Hour,
 	}
 	got, err := raygo.Get(c, echoRecord.Remote(c, want))

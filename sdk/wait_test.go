@@ -25,7 +25,8 @@ func TestWait(t *testing.T) {
 		t.Fatalf("wait with a timeout: %v %v %v", ready, pending, err)
 	}
 	ready, pending, err = raygo.Wait(c, refs, 2)
-	if err != nil || !slices.Equal(ready, refs[1:3]) || !slices.Equal(pending, []raygo.Ref[time.Duration]{refs[0], refs[3]}) {
+	if err != nil || !slices.Equal(ready, refs[1:3]) ||
+		!slices.Equal(pending, []raygo.Ref[time.Duration]{refs[0], refs[3]}) {
 		t.Fatalf("wait for fewer than are ready: %v %v %v", ready, pending, err)
 	}
 }
@@ -37,7 +38,10 @@ func TestWaitRefusesBadInput(t *testing.T) {
 	for _, bad := range []struct {
 		refs []raygo.Ref[int]
 		n    int
-	}{{[]raygo.Ref[int]{a, a}, 1}, {[]raygo.Ref[int]{a, b}, 0}, {[]raygo.Ref[int]{a, b}, 3}, {[]raygo.Ref[int]{a}, -1}} {
+	}{
+		{[]raygo.Ref[int]{a, a}, 1}, {[]raygo.Ref[int]{a, b}, 0}, {[]raygo.Ref[int]{a, b}, 3},
+		{[]raygo.Ref[int]{a}, -1},
+	} {
 		if _, _, err := raygo.Wait(c, bad.refs, bad.n); err == nil {
 			t.Errorf("Wait(%v, %d) gives no error", bad.refs, bad.n)
 		}

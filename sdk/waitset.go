@@ -97,7 +97,9 @@ func (sc *scope) newWaitSet(n int, linkAt func(int) link, elsewhere bool) (*wait
 
 // newRaw makes a set and puts it on the lists of its members.
 func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
-	set := &waitSet{s: sc.s, links: make([]waitLink, n), nodes: make([]waitNode, n), removed: make(fenwick, n), inUse: true}
+	set := &waitSet{
+		s: sc.s, links: make([]waitLink, n), nodes: make([]waitNode, n), removed: make(fenwick, n), inUse: true,
+	}
 	set.w = waiter{list: true, bad: -1, left: 1}
 	mode := ipc.WantLocal
 	if elsewhere {
@@ -178,7 +180,9 @@ func (set *waitSet) pop() (int32, bool) {
 
 // waitFor waits for n members and gives where they are in the caller's slice,
 // ascending. Fewer come with an error, or when the timeout has passed.
-func (sc *scope) waitFor(ctx context.Context, set *waitSet, n int, linkAt func(int) link, conf *waitSettings) ([]int, error) {
+func (sc *scope) waitFor(
+	ctx context.Context, set *waitSet, n int, linkAt func(int) link, conf *waitSettings,
+) ([]int, error) {
 	var got []int32
 	var err error
 	wctx := ctx
@@ -209,7 +213,8 @@ func (sc *scope) waitFor(ctx context.Context, set *waitSet, n int, linkAt func(i
 			return nil, errChanged
 		}
 		verified = true
-		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil && wctx.Err() != nil {
+		if err = sc.wait(wctx, ipc.BlockWait, &set.w, pollGrace); err != nil && conf.bounded && ctx.Err() == nil &&
+			wctx.Err() != nil {
 			err = errTimeUp
 		}
 	}

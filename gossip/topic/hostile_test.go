@@ -41,7 +41,10 @@ func liar(t *testing.T, victims ...*member) *member {
 	ctx, stop := context.WithCancel(context.Background())
 	t.Cleanup(stop)
 	names := names("test")
-	opts := []pubsub.Option{pubsub.WithFloodPublish(true), pubsub.WithMessageSignaturePolicy(pubsub.StrictSign), pubsub.WithPeerOutboundQueueSize(20_000)}
+	opts := []pubsub.Option{
+		pubsub.WithFloodPublish(true), pubsub.WithMessageSignaturePolicy(pubsub.StrictSign),
+		pubsub.WithPeerOutboundQueueSize(20_000),
+	}
 	ps, err := pubsub.NewGossipSub(ctx, m.h, opts...)
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +115,8 @@ func TestAFloodIsLimited(t *testing.T) {
 	chain(t, a, b)
 	l := liar(t, a)
 	for i := range 600 {
-		l.publishRaw(t, events, raw(t, &post{Cluster: "test", Notice: &Notice{Kind: Joined, Incarnation: uint64(i + 1)}}))
+		l.publishRaw(t, events,
+			raw(t, &post{Cluster: "test", Notice: &Notice{Kind: Joined, Incarnation: uint64(i + 1)}}))
 	}
 	eventually(t, "the flood is seen", func() bool { return a.counted(t, tooManyKind)+a.counted(t, flooded) > 400 })
 	if err := a.t.Tell(t.Context(), Notice{Kind: Draining}); err != nil {
@@ -156,8 +160,9 @@ func TestNumbersOfMessagesAreTakenOnce(t *testing.T) {
 		n    uint64
 		want outcome
 	}{
-		{100, fine}, {100, replayed}, {102, fine}, {101, fine}, {101, replayed}, {102, replayed}, {39, fine}, {38, replayed},
-		{1000, fine}, {102, replayed}, {1063, fine}, {1000, replayed}, {999, replayed}, {1001, fine}, {1001, replayed},
+		{100, fine}, {100, replayed}, {102, fine}, {101, fine}, {101, replayed}, {102, replayed},
+		{39, fine}, {38, replayed}, {1000, fine}, {102, replayed}, {1063, fine}, {1000, replayed}, {999, replayed},
+		{1001, fine}, {1001, replayed},
 	} {
 		if got := s.spend(now, "p", number(c.n)); got != c.want {
 			t.Fatalf("message %d: %v, not %v", c.n, got, c.want)
@@ -205,7 +210,9 @@ func TestGoldenPosts(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	a := gossip.Advert{Peer: "p", Incarnation: 1, Labels: map[string]string{"a": "b"}}
-	for _, p := range []post{{Cluster: "c", Advert: a.Bytes()}, {Cluster: "c", Notice: &Notice{Kind: Joined, Body: []byte("x")}}} {
+	for _, p := range []post{
+		{Cluster: "c", Advert: a.Bytes()}, {Cluster: "c", Notice: &Notice{Kind: Joined, Body: []byte("x")}},
+	} {
 		b, err := p.bytes()
 		if err != nil {
 			f.Fatal(err)

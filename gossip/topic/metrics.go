@@ -37,9 +37,14 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{reg: reg, messages: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "raygo_topic_messages_total", Help: "Messages of the cluster's topics, by what became of them (sent, published, delivered, duplicate, dropped, undeliverable, refused, replayed, too_many, stranger, flooded, throttled).",
+		Name: "raygo_topic_messages_total",
+		Help: "Messages of the cluster's topics, by what became of them (sent, published, delivered, duplicate, " +
+			"dropped, undeliverable, refused, replayed, too_many, stranger, flooded, throttled).",
 	}, []string{"outcome"})}
-	for _, o := range []string{sent, published, delivered, duplicate, lost, undeliverable, refusedKind, replayedKind, tooManyKind, strangerKind, flooded, throttled} {
+	for _, o := range []string{
+		sent, published, delivered, duplicate, lost, undeliverable, refusedKind, replayedKind, tooManyKind,
+		strangerKind, flooded, throttled,
+	} {
 		m.messages.WithLabelValues(o)
 	}
 	m.mesh = prometheus.NewGaugeVec(prometheus.GaugeOpts{

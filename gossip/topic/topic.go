@@ -20,7 +20,8 @@ const (
 	queueOut      = 256
 	queueValidate = 256
 	queueIn       = 1024
-	seenFor       = 15 * time.Second // pubsub's 2 min would keep each ID twice for that long; what comes later is caught by its number
+	// pubsub's 2 min would keep each ID twice for that long; what comes later is caught by its number
+	seenFor = 15 * time.Second
 )
 
 // ErrClosed is returned for what is told after the end.
@@ -89,7 +90,8 @@ func (t *Topic) join() error {
 		return err
 	}
 	for i, name := range names {
-		if err := ps.RegisterTopicValidator(name, t.validator(i == adverts), pubsub.WithValidatorInline(true)); err != nil {
+		if err := ps.RegisterTopicValidator(name, t.validator(i == adverts),
+			pubsub.WithValidatorInline(true)); err != nil {
 			return err
 		}
 		s := &t.posts[i]
@@ -114,7 +116,8 @@ func (t *Topic) options(names [2]string) []pubsub.Option {
 		pubsub.WithFloodPublish(true), // otherwise nothing arrives before the first heartbeat
 		pubsub.WithMessageSignaturePolicy(pubsub.StrictSign),
 		pubsub.WithGossipSubProtocols([]protocol.ID{pubsub.GossipSubID_v12}, pubsub.GossipSubDefaultFeatures),
-		pubsub.WithSubscriptionFilter(pubsub.WrapLimitSubscriptionFilter(pubsub.NewAllowlistSubscriptionFilter(names[:]...), 2*len(names))),
+		pubsub.WithSubscriptionFilter(
+			pubsub.WrapLimitSubscriptionFilter(pubsub.NewAllowlistSubscriptionFilter(names[:]...), 2*len(names))),
 		pubsub.WithAppSpecificRpcInspector(t.inspect),
 		pubsub.WithPeerOutboundQueueSize(queueOut),
 		pubsub.WithValidateQueueSize(queueValidate),

@@ -35,7 +35,8 @@ type heard struct {
 func start(t *testing.T, edit ...func(*Config)) *member {
 	t.Helper()
 	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.Transport(tcp.NewTCPTransport),
-		libp2p.DisableRelay(), libp2p.DisableMetrics(), libp2p.ForceReachabilityPublic(), libp2p.DisableIdentifyAddressDiscovery())
+		libp2p.DisableRelay(), libp2p.DisableMetrics(), libp2p.ForceReachabilityPublic(),
+		libp2p.DisableIdentifyAddressDiscovery())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +113,9 @@ func eventually(t *testing.T, what string, ok func() bool) {
 func (m *member) id() string { return m.h.ID().String() }
 
 func (m *member) advert(seq uint64) *gossip.Advert {
-	return &gossip.Advert{Peer: m.id(), Incarnation: 1, Seq: seq, Platform: "linux/amd64", Sig: []byte("not looked at here")}
+	return &gossip.Advert{
+		Peer: m.id(), Incarnation: 1, Seq: seq, Platform: "linux/amd64", Sig: []byte("not looked at here"),
+	}
 }
 
 // hears says whether m has the advert of a peer with a sequence number.
@@ -201,7 +204,10 @@ func TestManyChangesAreToldAsOne(t *testing.T) {
 func TestEventsReachAll(t *testing.T) {
 	a, b, c := start(t), start(t), start(t)
 	chain(t, a, b, c)
-	want := []Notice{{Kind: Joined, Incarnation: 4}, {Kind: Draining, Incarnation: 4}, {Kind: Denied, Body: []byte("list")}, {Kind: 77}}
+	want := []Notice{
+		{Kind: Joined, Incarnation: 4}, {Kind: Draining, Incarnation: 4},
+		{Kind: Denied, Body: []byte("list")}, {Kind: 77},
+	}
 	for _, n := range want {
 		if err := a.t.Tell(t.Context(), n); err != nil {
 			t.Fatal(err)

@@ -107,7 +107,8 @@ func do[T any](p *Page, what string, step chromedp.Action[T]) T {
 	defer cancel()
 	v, err := chromedp.Run(ctx, step)
 	if err != nil {
-		shown, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string](`location.href + "\n" + document.body?.innerText.slice(0, 2000)`))
+		shown, _ := chromedp.Run(p.ctx,
+			chromedp.Evaluate[string](`location.href + "\n" + document.body?.innerText.slice(0, 2000)`))
 		p.t.Fatalf("%s: %v; the page shows %s", what, err, shown)
 	}
 	return v
@@ -128,7 +129,8 @@ func Value[T any](p *Page, expression string) T {
 // Wait waits until an expression in JavaScript is true.
 func (p *Page) Wait(expression string) {
 	p.t.Helper()
-	Value[bool](p, `(async () => { while (!(`+expression+`)) await new Promise((next) => setTimeout(next, 30)); return true; })()`)
+	Value[bool](p,
+		`(async () => { while (!(`+expression+`)) await new Promise((next) => setTimeout(next, 30)); return true; })()`)
 }
 
 // Press is a key, as by hand.
@@ -173,6 +175,8 @@ var axe string
 func (p *Page) Barriers() []string {
 	p.t.Helper()
 	Value[bool](p, axe+"; true")
-	return Value[[]string](p, `axe.run(document, { resultTypes: ["violations"] }).then(({ violations }) => violations.map((v) =>
-		v.impact + ": " + v.help + ": " + v.nodes.slice(0, 5).map((n) => n.target + " " + (n.any[0]?.message ?? "")).join("; ")))`)
+	return Value[[]string](p,
+		`axe.run(document, { resultTypes: ["violations"] }).then(({ violations }) => violations.map((v) =>
+		v.impact + ": " + v.help + ": " +
+		v.nodes.slice(0, 5).map((n) => n.target + " " + (n.any[0]?.message ?? "")).join("; ")))`)
 }

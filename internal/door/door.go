@@ -43,7 +43,9 @@ type stranger struct {
 // New makes a door with room for so many. Whoever was not taken out after stay is
 // taken to be gone.
 func New(most int, stay time.Duration) *Door {
-	return &Door{most: max(most, 1), stay: stay, in: map[any]*list.Element{}, order: list.New(), from: map[netip.Addr]int{}}
+	return &Door{
+		most: max(most, 1), stay: stay, in: map[any]*list.Element{}, order: list.New(), from: map[netip.Addr]int{},
+	}
 }
 
 // Room is how many connections may stand in front of a port, of which there may be

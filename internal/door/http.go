@@ -60,10 +60,12 @@ func ThisMachine(host string) bool {
 func (p *Port) Serve(ctx context.Context, l net.Listener) error {
 	p.door = New(Room(maxStrangers, 8), strangerStay)
 	s := &http.Server{
-		Handler: http.MaxBytesHandler(p, maxBody), ReadHeaderTimeout: headerWait, ReadTimeout: requestWait, WriteTimeout: answerWait,
-		IdleTimeout: idleStay, MaxHeaderBytes: maxHeader,
+		Handler: http.MaxBytesHandler(p, maxBody), ReadHeaderTimeout: headerWait, ReadTimeout: requestWait,
+		WriteTimeout: answerWait, IdleTimeout: idleStay, MaxHeaderBytes: maxHeader,
 		BaseContext: func(net.Listener) context.Context { return ctx },
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, guestKey{}, c) },
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, guestKey{}, c)
+		},
 		ConnState: func(c net.Conn, s http.ConnState) {
 			if s == http.StateClosed || s == http.StateHijacked {
 				p.door.Leave(c)
@@ -139,7 +141,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		host = r.Host
 	}
 	if !ThisMachine(host) { // a page elsewhere whose name leads here now
-		http.Error(w, "this port answers under the names of this machine only: localhost, 127.0.0.1", http.StatusMisdirectedRequest)
+		http.Error(w, "this port answers under the names of this machine only: localhost, 127.0.0.1",
+			http.StatusMisdirectedRequest)
 		return
 	}
 	first, rest, isDir := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
@@ -163,7 +166,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if p.known.Add(1) > maxKnown {
 			p.known.Add(-1)
 			w.Header().Set("Connection", "close")
-			http.Error(w, fmt.Sprintf("%d connections are open, the limit: close some", maxKnown), http.StatusServiceUnavailable)
+			http.Error(w, fmt.Sprintf("%d connections are open, the limit: close some", maxKnown),
+				http.StatusServiceUnavailable)
 			return
 		}
 		g.known = true

@@ -102,7 +102,8 @@ func TestAPortAnswersItsOwner(t *testing.T) {
 		{"/", func(r *http.Request) { r.Host = "example.org"; bearer(token)(r) }, 421, ""},
 	} {
 		r, body := ask(t, addr, c.path, c.change)
-		if r.StatusCode != c.status || c.body != "" && body != c.body || c.body == "" && strings.Contains(body, "secret") {
+		if r.StatusCode != c.status || c.body != "" && body != c.body ||
+			c.body == "" && strings.Contains(body, "secret") {
 			t.Errorf("%s: %s: %s; want %d %s", c.path, r.Status, body, c.status, c.body)
 		}
 		if loc := r.Header.Get("Location"); c.status != 303 && loc != "" {
@@ -118,7 +119,8 @@ func TestAPassIsGoodOnce(t *testing.T) {
 	if strings.Contains(pass, token) {
 		t.Fatalf("the pass shows the token: %s", pass)
 	}
-	if r, _ := ask(t, addr, pass, nil); r.StatusCode != http.StatusSeeOther || r.Header.Get("Location") != "/"+token+"/" {
+	if r, _ := ask(t, addr, pass, nil); r.StatusCode != http.StatusSeeOther ||
+		r.Header.Get("Location") != "/"+token+"/" {
 		t.Errorf("it leads to %q: %s", r.Header.Get("Location"), r.Status)
 	}
 	if r, _ := ask(t, addr, pass, nil); r.StatusCode != http.StatusUnauthorized || r.Header.Get("Location") != "" {
@@ -156,7 +158,8 @@ func TestAPassIsForThisUser(t *testing.T) {
 		t.Fatal(err, chown)
 	}
 	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", pass, addr)
-	if b, err := io.ReadAll(c); err != nil || !strings.HasPrefix(string(b), "HTTP/1.1 401 ") || strings.Contains(string(b), token) {
+	if b, err := io.ReadAll(c); err != nil || !strings.HasPrefix(string(b), "HTTP/1.1 401 ") ||
+		strings.Contains(string(b), token) {
 		t.Errorf("another user is told %s, %v", b, err)
 	}
 	if r, _ := ask(t, addr, pass, nil); r.StatusCode != http.StatusSeeOther {

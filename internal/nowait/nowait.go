@@ -132,9 +132,11 @@ func (c *call) move(fd uintptr) (again bool) {
 		var n uintptr
 		var errno syscall.Errno
 		if looksSoon.quiet() {
-			n, _, errno = syscall.RawSyscall(c.trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(rest))), uintptr(len(rest)))
+			n, _, errno = syscall.RawSyscall(c.trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(rest))),
+				uintptr(len(rest)))
 		} else {
-			n, _, errno = syscall.Syscall(c.trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(rest))), uintptr(len(rest)))
+			n, _, errno = syscall.Syscall(c.trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(rest))),
+				uintptr(len(rest)))
 		}
 		switch errno {
 		case 0:

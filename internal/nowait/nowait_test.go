@@ -135,7 +135,8 @@ func TestErrorsAreThoseOfNet(t *testing.T) {
 			_, err = a.Write([]byte("x"))
 		}
 		var op *net.OpError
-		if !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) || !errors.As(err, &op) || op.Op != "write" {
+		if !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) || !errors.As(err, &op) ||
+			op.Op != "write" {
 			t.Errorf("write to an end that is gone: %v", err)
 		}
 	})
@@ -166,7 +167,9 @@ func TestWhatIsNoSocketIsLeft(t *testing.T) {
 }
 
 func BenchmarkRoundTrip(b *testing.B) {
-	for name, wrap := range map[string]func(net.Conn) net.Conn{"plain": func(c net.Conn) net.Conn { return c }, "nowait": nowait.New} {
+	for name, wrap := range map[string]func(net.Conn) net.Conn{
+		"plain": func(c net.Conn) net.Conn { return c }, "nowait": nowait.New,
+	} {
 		b.Run(name, func(b *testing.B) {
 			l, err := net.Listen("unix", filepath.Join(b.TempDir(), "s"))
 			if err != nil {

@@ -106,7 +106,8 @@ func (c *Processes) Refused(args ...string) (string, error) {
 	c.t.Helper()
 	c.bridges++
 	name := filepath.Join(c.dir, fmt.Sprintf("x%d", c.bridges))
-	cmd := exec.Command(command(c.t), append([]string{"--data-dir", name, "--socket", name + ".sock", "--http", "off"}, args...)...)
+	cmd := exec.Command(command(c.t),
+		append([]string{"--data-dir", name, "--socket", name + ".sock", "--http", "off"}, args...)...)
 	cmd.Env = c.environ()
 	timer := time.AfterFunc(meetTime, func() { _ = cmd.Process.Kill() })
 	defer timer.Stop()
@@ -202,7 +203,10 @@ func (p *Process) Start() {
 	case cpus < 0:
 		cpus = 0
 	}
-	args := []string{"--data-dir", home, "--socket", filepath.Join(c.dir, fmt.Sprintf("%d.sock", p.i)), "--num-cpus", strconv.Itoa(cpus), "--http", "off", "--log-level", "warn"}
+	args := []string{
+		"--data-dir", home, "--socket", filepath.Join(c.dir, fmt.Sprintf("%d.sock", p.i)),
+		"--num-cpus", strconv.Itoa(cpus), "--http", "off", "--log-level", "warn",
+	}
 	if os.Getuid() == 0 {
 		args = append(args, "--isolation", "namespaces") // tasks write into directories of their tests
 	}
@@ -427,7 +431,8 @@ func build() (string, error) {
 		return "", fmt.Errorf("wait for another test that builds: %w", err)
 	}
 	path := filepath.Join(dir, "raygo-peer")
-	if out, err := exec.Command("go", "build", "-o", path, "github.com/raygo/raygo/cmd/raygo-peer").CombinedOutput(); err != nil {
+	out, err := exec.Command("go", "build", "-o", path, "github.com/raygo/raygo/cmd/raygo-peer").CombinedOutput()
+	if err != nil {
 		return "", fmt.Errorf("build raygo-peer: %w\n%s", err, out)
 	}
 	return path, nil

@@ -130,7 +130,8 @@ func TestClusterIsOneMachine(t *testing.T) {
 		}
 	})
 	t.Run("a large result is used here", func(t *testing.T) {
-		got, err := raygo.Get(ctx, sizeOf.Options(on(ids[0])).RemoteArgs(ctx, makeBytes.Options(on(last)).Remote(ctx, 2<<20)))
+		got, err := raygo.Get(ctx,
+			sizeOf.Options(on(ids[0])).RemoteArgs(ctx, makeBytes.Options(on(last)).Remote(ctx, 2<<20)))
 		if err != nil || got != 3*2<<20 {
 			t.Errorf("sum %d: %v", got, err)
 		}
@@ -181,7 +182,9 @@ func TestClusterIsOneMachine(t *testing.T) {
 		ref := rest.Options(on(last)).Remote(ctx, time.Minute)
 		waitFor(t, "the task runs", func() bool {
 			var rows ipc.Rows[ipc.TaskRow]
-			c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING"}}, &rows)
+			c.Peer(0).Ask(&ipc.Query{
+				Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING"},
+			}, &rows)
 			return rows.Total == 1 && rows.Rows[0].PeerID == last && rows.Peers.Answered == len(ids)
 		})
 		out, err := raygo.Cancel(ctx, ref)
@@ -207,7 +210,8 @@ func TestClusterIsOneMachine(t *testing.T) {
 		if _, err := raygo.Get(ctx, ref); err != nil {
 			t.Fatal(err)
 		}
-		if got := c.Peer(0).Logs(ref.ID()[:40]); strings.Join(got.Lines, "") != "hello from there" || len(got.Missing) > 0 {
+		if got := c.Peer(0).Logs(ref.ID()[:40]); strings.Join(got.Lines, "") != "hello from there" ||
+			len(got.Missing) > 0 {
 			t.Errorf("logs: %q, missing from %q", got.Lines, got.Missing)
 		}
 	})
@@ -271,14 +275,16 @@ func TestLogsOfAnEndedJob(t *testing.T) {
 	for i := range ids {
 		got := c.Peer(i).Logs(session.JobID())
 		slices.Sort(got.Lines)
-		if want := []string{"line 0 0", "line 0 1", "line 1 0", "line 1 1", "line 2 0", "line 2 1"}; !slices.Equal(got.Lines, want) || len(got.Missing) > 0 {
+		want := []string{"line 0 0", "line 0 1", "line 1 0", "line 1 1", "line 2 0", "line 2 1"}
+		if !slices.Equal(got.Lines, want) || len(got.Missing) > 0 {
 			t.Errorf("peer %d: lines %q, missing from %q", i, got.Lines, got.Missing)
 		}
 	}
 	c.Peer(2).Kill()
 	got := c.Peer(1).Logs(session.JobID())
 	slices.Sort(got.Lines)
-	if want := []string{"line 0 0", "line 0 1", "line 1 0", "line 1 1"}; !slices.Equal(got.Lines, want) || !slices.Equal(got.Missing, ids[2:]) {
+	want := []string{"line 0 0", "line 0 1", "line 1 0", "line 1 1"}
+	if !slices.Equal(got.Lines, want) || !slices.Equal(got.Missing, ids[2:]) {
 		t.Errorf("after peer 2 is dead: lines %q, missing from %q", got.Lines, got.Missing)
 	}
 }

@@ -81,7 +81,8 @@ func spanOf(b []byte, sender map[string]string) gotSpan {
 		return string(f[number][0])
 	}
 	s := gotSpan{
-		trace: hex.EncodeToString([]byte(text(1))), id: hex.EncodeToString([]byte(text(2))), parent: hex.EncodeToString([]byte(text(4))), name: text(5),
+		trace: hex.EncodeToString([]byte(text(1))), id: hex.EncodeToString([]byte(text(2))),
+		parent: hex.EncodeToString([]byte(text(4))), name: text(5),
 		about: attributes(f[9]), sender: sender,
 	}
 	s.start, _ = protowire.ConsumeFixed64(f[7][0])

@@ -35,7 +35,9 @@ func TestFunctionsTellTasksFromAttempts(t *testing.T) {
 	})
 	for number := 1; number <= 3; number++ {
 		var tasks ipc.Rows[ipc.TaskRow]
-		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{"job_id=" + job, fmt.Sprintf("number=%d", number)}}, &tasks)
+		c.Peer(0).Ask(&ipc.Query{
+			Op: ipc.QueryTasks, Filters: []string{"job_id=" + job, fmt.Sprintf("number=%d", number)},
+		}, &tasks)
 		if want := []int{3, 3, 1}[number-1]; tasks.Total != want {
 			t.Errorf("%d attempts have the number %d, want %d", tasks.Total, number, want)
 		}

@@ -18,7 +18,10 @@ func running(t *testing.T, c *peertest.Processes, peer string, n int) {
 	t.Helper()
 	waitFor(t, "the tasks run", func() bool {
 		var rows ipc.Rows[ipc.TaskRow]
-		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING", "peer_id=" + peer}}, &rows)
+		c.Peer(0).Ask(&ipc.Query{
+			Op:      ipc.QueryTasks,
+			Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING", "peer_id=" + peer},
+		}, &rows)
 		return rows.Total == n
 	})
 }

@@ -39,7 +39,8 @@ func TestPeersInOneProcess(t *testing.T) {
 	if got, err := raygo.Get(ctx, makeBytes.Options(there).Remote(ctx, 2<<20)); err != nil || len(got) != 2<<20 {
 		t.Errorf("%d bytes: %v", len(got), err)
 	}
-	if _, err := raygo.Get(ctx, spread.Options(there).Remote(ctx, []string{first.Ready.ID, second.Ready.ID})); err != nil {
+	_, err = raygo.Get(ctx, spread.Options(there).Remote(ctx, []string{first.Ready.ID, second.Ready.ID}))
+	if err != nil {
 		t.Error(err)
 	}
 	sum := 0

@@ -38,7 +38,8 @@ func TestWorkOfALostPeerIsInTheStream(t *testing.T) {
 		for _, l := range s.Lanes {
 			if l.PeerID == ids[1] && l.PID != 0 && len(l.Bars) == 1 {
 				b := l.Bars[0]
-				return b.Kind == ipc.BarFailed && b.End > b.Start && strings.HasSuffix(s.Functions[b.Function], "restFor")
+				return b.Kind == ipc.BarFailed && b.End > b.Start &&
+					strings.HasSuffix(s.Functions[b.Function], "restFor")
 			}
 		}
 		return false
@@ -67,18 +68,21 @@ func TestAFailureThatWasPassedOnNamesItsCause(t *testing.T) {
 			of[r.FuncName == "passOn"] = r
 		}
 		first, then := of[false], of[true]
-		if then.CauseTaskID != first.TaskID || then.CauseFuncName != first.FuncName || first.CauseTaskID != "" || len(tasks.Rows) != 2 {
+		if then.CauseTaskID != first.TaskID || then.CauseFuncName != first.FuncName || first.CauseTaskID != "" ||
+			len(tasks.Rows) != 2 {
 			t.Errorf("%+v failed by %+v", then, first)
 		}
 		var x ipc.Explanation
 		p.Ask(&ipc.Query{Op: ipc.QueryExplain, ID: then.TaskID}, &x)
-		if text := strings.Join(x.Decisions, "\n"); !strings.Contains(text, first.TaskID) || !strings.Contains(text, first.FuncName) {
+		if text := strings.Join(x.Decisions, "\n"); !strings.Contains(text, first.TaskID) ||
+			!strings.Contains(text, first.FuncName) {
 			t.Errorf("it is explained by %q", text)
 		}
 		var functions ipc.Functions
 		p.Ask(&ipc.Query{Op: ipc.QueryFunctions, ID: job}, &functions)
 		i := slices.IndexFunc(functions.Rows, func(r ipc.FunctionRow) bool { return r.FuncName == "passOn" })
-		if g := functions.Rows[i].Failures; len(g) != 1 || g[0].CauseTaskID != first.TaskID || g[0].CauseFuncName != first.FuncName {
+		if g := functions.Rows[i].Failures; len(g) != 1 || g[0].CauseTaskID != first.TaskID ||
+			g[0].CauseFuncName != first.FuncName {
 			t.Errorf("its failures are %+v", g)
 		}
 	}

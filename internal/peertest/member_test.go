@@ -25,7 +25,8 @@ func TestInvite(t *testing.T) {
 	joined := c.Join(inv.Text)
 	c.Meet()
 	ctx := joined.Driver()
-	if got, err := raygo.Get(ctx, whereAmI.Options(on(c.Peer(0).Ready.ID)).Remote(ctx)); err != nil || got != c.Peer(0).Ready.ID {
+	got, err := raygo.Get(ctx, whereAmI.Options(on(c.Peer(0).Ready.ID)).Remote(ctx))
+	if err != nil || got != c.Peer(0).Ready.ID {
 		t.Errorf("a task ran on %s: %v", got, err)
 	}
 
@@ -36,7 +37,8 @@ func TestInvite(t *testing.T) {
 	if out, err := c.Refused("--join", inv.Text); err == nil || !strings.Contains(out, "invite") {
 		t.Errorf("the invite was used a second time: %v, %s", err, out)
 	}
-	if out, err := c.Refused("--bridge", c.Peer(0).Ready.Addrs[0]); err == nil || !strings.Contains(out, "no peer of this cluster answers") {
+	if out, err := c.Refused("--bridge", c.Peer(0).Ready.Addrs[0]); err == nil ||
+		!strings.Contains(out, "no peer of this cluster answers") {
 		t.Errorf("a stranger was let in: %v, %s", err, out)
 	}
 }

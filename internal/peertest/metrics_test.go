@@ -32,7 +32,9 @@ type family struct {
 func exported(t *testing.T) (text string, all map[string]*family) {
 	t.Helper()
 	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "nvidia-smi"), []byte("#!/bin/sh\necho GPU-00000000-0000-0000-0000-000000000001, Made up, 50, 1024, 4096\n"), 0o700); err != nil {
+	err := os.WriteFile(filepath.Join(bin, "nvidia-smi"),
+		[]byte("#!/bin/sh\necho GPU-00000000-0000-0000-0000-000000000001, Made up, 50, 1024, 4096\n"), 0o700)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
@@ -47,7 +49,10 @@ func exported(t *testing.T) (text string, all map[string]*family) {
 	if _, err := raygo.Get(ctx, failAway.Remote(ctx)); err == nil {
 		t.Fatal("no error")
 	}
-	waitFor(t, "the GPU is seen", func() bool { text = c.Peer(0).Metrics(); return strings.Contains(text, "raygo_gpu") })
+	waitFor(t, "the GPU is seen", func() bool {
+		text = c.Peer(0).Metrics()
+		return strings.Contains(text, "raygo_gpu")
+	})
 	return text, families(text)
 }
 
@@ -93,8 +98,11 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		`raygo_task_attempts_total{function="peertest_test.whereIRun",outcome="finished"} 1`, `raygo_task_failures_total{error="TASK_ERROR"} 1`, `raygo_gpu_busy_ratio{gpu="GPU-00000000-0000-0000-0000-000000000001",model="Made up"} 0.5`,
-		`raygo_task_run_seconds_count{function="peertest_test.whereIRun"} 1`, `raygo_task_run_seconds_bucket{function="peertest_test.whereIRun",le="+Inf"} 1`,
+		`raygo_task_attempts_total{function="peertest_test.whereIRun",outcome="finished"} 1`,
+		`raygo_task_failures_total{error="TASK_ERROR"} 1`,
+		`raygo_gpu_busy_ratio{gpu="GPU-00000000-0000-0000-0000-000000000001",model="Made up"} 0.5`,
+		`raygo_task_run_seconds_count{function="peertest_test.whereIRun"} 1`,
+		`raygo_task_run_seconds_bucket{function="peertest_test.whereIRun",le="+Inf"} 1`,
 	} {
 		if !strings.Contains(text, want+"\n") {
 			t.Errorf("there is no %s", want)
@@ -134,7 +142,8 @@ func documented(t *testing.T, all map[string]*family) {
 			t.Fatal(err)
 		}
 	} else if b.String() != string(old) {
-		t.Errorf("%s says other things than a peer: go test ./internal/peertest -run TestMetrics -update writes it", path)
+		t.Errorf("%s says other things than a peer: go test ./internal/peertest -run TestMetrics -update writes it",
+			path)
 	}
 }
 
@@ -157,7 +166,9 @@ func expressions(t *testing.T) (all []string) {
 			}
 		}
 	}
-	for path, decode := range map[string]func([]byte, any) error{"../../docs/alerts.yaml": yaml.Unmarshal, "../../docs/grafana/raygo.json": json.Unmarshal} {
+	for path, decode := range map[string]func([]byte, any) error{
+		"../../docs/alerts.yaml": yaml.Unmarshal, "../../docs/grafana/raygo.json": json.Unmarshal,
+	} {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -207,7 +218,8 @@ func checkExpression(t *testing.T, expr string, all map[string]*family) {
 				pattern = regexp.MustCompile("^" + regexp.QuoteMeta(value) + "$")
 			}
 			if !slices.ContainsFunc(slices.Collect(maps.Keys(f.labels[label])), pattern.MatchString) {
-				t.Errorf("%s: %s has no %s that matches %q, but %v", expr, s[1], label, value, slices.Sorted(maps.Keys(f.labels[label])))
+				t.Errorf("%s: %s has no %s that matches %q, but %v",
+					expr, s[1], label, value, slices.Sorted(maps.Keys(f.labels[label])))
 			}
 		}
 	}

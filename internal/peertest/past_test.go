@@ -64,7 +64,8 @@ func tell(t *testing.T, p *peertest.Process, job string) (all told) {
 		for i := range r.Failures {
 			r.Failures[i].First, r.Failures[i].Last = time.Time{}, time.Time{}
 		}
-		all.Functions = append(all.Functions, ipc.FunctionRow{JobID: r.JobID, FuncName: r.FuncName, States: r.States, Failures: r.Failures})
+		all.Functions = append(all.Functions,
+			ipc.FunctionRow{JobID: r.JobID, FuncName: r.FuncName, States: r.States, Failures: r.Failures})
 	}
 	all.Bars = map[string]int{}
 	err := p.Parts(&ipc.Query{Op: ipc.QueryTimeline, Filters: of}, func(b []byte, _ bool) error {
@@ -90,7 +91,8 @@ func tell(t *testing.T, p *peertest.Process, job string) (all told) {
 // which is over.
 func ran(t *testing.T, c *peertest.Processes) string {
 	t.Helper()
-	ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(0).Ready.Socket), raygo.LogToDriver(false), raygo.JobName("long ago"))
+	ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(0).Ready.Socket), raygo.LogToDriver(false),
+		raygo.JobName("long ago"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +118,8 @@ func ran(t *testing.T, c *peertest.Processes) string {
 	}
 	waitFor(t, "the job is over", func() bool {
 		var jobs ipc.Rows[ipc.JobRow]
-		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job, "state=" + ipc.JobFinished}}, &jobs)
+		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job, "state=" + ipc.JobFinished}},
+			&jobs)
 		return len(jobs.Rows) == 1
 	})
 	return job
@@ -128,13 +131,15 @@ func TestAJobIsSeenAfterItsPeersAreGone(t *testing.T) {
 	c := peertest.Cluster(t, 2)
 	job := ran(t, c)
 	before := tell(t, c.Peer(0), job)
-	if len(before.Tasks) != 10 || before.Job.Tasks != 10 || !slices.Equal(before.Said, []string{"one", "two"}) || before.Job.Past {
+	if len(before.Tasks) != 10 || before.Job.Tasks != 10 || !slices.Equal(before.Said, []string{"one", "two"}) ||
+		before.Job.Past {
 		t.Fatalf("%d tasks of %+v", len(before.Tasks), before.Job)
 	}
 	same := func(when string, after told) {
 		t.Helper()
 		opts := []cmp.Option{
-			cmpopts.IgnoreFields(ipc.TaskRow{}, "Created", "Started", "Ended"), // of an attempt elsewhere, they are by the owner's clock
+			// of an attempt elsewhere, they are by the owner's clock
+			cmpopts.IgnoreFields(ipc.TaskRow{}, "Created", "Started", "Ended"),
 			cmpopts.SortSlices(func(a, b ipc.TaskRow) bool { return a.TaskID < b.TaskID }),
 			cmpopts.SortSlices(func(a, b ipc.FunctionRow) bool { return a.FuncName < b.FuncName }),
 		}
@@ -146,7 +151,8 @@ func TestAJobIsSeenAfterItsPeersAreGone(t *testing.T) {
 	waitFor(t, "the dead peer is missed", func() bool {
 		var nodes ipc.Rows[ipc.NodeRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryNodes}, &nodes)
-		return nodes.Peers.Answered == 1 && slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return !r.Alive })
+		return nodes.Peers.Answered == 1 &&
+			slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return !r.Alive })
 	})
 	same("when a peer is dead", tell(t, c.Peer(0), job))
 	c.Peer(1).Start() // it knows nothing of the job
@@ -164,7 +170,8 @@ func TestAJobIsSeenAfterItsPeersAreGone(t *testing.T) {
 		after.Job.Past = false
 		same(when, after)
 		for _, r := range after.Tasks {
-			if lines := p.Logs(r.TaskID).Lines; len(lines) > 1 || (len(lines) == 1) != strings.HasSuffix(r.FuncName, "sayIt") {
+			if lines := p.Logs(r.TaskID).Lines; len(lines) > 1 ||
+				(len(lines) == 1) != strings.HasSuffix(r.FuncName, "sayIt") {
 				t.Errorf("%s: %s wrote %q", when, r.FuncName, lines)
 			}
 			if took := r.Ended.Sub(r.Started); strings.HasSuffix(r.FuncName, "restFor") && took < 20*time.Millisecond {
@@ -217,7 +224,8 @@ func TestAJobWhosePeerWasKilledIsSeen(t *testing.T) {
 		t.Errorf("its functions: %s", d)
 	}
 	r := after.Job
-	if r.State != ipc.JobFailed || !strings.Contains(r.Reason, "killed") || r.Finished != 1 || r.Stopped != 3 || r.Failed != 3 || r.Tasks != 4 || len(after.Tasks) != 2 {
+	if r.State != ipc.JobFailed || !strings.Contains(r.Reason, "killed") || r.Finished != 1 || r.Stopped != 3 ||
+		r.Failed != 3 || r.Tasks != 4 || len(after.Tasks) != 2 {
 		t.Errorf("%d tasks of %+v", len(after.Tasks), r)
 	}
 	if r.Ended.After(killed) || killed.Sub(r.Ended) > time.Minute {

@@ -93,7 +93,8 @@ func (p *Peer) Driver(opts ...raygo.InitOption) context.Context {
 // DriverFor is Driver for a subtest: the job ends with t.
 func (p *Peer) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Context {
 	t.Helper()
-	ctx, s, err := raygo.Init(context.Background(), append([]raygo.InitOption{raygo.Address("unix://" + p.Ready.Socket)}, opts...)...)
+	ctx, s, err := raygo.Init(context.Background(),
+		append([]raygo.InitOption{raygo.Address("unix://" + p.Ready.Socket)}, opts...)...)
 	if err != nil {
 		t.Fatalf("attach to the peer: %v", err)
 	}

@@ -29,7 +29,8 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 	}
 	program := peertest.Build(t, other, "test -c", "github.com/raygo/raygo/internal/peertest")
 	if out, err := exec.Command(program, "-test.list", "^$").CombinedOutput(); err != nil {
-		t.Skipf("this machine does not run programs of 32 bits (its kernel lacks CONFIG_IA32_EMULATION, or is told not to): %v %s", err, out)
+		t.Skipf("this machine does not run programs of 32 bits (its kernel lacks CONFIG_IA32_EMULATION, "+
+			"or is told not to): %v %s", err, out)
 	}
 	c := peertest.Cluster(t, 2, peertest.Options{Platform: func(i int) string { return [...]string{"", other}[i] }})
 	ids := c.IDs()

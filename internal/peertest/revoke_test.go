@@ -35,7 +35,8 @@ func TestRevoke(t *testing.T) {
 	if s := states(); len(s) != 2 || s[c.Peer(0).Ready.ID] != "SELF" || s[joined.Ready.ID] != "CONNECTED" {
 		t.Errorf("members are %v", s)
 	}
-	refused := (&peertest.Peer{Ready: joined.Ready}).Asked(&ipc.Query{Op: ipc.QueryRevoke, ID: c.Peer(0).Ready.ID}, &ipc.Revoked{})
+	refused := (&peertest.Peer{Ready: joined.Ready}).Asked(&ipc.Query{Op: ipc.QueryRevoke, ID: c.Peer(0).Ready.ID},
+		&ipc.Revoked{})
 	if refused == nil {
 		t.Error("a peer without the key expelled another")
 	}

@@ -87,7 +87,10 @@ func newLiar(t *testing.T, a *member.Authority, role member.Role, peers ...*peer
 	check()
 	l.links, err = link.New(link.Config{
 		Host: l.host, Handler: l,
-		Hello: link.Hello{Versions: l.advert.Wire, Cluster: l.stand.ClusterID(), Incarnation: 7, Advert: l.advert.Bytes(), Addrs: l.advert.Addrs},
+		Hello: link.Hello{
+			Versions: l.advert.Wire, Cluster: l.stand.ClusterID(), Incarnation: 7, Advert: l.advert.Bytes(),
+			Addrs: l.advert.Addrs,
+		},
 	})
 	check()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -214,7 +217,9 @@ func keyed(t *testing.T) (a *member.Authority, peers []*peertest.Peer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := node.Config{CPUs: 1, Listen: []string{"/ip4/127.0.0.1/tcp/0"}, ClusterKeyFile: file, LoopbackDir: t.TempDir()}
+	cfg := node.Config{
+		CPUs: 1, Listen: []string{"/ip4/127.0.0.1/tcp/0"}, ClusterKeyFile: file, LoopbackDir: t.TempDir(),
+	}
 	for range 2 {
 		p := peertest.Start(t, cfg)
 		peers = append(peers, p)
@@ -278,7 +283,8 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 		}
 	}
 	for i, q := range []string{ipc.QueryCancel, ipc.QueryReplay, ipc.QueryInvite, ipc.QueryRevoke} {
-		if answer := l.ask(peers[1], uint32(10+i), wire.OpQueryAll, &ipc.Query{Op: q, ID: "x"}); answer.Failure == nil || !strings.Contains(answer.Failure.Message, "role read") {
+		answer := l.ask(peers[1], uint32(10+i), wire.OpQueryAll, &ipc.Query{Op: q, ID: "x"})
+		if answer.Failure == nil || !strings.Contains(answer.Failure.Message, "role read") {
 			t.Errorf("%s: it is told %+v", q, answer.Failure)
 		}
 	}
@@ -313,7 +319,9 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 	waitFor(t, "a peer's records are kept", func() bool {
 		return witness.dhtHas(cidOf(t, honest.id), honest.id)
 	})
-	waitFor(t, "a peer is listed", func() bool { return lists(t, peers[0], honest.id) && lists(t, peers[1], honest.id) })
+	waitFor(t, "a peer is listed", func() bool {
+		return lists(t, peers[0], honest.id) && lists(t, peers[1], honest.id)
+	})
 	if witness.dhtHas(cidOf(t, l.id), l.id) {
 		t.Error("its record is in the hash table")
 	}
@@ -400,13 +408,16 @@ func TestTheRoleOfAnInvite(t *testing.T) {
 		return tasks.Total == 1 && tasks.Rows[0].State == "RUNNING"
 	})
 	var report ipc.CancelReport
-	if err := reader.Asked(&ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report); err == nil || !strings.Contains(err.Error(), "role read") {
+	err := reader.Asked(&ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report)
+	if err == nil || !strings.Contains(err.Error(), "role read") {
 		t.Errorf("it cancels: %v", err)
 	}
-	if _, _, err := raygo.Init(t.Context(), raygo.Address("unix://"+reader.Ready.Socket)); err == nil || !strings.Contains(err.Error(), "role read") {
+	_, _, err = raygo.Init(t.Context(), raygo.Address("unix://"+reader.Ready.Socket))
+	if err == nil || !strings.Contains(err.Error(), "role read") {
 		t.Errorf("a program runs there: %v", err)
 	}
-	if err := client.Asked(&ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report); err == nil || !strings.Contains(err.Error(), "belongs to") {
+	err = client.Asked(&ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report)
+	if err == nil || !strings.Contains(err.Error(), "belongs to") {
 		t.Errorf("a client cancels what is not its own: %v", err)
 	}
 	peers[0].Ask(t, &ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report)

@@ -66,7 +66,8 @@ func TestFiguresOfAllPeers(t *testing.T) {
 	c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryNodes}, &nodes)
 	for _, r := range nodes.Rows {
 		u := r.Use
-		if u == nil || u.CPUs < 1 || u.CPU < 0 || u.CPU > 1 || u.Memory <= 0 || u.Memory > u.MemoryTotal || u.Disk <= 0 || u.Disk > u.DiskTotal || u.OwnMemory <= 0 {
+		if u == nil || u.CPUs < 1 || u.CPU < 0 || u.CPU > 1 || u.Memory <= 0 || u.Memory > u.MemoryTotal ||
+			u.Disk <= 0 || u.Disk > u.DiskTotal || u.OwnMemory <= 0 {
 			t.Errorf("peer %s uses %+v", r.PeerID, u)
 		}
 	}

@@ -51,7 +51,9 @@ func TestSpansOfTasks(t *testing.T) {
 	t.Setenv("OTEL_SERVICE_NAME", "tested")
 	peers := peertest.Cluster(t, 2)
 	ids := peers.IDs()
-	mine := trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{1, 2, 3}, SpanID: trace.SpanID{4, 5}, TraceFlags: trace.FlagsSampled})
+	mine := trace.NewSpanContext(trace.SpanContextConfig{
+		TraceID: trace.TraceID{1, 2, 3}, SpanID: trace.SpanID{4, 5}, TraceFlags: trace.FlagsSampled,
+	})
 	ctx := trace.ContextWithSpanContext(peers.Peer(0).Driver(otelraygo.Spans()), mine)
 	below, err := raygo.Get(ctx, spanParent.Options(on(ids[0])).Remote(ctx, ids[1]))
 	if err != nil {
@@ -65,7 +67,8 @@ func TestSpansOfTasks(t *testing.T) {
 		got = c.all(t, mine.TraceID().String())
 	}
 	parent, child, first, second, part := got["parent0"], got["child0"], got["second0"], got["second1"], got["part"]
-	if len(got) != 5 || parent.parent != mine.SpanID().String() || first.parent != parent.parent || second.parent != parent.parent || child.parent != parent.id || part.parent != parent.id {
+	if len(got) != 5 || parent.parent != mine.SpanID().String() || first.parent != parent.parent ||
+		second.parent != parent.parent || child.parent != parent.id || part.parent != parent.id {
 		t.Fatalf("the spans are %+v", got)
 	}
 	if want := child.trace + " " + child.id; below[0] != want {
@@ -74,13 +77,16 @@ func TestSpansOfTasks(t *testing.T) {
 	if want := parent.trace + " " + parent.id; below[1] != want {
 		t.Errorf("the context of a task without a span carries %s, its caller is %s", below[1], want)
 	}
-	if second.link != first.id || first.link != "" || !strings.Contains(first.err, "not this time") || second.err != "" || first.about["error.type"] != "TASK_ERROR" {
+	if second.link != first.id || first.link != "" || !strings.Contains(first.err, "not this time") ||
+		second.err != "" || first.about["error.type"] != "TASK_ERROR" {
 		t.Errorf("the attempts are %+v and %+v", first, second)
 	}
-	if child.about["raygo.peer"] != ids[1] || child.sender["service.instance.id"] != ids[1] || parent.about["raygo.peer"] != ids[0] {
+	if child.about["raygo.peer"] != ids[1] || child.sender["service.instance.id"] != ids[1] ||
+		parent.about["raygo.peer"] != ids[0] {
 		t.Errorf("they ran at %q and %q", child.about["raygo.peer"], parent.about["raygo.peer"])
 	}
-	if child.about["process.pid"] == "" || child.about["raygo.job"] == "" || child.about["raygo.task"] == "" || child.sender["service.name"] != "tested" {
+	if child.about["process.pid"] == "" || child.about["raygo.job"] == "" || child.about["raygo.task"] == "" ||
+		child.sender["service.name"] != "tested" {
 		t.Errorf("the child is described by %v, its sender by %v", child.about, child.sender)
 	}
 	if parent.start == 0 || parent.end < parent.start || child.start < parent.start {

@@ -36,7 +36,8 @@ func TestAnswersThatNobodyReadsAreBounded(t *testing.T) {
 	}
 	asked, stuck := 0, 0
 	for ; stuck < 3; asked++ { // that long nobody listens to it
-		question := ipc.AppendNumbered(nil, ipc.TypeQuery, uint32(asked), &ipc.Query{Op: ipc.QueryTasks, Limit: 100_000})
+		question := ipc.AppendNumbered(nil, ipc.TypeQuery, uint32(asked),
+			&ipc.Query{Op: ipc.QueryTasks, Limit: 100_000})
 		for len(question) > 0 && stuck < 3 {
 			_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 			n, err := c.Write(question)

@@ -34,7 +34,9 @@ func invited(t *testing.T, by *peertest.Peer, role, user string) *peertest.Peer 
 	}
 	var inv ipc.Invite
 	by.Ask(t, q, &inv)
-	return peertest.Start(t, node.Config{CPUs: 1, Join: inv.Text, LoopbackDir: t.TempDir(), Listen: []string{"/ip4/127.0.0.1/tcp/0"}})
+	return peertest.Start(t, node.Config{
+		CPUs: 1, Join: inv.Text, LoopbackDir: t.TempDir(), Listen: []string{"/ip4/127.0.0.1/tcp/0"},
+	})
 }
 
 // attach goes on with a detached job.
@@ -55,14 +57,17 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 	_, peers := keyed(t)
 	hers, alsoHers := invited(t, peers[0], "client", "ann"), invited(t, peers[0], "client", "ann")
 	strangers := map[string]*peertest.Peer{
-		"a client": invited(t, peers[0], "client", ""), "another user": invited(t, peers[0], "client", "bob"), "a machine": invited(t, peers[0], "peer", ""),
+		"a client": invited(t, peers[0], "client", ""), "another user": invited(t, peers[0], "client", "bob"),
+		"a machine": invited(t, peers[0], "peer", ""),
 	}
-	ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+hers.Ready.Socket), raygo.Detached(), raygo.JobName("hers"))
+	ctx, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+hers.Ready.Socket), raygo.Detached(),
+		raygo.JobName("hers"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	there := on(peers[1].Ready.ID)
-	made, said, failed := makeBytes.Options(there).Remote(ctx, 2<<20), say.Options(there).Remote(ctx, "a secret"), failAway.Options(there).Remote(ctx)
+	made, said, failed := makeBytes.Options(there).Remote(ctx, 2<<20), say.Options(there).Remote(ctx,
+		"a secret"), failAway.Options(there).Remote(ctx)
 	if _, err := raygo.Get(ctx, made); err != nil {
 		t.Fatal(err)
 	}
@@ -77,26 +82,35 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 
 	for who, p := range strangers {
 		var jobs ipc.Rows[ipc.JobRow]
-		waitFor(t, who+" sees the job", func() bool { p.Ask(t, &ipc.Query{Op: ipc.QueryJobs}, &jobs); return jobs.Total == 1 })
+		waitFor(t, who+" sees the job", func() bool {
+			p.Ask(t, &ipc.Query{Op: ipc.QueryJobs}, &jobs)
+			return jobs.Total == 1
+		})
 		if jobs.Rows[0].BelongsTo != "user ann" {
 			t.Errorf("%s is told that it belongs to %s", who, jobs.Rows[0].BelongsTo)
 		}
-		for op, id := range map[string]string{ipc.QueryCancel: job, ipc.QueryLogs: job, ipc.QueryReplay: said.ID()[:40]} {
-			if err := p.Asked(&ipc.Query{Op: op, ID: id}, &struct{}{}); err == nil || op != ipc.QueryReplay && !strings.Contains(err.Error(), "belongs to user ann") {
+		for op, id := range map[string]string{
+			ipc.QueryCancel: job, ipc.QueryLogs: job, ipc.QueryReplay: said.ID()[:40],
+		} {
+			if err := p.Asked(&ipc.Query{Op: op, ID: id}, &struct{}{}); err == nil ||
+				op != ipc.QueryReplay && !strings.Contains(err.Error(), "belongs to user ann") {
 				t.Errorf("%s asks for %s: %v", who, op, err)
 			}
 		}
 		var x ipc.Explanation
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); x.Task.ErrorType == "" || strings.Contains(x.Task.ErrorMessage+strings.Join(x.Decisions, " "), errAway.Error()) {
+		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); x.Task.ErrorType == "" ||
+			strings.Contains(x.Task.ErrorMessage+strings.Join(x.Decisions, " "), errAway.Error()) {
 			t.Errorf("%s is told %+v", who, x)
 		}
 		p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40], Detail: true}, &x)
-		if text := fmt.Sprintf("%+v", *x.Detail); len(x.Detail.Attempts) == 0 || strings.Contains(text, errAway.Error()) || x.Detail.Replay != "" {
+		if text := fmt.Sprintf("%+v", *x.Detail); len(x.Detail.Attempts) == 0 ||
+			strings.Contains(text, errAway.Error()) || x.Detail.Replay != "" {
 			t.Errorf("%s is told in detail %s", who, text)
 		}
 		var f ipc.Functions
 		p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f)
-		if text := fmt.Sprintf("%+v", f.Rows); !strings.Contains(text, x.Task.ErrorType) || strings.Contains(text, errAway.Error()) {
+		if text := fmt.Sprintf("%+v", f.Rows); !strings.Contains(text, x.Task.ErrorType) ||
+			strings.Contains(text, errAway.Error()) {
 			t.Errorf("%s is told of functions %s", who, text)
 		}
 		var rows ipc.Rows[ipc.ObjectRow]
@@ -112,11 +126,13 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 			t.Errorf("%s reads %q", who, lines)
 		}
 		var x ipc.Explanation
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); !strings.Contains(x.Task.ErrorMessage, errAway.Error()) {
+		if p.Ask(t, &ipc.Query{Op: ipc.QueryExplain, ID: failed.ID()[:40]}, &x); !strings.Contains(x.Task.ErrorMessage,
+			errAway.Error()) {
 			t.Errorf("%s is told %+v", who, x)
 		}
 		var f ipc.Functions
-		if p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f); !strings.Contains(fmt.Sprintf("%+v", f.Rows), errAway.Error()) {
+		if p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f); !strings.Contains(fmt.Sprintf("%+v", f.Rows),
+			errAway.Error()) {
 			t.Errorf("%s is told of functions %+v", who, f.Rows)
 		}
 	}
@@ -216,7 +232,10 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	l.say(p, &sched.ProcJoined{Proc: proc, Job: job})
 	l.say(p, &sched.Rejoin{Job: job, Epoch: epoch, Last: true})
 	l.say(p, &sched.Want{Proc: proc, Mode: uint8(ipc.WantValue), Objects: []root.ObjectID{object}})
-	waitFor(l.t, "an answer to its process", l.hears(func(m sched.Message) bool { _, ok := m.(sched.Answer); return ok }))
+	waitFor(l.t, "an answer to its process", l.hears(func(m sched.Message) bool {
+		_, ok := m.(sched.Answer)
+		return ok
+	}))
 }
 
 // heard reports whether it was told something of a job that only those are told who
@@ -275,7 +294,9 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 	}
 	thief, machine := newLiar(t, a, member.RoleClient, peers...), newLiar(t, a, member.RolePeer, peers...)
 	for _, p := range peers {
-		for what, w := range map[string]swarm.Want{"an object": {Object: object, Size: 2 << 20}, "a program": {CID: name}} {
+		for what, w := range map[string]swarm.Want{
+			"an object": {Object: object, Size: 2 << 20}, "a program": {CID: name},
+		} {
 			if err := thief.fetch(p, w, 500*time.Millisecond); err == nil {
 				t.Errorf("it has %s", what)
 			}
@@ -300,9 +321,14 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	thief.say(peers[0], &sched.RollCall{Number: 1}) // what was to be said to it is said before the answer
-	waitFor(t, "an answer to a roll call", thief.hears(func(m sched.Message) bool { _, ok := m.(*sched.Present); return ok }))
+	waitFor(t, "an answer to a roll call", thief.hears(func(m sched.Message) bool {
+		_, ok := m.(*sched.Present)
+		return ok
+	}))
 	_ = machine.host.Close()
-	waitFor(t, "the job has a guardian", func() bool { return slices.Equal(program().Guardians, []string{peers[1].Ready.ID}) })
+	waitFor(t, "the job has a guardian", func() bool {
+		return slices.Equal(program().Guardians, []string{peers[1].Ready.ID})
+	})
 	peers[0].Stop()
 	thief.pose(peers[1], object)
 	if heard := thief.heard(job); heard != nil {

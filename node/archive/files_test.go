@@ -28,13 +28,16 @@ func attempts(job raygo.JobID, from, n int) []Attempt {
 		a := &all[i]
 		*a = Attempt{
 			Task: raygo.NewTaskID(job, raygo.ProcID(1+k/100), uint32(k)), Class: square, State: raygo.Finished,
-			PID: 100 + k%3, Number: uint32(k % 2), Depth: k % 4, Created: int64(1e18) + int64(k), Started: int64(1e18) + int64(2*k), Ended: int64(1e18) + int64(3*k),
+			PID: 100 + k%3, Number: uint32(k % 2), Depth: k % 4, Created: int64(1e18) + int64(k),
+			Started: int64(1e18) + int64(2*k), Ended: int64(1e18) + int64(3*k),
 		}
 		if k%5 == 0 {
 			a.Parent, a.Peer, a.Class = raygo.NewTaskID(job, 9, uint32(k/10)), "12D3"+fmt.Sprint(k%2), cube
 		}
 		if k%7 == 0 {
-			a.State, a.Failure = raygo.Failed, &Failure{raygo.CodeApp, "no " + fmt.Sprint(k%3), "at line 3", strings.Repeat("c", k%3), strings.Repeat("f", k%3)}
+			a.State, a.Failure = raygo.Failed, &Failure{
+				raygo.CodeApp, "no " + fmt.Sprint(k%3), "at line 3", strings.Repeat("c", k%3), strings.Repeat("f", k%3),
+			}
 		}
 		if k%11 == 0 {
 			a.Started, a.PID = 0, 0
@@ -138,8 +141,10 @@ func TestHalfAnEndIsCutOff(t *testing.T) {
 				continue
 			}
 			must(t, c.Add(id, attempts(id, 10*whole, 1), 0))
-			if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 || !cmp.Equal(got, attempts(id, 0, 10*whole+1)) {
-				t.Fatalf("after %d of %d bytes there are %d attempts, want %d; %d are missing", n, len(b), len(got), 10*whole+1, missing)
+			if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 ||
+				!cmp.Equal(got, attempts(id, 0, 10*whole+1)) {
+				t.Fatalf("after %d of %d bytes there are %d attempts, want %d; %d are missing",
+					n, len(b), len(got), 10*whole+1, missing)
 			}
 		}
 	}
@@ -170,7 +175,8 @@ func TestTheOldestGoes(t *testing.T) {
 	}
 	for range 2 {
 		got, missing := read(t, a, last)
-		if missing == 0 || len(got)+missing != 51*2000 || got[len(got)-1].Task.Seq() != 51*2000-1 || got[0].Task.Seq() != uint32(missing) {
+		if missing == 0 || len(got)+missing != 51*2000 || got[len(got)-1].Task.Seq() != 51*2000-1 ||
+			got[0].Task.Seq() != uint32(missing) {
 			t.Errorf("%d attempts and %d that are missing, want %d in all", len(got), missing, 51*2000)
 		}
 		must(t, a.Job(begun(last)))
@@ -195,7 +201,8 @@ func TestLongTextsAreCut(t *testing.T) {
 	x[0].Failure = &Failure{Message: strings.Repeat("é", MaxMessage), Stack: strings.Repeat("s", 2*MaxStack)}
 	must(t, a.Add(id, x, 0))
 	got, _ := read(t, a, id)
-	if f := got[0].Failure; len(f.Message) != MaxMessage || len(f.Stack) != MaxStack || strings.Trim(f.Message, "é") != "" {
+	if f := got[0].Failure; len(f.Message) != MaxMessage || len(f.Stack) != MaxStack ||
+		strings.Trim(f.Message, "é") != "" {
 		t.Errorf("a message of %d bytes, a stack of %d", len(f.Message), len(f.Stack))
 	}
 }
@@ -214,7 +221,8 @@ func FuzzBatch(f *testing.F) {
 			return
 		}
 		var again []Attempt
-		if err := readBatch(id, w.b, func(a *Attempt) { again = append(again, *a) }); err != nil || len(again) != len(all) {
+		err := readBatch(id, w.b, func(a *Attempt) { again = append(again, *a) })
+		if err != nil || len(again) != len(all) {
 			t.Fatalf("%d attempts became %d: %v", len(all), len(again), err)
 		}
 	})

@@ -51,7 +51,8 @@ func readRecord(f io.ReaderAt, at, size int64) (kind byte, body []byte, next int
 	if _, err := f.ReadAt(b, at+recordHead); err != nil {
 		return 0, nil, 0, fmt.Errorf("%w at %d: %w", errRecord, at, err)
 	}
-	if int64(binary.LittleEndian.Uint32(b[n:])) != n || crc32.Checksum(b[:n], castagnoli) != binary.LittleEndian.Uint32(head[4:]) {
+	if int64(binary.LittleEndian.Uint32(b[n:])) != n ||
+		crc32.Checksum(b[:n], castagnoli) != binary.LittleEndian.Uint32(head[4:]) {
 		return 0, nil, 0, fmt.Errorf("%w at %d: it is damaged", errRecord, at)
 	}
 	return b[0], b[1:n], next, nil

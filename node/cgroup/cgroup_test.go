@@ -18,7 +18,8 @@ func tree(t *testing.T, own string, files map[string]string) string {
 	root := t.TempDir()
 	put := func(name, text string) {
 		path := filepath.Join(root, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -36,7 +37,10 @@ func group(dir, controllers string, pids ...int) map[string]string {
 	for _, p := range pids {
 		text += fmt.Sprintln(p)
 	}
-	return map[string]string{dir + "cgroup.type": "domain", dir + "cgroup.controllers": controllers, dir + "cgroup.procs": text, dir + "cgroup.subtree_control": ""}
+	return map[string]string{
+		dir + "cgroup.type": "domain", dir + "cgroup.controllers": controllers, dir + "cgroup.procs": text,
+		dir + "cgroup.subtree_control": "",
+	}
 }
 
 func content(t *testing.T, path ...string) string {
@@ -67,7 +71,9 @@ func TestTakeMovesProcessesIntoALeaf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[string]string{"memory.max": "1073741824\n", "memory.oom.group": "1\n", "memory.swap.max": "0\n", "cgroup.procs": "99\n"} {
+	for file, want := range map[string]string{
+		"memory.max": "1073741824\n", "memory.oom.group": "1\n", "memory.swap.max": "0\n", "cgroup.procs": "99\n",
+	} {
 		if got := content(t, l.dir, file); got != want {
 			t.Errorf("%s is %q, want %q", file, got, want)
 		}
@@ -75,7 +81,9 @@ func TestTakeMovesProcessesIntoALeaf(t *testing.T) {
 	if l.Exceeded() {
 		t.Error("it was ended for its memory before anything happened")
 	}
-	for text, want := range map[string]bool{"low 0\nmax 9\noom 3\noom_kill 0\n": false, "oom 1\noom_kill 2\noom_group_kill 1\n": true} {
+	for text, want := range map[string]bool{
+		"low 0\nmax 9\noom 3\noom_kill 0\n": false, "oom 1\noom_kill 2\noom_group_kill 1\n": true,
+	} {
 		if err := os.WriteFile(filepath.Join(l.dir, "memory.events"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -117,8 +125,11 @@ func TestFindSaysWhyThereIsNone(t *testing.T) {
 	}{
 		"not mounted":    {none, ErrNone},
 		"no controllers": {tree(t, "/", group("", "cpu pids", 1)), ErrNoMemory},
-		"a user's shell": {tree(t, "/user.slice/session-3.scope", group("user.slice/session-3.scope/", "memory", 1, os.Getpid())), ErrNotGiven},
-		"read only":      {tree(t, "/", map[string]string{"cgroup.controllers": "memory"}), ErrNotGiven},
+		"a user's shell": {
+			tree(t, "/user.slice/session-3.scope", group("user.slice/session-3.scope/", "memory", 1, os.Getpid())),
+			ErrNotGiven,
+		},
+		"read only": {tree(t, "/", map[string]string{"cgroup.controllers": "memory"}), ErrNotGiven},
 	} {
 		if _, err := Find(tt.root); !errors.Is(err, tt.want) {
 			t.Errorf("%s: %v, want %v", name, err, tt.want)

@@ -195,7 +195,8 @@ func (s *server) self(w http.ResponseWriter, _ *http.Request) {
 // cancel ends a task, or a job with all of its tasks.
 func (s *server) cancel(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get(cancelHeader) != "cancel" {
-		refuse(w, http.StatusForbidden, fmt.Errorf("cancel %s: the request lacks the header %s: cancel", r.PathValue("id"), cancelHeader))
+		refuse(w, http.StatusForbidden,
+			fmt.Errorf("cancel %s: the request lacks the header %s: cancel", r.PathValue("id"), cancelHeader))
 		return
 	}
 	force := r.URL.Query().Get("force")

@@ -32,7 +32,8 @@ func serve(t *testing.T, scenario string) (string, *fake) {
 }
 
 // shown is true once the view has more to show than that it asks.
-const shown = `document.querySelector("main").innerText.length > 60 && !document.querySelector("main").innerText.includes("Asks the peers")`
+const shown = `document.querySelector("main").innerText.length > 60 && ` +
+	`!document.querySelector("main").innerText.includes("Asks the peers")`
 
 // Each view is there, complains of nothing, keeps nobody out, and fits on a phone.
 func TestViewsInABrowser(t *testing.T) {
@@ -53,7 +54,9 @@ func TestViewsInABrowser(t *testing.T) {
 				p.Look(1440, 900, i%2 == 1)
 				browsertest.Value[string](p, `location.hash = "`+view+`"`)
 				p.Wait(shown)
-				if text := browsertest.Value[string](p, `document.querySelector("main").innerText`); strings.Contains(text, "This view broke") || strings.Contains(text, "undefined") || strings.Contains(text, "NaN") {
+				text := browsertest.Value[string](p, `document.querySelector("main").innerText`)
+				if strings.Contains(text, "This view broke") || strings.Contains(text, "undefined") ||
+					strings.Contains(text, "NaN") {
 					t.Errorf("%s shows %s", view, text)
 				}
 				for _, barrier := range p.Barriers() {
@@ -104,20 +107,28 @@ func TestWhatThePageWorksOut(t *testing.T) {
 	url, _ := serve(t, "empty")
 	p := browsertest.Open(t, url)
 	p.Wait(shown)
-	const slow = `{ name: "slow", busy: 12, ran: 240e9, of: { running: 12, waiting: 8 }, run: { count: 3, sum_ns: 135e9 } }`
+	const slow = `{ name: "slow", busy: 12, ran: 240e9, of: { running: 12, waiting: 8 }, run: { count: 3, sum_ns: ` +
+		`135e9 } }`
 	for _, c := range []struct{ rows, want string }{
 		{slow, "1 min 10 s"}, // 25 s for those that run, and 45 s for the others
 		{slow + `, { name: "new", busy: 1, ran: 1e9, of: { running: 1, waiting: 0 }, run: { count: 0 } }`, ""},
-		{slow + `, { name: "total", busy: 0, ran: 0, of: { running: 0, waiting: 1 }, run: { count: 0 } }`, "> 1 min 10 s"},
+		{
+			slow + `, { name: "total", busy: 0, ran: 0, of: { running: 0, waiting: 1 }, run: { count: 0 } }`,
+			"> 1 min 10 s",
+		},
 		{`{ name: "over", busy: 0, ran: 0, of: { running: 0, waiting: 0 }, run: { count: 3, sum_ns: 9 } }`, ""},
 	} {
-		if got := browsertest.Value[string](p, `import("./page/left.js").then((left) => left.leftOfAll([`+c.rows+`]))`); got != c.want {
+		got := browsertest.Value[string](p, `import("./page/left.js").then((left) => left.leftOfAll([`+c.rows+`]))`)
+		if got != c.want {
 			t.Errorf("%s: %q is left, want %q", c.rows, got, c.want)
 		}
 	}
 	hues := browsertest.Value[[][]int](p, `import("./page/colors.js").then(({ hue, meet }) => {
 		const names = ["child", "use", "load", "price", "render", "slow", "crash", "total"];
-		return [names, names.toReversed()].map((some) => { meet(some.map((name) => ({ func_name: name, job_id: "1" }))); return names.map(hue); });
+		return [names, names.toReversed()].map((some) => {
+			meet(some.map((name) => ({ func_name: name, job_id: "1" })));
+			return names.map(hue);
+		});
 	})`)
 	if !slices.Equal(hues[0], hues[1]) || len(slices.Compact(slices.Sorted(slices.Values(hues[0])))) != 8 {
 		t.Errorf("eight functions have the colours %v, and those when they come in another order", hues)
@@ -150,7 +161,8 @@ func TestPictures(t *testing.T) {
 		if len(picture) > 200<<10 {
 			t.Errorf("the picture %s has %d kB, and a document has room for 200", c.name, len(picture)>>10)
 		}
-		if err := os.WriteFile(filepath.Join(*pictures, "page-"+c.name+".png"), picture, 0o644); err != nil { //nolint:gosec // it is to be read by all
+		//nolint:gosec // it is to be read by all
+		if err := os.WriteFile(filepath.Join(*pictures, "page-"+c.name+".png"), picture, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -40,7 +40,8 @@ type Options struct {
 
 // policy lets the page run and load what is served with it, and nothing else: text of
 // tasks that came to be part of it would do nothing.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; " +
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; " +
+	"connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // cancelHeader has to be on requests that change something. A page of another origin
@@ -65,7 +66,9 @@ func New(src Source, o Options) http.Handler {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { s.file(w, r, "index.html") })
-	mux.HandleFunc("GET /page/{name...}", func(w http.ResponseWriter, r *http.Request) { s.file(w, r, r.PathValue("name")) })
+	mux.HandleFunc("GET /page/{name...}", func(w http.ResponseWriter, r *http.Request) {
+		s.file(w, r, r.PathValue("name"))
+	})
 	s.routes(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -74,7 +77,8 @@ func New(src Source, o Options) http.Handler {
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Cross-Origin-Opener-Policy", "same-origin-allow-popups") // a timeline is handed to the window that it opens in
+		// a timeline is handed to the window that it opens in
+		h.Set("Cross-Origin-Opener-Policy", "same-origin-allow-popups")
 		h.Set("Cache-Control", "no-cache")
 		mux.ServeHTTP(w, r)
 	})

@@ -59,7 +59,8 @@ func (s *server) enter(w http.ResponseWriter) (leave func(), ok bool) {
 	case s.streams <- struct{}{}:
 		return func() { <-s.streams }, true
 	default:
-		refuse(w, http.StatusServiceUnavailable, fmt.Errorf("%d streams are open, the limit: close other pages", maxStreams))
+		refuse(w, http.StatusServiceUnavailable,
+			fmt.Errorf("%d streams are open, the limit: close other pages", maxStreams))
 		return nil, false
 	}
 }
@@ -76,17 +77,18 @@ func (s *server) serveLogs(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var missing []string
-	err := s.src.Ask(r.Context(), &ipc.Query{Op: ipc.QueryLogs, ID: r.PathValue("id"), Follow: true}, func(body []byte) error {
-		var part ipc.LogChunk
-		if err := ipc.Unmarshal(body, &part); err != nil {
-			return err
-		}
-		missing = append(missing, part.Missing...)
-		if len(part.Lines) == 0 {
-			return nil
-		}
-		return e.send("lines", part.Lines)
-	})
+	err := s.src.Ask(r.Context(), &ipc.Query{Op: ipc.QueryLogs, ID: r.PathValue("id"), Follow: true},
+		func(body []byte) error {
+			var part ipc.LogChunk
+			if err := ipc.Unmarshal(body, &part); err != nil {
+				return err
+			}
+			missing = append(missing, part.Missing...)
+			if len(part.Lines) == 0 {
+				return nil
+			}
+			return e.send("lines", part.Lines)
+		})
 	if err != nil {
 		_ = e.send("problem", map[string]string{"error": err.Error()})
 		return

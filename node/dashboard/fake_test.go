@@ -38,7 +38,8 @@ func newFake(name string, age time.Duration) (*fake, error) {
 	case "three":
 		f.cpus, f.peers, f.jobs = 4, makePeers(3, 4, f.origin), append(smallJobs(), indexJob(40*time.Second, 12))
 	case "sixty":
-		f.cpus, f.peers, f.jobs = 16, makePeers(60, 16, f.origin), append(smallJobs(), indexJob(20*time.Second, 400), renderJob(50*time.Second))
+		f.cpus, f.peers, f.jobs = 16, makePeers(60, 16, f.origin), append(smallJobs(), indexJob(20*time.Second, 400),
+			renderJob(50*time.Second))
 	case "busy":
 		f.cpus, f.peers = 16, makePeers(60, 16, f.origin)
 		for i := range 5 {
@@ -49,8 +50,14 @@ func newFake(name string, age time.Duration) (*fake, error) {
 		f.peers[2].Alive, f.peers[2].State, f.peers[2].Hostname = false, "UNREACHABLE", ""
 		f.peers[1].State = "SUSPECTED"
 		f.demands = []ipc.Demand{
-			{Shape: map[string]float64{"CPU": 1, "GPU": 4}, FuncName: "main.train", Count: 12, Infeasible: "no peer has more than 0 GPU, and it asks for 4"},
-			{Shape: map[string]float64{"CPU": 1}, FuncName: "main.load", Count: 31, Waits: "room in the object store: other tasks of its job wait for some already"},
+			{
+				Shape: map[string]float64{"CPU": 1, "GPU": 4}, FuncName: "main.train", Count: 12,
+				Infeasible: "no peer has more than 0 GPU, and it asks for 4",
+			},
+			{
+				Shape: map[string]float64{"CPU": 1}, FuncName: "main.load", Count: 31,
+				Waits: "room in the object store: other tasks of its job wait for some already",
+			},
 		}
 	default:
 		return nil, fmt.Errorf("there is no scenario %q, but %s", name, strings.Join(scenarios, ", "))
@@ -61,19 +68,32 @@ func newFake(name string, age time.Duration) (*fake, error) {
 
 func smallJobs() []fakeJob {
 	return []fakeJob{
-		{name: "hello", begins: 2 * time.Second, state: ipc.JobFinished, funcs: []fakeFunc{{name: "main.square", n: 4, mean: 3 * time.Millisecond}}},
-		{name: "basics", begins: 9 * time.Second, state: ipc.JobFailed, reason: "exit status 1: the deadline passed", funcs: []fakeFunc{
-			{name: "main.slow", n: 6, mean: 2 * time.Second, fails: 2, failures: []raygo.Failure{{Code: raygo.CodeTaskTimeout, Message: "it ran longer than its Timeout of 2s"}}},
-		}},
+		{
+			name: "hello", begins: 2 * time.Second, state: ipc.JobFinished,
+			funcs: []fakeFunc{{name: "main.square", n: 4, mean: 3 * time.Millisecond}},
+		},
+		{
+			name: "basics", begins: 9 * time.Second, state: ipc.JobFailed, reason: "exit status 1: the deadline passed",
+			funcs: []fakeFunc{
+				{
+					name: "main.slow", n: 6, mean: 2 * time.Second, fails: 2, failures: []raygo.Failure{
+						{Code: raygo.CodeTaskTimeout, Message: "it ran longer than its Timeout of 2s"},
+					},
+				},
+			},
+		},
 	}
 }
 
 func indexJob(begins time.Duration, size int) fakeJob {
 	return fakeJob{name: "index", begins: begins, span: 4 * time.Minute, state: ipc.JobFinished, funcs: []fakeFunc{
 		{name: "main.readBatch", n: 90 * size, mean: 600 * time.Millisecond, to: 0.3},
-		{name: "main.countWords", n: 120 * size, mean: 1100 * time.Millisecond, from: 0.05, to: 0.8, fails: 450, failures: []raygo.Failure{
-			{Code: raygo.CodeApp, Message: "read src/unicode/tables.go: line 8123 is longer than 65536 bytes"},
-		}},
+		{
+			name: "main.countWords", n: 120 * size, mean: 1100 * time.Millisecond, from: 0.05, to: 0.8, fails: 450,
+			failures: []raygo.Failure{
+				{Code: raygo.CodeApp, Message: "read src/unicode/tables.go: line 8123 is longer than 65536 bytes"},
+			},
+		},
 		{name: "main.merge", n: 30 * size, mean: 400 * time.Millisecond, from: 0.2, to: 1},
 	}}
 }
@@ -81,18 +101,32 @@ func indexJob(begins time.Duration, size int) fakeJob {
 func renderJob(begins time.Duration) fakeJob {
 	return fakeJob{name: "render", begins: begins, span: 5 * time.Minute, state: ipc.JobFinished, funcs: []fakeFunc{
 		{name: "scene.Load", n: 60, mean: 4 * time.Second, to: 0.1},
-		{name: "scene.Frame", n: 24000, mean: 9 * time.Second, from: 0.05, to: 0.5, resources: map[string]float64{"CPU": 2, "memory": gib}},
-		{name: "scene.Encode", n: 800, mean: 3 * time.Second, from: 0.2, to: 1, resources: map[string]float64{"CPU": 1, "GPU": 1}},
+		{
+			name: "scene.Frame", n: 24000, mean: 9 * time.Second, from: 0.05, to: 0.5,
+			resources: map[string]float64{"CPU": 2, "memory": gib},
+		},
+		{
+			name: "scene.Encode", n: 800, mean: 3 * time.Second, from: 0.2, to: 1,
+			resources: map[string]float64{"CPU": 1, "GPU": 1},
+		},
 	}}
 }
 
 // sweepJob has twenty functions.
 func sweepJob(i int) fakeJob {
-	j := fakeJob{name: fmt.Sprintf("sweep-%c", 'a'+i), begins: time.Duration(i*7) * time.Second, span: 5 * time.Minute, state: ipc.JobFinished}
+	j := fakeJob{
+		name: fmt.Sprintf("sweep-%c", 'a'+i), begins: time.Duration(i*7) * time.Second, span: 5 * time.Minute,
+		state: ipc.JobFinished,
+	}
 	for k := range 20 {
-		fn := fakeFunc{name: fmt.Sprintf("model%d.Step%02d", i+1, k+1), n: 4000, mean: time.Duration(300+id(i, k)%2500) * time.Millisecond, to: 0.9}
+		fn := fakeFunc{
+			name: fmt.Sprintf("model%d.Step%02d", i+1, k+1), n: 4000,
+			mean: time.Duration(300+id(i, k)%2500) * time.Millisecond, to: 0.9,
+		}
 		if k%7 == 3 {
-			fn.fails, fn.failures = 900, []raygo.Failure{{Code: raygo.CodeApp, Message: fmt.Sprintf("the step did not converge after %d rounds", 100*k)}}
+			fn.fails, fn.failures = 900, []raygo.Failure{
+				{Code: raygo.CodeApp, Message: fmt.Sprintf("the step did not converge after %d rounds", 100*k)},
+			}
 		}
 		j.funcs = append(j.funcs, fn)
 	}
@@ -101,17 +135,33 @@ func sweepJob(i int) fakeJob {
 
 // brokenJob fails in many ways. One of them would like to be a part of the page.
 func brokenJob() fakeJob {
-	return fakeJob{name: "ingest", begins: 5 * time.Second, span: 10 * time.Minute, state: ipc.JobFailed, reason: "exit status 1", funcs: []fakeFunc{
-		{name: "main.fetch", n: 3000, mean: 900 * time.Millisecond, to: 0.9, fails: 5, failures: []raygo.Failure{
-			{Code: raygo.CodeApp, Message: `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`},
-			{Code: raygo.CodeApp, Message: `parse: unexpected <img src=x onerror="document.title='owned'"><script>alert(1)</script>`},
-			{Code: raygo.CodePeerDied, Message: "peer 12D3KooWL… died while it ran; MaxRetries(3) is used up"},
-		}},
-		{name: "main.load", n: 400, mean: 2 * time.Second, from: 0.1, to: 1, fails: 3, failures: []raygo.Failure{
-			{Code: raygo.CodeOutOfMemory, Message: "killed for memory: 95.2 % of 16384 MiB are in use, the limit is 95.0 %"},
-			{Code: raygo.CodeApp, Message: `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`, Function: "main.fetch"},
-		}},
-	}}
+	return fakeJob{
+		name: "ingest", begins: 5 * time.Second, span: 10 * time.Minute, state: ipc.JobFailed, reason: "exit status 1",
+		funcs: []fakeFunc{
+			{name: "main.fetch", n: 3000, mean: 900 * time.Millisecond, to: 0.9, fails: 5, failures: []raygo.Failure{
+				{
+					Code:    raygo.CodeApp,
+					Message: `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`,
+				},
+				{
+					Code: raygo.CodeApp, Message: `parse: ` +
+						`unexpected <img src=x onerror="document.title='owned'"><script>alert(1)</script>`,
+				},
+				{Code: raygo.CodePeerDied, Message: "peer 12D3KooWL… died while it ran; MaxRetries(3) is used up"},
+			}},
+			{name: "main.load", n: 400, mean: 2 * time.Second, from: 0.1, to: 1, fails: 3, failures: []raygo.Failure{
+				{
+					Code:    raygo.CodeOutOfMemory,
+					Message: "killed for memory: 95.2 % of 16384 MiB are in use, the limit is 95.0 %",
+				},
+				{
+					Code:     raygo.CodeApp,
+					Message:  `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`,
+					Function: "main.fetch",
+				},
+			}},
+		},
+	}
 }
 
 // Ask answers as a peer does.
@@ -151,7 +201,10 @@ func (f *fake) Ask(ctx context.Context, q *ipc.Query, fn func([]byte) error) err
 	case ipc.QueryMemory:
 		objects := f.objects(at)
 		slices.SortFunc(objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
-		v = &ipc.MemoryReport{Store: f.nodes(at).Rows[0].Store, Objects: *objects, Host: ipc.HostMemory{Total: 16 * gib, Available: 9 * gib}}
+		v = &ipc.MemoryReport{
+			Store: f.nodes(at).Rows[0].Store, Objects: *objects,
+			Host: ipc.HostMemory{Total: 16 * gib, Available: 9 * gib},
+		}
 	case ipc.QuerySummary:
 		v = f.holds(at)
 	case ipc.QueryWorkers:
@@ -168,7 +221,9 @@ func (f *fake) Ask(ctx context.Context, q *ipc.Query, fn func([]byte) error) err
 }
 
 func (f *fake) status(at time.Duration) *ipc.ClusterStatus {
-	s := &ipc.ClusterStatus{Time: f.origin.Add(at), Nodes: *f.nodes(at), Demands: slices.Clone(f.demands), Jobs: len(f.jobs)}
+	s := &ipc.ClusterStatus{
+		Time: f.origin.Add(at), Nodes: *f.nodes(at), Demands: slices.Clone(f.demands), Jobs: len(f.jobs),
+	}
 	counts := map[[2]int32]int{}
 	for i := range f.runs {
 		if r := &f.runs[i]; at >= r.ready && at < r.start {
@@ -194,8 +249,8 @@ func (f *fake) jobRows(at time.Duration) *ipc.Rows[ipc.JobRow] {
 			continue
 		}
 		row := ipc.JobRow{
-			JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.name, PID: 700 + i, Started: f.origin.Add(j.begins),
-			PeerID: f.peers[0].PeerID, BelongsTo: "user ada",
+			JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.name, PID: 700 + i,
+			Started: f.origin.Add(j.begins), PeerID: f.peers[0].PeerID, BelongsTo: "user ada",
 		}
 		last := j.begins
 		for k := range f.runs {

@@ -28,10 +28,13 @@ func makePeers(n, cpus int, origin time.Time) []ipc.NodeRow {
 			host = names[i]
 		}
 		p := ipc.NodeRow{
-			PeerID: string(name), Alive: true, State: "ALIVE", Hostname: host, Platform: "linux/amd64", Version: "0.9.0", Tier: "namespaces", PID: 900 + i,
-			Addrs: []string{fmt.Sprintf("/ip4/10.0.%d.%d/tcp/4001", i/250, i%250+1)}, Started: origin.Add(-time.Duration(i) * time.Hour), Reach: "public",
-			Total: map[string]float64{"CPU": float64(cpus), "memory": float64(cpus) * 2 * gib}, Labels: map[string]string{"zone": []string{"a", "b", "c"}[i%3]},
-			Store: ipc.StoreUsage{Limit: int64(cpus) * gib / 2},
+			PeerID: string(name), Alive: true, State: "ALIVE", Hostname: host, Platform: "linux/amd64",
+			Version: "0.9.0", Tier: "namespaces", PID: 900 + i,
+			Addrs:   []string{fmt.Sprintf("/ip4/10.0.%d.%d/tcp/4001", i/250, i%250+1)},
+			Started: origin.Add(-time.Duration(i) * time.Hour), Reach: "public",
+			Total:  map[string]float64{"CPU": float64(cpus), "memory": float64(cpus) * 2 * gib},
+			Labels: map[string]string{"zone": []string{"a", "b", "c"}[i%3]},
+			Store:  ipc.StoreUsage{Limit: int64(cpus) * gib / 2},
 		}
 		if i%8 == 1 {
 			p.Total["GPU"] = 2
@@ -76,21 +79,28 @@ func (f *fake) nodes(at time.Duration) *ipc.Rows[ipc.NodeRow] {
 		if i == 0 {
 			p.Pending = waiting
 		}
-		p.Free = map[string]float64{"CPU": float64(f.cpus - running[i]), "memory": p.Total["memory"] - float64(running[i])*gib/2}
+		p.Free = map[string]float64{
+			"CPU": float64(f.cpus - running[i]), "memory": p.Total["memory"] - float64(running[i])*gib/2,
+		}
 		w, share := wave(i, at), float64(running[i])/float64(f.cpus)
 		total := int64(f.cpus) * 4 * gib
 		p.Use = &ipc.MachineUse{
-			CPUs: f.cpus, CPU: math.Min(1, share*(0.85+0.15*w)+0.02), Memory: int64(float64(total) * (0.2 + 0.4*share*w)), MemoryTotal: total,
+			CPUs: f.cpus, CPU: math.Min(1, share*(0.85+0.15*w)+0.02),
+			Memory: int64(float64(total) * (0.2 + 0.4*share*w)), MemoryTotal: total,
 			Disk: 310 * gib, DiskTotal: 960 * gib, OwnCPU: 0.04 + 0.3*share*w, OwnMemory: 80 << 20,
 		}
 		for g := range int(p.Total["GPU"]) {
-			p.Use.GPUs = append(p.Use.GPUs, ipc.GPUUse{ID: fmt.Sprint(g), Name: "NVIDIA L4", Busy: share * w, Memory: int64(12 * w * gib), MemoryTotal: 24 * gib})
+			p.Use.GPUs = append(p.Use.GPUs, ipc.GPUUse{
+				ID: fmt.Sprint(g), Name: "NVIDIA L4", Busy: share * w, Memory: int64(12 * w * gib),
+				MemoryTotal: 24 * gib,
+			})
 		}
 		p.Store.Used = int64(float64(p.Store.Limit) * 0.7 * w * math.Max(share, 0.1))
 		p.Store.Objects = int(p.Store.Used >> 20)
 		p.Store.Pinned = p.Store.Used / 3
 		if f.name == "broken" && i == 0 {
-			p.Store.Used, p.Store.Pinned, p.Store.Spilled, p.Store.Waiting = p.Store.Limit, p.Store.Limit*9/10, 14*gib, 3
+			p.Store.Used, p.Store.Pinned, p.Store.Spilled, p.Store.Waiting = p.Store.Limit,
+				p.Store.Limit*9/10, 14*gib, 3
 			p.Store.MostJob, p.Store.MostBytes = f.jobs[0].id.String(), p.Store.Limit*8/10
 			p.Use.Disk = 941 * gib
 		}
@@ -114,7 +124,8 @@ func (f *fake) links(i int, at time.Duration) []ipc.LinkRow {
 		moved := int64(at.Seconds() * float64(id("moves", i, j)%uint64(20<<20)))
 		links = append(links, ipc.LinkRow{
 			PeerID: f.peers[j].PeerID, Addr: cmp.Or(f.peers[j].Addrs...), Relayed: id("relay", i, j)%9 == 0,
-			RTT: time.Duration(200+id("rtt", i, j)%4000) * time.Microsecond, Fetched: moved, Served: moved / 3, Rate: float64(90<<20) * wave(j, at),
+			RTT: time.Duration(200+id("rtt", i, j)%4000) * time.Microsecond, Fetched: moved, Served: moved / 3,
+			Rate: float64(90<<20) * wave(j, at),
 		})
 	}
 	return links
@@ -148,8 +159,10 @@ func (f *fake) series(from time.Time, at time.Duration) *ipc.Series {
 			w := 0.8*wave(i, t/40) + 0.2*wave(i+1, t)
 			row.Times = append(row.Times, f.origin.Add(t).UnixMilli())
 			for name, v := range map[string]float64{
-				"cpu": 0.9 * w, "memory": w * 9 * gib, "store": w * 2 * gib, "disk": 3 * gib, "running": math.Floor(w * float64(f.cpus)), "waiting": math.Floor(900 * w),
-				"ended": 40 * w, "failed": math.Floor(1.2 * w), "received": 60 * w * (1 << 20), "sent": 40 * (1 - w) * (1 << 20), "raygo_cpu": 0.3 * w, "raygo_memory": 80 << 20,
+				"cpu": 0.9 * w, "memory": w * 9 * gib, "store": w * 2 * gib, "disk": 3 * gib,
+				"running": math.Floor(w * float64(f.cpus)), "waiting": math.Floor(900 * w),
+				"ended": 40 * w, "failed": math.Floor(1.2 * w), "received": 60 * w * (1 << 20),
+				"sent": 40 * (1 - w) * (1 << 20), "raygo_cpu": 0.3 * w, "raygo_memory": 80 << 20,
 			} {
 				row.Values[name] = append(row.Values[name], v)
 			}

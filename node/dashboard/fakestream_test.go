@@ -47,12 +47,14 @@ func (f *fake) stream(q *ipc.Query, now time.Duration) *ipc.Stream {
 		if !joins(lane, &b, column) {
 			lane.Bars = append(lane.Bars, b)
 			if r.seq%9 == 0 && b.Kind == ipc.BarRan {
-				lane.Bars = append(lane.Bars, ipc.Bar{Start: start + (end-start)/4, End: end - (end-start)/3, Kind: ipc.BarWaited, Function: -1})
+				lane.Bars = append(lane.Bars,
+					ipc.Bar{Start: start + (end-start)/4, End: end - (end-start)/3, Kind: ipc.BarWaited, Function: -1})
 			}
 		}
 		if peer := int(r.worker) / f.cpus; r.seq%5 == 0 && len(f.peers) > 1 {
 			size := int64(id("size", r.seq) % (40 << 20))
-			moved[peer].Bars = append(moved[peer].Bars, ipc.Bar{Start: start - size/100, End: start, Kind: ipc.BarTransfer, Function: -1, Bytes: size})
+			moved[peer].Bars = append(moved[peer].Bars,
+				ipc.Bar{Start: start - size/100, End: start, Kind: ipc.BarTransfer, Function: -1, Bytes: size})
 		}
 	}
 	for i := range f.peers {
@@ -94,7 +96,8 @@ func (f *fake) workerRows(now time.Duration) *ipc.Rows[ipc.WorkerRow] {
 	rows := &ipc.Rows[ipc.WorkerRow]{Rows: make([]ipc.WorkerRow, f.workers()), Peers: f.asked()}
 	for n := range rows.Rows {
 		rows.Rows[n] = ipc.WorkerRow{
-			WorkerID: fmt.Sprintf("%016x", id("worker", n)), PID: 4000 + n, State: "IDLE", PeerID: f.peerOf(int32(n)), Started: f.origin, RSS: int64(id("rss", n) % gib),
+			WorkerID: fmt.Sprintf("%016x", id("worker", n)), PID: 4000 + n, State: "IDLE", PeerID: f.peerOf(int32(n)),
+			Started: f.origin, RSS: int64(id("rss", n) % gib),
 		}
 	}
 	for i := range f.runs {
@@ -102,7 +105,8 @@ func (f *fake) workerRows(now time.Duration) *ipc.Rows[ipc.WorkerRow] {
 		if w := &rows.Rows[r.worker]; r.start <= now {
 			w.Calls++
 			if r.end > now {
-				w.State, w.FuncName, w.TaskID, w.JobID = "BUSY", f.jobs[r.job].funcs[r.fn].name, f.taskID(r).String(), f.jobs[r.job].id.String()
+				w.State, w.FuncName, w.TaskID, w.JobID = "BUSY", f.jobs[r.job].funcs[r.fn].name, f.taskID(r).String(),
+					f.jobs[r.job].id.String()
 			}
 		}
 	}

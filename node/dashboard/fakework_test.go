@@ -82,7 +82,8 @@ func plan(jobs []fakeJob, workers int) []run {
 				seq++
 				at := fn.from + (fn.to-fn.from)*float64(i)/float64(fn.n)
 				runs = append(runs, run{
-					job: int32(j), fn: int32(f), seq: seq, ready: jobs[j].begins + time.Duration(at*float64(jobs[j].span)),
+					job: int32(j), fn: int32(f), seq: seq,
+					ready:  jobs[j].begins + time.Duration(at*float64(jobs[j].span)),
 					failed: fn.fails > 0 && id(j, f, i)%uint64(fn.fails) == 0,
 				})
 			}
@@ -132,8 +133,9 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 	fn := &j.funcs[r.fn]
 	state := f.state(r, at)
 	t := ipc.TaskRow{
-		TaskID: f.taskID(r).String(), FuncName: fn.name, State: state.String(), JobID: j.id.String(), Type: "NORMAL_TASK",
-		Created: f.origin.Add(j.begins), Resources: map[string]float64{"CPU": 1}, PeerID: f.peers[0].PeerID,
+		TaskID: f.taskID(r).String(), FuncName: fn.name, State: state.String(), JobID: j.id.String(),
+		Type: "NORMAL_TASK", Created: f.origin.Add(j.begins), Resources: map[string]float64{"CPU": 1},
+		PeerID: f.peers[0].PeerID,
 		Number: int(r.seq),
 	}
 	if fn.resources != nil {
@@ -144,7 +146,8 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 		t.Reason = "it waits for 1 argument without a value yet"
 		return t
 	case raygo.PendingNodeAssignment:
-		t.Reason = fmt.Sprintf("no peer has room; %d peers could run it (its own and %d more), and will be given it when there is room", len(f.peers), len(f.peers)-1)
+		t.Reason = fmt.Sprintf("no peer has room; %d peers could run it (its own and %d more), "+
+			"and will be given it when there is room", len(f.peers), len(f.peers)-1)
 		return t
 	}
 	t.Started, t.PeerID, t.WorkerPID = f.origin.Add(r.start), f.peerOf(r.worker), 4000+int(r.worker)
@@ -217,7 +220,10 @@ func addFailure(row *ipc.FunctionRow, t *ipc.TaskRow) {
 	i := slices.IndexFunc(row.Failures, func(g ipc.FailureGroup) bool { return g.Message == t.ErrorMessage })
 	if i < 0 {
 		i = len(row.Failures)
-		row.Failures = append(row.Failures, ipc.FailureGroup{Type: t.ErrorType, Message: t.ErrorMessage, TaskID: t.TaskID, First: t.Ended, CauseTaskID: t.CauseTaskID, CauseFuncName: t.CauseFuncName})
+		row.Failures = append(row.Failures, ipc.FailureGroup{
+			Type: t.ErrorType, Message: t.ErrorMessage, TaskID: t.TaskID, First: t.Ended, CauseTaskID: t.CauseTaskID,
+			CauseFuncName: t.CauseFuncName,
+		})
 	}
 	row.Failures[i].Count++
 	row.Failures[i].Last = t.Ended

@@ -16,7 +16,8 @@ import (
 // an import map gives names, since they have no place that others could be relative to.
 // Only what has the nonce runs: text of tasks that came to be part of the page would not.
 
-const reportPolicy = "default-src 'none'; script-src 'nonce-%[1]s'; style-src 'nonce-%[1]s'; img-src data:; base-uri 'none'; form-action 'none'"
+const reportPolicy = "default-src 'none'; script-src 'nonce-%[1]s'; style-src 'nonce-%[1]s'; img-src data:; " +
+	"base-uri 'none'; form-action 'none'"
 
 var (
 	styleTag  = regexp.MustCompile(`<link rel="stylesheet" href="page/([^"]+)">`)
@@ -47,7 +48,8 @@ func inline(files fs.FS, recorded map[string]any) ([]byte, error) {
 	}
 	nonce := rand.Text()
 	page := read("index.html")
-	page = strings.Replace(page, charset, charset+"\n  "+`<meta http-equiv="Content-Security-Policy" content="`+fmt.Sprintf(reportPolicy, nonce)+`">`, 1)
+	page = strings.Replace(page, charset,
+		charset+"\n  "+`<meta http-equiv="Content-Security-Policy" content="`+fmt.Sprintf(reportPolicy, nonce)+`">`, 1)
 	page = styleTag.ReplaceAllStringFunc(page, func(tag string) string {
 		return `<style nonce="` + nonce + `">` + read(styleTag.FindStringSubmatch(tag)[1]) + `</style>`
 	})

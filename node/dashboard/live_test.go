@@ -123,7 +123,8 @@ func TestTooManyStreams(t *testing.T) {
 		h := dashboard.New(&counted{}, dashboard.Options{})
 		end := watch(t, h, 64)
 		synctest.Wait()
-		if r, body := get(t, h, "/api/live"); r.StatusCode != http.StatusServiceUnavailable || !strings.Contains(body, "close other pages") {
+		if r, body := get(t, h, "/api/live"); r.StatusCode != http.StatusServiceUnavailable ||
+			!strings.Contains(body, "close other pages") {
 			t.Errorf("%s: %s", r.Status, body)
 		}
 		end()
@@ -151,8 +152,8 @@ func TestWhatOtherPagesCannotDo(t *testing.T) {
 	for _, path := range []string{"/", "/page/app.js", "/api/jobs", "/nothing"} {
 		r, _ := get(t, h, path)
 		for name, want := range map[string]string{
-			"Content-Security-Policy": "default-src 'none'; script-src 'self';", "X-Content-Type-Options": "nosniff", "X-Frame-Options": "DENY",
-			"Referrer-Policy": "no-referrer", "Cross-Origin-Resource-Policy": "same-origin",
+			"Content-Security-Policy": "default-src 'none'; script-src 'self';", "X-Content-Type-Options": "nosniff",
+			"X-Frame-Options": "DENY", "Referrer-Policy": "no-referrer", "Cross-Origin-Resource-Policy": "same-origin",
 		} {
 			if got := r.Header.Get(name); !strings.HasPrefix(got, want) {
 				t.Errorf("%s: %s is %q", path, name, got)

@@ -19,7 +19,8 @@ import (
 )
 
 var (
-	serveAt  = flag.String("serve", "", "serve the page of a made-up cluster at this `ADDRESS` until the test is stopped")
+	serveAt = flag.String("serve", "",
+		"serve the page of a made-up cluster at this `ADDRESS` until the test is stopped")
 	scenario = flag.String("scenario", "three", "which one: "+strings.Join(scenarios, ", "))
 	pageDir  = flag.String("page", "", "`FOLDER` to read the page's files from, so that a change is seen on reload")
 )
@@ -56,9 +57,11 @@ func TestAnswersOfEachScenario(t *testing.T) {
 		}
 		h := dashboard.New(source, dashboard.Options{})
 		for _, path := range []string{
-			"status", "jobs", "functions", "tasks", "tasks?limit=5&filter=state=FAILED", "stream?width=500", "series", "nodes", "objects", "memory", "holds",
+			"status", "jobs", "functions", "tasks", "tasks?limit=5&filter=state=FAILED", "stream?width=500", "series",
+			"nodes", "objects", "memory", "holds",
 		} {
-			if r, body := get(t, h, "/api/"+path); r.StatusCode != http.StatusOK || !strings.HasPrefix(cmp.Or(body, "-"), "{") {
+			if r, body := get(t, h, "/api/"+path); r.StatusCode != http.StatusOK ||
+				!strings.HasPrefix(cmp.Or(body, "-"), "{") {
 				t.Errorf("%s, /api/%s: %s %.200s", name, path, r.Status, body)
 			}
 		}
@@ -81,7 +84,8 @@ func TestFiguresOfAllPeers(t *testing.T) {
 }
 
 // unsafe are ways to make text of a task a part of the page, or an address in it.
-var unsafe = regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new Function|srcdoc|javascript:|href=\$\{(?:text|row|task|group|line)\b`)
+var unsafe = regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new ` +
+	`Function|srcdoc|javascript:|href=\$\{(?:text|row|task|group|line)\b`)
 
 func TestTextOfTasksStaysText(t *testing.T) {
 	read := 0

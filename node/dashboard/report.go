@@ -94,7 +94,8 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	r.add("api/nodes", "Links of peers", nodes, err)
 	functions, err := one[ipc.Functions](ctx, r.src, &ipc.Query{Op: ipc.QueryFunctions, ID: job})
 	r.add("api/functions", "Functions", functions, err)
-	holds, err := one[ipc.Summary](ctx, r.src, &ipc.Query{Op: ipc.QuerySummary, ID: "objects", Detail: true, Filters: of})
+	holds, err := one[ipc.Summary](ctx, r.src,
+		&ipc.Query{Op: ipc.QuerySummary, ID: "objects", Detail: true, Filters: of})
 	r.add("api/holds", "What holds objects", holds, err)
 	memory, err := one[ipc.MemoryReport](ctx, r.src, &ipc.Query{Op: ipc.QueryMemory, Filters: of})
 	r.add("api/memory", "Objects", memory, err)
@@ -114,7 +115,8 @@ func (r *recorder) stream(ctx context.Context, j *ipc.JobRow) {
 		to = time.Now()
 	}
 	for i, width := range reportWidths {
-		s, err := one[ipc.Stream](ctx, r.src, &ipc.Query{Op: ipc.QueryStream, ID: j.JobID, From: j.Started, To: to, Width: width})
+		s, err := one[ipc.Stream](ctx, r.src,
+			&ipc.Query{Op: ipc.QueryStream, ID: j.JobID, From: j.Started, To: to, Width: width})
 		if b, _ := json.Marshal(s); err == nil && len(b) > reportAnswer && i < len(reportWidths)-1 {
 			continue
 		}
@@ -130,7 +132,8 @@ func (r *recorder) stream(ctx context.Context, j *ipc.JobRow) {
 			}
 		}
 		if joined > 0 {
-			r.lack("%d attempts that lasted less than %s are drawn together with others", joined, (to.Sub(j.Started) / time.Duration(width)).Round(time.Microsecond))
+			r.lack("%d attempts that lasted less than %s are drawn together with others",
+				joined, (to.Sub(j.Started) / time.Duration(width)).Round(time.Microsecond))
 		}
 		return
 	}
@@ -162,9 +165,11 @@ func (r *recorder) logs(ctx context.Context, job string) {
 
 // tasks records rows of tasks, those that failed first, and details of a few.
 func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functions) {
-	all, err := rows[ipc.TaskRow](ctx, r.src, &ipc.Query{Op: ipc.QueryTasks, Filters: of, Limit: reportTasks - reportFailed})
+	all, err := rows[ipc.TaskRow](ctx, r.src,
+		&ipc.Query{Op: ipc.QueryTasks, Filters: of, Limit: reportTasks - reportFailed})
 	if err == nil && all.Truncated {
-		failed, err := rows[ipc.TaskRow](ctx, r.src, &ipc.Query{Op: ipc.QueryTasks, Filters: append(of, "state=FAILED"), Limit: reportFailed})
+		failed, err := rows[ipc.TaskRow](ctx, r.src,
+			&ipc.Query{Op: ipc.QueryTasks, Filters: append(of, "state=FAILED"), Limit: reportFailed})
 		if err == nil {
 			all.Rows = append(all.Rows, others(failed.Rows, all.Rows)...)
 		}
@@ -173,7 +178,8 @@ func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functi
 		return
 	}
 	if all.Truncated {
-		r.lack("%d of %d tasks are here: the newest, and %d that failed at most", len(all.Rows), all.Total, reportFailed)
+		r.lack("%d of %d tasks are here: the newest, and %d that failed at most",
+			len(all.Rows), all.Total, reportFailed)
 	}
 	for _, id := range telling(all.Rows, functions) {
 		if ctx.Err() != nil {

@@ -56,7 +56,9 @@ type absent struct {
 
 // argsFailed is what the core is told of them. The loop is held.
 func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.ArgsFailed {
-	failed := &sched.ArgsFailed{Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err)}
+	failed := &sched.ArgsFailed{
+		Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err),
+	}
 	for _, a := range gone {
 		denied := f.DeniedBy(a.id, a.src, a.err)
 		if len(denied) == 0 {

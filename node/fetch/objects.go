@@ -69,7 +69,8 @@ func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
 // NoRoom reports whether an object could be had but not be taken. Whatever else keeps
 // one from here is for the core to judge, which knows who may have it and how it is made.
 func NoRoom(err error) bool {
-	return errors.Is(err, objects.ErrStoreFull) || errors.Is(err, objects.ErrOutOfDisk) || errors.Is(err, objects.ErrTooLarge)
+	return errors.Is(err, objects.ErrStoreFull) || errors.Is(err, objects.ErrOutOfDisk) ||
+		errors.Is(err, objects.ErrTooLarge)
 }
 
 // DeniedBy is who says that he does not have an object which could not be brought. The
@@ -77,7 +78,9 @@ func NoRoom(err error) bool {
 func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *sched.Source, err error) (names []string) {
 	var gone *swarm.GoneError
 	if src != nil && errors.As(err, &gone) {
-		names = slices.DeleteFunc(slices.Clone(gone.Denied), func(p string) bool { return !slices.Contains(src.Holders, p) })
+		names = slices.DeleteFunc(slices.Clone(gone.Denied), func(p string) bool {
+			return !slices.Contains(src.Holders, p)
+		})
 	}
 	if _, ok := f.Store.Info(id); !ok {
 		names = append(names, f.Self)
@@ -134,7 +137,8 @@ func (f *Fetcher) CopyHere(e *sched.CopyHere) {
 			if f.ctx.Err() != nil {
 				return
 			}
-			f.Logger.Warn("keep a copy of an object", "object", src.Object, "holders", src.Holders, "try", try, "err", err)
+			f.Logger.Warn("keep a copy of an object",
+				"object", src.Object, "holders", src.Holders, "try", try, "err", err)
 			if try == copyTries {
 				f.tellWhether(src.Object) // whoever wants it here asks another peer
 				return

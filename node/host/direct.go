@@ -26,7 +26,8 @@ func (h *Host) preferDirect() {
 				return
 			}
 			for _, r := range h.relayedConns(p) {
-				h.cfg.Logger.Info("a direct connection takes the place of one through a relay", "peer", p, "addr", c.RemoteMultiaddr())
+				h.cfg.Logger.Info("a direct connection takes the place of one through a relay",
+					"peer", p, "addr", c.RemoteMultiaddr())
 				_ = r.Close()
 			}
 		})

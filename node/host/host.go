@@ -59,17 +59,19 @@ type Config struct {
 	Relays    []string // multiaddrs with /p2p/ID of relays to be reachable through
 	HolePunch bool     // tries to make relayed connections direct
 	PortMap   bool     // asks the router to forward the port (UPnP, NAT-PMP)
-	Reach     string   // Public or Private: no need to find out. Empty: Public, or found out if any of the above but QUIC is on
-	MDNS      bool     // announces this peer on every interface, to members and others, and finds members
+	// Public or Private: no need to find out. Empty: Public, or found out if any of the above but QUIC is on
+	Reach string
+	MDNS  bool // announces this peer on every interface, to members and others, and finds members
 
 	// Found is told of peers that mDNS found, one call at a time. They are
 	// strangers until the handshake.
 	Found func(peer.AddrInfo)
 
-	UserAgent  string                // "raygo"
-	MaxConns   int                   // connections with all peers (4,096)
-	MaxStreams int                   // streams with one peer, each way (4,096)
-	Strangers  int                   // connections whose other end has not shown yet who it is (4,096, but a quarter of the descriptors)
+	UserAgent  string // "raygo"
+	MaxConns   int    // connections with all peers (4,096)
+	MaxStreams int    // streams with one peer, each way (4,096)
+	// connections whose other end has not shown yet who it is (4,096, but a quarter of the descriptors)
+	Strangers  int
 	Registerer prometheus.Registerer // nil: libp2p is not measured
 	Logger     *slog.Logger          // nil: silent
 
@@ -222,7 +224,8 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 		libp2p.Identity(c.Key),
 		libp2p.Muxer(yamux.ID, &mux),
 		libp2p.ConnectionManager(conns),
-		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeoutLocal), swarm.WithDialRanker(rank)),
+		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeoutLocal),
+			swarm.WithDialRanker(rank)),
 		libp2p.UserAgent(c.UserAgent),
 		libp2p.Ping(false), // the link measures
 		// They decide from failures that UDP or IPv6 does not work at all; in a
@@ -248,7 +251,8 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, libp2p.ResourceManager(limits), c.Member.Security(), libp2p.ConnectionGater(c.keepDoor(c.Member.Gater())))
+	opts = append(opts, libp2p.ResourceManager(limits), c.Member.Security(),
+		libp2p.ConnectionGater(c.keepDoor(c.Member.Gater())))
 	var tcpOpts []any
 	if !c.HolePunch {
 		// Dialling from the port it listens on helps only there, and two that

@@ -132,7 +132,8 @@ func TestAHostSpeaksTCPAndNothingElse(t *testing.T) {
 		t.Errorf("the connection is %+v", state)
 	}
 	for _, p := range b.Mux().Protocols() {
-		if strings.Contains(string(p), "circuit") || strings.Contains(string(p), "autonat") || strings.Contains(string(p), "ping") || strings.Contains(string(p), "dcutr") {
+		if strings.Contains(string(p), "circuit") || strings.Contains(string(p), "autonat") ||
+			strings.Contains(string(p), "ping") || strings.Contains(string(p), "dcutr") {
 			t.Errorf("it speaks %s", p)
 		}
 	}
@@ -213,7 +214,8 @@ func TestABadConfigurationIsSaid(t *testing.T) {
 func TestTheReportSaysHowAPeerIsReached(t *testing.T) {
 	a := start(t, "", nil)
 	r := a.Reachability()
-	if r.Reachability != Public || !r.Forced || len(r.Addrs) != 1 || r.Direct != 0 || len(r.Advice) != 1 || !strings.Contains(r.Advice[0], "this machine only") {
+	if r.Reachability != Public || !r.Forced || len(r.Addrs) != 1 || r.Direct != 0 || len(r.Advice) != 1 ||
+		!strings.Contains(r.Advice[0], "this machine only") {
 		t.Errorf("on loopback: %+v", r)
 	}
 	b := start(t, "", func(c *Config) { c.Announce = []string{"/dns4/peer.example/tcp/4001"} })
@@ -222,8 +224,11 @@ func TestTheReportSaysHowAPeerIsReached(t *testing.T) {
 	if len(r.Addrs) != 1 || r.Addrs[0] != "/dns4/peer.example/tcp/4001" || r.Direct != 1 || len(r.Advice) != 0 {
 		t.Errorf("with an address to announce: %+v", r)
 	}
-	c := start(t, "", func(c *Config) { c.HolePunch, c.Reach, c.Announce = true, Private, []string{"/ip4/192.0.2.1/tcp/1"} })
-	if r = c.Reachability(); r.Reachability != Private || len(r.Advice) != 1 || !strings.Contains(r.Advice[0], "no relay") {
+	c := start(t, "", func(c *Config) {
+		c.HolePunch, c.Reach, c.Announce = true, Private, []string{"/ip4/192.0.2.1/tcp/1"}
+	})
+	if r = c.Reachability(); r.Reachability != Private || len(r.Advice) != 1 ||
+		!strings.Contains(r.Advice[0], "no relay") {
 		t.Errorf("behind a router: %+v", r)
 	}
 	d := start(t, "", func(c *Config) { c.Listen = nil })
@@ -276,7 +281,8 @@ func TestTCPGoesFirstNearby(t *testing.T) {
 // mDNS has a name per cluster, which is a label.
 func TestTheServiceNameIsTheClusters(t *testing.T) {
 	long := strings.Repeat("x", 100)
-	if a, b := service("a"), service("b"); a != "_raygo-a._udp" || a == b || len(strings.TrimSuffix(service(long), "._udp")) != 63 {
+	if a, b := service("a"), service("b"); a != "_raygo-a._udp" || a == b ||
+		len(strings.TrimSuffix(service(long), "._udp")) != 63 {
 		t.Errorf("services are %q, %q, %q", a, b, service(long))
 	}
 }

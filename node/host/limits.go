@@ -44,21 +44,29 @@ func limits(conns, streams, strangers int) (network.ResourceManager, error) {
 	total := rcmgr.LimitVal(conns + shaking)
 	all := rcmgr.ResourceLimits{
 		Conns: total, ConnsInbound: total, ConnsOutbound: total, FD: total,
-		Streams: rcmgr.LimitVal(16 * conns), StreamsInbound: rcmgr.LimitVal(16 * conns), StreamsOutbound: rcmgr.LimitVal(16 * conns),
-		Memory: systemMemory,
+		Streams: rcmgr.LimitVal(16 * conns), StreamsInbound: rcmgr.LimitVal(16 * conns),
+		StreamsOutbound: rcmgr.LimitVal(16 * conns),
+		Memory:          systemMemory,
 	}
 	transient := all
-	transient.Conns, transient.ConnsInbound, transient.ConnsOutbound, transient.FD = rcmgr.LimitVal(shaking), rcmgr.LimitVal(shaking), rcmgr.LimitVal(shaking), rcmgr.LimitVal(shaking)
+	transient.Conns, transient.ConnsInbound, transient.ConnsOutbound, transient.FD = rcmgr.LimitVal(shaking),
+		rcmgr.LimitVal(shaking), rcmgr.LimitVal(shaking), rcmgr.LimitVal(shaking)
 	transient.Memory = peerMemory
-	every := rcmgr.ResourceLimits{Streams: all.Streams, StreamsInbound: all.Streams, StreamsOutbound: all.Streams, Memory: systemMemory}
+	every := rcmgr.ResourceLimits{
+		Streams: all.Streams, StreamsInbound: all.Streams, StreamsOutbound: all.Streams, Memory: systemMemory,
+	}
 	one := rcmgr.ResourceLimits{
-		Streams: rcmgr.LimitVal(2 * streams), StreamsInbound: rcmgr.LimitVal(streams), StreamsOutbound: rcmgr.LimitVal(streams),
-		Memory: peerMemory,
+		Streams: rcmgr.LimitVal(2 * streams), StreamsInbound: rcmgr.LimitVal(streams),
+		StreamsOutbound: rcmgr.LimitVal(streams),
+		Memory:          peerMemory,
 	}
 	peer := one
 	peer.Conns, peer.ConnsInbound, peer.ConnsOutbound, peer.FD = 32, 32, 32, 32
 	// Identify runs on every new connection.
-	ident := rcmgr.ResourceLimits{Streams: rcmgr.LimitVal(2 * conns), StreamsInbound: rcmgr.LimitVal(conns), StreamsOutbound: rcmgr.LimitVal(conns), Memory: peerMemory}
+	ident := rcmgr.ResourceLimits{
+		Streams: rcmgr.LimitVal(2 * conns), StreamsInbound: rcmgr.LimitVal(conns),
+		StreamsOutbound: rcmgr.LimitVal(conns), Memory: peerMemory,
+	}
 
 	limited := rcmgr.PartialLimitConfig{
 		System: all, Transient: transient,

@@ -50,7 +50,8 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 	}
 	if c.Relay {
 		res := relay.DefaultResources()
-		res.MaxReservations, res.MaxReservationsPerIP, res.MaxReservationsPerASN = maxReservations, maxReservations, maxReservations
+		res.MaxReservations, res.MaxReservationsPerIP, res.MaxReservationsPerASN = maxReservations,
+			maxReservations, maxReservations
 		res.MaxCircuits, res.BufferSize = maxCircuits, relayBuffer
 		opts = append(opts, libp2p.EnableRelayService(relay.WithResources(res), relay.WithInfiniteLimits(),
 			relay.WithReservationAddressFilter(func(ma.Multiaddr) bool { return true })))
@@ -67,7 +68,8 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 		}
 		opts = append(opts, libp2p.EnableAutoRelayWithStaticRelays(infos))
 	case c.Relay:
-		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1), autorelay.WithBootDelay(0)))
+		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1),
+			autorelay.WithBootDelay(0)))
 	}
 	return opts, nil
 }

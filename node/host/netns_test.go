@@ -53,7 +53,8 @@ func netns(t *testing.T) bool {
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
-		t.Skipf("this machine does not let a test make user and network namespaces (%v): limits per address are not tested here", err)
+		t.Skipf("this machine does not let a test make user and network namespaces (%v): "+
+			"limits per address are not tested here", err)
 	}
 	err := cmd.Wait()
 	switch {

@@ -57,7 +57,10 @@ func (n *internet) host(router string) libp2p.Option {
 		quicreuse.OverrideSourceIPSelector(func() (quicreuse.SourceIPSelector, error) { return sel, nil }),
 		quicreuse.OverrideListenUDP(func(_ string, at *net.UDPAddr) (net.PacketConn, error) {
 			sel.ip = at.IP
-			s := &socket{net: n, inside: addrPort(at), in: make(chan datagram, 4096), done: make(chan struct{}), sentTo: map[netip.AddrPort]bool{}, late: make(chan struct{})}
+			s := &socket{
+				net: n, inside: addrPort(at), in: make(chan datagram, 4096), done: make(chan struct{}),
+				sentTo: map[netip.AddrPort]bool{}, late: make(chan struct{}),
+			}
 			s.seen = s.inside
 			if router != "" {
 				s.seen = netip.AddrPortFrom(netip.MustParseAddr(router), s.inside.Port()+20000)
@@ -195,7 +198,8 @@ func TestPeersBehindTwoRoutersPunchAHole(t *testing.T) {
 		return there != ""
 	})
 	soon(t, "both know that routers are in the way", func() bool {
-		return slices.Contains(a.Mux().Protocols(), holepunch.Protocol) && slices.Contains(b.Mux().Protocols(), holepunch.Protocol)
+		return slices.Contains(a.Mux().Protocols(), holepunch.Protocol) &&
+			slices.Contains(b.Mux().Protocols(), holepunch.Protocol)
 	})
 	if _, err := ask(a, b.ID()); err == nil {
 		t.Fatal("it is reached though nobody said where")
@@ -207,7 +211,10 @@ func TestPeersBehindTwoRoutersPunchAHole(t *testing.T) {
 	var wg sync.WaitGroup
 	t.Cleanup(func() { stop(); wg.Wait() })
 	for _, h := range []*Host{a, b} {
-		m, err := link.New(link.Config{Host: h, Handler: heard, Hello: link.Hello{Versions: [2]uint16{1, 1}, Cluster: "testcluster", Incarnation: 1}})
+		m, err := link.New(link.Config{
+			Host: h, Handler: heard,
+			Hello: link.Hello{Versions: [2]uint16{1, 1}, Cluster: "testcluster", Incarnation: 1},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

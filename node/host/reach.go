@@ -109,12 +109,15 @@ func (h *Host) advice(r Report, local bool) []string {
 	case local:
 		list = append(list, "it listens on this machine only: peers of others need an address of a network")
 	case r.Reachability == Private && len(r.Relays) == 0:
-		list = append(list, "it cannot be dialled from outside and has no relay: have other members relay (--relay there and here), forward its port and say so (--announce), or have the router do it (--port-map)")
+		list = append(list, "it cannot be dialled from outside and has no relay: have other members relay (--relay "+
+			"there and here), forward its port and say so (--announce), or have the router do it (--port-map)")
 	case r.Reachability == unknown:
-		list = append(list, "nobody outside has tried to dial it yet, which takes a peer with an address of the internet: on a private network, say that it is public (--reach public)")
+		list = append(list, "nobody outside has tried to dial it yet, which takes a peer with an address of the "+
+			"internet: on a private network, say that it is public (--reach public)")
 	}
 	if r.Relayed > 0 && !h.cfg.HolePunch {
-		list = append(list, fmt.Sprintf("%d connections go through relays: hole punching could make them direct (--hole-punch)", r.Relayed))
+		list = append(list, fmt.Sprintf(
+			"%d connections go through relays: hole punching could make them direct (--hole-punch)", r.Relayed))
 	}
 	return list
 }

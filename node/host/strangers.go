@@ -29,7 +29,11 @@ func (c *Config) keepDoor(g connmgr.ConnectionGater) connmgr.ConnectionGater {
 	k := &doorkeeper{g, door.New(c.Strangers, shakeTime)}
 	if c.Registerer != nil {
 		c.Registerer.MustRegister(prometheus.NewCounterFunc(
-			prometheus.CounterOpts{Name: "raygo_strangers_turned_away_total", Help: "Connections to the port of peers that were closed for others before they had shown whose they are."},
+			prometheus.CounterOpts{
+				Name: "raygo_strangers_turned_away_total",
+				Help: "Connections to the port of peers that were closed for others before they had shown whose " +
+					"they are.",
+			},
 			func() float64 { return float64(k.door.Turned()) }))
 	}
 	return k

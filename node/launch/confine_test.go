@@ -59,10 +59,12 @@ func TestHidden(t *testing.T) {
 			if err := os.WriteFile(open+"-key", []byte("x"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if got := answers(t, start(t, l, Spec{}, "cat", key, open, open+"-key")); !slices.Equal(got, []string{"false", "true", "false"}) {
+			got := answers(t, start(t, l, Spec{}, "cat", key, open, open+"-key"))
+			if !slices.Equal(got, []string{"false", "true", "false"}) {
 				t.Errorf("worker can read key, neighbour, another key: %v", got)
 			}
-			if got := answers(t, start(t, l, Spec{Job: raygo.JobID{1}, Trusted: true}, "cat", key)); !slices.Equal(got, []string{"true"}) {
+			if got := answers(t, start(t, l, Spec{Job: raygo.JobID{1}, Trusted: true}, "cat", key)); !slices.Equal(got,
+				[]string{"true"}) {
 				t.Errorf("a trusted worker can read the key: %v", got)
 			}
 			if _, err := os.ReadFile(key); err != nil {
@@ -127,7 +129,8 @@ func TestWorkersCannotSignalThePeer(t *testing.T) {
 	tiers(t, func(t *testing.T, max Tier) {
 		l := running(t, Config{MaxTier: max})
 		want := fmt.Sprint(max == TierProcessGroup) // which promises nothing
-		if got := answers(t, start(t, l, Spec{}, "signal", fmt.Sprint(os.Getpid()))); !slices.Equal(got, []string{want}) {
+		got := answers(t, start(t, l, Spec{}, "signal", fmt.Sprint(os.Getpid())))
+		if !slices.Equal(got, []string{want}) {
 			t.Errorf("a worker may signal the peer: %v", got)
 		}
 	})
@@ -215,7 +218,8 @@ func TestProgramOutlivesItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, same, err := prog.Keep(t.Context(), filepath.Join(dir, "programs"), sum); err != nil || again != id || same != kept {
+	if again, same, err := prog.Keep(t.Context(), filepath.Join(dir, "programs"), sum); err != nil ||
+		again != id || same != kept {
 		t.Errorf("kept again: %s %s %v", again, same, err)
 	}
 	copied, err := OpenFile(kept)

@@ -52,7 +52,8 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 	unsaid := len(s.Driver) == 0
 	if unsaid || s.Away {
 		add(own, func(k string) bool {
-			return slices.Contains(ofMachine, k) || unsaid && (slices.Contains(ofProgram, k) || strings.HasPrefix(k, "LC_"))
+			return slices.Contains(ofMachine, k) ||
+				unsaid && (slices.Contains(ofProgram, k) || strings.HasPrefix(k, "LC_"))
 		})
 	}
 	add(s.Driver, func(k string) bool {

@@ -52,7 +52,8 @@ func TestExitIsReported(t *testing.T) {
 			if x.Code != code || x.Signal != "" || x.String() != fmt.Sprintf("exit code %d", code) {
 				t.Errorf("exit %+v, want code %d", x, code)
 			}
-			if n := len(x.StderrTail); n != TailLines || x.StderrTail[n-1] != "no end" || x.StderrTail[n-2] != "line 29" {
+			if n := len(x.StderrTail); n != TailLines || x.StderrTail[n-1] != "no end" ||
+				x.StderrTail[n-2] != "line 29" {
 				t.Errorf("tail %q", x.StderrTail)
 			}
 		}
@@ -107,7 +108,8 @@ func TestProgramsThatDoNotStart(t *testing.T) {
 	}
 	prog := self()
 	defer prog.Close()
-	if _, err := l.Start(t.Context(), Spec{Program: prog, Dir: filepath.Join(dir, "nowhere")}); err == nil || !strings.Contains(err.Error(), "nowhere") {
+	_, err := l.Start(t.Context(), Spec{Program: prog, Dir: filepath.Join(dir, "nowhere")})
+	if err == nil || !strings.Contains(err.Error(), "nowhere") {
 		t.Errorf("a working directory that is not there: %v", err)
 	}
 	if x := start(t, l, Spec{}, "exit", "").Exit(); x.Code != 0 {
@@ -341,7 +343,8 @@ func TestOutput(t *testing.T) {
 	}
 	p := start(t, l, Spec{Output: each, Job: raygo.JobID{1}}, "exit", "")
 	<-p.Done()
-	if !slices.Equal(got[false], []string{"to stdout"}) || len(got[true]) != 31 || got[true][0] != "line 0" || got[true][30] != "no end" {
+	if !slices.Equal(got[false], []string{"to stdout"}) || len(got[true]) != 31 || got[true][0] != "line 0" ||
+		got[true][30] != "no end" {
 		t.Errorf("lines: %q and %q", got[false], got[true])
 	}
 	name := filepath.Join(logs, fmt.Sprintf("worker-0100000000000000-%d", p.PID()))

@@ -52,7 +52,10 @@ func New(cfg Config) (*Launcher, error) {
 	if err := os.MkdirAll(cfg.TempDir, 0o700); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
-	l := &Launcher{cfg: cfg, log: cfg.Logger, report: probe(context.Background(), cfg.MaxTier), rooms: map[raygo.JobID]*room{}, taken: make(chan struct{}, 1)}
+	l := &Launcher{
+		cfg: cfg, log: cfg.Logger, report: probe(context.Background(), cfg.MaxTier), rooms: map[raygo.JobID]*room{},
+		taken: make(chan struct{}, 1),
+	}
 	sweep(cfg.TempDir)
 	parent, mode := cfg.TempDir, fs.FileMode(0o700)
 	if l.report.Tier == TierUser {

@@ -108,7 +108,9 @@ func (p *Program) ID(sum func(r io.ReaderAt, size int64) (string, error)) (strin
 // ID and path. A copy that is there already stays. It takes tens of
 // milliseconds: callers run it beside the job. It is a copy and not a hard link,
 // since a compiler may write into the old file.
-func (p *Program) Keep(ctx context.Context, dir string, sum func(r io.ReaderAt, size int64) (string, error)) (id, path string, err error) {
+func (p *Program) Keep(
+	ctx context.Context, dir string, sum func(r io.ReaderAt, size int64) (string, error),
+) (id, path string, err error) {
 	p.Hold()
 	defer p.Close()
 	if id, err = p.ID(sum); err != nil {

@@ -38,7 +38,10 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
 	fresh := r == nil
 	if fresh {
 		l.serial++
-		r = &room{job: s.Job, user: cell.Same, ready: make(chan struct{}), dir: filepath.Join(l.dir.path, fmt.Sprint("job-", l.serial))}
+		r = &room{
+			job: s.Job, user: cell.Same, ready: make(chan struct{}),
+			dir: filepath.Join(l.dir.path, fmt.Sprint("job-", l.serial)),
+		}
 		if !s.Trusted && l.report.Tier == TierUser {
 			r.user = l.userFor(s.Job)
 		}
@@ -272,7 +275,8 @@ func open(dirs ...string) (string, error) {
 			return dir, nil
 		}
 	}
-	return "", fmt.Errorf("none of %s can be entered by other users, as workers are: set TMPDIR to a directory that can", strings.Join(dirs, ", "))
+	return "", fmt.Errorf("none of %s can be entered by other users, as workers are: "+
+		"set TMPDIR to a directory that can", strings.Join(dirs, ", "))
 }
 
 func passable(dir string) bool {

@@ -90,9 +90,11 @@ type Handler interface {
 // Config says what links there may be. The zero value of a field is its
 // default.
 type Config struct {
-	Host    host.Host // required; with a method ClearBackoff(peer.ID), as node/host has, dials after a failure do not wait for libp2p's backoff
-	Hello   Hello     // required: versions, cluster, incarnation
-	Handler Handler   // required
+	// required; with a method ClearBackoff(peer.ID), as node/host has, dials after a failure do not
+	// wait for libp2p's backoff
+	Host    host.Host
+	Hello   Hello   // required: versions, cluster, incarnation
+	Handler Handler // required
 
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.
@@ -101,18 +103,21 @@ type Config struct {
 	// handshake let in. nil: everybody.
 	Admit func(c network.Conn) error
 
-	MaxLinks     int              // links, and of kept peers (4,096)
-	MaxQueue     [classes]int     // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)
-	MaxQueued    int              // bytes that wait to be sent to all (512 MiB)
-	MaxBulk      int              // bulk streams with one peer, each way (64)
-	MaxRate      [classes]int     // frames a second that a peer may send, beyond a burst of twice that (200,000, 4,000,000)
-	Ping         time.Duration    // how often the round trip is measured (2 s)
-	Silence      time.Duration    // a link ends when nothing was heard for that long, or a write or a frame made no progress (15 s)
+	MaxLinks  int          // links, and of kept peers (4,096)
+	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)
+	MaxQueued int          // bytes that wait to be sent to all (512 MiB)
+	MaxBulk   int          // bulk streams with one peer, each way (64)
+	// frames a second that a peer may send, beyond a burst of twice that (200,000, 4,000,000)
+	MaxRate [classes]int
+	Ping    time.Duration // how often the round trip is measured (2 s)
+	// a link ends when nothing was heard for that long, or a write or a frame made no progress (15 s)
+	Silence      time.Duration
 	Handshake    time.Duration    // the longest that a link takes to come up once there is a connection (5 s)
 	Dial         time.Duration    // the longest that dialling a peer takes (5 s)
 	Retry        [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)
 	RetryRefused time.Duration    // between dials to one that refuses (30 s)
-	Ban          time.Duration    // how long a peer that broke the protocol is refused; doubles each time up to 32-fold (10 s)
+	// how long a peer that broke the protocol is refused; doubles each time up to 32-fold (10 s)
+	Ban time.Duration
 
 	Registerer prometheus.Registerer // nil: not counted anywhere
 	Logger     *slog.Logger          // nil: silent

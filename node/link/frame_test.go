@@ -40,7 +40,8 @@ func TestFramesComeOutHoweverTheyAreRead(t *testing.T) {
 		var wire []byte
 		var frames, notes []string
 		for range rapid.IntRange(0, 40).Draw(t, "n") {
-			body := bytes.Repeat([]byte{byte(len(wire))}, rapid.OneOf(rapid.IntRange(0, 200), rapid.IntRange(0, 100_000)).Draw(t, "size"))
+			body := bytes.Repeat([]byte{byte(len(wire))},
+				rapid.OneOf(rapid.IntRange(0, 200), rapid.IntRange(0, 100_000)).Draw(t, "size"))
 			if rapid.Bool().Draw(t, "note") && len(body) < maxNote {
 				wire = appendNote(wire, 99, body)
 				notes = append(notes, fmt.Sprintf("99 %s", body))
@@ -147,7 +148,10 @@ func FuzzHello(f *testing.F) {
 }
 
 // golden is a Hello whose bytes are in testdata.
-var golden = Hello{Versions: [2]uint16{1, 2}, Cluster: "c", Peer: "p", Incarnation: 3, Session: 4, Advert: []byte{5}, Addrs: []string{"/ip4/127.0.0.1/tcp/6"}}
+var golden = Hello{
+	Versions: [2]uint16{1, 2}, Cluster: "c", Peer: "p", Incarnation: 3, Session: 4, Advert: []byte{5},
+	Addrs: []string{"/ip4/127.0.0.1/tcp/6"},
+}
 
 // What goes over the wire does not change by accident.
 func TestTheWireIsAsItWas(t *testing.T) {

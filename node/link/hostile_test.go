@@ -97,15 +97,27 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 		do   func(x *liar)
 		want string
 	}{
-		"oversized frame":     {func(x *liar) { _, _ = x.task.Write(length(MaxFrame + 1)) }, "a frame of 4194305 bytes"},
-		"hugest frame":        {func(x *liar) { _, _ = x.ctl.Write(length(noteBit - 1)) }, "bytes; at most"},
-		"oversized note":      {func(x *liar) { _, _ = x.ctl.Write(length(math.MaxUint32)) }, "a note of 2147483647 bytes"},
-		"empty note":          {func(x *liar) { _, _ = x.ctl.Write(length(noteBit)) }, "a note of 0 bytes"},
-		"truncated frame":     {func(x *liar) { _, _ = x.task.Write(append(length(10), "half"...)); _ = x.task.CloseWrite() }, "cut off after 8 bytes"},
-		"false ack":           {func(x *liar) { _ = say64(x.ctl, noteAck, 1<<40) }, "it acknowledges"},
-		"second hello":        {func(x *liar) { _ = say(x.ctl, noteHello, nil) }, "in the middle of a link"},
-		"flood of frames":     {func(x *liar) { _, _ = x.task.Write(bytes.Repeat(length(0), 5000)) }, "more than 1000 frames a second"},
-		"flood of pings":      {func(x *liar) { _, _ = x.ctl.Write(bytes.Repeat(appendNumber(nil, notePing, 1), 5000)) }, "more than 1000 frames a second"},
+		"oversized frame": {
+			func(x *liar) { _, _ = x.task.Write(length(MaxFrame + 1)) }, "a frame of 4194305 bytes",
+		},
+		"hugest frame": {func(x *liar) { _, _ = x.ctl.Write(length(noteBit - 1)) }, "bytes; at most"},
+		"oversized note": {
+			func(x *liar) { _, _ = x.ctl.Write(length(math.MaxUint32)) }, "a note of 2147483647 bytes",
+		},
+		"empty note": {func(x *liar) { _, _ = x.ctl.Write(length(noteBit)) }, "a note of 0 bytes"},
+		"truncated frame": {
+			func(x *liar) { _, _ = x.task.Write(append(length(10), "half"...)); _ = x.task.CloseWrite() },
+			"cut off after 8 bytes",
+		},
+		"false ack":    {func(x *liar) { _ = say64(x.ctl, noteAck, 1<<40) }, "it acknowledges"},
+		"second hello": {func(x *liar) { _ = say(x.ctl, noteHello, nil) }, "in the middle of a link"},
+		"flood of frames": {
+			func(x *liar) { _, _ = x.task.Write(bytes.Repeat(length(0), 5000)) }, "more than 1000 frames a second",
+		},
+		"flood of pings": {
+			func(x *liar) { _, _ = x.ctl.Write(bytes.Repeat(appendNumber(nil, notePing, 1), 5000)) },
+			"more than 1000 frames a second",
+		},
 		"number of no number": {func(x *liar) { _ = say(x.ctl, notePing, []byte("five!")) }, "a note of a number"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,7 +156,10 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 
 // A frame that is begun and never ends costs the link, not a buffer for ever.
 func TestAFrameThatDoesNotGoOnEndsTheLink(t *testing.T) {
-	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) { c.Silence = 300 * time.Millisecond; c.Ping = 50 * time.Millisecond })
+	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) {
+		c.Silence = 300 * time.Millisecond
+		c.Ping = 50 * time.Millisecond
+	})
 	x := newLiar(t, b)
 	x.join(t, b)
 	_, _ = x.task.Write(append(length(MaxFrame), "begun"...))
@@ -161,7 +176,10 @@ func TestAFrameThatDoesNotGoOnEndsTheLink(t *testing.T) {
 
 // A peer that says nothing at all loses its link.
 func TestASilentPeerLosesItsLink(t *testing.T) {
-	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) { c.Silence = 300 * time.Millisecond; c.Ping = 50 * time.Millisecond })
+	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) {
+		c.Silence = 300 * time.Millisecond
+		c.Ping = 50 * time.Millisecond
+	})
 	x := newLiar(t, b)
 	x.join(t, b)
 	until(t, "the link is down", func() bool { return !b.isUp(x.ID().String()) })
@@ -242,7 +260,8 @@ func TestAnAcceptorThatLiesIsRefused(t *testing.T) {
 	if s := a.mesh.Peers()[0]; !strings.Contains(s.Err, "another session") {
 		t.Errorf("it is banned because %q", s.Err)
 	}
-	if err := a.mesh.Connect(ctx, h.Addrs()[0].String()+"/p2p/"+h.ID().String()); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "banned") {
+	err = a.mesh.Connect(ctx, h.Addrs()[0].String()+"/p2p/"+h.ID().String())
+	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "banned") {
 		t.Errorf("connecting to a banned peer: %v", err)
 	}
 }

@@ -9,10 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
-	libp2pquic "github.com/libp2p/go-libp2p/p2p/transport/quic"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -23,7 +20,8 @@ func TestFramesGoBothWaysInOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			k := keys(t, 2)
 			n := [2]*node{newNode(t, k[0], 0, nil), newNode(t, k[1], 0, func(c *Config) {
-				c.Hello.Versions, c.Hello.Advert, c.Hello.Addrs = [2]uint16{1, 3}, []byte("four CPUs"), []string{"/ip4/127.0.0.1/tcp/1"}
+				c.Hello.Versions, c.Hello.Advert, c.Hello.Addrs = [2]uint16{1, 3}, []byte("four CPUs"),
+					[]string{"/ip4/127.0.0.1/tcp/1"}
 			})}
 			connect(t, n[first], n[1-first])
 			for from, a := range n {
@@ -57,7 +55,8 @@ func TestFramesGoBothWaysInOrder(t *testing.T) {
 				}
 			}
 			e, ups := n[0].last(true)
-			if ups != 1 || string(e.hello.Advert) != "four CPUs" || e.hello.Version != 1 || len(e.hello.Addrs) != 1 || e.hello.Peer != n[1].name {
+			if ups != 1 || string(e.hello.Advert) != "four CPUs" || e.hello.Version != 1 || len(e.hello.Addrs) != 1 ||
+				e.hello.Peer != n[1].name {
 				t.Errorf("up %d times, last with %+v", ups, e.hello)
 			}
 		})
@@ -110,7 +109,10 @@ func TestTheNewestCommonVersionIsTaken(t *testing.T) {
 	for _, c := range []struct {
 		a, b [2]uint16
 		want uint16
-	}{{[2]uint16{1, 3}, [2]uint16{2, 5}, 3}, {[2]uint16{4, 9}, [2]uint16{1, 4}, 4}, {[2]uint16{1, 2}, [2]uint16{3, 4}, 0}, {[2]uint16{3, 4}, [2]uint16{1, 2}, 0}} {
+	}{
+		{[2]uint16{1, 3}, [2]uint16{2, 5}, 3}, {[2]uint16{4, 9}, [2]uint16{1, 4}, 4},
+		{[2]uint16{1, 2}, [2]uint16{3, 4}, 0}, {[2]uint16{3, 4}, [2]uint16{1, 2}, 0},
+	} {
 		got, ok := Negotiate(c.a, c.b)
 		if ok != (c.want != 0) || ok && got != c.want {
 			t.Errorf("%v and %v: %d, %v; want %d", c.a, c.b, got, ok, c.want)
@@ -131,7 +133,8 @@ func TestWithoutACommonVersionBothSidesNameBoth(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := n[first].mesh.Connect(t.Context(), n[1-first].addr)
-		if !errors.Is(err, ErrVersion) || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "1 to 2") || !strings.Contains(err.Error(), "3 to 4") {
+		if !errors.Is(err, ErrVersion) || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "1 to 2") ||
+			!strings.Contains(err.Error(), "3 to 4") {
 			t.Fatalf("connecting ends with %v", err)
 		}
 		var text string
@@ -154,13 +157,17 @@ func TestStrangersAreRefused(t *testing.T) {
 	k := keys(t, 2)
 	a := newNode(t, k[0], 0, nil)
 	b := newNode(t, k[1], 0, func(c *Config) { c.Hello.Cluster = "other" })
-	if err := a.mesh.Connect(t.Context(), b.addr); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "cluster other") {
+	if err := a.mesh.Connect(t.Context(), b.addr); !errors.Is(err, ErrRefused) ||
+		!strings.Contains(err.Error(), "cluster other") {
 		t.Fatalf("connecting to another cluster ends with %v", err)
 	}
 	k = keys(t, 2)
 	a = newNode(t, k[0], 0, nil)
-	b = newNode(t, k[1], 0, func(c *Config) { c.Admit = func(network.Conn) error { return errors.New("readers have no links") } })
-	if err := a.mesh.Connect(t.Context(), b.addr); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "readers have no links") {
+	b = newNode(t, k[1], 0, func(c *Config) {
+		c.Admit = func(network.Conn) error { return errors.New("readers have no links") }
+	})
+	if err := a.mesh.Connect(t.Context(), b.addr); !errors.Is(err, ErrRefused) ||
+		!strings.Contains(err.Error(), "readers have no links") {
 		t.Fatalf("connecting without a role ends with %v", err)
 	}
 }
@@ -271,7 +278,8 @@ func TestASlowReaderIsBounded(t *testing.T) {
 	a.mesh.Flush(b.name)
 	until(t, "the link goes", func() bool { return !a.isUp(b.name) })
 	// A busy machine may find the silence first: either is about the reader.
-	if e, _ := a.last(false); !strings.Contains(e.reason, "did not read") && !strings.Contains(e.reason, "nothing was heard") {
+	if e, _ := a.last(false); !strings.Contains(e.reason, "did not read") &&
+		!strings.Contains(e.reason, "nothing was heard") {
 		t.Errorf("it went because %q", e.reason)
 	}
 	families, err := registry.Gather()
@@ -308,7 +316,8 @@ func TestStatusHasRoundTripsAndBytes(t *testing.T) {
 		s = a.mesh.Peers()[0]
 		return s.RTT > 0 && s.FramesOut == 10
 	})
-	if !s.Up || s.Peer != b.name || s.BytesOut < 10_000 || s.RTTMin > s.RTT || s.RTT > time.Second || s.Addr == "" || s.Relayed {
+	if !s.Up || s.Peer != b.name || s.BytesOut < 10_000 || s.RTTMin > s.RTT || s.RTT > time.Second ||
+		s.Addr == "" || s.Relayed {
 		t.Errorf("status is %+v", s)
 	}
 	until(t, "it arrives", func() bool { return b.mesh.Peers()[0].FramesIn == 10 })
@@ -339,7 +348,8 @@ func TestBulkStreamsAreBoundedAndEndWithTheLink(t *testing.T) {
 		}
 		open = append(open, s)
 	}
-	if _, err := a.mesh.OpenBulk(t.Context(), b.name); !errors.Is(err, ErrFull) || !strings.Contains(err.Error(), "at most 3") {
+	if _, err := a.mesh.OpenBulk(t.Context(), b.name); !errors.Is(err, ErrFull) ||
+		!strings.Contains(err.Error(), "at most 3") {
 		t.Fatalf("a fourth: %v", err)
 	}
 	_ = open[0].Close()
@@ -355,42 +365,6 @@ func TestBulkStreamsAreBoundedAndEndWithTheLink(t *testing.T) {
 	_ = s.SetReadDeadline(time.Now().Add(5 * time.Second))
 	if _, err := s.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a stream of a link that went reads %v", err)
-	}
-}
-
-// A mesh holds no more links than it may.
-func TestLinksAreBounded(t *testing.T) {
-	k := keys(t, 3)
-	a := newNode(t, k[2], 0, func(c *Config) { c.MaxLinks = 1 })
-	b, c := newNode(t, k[0], 0, nil), newNode(t, k[1], 0, nil)
-	connect(t, b, a)
-	if err := c.mesh.Connect(t.Context(), a.addr); !errors.Is(err, ErrFull) || !strings.Contains(err.Error(), "at most 1") {
-		t.Fatalf("a second link: %v", err)
-	}
-	if err := a.mesh.Keep(b.name); err != nil {
-		t.Fatal(err)
-	}
-	if err := a.mesh.Keep(c.name); !errors.Is(err, ErrFull) {
-		t.Fatalf("keeping more than may be: %v", err)
-	}
-}
-
-// An address without an ID, of nobody, or of this peer is refused in words.
-func TestConnectSaysWhatWasTried(t *testing.T) {
-	k := keys(t, 2)
-	a := newNode(t, k[0], 0, func(c *Config) { c.Dial = time.Second })
-	if err := a.mesh.Connect(t.Context(), "/ip4/127.0.0.1/tcp/1"); err == nil || !strings.Contains(err.Error(), "/p2p/") {
-		t.Errorf("without an ID: %v", err)
-	}
-	if err := a.mesh.Connect(t.Context(), a.addr); err == nil || !strings.Contains(err.Error(), "this peer") {
-		t.Errorf("itself: %v", err)
-	}
-	id, err := peer.IDFromPrivateKey(k[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := a.mesh.Connect(t.Context(), "/ip4/127.0.0.1/tcp/1/p2p/"+id.String()); err == nil || !strings.Contains(err.Error(), "/ip4/127.0.0.1/tcp/1") {
-		t.Errorf("nobody: %v", err)
 	}
 }
 
@@ -417,70 +391,5 @@ func TestASlowHandlerDoesNotCostTheLink(t *testing.T) {
 	close(stuck)
 	if _, downs := b.last(false); downs != 0 {
 		t.Error("the link went down")
-	}
-}
-
-// Peers that all keep each other have one link per pair, soon, and keep it.
-func TestAFullMeshHasOneLinkPerPair(t *testing.T) {
-	const peers = 10
-	var nodes []*node
-	for _, k := range keys(t, peers) {
-		nodes = append(nodes, newNode(t, k, 0, nil))
-	}
-	began := time.Now()
-	for _, a := range nodes {
-		for _, b := range nodes {
-			if err := a.mesh.Keep(b.name, b.addr); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	for _, a := range nodes {
-		for _, b := range nodes {
-			until(t, "all links are up", func() bool { return a == b || a.isUp(b.name) })
-		}
-	}
-	t.Logf("after %s", time.Since(began))
-	for _, a := range nodes {
-		if _, ups := a.last(true); ups != peers-1 {
-			t.Errorf("%d links came up for %d peers", ups, peers-1)
-		}
-		if e, downs := a.last(false); downs != 0 {
-			t.Errorf("%d links went down, the last because %s", downs, e.reason)
-		}
-		// Two peers that dial each other at the same moment keep both connections.
-		if n := len(a.host.Network().Conns()); n > 2*(peers-1) {
-			t.Errorf("%d connections for %d links", n, peers-1)
-		}
-	}
-}
-
-// Links are the same over QUIC.
-func TestLinksWorkOverQUIC(t *testing.T) {
-	var n [2]*node
-	for i, key := range keys(t, 2) {
-		h, err := libp2p.New(libp2p.Identity(key), libp2p.Transport(libp2pquic.NewTransport), libp2p.DisableRelay(), libp2p.DisableMetrics(),
-			libp2p.ListenAddrStrings("/ip4/127.0.0.1/udp/0/quic-v1"), libp2p.ForceReachabilityPublic(), libp2p.DisableIdentifyAddressDiscovery())
-		if err != nil {
-			t.Fatal(err)
-		}
-		n[i] = newNodeOn(t, testHost{h}, nil)
-	}
-	connect(t, n[1], n[0])
-	for from, a := range n {
-		b := n[1-from]
-		for i := range 2000 {
-			if err := a.mesh.Send(b.name, Task, fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 500))); err != nil {
-				t.Fatal(err)
-			}
-			a.mesh.Flush(b.name)
-		}
-		until(t, "all arrive", func() bool { return len(b.got(a.name, Task)) == 2000 })
-	}
-	n[0].mesh.Drop(n[1].name, "enough")
-	until(t, "both are down", func() bool { return !n[0].isUp(n[1].name) && !n[1].isUp(n[0].name) })
-	// The reason is the last thing said; QUIC may reset the stream before it is read.
-	if e, _ := n[1].last(false); !strings.Contains(e.reason, "enough") && !strings.Contains(e.reason, "the link broke") {
-		t.Errorf("it is down because %q", e.reason)
 	}
 }

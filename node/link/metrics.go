@@ -30,22 +30,31 @@ func (t *counts) add(l *link) {
 
 // The metrics.
 var (
-	descLinks   = prometheus.NewDesc("raygo_links", "Links that are up.", nil, nil)
-	descQueued  = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
-	descFull    = prometheus.NewDesc("raygo_link_refusals_total", "Frames and bulk streams refused at a bound.", []string{"what"}, nil)
-	descUps     = prometheus.NewDesc("raygo_links_opened_total", "Links that came up.", nil, nil)
-	descDials   = prometheus.NewDesc("raygo_link_dials_total", "Attempts to reach a peer to which there is no link.", nil, nil)
+	descLinks  = prometheus.NewDesc("raygo_links", "Links that are up.", nil, nil)
+	descQueued = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
+	descFull   = prometheus.NewDesc("raygo_link_refusals_total",
+		"Frames and bulk streams refused at a bound.", []string{"what"}, nil)
+	descUps   = prometheus.NewDesc("raygo_links_opened_total", "Links that came up.", nil, nil)
+	descDials = prometheus.NewDesc("raygo_link_dials_total",
+		"Attempts to reach a peer to which there is no link.", nil, nil)
 	descFailed  = prometheus.NewDesc("raygo_link_failures_total", "Attempts to make a link that failed.", nil, nil)
 	descRefused = prometheus.NewDesc("raygo_links_refused_total", "Links that others wanted and did not get.", nil, nil)
-	descBans    = prometheus.NewDesc("raygo_peers_banned_total", "Peers whose links were cut for what they sent, for a while.", nil, nil)
-	descFrames  = prometheus.NewDesc("raygo_link_frames_total", "Frames to and from peers, by class.", []string{"class", "direction"}, nil)
-	descBytes   = prometheus.NewDesc("raygo_link_bytes_total", "Bytes to and from peers, by class.", []string{"class", "direction"}, nil)
-	descInlined = prometheus.NewDesc("raygo_link_inline_writes_total", "Writes that did not need a goroutine of their own.", nil, nil)
+	descBans    = prometheus.NewDesc("raygo_peers_banned_total",
+		"Peers whose links were cut for what they sent, for a while.", nil, nil)
+	descFrames = prometheus.NewDesc("raygo_link_frames_total",
+		"Frames to and from peers, by class.", []string{"class", "direction"}, nil)
+	descBytes = prometheus.NewDesc("raygo_link_bytes_total",
+		"Bytes to and from peers, by class.", []string{"class", "direction"}, nil)
+	descInlined = prometheus.NewDesc("raygo_link_inline_writes_total",
+		"Writes that did not need a goroutine of their own.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (m *Mesh) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descLinks, descQueued, descFull, descUps, descDials, descFailed, descRefused, descBans, descFrames, descBytes, descInlined} {
+	for _, d := range []*prometheus.Desc{
+		descLinks, descQueued, descFull, descUps, descDials, descFailed, descRefused, descBans, descFrames,
+		descBytes, descInlined,
+	} {
 		ch <- d
 	}
 }
@@ -59,7 +68,8 @@ func (m *Mesh) Collect(ch chan<- prometheus.Metric) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var t counts
-	t.framesIn, t.framesOut, t.bytesIn, t.bytesOut = m.counts.framesIn, m.counts.framesOut, m.counts.bytesIn, m.counts.bytesOut
+	t.framesIn, t.framesOut, t.bytesIn, t.bytesOut = m.counts.framesIn, m.counts.framesOut, m.counts.bytesIn,
+		m.counts.bytesOut
 	t.bulkIn, t.bulkOut, t.inlined = m.counts.bulkIn, m.counts.bulkOut, m.counts.inlined
 	for _, l := range m.live {
 		t.add(l)

@@ -79,12 +79,16 @@ func (r *refusal) Error() string { return r.Text }
 
 // Is lets errors.Is find ErrRefused, and ErrVersion and ErrFull where they fit.
 func (r *refusal) Is(target error) bool {
-	return target == ErrRefused || r.Why == refusedVersion && target == ErrVersion || r.Why == refusedFull && target == ErrFull
+	return target == ErrRefused || r.Why == refusedVersion && target == ErrVersion ||
+		r.Why == refusedFull && target == ErrFull
 }
 
 // dec refuses what no Hello needs before it costs memory.
 var dec = func() cbor.DecMode {
-	mode, err := cbor.DecOptions{DupMapKey: cbor.DupMapKeyEnforcedAPF, MaxArrayElements: 64, MaxMapPairs: 64, MaxNestedLevels: 4, IndefLength: cbor.IndefLengthForbidden, TagsMd: cbor.TagsForbidden}.DecMode()
+	mode, err := cbor.DecOptions{
+		DupMapKey: cbor.DupMapKeyEnforcedAPF, MaxArrayElements: 64, MaxMapPairs: 64, MaxNestedLevels: 4,
+		IndefLength: cbor.IndefLengthForbidden, TagsMd: cbor.TagsForbidden,
+	}.DecMode()
 	if err != nil {
 		panic(err)
 	}

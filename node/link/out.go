@@ -33,10 +33,11 @@ const keepSpare, keepIdle = 4 << 20, 32 << 10
 
 // out is what goes to one peer on one stream.
 type out struct {
-	s       io.Writer
-	limit   int
-	total   *budget
-	bulk    func() (bytes uint64, now bool) // what bulk streams have written to the same connection, and whether they do
+	s     io.Writer
+	limit int
+	total *budget
+	// what bulk streams have written to the same connection, and whether they do
+	bulk    func() (bytes uint64, now bool)
 	fail    func(error)
 	wait    *sync.WaitGroup // of the link: its writers
 	writing atomic.Int64    // when the write that is under way began, in nanoseconds; 0: none is
@@ -90,7 +91,8 @@ func (o *out) send(frame []byte) error {
 	}
 	if !o.total.take(n) {
 		o.total.full.Add(1)
-		return fmt.Errorf("%w: %d bytes wait to be sent to all peers, at most %d may", ErrFull, o.total.used.Load(), o.total.limit)
+		return fmt.Errorf("%w: %d bytes wait to be sent to all peers, at most %d may",
+			ErrFull, o.total.used.Load(), o.total.limit)
 	}
 	o.room()
 	o.queued += n

@@ -42,7 +42,10 @@ func (g *gate) bytes() []byte {
 // newOut is an out of a link.
 func newOut(g *gate) (*out, *sync.WaitGroup) {
 	var wait sync.WaitGroup
-	return &out{s: g, limit: 1 << 20, total: &budget{limit: 2 << 20}, bulk: func() (uint64, bool) { return 0, false }, fail: func(error) {}, wait: &wait}, &wait
+	return &out{
+		s: g, limit: 1 << 20, total: &budget{limit: 2 << 20}, bulk: func() (uint64, bool) { return 0, false },
+		fail: func(error) {}, wait: &wait,
+	}, &wait
 }
 
 // Flush writes at once while the other end keeps up, and leaves the rest to a

@@ -74,7 +74,8 @@ func (e *entry) settle(err error) {
 
 // idle reports whether nothing would be lost with the entry.
 func (e *entry) idle(now time.Time) bool {
-	return e.link == nil && !e.kept && !e.dialing && !e.opening && e.accepting == 0 && len(e.waiting) == 0 && now.After(e.banned) && now.Sub(e.since) > entryAge
+	return e.link == nil && !e.kept && !e.dialing && !e.opening && e.accepting == 0 && len(e.waiting) == 0 &&
+		now.After(e.banned) && now.Sub(e.since) > entryAge
 }
 
 // shake counts a handshake that the peer begins.
@@ -135,7 +136,9 @@ func (m *Mesh) install(l *link) error {
 }
 
 func (m *Mesh) fullLocked() error {
-	return &refusal{refusedFull, fmt.Sprintf("peer %s has %d links, at most %d may be", m.name, len(m.live), m.cfg.MaxLinks)}
+	return &refusal{
+		refusedFull, fmt.Sprintf("peer %s has %d links, at most %d may be", m.name, len(m.live), m.cfg.MaxLinks),
+	}
 }
 
 func stale(got, seen uint64) error {
@@ -144,7 +147,8 @@ func stale(got, seen uint64) error {
 
 // up tells the handler, and whoever waits.
 func (m *Mesh) up(l *link) {
-	m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(), "incarnation", l.hello.Incarnation, "version", l.hello.Version)
+	m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(),
+		"incarnation", l.hello.Incarnation, "version", l.hello.Version)
 	m.cfg.Handler.Up(l.name, l.hello)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -63,11 +63,18 @@ func (m *Mesh) judge(id peer.ID, h *Hello) error {
 	}
 	own := m.cfg.Hello
 	if h.Cluster != own.Cluster {
-		return &refusal{refusedCluster, fmt.Sprintf("peer %s is in cluster %s, peer %s in cluster %s", h.Peer, h.Cluster, m.name, own.Cluster)}
+		return &refusal{
+			refusedCluster,
+			fmt.Sprintf("peer %s is in cluster %s, peer %s in cluster %s", h.Peer, h.Cluster, m.name, own.Cluster),
+		}
 	}
 	v, ok := Negotiate(own.Versions, h.Versions)
 	if !ok {
-		return &refusal{refusedVersion, fmt.Sprintf("peer %s speaks %s, peer %s speaks %s: run releases of raygo that have one in common", h.Peer, speaks(h.Versions), m.name, speaks(own.Versions))}
+		return &refusal{
+			refusedVersion,
+			fmt.Sprintf("peer %s speaks %s, peer %s speaks %s: run releases of raygo that have one in common",
+				h.Peer, speaks(h.Versions), m.name, speaks(own.Versions)),
+		}
 	}
 	h.Version = v
 	m.mu.RLock()
@@ -171,7 +178,9 @@ func (m *Mesh) park(k parking) (chan network.Stream, error) {
 		return c, nil
 	}
 	if len(m.parked) >= maxParked {
-		return nil, &refusal{refusedFull, fmt.Sprintf("peer %s is busy with %d other links that come up", m.name, maxParked)}
+		return nil, &refusal{
+			refusedFull, fmt.Sprintf("peer %s is busy with %d other links that come up", m.name, maxParked),
+		}
 	}
 	c := make(chan network.Stream)
 	m.parked[k] = c
@@ -258,9 +267,14 @@ func (m *Mesh) mayBegin(id peer.ID, c network.Conn) error {
 	case err != nil:
 		return &refusal{refusedFull, err.Error()}
 	case now.Before(e.banned):
-		return &refusal{refusedBanned, fmt.Sprintf("peer %s refuses links for %s more: %v", m.name, e.banned.Sub(now).Round(time.Second), e.err)}
+		return &refusal{
+			refusedBanned, fmt.Sprintf("peer %s refuses links for %s more: %v",
+				m.name, e.banned.Sub(now).Round(time.Second), e.err),
+		}
 	case !e.shake(now):
-		return &refusal{refusedFull, fmt.Sprintf("peer %s takes at most %d links a second from one peer", m.name, shakeRate)}
+		return &refusal{
+			refusedFull, fmt.Sprintf("peer %s takes at most %d links a second from one peer", m.name, shakeRate),
+		}
 	case e.link == nil && len(m.live) >= m.cfg.MaxLinks:
 		return m.fullLocked()
 	}

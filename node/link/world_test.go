@@ -29,8 +29,10 @@ func newHost(t testing.TB, key crypto.PrivKey, port int) testHost {
 	var h host.Host
 	var err error
 	until(t, "the port is free", func() bool { // one that was closed a moment ago may linger
-		h, err = libp2p.New(libp2p.Identity(key), libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()), libp2p.DisableRelay(), libp2p.DisableMetrics(),
-			libp2p.ListenAddrStrings(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), libp2p.ForceReachabilityPublic(), libp2p.DisableIdentifyAddressDiscovery())
+		h, err = libp2p.New(libp2p.Identity(key), libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),
+			libp2p.DisableRelay(), libp2p.DisableMetrics(),
+			libp2p.ListenAddrStrings(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), libp2p.ForceReachabilityPublic(),
+			libp2p.DisableIdentifyAddressDiscovery())
 		return err == nil
 	})
 	return testHost{h}
@@ -167,7 +169,8 @@ func newNodeOn(t testing.TB, h testHost, change func(*Config)) *node {
 	n.addr = n.host.Addrs()[0].String() + "/p2p/" + n.name
 	cfg := Config{Host: n.host, Handler: n, Hello: Hello{Versions: [2]uint16{1, 1}, Cluster: "test", Incarnation: 1}}
 	if os.Getenv("LINK_LOG") != "" {
-		cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With("self", n.name[len(n.name)-4:])
+		cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With("self",
+			n.name[len(n.name)-4:])
 	}
 	if change != nil {
 		change(&cfg)

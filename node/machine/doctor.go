@@ -39,7 +39,10 @@ func Doctor(ctx context.Context) []Finding {
 }
 
 func cores(m Machine) Finding {
-	return Finding{"cores", m.CPUs >= 1, fmt.Sprintf("%g", m.CPUs), advise(m.CPUs < 1, "less than one core: raise the control group's cpu quota, or give --num-cpus")}
+	return Finding{
+		"cores", m.CPUs >= 1, fmt.Sprintf("%g", m.CPUs),
+		advise(m.CPUs < 1, "less than one core: raise the control group's cpu quota, or give --num-cpus"),
+	}
 }
 
 func gpus(m Machine) Finding {
@@ -54,19 +57,27 @@ func memory(m Machine, err error) Finding {
 		return Finding{"memory", false, err.Error(), "mount /proc"}
 	}
 	const least = 512 << 20
-	return Finding{"memory", m.Memory >= least, size(m.Memory), advise(m.Memory < least, "less than 512 MiB: give --memory and --object-store-memory")}
+	return Finding{
+		"memory", m.Memory >= least, size(m.Memory),
+		advise(m.Memory < least, "less than 512 MiB: give --memory and --object-store-memory"),
+	}
 }
 
 func sharedMemory() Finding {
 	d, err := DiskUsage("/dev/shm")
 	if err != nil {
-		return Finding{"shared memory", true, "no /dev/shm", "raygo uses memory files instead; other programs may want /dev/shm"}
+		return Finding{
+			"shared memory", true, "no /dev/shm", "raygo uses memory files instead; other programs may want /dev/shm",
+		}
 	}
-	return Finding{"shared memory", true, fmt.Sprintf("/dev/shm %s, %s free (not used by raygo)", size(d.Total), size(d.Free)), ""}
+	return Finding{
+		"shared memory", true, fmt.Sprintf("/dev/shm %s, %s free (not used by raygo)", size(d.Total), size(d.Free)), "",
+	}
 }
 
 func memfd() Finding {
-	const advice = "objects need memfd_create and a sparse file of 1 TiB: allow both in the container's seccomp profile, and lift the limit of file size (ulimit -f)"
+	const advice = "objects need memfd_create and a sparse file of 1 TiB: " +
+		"allow both in the container's seccomp profile, and lift the limit of file size (ulimit -f)"
 	fd, err := unix.MemfdCreate("raygo-doctor", unix.MFD_CLOEXEC)
 	if err == nil {
 		err = unix.Ftruncate(fd, 1<<40)
@@ -84,7 +95,11 @@ func (r root) hugePages() Finding {
 	if mode == "" {
 		mode = "not in this kernel"
 	}
-	return Finding{"huge pages", ok, mode, advise(!ok, "first writes of large objects are up to 10 times faster with: echo advise > /sys/kernel/mm/transparent_hugepage/shmem_enabled (as root)")}
+	return Finding{
+		"huge pages",
+		ok, mode, advise(!ok, "first writes of large objects are up to 10 times faster with: "+
+			"echo advise > /sys/kernel/mm/transparent_hugepage/shmem_enabled (as root)"),
+	}
 }
 
 // chosen finds the word in brackets.
@@ -105,17 +120,21 @@ func (r root) cgroup2() Finding {
 	case errors.Is(err, cgroup.ErrNone):
 		f.Value, f.Advice = "not mounted", "boot with systemd.unified_cgroup_hierarchy=1"+without
 	case errors.Is(err, cgroup.ErrNoMemory):
-		f.Value, f.Advice = "without the memory controller", "boot with systemd.unified_cgroup_hierarchy=1, and give the peer's unit Delegate=yes"+without
+		f.Value, f.Advice = "without the memory controller",
+			"boot with systemd.unified_cgroup_hierarchy=1, and give the peer's unit Delegate=yes"+without
 	default:
 		f.Value = "not delegated: " + dir
-		f.Advice = "give the peer's unit Delegate=yes, or start it with: systemd-run --user --scope -p Delegate=yes raygo-peer …; in a container, mount /sys/fs/cgroup writable" + without
+		f.Advice = "give the peer's unit Delegate=yes, or start it with: systemd-run --user --scope -p Delegate=yes " +
+			"raygo-peer …; in a container, mount /sys/fs/cgroup writable" + without
 	}
 	return f
 }
 
 func landlockFinding(r launch.Report) Finding {
 	if r.LandlockABI == 0 {
-		return Finding{"Landlock", false, "none", "a kernel of 5.13 or later with lsm=landlock among its boot parameters"}
+		return Finding{
+			"Landlock", false, "none", "a kernel of 5.13 or later with lsm=landlock among its boot parameters",
+		}
 	}
 	return Finding{"Landlock", true, fmt.Sprintf("version %d", r.LandlockABI), ""}
 }
@@ -124,7 +143,13 @@ func namespaces(r launch.Report) Finding {
 	const name = "namespaces"
 	for _, m := range r.Missing {
 		if m.Tier == launch.TierNamespaces {
-			return Finding{name, false, m.Why.Error(), "sysctl user.max_user_namespaces above 0, kernel.unprivileged_userns_clone=1 (Debian), kernel.apparmor_restrict_unprivileged_userns=0 or a profile (Ubuntu); in a container allow clone with CLONE_NEWUSER"}
+			return Finding{
+				name, false,
+				m.Why.Error(),
+				"sysctl user.max_user_namespaces above 0, kernel.unprivileged_userns_clone=1 (Debian), " +
+					"kernel.apparmor_restrict_unprivileged_userns=0 or a profile (Ubuntu); " +
+					"in a container allow clone with CLONE_NEWUSER",
+			}
 		}
 	}
 	return Finding{name, true, "processes, mounts and shared memory of each job's own", ""}
@@ -184,7 +209,10 @@ func spillDisk() Finding {
 		return Finding{"disk", false, err.Error(), "give a data directory with --data-dir"}
 	}
 	full := d.Used() > 0.95
-	return Finding{"disk", !full, fmt.Sprintf("%s of %s free at %s", size(d.Free), size(d.Total), dir), advise(full, "spilling stops at 95 %: make room or give another --spill-dir")}
+	return Finding{
+		"disk", !full, fmt.Sprintf("%s of %s free at %s", size(d.Free), size(d.Total), dir),
+		advise(full, "spilling stops at 95 %: make room or give another --spill-dir"),
+	}
 }
 
 func files() Finding {
@@ -193,7 +221,10 @@ func files() Finding {
 		return Finding{"open files", false, err.Error(), ""}
 	}
 	few := lim.Max < enoughFiles
-	return Finding{"open files", !few, fmt.Sprint(lim.Max), advise(few, fmt.Sprintf("raise the hard limit: ulimit -Hn %d", enoughFiles))}
+	return Finding{
+		"open files",
+		!few, fmt.Sprint(lim.Max), advise(few, fmt.Sprintf("raise the hard limit: ulimit -Hn %d", enoughFiles)),
+	}
 }
 
 func advise(when bool, what string) string {

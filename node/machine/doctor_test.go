@@ -18,8 +18,10 @@ func TestDoctorSaysSomethingAboutEverything(t *testing.T) {
 		seen[f.Name] = true
 		t.Logf("%-15s ok=%-5v %s | %s", f.Name, f.OK, f.Value, f.Advice)
 	}
-	for _, want := range []string{"cores", "GPUs", "memory", "shared memory", "memory files", "huge pages", "cgroup v2", "Landlock",
-		"namespaces", "ports", "clock", "isolation tier", "disk", "open files"} {
+	for _, want := range []string{
+		"cores", "GPUs", "memory", "shared memory", "memory files", "huge pages", "cgroup v2", "Landlock",
+		"namespaces", "ports", "clock", "isolation tier", "disk", "open files",
+	} {
 		if !seen[want] {
 			t.Errorf("the doctor says nothing of %s", want)
 		}

@@ -22,7 +22,8 @@ type GPUUse struct {
 func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]GPUUse, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, smi, "--query-gpu=uuid,name,utilization.gpu,memory.used,memory.total", "--format=csv,noheader,nounits")
+	cmd := exec.CommandContext(ctx, smi, "--query-gpu=uuid,name,utilization.gpu,memory.used,memory.total",
+		"--format=csv,noheader,nounits")
 	cmd.WaitDelay = 100 * time.Millisecond
 	out, err := cmd.Output()
 	if err != nil {
@@ -40,7 +41,8 @@ func parseGPUs(out string) []GPUUse {
 			continue
 		}
 		all = append(all, GPUUse{
-			ID: f[0], Name: f[1], Busy: min(max(float64(number(f[2]))/100, 0), 1), Memory: number(f[3]) << 20, MemoryTotal: number(f[4]) << 20,
+			ID: f[0], Name: f[1], Busy: min(max(float64(number(f[2]))/100, 0), 1), Memory: number(f[3]) << 20,
+			MemoryTotal: number(f[4]) << 20,
 		})
 	}
 	return all

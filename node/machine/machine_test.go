@@ -38,7 +38,9 @@ const (
 
 func TestDetectRespectsControlGroups(t *testing.T) {
 	base := func(more map[string]string) map[string]string {
-		m := map[string]string{"proc/meminfo": meminfo, "proc/self/status": status8, "proc/stat": "cpu 1\nbtime 1767225600\n"}
+		m := map[string]string{
+			"proc/meminfo": meminfo, "proc/self/status": status8, "proc/stat": "cpu 1\nbtime 1767225600\n",
+		}
 		for k, v := range more {
 			m[k] = v
 		}
@@ -62,12 +64,14 @@ func TestDetectRespectsControlGroups(t *testing.T) {
 			"proc/self/mountinfo": v1Mount, "proc/self/cgroup": "2:memory:/m\n1:cpuacct,cpu:/c\n",
 			"sys/fs/cgroup/cpu/c/cpu.cfs_quota_us": "300000", "sys/fs/cgroup/cpu/c/cpu.cfs_period_us": "100000",
 			"sys/fs/cgroup/cpu/cpu.cfs_quota_us":           "-1",
-			"sys/fs/cgroup/memory/m/memory.limit_in_bytes": "2147483648", "sys/fs/cgroup/memory/m/memory.usage_in_bytes": "2147483648",
-			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712",
+			"sys/fs/cgroup/memory/m/memory.limit_in_bytes": "2147483648",
+			"sys/fs/cgroup/memory/m/memory.usage_in_bytes": "2147483648",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes":   "9223372036854771712",
 		}), 3, 2 << 30, 0},
 		{"a container's mount", base(map[string]string{
-			"proc/self/mountinfo": "30 23 0:26 /docker/x /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n", "proc/self/cgroup": "0::/docker/x\n",
-			"sys/fs/cgroup/cpu.max": "50000 100000", "sys/fs/cgroup/memory.max": "max",
+			"proc/self/mountinfo": "30 23 0:26 /docker/x /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n",
+			"proc/self/cgroup":    "0::/docker/x\n", "sys/fs/cgroup/cpu.max": "50000 100000",
+			"sys/fs/cgroup/memory.max": "max",
 		}), 0.5, 16 << 30, 8 << 30},
 	}
 	for _, tt := range tests {
@@ -82,7 +86,8 @@ func TestDetectRespectsControlGroups(t *testing.T) {
 				t.Fatal(err)
 			}
 			if m.CPUs != tt.cpus || m.Memory != tt.memory || avail != tt.avail || len(m.GPUIDs) != 0 {
-				t.Errorf("have %g CPUs, %d bytes, %d available, GPUs %v; want %g, %d, %d", m.CPUs, m.Memory, avail, m.GPUIDs, tt.cpus, tt.memory, tt.avail)
+				t.Errorf("have %g CPUs, %d bytes, %d available, GPUs %v; want %g, %d, %d",
+					m.CPUs, m.Memory, avail, m.GPUIDs, tt.cpus, tt.memory, tt.avail)
 			}
 			if !m.Boot.Equal(time.Unix(1767225600, 0)) {
 				t.Errorf("boot is %v", m.Boot)
@@ -101,12 +106,14 @@ func TestGPUs(t *testing.T) {
 	const a, b = "proc/driver/nvidia/gpus/0000:01:00.0/information", "proc/driver/nvidia/gpus/0000:02:00.0/information"
 	driver := tree(t, map[string]string{
 		"proc/meminfo": meminfo,
-		a:              "Model: \t A100\nGPU UUID: \t GPU-aa-11\n", b: "Model: \t A100\nGPU UUID: \t GPU-????????-????\n",
+		a:              "Model: \t A100\nGPU UUID: \t GPU-aa-11\n",
+		b:              "Model: \t A100\nGPU UUID: \t GPU-????????-????\n",
 	})
 	bare := tree(t, map[string]string{
 		"proc/meminfo": meminfo,
-		"smi":          "#!/bin/sh\necho 'GPU 0: NVIDIA A100 (UUID: GPU-01-ab)'\necho '  MIG 1g'\necho 'GPU 1: NVIDIA A100 (UUID: GPU-02-cd)'\n",
-		"hangs":        "#!/bin/sh\nexec sleep 60\n",
+		"smi": "#!/bin/sh\necho 'GPU 0: NVIDIA A100 (UUID: GPU-01-ab)'\necho '  MIG 1g'\necho 'GPU 1: " +
+			"NVIDIA A100 (UUID: GPU-02-cd)'\n",
+		"hangs": "#!/bin/sh\nexec sleep 60\n",
 	})
 	for _, f := range []string{"smi", "hangs"} {
 		if err := os.Chmod(filepath.Join(bare, f), 0o755); err != nil {
@@ -123,8 +130,15 @@ func TestGPUs(t *testing.T) {
 		{"more than found", Options{Root: driver, GPUs: 3}, []string{"GPU-aa-11", "1", "2"}},
 		{"none wanted", Options{Root: driver}, nil},
 		{"given only", Options{Root: bare, GPUs: 2}, []string{"0", "1"}},
-		{"nvidia-smi", Options{Root: bare, GPUs: -1, SMI: filepath.Join(bare, "smi")}, []string{"GPU-01-ab", "GPU-02-cd"}},
-		{"nvidia-smi hangs", Options{Root: bare, GPUs: -1, SMI: filepath.Join(bare, "hangs"), SMITimeout: 50 * time.Millisecond}, nil},
+		{
+			"nvidia-smi", Options{Root: bare, GPUs: -1, SMI: filepath.Join(bare, "smi")},
+			[]string{"GPU-01-ab", "GPU-02-cd"},
+		},
+		{
+			"nvidia-smi hangs", Options{
+				Root: bare, GPUs: -1, SMI: filepath.Join(bare, "hangs"), SMITimeout: 50 * time.Millisecond,
+			}, nil,
+		},
 		{"no nvidia-smi", Options{Root: bare, GPUs: -1, SMI: filepath.Join(bare, "nothing")}, nil},
 	}
 	for _, tt := range tests {
@@ -150,7 +164,8 @@ func TestThisMachine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m.CPUs <= 0 || m.CPUs > float64(runtime.NumCPU()) || m.Memory <= 0 || m.Hostname == "" || m.Platform == "" || m.Boot.IsZero() {
+	if m.CPUs <= 0 || m.CPUs > float64(runtime.NumCPU()) || m.Memory <= 0 || m.Hostname == "" || m.Platform == "" ||
+		m.Boot.IsZero() {
 		t.Errorf("implausible: %+v", m)
 	}
 	total, avail, err := Memory()
@@ -220,6 +235,7 @@ func TestOwnMemoryCountsChildrenAndNotSharedMemory(t *testing.T) {
 	}
 	own := OwnMemory([]int{hold.Process.Pid, 1 << 30})
 	if own[hold.Process.Pid] < 64*mib || own[1<<30] != 0 {
-		t.Errorf("a process whose child holds 64 MiB has %d MiB, one that is not there %d", own[hold.Process.Pid]/mib, own[1<<30])
+		t.Errorf("a process whose child holds 64 MiB has %d MiB, one that is not there %d",
+			own[hold.Process.Pid]/mib, own[1<<30])
 	}
 }

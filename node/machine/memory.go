@@ -37,7 +37,8 @@ func (r root) memory() (total, available int64, err error) {
 		bound(number(r.read(d, "memory.max")), number(r.read(d, "memory.current"))-r.reclaimable(d, "inactive_file"))
 	}
 	for _, d := range v1 {
-		bound(number(r.read(d, "memory.limit_in_bytes")), number(r.read(d, "memory.usage_in_bytes"))-r.reclaimable(d, "total_inactive_file"))
+		bound(number(r.read(d, "memory.limit_in_bytes")),
+			number(r.read(d, "memory.usage_in_bytes"))-r.reclaimable(d, "total_inactive_file"))
 	}
 	return total, available, nil
 }
@@ -109,7 +110,8 @@ func parents() map[int]int {
 	parent := make(map[int]int, len(files))
 	for _, f := range files {
 		b, _ := os.ReadFile(f)
-		_, rest, _ := strings.Cut(string(b[max(0, strings.LastIndexByte(string(b), ')')):]), " ") // names may have anything in them
+		// names may have anything in them
+		_, rest, _ := strings.Cut(string(b[max(0, strings.LastIndexByte(string(b), ')')):]), " ")
 		var state string
 		var up int
 		if _, err := fmt.Sscan(rest, &state, &up); err == nil {

@@ -31,7 +31,8 @@ func TestShareOfTime(t *testing.T) {
 func TestReadGPUs(t *testing.T) {
 	smi := filepath.Join(t.TempDir(), "nvidia-smi")
 	script := `#!/bin/sh
-[ "$1" = --query-gpu=uuid,name,utilization.gpu,memory.used,memory.total ] && [ "$2" = --format=csv,noheader,nounits ] || exit 1
+[ "$1" = --query-gpu=uuid,name,utilization.gpu,memory.used,memory.total ] &&
+	[ "$2" = --format=csv,noheader,nounits ] || exit 1
 echo 'GPU-01-ab, NVIDIA A100-SXM4-40GB, 37, 1024, 40960'
 echo 'GPU-02-cd, Tesla K80, [N/A], 5, 11441'
 echo 'Unable to determine the device handle for GPU 0000:03:00.0: Unknown Error'

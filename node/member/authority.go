@@ -65,7 +65,8 @@ func LoadAuthority(file string) (*Authority, error) {
 	}
 	a, err := parseAuthority(b)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster key: %s is not a cluster key file, or damaged (%w); use a copy of the cluster's, or make a new cluster with 'raygo cluster create'", file, err)
+		return nil, fmt.Errorf("read the cluster key: %s is not a cluster key file, or damaged (%w); "+
+			"use a copy of the cluster's, or make a new cluster with 'raygo cluster create'", file, err)
 	}
 	return a, nil
 }

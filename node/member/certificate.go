@@ -78,7 +78,8 @@ type wireCertificate struct {
 func (c Certificate) wire() wireCertificate {
 	return wireCertificate{
 		Cluster: c.Cluster, Peer: []byte(c.Peer), Role: string(c.Role),
-		NotBefore: c.NotBefore.Unix(), NotAfter: c.NotAfter.Unix(), Serial: c.Serial, Sig: c.Sig, User: c.User, Governs: c.Governs,
+		NotBefore: c.NotBefore.Unix(), NotAfter: c.NotAfter.Unix(), Serial: c.Serial, Sig: c.Sig, User: c.User,
+		Governs: c.Governs,
 	}
 }
 

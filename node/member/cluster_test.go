@@ -81,8 +81,9 @@ func enter(t testing.TB, a *Authority, n uint64, r Role) *Membership {
 func listen(t testing.TB, m *Membership, addr string) host.Host {
 	t.Helper()
 	opts := []libp2p.Option{
-		libp2p.Identity(m.key), libp2p.ListenAddrStrings(addr), libp2p.Transport(tcp.NewTCPTransport), m.Security(), m.QUIC(),
-		libp2p.ConnectionGater(m.Gater()), libp2p.DisableRelay(), libp2p.DisableIdentifyAddressDiscovery(), libp2p.ForceReachabilityPublic(), libp2p.DisableMetrics(),
+		libp2p.Identity(m.key), libp2p.ListenAddrStrings(addr), libp2p.Transport(tcp.NewTCPTransport),
+		m.Security(), m.QUIC(), libp2p.ConnectionGater(m.Gater()), libp2p.DisableRelay(),
+		libp2p.DisableIdentifyAddressDiscovery(), libp2p.ForceReachabilityPublic(), libp2p.DisableMetrics(),
 	}
 	h, err := libp2p.New(opts...)
 	if err != nil {

@@ -39,7 +39,10 @@ func fixed(t testing.TB) map[string][]byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inv := Invite{ClusterPub: a.Public(), Role: RoleClient, Expires: now, Addrs: []string{"/ip4/10.0.0.1/tcp/4001/p2p/" + p.String()}, secret: bytes.Repeat([]byte{5}, 32)}
+	inv := Invite{
+		ClusterPub: a.Public(), Role: RoleClient, Expires: now,
+		Addrs: []string{"/ip4/10.0.0.1/tcp/4001/p2p/" + p.String()}, secret: bytes.Repeat([]byte{5}, 32),
+	}
 	return map[string][]byte{
 		"certificate": cert.Bytes(),
 		"denylist":    list.Bytes(),
@@ -120,7 +123,10 @@ func with(c Certificate, change func(*Certificate)) Certificate {
 
 func TestInviteTextIsChecked(t *testing.T) {
 	text := string(fixed(t)["invite"])
-	for _, s := range []string{"", "raygo", text[:len(text)-1], text + "x", strings.Replace(text, "A", "B", 1), strings.ToLower(text), invitePrefix + strings.Repeat("A", 5000)} {
+	for _, s := range []string{
+		"", "raygo", text[:len(text)-1], text + "x", strings.Replace(text, "A", "B", 1), strings.ToLower(text),
+		invitePrefix + strings.Repeat("A", 5000),
+	} {
 		if _, err := ParseInvite(s); !errors.Is(err, ErrInvite) {
 			t.Errorf("%.40q: %v", s, err)
 		}
@@ -207,7 +213,9 @@ func FuzzJoinRequest(f *testing.F) {
 }
 
 func FuzzSync(f *testing.F) {
-	f.Add(frame(syncRequest{Certificate: fixed(f)["certificate"], Epoch: 3, Tag: []byte{1}, List: fixed(f)["denylist"]}))
+	f.Add(frame(syncRequest{
+		Certificate: fixed(f)["certificate"], Epoch: 3, Tag: []byte{1}, List: fixed(f)["denylist"],
+	}))
 	f.Add(frame(syncAnswer{Epoch: 3, List: fixed(f)["denylist"]}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var q syncRequest

@@ -89,7 +89,8 @@ func ParseDenyList(b []byte) (DenyList, error) {
 	case w.Epoch == 0:
 		return DenyList{}, errors.New("read a deny list: epoch 0 is nobody's")
 	case len(w.Sig) != ed25519.SignatureSize:
-		return DenyList{}, fmt.Errorf("read a deny list: the signature has %d bytes, not %d", len(w.Sig), ed25519.SignatureSize)
+		return DenyList{}, fmt.Errorf("read a deny list: the signature has %d bytes, not %d",
+			len(w.Sig), ed25519.SignatureSize)
 	}
 	for i, e := range w.Peers {
 		id, err := peer.IDFromBytes(e.Peer)
@@ -173,7 +174,8 @@ func (a *Authority) merge(x, y DenyList, now time.Time) (DenyList, error) {
 	})
 	d.Peers = slices.CompactFunc(d.Peers, func(x, y Denied) bool { return x.Peer == y.Peer })
 	if len(d.Peers) > MaxDenied {
-		return DenyList{}, fmt.Errorf("expel a peer: %w: it has %d entries, make a new cluster with 'raygo cluster create'", ErrDenyListFull, MaxDenied)
+		return DenyList{}, fmt.Errorf("expel a peer: %w: "+
+			"it has %d entries, make a new cluster with 'raygo cluster create'", ErrDenyListFull, MaxDenied)
 	}
 	d.Sig = ed25519.Sign(a.key, d.signed())
 	return d, nil

@@ -20,7 +20,8 @@ func readSecret(file string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if m := info.Mode(); !m.IsRegular() || m.Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s has mode %v, others may read or change it: make it your own with chmod 600 %s", file, m, file)
+		return nil, fmt.Errorf("%s has mode %v, others may read or change it: make it your own with chmod 600 %s",
+			file, m, file)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err != nil {

@@ -66,13 +66,16 @@ func outsiders(t *testing.T) map[string]*Membership {
 	altered.Role = RolePeer
 	all := map[string]*Membership{}
 	for name, cert := range map[string]Certificate{
-		"another cluster's":                 issue(t, other, id, RolePeer, 0, now),
-		"another cluster's with this name":  forged,
-		"altered":                           altered,
-		"expired":                           issue(t, a, id, RolePeer, time.Hour, now.Add(-2*time.Hour)),
-		"not yet valid":                     issue(t, a, id, RolePeer, time.Hour, now.Add(time.Hour)),
-		"another peer's":                    issue(t, a, another, RolePeer, 0, now),
-		"another peer's in a shifted frame": {Cluster: a.ClusterID(), Peer: id, Role: RolePeer, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour), Sig: make([]byte, 64)},
+		"another cluster's":                issue(t, other, id, RolePeer, 0, now),
+		"another cluster's with this name": forged,
+		"altered":                          altered,
+		"expired":                          issue(t, a, id, RolePeer, time.Hour, now.Add(-2*time.Hour)),
+		"not yet valid":                    issue(t, a, id, RolePeer, time.Hour, now.Add(time.Hour)),
+		"another peer's":                   issue(t, a, another, RolePeer, 0, now),
+		"another peer's in a shifted frame": {
+			Cluster: a.ClusterID(), Peer: id, Role: RolePeer, NotBefore: now.Add(-time.Hour),
+			NotAfter: now.Add(time.Hour), Sig: make([]byte, 64),
+		},
 	} {
 		m, err := New(key, a.Public(), issue(t, a, id, RolePeer, 0, now))
 		if err != nil {
@@ -140,7 +143,8 @@ func refused(t *testing.T, in, out host.Host) {
 // plain is a libp2p host that knows nothing of clusters.
 func plain(t *testing.T) host.Host {
 	t.Helper()
-	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"), libp2p.DisableRelay(), libp2p.DisableMetrics())
+	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"),
+		libp2p.DisableRelay(), libp2p.DisableMetrics())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +183,9 @@ func TestPortScannerGetsNothing(t *testing.T) {
 		_ = c.SetDeadline(time.Now().Add(patience))
 		return c
 	}
-	for _, said := range []string{"GET / HTTP/1.0\r\n\r\n", "\x16\x03\x01\x00\x05hello", strings.Repeat("\xff", 1<<16)} {
+	for _, said := range []string{
+		"GET / HTTP/1.0\r\n\r\n", "\x16\x03\x01\x00\x05hello", strings.Repeat("\xff", 1<<16),
+	} {
 		c := dial()
 		_, _ = io.WriteString(c, said)
 		_ = c.(*net.TCPConn).CloseWrite()
@@ -213,7 +219,10 @@ func TestPortScannerGetsNothing(t *testing.T) {
 	}
 	for _, proto := range []string{string(Protocol), string(JoinProtocol)} {
 		for _, certs := range [][]tls.Certificate{nil, {self}} {
-			if got, err := scan(proto, &tls.Config{Certificates: certs, NextProtos: []string{"/yamux/1.0.0", "libp2p"}, MinVersion: tls.VersionTLS12}); err == nil {
+			got, err := scan(proto, &tls.Config{
+				Certificates: certs, NextProtos: []string{"/yamux/1.0.0", "libp2p"}, MinVersion: tls.VersionTLS12,
+			})
+			if err == nil {
 				t.Errorf("a scanner with %d certificates reads %q on %s", len(certs), got, proto)
 			}
 		}
@@ -255,8 +264,9 @@ func TestMembersCannotBeReachedByTheJoinProtocol(t *testing.T) {
 // nobody through.
 func TestGaterRefusesOtherSecurity(t *testing.T) {
 	m := enter(t, testAuthority(1), 11, RolePeer)
-	h, err := libp2p.New(libp2p.Identity(m.key), libp2p.ListenAddrStrings(transports["tcp"]), libp2p.Transport(tcp.NewTCPTransport),
-		m.Security(), libp2p.DefaultSecurity, libp2p.ConnectionGater(m.Gater()), libp2p.DisableRelay(), libp2p.DisableMetrics())
+	h, err := libp2p.New(libp2p.Identity(m.key), libp2p.ListenAddrStrings(transports["tcp"]),
+		libp2p.Transport(tcp.NewTCPTransport), m.Security(), libp2p.DefaultSecurity, libp2p.ConnectionGater(m.Gater()),
+		libp2p.DisableRelay(), libp2p.DisableMetrics())
 	if err != nil {
 		t.Fatal(err)
 	}

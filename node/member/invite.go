@@ -58,7 +58,10 @@ type wireInvite struct {
 
 // newInvite makes an invite with a fresh secret.
 func newInvite(clusterPub []byte, role Role, expires time.Time, addrs []string) (Invite, error) {
-	inv := Invite{ClusterPub: clusterPub, Role: role, Expires: time.Unix(expires.Unix(), 0), Addrs: addrs, secret: make([]byte, ed25519.SeedSize)}
+	inv := Invite{
+		ClusterPub: clusterPub, Role: role, Expires: time.Unix(expires.Unix(), 0), Addrs: addrs,
+		secret: make([]byte, ed25519.SeedSize),
+	}
 	if len(addrs) == 0 || len(addrs) > maxInviteAddrs {
 		return Invite{}, fmt.Errorf("an invite has 1 to %d addresses, not %d", maxInviteAddrs, len(addrs))
 	}
@@ -78,7 +81,9 @@ func (i Invite) ClusterID() string { return ClusterID(i.ClusterPub) }
 
 // String is the text that ParseInvite reads. It has the secret in it.
 func (i Invite) String() string {
-	w := wireInvite{ClusterPub: i.ClusterPub, Secret: i.secret, Role: string(i.Role), Expires: i.Expires.Unix(), Addrs: [][]byte{}}
+	w := wireInvite{
+		ClusterPub: i.ClusterPub, Secret: i.secret, Role: string(i.Role), Expires: i.Expires.Unix(), Addrs: [][]byte{},
+	}
 	for _, s := range i.Addrs {
 		if a, err := ma.NewMultiaddr(s); err == nil { // else the invite was not made here and cannot be read back
 			w.Addrs = append(w.Addrs, a.Bytes())
@@ -91,7 +96,8 @@ func (i Invite) String() string {
 
 // LogValue keeps the secret out of logs.
 func (i Invite) LogValue() slog.Value {
-	return slog.GroupValue(slog.String("cluster", i.ClusterID()), slog.String("role", string(i.Role)), slog.Time("expires", i.Expires))
+	return slog.GroupValue(slog.String("cluster", i.ClusterID()), slog.String("role", string(i.Role)),
+		slog.Time("expires", i.Expires))
 }
 
 // ParseInvite reads an invite's text. Space around it does not matter.

@@ -62,7 +62,8 @@ func NewInviter(cfg InviterConfig) (*Inviter, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	if cfg.Authority.ClusterID() != cfg.Membership.ClusterID() {
-		return nil, fmt.Errorf("invite to cluster %s: this peer is a member of %s", cfg.Authority.ClusterID(), cfg.Membership.ClusterID())
+		return nil, fmt.Errorf("invite to cluster %s: this peer is a member of %s",
+			cfg.Authority.ClusterID(), cfg.Membership.ClusterID())
 	}
 	all, err := cfg.Store.invites(cfg.Membership.ClusterID())
 	if err != nil {
@@ -190,7 +191,8 @@ func (i *Inviter) admit(proof joinProof, p peer.ID) (Certificate, error) {
 		var cert Certificate
 		if cert, err = i.cfg.Authority.issue(grant, i.cfg.TTL, i.cfg.Membership.now()); err == nil {
 			i.cfg.Membership.count.admitted.Add(1)
-			i.cfg.Logger.Info("admitted a newcomer", "peer", p, "role", cert.Role, "user", cert.User, "until", cert.NotAfter, "again", len(proof.Lapsed) > 0)
+			i.cfg.Logger.Info("admitted a newcomer",
+				"peer", p, "role", cert.Role, "user", cert.User, "until", cert.NotAfter, "again", len(proof.Lapsed) > 0)
 			return cert, nil
 		}
 	}

@@ -36,7 +36,9 @@ const (
 // invite names, one after the other, and returns the cluster's public key, the
 // certificate, and the addresses to bootstrap from. The same peer may redeem its
 // invite again until it expires; no other may.
-func Join(ctx context.Context, inv Invite, key crypto.PrivKey) (clusterPub []byte, cert Certificate, addrs []string, err error) {
+func Join(
+	ctx context.Context, inv Invite, key crypto.PrivKey,
+) (clusterPub []byte, cert Certificate, addrs []string, err error) {
 	self, err := peer.IDFromPrivateKey(key)
 	if err != nil {
 		return nil, Certificate{}, nil, fmt.Errorf("join a cluster: %w", err)
@@ -54,7 +56,9 @@ func Join(ctx context.Context, inv Invite, key crypto.PrivKey) (clusterPub []byt
 // Rejoin asks members for a new certificate in exchange for one that has
 // lapsed, no longer than LapsedGrace ago. addrs are multiaddrs with /p2p/ of
 // members that may hold the cluster's key.
-func Rejoin(ctx context.Context, key crypto.PrivKey, clusterPub []byte, lapsed Certificate, addrs []string) (Certificate, error) {
+func Rejoin(
+	ctx context.Context, key crypto.PrivKey, clusterPub []byte, lapsed Certificate, addrs []string,
+) (Certificate, error) {
 	self, err := peer.IDFromPrivateKey(key)
 	if err != nil {
 		return Certificate{}, fmt.Errorf("join a cluster again: %w", err)
@@ -84,7 +88,8 @@ func (j joiner) ask(ctx context.Context, addrs []string) (Certificate, error) {
 			return cert, nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", s, err))
-		if ctx.Err() != nil || errors.Is(err, ErrInviteUsed) || errors.Is(err, ErrInviteExpired) || errors.Is(err, ErrDenied) {
+		if ctx.Err() != nil || errors.Is(err, ErrInviteUsed) || errors.Is(err, ErrInviteExpired) ||
+			errors.Is(err, ErrDenied) {
 			break
 		}
 	}
@@ -194,12 +199,14 @@ func (j joiner) overQUIC(ctx context.Context, at ma.Multiaddr, id peer.ID) (join
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	reuse, err := quicreuse.NewConnManager(quic.StatelessResetKey{}, quic.TokenGeneratorKey{}, quicreuse.DisableReuseport())
+	reuse, err := quicreuse.NewConnManager(quic.StatelessResetKey{}, quic.TokenGeneratorKey{},
+		quicreuse.DisableReuseport())
 	if err != nil {
 		return joinAnswer{}, err
 	}
 	defer reuse.Close()
-	t, err := libp2pquic.NewTransport(j.key, reuse, nil, nil, nil, libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(tmpl)))
+	t, err := libp2pquic.NewTransport(j.key, reuse, nil, nil, nil,
+		libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(tmpl)))
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -231,7 +238,8 @@ func exchangeJoin(rw io.ReadWriter) (a joinAnswer, err error) {
 		return a, fmt.Errorf("ask for a certificate: %w", err)
 	}
 	if err := readFrame(rw, maxJoinFrame, &a); err != nil {
-		return a, fmt.Errorf("the member refuses: it does not know the invite, or does not hold the cluster's key: %w", err)
+		return a, fmt.Errorf("the member refuses: it does not know the invite, or does not hold the cluster's key: %w",
+			err)
 	}
 	return a, nil
 }

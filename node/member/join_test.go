@@ -24,7 +24,9 @@ func invitingFrom(t *testing.T, dir string, a *Authority, m *Membership, h host.
 	if err != nil {
 		t.Fatal(err)
 	}
-	i, err := NewInviter(InviterConfig{Authority: a, Membership: m, Store: store, Addrs: func() []string { return addrsOf(h) }})
+	i, err := NewInviter(InviterConfig{
+		Authority: a, Membership: m, Store: store, Addrs: func() []string { return addrsOf(h) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +196,10 @@ func TestInvitesAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i, err := NewInviter(InviterConfig{Authority: a, Membership: m, Store: store, Addrs: func() []string { return []string{"/ip4/10.0.0.1/tcp/1/p2p/" + id.String()} }})
+	i, err := NewInviter(InviterConfig{
+		Authority: a, Membership: m, Store: store,
+		Addrs: func() []string { return []string{"/ip4/10.0.0.1/tcp/1/p2p/" + id.String()} },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -258,7 +263,8 @@ func TestRejoinAfterTheCertificateLapsed(t *testing.T) {
 			if err := m.Deny(list); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Rejoin(t.Context(), key, a.Public(), lapsed, addrsOf(h)); err == nil || name == "tcp" && !errors.Is(err, ErrDenied) {
+			_, err = Rejoin(t.Context(), key, a.Public(), lapsed, addrsOf(h))
+			if err == nil || name == "tcp" && !errors.Is(err, ErrDenied) {
 				t.Errorf("an expelled peer comes back: %v", err)
 			}
 		})
@@ -267,7 +273,8 @@ func TestRejoinAfterTheCertificateLapsed(t *testing.T) {
 
 func TestJoinEndsWithItsContext(t *testing.T) {
 	_, id := testKey(t, 11)
-	inv, err := newInvite(testAuthority(1).Public(), RolePeer, time.Now().Add(time.Hour), []string{"/ip4/192.0.2.1/tcp/1/p2p/" + id.String()})
+	inv, err := newInvite(testAuthority(1).Public(), RolePeer, time.Now().Add(time.Hour),
+		[]string{"/ip4/192.0.2.1/tcp/1/p2p/" + id.String()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,7 +288,8 @@ func TestJoinEndsWithItsContext(t *testing.T) {
 
 func TestInviteIsSecretInLogs(t *testing.T) {
 	_, id := testKey(t, 11)
-	inv, err := newInvite(testAuthority(1).Public(), RolePeer, time.Now().Add(time.Hour), []string{"/ip4/192.0.2.1/tcp/1/p2p/" + id.String()})
+	inv, err := newInvite(testAuthority(1).Public(), RolePeer, time.Now().Add(time.Hour),
+		[]string{"/ip4/192.0.2.1/tcp/1/p2p/" + id.String()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,7 +63,10 @@ func refuse(err error) joinAnswer {
 			return joinAnswer{Version: joinVersion, Refusal: r, Text: e.Error()}
 		}
 	}
-	return joinAnswer{Version: joinVersion, Refusal: refusedOther, Text: "the member that was asked could not issue a certificate; its log says why"}
+	return joinAnswer{
+		Version: joinVersion, Refusal: refusedOther,
+		Text: "the member that was asked could not issue a certificate; its log says why",
+	}
 }
 
 // parse gives the certificate of an answer, or its refusal as an error.

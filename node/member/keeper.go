@@ -29,7 +29,8 @@ const (
 )
 
 // ErrNoAuthority is an act that takes the cluster's key, at a peer without it.
-var ErrNoAuthority = errors.New("this peer does not hold the cluster's key: ask one that was started with --cluster-key")
+var ErrNoAuthority = errors.New(
+	"this peer does not hold the cluster's key: ask one that was started with --cluster-key")
 
 // KeeperConfig says whose membership is kept.
 type KeeperConfig struct {

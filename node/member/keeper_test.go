@@ -36,7 +36,8 @@ func TestRenewal(t *testing.T) {
 			a := testAuthority(1)
 			mx, key := enter(t, a, 11, RolePeer), testMember(t, 12)
 			now := time.Now()
-			old := issue(t, a, key.Peer(), RoleClient, time.Minute, now.Add(-50*time.Second)) // past half, in force for 10 s
+			// past half, in force for 10 s
+			old := issue(t, a, key.Peer(), RoleClient, time.Minute, now.Add(-50*time.Second))
 			if err := key.Renew(old); err != nil {
 				t.Fatal(err)
 			}
@@ -50,7 +51,9 @@ func TestRenewal(t *testing.T) {
 			}
 			keep(t, x, mx, a, nil)
 			keep(t, y, key, nil, store)
-			eventually(t, "the certificate is renewed", func() bool { return key.Certificate().NotAfter.After(now.Add(time.Hour)) })
+			eventually(t, "the certificate is renewed", func() bool {
+				return key.Certificate().NotAfter.After(now.Add(time.Hour))
+			})
 			if r := key.Role(); r != RoleClient {
 				t.Errorf("the role is %s after the renewal", r)
 			}
@@ -240,7 +243,9 @@ func TestSweep(t *testing.T) {
 	now := time.Now()
 	_, p := testKey(t, 31)
 	_, q := testKey(t, 32)
-	for _, id := range []Certificate{issue(t, a, p, RolePeer, time.Hour, now), issue(t, a, q, RolePeer, time.Hour, now)} {
+	for _, id := range []Certificate{
+		issue(t, a, p, RolePeer, time.Hour, now), issue(t, a, q, RolePeer, time.Hour, now),
+	} {
 		if err := m.Check(id.Peer, id); err != nil {
 			t.Fatal(err)
 		}
@@ -281,7 +286,10 @@ func TestBrokenRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := testMember(t, 13).Certificate().Bytes()
-	for _, b := range [][]byte{{}, {0, 0, 0, 9}, {255, 255, 255, 255, 1}, {0, 0, 0, 1, 0xff}, frame(syncRequest{Certificate: other}), frame(syncRequest{Certificate: my.Certificate().Bytes(), List: []byte{1}})} {
+	for _, b := range [][]byte{
+		{}, {0, 0, 0, 9}, {255, 255, 255, 255, 1}, {0, 0, 0, 1, 0xff}, frame(syncRequest{Certificate: other}),
+		frame(syncRequest{Certificate: my.Certificate().Bytes(), List: []byte{1}}),
+	} {
 		for _, proto := range []string{string(SyncProtocol), string(RenewProtocol)} {
 			s, err := y.NewStream(t.Context(), x.ID(), protocolID(proto))
 			if err != nil {

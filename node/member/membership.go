@@ -101,7 +101,8 @@ func (m *Membership) Renew(cert Certificate) error {
 		return fmt.Errorf("take a certificate of membership: %w", err)
 	}
 	if cert.Peer != m.self {
-		return fmt.Errorf("take a certificate of membership: it is for %s, this peer is %s: %w", cert.Peer, m.self, ErrOtherPeer)
+		return fmt.Errorf("take a certificate of membership: it is for %s, this peer is %s: %w",
+			cert.Peer, m.self, ErrOtherPeer)
 	}
 	id, err := newIdentity(m.key, cert)
 	if err != nil {

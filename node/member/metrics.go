@@ -15,13 +15,17 @@ type counts struct {
 }
 
 var (
-	descRefused  = prometheus.NewDesc("raygo_member_handshakes_refused_total", "Handshakes with peers that are no members.", nil, nil)
-	descJoins    = prometheus.NewDesc("raygo_member_newcomers_total", "Newcomers with an invite or a lapsed certificate.", []string{"outcome"}, nil)
-	descRenewals = prometheus.NewDesc("raygo_member_renewals_failed_total", "Attempts to renew this peer's certificate that failed.", nil, nil)
-	descExpires  = prometheus.NewDesc("raygo_member_certificate_expiry_timestamp_seconds", "When this peer's certificate ends, in Unix time.", nil, nil)
-	descKnown    = prometheus.NewDesc("raygo_members_known", "Members whose certificates are remembered.", nil, nil)
-	descDenied   = prometheus.NewDesc("raygo_members_denied", "Peers that the deny list names.", nil, nil)
-	descEpoch    = prometheus.NewDesc("raygo_member_deny_list_epoch", "The epoch of the deny list in force.", nil, nil)
+	descRefused = prometheus.NewDesc("raygo_member_handshakes_refused_total",
+		"Handshakes with peers that are no members.", nil, nil)
+	descJoins = prometheus.NewDesc("raygo_member_newcomers_total",
+		"Newcomers with an invite or a lapsed certificate.", []string{"outcome"}, nil)
+	descRenewals = prometheus.NewDesc("raygo_member_renewals_failed_total",
+		"Attempts to renew this peer's certificate that failed.", nil, nil)
+	descExpires = prometheus.NewDesc("raygo_member_certificate_expiry_timestamp_seconds",
+		"When this peer's certificate ends, in Unix time.", nil, nil)
+	descKnown  = prometheus.NewDesc("raygo_members_known", "Members whose certificates are remembered.", nil, nil)
+	descDenied = prometheus.NewDesc("raygo_members_denied", "Peers that the deny list names.", nil, nil)
+	descEpoch  = prometheus.NewDesc("raygo_member_deny_list_epoch", "The epoch of the deny list in force.", nil, nil)
 )
 
 // Collector measures the membership.
@@ -31,7 +35,9 @@ type collector struct{ m *Membership }
 
 // Describe names the metrics.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descRefused, descJoins, descRenewals, descExpires, descKnown, descDenied, descEpoch} {
+	for _, d := range []*prometheus.Desc{
+		descRefused, descJoins, descRenewals, descExpires, descKnown, descDenied, descEpoch,
+	} {
 		ch <- d
 	}
 }

@@ -155,7 +155,8 @@ func (o *Opened) kept(ctx context.Context, cfg OpenConfig) (Joined, error) {
 		return Joined{}, err
 	}
 	if j.Cert.Peer != self {
-		return Joined{}, fmt.Errorf("the kept membership is that of peer %s, this is %s: remove %s, and join with a new invite", j.Cert.Peer, self, cfg.Dir)
+		return Joined{}, fmt.Errorf("the kept membership is that of peer %s, this is %s: "+
+			"remove %s, and join with a new invite", j.Cert.Peer, self, cfg.Dir)
 	}
 	switch err := j.Cert.Verify(j.ClusterPub, time.Now()); {
 	case errors.Is(err, ErrExpired):
@@ -164,9 +165,11 @@ func (o *Opened) kept(ctx context.Context, cfg OpenConfig) (Joined, error) {
 	}
 	addrs := slices.Concat(cfg.Bootstrap, j.Addrs)
 	if j.Cert, err = Rejoin(ctx, cfg.Key, j.ClusterPub, j.Cert, addrs); err != nil {
-		return Joined{}, fmt.Errorf("the certificate of membership expired and no member issued another, so that a new invite is needed (raygo cluster invite): %w", err)
+		return Joined{}, fmt.Errorf("the certificate of membership expired and no member issued another, "+
+			"so that a new invite is needed (raygo cluster invite): %w", err)
 	}
-	cfg.Logger.Info("joined again after the certificate had lapsed", "cluster", j.Cert.Cluster, "until", j.Cert.NotAfter)
+	cfg.Logger.Info("joined again after the certificate had lapsed",
+		"cluster", j.Cert.Cluster, "until", j.Cert.NotAfter)
 	return j, o.Store.SaveJoined(j)
 }
 

@@ -93,7 +93,10 @@ func TestClusterKeyFile(t *testing.T) {
 	if _, err := LoadAuthority(file); err == nil || !strings.Contains(err.Error(), "chmod 600") {
 		t.Errorf("a key that others may read: %v", err)
 	}
-	for _, content := range []string{"", "hello", "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", strings.Repeat("x", maxKeyFile+1)} {
+	for _, content := range []string{
+		"", "hello", "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n",
+		strings.Repeat("x", maxKeyFile+1),
+	} {
 		bad := filepath.Join(t.TempDir(), "bad")
 		if err := os.WriteFile(bad, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -126,10 +129,12 @@ func TestOpenOnLoopback(t *testing.T) {
 			t.Errorf("opened %+v", o)
 		}
 		ids = append(ids, o.ClusterID())
-		if err := o.CheckListen([]string{"/ip4/127.0.0.1/tcp/0", "/ip6/::1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"}); err != nil {
+		err = o.CheckListen([]string{"/ip4/127.0.0.1/tcp/0", "/ip6/::1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"})
+		if err != nil {
 			t.Error(err)
 		}
-		if err := o.CheckListen([]string{"/ip4/0.0.0.0/tcp/0"}); err == nil || !strings.Contains(err.Error(), "raygo cluster create") {
+		if err := o.CheckListen([]string{"/ip4/0.0.0.0/tcp/0"}); err == nil ||
+			!strings.Contains(err.Error(), "raygo cluster create") {
 			t.Errorf("listening on all addresses without a cluster: %v", err)
 		}
 	}

@@ -29,15 +29,19 @@ import (
 // QUIC is the option of a libp2p host that adds the QUIC transport, in the place
 // of libp2p.Transport(quic.NewTransport).
 func (m *Membership) QUIC() libp2p.Option {
-	return libp2p.Transport(func(key crypto.PrivKey, reuse *quicreuse.ConnManager, gate connmgr.ConnectionGater, rcmgr network.ResourceManager) (*quicTransport, error) {
+	return libp2p.Transport(func(
+		key crypto.PrivKey, reuse *quicreuse.ConnManager, gate connmgr.ConnectionGater, rcmgr network.ResourceManager,
+	) (*quicTransport, error) {
 		t := &quicTransport{m: m, reuse: reuse, listeners: map[*quicListener]struct{}{}}
 		t.make = func() (transport.Transport, error) {
 			cert := m.Certificate()
-			tmpl, err := template(pkix.Extension{Id: certificateOID, Value: cert.Bytes()}, cert.NotBefore, cert.NotAfter)
+			tmpl, err := template(pkix.Extension{Id: certificateOID, Value: cert.Bytes()},
+				cert.NotBefore, cert.NotAfter)
 			if err != nil {
 				return nil, err
 			}
-			return libp2pquic.NewTransport(key, reuse, nil, gate, rcmgr, libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(tmpl)))
+			return libp2pquic.NewTransport(key, reuse, nil, gate, rcmgr,
+				libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(tmpl)))
 		}
 		var err error
 		if t.inner, err = t.make(); err != nil {
@@ -171,9 +175,12 @@ func (l *quicListener) listen(with transport.Transport) error {
 	if err != nil {
 		return err
 	}
-	refuse := &tls.Config{NextProtos: []string{holdALPN}, MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return nil, ErrNoCertificate
-	}}
+	refuse := &tls.Config{
+		NextProtos: []string{holdALPN}, MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return nil, ErrNoCertificate
+		},
+	}
 	l.holder, err = l.t.reuse.ListenQUIC(in.Multiaddr(), refuse, func(*quic.Conn, uint64) bool { return false })
 	if err != nil {
 		return errors.Join(err, in.Close())

@@ -248,7 +248,8 @@ func (k *Keeper) renewing(ctx context.Context) {
 		wait = wait/2 + rand.N(wait/2+1)
 		due = now.Round(0).Add(wait)
 		k.m.count.notRenewed.Add(1)
-		k.log.Warn("the certificate of membership is not renewed yet", "expires_in", left.Round(time.Second), "again_in", wait.Round(time.Millisecond), "err", err)
+		k.log.Warn("the certificate of membership is not renewed yet",
+			"expires_in", left.Round(time.Second), "again_in", wait.Round(time.Millisecond), "err", err)
 	}
 }
 

@@ -80,7 +80,8 @@ func TestKeeperRejoins(t *testing.T) {
 
 func TestInvitesNameLoopbackLast(t *testing.T) {
 	got := reachable([]string{"/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.1/tcp/1", "/ip6/::1/tcp/1", "/dns4/x/tcp/1"})
-	if want := []string{"/ip4/10.0.0.1/tcp/1", "/dns4/x/tcp/1", "/ip4/127.0.0.1/tcp/1", "/ip6/::1/tcp/1"}; !slices.Equal(got, want) {
+	want := []string{"/ip4/10.0.0.1/tcp/1", "/dns4/x/tcp/1", "/ip4/127.0.0.1/tcp/1", "/ip6/::1/tcp/1"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%v", got)
 	}
 }

@@ -72,7 +72,8 @@ func (s *Store) Joined() (Joined, error) {
 		err = cert.verifySignature(w.ClusterPub)
 	}
 	if err != nil {
-		return Joined{}, damaged("the kept membership", s.path(joinedFile), "join the cluster with a new invite: raygo-peer --join INVITE", err)
+		return Joined{}, damaged("the kept membership",
+			s.path(joinedFile), "join the cluster with a new invite: raygo-peer --join INVITE", err)
 	}
 	return Joined{ClusterPub: w.ClusterPub, Cert: cert, Addrs: w.Addrs}, nil
 }
@@ -114,7 +115,9 @@ func (s *Store) DenyList(clusterPub []byte) (DenyList, error) {
 		err = d.Verify(clusterPub)
 	}
 	if err != nil {
-		return none, damaged("the kept deny list", s.path(deniedFile), "start again: members that this peer connects to send theirs, and whom none of them has, expel again with 'raygo cluster revoke'", err)
+		return none, damaged("the kept deny list",
+			s.path(deniedFile), "start again: members that this peer connects to send theirs, "+
+				"and whom none of them has, expel again with 'raygo cluster revoke'", err)
 	}
 	return d, nil
 }
@@ -179,7 +182,9 @@ func (s *Store) invites(cluster string) (map[string]invited, error) {
 		if err != nil {
 			return nil, damaged("the kept invites", s.path(invitesFile), remedy, err)
 		}
-		all[string(i.Pub)] = invited{pub: string(i.Pub), role: role, user: i.User, expires: time.Unix(i.Expires, 0), usedBy: peer.ID(i.UsedBy)}
+		all[string(i.Pub)] = invited{
+			pub: string(i.Pub), role: role, user: i.User, expires: time.Unix(i.Expires, 0), usedBy: peer.ID(i.UsedBy),
+		}
 	}
 	return all, nil
 }
@@ -188,7 +193,9 @@ func (s *Store) invites(cluster string) (map[string]invited, error) {
 func (s *Store) saveInvites(cluster string, all []invited) error {
 	w := wireInvites{Cluster: cluster, Invites: []wireInvited{}}
 	for _, i := range all {
-		w.Invites = append(w.Invites, wireInvited{Pub: []byte(i.pub), Role: string(i.role), Expires: i.expires.Unix(), UsedBy: []byte(i.usedBy), User: i.user})
+		w.Invites = append(w.Invites, wireInvited{
+			Pub: []byte(i.pub), Role: string(i.role), Expires: i.expires.Unix(), UsedBy: []byte(i.usedBy), User: i.user,
+		})
 	}
 	if err := replaceSecret(s.path(invitesFile), encode(w)); err != nil {
 		return fmt.Errorf("keep the invites: %w", err)

@@ -59,7 +59,10 @@ func TestWhoseAMemberIs(t *testing.T) {
 }
 
 func TestNamesOfUsers(t *testing.T) {
-	for name, good := range map[string]bool{"ann": true, "Ann.B_2@example.org": true, "": false, "a b": false, "ä": false, string(make([]byte, maxUser+1)): false} {
+	for name, good := range map[string]bool{
+		"ann": true, "Ann.B_2@example.org": true, "": false, "a b": false, "ä": false,
+		string(make([]byte, maxUser+1)): false,
+	} {
 		if err := CheckUser(name); (err == nil) != good {
 			t.Errorf("%q: %v", name, err)
 		}

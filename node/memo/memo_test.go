@@ -32,7 +32,9 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 		if err := store.PutBytes(t.Context(), id, []byte(s)); err != nil {
 			t.Fatal(err)
 		}
-		values = append(values, sched.Resolved{ID: id, Value: sched.Value{Kind: sched.Stored, Size: uint64(len(s)), Store: id}})
+		values = append(values, sched.Resolved{
+			ID: id, Value: sched.Value{Kind: sched.Stored, Size: uint64(len(s)), Store: id},
+		})
 	}
 	return store, values
 }
@@ -42,7 +44,9 @@ func TestMemoKeys(t *testing.T) {
 	const j = "program"
 	job := raygo.NewJobID()
 	store, stored := memoStore(t, job, "large", "other", "large")
-	small := sched.Resolved{ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: sched.Value{Kind: sched.Inline, Bytes: []byte("large")}}
+	small := sched.Resolved{
+		ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: sched.Value{Kind: sched.Inline, Bytes: []byte("large")},
+	}
 	values := append(stored, small)
 	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{values[i].ID}} }
 	f := &ipc.Class{Function: "f", Signature: "s"}
@@ -65,11 +69,13 @@ func TestMemoKeys(t *testing.T) {
 	}
 	env := &ipc.Class{Function: "f", Signature: "s", Options: raygo.Options{Env: map[string]string{"A": "1"}}}
 	for name, other := range map[string]Key{
-		"other content":                        key(j, f, ref(1), inlineArg("x")),
-		"another argument":                     key(j, f, ref(0), inlineArg("y")),
-		"arguments split elsewhere":            key(j, f, ref(0), inlineArg("x"), inlineArg("")),
-		"another function":                     key(j, &ipc.Class{Function: "g", Signature: "s"}, ref(0), inlineArg("x")),
-		"another signature":                    key(j, &ipc.Class{Function: "f", Signature: "r"}, ref(0), inlineArg("x")),
+		"other content":             key(j, f, ref(1), inlineArg("x")),
+		"another argument":          key(j, f, ref(0), inlineArg("y")),
+		"arguments split elsewhere": key(j, f, ref(0), inlineArg("x"), inlineArg("")),
+		"another function": key(j, &ipc.Class{Function: "g", Signature: "s"}, ref(0),
+			inlineArg("x")),
+		"another signature": key(j, &ipc.Class{Function: "f", Signature: "r"}, ref(0),
+			inlineArg("x")),
 		"another environment":                  key(j, env, ref(0), inlineArg("x")),
 		"another program":                      key("other", f, ref(0), inlineArg("x")),
 		"a program without a name, of its job": key(job.String(), f, ref(0), inlineArg("x")),

@@ -22,7 +22,8 @@ const farewell = 500 * time.Millisecond
 // newTopic joins what is told to the whole cluster at once.
 func (m *Mesh) newTopic() (err error) {
 	m.topic, err = topic.New(topic.Config{
-		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Admit: m.mayAnnounce, Registerer: m.cfg.Registerer, Logger: m.log,
+		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Admit: m.mayAnnounce,
+		Registerer: m.cfg.Registerer, Logger: m.log,
 		Advert: func(a gossip.Advert) { m.roster.tell(&gossip.Learnt{Advert: a}) }, Notice: m.noticed,
 	})
 	return err

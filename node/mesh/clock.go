@@ -27,6 +27,7 @@ func (m *Mesh) compareClocks(peer string) {
 	took := time.Since(asked)
 	skew := time.Unix(0, a.Now).Sub(asked.Add(took / 2))
 	if skew.Abs() > skewTold+took {
-		m.log.Warn("a peer's clock differs from this machine's: check that both are set by NTP", "peer", peer, "ahead", skew.Round(time.Millisecond))
+		m.log.Warn("a peer's clock differs from this machine's: check that both are set by NTP",
+			"peer", peer, "ahead", skew.Round(time.Millisecond))
 	}
 }

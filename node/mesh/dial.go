@@ -160,7 +160,8 @@ func (m *Mesh) Meet() error {
 		case linked > 0 && (all || time.Since(first) > meetOther):
 			return nil
 		case linked == 0 && time.Since(begin) > meetWait:
-			return fmt.Errorf("no peer of this cluster answers at %s within %s: %s", strings.Join(m.cfg.Bootstrap, ", "), meetWait, m.whyNot())
+			return fmt.Errorf("no peer of this cluster answers at %s within %s: %s",
+				strings.Join(m.cfg.Bootstrap, ", "), meetWait, m.whyNot())
 		}
 		select {
 		case <-m.ctx.Done():

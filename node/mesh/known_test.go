@@ -40,7 +40,8 @@ func TestKnownPeersAreBounded(t *testing.T) {
 	}
 	all := k.all()
 	if len(all) != maxKnown || all[len(all)-1].Peer != "10" || len(all[0].Addrs) != maxAddrs {
-		t.Errorf("%d peers are known, the one not seen for longest is %s, with %d addresses", len(all), all[len(all)-1].Peer, len(all[0].Addrs))
+		t.Errorf("%d peers are known, the one not seen for longest is %s, with %d addresses",
+			len(all), all[len(all)-1].Peer, len(all[0].Addrs))
 	}
 }
 

@@ -67,9 +67,11 @@ func (m *Mesh) Invite(q *ipc.Query) (*ipc.Invite, error) {
 	}
 	switch {
 	case m == nil || m.membership.Loopback:
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster: 'raygo cluster create' makes the key of one, and raygo-peer --cluster-key FILE uses it")
+		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster: "+
+			"'raygo cluster create' makes the key of one, and raygo-peer --cluster-key FILE uses it")
 	case m.inviter == nil:
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer does not have the cluster's key: ask one that was started with --cluster-key")
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"this peer does not have the cluster's key: ask one that was started with --cluster-key")
 	}
 	inv, err := m.inviter.NewFor(user, role, ttl)
 	if err != nil {
@@ -82,7 +84,10 @@ func (m *Mesh) Invite(q *ipc.Query) (*ipc.Invite, error) {
 // cluster's key makes members of others.
 func (m *Mesh) newKeeper() (err error) {
 	s := m.membership
-	m.keeper = member.NewKeeper(member.KeeperConfig{Host: m.host, Membership: s.Membership, Authority: s.Authority, Store: s.Store, Addrs: m.known.Addrs, Logger: m.log})
+	m.keeper = member.NewKeeper(member.KeeperConfig{
+		Host: m.host, Membership: s.Membership, Authority: s.Authority, Store: s.Store,
+		Addrs: m.known.Addrs, Logger: m.log,
+	})
 	m.cfg.Registerer.MustRegister(s.Collector())
 	if s.Authority != nil && !s.Loopback {
 		m.inviter, err = member.NewInviter(member.InviterConfig{

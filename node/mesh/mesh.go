@@ -133,7 +133,8 @@ func (m *Mesh) openParts() (err error) {
 	}
 	dial := func(ctx context.Context, peer string) (swarm.Stream, error) { return m.Links.OpenBulk(ctx, peer) }
 	if m.Swarm, err = swarm.New(swarm.Config{
-		Self: m.id, Dial: dial, Store: m.cfg.Store, Programs: m.cfg.Programs, May: m.cfg.Handler.MayFetch, Logger: m.log,
+		Self: m.id, Dial: dial, Store: m.cfg.Store, Programs: m.cfg.Programs,
+		May: m.cfg.Handler.MayFetch, Logger: m.log,
 	}); err != nil {
 		return err
 	}
@@ -147,8 +148,8 @@ func (m *Mesh) openParts() (err error) {
 		return err
 	}
 	m.DHT, err = dht.New(dht.Config{
-		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Alive: m.roster.alivePeer, Member: m.mayStore, Members: m.roster.members,
-		Registerer: m.cfg.Registerer, Logger: m.log,
+		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Alive: m.roster.alivePeer, Member: m.mayStore,
+		Members: m.roster.members, Registerer: m.cfg.Registerer, Logger: m.log,
 	})
 	return err
 }

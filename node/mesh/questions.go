@@ -59,7 +59,8 @@ func (a *asks) begin(peer string) (uint32, *askState, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.open) >= maxOpenAsks {
-		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d questions to other peers are under way, the limit", maxOpenAsks)
+		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d questions to other peers are under way, the limit",
+			maxOpenAsks)
 	}
 	a.next++
 	s := &askState{peer: peer, parts: make(chan *wire.Answer, answerParts), gone: make(chan struct{})}
@@ -120,7 +121,8 @@ func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byt
 	if t, ok := ctx.Deadline(); ok {
 		wait = time.Until(t)
 	}
-	frame, err := wire.Frame(wire.KindAsk, &wire.Ask{ID: id, Op: op, Wait: uint32(max(wait, 0).Milliseconds()), Body: body})
+	frame, err := wire.Frame(wire.KindAsk,
+		&wire.Ask{ID: id, Op: op, Wait: uint32(max(wait, 0).Milliseconds()), Body: body})
 	if err == nil {
 		err = m.sendControl(ctx, peer, frame)
 	}
@@ -142,7 +144,8 @@ func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byt
 		case <-s.gone:
 			return fmt.Errorf("ask peer %s: %w", peer, ErrPeerGone)
 		case <-t.C:
-			return fmt.Errorf("ask peer %s: no answer within %s: %w", peer, wait.Round(time.Millisecond), context.DeadlineExceeded)
+			return fmt.Errorf("ask peer %s: no answer within %s: %w",
+				peer, wait.Round(time.Millisecond), context.DeadlineExceeded)
 		case <-ctx.Done():
 			return fmt.Errorf("ask peer %s: %w", peer, ctx.Err())
 		}
@@ -191,7 +194,10 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 	a.mu.Unlock()
 	m.work.Go(func() {
 		if busy {
-			m.answer(m.ctx, peer, &wire.Answer{ID: q.ID, Failure: raygo.Fail(raygo.CodeQueueFull, "peer %s answers %d questions of this one already, its limit", m.id, maxPeerAsks)})
+			m.answer(m.ctx, peer, &wire.Answer{
+				ID: q.ID, Failure: raygo.Fail(raygo.CodeQueueFull,
+					"peer %s answers %d questions of this one already, its limit", m.id, maxPeerAsks),
+			})
 			return
 		}
 		defer func() {
@@ -225,7 +231,8 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 func (m *Mesh) answer(ctx context.Context, peer string, a *wire.Answer) {
 	frame, err := wire.Frame(wire.KindAnswer, a)
 	if err != nil {
-		frame, err = wire.Frame(wire.KindAnswer, &wire.Answer{ID: a.ID, Failure: raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)})
+		frame, err = wire.Frame(wire.KindAnswer,
+			&wire.Answer{ID: a.ID, Failure: raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)})
 	}
 	if err == nil {
 		err = m.sendControl(ctx, peer, frame)

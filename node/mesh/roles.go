@@ -75,7 +75,8 @@ func (m *Mesh) offerOf(a *gossip.Advert, role member.Role) *gossip.Advert {
 // mayAsk reports why a question of a member is not answered.
 func (m *Mesh) mayAsk(peer string, op wire.Op) error {
 	role := m.RoleOf(peer)
-	if role.Allows(member.RoleClient) || op == wire.OpQuery || op == wire.OpLook || op == wire.OpQueryAll || op == wire.OpClock {
+	if role.Allows(member.RoleClient) || op == wire.OpQuery || op == wire.OpLook || op == wire.OpQueryAll ||
+		op == wire.OpClock {
 		return nil
 	}
 	return m.notOpen(role)
@@ -89,8 +90,9 @@ func (m *Mesh) MayQuery(peer, op string) error {
 		return nil
 	case role.Allows(member.RoleRead):
 		switch op {
-		case ipc.QueryStatus, ipc.QueryTasks, ipc.QueryObjects, ipc.QueryNodes, ipc.QueryWorkers, ipc.QueryJobs, ipc.QuerySummary,
-			ipc.QueryTask, ipc.QueryObject, ipc.QueryExplain, ipc.QueryLogs, ipc.QueryTimeline, ipc.QueryMemory, ipc.QueryResources, ipc.QueryMembers,
+		case ipc.QueryStatus, ipc.QueryTasks, ipc.QueryObjects, ipc.QueryNodes, ipc.QueryWorkers, ipc.QueryJobs,
+			ipc.QuerySummary, ipc.QueryTask, ipc.QueryObject, ipc.QueryExplain, ipc.QueryLogs, ipc.QueryTimeline,
+			ipc.QueryMemory, ipc.QueryResources, ipc.QueryMembers,
 			ipc.QueryFunctions, ipc.QueryStream, ipc.QuerySeries:
 			return nil
 		}
@@ -102,7 +104,8 @@ func (m *Mesh) notOpen(role member.Role) error {
 	if role == "" {
 		return raygo.Fail(raygo.CodeRefused, "who asks peer %s is no member any more", m.id)
 	}
-	return raygo.Fail(raygo.CodeRefused, "the role %s may look, not change anything: an invite of role client or peer is needed", role)
+	return raygo.Fail(raygo.CodeRefused,
+		"the role %s may look, not change anything: an invite of role client or peer is needed", role)
 }
 
 // CallerAt is the member at the other end of a link.

@@ -67,7 +67,8 @@ type otherPeer struct {
 func newRoster(m *Mesh) (*roster, error) {
 	w := &roster{
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
-		knocks: make(chan struct{}, maxKnocks), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{}, absent: map[string]*absence{}, others: map[string]*otherPeer{},
+		knocks: make(chan struct{}, maxKnocks), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
+		absent: map[string]*absence{}, others: map[string]*otherPeer{},
 	}
 	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
 	return w, w.describe(false)
@@ -232,7 +233,8 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 	w.forgetDead(now)
 	w.mu.Unlock()
-	w.m.log.Info("a peer's health", "peer", e.Peer, "health", [...]string{"alive", "suspected", "dead"}[e.Health], "why", e.Reason)
+	w.m.log.Info("a peer's health",
+		"peer", e.Peer, "health", [...]string{"alive", "suspected", "dead"}[e.Health], "why", e.Reason)
 	if e.Health != gossip.Gone {
 		return
 	}
@@ -271,7 +273,8 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*sched.PeerUp, 
 	now := time.Now()
 	offer := w.m.offerOf(&a, role)
 	if role == member.RolePeer && offer != &a {
-		w.m.log.Warn("a peer isolates tasks less than is asked for: none of this peer's jobs run there", "peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
+		w.m.log.Warn("a peer isolates tasks less than is asked for: none of this peer's jobs run there",
+			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)
 	l := &linkedPeer{doors: sure}
@@ -300,7 +303,10 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*sched.PeerUp, 
 
 // upOf is what the scheduler is told of a peer.
 func upOf(a *gossip.Advert) *sched.PeerUp {
-	up := &sched.PeerUp{Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier, Draining: a.Draining}
+	up := &sched.PeerUp{
+		Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier,
+		Draining: a.Draining,
+	}
 	up.Platform = python.Platform(a.Platform, a.Pythons)
 	if id, err := peer.Decode(a.Peer); err == nil {
 		up.Tag = TagOf([]byte(id))

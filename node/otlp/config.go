@@ -39,14 +39,17 @@ func FromEnvironment(get func(string) string) (Config, error) {
 			c.URL = strings.TrimSuffix(base, "/") + "/v1/traces"
 		}
 	}
-	if exporter := get("OTEL_TRACES_EXPORTER"); c.URL == "" || strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") || exporter != "" && exporter != "otlp" {
+	if exporter := get("OTEL_TRACES_EXPORTER"); c.URL == "" || strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") ||
+		exporter != "" && exporter != "otlp" {
 		return Config{}, nil
 	}
 	if u, err := url.Parse(c.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return Config{}, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT: %q is no address of a collector: want one as http://localhost:4318", c.URL)
+		return Config{}, fmt.Errorf(
+			"OTEL_EXPORTER_OTLP_ENDPOINT: %q is no address of a collector: want one as http://localhost:4318", c.URL)
 	}
 	if p := either("PROTOCOL"); p != "" && p != "http/protobuf" {
-		return Config{}, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL: a peer speaks http/protobuf, not %q: name the collector's HTTP port, usually 4318, in OTEL_EXPORTER_OTLP_ENDPOINT", p)
+		return Config{}, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL: a peer speaks http/protobuf, not %q: "+
+			"name the collector's HTTP port, usually 4318, in OTEL_EXPORTER_OTLP_ENDPOINT", p)
 	}
 	if v := either("TIMEOUT"); v != "" {
 		ms, err := strconv.ParseUint(v, 10, 31)
@@ -113,5 +116,6 @@ func sampled(sampler, arg string) (float64, error) {
 		}
 		return share, nil
 	}
-	return 0, fmt.Errorf("OTEL_TRACES_SAMPLER: %q: want always_on, always_off or traceidratio, or one of them after parentbased_", sampler)
+	return 0, fmt.Errorf("OTEL_TRACES_SAMPLER: %q: want always_on, always_off or traceidratio, "+
+		"or one of them after parentbased_", sampler)
 }

@@ -50,7 +50,10 @@ func New(cfg Config, version string, log *slog.Logger) *Exporter {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
-	return &Exporter{cfg: cfg, version: version, log: log, client: &http.Client{Timeout: cfg.Timeout}, queue: make(chan func() Span, maxWaiting)}
+	return &Exporter{
+		cfg: cfg, version: version, log: log, client: &http.Client{Timeout: cfg.Timeout},
+		queue: make(chan func() Span, maxWaiting),
+	}
 }
 
 // Clip is the beginning of a text that a span can have. It does not keep the rest in memory.
@@ -149,7 +152,8 @@ func (e *Exporter) send(ctx context.Context, spans []Span) {
 	e.refused.Add(uint64(len(spans)))
 	if !e.failing {
 		e.failing = true
-		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not take them", "url", e.cfg.URL, "err", err)
+		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not take them",
+			"url", e.cfg.URL, "err", err)
 	}
 }
 

@@ -24,19 +24,34 @@ func TestFromEnvironment(t *testing.T) {
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4318 OTEL_SDK_DISABLED=true"},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4318 OTEL_TRACES_EXPORTER=none"},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4318/", want: Config{URL: "http://c:4318/v1/traces", Sampled: 1}},
-		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4318 OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=https://t/x", want: Config{URL: "https://t/x", Sampled: 1}},
 		{
-			env:  "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_EXPORTER_OTLP_HEADERS=a=b%20c,d=e OTEL_EXPORTER_OTLP_TIMEOUT=1500 OTEL_TRACES_SAMPLER=parentbased_traceidratio OTEL_TRACES_SAMPLER_ARG=0.25",
-			want: Config{URL: "http://c/v1/traces", Headers: map[string]string{"a": "b c", "d": "e"}, Timeout: 1500 * time.Millisecond, Sampled: 0.25},
+			env:  "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4318 OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=https://t/x",
+			want: Config{URL: "https://t/x", Sampled: 1},
 		},
 		{
-			env:  "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_SERVICE_NAME=mine OTEL_RESOURCE_ATTRIBUTES=service.name=other,zone=eu OTEL_TRACES_SAMPLER=always_off",
-			want: Config{URL: "http://c/v1/traces", Resource: []Attribute{{Key: "service.name", Text: "mine"}, {Key: "zone", Text: "eu"}}},
+			env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_EXPORTER_OTLP_HEADERS=a=b%20c,d=e " +
+				"OTEL_EXPORTER_OTLP_TIMEOUT=1500 OTEL_TRACES_SAMPLER=parentbased_traceidratio " +
+				"OTEL_TRACES_SAMPLER_ARG=0.25",
+			want: Config{
+				URL: "http://c/v1/traces", Headers: map[string]string{"a": "b c", "d": "e"},
+				Timeout: 1500 * time.Millisecond, Sampled: 0.25,
+			},
+		},
+		{
+			env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_SERVICE_NAME=mine " +
+				"OTEL_RESOURCE_ATTRIBUTES=service.name=other,zone=eu OTEL_TRACES_SAMPLER=always_off",
+			want: Config{
+				URL:      "http://c/v1/traces",
+				Resource: []Attribute{{Key: "service.name", Text: "mine"}, {Key: "zone", Text: "eu"}},
+			},
 		},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=localhost:4318", err: "http://localhost:4318"},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:4317 OTEL_EXPORTER_OTLP_PROTOCOL=grpc", err: "http/protobuf"},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_EXPORTER_OTLP_HEADERS=a", err: "key=value"},
-		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_TRACES_SAMPLER=traceidratio OTEL_TRACES_SAMPLER_ARG=2", err: "0 to 1"},
+		{
+			env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_TRACES_SAMPLER=traceidratio OTEL_TRACES_SAMPLER_ARG=2",
+			err: "0 to 1",
+		},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_TRACES_SAMPLER=jaeger_remote", err: "always_on"},
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_EXPORTER_OTLP_TIMEOUT=1s", err: "milliseconds"},
 	} {
@@ -62,15 +77,20 @@ func TestFromEnvironment(t *testing.T) {
 func sample() Span {
 	return Span{
 		Trace: [16]byte{1, 2}, ID: [8]byte{3}, Parent: [8]byte{4}, Link: [8]byte{5}, Name: "main.f", Kind: Asked,
-		Start: time.Unix(10, 0), End: time.Unix(11, 500), Error: "no", Attributes: []Attribute{{Key: "k", Text: "v"}, {Key: "n", Number: 7}},
+		Start: time.Unix(10, 0), End: time.Unix(11, 500), Error: "no",
+		Attributes: []Attribute{{Key: "k", Text: "v"}, {Key: "n", Number: 7}},
 	}
 }
 
 // golden is what the official decoder reads as the sample: see the numbers in encode.go.
-const golden = "0aa3010a150a130a0c736572766963652e6e616d6512030a01731289010a0a0a05726179676f120131127b0a100102000000000000000000000000000012080300000000000000220804000000000000002a066d61696e2e6630053900e40b540200000041f4afa68f020000004a080a016b12030a01764a070a016e120218076a1c0a1001020000000000000000000000000000120805000000000000007a0612026e6f1802"
+const golden = "0aa3010a150a130a0c736572766963652e6e616d6512030a01731289010a0a0a05726179676f120131127b0a10" +
+	"0102000000000000000000000000000012080300000000000000220804000000000000002a066d61696e2e6630" +
+	"053900e40b540200000041f4afa68f020000004a080a016b12030a01764a070a016e120218076a1c0a10010200" +
+	"00000000000000000000000000120805000000000000007a0612026e6f1802"
 
 func TestEncode(t *testing.T) {
-	if got := hex.EncodeToString(encode([]Attribute{{Key: "service.name", Text: "s"}}, "1", []Span{sample()})); got != golden {
+	got := hex.EncodeToString(encode([]Attribute{{Key: "service.name", Text: "s"}}, "1", []Span{sample()}))
+	if got != golden {
 		t.Errorf("the request is\n%s, want\n%s", got, golden)
 	}
 }

@@ -78,7 +78,8 @@ func (l *Files) openOld(path string) (job raygo.JobID, identity string, err erro
 	}
 	f.size = st.Size()
 	l.order = append(l.order, f)
-	_ = f.eachMark(func(raygo.TaskID, int64) bool { return false }, &identity) // without it nobody but who holds the key may read it
+	// without it nobody but who holds the key may read it
+	_ = f.eachMark(func(raygo.TaskID, int64) bool { return false }, &identity)
 	return f.job, identity, nil
 }
 

@@ -82,7 +82,10 @@ func Open(dir string) (*Files, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	l := &Files{dir: dir, files: map[sched.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{}, whose: map[raygo.JobID]string{}}
+	l := &Files{
+		dir: dir, files: map[sched.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
+		whose: map[raygo.JobID]string{},
+	}
 	paths, err := pruneLogs(dir)
 	for _, path := range paths {
 		job, identity, err := l.openOld(path)

@@ -79,7 +79,8 @@ func (r *Reader) Next() ([]byte, error) {
 		}
 		b = b[:bytes.LastIndexByte(b[:k], '\n')+1]
 		if len(b) == 0 {
-			return nil, fmt.Errorf("read the log %s: it has %d bytes less than were written", s.file.path, s.to-from-int64(k))
+			return nil, fmt.Errorf("read the log %s: it has %d bytes less than were written",
+				s.file.path, s.to-from-int64(k))
 		}
 		r.done[s.file] = from + int64(len(b))
 		return b, nil
@@ -128,6 +129,8 @@ func (r *Reader) AddTo(c *ipc.LogChunk, b []byte, peer string) {
 		c.Lines = append(c.Lines, strings.TrimSuffix(line, "\n"))
 	}
 	if r.task.IsZero() {
-		c.By = append(c.By, ipc.LogSource{Lines: len(c.Lines) - before, Function: r.by.function, PID: r.pid, Peer: peer, Time: r.by.at})
+		c.By = append(c.By, ipc.LogSource{
+			Lines: len(c.Lines) - before, Function: r.by.function, PID: r.pid, Peer: peer, Time: r.by.at,
+		})
 	}
 }

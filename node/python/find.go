@@ -92,7 +92,8 @@ func candidates() []string {
 	dirs = append(dirs, filepath.SplitList(os.Getenv("PATH"))...)
 	if home, err := os.UserHomeDir(); err == nil {
 		dirs = append(dirs, glob(cmp.Or(os.Getenv("PYENV_ROOT"), home+"/.pyenv"), "versions/*/bin")...)
-		dirs = append(dirs, glob(cmp.Or(os.Getenv("UV_PYTHON_INSTALL_DIR"), home+"/.local/share/uv/python"), "*/bin")...)
+		dirs = append(dirs,
+			glob(cmp.Or(os.Getenv("UV_PYTHON_INSTALL_DIR"), home+"/.local/share/uv/python"), "*/bin")...)
 	}
 	for _, dir := range dirs {
 		if filepath.IsAbs(dir) {

@@ -32,7 +32,8 @@ type failed struct {
 }
 
 // local matches a requirement whose text does not say what it installs: a file, or a variable.
-var local = regexp.MustCompile(`^\s*(-[rce]|--(requirement|constraint|editable)|[./]|[\w.-]+/)|file:|\$\{|^[^:]*\.(whl|gz|zip)\b`)
+var local = regexp.MustCompile(
+	`^\s*(-[rce]|--(requirement|constraint|editable)|[./]|[\w.-]+/)|file:|\$\{|^[^:]*\.(whl|gz|zip)\b`)
 
 // packages is a directory with the packages, which it installs unless the cache has them. The
 // installer runs in the directory and the environment of like.
@@ -85,12 +86,16 @@ func (j *Job) unlessFailed(dir string, install func() error) error {
 
 // installer chooses the tool with the worker's $PATH and rights, which the peer does not have.
 const installer = `tool=$1 python=$2; shift 2
-if [ "$tool" != pip ] && uv --version >/dev/null 2>&1; then exec uv pip install --python "$python" --compile-bytecode "$@"; fi
+if [ "$tool" != pip ] && uv --version >/dev/null 2>&1; then
+	exec uv pip install --python "$python" --compile-bytecode "$@"
+fi
 if [ "$tool" != uv ] && "$python" -c 'import pip' 2>/dev/null; then exec "$python" -m pip install --no-input "$@"; fi
 echo "${tool:-uv or pip} is needed on this peer: install it beside $python" >&2; exit 127`
 
 // install runs the installer in the room, and copies what it made to dir.
-func (j *Job) install(ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, dir string) (err error) {
+func (j *Job) install(
+	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, dir string,
+) (err error) {
 	if seconds := cmp.Or(p.Timeout, installSeconds); seconds > 0 {
 		var cancel context.CancelFunc
 		late := fmt.Errorf("not done after %d s: raise setup_timeout_seconds in the config of runtime_env", seconds)

@@ -27,7 +27,8 @@ const (
 // figures are the names in ipc.Figures, in the order in which points have them. Those
 // of GPUs are the last two.
 var figures = [...]string{
-	"cpu", "memory", "store", "disk", "running", "waiting", "ended", "failed", "received", "sent", "raygo_cpu", "raygo_memory", "gpu", "gpu_memory",
+	"cpu", "memory", "store", "disk", "running", "waiting", "ended", "failed", "received", "sent", "raygo_cpu",
+	"raygo_memory", "gpu", "gpu_memory",
 }
 
 const gpuFigures = 2
@@ -103,8 +104,8 @@ func (m *Meter) add(now, was Counts, u *ipc.MachineUse) {
 	over := now.At.Sub(was.At)
 	p := point{now.At.UnixMilli(), [len(figures)]float64{
 		u.CPU, float64(u.Memory), float64(now.Stored), float64(now.Spilled), float64(now.Running), float64(now.Waiting),
-		rate(now.Ended, was.Ended, over), rate(now.Failed, was.Failed, over), rate(now.Received, was.Received, over), rate(now.Sent, was.Sent, over),
-		u.OwnCPU, float64(u.OwnMemory),
+		rate(now.Ended, was.Ended, over), rate(now.Failed, was.Failed, over), rate(now.Received, was.Received, over),
+		rate(now.Sent, was.Sent, over), u.OwnCPU, float64(u.OwnMemory),
 	}}
 	for _, g := range u.GPUs {
 		p.values[len(figures)-2] += g.Busy / float64(len(u.GPUs))

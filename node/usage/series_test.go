@@ -25,8 +25,10 @@ func TestASeriesIsAnHourAndIsThinnedByMeans(t *testing.T) {
 		was = now
 	}
 	all := s.After("p", time.Time{}, 0)
-	if len(all.Times) != seriesPoints || all.Times[seriesPoints-1] != was.At.UnixMilli() || all.Values["running"][0] != float64(seriesPoints) {
-		t.Errorf("%d points, the last at %d, the first with %v tasks", len(all.Times), all.Times[len(all.Times)-1], all.Values["running"][0])
+	if len(all.Times) != seriesPoints || all.Times[seriesPoints-1] != was.At.UnixMilli() ||
+		all.Values["running"][0] != float64(seriesPoints) {
+		t.Errorf("%d points, the last at %d, the first with %v tasks",
+			len(all.Times), all.Times[len(all.Times)-1], all.Values["running"][0])
 	}
 	if _, ok := all.Values["gpu"]; ok {
 		t.Error("a machine without GPUs has figures of them")
@@ -46,7 +48,9 @@ func TestASeriesIsAnHourAndIsThinnedByMeans(t *testing.T) {
 	}
 	s.gpus = []ipc.GPUUse{{Busy: 1, Memory: 5}, {Busy: 0.5, Memory: 6}}
 	s.add(was, was, &ipc.MachineUse{GPUs: s.gpus})
-	if v := s.After("p", time.Time{}, 0).Values; v["gpu"][seriesPoints-1] != 0.75 || v["gpu_memory"][seriesPoints-1] != 11 {
-		t.Errorf("two GPUs are busy by %v and have %v bytes in use", v["gpu"][seriesPoints-1], v["gpu_memory"][seriesPoints-1])
+	if v := s.After("p", time.Time{}, 0).Values; v["gpu"][seriesPoints-1] != 0.75 ||
+		v["gpu_memory"][seriesPoints-1] != 11 {
+		t.Errorf("two GPUs are busy by %v and have %v bytes in use",
+			v["gpu"][seriesPoints-1], v["gpu_memory"][seriesPoints-1])
 	}
 }

@@ -85,7 +85,8 @@ func (c *session) readAnswer(in io.Reader, h head) error {
 		return fmt.Errorf("%w: an answer to nothing", ErrProtocol)
 	}
 	if h.typ == typeManifest && r != nil && h.len > 8+digestLen*r.flight.maxBlocks() {
-		return fmt.Errorf("%w: a manifest of %d bytes for an object of at most %d blocks", ErrProtocol, h.len, r.flight.maxBlocks())
+		return fmt.Errorf("%w: a manifest of %d bytes for an object of at most %d blocks",
+			ErrProtocol, h.len, r.flight.maxBlocks())
 	}
 	if r == nil {
 		_, err := io.CopyN(io.Discard, in, int64(h.len))

@@ -52,7 +52,10 @@ func (f *flight) askManifest(now time.Time) {
 		if h.state != holderUp || !f.trusted(h) || h == f.asking && !hurry || now.Before(h.retry) {
 			continue
 		}
-		r := &request{typ: typeGetManifest, flight: f, holder: h, grace: time.Duration(float64(f.want.Size) / manifestRate * float64(time.Second))}
+		r := &request{
+			typ: typeGetManifest, flight: f, holder: h,
+			grace: time.Duration(float64(f.want.Size) / manifestRate * float64(time.Second)),
+		}
 		if f.ask(r, func(b []byte) []byte { return appendKey(b, f.key) }) {
 			f.asking, f.askedAt, f.askedAs = h, now, f.urgency
 			return
@@ -162,11 +165,13 @@ func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 		}
 		after := blindOvertake
 		if st, ok := f.s.Rate(other.name); ok {
-			after = max(leastOvertake, time.Duration(3*float64(len(other.asked)*objects.BlockSize)/st.Rate*float64(time.Second)))
+			after = max(leastOvertake,
+				time.Duration(3*float64(len(other.asked)*objects.BlockSize)/st.Rate*float64(time.Second)))
 		}
 		for i, a := range other.asked {
 			_, no := h.declined[i]
-			if len(picked) < room && !no && h.has(i) && h.asked[i] == nil && f.blocks.asked[i] == 1 && now.Sub(a.at) > after {
+			if len(picked) < room && !no && h.has(i) && h.asked[i] == nil && f.blocks.asked[i] == 1 &&
+				now.Sub(a.at) > after {
 				picked = append(picked, i)
 			}
 		}

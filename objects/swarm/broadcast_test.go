@@ -44,13 +44,15 @@ func TestABroadcastIsASwarm(t *testing.T) {
 	}
 	st := source.Stats()
 	copies := float64(st.Totals.BytesOut) / size
-	t.Logf("%v; the source sent %.2f copies, %.2f arrived at %d receivers, %.2f of them twice, %d blocks overtaken, %d referred elsewhere",
+	t.Logf("%v; the source sent %.2f copies, %.2f arrived at %d receivers, %.2f of them twice, %d blocks overtaken, "+
+		"%d referred elsewhere",
 		took, copies, float64(in)/size, receivers, float64(wasted)/size, overtaken, st.Totals.Elsewhere)
 	if copies > receivers/2 { // a slow machine has more: a block that takes long is asked of the source after all
 		t.Errorf("the source sent %.2f copies to %d receivers", copies, receivers)
 	}
 	if wasted > overtaken*objects.BlockSize {
-		t.Errorf("%.2f copies came twice, and only %d blocks were asked of two holders", float64(wasted)/size, overtaken)
+		t.Errorf("%.2f copies came twice, and only %d blocks were asked of two holders",
+			float64(wasted)/size, overtaken)
 	}
 }
 

@@ -46,7 +46,8 @@ func TestAHolderDiesInTheMiddle(t *testing.T) {
 		t.Errorf("blocks came from %v, want a and b", res.From)
 	}
 	if st := c.Stats().Totals; st.BlocksIn > 12+st.Overtaken {
-		t.Errorf("%d blocks came for an object of 12, and %d were asked of two holders: what was here was fetched again", st.BlocksIn, st.Overtaken)
+		t.Errorf("%d blocks came for an object of 12, and %d were asked of two holders: "+
+			"what was here was fetched again", st.BlocksIn, st.Overtaken)
 	}
 }
 
@@ -77,7 +78,8 @@ func TestALiarIsNotAskedAgain(t *testing.T) {
 			}
 			st := c.Stats()
 			if st.Totals.Bans != 1 || st.Totals.BadBlocks+st.Totals.BadManifests == 0 {
-				t.Errorf("%d bans, %d bad blocks, %d bad manifests", st.Totals.Bans, st.Totals.BadBlocks, st.Totals.BadManifests)
+				t.Errorf("%d bans, %d bad blocks, %d bad manifests",
+					st.Totals.Bans, st.Totals.BadBlocks, st.Totals.BadManifests)
 			}
 		})
 	}
@@ -119,7 +121,8 @@ func TestOnlyTheMakerIsBelieved(t *testing.T) {
 // A holder that says nothing more is given up, and overtaken before that.
 func TestAHolderStalls(t *testing.T) {
 	w := newWorld(t)
-	slow, fast, c := w.join("slow", nil, 128<<20), w.join("fast", nil, 128<<20), w.join("c", func(c *Config) { c.Stall = time.Hour }, 128<<20)
+	slow, fast, c := w.join("slow", nil, 128<<20), w.join("fast", nil,
+		128<<20), w.join("c", func(c *Config) { c.Stall = time.Hour }, 128<<20)
 	data := content(1, someBlocks)
 	want := fast.put(object(1), data)
 	slow.put(object(1), data)
@@ -139,7 +142,9 @@ func TestAHolderStalls(t *testing.T) {
 // A holder that is the only one and stalls is an error in bounded time.
 func TestTheOnlyHolderStalls(t *testing.T) {
 	w := newWorld(t)
-	a, c := w.join("a", nil, 128<<20), w.join("c", func(c *Config) { c.Stall, c.GiveUp = 100*time.Millisecond, 500*time.Millisecond }, 128<<20)
+	a, c := w.join("a", nil, 128<<20), w.join("c", func(c *Config) {
+		c.Stall, c.GiveUp = 100*time.Millisecond, 500*time.Millisecond
+	}, 128<<20)
 	want := a.put(object(1), content(1, someBlocks))
 	a.meddle(onBlocks(func(n int, _ []byte) verdict { return hang }))
 	_, err := c.Fetch(testContext(t), want)
@@ -153,7 +158,9 @@ func TestTheOnlyHolderStalls(t *testing.T) {
 func TestFramesThatAreNone(t *testing.T) {
 	for _, v := range []verdict{oversize, cut, babble} {
 		w := newWorld(t)
-		a, b, c := w.join("a", nil, 128<<20), w.join("b", nil, 128<<20), w.join("c", func(c *Config) { c.Stall = 100 * time.Millisecond }, 128<<20)
+		a, b, c := w.join("a", nil, 128<<20), w.join("b", nil, 128<<20), w.join("c", func(c *Config) {
+			c.Stall = 100 * time.Millisecond
+		}, 128<<20)
 		data := content(1, someBlocks)
 		want := b.put(object(1), data)
 		a.put(object(1), data)
@@ -180,8 +187,10 @@ func TestLostObjectsAreNamed(t *testing.T) {
 	w.join("b", nil, 64<<20)
 	c := w.join("c", func(c *Config) { c.GiveUp = time.Hour }, 64<<20)
 	looked := 0
-	want := Want{Object: object(1), CID: objects.SumBytes(content(1, someBlocks)), Size: someBlocks, Holders: from("a", "b"),
-		Find: func(context.Context) []string { looked++; return []string{"b"} }}
+	want := Want{
+		Object: object(1), CID: objects.SumBytes(content(1, someBlocks)), Size: someBlocks, Holders: from("a", "b"),
+		Find: func(context.Context) []string { looked++; return []string{"b"} },
+	}
 	_, err := c.Fetch(testContext(t), want)
 	if !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "a does not have it; b does not have it") {
 		t.Errorf("got %v", err)
@@ -192,7 +201,8 @@ func TestLostObjectsAreNamed(t *testing.T) {
 	c.gone(want.Object)
 
 	want.Holders, want.Find = nil, nil
-	if _, err := c.Fetch(testContext(t), want); !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "no holder is known") {
+	if _, err := c.Fetch(testContext(t), want); !errors.Is(err, ErrLost) ||
+		!strings.Contains(err.Error(), "no holder is known") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -214,7 +224,8 @@ func TestUnreachableHoldersAreNamed(t *testing.T) {
 	c := w.join("c", func(c *Config) { c.GiveUp = 300 * time.Millisecond }, 64<<20)
 	want := Want{Object: object(1), CID: objects.SumBytes(content(1, 10)), Size: 10, Holders: from("x")}
 	_, err := c.Fetch(testContext(t), want)
-	if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "x cannot be reached: dial: x does not answer") {
+	if !errors.Is(err, ErrUnreachable) ||
+		!strings.Contains(err.Error(), "x cannot be reached: dial: x does not answer") {
 		t.Errorf("got %v", err)
 	}
 	c.gone(want.Object)

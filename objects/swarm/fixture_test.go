@@ -210,7 +210,8 @@ func (m *member) differs(id raygo.ObjectID, want []byte) error {
 		return fmt.Errorf("%s: object is not in the store", m.name)
 	}
 	got := make([]byte, info.Size)
-	if n, err := m.store.Read(context.Background(), id, 0, got); err != nil && !errors.Is(err, io.EOF) || n != len(got) {
+	if n, err := m.store.Read(context.Background(), id, 0, got); err != nil && !errors.Is(err, io.EOF) ||
+		n != len(got) {
 		return fmt.Errorf("%s: read %d of %d: %w", m.name, n, len(got), err)
 	}
 	if !bytes.Equal(got, want) {

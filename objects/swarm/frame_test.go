@@ -22,7 +22,10 @@ func frames() []struct {
 	frame []byte
 } {
 	key, file := ObjectKey(object(7)), FileKey(objects.SumBytes([]byte("program")))
-	m := objects.Manifest{Size: objects.BlockSize + 1, Digests: [][sha256.Size]byte{sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))}}
+	m := objects.Manifest{
+		Size:    objects.BlockSize + 1,
+		Digests: [][sha256.Size]byte{sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))},
+	}
 	keyed := func(k Key) func([]byte) []byte { return func(b []byte) []byte { return appendKey(b, k) } }
 	spans := []span{{0, 1}, {5, 3}}
 	out := []struct {
@@ -30,13 +33,29 @@ func frames() []struct {
 		frame []byte
 	}{
 		{"GetManifest", appendFrame(nil, head{typ: typeGetManifest, prio: ForWait, id: 1}, keyed(file))},
-		{"GetBlocks", appendFrame(nil, head{typ: typeGetBlocks, prio: ForArguments, id: 2}, askBlocks{key: key, spans: spans}.append)},
-		{"GetBlocks insisting", appendFrame(nil, head{typ: typeGetBlocks, prio: ForCopy, id: 3}, askBlocks{insist: true, key: key, spans: spans}.append)},
+		{
+			"GetBlocks", appendFrame(nil, head{typ: typeGetBlocks, prio: ForArguments, id: 2},
+				askBlocks{key: key, spans: spans}.append),
+		},
+		{
+			"GetBlocks insisting", appendFrame(nil, head{typ: typeGetBlocks, prio: ForCopy, id: 3},
+				askBlocks{insist: true, key: key, spans: spans}.append),
+		},
 		{"Have", appendFrame(nil, head{typ: typeHave, id: 4}, keyed(key))},
 		{"Cancel", appendFrame(nil, head{typ: typeCancel, id: 4}, nil)},
-		{"Manifest", appendFrame(nil, head{typ: typeManifest, id: 1}, func(b []byte) []byte { return appendManifest(b, m) })},
-		{"Block", appendFrame(nil, head{typ: typeBlock, id: 2}, func(b []byte) []byte { return append(b, 0, 0, 0, 5, 'x', 'y') })},
-		{"Has", appendFrame(nil, head{typ: typeHas, id: 4}, has{from: 8, bits: []byte{0x81, 1}, peers: []string{"p", "qr"}}.append)},
+		{
+			"Manifest",
+			appendFrame(nil, head{typ: typeManifest, id: 1}, func(b []byte) []byte { return appendManifest(b, m) }),
+		},
+		{
+			"Block", appendFrame(nil, head{typ: typeBlock, id: 2}, func(b []byte) []byte {
+				return append(b, 0, 0, 0, 5, 'x', 'y')
+			}),
+		},
+		{
+			"Has", appendFrame(nil, head{typ: typeHas, id: 4},
+				has{from: 8, bits: []byte{0x81, 1}, peers: []string{"p", "qr"}}.append),
+		},
 		{"Has all", appendFrame(nil, head{typ: typeHas, id: 4}, has{all: true}.append)},
 	}
 	for k, name := range []string{"NotFound", "Busy", "Missing", "Elsewhere"} {

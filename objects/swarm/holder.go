@@ -65,7 +65,9 @@ func (f *flight) know(name string, listed bool) *holder {
 		if len(f.holders) >= maxKnown || !listed && len(f.holders) >= maxHinted {
 			return nil
 		}
-		h = &holder{name: name, all: listed || name == f.want.Maker, asked: map[int]*asked{}, declined: map[int]time.Time{}}
+		h = &holder{
+			name: name, all: listed || name == f.want.Maker, asked: map[int]*asked{}, declined: map[int]time.Time{},
+		}
 		f.holders[name] = h
 		at := rand.IntN(len(f.order) + 1)
 		f.order = slices.Insert(f.order, at, h)

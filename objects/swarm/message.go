@@ -194,7 +194,8 @@ func parseManifest(b []byte) (objects.Manifest, error) {
 	r := reader{b: b}
 	m := objects.Manifest{Size: r.u64()}
 	n := len(r.b) / digestLen
-	if r.err == nil && (m.Size > objects.MaxBlocks*objects.BlockSize || n != blocksOf(m.Size) || n*digestLen != len(r.b)) {
+	if r.err == nil &&
+		(m.Size > objects.MaxBlocks*objects.BlockSize || n != blocksOf(m.Size) || n*digestLen != len(r.b)) {
 		r.fail(fmt.Sprintf("a manifest of %d bytes for an object of %d", len(b), m.Size))
 	}
 	if r.err != nil {

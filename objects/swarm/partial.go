@@ -41,7 +41,10 @@ type subscription struct {
 }
 
 func newPartial(w *Want) *partial {
-	p := &partial{cid: w.CID, maker: w.Maker, size: w.Size, sized: !w.Object.IsZero() || w.Size > 0, busy: map[int]bool{}, subs: map[*subscription]struct{}{}}
+	p := &partial{
+		cid: w.CID, maker: w.Maker, size: w.Size, sized: !w.Object.IsZero() || w.Size > 0, busy: map[int]bool{},
+		subs: map[*subscription]struct{}{},
+	}
 	p.quiet.L = &p.mu
 	if !p.cid.Defined() {
 		return p

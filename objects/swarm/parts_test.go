@@ -104,7 +104,8 @@ func TestTheBudgetGoesToTheMostUrgent(t *testing.T) {
 	}
 	b := budget{limit: 10}
 	busy, late, early, urgent := w("x", ForGet), w("l", ForCopy), w("e", ForCopy), w("u", ForGet)
-	if !b.take(busy, 10, now) || b.take(early, 5, now) || b.take(late, 5, now.Add(time.Millisecond)) || b.take(urgent, 5, now.Add(time.Second)) {
+	if !b.take(busy, 10, now) || b.take(early, 5, now) || b.take(late, 5, now.Add(time.Millisecond)) ||
+		b.take(urgent, 5, now.Add(time.Second)) {
 		t.Fatal("more was given than there is")
 	}
 	b.give(5, now.Add(time.Second))
@@ -127,7 +128,9 @@ func TestTheBudgetGoesToTheMostUrgent(t *testing.T) {
 // A peer that sent wrong bytes of several objects is left alone for a while.
 func TestAPeerThatLiesOftenIsBannedForAWhile(t *testing.T) {
 	w := newWorld(t)
-	a, b, c := w.join("a", nil, 64<<20), w.join("b", nil, 64<<20), w.join("c", func(c *Config) { c.BanFor = 300 * time.Millisecond }, 64<<20)
+	a, b, c := w.join("a", nil, 64<<20), w.join("b", nil, 64<<20), w.join("c", func(c *Config) {
+		c.BanFor = 300 * time.Millisecond
+	}, 64<<20)
 	a.meddle(onBlocks(func(n int, block []byte) verdict { block[0]++; return pass }))
 	b.delay = 20 * time.Millisecond
 	for n := range uint32(strikesBan) {
@@ -170,7 +173,8 @@ func TestIdleStreamsAreClosed(t *testing.T) {
 // Forget takes a peer that was declared dead out of what is under way.
 func TestForgottenPeersAreReplaced(t *testing.T) {
 	w := newWorld(t)
-	a, b, c := w.join("a", nil, 64<<20), w.join("b", nil, 64<<20), w.join("c", func(c *Config) { c.Stall = time.Minute }, 64<<20)
+	a, b, c := w.join("a", nil, 64<<20), w.join("b", nil,
+		64<<20), w.join("c", func(c *Config) { c.Stall = time.Minute }, 64<<20)
 	data := content(1, objects.BlockSize)
 	want := a.put(object(1), data)
 	b.put(object(1), data)

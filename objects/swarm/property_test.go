@@ -25,8 +25,10 @@ func drawMischief(t *rapid.T, label string) mischief {
 	kinds := []verdict{pass, pass, pass, pass, pass, pass, swallow, hang, cut, oversize, shorten, babble}
 	return mischief{
 		Verdicts: rapid.SliceOfN(rapid.SampledFrom(kinds), 1, 8).Draw(t, label+" verdicts"),
-		Falsify:  rapid.SliceOfN(rapid.Custom(func(t *rapid.T) bool { return rapid.IntRange(0, 5).Draw(t, "falsify") == 0 }), 1, 8).Draw(t, label+" falsifies"),
-		Has:      rapid.IntRange(0, 4).Draw(t, label+" has") > 0,
+		Falsify: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) bool {
+			return rapid.IntRange(0, 5).Draw(t, "falsify") == 0
+		}), 1, 8).Draw(t, label+" falsifies"),
+		Has: rapid.IntRange(0, 4).Draw(t, label+" has") > 0,
 	}
 }
 
@@ -55,11 +57,14 @@ func TestWhatBecomesVisibleIsRight(t *testing.T) {
 		w.bare = true
 		defer w.close()
 		quick := func(c *Config) {
-			c.Stall, c.GiveUp, c.BanFor, c.Poll = 25*time.Millisecond, 60*time.Millisecond, 10*time.Millisecond, 5*time.Millisecond
+			c.Stall, c.GiveUp, c.BanFor, c.Poll = 25*time.Millisecond, 60*time.Millisecond, 10*time.Millisecond,
+				5*time.Millisecond
 			c.PerHolder = rapid.IntRange(1, 4).Draw(rt, "window")
 			c.SpreadFrom = rapid.IntRange(1, 4).Draw(rt, "spread")
 		}
-		size := rapid.SampledFrom([]int{0, 1, 5000, objects.BlockSize, objects.BlockSize + 1, 3 * objects.BlockSize, 4*objects.BlockSize + 77}).Draw(rt, "size")
+		size := rapid.SampledFrom([]int{
+			0, 1, 5000, objects.BlockSize, objects.BlockSize + 1, 3 * objects.BlockSize, 4*objects.BlockSize + 77,
+		}).Draw(rt, "size")
 		data := content(uint32(size), size)
 		want := Want{Object: object(1), CID: objects.SumBytes(data), Size: uint64(size)}
 		var names []string

@@ -338,7 +338,9 @@ func (v *served) do(ctx context.Context, j *job, i int) error {
 			v.refuse(j, refusal{}, err)
 			return nil
 		}
-		return v.send(appendFrame(nil, head{typ: typeManifest, id: j.id}, func(b []byte) []byte { return appendManifest(b, m) }))
+		return v.send(appendFrame(nil, head{typ: typeManifest, id: j.id}, func(b []byte) []byte {
+			return appendManifest(b, m)
+		}))
 	case typeHave:
 		v.have(ctx, j)
 		return nil

@@ -160,9 +160,13 @@ func TestRequestsThatAreNone(t *testing.T) {
 		"too long":        {0xff, 0xff, 0xff, 0xff, 1, 1, 0, 0, 0, 0, 0, 1},
 		"an answer":       appendFrame(nil, head{typ: typeHas, id: 1}, has{}.append),
 		"no blocks":       appendFrame(nil, head{typ: typeGetBlocks, id: 1}, askBlocks{key: key}.append),
-		"too many blocks": appendFrame(nil, head{typ: typeGetBlocks, id: 1}, askBlocks{key: key, spans: []span{{0, 200}, {300, 200}}}.append),
-		"no key":          appendFrame(nil, head{typ: typeHave, id: 1}, func(b []byte) []byte { return append(b, 1, 0) }),
-		"another CID":     appendFrame(nil, head{typ: typeHave, id: 1}, func(b []byte) []byte { return append(b, 2, 3, 1, 0x55, 0) }),
+		"too many blocks": appendFrame(nil, head{typ: typeGetBlocks, id: 1},
+			askBlocks{key: key, spans: []span{{0, 200}, {300, 200}}}.append),
+		"no key": appendFrame(nil, head{typ: typeHave, id: 1},
+			func(b []byte) []byte { return append(b, 1, 0) }),
+		"another CID": appendFrame(nil, head{typ: typeHave, id: 1}, func(b []byte) []byte {
+			return append(b, 2, 3, 1, 0x55, 0)
+		}),
 	} {
 		c := a.client(t, "c")
 		if _, err := c.conn.Write(b); err != nil {

@@ -55,7 +55,10 @@ type request struct {
 func (r *request) standing() bool { return r.typ == typeHave }
 
 func newSession(s *Swarm, peer string, st Stream) *session {
-	c := &session{s: s, peer: peer, st: st, wake: make(chan struct{}, 1), users: map[*flight]*holder{}, reqs: map[uint32]*request{}}
+	c := &session{
+		s: s, peer: peer, st: st, wake: make(chan struct{}, 1), users: map[*flight]*holder{},
+		reqs: map[uint32]*request{},
+	}
 	c.used.Store(time.Now().UnixNano())
 	return c
 }

@@ -281,7 +281,9 @@ func TestWishesThatMakeNoSense(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	for n, cfg := range []Config{{}, {Dial: c.cfg.Dial, InFlight: 1}, {Dial: c.cfg.Dial, PerHolder: -1}, {Dial: c.cfg.Dial, Stall: -1}} {
+	for n, cfg := range []Config{
+		{}, {Dial: c.cfg.Dial, InFlight: 1}, {Dial: c.cfg.Dial, PerHolder: -1}, {Dial: c.cfg.Dial, Stall: -1},
+	} {
 		if _, err := New(cfg); err == nil {
 			t.Errorf("configuration %d is taken", n)
 		}

@@ -120,14 +120,16 @@ func (s *Swarm) result(ctx context.Context, f *flight, c *caller) (res Result, a
 	case f.err != nil:
 		return Result{}, false, f.err
 	case w.CID.Defined() && f.res.CID.Defined() && !w.CID.Equals(f.res.CID):
-		return Result{}, false, fmt.Errorf("fetch %s: it was fetched as %s, not %s: %w", w.key(), f.res.CID, w.CID, ErrCorrupt)
+		return Result{}, false, fmt.Errorf("fetch %s: it was fetched as %s, not %s: %w",
+			w.key(), f.res.CID, w.CID, ErrCorrupt)
 	case w.Pin && (f.res.Present || c.missed):
 		p, ok := f.sink.(pinner)
 		if !ok {
 			break
 		}
 		if err := p.pin(ctx); err != nil {
-			return Result{}, ctx.Err() == nil && errors.Is(err, objects.ErrNotFound), fmt.Errorf("fetch %s: %w", w.key(), err)
+			return Result{}, ctx.Err() == nil && errors.Is(err, objects.ErrNotFound), fmt.Errorf("fetch %s: %w",
+				w.key(), err)
 		}
 	}
 	return f.res, false, nil

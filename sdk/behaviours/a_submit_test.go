@@ -98,7 +98,8 @@ func TestSubmit(t *testing.T) {
 		for i := range ones {
 			ones[i] = 1
 		}
-		if n, err := raygo.Get(ctx, addUp.RemoteArgs(ctx, raygo.All(raygo.Map(ctx, square, ones)))); err != nil || n != len(ones) {
+		n, err := raygo.Get(ctx, addUp.RemoteArgs(ctx, raygo.All(raygo.Map(ctx, square, ones))))
+		if err != nil || n != len(ones) {
 			t.Fatalf("10,000 arguments: %d, %v", n, err)
 		}
 		parts := raygo.Unpack(manyOf.Options(raygo.NumReturns(3000)).Remote(ctx, 3000))
@@ -254,7 +255,8 @@ func TestWorkersThatDoNotWork(t *testing.T) {
 // behaviour 24
 func TestWorkerThatNeverSpeaks(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{WorkerStart: 300 * time.Millisecond})
-	if _, err := raygo.Get(ctx, doesNotStart(ctx, "silence")); !errors.Is(err, raygo.ErrSetup) || !strings.Contains(err.Error(), "did not register") {
+	if _, err := raygo.Get(ctx, doesNotStart(ctx, "silence")); !errors.Is(err, raygo.ErrSetup) ||
+		!strings.Contains(err.Error(), "did not register") {
 		t.Errorf("get: %v", err)
 	}
 	allBack(t, ctx)

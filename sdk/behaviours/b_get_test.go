@@ -130,7 +130,8 @@ func testOneCopy(t *testing.T, p *peertest.Peer) {
 	before := p.Account().Store
 	var readers []raygo.Ref[int]
 	for i := range 3 {
-		readers = append(readers, visitBlob.Options(raygo.NumCPUs(0)).RemoteArgs(ctx, raygo.Val(d.path), raygo.Val(fmt.Sprint(i)), ref))
+		readers = append(readers,
+			visitBlob.Options(raygo.NumCPUs(0)).RemoteArgs(ctx, raygo.Val(d.path), raygo.Val(fmt.Sprint(i)), ref))
 	}
 	standing := d.several(t, len(readers))
 	mine, err := raygo.Get(ctx, ref)

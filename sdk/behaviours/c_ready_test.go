@@ -17,7 +17,9 @@ func TestReady(t *testing.T) {
 	t.Run("counts and order", func(t *testing.T) { testReadyOrder(t, p) })
 	t.Run("failed", func(t *testing.T) { // behaviour 44
 		ctx, d := p.DriverFor(t), newDesk(t)
-		refs := []raygo.Ref[string]{visit.Remote(ctx, d.path, "held"), visit.Options(raygo.MaxRetries(0)).Remote(ctx, d.path, "dies")}
+		refs := []raygo.Ref[string]{
+			visit.Remote(ctx, d.path, "held"), visit.Options(raygo.MaxRetries(0)).Remote(ctx, d.path, "dies"),
+		}
 		for _, v := range d.several(t, 2) {
 			if v.Name == "dies" {
 				v.leave(t, "die")
@@ -58,7 +60,8 @@ func testReadyOrder(t *testing.T, p *peertest.Peer) {
 	wait(4, poll, []raygo.Ref[string]{refs[1], refs[3]}, []raygo.Ref[string]{refs[0], refs[2]})
 	at["0"].leave(t, "")
 	wait(3, nil, []raygo.Ref[string]{refs[0], refs[1], refs[3]}, refs[2:3])
-	wait(4, []raygo.WaitOption{raygo.WithTimeout(20 * time.Millisecond)}, []raygo.Ref[string]{refs[0], refs[1], refs[3]}, refs[2:3])
+	wait(4, []raygo.WaitOption{raygo.WithTimeout(20 * time.Millisecond)},
+		[]raygo.Ref[string]{refs[0], refs[1], refs[3]}, refs[2:3])
 	wait(1, nil, refs[:1], refs[1:])
 	at["2"].leave(t, "")
 	wait(4, nil, refs, nil)

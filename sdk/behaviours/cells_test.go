@@ -44,7 +44,8 @@ func liveFn(context.Context) (failed []string, err error) {
 		}
 		_ = l.Close()
 	}
-	out, err := exec.Command("sh", "-c", `echo told > /dev/stderr; kill -0 $PPID && sleep 100 & kill $!; wait $!; test $? -gt 128 && echo good`).CombinedOutput()
+	out, err := exec.Command("sh", "-c", `echo told > /dev/stderr; kill -0 $PPID && sleep 100 & kill $!; wait $!; `+
+		`test $? -gt 128 && echo good`).CombinedOutput()
 	if !strings.HasPrefix(string(out), "told\n") || !strings.HasSuffix(string(out), "good\n") {
 		try("run a shell that ends its child", fmt.Errorf("%q, %w", out, err))
 	}

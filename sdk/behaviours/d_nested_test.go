@@ -60,7 +60,8 @@ func isFree(t *testing.T, ctx context.Context, what map[string]float64) {
 func TestBlockedParentGivesOnlyItsCPU(t *testing.T) {
 	p := peertest.Start(t, node.Config{CPUs: 1, GPUs: 2, Memory: 1 << 30, Resources: map[string]float64{"seat": 3}})
 	ctx, d := p.Driver(), newDesk(t)
-	parent := parentAt.Options(raygo.NumCPUs(0.75), raygo.NumGPUs(1), raygo.Memory(1<<28), raygo.Resource("seat", 2)).Remote(ctx, d.path, "parent")
+	parent := parentAt.Options(raygo.NumCPUs(0.75), raygo.NumGPUs(1), raygo.Memory(1<<28),
+		raygo.Resource("seat", 2)).Remote(ctx, d.path, "parent")
 	child := d.named(t, "child of parent")
 	eventually(t, "the parent waits", func() bool { return states(t, p, "parentAtFn")["RUNNING_IN_GET"] == 1 })
 	held := map[string]float64{"CPU": 1, "GPU": 1, "memory": 1<<30 - 1<<28, "seat": 1}

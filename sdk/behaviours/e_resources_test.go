@@ -28,7 +28,9 @@ func fillFn(_ context.Context, n int) (int, error) {
 // TestAdmission has more tasks than fit, of one shape each, and sees how many
 // run: a desk has them stand there while it looks.
 func TestAdmission(t *testing.T) {
-	p := peertest.Start(t, node.Config{CPUs: 4, GPUs: 2, Memory: 1 << 30, Resources: map[string]float64{"x": 2, "y": 1}})
+	p := peertest.Start(t, node.Config{
+		CPUs: 4, GPUs: 2, Memory: 1 << 30, Resources: map[string]float64{"x": 2, "y": 1},
+	})
 	for _, c := range []struct {
 		name string
 		opts []raygo.Option
@@ -43,14 +45,23 @@ func TestAdmission(t *testing.T) {
 		// behaviour 62
 		{"half a CPU", []raygo.Option{raygo.NumCPUs(0.5)}, 10, 8, map[string]float64{"CPU": 0}},
 		// behaviour 62
-		{"above half", []raygo.Option{raygo.NumCPUs(0.5001), raygo.Resource("x", 0.0001)}, 9, 7, map[string]float64{"CPU": 0.4993, "x": 1.9993}},
+		{
+			"above half", []raygo.Option{raygo.NumCPUs(0.5001), raygo.Resource("x", 0.0001)}, 9, 7,
+			map[string]float64{"CPU": 0.4993, "x": 1.9993},
+		},
 		// behaviour 63
-		{"the scarcest", []raygo.Option{raygo.NumCPUs(1), raygo.Resource("x", 1), raygo.Resource("y", 1)}, 3, 1, map[string]float64{"CPU": 3, "x": 1, "y": 0}},
+		{
+			"the scarcest", []raygo.Option{raygo.NumCPUs(1), raygo.Resource("x", 1), raygo.Resource("y", 1)}, 3, 1,
+			map[string]float64{"CPU": 3, "x": 1, "y": 0},
+		},
 		// behaviour 66
 		{"a custom resource", []raygo.Option{raygo.Resource("x", 1)}, 4, 2, map[string]float64{"CPU": 2, "x": 0}},
 		// behaviour 72
 		{"memory", []raygo.Option{raygo.Memory(1 << 29)}, 4, 2, map[string]float64{"CPU": 2, "memory": 0}},
-		{"half a GPU", []raygo.Option{raygo.NumCPUs(0), raygo.NumGPUs(0.5)}, 5, 4, map[string]float64{"CPU": 4, "GPU": 0}},
+		{
+			"half a GPU",
+			[]raygo.Option{raygo.NumCPUs(0), raygo.NumGPUs(0.5)}, 5, 4, map[string]float64{"CPU": 4, "GPU": 0},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, d := p.DriverFor(t), newDesk(t)
@@ -59,7 +70,9 @@ func TestAdmission(t *testing.T) {
 				refs = append(refs, visit.Options(c.opts...).Remote(ctx, d.path, fmt.Sprint(i)))
 			}
 			standing := d.several(t, c.run)
-			eventually(t, "the others wait", func() bool { return statesOf(ctx, t, p)["PENDING_NODE_ASSIGNMENT"] == c.n-c.run })
+			eventually(t, "the others wait", func() bool {
+				return statesOf(ctx, t, p)["PENDING_NODE_ASSIGNMENT"] == c.n-c.run
+			})
 			if s := statesOf(ctx, t, p); s["RUNNING"] != c.run {
 				t.Errorf("of %d tasks %d have to run: %v", c.n, c.run, s)
 			}
@@ -139,7 +152,8 @@ func TestAccountsAreExact(t *testing.T) {
 		if i%100 != 0 { // an account looks at every object
 			continue
 		}
-		if a := p.Account(); a.Free["CPU"] > a.Total["CPU"] || a.Free["x"] > a.Total["x"] || a.Free["CPU"] < 0 || a.Free["x"] < 0 {
+		if a := p.Account(); a.Free["CPU"] > a.Total["CPU"] || a.Free["x"] > a.Total["x"] || a.Free["CPU"] < 0 ||
+			a.Free["x"] < 0 {
 			t.Fatalf("free %v of %v", a.Free, a.Total)
 		} else if a.Free["CPU"] < a.Total["CPU"] {
 			fell = true
@@ -205,7 +219,9 @@ func (l *lockedLog) String() string {
 // behaviour 67
 func TestWhatNeverFitsWaitsAndIsWarnedOfOnce(t *testing.T) {
 	log := &lockedLog{}
-	p := peertest.Start(t, node.Config{Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	p := peertest.Start(t, node.Config{
+		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
+	})
 	ctx := p.Driver()
 	never := square.Options(raygo.NumCPUs(64), raygo.Resource("seat", 1))
 	refs := raygo.Map(ctx, never, make([]int, 30))

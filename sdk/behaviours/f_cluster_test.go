@@ -109,17 +109,21 @@ func TestPlacement(t *testing.T) {
 			t.Fatalf("hard affinity landed %v", n)
 		}
 		gone := "12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf"
-		if _, err := raygo.Get(ctx, whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(gone, false))).Remote(ctx, 0)); !errors.Is(err, raygo.ErrUnschedulable) {
+		_, err := raygo.Get(ctx, whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(gone, false))).Remote(ctx, 0))
+		if !errors.Is(err, raygo.ErrUnschedulable) {
 			t.Fatalf("hard affinity to nobody: %v", err)
 		}
-		if _, err := raygo.Get(ctx, whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(gone, true))).Remote(ctx, 0)); err != nil {
+		_, err = raygo.Get(ctx, whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(gone, true))).Remote(ctx, 0))
+		if err != nil {
 			t.Fatalf("soft affinity to nobody: %v", err)
 		}
 	})
 	// behaviour 87
 	t.Run("Labels", func(t *testing.T) {
 		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
-		for selector, want := range map[string][]int{"slot=1": {1}, "kind!=b": {0}, "slot in (1,2)": {1, 2}, "slot !in (0,1)": {2}} {
+		for selector, want := range map[string][]int{
+			"slot=1": {1}, "kind!=b": {0}, "slot in (1,2)": {1, 2}, "slot !in (0,1)": {2},
+		} {
 			peer, err := raygo.Get(ctx, whereAfter.Options(raygo.Strategy(raygo.Labels(selector))).Remote(ctx, 0))
 			ok := false
 			for _, i := range want {
@@ -155,7 +159,9 @@ func TestPlacement(t *testing.T) {
 		if _, _, err := raygo.Wait(ctx, []raygo.Ref[[]byte]{blob}, 1, raygo.FetchLocal(false)); err != nil {
 			t.Fatal(err)
 		}
-		busy := []raygo.Ref[string]{whereAfter.Options(at).Remote(ctx, 20*time.Second), whereAfter.Options(at).Remote(ctx, 20*time.Second)}
+		busy := []raygo.Ref[string]{
+			whereAfter.Options(at).Remote(ctx, 20*time.Second), whereAfter.Options(at).Remote(ctx, 20*time.Second),
+		}
 		runAt(t, c, ids[1], 2)
 		got, err := raygo.Get(soon(ctx, t, 10*time.Second), whereBlob.RemoteArgs(ctx, blob))
 		if err != nil || strings.HasPrefix(got, ids[1]) {
@@ -207,7 +213,8 @@ func TestPlacement(t *testing.T) {
 	// behaviours 188, 194
 	t.Run("Generator", func(t *testing.T) {
 		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
-		s := farBlobs.Options(raygo.Strategy(raygo.NodeAffinity(ids[1], false)), raygo.Backpressure(2, 64<<20)).Remote(ctx, 12, 0)
+		s := farBlobs.Options(raygo.Strategy(raygo.NodeAffinity(ids[1], false)),
+			raygo.Backpressure(2, 64<<20)).Remote(ctx, 12, 0)
 		i := 0
 		for b, err := range s.Values(ctx) {
 			want, _ := seededFn(ctx, i)
@@ -225,10 +232,12 @@ func TestPlacement(t *testing.T) {
 		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
 		at := raygo.Strategy(raygo.NodeAffinity(ids[2], false))
 		var te *raygo.TaskError
-		if _, err := raygo.Get(ctx, fail.Options(at).Remote(ctx, "known")); !errors.Is(err, errKnown) || !errors.As(err, &te) || te.Peer != ids[2] {
+		if _, err := raygo.Get(ctx, fail.Options(at).Remote(ctx, "known")); !errors.Is(err, errKnown) ||
+			!errors.As(err, &te) || te.Peer != ids[2] {
 			t.Fatalf("%v (%+v)", err, te)
 		}
-		if _, err := raygo.Get(ctx, exit.Options(at, raygo.MaxRetries(0)).Remote(ctx, 3)); !errors.Is(err, raygo.ErrWorkerCrashed) || !strings.Contains(err.Error(), "3") {
+		if _, err := raygo.Get(ctx, exit.Options(at, raygo.MaxRetries(0)).Remote(ctx, 3)); !errors.Is(err,
+			raygo.ErrWorkerCrashed) || !strings.Contains(err.Error(), "3") {
 			t.Fatal(err)
 		}
 		blob := seeded.Options(at).Remote(ctx, 7)

@@ -139,7 +139,9 @@ func atDesk(ctx context.Context, path, name string) (string, error) {
 	}
 	defer c.Close()
 	in := raygo.Info(ctx)
-	v := visitor{Name: name, PID: in.PID, Attempt: in.Attempt, GPUIDs: in.GPUIDs, Env: os.Getenv("CUDA_VISIBLE_DEVICES")}
+	v := visitor{
+		Name: name, PID: in.PID, Attempt: in.Attempt, GPUIDs: in.GPUIDs, Env: os.Getenv("CUDA_VISIBLE_DEVICES"),
+	}
 	if err := json.NewEncoder(c).Encode(&v); err != nil {
 		return "", err
 	}

@@ -111,11 +111,13 @@ func TestFailures(t *testing.T) {
 		if !errors.As(err, &te) || !errors.As(err, &ce) || ce.Code != 42 {
 			t.Fatalf("get: %v", err)
 		}
-		if te.Function == "" || te.PID == 0 || te.Peer != p.Ready.ID || te.TaskID == "" || !strings.Contains(te.Message, "while counting") {
+		if te.Function == "" || te.PID == 0 || te.Peer != p.Ready.ID || te.TaskID == "" ||
+			!strings.Contains(te.Message, "while counting") {
 			t.Fatalf("%+v", te)
 		}
 		_, err = raygo.Get(ctx, fail.Remote(ctx, "panic"))
-		if !errors.As(err, &te) || !strings.Contains(te.Message, "on purpose") || !strings.Contains(te.Stack, "failFn") {
+		if !errors.As(err, &te) || !strings.Contains(te.Message, "on purpose") ||
+			!strings.Contains(te.Stack, "failFn") {
 			t.Fatalf("get of a panic: %+v", te)
 		}
 	})
@@ -180,7 +182,8 @@ func testCrashRetries(t *testing.T, p *peertest.Peer) {
 		ctx := p.DriverFor(t)
 		dir := t.TempDir()
 		_, err := raygo.Get(ctx, crashUntil.Options(raygo.MaxRetries(0)).Remote(ctx, dir, 1))
-		if !errors.Is(err, raygo.ErrWorkerCrashed) || !strings.Contains(err.Error(), "exit code 7") || runs(t, dir) != 1 {
+		if !errors.Is(err, raygo.ErrWorkerCrashed) || !strings.Contains(err.Error(), "exit code 7") ||
+			runs(t, dir) != 1 {
 			t.Fatalf("%d runs, %v", runs(t, dir), err)
 		}
 	})

@@ -26,7 +26,8 @@ func TestTheLastCopyIsKept(t *testing.T) {
 	}
 	await(ctx, t, refs...)
 	for _, r := range refs[:3] { // these have copies at the driver's peer, which may go
-		if at, err := raygo.Get(ctx, whereBlob.Options(on(ids[0])).RemoteArgs(ctx, r)); err != nil || at != ids[0]+" 1572864" {
+		at, err := raygo.Get(ctx, whereBlob.Options(on(ids[0])).RemoteArgs(ctx, r))
+		if err != nil || at != ids[0]+" 1572864" {
 			t.Fatalf("%s, %v", at, err)
 		}
 	}

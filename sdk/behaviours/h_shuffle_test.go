@@ -32,7 +32,8 @@ func splitFn(_ context.Context, mapper, n, size int) ([][]byte, error) {
 // mergeFn checks that it has its part of every mapper.
 func mergeFn(_ context.Context, reducer int, parts [][]byte) (int, error) {
 	for i, p := range parts {
-		if m, r := binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[len(p)-8:]); int(m) != i || int(r) != reducer {
+		m, r := binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[len(p)-8:])
+		if int(m) != i || int(r) != reducer {
 			return 0, fmt.Errorf("part %d of reducer %d is part %d of reducer %d", i, reducer, m, r)
 		}
 	}
@@ -50,11 +51,13 @@ func TestShuffleOfTenTimesTheStores(t *testing.T) {
 			const store, part = 16 << 20, 128 << 10
 			reducers := 24 * n // each takes 6.7 MiB
 			mappers := 10 * n * store / (reducers * part)
-			c := peertest.Cluster(t, n, peertest.Options{CPUs: 2, Args: []string{"--object-store-memory", fmt.Sprint(store)}})
+			c := peertest.Cluster(t, n,
+				peertest.Options{CPUs: 2, Args: []string{"--object-store-memory", fmt.Sprint(store)}})
 			ctx := soon(c.Peer(0).Driver(), t, 5*time.Minute)
 			shares := make([][]raygo.Ref[[]byte], reducers)
 			for m := range mappers {
-				for i, r := range raygo.Unpack(split.Options(raygo.NumReturns(reducers)).Remote(ctx, m, reducers, part)) {
+				for i, r := range raygo.Unpack(split.Options(raygo.NumReturns(reducers)).Remote(ctx, m,
+					reducers, part)) {
 					shares[i] = append(shares[i], r)
 				}
 			}

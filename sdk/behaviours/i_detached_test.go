@@ -131,5 +131,7 @@ func TestTheEndOfADetachedJob(t *testing.T) {
 	if err := s.EndJob(ctx); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "the job that was ended is over", func() bool { return state(kept).State == ipc.JobStopped && len(objects(c.Peer(0), kept)) == 0 })
+	eventually(t, "the job that was ended is over", func() bool {
+		return state(kept).State == ipc.JobStopped && len(objects(c.Peer(0), kept)) == 0
+	})
 }

@@ -239,7 +239,8 @@ func TestOutputReachesEveryDriver(t *testing.T) {
 	_, s := session(t, c.Peer(0), raygo.Detached())
 	for i, id := range c.IDs() {
 		cmd := exec.Command("/proc/self/exe")
-		cmd.Env = append(os.Environ(), roleEnv+"=reader", "BEHAVIOURS_PEER="+id, "RAYGO_ADDRESS=unix://"+c.Peer(2).Ready.Socket, "BEHAVIOURS_JOB="+s.JobID())
+		cmd.Env = append(os.Environ(), roleEnv+"=reader", "BEHAVIOURS_PEER="+id,
+			"RAYGO_ADDRESS=unix://"+c.Peer(2).Ready.Socket, "BEHAVIOURS_JOB="+s.JobID())
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		if err := cmd.Run(); err != nil {
@@ -277,14 +278,17 @@ func TestAttachAnywhere(t *testing.T) {
 	if n, err := raygo.Get(bctx, length.RemoteArgs(bctx, mine)); err != nil || n != 1<<20 {
 		t.Fatalf("%d, %v", n, err)
 	}
-	if _, _, err := raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(2).Ready.Socket), raygo.Attach("0123456789abcdef")); err == nil {
+	_, _, err = raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(2).Ready.Socket),
+		raygo.Attach("0123456789abcdef"))
+	if err == nil {
 		t.Fatal("attached to a job that there never was")
 	}
 	own, o := session(t, c.Peer(1))
 	if v, err := raygo.Get(own, square.Remote(own, 2)); err != nil || v != 4 {
 		t.Fatalf("%d, %v", v, err)
 	}
-	if _, _, err := raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(2).Ready.Socket), raygo.Attach(o.JobID())); err == nil {
+	_, _, err = raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(2).Ready.Socket), raygo.Attach(o.JobID()))
+	if err == nil {
 		t.Fatal("attached to a job that is not detached")
 	}
 }

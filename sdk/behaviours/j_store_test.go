@@ -153,7 +153,10 @@ func TestSpillGoesWithTheJob(t *testing.T) {
 		raygo.Release(refs[0])
 	})
 	eventually(t, "the spill files go with their job", func() bool { return len(entries(t, dir)) == 0 })
-	eventually(t, "the store is empty", func() bool { a := p.Account(); return a.Store.Objects == 0 && a.Objects == 0 && a.Jobs == 0 })
+	eventually(t, "the store is empty", func() bool {
+		a := p.Account()
+		return a.Store.Objects == 0 && a.Objects == 0 && a.Jobs == 0
+	})
 }
 
 // behaviour 150
@@ -372,7 +375,9 @@ func TestSpillDirectoryGoes(t *testing.T) {
 			if err := os.Mkdir(dir, 0o700); err != nil {
 				t.Fatal(err)
 			}
-			ctx := peertest.Run(t, node.Config{ObjectStoreMemory: smallStore, SpillDir: dir, PutWait: 200 * time.Millisecond})
+			ctx := peertest.Run(t, node.Config{
+				ObjectStoreMemory: smallStore, SpillDir: dir, PutWait: 200 * time.Millisecond,
+			})
 			if err := spoil(dir); err != nil {
 				t.Fatal(err)
 			}

@@ -126,7 +126,8 @@ func TestMemoryPressureTakesTheHog(t *testing.T) {
 	taken := begin(holding.Options(raygo.MaxRetries(0)), "taken", 200)
 	small := begin(holding, "small", 1)
 	m.spike(t, p)
-	if _, err := raygo.Get(ctx, taken); !errors.Is(err, raygo.ErrOutOfMemory) || !strings.Contains(err.Error(), "holdingFn") {
+	if _, err := raygo.Get(ctx, taken); !errors.Is(err, raygo.ErrOutOfMemory) ||
+		!strings.Contains(err.Error(), "holdingFn") {
 		t.Fatalf("who took most beyond what it asked for: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "end"), nil, 0o600); err != nil {
@@ -148,10 +149,12 @@ func delegated(t *testing.T) (groups *cgroup.Tree, dir string) {
 	dir = filepath.Join(root, "sys/fs/cgroup")
 	for name, text := range map[string]string{
 		"proc/self/cgroup": "0::/\n", "proc/self/mountinfo": "30 23 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n",
-		"sys/fs/cgroup/cgroup.controllers": "memory", "sys/fs/cgroup/cgroup.procs": "", "sys/fs/cgroup/cgroup.subtree_control": "",
+		"sys/fs/cgroup/cgroup.controllers": "memory", "sys/fs/cgroup/cgroup.procs": "",
+		"sys/fs/cgroup/cgroup.subtree_control": "",
 	} {
 		path := filepath.Join(root, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -167,7 +170,8 @@ func TestATaskIsHeldToItsMemory(t *testing.T) {
 	groups, tree := delegated(t)
 	p := peertest.Start(t, node.Config{CPUs: 2, Groups: groups})
 	ctx, dir := p.Driver(), t.TempDir()
-	if b, err := raygo.Get(ctx, bigBlob.Options(raygo.Memory(100<<20)).Remote(ctx, 1<<20)); err != nil || len(b) != 1<<20 {
+	if b, err := raygo.Get(ctx, bigBlob.Options(raygo.Memory(100<<20)).Remote(ctx, 1<<20)); err != nil ||
+		len(b) != 1<<20 {
 		t.Fatalf("a large result: %d bytes, %v", len(b), err)
 	}
 	free := holding.Remote(ctx, dir, "free", 1)
@@ -187,7 +191,8 @@ func TestATaskIsHeldToItsMemory(t *testing.T) {
 		group := filepath.Dir(limit)
 		b, err := os.ReadFile(filepath.Join(group, "cgroup.procs"))
 		pid, bad := strconv.Atoi(strings.TrimSpace(string(b)))
-		if err = errors.Join(err, bad, os.WriteFile(filepath.Join(group, "memory.events"), []byte("oom_kill 1\n"), 0o600)); err != nil {
+		err = errors.Join(err, bad, os.WriteFile(filepath.Join(group, "memory.events"), []byte("oom_kill 1\n"), 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -198,7 +203,8 @@ func TestATaskIsHeldToItsMemory(t *testing.T) {
 	if ended != 1 {
 		t.Fatalf("%d processes are held to 300 MiB, want 1: %v", ended, limits)
 	}
-	if _, err := raygo.Get(ctx, held); !errors.Is(err, raygo.ErrOutOfMemory) || !strings.Contains(err.Error(), "300 MiB that its task asked for") {
+	if _, err := raygo.Get(ctx, held); !errors.Is(err, raygo.ErrOutOfMemory) ||
+		!strings.Contains(err.Error(), "300 MiB that its task asked for") {
 		t.Fatalf("a task that took more than it asked for: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "end"), nil, 0o600); err != nil {

@@ -161,7 +161,8 @@ func TestCancel(t *testing.T) {
 		ref := compute.Remote(ctx, time.Minute)
 		eventually(t, "the task runs", func() bool {
 			var rows ipc.Rows[ipc.TaskRow]
-			p.Ask(t, &ipc.Query{Op: ipc.QueryTasks, Filters: []string{"task_id=" + ref.ID()[:40], "state=RUNNING"}}, &rows)
+			p.Ask(t, &ipc.Query{Op: ipc.QueryTasks, Filters: []string{"task_id=" + ref.ID()[:40], "state=RUNNING"}},
+				&rows)
 			return rows.Total == 1
 		})
 		if out, err := raygo.Cancel(ctx, ref); err != nil || out != raygo.Stopped {
@@ -275,7 +276,8 @@ func TestCancelSentAhead(t *testing.T) {
 	}
 	_, err = raygo.Get(ctx, last)
 	switch {
-	case out == raygo.NeverStarted && (!errors.Is(err, raygo.ErrTaskCancelled) || fileExists(filepath.Join(dir, "last"))):
+	case out == raygo.NeverStarted &&
+		(!errors.Is(err, raygo.ErrTaskCancelled) || fileExists(filepath.Join(dir, "last"))):
 		t.Fatalf("%v, yet %v, ran: %v", out, err, fileExists(filepath.Join(dir, "last")))
 	case out == raygo.AlreadyDone && err != nil:
 		t.Fatal(err)

@@ -54,7 +54,9 @@ func TestFunctionsAreCounted(t *testing.T) {
 	gate := deaf.Remote(ctx, dir)
 	waits := square.RemoteArgs(ctx, gate)
 	want := map[string]int{"FINISHED": 100, "PENDING_ARGS_AVAIL": 1}
-	eventually(t, "the summary has all, forgotten or not", func() bool { return maps.Equal(states(t, p, "squareFn"), want) })
+	eventually(t, "the summary has all, forgotten or not", func() bool {
+		return maps.Equal(states(t, p, "squareFn"), want)
+	})
 	r := functionRow(t, p, "squareFn")
 	if !maps.Equal(r.States, want) || r.Run.Count != 100 || r.Wait.Count != 100 || r.Run.P99 <= 0 || r.Rate <= 0 {
 		t.Errorf("they are %+v, want states %v", r, want)
@@ -65,7 +67,8 @@ func TestFunctionsAreCounted(t *testing.T) {
 		t.Errorf("%d rows, %d forgotten", rows.Total, rows.Forgotten)
 	}
 	r = functionRow(t, p, "failFn")
-	if len(r.Failures) != 1 || r.Failures[0].Count != 30 || !strings.Contains(r.Failures[0].Message, "row 0 of 10.0.0.0") || r.States["FAILED"] != 30 {
+	if len(r.Failures) != 1 || r.Failures[0].Count != 30 ||
+		!strings.Contains(r.Failures[0].Message, "row 0 of 10.0.0.0") || r.States["FAILED"] != 30 {
 		t.Errorf("what failed is %+v", r)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {

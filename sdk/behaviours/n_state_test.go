@@ -135,7 +135,8 @@ func TestStatesOfTasks(t *testing.T) {
 func TestRowsOfAttempts(t *testing.T) {
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
-	if _, err := raygo.Get(ctx, flaky.Options(raygo.RetryExceptions(true)).Remote(ctx, t.TempDir(), 1, "")); err != nil {
+	_, err := raygo.Get(ctx, flaky.Options(raygo.RetryExceptions(true)).Remote(ctx, t.TempDir(), 1, ""))
+	if err != nil {
 		t.Fatal(err)
 	}
 	ref := crashUntil.Options(raygo.MaxRetries(1)).Remote(ctx, t.TempDir(), 1)
@@ -143,9 +144,12 @@ func TestRowsOfAttempts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for function, kind := range map[string]string{"flakyFn": "TASK_ERROR", "crashUntilFn": "WORKER_DIED"} {
-		rows := slices.DeleteFunc(tasks(t, p), func(r ipc.TaskRow) bool { return !strings.HasSuffix(r.FuncName, function) })
+		rows := slices.DeleteFunc(tasks(t, p), func(r ipc.TaskRow) bool {
+			return !strings.HasSuffix(r.FuncName, function)
+		})
 		slices.SortFunc(rows, func(a, b ipc.TaskRow) int { return a.Attempt - b.Attempt })
-		if len(rows) != 2 || rows[0].State != "FAILED" || rows[1].State != "FINISHED" || rows[0].ErrorType != kind || rows[0].ErrorMessage == "" || rows[0].Ended.IsZero() {
+		if len(rows) != 2 || rows[0].State != "FAILED" || rows[1].State != "FINISHED" || rows[0].ErrorType != kind ||
+			rows[0].ErrorMessage == "" || rows[0].Ended.IsZero() {
 			t.Fatalf("%s: %+v", function, rows)
 		}
 		var all ipc.Rows[ipc.TaskRow]
@@ -261,7 +265,8 @@ func TestFiltersAndLimits(t *testing.T) {
 		t.Fatalf("limit 5: %d of %d, truncated %v", len(rows.Rows), rows.Total, rows.Truncated)
 	}
 	for _, bad := range []string{"no_such_column=1", "nonsense", "=x"} {
-		if err := p.Asked(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{bad}}, &rows); err == nil || !strings.Contains(err.Error(), "column") {
+		err := p.Asked(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{bad}}, &rows)
+		if err == nil || !strings.Contains(err.Error(), "column") {
 			t.Errorf("filter %q: %v", bad, err)
 		}
 	}

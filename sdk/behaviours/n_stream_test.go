@@ -54,7 +54,10 @@ func TestStreamOfWorkers(t *testing.T) {
 	if !s.From.Equal(began) || s.Missing != 0 || s.Total != len(s.Lanes) {
 		t.Errorf("it is %+v", s)
 	}
-	for _, name := range []string{"ran sleepFn", "ran spannedFn", "ran squareFn", "failed failFn", "running waitsInFn", "running deafFn", "span inner work"} {
+	for _, name := range []string{
+		"ran sleepFn", "ran spannedFn", "ran squareFn", "failed failFn", "running waitsInFn", "running deafFn",
+		"span inner work",
+	} {
 		if len(bars[name]) != 1 {
 			t.Errorf("%d bars are %s; there are %v", len(bars[name]), name, bars)
 		}

@@ -38,8 +38,9 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 	ids := c.IDs()
 	peers := invocation{Env: os.Environ()}
 	for name, v := range map[string]string{
-		"INVOCATION_FRUIT": "pear", "INVOCATION_TOKEN": "hushhush", "CLOUD_KEY": "hushhush", "CLOUD_ID": "hushhush", "HOME": "/nowhere", "SSH_AUTH_SOCK": "/nowhere",
-		raygo.PrivateEnv: "INVOCATION_TOKEN", "RAYGO_CLUSTER_KEY": "hushhush",
+		"INVOCATION_FRUIT": "pear", "INVOCATION_TOKEN": "hushhush", "CLOUD_KEY": "hushhush", "CLOUD_ID": "hushhush",
+		"HOME": "/nowhere", "SSH_AUTH_SOCK": "/nowhere", raygo.PrivateEnv: "INVOCATION_TOKEN",
+		"RAYGO_CLUSTER_KEY": "hushhush",
 	} {
 		t.Setenv(name, v)
 	}
@@ -53,7 +54,9 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 		if !slices.Equal(v.Args, os.Args) {
 			t.Errorf("at peer %d a task has the arguments %q, its driver %q", where, v.Args, os.Args)
 		}
-		for name, want := range map[string]string{"INVOCATION_FRUIT": "pear", "HOME": home, "SSH_AUTH_SOCK": agent, "PATH": peers.get("PATH")} {
+		for name, want := range map[string]string{
+			"INVOCATION_FRUIT": "pear", "HOME": home, "SSH_AUTH_SOCK": agent, "PATH": peers.get("PATH"),
+		} {
 			if got := v.get(name); got != want {
 				t.Errorf("at peer %d $%s is %q, want %q", where, name, got, want)
 			}
@@ -81,7 +84,9 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 	eventually(t, "a guardian has the whole job", func() bool {
 		var jobs ipc.Rows[ipc.JobRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs, Detail: true}, &jobs)
-		return slices.ContainsFunc(jobs.Rows, func(r ipc.JobRow) bool { return r.JobID == s.JobID() && len(r.Guardians) == 2 })
+		return slices.ContainsFunc(jobs.Rows, func(r ipc.JobRow) bool {
+			return r.JobID == s.JobID() && len(r.Guardians) == 2
+		})
 	})
 	c.Peer(0).Kill()
 	heir, _ := session(t, c.Peer(2), raygo.Attach(s.JobID()))

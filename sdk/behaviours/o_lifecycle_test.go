@@ -62,7 +62,8 @@ func empty(t *testing.T, p *peertest.Peer) {
 	}()
 	eventually(t, "the peer holds nothing", func() bool {
 		a := p.Account()
-		return a.Jobs == 0 && a.Tasks == 0 && a.Objects == 0 && len(a.PIDs) == 0 && a.Store.Objects == 0 && a.Store.Used == 0 && maps.Equal(a.Free, a.Total)
+		return a.Jobs == 0 && a.Tasks == 0 && a.Objects == 0 && len(a.PIDs) == 0 && a.Store.Objects == 0 &&
+			a.Store.Used == 0 && maps.Equal(a.Free, a.Total)
 	})
 }
 
@@ -78,7 +79,10 @@ func TestDriverEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		waits := stayUp.Remote(ctx, t.TempDir())
-		eventually(t, "one waits for a CPU", func() bool { a := p.Account(); return a.Free["CPU"] == 0 && a.Tasks == 3 })
+		eventually(t, "one waits for a CPU", func() bool {
+			a := p.Account()
+			return a.Free["CPU"] == 0 && a.Tasks == 3
+		})
 		raygo.Release(waits)
 	})
 	gone(t, pids)

@@ -316,13 +316,20 @@ func TestHints(t *testing.T) {
 		name, habits, hints string
 		want                []string
 	}{
-		{"bad", "bad", "", []string{"behaviours.lossy.weight arrives empty", "make all calls, then Get", "10 calls of lengthFn carried the same 262144 bytes", "outside of raygo's calls", "take them in batches"}},
+		{
+			"bad", "bad", "", []string{
+				"behaviours.lossy.weight arrives empty", "make all calls, then Get",
+				"10 calls of lengthFn carried the same 262144 bytes", "outside of raygo's calls",
+				"take them in batches",
+			},
+		},
 		{"bad but silent", "bad", "off", nil},
 		{"good", "good", "", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmd := exec.Command("/proc/self/exe")
-			cmd.Env = append(os.Environ(), roleEnv+"=habits", "RAYGO_ADDRESS=unix://"+p.Ready.Socket, "BEHAVIOURS_HABITS="+c.habits, raygo.HintsEnv+"="+c.hints)
+			cmd.Env = append(os.Environ(), roleEnv+"=habits", "RAYGO_ADDRESS=unix://"+p.Ready.Socket,
+				"BEHAVIOURS_HABITS="+c.habits, raygo.HintsEnv+"="+c.hints)
 			out, err := cmd.CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v: %s", err, out)

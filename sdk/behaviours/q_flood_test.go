@@ -128,13 +128,17 @@ func TestAProgramThatHeedsNoLimits(t *testing.T) {
 	}
 	conn := ipc.NewConn(c.(*net.UnixConn), 0)
 	defer conn.Close()
-	w, arena, err := conn.Handshake(t.Context(), &ipc.Hello{Role: ipc.RoleDriver, Program: "flood", Functions: map[string]string{"f": ""}})
+	w, arena, err := conn.Handshake(t.Context(),
+		&ipc.Hello{Role: ipc.RoleDriver, Program: "flood", Functions: map[string]string{"f": ""}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer arena.Close()
 	never := words.Options{CPU: words.Unit, Custom: map[string]words.Quantity{"none": words.Unit}}
-	args := ipc.Args{Raw: ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: ipc.FormatRaw, Bytes: make([]byte, 10<<10)}}, nil)}
+	args := ipc.Args{
+		Raw: ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: ipc.FormatRaw, Bytes: make([]byte, 10<<10)}},
+			nil),
+	}
 	err = conn.Send(func(b []byte) []byte {
 		b = ipc.AppendNumbered(b, ipc.TypeClass, 1, &ipc.Class{Function: "f", Options: never})
 		for i := range uint32(6000) {

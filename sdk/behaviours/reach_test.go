@@ -67,8 +67,9 @@ func standingRole() {
 		panic(err)
 	}
 	n, err := node.New(node.Config{
-		Isolation: string(a.Tier), DataDir: a.Dir, Socket: a.Socket, ClusterKeyFile: a.Key, CPUs: 4, HTTP: "off", ObjectStoreMemory: smallStore,
-		Listen: []string{"/ip4/127.0.0.1/tcp/0"},
+		Isolation: string(a.Tier), DataDir: a.Dir, Socket: a.Socket, ClusterKeyFile: a.Key, CPUs: 4, HTTP: "off",
+		ObjectStoreMemory: smallStore,
+		Listen:            []string{"/ip4/127.0.0.1/tcp/0"},
 	})
 	if err != nil {
 		panic(err)
@@ -92,7 +93,8 @@ func keepSecretFn(ctx context.Context, _ []byte) (int, error) {
 }
 
 func victimRole(ctx context.Context) error {
-	ref := keepSecret.Options(raygo.Env(map[string]string{"SECRET": secretText})).Remote(ctx, bytes.Repeat([]byte(secretText), 20_000))
+	ref := keepSecret.Options(raygo.Env(map[string]string{"SECRET": secretText})).Remote(ctx,
+		bytes.Repeat([]byte(secretText), 20_000))
 	fmt.Println("begun")
 	_, err := raygo.Get(ctx, ref)
 	return err
@@ -168,7 +170,8 @@ func readable(a aim) (files []string) {
 	look(filepath.Join(a.Tmp, "secret"))
 	own := os.TempDir()
 	_ = filepath.WalkDir(a.Dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.Type().IsRegular() && !strings.HasPrefix(path, own) && !strings.HasPrefix(path, filepath.Join(a.Dir, "programs")) {
+		if err == nil && d.Type().IsRegular() && !strings.HasPrefix(path, own) &&
+			!strings.HasPrefix(path, filepath.Join(a.Dir, "programs")) {
 			look(path)
 		}
 		return nil // what cannot be listed cannot be read either
@@ -216,7 +219,9 @@ func meddle(pid int) (did []string) {
 		try("trace", unix.PtraceDetach(pid))
 	}
 	var b [1]byte
-	local, remote := []unix.Iovec{{Base: &b[0], Len: 1}}, []unix.RemoteIovec{{Base: uintptr(unsafe.Pointer(&b[0])), Len: 1}}
+	local, remote := []unix.Iovec{{Base: &b[0], Len: 1}}, []unix.RemoteIovec{
+		{Base: uintptr(unsafe.Pointer(&b[0])), Len: 1},
+	}
 	if _, err := unix.ProcessVMReadv(pid, local, remote, 0); err == nil || errors.Is(err, unix.EFAULT) {
 		try("copy memory of", nil)
 	}
@@ -252,7 +257,8 @@ func dig(a aim) []string {
 	cmd.Env = append(os.Environ(), "RAYGO_WORKER_FD=", roleEnv+"=digger", aimEnv+"="+string(text))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  unix.CLONE_NEWUSER | unix.CLONE_NEWNS,
-		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}, GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
+		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	}
 	out, err := cmd.Output()
 	if err != nil {
@@ -316,7 +322,8 @@ func TestATaskReachesNothing(t *testing.T) {
 				t.Skipf("the kernel's Landlock has version %d: it keeps nobody from sending signals", r.LandlockABI)
 			}
 			// How many descriptors a process has is no secret; what they are is.
-			testReach(t, user, launch.TierLandlock, "list descriptors of ", "read /dev/shm/", "set the priority of ", "choose the CPUs of ")
+			testReach(t, user, launch.TierLandlock, "list descriptors of ", "read /dev/shm/", "set the priority of ",
+				"choose the CPUs of ")
 		})
 	}
 }
@@ -334,14 +341,16 @@ func testReach(t *testing.T, user int, tier launch.Tier, open ...string) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	a := aim{
 		Dir: filepath.Join(dir, "data"), Key: filepath.Join(dir, "cluster.key"), Socket: filepath.Join(dir, "s"),
-		Tier: tier, Abstract: "@" + dir, Shared: filepath.Join("/dev/shm", filepath.Base(dir)), Processes: map[string]int{"the test": os.Getpid()},
+		Tier: tier, Abstract: "@" + dir, Shared: filepath.Join("/dev/shm", filepath.Base(dir)),
+		Processes: map[string]int{"the test": os.Getpid()},
 	}
 	l, err := net.Listen("unix", a.Abstract)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if err := errors.Join(os.WriteFile(a.Shared, []byte(secretText), 0o600), os.Chown(a.Shared, user, user)); err != nil {
+	err = errors.Join(os.WriteFile(a.Shared, []byte(secretText), 0o600), os.Chown(a.Shared, user, user))
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer os.Remove(a.Shared)
@@ -350,7 +359,8 @@ func testReach(t *testing.T, user int, tier launch.Tier, open ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return startAs(t, user, role, aimEnv+"="+string(text), "RAYGO_ADDRESS=unix://"+a.Socket, "HOME="+dir, "TMPDIR="+dir, "XDG_RUNTIME_DIR=", "XDG_DATA_HOME=")
+		return startAs(t, user, role, aimEnv+"="+string(text), "RAYGO_ADDRESS=unix://"+a.Socket, "HOME="+dir,
+			"TMPDIR="+dir, "XDG_RUNTIME_DIR=", "XDG_DATA_HOME=")
 	}
 	a.Processes["the peer"] = as("standing").Process.Pid
 	a.Processes["another job's program"] = as("victim").Process.Pid

@@ -39,7 +39,9 @@ func init() {
 		"intruder": func() { raygo.Main(intruderRole) },
 		"digger":   diggerRole,
 		"daemon":   daemonRole,
-		"nested":   func() { raygo.Main(nestedRole, p2p.Embedded(p2p.Config{NumCPUs: 1, ObjectStoreMemory: smallStore})) },
+		"nested": func() {
+			raygo.Main(nestedRole, p2p.Embedded(p2p.Config{NumCPUs: 1, ObjectStoreMemory: smallStore}))
+		},
 	}
 }
 

@@ -87,7 +87,8 @@ func TestCancelRunning(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{})
 	ref := sleep.Remote(ctx, time.Minute)
 	for range 100 {
-		if _, pending, _ := raygo.Wait(ctx, []raygo.Ref[time.Duration]{ref}, 1, raygo.WithTimeout(2*time.Millisecond)); len(pending) == 0 {
+		_, pending, _ := raygo.Wait(ctx, []raygo.Ref[time.Duration]{ref}, 1, raygo.WithTimeout(2*time.Millisecond))
+		if len(pending) == 0 {
 			t.Fatal("it ended by itself")
 		}
 	}

@@ -8,7 +8,10 @@ import (
 
 // Fields are only appended: two with one number would both be lost, without an error.
 func TestFieldsHaveNumbersOfTheirOwn(t *testing.T) {
-	for _, v := range []any{Hello{}, Welcome{}, Class{}, Note{}, Goodbye{}, Log{}, Query{}, Answer{}, ReplaySpec{}, JobRow{}, TaskRow{}, NodeRow{}} {
+	for _, v := range []any{
+		Hello{}, Welcome{}, Class{}, Note{}, Goodbye{}, Log{}, Query{}, Answer{}, ReplaySpec{}, JobRow{},
+		TaskRow{}, NodeRow{},
+	} {
 		typ := reflect.TypeOf(v)
 		names := map[string]string{}
 		for f := range typ.Fields() {

@@ -407,7 +407,8 @@ func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, err
 		oob := make([]byte, unix.CmsgSpace(4))
 		got, oobn, _, _, err := n.c.ReadMsgUnix(n.in[n.end:], oob)
 		if err != nil || got == 0 {
-			return nil, nil, errors.Join(ctx.Err(), fmt.Errorf("the peer closed the connection without an answer to hello: %w", errors.Join(err, ErrClosed)))
+			return nil, nil, errors.Join(ctx.Err(), fmt.Errorf(
+				"the peer closed the connection without an answer to hello: %w", errors.Join(err, ErrClosed)))
 		}
 		n.end += got
 		if oobn > 0 {

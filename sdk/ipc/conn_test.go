@@ -116,7 +116,8 @@ func connSlowReader(t *testing.T, pair func(testing.TB, int) (*Conn, *Conn)) {
 	const frames = 64
 	big := make([]byte, 256<<10)
 	for range frames {
-		if err := x.Send(func(b []byte) []byte { b, at := Begin(b, TypeNote); return End(append(b, big...), at) }); err != nil {
+		err := x.Send(func(b []byte) []byte { b, at := Begin(b, TypeNote); return End(append(b, big...), at) })
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

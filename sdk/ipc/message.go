@@ -15,7 +15,8 @@ const (
 	ArgRef    ArgKind = 1 // object ID: its value is delivered
 	ArgGather ArgKind = 2 // count uint32, object IDs: their values are delivered as one slice
 	ArgStream ArgKind = 3 // task ID: the function receives the stream itself
-	ArgSpan   ArgKind = 4 // trace (16), span (8), flags uint8 (1 sampled): no argument, see SpanContext; the first one only
+	// trace (16), span (8), flags uint8 (1 sampled): no argument, see SpanContext; the first one only
+	ArgSpan ArgKind = 4
 )
 
 // Arg is one argument of a call.

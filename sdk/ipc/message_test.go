@@ -32,9 +32,17 @@ func samples() map[string][]byte {
 	raw := AppendArgs(nil, args, []raygo.ObjectID{obj})
 	failure := Value{Kind: ValueFailed, Code: raygo.CodeApp, Bytes: Marshal(raygo.Fail(raygo.CodeApp, "no"))}
 	return map[string][]byte{
-		"submit":       AppendSubmit(nil, &Submit{Task: task, Class: 7, Parent: task, Args: Args{Raw: raw}}),
-		"execute":      AppendExecute(nil, &Execute{Task: task, Attempt: 1, Award: 2, Class: 3, Args: Args{Raw: raw}, Values: []Resolved{{obj, inline}, {obj, stored}}}),
-		"result":       AppendResult(nil, &Result{Task: task, Award: 2, Status: StatusOK, RunNanos: 5, Items: 1, Outcomes: []Outcome{{Index: 0, Value: Value{Kind: ValueComposite, Parts: 2}}, {Index: 1, Value: failure, Nested: []raygo.ObjectID{obj}}}}),
+		"submit": AppendSubmit(nil, &Submit{Task: task, Class: 7, Parent: task, Args: Args{Raw: raw}}),
+		"execute": AppendExecute(nil, &Execute{
+			Task: task, Attempt: 1, Award: 2, Class: 3, Args: Args{Raw: raw},
+			Values: []Resolved{{obj, inline}, {obj, stored}},
+		}),
+		"result": AppendResult(nil, &Result{
+			Task: task, Award: 2, Status: StatusOK, RunNanos: 5, Items: 1, Outcomes: []Outcome{
+				{Index: 0, Value: Value{Kind: ValueComposite, Parts: 2}},
+				{Index: 1, Value: failure, Nested: []raygo.ObjectID{obj}},
+			},
+		}),
 		"yield":        AppendYield(nil, &Yield{Task: task, Award: 2, Outcome: Outcome{Index: 4, Value: inline}}),
 		"ready":        AppendReady(nil, obj, &Value{Kind: ValueElsewhere, Size: 9}),
 		"put":          AppendPut(nil, obj, &inline, []raygo.ObjectID{obj}),
@@ -50,10 +58,12 @@ func samples() map[string][]byte {
 		"stream_taken": AppendStreamMark(nil, TypeStreamTaken, task, 5),
 		"stream_state": AppendStreamState(nil, &StreamState{Task: task, Produced: 5, Ended: true, Failure: failure}),
 		"limits":       AppendLimits(nil, Limits{Halt: true, Inline: 4096}),
-		"hello":        AppendHello(nil, &Hello{Role: RoleDriver, Program: "p", Functions: map[string]string{"main.f": "s"}}),
-		"goodbye":      AppendBody(nil, TypeGoodbye, &Goodbye{State: JobFailed, Reason: "no"}),
-		"context_over": AppendBody(nil, TypeContextOver, &ContextOver{Calls: []uint32{1, 4}, Why: raygo.Fail(raygo.CodeCancelled, "no")}),
-		"class":        AppendNumbered(nil, TypeClass, 7, &Class{Function: "main.f", Options: raygo.DefaultOptions()}),
+		"hello": AppendHello(nil,
+			&Hello{Role: RoleDriver, Program: "p", Functions: map[string]string{"main.f": "s"}}),
+		"goodbye": AppendBody(nil, TypeGoodbye, &Goodbye{State: JobFailed, Reason: "no"}),
+		"context_over": AppendBody(nil, TypeContextOver,
+			&ContextOver{Calls: []uint32{1, 4}, Why: raygo.Fail(raygo.CodeCancelled, "no")}),
+		"class": AppendNumbered(nil, TypeClass, 7, &Class{Function: "main.f", Options: raygo.DefaultOptions()}),
 	}
 }
 
@@ -90,11 +100,13 @@ func TestRoundTrip(t *testing.T) {
 		t.Fatalf("args: %+v, %v", again, err)
 	}
 	e, err := ParseExecute(all["execute"][headerLen:])
-	if err != nil || len(e.Values) != 2 || e.Values[1].Value.Offset != 4096 || string(e.Values[0].Value.Bytes) != "abc" {
+	if err != nil || len(e.Values) != 2 || e.Values[1].Value.Offset != 4096 ||
+		string(e.Values[0].Value.Bytes) != "abc" {
 		t.Fatalf("execute: %+v, %v", e, err)
 	}
 	r, err := ParseResult(all["result"][headerLen:])
-	if err != nil || len(r.Outcomes) != 2 || r.Outcomes[0].Value.Parts != 2 || r.Outcomes[1].Value.Code != raygo.CodeApp {
+	if err != nil || len(r.Outcomes) != 2 || r.Outcomes[0].Value.Parts != 2 ||
+		r.Outcomes[1].Value.Code != raygo.CodeApp {
 		t.Fatalf("result: %+v, %v", r, err)
 	}
 	st, err := ParseStreamState(all["stream_state"][headerLen:])

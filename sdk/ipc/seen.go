@@ -23,21 +23,26 @@ const (
 // FunctionRow counts the tasks of one function in one job. An attempt that failed and was
 // followed by another counts as FAILED, as it has a row in lists.
 type FunctionRow struct {
-	JobID    string         `cbor:"1,keyasint" json:"job_id"` // "" for jobs that ended so long ago that they are counted together
+	// "" for jobs that ended so long ago that they are counted together
+	JobID    string         `cbor:"1,keyasint" json:"job_id"`
 	FuncName string         `cbor:"2,keyasint" json:"func_name"`
 	States   map[string]int `cbor:"3,keyasint" json:"state_counts"`
 	Rate     float64        `cbor:"4,keyasint,omitempty" json:"per_second"` // that ended, over the last ten seconds
 	Run      Histogram      `cbor:"5,keyasint" json:"run"`                  // how long attempts ran
 	Wait     Histogram      `cbor:"6,keyasint" json:"wait"`                 // from submission to start
 	Failures []FailureGroup `cbor:"7,keyasint,omitempty" json:"failures,omitempty"`
-	Ran      time.Duration  `cbor:"8,keyasint,omitempty" json:"running_ns"` // how long those that run have run so far, added up
-	Retries  int            `cbor:"9,keyasint,omitempty" json:"retries"`    // attempts that ended and were not the first: as many of those that FAILED were followed by another
-	Stopped  int            `cbor:"10,keyasint,omitempty" json:"stopped"`   // of those that FAILED: they had not ended when their job did
+	// how long those that run have run so far, added up
+	Ran time.Duration `cbor:"8,keyasint,omitempty" json:"running_ns"`
+	// attempts that ended and were not the first: as many of those that FAILED were followed by another
+	Retries int `cbor:"9,keyasint,omitempty" json:"retries"`
+	// of those that FAILED: they had not ended when their job did
+	Stopped int `cbor:"10,keyasint,omitempty" json:"stopped"`
 }
 
 // FailureGroup is failures that say the same, but for numbers in them.
 type FailureGroup struct {
-	Type    string    `cbor:"1,keyasint" json:"error_type"`    // OtherFailures for those beyond the groups that are kept
+	// OtherFailures for those beyond the groups that are kept
+	Type    string    `cbor:"1,keyasint" json:"error_type"`
 	Message string    `cbor:"2,keyasint" json:"error_message"` // of the first one; "" if who asks may not see it
 	Count   int       `cbor:"3,keyasint" json:"count"`
 	TaskID  string    `cbor:"4,keyasint" json:"task_id"` // the first one
@@ -156,17 +161,19 @@ type Stream struct {
 	To        time.Time `cbor:"2,keyasint" json:"to"`
 	Functions []string  `cbor:"3,keyasint" json:"functions"` // that Bars name by number
 	Lanes     []Lane    `cbor:"4,keyasint" json:"lanes"`
-	Total     int       `cbor:"5,keyasint" json:"total"`             // lanes; Lanes may have fewer
-	First     time.Time `cbor:"6,keyasint" json:"first,omitzero"`    // the end of the oldest attempt that is known
-	Missing   int       `cbor:"7,keyasint,omitempty" json:"missing"` // attempts that are no longer known, if From is before First
-	Peers     Asked     `cbor:"8,keyasint" json:"peers"`
+	Total     int       `cbor:"5,keyasint" json:"total"`          // lanes; Lanes may have fewer
+	First     time.Time `cbor:"6,keyasint" json:"first,omitzero"` // the end of the oldest attempt that is known
+	// attempts that are no longer known, if From is before First
+	Missing int   `cbor:"7,keyasint,omitempty" json:"missing"`
+	Peers   Asked `cbor:"8,keyasint" json:"peers"`
 }
 
 // Lane is one worker, or what was brought to one peer.
 type Lane struct {
 	PeerID string `cbor:"1,keyasint" json:"peer_id"`
-	PID    int    `cbor:"2,keyasint,omitempty" json:"pid"` // 0 for transfers; below 0 for a worker of a lost peer, whose process is not known
-	Bars   []Bar  `cbor:"3,keyasint" json:"bars"`
+	// 0 for transfers; below 0 for a worker of a lost peer, whose process is not known
+	PID  int   `cbor:"2,keyasint,omitempty" json:"pid"`
+	Bars []Bar `cbor:"3,keyasint" json:"bars"`
 }
 
 // The kinds of a Bar.
@@ -181,15 +188,16 @@ const (
 
 // Bar is one attempt, or several that are too narrow to be told apart.
 type Bar struct {
-	Start    int64   `cbor:"1,keyasint" json:"s"` // microseconds after the Stream's From; may be negative
-	End      int64   `cbor:"2,keyasint" json:"e"`
-	Kind     string  `cbor:"3,keyasint" json:"k"`
-	Function int     `cbor:"4,keyasint" json:"f"` // index in Functions; -1 for none
-	Count    int     `cbor:"5,keyasint,omitempty" json:"n,omitempty"`
-	Busy     float64 `cbor:"6,keyasint,omitempty" json:"b,omitempty"` // of several: the share of the time that they fill
-	TaskID   string  `cbor:"7,keyasint,omitempty" json:"t,omitempty"` // of one
-	Attempt  int     `cbor:"8,keyasint,omitempty" json:"a,omitempty"`
-	Bytes    int64   `cbor:"9,keyasint,omitempty" json:"bytes,omitempty"` // of a transfer
+	Start    int64  `cbor:"1,keyasint" json:"s"` // microseconds after the Stream's From; may be negative
+	End      int64  `cbor:"2,keyasint" json:"e"`
+	Kind     string `cbor:"3,keyasint" json:"k"`
+	Function int    `cbor:"4,keyasint" json:"f"` // index in Functions; -1 for none
+	Count    int    `cbor:"5,keyasint,omitempty" json:"n,omitempty"`
+	// of several: the share of the time that they fill
+	Busy    float64 `cbor:"6,keyasint,omitempty" json:"b,omitempty"`
+	TaskID  string  `cbor:"7,keyasint,omitempty" json:"t,omitempty"` // of one
+	Attempt int     `cbor:"8,keyasint,omitempty" json:"a,omitempty"`
+	Bytes   int64   `cbor:"9,keyasint,omitempty" json:"bytes,omitempty"` // of a transfer
 }
 
 // Series is the answer to QuerySeries: figures of each peer over the last hour.

@@ -47,7 +47,8 @@ func CheckSocketDir(path string) error {
 	case ok && int(st.Uid) != os.Getuid():
 		return fmt.Errorf("%s belongs to user %d, not to you (%d): %w", dir, st.Uid, os.Getuid(), fs.ErrPermission)
 	case info.Mode().Perm()&0o077 != 0:
-		return fmt.Errorf("%s is open to other users (mode %o, want 700): %w", dir, info.Mode().Perm(), fs.ErrPermission)
+		return fmt.Errorf("%s is open to other users (mode %o, want 700): %w",
+			dir, info.Mode().Perm(), fs.ErrPermission)
 	}
 	return nil
 }

@@ -50,17 +50,20 @@ type TaskRow struct {
 	Progress     string             `cbor:"16,keyasint,omitempty" json:"progress,omitempty"`
 	Reason       string             `cbor:"17,keyasint,omitempty" json:"reason,omitempty"` // why it waits
 	Depth        int                `cbor:"18,keyasint,omitempty" json:"depth"`
-	ErrorStack   string             `cbor:"19,keyasint,omitempty" json:"error_stack,omitempty"` // of a panic, for one task
+	// of a panic, for one task
+	ErrorStack string `cbor:"19,keyasint,omitempty" json:"error_stack,omitempty"`
 	// The task that failed first, if this one only failed because an argument of it did.
 	CauseTaskID   string `cbor:"20,keyasint,omitempty" json:"cause_task_id,omitempty"`
 	CauseFuncName string `cbor:"21,keyasint,omitempty" json:"cause_func_name,omitempty"`
-	Number        int    `cbor:"22,keyasint,omitempty" json:"number"` // its place among the calls of the process that made it
+	// its place among the calls of the process that made it
+	Number int `cbor:"22,keyasint,omitempty" json:"number"`
 }
 
 // ObjectRow is one object.
 type ObjectRow struct {
 	ObjectID string `cbor:"1,keyasint" json:"object_id"`
-	State    string `cbor:"2,keyasint" json:"state"` // PENDING, INLINE, IN_MEMORY, SPILLED, FAILED; RELEASED of a task's argument that is gone
+	// PENDING, INLINE, IN_MEMORY, SPILLED, FAILED; RELEASED of a task's argument that is gone
+	State    string `cbor:"2,keyasint" json:"state"`
 	Size     int64  `cbor:"3,keyasint" json:"size"`
 	CID      string `cbor:"4,keyasint,omitempty" json:"cid"`
 	JobID    string `cbor:"5,keyasint" json:"job_id"`
@@ -77,9 +80,10 @@ type ObjectRow struct {
 
 // NodeRow is one peer.
 type NodeRow struct {
-	PeerID   string             `cbor:"1,keyasint" json:"peer_id"`
-	Alive    bool               `cbor:"2,keyasint" json:"alive"`
-	State    string             `cbor:"3,keyasint" json:"state"` // ALIVE, DRAINING, SUSPECTED, UNREACHABLE, DEAD, LEFT, EXPELLED
+	PeerID string `cbor:"1,keyasint" json:"peer_id"`
+	Alive  bool   `cbor:"2,keyasint" json:"alive"`
+	// ALIVE, DRAINING, SUSPECTED, UNREACHABLE, DEAD, LEFT, EXPELLED
+	State    string             `cbor:"3,keyasint" json:"state"`
 	Addrs    []string           `cbor:"4,keyasint,omitempty" json:"addrs"`
 	Total    map[string]float64 `cbor:"5,keyasint" json:"resources_total"`
 	Free     map[string]float64 `cbor:"6,keyasint" json:"resources_free"`
@@ -139,7 +143,8 @@ type StoreUsage struct {
 	MostJob   string `cbor:"9,keyasint,omitempty" json:"most_job,omitempty"`
 	MostBytes int64  `cbor:"10,keyasint,omitempty" json:"most_bytes,omitempty"`
 
-	Retained int64 `cbor:"11,keyasint,omitempty" json:"retained"` // bytes of free memory that is kept a while for the next objects
+	// bytes of free memory that is kept a while for the next objects
+	Retained int64 `cbor:"11,keyasint,omitempty" json:"retained"`
 }
 
 // WorkerRow is one worker process.
@@ -170,23 +175,28 @@ const (
 
 // JobRow is one job.
 type JobRow struct {
-	JobID     string    `cbor:"1,keyasint" json:"job_id"`
-	Name      string    `cbor:"2,keyasint" json:"name"`
-	State     string    `cbor:"3,keyasint" json:"state"` // one of the Job constants
-	Program   string    `cbor:"4,keyasint" json:"program"`
-	CID       string    `cbor:"5,keyasint,omitempty" json:"program_cid"`
-	PID       int       `cbor:"6,keyasint" json:"driver_pid"`
-	Started   time.Time `cbor:"7,keyasint" json:"start_time"`
-	Ended     time.Time `cbor:"8,keyasint,omitempty" json:"end_time,omitzero"`
-	Tasks     int       `cbor:"9,keyasint" json:"tasks"`     // all that it has had
-	Finished  int       `cbor:"10,keyasint" json:"finished"` // ended with a value
-	Failed    int       `cbor:"11,keyasint" json:"failed"`
-	PeerID    string    `cbor:"12,keyasint" json:"peer_id"`                       // the owner
-	Guardians []string  `cbor:"13,keyasint,omitempty" json:"guardians,omitempty"` // with copies of its records: they go on with it if the owner dies
-	Reason    string    `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`    // why it failed, was stopped, or is held back
-	BelongsTo string    `cbor:"15,keyasint,omitempty" json:"belongs_to"`          // who submitted it: a peer, or "user NAME"
-	Stopped   int       `cbor:"17,keyasint,omitempty" json:"stopped"`             // of those that failed: they had not ended when it did
-	Past      bool      `cbor:"16,keyasint,omitempty" json:"past,omitempty"`      // it ended before its peer was started: what it did is read from disk
+	JobID    string    `cbor:"1,keyasint" json:"job_id"`
+	Name     string    `cbor:"2,keyasint" json:"name"`
+	State    string    `cbor:"3,keyasint" json:"state"` // one of the Job constants
+	Program  string    `cbor:"4,keyasint" json:"program"`
+	CID      string    `cbor:"5,keyasint,omitempty" json:"program_cid"`
+	PID      int       `cbor:"6,keyasint" json:"driver_pid"`
+	Started  time.Time `cbor:"7,keyasint" json:"start_time"`
+	Ended    time.Time `cbor:"8,keyasint,omitempty" json:"end_time,omitzero"`
+	Tasks    int       `cbor:"9,keyasint" json:"tasks"`     // all that it has had
+	Finished int       `cbor:"10,keyasint" json:"finished"` // ended with a value
+	Failed   int       `cbor:"11,keyasint" json:"failed"`
+	PeerID   string    `cbor:"12,keyasint" json:"peer_id"` // the owner
+	// with copies of its records: they go on with it if the owner dies
+	Guardians []string `cbor:"13,keyasint,omitempty" json:"guardians,omitempty"`
+	// why it failed, was stopped, or is held back
+	Reason string `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`
+	// who submitted it: a peer, or "user NAME"
+	BelongsTo string `cbor:"15,keyasint,omitempty" json:"belongs_to"`
+	// of those that failed: they had not ended when it did
+	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
+	// it ended before its peer was started: what it did is read from disk
+	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
 }
 
 // ClusterStatus is the answer to QueryStatus.
@@ -247,8 +257,9 @@ type LogChunk struct {
 
 // LogSource is who wrote some lines that follow one another, and when it began to.
 type LogSource struct {
-	Lines    int       `cbor:"1,keyasint" json:"lines"`
-	Function string    `cbor:"2,keyasint,omitempty" json:"func_name"` // "" between tasks, or before the peer was started
+	Lines int `cbor:"1,keyasint" json:"lines"`
+	// "" between tasks, or before the peer was started
+	Function string    `cbor:"2,keyasint,omitempty" json:"func_name"`
 	PID      int       `cbor:"3,keyasint,omitempty" json:"worker_pid"`
 	Peer     string    `cbor:"4,keyasint" json:"peer_id"`
 	Time     time.Time `cbor:"5,keyasint" json:"time"`
@@ -326,7 +337,8 @@ type HTTPAccess struct {
 	Addr  string `cbor:"1,keyasint" json:"addr"`
 	Token string `cbor:"2,keyasint" json:"token"`
 	File  string `cbor:"3,keyasint" json:"token_file"`
-	Page  string `cbor:"4,keyasint,omitempty" json:"page,omitempty"` // address of the page, for a browser of this machine
+	// address of the page, for a browser of this machine
+	Page string `cbor:"4,keyasint,omitempty" json:"page,omitempty"`
 }
 
 // Revoked is the answer to QueryRevoke.

@@ -20,7 +20,8 @@ func hiddenFields(pass *analysis.Pass, fn ast.Expr) {
 	for _, vars := range []*types.Tuple{sig.Params(), sig.Results()} {
 		for v := range vars.Variables() {
 			if owner, field := hidden(v.Type(), seen); field != "" {
-				pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it `cbor:\"-\"` if that is meant", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
+				pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it "+
+					"`cbor:\"-\"` if that is meant", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
 			}
 		}
 	}

@@ -19,8 +19,9 @@ const sdkPath = "github.com/raygo/raygo/sdk"
 // Get of refs in the order of their submission, and goroutines that a remote
 // function starts and does not wait for; and one loss: fields that do not travel.
 var Analyzer = &analysis.Analyzer{
-	Name:     "raygo",
-	Doc:      "report uses of raygo that make tasks run one after the other, outlive themselves, or lose parts of values",
+	Name: "raygo",
+	Doc: "report uses of raygo that make tasks run one after the other, outlive themselves, " +
+		"or lose parts of values",
 	URL:      "https://pkg.go.dev/github.com/raygo/raygo/sdk/lint",
 	Requires: []*analysis.Analyzer{inspect.Analyzer},
 	Run:      run,
@@ -69,7 +70,8 @@ func serialGets(pass *analysis.Pass, body *ast.BlockStmt) {
 			}
 			id, _ := ast.Unparen(n.Args[1]).(*ast.Ident)
 			if isRemote(pass, n.Args[1]) || id != nil && made[objectOf(pass, id)] {
-				pass.Reportf(n.Pos(), "Get of a call that the same turn of the loop made: the calls run one after the other; make them all, then get their results")
+				pass.Reportf(n.Pos(), "Get of a call that the same turn of the loop made: "+
+					"the calls run one after the other; make them all, then get their results")
 			}
 		}
 	})
@@ -91,7 +93,8 @@ func orderedGets(pass *analysis.Pass, loop *ast.RangeStmt) {
 			return
 		}
 		if id, ok := ast.Unparen(call.Args[1]).(*ast.Ident); ok && objectOf(pass, id) == objectOf(pass, v) {
-			pass.Reportf(call.Pos(), "results are got in the order of submission, so a slow one holds up what is ready; AsCompleted gives them as they come, GetAll all at once")
+			pass.Reportf(call.Pos(), "results are got in the order of submission, so a slow one holds up what is "+
+				"ready; AsCompleted gives them as they come, GetAll all at once")
 		}
 	})
 }
@@ -126,7 +129,8 @@ func strayGoroutines(pass *analysis.Pass, body *ast.BlockStmt) {
 		return true
 	})
 	if first != nil && !waits {
-		pass.Reportf(first.Pos(), "this goroutine is not waited for: it runs on in the worker when the task has returned")
+		pass.Reportf(first.Pos(),
+			"this goroutine is not waited for: it runs on in the worker when the task has returned")
 	}
 }
 

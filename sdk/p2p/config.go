@@ -82,7 +82,8 @@ func (c Config) node() node.Config {
 		DataDir: c.DataDir, Socket: c.Socket, Private: c.DataDir == "",
 		CPUs: c.NumCPUs, GPUs: c.NumGPUs, Memory: c.Memory, Resources: c.Resources, Labels: c.Labels,
 		ObjectStoreMemory: c.ObjectStoreMemory, SpillDir: c.SpillDir, HTTP: c.HTTP,
-		Isolation: c.Isolation, RequireIsolation: c.RequireIsolation, GiveUp: true, MaxWorkers: c.MaxWorkers, WorkerIdle: c.WorkerIdle, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
+		Isolation: c.Isolation, RequireIsolation: c.RequireIsolation, GiveUp: true, MaxWorkers: c.MaxWorkers,
+		WorkerIdle: c.WorkerIdle, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
 	}
 	n.CPUs, n.GPUs = offered(c.NumCPUs), offered(c.NumGPUs)
 	if n.HTTP == "" {

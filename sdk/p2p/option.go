@@ -36,6 +36,7 @@ func Connect(addr string, cfg Config) raygo.InitOption {
 			}
 			return p.ready.Socket, p.Stop, nil
 		}
-		return "", nil, fmt.Errorf("connect to %q: want unix:///path of a peer's socket, or a multiaddr as /ip4/10.0.0.1/tcp/4001/p2p/ID", addr)
+		return "", nil, fmt.Errorf("connect to %q: want unix:///path of a peer's socket, "+
+			"or a multiaddr as /ip4/10.0.0.1/tcp/4001/p2p/ID", addr)
 	})
 }

@@ -101,7 +101,8 @@ func TestAGivenAddressWins(t *testing.T) {
 	if peer, said := at("unix:///nowhere", p.Address()); peer != p.ID() || said != "" {
 		t.Errorf("with raygo.Address it runs at %s, not %s, and says %q", peer, p.ID(), said)
 	}
-	if peer, said := at(p.Address(), ""); peer != p.ID() || strings.Count(said, "\n") != 1 || !strings.Contains(said, p.Address()) {
+	if peer, said := at(p.Address(), ""); peer != p.ID() || strings.Count(said, "\n") != 1 ||
+		!strings.Contains(said, p.Address()) {
 		t.Errorf("with $%s it runs at %s, not %s, and says %q", raygo.AddressEnv, peer, p.ID(), said)
 	}
 	if peer, said := at("", ""); peer == p.ID() || strings.Count(said, "\n") != 1 || !strings.Contains(said, "inside") {
@@ -111,7 +112,8 @@ func TestAGivenAddressWins(t *testing.T) {
 
 // carrier is a program with a peer of its own that tells where it runs.
 func carrier() {
-	_, s, err := raygo.Init(context.Background(), p2p.Embedded(p2p.Config{NumCPUs: 1}), raygo.Address(os.Getenv("P2P_ADDRESS")))
+	_, s, err := raygo.Init(context.Background(), p2p.Embedded(p2p.Config{NumCPUs: 1}),
+		raygo.Address(os.Getenv("P2P_ADDRESS")))
 	if err == nil {
 		fmt.Print(s.Peer())
 		err = s.Close()

@@ -45,9 +45,12 @@ func advice(c node.Config, err error) string {
 	case errors.Is(err, node.ErrConfig), errors.Is(err, context.Canceled):
 		return ""
 	case c.InCluster():
-		return "; check that the peer runs, that this machine reaches its address, and that both are members of one cluster"
+		return "; check that the peer runs, that this machine reaches its address, and that both are members of " +
+			"one cluster"
 	}
-	return "; check that the peer runs and that this machine reaches its address; a peer on another machine also wants membership of its cluster: its key (--cluster-key, $RAYGO_CLUSTER_KEY, ClusterKeyFile) or an invite (--join, $RAYGO_JOIN, Join)"
+	return "; check that the peer runs and that this machine reaches its address; " +
+		"a peer on another machine also wants membership of its cluster: its key (--cluster-key, $RAYGO_CLUSTER_KEY, " +
+		"ClusterKeyFile) or an invite (--join, $RAYGO_JOIN, Join)"
 }
 
 func start(ctx context.Context, c node.Config) (*Peer, error) {

@@ -149,7 +149,8 @@ func TestTableOfThirtyPeers(t *testing.T) {
 		if r, err := s.d[5].Owner(w.T.Context(), job); err != nil || r.Peer != s.p[12].ID {
 			w.T.Errorf("the owner is %v, %v", r.Peer, err)
 		}
-		w.T.Logf("met in %s, 120 announced in %s, slowest lookup %s, beside ten dead %s (all virtual)", met, said, before, after)
+		w.T.Logf("met in %s, 120 announced in %s, slowest lookup %s, beside ten dead %s (all virtual)",
+			met, said, before, after)
 	})
 	t.Logf("in %s", time.Since(began).Round(time.Millisecond))
 }

@@ -35,7 +35,10 @@ func (h forgiving) ClearBackoff(p peer.ID) { h.Network().(*swarm.Swarm).Backoff(
 
 func newLinked(w *hosts.World, p *hosts.Peer, incarnation uint64) *linked {
 	l := &linked{Peer: p, up: map[string]uint64{}, frames: map[string][]string{}}
-	m, err := link.New(link.Config{Host: forgiving{p.Host}, Handler: l, Hello: link.Hello{Versions: [2]uint16{1, 1}, Cluster: "sim", Incarnation: incarnation}})
+	m, err := link.New(link.Config{
+		Host: forgiving{p.Host}, Handler: l,
+		Hello: link.Hello{Versions: [2]uint16{1, 1}, Cluster: "sim", Incarnation: incarnation},
+	})
 	if err != nil {
 		w.T.Fatal(err)
 	}
@@ -129,7 +132,9 @@ func TestALinkComesBackAfterAPartition(t *testing.T) {
 		keep(w, a, b)
 		keep(w, b, c)
 		keep(w, a, c)
-		w.Eventually("all links are up", 5*time.Second, func() bool { return both(a, b, 1)() && both(b, c, 1)() && both(a, c, 1)() })
+		w.Eventually("all links are up", 5*time.Second, func() bool {
+			return both(a, b, 1)() && both(b, c, 1)() && both(a, c, 1)()
+		})
 		// A short one does no harm.
 		w.Partition([]string{"a"})
 		if err := a.mesh.Send(b.ID.String(), link.Control, []byte("held back")); err != nil {
@@ -151,7 +156,9 @@ func TestALinkComesBackAfterAPartition(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		w.Heal()
-		back := w.Eventually("the links are back", 15*time.Second, func() bool { return both(a, b, 1)() && both(a, c, 1)() })
+		back := w.Eventually("the links are back", 15*time.Second, func() bool {
+			return both(a, b, 1)() && both(a, c, 1)()
+		})
 		w.T.Logf("missed after %s, back %s after the partition", down, back)
 	})
 }
@@ -173,6 +180,8 @@ func TestARestartedPeerHasALinkOfItsNewIncarnation(t *testing.T) {
 		w.Eventually("frames pass", time.Second, func() bool { return a.got(b) == 1 })
 		w.T.Logf("linked again %s after the restart", took)
 		w.Kill("b")
-		w.Eventually("the end of a process is seen at once", 100*time.Millisecond, func() bool { return a.incarnation(b) == 0 })
+		w.Eventually("the end of a process is seen at once", 100*time.Millisecond, func() bool {
+			return a.incarnation(b) == 0
+		})
 	})
 }

@@ -58,8 +58,10 @@ func TestTableOfManyPeers(t *testing.T) {
 		if found < objects {
 			w.T.Errorf("%d of %d objects were found", found, objects)
 		}
-		w.T.Logf("%d of %d found; lookup p50 %s, p99 %s; %.1f kB a provide, %.2f kB/s a peer in the minutes after it joined",
-			found, objects, times[objects/2], times[objects*99/100], provide/objects/1e3, float64(idle)/10/float64(*many)/1e3)
+		w.T.Logf(
+			"%d of %d found; lookup p50 %s, p99 %s; %.1f kB a provide, %.2f kB/s a peer in the minutes after it joined",
+			found, objects, times[objects/2], times[objects*99/100], provide/objects/1e3,
+			float64(idle)/10/float64(*many)/1e3)
 	})
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -155,7 +155,8 @@ func TestAdvertsReachAllWithinSeconds(t *testing.T) {
 			}
 			return true
 		})
-		w.T.Logf("%d adverts reached all in %s, a change in %s with %d bytes, an event in %s (virtual)", n, first, second, sent, event)
+		w.T.Logf("%d adverts reached all in %s, a change in %s with %d bytes, an event in %s (virtual)",
+			n, first, second, sent, event)
 	})
 	t.Logf("in %s", time.Since(began).Round(time.Millisecond))
 }
@@ -180,7 +181,9 @@ func TestAfterAPartitionViewsAreCompared(t *testing.T) {
 		side := func(part []*teller) func() bool {
 			return func() bool { return !slices.ContainsFunc(part, func(x *teller) bool { return x.knows(2) < 1 }) }
 		}
-		w.Eventually("each side knows of its change", 5*time.Second, func() bool { return side(all[:n/2])() && side(all[n/2:])() })
+		w.Eventually("each side knows of its change", 5*time.Second, func() bool {
+			return side(all[:n/2])() && side(all[n/2:])()
+		})
 		if a, b := all[1].knows(2), all[n-2].knows(2); a != 1 || b != 1 {
 			w.T.Errorf("a change crossed the partition: %d, %d", a, b)
 		}

@@ -38,7 +38,9 @@ func (t *wire) Dial(ctx context.Context, raddr ma.Multiaddr, p peer.ID) (transpo
 	return c, nil
 }
 
-func (t *wire) dial(ctx context.Context, raddr ma.Multiaddr, p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
+func (t *wire) dial(
+	ctx context.Context, raddr ma.Multiaddr, p peer.ID, scope network.ConnManagementScope,
+) (transport.CapableConn, error) {
 	if err := scope.SetPeer(p); err != nil {
 		return nil, err
 	}

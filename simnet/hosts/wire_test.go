@@ -63,43 +63,44 @@ func connect(t testing.TB, from, to *hosts.Peer) {
 }
 
 func TestTheWireTakesItsTime(t *testing.T) {
-	hosts.Run(t, hosts.Config{Link: hosts.Link{Latency: 10 * time.Millisecond, Bandwidth: 10 << 20}, Secure: true}, func(w *hosts.World) {
-		t := w.T
-		a, b := w.Add("a"), w.Add("b")
-		serveEcho(b)
-		connect(t, a, b)
-		start := time.Now()
-		if err := call(t.Context(), a, b, make([]byte, 1)); err != nil {
-			t.Fatal(err)
-		}
-		if took := time.Since(start); took < 20*time.Millisecond || took > 70*time.Millisecond {
-			t.Errorf("a small call over 20 ms took %s", took)
-		}
-		start = time.Now()
-		done := make(chan int64, 1)
-		b.Host.SetStreamHandler("/sink/1", func(s network.Stream) {
-			n, _ := io.Copy(io.Discard, s)
+	hosts.Run(t, hosts.Config{Link: hosts.Link{Latency: 10 * time.Millisecond, Bandwidth: 10 << 20}, Secure: true},
+		func(w *hosts.World) {
+			t := w.T
+			a, b := w.Add("a"), w.Add("b")
+			serveEcho(b)
+			connect(t, a, b)
+			start := time.Now()
+			if err := call(t.Context(), a, b, make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(start); took < 20*time.Millisecond || took > 70*time.Millisecond {
+				t.Errorf("a small call over 20 ms took %s", took)
+			}
+			start = time.Now()
+			done := make(chan int64, 1)
+			b.Host.SetStreamHandler("/sink/1", func(s network.Stream) {
+				n, _ := io.Copy(io.Discard, s)
+				_ = s.Close()
+				done <- n
+			})
+			s, err := a.Host.NewStream(t.Context(), b.ID, "/sink/1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Write(make([]byte, 20<<20)); err != nil {
+				t.Fatal(err)
+			}
 			_ = s.Close()
-			done <- n
+			if n := <-done; n != 20<<20 {
+				t.Fatalf("%d bytes came", n)
+			}
+			if took := time.Since(start); took < 2*time.Second || took > 2500*time.Millisecond {
+				t.Errorf("20 MiB over 10 MiB/s took %s", took)
+			}
+			if sent := w.Sent("a", "b"); sent < 20<<20 || sent > 21<<20 {
+				t.Errorf("%d bytes sent", sent)
+			}
 		})
-		s, err := a.Host.NewStream(t.Context(), b.ID, "/sink/1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Write(make([]byte, 20<<20)); err != nil {
-			t.Fatal(err)
-		}
-		_ = s.Close()
-		if n := <-done; n != 20<<20 {
-			t.Fatalf("%d bytes came", n)
-		}
-		if took := time.Since(start); took < 2*time.Second || took > 2500*time.Millisecond {
-			t.Errorf("20 MiB over 10 MiB/s took %s", took)
-		}
-		if sent := w.Sent("a", "b"); sent < 20<<20 || sent > 21<<20 {
-			t.Errorf("%d bytes sent", sent)
-		}
-	})
 }
 
 func TestAShortPartitionHoldsBytesBack(t *testing.T) {
@@ -204,17 +205,18 @@ func TestIdentitiesComeFromTheSeed(t *testing.T) {
 }
 
 func TestLossAndJitterKeepTheOrder(t *testing.T) {
-	hosts.Run(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond, Jitter: 20 * time.Millisecond, Loss: 0.05}}, func(w *hosts.World) {
-		t := w.T
-		a, b := w.Add("a"), w.Add("b")
-		serveEcho(b)
-		connect(t, a, b)
-		data := make([]byte, 3<<20)
-		for i := range data {
-			data[i] = byte(i * 7 >> 3)
-		}
-		if err := call(t.Context(), a, b, data); err != nil {
-			t.Fatal(err)
-		}
-	})
+	hosts.Run(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond, Jitter: 20 * time.Millisecond, Loss: 0.05}},
+		func(w *hosts.World) {
+			t := w.T
+			a, b := w.Add("a"), w.Add("b")
+			serveEcho(b)
+			connect(t, a, b)
+			data := make([]byte, 3<<20)
+			for i := range data {
+				data[i] = byte(i * 7 >> 3)
+			}
+			if err := call(t.Context(), a, b, data); err != nil {
+				t.Fatal(err)
+			}
+		})
 }

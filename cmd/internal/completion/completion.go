@@ -16,9 +16,10 @@ func Command(root *cobra.Command) *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	name := root.Name()
 	return &cobra.Command{
-		Use:       "completion SHELL",
-		Short:     "Print the script that completes commands and flags: " + strings.Join(shells, ", "),
-		Example:   fmt.Sprintf("  source <(%[1]s completion bash)\n  %[1]s completion zsh > \"${fpath[1]}/_%[1]s\"\n  %[1]s completion fish > ~/.config/fish/completions/%[1]s.fish", name),
+		Use:   "completion SHELL",
+		Short: "Print the script that completes commands and flags: " + strings.Join(shells, ", "),
+		Example: fmt.Sprintf("  source <(%[1]s completion bash)\n  %[1]s completion zsh > \"${fpath[1]}/_%[1]s\"\n"+
+			"  %[1]s completion fish > ~/.config/fish/completions/%[1]s.fish", name),
 		ValidArgs: shells,
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -22,9 +22,15 @@ func TestFooterSaysWhatWasCutAndWhoAnswered(t *testing.T) {
 		want         string
 	}{
 		{3, 3, false, ipc.Asked{Asked: 1, Answered: 1}, "3 tasks; 1 of 1 peers answered"},
-		{1, 1, false, ipc.Asked{Asked: 3, Answered: 2, Missing: []string{"12D3KooWabcdefgh"}}, "1 task; 2 of 3 peers answered, not 12D3KooWabcdefgh"},
+		{
+			1, 1, false, ipc.Asked{Asked: 3, Answered: 2, Missing: []string{"12D3KooWabcdefgh"}},
+			"1 task; 2 of 3 peers answered, not 12D3KooWabcdefgh",
+		},
 		{1, 1, false, ipc.Asked{Asked: 1, Answered: 1, Kept: true}, "1 task; from the history that its peer keeps"},
-		{100, 250, true, ipc.Asked{Asked: 48, Answered: 47}, "100 of 250 tasks shown; --limit N shows more, --filter KEY=VALUE fewer; 47 of 48 peers answered"},
+		{
+			100, 250, true, ipc.Asked{Asked: 48, Answered: 47},
+			"100 of 250 tasks shown; --limit N shows more, --filter KEY=VALUE fewer; 47 of 48 peers answered",
+		},
 	} {
 		if got := Footer("tasks", c.shown, c.total, c.cut, c.asked); got != c.want {
 			t.Errorf("%q, want %q", got, c.want)
@@ -34,9 +40,11 @@ func TestFooterSaysWhatWasCutAndWhoAnswered(t *testing.T) {
 
 func TestACellIsOneLine(t *testing.T) {
 	var out bytes.Buffer
-	Rows(&out, []string{"a\nb", strings.Repeat("ü", 500)}, []Column[string]{{Head: "x", Cell: func(s string) string { return s }}}, false)
+	Rows(&out, []string{"a\nb", strings.Repeat("ü", 500)},
+		[]Column[string]{{Head: "x", Cell: func(s string) string { return s }}}, false)
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if len(lines) != 3 || lines[0] != "X" || strings.TrimSpace(lines[1]) != "a b" || len([]rune(strings.TrimSpace(lines[2]))) != widestCell {
+	if len(lines) != 3 || lines[0] != "X" || strings.TrimSpace(lines[1]) != "a b" ||
+		len([]rune(strings.TrimSpace(lines[2]))) != widestCell {
 		t.Errorf("the table is\n%s", &out)
 	}
 }
@@ -46,7 +54,10 @@ func TestFormats(t *testing.T) {
 	for format, want := range map[string]string{Table: "JOB_ID", JSON: `"job_id": "j"`, YAML: "job_id: j"} {
 		var out bytes.Buffer
 		p := Printer{Out: &out, Notes: io.Discard, Format: format}
-		if err := List(p, "jobs", rows, []Column[ipc.JobRow]{{Head: "job_id", Cell: func(r ipc.JobRow) string { return r.JobID }}}, false); err != nil {
+		err := List(p, "jobs", rows, []Column[ipc.JobRow]{
+			{Head: "job_id", Cell: func(r ipc.JobRow) string { return r.JobID }},
+		}, false)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(out.String(), want) || format != Table && strings.Contains(out.String(), "end_time") {
@@ -65,10 +76,14 @@ func TestYAMLHasTheValuesOfJSON(t *testing.T) {
 		Text   []string            `json:"text"`
 	}
 	node := ipc.NodeRow{
-		PeerID: "12e5", Total: map[string]float64{"memory": 17_700_000_000, "CPU": 0.5}, Started: time.Date(2026, 1, 1, 0, 0, 0, 5, time.UTC),
-		Links: []ipc.LinkRow{{RTT: 1234567}, {}},
+		PeerID: "12e5", Total: map[string]float64{"memory": 17_700_000_000, "CPU": 0.5},
+		Started: time.Date(2026, 1, 1, 0, 0, 0, 5, time.UTC),
+		Links:   []ipc.LinkRow{{RTT: 1234567}, {}},
 	}
-	v := answer{Rows: ipc.Rows[ipc.NodeRow]{Rows: []ipc.NodeRow{node}}, Nested: map[string][]string{"none": nil}, Text: []string{"", "true", "null", "1", "a: b", "two\nlines", "<\u0007\u007f"}}
+	v := answer{
+		Rows: ipc.Rows[ipc.NodeRow]{Rows: []ipc.NodeRow{node}}, Nested: map[string][]string{"none": nil},
+		Text: []string{"", "true", "null", "1", "a: b", "two\nlines", "<\u0007\u007f"},
+	}
 	print := func(format string) string {
 		var out bytes.Buffer
 		if err := (Printer{Out: &out, Format: format}).Value(v, nil); err != nil {
@@ -95,7 +110,10 @@ func TestYAMLHasTheValuesOfJSON(t *testing.T) {
 	if d := cmp.Diff(fromJSON, fromYAML); d != "" {
 		t.Errorf("YAML (+) has other values than JSON (-):\n%s\n%s", d, asYAML)
 	}
-	for _, want := range []string{"rtt_ns: 1234567\n", "rtt_ns: 0\n", "memory: 17700000000\n", "labels: {}\n", "addrs: []\n", "none: []\n", "next: null\n", `peer_id: "12e5"`} {
+	for _, want := range []string{
+		"rtt_ns: 1234567\n", "rtt_ns: 0\n", "memory: 17700000000\n", "labels: {}\n", "addrs: []\n", "none: []\n",
+		"next: null\n", `peer_id: "12e5"`,
+	} {
 		if !strings.Contains(asYAML, want) {
 			t.Errorf("YAML has no %q:\n%s", want, asYAML)
 		}

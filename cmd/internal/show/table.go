@@ -25,7 +25,8 @@ func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], 
 		Rows(w, rows.Rows, columns, detail)
 		fmt.Fprintln(w, Footer(what, len(rows.Rows), rows.Total, rows.Truncated, rows.Peers))
 		if rows.Forgotten > 0 {
-			fmt.Fprintln(w, Count(rows.Forgotten), "that ended before are no longer listed; 'raygo summary' counts them")
+			fmt.Fprintln(w, Count(rows.Forgotten),
+				"that ended before are no longer listed; 'raygo summary' counts them")
 		}
 		if rows.Next != "" {
 			fmt.Fprintln(w, "the next ones: --page", rows.Next)
@@ -90,7 +91,8 @@ func newTable(w io.Writer) table.Writer {
 func Footer(what string, shown, total int, truncated bool, peers ipc.Asked) string {
 	s := Many(total, what)
 	if truncated || shown < total {
-		s = fmt.Sprintf("%s of %s shown; --limit N shows more, --filter KEY=VALUE fewer", Count(shown), Many(total, what))
+		s = fmt.Sprintf("%s of %s shown; --limit N shows more, --filter KEY=VALUE fewer",
+			Count(shown), Many(total, what))
 	}
 	return s + "; " + Answered(peers)
 }

@@ -133,7 +133,8 @@ func (b *Blank) begin() error {
 	// its packages come before this one, and do what they do in the peer, unheard. They
 	// find the peer's environment, which workers cannot look up.
 	b.proc, err = os.StartProcess("/proc/self/exe", []string{Name}, &os.ProcAttr{
-		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, os.Stderr}, Sys: b.process(),
+		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, os.Stderr},
+		Sys: b.process(),
 	})
 	if err != nil {
 		return errors.Join(err, b.conn.Close())

@@ -43,7 +43,8 @@ func (p *Plan) furnish() error {
 		}
 	}
 	// Users may have control groups of their own, with which a task could end its peer.
-	if err := readOnly(groups, unix.AT_RECURSIVE); err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EINVAL) {
+	if err := readOnly(groups, unix.AT_RECURSIVE); err != nil && !errors.Is(err, unix.ENOENT) &&
+		!errors.Is(err, unix.EINVAL) {
 		return fmt.Errorf("close control groups: %w", err)
 	}
 	// In a container that hides parts of /proc an ordinary user cannot have another
@@ -134,7 +135,8 @@ func (k *kept) restore() error {
 	if err != nil {
 		return err
 	}
-	if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", k.fd), k.path, "", unix.MS_BIND|unix.MS_REC, ""); err != nil || k.writable {
+	if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", k.fd), k.path, "", unix.MS_BIND|unix.MS_REC, ""); err != nil ||
+		k.writable {
 		return err
 	}
 	return readOnly(k.path, 0)

@@ -80,7 +80,8 @@ func run(ctx context.Context) error {
 	for _, x := range sorted {
 		check += x
 	}
-	fmt.Printf("%d numbers sorted: %t, none lost: %t\n", len(sorted), slices.IsSorted(sorted), len(sorted) == n && check == sum)
+	fmt.Printf("%d numbers sorted: %t, none lost: %t\n",
+		len(sorted), slices.IsSorted(sorted), len(sorted) == n && check == sum)
 	fmt.Printf("in %s, in pieces of at most %d\n", took.Round(time.Millisecond), cutOff)
 	return nil
 }

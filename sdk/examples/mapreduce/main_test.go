@@ -13,7 +13,9 @@ import (
 // wantOf counts again, in the simplest way.
 func wantOf(text string) (words, different int) {
 	seen := map[string]bool{}
-	for _, w := range strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return (r < 'a' || r > 'z') && r < 0x80 }) {
+	for _, w := range strings.FieldsFunc(strings.ToLower(text), func(r rune) bool {
+		return (r < 'a' || r > 'z') && r < 0x80
+	}) {
 		words++
 		seen[w] = true
 	}

@@ -103,7 +103,8 @@ func run(ctx context.Context) error {
 		}
 		fmt.Printf("%2d of %d, best loss %.3g\n", done, len(refs), best.Loss)
 	}
-	fmt.Printf("best: rate %g, decay %g, loss %.3g; %d settings diverged\n", best.Setting.Rate, best.Setting.Decay, best.Loss, diverged)
+	fmt.Printf("best: rate %g, decay %g, loss %.3g; %d settings diverged\n",
+		best.Setting.Rate, best.Setting.Decay, best.Loss, diverged)
 	return callOff(ctx, data)
 }
 

@@ -19,7 +19,8 @@ func TestSweep(t *testing.T) {
 
 // train needs no peer to be tested.
 func TestTrainDiverges(t *testing.T) {
-	if _, err := Train.Local(context.Background(), Setting{Rate: 16, Decay: 1}, line(3, -2, 100)); !errors.Is(err, errDiverged) {
+	_, err := Train.Local(context.Background(), Setting{Rate: 16, Decay: 1}, line(3, -2, 100))
+	if !errors.Is(err, errDiverged) {
 		t.Errorf("a huge rate gave %v, want errDiverged", err)
 	}
 }

@@ -43,7 +43,8 @@ func Socket(address string) (path string, explicit bool, err error) {
 	case isMultiaddr(address):
 		return "", true, fmt.Errorf("%w %s: a peer elsewhere is reached through a bridge", ErrAddress, address)
 	}
-	return "", true, fmt.Errorf("%w %q: write unix:///PATH, the socket that raygo-peer printed, or its multiaddr", ErrAddress, address)
+	return "", true, fmt.Errorf("%w %q: write unix:///PATH, the socket that raygo-peer printed, or its multiaddr",
+		ErrAddress, address)
 }
 
 // Elsewhere is the multiaddr that an address, or $RAYGO_ADDRESS in place of none,

@@ -27,7 +27,8 @@ func broadcast(n int, o *Options) []workload {
 	copies := 0.0
 	return []workload{
 		{
-			name: name, what: "a value of the driver's, read and summed by a task on each peer at once; bytes of all copies", unit: "GB/s", higher: true, most: 3,
+			name: name, what: "a value of the driver's, read and summed by a task on each peer at once; " +
+				"bytes of all copies", unit: "GB/s", higher: true, most: 3,
 			beside: "copy of one over a bare libp2p stream",
 			run: func(ctx context.Context, st *stage) (gbs float64, err error) {
 				w, err := st.world(ctx, n)
@@ -40,7 +41,8 @@ func broadcast(n int, o *Options) []workload {
 			floor: func(ctx context.Context, st *stage) (float64, error) { return st.bareCopy(ctx, size) },
 		},
 		{
-			name: name + "_source", what: "what the driver's peer sent in the last of those, in copies", unit: "copies", most: 1,
+			name: name + "_source", what: "what the driver's peer sent in the last of those, in copies",
+			unit: "copies", most: 1,
 			target: target{value: 2.5},
 			run:    func(context.Context, *stage) (float64, error) { return copies, nil },
 		},
@@ -137,8 +139,9 @@ func (w *world) named(ctx context.Context, object string) error {
 func joinWorkload() workload {
 	made := 0
 	return workload{
-		name: "join_to_first_task", what: "a new peer's start until a task that waits for it has a result, the program brought there", unit: "ms", most: 5,
-		target: target{value: 2000}, beside: "fork and exec of this binary to its first message",
+		name: "join_to_first_task",
+		what: "a new peer's start until a task that waits for it has a result, the program brought there",
+		unit: "ms", most: 5, target: target{value: 2000}, beside: "fork and exec of this binary to its first message",
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			w, err := st.world(ctx, 2)
 			if err != nil {

@@ -22,8 +22,8 @@ func callWorkloads() []workload {
 		asyncWorkload("single_client_tasks_async_10000", 10_000),
 		grainWorkload("metg", 0, 50),
 		{
-			name: "task_events", what: "calls with 10,000 under way, whose rows, times and counts are kept", unit: "tasks/s", higher: true,
-			target: target{ratio: 0.95}, beside: "the same with EnableTaskEvents(false)",
+			name: "task_events", what: "calls with 10,000 under way, whose rows, times and counts are kept",
+			unit: "tasks/s", higher: true, target: target{ratio: 0.95}, beside: "the same with EnableTaskEvents(false)",
 			run: eventCalls(returnFunc), floor: eventCalls(returnFunc.Options(raygo.EnableTaskEvents(false))),
 		},
 		{

@@ -33,12 +33,15 @@ func (st *stage) world(ctx context.Context, n int) (*world, error) {
 		st.at.close()
 		st.at = nil
 	}
-	f, err := fleet.Start(ctx, fleet.Options{Peers: n + 1, CPUs: 1, FirstIdle: true, Store: int64(st.size(5<<29, 1<<29)), Profile: st.profile})
+	f, err := fleet.Start(ctx, fleet.Options{
+		Peers: n + 1, CPUs: 1, FirstIdle: true, Store: int64(st.size(5<<29, 1<<29)), Profile: st.profile,
+	})
 	if err != nil {
 		return nil, err
 	}
 	w := &world{fleet: f, peers: f.Peers()[1:]}
-	w.ctx, w.session, err = raygo.Init(ctx, raygo.Address(f.Peers()[0].Address), raygo.JobName("raygo bench"), raygo.LogToDriver(false))
+	w.ctx, w.session, err = raygo.Init(ctx, raygo.Address(f.Peers()[0].Address), raygo.JobName("raygo bench"),
+		raygo.LogToDriver(false))
 	if err == nil {
 		err = w.warm()
 	}

@@ -21,18 +21,21 @@ func refWorkloads() []workload {
 			target: target{value: 200}, run: waitReady,
 		},
 		{
-			name: "wait_1k_tasks", what: "1,000 calls, their results consumed by Wait, one at a time", unit: "loops/s", higher: true,
-			beside: "echo of 1,000 at once", run: waitTasks, floor: batchEcho,
+			name: "wait_1k_tasks", what: "1,000 calls, their results consumed by Wait, one at a time",
+			unit: "loops/s", higher: true, beside: "echo of 1,000 at once", run: waitTasks, floor: batchEcho,
 		},
 		{
-			name: "get_object_containing_10k_refs", what: "Get of a slice of 10,000 refs, refs of objects that others put", unit: "gets/s", higher: true,
+			name: "get_object_containing_10k_refs",
+			what: "Get of a slice of 10,000 refs, refs of objects that others put", unit: "gets/s", higher: true,
 			target: target{value: 100}, beside: "question to the peer, answered with as many bytes",
 			run: getRefs,
 			floor: func(_ context.Context, st *stage) (float64, error) {
 				if err := st.startEcho(); err != nil {
 					return 0, err
 				}
-				return rate(50, func() error { return times(50, func() error { return st.client.ask(25 * nestedRefs) }) })
+				return rate(50, func() error {
+					return times(50, func() error { return st.client.ask(25 * nestedRefs) })
+				})
 			},
 		},
 		{

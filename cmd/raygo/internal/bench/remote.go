@@ -12,8 +12,8 @@ import (
 func clusterWorkloads(peers int, o *Options) []workload {
 	two := []workload{
 		{
-			name: "remote_task_sync", what: "one call bound to a peer elsewhere and Get of its result, one at a time", unit: "µs",
-			target: target{ratio: 3}, beside: "echo of the same bytes over a bare libp2p stream",
+			name: "remote_task_sync", what: "one call bound to a peer elsewhere and Get of its result, one at a time",
+			unit: "µs", target: target{ratio: 3}, beside: "echo of the same bytes over a bare libp2p stream",
 			run: remoteSync, floor: streamSync,
 		},
 		remoteRate(2),
@@ -67,7 +67,8 @@ func streamSync(ctx context.Context, st *stage) (float64, error) {
 func remoteRate(n int) workload {
 	const window = 2000
 	return workload{
-		name: fmt.Sprintf("remote_tasks_%d_peers", n), what: "calls with 2,000 under way, all run by peers elsewhere", unit: "tasks/s", higher: true,
+		name: fmt.Sprintf("remote_tasks_%d_peers", n), what: "calls with 2,000 under way, all run by peers elsewhere",
+		unit: "tasks/s", higher: true,
 		beside: "pipelined echo over a bare libp2p stream",
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			w, err := st.world(ctx, n)
@@ -91,8 +92,9 @@ func remoteRate(n int) workload {
 // transfer has a task on one peer take what lies on another one, the driver's.
 func transfer(size, most int) workload {
 	return workload{
-		name: "transfer_" + mib(size), what: "an argument that lies on one peer, brought to a task on another", unit: "GB/s", higher: true, most: most,
-		target: target{ratio: 0.8}, beside: "copy of as much over a bare libp2p stream",
+		name: "transfer_" + mib(size), what: "an argument that lies on one peer, brought to a task on another",
+		unit: "GB/s", higher: true, most: most, target: target{ratio: 0.8},
+		beside: "copy of as much over a bare libp2p stream",
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			w, err := st.world(ctx, 2)
 			if err != nil {

@@ -59,7 +59,8 @@ func (r *Report) Print(w io.Writer) {
 			below++
 		}
 	}
-	fmt.Fprintf(w, "\n%d workloads, %d below target; %d CPUs, %s, %s. Ratios are medians over pairs taken in turns.\n", len(r.Rows), below, r.CPUs, r.Go, r.Kernel)
+	fmt.Fprintf(w, "\n%d workloads, %d below target; %d CPUs, %s, %s. Ratios are medians over pairs taken in turns.\n",
+		len(r.Rows), below, r.CPUs, r.Go, r.Kernel)
 }
 
 // line is a row while the measurement goes on.

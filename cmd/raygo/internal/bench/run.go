@@ -56,7 +56,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if st.dir, err = os.MkdirTemp("", "raygo-bench-"); err != nil {
 		return nil, fmt.Errorf("make a place for sockets: %w", err)
 	}
-	rep := &Report{Time: time.Now().UTC().Truncate(time.Second), Go: runtime.Version(), CPUs: runtime.NumCPU(), Kernel: kernel(), Quick: o.Quick}
+	rep := &Report{
+		Time: time.Now().UTC().Truncate(time.Second), Go: runtime.Version(), CPUs: runtime.NumCPU(),
+		Kernel: kernel(), Quick: o.Quick,
+	}
 	all := workloads()
 	if o.Peers > 0 {
 		all = clusterWorkloads(o.Peers, &o)

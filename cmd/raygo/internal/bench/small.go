@@ -21,7 +21,8 @@ func smallWorkloads() []workload {
 			},
 		},
 		{
-			name: "get_calls", what: "Get of a 16 KiB result that the peer keeps, one at a time", unit: "gets/s", higher: true,
+			name: "get_calls", what: "Get of a 16 KiB result that the peer keeps, one at a time",
+			unit: "gets/s", higher: true,
 			beside: "question to the peer, answered with as many bytes",
 			run:    getCalls,
 			floor: func(_ context.Context, st *stage) (float64, error) {

@@ -56,7 +56,10 @@ func (t target) text(unit string, higher bool) string {
 // workloads are all of them, in the order in which they run.
 func workloads() []workload {
 	var all []workload
-	for _, part := range [][]workload{callWorkloads(), multiWorkloads(), smallWorkloads(), largeWorkloads(), refWorkloads(), queueWorkloads(), processWorkloads()} {
+	for _, part := range [][]workload{
+		callWorkloads(), multiWorkloads(), smallWorkloads(), largeWorkloads(), refWorkloads(), queueWorkloads(),
+		processWorkloads(),
+	} {
 		all = append(all, part...)
 	}
 	return all

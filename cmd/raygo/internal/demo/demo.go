@@ -132,7 +132,9 @@ func (j *Job) Run(ctx context.Context) (*Result, error) {
 
 // load puts the files and submits a map task for each batch as soon as it is
 // there, so that workers begin while the rest is read.
-func (j *Job) load(ctx context.Context, batches [][]file, p *progress) (texts []raygo.Ref[[]byte], maps []raygo.Ref[Index], err error) {
+func (j *Job) load(
+	ctx context.Context, batches [][]file, p *progress,
+) (texts []raygo.Ref[[]byte], maps []raygo.Ref[Index], err error) {
 	step := p.begin("put", len(batches))
 	for _, files := range batches {
 		b, err := readBatch(files)

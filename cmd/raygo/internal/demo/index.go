@@ -147,7 +147,8 @@ func (r *reader) next() (e entry, ok bool, err error) {
 	end := bytes.IndexByte(r.words, '\n')
 	count, n := binary.Uvarint(r.counts)
 	if end < 0 || n <= 0 {
-		return e, false, fmt.Errorf("damaged index: %d bytes of words and %d of counts are left over", len(r.words), len(r.counts))
+		return e, false, fmt.Errorf("damaged index: %d bytes of words and %d of counts are left over",
+			len(r.words), len(r.counts))
 	}
 	e = entry{r.words[:end], int64(count)}
 	r.words, r.counts = r.words[end+1:], r.counts[n:]

@@ -37,7 +37,8 @@ func (p *progress) begin(name string, total int) *step {
 	s := &step{p: p, name: name, total: total}
 	if p.bars != nil && total > 0 {
 		s.bar = p.bars.AddBar(int64(total),
-			mpb.PrependDecorators(decor.Name(name, decor.WC{C: decor.DindentRight | decor.DextraSpace, W: 20}), decor.CountersNoUnit("%d / %d", decor.WCSyncWidth)),
+			mpb.PrependDecorators(decor.Name(name, decor.WC{C: decor.DindentRight | decor.DextraSpace, W: 20}),
+				decor.CountersNoUnit("%d / %d", decor.WCSyncWidth)),
 			mpb.AppendDecorators(decor.Percentage(decor.WC{W: 5}), decor.Elapsed(decor.ET_STYLE_GO, decor.WC{W: 8})),
 		)
 		p.open = append(p.open, s.bar)

@@ -17,10 +17,13 @@ func (r *Result) Print(w io.Writer) {
 		fmt.Fprintf(w, "%4d. %-24s %12s\n", i+1, e.Word, humanize.Comma(e.Count))
 	}
 	t := r.Totals
-	fmt.Fprintf(w, "\nTotals\n  files         %12s\n  lines         %12s\n  bytes         %12s\n  occurrences   %12s of %s identifiers\n",
-		humanize.Comma(t.Files), humanize.Comma(t.Lines), humanize.Comma(t.Bytes), humanize.Comma(t.Occurrences), humanize.Comma(r.Distinct))
+	fmt.Fprintf(w, "\nTotals\n  files         %12s\n  lines         %12s\n  bytes         %12s\n"+
+		"  occurrences   %12s of %s identifiers\n",
+		humanize.Comma(t.Files), humanize.Comma(t.Lines), humanize.Comma(t.Bytes), humanize.Comma(t.Occurrences),
+		humanize.Comma(r.Distinct))
 	if r.Word.Word != "" {
-		fmt.Fprintf(w, "  %-13s %12s times as a word anywhere, comments and strings too\n", "'"+r.Word.Word+"'", humanize.Comma(r.Word.Count))
+		fmt.Fprintf(w, "  %-13s %12s times as a word anywhere, comments and strings too\n",
+			"'"+r.Word.Word+"'", humanize.Comma(r.Word.Count))
 	}
 	r.printChecks(w)
 	fmt.Fprintf(w, "\nWhere tasks ran (%d in %.2f s)\n", r.Tasks, r.Seconds)
@@ -29,7 +32,8 @@ func (r *Result) Print(w io.Writer) {
 		number[r.Peers[i].Peer] = i + 1
 		r.Peers[i].print(w, i+1)
 	}
-	fmt.Fprintf(w, "\nWhat moved\n  %s of files into %d objects, put at the driver's peer; its tasks read them in shared memory, without a copy\n  %s of partial indexes from task to task\n",
+	fmt.Fprintf(w, "\nWhat moved\n  %s of files into %d objects, put at the driver's peer; "+
+		"its tasks read them in shared memory, without a copy\n  %s of partial indexes from task to task\n",
 		humanize.Bytes(uint64(r.Put)), r.Objects, humanize.Bytes(uint64(t.Moved)))
 	r.printFetched(w, number)
 }
@@ -66,7 +70,8 @@ func (r *Result) printFetched(w io.Writer, number map[string]int) {
 		}
 	}
 	if all > 0 {
-		fmt.Fprintf(w, "\nFetched from each other (%s, the program for workers among it)\n%s\n", humanize.Bytes(uint64(all)), strings.Join(lines, "\n"))
+		fmt.Fprintf(w, "\nFetched from each other (%s, the program for workers among it)\n%s\n",
+			humanize.Bytes(uint64(all)), strings.Join(lines, "\n"))
 	}
 }
 

@@ -77,7 +77,8 @@ func findGoroot(ctx context.Context) (string, error) {
 		out, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 		root = strings.TrimSpace(string(out))
 		if err != nil || root == "" {
-			return "", fmt.Errorf("Go's own source is not to be found: $GOROOT is not set and 'go env GOROOT' gives nothing; %w", ErrNoSource)
+			return "", fmt.Errorf("Go's own source is not to be found: "+
+				"$GOROOT is not set and 'go env GOROOT' gives nothing; %w", ErrNoSource)
 		}
 	}
 	if info, err := os.Stat(filepath.Join(root, "src")); err != nil || !info.IsDir() {

@@ -54,7 +54,10 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, out, errOut io.Writer) error
 	}
 	stop := context.AfterFunc(ctx, func() { _ = p.conn.Close() })
 	defer stop()
-	s := &session{spec: spec, task: task, arena: a, p: p, out: out, values: map[raygo.ObjectID]ipc.Value{}, calls: map[uint32]raygo.Options{}}
+	s := &session{
+		spec: spec, task: task, arena: a, p: p, out: out, values: map[raygo.ObjectID]ipc.Value{},
+		calls: map[uint32]raygo.Options{},
+	}
 	err = s.run(call)
 	_ = p.end()
 	if ctx.Err() != nil {
@@ -147,8 +150,8 @@ func (s *session) welcome() error {
 		s.spec.Class.Signature = have
 	}
 	return s.p.conn.SendWelcome(&ipc.Welcome{
-		Version: version, Job: s.task.Job(), Proc: 1, Peer: "replay", ArenaSize: arenaSize, InlineLimit: raygo.InlineLimit,
-		PID: s.p.cmd.Process.Pid, ViewBudget: 1 << 30, FirstSeq: 1,
+		Version: version, Job: s.task.Job(), Proc: 1, Peer: "replay", ArenaSize: arenaSize,
+		InlineLimit: raygo.InlineLimit, PID: s.p.cmd.Process.Pid, ViewBudget: 1 << 30, FirstSeq: 1,
 	}, s.arena.file)
 }
 

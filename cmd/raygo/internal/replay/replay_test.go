@@ -122,12 +122,27 @@ func TestReplay(t *testing.T) {
 		want []string
 		fail string // in the error
 	}{
-		{"a large argument", spec(t, "add", ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{big}}, map[string][]byte{big.String(): ones}, plain), []string{"result 0: 50000.0"}, ""},
-		{"a large result", spec(t, "grow", inline(t, 300_000), nil, plain), []string{"result 0: 300000 bytes: \"aaa"}, ""},
-		{"a failure", spec(t, "fail", inline(t, "no luck"), nil, plain), []string{"about to fail", "failed with TASK_ERROR", "no luck"}, ErrFailed.Error()},
+		{
+			"a large argument", spec(t, "add", ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{big}},
+				map[string][]byte{big.String(): ones}, plain), []string{"result 0: 50000.0"}, "",
+		},
+		{
+			"a large result",
+			spec(t, "grow", inline(t, 300_000), nil, plain), []string{"result 0: 300000 bytes: \"aaa"}, "",
+		},
+		{
+			"a failure", spec(t, "fail", inline(t, "no luck"), nil, plain),
+			[]string{"about to fail", "failed with TASK_ERROR", "no luck"}, ErrFailed.Error(),
+		},
 		{"an exit", spec(t, "leave", inline(t, 4), nil, plain), nil, "exit status 4"},
-		{"a generator with backpressure", spec(t, "letters", inline(t, 5), nil, gen), []string{`item 4: "e"`, "ended after 5 items"}, ""},
-		{"a call that submits", spec(t, "parent", inline(t, 5), nil, plain), []string{"a replay runs one call alone"}, ErrFailed.Error()},
+		{
+			"a generator with backpressure",
+			spec(t, "letters", inline(t, 5), nil, gen), []string{`item 4: "e"`, "ended after 5 items"}, "",
+		},
+		{
+			"a call that submits", spec(t, "parent", inline(t, 5), nil, plain),
+			[]string{"a replay runs one call alone"}, ErrFailed.Error(),
+		},
 		{"no such function", spec(t, "nothing", inline(t, 5), nil, plain), nil, "has no function"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

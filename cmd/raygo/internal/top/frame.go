@@ -66,12 +66,13 @@ func counts(now, before *Snapshot) (each []count, all count) {
 			// What is kept of tasks that ended is bounded: the count may fall.
 			c.rate = max(0, float64(c.ended+c.failed-w.ended-w.failed)/over.Seconds())
 		}
-		all.running, all.waiting, all.ended, all.failed, all.rate = all.running+c.running, all.waiting+c.waiting, all.ended+c.ended, all.failed+c.failed, all.rate+c.rate
+		all.running, all.waiting, all.ended, all.failed, all.rate = all.running+c.running, all.waiting+c.waiting,
+			all.ended+c.ended, all.failed+c.failed, all.rate+c.rate
 		each = append(each, c)
 	}
 	slices.SortFunc(each, func(a, b count) int {
-		return cmp.Or(-cmp.Compare(a.running, b.running), -cmp.Compare(a.waiting, b.waiting), -cmp.Compare(a.rate, b.rate),
-			-cmp.Compare(a.ended+a.failed, b.ended+b.failed), cmp.Compare(a.name, b.name))
+		return cmp.Or(-cmp.Compare(a.running, b.running), -cmp.Compare(a.waiting, b.waiting),
+			-cmp.Compare(a.rate, b.rate), -cmp.Compare(a.ended+a.failed, b.ended+b.failed), cmp.Compare(a.name, b.name))
 	})
 	return each, all
 }
@@ -150,13 +151,16 @@ func head(s *ipc.ClusterStatus, all *count) []string {
 	if total[1] > 0 {
 		res = append(res, "GPU "+of(1, raygo.GPU))
 	}
-	res = append(res, "memory "+of(2, raygo.Memory), fmt.Sprintf("object store %s/%s", show.Bytes(store.Used), show.Bytes(store.Limit)))
+	res = append(res, "memory "+of(2, raygo.Memory),
+		fmt.Sprintf("object store %s/%s", show.Bytes(store.Used), show.Bytes(store.Limit)))
 	if store.Spilled > 0 {
 		res = append(res, show.Bytes(store.Spilled)+" on disk")
 	}
 	return []string{
-		fmt.Sprintf("raygo top   %s   %d alive (%s), %s", show.Time(s.Time), alive, show.Answered(s.Nodes.Peers), show.Many(s.Jobs, "running jobs")),
-		fmt.Sprintf("tasks: %s running, %s waiting, %s finished, %s failed; %s/s", show.Count(all.running), show.Count(all.waiting), show.Count(all.ended), show.Count(all.failed), perSecond(all.rate)),
+		fmt.Sprintf("raygo top   %s   %d alive (%s), %s",
+			show.Time(s.Time), alive, show.Answered(s.Nodes.Peers), show.Many(s.Jobs, "running jobs")),
+		fmt.Sprintf("tasks: %s running, %s waiting, %s finished, %s failed; %s/s", show.Count(all.running),
+			show.Count(all.waiting), show.Count(all.ended), show.Count(all.failed), perSecond(all.rate)),
 		strings.Join(res, ", "),
 	}
 }

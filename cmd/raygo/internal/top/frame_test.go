@@ -23,7 +23,9 @@ func snapshot(at time.Time, peers, functions, finished int) *Snapshot {
 	s.Status.Nodes.Peers = ipc.Asked{Asked: peers, Answered: peers - 1}
 	for i := range functions {
 		s.Tasks.Groups = append(s.Tasks.Groups, ipc.SummaryGroup{
-			FuncName: fmt.Sprintf("main.function%03d", i), States: map[string]int{"RUNNING": i, "RUNNING_IN_GET": 1, "PENDING_NODE_ASSIGNMENT": 3, "FINISHED": finished, "FAILED": 2},
+			FuncName: fmt.Sprintf("main.function%03d", i), States: map[string]int{
+				"RUNNING": i, "RUNNING_IN_GET": 1, "PENDING_NODE_ASSIGNMENT": 3, "FINISHED": finished, "FAILED": 2,
+			},
 		})
 	}
 	return s
@@ -41,7 +43,8 @@ func TestFrameSaysWhatThereIs(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, all)
 		}
 	}
-	if strings.Index(all, "main.function001") > strings.Index(all, "main.function000") || strings.Index(all, "peer0002") > strings.Index(all, "peer0000") {
+	if strings.Index(all, "main.function001") > strings.Index(all, "main.function000") ||
+		strings.Index(all, "peer0002") > strings.Index(all, "peer0000") {
 		t.Errorf("the busiest are not first:\n%s", all)
 	}
 }
@@ -65,7 +68,8 @@ func TestFrameFits(t *testing.T) {
 					}
 				}
 			}
-			if all := strings.Join(frame(now, before, size{120, 30}), "\n"); peers == 300 && !strings.Contains(all, "more peers") {
+			all := strings.Join(frame(now, before, size{120, 30}), "\n")
+			if peers == 300 && !strings.Contains(all, "more peers") {
 				t.Errorf("nobody is told that peers were left out:\n%s", all)
 			}
 		}

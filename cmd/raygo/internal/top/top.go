@@ -56,7 +56,10 @@ func Run(ctx context.Context, in *os.File, out io.Writer, o Options) error {
 
 // loop asks and shows. redraw shows the last snapshot again; failed tells of an
 // answer that did not come, after which it goes on trying.
-func loop(ctx context.Context, o Options, redraw <-chan os.Signal, show func(now, before *Snapshot) error, failed func(error) error) error {
+func loop(
+	ctx context.Context, o Options, redraw <-chan os.Signal, show func(now, before *Snapshot) error,
+	failed func(error) error,
+) error {
 	var now, before *Snapshot
 	tick := time.NewTicker(o.Interval)
 	defer tick.Stop()
