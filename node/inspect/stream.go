@@ -70,17 +70,20 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 		}
 	}
 	in.state.Unlock()
-	s.history(in.book, in.tellers())
+	away := in.tellers()
+	s.history(in.book, away)
 	sees := in.seesInto(a.Caller)
 	in.book.mu.Lock()
-	first, missing := in.book.attempts.first(), in.book.attempts.dropped()+in.book.missing
+	first, dropped, missing := in.book.attempts.first(), in.book.attempts.dropped(), in.book.missing
 	since := s.from - int64(time.Minute) // they are noted in about the order of their ends
 	spans := in.book.spans.newest(func(v *span) bool { return v.note.End.UnixNano() >= since })
 	waits := in.book.waits.newest(func(v *waited) bool { return v.end >= since })
 	transfers := in.book.transfers.newest(func(v *transfer) bool { return v.end >= since })
 	in.book.mu.Unlock()
 	if s.stream.First = first; first.After(s.stream.From) {
-		s.stream.Missing = missing
+		if s.stream.Missing = missing; dropped > 0 {
+			s.stream.Missing += in.forgotten(job, away)
+		}
 	}
 	for i := range waits {
 		w := &waits[i]

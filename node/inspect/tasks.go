@@ -102,6 +102,16 @@ func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, to
 	return in.book.attempts.ever, told
 }
 
+// forgotten counts the attempts that this peer would tell of, had it kept them.
+func (in *Inspector) forgotten(job raygo.JobID, away map[string]bool) int {
+	ever, told := in.countEnded(job, away)
+	none := func(*record) bool { return false }
+	l := &taskList{filter: &filter[ipc.TaskRow]{}, job: job, away: away, byGroup: true}
+	l.tests = append(l.tests, none)
+	l.ended(in.book, ever)
+	return max(told-l.listed, 0)
+}
+
 // unfinished takes the tasks that have a place, and counts the others if that is possible
 // without a look at each.
 func (l *taskList) unfinished() {
