@@ -53,7 +53,7 @@ var allowed = map[string]struct {
 	// What joins them.
 	"node": {
 		own: []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/memo", "node/python", "node/wire",
-			"node/fetch", "node/inspect", "node/mesh", "node/output", "node/usage", "internal/atomicfile", "internal/scrape"},
+			"node/fetch", "node/history", "node/tracing", "node/inspect", "node/mesh", "node/output", "node/usage", "internal/atomicfile", "internal/scrape"},
 		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/prometheus/client_golang"},
 	},
 	"node/mesh": {
@@ -61,9 +61,15 @@ var allowed = map[string]struct {
 		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
 	},
 	"node/inspect": {
-		own:   []string{".", "sched", "objects", "sdk/ipc", "internal/beat", "internal/scrape", "node/archive", "node/machine", "node/member", "node/otlp", "node/output", "node/usage", "node/wire"},
+		own:   []string{".", "sched", "objects", "sdk/ipc", "internal/scrape", "node/archive", "node/history", "node/machine", "node/member", "node/timeline", "node/output", "node/usage", "node/wire"},
 		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},
 	},
+	"node/history/...": {
+		own:   []string{".", "sched", "sdk/ipc", "internal/beat", "node/archive", "node/history", "node/member"},
+		other: []string{"github.com/prometheus/client_golang"},
+	},
+	"node/timeline": {own: []string{".", "sched", "sdk/ipc", "node/history"}},
+	"node/tracing":  {own: []string{".", "sched", "sdk/ipc", "internal/scrape", "node/history", "node/otlp"}},
 	"node/fetch": {
 		own:   []string{".", "sched", "objects", "objects/swarm", "node/mesh"},
 		other: []string{"golang.org/x/sync", "github.com/ipfs/go-cid"},

@@ -12,7 +12,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
@@ -118,7 +118,7 @@ func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, erro
 		case !j.detached:
 			err = notDetached(id)
 		case !n.mesh.CallerAt(peer).MayUse(j.identity):
-			err = inspect.NotYours(id, j.identity)
+			err = history.NotYours(id, j.identity)
 		default:
 			a.Shown = true
 			n.step(&sched.JobShown{Job: id, Peer: peer})

@@ -14,7 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -78,7 +78,7 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 
 // classKnown notes a class that another peer defined. The loop is held.
 func (n *Node) classKnown(e *sched.ClassKnown) {
-	cl := &inspect.Class{ID: e.Class, Job: e.Job}
+	cl := &history.Class{ID: e.Class, Job: e.Job}
 	if err := ipc.Unmarshal(e.Def, &cl.Def); err != nil {
 		n.log.Warn("a peer's description of a function", "job", e.Job, "err", err)
 		return

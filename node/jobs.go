@@ -11,7 +11,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sched"
@@ -142,7 +142,7 @@ func (j *job) internClass(def *ipc.Class) sched.ClassID {
 		return id
 	}
 	n.nextClass++
-	cl := &inspect.Class{ID: n.nextClass, Job: j.id, Command: j.args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options)}
+	cl := &history.Class{ID: n.nextClass, Job: j.id, Command: j.args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options)}
 	n.classes[cl.ID] = cl
 	j.interned[key] = cl.ID
 	n.step(&sched.ClassDefined{Class: cl.ID, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})

@@ -12,6 +12,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/member"
@@ -19,6 +20,7 @@ import (
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
@@ -55,10 +57,10 @@ type Node struct {
 	mesh       *mesh.Mesh
 
 	inspector *inspect.Inspector
-	book      *inspect.Book
+	book      *history.Book
 	logs      *output.Files
 	meter     *usage.Meter
-	spans     *inspect.Tracer // nil if nobody wants them
+	spans     *tracing.Tracer // nil if nobody wants them
 	paging    chan struct{}   // has one for each long answer to the HTTP port's page
 	reads     bool            // this peer is a member that may only look
 
@@ -72,7 +74,7 @@ type Node struct {
 	record       recording // of what happens to it
 	procs        map[raygo.ProcID]*proc
 	jobs         map[raygo.JobID]*job
-	classes      map[sched.ClassID]*inspect.Class
+	classes      map[sched.ClassID]*history.Class
 	workers      map[sched.WorkerID]*worker
 	memos        *memo.Table
 	pending      []sched.Event      // what effects gave rise to; stepped in the same turn
@@ -109,9 +111,9 @@ func New(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	n := &Node{
-		paging: make(chan struct{}, pageLists), book: inspect.NewBook(cfg.MaxEvents),
+		paging: make(chan struct{}, pageLists), book: history.NewBook(cfg.MaxEvents),
 		cfg: cfg, log: cfg.Logger, born: time.Now(),
-		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[sched.ClassID]*inspect.Class{},
+		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[sched.ClassID]*history.Class{},
 		remotes: map[string]*remote{}, dead: map[string]string{}, workers: map[sched.WorkerID]*worker{}, memos: memo.New(),
 		late: map[*proc]struct{}{}, commands: map[uint32]chan sched.CancelOutcome{}, idle: make(chan struct{}),
 		ballast: make([]byte, ballastSize),

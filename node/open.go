@@ -22,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
@@ -127,7 +128,7 @@ func (n *Node) openInspector() (err error) {
 	}
 	if n.cfg.Simulation == nil {
 		registry.MustRegister(scrape.Func(n.meter.Metrics))
-		if n.spans = inspect.NewTracer(n.id, Version, n.log); n.spans != nil {
+		if n.spans = tracing.New(n.id, Version, n.log); n.spans != nil {
 			registry.MustRegister(scrape.Func(n.spans.Metrics))
 		}
 		if n.cfg.HistorySize > 0 && !n.dir.private {

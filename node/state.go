@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/usage"
@@ -21,7 +22,7 @@ type state struct{ n *Node }
 func (s state) Lock()   { s.n.mu.Lock() }
 func (s state) Unlock() { s.n.mu.Unlock() }
 
-func (s state) Class(id sched.ClassID) *inspect.Class { return s.n.classes[id] }
+func (s state) Class(id sched.ClassID) *history.Class { return s.n.classes[id] }
 
 func (s state) Worker(id sched.WorkerID) (inspect.Worker, bool) {
 	w := s.n.workers[id]

@@ -6,24 +6,6 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// MayUse reports why somebody may not see into a job, end it or attach to it.
-func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
-	identity := b.IdentityOf(id)
-	if w.MayUse(identity) {
-		return nil
-	}
-	return NotYours(id, identity)
-}
-
-// NotYours is the error for a job that belongs to another identity.
-func NotYours(id raygo.JobID, identity string) error {
-	if identity == "" {
-		identity = "somebody of whom this peer does not know any more"
-	}
-	return raygo.Fail(raygo.CodeNotYours,
-		"job %s belongs to %s: only they, and who holds the cluster's key, may see its values and output, cancel it and attach to it", id, identity)
-}
-
 // seesInto is mayUse for the rows of a list, where it is asked for many times.
 func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
 	known := map[string]bool{}
@@ -44,7 +26,7 @@ func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
 // What lists show of jobs to all members says what is done, not with what: errors
 // are in the words of the program, and a CID tells small values apart.
 
-func (in *Inspector) veilTasks(a *Asker) func(*ipc.TaskRow) {
+func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.TaskRow) {
 		if (r.ErrorMessage != "" || r.ErrorStack != "") && !sees(r.JobID) {
@@ -53,7 +35,7 @@ func (in *Inspector) veilTasks(a *Asker) func(*ipc.TaskRow) {
 	}
 }
 
-func (in *Inspector) veilObjects(a *Asker) func(*ipc.ObjectRow) {
+func (in *Inspector) redactObjects(a *Asker) func(*ipc.ObjectRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.ObjectRow) {
 		if r.CID != "" && !sees(r.JobID) {
@@ -62,7 +44,7 @@ func (in *Inspector) veilObjects(a *Asker) func(*ipc.ObjectRow) {
 	}
 }
 
-func (in *Inspector) veilJobs(a *Asker) func(*ipc.JobRow) {
+func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.JobRow) {
 		if r.Reason != "" && !sees(r.JobID) {

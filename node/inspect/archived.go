@@ -2,13 +2,13 @@ package inspect
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -34,8 +34,8 @@ type lookback struct {
 func askedOf(q *ipc.Query) raygo.JobID {
 	switch q.Op {
 	case ipc.QueryTask, ipc.QueryExplain, ipc.QueryFunctions, ipc.QueryStream:
-		if len(q.ID) >= 2*jobSize { // the beginning of a task's ID is its job's
-			id, _ := raygo.ParseJobID(q.ID[:2*jobSize]) // what is none has no archive either
+		if len(q.ID) >= 2*len(raygo.JobID{}) { // the beginning of a task's ID is its job's
+			id, _ := raygo.ParseJobID(q.ID[:2*len(raygo.JobID{})]) // what is none has no archive either
 			return id
 		}
 	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline:
@@ -91,25 +91,14 @@ func (in *Inspector) pastOf(id raygo.JobID) (*Inspector, error) {
 		l.end.Reset(keptBook)
 		return l.past, nil
 	}
-	b := NewBook(in.book.attempts.limit)
-	missing, err := in.past.fill(b, id, func(*archive.Attempt) {})
-	if err != nil {
-		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
-	}
-	counts, err := in.past.archive.Counts(id)
-	if err != nil {
-		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
-	}
-	if len(counts) > 0 { // they are of all, and not every attempt may be there
-		b.tallies = tallies{}
-		b.recall(id, in.id, counts)
-	}
-	b.missing = missing
 	row := in.book.Job(id)
-	b.Belongs(id, row.BelongsTo)
-	b.Left(id)
+	b, err := in.archiver.Load(id, row.BelongsTo)
+	if err != nil {
+		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
+	}
 	l.job, l.past = id, &Inspector{
-		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b, core: sched.New(sched.Config{Self: in.id}), looksBack: true,
+		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b,
+		core: sched.New(sched.Config{Self: in.id}), archived: true,
 	}
 	if l.end != nil {
 		l.end.Stop()
@@ -127,11 +116,14 @@ func (in *Inspector) forgetPast() {
 // ended is the State of a job that is over: nothing runs.
 type ended struct{ sync.Mutex }
 
-func (*ended) Class(sched.ClassID) *Class               { return nil }
+func (*ended) Class(sched.ClassID) *history.Class       { return nil }
 func (*ended) Worker(sched.WorkerID) (Worker, bool)     { return Worker{}, false }
 func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
 func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
 func (*ended) Linked() map[string]bool                  { return nil }
+
+// maxBegun bounds the unfinished tasks that the archive lists one by one.
+const maxBegun = 1_000
 
 // unfinished is what this peer's jobs have not ended. Tasks that just began are only counted.
 func (in *Inspector) unfinished() *archive.Running {
@@ -158,7 +150,7 @@ func (in *Inspector) unfinished() *archive.Running {
 	}
 	begun := 0
 	in.core.Placed(func(v *sched.TaskView) {
-		if v.Given.IsZero() || v.NoEvents || r.Time.Sub(v.Given) < pastEvery || begun == maxBegun {
+		if v.Given.IsZero() || v.NoEvents || r.Time.Sub(v.Given) < history.ArchiveEvery || begun == maxBegun {
 			return
 		}
 		id := v.Job.String()
@@ -169,13 +161,12 @@ func (in *Inspector) unfinished() *archive.Running {
 		begun++
 		u.Tasks[v.Function]--
 		u.Begun = append(u.Begun, archive.Attempt{
-			Task: v.ID, Parent: v.Parent, Class: &archive.Class{Function: v.Function, Resources: in.state.Class(v.Class).Demand}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
-			State: raygo.Failed, Created: nanos(v.Created), Started: nanos(v.Given),
+			Task: v.ID, Parent: v.Parent, Class: &archive.Class{
+				Function: v.Function, Resources: in.state.Class(v.Class).Demand,
+			}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
+			State: raygo.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
 		})
 		r.Jobs[id] = u
 	})
-	in.book.mu.Lock()
-	defer in.book.mu.Unlock()
-	r.Peers = maps.Clone(in.book.runs)
 	return r
 }

@@ -38,10 +38,10 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 		d.Results = append(d.Results, in.objectKnown(result, nil))
 	}
 	in.state.Unlock()
-	veil := in.veilObjects(a)
+	redact := in.redactObjects(a)
 	for _, rows := range [][]ipc.ObjectRow{d.Arguments, d.Results} {
 		for i := range rows {
-			veil(&rows[i])
+			redact(&rows[i])
 		}
 	}
 	if kept != nil && in.book.MayUse(a.Caller, id.Job()) == nil {
@@ -58,7 +58,9 @@ func (in *Inspector) objectKnown(id raygo.ObjectID, kept *sched.Ended) ipc.Objec
 		r.Holders = in.core.HoldersOf(id)
 		return r
 	}
-	r := ipc.ObjectRow{ObjectID: id.String(), State: "RELEASED", JobID: id.Job().String(), TaskID: id.Task().String(), PeerID: in.id}
+	r := ipc.ObjectRow{
+		ObjectID: id.String(), State: "RELEASED", JobID: id.Job().String(), TaskID: id.Task().String(), PeerID: in.id,
+	}
 	if kept != nil {
 		for i := range kept.Values {
 			if v := &kept.Values[i]; v.ID == id {
@@ -74,8 +76,8 @@ func (in *Inspector) bids(d *sched.Decision) []ipc.Bid {
 	for i := range d.Bids {
 		b := &d.Bids[i]
 		all = append(all, ipc.Bid{
-			PeerID: cmp.Or(b.Peer, in.id), Won: b.Peer == d.Winner, Total: b.Total, Run: b.Run, Program: b.Program, Start: b.Start, Move: b.Move,
-			Load: b.Load, Bytes: int64(b.Bytes), Slots: b.Slots,
+			PeerID: cmp.Or(b.Peer, in.id), Won: b.Peer == d.Winner, Total: b.Total, Run: b.Run, Program: b.Program,
+			Start: b.Start, Move: b.Move, Load: b.Load, Bytes: int64(b.Bytes), Slots: b.Slots,
 		})
 	}
 	return all

@@ -49,7 +49,8 @@ func inWords(x *ipc.Explanation, detail bool) {
 	}
 	if bids := x.Detail.Bids; len(bids) > 1 {
 		if i := slices.IndexFunc(bids, func(b ipc.Bid) bool { return b.Won }); i >= 0 {
-			x.Decisions = append(x.Decisions, fmt.Sprintf("peer %s was chosen for it, of %d that were compared", bids[i].PeerID, len(bids)))
+			x.Decisions = append(x.Decisions,
+				fmt.Sprintf("peer %s was chosen for it, of %d that were compared", bids[i].PeerID, len(bids)))
 		}
 	}
 	if !detail {
@@ -86,7 +87,8 @@ func attemptText(r *ipc.TaskRow) string {
 		}
 	}
 	if r.CauseTaskID != "" {
-		text += fmt.Sprintf(", since task %s of %s failed, which makes an argument of it", r.CauseTaskID, r.CauseFuncName)
+		text += fmt.Sprintf(", since task %s of %s failed, which makes an argument of it",
+			r.CauseTaskID, r.CauseFuncName)
 	}
 	if r.ErrorType != "" {
 		text += fmt.Sprintf(": %s %s", r.ErrorType, r.ErrorMessage)

@@ -32,7 +32,7 @@ type condition struct {
 type filter[R any] struct {
 	conditions []condition
 	limit      int
-	veil       func(*R) // takes out what who asks may not see
+	redact     func(*R) // takes out what who asks may not see
 	rows       ipc.Rows[R]
 }
 
@@ -52,7 +52,8 @@ func newFilter[R any](q *ipc.Query) (*filter[R], error) {
 		}
 		var ok bool
 		if c.field, ok = columns[c.column]; !ok {
-			return nil, fmt.Errorf("filter %q: there is no column %q; there are %s", s, c.column, strings.Join(slices.Sorted(maps.Keys(columns)), ", "))
+			return nil, fmt.Errorf("filter %q: there is no column %q; there are %s",
+				s, c.column, strings.Join(slices.Sorted(maps.Keys(columns)), ", "))
 		}
 		f.conditions = append(f.conditions, c)
 	}
@@ -69,7 +70,10 @@ var fixedWords = map[string]func(string) string{
 // parseCondition reads "k=v" or "k!=v"; the value may have more of "=".
 func parseCondition(s string) (condition, error) {
 	k, v, ok := strings.Cut(s, "=")
-	c := condition{column: strings.TrimSpace(strings.TrimSuffix(k, "!")), value: strings.TrimSpace(v), not: strings.HasSuffix(k, "!")}
+	c := condition{
+		column: strings.TrimSpace(strings.TrimSuffix(k, "!")), value: strings.TrimSpace(v),
+		not: strings.HasSuffix(k, "!"),
+	}
 	if fixed := fixedWords[c.column]; fixed != nil {
 		c.value = fixed(c.value)
 	}
@@ -123,8 +127,8 @@ func columnText(v reflect.Value) string {
 
 // meets reports whether a row, as who asks may see it, meets the conditions.
 func (f *filter[R]) meets(row *R) bool {
-	if f.veil != nil {
-		f.veil(row)
+	if f.redact != nil {
+		f.redact(row)
 	}
 	if len(f.conditions) == 0 {
 		return true
@@ -169,11 +173,13 @@ func Resolve(what, prefix string, ids []string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", raygo.Fail(raygo.CodeRefused, "there is no %s %s here; list %ss shows what there is", what, prefix, what)
+		return "", raygo.Fail(raygo.CodeRefused, "there is no %s %s here; list %ss shows what there is",
+			what, prefix, what)
 	case 1:
 		return last, nil
 	}
-	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d begin so; give more of it", what, prefix, len(found))
+	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d begin so; give more of it",
+		what, prefix, len(found))
 }
 
 // jobIn is the job whose ID a question has, or jobAsked if it has none.

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,8 +51,10 @@ func TestFilters(t *testing.T) {
 		for _, r := range f.rows.Rows {
 			have = append(have, r.TaskID)
 		}
-		if got := strings.Join(have, " "); got != c.want || f.rows.Total != c.total || f.rows.Truncated != (len(have) < c.total) {
-			t.Errorf("%q, limit %d: %q of %d, truncated %v; want %q of %d", c.filters, c.limit, got, f.rows.Total, f.rows.Truncated, c.want, c.total)
+		if got := strings.Join(have, " "); got != c.want || f.rows.Total != c.total ||
+			f.rows.Truncated != (len(have) < c.total) {
+			t.Errorf("%q, limit %d: %q of %d, truncated %v; want %q of %d",
+				c.filters, c.limit, got, f.rows.Total, f.rows.Truncated, c.want, c.total)
 		}
 	}
 }
@@ -91,20 +92,5 @@ func TestUniquePrefixes(t *testing.T) {
 		if _, err := Resolve("task", prefix, ids); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", prefix, err)
 		}
-	}
-}
-
-func TestARingKeepsTheLast(t *testing.T) {
-	r := ring[int]{limit: 3}
-	var went []int
-	for i := range 8 {
-		if old, gone := r.add(i); gone {
-			went = append(went, old)
-		}
-	}
-	var have []int
-	r.each(func(v *int) { have = append(have, *v) })
-	if !slices.Equal(have, []int{5, 6, 7}) || !slices.Equal(went, []int{0, 1, 2, 3, 4}) {
-		t.Errorf("it has %v, gone are %v", have, went)
 	}
 }

@@ -86,7 +86,9 @@ func (in *Inspector) askThrough(ctx context.Context, a *Asker, q *ipc.Query, pee
 }
 
 // forward lets one peer answer. It passes on all parts but the last, which it returns.
-func (in *Inspector) forward(ctx context.Context, a *Asker, peer string, op wire.Op, q *ipc.Query) (last []byte, err error) {
+func (in *Inspector) forward(
+	ctx context.Context, a *Asker, peer string, op wire.Op, q *ipc.Query,
+) (last []byte, err error) {
 	err = in.cfg.Peers.AskParts(ctx, peer, op, ipc.Marshal(q), func(b []byte) error {
 		if last != nil {
 			a.Part(last)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -32,8 +33,8 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	live := func(job, function string, states map[string]int, ran time.Duration) {
 		f.add(&ipc.FunctionRow{JobID: job, FuncName: function, States: states, Ran: ran})
 	}
-	in.eachCount(job, live, func(t *tally) {
-		row := t.row(now)
+	in.eachCount(job, live, func(t *history.Tally) {
+		row := t.Row(now)
 		f.add(&row)
 	})
 	sees := in.seesInto(a.Caller)
@@ -55,7 +56,10 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 
 // eachCount gives live the unfinished tasks of each class and done what ended, as of one
 // moment. Both are called with the loop and the book held.
-func (in *Inspector) eachCount(job raygo.JobID, live func(job, function string, states map[string]int, ran time.Duration), done func(*tally)) {
+func (in *Inspector) eachCount(
+	job raygo.JobID, live func(job, function string, states map[string]int, ran time.Duration),
+	done func(*history.Tally),
+) {
 	in.state.Lock()
 	defer in.state.Unlock()
 	away := in.state.Linked()
@@ -68,13 +72,11 @@ func (in *Inspector) eachCount(job raygo.JobID, live func(job, function string, 
 			live(cl.Job.String(), k.Function, states, k.Ran)
 		}
 	}
-	in.book.mu.Lock()
-	defer in.book.mu.Unlock()
-	for _, t := range in.book.tallies.all {
-		if !away[t.peer] && (job.IsZero() || t.job == job) {
+	in.book.Tallies(func(t *history.Tally) {
+		if !away[t.Peer] && (job.IsZero() || t.Job == job) {
 			done(t)
 		}
-	}
+	})
 }
 
 // liveStates are a class's unfinished tasks by state, without those that a peer has which
@@ -90,31 +92,6 @@ func liveStates(k *sched.ClassCount, away map[string]bool) map[string]int {
 		if !away[peer] {
 			states[raygo.SubmittedToWorker.String()] += tasks
 		}
-	}
-	return states
-}
-
-func (t *tally) row(now time.Time) ipc.FunctionRow {
-	return ipc.FunctionRow{
-		JobID: t.jobID(), FuncName: t.function, States: t.states(), Rate: t.lately.perSecond(now),
-		Run: t.run, Wait: t.wait, Failures: t.failures.list(), Retries: t.retries, Stopped: t.stopped,
-	}
-}
-
-func (t *tally) jobID() string {
-	if t.job.IsZero() {
-		return ""
-	}
-	return t.job.String()
-}
-
-func (t *tally) states() map[string]int {
-	states := map[string]int{}
-	if t.finished > 0 {
-		states[raygo.Finished.String()] = t.finished
-	}
-	if t.failed > 0 {
-		states[raygo.Failed.String()] = t.failed
 	}
 	return states
 }
@@ -141,19 +118,21 @@ func (f joined) add(r *ipc.FunctionRow) {
 	have.Run.Merge(&r.Run)
 	have.Wait.Merge(&r.Wait)
 	if len(r.Failures) > 0 {
-		var all failures
+		var all history.Failures
 		for _, list := range [][]ipc.FailureGroup{have.Failures, r.Failures} {
 			for i := range list {
-				all.add(&list[i])
+				all.Add(&list[i])
 			}
 		}
-		have.Failures = all.list()
+		have.Failures = all.List()
 	}
 }
 
 // answer has the functions with most tasks first, as many as the question wants.
 func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
-	all := &ipc.Functions{Time: now, Rows: make([]ipc.FunctionRow, 0, len(f)), Total: len(f), Peers: ipc.Asked{Asked: 1, Answered: 1}}
+	all := &ipc.Functions{
+		Time: now, Rows: make([]ipc.FunctionRow, 0, len(f)), Total: len(f), Peers: ipc.Asked{Asked: 1, Answered: 1},
+	}
 	tasks := make(map[functionKey]int, len(f))
 	for k, r := range f {
 		for _, n := range r.States {

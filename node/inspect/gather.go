@@ -12,6 +12,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/timeline"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -42,7 +43,9 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if in.cfg.Client {
 		self = 0 // a bridge is no peer to those who ask through it
 	}
-	g := &gathering{in: in, peers: peers, q: q, op: wire.OpQuery, asked: ipc.Asked{Asked: self + len(peers), Answered: self}}
+	g := &gathering{
+		in: in, peers: peers, q: q, op: wire.OpQuery, asked: ipc.Asked{Asked: self + len(peers), Answered: self},
+	}
 	if a.Caller == (member.Caller{}) {
 		g.op = wire.OpLook // others would take it for this peer's question
 	}
@@ -164,7 +167,7 @@ func (g *gathering) answered() ipc.Asked {
 }
 
 // alone says that this peer answers for itself, or from what it keeps of a job that is over.
-func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.looksBack} }
+func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived} }
 
 // gatherRows joins the rows of all peers. merge, if any, puts them in order and
 // leaves out what is told twice.
@@ -445,7 +448,7 @@ func (g *gathering) missing(peers map[string]bool) []string {
 // timeline joins the histories of all peers, each in a lane of its own.
 func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, error) {
 	g.q = &ipc.Query{Op: ipc.QueryTimeline, ID: fmt.Sprint(g.in.born.UnixNano()), Filters: g.q.Filters}
-	lanes := map[string]int{g.in.id: ownLane}
+	lanes := map[string]int{g.in.id: timeline.OwnLane}
 	for i, peer := range slices.Sorted(slices.Values(g.peers)) {
 		lanes[peer] = i + 2
 	}
@@ -454,11 +457,11 @@ func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, erro
 		return nil, g.err
 	}
 	for peer, lane := range lanes {
-		last.Events = append(last.Events, laneName(lane, peer))
+		last.Events = append(last.Events, timeline.LaneName(lane, peer))
 	}
 	each(ctx, g, gatherWait, func(peer string, part *ipc.Timeline) {
 		for i := range part.Events {
-			if part.Events[i].PID == ownLane {
+			if part.Events[i].PID == timeline.OwnLane {
 				part.Events[i].PID = lanes[peer]
 			}
 		}

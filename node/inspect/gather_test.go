@@ -15,8 +15,14 @@ func TestMergedTasks(t *testing.T) {
 		{TaskID: "b", PeerID: "owner", State: "FINISHED", Created: at(1), Ended: at(5)},
 		{TaskID: "c", PeerID: "owner", State: "PENDING_NODE_ASSIGNMENT", Created: at(1)},
 		{TaskID: "a", PeerID: "executor", State: "RUNNING", Created: at(2), Started: at(3), WorkerPID: 7},
-		{TaskID: "b", PeerID: "executor", State: "FINISHED", Created: at(1), Started: at(2), Ended: at(6), WorkerPID: 8},
-		{TaskID: "b", PeerID: "other", Attempt: 1, State: "FINISHED", Created: at(1), Started: at(7), Ended: at(9), WorkerPID: 8},
+		{
+			TaskID: "b", PeerID: "executor", State: "FINISHED", Created: at(1), Started: at(2),
+			Ended: at(6), WorkerPID: 8,
+		},
+		{
+			TaskID: "b", PeerID: "other", Attempt: 1, State: "FINISHED", Created: at(1), Started: at(7),
+			Ended: at(9), WorkerPID: 8,
+		},
 	})
 	want := []struct {
 		task, peer string

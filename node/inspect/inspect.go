@@ -2,7 +2,7 @@
 // logs, timelines, and what the dashboard draws. It changes nothing.
 //
 // [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
-// book of what has ended. gather.go asks all peers and merges their answers. Each attempt is reported
+// [history.Book]. gather.go asks all peers and merges their answers. Each attempt is reported
 // once: by the peer that ran it while that peer is linked, and by the job's owner afterwards.
 //
 // Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
@@ -18,6 +18,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/usage"
@@ -32,7 +33,7 @@ import (
 type State interface {
 	sync.Locker
 	// Class returns a class of a running job, or nil.
-	Class(sched.ClassID) *Class
+	Class(sched.ClassID) *history.Class
 	// Worker returns a living worker.
 	Worker(sched.WorkerID) (Worker, bool)
 	// Jobs returns a new map of the jobs that run here: true for those that this peer owns.
@@ -72,7 +73,7 @@ type Config struct {
 	Core   *sched.Core
 	State  State
 	Peers  Peers // nil for a peer that works alone
-	Book   *Book
+	Book   *history.Book
 	Store  *objects.Store
 	Output *output.Files
 	Meter  *usage.Meter
@@ -97,16 +98,16 @@ type Inspector struct {
 	born  time.Time
 	state State
 	core  *sched.Core
-	book  *Book
+	book  *history.Book
 	names functionNames
 
 	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
 	// must not share a bound.
 	lists, parts lists
 
-	past      *archiver // nil without an archive
-	lookback  lookback
-	looksBack bool // it knows one archived job and nothing else: see pastOf
+	archiver *history.Archiver // nil without an archive
+	lookback lookback
+	archived bool // it knows one archived job and nothing else: see pastOf
 }
 
 // New returns an Inspector. It fails if the archive cannot be opened.
@@ -120,7 +121,11 @@ func New(cfg Config) (in *Inspector, err error) {
 		in.book.Left(job)
 	}
 	if cfg.HistoryDir != "" {
-		if in.past, err = openArchiver(&cfg, in.unfinished); err != nil {
+		in.archiver, err = history.OpenArchiver(history.ArchiveConfig{
+			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
+			Registerer: cfg.Registerer, Logger: cfg.Logger,
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -130,11 +135,11 @@ func New(cfg Config) (in *Inspector, err error) {
 
 // Run keeps the archive up to date until ctx ends.
 func (in *Inspector) Run(ctx context.Context) error {
-	if in.past == nil {
+	if in.archiver == nil {
 		<-ctx.Done()
 		return nil
 	}
-	return in.past.run(ctx)
+	return in.archiver.Run(ctx)
 }
 
 // Answer answers a question. It gives the last part to last, and those before it to a.Part. A long

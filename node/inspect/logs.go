@@ -115,13 +115,13 @@ func (in *Inspector) ranElsewhere(job raygo.JobID, task raygo.TaskID) []string {
 		return true
 	})
 	in.state.Unlock()
-	in.book.ranElsewhere(job, task, peers)
+	in.book.RanElsewhere(job, task, peers)
 	if in.isPast(job) {
 		past, err := in.pastOf(job)
 		if err != nil {
 			in.log.Warn("find out who has more output of a job", "job", job, "err", err)
 		} else {
-			past.book.ranElsewhere(job, task, peers)
+			past.book.RanElsewhere(job, task, peers)
 		}
 	}
 	return slices.Sorted(maps.Keys(peers))

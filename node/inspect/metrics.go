@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,7 +38,7 @@ func (f *functionNames) label(name string) string {
 // functionCount is what is said of one function.
 type functionCount struct {
 	waiting, running int
-	ended            tally
+	ended            history.Tally
 }
 
 // metrics reads what became of tasks, where they were. Each is counted once in a cluster.
@@ -72,34 +73,34 @@ func (in *Inspector) metrics(s scrape.Sink) {
 		}
 	}
 	in.state.Unlock()
-	in.book.mu.Lock()
-	for k, t := range in.book.tallies.all {
-		if k.peer == "" {
-			sum := &of(k.function).ended
-			sum.finished, sum.failed = sum.finished+t.finished, sum.failed+t.failed
-			sum.run.Merge(&t.run)
-			sum.wait.Merge(&t.wait)
+	totals := in.book.Tallies(func(t *history.Tally) {
+		if t.Peer == "" {
+			sum := &of(t.Function).ended
+			sum.Finished, sum.Failed = sum.Finished+t.Finished, sum.Failed+t.Failed
+			sum.Run.Merge(&t.Run)
+			sum.Wait.Merge(&t.Wait)
 		}
-	}
-	failures, dropped := in.book.failedBy, in.book.attempts.dropped()
-	in.book.mu.Unlock()
-	s.Counter("task_events_dropped_total", "Ended attempts that are no longer kept.", float64(dropped))
+	})
+	s.Counter("task_events_dropped_total", "Ended attempts that are no longer kept.", float64(totals.Dropped))
 
 	for state, k := range states {
-		s.Gauge("tasks", "Unfinished tasks by state, where they are.", float64(k), "state", raygo.TaskState(state).String())
+		s.Gauge("tasks", "Unfinished tasks by state, where they are.", float64(k),
+			"state", raygo.TaskState(state).String())
 	}
 	for name, f := range all {
 		const unfinished = "Unfinished tasks by function, where they are."
 		s.Gauge("function_tasks", unfinished, float64(f.waiting), "function", name, "state", "waiting")
 		s.Gauge("function_tasks", unfinished, float64(f.running), "function", name, "state", "running")
 		const ended = "Attempts that ended here, by function."
-		s.Counter("task_attempts_total", ended, float64(f.ended.finished), "function", name, "outcome", "finished")
-		s.Counter("task_attempts_total", ended, float64(f.ended.failed), "function", name, "outcome", "failed")
-		histogram(s, "task_run_seconds", "How long attempts ran here.", &f.ended.run, "function", name)
-		histogram(s, "task_wait_seconds", "How long tasks waited that began here, from their call on.", &f.ended.wait, "function", name)
+		s.Counter("task_attempts_total", ended, float64(f.ended.Finished), "function", name, "outcome", "finished")
+		s.Counter("task_attempts_total", ended, float64(f.ended.Failed), "function", name, "outcome", "failed")
+		histogram(s, "task_run_seconds", "How long attempts ran here.", &f.ended.Run, "function", name)
+		histogram(s, "task_wait_seconds", "How long tasks waited that began here, from their call on.", &f.ended.Wait,
+			"function", name)
 	}
 	for code := raygo.CodeApp; code.Known(); code++ {
-		s.Counter("task_failures_total", "Attempts that failed, by error. Those of a peer that died are counted where their job is.", float64(failures[code]), "error", code.String())
+		s.Counter("task_failures_total", "Attempts that failed, by error. Those of a peer that died are counted "+
+			"where their job is.", float64(totals.FailedBy[code]), "error", code.String())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -23,18 +24,21 @@ type position struct {
 	attempt uint32
 }
 
-func (r *record) position() position {
-	p := position{at: cmp.Or(r.started, r.ended), task: r.task, attempt: r.attempt} // some fail before they begin
+func positionOf(r *history.Attempt) position {
+	p := position{at: cmp.Or(r.Started, r.Ended), task: r.Task, attempt: r.Number} // some fail before they begin
 	if p.at == 0 {
-		p.waits, p.at = true, r.created
+		p.waits, p.at = true, r.Created
 	}
 	return p
 }
 
-func positionOf(r *ipc.TaskRow) position {
+func positionOfRow(r *ipc.TaskRow) position {
 	task, _ := raygo.ParseTaskID(r.TaskID) // what is none stands at the end of its moment
-	k := record{task: task, attempt: uint32(r.Attempt), created: nanos(r.Created), started: nanos(r.Started), ended: nanos(r.Ended)}
-	return k.position()
+	k := history.Attempt{
+		Task: task, Number: uint32(r.Attempt), Created: history.Nanos(r.Created), Started: history.Nanos(r.Started),
+		Ended: history.Nanos(r.Ended),
+	}
+	return positionOf(&k)
 }
 
 // inOrder sorts the rows of several peers.
@@ -45,7 +49,7 @@ func inOrder(rows []ipc.TaskRow) []ipc.TaskRow {
 	}
 	all := make([]placed, len(rows))
 	for i := range rows {
-		all[i] = placed{positionOf(&rows[i]), &rows[i]}
+		all[i] = placed{positionOfRow(&rows[i]), &rows[i]}
 	}
 	slices.SortFunc(all, func(a, b placed) int { return a.at.compare(b.at) })
 	sorted := make([]ipc.TaskRow, len(rows))
@@ -108,12 +112,12 @@ type pick struct {
 
 type picked struct {
 	at     position
-	record record
+	record history.Attempt
 }
 
 // add reports whether a later one cannot be on the page any more.
-func (p *pick) add(r *record) (full bool) {
-	at := r.position()
+func (p *pick) add(r *history.Attempt) (full bool) {
+	at := positionOf(r)
 	if p.after != nil && at.compare(*p.after) <= 0 {
 		return false
 	}

@@ -5,26 +5,27 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Who pages through a list while tasks begin and end sees each that had begun, once, and in order.
 func TestPagesWhileTasksGoOn(t *testing.T) {
 	r, job := rand.New(rand.NewPCG(1, 2)), raygo.NewJobID()
-	tasks := make([]record, 1000)
+	tasks := make([]history.Attempt, 1000)
 	for i := range tasks {
-		tasks[i] = record{task: raygo.NewTaskID(job, 1, uint32(i)), created: int64(i + 1)}
+		tasks[i] = history.Attempt{Task: raygo.NewTaskID(job, 1, uint32(i)), Created: int64(i + 1)}
 	}
 	now, next := int64(10_000), 0 // the first so many have begun
 	goOn := func(n int) {
 		for range n {
 			now++
 			if next < len(tasks) {
-				tasks[next].started = now - int64(r.IntN(3)) // some at the same moment
+				tasks[next].Started = now - int64(r.IntN(3)) // some at the same moment
 				next++
 			}
-			if k := &tasks[r.IntN(next)]; k.ended == 0 {
-				k.ended = now
+			if k := &tasks[r.IntN(next)]; k.Ended == 0 {
+				k.Ended = now
 			}
 		}
 	}
@@ -56,7 +57,7 @@ func TestPagesWhileTasksGoOn(t *testing.T) {
 		goOn(3)
 	}
 	for i := range had {
-		if n := seen[tasks[i].task]; n != 1 {
+		if n := seen[tasks[i].Task]; n != 1 {
 			t.Errorf("task %d was shown %d times", i, n)
 		}
 	}
@@ -86,16 +87,18 @@ func TestPagesThatAreNone(t *testing.T) {
 func TestConditionsWithoutARow(t *testing.T) {
 	peer, job := "elsewhere", raygo.NewJobID()
 	task := raygo.NewTaskID(job, 1, 1)
-	records := []record{
-		{task: task, function: "f", state: raygo.Running, pid: 7},
-		{task: task, parent: task, function: "g", state: raygo.Finished, peer: &peer, started: 1, ended: 2},
-		{task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), function: "f", state: raygo.Failed, ended: 2},
+	records := []history.Attempt{
+		{Task: task, Function: "f", State: raygo.Running, PID: 7},
+		{Task: task, Parent: task, Function: "g", State: raygo.Finished, Peer: &peer, Started: 1, Ended: 2},
+		{Task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), Function: "f", State: raygo.Failed, Ended: 2},
 	}
 	for _, column := range []string{
 		"func_name", "state", "error_type", "peer_id", "job_id", "parent_task_id", "worker_pid", "attempt", "depth",
 		"task_id", "number",
 	} {
-		for _, value := range []string{"", "f", "RUNNING", "FAILED", "NONE", "self", peer, job.String(), task.String(), "7", "0"} {
+		for _, value := range []string{
+			"", "f", "RUNNING", "FAILED", "NONE", "self", peer, job.String(), task.String(), "7", "0",
+		} {
 			for _, op := range []string{"=", "!="} {
 				f, err := newFilter[ipc.TaskRow](&ipc.Query{Filters: []string{column + op + value}})
 				if err != nil {
@@ -108,8 +111,7 @@ func TestConditionsWithoutARow(t *testing.T) {
 					t.Fatalf("%s: %d tests", column, len(tests))
 				}
 				for i := range records {
-					a := records[i].unpack()
-					row := a.row("self")
+					row := records[i].Row("self")
 					if want, got := f.meets(&row), tests[0](&records[i]); got != want {
 						t.Errorf("%s%s%s of %+v is %v, with a row %v", column, op, value, row, got, want)
 					}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
@@ -118,9 +119,9 @@ func (in *Inspector) FindTask(prefix string) (raygo.TaskID, error) {
 		}
 	}
 	in.eachTask(func(v *sched.TaskView) { match(v.ID) })
-	ended, _ := in.book.endedSince(0)
+	ended := in.book.Attempts()
 	for i := range ended {
-		match(ended[i].task)
+		match(ended[i].Task)
 	}
 	s, err := Resolve("task", prefix, ids)
 	if err != nil {
@@ -136,29 +137,27 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 		return nil, err
 	}
 	rows := &ipc.Rows[ipc.TaskRow]{Rows: []ipc.TaskRow{}, Peers: in.alone()}
-	in.book.mu.Lock()
-	for _, done := range in.book.attempts.of(id) {
-		row := done.row(in.id)
-		if f := failureOf(&done.failure); f != nil {
+	for _, done := range in.book.AttemptsOf(id) {
+		row := done.Row(in.id)
+		if f := history.FailureOf(done.Failure); f != nil {
 			row.ErrorStack = f.Stack
 		}
 		rows.Rows = append(rows.Rows, row)
 	}
-	progress := in.book.progress[id]
-	in.book.mu.Unlock()
 	in.state.Lock()
 	if v, ok := in.core.Task(id); ok && !v.NoEvents {
-		row := in.liveRow(&v, map[raygo.TaskID]ipc.Note{progress.Task: progress})
-		row.Resources = v.Demand
+		live := attemptOf(&v, nil)
+		row := live.Row(in.id)
+		row.Resources, row.Reason, row.Progress = v.Demand, v.Reason, in.book.Progress(id)
 		rows.Rows = append(rows.Rows, row)
 	}
 	in.state.Unlock()
 	if rows.Total = len(rows.Rows); rows.Total == 0 {
 		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or it left no events", q.ID)
 	}
-	veil := in.veilTasks(a)
+	redact := in.redactTasks(a)
 	for i := range rows.Rows {
-		veil(&rows.Rows[i])
+		redact(&rows.Rows[i])
 	}
 	return rows, nil
 }
@@ -181,7 +180,8 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	v, ok := in.core.Object(id)
 	in.state.Unlock()
 	if !ok {
-		return nil, raygo.Fail(raygo.CodeObjectFreed, "there is no object %s here: it was released, or is of a job that ended", q.ID)
+		return nil, raygo.Fail(raygo.CodeObjectFreed,
+			"there is no object %s here: it was released, or is of a job that ended", q.ID)
 	}
 	row := in.objectRow(&v)
 	in.state.Lock()
@@ -197,7 +197,7 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 			row.CID = c.String()
 		}
 	}
-	in.veilObjects(a)(&row)
+	in.redactObjects(a)(&row)
 	return &ipc.Rows[ipc.ObjectRow]{Rows: []ipc.ObjectRow{row}, Total: 1, Peers: in.alone()}, nil
 }
 

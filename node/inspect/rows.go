@@ -3,7 +3,6 @@ package inspect
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -14,79 +13,13 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-const normalTask = "NORMAL_TASK"
-
-// liveRow is the row of an unfinished task.
-func (in *Inspector) liveRow(v *sched.TaskView, progress map[raygo.TaskID]ipc.Note) ipc.TaskRow {
-	r := ipc.TaskRow{
-		TaskID: v.ID.String(), Attempt: int(v.Attempt), FuncName: v.Function, State: v.State.String(), JobID: v.Job.String(),
-		PeerID: in.id, WorkerPID: v.PID, Type: normalTask, Created: v.Created, Started: v.Started, Depth: v.Depth, Reason: v.Reason,
-		Number: int(v.ID.Seq()),
-	}
-	if !v.Parent.IsZero() {
-		r.ParentTaskID = v.Parent.String()
-	}
-	if v.Peer != "" {
-		r.PeerID = v.Peer
-	}
-	if p, ok := progress[v.ID]; ok {
-		r.Progress = progressText(&p)
-	}
-	return r
-}
-
-// row is the row of an attempt that ended.
-func (a *attempt) row(peer string) ipc.TaskRow {
-	r := ipc.TaskRow{
-		TaskID: a.task.String(), Attempt: int(a.attempt), FuncName: a.function, State: a.state.String(), JobID: a.task.Job().String(),
-		PeerID: peer, WorkerPID: a.pid, Type: normalTask, Created: a.created, Started: a.started, Ended: a.ended, Depth: a.depth,
-		Number: int(a.task.Seq()),
-	}
-	if a.class != nil {
-		r.Resources = a.class.Demand
-	}
-	if a.peer != "" {
-		r.PeerID = peerNamed(a.peer)
-	}
-	if !a.parent.IsZero() {
-		r.ParentTaskID = a.parent.String()
-	}
-	if a.state == raygo.Failed {
-		r.ErrorType = a.failure.Code.String()
-		if f := failureOf(&a.failure); f != nil {
-			r.ErrorMessage = f.Message
-			r.CauseTaskID, r.CauseFuncName = causeOf(f, r.TaskID)
-		}
-	}
-	return r
-}
-
-// causeOf is the task that a failure was passed on from; "" if it is the task's own.
-func causeOf(f *raygo.Failure, task string) (id, function string) {
-	if f.TaskID == "" || f.TaskID == task {
-		return "", ""
-	}
-	return f.TaskID, f.Function
-}
-
-func failureOf(v *sched.Value) *raygo.Failure {
-	if v.Failure != nil {
-		return v.Failure
-	}
-	var f raygo.Failure
-	if v.Bytes == nil || ipc.Unmarshal(v.Bytes, &f) != nil {
-		return nil
-	}
-	return &f
-}
-
 // objectRows lists the objects of this peer's jobs.
 func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
 	f, err := newFilter[ipc.ObjectRow](q)
 	if err != nil {
 		return nil, err
 	}
-	f.veil = in.veilObjects(a)
+	f.redact = in.redactObjects(a)
 	var job raygo.JobID // is told without a row, which takes a hundred times as long
 	f.conditions = slices.DeleteFunc(f.conditions, func(c condition) bool {
 		id, err := raygo.ParseJobID(c.value)
@@ -112,7 +45,7 @@ func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow
 	page.cut()
 	for i := range page.views {
 		row := in.objectRow(&page.views[i])
-		f.veil(&row)
+		f.redact(&row)
 		f.rows.Rows = append(f.rows.Rows, row)
 	}
 	return &f.rows, nil
@@ -208,7 +141,9 @@ func (in *Inspector) workerRows(q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) 
 func (in *Inspector) workersNow() []ipc.WorkerRow {
 	var rows []ipc.WorkerRow
 	for _, v := range in.core.Workers() {
-		r := ipc.WorkerRow{PID: v.PID, State: v.State, JobID: v.Job.String(), FuncName: v.Func, PeerID: in.id, Calls: v.Calls}
+		r := ipc.WorkerRow{
+			PID: v.PID, State: v.State, JobID: v.Job.String(), FuncName: v.Func, PeerID: in.id, Calls: v.Calls,
+		}
 		r.WorkerID = workerName(v.ID)
 		if !v.Task.IsZero() {
 			r.TaskID = v.Task.String()
@@ -226,7 +161,7 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 	if err != nil {
 		return nil, err
 	}
-	f.veil = in.veilJobs(a)
+	f.redact = in.redactJobs(a)
 	in.state.Lock()
 	var rows []ipc.JobRow
 	for _, v := range in.core.Jobs() {
@@ -247,8 +182,8 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 func StoreUsage(store *objects.Store) ipc.StoreUsage {
 	u := store.Usage()
 	s := ipc.StoreUsage{
-		Limit: u.Limit, Used: u.Used - u.Retained, Retained: u.Retained, Pinned: u.Pinned, Spilled: u.Spilled, Objects: u.Objects,
-		SpilledEver: u.SpilledEver, Restored: u.Restored, Waiting: u.Waiting,
+		Limit: u.Limit, Used: u.Used - u.Retained, Retained: u.Retained, Pinned: u.Pinned, Spilled: u.Spilled,
+		Objects: u.Objects, SpilledEver: u.SpilledEver, Restored: u.Restored, Waiting: u.Waiting,
 	}
 	if u.Waiting > 0 && u.MostBytes > 0 {
 		s.MostJob, s.MostBytes = u.Most.String(), u.MostBytes
@@ -265,7 +200,9 @@ func (in *Inspector) status() *ipc.ClusterStatus {
 	in.state.Lock()
 	defer in.state.Unlock()
 	for _, d := range in.core.Demands() {
-		s.Demands = append(s.Demands, ipc.Demand{Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits})
+		s.Demands = append(s.Demands, ipc.Demand{
+			Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits,
+		})
 	}
 	for _, own := range in.state.Jobs() {
 		if own {
@@ -273,14 +210,6 @@ func (in *Inspector) status() *ipc.ClusterStatus {
 		}
 	}
 	return s
-}
-
-// progressText is how far a task says it is.
-func progressText(n *ipc.Note) string {
-	if n.Total <= 0 {
-		return fmt.Sprint(n.Done)
-	}
-	return fmt.Sprintf("%d/%d", n.Done, n.Total)
 }
 
 // seriesHere answers for this peer.

@@ -6,16 +6,16 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
-// walkPart is how many tasks are looked at in one hold of the loop: with a
+// tasksAtOnce is how many tasks are looked at in one hold of the loop: with a
 // million of them the scheduler must not stand still while somebody counts.
-const walkPart = 4096
+const tasksAtOnce = 4096
 
-// objectsAtOnce is walkPart for objects, a few milliseconds. On a busy peer it takes longer than
+// objectsAtOnce is tasksAtOnce for objects, a few milliseconds. On a busy peer it takes longer than
 // that to get the loop back.
 const objectsAtOnce = 1 << 16
 
 // eachTask calls f for each unfinished task, with the loop held. Others get it
-// every so often; up to walkPart tasks are seen as of one moment.
+// every so often; up to tasksAtOnce tasks are seen as of one moment.
 func (in *Inspector) eachTask(f func(*sched.TaskView)) {
 	in.state.Lock()
 	defer in.state.Unlock()
@@ -24,8 +24,8 @@ func (in *Inspector) eachTask(f func(*sched.TaskView)) {
 		if !v.State.Done() { // it ended while others had the loop
 			f(v)
 		}
-		if seen++; seen%walkPart == 0 {
-			in.letOthers()
+		if seen++; seen%tasksAtOnce == 0 {
+			in.yield()
 		}
 		return true
 	})
@@ -39,21 +39,21 @@ func (in *Inspector) eachObject(f func(*sched.ObjectView)) {
 	in.core.Objects(func(v *sched.ObjectView) bool {
 		f(v)
 		if seen++; seen%objectsAtOnce == 0 {
-			in.letOthers()
+			in.yield()
 		}
 		return true
 	})
 }
 
-// letOthers gives the loop away for a moment.
-func (in *Inspector) letOthers() {
+// yield gives the loop away for a moment.
+func (in *Inspector) yield() {
 	in.state.Unlock()
 	runtime.Gosched()
 	in.state.Lock()
 }
 
-// tellers are the peers that can be asked for what they have.
-func (in *Inspector) tellers() map[string]bool {
+// linked are the peers that can be asked for what they have.
+func (in *Inspector) linked() map[string]bool {
 	in.state.Lock()
 	defer in.state.Unlock()
 	return in.state.Linked()

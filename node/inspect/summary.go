@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -36,7 +37,9 @@ func (s *summing) add(g ipc.SummaryGroup) {
 	if !ok {
 		i = len(s.Groups)
 		s.at[k] = i
-		s.Groups = append(s.Groups, ipc.SummaryGroup{JobID: g.JobID, FuncName: g.FuncName, Type: g.Type, States: map[string]int{}})
+		s.Groups = append(s.Groups, ipc.SummaryGroup{
+			JobID: g.JobID, FuncName: g.FuncName, Type: g.Type, States: map[string]int{},
+		})
 	}
 	for state, n := range g.States {
 		s.Groups[i].States[state] += n
@@ -66,9 +69,9 @@ func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
 		return s.answer(), nil
 	}
 	count := func(job, function string, states map[string]int, _ time.Duration) {
-		s.add(ipc.SummaryGroup{JobID: job, FuncName: function, Type: normalTask, States: states})
+		s.add(ipc.SummaryGroup{JobID: job, FuncName: function, Type: history.NormalTask, States: states})
 	}
-	in.eachCount(job, count, func(t *tally) { count(t.jobID(), t.function, t.states(), 0) })
+	in.eachCount(job, count, func(t *history.Tally) { count(t.JobID(), t.Function, t.States(), 0) })
 	return s.answer(), nil
 }
 
@@ -99,7 +102,9 @@ func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
 		into.bytes += size
 	})
 	for k, v := range sums {
-		s.add(ipc.SummaryGroup{JobID: k.job.String(), FuncName: k.function, States: map[string]int{k.state: v.count}, Bytes: v.bytes})
+		s.add(ipc.SummaryGroup{
+			JobID: k.job.String(), FuncName: k.function, States: map[string]int{k.state: v.count}, Bytes: v.bytes,
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,11 +19,11 @@ func (in *Inspector) taskRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], e
 	if err != nil {
 		return nil, err
 	}
-	l := &taskList{in: in, filter: f, pick: pick{most: f.limit}, away: in.tellers()}
+	l := &taskList{in: in, filter: f, pick: pick{most: f.limit}, away: in.linked()}
 	if l.after, err = parsePage(q.Page); err != nil {
 		return nil, err
 	}
-	f.veil, f.rows.Peers = in.veilTasks(a), in.alone()
+	f.redact, f.rows.Peers = in.redactTasks(a), in.alone()
 	l.plan(in.id)
 	before, counted := in.countEnded(l.job, l.away)
 	l.unfinished()
@@ -32,12 +33,11 @@ func (in *Inspector) taskRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], e
 	l.waiting()
 	l.cut()
 	for i := range l.kept {
-		a := l.kept[i].record.unpack()
-		f.rows.Rows = append(f.rows.Rows, a.row(in.id))
+		f.rows.Rows = append(f.rows.Rows, l.kept[i].record.Row(in.id))
 	}
 	in.addReasons(f.rows.Rows, l.kept)
 	for i := range f.rows.Rows {
-		f.veil(&f.rows.Rows[i])
+		f.redact(&f.rows.Rows[i])
 	}
 	f.rows.Truncated = f.rows.Total > len(f.rows.Rows)
 	if l.more {
@@ -51,7 +51,7 @@ type taskList struct {
 	in *Inspector
 	*filter[ipc.TaskRow]
 	pick
-	tests   []func(*record) bool
+	tests   []func(*history.Attempt) bool
 	byClass bool            // the conditions are met by all tasks of a class and state, or by none
 	byGroup bool            // likewise by all attempts of a digest's group
 	away    map[string]bool // peers that tell of what they have
@@ -62,11 +62,11 @@ type taskList struct {
 	listed int          // attempts of it that ended and are kept
 
 	waits bool // some that have no place meet them
-	class *Class
+	class *history.Class
 }
 
 // admits reports whether an attempt meets all conditions.
-func (l *taskList) admits(r *record) bool {
+func (l *taskList) admits(r *history.Attempt) bool {
 	for _, test := range l.tests {
 		if !test(r) {
 			return false
@@ -75,13 +75,12 @@ func (l *taskList) admits(r *record) bool {
 	if len(l.conditions) == 0 {
 		return true
 	}
-	a := r.unpack()
-	row := a.row(l.in.id)
+	row := r.Row(l.in.id)
 	return l.meets(&row)
 }
 
 // take counts an attempt if it is wanted, and may put it on the page.
-func (l *taskList) take(r *record) (full bool) {
+func (l *taskList) take(r *history.Attempt) (full bool) {
 	if !l.admits(r) {
 		return false
 	}
@@ -92,20 +91,18 @@ func (l *taskList) take(r *record) (full bool) {
 // countEnded is how many attempts the book was told of, and how many ended of a job, or of all,
 // that this peer tells of.
 func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
-	in.book.mu.Lock()
-	defer in.book.mu.Unlock()
-	for k, t := range in.book.tallies.all {
-		if !away[k.peer] && (job.IsZero() || k.job == job) {
-			told += t.finished + t.failed
+	totals := in.book.Tallies(func(t *history.Tally) {
+		if !away[t.Peer] && (job.IsZero() || t.Job == job) {
+			told += t.Finished + t.Failed
 		}
-	}
-	return in.book.attempts.ever, told
+	})
+	return totals.Ever, told
 }
 
 // forgotten counts the attempts that this peer would tell of, had it kept them.
 func (in *Inspector) forgotten(job raygo.JobID, away map[string]bool) int {
 	ever, told := in.countEnded(job, away)
-	none := func(*record) bool { return false }
+	none := func(*history.Attempt) bool { return false }
 	l := &taskList{filter: &filter[ipc.TaskRow]{}, job: job, away: away, byGroup: true}
 	l.tests = append(l.tests, none)
 	l.ended(in.book, ever)
@@ -134,7 +131,9 @@ func (l *taskList) unfinished() {
 			continue
 		}
 		for s, tasks := range k.Waiting {
-			r := record{task: raygo.NewTaskID(cl.Job, 0, 0), class: cl, function: k.Function, state: raygo.TaskState(s)}
+			r := history.Attempt{
+				Task: raygo.NewTaskID(cl.Job, 0, 0), Class: cl, Function: k.Function, State: raygo.TaskState(s),
+			}
 			if tasks > 0 && l.admits(&r) {
 				l.rows.Total += tasks
 				l.waits = true
@@ -173,15 +172,15 @@ func (l *taskList) waiting() {
 				full = l.pick.add(&r)
 			}
 		})
-		if (i+1)%(walkPart/64) == 0 {
-			in.letOthers()
+		if (i+1)%(tasksAtOnce/64) == 0 {
+			in.yield()
 		}
 	}
 }
 
 // ended takes the attempts before number end. Later ones have just been taken as unfinished.
-func (l *taskList) ended(b *Book, end int) {
-	b.blocks(end, func(d *digest, read func() []record) bool {
+func (l *taskList) ended(b *history.Book, end int) {
+	b.Blocks(end, func(d *history.Digest, read func() []history.Attempt) bool {
 		if d != nil && l.countBlock(d) {
 			return true
 		}
@@ -197,34 +196,34 @@ func (l *taskList) ended(b *Book, end int) {
 }
 
 // lists reports whether an attempt is of the job asked for, and no other peer tells of it.
-func (l *taskList) lists(r *record) bool {
-	return (r.peer == nil || !l.away[*r.peer]) && (l.job.IsZero() || r.task.Job() == l.job)
+func (l *taskList) lists(r *history.Attempt) bool {
+	return (r.Peer == nil || !l.away[*r.Peer]) && (l.job.IsZero() || r.Task.Job() == l.job)
 }
 
 // countBlock counts a block by its digest. It reports false, and counts nothing, if the block
 // must be read: it may have rows of the page, or the digest cannot tell what meets the conditions.
-func (l *taskList) countBlock(d *digest) bool {
-	if d.groups == nil {
+func (l *taskList) countBlock(d *history.Digest) bool {
+	if d.Groups == nil {
 		return false
 	}
-	none := !l.parent.IsZero() && !d.parents.covers(l.parent) || !l.task.IsZero() && !d.tasks.covers(l.task)
+	none := !l.parent.IsZero() && !d.Parents.Covers(l.parent) || !l.task.IsZero() && !d.Tasks.Covers(l.task)
 	listed, wanted := 0, 0
-	for i := range d.groups {
-		g := &d.groups[i]
-		if !l.lists(&g.first) {
+	for i := range d.Groups {
+		g := &d.Groups[i]
+		if !l.lists(&g.First) {
 			continue
 		}
 		if !none && !l.byGroup {
 			return false
 		}
-		if listed += g.count; !none && l.admits(&g.first) {
-			wanted += g.count
+		if listed += g.Count; !none && l.admits(&g.First) {
+			wanted += g.Count
 		}
 	}
 	switch {
 	case wanted == 0:
-	case l.after != nil && (l.after.waits || d.began.first > l.after.at): // on pages before this one
-	case l.last != nil && !l.last.waits && d.began.last < l.last.at:
+	case l.after != nil && (l.after.waits || d.Began.First > l.after.at): // on pages before this one
+	case l.last != nil && !l.last.waits && d.Began.Last < l.last.at:
 		l.more = true
 	default:
 		return false
@@ -235,40 +234,41 @@ func (l *taskList) countBlock(d *digest) bool {
 }
 
 // record is an unfinished task as if it was kept. The loop is held.
-func (l *taskList) record(v *sched.TaskView) record {
+func (l *taskList) record(v *sched.TaskView) history.Attempt {
 	if l.class == nil || l.class.ID != v.Class {
 		l.class = l.in.state.Class(v.Class)
 	}
-	r := record{
-		task: v.ID, parent: v.Parent, class: l.class, function: v.Function, created: nanos(v.Created), started: nanos(v.Started),
-		attempt: v.Attempt, depth: int32(v.Depth), pid: int32(v.PID), state: v.State,
+	return attemptOf(v, l.class)
+}
+
+// attemptOf is an unfinished task in the form of an ended one.
+func attemptOf(v *sched.TaskView, cl *history.Class) history.Attempt {
+	r := history.Attempt{
+		Task: v.ID, Parent: v.Parent, Class: cl, Function: v.Function, Created: history.Nanos(v.Created),
+		Started: history.Nanos(v.Started), Number: v.Attempt, Depth: int32(v.Depth), PID: int32(v.PID), State: v.State,
 	}
 	if v.Peer != "" {
 		peer := v.Peer
-		r.peer = &peer
+		r.Peer = &peer
 	}
 	return r
 }
 
 // addReasons says of unfinished tasks why they wait, and how far they are.
 func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
-	in.book.mu.Lock()
-	for i := range kept {
-		if note, ok := in.book.progress[kept[i].record.task]; ok && !kept[i].record.state.Done() {
-			rows[i].Progress = progressText(&note)
-		}
-	}
-	in.book.mu.Unlock()
 	var wait []int
 	for i := range kept {
-		if kept[i].record.state < raygo.Running {
+		if !kept[i].record.State.Done() {
+			rows[i].Progress = in.book.Progress(kept[i].record.Task)
+		}
+		if kept[i].record.State < raygo.Running {
 			wait = append(wait, i)
 		}
 	}
 	for part := range slices.Chunk(wait, reasonsAtOnce) {
 		in.state.Lock()
 		for _, i := range part {
-			if v, ok := in.core.Task(kept[i].record.task); ok && v.Attempt == kept[i].record.attempt {
+			if v, ok := in.core.Task(kept[i].record.Task); ok && v.Attempt == kept[i].record.Number {
 				rows[i].Reason = v.Reason
 			}
 		}
@@ -305,59 +305,49 @@ func (l *taskList) plan(self string) {
 		case is == nil:
 			l.conditions = append(l.conditions, c)
 		case c.not:
-			l.tests = append(l.tests, func(r *record) bool { return !is(r) })
+			l.tests = append(l.tests, func(r *history.Attempt) bool { return !is(r) })
 		default:
 			l.tests = append(l.tests, is)
 		}
 	}
 }
 
-func testOf(c condition, self string) func(*record) bool {
+func testOf(c condition, self string) func(*history.Attempt) bool {
 	switch c.column {
 	case "func_name":
-		return func(r *record) bool { return r.function == c.value }
+		return func(r *history.Attempt) bool { return r.Function == c.value }
 	case "state":
-		return func(r *record) bool { return r.state.String() == c.value }
+		return func(r *history.Attempt) bool { return r.State.String() == c.value }
 	case "error_type":
-		return func(r *record) bool { return r.errorType() == c.value }
+		return func(r *history.Attempt) bool { return r.ErrorType() == c.value }
 	case "peer_id":
-		return func(r *record) bool {
-			return r.peer == nil && self == c.value || r.peer != nil && peerNamed(*r.peer) == c.value
+		return func(r *history.Attempt) bool {
+			return r.Peer == nil && self == c.value || r.Peer != nil && history.PeerID(*r.Peer) == c.value
 		}
 	case "job_id":
 		job, err := raygo.ParseJobID(c.value)
-		return func(r *record) bool { return err == nil && r.task.Job() == job }
+		return func(r *history.Attempt) bool { return err == nil && r.Task.Job() == job }
 	case "task_id":
 		task, err := raygo.ParseTaskID(c.value)
-		return func(r *record) bool { return err == nil && r.task == task }
+		return func(r *history.Attempt) bool { return err == nil && r.Task == task }
 	case "number":
-		return isNumber(c.value, func(r *record) int { return int(r.task.Seq()) })
+		return isNumber(c.value, func(r *history.Attempt) int { return int(r.Task.Seq()) })
 	case "parent_task_id":
 		parent, err := raygo.ParseTaskID(c.value)
-		return func(r *record) bool { return (err == nil || c.value == "") && r.parent == parent }
+		return func(r *history.Attempt) bool { return (err == nil || c.value == "") && r.Parent == parent }
 	case "worker_pid":
-		return isNumber(c.value, func(r *record) int { return int(r.pid) })
+		return isNumber(c.value, func(r *history.Attempt) int { return int(r.PID) })
 	case "attempt":
-		return isNumber(c.value, func(r *record) int { return int(r.attempt) })
+		return isNumber(c.value, func(r *history.Attempt) int { return int(r.Number) })
 	case "depth":
-		return isNumber(c.value, func(r *record) int { return int(r.depth) })
+		return isNumber(c.value, func(r *history.Attempt) int { return int(r.Depth) })
 	}
 	return nil
 }
 
-func isNumber(text string, of func(*record) int) func(*record) bool {
+func isNumber(text string, of func(*history.Attempt) int) func(*history.Attempt) bool {
 	k, err := strconv.Atoi(text)
-	return func(r *record) bool { return err == nil && of(r) == k }
-}
-
-func (r *record) errorType() string {
-	switch {
-	case r.state != raygo.Failed:
-		return ""
-	case r.failure == nil:
-		return raygo.CodeNone.String()
-	}
-	return r.failure.Code.String()
+	return func(r *history.Attempt) bool { return err == nil && of(r) == k }
 }
 
 // tasks joins the pages of all peers.
@@ -372,7 +362,7 @@ func (g *gathering) tasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow]
 		return nil, err
 	}
 	if n := len(rows.Rows); n > 0 && (found > n || rows.Next != "") { // some peer has more
-		rows.Next = positionOf(&rows.Rows[n-1]).page()
+		rows.Next = positionOfRow(&rows.Rows[n-1]).page()
 	}
 	return rows, nil
 }

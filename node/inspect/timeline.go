@@ -1,13 +1,15 @@
 package inspect
 
 import (
-	"fmt"
-	"hash/crc32"
+	"context"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/timeline"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -26,23 +28,15 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 	if t, err := strconv.ParseInt(q.ID, 10, 64); err == nil {
 		origin = time.Unix(0, t)
 	}
-	ended, _ := in.book.endedSince(0)
-	away := in.tellers()
-	ended = slices.DeleteFunc(ended, func(a attempt) bool { return others(a.task) || away[a.peer] })
-	for i := range ended {
-		ended[i].peer = peerNamed(ended[i].peer)
-	}
-	in.book.mu.Lock()
-	spans := make([]span, 0, len(in.book.spans.all))
-	in.book.spans.each(func(s *span) {
-		if !others(s.note.Task) {
-			spans = append(spans, *s)
-		}
-	})
-	in.book.mu.Unlock()
-	events := trace(origin, ended, spans)
-	if in.looksBack { // nobody else names this lane
-		events = append(events, laneName(ownLane, in.id))
+	ended := in.book.Attempts()
+	away := in.linked()
+	ended = slices.DeleteFunc(ended, func(a history.Attempt) bool { return others(a.Task) || away[a.At()] })
+	spans, _, _ := in.book.Recent(math.MinInt64)
+	spans = slices.DeleteFunc(spans, func(s history.Span) bool { return others(s.Note.Task) })
+	slices.Reverse(spans)
+	events := timeline.Trace(origin, ended, spans)
+	if in.archived { // nobody else names this lane
+		events = append(events, timeline.LaneName(timeline.OwnLane, in.id))
 	}
 	for len(events) > traceEvents {
 		a.Part(ipc.Marshal(&ipc.Timeline{Events: events[:traceEvents]}))
@@ -51,66 +45,57 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 	return &ipc.Timeline{Events: events}, nil
 }
 
-// ownLane is the number of this peer's lane. One that ran tasks and does not tell of them
-// any more has one with a number made of its ID, the same whoever tells.
-const ownLane = 1
+// barsSent is how many bars of a stream go to another peer at once.
+const barsSent = 10_000
 
-func laneOf(peer string) int {
-	if peer == "" {
-		return ownLane
+// stream draws what this peer's workers did, and do now.
+func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
+	job, err := jobIn(q)
+	if err != nil {
+		return nil, err
 	}
-	return 1_000_000 + int(crc32.ChecksumIEEE([]byte(peer))%1_000_000)
+	s := timeline.NewScene(q, job)
+	in.state.Lock()
+	for _, v := range in.core.Workers() {
+		if w, ok := in.state.Worker(v.ID); ok {
+			s.Worker(&v, w.Quiet, w.WaitsSince)
+		}
+	}
+	in.state.Unlock()
+	away := in.linked()
+	s.Book(in.book, away, in.seesInto(a.Caller))
+	stream, totals := s.Stream(in.id), in.book.Tallies(nil)
+	if stream.First = totals.First; totals.First.After(stream.From) {
+		if stream.Missing = totals.Missing; totals.Dropped > 0 {
+			stream.Missing += in.forgotten(job, away)
+		}
+	}
+	return stream, nil
 }
 
-func laneName(lane int, peer string) ipc.TraceEvent {
-	return ipc.TraceEvent{Name: "process_name", Phase: "M", PID: lane, Args: map[string]string{"name": "peer " + peer}}
+// stream joins those of all peers, by this one's clock.
+func (g *gathering) stream(ctx context.Context, a *Asker) (*ipc.Stream, error) {
+	s := timeline.NewScene(g.q, raygo.JobID{})
+	g.q = s.Share(*g.q, 1+len(g.peers))
+	own := here[ipc.Stream](ctx, g, a)
+	if own == nil {
+		return nil, g.err
+	}
+	s.Add(own)
+	each(ctx, g, gatherWait, func(_ string, part *ipc.Stream) { s.Add(part) })
+	all := s.Joined()
+	all.Peers = g.answered()
+	return all, nil
 }
 
-// trace is an event for each attempt in the lane of its worker, the spans that
-// tasks named inside of them, and arrows from parents to children.
-func trace(born time.Time, ended []attempt, spans []span) []ipc.TraceEvent {
-	events := make([]ipc.TraceEvent, 0, len(ended)+len(spans))
-	micros := func(t time.Time) float64 { return float64(t.Sub(born).Nanoseconds()) / 1e3 }
-	began := map[raygo.TaskID]*attempt{} // parents, by the attempt that succeeded or was the last
-	parents := map[raygo.TaskID]bool{}
-	gone := map[string]bool{"": true} // peers whose lanes have names
-	for i := range ended {
-		parents[ended[i].parent] = true
-		if peer := ended[i].peer; !gone[peer] {
-			gone[peer] = true
-			events = append(events, laneName(laneOf(peer), peer))
+// sendLanes sends the lanes of a long answer to the peer that asked, and returns the last ones.
+func sendLanes(a *Asker, s *ipc.Stream) []ipc.Lane {
+	first, bars := 0, 0
+	for i := range s.Lanes {
+		if bars += len(s.Lanes[i].Bars); bars > barsSent && i > first {
+			a.Part(ipc.Marshal(&ipc.Stream{Functions: s.Functions, Lanes: s.Lanes[first:i]}))
+			first, bars = i, len(s.Lanes[i].Bars)
 		}
 	}
-	for i := range ended {
-		if a := &ended[i]; parents[a.task] && !a.started.IsZero() {
-			began[a.task] = a
-		}
-	}
-	for i := range ended {
-		a := &ended[i]
-		if a.started.IsZero() {
-			continue
-		}
-		start, end := micros(a.started), micros(a.ended)
-		events = append(events, ipc.TraceEvent{
-			Name: a.function, Cat: "task", Phase: "X", TS: start, Dur: end - start, PID: laneOf(a.peer), TID: a.pid,
-			Args: map[string]string{"task_id": a.task.String(), "attempt": fmt.Sprint(a.attempt), "state": a.state.String(), "job_id": a.task.Job().String()},
-		})
-		if up := began[a.parent]; up != nil && !a.started.Before(up.started) {
-			id := fmt.Sprintf("%s.%d", a.task, a.attempt)
-			at := min(max(micros(a.created), micros(up.started)), micros(up.ended))
-			events = append(events,
-				ipc.TraceEvent{Name: "submit", Cat: "flow", Phase: "s", TS: at, PID: laneOf(up.peer), TID: up.pid, ID: id},
-				ipc.TraceEvent{Name: "submit", Cat: "flow", Phase: "f", BP: "e", TS: start, PID: laneOf(a.peer), TID: a.pid, ID: id})
-		}
-	}
-	for i := range spans {
-		s := &spans[i]
-		start := micros(s.note.Start)
-		events = append(events, ipc.TraceEvent{
-			Name: s.note.Span, Cat: "span", Phase: "X", TS: start, Dur: micros(s.note.End) - start, PID: ownLane, TID: s.pid,
-			Args: map[string]string{"task_id": s.note.Task.String()},
-		})
-	}
-	return slices.Clip(events)
+	return s.Lanes[first:]
 }

@@ -1,4 +1,4 @@
-package inspect
+package timeline
 
 import (
 	"slices"
@@ -74,7 +74,8 @@ func (d *drawing) smooth() {
 
 func (d *drawing) alike(a, b *mark) bool {
 	differ := a.full() - b.full()
-	return a.narrow && b.narrow && a.function == b.function && a.kind == b.kind && b.start-a.end < d.column && differ < 0.2 && differ > -0.2
+	return a.narrow && b.narrow && a.function == b.function && a.kind == b.kind && b.start-a.end < d.column &&
+		differ < 0.2 && differ > -0.2
 }
 
 // over reports whether it has ended: what still runs is never drawn with that.
@@ -105,7 +106,10 @@ func (m *mark) join(o *mark) {
 func (d *drawing) bars(from int64) []ipc.Bar {
 	bars := make([]ipc.Bar, 0, len(d.marks))
 	for _, m := range slices.Backward(d.marks) {
-		b := ipc.Bar{Start: (m.start - from) / 1000, End: (m.end - from) / 1000, Kind: m.kind, Function: m.function, Bytes: m.bytes}
+		b := ipc.Bar{
+			Start: (m.start - from) / 1000, End: (m.end - from) / 1000, Kind: m.kind,
+			Function: m.function, Bytes: m.bytes,
+		}
 		switch {
 		case m.count > 1:
 			b.Count, b.Busy = m.count, m.full()

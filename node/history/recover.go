@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"maps"
@@ -13,14 +13,12 @@ import (
 // A peer may be killed with jobs that have not ended. So the archive also has what they still
 // had to do, as of a second ago.
 
-const (
-	maxBegun  = 1_000 // tasks that are kept one by one
-	maxCounts = 1_000 // functions and peers of a job
-)
+// maxCounts bounds the pairs of function and peer that the archive counts for one job.
+const maxCounts = 1_000
 
 // lost notes the end of a job that still ran when this peer ended: the last sign of life
 // that there is of either.
-func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
+func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
 	const why = "its peer ended before it did: the process was killed, or the machine stopped"
 	left := ran.Jobs[id.String()]
 	if left.Tasks == nil {
@@ -34,7 +32,7 @@ func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	b := NewBook(1)
 	maps.Copy(b.runs, ran.Peers)
 	missing, err := p.fill(b, id, func(a *archive.Attempt) {
-		if at := fromNanos(a.Ended); at.After(ran.Time) {
+		if at := FromNanos(a.Ended); at.After(ran.Time) {
 			ended[a.Task] = true
 			left.Tasks[a.Class.Function]--
 			if at.After(end) {
@@ -58,8 +56,8 @@ func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	}
 	for function, tasks := range left.Tasks {
 		if tasks > 0 {
-			t := b.tallies.of(tallyKey{job: id, function: function}, anyJob)
-			t.failed, t.stopped = t.failed+tasks, t.stopped+tasks
+			t := b.tallies.of(tallyKey{Job: id, Function: function}, anyJob)
+			t.Failed, t.stopped = t.Failed+tasks, t.stopped+tasks
 		}
 	}
 	if err := p.archive.Add(id, left.Begun, 0); err != nil {
@@ -67,7 +65,8 @@ func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	}
 	row.Ended, row.Finished, row.Failed, row.Stopped = end, 0, 0, 0
 	for _, t := range b.tallies.all {
-		row.Finished, row.Failed, row.Stopped = row.Finished+t.finished, row.Failed+t.failed-t.retries, row.Stopped+t.stopped
+		row.Finished, row.Failed, row.Stopped = row.Finished+t.Finished, row.Failed+t.Failed-t.retries,
+			row.Stopped+t.stopped
 	}
 	row.Tasks = row.Finished + row.Failed + missing
 	row.State, row.Reason = ipc.JobFailed, why+"; if another peer went on with it, that one has the rest"
@@ -79,12 +78,12 @@ func (p *archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 	var all []archive.Count
 	for _, t := range b.tallies.all {
-		if t.job != id || len(all) == maxCounts {
+		if t.Job != id || len(all) == maxCounts {
 			continue
 		}
-		row := t.row(time.Time{})
+		row := t.Row(time.Time{})
 		row.Failures = row.Failures[:min(len(row.Failures), 3)]
-		all = append(all, archive.Count{Peer: t.peer, Run: b.runs[t.peer], Row: row})
+		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row})
 	}
 	return all
 }
@@ -98,24 +97,27 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 		c := &counts[i]
 		peer := c.Peer
 		if peer == "" {
-			peer = self + before
+			peer = self + earlierRun
 		} else {
 			peer = *b.peerName(peer)
 			if c.Run != 0 {
 				b.runsAs(peer, c.Run)
 			}
 		}
-		t := b.tallies.of(tallyKey{job: id, function: c.Row.FuncName, peer: peer}, anyJob)
+		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer}, anyJob)
 		t.take(tallyFrom(&c.Row))
 	}
 }
 
 func anyJob(raygo.JobID) bool { return true }
 
-func tallyFrom(r *ipc.FunctionRow) *tally {
-	t := &tally{finished: r.States[raygo.Finished.String()], failed: r.States[raygo.Failed.String()], retries: r.Retries, stopped: r.Stopped, run: r.Run, wait: r.Wait}
+func tallyFrom(r *ipc.FunctionRow) *Tally {
+	t := &Tally{
+		Finished: r.States[raygo.Finished.String()], Failed: r.States[raygo.Failed.String()], retries: r.Retries,
+		stopped: r.Stopped, Run: r.Run, Wait: r.Wait,
+	}
 	for i := range r.Failures {
-		t.failures.add(&r.Failures[i])
+		t.failures.Add(&r.Failures[i])
 	}
 	return t
 }

@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"fmt"
@@ -35,31 +35,34 @@ func failure(kind, message, task string, at time.Time) *ipc.FailureGroup {
 
 // What the last of several attempts says is what the first one said.
 func TestTriesAreOneGroup(t *testing.T) {
-	var fs failures
-	fs.add(failure("WORKER_CRASHED", "its worker process 12 ended: exit code 1", "t", time.Unix(1, 0)))
-	fs.add(failure("WORKER_CRASHED", "after 2 attempts: its worker process 15 ended: exit code 1", "t", time.Unix(2, 0)))
-	if got := fs.list(); len(got) != 1 || got[0].Count != 2 {
+	var fs Failures
+	fs.Add(failure("WORKER_CRASHED", "its worker process 12 ended: exit code 1", "t", time.Unix(1, 0)))
+	fs.Add(failure("WORKER_CRASHED", "after 2 attempts: its worker process 15 ended: exit code 1",
+		"t", time.Unix(2, 0)))
+	if got := fs.List(); len(got) != 1 || got[0].Count != 2 {
 		t.Errorf("they are %+v", got)
 	}
 }
 
 func TestFailuresAreGrouped(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
-	var fs failures
-	fs.add(failure("TASK_ERROR", "row 7 is bad", "t7", at(7)))
-	fs.add(failure("TASK_ERROR", "row 3 is bad", "t3", at(3)))
-	fs.add(failure("TASK_TIMEOUT", "row 3 is bad", "t9", at(9)))
-	got := fs.list()
-	want := ipc.FailureGroup{Type: "TASK_ERROR", Message: "row 3 is bad", Count: 2, TaskID: "t3", First: at(3), Last: at(7)}
+	var fs Failures
+	fs.Add(failure("TASK_ERROR", "row 7 is bad", "t7", at(7)))
+	fs.Add(failure("TASK_ERROR", "row 3 is bad", "t3", at(3)))
+	fs.Add(failure("TASK_TIMEOUT", "row 3 is bad", "t9", at(9)))
+	got := fs.List()
+	want := ipc.FailureGroup{
+		Type: "TASK_ERROR", Message: "row 3 is bad", Count: 2, TaskID: "t3", First: at(3), Last: at(7),
+	}
 	if len(got) != 2 || got[0] != want {
 		t.Errorf("they are %+v, want first %+v", got, want)
 	}
 	for i := range 3 * maxFailureGroups {
 		name := fmt.Sprintf("%c%c", 'a'+i/26, 'a'+i%26)
-		fs.add(failure("TASK_ERROR", name, name, at(100+i)))
+		fs.Add(failure("TASK_ERROR", name, name, at(100+i)))
 	}
 	n, others := 0, 0
-	for _, g := range fs.list() {
+	for _, g := range fs.List() {
 		n += g.Count
 		if g.Type == ipc.OtherFailures {
 			others = g.Count

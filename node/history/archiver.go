@@ -1,9 +1,10 @@
-package inspect
+package history
 
 import (
 	"bytes"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,17 +24,19 @@ import (
 // many attempts it missed.
 
 const (
-	pastEvery = time.Second
-	pastPart  = historyPart // attempts that are copied at once: few enough to stay in the processor's cache
+	// ArchiveEvery is how often the archive is written.
+	ArchiveEvery = time.Second
+	pastPart     = blockSize // attempts that are copied at once: few enough to stay in the processor's cache
 )
 
 // jobSize is how many bytes of a task's ID are its job's.
 const jobSize = len(raygo.JobID{})
 
-// archiver is what one goroutine needs to write the archive. Once that runs it owns all of it
+// Archiver is what one goroutine needs to write the archive. Once that runs it owns all of it
 // but the archive, which others read.
-type archiver struct {
+type Archiver struct {
 	book    *Book
+	self    string
 	log     *slog.Logger
 	running func() *archive.Running
 
@@ -41,7 +44,7 @@ type archiver struct {
 	missed  prometheus.Counter
 	written int // attempts of the book that were looked at
 	jobs    map[raygo.JobID]*keeping
-	records []record          // room for those that are copied
+	records []Attempt         // room for those that are copied
 	ended   []archive.Attempt // and for what the archive is given
 	failed  bool              // the last write did, which is said once
 }
@@ -52,15 +55,31 @@ type keeping struct {
 	classes map[*Class]*archive.Class
 }
 
-// openArchiver opens the archive and enters its jobs into the book.
-func openArchiver(cfg *Config, running func() *archive.Running) (*archiver, error) {
-	files, err := archive.Open(cfg.HistoryDir, cfg.HistorySize)
+// ArchiveConfig says what an Archiver writes, and where.
+type ArchiveConfig struct {
+	Self string // this peer's ID
+	Dir  string
+	Size int64 // bytes in Dir, at most
+	Book *Book
+	// Running describes the unfinished tasks of this peer's jobs, in case the peer is killed.
+	Running    func() *archive.Running
+	Registerer prometheus.Registerer
+	Logger     *slog.Logger
+}
+
+// OpenArchiver opens the archive and enters its jobs into the book.
+func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
+	files, err := archive.Open(cfg.Dir, cfg.Size)
 	if err != nil {
 		return nil, err
 	}
-	p := &archiver{book: cfg.Book, log: cfg.Logger, running: running, archive: files, jobs: map[raygo.JobID]*keeping{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, since it could not be written as fast as they ended.",
-	})}
+	p := &Archiver{
+		book: cfg.Book, log: cfg.Logger, running: cfg.Running, self: cfg.Self, archive: files,
+		jobs: map[raygo.JobID]*keeping{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, " +
+				"since it could not be written as fast as they ended.",
+		}),
+	}
 	ran := files.Ran()
 	for _, row := range files.Jobs() {
 		id, err := raygo.ParseJobID(row.JobID)
@@ -89,8 +108,27 @@ func openArchiver(cfg *Config, running func() *archive.Running) (*archiver, erro
 	return p, nil
 }
 
+// Load reads an archived job, which belongs to identity, into a new book.
+func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
+	b = NewBook(p.book.attempts.limit)
+	if b.missing, err = p.fill(b, id, func(*archive.Attempt) {}); err != nil {
+		return nil, err
+	}
+	counts, err := p.archive.Counts(id)
+	if err != nil {
+		return nil, err
+	}
+	if len(counts) > 0 { // they are complete, even if some attempts are missing
+		b.tallies = tallies{}
+		b.recall(id, p.self, counts)
+	}
+	b.Belongs(id, identity)
+	b.Left(id)
+	return b, nil
+}
+
 // fill reads what a job did into a book, and calls f with it.
-func (p *archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
+func (p *Archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
 	classes := map[*archive.Class]*Class{}
 	return p.archive.Read(id, func(a *archive.Attempt) {
 		cl := classes[a.Class]
@@ -103,9 +141,9 @@ func (p *archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (miss
 	})
 }
 
-// run writes what is new to the archive until ctx ends, and then once more.
-func (p *archiver) run(ctx context.Context) error {
-	tick := beat.New(pastEvery)
+// Run writes what is new to the archive until ctx ends, and then once more.
+func (p *Archiver) Run(ctx context.Context) error {
+	tick := beat.New(ArchiveEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -123,18 +161,21 @@ func (p *archiver) run(ctx context.Context) error {
 }
 
 // writeRunning also writes what has not ended, which is of before the rest.
-func (p *archiver) writeRunning() {
+func (p *Archiver) writeRunning() {
 	if len(p.jobs) == 0 {
 		p.write()
 		return
 	}
 	ran := p.running()
+	p.book.mu.Lock()
+	ran.Peers = maps.Clone(p.book.runs)
+	p.book.mu.Unlock()
 	p.write()
 	p.wrote(p.archive.Runs(ran))
 }
 
 // write writes what is new in the book.
-func (p *archiver) write() {
+func (p *Archiver) write() {
 	jobs, ever := p.book.news()
 	for i := range jobs {
 		if jobs[i].row.Ended.IsZero() {
@@ -161,13 +202,13 @@ func (p *archiver) write() {
 }
 
 // writeEnded writes the attempts that were copied, those of each job together.
-func (p *archiver) writeEnded() {
+func (p *Archiver) writeEnded() {
 	p.ended = p.ended[:0]
 	var last raygo.JobID
 	var k *keeping
 	mixed := false
 	for i := range p.records {
-		if id := p.records[i].task.Job(); k == nil || id != last {
+		if id := p.records[i].Task.Job(); k == nil || id != last {
 			if k = p.jobs[id]; k == nil {
 				continue
 			}
@@ -177,7 +218,9 @@ func (p *archiver) writeEnded() {
 	}
 	clear(p.records)
 	if mixed {
-		slices.SortStableFunc(p.ended, func(a, b archive.Attempt) int { return bytes.Compare(a.Task[:jobSize], b.Task[:jobSize]) })
+		slices.SortStableFunc(p.ended, func(a, b archive.Attempt) int {
+			return bytes.Compare(a.Task[:jobSize], b.Task[:jobSize])
+		})
 	}
 	for from, to := 0, 0; from < len(p.ended); from = to {
 		id := p.ended[from].Task.Job()
@@ -190,7 +233,7 @@ func (p *archiver) writeEnded() {
 }
 
 // wrote says that the archive cannot be written, and when it can again.
-func (p *archiver) wrote(err error) {
+func (p *Archiver) wrote(err error) {
 	if failed := err != nil; failed != p.failed {
 		p.failed = failed
 		if failed {
@@ -202,24 +245,24 @@ func (p *archiver) wrote(err error) {
 }
 
 // attempt is a record of the book as the archive has it.
-func (k *keeping) attempt(r *record) archive.Attempt {
-	cl := k.classes[r.class]
+func (k *keeping) attempt(r *Attempt) archive.Attempt {
+	cl := k.classes[r.Class]
 	if cl == nil {
-		cl = &archive.Class{Function: r.function, Resources: r.class.Demand}
-		k.classes[r.class] = cl
+		cl = &archive.Class{Function: r.Function, Resources: r.Class.Demand}
+		k.classes[r.Class] = cl
 	}
 	a := archive.Attempt{
-		Task: r.task, Parent: r.parent, Class: cl, PID: int(r.pid), Number: r.attempt, Depth: int(r.depth), State: r.state,
-		Created: r.created, Started: r.started, Ended: r.ended,
+		Task: r.Task, Parent: r.Parent, Class: cl, PID: int(r.PID), Number: r.Number,
+		Depth: int(r.Depth), State: r.State, Created: r.Created, Started: r.Started, Ended: r.Ended,
 	}
-	if r.peer != nil {
-		a.Peer = peerNamed(*r.peer)
+	if r.Peer != nil {
+		a.Peer = PeerID(*r.Peer)
 	}
-	if r.failure != nil {
-		a.Failure = &archive.Failure{Code: r.failure.Code}
-		if f := failureOf(r.failure); f != nil {
+	if r.Failure != nil {
+		a.Failure = &archive.Failure{Code: r.Failure.Code}
+		if f := FailureOf(r.Failure); f != nil {
 			a.Failure.Message, a.Failure.Stack = f.Message, f.Stack
-			a.Failure.Cause, a.Failure.CauseFunction = causeOf(f, r.task.String())
+			a.Failure.Cause, a.Failure.CauseFunction = causeOf(f, r.Task.String())
 		}
 	}
 	return a
@@ -228,8 +271,9 @@ func (k *keeping) attempt(r *record) archive.Attempt {
 // endedOf is an attempt of the archive as the core told of it once, with its class.
 func endedOf(a *archive.Attempt, job raygo.JobID) *sched.Ended {
 	e := &sched.Ended{
-		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth, PID: a.PID, Peer: a.Peer, State: a.State,
-		Created: fromNanos(a.Created), Started: fromNanos(a.Started), Ended: fromNanos(a.Ended),
+		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
+		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
+		Ended: FromNanos(a.Ended),
 	}
 	if f := a.Failure; f != nil {
 		e.Failure = sched.Value{Kind: sched.Failed, Code: f.Code, Failure: &raygo.Failure{
@@ -257,8 +301,8 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 	news := jobNews{id: id, row: row}
 	if !row.Ended.IsZero() {
 		for _, t := range b.tallies.all {
-			if t.job == id {
-				news.attempts += t.finished + t.failed
+			if t.Job == id {
+				news.attempts += t.Finished + t.Failed
 			}
 		}
 		news.counts = b.countsOf(id)
@@ -277,15 +321,14 @@ func (b *Book) news() (jobs []jobNews, ever int) {
 
 // since appends to part at most so many attempts that followed the first n ever, and says
 // how many there were up to the last of them.
-func (b *Book) since(n, most int, part []record) (_ []record, upTo int) {
+func (b *Book) since(n, most int, part []Attempt) (_ []Attempt, upTo int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h := &b.attempts
 	n = max(n, h.dropped())
 	upTo = min(n+most, h.ever)
 	for ; n < upTo; n++ {
-		at := n % h.limit
-		part = append(part, h.parts[at/historyPart][at%historyPart])
+		part = append(part, *h.at(n))
 	}
 	return part, upTo
 }

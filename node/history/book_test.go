@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"testing"
@@ -12,7 +12,8 @@ import (
 func endedTask(job raygo.JobID, i int) *sched.Ended {
 	now := time.Now()
 	return &sched.Ended{
-		Task: raygo.NewTaskID(job, 1, uint32(i)), Function: "f", State: raygo.Finished, PID: 7, Created: now, Started: now, Ended: now, Final: true,
+		Task: raygo.NewTaskID(job, 1, uint32(i)), Function: "f", State: raygo.Finished, PID: 7, Created: now,
+		Started: now, Ended: now, Final: true,
 		Args: []byte{0, 1, 2},
 	}
 }
@@ -24,14 +25,15 @@ func TestTheBookKeepsTheLastAttempts(t *testing.T) {
 	before := 0
 	for i := range limit + 500 {
 		if i == limit {
-			before = b.everEnded()
+			before = b.EverEnded()
 		}
 		b.Ended(endedTask(job, i), cl)
 		b.Ended(endedTask(job, i), quiet) // behaviour 218
 	}
-	all, fresh := b.endedSince(before)
-	if len(all) != limit || fresh != 500 || all[0].task.Seq() != 500 || all[limit-1].task.Seq() != limit+499 {
-		t.Errorf("it has %d attempts, %d of them new, from %d to %d", len(all), fresh, all[0].task.Seq(), all[len(all)-1].task.Seq())
+	all, fresh := b.Attempts(), b.EverEnded()-before
+	if len(all) != limit || fresh != 500 || all[0].Task.Seq() != 500 || all[limit-1].Task.Seq() != limit+499 {
+		t.Errorf("it has %d attempts, %d of them new, from %d to %d",
+			len(all), fresh, all[0].Task.Seq(), all[len(all)-1].Task.Seq())
 	}
 }
 

@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"time"
@@ -14,85 +14,87 @@ const maxTallies = 2_000
 
 // tallyKey is what attempts are counted by.
 type tallyKey struct {
-	job      raygo.JobID // zero: several that are over, or too many
-	function string
-	peer     string // that ran them, and tells of them as long as it is there; "" for this one
+	Job      raygo.JobID // zero: several that are over, or too many
+	Function string
+	Peer     string // that ran them, and tells of them as long as it is there; "" for this one
 }
 
-// tally counts attempts that ended.
-type tally struct {
+// Tally counts attempts that ended.
+type Tally struct {
 	tallyKey
-	finished, failed int
+	Finished, Failed int
 	retries          int // of both, those that were not a task's first attempt
 	stopped          int // of those that failed: their job ended
-	run, wait        ipc.Histogram
+	Run, Wait        ipc.Histogram
 	lately           pace
-	failures         failures
+	failures         Failures
 }
 
 // ended counts one attempt.
-func (t *tally) ended(e *sched.Ended) {
+func (t *Tally) ended(e *sched.Ended) {
 	if !e.Started.IsZero() {
-		t.run.Add(e.Ended.Sub(e.Started))
-		t.wait.Add(e.Started.Sub(e.Created))
+		t.Run.Add(e.Ended.Sub(e.Started))
+		t.Wait.Add(e.Started.Sub(e.Created))
 	}
 	t.lately.add(e.Ended.Unix())
 	if e.Attempt > 0 {
 		t.retries++
 	}
 	if e.State != raygo.Failed {
-		t.finished++
+		t.Finished++
 		return
 	}
-	t.failed++
+	t.Failed++
 	if e.Failure.Code == raygo.CodeJobEnded {
 		t.stopped++
 	}
-	g := ipc.FailureGroup{Type: e.Failure.Code.String(), Count: 1, TaskID: e.Task.String(), First: e.Ended, Last: e.Ended}
-	if f := failureOf(&e.Failure); f != nil {
+	g := ipc.FailureGroup{
+		Type: e.Failure.Code.String(), Count: 1, TaskID: e.Task.String(), First: e.Ended, Last: e.Ended,
+	}
+	if f := FailureOf(&e.Failure); f != nil {
 		g.Message = shorten(f.Message)
 		g.CauseTaskID, g.CauseFuncName = causeOf(f, g.TaskID)
 	}
-	t.failures.add(&g)
+	t.failures.Add(&g)
 }
 
 // take adds what another one counted. Its rate is that of a job that is over.
-func (t *tally) take(o *tally) {
-	t.finished += o.finished
-	t.failed += o.failed
+func (t *Tally) take(o *Tally) {
+	t.Finished += o.Finished
+	t.Failed += o.Failed
 	t.retries += o.retries
 	t.stopped += o.stopped
-	t.run.Merge(&o.run)
-	t.wait.Merge(&o.wait)
+	t.Run.Merge(&o.Run)
+	t.Wait.Merge(&o.Wait)
 	for _, g := range o.failures {
-		t.failures.add(g)
+		t.failures.Add(g)
 	}
 }
 
 // tallies are those of all functions. What is counted never goes: a tally that has to make
 // room is added to that of its function in all such jobs.
 type tallies struct {
-	all map[tallyKey]*tally
-	old []*tally // those of jobs, by age
+	all map[tallyKey]*Tally
+	old []*Tally // those of jobs, by age
 }
 
 // of finds a tally, or makes one. over reports whether a job has ended.
-func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *tally {
+func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *Tally {
 	if t := ts.all[k]; t != nil {
 		return t
 	}
-	if !k.job.IsZero() && len(ts.old) >= maxTallies && !ts.makeRoom(over) {
-		return ts.of(tallyKey{function: k.function, peer: k.peer}, over)
+	if !k.Job.IsZero() && len(ts.old) >= maxTallies && !ts.makeRoom(over) {
+		return ts.of(tallyKey{Function: k.Function, Peer: k.Peer}, over)
 	}
-	if k.job.IsZero() && len(ts.all)-len(ts.old) >= maxTallies && k.function != ipc.OtherFunctions {
-		return ts.of(tallyKey{function: ipc.OtherFunctions}, over)
+	if k.Job.IsZero() && len(ts.all)-len(ts.old) >= maxTallies && k.Function != ipc.OtherFunctions {
+		return ts.of(tallyKey{Function: ipc.OtherFunctions}, over)
 	}
-	t := &tally{tallyKey: k}
+	t := &Tally{tallyKey: k}
 	if ts.all == nil {
-		ts.all = map[tallyKey]*tally{}
+		ts.all = map[tallyKey]*Tally{}
 	}
 	ts.all[k] = t
-	if !k.job.IsZero() {
+	if !k.Job.IsZero() {
 		ts.old = append(ts.old, t)
 	}
 	return t
@@ -101,10 +103,10 @@ func (ts *tallies) of(k tallyKey, over func(raygo.JobID) bool) *tally {
 // makeRoom adds the oldest tally of a job that is over to those of its function.
 func (ts *tallies) makeRoom(over func(raygo.JobID) bool) bool {
 	for i, t := range ts.old {
-		if over(t.job) {
+		if over(t.Job) {
 			ts.old = append(ts.old[:i], ts.old[i+1:]...)
 			delete(ts.all, t.tallyKey)
-			ts.of(tallyKey{function: t.function, peer: t.peer}, over).take(t)
+			ts.of(tallyKey{Function: t.Function, Peer: t.Peer}, over).take(t)
 			return true
 		}
 	}
@@ -150,4 +152,32 @@ func (p *pace) perSecond(now time.Time) float64 {
 		sum += p.counts[s%int64(len(p.counts))]
 	}
 	return float64(sum) / float64(to-from)
+}
+
+// Row is the tally as an answer shows it, with its rate as of now.
+func (t *Tally) Row(now time.Time) ipc.FunctionRow {
+	return ipc.FunctionRow{
+		JobID: t.JobID(), FuncName: t.Function, States: t.States(), Rate: t.lately.perSecond(now),
+		Run: t.Run, Wait: t.Wait, Failures: t.failures.List(), Retries: t.retries, Stopped: t.stopped,
+	}
+}
+
+// JobID is the job that was counted, "" for several.
+func (t *Tally) JobID() string {
+	if t.Job.IsZero() {
+		return ""
+	}
+	return t.Job.String()
+}
+
+// States counts the attempts by the name of their final state.
+func (t *Tally) States() map[string]int {
+	states := map[string]int{}
+	if t.Finished > 0 {
+		states[raygo.Finished.String()] = t.Finished
+	}
+	if t.Failed > 0 {
+		states[raygo.Failed.String()] = t.Failed
+	}
+	return states
 }

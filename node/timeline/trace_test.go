@@ -1,4 +1,4 @@
-package inspect
+package timeline
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -15,13 +16,19 @@ func TestATraceNestsSpansAndTiesChildrenToParents(t *testing.T) {
 	at := func(ms int) time.Time { return born.Add(time.Duration(ms) * time.Millisecond) }
 	job := raygo.NewJobID()
 	up, down, never := raygo.NewTaskID(job, 1, 1), raygo.NewTaskID(job, 2, 1), raygo.NewTaskID(job, 1, 2)
-	ended := []attempt{
-		{task: down, parent: up, function: "child", pid: 11, state: raygo.Finished, created: at(20), started: at(30), ended: at(40)},
-		{task: up, function: "parent", pid: 10, state: raygo.Finished, created: at(0), started: at(10), ended: at(50)},
-		{task: never, function: "never ran", state: raygo.Failed, created: at(0), ended: at(50)},
+	ended := []history.Attempt{
+		{
+			Task: down, Parent: up, Function: "child", PID: 11, State: raygo.Finished, Created: at(20).UnixNano(),
+			Started: at(30).UnixNano(), Ended: at(40).UnixNano(),
+		},
+		{
+			Task: up, Function: "parent", PID: 10, State: raygo.Finished, Created: at(0).UnixNano(),
+			Started: at(10).UnixNano(), Ended: at(50).UnixNano(),
+		},
+		{Task: never, Function: "never ran", State: raygo.Failed, Created: at(0).UnixNano(), Ended: at(50).UnixNano()},
 	}
-	spans := []span{{note: ipc.Note{Task: up, Span: "part", Start: at(15), End: at(25)}, pid: 10}}
-	events := trace(born, ended, spans)
+	spans := []history.Span{{Note: ipc.Note{Task: up, Span: "part", Start: at(15), End: at(25)}, PID: 10}}
+	events := Trace(born, ended, spans)
 	text, err := json.Marshal(ipc.Timeline{Events: events})
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"cmp"
@@ -18,21 +18,21 @@ const (
 // tries is what the last of several attempts says more than the others.
 var tries = regexp.MustCompile(`^after \d+ attempts?: `)
 
-// failures groups failures that say the same, but for numbers, IDs and addresses in them.
-type failures map[string]*ipc.FailureGroup
+// Failures groups failures that say the same, but for numbers, IDs and addresses in them.
+type Failures map[string]*ipc.FailureGroup
 
-// add counts a group, or a single failure as a group of one. Beyond the bound the rest is
+// Add counts a group, or a single failure as a group of one. Beyond the bound the rest is
 // counted together.
-func (fs *failures) add(g *ipc.FailureGroup) {
+func (fs *Failures) Add(g *ipc.FailureGroup) {
 	if *fs == nil {
-		*fs = failures{}
+		*fs = Failures{}
 	}
 	key := g.Type + " " + g.CauseFuncName + " " + gist(tries.ReplaceAllString(g.Message, ""))
 	have := (*fs)[key]
 	if have == nil && len(*fs) >= maxFailureGroups && g.Type != ipc.OtherFailures {
 		other := *g
 		other.Type, other.Message, other.CauseTaskID, other.CauseFuncName = ipc.OtherFailures, "", "", ""
-		fs.add(&other)
+		fs.Add(&other)
 		return
 	}
 	if have == nil {
@@ -49,14 +49,15 @@ func (fs *failures) add(g *ipc.FailureGroup) {
 	}
 }
 
-// list has the causes before what was passed on, and the most frequent ones first.
-func (fs failures) list() []ipc.FailureGroup {
+// List has the causes before what was passed on, and the most frequent ones first.
+func (fs Failures) List() []ipc.FailureGroup {
 	var all []ipc.FailureGroup
 	for _, g := range fs {
 		all = append(all, *g)
 	}
 	slices.SortFunc(all, func(a, b ipc.FailureGroup) int {
-		return cmp.Or(strings.Compare(a.CauseFuncName, b.CauseFuncName), cmp.Compare(b.Count, a.Count), a.First.Compare(b.First), cmp.Compare(a.Message, b.Message))
+		return cmp.Or(strings.Compare(a.CauseFuncName, b.CauseFuncName), cmp.Compare(b.Count, a.Count),
+			a.First.Compare(b.First), cmp.Compare(a.Message, b.Message))
 	})
 	return all
 }

@@ -1,4 +1,5 @@
-package inspect
+// Package tracing owns what an attempt looks like as an OpenTelemetry span. Package otlp sends it.
+package tracing
 
 import (
 	"cmp"
@@ -9,6 +10,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/otlp"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -20,10 +22,10 @@ type Tracer struct {
 	id string // of this peer
 }
 
-// NewTracer reads from the environment whether spans of tasks are to be reported. What is
+// New reads from the environment whether spans of tasks are to be reported. What is
 // wrong there may be meant for other programs, and keeps no peer from its work.
 // It returns nil if no spans are wanted.
-func NewTracer(peer, version string, log *slog.Logger) *Tracer {
+func New(peer, version string, log *slog.Logger) *Tracer {
 	cfg, err := otlp.FromEnvironment(os.Getenv)
 	if err != nil {
 		log.Warn("spans of tasks are not reported", "err", err)
@@ -43,18 +45,18 @@ func NewTracer(peer, version string, log *slog.Logger) *Tracer {
 // Attempt hands on the span of an attempt that ended. Each attempt is reported where it ran,
 // and by its owner if that peer died. The loop is held: what takes time is left to who sends
 // the span.
-func (t *Tracer) Attempt(e *sched.Ended, cl *Class) {
+func (t *Tracer) Attempt(e *sched.Ended, cl *history.Class) {
 	in := ipc.SpanOf(e.Args)
 	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
 		return
 	}
-	var r record
-	r.fill(e, cl)
-	r.failure = nil // it can be large
+	var r history.Attempt
+	r.Fill(e, cl)
+	r.Failure = nil // it can be large
 	why, kind := "", ""
 	if e.State == raygo.Failed {
 		if kind = e.Failure.Code.String(); e.Failure.Failure != nil || e.Failure.Bytes != nil {
-			why = otlp.Clip(failureOf(&e.Failure).Error())
+			why = otlp.Clip(history.FailureOf(&e.Failure).Error())
 		}
 	}
 	peer := cmp.Or(e.Peer, t.id)
@@ -69,25 +71,26 @@ func (t *Tracer) Attempt(e *sched.Ended, cl *Class) {
 }
 
 // attemptSpan is the span of an attempt: the time that it ran, or waited if it never did.
-func attemptSpan(r *record, peer string, in ipc.SpanContext) otlp.Span {
+func attemptSpan(r *history.Attempt, peer string, in ipc.SpanContext) otlp.Span {
 	s := otlp.Span{
-		Trace: in.Trace, ID: ipc.AttemptSpan(r.task, r.attempt), Parent: in.Span, Kind: otlp.Asked, Name: r.function,
-		Start: fromNanos(cmp.Or(r.started, r.created)), End: fromNanos(r.ended),
+		Trace: in.Trace, ID: ipc.AttemptSpan(r.Task, r.Number), Parent: in.Span, Kind: otlp.Asked, Name: r.Function,
+		Start: history.FromNanos(cmp.Or(r.Started, r.Created)), End: history.FromNanos(r.Ended),
 		Attributes: []otlp.Attribute{
-			{Key: "raygo.job", Text: r.task.Job().String()},
-			{Key: "raygo.task", Text: r.task.String()},
-			{Key: "raygo.attempt", Number: int64(r.attempt)},
+			{Key: "raygo.job", Text: r.Task.Job().String()},
+			{Key: "raygo.task", Text: r.Task.String()},
+			{Key: "raygo.attempt", Number: int64(r.Number)},
 			{Key: "raygo.peer", Text: peer},
 		},
 	}
-	if r.attempt > 0 {
-		s.Link = ipc.AttemptSpan(r.task, r.attempt-1)
+	if r.Number > 0 {
+		s.Link = ipc.AttemptSpan(r.Task, r.Number-1)
 	}
-	if r.started > 0 {
-		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "raygo.waited_ms", Number: (r.started - r.created) / 1e6})
+	if r.Started > 0 {
+		s.Attributes = append(s.Attributes,
+			otlp.Attribute{Key: "raygo.waited_ms", Number: (r.Started - r.Created) / 1e6})
 	}
-	if r.pid > 0 {
-		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "process.pid", Number: int64(r.pid)})
+	if r.PID > 0 {
+		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "process.pid", Number: int64(r.PID)})
 	}
 	return s
 }
@@ -110,7 +113,8 @@ func (t *Tracer) Part(note *ipc.Note) {
 func (t *Tracer) Metrics(s scrape.Sink) {
 	sent, noRoom, refused := t.Counts()
 	s.Counter("spans_exported_total", "Spans of tasks that the collector took.", float64(sent))
-	const dropped = "Spans of tasks that were dropped, by reason: full, too many waited; collector, it did not take them."
+	const dropped = "Spans of tasks that were dropped, by reason: full, too many waited; " +
+		"collector, it did not take them."
 	s.Counter("spans_dropped_total", dropped, float64(noRoom), "reason", "full")
 	s.Counter("spans_dropped_total", dropped, float64(refused), "reason", "collector")
 }

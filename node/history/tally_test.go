@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"fmt"
@@ -23,24 +23,25 @@ func TestTalliesAreBoundedAndLoseNothing(t *testing.T) {
 		for f := range functions {
 			e := endedTask(job, f)
 			e.Function, e.Ended = fmt.Sprintf("f%d", f), now
-			ts.of(tallyKey{job: job, function: e.Function}, over).ended(e)
+			ts.of(tallyKey{Job: job, Function: e.Function}, over).ended(e)
 		}
 	}
 	sum, runs, kept := 0, uint64(0), 0
 	for k, c := range ts.all {
-		sum += c.finished
-		runs += c.run.Count
-		if k.job == live {
+		sum += c.Finished
+		runs += c.Run.Count
+		if k.Job == live {
 			kept++
 		}
 	}
-	if sum != jobs*functions || runs != jobs*functions || kept != functions || len(ts.old) != maxTallies || len(ts.all) != maxTallies+functions {
+	if sum != jobs*functions || runs != jobs*functions || kept != functions || len(ts.old) != maxTallies ||
+		len(ts.all) != maxTallies+functions {
 		t.Errorf("%d attempts and %d runs in %d tallies, %d of the job that goes on", sum, runs, len(ts.all), kept)
 	}
 	for f := range 2 * maxTallies { // one job has more than there is room for
-		ts.of(tallyKey{job: live, function: fmt.Sprintf("g%d", f)}, over).ended(endedTask(live, f))
+		ts.of(tallyKey{Job: live, Function: fmt.Sprintf("g%d", f)}, over).ended(endedTask(live, f))
 	}
-	if len(ts.all) > 2*maxTallies+1 || ts.all[tallyKey{function: ipc.OtherFunctions}] == nil {
+	if len(ts.all) > 2*maxTallies+1 || ts.all[tallyKey{Function: ipc.OtherFunctions}] == nil {
 		t.Errorf("there are %d tallies", len(ts.all))
 	}
 }

@@ -1,10 +1,11 @@
-package inspect
+package timeline
 
 import (
 	"math"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 )
 
 // maxSketch is the most marks that are kept for one block: a tenth of the block's own size.
@@ -19,18 +20,18 @@ type sketch struct {
 	lanes     []*lane // nil if they have more than maxSketch marks
 }
 
-// history draws the attempts that have ended, but for those of the peers that draw their own.
-func (s *scene) history(b *Book, away map[string]bool) {
-	shown := func(r *record) bool {
-		return (r.peer == nil || !away[*r.peer]) && (s.job.IsZero() || r.task.Job() == s.job)
+// attempts draws the attempts that have ended, but for those of the peers that draw their own.
+func (s *Scene) attempts(b *history.Book, away map[string]bool) {
+	shown := func(r *history.Attempt) bool {
+		return (r.Peer == nil || !away[*r.Peer]) && (s.job.IsZero() || r.Task.Job() == s.job)
 	}
-	b.blocks(b.everEnded(), func(d *digest, read func() []record) bool {
-		if d != nil && d.ended.first >= s.from && s.block(d, read, shown) {
+	b.Blocks(b.EverEnded(), func(d *history.Digest, read func() []history.Attempt) bool {
+		if d != nil && d.Ended.First >= s.from && s.block(d, read, shown) {
 			return true
 		}
 		records := read()
 		for i := range records {
-			if r := &records[i]; r.ended < s.from {
+			if r := &records[i]; r.Ended < s.from {
 				return false
 			} else if shown(r) {
 				s.ended(r)
@@ -41,32 +42,32 @@ func (s *scene) history(b *Book, away map[string]bool) {
 }
 
 // block draws a whole block at once. It reports false if the attempts must be drawn one by one.
-func (s *scene) block(d *digest, read func() []record, shown func(*record) bool) bool {
-	if d.groups == nil {
+func (s *Scene) block(d *history.Digest, read func() []history.Attempt, shown func(*history.Attempt) bool) bool {
+	if d.Groups == nil {
 		return false
 	}
 	some, job := false, raygo.JobID{}
-	for i := range d.groups {
-		switch r := &d.groups[i].first; {
-		case shown(r) && r.peer != nil: // a lost peer's lanes depend on what is drawn already
+	for i := range d.Groups {
+		switch r := &d.Groups[i].First; {
+		case shown(r) && r.Peer != nil: // a lost peer's lanes depend on what is drawn already
 			return false
 		case shown(r):
 			some = true
-		case r.peer == nil:
+		case r.Peer == nil:
 			job = s.job // the sketch of all jobs would show too much
 		}
 	}
 	if !some {
 		return true
 	}
-	if d.ended.last >= s.to {
+	if d.Ended.Last >= s.to {
 		return false
 	}
-	k := d.sketch.Load()
+	k, _ := d.Sketch.Load().(*sketch)
 	if k == nil || k.job != job || k.column > s.column || k.lanes == nil && k.column < s.column/2 {
 		// Columns differ a little from one question to the next.
 		k = newSketch(read(), max(s.column*3/4, 1), job)
-		d.sketch.Store(k)
+		d.Sketch.Store(k)
 	}
 	for _, drawn := range k.lanes {
 		l := s.lane(drawn.laneKey)
@@ -82,10 +83,10 @@ func (s *scene) block(d *digest, read func() []record, shown func(*record) bool)
 }
 
 // newSketch draws the attempts that this peer ran.
-func newSketch(records []record, column int64, job raygo.JobID) *sketch {
+func newSketch(records []history.Attempt, column int64, job raygo.JobID) *sketch {
 	s := blankScene(0, math.MaxInt64, column, job)
 	for i := range records {
-		if records[i].peer == nil {
+		if records[i].Peer == nil {
 			s.ended(&records[i])
 		}
 	}

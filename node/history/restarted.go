@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"strings"
@@ -7,10 +7,10 @@ import (
 // A peer tells of what ran there as long as it is there, and nobody else does. When it is
 // started again it knows nothing of before: then who was told tells of that. The book has
 // such attempts under another name of the peer, which no peer that is there has.
-const before = "~"
+const earlierRun = "~"
 
-// peerNamed is the peer that has a name in the book.
-func peerNamed(name string) string { return strings.TrimSuffix(name, before) }
+// PeerID is the peer that has a name in the book.
+func PeerID(name string) string { return strings.TrimSuffix(name, earlierRun) }
 
 // PeerUp notes in which of its runs a peer is there.
 func (b *Book) PeerUp(peer string, run uint64) {
@@ -38,10 +38,10 @@ func (b *Book) forgets(peer string) {
 		return
 	}
 	delete(b.peers, peer)
-	gone, h := b.peerName(peer+before), &b.attempts
+	gone, h := b.peerName(peer+earlierRun), &b.attempts
 	for i := h.dropped(); i < h.ever; i++ {
-		if r := h.at(i); r.peer != nil && *r.peer == peer {
-			r.peer = gone
+		if r := h.at(i); r.Peer != nil && *r.Peer == peer {
+			r.Peer = gone
 		}
 	}
 	clear(h.digests)
@@ -52,13 +52,13 @@ func (b *Book) forgets(peer string) {
 func (ts *tallies) rename(peer, name string) {
 	kept := ts.old[:0]
 	for _, t := range ts.old {
-		if t.peer != peer {
+		if t.Peer != peer {
 			kept = append(kept, t)
 		}
 	}
-	var renamed []*tally
+	var renamed []*Tally
 	for k, t := range ts.all {
-		if k.peer == peer {
+		if k.Peer == peer {
 			delete(ts.all, k)
 			renamed = append(renamed, t)
 		}
@@ -66,13 +66,13 @@ func (ts *tallies) rename(peer, name string) {
 	clear(ts.old[len(kept):])
 	ts.old = kept
 	for _, t := range renamed {
-		t.peer = name
+		t.Peer = name
 		if have := ts.all[t.tallyKey]; have != nil {
 			have.take(t)
 			continue
 		}
 		ts.all[t.tallyKey] = t
-		if !t.job.IsZero() {
+		if !t.Job.IsZero() {
 			ts.old = append(ts.old, t)
 		}
 	}

@@ -1,4 +1,4 @@
-package inspect
+package history
 
 import (
 	"time"
@@ -12,24 +12,24 @@ const (
 	maxTransfers = 20_000
 )
 
-// waited is a time in which a task waited for others, and then for a CPU, in its run.
-type waited struct {
-	task       raygo.TaskID
-	pid        int32
-	start, end int64 // Unix nanoseconds
+// Wait is a time in which a task waited for others, and then for a CPU, in its run.
+type Wait struct {
+	Task       raygo.TaskID
+	PID        int32
+	Start, End int64 // Unix nanoseconds
 }
 
-// transfer is an object that was brought here.
-type transfer struct {
-	object            raygo.ObjectID
-	bytes, start, end int64
+// Transfer is an object that was brought here.
+type Transfer struct {
+	Object            raygo.ObjectID
+	Bytes, Start, End int64
 }
 
 // Waited notes that a task waited from since, in Unix nanoseconds, until now.
 func (b *Book) Waited(task raygo.TaskID, pid int, since int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.waits.add(waited{task: task, pid: int32(pid), start: since, end: time.Now().UnixNano()})
+	b.waits.add(Wait{Task: task, PID: int32(pid), Start: since, End: time.Now().UnixNano()})
 }
 
 // Brought notes an object that came here from another peer.
@@ -38,12 +38,12 @@ func (b *Book) Brought(id raygo.ObjectID, bytes uint64, since time.Time) {
 	defer b.mu.Unlock()
 	start := since.UnixNano()
 	for _, t := range b.transfers.backward() {
-		if t.end < start {
+		if t.End < start {
 			break
 		}
-		if t.object == id { // others waited for it, too
+		if t.Object == id { // others waited for it, too
 			return
 		}
 	}
-	b.transfers.add(transfer{object: id, bytes: int64(bytes), start: start, end: time.Now().UnixNano()})
+	b.transfers.add(Transfer{Object: id, Bytes: int64(bytes), Start: start, End: time.Now().UnixNano()})
 }

@@ -1,0 +1,221 @@
+package history
+
+import (
+	"cmp"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Attempt is an attempt as it is kept: there are many of them.
+type Attempt struct {
+	Task, Parent raygo.TaskID
+	Class        *Class
+	Failure      *sched.Value
+	Function     string
+	Created      int64 // nanoseconds, 0: never
+	Started      int64
+	Ended        int64
+	Number       uint32
+	Depth        int32
+	PID          int32
+	Peer         *string // nil for this one
+	State        raygo.TaskState
+}
+
+// Fill sets the attempt from the core's report.
+func (r *Attempt) Fill(e *sched.Ended, cl *Class) {
+	*r = Attempt{
+		Task: e.Task, Parent: e.Parent, Class: cl, Function: e.Function, Number: e.Attempt, Depth: int32(e.Depth),
+		PID: int32(e.PID), State: e.State, Created: Nanos(e.Created), Started: Nanos(e.Started), Ended: Nanos(e.Ended),
+	}
+	if e.Failure.Kind != sched.None {
+		v := e.Failure
+		r.Failure = &v
+	}
+}
+
+// Nanos is a time in Unix nanoseconds, 0 for the zero time.
+func Nanos(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixNano()
+}
+
+// FromNanos is the inverse of Nanos.
+func FromNanos(n int64) time.Time {
+	if n == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, n)
+}
+
+// blockSize is small enough that making one is no pause.
+const blockSize = 1024
+
+// attempts keeps the last so many attempts. It grows by parts, so that no task
+// pays for the growth of all.
+type attempts struct {
+	limit int
+	ever  int
+	parts []*[blockSize]Attempt
+
+	digests []*Digest // by the number of their block, in a ring
+}
+
+func newAttempts(limit int) attempts {
+	parts := (limit + blockSize - 1) / blockSize
+	return attempts{limit: limit, parts: make([]*[blockSize]Attempt, parts), digests: make([]*Digest, parts)}
+}
+
+// at is the attempt with that number. It must still be kept.
+func (h *attempts) at(i int) *Attempt {
+	i %= h.limit
+	return &h.parts[i/blockSize][i%blockSize]
+}
+
+// slot is where the next attempt goes.
+func (h *attempts) slot() *Attempt {
+	i := h.ever % h.limit
+	h.ever++
+	part := h.parts[i/blockSize]
+	if part == nil {
+		part = new([blockSize]Attempt)
+		h.parts[i/blockSize] = part
+	}
+	return &part[i%blockSize]
+}
+
+func (h *attempts) len() int { return min(h.ever, h.limit) }
+
+// dropped is how many were kept once and are no more.
+func (h *attempts) dropped() int { return h.ever - h.len() }
+
+// first is when the oldest attempt began that is kept; zero if there is none.
+func (h *attempts) first() time.Time {
+	if h.ever == 0 {
+		return time.Time{}
+	}
+	r := h.at(h.dropped())
+	return FromNanos(cmp.Or(r.Started, r.Ended)) // one that never ran only ended
+}
+
+// copy is what is kept, oldest first.
+func (h *attempts) copy() []Attempt {
+	all := make([]Attempt, 0, h.len())
+	for i := h.dropped(); i < h.ever; i++ {
+		all = append(all, *h.at(i))
+	}
+	return all
+}
+
+// before appends to part what came before the attempt of that number, newest first.
+func (h *attempts) before(at int, part []Attempt) []Attempt {
+	for i := at - 1; i >= h.dropped() && len(part) < cap(part); i-- {
+		part = append(part, *h.at(i))
+	}
+	return part
+}
+
+// peersOf adds the other peers that ran attempts of a task, or of a job if that
+// is zero.
+func (h *attempts) peersOf(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
+	h.each(task, func(r *Attempt) {
+		if r.Peer != nil && r.Task.Job() == job {
+			peers[PeerID(*r.Peer)] = true
+		}
+	})
+}
+
+// of are the attempts of one task, oldest first.
+func (h *attempts) of(task raygo.TaskID) (all []Attempt) {
+	if !task.IsZero() {
+		h.each(task, func(r *Attempt) { all = append(all, *r) })
+	}
+	return all
+}
+
+// each calls f with the attempts of a task, or with all if that is zero, oldest first.
+func (h *attempts) each(task raygo.TaskID, f func(*Attempt)) {
+	all := task.IsZero()
+	for i := h.dropped(); i < h.ever; i++ {
+		if !all && i%blockSize == 0 {
+			if d := h.digest(i / blockSize); d != nil && !d.Tasks.Covers(task) {
+				i += blockSize - 1
+				continue
+			}
+		}
+		if r := h.at(i); all || r.Task == task {
+			f(r)
+		}
+	}
+}
+
+// NormalTask is the type of every task in lists.
+const NormalTask = "NORMAL_TASK"
+
+// Row is the attempt as lists show it. self is this peer's ID.
+func (r *Attempt) Row(self string) ipc.TaskRow {
+	row := ipc.TaskRow{
+		TaskID: r.Task.String(), Number: int(r.Task.Seq()), Attempt: int(r.Number), JobID: r.Task.Job().String(),
+		FuncName: r.Function, Type: NormalTask, State: r.State.String(), Depth: int(r.Depth),
+		PeerID: cmp.Or(PeerID(r.At()), self), WorkerPID: int(r.PID), ErrorType: r.ErrorType(),
+		Created: FromNanos(r.Created), Started: FromNanos(r.Started), Ended: FromNanos(r.Ended),
+	}
+	if r.Class != nil {
+		row.Resources = r.Class.Demand
+	}
+	if !r.Parent.IsZero() {
+		row.ParentTaskID = r.Parent.String()
+	}
+	if f := FailureOf(r.Failure); f != nil && r.State == raygo.Failed {
+		row.ErrorMessage = f.Message
+		row.CauseTaskID, row.CauseFuncName = causeOf(f, row.TaskID)
+	}
+	return row
+}
+
+// At is the book's name for the peer that ran the attempt, "" for this one. See PeerID.
+func (r *Attempt) At() string {
+	if r.Peer == nil {
+		return ""
+	}
+	return *r.Peer
+}
+
+// causeOf is the task that a failure was passed on from; "" if it is the task's own.
+func causeOf(f *raygo.Failure, task string) (id, function string) {
+	if f.TaskID == "" || f.TaskID == task {
+		return "", ""
+	}
+	return f.TaskID, f.Function
+}
+
+// FailureOf decodes the failure in a value. It returns nil if there is none, or v is nil.
+func FailureOf(v *sched.Value) *raygo.Failure {
+	if v == nil {
+		return nil
+	}
+	if v.Failure != nil {
+		return v.Failure
+	}
+	var f raygo.Failure
+	if v.Bytes == nil || ipc.Unmarshal(v.Bytes, &f) != nil {
+		return nil
+	}
+	return &f
+}
+
+// ErrorType names the code that the attempt failed with, "" if it did not fail.
+func (r *Attempt) ErrorType() string {
+	switch {
+	case r.State != raygo.Failed:
+		return ""
+	case r.Failure == nil:
+		return raygo.CodeNone.String()
+	}
+	return r.Failure.Code.String()
+}

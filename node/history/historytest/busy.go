@@ -1,0 +1,36 @@
+// Package historytest owns a made-up book for the tests of packages that read one.
+package historytest
+
+import (
+	"math/rand/v2"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sched"
+)
+
+// Busy returns a book with the attempts of two jobs, here and at a peer "far" in its incarnation 1.
+// One ends every 10 µs from Unix second 1 on. Of 13,000 the book has dropped the first 3,000.
+func Busy() *history.Book {
+	b, rng := history.NewBook(10_000), rand.New(rand.NewPCG(1, 2))
+	b.PeerUp("far", 1)
+	classes := []*history.Class{{Job: raygo.JobID{1}}, {Job: raygo.JobID{2}}}
+	for i := range int64(13_000) {
+		k := rng.IntN(2)
+		job := classes[k].Job
+		e := &sched.Ended{
+			Task: raygo.NewTaskID(job, 1, uint32(i)), Parent: raygo.NewTaskID(job, 2, uint32(i/700)),
+			Function: []string{"f", "g"}[k], PID: 1 + k, State: raygo.Finished,
+			Started: time.Unix(1, i*1e4-rng.Int64N(15e3)), Ended: time.Unix(1, i*1e4),
+		}
+		if rng.IntN(900) == 0 {
+			e.State, e.Failure = raygo.Failed, sched.Value{Kind: sched.Failed, Code: raygo.CodePeerDied}
+		}
+		if rng.IntN(5) == 0 {
+			e.Peer = "far"
+		}
+		b.Ended(e, classes[k])
+	}
+	return b
+}

@@ -1,0 +1,90 @@
+package history
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// belonging is whose a job is.
+type belonging struct {
+	identity string
+	live     bool
+}
+
+// Belongs notes whose a job is that has come here.
+func (b *Book) Belongs(id raygo.JobID, identity string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.whose[id] = &belonging{identity: identity, live: true}
+}
+
+// Left notes that a job has ended here. What it did is asked for a while longer.
+func (b *Book) Left(id raygo.JobID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if w := b.whose[id]; w != nil {
+		w.live = false
+	}
+	old, gone := b.over.add(id)
+	if w := b.whose[old]; gone && w != nil && !w.live { // it may have come here again
+		delete(b.whose, old)
+	}
+}
+
+// IdentityOf is whom a job belongs to; "" if that is not known.
+func (b *Book) IdentityOf(id raygo.JobID) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if w := b.whose[id]; w != nil {
+		return w.identity
+	}
+	return ""
+}
+
+// MayUse reports why somebody may not see into a job, end it or attach to it.
+func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
+	identity := b.IdentityOf(id)
+	if w.MayUse(identity) {
+		return nil
+	}
+	return NotYours(id, identity)
+}
+
+// NotYours is the error for a job that belongs to another identity.
+func NotYours(id raygo.JobID, identity string) error {
+	if identity == "" {
+		identity = "somebody of whom this peer does not know any more"
+	}
+	return raygo.Fail(raygo.CodeNotYours,
+		"job %s belongs to %s: only they, and who holds the cluster's key, may see its values and output, "+
+			"cancel it and attach to it", id, identity)
+}
+
+// JobEnded keeps the last state of a job.
+func (b *Book) JobEnded(row ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.jobs.add(row)
+}
+
+// Job is the last state of a job that has ended here, nil if there is none.
+func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.jobs.each(func(r *ipc.JobRow) {
+		if r.JobID == id.String() {
+			own := *r
+			row = &own
+		}
+	})
+	return row
+}
+
+// Jobs lists the jobs that ended here, oldest first.
+func (b *Book) Jobs() (rows []ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.jobs.each(func(r *ipc.JobRow) { rows = append(rows, *r) })
+	return rows
+}

@@ -1,0 +1,84 @@
+package history
+
+import (
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Totals are the figures of a book as a whole.
+type Totals struct {
+	Ever     int         // attempts that it was given
+	Dropped  int         // of those, the ones that it no longer keeps
+	Missing  int         // attempts that the archive it was filled from did not have
+	First    time.Time   // when the oldest kept attempt began; zero if there is none
+	FailedBy [256]uint64 // failed attempts by raygo.Code
+}
+
+// Tallies calls f, if not nil, with every tally, and returns the totals of the same moment. The book
+// is locked meanwhile.
+func (b *Book) Tallies(f func(*Tally)) Totals {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f != nil {
+		for _, t := range b.tallies.all {
+			f(t)
+		}
+	}
+	h := &b.attempts
+	return Totals{Ever: h.ever, Dropped: h.dropped(), Missing: b.missing, First: h.first(), FailedBy: b.failedBy}
+}
+
+// Attempts copies all attempts that are kept, oldest first.
+func (b *Book) Attempts() []Attempt {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.attempts.copy()
+}
+
+// AttemptsOf copies the attempts of one task, oldest first.
+func (b *Book) AttemptsOf(task raygo.TaskID) []Attempt {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.attempts.of(task)
+}
+
+// Progress is what a running task last reported, as "3/10" or "3". It is "" without a report.
+func (b *Book) Progress(task raygo.TaskID) string {
+	b.mu.Lock()
+	n, ok := b.progress[task]
+	b.mu.Unlock()
+	switch {
+	case !ok:
+		return ""
+	case n.Total <= 0:
+		return fmt.Sprint(n.Done)
+	}
+	return fmt.Sprintf("%d/%d", n.Done, n.Total)
+}
+
+// Recent copies spans, waits and transfers, newest first. Each list stops at the first entry that
+// ended before since, in Unix nanoseconds.
+func (b *Book) Recent(since int64) ([]Span, []Wait, []Transfer) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.spans.newest(func(v *Span) bool { return v.Note.End.UnixNano() >= since }),
+		b.waits.newest(func(v *Wait) bool { return v.End >= since }),
+		b.transfers.newest(func(v *Transfer) bool { return v.End >= since })
+}
+
+// EverEnded is how many attempts the book was told of.
+func (b *Book) EverEnded() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.attempts.ever
+}
+
+// RanElsewhere adds the other peers that ran attempts of a task, or of a job if
+// that is zero.
+func (b *Book) RanElsewhere(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.attempts.peersOf(job, task, peers)
+}

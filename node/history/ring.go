@@ -1,0 +1,52 @@
+package history
+
+import (
+	"iter"
+)
+
+// ring keeps the last so many values.
+type ring[T any] struct {
+	limit int
+	all   []T
+	next  int
+}
+
+// add returns the value that went, if one did.
+func (r *ring[T]) add(v T) (old T, gone bool) {
+	if len(r.all) < r.limit {
+		r.all = append(r.all, v)
+		return old, false
+	}
+	old, r.all[r.next] = r.all[r.next], v
+	r.next = (r.next + 1) % r.limit
+	return old, true
+}
+
+// each calls f from the oldest to the newest.
+func (r *ring[T]) each(f func(*T)) {
+	for i := range r.all {
+		f(&r.all[(r.next+i)%len(r.all)])
+	}
+}
+
+// backward has the values from the newest to the oldest.
+func (r *ring[T]) backward() iter.Seq2[int, *T] {
+	return func(yield func(int, *T) bool) {
+		for i := range r.all {
+			if !yield(i, &r.all[(r.next+len(r.all)-1-i)%len(r.all)]) {
+				return
+			}
+		}
+	}
+}
+
+// newest copies values from the newest on, as long as they are recent.
+func (r *ring[T]) newest(recent func(*T) bool) (all []T) {
+	for _, v := range r.backward() {
+		if !recent(v) {
+			break
+		}
+		all = append(all, *v)
+	}
+	return all
+}

@@ -1,0 +1,87 @@
+package timeline
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// OwnLane is the number of this peer's lane. One that ran tasks and does not tell of them
+// any more has one with a number made of its ID, the same whoever tells.
+const OwnLane = 1
+
+func laneOf(peer string) int {
+	if peer == "" {
+		return OwnLane
+	}
+	return 1_000_000 + int(crc32.ChecksumIEEE([]byte(history.PeerID(peer)))%1_000_000)
+}
+
+// LaneName is the event that labels a lane with its peer.
+func LaneName(lane int, peer string) ipc.TraceEvent {
+	return ipc.TraceEvent{Name: "process_name", Phase: "M", PID: lane, Args: map[string]string{"name": "peer " + peer}}
+}
+
+// Trace is an event for each attempt in the lane of its worker, the spans that
+// tasks named inside of them, and arrows from parents to children.
+func Trace(born time.Time, ended []history.Attempt, spans []history.Span) []ipc.TraceEvent {
+	events := make([]ipc.TraceEvent, 0, len(ended)+len(spans))
+	micros := func(t int64) float64 { return float64(t-born.UnixNano()) / 1e3 }
+	began := map[raygo.TaskID]*history.Attempt{} // parents, by the attempt that succeeded or was the last
+	parents := map[raygo.TaskID]bool{}
+	gone := map[string]bool{"": true} // peers whose lanes have names
+	for i := range ended {
+		parents[ended[i].Parent] = true
+		if peer := history.PeerID(ended[i].At()); !gone[peer] {
+			gone[peer] = true
+			events = append(events, LaneName(laneOf(peer), peer))
+		}
+	}
+	for i := range ended {
+		if a := &ended[i]; parents[a.Task] && a.Started != 0 {
+			began[a.Task] = a
+		}
+	}
+	for i := range ended {
+		a := &ended[i]
+		if a.Started == 0 {
+			continue
+		}
+		start, end := micros(a.Started), micros(a.Ended)
+		events = append(events, ipc.TraceEvent{
+			Name: a.Function, Cat: "task", Phase: "X", TS: start, Dur: end - start, PID: laneOf(a.At()),
+			TID: int(a.PID),
+			Args: map[string]string{
+				"task_id": a.Task.String(), "attempt": fmt.Sprint(a.Number), "state": a.State.String(),
+				"job_id": a.Task.Job().String(),
+			},
+		})
+		if up := began[a.Parent]; up != nil && a.Started >= up.Started {
+			id := fmt.Sprintf("%s.%d", a.Task, a.Number)
+			at := min(max(micros(a.Created), micros(up.Started)), micros(up.Ended))
+			events = append(events,
+				ipc.TraceEvent{
+					Name: "submit", Cat: "flow", Phase: "s", TS: at, PID: laneOf(up.At()), TID: int(up.PID), ID: id,
+				},
+				ipc.TraceEvent{
+					Name: "submit", Cat: "flow", Phase: "f", BP: "e", TS: start, PID: laneOf(a.At()),
+					TID: int(a.PID), ID: id,
+				})
+		}
+	}
+	for i := range spans {
+		s := &spans[i]
+		start := micros(s.Note.Start.UnixNano())
+		events = append(events, ipc.TraceEvent{
+			Name: s.Note.Span, Cat: "span", Phase: "X", TS: start, Dur: micros(s.Note.End.UnixNano()) - start,
+			PID: OwnLane, TID: s.PID,
+			Args: map[string]string{"task_id": s.Note.Task.String()},
+		})
+	}
+	return slices.Clip(events)
+}
