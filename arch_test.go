@@ -64,8 +64,9 @@ var allowed = map[string]struct {
 		own:   []string{".", "sched", "objects", "sdk/ipc", "internal/scrape", "node/archive", "node/history", "node/machine", "node/member", "node/timeline", "node/output", "node/usage", "node/wire"},
 		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},
 	},
-	"node/history/...": {
-		own:   []string{".", "sched", "sdk/ipc", "internal/beat", "node/archive", "node/history", "node/member"},
+	"node/history/historytest": {own: []string{".", "sched", "node/history"}},
+	"node/history": {
+		own:   []string{".", "sched", "sdk/ipc", "internal/beat", "node/archive", "node/member"},
 		other: []string{"github.com/prometheus/client_golang"},
 	},
 	"node/timeline": {own: []string{".", "sched", "sdk/ipc", "node/history"}},
