@@ -1,0 +1,37 @@
+"""Makes `import ray` give raygo, for `python -m raygo`."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any
+
+VARIABLE = "RAYGO_AS_RAY"  # tells workers to do the same
+RAY_VERSION = "2.61.0"  # whose task API this is; libraries compare ray.__version__ with what they need
+
+
+class _Importer:
+    def find_spec(self: Any, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        if name.partition(".")[0] != "ray":
+            return None
+        from importlib.util import find_spec
+
+        return ModuleSpec(name, self) if find_spec("raygo" + name[3:]) else None
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        sys.modules[module.__name__] = importlib.import_module("raygo" + module.__name__[3:])
+
+
+def install() -> None:
+    """From now on `ray` and its submodules are raygo's, here and in the workers of later jobs."""
+    os.environ[VARIABLE] = "1"
+    if not any(isinstance(finder, _Importer) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _Importer())
+        package = vars(sys.modules["raygo"])
+        package["__version__"] = f"{RAY_VERSION}+raygo.{package['__version__']}"

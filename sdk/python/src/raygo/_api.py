@@ -1,0 +1,183 @@
+"""get, put, wait and cancel."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, TypeVar, overload
+
+from . import _objects, _session, _values, _wire
+from ._generators import ObjectRefGenerator
+from ._refs import ObjectRef, stale
+from ._session import Session
+from .exceptions import NodeDiedError
+
+T = TypeVar("T")
+Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
+
+
+def put(value: T) -> ObjectRef[T]:
+    """Store a value once, so that any number of tasks can read it.
+
+    Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
+    OutOfDiskError if there is no room for it.
+
+    >>> raygo.get(raygo.put({"a": 1}))
+    {'a': 1}
+    """
+    if isinstance(value, ObjectRef):
+        raise TypeError("put() of an ObjectRef is not allowed: pass the ref as it is, or put a list that holds it")
+    return _objects.put(_session.current(), _values.encode(value))
+
+
+@overload
+def get(object_refs: ObjectRef[T], *, timeout: float | None = None) -> T: ...
+@overload
+def get(object_refs: Sequence[ObjectRef[T]], *, timeout: float | None = None) -> list[T]: ...
+@overload
+def get(object_refs: ObjectRefGenerator[T], *, timeout: float | None = None) -> ObjectRefGenerator[T]: ...
+def get(object_refs: Any, *, timeout: float | None = None) -> Any:
+    """Wait for the value of a ref, or for the values of a list of refs.
+
+    Arrays in a value are read-only, and large ones are not copied: they point into the object
+    store. A task that waits here lends its CPU to other tasks.
+
+    Raises the error of a task that failed, without waiting for the others, or GetTimeoutError
+    after `timeout` seconds.
+
+    >>> raygo.get([raygo.put(1), raygo.put(2)], timeout=10)
+    [1, 2]
+    """
+    if timeout is not None:
+        _check_timeout(timeout)
+    single = isinstance(object_refs, ObjectRef)
+    refs = [object_refs] if single else object_refs
+    if not isinstance(refs, (list, tuple)):
+        if isinstance(refs, ObjectRefGenerator):
+            return refs
+        raise ValueError(f"get() takes an ObjectRef or a list of ObjectRefs, got {type(refs).__name__}")
+    session = _session.active() or _session.current()
+    for ref in refs:
+        if not isinstance(ref, ObjectRef):
+            raise TypeError(f"get() takes a list of ObjectRefs, but the list has a {type(ref).__name__}")
+        if ref._entry.session is not session:
+            if isinstance(ref._entry.session.error, NodeDiedError):
+                ref._entry.session.check()
+            raise stale(ref, "Ray objects")
+    values = _objects.get(session, refs, timeout)
+    return values[0] if single else values
+
+
+def wait(
+    ray_waitables: list[Waitable], *, num_returns: int = 1, timeout: float | None = None, fetch_local: bool = True
+) -> tuple[list[Waitable], list[Waitable]]:
+    """Wait until `num_returns` of the refs are ready, or for `timeout` seconds.
+
+    Returns at most `num_returns` ready refs, and all the others. Both lists keep the given order.
+    A ref whose task failed is ready. A generator is ready when `next` would not wait.
+    `fetch_local` has no effect: a value on another machine is brought here by `get`.
+
+    Raises ValueError if a ref is there twice, or if there are fewer than `num_returns`.
+
+    >>> ready, rest = raygo.wait([raygo.put(n) for n in range(3)], num_returns=2)
+    >>> raygo.get(ready), len(rest)
+    ([0, 1], 1)
+    """
+    if not isinstance(ray_waitables, list):
+        raise TypeError(f"wait() expected a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
+    if timeout is not None:
+        _check_timeout(timeout)
+    session = _session.active() or _session.current()
+    if not ray_waitables:
+        return [], []
+    if not 0 < num_returns <= len(ray_waitables):
+        raise ValueError(f"num_returns must be from 1 to the number of refs, {len(ray_waitables)}; got {num_returns}")
+    # A loop passes what the last call left over. Comparing with that costs far less than checking.
+    items, session.checked = session.checked, None
+    sound = True
+    if items is None or items != ray_waitables:
+        items = ray_waitables.copy()
+        sound = _prepare(session, items, num_returns)
+    arrivals = session.arrivals
+    found = _find_ready(items, num_returns)
+    if len(found) < num_returns:
+        _await_ready(session, items, num_returns, arrivals + num_returns - len(found), timeout)
+        found = _find_ready(items, num_returns)
+    if len(found) == 1:
+        ready = [items.pop(found[0])]
+    else:
+        ready, taken = [items[i] for i in found], set(found)
+        items = [item for i, item in enumerate(items) if i not in taken]
+    rest = items.copy()
+    if sound and items:
+        session.checked = items
+        session.tick_soon()  # the tick forgets them, so that they can be released
+    return ready, rest
+
+
+def _prepare(session: Session, items: list[Any], count: int) -> bool:
+    """Check what `wait` was given and ask the peer about it. Say whether all is of this session."""
+    entries = {item._entry for item in items if isinstance(item, ObjectRef)}
+    generators = set()
+    if len(entries) < len(items):
+        generators = {item for item in items if isinstance(item, ObjectRefGenerator)}
+    if len(entries) + len(generators) < len(items):
+        for item in items:
+            if not isinstance(item, (ObjectRef, ObjectRefGenerator)):
+                raise TypeError(f"wait() expected a list of ObjectRefs or generators, found a {type(item).__name__}")
+        raise ValueError("wait() requires a list of unique refs")
+    odd = [entry for entry in entries if not entry.asked or entry.session is not session]
+    old = [e.id for e in odd if e.session is not session] + [g._task for g in generators if g._session is not session]
+    if len(items) - len(old) < count:
+        raise stale(old[0].hex())
+    if unasked := [entry for entry in odd if entry.session is session and entry.value is None]:
+        session.ask(unasked)
+        session.catch_up()
+    return not old
+
+
+def _find_ready(items: list[Any], count: int) -> list[int]:
+    found = []
+    for i, item in enumerate(items):
+        if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:
+            found.append(i)
+            if len(found) == count:
+                break
+    return found
+
+
+def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None) -> None:
+    """Wait for `count` ready items. There cannot be as many before the session has `due` arrivals."""
+
+    def enough() -> bool:
+        nonlocal due
+        if session.arrivals >= due:
+            due = session.arrivals + count - len(_find_ready(items, count))
+        return session.arrivals >= due
+
+    session.block(enough, timeout, _wire.IN_WAIT)
+
+
+def _check_timeout(timeout: float) -> None:
+    if not timeout >= 0:
+        raise ValueError(f"timeout must be None or a non-negative number of seconds, got {timeout}")
+
+
+def cancel(
+    ray_waitable: ObjectRef[Any] | ObjectRefGenerator[Any], *, force: bool = False, recursive: bool = True
+) -> None:
+    """Cancel a task, and with `recursive` the tasks that it called. This does not wait.
+
+    A task that runs gets a KeyboardInterrupt; with `force` its process is killed. It is not
+    retried, and `get` raises TaskCancelledError. A task that has finished keeps its result.
+
+    >>> import time
+    >>> ref = raygo.remote(time.sleep).remote(3600)
+    >>> raygo.cancel(ref)
+    >>> type(ref.future().exception()).__name__
+    'TaskCancelledError'
+    """
+    if not isinstance(ray_waitable, (ObjectRef, ObjectRefGenerator)):
+        raise TypeError(f"cancel() takes an ObjectRef or a generator, got {type(ray_waitable).__name__}")
+    session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session
+    flags = bytes([bool(force) | bool(recursive) << 1])
+    session.send(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

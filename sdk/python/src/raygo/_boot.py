@@ -1,0 +1,50 @@
+"""The script that a peer starts to get a worker: ``python _boot.py START.json``.
+
+It sets sys.path as the peer says (node/python/job.go) and loads the driver's own raygo, so the
+interpreter needs no package at all.
+"""
+
+import os
+import sys
+
+
+def main() -> None:
+    # This folder has modules that are named like those of the standard library.
+    if sys.path and os.path.realpath(sys.path[0]) == os.path.dirname(os.path.realpath(__file__)):
+        del sys.path[0]
+    import json
+    import site
+    from importlib.machinery import ModuleSpec, PathFinder
+
+    with open(sys.argv[1], "rb") as file:
+        start = json.load(file)
+    sys.argv = start.get("argv", [""])
+    packages = start["packages"]
+    wanted = [*start["first"], packages, *start["path"]]
+    added = [path for path in wanted if os.path.exists(path) and path not in sys.path]
+    sys.path[:0] = added
+    if packages:
+        site.addsitedir(packages)
+        _prepend("PATH", [os.path.join(packages, "bin")])
+    _prepend("PYTHONPATH", added)  # for the processes that tasks start
+
+    class DriversSDK:
+        """Comes before another version that the peer's environment may have."""
+
+        def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+            return PathFinder.find_spec(name, [start["sdk"]]) if name in ("raygo", "cloudpickle") else None
+
+    sys.meta_path.insert(0, DriversSDK())
+    from raygo import _runtime_env, _worker
+
+    _runtime_env.inherited = start["env"]
+    _worker.main()
+
+
+def _prepend(variable: str, paths: list[str]) -> None:
+    if paths:
+        os.environ[variable] = os.pathsep.join(filter(None, [*paths, os.environ.get(variable)]))
+
+
+if __name__ == "__main__":
+    main()

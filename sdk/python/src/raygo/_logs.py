@@ -1,0 +1,33 @@
+"""Shows on the driver what its tasks print."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from collections.abc import Callable
+
+from . import _cbor
+
+_FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
+
+# Each filter sees every line, and returns True to keep it from being shown.
+filters: list[Callable[[str], bool]] = []
+
+
+def show(payload: bytes) -> None:
+    """Write the lines of a Log frame to the stream that the task wrote them to."""
+    log = _cbor.loads(payload)
+    if log.get(_HINT):
+        if os.environ.get("RAYGO_HINTS") == "off":
+            return
+        source, out = "raygo hint", sys.stderr
+    elif log.get(_WARNING) or not log.get(_PID):
+        source, out = f"raygo peer={log.get(_PEER, '')[-8:]}", sys.stderr
+    else:
+        source = f"{log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
+        out = sys.stderr if log.get(_STDERR) else sys.stdout
+    with contextlib.suppress(Exception):  # a closed stream must not end the session
+        lines = [line for line in log[_LINES] if not any(take(line) for take in filters)]
+        out.write("".join(f"({source}) {line}\n" for line in lines))
+        out.flush()

@@ -1,0 +1,153 @@
+"""Turns a runtime_env into what a peer reads: PythonEnv of sdk/ipc/python.go.
+
+A task inherits from who calls it. Variables are merged; every other field is replaced.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from typing import Any
+
+VARIABLE = "RAYGO_RUNTIME_ENV"
+
+# A task's own files are part of its options, which every peer that is asked for a bid gets.
+MAX_TASK_FILES = 512 << 10
+
+_PATH = (str, os.PathLike)
+_FIELDS: dict[str, tuple[type, ...]] = {
+    "env_vars": (dict,),
+    "working_dir": _PATH,
+    "py_modules": (list, tuple),
+    "excludes": (list, tuple),
+    "pip": (list, dict, *_PATH),
+    "uv": (list, dict, *_PATH),
+    "py_executable": (str,),
+    "config": (dict,),
+    "go": (dict, *_PATH),
+}
+_OPTIONS = {"pip": "pip_install_options", "uv": "uv_pip_install_options"}
+
+# The PythonEnv of this process: the job's in a driver, its tasks' in a worker. "given" in it is
+# the runtime_env as the user wrote it.
+inherited: dict[str, Any] = {}
+
+
+def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
+    """The fields of env that are set. It reads no file."""
+    if env is None:
+        return {}
+    if not isinstance(env, Mapping):
+        raise TypeError(f"runtime_env must be a dict, not {type(env).__name__}")
+    env = {name: value for name, value in env.items() if value is not None}
+    for name, value in env.items():
+        if name not in _FIELDS:
+            hint = ": name the environment's python with py_executable" if name == "conda" else ""
+            raise ValueError(f"runtime_env has no field {name!r} in raygo{hint}; there are {', '.join(_FIELDS)}")
+        if not isinstance(value, _FIELDS[name]):
+            kinds = " or ".join(kind.__name__ for kind in _FIELDS[name])
+            raise TypeError(f"runtime_env[{name!r}] must be a {kinds}, not {type(value).__name__}")
+    for name, value in env.get("env_vars", {}).items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"runtime_env['env_vars'] must map str to str, which {name!r} does not")
+        if not name or "=" in name or "\0" in name + value:
+            raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is no environment variable")
+    if "pip" in env and "uv" in env:
+        raise ValueError("runtime_env has both 'pip' and 'uv': keep one")
+    return env
+
+
+def current() -> dict[str, Any]:
+    """The runtime_env of this process, as it was given."""
+    return dict(inherited.get("given", {}))
+
+
+def begin_job(env: Mapping[str, Any] | None) -> None:
+    """Makes env what the driver's calls inherit. Its files travel in the job's bundle."""
+    global inherited
+    inherited = _merged({}, checked(env))
+
+
+def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
+    """The Env of a class of Python tasks. Classes with equal ones share workers."""
+    given = current()
+    env = {name: value for name, value in checked(env).items() if name == "excludes" or value != given.get(name)}
+    if "go" in env:
+        raise ValueError("runtime_env['go'] belongs to a job: give it to raygo.init")
+    setup = _merged(inherited, env)
+    for field, key in (("working_dir", "work"), ("py_modules", "modules")):
+        if field in env:
+            setup[key] = _packed(field, env)
+    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str)}
+
+
+def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
+    given = {**parent.get("given", {}), **env}
+    setup = {**parent, "given": given}
+    if "env_vars" in env:
+        setup["env_vars"] = given["env_vars"] = {**parent.get("env_vars", {}), **env["env_vars"]}
+    if "py_executable" in env:
+        import shlex
+
+        setup["command"] = shlex.split(env["py_executable"])
+    for tool, other in (("pip", "uv"), ("uv", "pip")):
+        if tool in env:
+            setup["install"] = _packages(tool, env[tool])
+            given.pop(other, None)
+    if "install" in setup and (seconds := given.get("config", {}).get("setup_timeout_seconds")):
+        setup["install"] = {**setup["install"], "timeout": int(seconds)}
+    return setup
+
+
+def _packages(tool: str, value: Any) -> dict[str, Any]:
+    options = []
+    if isinstance(value, dict):
+        known = {"packages", _OPTIONS[tool], f"{tool}_check", f"{tool}_version"}
+        if "packages" not in value or value.keys() - known:
+            raise ValueError(f"runtime_env[{tool!r}] needs 'packages' and takes {sorted(known)}, not {sorted(value)}")
+        value, options = value["packages"], value.get(_OPTIONS[tool], [])
+    lines = _requirements(os.fspath(value)) if isinstance(value, _PATH) else value
+    if not all(isinstance(part, list) and all(isinstance(s, str) for s in part) for part in (lines, options)):
+        raise TypeError(f"the packages and options of runtime_env[{tool!r}] must be lists of str")
+    # Either tool installs the same, unless there are options that only one knows.
+    return {"requirements": lines, "options": options, "tool": tool if options else ""}
+
+
+def _requirements(path: str) -> list[str]:
+    if not os.path.isfile(path):
+        raise ValueError(f"runtime_env: {path} is no file; packages are named in a list")
+    if os.path.basename(path) == "uv.lock":
+        text = _exported(path)
+    else:
+        with open(path, encoding="utf-8") as file:
+            text = file.read()
+    return [line.rstrip() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
+
+
+def _exported(lock: str) -> str:
+    """The versions and hashes of a lock file. The project's own code travels in the bundle."""
+    import shutil
+    import subprocess
+    import sys
+
+    uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
+    if uv is None:
+        raise ValueError(f"runtime_env: reading {lock} needs uv, which is not on PATH")
+    command = [uv, "export", "--frozen", "--no-dev", "--no-emit-workspace", "--no-emit-package", "raygo"]
+    done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
+    if done.returncode:
+        raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
+    return done.stdout
+
+
+def _packed(field: str, env: dict[str, Any]) -> str:
+    import base64
+    import io
+
+    from raygo._bundle import Bundle
+
+    file = io.BytesIO()
+    with Bundle(file, MAX_TASK_FILES, f"give {field} to raygo.init, which takes far more than a task") as bundle:
+        bundle.add_named({field: env[field], "excludes": env.get("excludes", ())})
+    return base64.b64encode(file.getvalue()).decode()

@@ -1,0 +1,280 @@
+"""One attempt of a task in a worker, from its Execute frame to its Result."""
+
+from __future__ import annotations
+
+import contextlib
+import pickle
+import struct
+import weakref
+from collections import deque
+from collections.abc import Callable, Generator
+from time import monotonic_ns
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _failures, _objects, _trace, _values, _wire
+from ._refs import ObjectRef
+from ._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+
+if TYPE_CHECKING:
+    from ._worker import Worker
+
+_EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
+RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
+_LAZY = (GeneratorType, AsyncGeneratorType, CoroutineType)
+_MAX_INLINE = 4 << 20  # bytes of values in one Result
+_MAX_FUNCTIONS = 1024  # that a worker keeps unpickled
+_PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
+
+
+class Function(NamedTuple):
+    """A function as its caller pickled it."""
+
+    call: Callable[..., Any]
+    retry_on: tuple[type[BaseException], ...]
+    dynamic: bool
+
+
+class Class:
+    """A function and the options of its calls."""
+
+    def __init__(self, definition: dict[int, Any]) -> None:
+        self.function: str = definition[_wire.CLASS_FUNCTION]
+        self.signature: str = definition[_wire.CLASS_SIGNATURE]  # empty in a call by name
+        self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
+        self.options: dict[int, Any] = definition[_wire.CLASS_OPTIONS]
+        self.name: str = self.options.get(_wire.NAME) or self.function
+        self.returns: int = self.options[_wire.NUM_RETURNS]
+        self.streams: bool = self.options.get(_wire.GENERATOR, False)
+        self.encode = _values.encode if self.signature else _values.encode_plain
+
+
+class Task:
+    """An attempt. The main thread runs it; the reader sets `cancelled`, `credit` and `sent`."""
+
+    cancelled = False
+    interruptible = False  # a KeyboardInterrupt now would end up in the Result
+    span = b""
+    function: Function | None = None
+    items = 0  # that a generator has yielded
+    sent = 0  # items that earlier attempts have sent
+    credit = 0  # items that the consumer has taken
+
+    def __init__(self, worker: Worker, frame: bytes) -> None:
+        id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
+        self.id: bytes = id
+        self.mark: bytes = id + award
+        self.cls = worker.known[number]
+        self._worker = worker
+        self._frame = frame
+        self._outcomes: list[bytes] = []
+        self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
+        self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
+
+    def run(self) -> bytes:
+        """Run the function, and return the Result frame."""
+        start, status = monotonic_ns(), _wire.STATUS_OK
+        try:
+            try:
+                self.interruptible = True
+                if self.cancelled:
+                    raise KeyboardInterrupt
+                self._call()
+            finally:
+                self.interruptible = False
+        except SystemExit:
+            raise
+        except BaseException as error:
+            status = self._fail(error)
+        if self._stored:
+            self._pin_survivors()
+        head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
+        return _wire.frame(_wire.RESULT, head + b"".join(self._outcomes))
+
+    def _call(self) -> None:
+        cls = self.cls
+        given, values = self._parse()
+        function = self.function = self._worker.functions.get(cls.signature) or self._import(given, values)
+        if cls.signature:
+            args, kwargs, slots = self._load(given[0], values)
+            if slots:
+                for slot, value in zip(slots, self._load(given[1], values), strict=True):
+                    (args if isinstance(slot, int) else kwargs)[slot] = value
+        else:
+            args, kwargs = [self._load(arg, values) for arg in given], {}
+        result = function.call(*args, **kwargs)
+        if cls.streams:
+            self._stream(result)
+        elif cls.returns == 1 and not isinstance(result, _LAZY):
+            self._outcomes.append(self._outcome(0, result))
+        else:
+            self._return_each(result)
+
+    def _parse(self) -> tuple[list[Any], dict[bytes, Value]]:
+        """Return the arguments, each (format, bytes) or an ID or a list of IDs, and the IDs' values."""
+        frame, at = self._frame, _EXECUTE.size + 1
+        given: list[Any] = []
+        for _ in range(frame[at - 1]):
+            kind, start = frame[at], at
+            if kind == ARG_INLINE:
+                at += 6 + U32.unpack_from(frame, at + 2)[0]
+                given.append((frame[start + 1], frame[start + 6 : at]))
+            elif kind == _wire.ARG_REF:
+                at += 1 + OBJECT_ID
+                given.append(frame[start + 1 : at])
+            elif kind == _wire.ARG_GATHER:
+                ids, at = _wire.read_ids(frame, at + 1)
+                given.append(ids)
+            elif kind == _wire.ARG_SPAN:
+                at += _trace.LENGTH
+                self.span = frame[start:at]
+            else:
+                raise TypeError("a Python task cannot take a stream as an argument")
+        at += 8 + OBJECT_ID * U32.unpack_from(frame, at)[0]  # past the nested refs and the count of values
+        values: dict[bytes, Value] = {}
+        for _ in range(U32.unpack_from(frame, at - 4)[0]):
+            id = frame[at : at + OBJECT_ID]
+            values[id], at = _wire.read_value(frame, at + OBJECT_ID)
+            if values[id][0] == STORED:
+                self._stored.append((id, weakref.ref(values[id][2])))
+        return given, values
+
+    def _load(self, arg: Any, values: dict[bytes, Value]) -> Any:
+        if isinstance(arg, tuple):
+            return _values.decode(*arg)
+        if isinstance(arg, list):
+            return [self._load(id, values) for id in arg]
+        return _objects.load(self._worker, arg, values[arg])
+
+    def _import(self, given: list[Any], values: dict[bytes, Value]) -> Function:
+        cls, functions = self.cls, self._worker.functions
+        try:
+            if not cls.signature:
+                import pkgutil
+
+                found = pkgutil.resolve_name(cls.function)
+                return Function(getattr(found, "_function", found), (), False)
+            function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
+        except Exception as error:
+            raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error
+        if len(functions) >= _MAX_FUNCTIONS:
+            del functions[next(iter(functions))]
+        functions[cls.signature] = function
+        return function
+
+    def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
+        encoded = self.cls.encode(value)
+        self._refs += encoded[3]
+        return U32.pack(index) + _objects.place(self._worker, _wire.object_id(self.id, index), encoded, crowded)
+
+    def _return_each(self, result: Any) -> None:
+        count, outcomes, size = self.cls.returns, self._outcomes, 0
+        if count > 1:
+            outcomes.append(struct.pack("<IBI", 0, _wire.COMPOSITE, count) + NO_IDS)
+        for value in results_of(result, count):
+            outcomes.append(self._outcome(len(outcomes), value, size > _MAX_INLINE))
+            size += len(outcomes[-1])
+            del value  # a generator makes the next one without this one in memory
+
+    def _stream(self, result: Any) -> None:
+        options = self.cls.options
+        ahead: deque[int] = deque()  # sizes of the items that the consumer has not taken
+        ahead_bytes = 0
+
+        def may_go_on() -> bool:
+            nonlocal ahead_bytes
+            while ahead and self.items - len(ahead) < self.credit:
+                ahead_bytes -= ahead.popleft()
+            if not ahead or options.get(_wire.FIXED_YIELDS):
+                return True
+            return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and ahead_bytes < options[_wire.AHEAD_BYTES])
+
+        with contextlib.closing(items_of(result)) as items:
+            for item in items:
+                if self.items < self.sent:
+                    self.items += 1
+                    continue
+                outcome = self._outcome(self.items, item)
+                del item
+                self._yield(outcome)
+                ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
+                ahead_bytes += ahead[-1]
+                if not may_go_on() and not self._worker.until(may_go_on, _PATIENCE):
+                    self._worker.block(may_go_on)
+
+    def _yield(self, outcome: bytes) -> None:
+        self._worker.send(_wire.frame(_wire.YIELD, self.mark + outcome))
+        self._refs.clear()
+        self.items += 1
+        _objects.drain(self._worker)
+
+    def _fail(self, error: BaseException) -> int:
+        """Put a failure among the outcomes, and return the attempt's status."""
+        worker, cls, outcomes, function = self._worker, self.cls, self._outcomes, self.function
+        failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid) + NO_IDS
+        retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
+        if not self.cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
+            # This was the last attempt, so what it yielded before the error stays readable.
+            if function and function.dynamic:
+                self._yield(U32.pack(max(self.items, self.sent)) + failure)
+                return _wire.STATUS_OK
+            missing = range(len(outcomes), cls.returns + 1)
+            if len(outcomes) > 1 and len(missing) * len(failure) < _MAX_INLINE:
+                outcomes += [U32.pack(index) + failure for index in missing]
+                return _wire.STATUS_OK
+        stored = [_wire.object_id(self.id, i) for i, outcome in enumerate(outcomes) if outcome[4] == STORED]
+        worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
+        outcomes[:] = [U32.pack(0) + failure]
+        return _wire.STATUS_CANCELLED if self.cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
+
+    def _pin_survivors(self) -> None:
+        """Pin the arguments that an array still points into. The peer's own pin ends with the Result."""
+        for id, weak in self._stored:
+            if extent := weak():
+                ref: ObjectRef[Any] = ObjectRef(self._worker.borrow(id))
+                (answer,) = self._worker.fetch([id])
+                self._worker.until(answer.__len__)
+                extent.pin = (ref, answer)
+
+
+def items_of(result: Any) -> Generator[Any, None, None]:
+    """Iterate over a generator, also over an async one."""
+    if not isinstance(result, AsyncGeneratorType):
+        yield from result
+        return
+    import asyncio
+
+    with contextlib.closing(asyncio.new_event_loop()) as loop:
+        try:
+            while True:
+                yield loop.run_until_complete(anext(result))
+        except StopAsyncIteration:
+            pass
+        finally:
+            if unfinished := asyncio.all_tasks(loop):
+                for task in unfinished:
+                    task.cancel()
+                loop.run_until_complete(asyncio.wait(unfinished))
+            loop.run_until_complete(loop.shutdown_asyncgens())
+
+
+def results_of(result: Any, count: int) -> Generator[Any, None, None]:
+    """Split what a function returned into `count` values. Raises ValueError if it has not as many."""
+    if isinstance(result, CoroutineType):
+        import asyncio
+
+        result = asyncio.run(result)
+    if isinstance(result, _LAZY):
+        with contextlib.closing(items_of(result)) as items:
+            for i in range(count):
+                try:
+                    yield next(items)
+                except StopIteration:
+                    raise ValueError(f"Task returned {i} objects, but num_returns={count}.") from None
+            next(items, None)  # runs what follows the last yield
+    elif count == 1:
+        yield result
+    elif count:
+        if len(result) != count:
+            raise ValueError(f"Task returned {len(result)} objects, but num_returns={count}.")
+        yield from result

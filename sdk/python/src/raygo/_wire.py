@@ -1,0 +1,102 @@
+"""The frames that a process and its peer exchange. The Go package sdk/ipc defines them."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Sequence
+from typing import Any
+
+VERSION = 1
+MAX_FRAME = 16 << 20
+MAX_UNREAD = 4 << 20
+MAX_REFS = 100_000  # in the arguments of one call, and results of one call
+
+# Types of frame.
+HELLO, WELCOME, REFUSED, CLASS, SUBMIT, EXECUTE, RESULT, YIELD, READY, PUT = range(1, 11)
+ALLOC, ALLOCED, WANT, RELEASE, BORROW, UNPIN, BLOCKED, UNBLOCKED, RESUME, RECALL = range(11, 21)
+RETURNED, STOP, CANCEL, CANCELLED, STREAM_OPEN, STREAM_TAKEN, STREAM_CLOSE, STREAM_STATE, CREDIT = range(21, 30)
+NOTE, LOG, QUERY, ANSWER, SHUTDOWN, ABANDON, STARTED, REPLICATE, GOODBYE, KEEP = range(30, 40)
+LET_GO, CONTEXT_OVER, LIMITS = range(40, 43)
+
+INLINE, STORED, FAILED, COMPOSITE, ELSEWHERE = range(1, 6)  # kinds of value
+ARG_INLINE, ARG_REF, ARG_GATHER, ARG_STREAM, ARG_SPAN = range(5)
+STATUS_OK, STATUS_FAILED, STATUS_RETRY, STATUS_NOT_STARTED, STATUS_CANCELLED = range(5)
+IN_GET, IN_WAIT, IN_ROOM, IN_CALL = range(4)  # what a task is blocked in
+WANT_VALUE, WANT_EXISTS = b"\0", b"\2"
+
+# Fields of a Class, and of its options.
+CLASS_FUNCTION, CLASS_SIGNATURE, CLASS_OPTIONS, CLASS_CALLER, CLASS_CODE = range(1, 6)
+CPU, GPU, MEMORY, CUSTOM, STRATEGY, MAX_RETRIES, RETRY_EXCEPTIONS = range(1, 8)
+NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME, ENV, MAX_CALLS = range(14, 23)
+UNIT = 10_000  # one CPU, or one of any other resource
+
+# An object's ID is its task's ID and an index.
+TASK_ID, OBJECT_ID = 20, 24  # lengths
+FIRST, STREAM, COMPLETED = b"\0\0\0\0", b"\xff\xff\xff\xfe", b"\xff\xff\xff\xff"
+NO_IDS = b"\0\0\0\0"
+
+HEADER = struct.Struct("<IB")
+U32 = struct.Struct("<I")
+U64 = struct.Struct("<Q")
+SIZED = struct.Struct("<BBI")  # kind, format or code, length: the bytes follow
+PLACED = struct.Struct("<BB24sQQ")  # kind, format, object, offset, size
+
+# A value is its kind, its format or failure code, and a payload: the bytes if it is INLINE or
+# FAILED, an Extent if STORED, the size if ELSEWHERE, the number of parts if COMPOSITE.
+Value = tuple[int, int, Any]
+
+
+class Extent:
+    """A range of the job's arena. The peer keeps it in place as long as `pin` lives."""
+
+    __slots__ = ("__weakref__", "offset", "pin", "size")
+
+    def __init__(self, offset: int, size: int) -> None:
+        self.offset = offset
+        self.size = size
+        self.pin: object = None
+
+
+def frame(kind: int, payload: bytes) -> bytes:
+    """Put the header before a payload."""
+    if len(payload) >= MAX_FRAME:
+        raise ValueError(f"a message of {len(payload)} bytes is above the limit of {MAX_FRAME}: it has too many refs")
+    return HEADER.pack(len(payload) + 1, kind) + payload
+
+
+def object_id(task: bytes, index: int) -> bytes:
+    """Name a result of a task."""
+    return task + index.to_bytes(4, "big")
+
+
+def id_list(ids: Sequence[bytes]) -> bytes:
+    """Encode a counted list."""
+    return U32.pack(len(ids)) + b"".join(ids)
+
+
+def id_frames(kind: int, ids: Sequence[bytes], prefix: bytes = b"") -> bytes:
+    """Encode any number of IDs, in as many frames as they need."""
+    return b"".join([frame(kind, prefix + id_list(ids[i : i + MAX_REFS])) for i in range(0, len(ids), MAX_REFS)])
+
+
+def read_ids(data: bytes, at: int) -> tuple[list[bytes], int]:
+    """Read a counted list of object IDs, and return where it ends."""
+    end = at + 4 + OBJECT_ID * U32.unpack_from(data, at)[0]
+    return [data[i : i + OBJECT_ID] for i in range(at + 4, end, OBJECT_ID)], end
+
+
+def read_value(data: bytes, at: int) -> tuple[Value, int]:
+    """Read a value, and return where it ends."""
+    kind = data[at]
+    if kind in (INLINE, FAILED):
+        _, form, size = SIZED.unpack_from(data, at)
+        end = at + 6 + size
+        return (kind, form, data[at + 6 : end]), end
+    if kind == STORED:
+        _, form, _, offset, size = PLACED.unpack_from(data, at)
+        return (kind, form, Extent(offset, size)), at + PLACED.size
+    if kind == ELSEWHERE:
+        return (kind, data[at + 1], U64.unpack_from(data, at + 2)[0]), at + 10
+    if kind == COMPOSITE:
+        return (kind, 0, U32.unpack_from(data, at + 1)[0]), at + 5
+    raise ValueError(f"the peer sent a value of unknown kind {kind}")

@@ -1,0 +1,204 @@
+"""The decorator `remote`, and the functions that it makes."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar, overload
+
+from . import _call, _objects, _options, _runtime_env, _session, _values, _wire
+from ._generators import ObjectRefGenerator
+from ._refs import ObjectRef, check_out_of_band
+from ._session import Session
+from .actor import ActorClass
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+T = TypeVar("T")
+Handle = TypeVar("Handle")
+
+_MAX_CLASS_CODE = 32 << 10  # a class is kept until its job ends, so a larger function is an object
+
+
+class _Code(NamedTuple):
+    """A pickled function: `data` if it travels in its class, else `ref`."""
+
+    epoch: object
+    digest: str
+    data: bytes
+    ref: ObjectRef[Any] | None
+
+
+class _Source:
+    """A function, and what calls of it share whatever their options."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.function = function
+        self.name: str = getattr(function, "__name__", type(function).__name__)
+        self.yields = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+        self.shapes: set[object] = set()  # of the arguments that were found to fit
+        self._codes: dict[object, _Code] = {}
+
+    def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+        """Raise TypeError if the function cannot be called with these arguments."""
+        try:
+            inspect.signature(self.function, follow_wrapped=False).bind(*args, **kwargs)
+        except ValueError:
+            pass  # some built-in functions have no signature
+        except TypeError as error:
+            raise TypeError(f"{self.name}(): {error}") from None
+        if len(self.shapes) < 256:
+            self.shapes.add(shape)
+
+    def code(self, session: Session, retry_on: tuple[type, ...], dynamic: bool) -> _Code:
+        """Pickle the function, with the options that only its worker understands."""
+        code = self._codes.get((retry_on, dynamic))
+        if code is not None and code.epoch is session.epoch:
+            return code
+        import hashlib  # workers start faster without it
+
+        try:
+            data, refs = _values.pickled((self.function, retry_on, dynamic))
+        except TypeError as error:
+            raise TypeError(
+                f"Could not serialize the function {self.name}: {error}. "
+                "raygo.util.inspect_serializability shows which variable has it."
+            ) from error
+        if refs:
+            check_out_of_band(refs[0])
+        code = _Code(session.epoch, hashlib.sha256(data).hexdigest(), data, None)
+        if refs or len(data) > _MAX_CLASS_CODE:
+            code = code._replace(data=b"", ref=_objects.put(session, (_values.PICKLE, [data], len(data), refs)))
+        self._codes[retry_on, dynamic] = code
+        return code
+
+
+class RemoteFunction(Generic[Handle]):
+    """A function whose calls run as tasks. `remote` makes one."""
+
+    def __init__(self, source: _Source, options: Mapping[str, Any]) -> None:
+        _options.check(options, source.yields)
+        functools.update_wrapper(self, source.function, updated=())
+        returns = options.get("num_returns")
+        self._returns: int | str = returns if returns is not None else "streaming" if source.yields else 1
+        self._function = source.function
+        self._source = source
+        self._options = options
+        self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)  # epoch, number, code
+
+    def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
+        """Start a task, and return the ref of its result without waiting.
+
+        An argument that is a ref arrives as its value. Raises TypeError if the arguments do not
+        fit the function or cannot be pickled.
+        """
+        shape = (len(args), *kwargs) if kwargs else len(args)
+        if shape not in self._source.shapes:
+            self._source.check(shape, args, kwargs)
+        session = _session.current()
+        epoch, number, code = self._class
+        handle: Handle
+        if epoch is not session.epoch:
+            if session.local_mode:
+                from . import _local
+
+                handle = _local.call(session, self._function, self._returns, args, kwargs)
+                return handle
+            epoch, number, code = self._class = self._define(session)
+        handle = _call.submit(session, number, self._returns, _call.pack(session, args, kwargs, code))
+        return handle
+
+    def options(self, **options: Unpack[_options.Options]) -> RemoteFunction[Any]:
+        """Return the same function with some options changed. `raygo.remote` lists them.
+
+        >>> quotient, rest = raygo.remote(divmod).options(num_returns=2).remote(7, 2)
+        >>> raygo.get(rest)
+        1
+        """
+        return RemoteFunction(self._source, {**self._options, **options})
+
+    def _remote(
+        self, args: Sequence[Any] | None = None, kwargs: Mapping[str, Any] | None = None, **options: Any
+    ) -> Any:
+        return self.options(**options).remote(*(args or ()), **(kwargs or {}))
+
+    def _define(self, session: Session) -> tuple[object, bytes, ObjectRef[Any] | None]:
+        retry = self._options.get("retry_exceptions")
+        retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
+        code = self._source.code(session, retry_on, self._returns == "dynamic")
+        env = _runtime_env.of_class(self._options.get("runtime_env"))
+        written = getattr(self._function, "__code__", None)
+        definition = {
+            _wire.CLASS_FUNCTION: self._source.name,
+            _wire.CLASS_SIGNATURE: code.digest,
+            _wire.CLASS_OPTIONS: _options.encode(self._options, self._returns, env),
+            _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
+            _wire.CLASS_CODE: code.data,
+        }
+        return code.epoch, _call.define(session, definition), code.ref
+
+    def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
+        raise TypeError(f"Remote functions cannot be called directly: use {self._source.name}.remote()")
+
+    def __repr__(self) -> str:
+        return f"<remote function {self._source.name}>"
+
+    def __getstate__(self) -> tuple[Any, ...]:
+        return self._function, self._options
+
+    def __setstate__(self, state: tuple[Any, ...]) -> None:
+        RemoteFunction.__init__(self, _Source(state[0]), state[1])
+
+
+@overload
+def remote(function: Callable[..., Iterator[T] | AsyncIterator[T]], /) -> RemoteFunction[ObjectRefGenerator[T]]: ...  # type: ignore[overload-overlap]
+@overload
+def remote(function: Callable[..., Coroutine[Any, Any, T]], /) -> RemoteFunction[ObjectRef[T]]: ...
+@overload
+def remote(function: Callable[..., T], /) -> RemoteFunction[ObjectRef[T]]: ...
+@overload
+def remote(**options: Unpack[_options.Options]) -> Callable[[Callable[..., Any]], RemoteFunction[Any]]: ...
+def remote(function: Any = None, /, **options: Any) -> Any:
+    """Make a function callable as a task, with `function.remote(...)`.
+
+    >>> @raygo.remote(num_cpus=0.5)
+    ... def square(x):
+    ...     return x * x
+    >>> raygo.get(square.remote(square.remote(3)))
+    81
+
+    The function and the globals that it uses are pickled at its first call. In IPython and
+    Jupyter that is done again in each cell.
+
+    Args:
+        num_cpus: CPUs that the task takes; 1 by default. Fractions and 0 are allowed.
+        num_gpus: GPUs that it takes. It finds them in $CUDA_VISIBLE_DEVICES.
+        memory: Bytes that it takes. A task that uses more may be ended with OutOfMemoryError.
+        resources: Amounts of other resources that peers offer, by name.
+        num_returns: 1 by default. With n, the function returns or yields n values and a call gives
+            n refs; with 0 it gives None. For a generator the default is "streaming": a call gives an
+            ObjectRefGenerator. With "dynamic" it gives one ref, whose value lists the items' refs.
+        max_retries: How often to run it again after its worker or peer died; 3 by default, -1 for ever.
+        retry_exceptions: True, or a list of classes, to retry after such exceptions too.
+        max_calls: Calls after which a worker is replaced. The default is 1 with GPUs, else 0 for never.
+        name: What logs and lists call the task.
+        enable_task_events: False keeps the task out of lists and timelines.
+        scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.
+        label_selector: Labels that its peer must have, as in {"zone": "in(a,b)", "disk": "!hdd"}.
+        fallback_strategy: A list of {"label_selector": ...} to try if no peer meets the first.
+        accelerator_type: The value that the peer's label ray.io/accelerator-type must have.
+        runtime_env: Variables, files and packages of its worker: see `raygo.runtime_env`.
+        _generator_backpressure_num_objects: Items that a generator may be ahead; -1 for no limit.
+
+    Raises:
+        ValueError, TypeError: An option is unknown or has a bad value.
+    """
+    if function is None:
+        return functools.partial(remote, **options)
+    if inspect.isclass(function):
+        return ActorClass(function)
+    if not callable(function) or isinstance(function, RemoteFunction):
+        raise TypeError(f"remote() takes a plain function, or options as keywords; got {function!r}")
+    return RemoteFunction(_Source(function), options)

@@ -1,0 +1,22 @@
+"""Values for the option `scheduling_strategy`, besides "DEFAULT" and "SPREAD".
+
+>>> here = NodeAffinitySchedulingStrategy(raygo.get_runtime_context().get_node_id(), soft=False)
+>>> raygo.get(raygo.remote(abs).options(scheduling_strategy=here).remote(-1))
+1
+"""
+
+from .._strategies import (
+    In,
+    NodeAffinitySchedulingStrategy,
+    NodeLabelSchedulingStrategy,
+    NotIn,
+    PlacementGroupSchedulingStrategy,
+)
+
+__all__ = [
+    "In",
+    "NodeAffinitySchedulingStrategy",
+    "NodeLabelSchedulingStrategy",
+    "NotIn",
+    "PlacementGroupSchedulingStrategy",
+]

@@ -1,0 +1,31 @@
+"""Tests run against real peers. raygo-peer comes from the installed wheel, or from PATH."""
+
+import pytest
+
+import raygo
+
+_shared_job = None
+
+
+@pytest.fixture(autouse=True)
+def _away_from_the_users_peer(monkeypatch, tmp_path_factory):
+    monkeypatch.delenv("RAYGO_ADDRESS", raising=False)
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.getbasetemp()))
+
+
+@pytest.fixture
+def session():
+    """A job on a private peer with four CPUs. Tests that follow one another share it."""
+    global _shared_job
+    if not raygo.is_initialized() or raygo.get_runtime_context().get_job_id() != _shared_job:
+        raygo.shutdown()
+        raygo.init("local", num_cpus=4)
+        _shared_job = raygo.get_runtime_context().get_job_id()
+
+
+@pytest.fixture
+def no_session():
+    """No job before the test, and none after it."""
+    raygo.shutdown()
+    yield
+    raygo.shutdown()
