@@ -54,7 +54,7 @@ type absent struct {
 	err error
 }
 
-// argsFailed is what the core is told of them. The loop is held.
+// argsFailed builds the event for arguments that could not be brought. The loop is held.
 func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.ArgsFailed {
 	failed := &sched.ArgsFailed{
 		Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err),
@@ -71,10 +71,9 @@ func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.Ar
 	return failed
 }
 
-// bringArgs pins a task's arguments. What is not here is brought and pinned one by one,
-// since the store may drop a copy at any time. Tasks that have half of theirs could wait
-// for each other's room for ever, so those under way together have half of the store at
-// most, or there is one of them.
+// bringArgs pins a task's arguments. It brings and pins missing ones one by one, because the store
+// may drop an unpinned copy at any time. Tasks that each hold some of theirs could deadlock. So the
+// tasks that are gathering may need at most half the store together, unless there is only one.
 func (f *Fetcher) bringArgs(ctx context.Context, e *sched.Fetch) ([]objects.Extent, []absent, error) {
 	xs, err := f.pin(ctx, e.Objects)
 	if !errors.Is(err, objects.ErrNotFound) {
@@ -187,8 +186,7 @@ func (f *Fetcher) Unpin(e *sched.Unpin) {
 	}
 }
 
-// roomLook is how often it is looked whether arguments that are being brought wait
-// for room.
+// roomLook is how often lendCPU checks whether arguments wait for room.
 const roomLook = 20 * time.Millisecond
 
 // lendCPU tells the core if the arguments of a task wait for room: the task needs no

@@ -51,9 +51,9 @@ func (f *Fetcher) bring(ctx context.Context, src *sched.Source, p swarm.Priority
 	return nil
 }
 
-// tellWhether tells the core whether objects are here, as it is at this moment. The store
-// brings and drops them without the loop, and news of that comes late and in no order:
-// with the last of it the core knows what is true.
+// tellWhether tells the core whether each object is here now. The store adds and drops objects
+// outside the loop, so its reports come late and out of order. Reading the store under the loop
+// makes the last report the true one.
 func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
 	f.Loop.Turn(func() {
 		for _, id := range ids {
@@ -66,15 +66,15 @@ func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
 	})
 }
 
-// NoRoom reports whether an object could be had but not be taken. Whatever else keeps
-// one from here is for the core to judge, which knows who may have it and how it is made.
+// NoRoom reports whether a fetch failed for lack of space. The core handles all other failures: it
+// knows other holders, and how to rebuild the object.
 func NoRoom(err error) bool {
 	return errors.Is(err, objects.ErrStoreFull) || errors.Is(err, objects.ErrOutOfDisk) ||
 		errors.Is(err, objects.ErrTooLarge)
 }
 
-// DeniedBy is who says that he does not have an object which could not be brought. The
-// loop is held.
+// DeniedBy lists the peers, this one included, that turned out not to have an object. The loop is
+// held.
 func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *sched.Source, err error) (names []string) {
 	var gone *swarm.GoneError
 	if src != nil && errors.As(err, &gone) {
@@ -88,8 +88,7 @@ func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *sched.Source, err error) (nam
 	return names
 }
 
-// pin pins objects that are here. What is damaged on disk is not: others may have it, or
-// it is made again.
+// pin pins local objects. It deletes any that is damaged on disk, so that it is fetched or rebuilt.
 func (f *Fetcher) pin(ctx context.Context, ids []raygo.ObjectID) ([]objects.Extent, error) {
 	for {
 		xs, err := f.Store.Pin(ctx, ids)
@@ -117,8 +116,8 @@ func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *sched.Source)
 	return xs[0], nil
 }
 
-// CopyHere has a copy here that is not dropped when memory is short, made behind
-// everything else if there is none. The loop is held.
+// CopyHere keeps a copy of an object that the store must not drop. If there is none it fetches one
+// at low priority. The loop is held.
 func (f *Fetcher) CopyHere(e *sched.CopyHere) {
 	src := e.Source
 	if f.Store.Keep(src.Object) {
@@ -153,8 +152,7 @@ func (f *Fetcher) CopyHere(e *sched.CopyHere) {
 	})
 }
 
-// A copy is tried so often, with pauses that double: a peer that leaves waits
-// for it.
+// A failed copy is retried with doubling pauses, because a draining peer waits for it.
 const (
 	copyTries = 6
 	copyRetry = 250 * time.Millisecond

@@ -17,11 +17,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// What the tasks of this peer's jobs did, here and elsewhere, is written to an archive, so
-// that it can be looked at after a restart and when the peers that ran them are gone. The
-// book is the queue: one goroutine copies what is new in it. No task waits for that. If
-// more ends than can be written the book forgets the oldest, and the archive is told how
-// many attempts it missed.
+// The archive keeps the attempts of this peer's jobs, wherever they ran. The book is its queue: one
+// goroutine copies what is new, and no task waits for it. If attempts end faster than they can be
+// written, the book drops the oldest and the archive records how many it missed.
 
 const (
 	// ArchiveEvery is how often the archive is written.
@@ -32,8 +30,8 @@ const (
 // jobSize is how many bytes of a task's ID are its job's.
 const jobSize = len(raygo.JobID{})
 
-// Archiver is what one goroutine needs to write the archive. Once that runs it owns all of it
-// but the archive, which others read.
+// Archiver copies a book to disk. The goroutine of Run owns its fields; Load may be called at any
+// time.
 type Archiver struct {
 	book    *Book
 	self    string
@@ -160,7 +158,8 @@ func (p *Archiver) Run(ctx context.Context) error {
 	}
 }
 
-// writeRunning also writes what has not ended, which is of before the rest.
+// writeRunning also writes the unfinished tasks. It reads them first, so that a task which ends
+// meanwhile is not lost.
 func (p *Archiver) writeRunning() {
 	if len(p.jobs) == 0 {
 		p.write()
@@ -232,7 +231,7 @@ func (p *Archiver) writeEnded() {
 	clear(p.ended)
 }
 
-// wrote says that the archive cannot be written, and when it can again.
+// wrote logs when writes begin to fail, and when they work again.
 func (p *Archiver) wrote(err error) {
 	if failed := err != nil; failed != p.failed {
 		p.failed = failed
@@ -244,7 +243,7 @@ func (p *Archiver) wrote(err error) {
 	}
 }
 
-// attempt is a record of the book as the archive has it.
+// attempt converts an attempt to the archive's form.
 func (k *keeping) attempt(r *Attempt) archive.Attempt {
 	cl := k.classes[r.Class]
 	if cl == nil {
@@ -268,7 +267,7 @@ func (k *keeping) attempt(r *Attempt) archive.Attempt {
 	return a
 }
 
-// endedOf is an attempt of the archive as the core told of it once, with its class.
+// endedOf converts an archived attempt back to the core's report.
 func endedOf(a *archive.Attempt, job raygo.JobID) *sched.Ended {
 	e := &sched.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
@@ -310,8 +309,7 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 	b.jobNews = append(b.jobNews, news)
 }
 
-// news is what became of jobs since it was asked last, and how many attempts there were
-// ever.
+// news returns the job changes since the last call, and the number of attempts so far.
 func (b *Book) news() (jobs []jobNews, ever int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -319,8 +317,7 @@ func (b *Book) news() (jobs []jobNews, ever int) {
 	return jobs, b.attempts.ever
 }
 
-// since appends to part at most so many attempts that followed the first n ever, and says
-// how many there were up to the last of them.
+// since appends up to most attempts, starting at number n. It returns the number to continue at.
 func (b *Book) since(n, most int, part []Attempt) (_ []Attempt, upTo int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Attempt is an attempt as it is kept: there are many of them.
+// Attempt is one execution of a task. It is compact, because a book keeps hundreds of thousands.
 type Attempt struct {
 	Task, Parent raygo.TaskID
 	Class        *Class
@@ -53,11 +53,11 @@ func FromNanos(n int64) time.Time {
 	return time.Unix(0, n)
 }
 
-// blockSize is small enough that making one is no pause.
+// blockSize is the number of attempts in a block. Allocating one must not cause a noticeable pause.
 const blockSize = 1024
 
-// attempts keeps the last so many attempts. It grows by parts, so that no task
-// pays for the growth of all.
+// attempts is a ring of the latest attempts. It grows a block at a time, so it never copies them
+// all.
 type attempts struct {
 	limit int
 	ever  int
@@ -120,8 +120,7 @@ func (h *attempts) before(at int, part []Attempt) []Attempt {
 	return part
 }
 
-// peersOf adds the other peers that ran attempts of a task, or of a job if that
-// is zero.
+// peersOf adds the other peers that ran attempts of a task, or of the job if task is zero.
 func (h *attempts) peersOf(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
 	h.each(task, func(r *Attempt) {
 		if r.Peer != nil && r.Task.Job() == job {

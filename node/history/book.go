@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of a peer's memory of what happened, beside Config.MaxEvents.
+// Bounds of a book, beside its number of attempts.
 const (
 	maxSpans      = 50_000
 	maxProgress   = 100_000
@@ -116,8 +116,7 @@ func (b *Book) tallyOf(e *sched.Ended, cl *Class) *Tally {
 	return t
 }
 
-// maxPeerNames bounds the names that are kept once; with more they are kept with
-// each record.
+// maxPeerNames bounds the interned peer names. Beyond it each attempt has its own copy.
 const maxPeerNames = 16_384
 
 func (b *Book) peerName(peer string) *string {
@@ -148,7 +147,7 @@ func (b *Book) keepForReplay(e *sched.Ended) {
 	}
 }
 
-// Replay is the last attempt of a task, with its arguments, and its class.
+// Replay returns a task's last attempt with its arguments, or an error if they are no longer kept.
 func (b *Book) Replay(id raygo.TaskID) (e *sched.Ended, cl *Class, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

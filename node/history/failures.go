@@ -15,10 +15,10 @@ const (
 	maxFailureText   = 300 // bytes
 )
 
-// tries is what the last of several attempts says more than the others.
+// tries matches the prefix that only the last attempt's message has.
 var tries = regexp.MustCompile(`^after \d+ attempts?: `)
 
-// Failures groups failures that say the same, but for numbers, IDs and addresses in them.
+// Failures groups failures whose messages differ only in numbers, IDs and addresses.
 type Failures map[string]*ipc.FailureGroup
 
 // Add counts a group, or a single failure as a group of one. Beyond the bound the rest is
@@ -49,7 +49,7 @@ func (fs *Failures) Add(g *ipc.FailureGroup) {
 	}
 }
 
-// List has the causes before what was passed on, and the most frequent ones first.
+// List returns the groups: original failures before inherited ones, frequent before rare.
 func (fs Failures) List() []ipc.FailureGroup {
 	var all []ipc.FailureGroup
 	for _, g := range fs {
@@ -70,8 +70,8 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:maxFailureText], "") + "…"
 }
 
-// gist is a message with "#" for each word that has a digit in it. Such words with nothing
-// but .:+-/ between them are one, so that an address is, whatever its form.
+// gist replaces each word that has a digit with "#". Such words joined by .:+-/ become one "#", so
+// all forms of an address look alike.
 func gist(message string) string {
 	b := make([]byte, 0, len(message))
 	for i := 0; i < len(message); {

@@ -12,14 +12,14 @@ type belonging struct {
 	live     bool
 }
 
-// Belongs notes whose a job is that has come here.
+// Belongs notes the identity of a job that starts here.
 func (b *Book) Belongs(id raygo.JobID, identity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.whose[id] = &belonging{identity: identity, live: true}
 }
 
-// Left notes that a job has ended here. What it did is asked for a while longer.
+// Left notes that a job has ended here. Its identity is kept for later questions.
 func (b *Book) Left(id raygo.JobID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -32,7 +32,7 @@ func (b *Book) Left(id raygo.JobID) {
 	}
 }
 
-// IdentityOf is whom a job belongs to; "" if that is not known.
+// IdentityOf returns the identity that a job belongs to, or "" if it is unknown.
 func (b *Book) IdentityOf(id raygo.JobID) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -42,7 +42,7 @@ func (b *Book) IdentityOf(id raygo.JobID) string {
 	return ""
 }
 
-// MayUse reports why somebody may not see into a job, end it or attach to it.
+// MayUse returns an error unless the caller may read, cancel or attach to the job.
 func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
 	identity := b.IdentityOf(id)
 	if w.MayUse(identity) {

@@ -75,8 +75,7 @@ func (b *Book) EverEnded() int {
 	return b.attempts.ever
 }
 
-// RanElsewhere adds the other peers that ran attempts of a task, or of a job if
-// that is zero.
+// RanElsewhere adds to peers the others that ran attempts of a task, or of the job if task is zero.
 func (b *Book) RanElsewhere(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

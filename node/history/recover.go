@@ -10,14 +10,14 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// A peer may be killed with jobs that have not ended. So the archive also has what they still
-// had to do, as of a second ago.
+// A peer may be killed while jobs run. So the archive also holds their unfinished tasks as of a
+// second ago, and the next start closes those jobs.
 
 // maxCounts bounds the pairs of function and peer that the archive counts for one job.
 const maxCounts = 1_000
 
-// lost notes the end of a job that still ran when this peer ended: the last sign of life
-// that there is of either.
+// lost marks as failed a job that was running when this peer died. Its end is the last sign of life
+// in the archive.
 func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
 	const why = "its peer ended before it did: the process was killed, or the machine stopped"
 	left := ran.Jobs[id.String()]
@@ -88,8 +88,8 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 	return all
 }
 
-// recall counts what a job did before this peer was started. What it ran itself then has
-// the name of a peer that is gone, as what others ran that were started again since.
+// recall enters the archived counts of a job. This peer's own attempts get the name of an earlier
+// run: see earlierRun.
 func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

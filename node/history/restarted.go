@@ -4,15 +4,15 @@ import (
 	"strings"
 )
 
-// A peer tells of what ran there as long as it is there, and nobody else does. When it is
-// started again it knows nothing of before: then who was told tells of that. The book has
-// such attempts under another name of the peer, which no peer that is there has.
+// A linked peer reports its own attempts, and the owner leaves them out. But a restarted peer has
+// forgotten them, so the owner must report them again. The book marks such attempts by adding this
+// suffix to the peer's name, which then matches no linked peer.
 const earlierRun = "~"
 
-// PeerID is the peer that has a name in the book.
+// PeerID turns the book's name of a peer into its ID. They differ if the peer has restarted since.
 func PeerID(name string) string { return strings.TrimSuffix(name, earlierRun) }
 
-// PeerUp notes in which of its runs a peer is there.
+// PeerUp notes the incarnation of a peer that has connected.
 func (b *Book) PeerUp(peer string, run uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -31,7 +31,7 @@ func (b *Book) runsAs(peer string, run uint64) {
 	}
 }
 
-// forgets renames a peer in all that is known of it. The book is held.
+// forgets marks all attempts of a peer as those of an earlier run. The book is locked.
 func (b *Book) forgets(peer string) {
 	name := b.peers[peer]
 	if name == nil {

@@ -8,8 +8,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// maxTallies bounds the functions of jobs that are counted apart, and the functions of
-// jobs that are over and had to make room.
+// maxTallies bounds the tallies of single jobs, and separately the merged tallies of old jobs.
 const maxTallies = 2_000
 
 // tallyKey is what attempts are counted by.
@@ -58,7 +57,7 @@ func (t *Tally) ended(e *sched.Ended) {
 	t.failures.Add(&g)
 }
 
-// take adds what another one counted. Its rate is that of a job that is over.
+// take adds another tally's counts, but not its rate.
 func (t *Tally) take(o *Tally) {
 	t.Finished += o.Finished
 	t.Failed += o.Failed
@@ -71,8 +70,8 @@ func (t *Tally) take(o *Tally) {
 	}
 }
 
-// tallies are those of all functions. What is counted never goes: a tally that has to make
-// room is added to that of its function in all such jobs.
+// tallies holds all tallies. No count is ever lost: to make room, an old job's tally is merged into
+// one for its function.
 type tallies struct {
 	all map[tallyKey]*Tally
 	old []*Tally // those of jobs, by age

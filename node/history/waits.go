@@ -12,7 +12,7 @@ const (
 	maxTransfers = 20_000
 )
 
-// Wait is a time in which a task waited for others, and then for a CPU, in its run.
+// Wait is a time in which a running task waited for other tasks, and then for a CPU.
 type Wait struct {
 	Task       raygo.TaskID
 	PID        int32

@@ -6,7 +6,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// seesInto is mayUse for the rows of a list, where it is asked for many times.
+// seesInto is Book.MayUse with a cache, for the many rows of a list.
 func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
 	known := map[string]bool{}
 	return func(job string) bool {
@@ -23,8 +23,8 @@ func (in *Inspector) seesInto(w member.Caller) func(job string) bool {
 	}
 }
 
-// What lists show of jobs to all members says what is done, not with what: errors
-// are in the words of the program, and a CID tells small values apart.
+// Every member may see lists, but not another identity's data. Error messages can contain data, and
+// a CID gives a small value away. The functions below remove both.
 
 func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
 	sees := in.seesInto(a.Caller)

@@ -13,12 +13,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// What was asked of a job that ended before this peer was started is found in the archive.
-// It is read into a book of its own, and that is asked as this peer's own would be: the
-// same code tells of what runs and of what ran long ago. The job's owner was told all that
-// its tasks did anywhere, so it answers alone.
+// A job that ended before this peer started is in the archive. To answer a question about it, we
+// load it into a separate book and ask a separate Inspector. So the same code serves live and
+// archived jobs. The owner's archive covers all peers, so no other peer is asked.
 
-// keptBook is how long a book that was filled is kept for the next question.
+// keptBook is how long a loaded job stays in memory for the next question.
 const keptBook = time.Minute
 
 // lookback is the last job that was looked at.
@@ -29,8 +28,8 @@ type lookback struct {
 	end  *time.Timer
 }
 
-// askedOf is the job that a question is about alone, zero for none: one whose answer can
-// be read from an archive.
+// askedOf returns the single job that a question is about, if an archive could answer it. Otherwise
+// it returns zero.
 func askedOf(q *ipc.Query) raygo.JobID {
 	switch q.Op {
 	case ipc.QueryTask, ipc.QueryExplain, ipc.QueryFunctions, ipc.QueryStream:
@@ -49,8 +48,8 @@ func askedOf(q *ipc.Query) raygo.JobID {
 	return raygo.JobID{}
 }
 
-// isPast reports whether a job of this peer ended before it was started.
-func (in *Inspector) isPast(id raygo.JobID) bool {
+// isArchived reports whether a job ended before this peer started.
+func (in *Inspector) isArchived(id raygo.JobID) bool {
 	r := in.book.Job(id)
 	return r != nil && r.Past
 }
@@ -63,11 +62,11 @@ func (in *Inspector) knowsJob(id raygo.JobID) bool {
 	return runs || in.book.Job(id) != nil
 }
 
-// lookBack is what a question is put to, and how: to this peer as it is, or to what it has of
-// the job in its archive. A stream of that is of all its time if the question does not say.
+// lookBack chooses who answers: this Inspector, or one for an archived job. The stream of an
+// archived job covers its whole run unless the question sets a window.
 func (in *Inspector) lookBack(q *ipc.Query) (*Inspector, *ipc.Query, error) {
 	id := askedOf(q)
-	if id.IsZero() || !in.isPast(id) {
+	if id.IsZero() || !in.isArchived(id) {
 		return in, q, nil
 	}
 	if row := in.book.Job(id); q.Op == ipc.QueryStream && q.To.IsZero() && row != nil {
@@ -78,12 +77,12 @@ func (in *Inspector) lookBack(q *ipc.Query) (*Inspector, *ipc.Query, error) {
 		}
 		q = &all
 	}
-	past, err := in.pastOf(id)
+	past, err := in.openArchived(id)
 	return past, q, err
 }
 
-// pastOf is a peer that knows one job that is over, and nothing else.
-func (in *Inspector) pastOf(id raygo.JobID) (*Inspector, error) {
+// openArchived returns an Inspector that knows one archived job and nothing else.
+func (in *Inspector) openArchived(id raygo.JobID) (*Inspector, error) {
 	l := &in.lookback
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,11 +102,11 @@ func (in *Inspector) pastOf(id raygo.JobID) (*Inspector, error) {
 	if l.end != nil {
 		l.end.Stop()
 	}
-	l.end = time.AfterFunc(keptBook, in.forgetPast)
+	l.end = time.AfterFunc(keptBook, in.closeArchived)
 	return l.past, nil
 }
 
-func (in *Inspector) forgetPast() {
+func (in *Inspector) closeArchived() {
 	in.lookback.mu.Lock()
 	defer in.lookback.mu.Unlock()
 	in.lookback.past = nil
@@ -125,7 +124,8 @@ func (*ended) Linked() map[string]bool                  { return nil }
 // maxBegun bounds the unfinished tasks that the archive lists one by one.
 const maxBegun = 1_000
 
-// unfinished is what this peer's jobs have not ended. Tasks that just began are only counted.
+// unfinished describes the unfinished tasks of this peer's jobs. Those that just began are only
+// counted.
 func (in *Inspector) unfinished() *archive.Running {
 	r := &archive.Running{Time: time.Now(), Jobs: map[string]archive.Unfinished{}}
 	in.state.Lock()

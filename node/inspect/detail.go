@@ -12,7 +12,7 @@ import (
 // detailMost is how many arguments, results and children of a task are shown.
 const detailMost = 100
 
-// detail is what this peer knows of a task, as figures.
+// detail collects a task's children, bids, arguments and results.
 func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
 	d := &ipc.TaskDetail{Attempts: attempts}
 	children, err := in.taskRows(a, &ipc.Query{Filters: []string{"parent_task_id=" + id.String()}, Limit: detailMost})
@@ -50,7 +50,7 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 	return d, nil
 }
 
-// objectKnown is the row of an object that may be gone; then kept may still have its value.
+// objectKnown returns an object's row. If the object was released, kept may still know its size.
 // The loop is held.
 func (in *Inspector) objectKnown(id raygo.ObjectID, kept *sched.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
@@ -83,8 +83,8 @@ func (in *Inspector) bids(d *sched.Decision) []ipc.Bid {
 	return all
 }
 
-// joinDetails adds what another peer knows of the same task. Only the one that is asked can
-// run it again.
+// joinDetails merges another peer's details of the same task. It drops that peer's replay command,
+// which would not work here.
 func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
 	if o == nil {
 		return d

@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// explain says why a task is where it is and what became of its attempts. To other peers it
-// gives the rows too, of which the one that was asked makes the text.
+// explain collects a task's attempts and bids. Only the peer that the user asked turns them into
+// text; others return rows.
 func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 	rows, err := in.taskAttempts(a, q)
 	if err != nil {
@@ -40,8 +40,8 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 	return x, nil
 }
 
-// inWords tells of each attempt, and of who was chosen for the last. The rows stay if they
-// are wanted.
+// inWords writes a sentence for each attempt and one for the winning bid. It drops the rows unless
+// detail is set.
 func inWords(x *ipc.Explanation, detail bool) {
 	x.Decisions = nil
 	for i := range x.Detail.Attempts {

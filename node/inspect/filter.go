@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// defaultRows is how many rows a list has when nobody says.
+// The default and the largest number of rows in a list.
 const (
 	defaultRows = 100
 	maxRows     = 100_000
@@ -60,8 +60,8 @@ func newFilter[R any](q *ipc.Query) (*filter[R], error) {
 	return f, nil
 }
 
-// fixedWords are the columns with words of ours, and how those are written: who filters
-// need not mind capitals.
+// fixedWords maps the columns with a fixed vocabulary to their letter case, so that filters ignore
+// case.
 var fixedWords = map[string]func(string) string{
 	"state": strings.ToUpper, "type": strings.ToUpper, "error_type": strings.ToUpper,
 	"reachability": strings.ToLower, "isolation_tier": strings.ToLower,
@@ -125,7 +125,7 @@ func columnText(v reflect.Value) string {
 	return string(b)
 }
 
-// meets reports whether a row, as who asks may see it, meets the conditions.
+// meets redacts a row and then tests it, so that a filter cannot probe hidden text.
 func (f *filter[R]) meets(row *R) bool {
 	if f.redact != nil {
 		f.redact(row)
@@ -159,7 +159,7 @@ func (f *filter[R]) count(n int) {
 	f.rows.Truncated = f.rows.Total > f.limit
 }
 
-// Resolve resolves an ID that may be a unique prefix of what is listed.
+// Resolve returns the one ID that has the prefix. what names the kind of ID in errors.
 func Resolve(what, prefix string, ids []string) (string, error) {
 	found := map[string]bool{}
 	last := ""

@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// askKeeper asks the peer that has a job in its archive, if there is one elsewhere and this
-// peer knows nothing of the job. Without one there is no answer.
+// askKeeper forwards a question about an unknown job to the peer that has it archived. It returns
+// nil, nil if there is no such peer.
 func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (answer any, err error) {
 	id := askedOf(q)
 	if id.IsZero() || in.knowsJob(id) {
@@ -38,7 +38,7 @@ func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (ans
 	return cbor.RawMessage(last), err
 }
 
-// keeperOf asks the others for who has a job in an archive.
+// keeperOf finds the peer that has a job in its archive.
 func (in *Inspector) keeperOf(ctx context.Context, id raygo.JobID) (keeper string) {
 	q := &ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id.String()}}
 	g := &gathering{in: in, peers: in.cfg.Peers.Linked(), q: q, op: wire.OpLook}
@@ -61,8 +61,8 @@ func (in *Inspector) keeperOf(ctx context.Context, id raygo.JobID) (keeper strin
 // throughWait bounds a question that another peer puts to all.
 const throughWait = 30 * time.Second
 
-// askThrough has the first of the peers that answers ask all others: who may only
-// read has no part in the cluster's gossip, and knows nobody else.
+// askThrough lets the first peer that responds gather the answer. A reader needs this because it
+// takes no part in gossip and does not know the cluster.
 func (in *Inspector) askThrough(ctx context.Context, a *Asker, q *ipc.Query, peers []string) (any, error) {
 	wait := throughWait
 	if q.Follow {

@@ -13,16 +13,15 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// functionRows is how many functions an answer has when nobody says, and functionsSent how
-// many are sent to another peer at once.
+// functionRows is the default number of functions in an answer. functionsSent is how many go to
+// another peer at once.
 const (
 	functionRows  = 200
 	functionsSent = 100
 )
 
-// functions counts what this peer knows of each function: unfinished tasks that it has, and
-// attempts that ended here. Of those that others have or ran, they tell themselves, as long
-// as they are there.
+// functions counts unfinished tasks and ended attempts by function. It leaves out those at linked
+// peers, which report their own.
 func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	job, err := jobIn(q)
 	if err != nil {
@@ -54,8 +53,8 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	return f.answer(now, &ipc.Query{Limit: len(f)}), nil
 }
 
-// eachCount gives live the unfinished tasks of each class and done what ended, as of one
-// moment. Both are called with the loop and the book held.
+// eachCount calls live for the unfinished tasks of each class and done for each tally. It holds the
+// loop throughout, so the counts agree.
 func (in *Inspector) eachCount(
 	job raygo.JobID, live func(job, function string, states map[string]int, ran time.Duration),
 	done func(*history.Tally),
@@ -79,8 +78,7 @@ func (in *Inspector) eachCount(
 	})
 }
 
-// liveStates are a class's unfinished tasks by state, without those that a peer has which
-// tells of them.
+// liveStates counts a class's unfinished tasks by state, without those at the peers in away.
 func liveStates(k *sched.ClassCount, away map[string]bool) map[string]int {
 	states := map[string]int{}
 	for s, tasks := range k.States {

@@ -33,7 +33,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if in.cfg.Reader {
 		return in.askThrough(ctx, a, q, peers)
 	}
-	if in.isPast(askedOf(q)) {
+	if in.isArchived(askedOf(q)) {
 		return in.askHere(ctx, a, q)
 	}
 	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {
@@ -151,8 +151,8 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 	wg.Wait()
 }
 
-// answered says who answered, and who is missing: those that did not, and those that could
-// not be asked since they are gone or out of reach. Who left took nothing along.
+// answered counts the peers that answered and names the missing ones: silent, dead or unreachable.
+// A peer that left in good order is not missing.
 func (g *gathering) answered() ipc.Asked {
 	a, missing := g.asked, slices.Clone(g.silent)
 	for _, r := range g.in.cfg.Peers.Silent(nil) {
@@ -169,8 +169,7 @@ func (g *gathering) answered() ipc.Asked {
 // alone says that this peer answers for itself, or from what it keeps of a job that is over.
 func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived} }
 
-// gatherRows joins the rows of all peers. merge, if any, puts them in order and
-// leaves out what is told twice.
+// gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
 func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {
 	limit := g.q.Limit
 	if limit == 0 {
@@ -232,8 +231,8 @@ func mergeTasks(rows []ipc.TaskRow) []ipc.TaskRow {
 	return inOrder(kept)
 }
 
-// saysMore reports whether a row of the same attempt is to be preferred: who ran
-// it knows its process, who saw its end knows more than who waits for it.
+// saysMore reports whether row a of an attempt is more complete than row b. Only the executor knows
+// the process.
 func saysMore(a, b *ipc.TaskRow) bool {
 	rank := func(r *ipc.TaskRow) int {
 		k := 0
@@ -251,7 +250,7 @@ func saysMore(a, b *ipc.TaskRow) bool {
 	return cmp.Compare(rank(a), rank(b)) > 0
 }
 
-// mergeJobs lists each job once: one that another peer went on with, as that one has it.
+// mergeJobs lists each job once. If a job changed owners, the last owner's row wins.
 func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	at := make(map[string]int, len(rows))
 	kept := rows[:0]

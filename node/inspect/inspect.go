@@ -107,7 +107,7 @@ type Inspector struct {
 
 	archiver *history.Archiver // nil without an archive
 	lookback lookback
-	archived bool // it knows one archived job and nothing else: see pastOf
+	archived bool // it knows one archived job and nothing else: see openArchived
 }
 
 // New returns an Inspector. It fails if the archive cannot be opened.

@@ -8,14 +8,14 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// An answer takes memory until who asked has read it, and a list of all tasks takes
-// 50 MB. So each asker has few long ones under way, and all together have few.
+// An answer takes memory until it is read, and a list of all tasks takes 50 MB. So long answers are
+// limited for each asker and in total.
 const (
 	maxLists = 8
 	listWait = 10 * time.Second
 )
 
-// lists has one for each long answer under way; a channel of one does for who asks.
+// lists is a semaphore of the long answers under way.
 type lists chan struct{}
 
 // isList reports whether an answer may be long.

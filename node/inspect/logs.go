@@ -66,9 +66,8 @@ func (a *Asker) logs(c *ipc.LogChunk) {
 	}
 }
 
-// whoseLog is the job, or if it is one the task, of that ID. Jobs that other
-// peers owned are in no book here once they have ended, but what their tasks
-// wrote is kept.
+// whoseLog resolves an ID to a job or a task. It also searches the output files, because the book
+// does not list ended jobs of other owners.
 func (in *Inspector) whoseLog(id string) (raygo.JobID, raygo.TaskID, error) {
 	job, _, err := in.FindJob(id)
 	if err != nil {
@@ -84,7 +83,7 @@ func (in *Inspector) whoseLog(id string) (raygo.JobID, raygo.TaskID, error) {
 	return task.Job(), task, nil
 }
 
-// logSource is what the task, or the job if that is zero, wrote here, and
+// logSource returns a reader of a task's output, or the job's if task is zero. running reports
 // whether more may come.
 func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.Reader, running func() bool) {
 	if task.IsZero() {
@@ -103,8 +102,7 @@ func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.
 	}
 }
 
-// ranElsewhere are the other peers that are known here to have run attempts of a
-// task, or of a job if that is zero.
+// ranElsewhere lists the other peers that ran attempts of a task, or of the job if task is zero.
 func (in *Inspector) ranElsewhere(job raygo.JobID, task raygo.TaskID) []string {
 	peers := map[string]bool{}
 	in.state.Lock()
@@ -116,8 +114,8 @@ func (in *Inspector) ranElsewhere(job raygo.JobID, task raygo.TaskID) []string {
 	})
 	in.state.Unlock()
 	in.book.RanElsewhere(job, task, peers)
-	if in.isPast(job) {
-		past, err := in.pastOf(job)
+	if in.isArchived(job) {
+		past, err := in.openArchived(job)
 		if err != nil {
 			in.log.Warn("find out who has more output of a job", "job", job, "err", err)
 		} else {

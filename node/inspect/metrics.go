@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// maxFunctionNames bounds the values of the label function: the first so many that were
-// seen have series of their own for as long as the peer lives.
+// maxFunctionNames bounds the values of the label "function". The first functions seen keep their
+// series while the peer lives.
 const maxFunctionNames = 50
 
 // functionNames are those that have.
@@ -41,7 +41,7 @@ type functionCount struct {
 	ended            history.Tally
 }
 
-// metrics reads what became of tasks, where they were. Each is counted once in a cluster.
+// metrics reports tasks by state and function. Each task is counted at one peer only.
 func (in *Inspector) metrics(s scrape.Sink) {
 	in.names.mu.Lock()
 	defer in.names.mu.Unlock()

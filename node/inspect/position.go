@@ -14,9 +14,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// position is where an attempt stands in a list of tasks, whoever makes the list. What began
-// comes first, the last start at the top, and stays there when it ends. What has not begun
-// follows, the oldest first.
+// position orders attempts in a list, the same way at every peer. Started attempts come first,
+// latest start on top, and keep their place when they end. Waiting ones follow, oldest first.
 type position struct {
 	waits   bool
 	at      int64 // of its start or, if it waits, its submission, in Unix nanoseconds
@@ -115,7 +114,7 @@ type picked struct {
 	record history.Attempt
 }
 
-// add reports whether a later one cannot be on the page any more.
+// add offers an attempt for the page. It reports whether the attempt lies past the page's end.
 func (p *pick) add(r *history.Attempt) (full bool) {
 	at := positionOf(r)
 	if p.after != nil && at.compare(*p.after) <= 0 {

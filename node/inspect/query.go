@@ -25,7 +25,7 @@ const (
 // rowsPerAnswer keeps answers well below what a frame takes.
 const rowsPerAnswer = 5_000
 
-// rows sends what a long list has before its last part, and returns that.
+// rows sends all parts of a long answer but the last, which it returns.
 func (a *Asker) rows(body any) any {
 	switch b := body.(type) {
 	case *ipc.Rows[ipc.TaskRow]:

@@ -6,16 +6,16 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
-// tasksAtOnce is how many tasks are looked at in one hold of the loop: with a
-// million of them the scheduler must not stand still while somebody counts.
+// tasksAtOnce is how many tasks a scan visits before it releases the loop. Scheduling must go on
+// while somebody counts a million.
 const tasksAtOnce = 4096
 
 // objectsAtOnce is tasksAtOnce for objects, a few milliseconds. On a busy peer it takes longer than
 // that to get the loop back.
 const objectsAtOnce = 1 << 16
 
-// eachTask calls f for each unfinished task, with the loop held. Others get it
-// every so often; up to tasksAtOnce tasks are seen as of one moment.
+// eachTask calls f for each unfinished task, with the loop held. It releases the loop after every
+// tasksAtOnce tasks.
 func (in *Inspector) eachTask(f func(*sched.TaskView)) {
 	in.state.Lock()
 	defer in.state.Unlock()
@@ -52,7 +52,7 @@ func (in *Inspector) yield() {
 	in.state.Lock()
 }
 
-// linked are the peers that can be asked for what they have.
+// linked returns the peers that report their own tasks.
 func (in *Inspector) linked() map[string]bool {
 	in.state.Lock()
 	defer in.state.Unlock()

@@ -27,7 +27,7 @@ func newSumming(q *ipc.Query) *summing {
 	return s
 }
 
-// add takes a group. Its states are its own from then on.
+// add adds a group's counts to the summary.
 func (s *summing) add(g ipc.SummaryGroup) {
 	if !s.apart {
 		g.JobID = ""

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// taskRows is a page of the tasks that this peer tells of. All are counted that meet the
-// filters, wherever the page begins.
+// taskRows returns one page of the tasks that this peer reports. The total counts every match, on
+// any page.
 func (in *Inspector) taskRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], error) {
 	f, err := newFilter[ipc.TaskRow](q)
 	if err != nil {
@@ -88,8 +88,8 @@ func (l *taskList) take(r *history.Attempt) (full bool) {
 	return l.pick.add(r)
 }
 
-// countEnded is how many attempts the book was told of, and how many ended of a job, or of all,
-// that this peer tells of.
+// countEnded returns how many attempts the book ever got, and how many of them this peer reports
+// for the job. A zero job means all.
 func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
 	totals := in.book.Tallies(func(t *history.Tally) {
 		if !away[t.Peer] && (job.IsZero() || t.Job == job) {
@@ -109,8 +109,7 @@ func (in *Inspector) forgotten(job raygo.JobID, away map[string]bool) int {
 	return max(told-l.listed, 0)
 }
 
-// unfinished takes the tasks that have a place, and counts the others if that is possible
-// without a look at each.
+// unfinished takes the placed tasks. It counts the others by class if the filters allow that.
 func (l *taskList) unfinished() {
 	in := l.in
 	in.state.Lock()
@@ -142,7 +141,8 @@ func (l *taskList) unfinished() {
 	}
 }
 
-// waiting takes the tasks that have no place. If they are counted it ends when the page is full.
+// waiting takes the tasks that are not placed yet. If they are already counted, it stops when the
+// page is full.
 func (l *taskList) waiting() {
 	if l.byClass && l.last != nil && !l.last.waits { // the page is full of those that began
 		l.more = l.more || l.waits
@@ -233,7 +233,7 @@ func (l *taskList) countBlock(d *history.Digest) bool {
 	return true
 }
 
-// record is an unfinished task as if it was kept. The loop is held.
+// record is attemptOf with the task's class. The loop is held.
 func (l *taskList) record(v *sched.TaskView) history.Attempt {
 	if l.class == nil || l.class.ID != v.Class {
 		l.class = l.in.state.Class(v.Class)
@@ -254,7 +254,7 @@ func attemptOf(v *sched.TaskView, cl *history.Class) history.Attempt {
 	return r
 }
 
-// addReasons says of unfinished tasks why they wait, and how far they are.
+// addReasons adds to the rows of unfinished tasks their progress, or why they wait.
 func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 	var wait []int
 	for i := range kept {
@@ -279,8 +279,8 @@ func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 // reasonsAtOnce is for how many tasks the loop is held.
 const reasonsAtOnce = 100
 
-// plan finds out how much of each task the conditions need. It turns into tests those that can be
-// told without a row, which takes a hundred times as long. The other conditions stay.
+// plan turns conditions into tests on attempts where it can, because building a row takes a hundred
+// times as long. It also notes whether whole classes or groups can be counted at once.
 func (l *taskList) plan(self string) {
 	conditions := l.conditions
 	l.conditions, l.byClass, l.byGroup = nil, true, true

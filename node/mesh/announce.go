@@ -16,10 +16,10 @@ import (
 	"github.com/raygo/raygo/node/member"
 )
 
-// farewell bounds how long it may take to say that this peer goes.
+// farewell bounds the time to publish a notice, such as that this peer leaves.
 const farewell = 500 * time.Millisecond
 
-// newTopic joins what is told to the whole cluster at once.
+// newTopic joins the cluster's broadcast topic.
 func (m *Mesh) newTopic() (err error) {
 	m.topic, err = topic.New(topic.Config{
 		Host: m.closedToReaders(), Cluster: m.membership.ClusterID(), Admit: m.mayAnnounce,
@@ -29,8 +29,8 @@ func (m *Mesh) newTopic() (err error) {
 	return err
 }
 
-// mayAnnounce reports whether what a peer says of itself concerns all: a client
-// offers nothing.
+// mayAnnounce reports whether a member may broadcast its advert. Clients may not: they offer
+// nothing.
 func (m *Mesh) mayAnnounce(p peer.ID) bool {
 	cert, known := m.membership.CertificateOf(p)
 	return !known || cert.Role == member.RolePeer
@@ -52,7 +52,7 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 	}
 }
 
-// announce tells the cluster what this peer is.
+// announce broadcasts this peer's advert.
 func (m *Mesh) announce(a *gossip.Advert) {
 	if m.cfg.Client {
 		return
@@ -62,7 +62,7 @@ func (m *Mesh) announce(a *gossip.Advert) {
 	}
 }
 
-// tell tells the cluster of an event. Who misses it finds out in another way.
+// tell broadcasts a notice. Delivery is not certain: peers that miss it learn the same over links.
 func (m *Mesh) tell(e topic.Notice) {
 	if m == nil || m.cfg.Client || !m.Joined() {
 		return
@@ -75,7 +75,7 @@ func (m *Mesh) tell(e topic.Notice) {
 	}
 }
 
-// Advertise makes known that what this peer is has changed.
+// Advertise signs a new advert and spreads it. Call it when the peer begins to drain.
 func (m *Mesh) Advertise(draining bool) {
 	if m == nil {
 		return
@@ -92,8 +92,7 @@ func (m *Mesh) Advertise(draining bool) {
 	m.announce(&a)
 }
 
-// nextIncarnation is greater than that of every earlier run, whatever became of
-// the clock.
+// nextIncarnation returns a number above that of every earlier run, even if the clock went back.
 func nextIncarnation(path string, now time.Time) uint64 {
 	next := uint64(now.UnixNano())
 	if b, err := os.ReadFile(path); err == nil {

@@ -7,15 +7,14 @@ import (
 	"github.com/raygo/raygo/node/wire"
 )
 
-// Bounds of what clocks may differ by before somebody is told.
+// Limits of the clock comparison.
 const (
 	skewTold = 2 * time.Second // certificates and timelines are off by it
 	skewWait = 2 * time.Second // for a peer to say what time it is
 )
 
-// compareClocks warns of a peer whose clock is not ours. Nothing that is decided
-// compares clocks of two machines, but certificates expire by them and timelines
-// are drawn by them.
+// compareClocks warns if a peer's clock differs from ours. Scheduling never compares two machines'
+// clocks, but certificates and timelines depend on them.
 func (m *Mesh) compareClocks(peer string) {
 	ctx, cancel := context.WithTimeout(m.ctx, skewWait)
 	defer cancel()

@@ -31,8 +31,8 @@ type target struct {
 	until      time.Time // given up then, unless it is there
 }
 
-// dialer has links kept: to the configured addresses, to the peers that were met
-// before, and to those that others tell of. Its goroutine owns it.
+// dialer decides which peers to keep links to: the configured ones, those of earlier runs, and
+// those that gossip names. One goroutine owns it.
 type dialer struct {
 	m    *Mesh
 	kept map[string]*target
@@ -121,8 +121,7 @@ func (s *dialer) want(id string, addrs []string, until time.Time) {
 	}
 }
 
-// look takes up the peers that others tell of, and gives up those that were not
-// there for long.
+// look starts dialling peers that gossip names, and stops dialling those that are long gone.
 func (s *dialer) look(now time.Time) {
 	for _, a := range s.m.roster.living() {
 		if a.until.After(now) {
@@ -137,7 +136,7 @@ func (s *dialer) look(now time.Time) {
 	}
 }
 
-// How long a peer that offers nothing looks for its cluster before it serves.
+// How long a client looks for its cluster before it serves.
 const (
 	meetWait  = 10 * time.Second // for the first peer
 	meetOther = time.Second      // for those that it tells of
@@ -145,7 +144,8 @@ const (
 	meetAgain = 2 * time.Second // to learn why there is none
 )
 
-// Meet waits until a peer that only hands on has found whom to hand on to.
+// Meet waits until a client has links to its cluster, and fails if no peer answers in ten seconds.
+// For other peers it returns at once.
 func (m *Mesh) Meet() error {
 	if m == nil || !m.cfg.Client {
 		return nil
@@ -171,7 +171,7 @@ func (m *Mesh) Meet() error {
 	}
 }
 
-// whyNot says what came of dialling the configured addresses.
+// whyNot dials the bootstrap addresses once more and explains the failures.
 func (m *Mesh) whyNot() string {
 	ctx, cancel := context.WithTimeout(m.ctx, meetAgain)
 	defer cancel()

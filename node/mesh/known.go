@@ -27,9 +27,8 @@ type knownPeer struct {
 	Seen  time.Time `json:"seen"` // alive
 }
 
-// Known are the peers of the cluster that were met, so that a peer finds its
-// cluster again after a restart, whatever became of its bootstrap addresses. It
-// may be used by many goroutines.
+// Known remembers the peers that this one has met. With them a restarted peer finds its cluster
+// even if its bootstrap peers are gone. It is safe for concurrent use.
 type Known struct {
 	path string
 
@@ -38,8 +37,7 @@ type Known struct {
 	changed bool
 }
 
-// OpenKnown reads what an earlier run left. A file that cannot be read is as good
-// as none: it is only a help.
+// OpenKnown reads the file of an earlier run. On an error it still returns a usable, empty list.
 func OpenKnown(path string, now time.Time) (*Known, error) {
 	k := &Known{path: path, byID: map[string]*knownPeer{}}
 	st, err := os.Stat(path)

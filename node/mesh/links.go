@@ -30,8 +30,7 @@ func (m *Mesh) hello() link.Hello {
 	}
 }
 
-// admit lets members have links; what they may say on them depends on their
-// roles.
+// admit accepts links from members only. Their roles are checked for each message.
 func (m *Mesh) admit(c network.Conn) error {
 	if _, ok := m.membership.RoleOf(c); !ok {
 		return errors.New("it has shown no membership")

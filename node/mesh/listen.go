@@ -50,7 +50,7 @@ func (m *Mesh) foundNear(p peer.AddrInfo) {
 	}
 }
 
-// Addrs are what others reach this peer at, with its ID.
+// Addrs returns the multiaddrs, with /p2p/ID, at which others reach this peer.
 func (m *Mesh) Addrs() []string {
 	if m == nil {
 		return []string{}

@@ -80,8 +80,8 @@ func (m *Mesh) Invite(q *ipc.Query) (*ipc.Invite, error) {
 	return &ipc.Invite{Text: inv.String(), Cluster: inv.ClusterID(), Role: string(inv.Role), Expires: inv.Expires}, nil
 }
 
-// newKeeper prepares what keeps this peer a member, and at one that has the
-// cluster's key makes members of others.
+// newKeeper prepares the renewal of this peer's certificate and, if it has the cluster's key,
+// invites.
 func (m *Mesh) newKeeper() (err error) {
 	s := m.membership
 	m.keeper = member.NewKeeper(member.KeeperConfig{

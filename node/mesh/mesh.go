@@ -104,7 +104,7 @@ type Mesh struct {
 	work  sync.WaitGroup     // answers, probes, and whatever else a link starts
 }
 
-// drop is a link that is to be ended, by who must not wait.
+// drop is a request to end a link, from a caller that must not block.
 type drop struct{ peer, reason string }
 
 // New starts to listen and prepares all parts. Nothing is sent before Run. Answers and probes end
@@ -165,8 +165,7 @@ func (m *Mesh) serveBulk(peer string, s network.Stream) {
 	}
 }
 
-// Run keeps the mesh until ctx ends; then its parts end in the order in which
-// they use each other.
+// Run runs all parts until ctx ends. Then it closes the DHT and the host.
 func (m *Mesh) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	errs := make(chan error, 8)
@@ -216,8 +215,8 @@ func (m *Mesh) Close() {
 // hostCloseWait bounds how long libp2p may take to end.
 const hostCloseWait = 5 * time.Second
 
-// Drop ends a link from where nothing may block. When too many wait, the
-// link ends by its own means: both its ends ping it.
+// Drop ends a link without blocking. If too many requests are queued it only logs an error: the
+// link's own pings then have to end it.
 func (m *Mesh) Drop(peer, reason string) {
 	select {
 	case m.drops <- drop{peer, reason}:
@@ -240,7 +239,7 @@ func (m *Mesh) dropLinks(ctx context.Context) error {
 // Joined reports whether there is any other peer.
 func (m *Mesh) Joined() bool { return m.roster.count.Load() > 0 }
 
-// Linked are the peers to which there is a link.
+// Linked lists the peers that there is a link to, sorted.
 func (m *Mesh) Linked() []string {
 	if m == nil {
 		return nil
@@ -248,7 +247,7 @@ func (m *Mesh) Linked() []string {
 	return m.roster.linkedPeers()
 }
 
-// Alive are those of the peers that can be asked now.
+// Alive returns those of the given peers that are linked now.
 func (m *Mesh) Alive(peers []string) []string {
 	var out []string
 	for _, p := range peers {

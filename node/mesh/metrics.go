@@ -4,7 +4,7 @@ import (
 	"github.com/raygo/raygo/internal/scrape"
 )
 
-// metrics are of what goes on with other peers.
+// metrics reports the states of other peers and the transfers with them.
 func (m *Mesh) metrics(s scrape.Sink) {
 	states := map[string]int{}
 	for _, state := range []string{"ALIVE", "SUSPECTED", "UNREACHABLE", "DEAD", "LEFT", "EXPELLED"} {
@@ -27,8 +27,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 		float64(m.roster.dead.Load()))
 }
 
-// Moved are the bytes of objects and programs that came from other peers, and went to
-// them.
+// Moved returns the bytes of objects and programs ever received and sent.
 func (m *Mesh) Moved() (in, out int64) {
 	if m == nil {
 		return 0, 0

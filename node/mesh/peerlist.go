@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// settled is how long after the first link the others are surely told of.
+// settled is how long gossip needs after the first link to name all other peers.
 const settled = 250 * time.Millisecond
 
 // alivePeer says whom the hash table may ask.
@@ -40,8 +40,7 @@ func (w *roster) members() []peer.AddrInfo {
 	return out
 }
 
-// met is how many peers are linked, and whether those are all that there are by
-// what the others say.
+// met counts the linked peers, and reports whether gossip knows of no others.
 func (w *roster) met() (linked int, all bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -76,7 +75,7 @@ func (w *roster) living() []dialable {
 // maxHost is the length of the longest name that a machine may have.
 const maxHost = 255
 
-// name notes on which machines peers are: one that does not answer any more cannot say so.
+// name remembers the host names of peers, to show them when the peers no longer answer.
 func (w *roster) name(answered []ipc.NodeRow) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,8 +86,7 @@ func (w *roster) name(answered []ipc.NodeRow) {
 	}
 }
 
-// Silent are rows of the peers that are known and did not answer: those that are
-// dead, and those that are slow.
+// Silent returns rows for the known peers that did not answer, because they are dead or slow.
 func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 	m.roster.name(answered)
 	told := map[string]bool{m.id: true}
@@ -185,7 +183,7 @@ func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
 	slices.SortFunc(r.Links, func(a, b ipc.LinkRow) int { return strings.Compare(a.PeerID, b.PeerID) })
 }
 
-// fromElsewhere reports whether an address is of more than this machine.
+// fromElsewhere reports whether an address is not a loopback address.
 func fromElsewhere(addr string) bool {
 	return !strings.HasPrefix(addr, "/ip4/127.") && !strings.HasPrefix(addr, "/ip6/::1/")
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 )
 
-// How it is found out whether anything listens where a peer was.
+// Timing and limits of probes.
 const (
 	knockFirst = 100 * time.Millisecond // a peer that only lost its link dials too: it goes first
 	knockEvery = 200 * time.Millisecond
@@ -43,10 +43,9 @@ func (a *absence) end() {
 	a.cancel()
 }
 
-// doors are the TCP addresses that a peer signed and that are of the machine at
-// the other end of a connection with it: those at which it surely listens, since
-// this peer dialled it there, and others. A refusal elsewhere proves nothing:
-// behind a router, the address that a peer has may be that of somebody else here.
+// doors picks those of a peer's advertised TCP addresses that have the IP of its connection. The
+// sure ones are those at which we dialled it. Other IPs are useless: behind a router the same
+// address may belong to another machine.
 func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 	p, err := peer.Decode(id)
 	if err != nil {
@@ -76,9 +75,9 @@ func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 	return sure, others
 }
 
-// tryDoors finds out at which of these addresses a linked peer listens, as far as
-// this peer can see: a router refuses connections for peers behind it that live.
-// It is one TCP connection without a handshake, for links that the other end made.
+// tryDoors checks which of these addresses accept a TCP connection while the peer lives. Only those
+// count later, because a router also refuses connections for living peers. This is needed for links
+// that the other end opened.
 func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	ctx := w.m.ctx
 	select {
@@ -106,8 +105,8 @@ func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	}
 }
 
-// knock finds out whether anything listens still where a peer was whose link has
-// ended. If nothing does, its process is gone, and the detector need not wait.
+// knock dials a peer whose link has ended. If its machine refuses, the process is gone and the
+// failure detector need not wait.
 func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Multiaddr) {
 	defer func() { <-w.knocks }()
 	p, err := peer.Decode(id)
@@ -140,9 +139,8 @@ func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Mu
 	}
 }
 
-// allRefuse reports whether a dial failed because the machine refused connections
-// at these addresses: at those of them that were dialled, and at one at least. No
-// answer in time is no refusal.
+// allRefuse reports whether the dial tried at least one of these addresses and was refused at each
+// that it tried. A timeout is not a refusal.
 func allRefuse(err error, doors []ma.Multiaddr) bool {
 	var failed *swarm.DialError
 	if !errors.As(err, &failed) || failed.Skipped > 0 {

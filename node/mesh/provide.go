@@ -9,11 +9,10 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// maxProvided bounds the objects that this peer tells others of by content.
+// maxProvided bounds the objects that this peer announces in the DHT.
 const maxProvided = 32_768
 
-// provided are the objects that others were told are here. It may be used by many
-// goroutines.
+// provided holds the objects announced in the DHT. It is safe for concurrent use.
 type provided struct {
 	mu    sync.Mutex
 	names map[raygo.ObjectID]cid.Cid
@@ -52,7 +51,7 @@ func (p *provided) dropJob(job raygo.JobID) []cid.Cid {
 	return gone
 }
 
-// Provide tells others that an object is here, behind everything else.
+// Provide announces in the DHT that an object is here. It does not wait.
 func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 	if m == nil || !c.Defined() || !m.provided.add(id, c) {
 		return
@@ -63,7 +62,7 @@ func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 	}
 }
 
-// Withdraw says that an object is here no more.
+// Withdraw stops announcing an object.
 func (m *Mesh) Withdraw(id raygo.ObjectID) {
 	if m == nil {
 		return
@@ -86,7 +85,7 @@ func (m *Mesh) WithdrawJob(job raygo.JobID) {
 // maxProviders is how many holders of one object are looked for.
 const maxProviders = 8
 
-// Providers looks for holders of content that no hint names.
+// Providers asks the DHT for linked peers that hold some content.
 func (m *Mesh) Providers(ctx context.Context, c cid.Cid) []string {
 	ids, err := m.DHT.Providers(ctx, c, maxProviders)
 	if err != nil {

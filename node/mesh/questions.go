@@ -23,7 +23,7 @@ const (
 	sendPatience = 5 * time.Second  // for room in a link's queue, for an answer
 )
 
-// ErrPeerGone is what questions to a peer end with when its link does.
+// ErrPeerGone fails a question whose link has ended.
 var ErrPeerGone = errors.New("the peer is gone")
 
 // Question is what another peer asks. Its role allows the Op.
@@ -68,7 +68,8 @@ func (a *asks) begin(peer string) (uint32, *askState, error) {
 	return a.next, s, nil
 }
 
-// listing is who asks, for long answers; one of its questions is under way.
+// listing returns the channel that bounds a peer's long answers. It exists while that peer has a
+// question open.
 func (a *asks) listing(peer string) chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -81,8 +82,8 @@ func (a *asks) end(id uint32) {
 	delete(a.open, id)
 }
 
-// answered hands a part of an answer to who asked. An answer that is not looked
-// at fast enough fails: a link does not wait for one reader.
+// answered passes a part of an answer to the asker. If the asker reads too slowly the question
+// fails, because a link must not wait for one reader.
 func (a *asks) answered(peer string, m *wire.Answer) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -160,8 +161,8 @@ func (m *Mesh) Ask(ctx context.Context, peer string, op wire.Op, question, into 
 	return m.AskParts(ctx, peer, op, wire.Encoded(question), func(b []byte) error { return wire.Decoded(b, into) })
 }
 
-// sendControl sends a frame on a peer's control stream, waiting a little for
-// room: what goes there is answers and questions, which may be long.
+// sendControl sends a frame on a peer's control stream. Answers can be long, so it waits a little
+// if the queue is full.
 func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error {
 	deadline := time.Now().Add(sendPatience)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {

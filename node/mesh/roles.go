@@ -14,11 +14,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// What is open to a member is decided by whom it speaks to, from the role in the
-// certificate of its handshake; what it says of itself does not count.
+// The receiver decides what a member may do. It uses the role in the member's certificate, never
+// what the member says about itself.
 
-// RoleOf is the role of a peer. One that this peer has not met says what it says
-// through others, who have, and is taken for a peer.
+// RoleOf returns a member's role, or "" if it is no longer a member. One that we never met counts
+// as a peer: its messages come through members that checked it.
 func (m *Mesh) RoleOf(id string) member.Role {
 	p, err := peer.Decode(id)
 	if err != nil {
@@ -40,8 +40,7 @@ func (m *Mesh) mayStore(p peer.ID) bool {
 	return !known || cert.Role.Allows(member.RoleClient)
 }
 
-// closedToReaders is the host for services in which who may only read has no
-// part.
+// closedToReaders wraps the host for services that readers must not use.
 func (m *Mesh) closedToReaders() host.Host { return &guardedHost{m.host.Host, m.membership.Membership} }
 
 // guardedHost lets streams of clients and peers alone reach its handlers.
@@ -60,8 +59,8 @@ func (h *guardedHost) SetStreamHandlerMatch(p protocol.ID, match func(protocol.I
 	h.Host.SetStreamHandlerMatch(p, match, h.membership.Guard(member.RoleClient, handle))
 }
 
-// offerOf is what a member's advert comes to with its role: only peers offer
-// anything, and only those that isolate tasks as far as is asked for here.
+// offerOf removes the resources from an advert unless the member is a peer that isolates tasks well
+// enough.
 func (m *Mesh) offerOf(a *gossip.Advert, role member.Role) *gossip.Advert {
 	enough := launch.Tier(a.Tier).AtLeast(launch.Tier(m.cfg.RequireIsolation))
 	if role == member.RolePeer && enough || a.Totals == nil {
@@ -72,7 +71,7 @@ func (m *Mesh) offerOf(a *gossip.Advert, role member.Role) *gossip.Advert {
 	return &nothing
 }
 
-// mayAsk reports why a question of a member is not answered.
+// mayAsk returns an error if the member's role does not allow the question.
 func (m *Mesh) mayAsk(peer string, op wire.Op) error {
 	role := m.RoleOf(peer)
 	if role.Allows(member.RoleClient) || op == wire.OpQuery || op == wire.OpLook || op == wire.OpQueryAll ||
@@ -118,8 +117,8 @@ func (m *Mesh) CallerAt(id string) member.Caller {
 	return c.Caller()
 }
 
-// Submitter is whom a job belongs to that another peer made known here. A client is
-// believed about itself alone.
+// Submitter returns the identity that another member's job belongs to. A client without the
+// cluster's key cannot name anyone but itself.
 func (m *Mesh) Submitter(owner, says string) string {
 	if w := m.CallerAt(owner); says == "" || m.RoleOf(owner) != member.RolePeer && !w.HasKey {
 		return w.Identity

@@ -27,9 +27,8 @@ const (
 	maxDead     = 4096
 )
 
-// roster is what is known of the other peers: the gossip core with what it
-// found out. One goroutine owns the core; others give it events and read what the
-// mutex guards.
+// roster tracks the other peers. One goroutine owns its gossip core. Others send it events, and
+// read the results under the mutex.
 type roster struct {
 	m      *Mesh
 	core   *gossip.Core
@@ -163,7 +162,7 @@ func (w *roster) step(ev gossip.Event) {
 	}
 }
 
-// heardOf are the peers that something came from since the last look.
+// heardOf lists the peers that sent something since the last call.
 func (w *roster) heardOf() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -334,7 +333,7 @@ func (w *roster) down(id string) (left bool) {
 	return left
 }
 
-// miss begins to find out what became of a peer that was linked.
+// miss starts to probe a peer whose link has ended.
 func (w *roster) miss(id string, doors []ma.Multiaddr) {
 	if w.m.ctx.Err() != nil || w.m.reads {
 		return
@@ -360,7 +359,7 @@ func (w *roster) miss(id string, doors []ma.Multiaddr) {
 	})
 }
 
-// left takes a peer's word that it goes: it is dead without further waiting.
+// left handles a peer's notice that it leaves. It counts as gone as soon as its link ends.
 func (w *roster) left(id string, incarnation uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -14,8 +14,9 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Beside each log file is one that says whose the job is, and then which task wrote from
-// where on. By these the output of tasks is found that ran before the peer was started.
+// Each log file has an index file. Its first line is the identity that the job belongs to. The rest
+// are marks: a task ID, and the offset from which that task wrote. After a restart the index is the
+// only way to find a task's output.
 
 const (
 	marksSuffix = ".tasks"
@@ -59,7 +60,7 @@ func removeLog(path string) error {
 	return os.Remove(path)
 }
 
-// openOld takes in a log of an earlier run, and says whose its job was.
+// openOld opens a log of an earlier run, and returns its job and that job's identity.
 func (l *Files) openOld(path string) (job raygo.JobID, identity string, err error) {
 	f := &logFile{path: path, old: true}
 	id, rest, _ := strings.Cut(filepath.Base(path), "-worker-")
@@ -78,7 +79,7 @@ func (l *Files) openOld(path string) (job raygo.JobID, identity string, err erro
 	}
 	f.size = st.Size()
 	l.order = append(l.order, f)
-	// without it nobody but who holds the key may read it
+	// Without an index the identity stays empty, and only holders of the cluster's key may read.
 	_ = f.eachMark(func(raygo.TaskID, int64) bool { return false }, &identity)
 	return f.job, identity, nil
 }

@@ -70,14 +70,14 @@ type segment struct {
 	from, to int64
 }
 
-// burst is where in a log file another function began to write, or the same one went on.
+// burst is a run of lines that one function wrote at about one time.
 type burst struct {
 	from     int64
 	at       time.Time
 	function string
 }
 
-// Open keeps logs in dir. Of what earlier peers left there the oldest goes.
+// Open opens the output in dir. If earlier runs left too many files, it removes the oldest.
 func Open(dir string) (*Files, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -123,8 +123,8 @@ func pruneLogs(dir string) ([]string, error) {
 	return paths, nil
 }
 
-// Write appends a line to a worker's file and counts it as the task's. Without a function
-// it is that which wrote last.
+// Write appends a line to a worker's file and attributes it to a task. An empty function means the
+// one that this task wrote under last.
 func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

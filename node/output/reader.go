@@ -19,8 +19,8 @@ const maxLogRead = 1 << 20
 // logGone takes the place of output that is no longer kept.
 const logGone = "(raygo: older output is not kept any more)\n"
 
-// Reader reads what a task, or a job's workers, have written, in pieces of
-// whole lines, and goes on where it was.
+// Reader reads the output of a task or a job in pieces of whole lines. It can continue when more is
+// written.
 type Reader struct {
 	l    *Files
 	task raygo.TaskID
@@ -33,7 +33,7 @@ type Reader struct {
 	gone bool // said that something is missing
 }
 
-// logPart is a segment with who wrote it, of a job.
+// logPart is a segment and, when a whole job is read, its burst.
 type logPart struct {
 	segment
 	by burst
@@ -49,7 +49,7 @@ func (l *Files) OfJob(job raygo.JobID) *Reader {
 	return &Reader{l: l, job: job, done: map[*logFile]int64{}}
 }
 
-// Next is the next piece; nothing when there is no more.
+// Next returns the next piece, or nil if everything written so far has been read.
 func (r *Reader) Next() ([]byte, error) {
 	for {
 		if len(r.left) == 0 {
@@ -87,8 +87,8 @@ func (r *Reader) Next() ([]byte, error) {
 	}
 }
 
-// parts are what has not been read: of a task in the order in which each file was begun,
-// of a job by time. What an earlier run of this peer wrote comes first, file by file.
+// parts lists the unread segments: a task's in file order, a job's by time. Output of earlier runs
+// comes first.
 func (r *Reader) parts() (all []logPart) {
 	r.l.mu.Lock()
 	defer r.l.mu.Unlock()

@@ -26,14 +26,14 @@ type mark struct {
 	narrow bool  // each was narrower than a column
 }
 
-// drawing is what happened in one lane, from the newest to the oldest. What is narrower than a
-// column is drawn as one with what begins in the same column.
+// drawing holds the marks of one lane, newest first. Marks narrower than a column merge if they
+// begin in the same column.
 type drawing struct {
 	column int64 // nanoseconds
 	marks  []mark
 }
 
-// add draws what began before everything else that is there.
+// add draws a stretch. It must begin before all that were added so far.
 func (d *drawing) add(s stretch) {
 	took := s.end - s.start
 	d.put(mark{stretch: s, count: 1, busy: took, weight: took})
@@ -78,7 +78,7 @@ func (d *drawing) alike(a, b *mark) bool {
 		differ < 0.2 && differ > -0.2
 }
 
-// over reports whether it has ended: what still runs is never drawn with that.
+// over reports whether the mark has ended. Running and ended marks never merge.
 func (m *mark) over() bool { return m.kind != ipc.BarRunning }
 
 // full is the share of a mark that is filled.

@@ -39,9 +39,8 @@ type Scene struct {
 	lastFunction int
 }
 
-// laneKey is a worker of this peer or, if it tells nothing any more, of another one. Process 0
-// has what was brought here. Below 0 are workers of peers that were lost with what they ran:
-// nobody was told of their processes.
+// laneKey names a lane: a worker of this peer, or of a peer that no longer reports. PID 0 is the
+// lane of transfers. Negative PIDs stand in for the unknown workers of a lost peer.
 type laneKey struct {
 	peer string
 	pid  int
@@ -144,7 +143,7 @@ func (s *Scene) shows(job raygo.JobID, start, end int64) bool {
 	return start < s.to && end >= s.from && (s.job.IsZero() || s.job == job)
 }
 
-// Worker has a lane while it lives, with what it runs now.
+// Worker gives a living worker a lane, and draws the task that it runs now.
 func (s *Scene) Worker(w *sched.WorkerView, quiet bool, waitsSince int64) {
 	if w.PID == 0 || !s.job.IsZero() && w.Job != s.job {
 		return
@@ -165,8 +164,8 @@ func (s *Scene) Worker(w *sched.WorkerView, quiet bool, waitsSince int64) {
 	}
 }
 
-// ended draws an attempt that ran here. The ends of several are noted at one moment when they
-// come together, but the worker ran one after the other.
+// ended draws an attempt. Results that arrive together share an end time, so they are shifted back
+// to follow one another.
 func (s *Scene) ended(r *history.Attempt) {
 	if r.Started == 0 || r.PID == 0 && r.Peer == nil || !s.job.IsZero() && r.Task.Job() != s.job {
 		return

@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// OwnLane is the number of this peer's lane. One that ran tasks and does not tell of them
-// any more has one with a number made of its ID, the same whoever tells.
+// OwnLane is this peer's process number in a trace. A peer that no longer reports gets a number
+// derived from its ID, so all owners agree on it.
 const OwnLane = 1
 
 func laneOf(peer string) int {

@@ -22,9 +22,8 @@ type Tracer struct {
 	id string // of this peer
 }
 
-// New reads from the environment whether spans of tasks are to be reported. What is
-// wrong there may be meant for other programs, and keeps no peer from its work.
-// It returns nil if no spans are wanted.
+// New returns a Tracer if the OTEL_ variables name a collector, else nil. Bad settings are only
+// logged, because they may be meant for other programs.
 func New(peer, version string, log *slog.Logger) *Tracer {
 	cfg, err := otlp.FromEnvironment(os.Getenv)
 	if err != nil {
@@ -42,9 +41,8 @@ func New(peer, version string, log *slog.Logger) *Tracer {
 	return nil
 }
 
-// Attempt hands on the span of an attempt that ended. Each attempt is reported where it ran,
-// and by its owner if that peer died. The loop is held: what takes time is left to who sends
-// the span.
+// Attempt queues the span of an ended attempt. The executor reports it, or the owner if the
+// executor died. The loop is held, so the span is built later, by the exporter.
 func (t *Tracer) Attempt(e *sched.Ended, cl *history.Class) {
 	in := ipc.SpanOf(e.Args)
 	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
@@ -95,7 +93,7 @@ func attemptSpan(r *history.Attempt, peer string, in ipc.SpanContext) otlp.Span 
 	return s
 }
 
-// Part hands on the span of a part of a task that this named.
+// Part queues a span that a task made with raygo.Span.
 func (t *Tracer) Part(note *ipc.Note) {
 	in, name := *note.In, otlp.Clip(note.Span)
 	start, end, task := note.Start, note.End, note.Task

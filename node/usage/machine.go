@@ -8,8 +8,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Now is what the machine and this process use now. Shares of time are those
-// since one of the last two points of the series.
+// Now measures the machine and this process. CPU shares cover the last few seconds.
 func (m *Meter) Now() *ipc.MachineUse {
 	now := machine.ReadTimes()
 	m.mu.Lock()

@@ -116,8 +116,8 @@ func (m *Meter) add(now, was Counts, u *ipc.MachineUse) {
 	m.points = append(m.points[max(len(m.points)+1-seriesPoints, 0):], p)
 }
 
-// After are the points later than a time, at most width of them if that is above 0:
-// each is the mean of some that follow one another, then, at the time of the last.
+// After returns the points later than from. If width is above 0, it averages neighbours so that at
+// most width remain; each has the time of its last point.
 func (m *Meter) After(peer string, from time.Time, width int) ipc.PeerSeries {
 	m.mu.Lock()
 	defer m.mu.Unlock()
