@@ -48,4 +48,14 @@
 // sha2-256), a larger one by that of its Manifest (dag-cbor). Names are made
 // behind Seal. What was spilled becomes visible again only after every block has
 // been compared with its digest.
+//
+// # Views and copies
+//
+// A reader maps an object read-only, and unmaps it when it lets go. Writing to a view faults, and
+// so does reading a released one: it never shows another object's bytes. A view's lifetime is a
+// fixed rule (package sdk) and not left to the garbage collector, which could keep the store pinned
+// for long in a program that allocates little.
+//
+// A copy of what another peer keeps is dropped instead of spilled, and the core is told afterwards.
+// The peer that made an object keeps it, and so does any peer that the owner asks to.
 package objects

@@ -46,4 +46,14 @@
 // its value from being pushed; tasks much shorter than a millisecond cost more
 // to send than to run; a goroutine that outlives its task outlives it in a
 // worker that has moved on; package variables are not shared between tasks.
+//
+// # How calls travel
+//
+// The caller makes a task's ID itself, so Remote needs no answer from the peer. A call after a
+// pause is sent at once; a burst is batched into few writes. A large argument is put into the
+// object store and travels as a ref. Items of a stream are copied out, so a stream of any length
+// passes through a small store.
+//
+// After a lost connection the session attaches again, but does not repeat calls: only the program
+// knows whether they may run twice.
 package raygo

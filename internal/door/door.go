@@ -1,7 +1,11 @@
-// Package door owns the room in front of a port: how many connections there may be
-// of which it is not known yet whose they are, and which has to go when another
-// comes. So nobody keeps others out by holding connections that say nothing. A Port is
-// one for HTTP.
+// Package door owns the admission of connections that have not yet shown who they are. Their number
+// is bounded, another machine may hold a quarter of them, and the oldest is closed when a new one
+// needs its place. So nobody can lock others out by holding silent connections.
+//
+// A [Port] is an HTTP port behind such a door. Other users and web pages can reach it, so it needs
+// a token and a Host header that names this machine. Browsers carry the token in the path, because
+// they would send a cookie to every port of the machine. Every user can read a browser's command
+// line, so that gets a one-time pass which only this user's processes can redeem.
 package door
 
 import (

@@ -1,9 +1,22 @@
-// Package launch owns worker processes: it starts them from a driver's own
-// program, isolates them as far as the machine allows, watches them and ends
-// them, so that no worker outlives its peer, kill -9 included.
+// Package launch owns worker processes. It starts them, isolates them as far as the machine allows,
+// and ends them. No worker outlives its peer, even after kill -9.
 //
-// Workers of one job share a cell (package cell), which is made with the first of them
-// and ends with the job. A Tier says how far cells isolate: New finds out by making
-// one. A job that is trusted has a cell that keeps nothing from it, but clears up
-// all the same.
+// # A worker
+//
+// A worker runs the driver's own binary. The peer keeps that file open, so it still works after go
+// run has deleted it or a build has replaced it. The worker gets one end of a socket pair, the
+// driver's arguments and environment, and its own temporary directory. The peer's environment may
+// hold keys: a worker gets only PATH, HOME and the like from it, and only if the driver is on
+// another machine.
+//
+// A worker serves one job. Sharing would save a start of some milliseconds, but the next job could
+// see the last one's arena and package variables.
+//
+// # Isolation
+//
+// The workers of a job live in a cell (package cell), which starts with the first of them and ends
+// with the job. Namespaces, Landlock and control groups are each missing somewhere: in containers,
+// on old kernels, without root. So [New] tries what works, and reports it as a [Tier]. Peers
+// advertise their tier, and owners can demand one. A trusted job's cell hides nothing, but still
+// cleans up.
 package launch

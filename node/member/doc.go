@@ -1,25 +1,37 @@
-// Package member owns who may be in a cluster: the cluster's key, certificates
-// of membership and how they are checked, renewed, handed to newcomers and
-// taken back.
+// Package member owns who may be in a cluster: the cluster's key, certificates, invites and
+// expulsions.
 //
-// A cluster is an Ed25519 key, held by an Authority. The authority signs for a
-// peer ID a Certificate with a role and an expiry. A peer carries its
-// certificate as a non-critical X.509 extension inside libp2p's own TLS
-// certificate, and every handshake checks it: on TCP in a security transport
-// of our own (Protocol), on QUIC in a transport that wraps libp2p's. Whoever
-// has none gets no connection: no protocol list, no identify. It sees what TLS
-// shows to whoever dials, which is the peer's ID, role and cluster.
+// # Certificates
 //
-// Certificates are short. A Keeper renews its peer's at half life from any
-// connected member that holds the cluster's key, and passes on the DenyList,
-// which is signed and only ever replaced by a later one.
+// A cluster is an Ed25519 key, held by an [Authority]. It signs a [Certificate] for each peer ID,
+// with a role and an expiry. A peer carries that as an X.509 extension in libp2p's TLS certificate,
+// and every handshake checks it: on TCP in our own security transport ([Protocol]), on QUIC in a
+// wrapper around libp2p's. A stranger gets no connection. It sees only what TLS shows to anyone who
+// dials: the peer's ID, role and cluster.
 //
-// A newcomer has an Invite: addresses, the cluster's public key and a one-time
-// secret, in one string. It dials with a protocol of its own (JoinProtocol) and
-// shows in the handshake that it has the secret; the answer is a certificate,
-// after which the connection is closed. So a connection that leads further than
-// that is always one between members.
+// A certificate lasts a day. A [Keeper] renews it at half of that, from any member that holds the
+// key. One that expired less than 30 days ago can still be renewed, so a machine that was off needs
+// no new invite. QUIC fixes its TLS certificate for each transport, so a renewal replaces the inner
+// transport and keeps the socket with its connections.
 //
-// Peers that one user starts on one machine need none of it: they share the
-// LoopbackAuthority, a key made on first use.
+// # Invites
+//
+// An [Invite] is one string with addresses, the cluster's public key and a secret signing key. The
+// inviter keeps only the public half. The newcomer dials with [JoinProtocol] and shows a signature
+// over its own peer ID in the handshake. It gets a certificate, and the connection closes. So every
+// lasting connection is between members.
+//
+// Only the peer that made an invite accepts it: two key holders that cannot reach each other could
+// not keep it from working twice. The use is on disk before the answer is sent. The same newcomer
+// may ask again until the invite expires, because the answer can be lost.
+//
+// # Expulsion
+//
+// The [DenyList] is signed and numbered. Members exchange it when they connect, and disconnect the
+// peers on it. If two key holders expel at once, their lists are merged.
+//
+// # One machine
+//
+// The peers of one user on one machine need no setup. They share the [LoopbackAuthority], a key
+// made on first use.
 package member
