@@ -133,6 +133,7 @@ var allowed = map[string]struct {
 	"simnet/world":         {own: []string{".", "sched", "sched/msg", "sched/transcript", "gossip"}},
 
 	"sdk/gen":                   {}, // writes sdk/tasks_gen.go
+	"sdk/python/examples/...":   {own: []string{"sdk"}},
 	"sdk/examples/...":          {own: []string{"sdk", "sdk/p2p"}},
 	"sdk/examples/internal/...": {},
 }

@@ -108,6 +108,9 @@ func (co *callOptions) classIn(s *attachment) (uint32, error) {
 		return 0, err
 	}
 	opts.RetryOn = names
+	if co.f.python {
+		opts.Env = co.pythonEnv()
+	}
 	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
 	key, err := classKey.Marshal(def)
 	if err != nil {

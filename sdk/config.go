@@ -28,6 +28,7 @@ type config struct {
 	jobName     string
 	logToDriver bool
 	binaries    map[string]string
+	pythonDir   string
 	detached    bool
 	attach      string
 	private     []string      // patterns of variables that tasks do not get

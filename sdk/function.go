@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // function is a registered function with its types erased.
@@ -22,6 +23,7 @@ type function struct {
 	params  []*codec
 	result  *codec
 	yields  bool // a generator
+	python  bool // it is declared here, and written in Python
 	prepare func(in *inbound) (body, error)
 }
 
@@ -144,6 +146,8 @@ type callOptions struct {
 	retry []error // of RetryOn; named when they are sent, since init functions may register them later
 	err   error   // of .Options; calls fail with it
 	class atomic.Pointer[class]
+
+	packages *ipc.Packages // of PythonPackages
 }
 
 // class is what a session's peer knows the options by.

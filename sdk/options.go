@@ -10,6 +10,7 @@ import (
 	"time"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Option is an option of a task. A bad one is a panic where the function is
@@ -20,6 +21,8 @@ type settings struct {
 	words words.Options
 	f     *function
 	retry []error
+
+	packages *ipc.Packages
 }
 
 func newCallOptions(f *function, opts []Option) *callOptions {
@@ -36,7 +39,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 
 // with gives a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
-	st := settings{words: co.words, f: co.f, retry: co.retry}
+	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages}
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -46,7 +49,7 @@ func (co *callOptions) with(opts []Option) *callOptions {
 			out.err = fmt.Errorf("option: %w", err)
 		}
 	}
-	out.words, out.retry = st.words, st.retry
+	out.words, out.retry, out.packages = st.words, st.retry, st.packages
 	return out
 }
 

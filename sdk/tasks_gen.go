@@ -30,6 +30,15 @@ func Func0[R any](fn func(context.Context) (R, error), opts ...Option) *Task0[R]
 	return &Task0[R]{options: co, fn: fn}
 }
 
+// Python0 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python0[R any](name string, opts ...Option) *Task0[R] {
+	return &Task0[R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{}, opts),
+		fn:      func(context.Context) (none R, err error) { return none, errNoLocal },
+	}
+}
+
 // Remote calls the function on the cluster and gives the ref of its result at once.
 // The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
 // finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
@@ -82,6 +91,15 @@ func Func1[A, R any](fn func(context.Context, A) (R, error), opts ...Option) *Ta
 		}, nil
 	}
 	return &Task1[A, R]{options: co, fn: fn}
+}
+
+// Python1 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python1[A, R any](name string, opts ...Option) *Task1[A, R] {
+	return &Task1[A, R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts),
+		fn:      func(context.Context, A) (none R, err error) { return none, errNoLocal },
+	}
 }
 
 // Remote calls the function on the cluster and gives the ref of its result at once.
@@ -140,6 +158,15 @@ func Func2[A, B, R any](fn func(context.Context, A, B) (R, error), opts ...Optio
 		}, nil
 	}
 	return &Task2[A, B, R]{options: co, fn: fn}
+}
+
+// Python2 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
+	return &Task2[A, B, R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts),
+		fn:      func(context.Context, A, B) (none R, err error) { return none, errNoLocal },
+	}
 }
 
 // Remote calls the function on the cluster and gives the ref of its result at once.
@@ -204,6 +231,15 @@ func Func3[A, B, C, R any](fn func(context.Context, A, B, C) (R, error), opts ..
 		}, nil
 	}
 	return &Task3[A, B, C, R]{options: co, fn: fn}
+}
+
+// Python3 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
+	return &Task3[A, B, C, R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts),
+		fn:      func(context.Context, A, B, C) (none R, err error) { return none, errNoLocal },
+	}
 }
 
 // Remote calls the function on the cluster and gives the ref of its result at once.
@@ -274,6 +310,15 @@ func Func4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) (R, error), o
 		}, nil
 	}
 	return &Task4[A, B, C, D, R]{options: co, fn: fn}
+}
+
+// Python4 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, R] {
+	return &Task4[A, B, C, D, R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts),
+		fn:      func(context.Context, A, B, C, D) (none R, err error) { return none, errNoLocal },
+	}
 }
 
 // Remote calls the function on the cluster and gives the ref of its result at once.
@@ -352,6 +397,15 @@ func Func5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) (R, err
 	return &Task5[A, B, C, D, E, R]{options: co, fn: fn}
 }
 
+// Python5 declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, D, E, R] {
+	return &Task5[A, B, C, D, E, R]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts),
+		fn:      func(context.Context, A, B, C, D, E) (none R, err error) { return none, errNoLocal },
+	}
+}
+
 // Remote calls the function on the cluster and gives the ref of its result at once.
 // The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
 // finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
@@ -407,6 +461,16 @@ func Gen0[R any](fn func(context.Context) iter.Seq2[R, error], opts ...Option) *
 	return &Generator0[R]{options: co, fn: fn}
 }
 
+// PythonGen0 is Python0 for a function that yields.
+func PythonGen0[R any](name string, opts ...Option) *Generator0[R] {
+	return &Generator0[R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{}, opts),
+		fn: func(context.Context) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
+}
+
 // Remote starts the generator on the cluster and gives its stream at once. The generator
 // ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
 func (t *Generator0[R]) Remote(ctx context.Context) *Stream[R] {
@@ -453,6 +517,16 @@ func Gen1[A, R any](fn func(context.Context, A) iter.Seq2[R, error], opts ...Opt
 		}, nil
 	}
 	return &Generator1[A, R]{options: co, fn: fn}
+}
+
+// PythonGen1 is Python1 for a function that yields.
+func PythonGen1[A, R any](name string, opts ...Option) *Generator1[A, R] {
+	return &Generator1[A, R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts),
+		fn: func(context.Context, A) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator
@@ -505,6 +579,16 @@ func Gen2[A, B, R any](fn func(context.Context, A, B) iter.Seq2[R, error], opts 
 		}, nil
 	}
 	return &Generator2[A, B, R]{options: co, fn: fn}
+}
+
+// PythonGen2 is Python2 for a function that yields.
+func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
+	return &Generator2[A, B, R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts),
+		fn: func(context.Context, A, B) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator
@@ -563,6 +647,16 @@ func Gen3[A, B, C, R any](fn func(context.Context, A, B, C) iter.Seq2[R, error],
 		}, nil
 	}
 	return &Generator3[A, B, C, R]{options: co, fn: fn}
+}
+
+// PythonGen3 is Python3 for a function that yields.
+func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C, R] {
+	return &Generator3[A, B, C, R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts),
+		fn: func(context.Context, A, B, C) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator
@@ -627,6 +721,16 @@ func Gen4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) iter.Seq2[R, e
 		}, nil
 	}
 	return &Generator4[A, B, C, D, R]{options: co, fn: fn}
+}
+
+// PythonGen4 is Python4 for a function that yields.
+func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B, C, D, R] {
+	return &Generator4[A, B, C, D, R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts),
+		fn: func(context.Context, A, B, C, D) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator
@@ -697,6 +801,16 @@ func Gen5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) iter.Seq
 		}, nil
 	}
 	return &Generator5[A, B, C, D, E, R]{options: co, fn: fn}
+}
+
+// PythonGen5 is Python5 for a function that yields.
+func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A, B, C, D, E, R] {
+	return &Generator5[A, B, C, D, E, R]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts),
+		fn: func(context.Context, A, B, C, D, E) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator

@@ -225,6 +225,8 @@ func resolveClass(c ipc.Class) *classHere {
 	switch {
 	case k.f == nil:
 		k.err = words.Fail(words.CodeSetup, "the worker's program has no function %q: register it in a package-level variable of a package that the program always imports, not after the start", c.Function)
+	case c.Signature == "":
+		k.f, k.err = k.f.forPython(&c.Options)
 	case k.f.sig != c.Signature:
 		k.err = words.Fail(words.CodeSetup, "function %q has other types in the worker's program (signature %s) than in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
 		k.f = nil

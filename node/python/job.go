@@ -139,9 +139,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		return nil, fmt.Errorf("unpack the program: %w", err)
 	}
 	c := &Command{Dir: dir}
-	if work := filepath.Join(files, "work"); exists(work) {
-		c.Dir = work
-	} else if !room.Sees(dir) {
+	if !room.Sees(dir) {
 		c.Dir = files
 	}
 	text, isPython := env[ipc.PythonVariable]
@@ -173,7 +171,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		}
 		s.First = append(s.First, filepath.Join(from, []string{"work", "modules"}[i]))
 	}
-	if setup.Work != nil {
+	if exists(s.First[0]) {
 		c.Dir = s.First[0]
 	}
 	if setup.Install != nil && len(setup.Install.Requirements) > 0 {

@@ -86,6 +86,15 @@ func Func{{.N}}[{{.Types}} any](fn func(context.Context{{.FuncTypes}}) (R, error
 	return &Task{{.N}}[{{.Types}}]{options: co, fn: fn}
 }
 
+// Python{{.N}} declares the Python function "module.function" of the job's PythonDir. Structs
+// are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
+func Python{{.N}}[{{.Types}} any](name string, opts ...Option) *Task{{.N}}[{{.Types}}] {
+	return &Task{{.N}}[{{.Types}}]{
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{ {{- .Reflect -}} }, opts),
+		fn: func(context.Context{{.FuncTypes}}) (none R, err error) { return none, errNoLocal },
+	}
+}
+
 // Remote calls the function on the cluster and gives the ref of its result at once.
 // The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
 // finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
@@ -133,6 +142,16 @@ func Gen{{.N}}[{{.Types}} any](fn func(context.Context{{.FuncTypes}}) iter.Seq2[
 		}, nil
 	}
 	return &Generator{{.N}}[{{.Types}}]{options: co, fn: fn}
+}
+
+// PythonGen{{.N}} is Python{{.N}} for a function that yields.
+func PythonGen{{.N}}[{{.Types}} any](name string, opts ...Option) *Generator{{.N}}[{{.Types}}] {
+	return &Generator{{.N}}[{{.Types}}]{
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{ {{- .Reflect -}} }, opts),
+		fn: func(context.Context{{.FuncTypes}}) iter.Seq2[R, error] {
+			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
+		},
+	}
 }
 
 // Remote starts the generator on the cluster and gives its stream at once. The generator

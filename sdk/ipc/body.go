@@ -106,7 +106,7 @@ type Welcome struct {
 // Class is a function with the options of its calls.
 type Class struct {
 	Function  string        `cbor:"1,keyasint"`
-	Signature string        `cbor:"2,keyasint"` // hash, compared across programs; "" in a call from another language
+	Signature string        `cbor:"2,keyasint"` // hash, compared across programs; see also FromGo
 	Options   raygo.Options `cbor:"3,keyasint"`
 	Caller    string        `cbor:"4,keyasint,omitempty"` // file:line of the registration, for messages
 	Code      []byte        `cbor:"5,keyasint,omitempty"` // a pickled Python function; peers do not read it

@@ -5,7 +5,7 @@ package ipc
 // Such a program is a bundle: a zip file that peers keep and fetch by CID, as they do a Go
 // executable. All of its folders are optional:
 //
-//	work/        the working directory of tasks (working_dir)
+//	work/        the working directory of Python tasks (working_dir)
 //	modules/     modules that the driver named (py_modules)
 //	own/         modules that were found beside the driver
 //	sdk/         the package raygo and what it imports
@@ -54,3 +54,10 @@ type Packages struct {
 	// Timeout bounds the installation, in seconds. 0 is ten minutes; less is no bound.
 	Timeout int `json:"timeout,omitempty"`
 }
+
+// FromGo begins the Signature of a Python function that Go calls by its name, module.function. A
+// list with commas follows, for the result and then each parameter. An entry is empty, or the
+// element type of a slice that travels in FormatRaw, as numpy writes it: "go:,f4,u1".
+//
+// A Go function that Python calls has an empty Signature. Only bytes travel in FormatRaw then.
+const FromGo = "go:"

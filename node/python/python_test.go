@@ -1,0 +1,174 @@
+package python
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// These tests need no Python. Those with real interpreters are in sdk/python/tests.
+
+func write(t testing.TB, path string) string {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o755)); err != nil {
+		t.Error(err)
+	}
+	return path
+}
+
+func installation(t *testing.T, version string) string {
+	dir := t.TempDir()
+	write(t, dir+"/lib/python"+version+"/os.py")
+	return write(t, dir+"/bin/python"+version)
+}
+
+func zipped(t testing.TB, names ...string) []byte {
+	var b bytes.Buffer
+	z := zip.NewWriter(&b)
+	for _, name := range names {
+		if _, err := z.Create(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := z.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func TestFindTakesTheFirstOfEachVersion(t *testing.T) {
+	shim := write(t, t.TempDir()+"/shims/python3.12")
+	venv := write(t, t.TempDir()+"/bin/python3")
+	write(t, prefix(venv)+"/pyvenv.cfg")
+	write(t, prefix(venv)+"/lib/python3.12/site-packages/x.py")
+	var dirs []string
+	for _, p := range []string{shim, venv, installation(t, "3.12"), installation(t, "3.9"), installation(t, "3.10")} {
+		dirs = append(dirs, filepath.Dir(p))
+	}
+	t.Setenv("PATH", strings.Join(dirs, ":"))
+	t.Setenv("HOME", "")
+	found, err := Find(nil, exists)
+	if err != nil || !slices.Equal(Versions(found), []string{"3.10", "3.12"}) || found[1].Path != venv {
+		t.Fatalf("found %v, %v", found, err)
+	}
+	if _, err := Find([]string{shim}, exists); err == nil {
+		t.Error("a launcher was taken for an interpreter")
+	}
+	if _, err := Find([]string{venv}, func(string) bool { return false }); err == nil {
+		t.Error("an interpreter that tasks cannot read was taken")
+	}
+}
+
+func TestPeersRunWhatTheyHaveAllOf(t *testing.T) {
+	peer := Platform("linux/amd64", []string{"3.10", "3.13t"})
+	for lacks, p := range map[string]*ipc.Python{
+		"":                       {Version: "3.10", Go: []string{"linux/amd64"}},
+		"needs Python 3.13,":     {Version: "3.13"},
+		"--platform linux/amd64": {Version: "3.10", Go: []string{"linux/arm64"}},
+	} {
+		runs, why := raygo.Runs(peer, Builds(p)[0]), raygo.Lacks("p", peer, Builds(p))
+		if runs != (lacks == "") || !strings.Contains(why, lacks) {
+			t.Errorf("%v on %s: %v, %s", Builds(p), peer, runs, why)
+		}
+	}
+}
+
+func FuzzUnpack(f *testing.F) {
+	f.Add(zipped(f, "work/", "work/a/b.py"))
+	f.Add(zipped(f, "../outside"))
+	f.Add(zipped(f, "a/../../outside/x"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		root, err := os.OpenRoot(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer root.Close()
+		_ = unpack(bytes.NewReader(b), int64(len(b)), root, "in")
+		if made := glob(root.Name(), "*"); len(made) > 1 {
+			t.Fatalf("a bundle wrote outside of its directory: %v", made)
+		}
+	})
+}
+
+// testRoom has a function in the place of the installer.
+type testRoom struct {
+	dir     string
+	install func(target string) error
+	blind   string // a directory that workers do not see
+}
+
+func (r *testRoom) Dir() string { return r.dir }
+func (r *testRoom) User() int   { return -1 }
+func (r *testRoom) Say(string)  {}
+func (r *testRoom) Sees(dir string) bool {
+	return exists(dir) && (r.blind == "" || !strings.HasPrefix(dir, r.blind))
+}
+
+func (r *testRoom) Run(_ context.Context, c *Command) error {
+	return r.install(c.Args[slices.Index(c.Args, "--target")+1])
+}
+
+func (r *testRoom) packages(t *testing.T, j *Job, requirement string) (string, error) {
+	return j.packages(t.Context(), r, &Interpreter{}, &ipc.Packages{Requirements: []string{requirement}}, Command{})
+}
+
+func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
+	cache := &Cache{Dir: t.TempDir()}
+	for requirement, want := range map[string]int32{"x==1": 2, "./x": 6} { // a file may have changed
+		var runs atomic.Int32
+		var wg sync.WaitGroup
+		for i := range 6 {
+			room := &testRoom{dir: t.TempDir(), install: func(to string) error { runs.Add(1); write(t, to+"/x.py"); return nil }}
+			if i == 0 {
+				room.blind = cache.Dir
+			}
+			wg.Go(func() {
+				dir, err := room.packages(t, &Job{Cache: cache, Identity: fmt.Sprint(i % 2)}, requirement)
+				if err != nil || !room.Sees(dir+"/x.py") {
+					t.Errorf("workers do not see the package in %q: %v", dir, err)
+				}
+			})
+		}
+		if wg.Wait(); runs.Load() != want {
+			t.Errorf("%s was installed %d times, want %d", requirement, runs.Load(), want)
+		}
+	}
+}
+
+func TestAnInstallerCannotHaveThePeerCopyItsSecrets(t *testing.T) {
+	secrets := filepath.Dir(write(t, t.TempDir()+"/key"))
+	room := &testRoom{dir: t.TempDir(), install: func(to string) error {
+		return errors.Join(os.Remove(to), os.Symlink(secrets, to))
+	}}
+	j := &Job{Cache: &Cache{Dir: t.TempDir()}}
+	_, err := room.packages(t, j, "x")
+	if kept := glob(j.Cache.Dir, "*", "*"); err == nil || len(kept) > 0 {
+		t.Fatalf("error %v, and the cache has %v", err, kept)
+	}
+}
+
+func TestTheCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
+	cache := &Cache{Dir: t.TempDir()}
+	room := &testRoom{dir: t.TempDir(), install: func(string) error { return nil }}
+	used, err := room.packages(t, &Job{Cache: cache}, "used")
+	for i := 0; i < 2*maxUnused && err == nil; i++ {
+		j := &Job{Cache: cache}
+		_, err = room.packages(t, j, fmt.Sprint("x", i))
+		cache.Release(j)
+	}
+	if n := len(glob(cache.Dir, "*", "*")); err != nil || n != maxUnused+2 || !exists(used) {
+		t.Fatalf("%d sets are kept, the used one: %v; %v", n, exists(used), err)
+	}
+}

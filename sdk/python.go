@@ -1,0 +1,155 @@
+package raygo
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// PythonDir gives the job the Python modules in dir, for Python1 and its kin. The whole folder
+// travels to the peers, and Python tasks run in a copy of it.
+//
+// The python3 on $PATH needs the package raygo. The job's tasks, those in Go too, then run on peers
+// that have the same version of Python.
+func PythonDir(dir string) InitOption {
+	return func(c *config) (err error) {
+		c.pythonDir, err = filepath.Abs(dir)
+		return err
+	}
+}
+
+// PythonPackages names what a Python function needs installed, as lines of a requirements file.
+// Each peer installs them once, with uv or pip. Without it the function has the packages of the
+// peer's Python.
+func PythonPackages(requirements ...string) Option {
+	return func(s *settings) error {
+		if !s.f.python {
+			return fmt.Errorf("PythonPackages: %s is a Go function", s.f.name)
+		}
+		s.packages = &ipc.Packages{Requirements: slices.Clone(requirements)}
+		return nil
+	}
+}
+
+// errNoLocal is what Local gives for a Python function.
+var errNoLocal = errors.New("raygo: a Python function runs in a worker only: call Remote, not Local")
+
+// declarePython is register for a function in Python. Its signature is as ipc.FromGo says.
+func declarePython(name string, yields bool, result reflect.Type, params []reflect.Type, opts []Option) *callOptions {
+	f := &function{name: name, full: name, yields: yields, python: true, caller: callerLine()}
+	if !strings.Contains(strings.Trim(name, "."), ".") {
+		panic(fmt.Sprintf("raygo: %s: a Python function is named module.function, not %q", f.caller, name))
+	}
+	var types []string
+	var codecs []*codec
+	for _, t := range append([]reflect.Type{result}, params...) {
+		if err := checkType(t); err != nil {
+			panic(fmt.Sprintf("raygo: %s: %s: %v", f.caller, name, err))
+		}
+		c := codecFor(t)
+		if c.traits.links && !c.traits.deep || isLinked(t) {
+			panic(fmt.Sprintf("raygo: %s: %s: %s holds a ref or a stream; Python takes their values, by RemoteArgs", f.caller, name, t))
+		}
+		element := ""
+		if c.raw > 0 {
+			element = fmt.Sprintf("%c%d", t.Elem().Kind().String()[0], c.raw)
+		}
+		types, codecs = append(types, element), append(codecs, c)
+	}
+	f.result, f.params, f.sig = codecs[0], codecs[1:], ipc.FromGo+strings.Join(types, ",")
+	co := newCallOptions(f, opts)
+	if co.err != nil {
+		panic(fmt.Sprintf("raygo: %s: %s: %v", f.caller, name, co.err))
+	}
+	return co
+}
+
+// pythonEnv is the Env of a class that runs in Python workers.
+func (co *callOptions) pythonEnv() map[string]string {
+	env := must(json.Marshal(ipc.PythonEnv{Vars: co.words.Env, Install: co.packages}))
+	return map[string]string{ipc.PythonVariable: string(env)}
+}
+
+// forPython is f as Python calls it. Python does not know the type of the result, so a slice of
+// numbers is sent as a list of them, not as bare memory.
+func (f *function) forPython(o *words.Options) (*function, *words.Failure) {
+	want := fmt.Sprint(max(1, len(f.result.parts)))
+	fits := !o.Generator && o.Parts() == len(f.result.parts)
+	if f.yields {
+		want, fits = `"streaming"`, o.Generator
+	}
+	if !fits {
+		return nil, words.Fail(words.CodeSetup, "call the Go function %s with num_returns=%s", f.name, want)
+	}
+	g := *f
+	g.result = f.result.described()
+	return &g, nil
+}
+
+func (c *codec) described() *codec {
+	d := &codec{typ: c.typ, fast: c.fast, size: c.size, traits: c.traits, stream: c.stream}
+	if c.raw > 0 && c.typ.Elem().Kind() == reflect.Uint8 {
+		d.raw = c.raw
+	}
+	for _, p := range c.parts {
+		d.parts = append(d.parts, part{p.codec.described(), p.offset})
+	}
+	return d
+}
+
+// bundle has Python pack the modules in dir with this executable, and describes that in h. The
+// caller keeps the file open until the peer has answered h.
+func bundle(ctx context.Context, dir string, h *ipc.Hello) (*os.File, error) {
+	builds := map[string]string{}
+	maps.Copy(builds, h.Binaries)
+	builds[h.OS+"/"+h.Arch] = fmt.Sprintf("/proc/%d/exe", os.Getpid())
+	env := must(json.Marshal(map[string]any{"working_dir": dir, "go": builds}))
+
+	answer, err := namelessFile()
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Close()
+	file, err := namelessFile()
+	if err != nil {
+		return nil, err
+	}
+	const script = "from raygo._program import describe_for_go; describe_for_go()"
+	cmd := exec.CommandContext(ctx, "python3", "-c", script, string(env))
+	cmd.ExtraFiles = []*os.File{file, answer}
+	said, err := cmd.CombinedOutput()
+	py := new(ipc.Python)
+	if err == nil {
+		err = json.NewDecoder(io.NewSectionReader(answer, 0, ipc.MaxInvocation)).Decode(py)
+	}
+	if err != nil {
+		_ = file.Close()
+		return nil, fmt.Errorf("pack %s with the python3 on PATH, which needs the package raygo: %w\n%s",
+			dir, cmp.Or(ctx.Err(), err), bytes.TrimSpace(said))
+	}
+	py.Bundle, h.Python = int(file.Fd()), py
+	return file, nil
+}
+
+// namelessFile is a temporary file that goes when the last process closes it.
+func namelessFile() (*os.File, error) {
+	f, err := os.CreateTemp("", "raygo-bundle-")
+	if err != nil {
+		return nil, fmt.Errorf("make a file for the bundle: %w", err)
+	}
+	return f, os.Remove(f.Name())
+}

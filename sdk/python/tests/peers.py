@@ -1,0 +1,93 @@
+"""Real peers on this machine, and drivers that are scripts as a user writes them."""
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import textwrap
+import time
+import zipfile
+from pathlib import Path
+
+PATIENCE = 180  # seconds; no test waits so long unless it fails
+
+
+def until(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+    return result
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(textwrap.dedent(text))
+    return folder
+
+
+def wheel(folder, version):
+    """Writes a version of the package "sample", and returns requirements that need no network."""
+    folder.mkdir(exist_ok=True)
+    with zipfile.ZipFile(folder / f"sample-{version}-py3-none-any.whl", "w") as file:
+        info = f"sample-{version}.dist-info"
+        file.writestr("sample.py", f"version = {version}")
+        file.writestr(f"{info}/METADATA", f"Metadata-Version: 2.1\nName: sample\nVersion: {version}\n")
+        file.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+        file.writestr(f"{info}/RECORD", "".join(f"{name},,\n" for name in [*file.namelist(), f"{info}/RECORD"]))
+    return ["--no-index", f"--find-links {folder}", f"sample=={version}"]
+
+
+def run(*command, ok=True, **options):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, **options)
+    assert (done.returncode == 0) == ok, done.stdout + done.stderr
+    return done
+
+
+class Peer:
+    def __init__(self, home, flags):
+        self.home = home
+        private = {name: str(home.parent / name) for name in ("XDG_RUNTIME_DIR", "XDG_DATA_HOME", "TMPDIR")}
+        for folder in private.values():
+            os.makedirs(folder, exist_ok=True)
+        command = ["raygo-peer", f"--data-dir={home}", f"--socket={home}.sock", "--http=off", "--log-level=warn"]
+        self.process = subprocess.Popen([*command, *flags], stdout=subprocess.PIPE, env=os.environ | private)
+        self.env = os.environ | {"RAYGO_ADDRESS": f"unix://{home}.sock"}
+
+    def kill(self):
+        self.process.kill()
+        self.process.communicate()
+
+    def raygo(self, *args, ok=True):
+        return run("raygo", *args, env=self.env, ok=ok).stdout
+
+    def rows(self, what, *flags):
+        return json.loads(self.raygo("list", what, "--format=json", *flags))["rows"]
+
+    def drive(self, folder, script):
+        """Runs a script to its end, as a driver at this peer."""
+        write(folder, {"main.py": "import os, sys, time, raygo\n" + textwrap.dedent(script)})
+        return run(sys.executable, folder / "main.py", env=self.env)
+
+
+class Cluster(contextlib.ExitStack):
+    def __init__(self):
+        super().__init__()
+        self.peers = []
+        self.dir = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="raygo-", ignore_cleanup_errors=True)))
+        self.dir.chmod(0o755)  # tasks may be other users
+        self.shared = self.dir / "shared"
+        self.shared.mkdir()
+
+    def add(self, *flags, cpus=1):
+        """Starts a peer, and waits until all peers know each other."""
+        join = [f"--bootstrap={peer.ready['addrs'][0]}" for peer in self.peers[:1]]
+        peer = Peer(self.dir / str(len(self.peers)), [f"--num-cpus={cpus}", "--isolation=namespaces", *join, *flags])
+        self.callback(lambda: peer.process.returncode is None and peer.kill())
+        peer.ready = json.loads(peer.process.stdout.readline())
+        self.peers.append(peer)
+        until(lambda: all(sum(row["alive"] for row in p.rows("nodes")) == len(self.peers) for p in self.peers))
+        return peer

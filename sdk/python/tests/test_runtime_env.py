@@ -1,0 +1,99 @@
+"""runtime_env, for jobs and for tasks."""
+
+import io
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+from peers import run, wheel, write
+
+import raygo
+from raygo._bundle import Bundle
+from raygo.exceptions import RuntimeEnvSetupError
+
+pytestmark = pytest.mark.usefixtures("no_session")
+
+
+def value(expression, **env):
+    """Evaluates an expression in a task with that runtime_env."""
+    task = raygo.remote(lambda: eval(expression, {"os": os, "sys": sys, "raygo": raygo, "subprocess": subprocess}))
+    return raygo.get(task.options(runtime_env=env).remote())
+
+
+def test_variables_are_merged_and_inherited(monkeypatch):
+    monkeypatch.setenv("C", "shell")
+    raygo.init(num_cpus=1, runtime_env={"env_vars": {"A": "job", "B": "job", "C": "${C}+"}})
+    nested = "raygo.get(raygo.remote(lambda: [os.environ[name] for name in 'ABC']).remote())"
+    assert value(nested, env_vars={"B": "task"}) == ["job", "task", "shell+"]
+    assert value("raygo.get_runtime_context().runtime_env")["env_vars"]["B"] == "job"
+
+
+def test_files_of_a_job_and_of_a_task(tmp_path):
+    write(tmp_path, {"job/name": "job", "task/name": "task", "a/lib/__init__.py": "n = 1", "b/lib.py": "n = 2"})
+    write(tmp_path, {"task/start.sh": f'WRAPPED=yes exec {sys.executable} "$@"'})
+    raygo.init(num_cpus=1, runtime_env={"working_dir": tmp_path / "job", "py_modules": [tmp_path / "a/lib"]})
+    look = "open('name').read(), __import__('lib').n, os.getenv('WRAPPED')"
+    assert value(look) == ("job", 1, None)
+    assert value(look, py_modules=[tmp_path / "b/lib.py"]) == ("job", 2, None)
+    zipped = shutil.make_archive(tmp_path / "task", "zip", tmp_path, "task")
+    assert value(look, working_dir=zipped, py_executable="sh start.sh") == ("task", 1, "yes")
+    with pytest.raises(RuntimeEnvSetupError, match="no-such-python"):
+        value("1", py_executable="no-such-python")
+    with pytest.raises(ValueError, match="give working_dir to raygo.init"):
+        value("1", working_dir=write(tmp_path / "large", {"data": "x" * (1 << 20)}))
+
+
+def test_tasks_have_packages_of_their_own(tmp_path):
+    raygo.init(num_cpus=1, runtime_env={"pip": ["--no-index", "missing-package"]})
+    write(tmp_path, {"requirements.txt": "\n".join(wheel(tmp_path, 1))})
+    assert value("__import__('sample').version", uv=tmp_path / "requirements.txt") == 1
+    child = "subprocess.check_output([sys.executable, '-c', 'import sample; print(sample.version)'])"
+    assert value(child, pip={"packages": wheel(tmp_path, 2), "pip_install_options": ["--no-deps"]}) == b"2\n"
+    with pytest.raises(RuntimeEnvSetupError, match="install missing-package"):
+        value("1")
+
+
+def test_a_lock_file_decides_the_version(tmp_path):
+    write(tmp_path, {"pyproject.toml": "[project]\nname = 'mine'\nversion = '1'\ndependencies = ['sample']"})
+    wheel(tmp_path / "wheels", 1)
+    offline = ["--no-index", f"--find-links={tmp_path}/wheels"]
+    run("uv", "lock", f"--python={sys.executable}", *offline, cwd=tmp_path)
+    wheel(tmp_path / "wheels", 2)
+    raygo.init(num_cpus=1, runtime_env={"uv": {"packages": tmp_path / "uv.lock", "uv_pip_install_options": offline}})
+    assert value("__import__('sample').version") == 1
+
+
+def test_an_installer_that_hangs_is_ended(tmp_path):
+    os.mkfifo(tmp_path / "never")
+    raygo.init(num_cpus=1)
+    with pytest.raises(RuntimeEnvSetupError, match="not done after 1 s"):
+        value("1", pip=[f"-r {tmp_path}/never"], config={"setup_timeout_seconds": 1})
+
+
+@pytest.mark.parametrize(
+    "env", [{"conda": "x"}, {"env_vars": {"A": 1}}, {"pip": [], "uv": []}, {"pip": "numpy"}, {"working_dir": "s3://x"}]
+)
+def test_what_cannot_work_is_refused_at_once(env):
+    with pytest.raises((ValueError, TypeError), match="runtime_env"):
+        raygo.init(runtime_env=env)
+    assert not raygo.is_initialized()
+
+
+def test_a_bundle_leaves_out_what_git_would_and_ignores_times(tmp_path):
+    kept = ["keep.log", "sub/top", "sub/build", "data/keep", "c.o"]
+    left = ["a.log", "sub/b.log", "top", "build/x", "data/x", "deep/a/b/x", "a.o", ".git/config"]
+    write(tmp_path, dict.fromkeys(kept + left, ""))
+    write(tmp_path, {".gitignore": "*.log\n!keep.log\n/top\nbuild/\ndata/*\n!data/keep\ndeep/**/x\n[ab].o"})
+    (tmp_path / "sub/loop").symlink_to(tmp_path)
+
+    def pack():
+        with Bundle(file := io.BytesIO(), 1000, "") as bundle:
+            bundle.add_tree("w", tmp_path, [".gitignore"])
+        assert set(bundle.namelist()) == {f"w/{name}" for name in kept}
+        return file.getvalue()
+
+    before = pack()
+    os.utime(tmp_path / "c.o", (1e9, 1e9))
+    assert pack() == before
