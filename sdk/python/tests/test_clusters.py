@@ -118,8 +118,8 @@ def test_a_detached_job_outlives_its_driver_and_its_peer(cluster, tmp_path):
             return 21
 
         double = raygo.remote(helper.double)
-        raygo.get(double.remote(0))
         print(raygo.get_runtime_context().get_job_id(), raygo.keep(double.remote(slow.remote())))
+        raygo.get(double.options(num_cpus=0.5).remote(0))  # answered when all before it is safe
     """
     job, kept = home.drive(tmp_path / "first", script).stdout.split()
     until(lambda: any(len(row.get("guardians") or ()) == 2 for row in home.rows("jobs", "--detail")))
@@ -148,6 +148,6 @@ def test_the_commands_know_python(cluster, tmp_path):
     write(tmp_path, {"helper.py": "total = 1000"})
     until(lambda: "sharing among 4" in peer.raygo("logs", good))
     assert "[2.5]" in peer.raygo("replay", good)
-    assert "helper.total / n" in peer.raygo("replay", bad, ok=False)
+    assert "line 7, in share\n" in peer.raygo("replay", bad, ok=False)
     assert "division by zero" in peer.raygo("explain", bad)
     assert sum(event["name"] == "share" for event in json.loads(peer.raygo("timeline"))["traceEvents"]) == 2

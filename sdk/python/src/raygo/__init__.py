@@ -38,12 +38,15 @@ __all__ = [
     "get_actor",
     "get_gpu_ids",
     "get_runtime_context",
+    "go",
     "init",
     "is_initialized",
+    "keep",
     "kill",
     "method",
     "nodes",
     "put",
+    "release",
     "remote",
     "shutdown",
     "timeline",
@@ -56,11 +59,16 @@ ObjectID = ObjectRef
 _LAZY_NAMES = {
     "init": "_driver",
     "shutdown": "_driver",
+    "go": "_go",
+    "keep": "_detached",
+    "release": "_detached",
 }
 _LAZY_MODULES = ("cloudpickle", "runtime_env", "types", "util")
 
 if TYPE_CHECKING:
+    from ._detached import keep, release
     from ._driver import init, shutdown
+    from ._go import go
 else:
 
     def __getattr__(name: str) -> object:

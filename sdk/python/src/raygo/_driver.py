@@ -20,6 +20,7 @@ from .exceptions import NodeDiedError, RayError, RaySystemError
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
+_UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
 _IGNORED = {
     "include_dashboard", "dashboard_host", "dashboard_port", "logging_format", "logging_config",
     "_system_config", "_temp_dir", "_redis_password", "_node_ip_address", "_plasma_directory",
@@ -33,6 +34,8 @@ class _Settings(NamedTuple):
     log_to_driver: bool
     namespace: str
     local_mode: bool
+    detached: bool
+    attach: str
 
 
 class Driver(Session):
@@ -46,13 +49,15 @@ class Driver(Session):
         sock, self.private = _connect(settings)
         try:
             alone = self.private is not None and settings.address in (None, "local")
-            with _program.described(settings.runtime_env, local=alone) as program:
+            with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
                 super().__init__(sock, _hello(settings, program))
         except BaseException:
             sock.close()
             if self.private:
                 self.private.stop()
             raise
+        if self.detached:  # if the peer dies, the next session goes on with the same job
+            self.settings = settings._replace(attach=self.job)
         self.namespace, self.local_mode = settings.namespace, settings.local_mode
         if self.private:
             os.environ[_PARENT_ADDRESS] = self.address
@@ -144,9 +149,12 @@ def _hello(settings: _Settings, program: dict[int, Any]) -> dict[int, Any]:
         5: {"x86_64": "amd64", "aarch64": "arm64"}.get(machine, machine),
         6: name,
         8: settings.log_to_driver,
+        9: settings.detached,
+        10: settings.attach,
         12: [valid(arg) for arg in sys.argv],
         13: os.getcwd(),
         14: [valid(f"{key}={value}") for key, value in os.environ.items() if key not in hidden],
+        16: _UNUSED_FOR,
         17: program,
     }
 
@@ -190,6 +198,8 @@ def init(
     logging_level: int | str = logging.INFO,
     namespace: str | None = None,
     local_mode: bool = False,
+    detached: bool = False,
+    attach: str = "",
     _memory: float | None = None,
     **ignored: Any,
 ) -> RayContext:
@@ -215,6 +225,8 @@ def init(
         configure_logging, logging_level: Set the level of the logger "raygo".
         namespace: Has no effect but on the driver's runtime context.
         local_mode: Run each call at once in this process, for debugging.
+        detached: Let the job go on when this program ends; see `keep`. It needs a peer that stays.
+        attach: The ID of a detached job to go on with.
         ignored: Ray's settings for its dashboard and its internals. They have no effect.
 
     Raises:
@@ -228,6 +240,10 @@ def init(
     flags = _peer.flags(
         **offer, object_store_memory=object_store_memory, spill_dir=object_spilling_directory, memory=_memory
     )
+    if detached or attach:
+        if address == "local":
+            raise ValueError("a detached job needs a peer that outlives this program: start raygo-peer")
+        address = address or "auto"
     if flags and address not in (None, "local"):
         name = flags[0][2:].partition("=")[0].replace("-", "_")
         raise ValueError(f"When connecting to an existing cluster, {name} must not be provided: it is a peer's setting")
@@ -246,7 +262,8 @@ def init(
         if flags and address not in (None, "local"):
             logger.warning("raygo: $RAYGO_ADDRESS names the peer, so %s has no effect", " ".join(flags))
         env = _runtime_env.checked(runtime_env)
-        session = Driver(_Settings(address, flags, env, bool(log_to_driver), namespace or "", local_mode))
+        settings = _Settings(address, flags, env, bool(log_to_driver), namespace or "", local_mode, detached, attach)
+        session = Driver(settings)
         _session.activate(session)
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)

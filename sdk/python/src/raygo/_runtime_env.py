@@ -10,6 +10,8 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
+from . import _alias
+
 VARIABLE = "RAYGO_RUNTIME_ENV"
 
 # A task's own files are part of its options, which every peer that is asked for a bid gets.
@@ -79,7 +81,8 @@ def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
     for field, key in (("working_dir", "work"), ("py_modules", "modules")):
         if field in env:
             setup[key] = _packed(field, env)
-    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str)}
+    as_ray = {_alias.VARIABLE: "1"} if _alias.VARIABLE in os.environ else {}  # a replay has only these variables
+    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
 
 
 def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:

@@ -17,6 +17,7 @@ from ._refs import ObjectRef
 from ._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
 
 if TYPE_CHECKING:
+    from ._go import Caller
     from ._worker import Worker
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
@@ -38,15 +39,26 @@ class Function(NamedTuple):
 class Class:
     """A function and the options of its calls."""
 
-    def __init__(self, definition: dict[int, Any]) -> None:
+    def __init__(self, definition: dict[int, Any], replay: bool) -> None:
         self.function: str = definition[_wire.CLASS_FUNCTION]
-        self.signature: str = definition[_wire.CLASS_SIGNATURE]  # empty in a call by name
+        self.signature: str = definition[_wire.CLASS_SIGNATURE]
         self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
         self.options: dict[int, Any] = definition[_wire.CLASS_OPTIONS]
         self.name: str = self.options.get(_wire.NAME) or self.function
         self.returns: int = self.options[_wire.NUM_RETURNS]
         self.streams: bool = self.options.get(_wire.GENERATOR, False)
-        self.encode = _values.encode if self.signature else _values.encode_plain
+        self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
+        self.go: Caller | None = None
+        if self.signature.startswith("go:"):
+            from . import _go
+
+            self.go = _go.Caller(self.function, self.signature[3:])
+            self.encode = self.go.encode
+
+
+def _printable(value: Any) -> _values.Encoded:
+    """Encode a result for `raygo replay`, which cannot unpickle."""
+    return _values.encode(value if type(value) in _values.SCALARS else repr(value))
 
 
 class Task:
@@ -95,13 +107,13 @@ class Task:
         cls = self.cls
         given, values = self._parse()
         function = self.function = self._worker.functions.get(cls.signature) or self._import(given, values)
-        if cls.signature:
+        if not cls.go:
             args, kwargs, slots = self._load(given[0], values)
             if slots:
                 for slot, value in zip(slots, self._load(given[1], values), strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
         else:
-            args, kwargs = [self._load(arg, values) for arg in given], {}
+            args, kwargs = self._load_from_go(cls.go, given, values), {}
         result = function.call(*args, **kwargs)
         if cls.streams:
             self._stream(result)
@@ -146,14 +158,21 @@ class Task:
             return [self._load(id, values) for id in arg]
         return _objects.load(self._worker, arg, values[arg])
 
+    def _load_from_go(self, caller: Caller, given: list[Any], values: dict[bytes, Value]) -> list[Any]:
+        args = []
+        for arg, element in zip(given, caller.parameters, strict=True):
+            if element and isinstance(arg, bytes) and values[arg][:2] == (STORED, _values.RAW):
+                value = self._worker.arena.view(values[arg][2], None)
+            else:
+                value = self._load(arg, values)
+            args.append(caller.array(value, element) if element else value)
+        return args
+
     def _import(self, given: list[Any], values: dict[bytes, Value]) -> Function:
         cls, functions = self.cls, self._worker.functions
         try:
-            if not cls.signature:
-                import pkgutil
-
-                found = pkgutil.resolve_name(cls.function)
-                return Function(getattr(found, "_function", found), (), False)
+            if cls.go:
+                return Function(cls.go.function, (), False)
             function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
             raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error

@@ -87,12 +87,9 @@ def pickled(
 
 
 def encode_plain(value: Any) -> Encoded:
-    """Encode a value for Go to read. A flat array of numbers goes as its memory, all else as CBOR."""
+    """Encode a value for Go to read. Bytes go as they are, all else as CBOR, whose types Go checks."""
     if isinstance(value, (bytes, bytearray)):
         return RAW, [memoryview(value)], len(value), []
-    if hasattr(value, "__array_interface__") and value.ndim == 1 and value.dtype.kind in "iuf" and value.size:
-        memory = memoryview(value.astype(value.dtype.newbyteorder("<"), order="C", copy=False).view("u1"))
-        return RAW, [memory], len(memory), []
     refs: list[ObjectRef[Any]] = []
 
     def convert(item: Any) -> Any:

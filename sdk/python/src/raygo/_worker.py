@@ -129,7 +129,7 @@ class Worker(_session.Session):
                 self._lend_cpu(self.task, _wire.IN_GET)
 
     def _on_class(self, payload: bytes) -> None:
-        self.known[U32.unpack_from(payload)[0]] = Class(_cbor.loads(payload[4:]))
+        self.known[U32.unpack_from(payload)[0]] = Class(_cbor.loads(payload[4:]), replay=self.peer == "replay")
 
     def _on_execute(self, payload: bytes) -> None:
         task = Task(self, payload)
