@@ -72,13 +72,6 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	if conf.pythonDir != "" && role == ipc.RoleDriver && conf.attach == "" {
-		packed, err := bundle(ctx, conf.pythonDir, hello)
-		if err != nil {
-			return nil, errors.Join(err, conn.Close())
-		}
-		defer packed.Close()
-	}
 	w, file, err := conn.Handshake(ctx, hello)
 	if err != nil {
 		_ = conn.Close()

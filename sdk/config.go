@@ -28,6 +28,7 @@ type config struct {
 	jobName     string
 	logToDriver bool
 	binaries    map[string]string
+	python      *ipc.Python // what bundle made of pythonDir
 	pythonDir   string
 	detached    bool
 	attach      string

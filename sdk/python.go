@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -111,13 +112,17 @@ func (c *codec) described() *codec {
 	return d
 }
 
-// bundle has Python pack the modules in dir with this executable, and describes that in h. The
-// caller keeps the file open until the peer has answered h.
-func bundle(ctx context.Context, dir string, h *ipc.Hello) (*os.File, error) {
+// bundle has Python pack c.pythonDir with this executable, and describes that in c.python. The
+// caller keeps the file open until the peer has answered the Hello.
+func (c *config) bundle(ctx context.Context) (*os.File, error) {
+	others, err := c.allBinaries()
+	if err != nil {
+		return nil, err
+	}
 	builds := map[string]string{}
-	maps.Copy(builds, h.Binaries)
-	builds[h.OS+"/"+h.Arch] = fmt.Sprintf("/proc/%d/exe", os.Getpid())
-	env := must(json.Marshal(map[string]any{"working_dir": dir, "go": builds}))
+	maps.Copy(builds, others)
+	builds[runtime.GOOS+"/"+runtime.GOARCH] = fmt.Sprintf("/proc/%d/exe", os.Getpid())
+	env := must(json.Marshal(map[string]any{"working_dir": c.pythonDir, "go": builds}))
 
 	answer, err := namelessFile()
 	if err != nil {
@@ -139,9 +144,9 @@ func bundle(ctx context.Context, dir string, h *ipc.Hello) (*os.File, error) {
 	if err != nil {
 		_ = file.Close()
 		return nil, fmt.Errorf("pack %s with the python3 on PATH, which needs the package raygo: %w\n%s",
-			dir, cmp.Or(ctx.Err(), err), bytes.TrimSpace(said))
+			c.pythonDir, cmp.Or(ctx.Err(), err), bytes.TrimSpace(said))
 	}
-	py.Bundle, h.Python = int(file.Fd()), py
+	py.Bundle, c.python = int(file.Fd()), py
 	return file, nil
 }
 

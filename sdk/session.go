@@ -129,6 +129,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	}
 	if c.attach == "" { // else the job has those of the driver that began it
 		h.Args, h.Env = os.Args, c.environment(os.Environ())
+		h.Python = c.python
 		err = h.CheckInvocation()
 	}
 	return h, err

@@ -42,7 +42,7 @@ func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, p *ipc.P
 	if err != nil {
 		return "", err
 	}
-	key := slices.Concat([]string{in.Version, in.Path, p.Tool}, p.Options, p.Requirements)
+	key := slices.Concat([]string{in.Version, in.Path, p.Tool, p.Version}, p.Options, p.Requirements)
 	if slices.ContainsFunc(p.Requirements, local.MatchString) {
 		key = append(key, room.Dir(), like.Dir) // the next job's files may differ
 	}
@@ -85,12 +85,22 @@ func (j *Job) unlessFailed(dir string, install func() error) error {
 }
 
 // installer chooses the tool with the worker's $PATH and rights, which the peer does not have.
-const installer = `tool=$1 python=$2; shift 2
-if [ "$tool" != pip ] && uv --version >/dev/null 2>&1; then
-	exec uv pip install --python "$python" --compile-bytecode "$@"
+const installer = `tool=$1 version=$2 python=$3 target=$4; shift 4
+with() {
+	want=$1; shift
+	if [ "$want" != pip ] && uv --version >/dev/null 2>&1; then
+		uv pip install --python "$python" --compile-bytecode --target "$target" "$@"
+	elif [ "$want" != uv ] && "$python" -c 'import pip' 2>/dev/null; then
+		"$python" -m pip install --no-input --upgrade --target "$target" "$@"
+	else
+		echo "${want:-uv or pip} is needed on this peer: install it beside $python" >&2; exit 127
+	fi
+}
+if [ -n "$version" ]; then
+	with "" "$tool$version" || exit
+	export PATH="$target/bin:$PATH" PYTHONPATH="$target"
 fi
-if [ "$tool" != uv ] && "$python" -c 'import pip' 2>/dev/null; then exec "$python" -m pip install --no-input "$@"; fi
-echo "${tool:-uv or pip} is needed on this peer: install it beside $python" >&2; exit 127`
+with "$tool" "$@"`
 
 // install runs the installer in the room, and copies what it made to dir.
 func (j *Job) install(
@@ -117,8 +127,8 @@ func (j *Job) install(
 	}
 	room.Say("installing " + summary(p))
 	c.Args = append([]string{
-		"/bin/sh", "-c", installer, "sh", p.Tool, in.Path,
-		"--target", filepath.Join(room.Dir(), target), "-r", filepath.Join(room.Dir(), list),
+		"/bin/sh", "-c", installer, "sh", p.Tool, p.Version, in.Path,
+		filepath.Join(room.Dir(), target), "-r", filepath.Join(room.Dir(), list),
 	}, p.Options...)
 	if err := room.Run(ctx, &c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)

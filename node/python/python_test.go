@@ -117,7 +117,7 @@ func (r *testRoom) Sees(dir string) bool {
 }
 
 func (r *testRoom) Run(_ context.Context, c *Command) error {
-	return r.install(c.Args[slices.Index(c.Args, "--target")+1])
+	return r.install(c.Args[slices.Index(c.Args, "-r")-1])
 }
 
 func (r *testRoom) packages(t *testing.T, j *Job, requirement string) (string, error) {

@@ -51,6 +51,8 @@ type Packages struct {
 	// uv where the peer has that, else pip.
 	Tool    string   `json:"tool,omitempty"`
 	Options []string `json:"options,omitempty"`
+	// Version, as "==24.0", has that release of Tool installed first, among the packages, and used.
+	Version string `json:"version,omitempty"`
 	// Timeout bounds the installation, in seconds. 0 is ten minutes; less is no bound.
 	Timeout int `json:"timeout,omitempty"`
 }

@@ -1,4 +1,4 @@
-// Service is a web service in Go whose model is in Python: it reads handwritten digits.
+// Command service is a web service in Go whose model is in Python: it reads handwritten digits.
 //
 //	pip install ./sdk/python scikit-learn
 //	cd sdk/python/examples/service && go run .

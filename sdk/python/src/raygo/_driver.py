@@ -50,6 +50,9 @@ class Driver(Session):
         try:
             alone = self.private is not None and settings.address in (None, "local")
             with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
+                # Packing may have taken longer than the peer waits for a Hello.
+                with sock as first:
+                    sock = _peer.dial("unix://" + first.getpeername())
                 super().__init__(sock, _hello(settings, program))
         except BaseException:
             sock.close()

@@ -104,17 +104,18 @@ def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
 
 
 def _packages(tool: str, value: Any) -> dict[str, Any]:
-    options = []
+    options, version = [], ""
     if isinstance(value, dict):
         known = {"packages", _OPTIONS[tool], f"{tool}_check", f"{tool}_version"}
         if "packages" not in value or value.keys() - known:
             raise ValueError(f"runtime_env[{tool!r}] needs 'packages' and takes {sorted(known)}, not {sorted(value)}")
+        version = value.get(f"{tool}_version") or ""
         value, options = value["packages"], value.get(_OPTIONS[tool], [])
     lines = _requirements(os.fspath(value)) if isinstance(value, _PATH) else value
     if not all(isinstance(part, list) and all(isinstance(s, str) for s in part) for part in (lines, options)):
         raise TypeError(f"the packages and options of runtime_env[{tool!r}] must be lists of str")
     # Either tool installs the same, unless there are options that only one knows.
-    return {"requirements": lines, "options": options, "tool": tool if options else ""}
+    return {"requirements": lines, "options": options, "tool": tool if options or version else "", "version": version}
 
 
 def _requirements(path: str) -> list[str]:
