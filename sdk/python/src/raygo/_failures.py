@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import linecache
 import os
 import pickle
+import re
 import traceback
 from typing import Any
 
@@ -31,6 +33,8 @@ _CLASSES: dict[int, type[RayError]] = {
 }
 _MAX_TEXT = 32 << 10
 _MAX_PICKLE = 4 << 20
+
+sources: set[str] = set()  # the files whose code this process has sent
 
 
 def encode(error: BaseException, function: str, task: bytes, attempt: int, peer: str, pid: int) -> bytes:
@@ -85,6 +89,16 @@ def _without_init(cls: type[BaseException], args: tuple[Any, ...], fields: dict[
     return error
 
 
+def _with_lines(stack: str) -> str:
+    """Add the source lines that the worker could not read, such as those of a notebook's cells."""
+
+    def complete(frame: re.Match[str]) -> str:
+        line = linecache.getline(frame[1], int(frame[2])).strip() if frame[1] in sources else ""
+        return f"{frame[0]}    {line}\n" if line else frame[0]
+
+    return re.sub(r'(?m)^  File "(.+)", line (\d+), in .+\n(?!    )', complete, stack)
+
+
 def decode(data: bytes) -> RayError:
     """Make the exception of an encoded failure."""
     return error_of(_cbor.loads(data))
@@ -95,7 +109,7 @@ def error_of(failure: dict[int, Any]) -> RayError:
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
     if failure[_CODE] != _APP:
         return _CLASSES.get(failure[_CODE], RaySystemError)(f"{function}: {message}" if function else message)
-    stack = failure.get(_STACK, "")
+    stack = _with_lines(failure.get(_STACK, ""))
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
     cause: BaseException
     if not pickles:  # the task is a Go function

@@ -65,7 +65,8 @@ class ObjectRefGenerator(Generic[T]):
             changed.clear()
             try:
                 self._session.when(self._ready, wake)
-                await changed.wait()
+                with self._session.blocked():
+                    await changed.wait()
             finally:
                 self._session.forget(wake)
         return ref

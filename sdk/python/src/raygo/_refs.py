@@ -101,7 +101,11 @@ class ObjectRef(Generic[T]):
         return asyncio.wrap_future(self.future())
 
     def __await__(self) -> Generator[Any, None, T]:
-        return self.as_future().__await__()
+        future = self.as_future()
+        if self._entry.value is not None:
+            return (yield from future)
+        with self._entry.session.blocked():
+            return (yield from future)
 
     def __hash__(self) -> int:
         return hash(self._entry.id)

@@ -7,7 +7,7 @@ import itertools
 import os
 import socket
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _cbor, _failures, _logs, _wire
@@ -72,7 +72,7 @@ class Session(Connection):
         self.gpu_ids: list[str] = welcome.get(8, [])
         self.pid: int = welcome.get(9, os.getpid())
         self.arena = Arena(arena, budget=welcome.get(10, 0))
-        self._sequence = itertools.count(welcome.get(11, 0) + 1)
+        self._sequence: Iterator[int] = itertools.count(welcome.get(11, 0) + 1)
         self.detached: bool = welcome.get(12, False)
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)

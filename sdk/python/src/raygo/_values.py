@@ -14,12 +14,14 @@ import dataclasses
 import io
 import pickle
 import struct
+from collections import ChainMap
 from collections.abc import Callable
+from types import CodeType
 from typing import Any, TypeVar
 
 import cloudpickle
 
-from . import _cbor
+from . import _cbor, _failures
 from ._arena import ALIGNMENT, aligned
 from ._refs import ObjectRef, pickling
 from ._wire import U32
@@ -31,6 +33,17 @@ SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 
 # The format, the bytes in parts, their size in all, and the refs inside the value.
 Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
+
+
+def _reduce_code(code: CodeType) -> tuple[Any, ...]:
+    """Keep the name of the code's file, for tracebacks. Some versions of cloudpickle drop it."""
+    _failures.sources.add(code.co_filename)
+    make, args = cloudpickle.Pickler.dispatch_table[CodeType](code)
+    return make, tuple(code.co_filename if isinstance(a, str) and a == "<dynamic-code>" else a for a in args)
+
+
+class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
 
 
 def register_serializer(cls: type[T], *, serializer: Callable[[T], Any], deserializer: Callable[[Any], T]) -> None:
@@ -80,7 +93,7 @@ def pickled(
     outer = pickling.refs  # a __reduce__ may call put
     try:
         pickling.refs = refs
-        cloudpickle.Pickler(file, 5, on_buffer).dump(value)
+        _Pickler(file, 5, on_buffer).dump(value)
     finally:
         pickling.refs = outer
     return file.getvalue(), refs

@@ -175,7 +175,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
     Args:
         num_cpus: CPUs that the task takes; 1 by default. Fractions and 0 are allowed.
         num_gpus: GPUs that it takes. It finds them in $CUDA_VISIBLE_DEVICES.
-        memory: Bytes that it takes. A task that uses more may be ended with OutOfMemoryError.
+        memory: Bytes that it takes. Where its peer has cgroups, a task that uses more is ended.
         resources: Amounts of other resources that peers offer, by name.
         num_returns: 1 by default. With n, the function returns or yields n values and a call gives
             n refs; with 0 it gives None. For a generator the default is "streaming": a call gives an

@@ -1,0 +1,114 @@
+"""Runs the same code on raygo and, if it is installed, on Ray, in turns, and prints the ratio.
+
+Each turn is a new process with a cluster of its own. A figure is the median of the turns.
+Run it on a machine that does nothing else.
+"""
+
+import argparse
+import importlib
+import importlib.util
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+
+def repeat(work, seconds):
+    """Return the seconds that one run of `work` takes, after one run to warm up."""
+    work()
+    runs, start = 0, time.perf_counter()
+    while not runs or time.perf_counter() - start < seconds:
+        work()
+        runs += 1
+    return (time.perf_counter() - start) / runs
+
+
+def turn(args):
+    """Measure one system. Return, for each case, its seconds and how many calls it makes."""
+    start = time.perf_counter()
+    ray = importlib.import_module(args.turn)
+    ray.init(
+        "local",
+        num_cpus=args.cpus,
+        object_store_memory=(3 * args.mib + 128) << 20,
+        include_dashboard=False,
+        _node_ip_address="127.0.0.1",
+    )
+
+    @ray.remote
+    def echo(x):
+        return x
+
+    @ray.remote
+    def total(array):
+        return float(array.sum())
+
+    def in_flight(n):
+        assert ray.get([echo.remote(i) for i in range(n)]) == list(range(n))
+
+    def wait_for_each(refs):
+        while refs:
+            _, refs = ray.wait(refs)
+
+    def share(array):
+        ref = ray.put(array)
+        assert ray.get([total.remote(ref) for _ in range(4)]) == [len(array)] * 4
+
+    def measure(case, work, calls=0):
+        results[case] = repeat(work, args.seconds), calls
+
+    in_flight(1)
+    results = {"import to first result": (time.perf_counter() - start, 0)}
+    measure("1,000 in flight", lambda: in_flight(1000), 1000)
+    measure("10,000 in flight", lambda: in_flight(10_000), 10_000)
+    measure("one at a time", lambda: ray.get(echo.remote(0)), 1)
+    refs = [echo.remote(i) for i in range(1000)]
+    measure("wait for each of 1,000 ready refs", lambda: wait_for_each(refs))
+    measure("make 1,000 calls, wait for each", lambda: wait_for_each([echo.remote(i) for i in range(1000)]))
+    if args.mib and importlib.util.find_spec("numpy"):
+        array = importlib.import_module("numpy").ones(args.mib << 17)
+        measure(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
+    ray.shutdown()
+    return results
+
+
+def run_turn(system):
+    """Run `turn` in a process of its own. Ray stays on loopback and reports no usage."""
+    env = {**os.environ, "RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0"}
+    env.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start would measure the compiler
+    with tempfile.NamedTemporaryFile() as out:
+        command = [sys.executable, __file__, *sys.argv[1:], "--turn", system, "--out", out.name]
+        done = subprocess.run(command, env=env, capture_output=True, text=True)
+        if done.returncode:
+            sys.exit(f"{system} failed:\n{done.stderr}")
+        return json.load(out)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
+    parser.add_argument("--seconds", type=float, default=1.0, help="that a case is repeated for (default 1)")
+    parser.add_argument("--cpus", type=int, default=len(os.sched_getaffinity(0)), help="(default all)")
+    parser.add_argument("--mib", type=int, default=1024, help="size of the array; 0 leaves it out (default 1024)")
+    parser.add_argument("--turn", help=argparse.SUPPRESS)
+    parser.add_argument("--out", help=argparse.SUPPRESS)
+    args = parser.parse_args()
+    if args.turn:
+        with open(args.out, "w") as out:
+            json.dump(turn(args), out)
+        return
+    systems = ["raygo", "ray"] if importlib.util.find_spec("ray") else ["raygo"]
+    turns = [{system: run_turn(system) for system in systems} for _ in range(args.turns)]
+    print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>18}" for name in systems))
+    for case, (_, calls) in turns[0]["raygo"].items():
+        seconds = [statistics.median(each[system][case][0] for each in turns) for system in systems]
+        figures = [f"{calls / s:,.0f} calls/s" if calls else f"{s * 1000:,.1f} ms" for s in seconds]
+        ratio = f"{seconds[1] / seconds[0]:9.1f}x" if len(systems) > 1 else ""
+        print(f"{case:36}" + "".join(f"{figure:>18}" for figure in figures) + ratio)
+
+
+if __name__ == "__main__":
+    main()

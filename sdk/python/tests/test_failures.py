@@ -1,0 +1,101 @@
+import dataclasses
+import io
+import linecache
+import os
+import pickle
+import sys
+import threading
+import time
+
+import pytest
+from waiting import DEADLINE, attempt, eventually
+
+import raygo
+from raygo import exceptions
+
+pytestmark = pytest.mark.usefixtures("session")
+
+
+@raygo.remote
+def fail(make):
+    raise make()
+
+
+def error_of(ref):
+    return ref.future().exception(DEADLINE)
+
+
+def test_an_error_is_its_cause_and_shows_the_remote_lines():
+    @raygo.remote
+    def outer():
+        return raygo.get(fail.remote(lambda: FileNotFoundError(2, "gone", "a.txt")))
+
+    error = pickle.loads(pickle.dumps(error_of(outer.remote())))
+    assert isinstance(error, FileNotFoundError) and isinstance(error, exceptions.RayTaskError)
+    assert (error.errno, error.filename, type(error.cause)) == (2, "a.txt", FileNotFoundError)
+    assert "raise make()" in str(error) and "return raygo.get(fail" in str(error)
+    assert "_task.py" not in str(error)
+
+
+def test_lines_that_only_the_driver_has_are_shown(monkeypatch):
+    source = "lambda: 1 / 0  # in a cell"
+    monkeypatch.setitem(linecache.cache, "cell-1", (len(source), None, [source], "cell-1"))
+    assert source in str(error_of(raygo.remote(eval(compile(source, "cell-1", "eval"))).remote()))
+
+
+def test_awkward_exceptions():
+    class Picky(Exception):
+        def __init__(self, *, status):
+            super().__init__(f"status {status}")
+            self.status = status
+
+    @dataclasses.dataclass(frozen=True)
+    class Frozen(Exception):
+        status: int
+
+    for cls in (Picky, Frozen):
+        error = error_of(fail.remote(lambda cls=cls: cls(status=404)))
+        assert isinstance(error, cls) and error.status == 404
+    assert isinstance(error_of(fail.remote(MemoryError)), MemoryError)
+    assert isinstance(error_of(fail.remote(lambda: KeyError(threading.Lock()))), exceptions.UnserializableException)
+    assert len(str(error_of(fail.remote(lambda: ValueError("x" * (20 << 20)))))) < 100_000
+    assert not isinstance(error_of(fail.remote(KeyboardInterrupt)), KeyboardInterrupt)
+    assert isinstance(error_of(raygo.remote(lambda: threading.Lock()).remote()), TypeError)
+
+
+@pytest.mark.parametrize(("retry", "last"), [(False, 0), (True, 2), ([LookupError], 2), ([OSError], 0)])
+def test_which_exceptions_are_retried(retry, last):
+    ref = fail.options(retry_exceptions=retry, max_retries=2).remote(lambda: KeyError(attempt()))
+    assert error_of(ref).args == (last,)
+
+
+@pytest.mark.parametrize("leave", [os._exit, sys.exit])
+def test_a_crash_is_retried(leave):
+    crash = raygo.remote(lambda: attempt() or leave(1))
+    assert raygo.get(crash.remote()) == 1
+    assert isinstance(error_of(crash.options(max_retries=0).remote()), exceptions.WorkerCrashedError)
+
+
+@pytest.mark.parametrize("force", [False, True])
+def test_cancel_reaches_children_and_dependents(monkeypatch, force):
+    @raygo.remote(num_cpus=4)
+    def child():
+        print("started", force)
+        time.sleep(3600)
+
+    monkeypatch.setattr(sys, "stdout", io.StringIO())
+    parent = raygo.remote(lambda: raygo.get(child.remote())).remote()
+    dependent = raygo.remote(abs).remote(parent)
+    eventually(lambda: "started" in sys.stdout.getvalue())
+    raygo.cancel(parent, force=force)
+    assert isinstance(error_of(dependent), exceptions.TaskCancelledError)
+    assert raygo.get(raygo.remote(abs).remote(-1), timeout=DEADLINE) == 1  # the child's CPUs are free
+
+
+def test_a_cancel_never_hits_another_task():
+    nap = raygo.remote(lambda i: time.sleep(0.001) or i)
+    refs = [nap.remote(i) for i in range(400)]
+    for i in range(0, 400, 2):
+        assert raygo.get(refs[i]) == i
+        raygo.cancel(refs[i + 1])
+    assert {type(error_of(ref)) for ref in refs} <= {type(None), exceptions.TaskCancelledError}

@@ -1,0 +1,89 @@
+import asyncio
+import io
+import itertools
+import os
+import sys
+
+import pytest
+from waiting import attempt, eventually
+
+import raygo
+
+pytestmark = pytest.mark.usefixtures("session")
+
+
+@raygo.remote
+def count(n, then=None):
+    yield from range(n)
+    if then:
+        raise then
+
+
+def test_items_arrive_while_the_task_runs(tmp_path):
+    @raygo.remote
+    def slow():
+        yield "first"
+        eventually((tmp_path / "go").exists)
+
+    items = slow.remote()
+    assert raygo.wait([items]) == ([items], [])
+    assert raygo.get(next(items)) == "first"
+    assert not items.next_ready() and not items.is_finished()
+    (tmp_path / "go").touch()
+    assert raygo.get(items.completed()) is None
+    assert list(items) == []
+
+
+@pytest.mark.parametrize("returns", ["streaming", "dynamic", 3])
+def test_an_error_takes_the_place_of_the_next_item(returns):
+    handle = count.options(num_returns=returns).remote(2, KeyError("late"))
+    *good, bad = raygo.get(handle) if returns == "dynamic" else handle
+    assert raygo.get(good) == [0, 1]
+    for ref in (bad, raygo.remote(abs).remote(bad)):
+        with pytest.raises(KeyError, match="late"):
+            raygo.get(ref)
+
+
+def test_dynamic_items_can_be_passed_on():
+    total = raygo.remote(lambda refs: sum(raygo.get(list(refs))))
+    assert raygo.get(total.remote(count.options(num_returns="dynamic").remote(200))) == sum(range(200))
+
+
+def test_async_on_both_sides():
+    @raygo.remote(num_cpus=4)
+    async def doubled():
+        async for ref in count.remote(100):
+            yield 2 * await ref
+
+    async def consume():
+        return [await ref async for ref in doubled.remote()]
+
+    assert asyncio.run(consume()) == list(range(0, 200, 2))
+
+
+def test_a_retry_gives_each_item_once():
+    @raygo.remote
+    def crashes():
+        for i in range(300):
+            if i == 150 and not attempt():
+                os._exit(1)
+            yield i
+
+    assert [raygo.get(ref) for ref in crashes.remote()] == list(range(300))
+
+
+def test_a_producer_waits_for_its_consumer_and_stops_without_one(monkeypatch):
+    @raygo.remote(_generator_backpressure_num_objects=3, num_cpus=4)
+    def endless():
+        try:
+            for i in itertools.count():
+                yield i
+        finally:
+            print(f"stopped at {i}.")
+
+    items = endless.remote()
+    raygo.wait([items])
+    raygo.get(raygo.remote(abs).remote(0))  # gets a CPU only when the producer waits
+    monkeypatch.setattr(sys, "stdout", io.StringIO())
+    del items
+    assert "stopped at 2." in eventually(sys.stdout.getvalue)

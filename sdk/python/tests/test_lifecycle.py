@@ -1,0 +1,166 @@
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import textwrap
+import time
+
+import pytest
+from waiting import DEADLINE, eventually, is_gone
+
+import raygo
+from raygo import _peer, _session
+from raygo.exceptions import NodeDiedError, OutOfMemoryError
+
+pytestmark = pytest.mark.usefixtures("no_session")
+
+
+@contextlib.contextmanager
+def program(folder, source):
+    (folder / "main.py").write_text(textwrap.dedent(source))
+    command = [sys.executable, "-m", "raygo", folder / "main.py", "argument"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def output(folder, source):
+    with program(folder, source) as process:
+        out, err = process.communicate(timeout=DEADLINE)
+    assert process.returncode == 0, err
+    return out, err
+
+
+def test_a_ray_program_runs_unchanged_and_its_last_lines_are_shown(tmp_path):
+    source = """
+        import sys, ray
+
+        @ray.remote
+        def greet(name):
+            from ray.exceptions import RayError
+            print("hello", name)
+            print(RayError.__module__, file=sys.stderr)
+
+        ray.get(greet.remote(sys.argv[1]))
+    """
+    out, err = output(tmp_path, source)
+    assert re.fullmatch(r"\(greet pid=\d+\) hello argument\n", out)
+    assert re.fullmatch(r"\(greet pid=\d+\) raygo.exceptions\n", err)
+
+
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize("standing", [False, True])
+def test_no_process_outlives_a_driver(tmp_path, monkeypatch, request, how, standing):
+    if standing:
+        peer = _peer.PrivatePeer(["--num-cpus=1"])
+        request.addfinalizer(peer.stop)
+        monkeypatch.setenv("RAYGO_ADDRESS", peer.address)
+    source = """
+        import signal, time, ray
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        ray.init()
+        print(ray._session.current().query("nodes")[1][0][17], flush=True)
+        ray.get(ray.remote(lambda: print("started") or time.sleep(3600)).remote())
+    """
+    with program(tmp_path, source) as driver:
+        peer_pid = int(driver.stdout.readline())
+        worker_pid = int(re.search(r"pid=(\d+)", driver.stdout.readline())[1])
+        assert not is_gone(worker_pid)
+        driver.send_signal(how)
+        assert abs(driver.wait(DEADLINE)) == how
+    eventually(lambda: is_gone(worker_pid))
+    eventually(lambda: is_gone(peer_pid) != standing)
+
+
+def test_when_the_peer_is_killed_calls_fail_and_new_ones_work():
+    raygo.init(num_cpus=1)
+    worker = raygo.get(raygo.remote(lambda: _session.current().pid).remote())
+    ref = raygo.remote(time.sleep).remote(3600)
+    future = ref.future()
+    _session.current().private.process.kill()
+    assert isinstance(future.exception(DEADLINE), NodeDiedError)
+    eventually(lambda: is_gone(worker))
+    assert raygo.get(raygo.remote(abs).remote(-1)) == 1
+    with pytest.raises(NodeDiedError):
+        raygo.get(ref)
+
+
+def test_a_worker_is_ended_when_memory_runs_out(monkeypatch):
+    monkeypatch.setenv("RAYGO_MEMORY_HIGH", "0.00001")  # any machine is above this
+    greedy = raygo.remote(max_retries=0)(lambda: (b"x" * (64 << 20), time.sleep(3600)))
+    with pytest.raises(OutOfMemoryError):
+        raygo.get(greedy.remote(), timeout=DEADLINE)
+
+
+def test_a_session_survives_interrupts_at_any_point(tmp_path):
+    source = """
+        import random, signal, sys, ray
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        sys.unraisablehook = id
+        size = ray.remote(len)
+
+        def work():
+            refs = [size.remote(bytes(n)) for n in (1, 50_000, 200_000)]
+            ray.wait(refs)
+            assert ray.get(refs) == [1, 50_000, 200_000]
+            return ray.get_runtime_context().get_job_id()
+
+        job, rng = work(), random.Random(1)
+        for _ in range(500):
+            try:
+                signal.setitimer(signal.ITIMER_REAL, rng.uniform(1e-6, 1e-3))
+                work()
+                signal.setitimer(signal.ITIMER_REAL, 0)
+            except KeyboardInterrupt:
+                pass
+        print(work() == job)
+    """
+    assert output(tmp_path, source)[0] == "True\n"
+
+
+def test_a_forked_driver_has_a_job_of_its_own(tmp_path):
+    source = """
+        import os, sys, ray
+        ref = ray.put(-1)
+        if not os.fork():
+            del ref
+            ray.init("auto")
+            sys.exit(ray.get(ray.put(7)))
+        print(os.waitstatus_to_exitcode(os.wait()[1]), ray.get(ray.remote(abs).remote(ref)))
+    """
+    assert output(tmp_path, source)[0] == "7 1\n"
+
+
+def test_a_session_leaves_no_thread_and_no_descriptor():
+    def held():
+        return {(kind, name) for kind in ("fd", "task") for name in os.listdir(f"/proc/self/{kind}")}
+
+    before, magnitude = held(), raygo.remote(abs)
+    with raygo.init():
+        old = magnitude.remote(-1)
+        assert old.future().result() == 1
+    with raygo.init():
+        assert raygo.get(magnitude.remote(-2)) == 2
+        with pytest.raises(ValueError, match="session that has ended"):
+            magnitude.remote([old])
+        with pytest.raises(RuntimeError, match="twice"):
+            raygo.init()
+    eventually(lambda: len(held()) <= len(before))
+
+
+@pytest.mark.parametrize(
+    ("settings", "said"),
+    [({"address": "auto"}, "no peer answers"), ({"address": "host:6379"}, "multiaddr"), ({"num_cpus": -1}, "negative")],
+)
+def test_init_says_why_it_cannot_start(settings, said):
+    with pytest.raises(ConnectionError, match=said):
+        raygo.init(**settings)
+    assert not raygo.is_initialized()
+
+
+def test_the_package_has_the_version_of_its_peer():
+    assert _session.current().query("nodes")[1][0][9] == raygo.__version__
