@@ -27,9 +27,11 @@ from .runtime_context import get_gpu_ids, get_runtime_context, is_initialized
 __version__ = "0.1.0"
 __all__ = [
     "DynamicObjectRefGenerator",
+    "Executor",
     "ObjectID",
     "ObjectRef",
     "ObjectRefGenerator",
+    "Pool",
     "available_resources",
     "cancel",
     "cluster_resources",
@@ -57,18 +59,23 @@ ObjectID = ObjectRef
 
 # These are imported at their first use, so that a worker starts without them.
 _LAZY_NAMES = {
+    "Executor": "_executor",
+    "Pool": "_pool",
     "init": "_driver",
     "shutdown": "_driver",
     "go": "_go",
     "keep": "_detached",
     "release": "_detached",
 }
-_LAZY_MODULES = ("cloudpickle", "runtime_env", "types", "util")
+_LAZY_MODULES = ("cloudpickle", "cluster_utils", "runtime_env", "types", "util")
 
 if TYPE_CHECKING:
+    from . import util as util
     from ._detached import keep, release
     from ._driver import init, shutdown
+    from ._executor import Executor
     from ._go import go
+    from ._pool import Pool
 else:
 
     def __getattr__(name: str) -> object:

@@ -14,7 +14,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from . import _alias, _cbor, _failures, _peer, _program, _runtime_env, _session, _wire
+from . import _alias, _cbor, _failures, _logs, _peer, _program, _runtime_env, _session, _wire
 from ._session import Session
 from .exceptions import NodeDiedError, RayError, RaySystemError
 
@@ -86,6 +86,7 @@ class Driver(Session):
                     self.until(lambda: self.error, _FAREWELL)
         finally:
             self.hang_up()
+            _logs.repeats.flush()
             self.arena.close()
             if self._shell:
                 self._shell.events.unregister("pre_run_cell", self._on_cell)
@@ -252,6 +253,8 @@ def init(
         raise ValueError(f"When connecting to an existing cluster, {name} must not be provided: it is a peer's setting")
     if address in (None, "auto"):
         address = os.environ.get("RAYGO_ADDRESS") or address
+    if labels and address not in (None, "local"):  # tasks that select by them would wait for ever
+        raise ValueError("When $RAYGO_ADDRESS names a peer, labels must not be provided: they are that peer's setting")
     logger = logging.getLogger("raygo")
     if configure_logging:
         logger.setLevel(logging_level.upper() if isinstance(logging_level, str) else logging_level)

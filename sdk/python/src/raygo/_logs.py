@@ -5,14 +5,23 @@ from __future__ import annotations
 import contextlib
 import os
 import sys
-from collections.abc import Callable
 
 from . import _cbor
+from ._repeats import Repeats
 
 _FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
 
-# Each filter sees every line, and returns True to keep it from being shown.
-filters: list[Callable[[str], bool]] = []
+BAR = "raygo progress: "  # begins a line with the state of a task's progress bar
+repeats = Repeats()
+os.register_at_fork(after_in_child=lambda: Repeats.__init__(repeats))
+
+
+def _drawn(line: str) -> bool:
+    if not line.startswith(BAR):
+        return False
+    from .experimental.tqdm_ray import draw
+
+    return draw(line.removeprefix(BAR))
 
 
 def show(payload: bytes) -> None:
@@ -28,6 +37,8 @@ def show(payload: bytes) -> None:
         source = f"{log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
         out = sys.stderr if log.get(_STDERR) else sys.stdout
     with contextlib.suppress(Exception):  # a closed stream must not end the session
-        lines = [line for line in log[_LINES] if not any(take(line) for take in filters)]
+        lines = [line for line in log[_LINES] if not _drawn(line)]
+        if os.environ.get("RAY_DEDUP_LOGS") != "0":
+            lines = [line for line in lines if not repeats.holds(out, source, line)]
         out.write("".join(f"({source}) {line}\n" for line in lines))
         out.flush()

@@ -14,6 +14,7 @@ import dataclasses
 import io
 import pickle
 import struct
+import sys
 from collections import ChainMap
 from collections.abc import Callable
 from types import CodeType
@@ -88,6 +89,9 @@ def pickled(
     value: Any, on_buffer: Callable[[pickle.PickleBuffer], None] | None = None
 ) -> tuple[bytes, list[ObjectRef[Any]]]:
     """Pickle a value, and list the refs inside it."""
+    if state := getattr(sys.modules.get("starlette.datastructures"), "State", None):
+        # Every FastAPI app has one, and its __getattr__ recurses without end while it is unpickled.
+        cloudpickle.Pickler.dispatch_table.setdefault(state, lambda value: (type(value), (value._state,)))
     file = io.BytesIO()
     refs: list[ObjectRef[Any]] = []
     outer = pickling.refs  # a __reduce__ may call put

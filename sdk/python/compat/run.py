@@ -1,0 +1,89 @@
+"""Runs Ray's own tests on raygo, from the checkout of Ray in $RAY_SOURCE, and counts.
+
+A test passes if every one of its cases does. A skip is no pass. The exit code is 0 if at least
+90 % of tests.txt pass and docs/ray-compatibility.md names all the others.
+"""
+
+import argparse
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+TESTS = [line for line in (HERE / "tests.txt").read_text().splitlines() if not line.startswith("#")]
+
+
+def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
+    """Runs tests of one file, out of reach of any peer that the user has."""
+    source = Path(os.environ["RAY_SOURCE"]).resolve()
+    root = source / "python/ray/tests"
+    name = file.replace("/", "-")
+    record = results / f"{name}.jsonl"
+    kept = record.read_text().splitlines(keepends=True) if record.exists() else []
+    record.write_text("".join(line for line in kept if json.loads(line)[0].partition("[")[0] not in tests))
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home, open(results / f"{name}.log", "w") as log:
+        env = {key: value for key, value in os.environ.items() if key not in ("RAYGO_ADDRESS", "RAY_ADDRESS")}
+        env.update(RAY_SOURCE=str(source), COMPAT_RECORD=str(record), XDG_RUNTIME_DIR=home, TMPDIR=home)
+        env["PYTHONPATH"] = os.pathsep.join(filter(None, [str(HERE / "shim"), env.get("PYTHONPATH")]))
+        env["PATH"] = os.path.dirname(sys.executable) + os.pathsep + env["PATH"]
+        command = [sys.executable, "-m", "pytest", "--noconftest", "-c", os.devnull, f"--rootdir={root}"]
+        command += ["-p", "ray_fixtures", "-p", "no:cacheprovider", f"--timeout={timeout}", "--tb=short"]
+        command += ["--durations=5", *(f"{root}/{test}" for test in tests)]
+        os.mkdir(f"{home}/cwd")
+        subprocess.run(command, cwd=f"{home}/cwd", env=env, stdout=log, stderr=log, check=False)
+
+
+def failures(results: Path) -> dict[str, str]:
+    """Why each test that did not pass did not, by its latest run."""
+    cases: dict[str, dict[str, tuple[str, str]]] = {test: {} for test in TESTS}
+    for record in results.glob("*.jsonl"):
+        for case, outcome, why in map(json.loads, record.read_text().splitlines()):
+            cases[case.partition("[")[0]][case] = outcome, why
+    found = {}
+    for test, ended in cases.items():
+        bad = [f"{outcome}: {' '.join(why.split())[:240]}" for outcome, why in ended.values() if outcome != "passed"]
+        if bad or not ended:
+            found[test] = f"{len(bad)} of {len(ended)} {bad[0]}" if bad else "not run"
+    return found
+
+
+def main() -> int:
+    """Runs the chosen tests and reports on all."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pattern", nargs="?", default="", help="run only tests that this regular expression finds")
+    parser.add_argument("--failed", action="store_true", help="run only tests that have not passed yet")
+    parser.add_argument("--results", type=Path, default=HERE / "results", help="folder for outcomes and logs")
+    parser.add_argument("--jobs", type=int, default=1, help="files of tests at a time (default 1)")
+    parser.add_argument("--timeout", type=int, default=180, help="seconds for one case (default 180)")
+    args = parser.parse_args()
+    if "RAY_SOURCE" not in os.environ or not Path(os.environ["RAY_SOURCE"], "python/ray/tests").is_dir():
+        parser.error("set RAY_SOURCE to a checkout of github.com/ray-project/ray")
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # in the background, tests would inherit SIG_IGN
+    results = args.results.resolve()
+    results.mkdir(parents=True, exist_ok=True)
+
+    files: dict[str, list[str]] = {}
+    for test in failures(results) if args.failed else TESTS:
+        if re.search(args.pattern, test):
+            files.setdefault(test.partition("::")[0], []).append(test)
+    with ThreadPoolExecutor(args.jobs) as threads:
+        list(threads.map(lambda file: run_file(file, files[file], results, args.timeout), files))
+
+    failed = failures(results)
+    listed = (HERE.parents[2] / "docs/ray-compatibility.md").read_text()
+    new = [test for test in failed if f"`{test}`" not in listed]
+    for test, why in failed.items():
+        print(f"{'NEW  ' if test in new else 'known'} {test}: {why}")
+    passed = len(TESTS) - len(failed)
+    print(f"{passed} of {len(TESTS)} tests pass ({passed / len(TESTS):.1%})")
+    return int(bool(new) or passed < 0.9 * len(TESTS))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,94 @@
+"""A pytest plugin in place of Ray's conftest.py. It also records how each case ended."""
+
+import json
+import os
+
+import pytest
+
+import raygo
+from raygo.cluster_utils import Cluster
+
+SMALL = {"num_cpus": 1, "object_store_memory": 150 << 20}
+
+
+def _session(scope="function", **defaults):
+    def fixture(request):
+        raygo.shutdown()
+        with raygo.init("local", **{**SMALL, **defaults, **getattr(request, "param", {})}) as context:
+            yield context
+
+    return pytest.fixture(scope=scope)(fixture)
+
+
+def _cluster(**defaults):
+    def fixture(request):
+        raygo.shutdown()
+        options = {**SMALL, **defaults, **getattr(request, "param", {})}
+        with Cluster() as cluster:
+            for _ in range(options.pop("num_nodes", 0)):
+                cluster.add_node(**options)
+            if cluster.head_node:
+                cluster.connect()
+            yield cluster
+            raygo.shutdown()
+
+    return pytest.fixture(fixture)
+
+
+def _nothing():
+    """For a fixture that sets a switch inside Ray."""
+    return pytest.fixture(lambda: None)
+
+
+def _spilling():
+    return pytest.fixture(lambda tmp_path: ("{}", tmp_path))
+
+
+ray_start_regular = _session()
+ray_start_regular_shared = _session("module")
+ray_start_2_cpus = _session(num_cpus=2)
+ray_start_10_cpus = _session(num_cpus=10)
+ray_start_cluster = _cluster()
+ray_start_cluster_enabled = _cluster()
+ray_start_cluster_head = _cluster(num_nodes=1)
+ray_start_cluster_2_nodes = _cluster(num_nodes=2)
+enable_pickle_debug = _nothing()
+enable_mac_large_object_store = _nothing()
+event_routing_config = _nothing()
+propagate_logs = _nothing()
+object_spilling_config = _spilling()
+fs_only_object_spilling_config = _spilling()
+multi_node_object_spilling_config = _spilling()
+
+
+@pytest.fixture
+def shutdown_only():
+    raygo.shutdown()
+    yield
+    raygo.shutdown()
+
+
+def _record(case, outcome, why=""):
+    with open(os.environ["COMPAT_RECORD"], "a") as file:
+        print(json.dumps([case, outcome, why]), file=file)
+
+
+def pytest_collection_modifyitems(items):
+    # In the order of the file: tests that share a session stand together there.
+    items.sort(key=lambda item: item.location[1])
+    for item in items:
+        _record(item.nodeid, "unfinished")
+
+
+_spoilt = set()
+
+
+def pytest_runtest_logreport(report):
+    if report.nodeid in _spoilt:
+        return
+    if not report.passed:
+        _spoilt.add(report.nodeid)
+        crash = getattr(report.longrepr, "reprcrash", None)
+        _record(report.nodeid, report.outcome, crash.message if crash else str(report.longrepr))
+    elif report.when == "teardown":
+        _record(report.nodeid, "passed")

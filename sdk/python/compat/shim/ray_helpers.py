@@ -1,0 +1,118 @@
+"""What Ray's tests import from its private modules, made of raygo's public surface."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from types import SimpleNamespace
+
+import raygo
+
+RAY_NODE_ID_KEY = "ray.io/node-id"
+AGENT_PROCESS_LIST = ()
+ObjectRef = raygo.ObjectRef
+ObjectRefGenerator = raygo.ObjectRefGenerator
+worker = ray_constants = sys.modules[__name__]
+
+
+class _Worker:
+    @property
+    def node(self):
+        return SimpleNamespace(unique_id=raygo.get_runtime_context().get_node_id())
+
+    @property
+    def current_job_id(self):
+        return SimpleNamespace(is_nil=lambda: not raygo.is_initialized())
+
+
+global_worker = _Worker()
+
+
+def client_test_enabled():
+    return False
+
+
+def is_named_tuple(cls):
+    return issubclass(cls, tuple) and hasattr(cls, "_fields")
+
+
+def get_node_ip_address():
+    return raygo.util.get_node_ip_address()
+
+
+def wait_for_condition(condition, timeout=10, retry_interval_ms=100, **kwargs):
+    deadline, last = time.monotonic() + timeout, None
+    while time.monotonic() < deadline:
+        try:
+            if condition(**kwargs):
+                return
+        except Exception as error:
+            last = error
+        time.sleep(retry_interval_ms / 1000)
+    raise RuntimeError(f"the condition did not hold within {timeout} s: {last!r}") from last
+
+
+def wait_for_pid_to_exit(pid, timeout=20):
+    wait_for_condition(lambda: not os.path.exists(f"/proc/{pid}"), timeout)
+
+
+def run_string_as_driver(script, env=None):
+    return subprocess.check_output([sys.executable, "-"], input=script, env=env, text=True, stderr=subprocess.STDOUT)
+
+
+def run_string_as_driver_nonblocking(script, env=None):
+    return subprocess.Popen([sys.executable, "-c", script], env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+def verify_failed_task(name, error_type, error_message):
+    from raygo.util.state import list_tasks
+
+    (task,) = list_tasks(filters=[("name", "=", name)], detail=True)
+    assert (task.state, task.error_type) == ("FAILED", error_type), task
+    assert error_message in task.error_message, task
+    return True
+
+
+@raygo.remote(num_cpus=0, enable_task_events=False)
+def _wait_until_gone(ticket):
+    while ticket.exists():
+        time.sleep(0.02)
+
+
+class SignalActor:
+    """An event in a folder. Each waiter has a file there, and a task that ends when it is gone."""
+
+    def __init__(self):
+        self._folder = Path(tempfile.mkdtemp(prefix="signal"))
+        self.wait = SimpleNamespace(remote=self._wait)
+        self.send = SimpleNamespace(remote=self._send)
+        self.cur_num_waiters = SimpleNamespace(remote=self._count)
+
+    @classmethod
+    def options(cls, **_):
+        return cls
+
+    @classmethod
+    def remote(cls):
+        return cls()
+
+    def _wait(self):
+        ticket = self._folder / f"waiter-{os.urandom(8).hex()}"
+        ticket.touch()
+        if (self._folder / "sent").exists():
+            ticket.unlink(missing_ok=True)
+            return raygo.put(None)
+        return _wait_until_gone.remote(ticket)
+
+    def _send(self, clear=False):
+        (self._folder / "sent").touch()
+        for ticket in self._folder.glob("waiter-*"):
+            ticket.unlink(missing_ok=True)
+        if clear:
+            (self._folder / "sent").unlink()
+        return raygo.put(None)
+
+    def _count(self):
+        return raygo.put(len(list(self._folder.glob("waiter-*"))))

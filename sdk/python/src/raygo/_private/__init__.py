@@ -1,0 +1,1 @@
+"""Private names of Ray that libraries import all the same."""

@@ -1,0 +1,65 @@
+"""Folds a line that many workers print at about the same time into one."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import threading
+from dataclasses import dataclass
+from typing import TextIO
+
+_WINDOW = 5.0  # seconds
+_MAX_LINES = 1000  # kinds of line that are remembered in a window; others are just shown
+_MAX_LENGTH = 1000
+_NOTE = " (RAY_DEDUP_LOGS=0 shows each)"
+
+
+@dataclass
+class _Seen:
+    source: str
+    held: int = 0
+    last: str = ""
+
+
+class Repeats:
+    """Lines count as the same if they differ in numbers only. The first worker's are all shown."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()  # guards the fields below
+        self._seen: dict[tuple[TextIO, str], _Seen] = {}
+        self._timer: threading.Timer | None = None
+        self._note = _NOTE
+
+    def holds(self, out: TextIO, source: str, line: str) -> bool:
+        """Says whether the line is a repeat, which flush will account for."""
+        if len(line) > _MAX_LENGTH or not any(map(str.isalpha, line)):
+            return False
+        key = out, re.sub(r"\d+", "0", line)
+        with self._lock:
+            if self._timer is None:
+                self._timer = threading.Timer(_WINDOW, self.flush)
+                self._timer.daemon = True
+                try:
+                    self._timer.start()
+                except RuntimeError:
+                    pass  # the interpreter is ending, and the end of the session flushes
+            seen = self._seen.get(key)
+            if seen is None and len(self._seen) < _MAX_LINES:
+                self._seen[key] = _Seen(source)
+            if seen is None or seen.source == source:
+                return False
+            seen.held, seen.last = seen.held + 1, f"({source}) {line}"
+            return True
+
+    def flush(self) -> None:
+        """Shows the last of each kind of repeat with their number, and begins a new window."""
+        with self._lock, contextlib.suppress(OSError, ValueError):  # the stream may be closed
+            if self._timer:
+                self._timer.cancel()
+            window, self._seen, self._timer = self._seen, {}, None
+            for (out, _), seen in window.items():
+                if seen.held > 1:
+                    seen.last += f" [repeated {seen.held}x across cluster]{self._note}"
+                    self._note = ""
+                if seen.held:
+                    print(seen.last, file=out, flush=True)

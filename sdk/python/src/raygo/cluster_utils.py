@@ -1,0 +1,168 @@
+"""Several peers on this machine, to test how a program spreads and what it survives."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Mapping
+from typing import Any
+
+import raygo
+from raygo import _peer, _session
+
+
+class Node(_peer.PrivatePeer):
+    """A peer of a Cluster. Its address is one for raygo.init."""
+
+    @property
+    def node_id(self) -> str:
+        """The peer's ID, as in raygo.nodes."""
+        return str(self.ready["id"])
+
+    unique_id = node_id
+
+    def any_processes_alive(self) -> bool:
+        """Whether the peer runs."""
+        return self.process.poll() is None
+
+    remaining_processes_alive = any_processes_alive
+
+    def _peers(self) -> list[dict[str, Any]]:
+        command = [_peer.find_binary("raygo"), "list", "nodes", "--format=json", "--address", self.address]
+        return list(json.loads(subprocess.run(command, capture_output=True, check=True, timeout=60).stdout)["rows"])
+
+    def _sees(self) -> set[str]:
+        return {peer["peer_id"] for peer in self._peers() if peer["alive"]}
+
+
+class Cluster:
+    """Peers on loopback. They end with shutdown, with a with block, or with this process.
+
+    The first is called the head, but only because programs connect to it: $RAYGO_ADDRESS names it
+    while the cluster runs. initialize_head starts it with head_node_args, and connect calls init.
+
+    >>> with Cluster() as cluster:
+    ...     head = cluster.add_node(num_cpus=0)
+    ...     cluster.remove_node(cluster.add_node(resources={"disk": 1}))
+    ...     cluster.list_all_nodes() == [head]
+    True
+    """
+
+    def __init__(
+        self, initialize_head: bool = False, connect: bool = False, head_node_args: Mapping[str, Any] | None = None
+    ) -> None:
+        self._nodes: list[Node] = []
+        self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", ignore_cleanup_errors=True)
+        self._outer_address = os.environ.get("RAYGO_ADDRESS")
+        if initialize_head:
+            self.add_node(**(head_node_args or {}))
+        if connect:
+            self.connect()
+
+    @property
+    def head_node(self) -> Node | None:
+        """The oldest peer."""
+        return self._nodes[0] if self._nodes else None
+
+    @property
+    def worker_nodes(self) -> set[Node]:
+        """The other peers."""
+        return set(self._nodes[1:])
+
+    @property
+    def address(self) -> str:
+        """The head's address, for raygo.init."""
+        if not self._nodes:
+            raise RuntimeError("the cluster has no peer: call add_node() first")
+        return self._nodes[0].address
+
+    def connect(self, namespace: str | None = None) -> None:
+        """Begins a job at the head."""
+        raygo.init(self.address, namespace=namespace)
+
+    def add_node(self, wait: bool = True, **settings: Any) -> Node:
+        """Starts a peer, and with wait returns when all peers see each other.
+
+        Settings are flags of raygo-peer: num_cpus (1), num_gpus (0), object_store_memory (150 MiB),
+        memory, resources, labels and so on. Sizes are bytes. Raises ConnectionError with the
+        peer's own words if it refuses one.
+        """
+        home = tempfile.mkdtemp(dir=self._folder.name)
+        defaults = {
+            "num_cpus": 1,
+            "num_gpus": 0,
+            "object_store_memory": 150 << 20,
+            "data_dir": home,
+            "socket": f"{home}/peer.sock",
+            "listen": "/ip4/127.0.0.1/tcp/0",
+            "bootstrap": self._nodes[0].ready["addrs"][0] if self._nodes else None,
+        }
+        node = Node(_peer.flags(**{**defaults, **_without_rays_own(settings)}))
+        self._nodes.append(node)
+        self._announce()
+        if wait:
+            self.wait_for_nodes()
+        return node
+
+    def remove_node(self, node: Node, allow_graceful: bool = True) -> None:
+        """Kills a peer, with its tasks and objects.
+
+        With allow_graceful it returns when the others have noticed. To drain a peer in place of
+        killing it, call node.stop() first.
+        """
+        self._nodes.remove(node)
+        self._announce()
+        node.process.kill()
+        node.stop()
+        if allow_graceful:
+            self.wait_for_nodes()
+
+    def wait_for_nodes(self, timeout: float = 60) -> None:
+        """Waits until each peer sees just those that run. Raises TimeoutError after timeout seconds."""
+        wanted, deadline = {node.node_id for node in self._nodes}, time.monotonic() + timeout
+        for node in self._nodes:
+            while (seen := node._sees()) != wanted:
+                if time.monotonic() > deadline:
+                    raise TimeoutError(f"after {timeout} s, {node.node_id} sees {sorted(seen)}, not {sorted(wanted)}")
+                time.sleep(0.1)
+
+    def list_all_nodes(self) -> list[Node]:
+        """The peers that were not removed, the head first."""
+        return list(self._nodes)
+
+    def remaining_processes_alive(self) -> bool:
+        """Whether all of them still run."""
+        return all(node.any_processes_alive() for node in self._nodes)
+
+    def shutdown(self) -> None:
+        """Ends this process's job if it runs here, then all peers, and removes their files."""
+        if (session := _session.active()) and session.address.startswith(f"unix://{self._folder.name}/"):
+            raygo.shutdown()
+        while self._nodes:
+            self.remove_node(self._nodes[-1], allow_graceful=False)
+        self._folder.cleanup()
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+
+    def _announce(self) -> None:
+        if address := self.address if self._nodes else self._outer_address:
+            os.environ["RAYGO_ADDRESS"] = address
+        else:
+            os.environ.pop("RAYGO_ADDRESS", None)
+
+
+def _without_rays_own(settings: dict[str, Any]) -> dict[str, Any]:
+    """Translates the settings that only Ray has, or drops those that mean nothing here."""
+    config = settings.pop("_system_config", None) or {}
+    if not config.get("automatic_object_spilling_enabled", True):
+        settings["spill_dir"] = "off"
+    for name in ("include_dashboard", "dashboard_port", "node_ip_address", "enable_object_reconstruction"):
+        settings.pop(name, None)
+    return settings

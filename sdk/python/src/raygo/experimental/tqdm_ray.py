@@ -1,0 +1,122 @@
+"""Progress bars inside tasks, drawn by the driver in its terminal or notebook.
+
+A task prints the state of its bar as a marked line. The driver takes such lines out of the output
+of tasks and hands them to tqdm, which only the driver needs to have.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import threading
+import time
+from collections.abc import Iterable, Iterator, Sized
+from typing import Any, Generic, TypeVar
+
+from raygo import _session
+from raygo._logs import BAR
+
+T = TypeVar("T")
+
+# Bars on the screen at most. A killed task never closes its bar, so the stalest one makes room.
+_MAX_BARS = 64
+_lock = threading.Lock()  # guards _bars
+_bars: dict[str, Any] = {}
+
+
+class tqdm(Generic[T]):
+    """tqdm's bar, for a task or the driver. It reports every flush_interval_s seconds at most.
+
+    >>> sum(tqdm(range(4), desc="adding"))
+    6
+    """
+
+    def __init__(
+        self,
+        iterable: Iterable[T] | None = None,
+        desc: str | None = None,
+        total: float | None = None,
+        unit: str = "it",
+        position: int | None = None,
+        flush_interval_s: float = 0.2,
+    ) -> None:
+        self.n: float = 0
+        self.total = len(iterable) if total is None and isinstance(iterable, Sized) else total
+        self._iterable, self._interval = iterable, flush_interval_s
+        self._state = {"id": os.urandom(8).hex(), "desc": desc, "unit": unit, "position": position, "closed": False}
+        self.refresh()
+
+    def update(self, n: float = 1) -> None:
+        """Counts n more."""
+        self.n += n
+        if time.monotonic() >= self._due:
+            self.refresh()
+
+    def set_description(self, desc: str) -> None:
+        """Changes the text in front of the bar."""
+        self._state["desc"] = desc
+        self.update(0)
+
+    def refresh(self) -> None:
+        """Reports now."""
+        self._due: float = time.monotonic() + self._interval
+        state = json.dumps({**self._state, "n": self.n, "total": self.total}, default=float)
+        if (session := _session.active()) and session.is_worker:
+            session.progress(int(self.n), int(self.total or 0))
+            print(f"{BAR}{state}\n", end="", file=sys.stderr, flush=True)
+        else:
+            draw(state)
+
+    def close(self) -> None:
+        """Reports for the last time."""
+        if not self._state["closed"]:
+            self._state["closed"] = True
+            self.refresh()
+
+    def __iter__(self) -> Iterator[T]:
+        if self._iterable is None:
+            raise TypeError("this bar was made without an iterable: call update() instead")
+        with self:
+            for item in self._iterable:
+                yield item
+                self.update()
+
+    def __enter__(self) -> tqdm[T]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def draw(report: str) -> bool:
+    """Shows a bar's report. Returns False if tqdm is not installed or the text is no report."""
+    try:
+        from tqdm.auto import tqdm as Bar
+
+        state = json.loads(report)
+        with _lock:
+            bar = _bars.pop(state["id"], None)
+            if bar is None:
+                bar = Bar(desc=state["desc"], total=state["total"], unit=state["unit"], position=state["position"])
+            bar.desc, bar.total = state["desc"] or "", state["total"]
+            bar.update(state["n"] - bar.n)
+            if state["closed"]:
+                bar.close()
+            else:
+                _bars[state["id"]] = bar
+            if len(_bars) > _MAX_BARS:
+                _bars.pop(next(iter(_bars))).close()
+    except (ImportError, ValueError, KeyError, TypeError):
+        return False
+    return True
+
+
+def safe_print(*args: Any, **kwargs: Any) -> None:
+    """print that does not tear the bars."""
+    if not _bars:
+        return print(*args, **kwargs)
+    from tqdm.auto import tqdm as Bar
+
+    with Bar.external_write_mode():
+        print(*args, **kwargs)

@@ -1,0 +1,34 @@
+"""The examples print what they should."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("quickstart", "9592 primes"),
+        ("bootstrap", "the median is between 19."),
+        ("duplicates", "a = c\n"),
+        ("grid_search", "{'C': 10, 'gamma': 0.001}"),
+    ],
+)
+def test_example(name, expected, tmp_path):
+    for file, text in {"a": "same", "b": "other", "c": "same"}.items():
+        (tmp_path / file).write_text(text)
+    script = Path(__file__).resolve().parents[1] / "examples" / f"{name}.py"
+    assert expected in subprocess.check_output([sys.executable, script], cwd=tmp_path, text=True, timeout=300)
+
+
+def test_the_snippets_of_the_guide_run(tmp_path):
+    guide = (Path(__file__).resolve().parents[3] / "docs/python.md").read_text()
+    script = tmp_path / "guide.py"
+    script.write_text("\n".join(re.findall(r"```python\n(.*?)```", guide, re.DOTALL)))
+    done = subprocess.run([sys.executable, script], cwd=tmp_path, capture_output=True, text=True, timeout=300)
+    assert done.returncode == 0, done.stderr
+    assert "return a // b, a % b" in done.stdout
+    assert "2/2" in done.stderr

@@ -1,0 +1,28 @@
+"""Repeated lines and progress bars in the output of tasks."""
+
+import io
+import time
+
+import raygo
+from raygo import _repeats
+from raygo.experimental.tqdm_ray import tqdm
+
+
+def test_only_lines_of_other_workers_are_folded(monkeypatch):
+    monkeypatch.setattr(_repeats, "_WINDOW", 3600)
+    repeats, out = _repeats.Repeats(), io.StringIO()
+    assert [repeats.holds(out, source, f"step {i}") for i, source in enumerate("aabc")] == [False, False, True, True]
+    assert not repeats.holds(out, "b", "something else")
+    repeats.flush()
+    assert out.getvalue().startswith("(c) step 3 [repeated 2x across cluster]")
+
+
+def test_the_driver_draws_the_bar_of_a_task(session, monkeypatch):
+    screen = io.StringIO()
+    monkeypatch.setattr("sys.stderr", screen)
+    assert raygo.get(raygo.remote(lambda: sum(tqdm(range(5), "adding"))).remote()) == 10
+    deadline = time.monotonic() + 60
+    while "adding: 100%" not in screen.getvalue():
+        assert time.monotonic() < deadline, screen.getvalue()
+        time.sleep(0.02)
+    assert "raygo progress" not in screen.getvalue()
