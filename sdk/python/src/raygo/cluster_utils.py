@@ -14,6 +14,9 @@ import raygo
 from raygo import _peer, _session
 
 
+cluster_not_supported = False  # test suites written for Ray ask this
+
+
 class Node(_peer.PrivatePeer):
     """A peer of a Cluster. Its address is one for raygo.init."""
 
