@@ -29,12 +29,13 @@ def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
     record.write_text("".join(line for line in kept if json.loads(line)[0].partition("[")[0] not in tests))
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home, open(results / f"{name}.log", "w") as log:
         env = {key: value for key, value in os.environ.items() if key not in ("RAYGO_ADDRESS", "RAY_ADDRESS")}
-        env.update(RAY_SOURCE=str(source), COMPAT_RECORD=str(record), XDG_RUNTIME_DIR=home, TMPDIR=home)
+        env.update(RAY_SOURCE=str(source), COMPAT_RECORD=str(record), XDG_RUNTIME_DIR=f"{home}/run", TMPDIR=home)
         env["PYTHONPATH"] = os.pathsep.join(filter(None, [str(HERE / "shim"), env.get("PYTHONPATH")]))
         env["PATH"] = os.path.dirname(sys.executable) + os.pathsep + env["PATH"]
         command = [sys.executable, "-m", "pytest", "--noconftest", "-c", os.devnull, f"--rootdir={root}"]
         command += ["-p", "ray_fixtures", "-p", "no:cacheprovider", f"--timeout={timeout}", "--tb=short"]
         command += ["--durations=5", *(f"{root}/{test}" for test in tests)]
+        os.mkdir(f"{home}/run", 0o700)
         os.mkdir(f"{home}/cwd")
         subprocess.run(command, cwd=f"{home}/cwd", env=env, stdout=log, stderr=log, check=False)
 

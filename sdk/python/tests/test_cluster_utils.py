@@ -2,6 +2,8 @@
 
 import os
 
+import pytest
+
 import raygo
 from raygo.cluster_utils import Cluster
 
@@ -10,10 +12,13 @@ def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
     with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
         first = cluster.add_node()
         ref = raygo.remote(lambda: (raygo.get_runtime_context().get_node_id(), bytes(1 << 20))).remote()
-        raygo.wait([ref], fetch_local=False)
+        once = raygo.remote(max_retries=0)(lambda: bytes(1 << 20)).remote()
+        raygo.wait([ref, once], num_returns=2, fetch_local=False)
         cluster.remove_node(first)
         second = cluster.add_node(num_cpus=2)
         assert raygo.get(ref, timeout=120)[0] == second.node_id
+        with pytest.raises(raygo.exceptions.RayTaskError, match="An argument could not be computed"):
+            raygo.get(raygo.remote(len).remote(once), timeout=120)
     assert not second.any_processes_alive()
     assert not raygo.is_initialized()
     assert "RAYGO_ADDRESS" not in os.environ

@@ -66,6 +66,10 @@ def test_state_tells_of_a_failed_task():
     assert state.get_job(raygo.get_runtime_context().get_job_id()).status == "RUNNING"
     assert state.summarize_tasks()["cluster"]["summary"]["doomed"]["state_counts"] == {"FAILED": 1}
     eventually(lambda: "last\n" in state.get_log(task_id=task.task_id))
+    (driver,) = state.list_tasks(
+        exclude_driver=False, filters=[("type", "=", "DRIVER_TASK"), ("job_id", "=", task.job_id)]
+    )
+    assert driver.state == "RUNNING"
     with pytest.raises(ValueError, match="one of task_id"):
         state.list_tasks(filters=[("colour", "=", "red")])
 

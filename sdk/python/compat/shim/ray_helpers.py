@@ -14,10 +14,18 @@ RAY_NODE_ID_KEY = "ray.io/node-id"
 AGENT_PROCESS_LIST = ()
 ObjectRef = raygo.ObjectRef
 ObjectRefGenerator = raygo.ObjectRefGenerator
-worker = ray_constants = sys.modules[__name__]
 
 
 class _Worker:
+    @property
+    def core_worker(self):
+        return self
+
+    def get_all_reference_counts(self):
+        from raygo.util.state import list_objects
+
+        return {row.object_id: row for row in list_objects()}
+
     @property
     def node(self):
         return SimpleNamespace(unique_id=raygo.get_runtime_context().get_node_id())

@@ -104,6 +104,14 @@ def decode(data: bytes) -> RayError:
     return error_of(_cbor.loads(data))
 
 
+def of_object(id: bytes, data: bytes) -> RayError:
+    """Make the exception of a failed object. If what was lost is an argument, its task has failed."""
+    error = decode(data)
+    if type(error) is exceptions.ObjectReconstructionFailedError and id[: _wire.TASK_ID].hex() not in str(error):
+        return RayTaskError("task", f"An argument could not be computed: {error}", error, 0, "").as_instanceof_cause()
+    return error
+
+
 def error_of(failure: dict[int, Any]) -> RayError:
     """Make the exception of a failure."""
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")

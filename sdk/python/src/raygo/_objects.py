@@ -89,7 +89,7 @@ def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None =
         in_place = ref is None or session.arena.may_keep(payload)
         result = _values.decode(form, session.arena.view(payload, ref), in_place)
     elif kind == FAILED:
-        raise _failures.decode(payload)
+        raise _failures.of_object(id, payload)
     else:
         raise RaySystemError(f"object {id.hex()} stands for several results: use the ref of each")
     if id.endswith(COMPLETED):
@@ -112,7 +112,7 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
     for ref in refs:
         id, value = ref._entry.id, ref._entry.value
         if value is None:
-            raise next(_failures.decode(e.value[2]) for e in entries if e.value and e.value[0] == FAILED)
+            raise next(_failures.of_object(e.id, e.value[2]) for e in entries if e.value and e.value[0] == FAILED)
         if value[0] == ELSEWHERE:
             if id not in coming:
                 coming = _fetch_from(session, entries, len(results))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import pickle
 import struct
 import weakref
@@ -199,6 +200,7 @@ class Task:
         options = self.cls.options
         ahead: deque[int] = deque()  # sizes of the items that the consumer has not taken
         ahead_bytes = 0
+        most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
         def may_go_on() -> bool:
             nonlocal ahead_bytes
@@ -213,6 +215,8 @@ class Task:
                 if self.items < self.sent:
                     self.items += 1
                     continue
+                if self.items == most:
+                    raise ValueError(f"the generator yields more than the {most} of RAY_max_num_generator_returns")
                 outcome = self._outcome(self.items, item)
                 del item
                 self._yield(outcome)

@@ -8,11 +8,11 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Mapping
+from types import SimpleNamespace
 from typing import Any
 
 import raygo
 from raygo import _peer, _session
-
 
 cluster_not_supported = False  # test suites written for Ray ask this
 
@@ -82,6 +82,11 @@ class Cluster:
             raise RuntimeError("the cluster has no peer: call add_node() first")
         return self._nodes[0].address
 
+    @property
+    def global_state(self) -> SimpleNamespace:
+        """global_state.node_table() is raygo.nodes(), under the name that Ray's Cluster has for it."""
+        return SimpleNamespace(node_table=raygo.nodes)
+
     def connect(self, namespace: str | None = None) -> None:
         """Begins a job at the head."""
         raygo.init(self.address, namespace=namespace)
@@ -89,7 +94,7 @@ class Cluster:
     def add_node(self, wait: bool = True, **settings: Any) -> Node:
         """Starts a peer, and with wait returns when all peers see each other.
 
-        Settings are flags of raygo-peer: num_cpus (1), num_gpus (0), object_store_memory (150 MiB),
+        Settings are flags of raygo-peer: num_cpus (1), num_gpus (0), object_store_memory (1 GiB),
         memory, resources, labels and so on. Sizes are bytes. Raises ConnectionError with the
         peer's own words if it refuses one.
         """
@@ -97,7 +102,7 @@ class Cluster:
         defaults = {
             "num_cpus": 1,
             "num_gpus": 0,
-            "object_store_memory": 150 << 20,
+            "object_store_memory": 1 << 30,
             "data_dir": home,
             "socket": f"{home}/peer.sock",
             "listen": "/ip4/127.0.0.1/tcp/0",

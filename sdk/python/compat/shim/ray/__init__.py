@@ -13,7 +13,7 @@ import sys
 from raygo._alias import RAY_VERSION
 
 __version__ = RAY_VERSION
-_HELPERS = ("ray._private", "ray._common", "ray._raylet")
+_HELPERS = ("ray._private", "ray._common", "ray._raylet", "ray._private.worker", "ray._private.ray_constants")
 
 
 class NotInRaygo(BaseException):

@@ -1,5 +1,7 @@
 """A scheduler for dask (2025.1 or later): each node of a graph is a task."""
 
+# mypy: allow-untyped-calls
+
 from __future__ import annotations
 
 import functools

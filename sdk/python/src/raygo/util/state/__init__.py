@@ -12,16 +12,24 @@ timeout, since the peer bounds its wait for others. Times are milliseconds since
 from __future__ import annotations
 
 import dataclasses
-import re
 import warnings
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
 import raygo
 from raygo._session import current
+from raygo.util.state.common import (
+    _STATES,
+    JobState,
+    ListApiOptions,
+    NodeState,
+    ObjectState,
+    Row,
+    StateResource,
+    TaskState,
+    WorkerState,
+)
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -29,14 +37,6 @@ if TYPE_CHECKING:
 R = TypeVar("R", bound="Row")
 
 _PAGE = 10_000  # the most rows that a peer gives at a time
-_STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
-_ERRORS = {
-    "TASK_ERROR": "TASK_EXECUTION_EXCEPTION",
-    "UNSCHEDULABLE": "TASK_UNSCHEDULABLE_ERROR",
-    "PEER_DIED": "NODE_DIED",
-    "SETUP_FAILED": "RUNTIME_ENV_SETUP_FAILED",
-    "JOB_ENDED": "WORKER_DIED",
-}
 
 
 class RayStateApiException(Exception):
@@ -44,122 +44,18 @@ class RayStateApiException(Exception):
 
 
 class ListOptions(TypedDict, total=False):
-    """The keywords of the list functions. limit is 100 by default; address is that for init."""
+    """The keywords of the list functions. limit is 100 by default; address is that for init.
+
+    With exclude_driver=False, a list of tasks has a row of type DRIVER_TASK for each job.
+    """
 
     address: str | None
     filters: Iterable[tuple[str, str, object]] | None
     limit: int
     detail: bool
+    exclude_driver: bool
     timeout: float
     raise_on_missing_output: bool
-
-
-def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
-    """A field made from a key of a row in sdk/ipc/state.go. The peer can filter it by column."""
-    return dataclasses.field(metadata={"key": number, "convert": convert, "column": column})
-
-
-def _millis(text: str | None) -> int | None:
-    if not text or text.startswith("0001"):
-        return None
-    # Python 3.10 reads neither nanoseconds nor Z.
-    text = re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(4, "0")[:4], text).replace("Z", "+00:00")
-    return round(datetime.fromisoformat(text).timestamp() * 1000)
-
-
-def _node_state(alive: bool) -> str:
-    return "ALIVE" if alive else "DEAD"
-
-
-@dataclass
-class Row:
-    """A row of a list. row.name and row["name"] are the same."""
-
-    def __getitem__(self, field: str) -> Any:
-        return vars(self)[field]
-
-    def get(self, field: str, default: Any = None) -> Any:
-        """The value of a field, if there is such a field."""
-        return vars(self).get(field, default)
-
-    def asdict(self) -> dict[str, Any]:
-        """All fields."""
-        return dict(vars(self))
-
-
-@dataclass
-class TaskState(Row):
-    """One attempt of a task. reason says why it waits."""
-
-    task_id: str = _key(1, column="task_id")
-    attempt_number: int = _key(2)
-    name: str = _key(3, column="func_name")
-    func_or_class_name: str = _key(3, column="func_name")
-    state: str = _key(4, lambda state: _STATES.get(state, state))
-    job_id: str = _key(5, column="job_id")
-    parent_task_id: str | None = _key(6, column="parent_task_id")
-    node_id: str | None = _key(7, column="peer_id")
-    worker_pid: int | None = _key(8)
-    type: str = _key(9)
-    required_resources: dict[str, float] | None = _key(10)
-    error_type: str | None = _key(11, lambda code: _ERRORS.get(code, code))
-    error_message: str | None = _key(12)
-    creation_time_ms: int | None = _key(13, _millis)
-    start_time_ms: int | None = _key(14, _millis)
-    end_time_ms: int | None = _key(15, _millis)
-    reason: str | None = _key(17)
-
-
-@dataclass
-class ObjectState(Row):
-    """An object of object_size bytes. state is PENDING, INLINE, IN_MEMORY, SPILLED or FAILED."""
-
-    object_id: str = _key(1, column="object_id")
-    state: str = _key(2, column="state")
-    object_size: int = _key(3)
-    job_id: str = _key(5, column="job_id")
-    task_id: str = _key(6, column="task_id")
-    node_id: str = _key(7, column="peer_id")
-    func_or_class_name: str | None = _key(12, column="func_name")
-
-
-@dataclass
-class NodeState(Row):
-    """A peer. state is ALIVE or DEAD."""
-
-    node_id: str = _key(1)
-    state: str = _key(2, _node_state)
-    resources_total: dict[str, float] = _key(5)
-    labels: dict[str, str] = _key(7, lambda labels: labels or {})
-    start_time_ms: int | None = _key(15, _millis)
-    node_name: str | None = _key(16)
-
-
-@dataclass
-class WorkerState(Row):
-    """A worker process. One that has ended has no row."""
-
-    worker_id: str = _key(1)
-    worker_type: str = _key(1, lambda _: "WORKER")
-    pid: int = _key(2)
-    is_alive: bool = _key(3, lambda state: state != "STOPPING")
-    job_id: str = _key(4, column="job_id")
-    task_id: str | None = _key(6)
-    node_id: str = _key(8, column="peer_id")
-    start_time_ms: int | None = _key(10, _millis)
-
-
-@dataclass
-class JobState(Row):
-    """A job. status is RUNNING, SUCCEEDED, FAILED or STOPPED."""
-
-    job_id: str = _key(1, column="job_id")
-    entrypoint: str = _key(2)
-    status: str = _key(3, lambda state: {"FINISHED": "SUCCEEDED", "DETACHED": "RUNNING"}.get(state, state))
-    start_time: int | None = _key(7, _millis)
-    end_time: int | None = _key(8, _millis)
-    driver_node_id: str = _key(12)
-    message: str | None = _key(14)
 
 
 def _list(kind: type[R], what: str, options: ListOptions) -> list[R]:
@@ -173,11 +69,13 @@ def _list(kind: type[R], what: str, options: ListOptions) -> list[R]:
         if name not in fields or relation not in ("=", "!="):
             raise ValueError(f"cannot filter {what} by {name} {relation}: use = or != with one of {', '.join(fields)}")
     at_peer = [f"{fields[name]['column']}{op}{value}" for name, op, value in filters if fields[name]["column"]]
-    here = [(name, op == "=", str(value).lower()) for name, op, value in filters if not fields[name]["column"]]
+    here = [(name, op, value) for name, op, value in filters if not fields[name]["column"]]
     if not raygo.is_initialized():
         raygo.init(options.get("address") or "auto")
 
-    rows: list[R] = []
+    rows: list[Any] = []
+    if kind is TaskState and not options.get("exclude_driver", True):
+        rows += [row for row in map(_driver_of, list_jobs(limit=_PAGE)) if _matches(row, filters)]
     page = ""
     while len(rows) < limit:
         answer = current().query(what, filters=at_peer, limit=_PAGE if here else min(limit, _PAGE), page=page)
@@ -185,13 +83,26 @@ def _list(kind: type[R], what: str, options: ListOptions) -> list[R]:
             _check_answered(answer[4].get(3))
         for raw in answer[1] or ():
             row = kind(**{name: field["convert"](raw.get(field["key"])) for name, field in fields.items()})
-            if all((str(row[name]).lower() == value) == equal for name, equal, value in here):
+            if _matches(row, here):
                 rows.append(row)
         if not (page := answer.get(5, "")):
             if answer[3] and len(rows) < limit and kind is not TaskState:
                 warnings.warn(f"only {_PAGE} of {answer[2]} {what} were looked at: filter by job_id", stacklevel=3)
             break
     return rows[:limit]
+
+
+def _matches(row: Row, filters: list[tuple[str, str, object]]) -> bool:
+    return all((str(row[name]).lower() == str(value).lower()) == (op == "=") for name, op, value in filters)
+
+
+def _driver_of(job: JobState) -> TaskState:
+    row: dict[str, Any] = dict.fromkeys(TaskState.__annotations__)
+    row.update(task_id=job.job_id, job_id=job.job_id, node_id=job.driver_node_id, attempt_number=0)
+    row.update(type="DRIVER_TASK", name=job.entrypoint, func_or_class_name=job.entrypoint, error_message=job.message)
+    row.update(creation_time_ms=job.start_time, start_time_ms=job.start_time, end_time_ms=job.end_time)
+    row["state"] = {"RUNNING": "RUNNING", "SUCCEEDED": "FINISHED"}.get(job.status, "FAILED")
+    return TaskState(**row)
 
 
 def _check_answered(missing: list[str] | None) -> None:
@@ -274,3 +185,15 @@ def get_log(*, task_id: str | None = None, job_id: str | None = None, tail: int 
         raise ValueError("get_log() takes either task_id or job_id")
     lines = current().query("logs", id=task_id or job_id or "")[1] or []
     return (line + "\n" for line in lines[0 if tail < 0 else max(0, len(lines) - tail) :])
+
+
+class StateApiClient:
+    """The list functions as one method."""
+
+    def __init__(self, address: str | None = None) -> None:
+        self._address = address
+
+    def list(self, resource: StateResource, options: ListApiOptions, raise_on_missing_output: bool = True) -> list[Any]:
+        """The rows of one kind."""
+        keywords: Any = {**vars(options), "address": self._address, "raise_on_missing_output": raise_on_missing_output}
+        return _list(resource.value, resource.name.lower(), keywords)

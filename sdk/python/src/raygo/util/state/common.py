@@ -1,0 +1,149 @@
+"""The rows of the state lists, and the options of StateApiClient."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import re
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+_STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
+_ERRORS = {
+    "TASK_ERROR": "TASK_EXECUTION_EXCEPTION",
+    "UNSCHEDULABLE": "TASK_UNSCHEDULABLE_ERROR",
+    "PEER_DIED": "NODE_DIED",
+    "SETUP_FAILED": "RUNTIME_ENV_SETUP_FAILED",
+    "JOB_ENDED": "WORKER_DIED",
+}
+
+
+def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
+    """A field made from a key of a row in sdk/ipc/state.go. The peer can filter it by column."""
+    return dataclasses.field(metadata={"key": number, "convert": convert, "column": column})
+
+
+def _millis(text: str | None) -> int | None:
+    if not text or text.startswith("0001"):
+        return None
+    # Python 3.10 reads neither nanoseconds nor Z.
+    text = re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(4, "0")[:4], text).replace("Z", "+00:00")
+    return round(datetime.fromisoformat(text).timestamp() * 1000)
+
+
+def _node_state(alive: bool) -> str:
+    return "ALIVE" if alive else "DEAD"
+
+
+@dataclass
+class Row:
+    """A row of a list. row.name and row["name"] are the same."""
+
+    def __getitem__(self, field: str) -> Any:
+        return vars(self)[field]
+
+    def get(self, field: str, default: Any = None) -> Any:
+        """The value of a field, if there is such a field."""
+        return vars(self).get(field, default)
+
+    def asdict(self) -> dict[str, Any]:
+        """All fields."""
+        return dict(vars(self))
+
+
+@dataclass
+class TaskState(Row):
+    """One attempt of a task. reason says why it waits."""
+
+    task_id: str = _key(1, column="task_id")
+    attempt_number: int = _key(2)
+    name: str = _key(3, column="func_name")
+    func_or_class_name: str = _key(3, column="func_name")
+    state: str = _key(4, lambda state: _STATES.get(state, state))
+    job_id: str = _key(5, column="job_id")
+    parent_task_id: str | None = _key(6, column="parent_task_id")
+    node_id: str | None = _key(7, column="peer_id")
+    worker_pid: int | None = _key(8)
+    type: str = _key(9)
+    required_resources: dict[str, float] | None = _key(10)
+    error_type: str | None = _key(11, lambda code: _ERRORS.get(code, code))
+    error_message: str | None = _key(12)
+    creation_time_ms: int | None = _key(13, _millis)
+    start_time_ms: int | None = _key(14, _millis)
+    end_time_ms: int | None = _key(15, _millis)
+    reason: str | None = _key(17)
+
+
+@dataclass
+class ObjectState(Row):
+    """An object of object_size bytes. state is PENDING, INLINE, IN_MEMORY, SPILLED or FAILED."""
+
+    object_id: str = _key(1, column="object_id")
+    state: str = _key(2, column="state")
+    object_size: int = _key(3)
+    job_id: str = _key(5, column="job_id")
+    task_id: str = _key(6, column="task_id")
+    node_id: str = _key(7, column="peer_id")
+    func_or_class_name: str | None = _key(12, column="func_name")
+
+
+@dataclass
+class NodeState(Row):
+    """A peer. state is ALIVE or DEAD."""
+
+    node_id: str = _key(1)
+    state: str = _key(2, _node_state)
+    resources_total: dict[str, float] = _key(5)
+    labels: dict[str, str] = _key(7, lambda labels: labels or {})
+    start_time_ms: int | None = _key(15, _millis)
+    node_name: str | None = _key(16)
+
+
+@dataclass
+class WorkerState(Row):
+    """A worker process. One that has ended has no row."""
+
+    worker_id: str = _key(1)
+    worker_type: str = _key(1, lambda _: "WORKER")
+    pid: int = _key(2)
+    is_alive: bool = _key(3, lambda state: state != "STOPPING")
+    job_id: str = _key(4, column="job_id")
+    task_id: str | None = _key(6)
+    node_id: str = _key(8, column="peer_id")
+    start_time_ms: int | None = _key(10, _millis)
+
+
+@dataclass
+class JobState(Row):
+    """A job. status is RUNNING, SUCCEEDED, FAILED or STOPPED."""
+
+    job_id: str = _key(1, column="job_id")
+    entrypoint: str = _key(2)
+    status: str = _key(3, lambda state: {"FINISHED": "SUCCEEDED", "DETACHED": "RUNNING"}.get(state, state))
+    start_time: int | None = _key(7, _millis)
+    end_time: int | None = _key(8, _millis)
+    driver_node_id: str = _key(12)
+    message: str | None = _key(14)
+
+
+class StateResource(enum.Enum):
+    """What StateApiClient can list."""
+
+    TASKS = TaskState
+    OBJECTS = ObjectState
+    NODES = NodeState
+    WORKERS = WorkerState
+    JOBS = JobState
+
+
+@dataclass
+class ListApiOptions:
+    """The keywords of the list functions, as StateApiClient takes them."""
+
+    limit: int = 100
+    timeout: float = 30
+    detail: bool = False
+    filters: Iterable[tuple[str, str, object]] | None = None
+    exclude_driver: bool = True
