@@ -132,6 +132,8 @@ var allowed = map[string]struct {
 	"simnet":               {own: []string{".", "node", "node/member", "sched", "gossip", "sdk", "sdk/ipc", "simnet/hosts", "simnet/world"}, other: []string{"github.com/libp2p/go-libp2p"}},
 	"simnet/world":         {own: []string{".", "sched", "sched/msg", "sched/transcript", "gossip"}},
 
+	"node/wire/gen": {own: []string{"sched/msg"}}, // writes node/wire/fast_gen.go
+
 	"sdk/gen":                   {}, // writes sdk/tasks_gen.go
 	"sdk/python/examples/...":   {own: []string{"sdk"}},
 	"sdk/examples/...":          {own: []string{"sdk", "sdk/p2p"}},

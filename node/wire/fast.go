@@ -3,13 +3,14 @@ package wire
 import (
 	"encoding/binary"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
 )
 
-// Assign and Done go to and fro with every task, so they are written and read
-// here without reflection, byte for byte as enc does it. What is rare in them, a
-// failure that is not encoded yet, leaves the whole message to enc and dec.
+//go:generate go run ./gen
+
+// Every remote task has an Assign and a Done, so these two are written and read without reflection
+// (see BenchmarkFast). fast_gen.go has the code for their fields; this file and fastread.go have the
+// CBOR items. The bytes are exactly the library's, and the library takes any unusual message.
 
 // The major types of CBOR that these messages have, in the top three bits of an
 // item's first byte, and the items that are one byte.
@@ -65,122 +66,11 @@ func fastFrame(k Kind, body any) ([]byte, bool) {
 // writes.
 //
 // A map of these messages has fewer than 24 keys, all below 24, so its head is
-// one byte, and so is each key. A method that writes a field takes the place of
-// the map's head, where it counts itself, and the key.
+// one byte, and so is each key. key counts each field in that head.
 type fastWriter struct {
 	b   []byte
 	odd bool
 }
-
-func (w *fastWriter) assign(m *sched.Assign) {
-	at := w.open()
-	w.uint(at, 1, uint64(m.Class))
-	w.array(at, 2, len(m.Tasks))
-	for i := range m.Tasks {
-		w.assigned(&m.Tasks[i])
-	}
-	w.some(at, 3, m.More)
-}
-
-func (w *fastWriter) assigned(t *sched.Assigned) {
-	at := w.open()
-	w.bytes(at, 1, t.Task[:])
-	w.bytes(at, 2, t.Parent[:])
-	w.someUint(at, 3, uint64(t.Attempt))
-	w.uint(at, 4, uint64(t.Award))
-	w.someInt(at, 5, int64(t.Depth))
-	w.someBytes(at, 6, t.Args)
-	if len(t.Values) > 0 {
-		w.array(at, 7, len(t.Values))
-		for i := range t.Values {
-			in := w.open()
-			w.bytes(in, 1, t.Values[i].ID[:])
-			w.value(in, 2, &t.Values[i].Value)
-		}
-	}
-	if len(t.Sources) > 0 {
-		w.array(at, 8, len(t.Sources))
-		for i := range t.Sources {
-			w.source(&t.Sources[i])
-		}
-	}
-	w.someUint(at, 9, uint64(t.From))
-	w.someUint(at, 10, uint64(t.Taken))
-	w.some(at, 11, t.Stream)
-	w.someInt(at, 12, t.Created)
-}
-
-func (w *fastWriter) source(s *sched.Source) {
-	at := w.open()
-	w.bytes(at, 1, s.Object[:])
-	w.uint(at, 2, s.Size)
-	w.someUint(at, 3, uint64(s.Format))
-	if s.CID != "" {
-		w.key(at, 4)
-		w.text(s.CID)
-	}
-	w.someTexts(at, 5, s.Holders)
-}
-
-func (w *fastWriter) done(m *sched.Done) {
-	at := w.open()
-	if len(m.Results) > 0 {
-		w.array(at, 1, len(m.Results))
-		for i := range m.Results {
-			w.result(&m.Results[i])
-		}
-	}
-	if len(m.Stands) > 0 {
-		w.array(at, 2, len(m.Stands))
-		for i := range m.Stands {
-			s, in := &m.Stands[i], w.open()
-			w.uint(in, 1, uint64(s.Class))
-			w.someInt(in, 2, int64(s.Slots))
-			w.someInt(in, 3, int64(s.Running))
-			w.someUint(in, 4, s.Seen)
-		}
-	}
-}
-
-func (w *fastWriter) result(r *sched.TaskResult) {
-	at := w.open()
-	w.bytes(at, 1, r.Task[:])
-	w.uint(at, 2, uint64(r.Award))
-	w.someUint(at, 3, uint64(r.Status))
-	w.someInt(at, 4, int64(r.Run))
-	w.someUint(at, 5, uint64(r.Items))
-	if len(r.Outcomes) > 0 {
-		w.array(at, 6, len(r.Outcomes))
-		for i := range r.Outcomes {
-			o, in := &r.Outcomes[i], w.open()
-			w.someUint(in, 1, uint64(o.Index))
-			w.value(in, 2, &o.Value)
-			w.someObjects(in, 3, o.Nested)
-		}
-	}
-	w.failure(r.Failure)
-	w.someUint(at, 8, uint64(r.Cancel))
-	w.someObjects(at, 9, r.Missing)
-	w.someTexts(at, 10, r.Denied)
-	w.someInt(at, 11, int64(r.PID))
-}
-
-// value is never left out: its Store is an array, which enc never takes to be
-// empty.
-func (w *fastWriter) value(at int, key byte, v *sched.Value) {
-	w.key(at, key)
-	in := w.open()
-	w.someUint(in, 1, uint64(v.Kind))
-	w.someUint(in, 2, uint64(v.Format))
-	w.someUint(in, 3, uint64(v.Code))
-	w.someBytes(in, 4, v.Bytes)
-	w.failure(v.Failure)
-	w.someUint(in, 6, v.Size)
-	w.someUint(in, 7, uint64(v.Parts))
-	w.bytes(in, 8, v.Store[:])
-}
-
-func (w *fastWriter) failure(f *raygo.Failure) { w.odd = w.odd || f != nil }
 
 // open begins a map and returns the place of its head.
 func (w *fastWriter) open() int {
@@ -210,73 +100,28 @@ func (w *fastWriter) head(major byte, v uint64) {
 	}
 }
 
-func (w *fastWriter) uint(at int, key byte, v uint64) {
-	w.key(at, key)
-	w.head(majorUint, v)
-}
-
-func (w *fastWriter) bytes(at int, key byte, b []byte) {
-	w.key(at, key)
-	w.head(majorBytes, uint64(len(b)))
-	w.b = append(w.b, b...)
-}
-
-func (w *fastWriter) array(at int, key byte, n int) {
-	w.key(at, key)
-	w.head(majorArray, uint64(n))
-}
-
 func (w *fastWriter) text(s string) {
 	w.head(majorText, uint64(len(s)))
 	w.b = append(w.b, s...)
 }
 
-// The methods below write a field that is left out when it is empty.
-
-func (w *fastWriter) some(at int, key byte, v bool) {
-	if v {
-		w.key(at, key)
-		w.b = append(w.b, itemTrue)
-	}
+func (w *fastWriter) bytes(b []byte) {
+	w.head(majorBytes, uint64(len(b)))
+	w.b = append(w.b, b...)
 }
 
-func (w *fastWriter) someUint(at int, key byte, v uint64) {
-	if v != 0 {
-		w.uint(at, key, v)
-	}
-}
-
-func (w *fastWriter) someInt(at int, key byte, v int64) {
-	switch {
-	case v > 0:
-		w.uint(at, key, uint64(v))
-	case v < 0:
-		w.key(at, key)
+func (w *fastWriter) int(v int64) {
+	if v < 0 {
 		w.head(majorNeg, uint64(^v))
+	} else {
+		w.head(majorUint, uint64(v))
 	}
 }
 
-func (w *fastWriter) someBytes(at int, key byte, b []byte) {
-	if len(b) > 0 {
-		w.bytes(at, key, b)
+func (w *fastWriter) bool(v bool) {
+	item := byte(itemFalse)
+	if v {
+		item = itemTrue
 	}
-}
-
-func (w *fastWriter) someTexts(at int, key byte, list []string) {
-	if len(list) > 0 {
-		w.array(at, key, len(list))
-		for _, s := range list {
-			w.text(s)
-		}
-	}
-}
-
-func (w *fastWriter) someObjects(at int, key byte, list []raygo.ObjectID) {
-	if len(list) > 0 {
-		w.array(at, key, len(list))
-		for i := range list {
-			w.head(majorBytes, uint64(len(list[i])))
-			w.b = append(w.b, list[i][:]...)
-		}
-	}
+	w.b = append(w.b, item)
 }

@@ -407,13 +407,13 @@ func BenchmarkFast(b *testing.B) {
 		for k, m := range map[Kind]sched.Message{KindAssign: a, KindDone: d} {
 			body := Encoded(m)
 			for name, once := range map[string]func() bool{
-				"write/hand": func() bool { _, ok := fastFrame(k, m); return ok },
+				"write/generated": func() bool { _, ok := fastFrame(k, m); return ok },
 				"write/library": func() bool {
 					b, err := enc.Marshal(m)
 					return append([]byte{Version, byte(k)}, b...) != nil && err == nil
 				},
-				"read/hand":    func() bool { return fastBody(k, body) != nil },
-				"read/library": func() bool { _, err := slow(k, body); return err == nil },
+				"read/generated": func() bool { return fastBody(k, body) != nil },
+				"read/library":   func() bool { _, err := slow(k, body); return err == nil },
 			} {
 				b.Run(fmt.Sprintf("%s/%d/%s", reflect.TypeOf(m).Elem().Name(), n, name), func(b *testing.B) {
 					b.ReportAllocs()
