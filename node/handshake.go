@@ -60,7 +60,7 @@ func (p *proc) admit(version uint16) error {
 		return err
 	case ipc.RoleDriver:
 		if n.reads {
-			return raygo.Fail(raygo.CodeRefused, "this machine's membership of the cluster is of the role read: it may look, and run nothing; 'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for programs")
+			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it may look, and run nothing; 'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for programs")
 		}
 		j, err := p.findJob()
 		if err != nil {

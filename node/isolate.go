@@ -41,7 +41,7 @@ func (n *Node) checkIsolation() error {
 	}
 	r := n.launcher.Report()
 	if least := launch.Tier(n.cfg.RequireIsolation); !r.Tier.AtLeast(least) {
-		return fmt.Errorf("%w: tasks are to be isolated as %q says, and here that can only be %q: %v", ErrConfig, least, r.Tier, r.Missing)
+		return fmt.Errorf("%w: isolation %q is required, but this machine allows only %q: %v", ErrConfig, least, r.Tier, r.Missing)
 	}
 	if !r.Tier.AtLeast(launch.TierNamespaces) {
 		n.log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)

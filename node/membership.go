@@ -71,7 +71,7 @@ func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
 		return nil, err
 	}
 	if role := stand.Role(); role != member.RolePeer && !n.cfg.Client {
-		n.log.Info("this peer offers nothing and hands programs on: that is what its membership is for", "role", role)
+		n.log.Info("this peer offers no resources, because its role does not run tasks", "role", role)
 		n.cfg.Client = true
 	}
 	n.reads = stand.Role() == member.RoleRead

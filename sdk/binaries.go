@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// BinariesEnv names the environment variable with other builds of this program,
-// as os/arch=PATH separated by the system's list separator. raygo run sets it;
-// Binary says the same from inside, and beats it.
+// BinariesEnv names the environment variable that lists other builds of this program, as
+// os/arch=PATH joined by the system's list separator. raygo run sets it. The option Binary
+// overrides it.
 const BinariesEnv = "RAYGO_BINARIES"
 
 // allBinaries are the builds named by the variable and by options.

@@ -33,12 +33,12 @@ type CancelOption func(*ipc.CancelRequest)
 // Force kills the task's process instead of cancelling its context.
 func Force() CancelOption { return func(r *ipc.CancelRequest) { r.Force = true } }
 
-// Recursive says whether the tasks that the task submitted are cancelled too,
-// which they are unless it is false.
+// Recursive says whether Cancel also cancels the tasks that the task submitted. The default is
+// true.
 func Recursive(on bool) CancelOption { return func(r *ipc.CancelRequest) { r.Recursive = on } }
 
-// Cancel cancels the task behind ref and says what that came to. Get then gives
-// ErrTaskCancelled; the task is not retried.
+// Cancel cancels the task behind ref and returns the outcome. Get then returns ErrTaskCancelled.
+// The task is not retried.
 func Cancel(ctx context.Context, ref AnyRef, opts ...CancelOption) (Outcome, error) {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -75,10 +75,9 @@ func WithOwnPeer(d Dialer) InitOption {
 	return func(c *config) error { c.own = d; return nil }
 }
 
-// CleanupTime is how long tasks that still run when the job ends have to clean up: when
-// the driver returns, is interrupted or killed, or somebody cancels the job. Their
-// contexts end, and after this time their processes. It is 1.5 s unless set, and at
-// most a minute; 0 ends them at once.
+// CleanupTime is how long running tasks have to clean up when the job ends, for whatever reason.
+// Their contexts are cancelled first, and their processes are killed after this time. The default
+// is 1.5 s and the limit a minute; 0 kills them at once.
 func CleanupTime(d time.Duration) InitOption {
 	return func(c *config) error {
 		if d < 0 || d > ipc.MaxCleanup {
@@ -102,8 +101,8 @@ func LogToDriver(on bool) InitOption {
 	return func(c *config) error { c.logToDriver = on; return nil }
 }
 
-// Reconnect is how long the session looks for its peer when that is gone, before it is
-// over for good: 5 minutes unless set; with 0 it is over at once.
+// Reconnect is how long the session tries to reach a lost peer before it gives up. The default is 5
+// minutes; 0 gives up at once.
 func Reconnect(d time.Duration) InitOption {
 	return func(c *config) error { c.reconnect = max(d, 0); return nil }
 }
@@ -135,9 +134,9 @@ func Detached() InitOption {
 // unusedFor is how long a detached job is kept unless ExpireAfter says otherwise.
 const unusedFor = 7 * 24 * time.Hour
 
-// ExpireAfter has a detached job end by itself, and its objects go, when nothing of it
-// has run and no program was attached to it for that time: a week unless set, 0 for never.
-// Session.EndJob ends it at once.
+// ExpireAfter ends a detached job, and frees its objects, when no task has run and no program has
+// been attached for this long. The default is a week; 0 means never. Session.EndJob ends the job at
+// once.
 func ExpireAfter(d time.Duration) InitOption {
 	return func(c *config) error {
 		if d < 0 {
@@ -148,8 +147,7 @@ func ExpireAfter(d time.Duration) InitOption {
 	}
 }
 
-// Attach goes on with a detached job, at any peer of the cluster, whichever the
-// job was started at; RefOf gives its refs.
+// Attach joins a detached job, at any peer of the cluster. RefOf returns its refs.
 func Attach(jobID string) InitOption {
 	return func(c *config) error { c.attach = jobID; return nil }
 }

@@ -23,9 +23,9 @@ import (
 // AddressEnv names the environment variable with the address of the peer.
 const AddressEnv = "RAYGO_ADDRESS"
 
-// PlaceEnv names the environment variable by which who starts a program, and chooses its
-// peer, says where that is, in the words of its first line: "on a private peer". With "told"
-// there is no such line, since who runs the program has been told.
+// PlaceEnv names the environment variable in which a launcher describes the peer that it chose,
+// such as "on a private peer". The program prints that in its first line. The value "told"
+// suppresses the line.
 const PlaceEnv = "RAYGO_PLACE"
 
 // connect finds the peer and opens a connection: the dialer or address given,

@@ -33,9 +33,9 @@
 //
 // # Refs
 //
-// A Ref is a small comparable value. Its object lives while a copy of the ref is
-// reachable, an unfinished task or another object needs it. Dropped refs are
-// noticed by the garbage collector; Release says so at once.
+// A Ref is a small comparable value. Its object lives while a copy of the ref is reachable, or
+// while an unfinished task or another object needs it. The garbage collector notices dropped refs;
+// Release frees them at once.
 //
 // # Lints
 //

@@ -7,17 +7,16 @@ import (
 	"strings"
 )
 
-// PrivateEnv names the environment variable that lists, with commas, the names of
-// others that tasks do not get. See KeepPrivate.
+// PrivateEnv names the environment variable that lists variables to hide from tasks, separated by
+// commas. See KeepPrivate.
 const PrivateEnv = "RAYGO_PRIVATE_ENV"
 
-// KeepPrivate keeps variables of this process's environment from its tasks, which get
-// all others: credentials that only the driver needs. In a name * stands for any
-// text, as in "AWS_*"; "*" alone keeps all of them. $RAYGO_PRIVATE_ENV adds to it.
+// KeepPrivate hides environment variables from tasks, such as credentials that only the driver
+// needs. In a name, * matches any text, as in "AWS_*"; "*" alone hides all. $RAYGO_PRIVATE_ENV adds
+// more names.
 //
-// On other machines tasks have PATH, HOME and what else describes a machine as it is
-// there. Nobody gets variables that begin with RAYGO_. What only some tasks should
-// see is an option of theirs, see Env.
+// On other machines PATH, HOME and similar variables keep their local values. Variables that begin
+// with RAYGO_ are never passed on. To set a variable for some tasks only, use Env.
 func KeepPrivate(names ...string) InitOption {
 	return func(c *config) error { return c.keepPrivate(names) }
 }

@@ -23,7 +23,7 @@ var (
 	// ErrTaskTimeout is the outcome of a task that ran longer than Timeout, or
 	// waited longer than PendingTimeout.
 	ErrTaskTimeout = errors.New("task timed out")
-	// ErrUnschedulable is the outcome of a task for which there can be no place.
+	// ErrUnschedulable is the outcome of a task that can never run as asked.
 	ErrUnschedulable = errors.New("task cannot be placed")
 	// ErrWorkerCrashed is the outcome of a task whose process ended under it.
 	ErrWorkerCrashed = errors.New("worker crashed")
@@ -72,8 +72,8 @@ func (e *TaskError) Error() string { return fmt.Sprintf("task %s: %s", e.Functio
 // and errors.As reach them.
 func (e *TaskError) Unwrap() []error { return e.causes }
 
-// CountMismatchError is the failure of every part of a task that returned or
-// yielded another number of values than declared.
+// CountMismatchError means that a task returned or yielded a different number of values than it
+// declared. Every part of its result fails with it.
 type CountMismatchError struct{ Want, Got int }
 
 // Error names both counts.

@@ -23,9 +23,9 @@ const (
 	fetchWarn  = time.Minute
 )
 
-// Get waits for the value of ref. A deadline of ctx that passes gives an error
-// that is both ErrGetTimeout and context.DeadlineExceeded, and the object stays
-// gettable; one that has passed already makes Get a poll.
+// Get waits for the value of ref. If the deadline of ctx passes, the error matches both
+// ErrGetTimeout and context.DeadlineExceeded, and the value can still be fetched later. With a
+// deadline that has already passed, Get only polls.
 func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 	var v T
 	err := getInto(ctx, ref.h, codecOf[T](), unsafe.Pointer(&v))
@@ -100,7 +100,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	}
 	if l == levelExists || !e.pushed {
 		warn := time.AfterFunc(fetchWarn, func() {
-			fmt.Fprintf(os.Stderr, "raygo: get %s: no value after %s; nobody may have it any more\n", e.id, fetchWarn)
+			fmt.Fprintf(os.Stderr, "raygo: get %s: no value after %s; it may be lost\n", e.id, fetchWarn)
 		})
 		defer warn.Stop()
 	}

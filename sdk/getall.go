@@ -9,9 +9,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// GetAll waits for the values of refs and gives them in the order of refs. The
-// first failure ends it at once. Many large values are better got in batches:
-// all of them are in memory together.
+// GetAll waits for the values of refs and returns them in the same order. It returns at the first
+// failure. All values are in memory together, so get many large ones in batches.
 func GetAll[T any](ctx context.Context, refs []Ref[T]) ([]T, error) {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -112,7 +112,7 @@ func (h *hints) large(function string, b []byte) {
 func (h *hints) leaked(id words.ObjectID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tell("leaked", "ref %s was encoded outside of raygo's calls: nobody can know when it is done with, "+
+	h.tell("leaked", "ref %s was encoded outside of raygo's calls: raygo cannot track its use, "+
 		"so its object stays until Release or the end of the job; pass refs as arguments and results", id)
 }
 

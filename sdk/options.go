@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Option is an option of a task. A bad one is a panic where the function is
-// registered, and the error of the ref where it is given to Options.
+// Option is an option of a task. An invalid one panics at registration. Passed to Options, it
+// becomes the error of the call's ref.
 type Option func(*settings) error
 
 type settings struct {
@@ -77,8 +77,8 @@ func NumGPUs(n float64) Option {
 	}
 }
 
-// Memory is how much memory the task is expected to use: it is given a place by that. On
-// a peer with control groups of its own, as raygo-peer doctor says, the task cannot have more.
+// Memory is how many bytes the task is expected to use, which decides where it fits. On a peer with
+// its own control groups (see raygo-peer doctor) it is also a hard limit.
 func Memory(bytes int64) Option {
 	return func(s *settings) error {
 		if bytes < 0 {
@@ -119,8 +119,8 @@ func Resource(name string, qty float64) Option {
 	}
 }
 
-// MaxRetries is how often a task is tried again after a failure of the system,
-// or of its own with RetryExceptions or RetryOn; 3 unless set, -1 without end.
+// MaxRetries is how often a task is retried after a system failure. With RetryExceptions or RetryOn
+// it also covers the task's own errors. The default is 3; -1 means no limit.
 func MaxRetries(n int) Option {
 	return func(s *settings) error {
 		if n < -1 {
@@ -139,8 +139,8 @@ func RetryExceptions(on bool) Option {
 	}
 }
 
-// RetryOn has the task tried again when its error is or wraps one of errs: a
-// registered sentinel, or any value of a registered type.
+// RetryOn retries the task when its error is or wraps one of errs. Each is a registered sentinel,
+// or any value of a registered type.
 func RetryOn(errs ...error) Option {
 	return func(s *settings) error {
 		if slices.Contains(errs, nil) {
@@ -206,7 +206,7 @@ func NumReturns(n int) Option {
 				return fmt.Errorf("NumReturns: %d: %s returns a %s", n, s.f.name, s.f.result.typ)
 			}
 		case n > 1 && s.f.result.typ.Kind() != reflect.Slice:
-			return fmt.Errorf("NumReturns: %d: %s returns a %s, not a slice of so many values", n, s.f.name, s.f.result.typ)
+			return fmt.Errorf("NumReturns: %d: %s returns a %s, not a slice of that many values", n, s.f.name, s.f.result.typ)
 		}
 		s.words.NumReturns = n
 		s.words.OnePart = n == 1 && s.f.result.typ.Kind() == reflect.Slice
@@ -214,8 +214,8 @@ func NumReturns(n int) Option {
 	}
 }
 
-// Backpressure bounds what a generator may be ahead of its consumer: items and
-// bytes that nobody took. 64 items and 16 MiB unless set.
+// Backpressure pauses a generator when so many items or bytes are unread. The defaults are 64 items
+// and 16 MiB.
 func Backpressure(items int, bytes int64) Option {
 	return func(s *settings) error {
 		switch {
@@ -256,8 +256,8 @@ func Env(vars map[string]string) Option {
 	}
 }
 
-// MaxCalls replaces a worker after it ran the function so many times; 0, the
-// default, never.
+// MaxCalls replaces a worker after it has run the function this many times. The default, 0, means
+// never.
 func MaxCalls(n int) Option {
 	return func(s *settings) error {
 		if n < 0 {

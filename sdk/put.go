@@ -16,9 +16,9 @@ type PutOption func(*putSettings)
 
 type putSettings struct{ replicas int }
 
-// Replicas has a large value copied behind the call until n peers hold it, and
-// again when one of them dies. A value that was put cannot be made again: it is
-// as durable as its copies. (Values up to 100 KiB live with their owner.)
+// Replicas copies a large value in the background until n peers hold it, and again when one of them
+// dies. A value from Put cannot be recomputed, so it is only as durable as its copies. Values up to
+// 100 KiB stay with the job's owner.
 func Replicas(n int) PutOption {
 	return func(s *putSettings) { s.replicas = n }
 }
@@ -180,10 +180,9 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 	}
 }
 
-// Release gives up refs at once, without waiting for the garbage collector: of
-// this process's refs to the same objects none can be used any more, nor can
-// slices that Get returned as views of them. A stream that is released is
-// closed.
+// Release gives up refs at once, without waiting for the garbage collector. Afterwards this process
+// must not use any ref to the same objects, nor slices that Get returned as views of them.
+// Releasing a stream closes it.
 func Release(refs ...AnyRef) {
 	for _, r := range refs {
 		switch l := linkOf(r); {

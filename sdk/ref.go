@@ -33,9 +33,9 @@ type link struct {
 
 var errZeroRef = errors.New("this is the zero Ref: no call made it")
 
-// ID is the object's ID in hexadecimal, "" for the zero Ref and for a call that
-// could not be made. A detached job keeps what its ID was asked for until Release
-// or its own end, since RefOf may want it in another process.
+// ID returns the object's ID in hexadecimal, or "" for the zero Ref and for a call that could not
+// be made. In a detached job, calling ID keeps the object until Release or the end of the job, so
+// that RefOf can find it in another process.
 func (r Ref[T]) ID() string {
 	if r.h == nil || r.h.e.id.IsZero() {
 		return ""
@@ -120,9 +120,8 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 	return nil
 }
 
-// RefOf gives the ref of an object by its ID, as Ref.ID prints it. The object
-// must be of type T and of the session's job; it is for going on with a
-// detached job.
+// RefOf returns the ref for an ID from Ref.ID, usually after attaching to a detached job. The
+// object must have type T and belong to the session's job.
 func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -14,13 +14,12 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Session is a program's place at a peer, and with it one job at a time.
+// Session is a program's connection to a peer. It has one job at a time.
 //
-// When its peer ends, what was under way there fails, with ErrPeerDied, and so do the
-// refs that had no value here yet. The session looks for the peer to come back, for as
-// long as Reconnect says: then new calls work, as a new job. A detached job is gone on
-// with instead, if another peer has it. A peer that the program itself started, a private
-// one or p2p.Embedded, is started again.
+// If the peer is lost, unfinished calls fail with ErrPeerDied, and so do refs whose values had not
+// arrived. The session tries to reconnect for as long as Reconnect allows. New calls then run as a
+// new job; a detached job that survived is continued instead. A private or embedded peer is started
+// again.
 type Session struct {
 	conf config
 	now  atomic.Pointer[scope] // what calls use that are made now
@@ -33,7 +32,8 @@ type Session struct {
 	stopPeer  func() error // ends a peer that the session started; keep's, and then end's
 }
 
-// JobID is the session's job in hexadecimal: another one after its peer was gone.
+// JobID returns the session's job in hexadecimal. It changes if the session starts a new job after
+// losing its peer.
 func (s *Session) JobID() string { return s.now.Load().s.welcome.Job.String() }
 
 // Peer is the peer the session is attached to, or was last, as a libp2p peer ID.
@@ -75,8 +75,8 @@ func (s *Session) EndJob(ctx context.Context) error {
 	return s.Close()
 }
 
-// WithSession gives a context that carries s beside what ctx has: for contexts that
-// come from elsewhere, as that of a web request.
+// WithSession adds the session s to a context that came from elsewhere, such as that of a web
+// request.
 func WithSession(ctx context.Context, s *Session) context.Context {
 	return context.WithValue(ctx, scopeKey{}, s)
 }

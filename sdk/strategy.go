@@ -64,9 +64,8 @@ func Labels(selector string) SchedulingStrategy {
 	}
 }
 
-// Fallback adds selectors to Labels, in order: the first one counts that some peer of
-// the cluster meets, by its labels and all that it has, busy or not. Which one that
-// is changes as peers come and go.
+// Fallback adds selectors to Labels. A task uses the first selector that matches a peer with enough
+// resources, even if that peer is busy. The choice changes as peers come and go.
 func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
 	if st.err == nil && st.words.Kind != words.StrategyLabels {
 		st.err = errors.New("Fallback: only Labels can fall back on other selectors")

@@ -55,9 +55,9 @@ func Unpack4[A, B, C, D any](r Ref[Tuple4[A, B, C, D]]) (Ref[A], Ref[B], Ref[C],
 	return Ref[A]{h: h[0]}, Ref[B]{h: h[1]}, Ref[C]{h: h[2]}, Ref[D]{h: h[3]}
 }
 
-// Unpack gives the refs of the parts of a call with NumReturns(n), before they
-// exist. Of a ref that came from another process the number of parts is not
-// known, so Unpack waits for the task; a ref of another kind of call gives nil.
+// Unpack returns the refs of the parts of a call with NumReturns(n), before their values exist. If
+// the ref came from another process, Unpack has to wait for the task to learn their number. For
+// other calls it returns nil.
 func Unpack[T any](r Ref[[]T]) []Ref[T] {
 	n := 0
 	if r.h != nil && r.h.localError() == nil && r.h.e.s != nil {

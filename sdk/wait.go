@@ -31,10 +31,9 @@ func FetchLocal(local bool) WaitOption {
 	return func(s *waitSettings) { s.elsewhere = !local }
 }
 
-// Wait waits until n of refs are ready and gives those, at most n, and the
-// others, both in input order. A failed object is ready; a stream is when its
-// next item or its end is there. When ctx ends first the error says so and the
-// lists are still right.
+// Wait waits until n of refs are ready. It returns at most n ready refs and the rest, both in input
+// order. A failed object counts as ready. A stream is ready when its next item or its end has
+// arrived. If ctx ends first, Wait returns an error together with valid lists.
 //
 // To consume many refs one by one, pass pending as it was returned to the next
 // call: the cost of the loop is then linear. pending may share memory with refs.

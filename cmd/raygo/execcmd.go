@@ -73,7 +73,7 @@ whose peer dies always runs again elsewhere.`,
 	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "have `N` commands under way; 0 means four for each CPU of the cluster")
 	cmd.Flags().IntVar(&f.retries, "retries", 0, "run a command that failed `N` times more")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 0, "end a command after `TIME`; 0 means never")
-	cmd.Flags().Int64Var(&f.keep, "max-output", f.keep, "keep so many `BYTES` of each of a command's outputs")
+	cmd.Flags().Int64Var(&f.keep, "max-output", f.keep, "keep at most `BYTES` of each of a command's outputs")
 	cmd.Flags().BoolVar(&f.halt, "halt", false, "end all commands when one fails")
 	_ = cmd.RegisterFlagCompletionFunc("as", cobra.FixedCompletions(shell.Forms, cobra.ShellCompDirectiveNoFileComp))
 	return cmd

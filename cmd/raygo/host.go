@@ -53,7 +53,7 @@ func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, err
 		return h, err
 	}
 	if !errors.Is(err, ask.ErrNoPeer) {
-		fmt.Fprintf(notes, "raygo: the default socket is of no use (%s); hosting a peer of our own\n", err)
+		fmt.Fprintf(notes, "raygo: cannot use the default socket (%s); hosting a peer of our own\n", err)
 	}
 	return nil, nil
 }

@@ -1,6 +1,5 @@
-// Package beat owns the moments at which a process looks at what is to be looked at
-// from time to time. They are the same for all of it, so that a process with nothing
-// to do is woken once for all looks, not for each.
+// Package beat owns the timing of periodic checks. All tickers of a process fire at common moments,
+// so an idle process wakes once for all of them.
 package beat
 
 import (

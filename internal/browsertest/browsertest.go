@@ -1,5 +1,5 @@
-// Package browsertest owns a browser for tests of pages: Chromium without a window, and axe,
-// which finds what keeps people out.
+// Package browsertest owns a browser for tests of pages: headless Chromium, with axe to check
+// accessibility.
 package browsertest
 
 import (

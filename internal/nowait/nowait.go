@@ -1,6 +1,5 @@
-// Package nowait owns reads and writes of sockets that cost what they must and no
-// more: system calls that Go's scheduler need not be told of, and writes of as much
-// as goes at once.
+// Package nowait owns cheap reads and writes of sockets: raw system calls that bypass Go's
+// scheduler, and writes that take what fits without waiting.
 //
 // Go tells its scheduler of each system call, since it may take long. The first
 // one after a process has slept also wakes the runtime's monitor thread, on

@@ -189,7 +189,7 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 	defer a.mu.Unlock()
 	k := a.jobs[job]
 	if k == nil {
-		return fmt.Errorf("keep what job %s did: nobody told of it", job)
+		return fmt.Errorf("keep what job %s did: the archive does not know the job", job)
 	}
 	for len(ended) > 0 || lost > 0 {
 		w := newWriter(begin(a.spare[:0], kindAttempts))

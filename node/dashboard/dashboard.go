@@ -1,6 +1,5 @@
-// Package dashboard owns the page that shows a cluster in a browser: its files, and the
-// answers that it asks for. What it shows it learns from a Source. Who may look is
-// decided in front of it.
+// Package dashboard owns the page that shows a cluster in a browser: its files and its queries. The
+// data comes from a Source. The caller checks who may look.
 package dashboard
 
 import (

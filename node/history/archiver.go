@@ -236,9 +236,9 @@ func (p *Archiver) wrote(err error) {
 	if failed := err != nil; failed != p.failed {
 		p.failed = failed
 		if failed {
-			p.log.Warn("what tasks did is not kept for later", "err", err)
+			p.log.Warn("cannot write the history of tasks", "err", err)
 		} else {
-			p.log.Info("what tasks did is kept for later again")
+			p.log.Info("the history of tasks is written again")
 		}
 	}
 }

@@ -178,7 +178,7 @@ func Resolve(what, prefix string, ids []string) (string, error) {
 	case 1:
 		return last, nil
 	}
-	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d begin so; give more of it",
+	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d begin with it; give more of it",
 		what, prefix, len(found))
 }
 
@@ -189,7 +189,7 @@ func jobIn(q *ipc.Query) (raygo.JobID, error) {
 	}
 	id, err := raygo.ParseJobID(q.ID)
 	if err != nil {
-		return id, raygo.Fail(raygo.CodeRefused, "%q is no job's ID: %v", q.ID, err)
+		return id, raygo.Fail(raygo.CodeRefused, "%q is not a job ID: %v", q.ID, err)
 	}
 	return id, nil
 }
@@ -199,7 +199,7 @@ func jobAsked(q *ipc.Query) (id raygo.JobID, err error) {
 	for _, f := range q.Filters {
 		text, ok := strings.CutPrefix(f, "job_id=")
 		if !ok {
-			return id, raygo.Fail(raygo.CodeRefused, "filter %q: this can be asked of one job alone, by job_id=ID", f)
+			return id, raygo.Fail(raygo.CodeRefused, "filter %q: the only filter allowed here is job_id=ID", f)
 		}
 		if id, err = raygo.ParseJobID(text); err != nil {
 			return id, raygo.Fail(raygo.CodeRefused, "filter %q: %v", f, err)

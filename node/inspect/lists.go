@@ -34,7 +34,7 @@ func (l lists) enter(ctx context.Context, own chan struct{}) *raygo.Failure {
 	select {
 	case own <- struct{}{}:
 	case <-ctx.Done():
-		return raygo.Fail(raygo.CodeQueueFull, "the list that was asked for before is not read yet after %s", listWait)
+		return raygo.Fail(raygo.CodeQueueFull, "the previous list is still unread after %s", listWait)
 	}
 	select {
 	case l <- struct{}{}:

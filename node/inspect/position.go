@@ -95,7 +95,7 @@ func parsePage(s string) (*position, error) {
 	attempt, err3 := strconv.ParseUint(parts[2], 10, 32)
 	p := &position{waits: waits, at: at, task: task, attempt: uint32(attempt)}
 	if errors.Join(err1, err2, err3) != nil || p.page() != s {
-		return nil, raygo.Fail(raygo.CodeRefused, "page %q: it is none that a list of tasks gave as its next", s)
+		return nil, raygo.Fail(raygo.CodeRefused, "page %q: not valid; use the one at the end of the previous list", s)
 	}
 	return p, nil
 }

@@ -87,7 +87,7 @@ func ParseDenyList(b []byte) (DenyList, error) {
 	case !validClusterID(w.Cluster):
 		return DenyList{}, errors.New("read a deny list: the cluster's ID is malformed")
 	case w.Epoch == 0:
-		return DenyList{}, errors.New("read a deny list: epoch 0 is nobody's")
+		return DenyList{}, errors.New("read a deny list: epoch 0 is not valid")
 	case len(w.Sig) != ed25519.SignatureSize:
 		return DenyList{}, fmt.Errorf("read a deny list: the signature has %d bytes, not %d",
 			len(w.Sig), ed25519.SignatureSize)

@@ -78,7 +78,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 func (s *dialer) configured(addr string) {
 	info, err := ParseAddr(addr)
 	if err != nil {
-		s.m.log.Warn("an address to find other peers by is of no use", "addr", addr, "err", err)
+		s.m.log.Warn("ignoring a bad bootstrap address", "addr", addr, "err", err)
 		return
 	}
 	id := info.ID.String()

@@ -197,7 +197,7 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 		if busy {
 			m.answer(m.ctx, peer, &wire.Answer{
 				ID: q.ID, Failure: raygo.Fail(raygo.CodeQueueFull,
-					"peer %s answers %d questions of this one already, its limit", m.id, maxPeerAsks),
+					"peer %s is already answering %d questions from this peer, its limit", m.id, maxPeerAsks),
 			})
 			return
 		}

@@ -101,7 +101,7 @@ func (m *Mesh) MayQuery(peer, op string) error {
 
 func (m *Mesh) notOpen(role member.Role) error {
 	if role == "" {
-		return raygo.Fail(raygo.CodeRefused, "who asks peer %s is no member any more", m.id)
+		return raygo.Fail(raygo.CodeRefused, "peer %s refuses: the caller is no longer a member", m.id)
 	}
 	return raygo.Fail(raygo.CodeRefused,
 		"the role %s may look, not change anything: an invite of role client or peer is needed", role)

@@ -1,6 +1,6 @@
-// Package otlp owns the way of spans to a collector of OpenTelemetry: OTLP over HTTP, with
-// a bound on what waits, so that no task ever does. It is written out here since the official
-// exporter makes a peer 3 MB larger.
+// Package otlp owns the sending of spans to an OpenTelemetry collector, by OTLP over HTTP. Its
+// queue is bounded and never blocks a task. We do not use the official exporter, because it makes a
+// peer 3 MB larger.
 package otlp
 
 import (

@@ -1,5 +1,5 @@
-// Package swarm owns the way of large objects and programs between peers: it
-// fetches blocks from all who have some and serves them to all who ask.
+// Package swarm owns the transfer of large objects and programs between peers. It fetches blocks
+// from all holders at once, and serves them to other peers.
 //
 // # Fetching
 //

@@ -1,5 +1,5 @@
-// Package p2p owns what a program links in to carry a peer inside itself, or to
-// reach peers by itself, instead of relying on the installed commands.
+// Package p2p owns the peer inside a program. Import it to run or reach a cluster without
+// installing raygo's commands.
 //
 //	raygo.Main(run, p2p.Embedded(p2p.Config{NumCPUs: 4}))
 //

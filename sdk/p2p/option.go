@@ -8,9 +8,9 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// Embedded has the program carry its own peer: it starts with the session and
-// ends with it. An address that is given, by raygo.Address or in $RAYGO_ADDRESS, wins:
-// the program then runs there. In a worker of the program it does nothing.
+// Embedded runs a peer inside the program for as long as the session lasts. If raygo.Address or
+// $RAYGO_ADDRESS names a peer, the program uses that one instead. In a worker Embedded does
+// nothing.
 func Embedded(cfg Config) raygo.InitOption {
 	return raygo.WithOwnPeer(func(ctx context.Context) (string, func() error, error) {
 		p, err := Start(ctx, cfg)

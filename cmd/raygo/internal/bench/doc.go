@@ -1,7 +1,6 @@
-// Package bench owns the measurements of raygo's speed: each workload beside its
-// floor, which is the least that the same machine can do the same work with in
-// the same minute. A figure alone says little on a machine that others use, too;
-// the ratio of two that were taken in turns says where time goes.
+// Package bench owns the measurements of raygo's speed. It times each workload in turns with its
+// floor: the simplest code that does the same work on the same machine. On a shared machine their
+// ratio says more than either figure.
 //
 // The floors of calls are an echo through as many processes and sockets as a
 // call of raygo goes through: a driver and a worker that encode and decode a

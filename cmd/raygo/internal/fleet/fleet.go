@@ -1,6 +1,5 @@
-// Package fleet owns peers of a moment: processes of this binary on loopback,
-// which find each other by the first one's address and are gone, with all they
-// wrote, when whoever started them is done.
+// Package fleet owns temporary local clusters. Their peers are processes of this binary on
+// loopback. They are removed, with their files, when the caller is done.
 package fleet
 
 import (
