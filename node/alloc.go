@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// room is where a process may write an object: under a name that is not the object's,
-// which may be here already, or on its way, or be written by another attempt.
+// room is space in which a process writes an object. It has a draft name, because the object itself
+// may already be here, on its way, or being written by another attempt.
 type room struct {
 	draft raygo.ObjectID
 	size  uint64
@@ -45,7 +45,7 @@ func (p *proc) alloc(b []byte) error {
 	return nil
 }
 
-// held reports whether the process is a worker that is held to its tasks' memory.
+// held reports whether the process is a worker with a memory limit.
 func (p *proc) held() bool { return p.self != nil && p.self.memory > 0 }
 
 // allocLater waits for room. The loop is held.
@@ -90,7 +90,8 @@ func (p *proc) seal(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
 	delete(p.allocs, id)
 	p.n.mu.Unlock()
 	if !ok || v.ID != id || v.Size != r.size {
-		return sched.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given", id, v.ID, v.Size)
+		return sched.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given",
+			id, v.ID, v.Size)
 	}
 	size, err := p.n.store.SealAs(r.draft, id)
 	if err != nil {

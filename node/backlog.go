@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of what waits for a peer that does not keep up. Its link's own bound is
-// far above them: who meets that loses the link.
+// Limits on what is queued for a slow peer. The link's own limit is far higher, and reaching it
+// drops the link.
 const (
 	linkBacklog = 16 << 20 // bytes queued for it after which others wait
 	maxHeld     = 1 << 20  // answers to its processes that wait
@@ -22,8 +22,8 @@ func (n *Node) behind(peer string) bool {
 	return n.mesh.Links.Queued(peer, link.Task) > linkBacklog
 }
 
-// waitForOwner keeps a process of another peer's job from asking for more while
-// its owner does not keep up: its connection fills, and it waits in turn.
+// waitForOwner stops reading a process while the link to its job's owner is backed up. Its socket
+// fills, so the process waits too.
 func (p *proc) waitForOwner() {
 	if p.job == nil || p.job.owner() == "" {
 		return
@@ -31,21 +31,21 @@ func (p *proc) waitForOwner() {
 	p.pause(backlogLook, func() bool { return p.n.behind(p.job.owner()) })
 }
 
-// waitForJob stops reading a driver that makes calls although it was told that its
-// job has too many. Workers are always read: what they say frees room, and calls that
-// they make beyond the bound fail.
+// waitForJob stops reading a driver that ignores the order to stop making calls. Workers are always
+// read, because their results free room. Their calls past the limit fail.
 func (p *proc) waitForJob() {
 	switch {
 	case !p.halted.Load():
 		p.heedless = 0
 	case p.worker == 0 && p.heedless > 2*ipc.MaxUnread:
-		p.n.log.Warn("a program makes calls although its job has too many: it is not read until some have ended", "proc", p.id, "pid", p.pid)
+		p.n.log.Warn("a program makes calls although its job has too many: it is not read until some have ended",
+			"proc", p.id, "pid", p.pid)
 		p.pause(haltLook, p.halted.Load)
 		p.heedless = 0
 	}
 }
 
-// pause waits while a process is not to be read, and is still there.
+// pause blocks while wait is true and the process is still connected.
 func (p *proc) pause(look time.Duration, wait func() bool) {
 	for wait() && !p.conn.HungUp() {
 		select {
@@ -56,8 +56,8 @@ func (p *proc) pause(look time.Duration, wait func() bool) {
 	}
 }
 
-// hold keeps an answer to a process elsewhere back while its peer does not keep
-// up, and those after it, since they are told in order. The loop is held.
+// hold queues an answer for a process at a slow peer. Later answers queue behind it to keep their
+// order. The loop is held.
 func (r *remote) hold(m sched.Message) bool {
 	if _, ok := m.(sched.Answer); !ok || len(r.held) == 0 && !r.n.behind(r.id) {
 		return false
@@ -72,8 +72,8 @@ func (r *remote) hold(m sched.Message) bool {
 	return true
 }
 
-// letGo sends output that waits and answers that were held back, as far as peers keep up. It reports whether some
-// is left. The loop is held.
+// letGo sends queued output and held answers to the peers that keep up. It reports whether any are
+// left. The loop is held.
 func (n *Node) letGo() (left bool) {
 	for _, r := range n.remotes {
 		if len(r.logs) > 0 {

@@ -2,9 +2,8 @@ package node
 
 import "github.com/raygo/raygo/sched"
 
-// batch gathers the events of the frames that have arrived. Events of the path
-// of every task lie in slabs that are used again: the core keeps what is in an
-// event, never the event.
+// batch collects the events of the frames that have arrived. Submits and results live in reused
+// slabs. That is safe because the core keeps an event's contents, never the event.
 type batch struct {
 	events   []sched.Event
 	submits  []sched.Submit

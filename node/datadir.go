@@ -27,8 +27,8 @@ const (
 	privatePrefix = "raygo-private-"
 )
 
-// sweepPrivate removes the directories of private peers that were killed. Those
-// of living ones are locked; what is not ours to open stays.
+// sweepPrivate removes the directories of private peers that were killed. It skips locked ones and
+// those of other users.
 func sweepPrivate(own string) {
 	dirs, err := filepath.Glob(filepath.Join(filepath.Dir(own), privatePrefix+"*"))
 	if err != nil {
@@ -80,7 +80,8 @@ func openDataDir(c *Config) (*dataDir, error) {
 	if err := unix.Flock(int(d.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		holder, _ := io.ReadAll(io.LimitReader(d.lock, 32))
 		_ = d.lock.Close()
-		return nil, fmt.Errorf("data directory %s is %w (process %s): stop that one, or choose another with --data-dir", d.path, ErrInUse, holder)
+		return nil, fmt.Errorf("data directory %s is %w (process %s): stop that one, or choose another with --data-dir",
+			d.path, ErrInUse, holder)
 	}
 	_ = d.lock.Truncate(0)
 	_, _ = d.lock.WriteAt([]byte(fmt.Sprint(os.Getpid())), 0)
@@ -137,7 +138,8 @@ func (d *dataDir) key() (crypto.PrivKey, error) {
 	if err == nil {
 		key, err := crypto.UnmarshalPrivateKey(b)
 		if err != nil {
-			return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: it has a new ID then, and needs a new invite if it was in a cluster", path, err)
+			return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: "+
+				"it has a new ID then, and needs a new invite if it was in a cluster", path, err)
 		}
 		return key, nil
 	}

@@ -19,8 +19,9 @@ const (
 
 func (n *Node) newProc(c *ipc.Conn) *proc {
 	return &proc{
-		n: n, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]sched.ClassID{}, sent: map[sched.ClassID]bool{},
-		pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{}, waiting: map[raygo.ObjectID]context.CancelFunc{},
+		n: n, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]sched.ClassID{},
+		sent: map[sched.ClassID]bool{}, pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
+		waiting: map[raygo.ObjectID]context.CancelFunc{},
 	}
 }
 
@@ -41,7 +42,7 @@ func (p *proc) greet() (uint16, error) {
 	return version, err
 }
 
-// admit gives a driver its job and a command its ear.
+// admit checks who has connected, and welcomes a driver or a command.
 func (p *proc) admit(version uint16) error {
 	n := p.n
 	pid, uid, err := p.conn.PeerCred()
@@ -52,7 +53,9 @@ func (p *proc) admit(version uint16) error {
 		return raygo.Fail(raygo.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
 	}
 	p.pid = pid
-	w := &ipc.Welcome{Version: version, Peer: n.id, Socket: n.cfg.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1, Reads: n.reads}
+	w := &ipc.Welcome{
+		Version: version, Peer: n.id, Socket: n.cfg.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1, Reads: n.reads,
+	}
 	n.sampled(w)
 	switch p.role {
 	case ipc.RoleCommand:
@@ -60,7 +63,9 @@ func (p *proc) admit(version uint16) error {
 		return err
 	case ipc.RoleDriver:
 		if n.reads {
-			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it may look, and run nothing; 'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for programs")
+			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it may look, and run nothing; "+
+				"'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for "+
+				"programs")
 		}
 		j, err := p.findJob()
 		if err != nil {
@@ -97,7 +102,10 @@ func (p *proc) enter(w *ipc.Welcome, j *job) error {
 		if fresh {
 			n.book.Belongs(j.id, j.identity)
 			n.book.JobChanged(j.id, j.row(&sched.JobView{}))
-			n.step(&sched.JobStarted{Job: j.id, Driver: p.id, Detached: j.detached, Expire: max(p.hello.Expire, 0), Info: j.info(), Platforms: j.platforms})
+			n.step(&sched.JobStarted{
+				Job: j.id, Driver: p.id, Detached: j.detached, Expire: max(p.hello.Expire, 0), Info: j.info(),
+				Platforms: j.platforms,
+			})
 		} else {
 			n.step(&sched.JobAttached{Job: j.id, Driver: p.id})
 			j.tellReads()
@@ -135,7 +143,7 @@ func (p *proc) barred(j *job) *raygo.Failure {
 	return nil
 }
 
-// sampled says to a process, in its Welcome, whether calls are to say what they belong to.
+// sampled tells a process in its Welcome whether its calls should carry a trace context.
 func (n *Node) sampled(w *ipc.Welcome) {
 	if n.spans != nil {
 		w.Spans, w.Sampled = true, n.spans.Sampled()

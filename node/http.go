@@ -52,8 +52,7 @@ func (n *Node) listenHTTP() error {
 	return nil
 }
 
-// token is what requests have to show. It stays the same over restarts, so that it
-// can be given to who collects metrics.
+// token returns the HTTP token. It survives restarts, so a Prometheus configuration stays valid.
 func (d *dataDir) token() (string, error) {
 	path := filepath.Join(d.keys(), tokenFile)
 	b, err := os.ReadFile(path)
@@ -72,9 +71,11 @@ func (c commands) httpAccess(a *inspect.Asker) (*ipc.HTTPAccess, error) {
 	n := c.n
 	switch {
 	case !a.Governs:
-		return nil, raygo.Fail(raygo.CodeRefused, "the token of the HTTP port is for the raygo command on the peer's machine")
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"the token of the HTTP port is for the raygo command on the peer's machine")
 	case n.http == "":
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer has no HTTP port: it was started with --http off, or is inside a program")
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"this peer has no HTTP port: it was started with --http off, or is inside a program")
 	}
 	at := &ipc.HTTPAccess{Addr: n.http, Token: n.token, File: filepath.Join(n.dir.keys(), tokenFile)}
 	if n.cfg.Page != nil {

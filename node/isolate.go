@@ -9,8 +9,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// secrets are the files and directories that would make a task more than it is: keys,
-// what this and other jobs have on disk, and the sockets of this user's peers.
+// secrets lists the paths to hide from tasks: keys, the data of jobs, and the sockets of this
+// user's peers.
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.path, n.cfg.Socket, filepath.Dir(ipc.DefaultSocket())}
 	// The spill directory may be one that tasks have their data in, too.
@@ -33,15 +33,16 @@ func (c *Config) maxTier() launch.Tier {
 	return launch.Tier(c.Isolation)
 }
 
-// checkIsolation says what tasks here can do that they should not, and refuses what
-// this peer would refuse of others.
+// checkIsolation warns if tasks are weakly isolated here. It fails if this peer does not meet its
+// own RequireIsolation.
 func (n *Node) checkIsolation() error {
 	if n.cfg.Simulation != nil || n.cfg.Private && n.cfg.alone() || n.res.CPU == 0 && n.res.Memory == 0 {
 		return nil
 	}
 	r := n.launcher.Report()
 	if least := launch.Tier(n.cfg.RequireIsolation); !r.Tier.AtLeast(least) {
-		return fmt.Errorf("%w: isolation %q is required, but this machine allows only %q: %v", ErrConfig, least, r.Tier, r.Missing)
+		return fmt.Errorf("%w: isolation %q is required, but this machine allows only %q: %v",
+			ErrConfig, least, r.Tier, r.Missing)
 	}
 	if !r.Tier.AtLeast(launch.TierNamespaces) {
 		n.log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)
@@ -49,8 +50,8 @@ func (n *Node) checkIsolation() error {
 	return nil
 }
 
-// trusted reports whether a job is of the program that this peer belongs to: it may do
-// what that may do anyway.
+// trusted reports whether the job's driver is the program that this peer belongs to. Isolating its
+// tasks would protect nothing.
 func (j *job) trusted() bool {
 	return !j.guest && (j.n.cfg.Private || j.pid == os.Getpid())
 }

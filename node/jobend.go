@@ -6,8 +6,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// endsAs notes how a job ends. What was known first counts: what follows is its
-// consequence. The loop is held.
+// endsAs records how a job ends. The first reason wins, because later ones follow from it. The loop
+// is held.
 func (j *job) endsAs(state, reason string) {
 	if j.end == nil {
 		j.end = &ipc.Goodbye{State: state, Reason: reason}
@@ -32,7 +32,7 @@ func (p *proc) farewell(b []byte) error {
 	return nil
 }
 
-// driverEnded notes how a job ends whose driver is gone; a detached one goes on.
+// driverEnded records how a job ends when its driver disconnects. A detached job keeps running.
 func (p *proc) driverEnded() {
 	p.n.mu.Lock()
 	defer p.n.mu.Unlock()
@@ -42,11 +42,12 @@ func (p *proc) driverEnded() {
 	case g != nil:
 		j.endsAs(g.State, g.Reason)
 	default:
-		j.endsAs(ipc.JobFailed, "the connection to its driver ended without a goodbye: the process was killed, crashed, or ended without closing its session")
+		j.endsAs(ipc.JobFailed, "the connection to its driver ended without a goodbye: "+
+			"the process was killed, crashed, or ended without closing its session")
 	}
 }
 
-// howEnded is how a job ended of which nothing runs any more. The loop is held.
+// howEnded returns the final state of a job that has stopped running. The loop is held.
 func (j *job) howEnded() *ipc.Goodbye {
 	if j.n.stopped {
 		j.endsAs(ipc.JobStopped, "the peer stopped")

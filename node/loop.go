@@ -31,7 +31,7 @@ func (n *Node) turn(f func()) {
 	}
 }
 
-// do lets events happen, carries out what follows, and flushes.
+// do steps the core through events, in one turn.
 func (n *Node) do(evs ...sched.Event) {
 	n.turn(func() {
 		now := time.Now()
@@ -41,7 +41,7 @@ func (n *Node) do(evs ...sched.Event) {
 	})
 }
 
-// step lets one event happen, and whatever its effects give rise to at once.
+// step gives the core one event and carries out the effects. It must be called inside a turn.
 func (n *Node) step(ev sched.Event) { n.stepAt(time.Now(), ev) }
 
 func (n *Node) stepAt(now time.Time, ev sched.Event) {
@@ -96,15 +96,14 @@ func (n *Node) keepTime(ctx context.Context) error {
 	}
 }
 
-// What waits is looked at after so long: notices of processes and answers to peers that
-// did not read, and output of tasks.
+// Delays before queued things are sent: notices and answers for slow readers, and output of tasks.
 const (
 	latePeriod = 5 * time.Millisecond
 	calmPeriod = 50 * time.Millisecond
 )
 
-// lookLate has what waits looked at. A peer for which nothing waits is not woken. The
-// loop is held.
+// lookLate schedules pushLate. The timer runs only while something is queued, so an idle peer
+// sleeps. The loop is held.
 func (n *Node) lookLate(in time.Duration) {
 	if at := time.Now().Add(in); n.lookAt.IsZero() || at.Before(n.lookAt) {
 		n.lookAt = at
@@ -112,8 +111,7 @@ func (n *Node) lookLate(in time.Duration) {
 	}
 }
 
-// pushLate tells processes that were too slow a reader for their notices, once
-// they read again.
+// pushLate sends what was queued for slow processes and peers, once they read again.
 func (n *Node) pushLate(ctx context.Context) error {
 	for {
 		select {

@@ -57,7 +57,7 @@ func (n *Node) measure(ctx context.Context) error {
 	}
 }
 
-// remeasured is what to tell of one peer, if anything.
+// remeasured returns new figures for a peer, or nil if they changed by less than a fifth.
 func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) sched.Event {
 	if !s.Up {
 		delete(told, s.Peer)

@@ -19,7 +19,8 @@ import (
 // alone reports whether the configuration wants no other peers at all: a peer
 // that serves one program needs none unless it is told so.
 func (c *Config) alone() bool {
-	return c.Alone || c.Private && len(c.Listen) == 0 && len(c.Bootstrap) == 0 && c.ClusterKeyFile == "" && c.Join == "" && !c.MDNS
+	return c.Alone ||
+		c.Private && len(c.Listen) == 0 && len(c.Bootstrap) == 0 && c.ClusterKeyFile == "" && c.Join == "" && !c.MDNS
 }
 
 // InCluster reports whether the peer will be a member of a cluster beyond this
@@ -53,8 +54,8 @@ const memberDir = "cluster"
 // joinWait bounds how long a newcomer's invite may take to be swapped.
 const joinWait = 30 * time.Second
 
-// joinCluster makes the peer a member, unless it is to be alone. One whose role
-// is not that of a peer offers nothing, whatever else it was told.
+// joinCluster makes the peer a member unless it works alone. A client's or reader's certificate
+// overrides the configuration: such a peer offers nothing.
 func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
 	if n.cfg.alone() {
 		return nil, nil
@@ -79,8 +80,8 @@ func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
 	return known, nil
 }
 
-// enroll finds or makes the peer's membership. Members at the known addresses
-// are asked when the one of an earlier run has lapsed.
+// enroll loads or obtains the peer's certificate. If it has expired, the members at the known
+// addresses are asked to renew it.
 func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (*member.Opened, error) {
 	c := &n.cfg
 	loopback := c.LoopbackDir
@@ -97,8 +98,9 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
 	o, err := member.Open(ctx, member.OpenConfig{
-		Key: key, Dir: filepath.Join(n.dir.keys(), memberDir), LoopbackDir: loopback, KeyFile: c.ClusterKeyFile, Invite: c.Join,
-		Bootstrap: slices.Concat(c.Bootstrap, known), Role: role, Logger: n.log,
+		Key: key, Dir: filepath.Join(n.dir.keys(), memberDir), LoopbackDir: loopback,
+		KeyFile: c.ClusterKeyFile, Invite: c.Join, Bootstrap: slices.Concat(c.Bootstrap, known),
+		Role: role, Logger: n.log,
 	})
 	switch {
 	case errors.Is(err, member.ErrInvite) || err != nil && c.ClusterKeyFile != "":
@@ -112,11 +114,12 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 	return o, nil
 }
 
-// checkBootstrap refuses addresses that nobody can be found at.
+// checkBootstrap rejects malformed bootstrap addresses.
 func checkBootstrap(addrs []string) error {
 	for _, s := range addrs {
 		if _, err := mesh.ParseAddr(s); err != nil {
-			return fmt.Errorf("%w: find other peers at %q: want a multiaddr with the peer's ID, as /ip4/10.0.0.1/tcp/4001/p2p/12D3…: %w", ErrConfig, s, err)
+			return fmt.Errorf("%w: find other peers at %q: want a multiaddr with the peer's ID, "+
+				"as /ip4/10.0.0.1/tcp/4001/p2p/12D3…: %w", ErrConfig, s, err)
 		}
 	}
 	return nil

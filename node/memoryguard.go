@@ -58,12 +58,14 @@ func (g memoryGuard) run(ctx context.Context) error {
 			continue
 		}
 		own, top := g.memoryUsers()
-		n.do(&sched.KillForMemory{Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
-			100*used, total>>20, 100*n.cfg.MemoryHigh, top)})
+		n.do(&sched.KillForMemory{
+			Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
+				100*used, total>>20, 100*n.cfg.MemoryHigh, top),
+		})
 	}
 }
 
-// busy reports whether a worker runs something: others are not killed.
+// busy reports whether any task runs. Idle workers are never killed.
 func (g memoryGuard) busy() bool {
 	g.n.mu.Lock()
 	defer g.n.mu.Unlock()

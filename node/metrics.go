@@ -29,9 +29,17 @@ type metrics struct {
 func newMetrics(n *Node) *metrics {
 	m := &metrics{
 		n: n, registry: prometheus.NewRegistry(),
-		logsDropped: prometheus.NewCounter(prometheus.CounterOpts{Name: "raygo_log_lines_dropped_total", Help: "Lines of output not passed on to a driver that does not read."}),
-		jobsTaken:   prometheus.NewCounter(prometheus.CounterOpts{Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone."}),
-		deaf:        prometheus.NewCounter(prometheus.CounterOpts{Name: "raygo_programs_cut_off_total", Help: "Programs that were disconnected since they did not read what they had asked for."}),
+		logsDropped: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_log_lines_dropped_total",
+			Help: "Lines of output not passed on to a driver that does not read.",
+		}),
+		jobsTaken: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone.",
+		}),
+		deaf: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_programs_cut_off_total",
+			Help: "Programs that were disconnected since they did not read what they had asked for.",
+		}),
 	}
 	m.registry.MustRegister(m.logsDropped, m.jobsTaken, m.deaf,
 		scrape.Func(m.core), scrape.Func(m.store),
@@ -60,7 +68,8 @@ func (m *metrics) core(s scrape.Sink) {
 		}
 	}
 	n.mu.Unlock()
-	s.Gauge("build_info", "1, with the version of this peer.", 1, "version", Version, "go_version", runtime.Version(), "platform", runtime.GOOS+"/"+runtime.GOARCH)
+	s.Gauge("build_info", "1, with the version of this peer.", 1, "version", Version, "go_version", runtime.Version(),
+		"platform", runtime.GOOS+"/"+runtime.GOARCH)
 	states := map[string]int{}
 	for _, state := range sched.WorkerStates() {
 		states[state] = 0
@@ -76,7 +85,8 @@ func (m *metrics) core(s scrape.Sink) {
 		s.Gauge("resource_free", "What no task holds of a resource; memory in bytes.", free[name], "resource", name)
 	}
 	s.Counter("memory_kills_total", "Workers killed by the memory guard.", float64(counts.OOMKills))
-	const refused = "Requests of other peers that were not met, by reason: not_owner, of a peer that does not own the job, any more or yet; bound, jobs and processes past what one peer may have here."
+	const refused = "Requests of other peers that were not met, by reason: not_owner, of a peer that does not own " +
+		"the job, any more or yet; bound, jobs and processes past what one peer may have here."
 	s.Counter("peer_requests_refused_total", refused, float64(counts.Impostors), "reason", "not_owner")
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
 	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(late))
@@ -109,17 +119,20 @@ func jobTasks(s scrape.Sink, jobs []sched.JobView, names []string) {
 	}
 	for name, j := range byName {
 		for state, k := range map[string]int{"unfinished": j.Pending, "finished": j.Finished, "failed": j.Failed} {
-			s.Gauge("job_tasks", "Tasks of jobs that run, by the job's name. They go with the job.", float64(k), "job_name", name, "state", state)
+			s.Gauge("job_tasks", "Tasks of jobs that run, by the job's name. They go with the job.", float64(k),
+				"job_name", name, "state", state)
 		}
 	}
 	s.Gauge("jobs", "Jobs that have not ended, of this peer and those that it runs tasks of.", float64(len(jobs)))
-	s.Gauge("programs_held_back", "Processes that wait to make calls, as their job has as many as it may.", float64(halted))
+	s.Gauge("programs_held_back", "Processes that wait to make calls, as their job has as many as it may.",
+		float64(halted))
 }
 
 func (m *metrics) store(s scrape.Sink) {
 	u := m.n.store.Usage()
 	s.Gauge("object_store_limit_bytes", "Memory that objects may take.", float64(u.Limit))
-	s.Gauge("object_store_used_bytes", "Memory that objects take, with what is kept for the next ones.", float64(u.Used))
+	s.Gauge("object_store_used_bytes", "Memory that objects take, with what is kept for the next ones.",
+		float64(u.Used))
 	s.Gauge("object_store_pinned_bytes", "Memory of objects that a process reads or a task needs.", float64(u.Pinned))
 	s.Gauge("object_store_disk_bytes", "Objects that are on disk only.", float64(u.Spilled))
 	s.Gauge("object_store_objects", "Objects, in memory and on disk.", float64(u.Objects))

@@ -58,7 +58,8 @@ func (p *proc) deliver(e *sched.Notify) {
 				denied := n.fetcher.DeniedBy(v.Store, note.Source, err)
 				n.log.Info("an object could not be brought", "object", note.Object, "denied", denied, "err", err)
 				n.step(&sched.FetchLost{
-					Proc: p.id, Object: note.Object, Mode: note.Mode, Denied: denied, Failure: fetch.Failure("bring", note.Object, err),
+					Proc: p.id, Object: note.Object, Mode: note.Mode, Denied: denied,
+					Failure:    fetch.Failure("bring", note.Object, err),
 					Unreadable: note.Source == nil && len(denied) == 0,
 				})
 			}
@@ -74,7 +75,8 @@ func (p *proc) miss(e *sched.Notify) {
 		p.deaf, p.missed = true, nil
 		delete(p.n.late, p)
 		p.n.wg.Go(func() {
-			p.hangUp(raygo.Fail(raygo.CodeRefused, "this program does not read: more than %d answers wait for it", maxMissed))
+			p.hangUp(raygo.Fail(raygo.CodeRefused, "this program does not read: more than %d answers wait for it",
+				maxMissed))
 		})
 	default:
 		m := missed{id: e.Object, wanted: e.Wanted, mode: e.Mode}
@@ -100,7 +102,10 @@ func (p *proc) catchUp() {
 			n.notify(&sched.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
 		} else if m.wanted {
 			f := raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)
-			n.notify(&sched.Notify{Proc: p.id, Object: m.id, Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}, Wanted: true, Mode: m.mode})
+			n.notify(&sched.Notify{
+				Proc: p.id, Object: m.id, Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f},
+				Wanted: true, Mode: m.mode,
+			})
 		}
 	}
 	if len(p.missed) == 0 {

@@ -21,9 +21,9 @@ type jobLog struct {
 	log ipc.Log
 }
 
-// logTo queues a line for a peer: the owner of the job, or one with drivers of it. It
-// goes before the next message to that peer, so that it is there before the result,
-// or when enough came together, or with the next beat. The loop is held.
+// logTo queues a line for the job's owner, or for a peer with one of its drivers. The queue is sent
+// before the next message to that peer, so output arrives before the result. It is also sent when
+// it is large or old. The loop is held.
 func (n *Node) logTo(peer string, id raygo.JobID, l *ipc.Log) {
 	r := n.remotes[peer]
 	if r == nil {
@@ -54,7 +54,8 @@ func (n *Node) logTo(peer string, id raygo.JobID, l *ipc.Log) {
 
 // sameSource reports whether lines may be shown together.
 func sameSource(a, b *ipc.Log) bool {
-	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer && a.Warning == b.Warning && a.Hint == b.Hint
+	return a.PID == b.PID && a.Stderr == b.Stderr && a.Function == b.Function && a.Peer == b.Peer &&
+		a.Warning == b.Warning && a.Hint == b.Hint
 }
 
 // flushLogs sends the lines that wait. The loop is held.
@@ -78,8 +79,8 @@ func (r *remote) flushLogs() {
 	r.touch()
 }
 
-// foreignLog hands output that another peer sent to the job's drivers: at the owner
-// from those who ran its tasks, elsewhere from the owner.
+// foreignLog passes output from another peer to the job's drivers. The owner accepts it from
+// executors, and other peers from the owner only.
 func (r *remote) foreignLog(body []byte) {
 	var m wire.Log
 	var l ipc.Log
@@ -98,8 +99,8 @@ func (r *remote) foreignLog(body []byte) {
 	})
 }
 
-// logToDrivers shows lines to the job's drivers that read, here and, if the job is
-// this peer's, elsewhere. The loop is held.
+// logToDrivers sends lines to the local drivers that want them. The owner also forwards them to
+// peers with such drivers. The loop is held.
 func (j *job) logToDrivers(l *ipc.Log) {
 	for _, p := range slices.Clone(j.drivers) {
 		switch {
@@ -209,8 +210,8 @@ func (w *worker) keepStack(r *ipc.Result) {
 	}
 }
 
-// boundary makes sure that what a task wrote before its result is counted as
-// its own: the rest of the pipes is read before the result is handled.
+// boundary drains a worker's pipes before its result is handled, so that output is attributed to
+// the right task.
 func (p *proc) boundary() {
 	if w := p.self; w != nil && (w.talks.Load() || !p.conn.Buffered()) && w.process != nil {
 		w.process.DrainOutput()

@@ -90,17 +90,19 @@ func TestBadFramesHurtOnlyTheirSender(t *testing.T) {
 	other := raygo.NewTaskID(raygo.NewJobID(), w.Proc, 1)
 	frame := func(typ ipc.Type, p []byte) []byte { b, at := ipc.Begin(nil, typ); return ipc.End(append(b, p...), at) }
 	for name, b := range map[string][]byte{
-		"length zero":          {0, 0, 0, 0},
-		"oversized":            binary.LittleEndian.AppendUint32(nil, ipc.MaxFrame+1),
-		"truncated submit":     frame(ipc.TypeSubmit, []byte{1, 2, 3}),
-		"huge list":            frame(ipc.TypeRelease, []byte{0xff, 0xff, 0xff, 0xff}),
-		"unknown class":        ipc.AppendSubmit(nil, &ipc.Submit{Task: task, Class: 99, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, nil)}}),
+		"length zero":      {0, 0, 0, 0},
+		"oversized":        binary.LittleEndian.AppendUint32(nil, ipc.MaxFrame+1),
+		"truncated submit": frame(ipc.TypeSubmit, []byte{1, 2, 3}),
+		"huge list":        frame(ipc.TypeRelease, []byte{0xff, 0xff, 0xff, 0xff}),
+		"unknown class": ipc.AppendSubmit(nil,
+			&ipc.Submit{Task: task, Class: 99, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, nil)}}),
 		"put of another job":   ipc.AppendPut(nil, other.Object(0), &ipc.Value{Kind: ipc.ValueInline}, nil),
 		"alloc of another job": ipc.AppendAlloc(nil, other.Object(0), 1<<20),
 		"result of no worker":  ipc.AppendResult(nil, &ipc.Result{Task: task}),
 		"second hello":         ipc.AppendHello(nil, &ipc.Hello{Role: ipc.RoleDriver}),
-		"stored without room":  ipc.AppendPut(nil, task.Object(0), &ipc.Value{Kind: ipc.ValueStored, ID: task.Object(0), Size: 5}, nil),
-		"class that is not":    frame(ipc.TypeClass, []byte{1, 0, 0, 0, 0xff, 0xff}),
+		"stored without room": ipc.AppendPut(nil, task.Object(0),
+			&ipc.Value{Kind: ipc.ValueStored, ID: task.Object(0), Size: 5}, nil),
+		"class that is not": frame(ipc.TypeClass, []byte{1, 0, 0, 0, 0xff, 0xff}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			bad, _ := join(t, r.Socket, ipc.RoleDriver)
@@ -255,16 +257,18 @@ func TestBadConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, cfg := range map[string]Config{
-		"data dir is a file":       {DataDir: file},
-		"socket is a file":         {Socket: file},
-		"custom resource CPU":      {Resources: map[string]float64{"CPU": 1}},
-		"negative resource":        {Resources: map[string]float64{"x": -1}},
-		"resource below the step":  {Resources: map[string]float64{"x": 0.00001}},
-		"spill dir missing":        {SpillDir: "/no/such/dir"}, // behaviour 160
-		"negative store":           {ObjectStoreMemory: -1},
-		"negative time":            {WorkerIdle: -1},
-		"unknown isolation":        {Isolation: "strong"},
-		"more isolation than here": {DataDir: t.TempDir(), Alone: true, Isolation: "process-group", RequireIsolation: "landlock"},
+		"data dir is a file":      {DataDir: file},
+		"socket is a file":        {Socket: file},
+		"custom resource CPU":     {Resources: map[string]float64{"CPU": 1}},
+		"negative resource":       {Resources: map[string]float64{"x": -1}},
+		"resource below the step": {Resources: map[string]float64{"x": 0.00001}},
+		"spill dir missing":       {SpillDir: "/no/such/dir"}, // behaviour 160
+		"negative store":          {ObjectStoreMemory: -1},
+		"negative time":           {WorkerIdle: -1},
+		"unknown isolation":       {Isolation: "strong"},
+		"more isolation than here": {
+			DataDir: t.TempDir(), Alone: true, Isolation: "process-group", RequireIsolation: "landlock",
+		},
 		"http beyond this machine": {HTTP: "0.0.0.0:0"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -108,8 +108,8 @@ func (p *proc) read() error {
 	}
 }
 
-// beforeResult lets what came before a worker's result happen first if its
-// output has to be told apart from the next task's.
+// beforeResult steps the pending events first if the worker writes output. Otherwise its lines
+// could be attributed to the wrong task.
 func (p *proc) beforeResult() {
 	if p.self == nil {
 		return
@@ -141,7 +141,7 @@ func (p *proc) hangUp(f *raygo.Failure) {
 	_ = p.conn.Close()
 }
 
-// forget gives back what the process had of the store. The loop is held.
+// forget releases the process's pins and drafts. The loop is held.
 func (p *proc) forget() {
 	p.gone = true
 	delete(p.n.procs, p.id)
@@ -230,7 +230,9 @@ func (p *proc) decodeSubmit(b []byte) (sched.Event, error) {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
 	ev := p.batch.submit()
-	*ev = sched.Submit{Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested}
+	*ev = sched.Submit{
+		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested,
+	}
 	for i := range s.Args.List {
 		switch a := &s.Args.List[i]; a.Kind {
 		case ipc.ArgRef, ipc.ArgGather:
@@ -297,7 +299,9 @@ func (p *proc) decodePut(b []byte) (sched.Event, error) {
 func (p *proc) take(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
 	switch v.Kind {
 	case ipc.ValueInline:
-		return sched.Value{Kind: sched.Inline, Format: uint8(v.Format), Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes))}, nil
+		return sched.Value{
+			Kind: sched.Inline, Format: uint8(v.Format), Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
+		}, nil
 	case ipc.ValueFailed:
 		return sched.Value{Kind: sched.Failed, Code: v.Code, Bytes: bytes.Clone(v.Bytes)}, nil
 	case ipc.ValueComposite:
@@ -350,7 +354,10 @@ func (p *proc) decodeMark(t ipc.Type, b []byte) (sched.Event, error) {
 	case ipc.TypeBlocked:
 		p.self.waits()
 		kind := ipc.BlockKind(m.Arg)
-		return &sched.Blocked{Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait, InRoom: kind == ipc.BlockRoom}, nil
+		return &sched.Blocked{
+			Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait,
+			InRoom: kind == ipc.BlockRoom,
+		}, nil
 	case ipc.TypeUnblocked:
 		return &sched.Unblocked{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
 	default:

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// How long a profile of the CPU takes unless seconds says otherwise, and at most.
+// The default and the longest duration of a CPU profile.
 const (
 	profileTime = 10 * time.Second
 	profileMost = 5 * time.Minute
 )
 
-// serveProfile answers as net/http/pprof does, for `go tool pprof`. That package would also
-// answer on the mux that a program with a peer inside may have open to anybody.
+// serveProfile serves profiles for `go tool pprof`. We avoid net/http/pprof because it registers on
+// the default mux, which a program with an embedded peer may expose.
 func serveProfile(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	w.Header().Set("Content-Type", "application/octet-stream")

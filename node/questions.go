@@ -33,7 +33,10 @@ func (p *proc) query(b []byte) error {
 	n := p.n
 	if p.asking.Add(1) > maxQueries {
 		p.asking.Add(-1)
-		p.answer(id, &ipc.Answer{Failure: raygo.Fail(raygo.CodeQueueFull, "%d questions are under way on this connection, its limit", maxQueries)})
+		p.answer(id, &ipc.Answer{
+			Failure: raygo.Fail(raygo.CodeQueueFull, "%d questions are under way on this connection, its limit",
+				maxQueries),
+		})
 		return nil
 	}
 	n.wg.Go(func() {
@@ -47,7 +50,8 @@ func (p *proc) query(b []byte) error {
 		}
 		err := n.inspector.Answer(ctx, asks, &q, func(b []byte) error {
 			if len(b) > ipc.MaxFrame-1024 {
-				return fmt.Errorf("the answer has %d bytes, a frame takes %d: ask for fewer rows with a limit", len(b), ipc.MaxFrame)
+				return fmt.Errorf("the answer has %d bytes, a frame takes %d: ask for fewer rows with a limit",
+					len(b), ipc.MaxFrame)
 			}
 			p.answer(id, &ipc.Answer{Body: b})
 			return nil
@@ -59,8 +63,8 @@ func (p *proc) query(b []byte) error {
 	return nil
 }
 
-// Ask answers a question as those of the raygo command of this machine's user are, for what
-// the HTTP port serves. It calls fn with each part of the answer, one after the other.
+// Ask answers a question with the rights of a local raygo command, for the page on the HTTP port.
+// It calls fn with each part of the answer, one call at a time.
 func (n *Node) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -82,8 +86,7 @@ func (n *Node) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// answer sends a part of an answer once those before it have been read. Who does
-// not read for long is cut off.
+// answer sends a part of an answer once the earlier ones have been read.
 func (p *proc) answer(id uint32, a *ipc.Answer) {
 	if !p.reads(answerRoom) {
 		return
@@ -91,14 +94,15 @@ func (p *proc) answer(id uint32, a *ipc.Answer) {
 	_ = p.conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeAnswer, id, a) })
 }
 
-// reads waits until a process has read all but so many bytes of what it was told.
+// reads waits until at most but bytes are unread. It disconnects a process that takes too long.
 func (p *proc) reads(but int) bool {
 	if p.conn.Room(but, readWait) {
 		return true
 	}
 	if !p.hungUp.Swap(true) {
 		p.n.metrics.deaf.Inc()
-		p.hangUp(raygo.Fail(raygo.CodeRefused, "this program does not read: more than %d bytes have waited for it for %s", but, readWait))
+		p.hangUp(raygo.Fail(raygo.CodeRefused,
+			"this program does not read: more than %d bytes have waited for it for %s", but, readWait))
 	}
 	return false
 }

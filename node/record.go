@@ -23,7 +23,8 @@ func (n *Node) newCore(cfg sched.Config) error {
 	if n.cfg.Record == "" {
 		return nil
 	}
-	f, err := os.OpenFile(n.cfg.Record, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600) // it names functions and their settings
+	// it names functions and their settings
+	f, err := os.OpenFile(n.cfg.Record, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return fmt.Errorf("make the recording: %w", err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
-// remote is another peer to whose core there is a link. The loop guards it, but
-// for the reader, which is the link's.
+// remote is a linked peer. The loop guards all fields except reader, which the link's goroutine
+// owns.
 type remote struct {
 	n      *Node
 	id     string
@@ -24,8 +24,8 @@ type remote struct {
 	held   []sched.Message // answers to its processes, while it does not keep up
 }
 
-// sendTo says something to another peer's core. What does not fit its queue
-// breaks the link: both cores then know that it was not said. The loop is held.
+// sendTo sends a message to another core. If the queue is full the link is dropped, so both cores
+// know that messages were lost. The loop is held.
 func (n *Node) sendTo(e *sched.Send) {
 	r := n.remotes[e.To]
 	if r == nil || r.full {
@@ -62,8 +62,8 @@ func (r *remote) touch() {
 	}
 }
 
-// tooLarge answers for a message that cannot be sent: a single task, result or
-// item that is longer than all messages. The loop is held.
+// tooLarge handles a message that exceeds the frame limit. It fails the tasks in it if it can, and
+// drops the link otherwise. The loop is held.
 func (r *remote) tooLarge(m sched.Message, err error) {
 	n := r.n
 	f := raygo.Fail(raygo.CodeRefused, "its values are too large to travel between peers in one piece: %v", err)
@@ -71,13 +71,16 @@ func (r *remote) tooLarge(m sched.Message, err error) {
 	case *sched.Assign:
 		d := &sched.Done{}
 		for i := range m.Tasks {
-			d.Results = append(d.Results, sched.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: sched.StatusDied, Failure: f})
+			d.Results = append(d.Results,
+				sched.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: sched.StatusDied, Failure: f})
 		}
 		n.later(&sched.Received{From: r.id, Msg: d})
 	case *sched.Done:
 		short := &sched.Done{Stands: m.Stands}
 		for i := range m.Results {
-			short.Results = append(short.Results, sched.TaskResult{Task: m.Results[i].Task, Award: m.Results[i].Award, Status: sched.StatusDied, Failure: f})
+			short.Results = append(short.Results, sched.TaskResult{
+				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: sched.StatusDied, Failure: f,
+			})
 		}
 		n.sendTo(&sched.Send{To: r.id, Msg: short})
 	default:
@@ -87,8 +90,7 @@ func (r *remote) tooLarge(m sched.Message, err error) {
 	}
 }
 
-// do lets events of a link happen unless it has ended meanwhile: what another
-// session said is void.
+// do steps a link's events, unless the link has ended meanwhile.
 func (r *remote) do(evs []sched.Event) {
 	r.n.turn(func() {
 		if r.n.remotes[r.id] == r {

@@ -12,10 +12,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Simulation takes the place of what a peer has of its machine: its network, its
-// worker processes, and the socket of programs, which attach by Node.Attach. The
-// program of every job is this one, and every peer has it. All the rest is as it
-// is on a real machine; package simnet makes clusters of such peers.
+// Simulation replaces a peer's network, worker processes and socket. Programs connect by
+// Node.Attach, and every job runs the current binary. Everything else is real. Package simnet
+// builds clusters of such peers.
 type Simulation struct {
 	// Transport carries connections, in place of TCP and the handshake on it.
 	Transport libp2p.Option

@@ -55,9 +55,8 @@ func (s *socket) listen() error {
 	return nil
 }
 
-// makeSocketDir makes the socket's directory. The default one lies where other
-// users can write, so it must be ours alone; one that the user named is theirs
-// to judge, the socket itself is closed to others in any case.
+// makeSocketDir creates the socket's directory. The default one may lie under /tmp, so it must
+// belong to us alone. One that the user chose is not checked: the socket itself is private anyway.
 func makeSocketDir(path string) error {
 	if path == ipc.DefaultSocket() {
 		return ipc.MakeSocketDir(path)
@@ -65,8 +64,8 @@ func makeSocketDir(path string) error {
 	return os.MkdirAll(filepath.Dir(path), 0o700)
 }
 
-// absolute is a path as others find it, wherever they are. What listens on it keeps the
-// one that was given, which may be short enough where this is not.
+// absolute makes a path usable from any directory. The listener keeps the relative one, because
+// socket paths must be short.
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		return abs
@@ -85,8 +84,7 @@ func removeSocket(path string) error {
 	return os.Remove(path)
 }
 
-// close closes the socket and removes its file, unless that is one which
-// another peer made after ours had been deleted.
+// close closes the socket and removes its file, unless another peer has replaced that file.
 func (s *socket) close() {
 	if s.listener == nil {
 		return
@@ -156,9 +154,8 @@ func (s *socket) serve(c *ipc.Conn) {
 	})
 }
 
-// closedToWorkers refuses a connection that a task made, however it found the socket:
-// who speaks there may do what the peer's user may. It looks at once, since the number
-// of a process that has ended may come to be another's.
+// closedToWorkers refuses connections from tasks, because the socket grants the rights of the
+// peer's user. It checks at once, before the process ID can be reused.
 func closedToWorkers(c *ipc.Conn) error {
 	pid, _, err := c.PeerCred()
 	if err != nil {
@@ -166,7 +163,8 @@ func closedToWorkers(c *ipc.Conn) error {
 	}
 	within, err := launch.IsWorker(pid)
 	if err == nil && within {
-		err = fmt.Errorf("process %d belongs to a task: tasks reach the cluster by the context that they are given, not by the peer's socket", pid)
+		err = fmt.Errorf("process %d belongs to a task: tasks reach the cluster by the context that they are given, "+
+			"not by the peer's socket", pid)
 	}
 	return err
 }

@@ -89,8 +89,8 @@ func (w *worker) run(env map[string]string) {
 		return
 	}
 	p.serve()
-	// A worker that hung up is of no use any more, whatever it still does, unless it
-	// cleans up after its job; then there is somebody who ends it.
+	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
+	// already covers it.
 	n.mu.Lock()
 	leaves := w.leaves
 	n.mu.Unlock()
@@ -128,9 +128,11 @@ func (w *worker) welcome(p *proc) error {
 	case err != nil && w.job.python != nil:
 		return fmt.Errorf("the worker did not register: %w", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?", w.n.cfg.WorkerStart)
+		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?",
+			w.n.cfg.WorkerStart)
 	case err != nil:
-		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? %w", err)
+		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? %w",
+			err)
 	}
 	_ = p.conn.SetReadDeadline(time.Time{})
 	if t != ipc.TypeHello {
@@ -155,7 +157,8 @@ func (w *worker) enter(p *proc, version uint16) error {
 	w.proc = p
 	welcome := &ipc.Welcome{
 		Version: version, Job: w.job.id, Proc: p.id, Peer: n.id, Socket: n.cfg.Socket, ArenaSize: w.job.arenaSize,
-		InlineLimit: raygo.InlineLimit, GPUIDs: w.gpus, PID: p.pid, ViewBudget: uint64(n.store.Usage().Limit) / 4, FirstSeq: 1,
+		InlineLimit: raygo.InlineLimit, GPUIDs: w.gpus, PID: p.pid,
+		ViewBudget: uint64(n.store.Usage().Limit) / 4, FirstSeq: 1,
 		Cleanup:  w.job.cleanup,
 		Detached: w.job.detached,
 	}

@@ -210,7 +210,8 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 	case f == ipc.FormatRaw:
 		return c.decodeRaw(p, b, view)
 	case f != ipc.FormatCBOR:
-		return fmt.Errorf("decode %s: the value has unknown format %d (Go cannot read what Python has pickled)", c.typ, f)
+		return fmt.Errorf("decode %s: the value has unknown format %d (Go cannot read what Python has pickled)",
+			c.typ, f)
 	case c.fast != reflect.Invalid && readFast(b, c.fast, p):
 		return nil
 	}

@@ -113,7 +113,8 @@ func Binary(goos, goarch, path string) InitOption {
 	return func(c *config) error {
 		abs, err := filepath.Abs(path)
 		if err != nil || goos == "" || goarch == "" {
-			return fmt.Errorf("Binary(%q, %q, %q): want an operating system, an architecture and a path", goos, goarch, path)
+			return fmt.Errorf("Binary(%q, %q, %q): want an operating system, an architecture and a path",
+				goos, goarch, path)
 		}
 		if c.binaries == nil {
 			c.binaries = map[string]string{}

@@ -54,7 +54,9 @@ func functionHashes() map[string]string {
 
 // register names fn, checks its types and options, and enters it. It panics on
 // misuse, which is found the first time that the program starts.
-func register(fn any, yields bool, result reflect.Type, params []reflect.Type, opts []Option) (*function, *callOptions) {
+func register(
+	fn any, yields bool, result reflect.Type, params []reflect.Type, opts []Option,
+) (*function, *callOptions) {
 	f := &function{yields: yields, caller: callerLine()}
 	if reflect.ValueOf(fn).IsNil() {
 		panic(fmt.Sprintf("raygo: %s: the function is nil", f.caller))
@@ -99,7 +101,8 @@ func (f *function) enter() {
 		have = registry.byName[f.name]
 	}
 	if have != nil {
-		panic(fmt.Sprintf("raygo: %s: %s is registered already, at %s: register it once, in a package-level variable, and use Options for variants", f.caller, f.name, have.caller))
+		panic(fmt.Sprintf("raygo: %s: %s is registered already, at %s: register it once, "+
+			"in a package-level variable, and use Options for variants", f.caller, f.name, have.caller))
 	}
 	registry.byName[f.name] = f
 }
@@ -117,9 +120,13 @@ func shortName(full string) (string, error) {
 	case !ok:
 		return "", fmt.Errorf("cannot tell the function's name from %q", full)
 	case strings.HasSuffix(rest, "-fm"):
-		return "", fmt.Errorf("%s%s is a method value: it carries its receiver, which other processes do not have; register a package-level function and pass the receiver as an argument", path, strings.TrimSuffix(last, "-fm"))
+		return "", fmt.Errorf("%s%s is a method value: it carries its receiver, which other processes do not have; "+
+			"register a package-level function and pass the receiver as an argument", path,
+			strings.TrimSuffix(last, "-fm"))
 	case strings.Contains(rest, "."):
-		return "", fmt.Errorf("%s is a function literal, a closure or an instance of a generic function: workers find functions by name, so register a named package-level function and pass what it needs as arguments", full)
+		return "", fmt.Errorf("%s is a function literal, a closure or an instance of a generic function: "+
+			"workers find functions by name, so register a named package-level function and pass what it needs as "+
+			"arguments", full)
 	}
 	return pkg + "." + rest, nil
 }

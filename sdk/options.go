@@ -95,7 +95,8 @@ func Resource(name string, qty float64) Option {
 		switch {
 		case name == "":
 			return errors.New("Resource: the name is empty")
-		case strings.EqualFold(name, words.CPU), strings.EqualFold(name, words.GPU), strings.EqualFold(name, words.Memory):
+		case strings.EqualFold(name, words.CPU), strings.EqualFold(name, words.GPU),
+			strings.EqualFold(name, words.Memory):
 			return fmt.Errorf("Resource: %q has an option of its own: use NumCPUs, NumGPUs or Memory", name)
 		}
 		var q words.Quantity
@@ -206,7 +207,8 @@ func NumReturns(n int) Option {
 				return fmt.Errorf("NumReturns: %d: %s returns a %s", n, s.f.name, s.f.result.typ)
 			}
 		case n > 1 && s.f.result.typ.Kind() != reflect.Slice:
-			return fmt.Errorf("NumReturns: %d: %s returns a %s, not a slice of that many values", n, s.f.name, s.f.result.typ)
+			return fmt.Errorf("NumReturns: %d: %s returns a %s, not a slice of that many values",
+				n, s.f.name, s.f.result.typ)
 		}
 		s.words.NumReturns = n
 		s.words.OnePart = n == 1 && s.f.result.typ.Kind() == reflect.Slice
@@ -222,7 +224,8 @@ func Backpressure(items int, bytes int64) Option {
 		case !s.f.yields:
 			return fmt.Errorf("Backpressure: %s is not a generator", s.f.name)
 		case items < 1 || bytes < 1:
-			return fmt.Errorf("Backpressure: %d items and %d bytes: want at least 1 of each, or nothing could be yielded", items, bytes)
+			return fmt.Errorf("Backpressure: %d items and %d bytes: "+
+				"want at least 1 of each, or nothing could be yielded", items, bytes)
 		}
 		s.words.BackpressureItems, s.words.BackpressureBytes = items, bytes
 		return nil

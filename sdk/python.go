@@ -63,7 +63,8 @@ func declarePython(name string, yields bool, result reflect.Type, params []refle
 		}
 		c := codecFor(t)
 		if c.traits.links && !c.traits.deep || isLinked(t) {
-			panic(fmt.Sprintf("raygo: %s: %s: %s holds a ref or a stream; Python takes their values, by RemoteArgs", f.caller, name, t))
+			panic(fmt.Sprintf("raygo: %s: %s: %s holds a ref or a stream; Python takes their values, by RemoteArgs",
+				f.caller, name, t))
 		}
 		element := ""
 		if c.raw > 0 {

@@ -15,7 +15,9 @@ type Task0[R any] struct {
 }
 
 // Func0 registers fn, a named package-level function, as a remote function.
-func Func0[R any](fn func(context.Context) (R, error), opts ...Option) *Task0[R] {
+func Func0[R any](
+	fn func(context.Context) (R, error), opts ...Option,
+) *Task0[R] {
 	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 
@@ -51,7 +53,9 @@ func (t *Task0[R]) Remote(ctx context.Context) Ref[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task0[R]) RemoteArgs(ctx context.Context) Ref[R] {
+func (t *Task0[R]) RemoteArgs(
+	ctx context.Context,
+) Ref[R] {
 	x := t.options.call(ctx)
 
 	return Ref[R]{h: x.submit()}
@@ -75,8 +79,12 @@ type Task1[A, R any] struct {
 }
 
 // Func1 registers fn, a named package-level function, as a remote function.
-func Func1[A, R any](fn func(context.Context, A) (R, error), opts ...Option) *Task1[A, R] {
-	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts)
+func Func1[A, R any](
+	fn func(context.Context, A) (R, error), opts ...Option,
+) *Task1[A, R] {
+	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -97,8 +105,10 @@ func Func1[A, R any](fn func(context.Context, A) (R, error), opts ...Option) *Ta
 // are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
 func Python1[A, R any](name string, opts ...Option) *Task1[A, R] {
 	return &Task1[A, R]{
-		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts),
-		fn:      func(context.Context, A) (none R, err error) { return none, errNoLocal },
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+		}, opts),
+		fn: func(context.Context, A) (none R, err error) { return none, errNoLocal },
 	}
 }
 
@@ -114,7 +124,9 @@ func (t *Task1[A, R]) Remote(ctx context.Context, a A) Ref[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task1[A, R]) RemoteArgs(ctx context.Context, a Arg[A]) Ref[R] {
+func (t *Task1[A, R]) RemoteArgs(
+	ctx context.Context, a Arg[A],
+) Ref[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	return Ref[R]{h: x.submit()}
@@ -138,8 +150,13 @@ type Task2[A, B, R any] struct {
 }
 
 // Func2 registers fn, a named package-level function, as a remote function.
-func Func2[A, B, R any](fn func(context.Context, A, B) (R, error), opts ...Option) *Task2[A, B, R] {
-	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts)
+func Func2[A, B, R any](
+	fn func(context.Context, A, B) (R, error), opts ...Option,
+) *Task2[A, B, R] {
+	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -164,8 +181,11 @@ func Func2[A, B, R any](fn func(context.Context, A, B) (R, error), opts ...Optio
 // are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
 func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 	return &Task2[A, B, R]{
-		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts),
-		fn:      func(context.Context, A, B) (none R, err error) { return none, errNoLocal },
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+		}, opts),
+		fn: func(context.Context, A, B) (none R, err error) { return none, errNoLocal },
 	}
 }
 
@@ -182,7 +202,9 @@ func (t *Task2[A, B, R]) Remote(ctx context.Context, a A, b B) Ref[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task2[A, B, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B]) Ref[R] {
+func (t *Task2[A, B, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B],
+) Ref[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -207,8 +229,14 @@ type Task3[A, B, C, R any] struct {
 }
 
 // Func3 registers fn, a named package-level function, as a remote function.
-func Func3[A, B, C, R any](fn func(context.Context, A, B, C) (R, error), opts ...Option) *Task3[A, B, C, R] {
-	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts)
+func Func3[A, B, C, R any](
+	fn func(context.Context, A, B, C) (R, error), opts ...Option,
+) *Task3[A, B, C, R] {
+	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -237,8 +265,12 @@ func Func3[A, B, C, R any](fn func(context.Context, A, B, C) (R, error), opts ..
 // are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
 func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 	return &Task3[A, B, C, R]{
-		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts),
-		fn:      func(context.Context, A, B, C) (none R, err error) { return none, errNoLocal },
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+		}, opts),
+		fn: func(context.Context, A, B, C) (none R, err error) { return none, errNoLocal },
 	}
 }
 
@@ -256,7 +288,9 @@ func (t *Task3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) Ref[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task3[A, B, C, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C]) Ref[R] {
+func (t *Task3[A, B, C, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
+) Ref[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -282,8 +316,15 @@ type Task4[A, B, C, D, R any] struct {
 }
 
 // Func4 registers fn, a named package-level function, as a remote function.
-func Func4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) (R, error), opts ...Option) *Task4[A, B, C, D, R] {
-	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts)
+func Func4[A, B, C, D, R any](
+	fn func(context.Context, A, B, C, D) (R, error), opts ...Option,
+) *Task4[A, B, C, D, R] {
+	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -316,8 +357,13 @@ func Func4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) (R, error), o
 // are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
 func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, R] {
 	return &Task4[A, B, C, D, R]{
-		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts),
-		fn:      func(context.Context, A, B, C, D) (none R, err error) { return none, errNoLocal },
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+			reflect.TypeFor[D](),
+		}, opts),
+		fn: func(context.Context, A, B, C, D) (none R, err error) { return none, errNoLocal },
 	}
 }
 
@@ -336,7 +382,9 @@ func (t *Task4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) R
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task4[A, B, C, D, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D]) Ref[R] {
+func (t *Task4[A, B, C, D, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
+) Ref[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -363,8 +411,16 @@ type Task5[A, B, C, D, E, R any] struct {
 }
 
 // Func5 registers fn, a named package-level function, as a remote function.
-func Func5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) (R, error), opts ...Option) *Task5[A, B, C, D, E, R] {
-	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts)
+func Func5[A, B, C, D, E, R any](
+	fn func(context.Context, A, B, C, D, E) (R, error), opts ...Option,
+) *Task5[A, B, C, D, E, R] {
+	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+		reflect.TypeFor[E](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -401,8 +457,14 @@ func Func5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) (R, err
 // are dicts there, and slices of numbers are arrays. It panics on a type that cannot travel.
 func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, D, E, R] {
 	return &Task5[A, B, C, D, E, R]{
-		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts),
-		fn:      func(context.Context, A, B, C, D, E) (none R, err error) { return none, errNoLocal },
+		options: declarePython(name, false, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+			reflect.TypeFor[D](),
+			reflect.TypeFor[E](),
+		}, opts),
+		fn: func(context.Context, A, B, C, D, E) (none R, err error) { return none, errNoLocal },
 	}
 }
 
@@ -422,7 +484,9 @@ func (t *Task5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task5[A, B, C, D, E, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E]) Ref[R] {
+func (t *Task5[A, B, C, D, E, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
+) Ref[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -450,7 +514,9 @@ type Generator0[R any] struct {
 }
 
 // Gen0 registers fn, a named package-level function, as a remote generator.
-func Gen0[R any](fn func(context.Context) iter.Seq2[R, error], opts ...Option) *Generator0[R] {
+func Gen0[R any](
+	fn func(context.Context) iter.Seq2[R, error], opts ...Option,
+) *Generator0[R] {
 	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 
@@ -481,7 +547,9 @@ func (t *Generator0[R]) Remote(ctx context.Context) *Stream[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator0[R]) RemoteArgs(ctx context.Context) *Stream[R] {
+func (t *Generator0[R]) RemoteArgs(
+	ctx context.Context,
+) *Stream[R] {
 	x := t.options.call(ctx)
 
 	return startStream[R](x)
@@ -505,8 +573,12 @@ type Generator1[A, R any] struct {
 }
 
 // Gen1 registers fn, a named package-level function, as a remote generator.
-func Gen1[A, R any](fn func(context.Context, A) iter.Seq2[R, error], opts ...Option) *Generator1[A, R] {
-	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts)
+func Gen1[A, R any](
+	fn func(context.Context, A) iter.Seq2[R, error], opts ...Option,
+) *Generator1[A, R] {
+	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -522,7 +594,9 @@ func Gen1[A, R any](fn func(context.Context, A) iter.Seq2[R, error], opts ...Opt
 // PythonGen1 is Python1 for a function that yields.
 func PythonGen1[A, R any](name string, opts ...Option) *Generator1[A, R] {
 	return &Generator1[A, R]{
-		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A]()}, opts),
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+		}, opts),
 		fn: func(context.Context, A) iter.Seq2[R, error] {
 			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
 		},
@@ -539,7 +613,9 @@ func (t *Generator1[A, R]) Remote(ctx context.Context, a A) *Stream[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator1[A, R]) RemoteArgs(ctx context.Context, a Arg[A]) *Stream[R] {
+func (t *Generator1[A, R]) RemoteArgs(
+	ctx context.Context, a Arg[A],
+) *Stream[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	return startStream[R](x)
@@ -563,8 +639,13 @@ type Generator2[A, B, R any] struct {
 }
 
 // Gen2 registers fn, a named package-level function, as a remote generator.
-func Gen2[A, B, R any](fn func(context.Context, A, B) iter.Seq2[R, error], opts ...Option) *Generator2[A, B, R] {
-	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts)
+func Gen2[A, B, R any](
+	fn func(context.Context, A, B) iter.Seq2[R, error], opts ...Option,
+) *Generator2[A, B, R] {
+	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -584,7 +665,10 @@ func Gen2[A, B, R any](fn func(context.Context, A, B) iter.Seq2[R, error], opts 
 // PythonGen2 is Python2 for a function that yields.
 func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
 	return &Generator2[A, B, R]{
-		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B]()}, opts),
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+		}, opts),
 		fn: func(context.Context, A, B) iter.Seq2[R, error] {
 			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
 		},
@@ -602,7 +686,9 @@ func (t *Generator2[A, B, R]) Remote(ctx context.Context, a A, b B) *Stream[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator2[A, B, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B]) *Stream[R] {
+func (t *Generator2[A, B, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B],
+) *Stream[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -627,8 +713,14 @@ type Generator3[A, B, C, R any] struct {
 }
 
 // Gen3 registers fn, a named package-level function, as a remote generator.
-func Gen3[A, B, C, R any](fn func(context.Context, A, B, C) iter.Seq2[R, error], opts ...Option) *Generator3[A, B, C, R] {
-	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts)
+func Gen3[A, B, C, R any](
+	fn func(context.Context, A, B, C) iter.Seq2[R, error], opts ...Option,
+) *Generator3[A, B, C, R] {
+	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -652,7 +744,11 @@ func Gen3[A, B, C, R any](fn func(context.Context, A, B, C) iter.Seq2[R, error],
 // PythonGen3 is Python3 for a function that yields.
 func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C, R] {
 	return &Generator3[A, B, C, R]{
-		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C]()}, opts),
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+		}, opts),
 		fn: func(context.Context, A, B, C) iter.Seq2[R, error] {
 			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
 		},
@@ -671,7 +767,9 @@ func (t *Generator3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) *Str
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator3[A, B, C, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C]) *Stream[R] {
+func (t *Generator3[A, B, C, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
+) *Stream[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -697,8 +795,15 @@ type Generator4[A, B, C, D, R any] struct {
 }
 
 // Gen4 registers fn, a named package-level function, as a remote generator.
-func Gen4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option) *Generator4[A, B, C, D, R] {
-	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts)
+func Gen4[A, B, C, D, R any](
+	fn func(context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option,
+) *Generator4[A, B, C, D, R] {
+	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -726,7 +831,12 @@ func Gen4[A, B, C, D, R any](fn func(context.Context, A, B, C, D) iter.Seq2[R, e
 // PythonGen4 is Python4 for a function that yields.
 func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B, C, D, R] {
 	return &Generator4[A, B, C, D, R]{
-		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D]()}, opts),
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+			reflect.TypeFor[D](),
+		}, opts),
 		fn: func(context.Context, A, B, C, D) iter.Seq2[R, error] {
 			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
 		},
@@ -746,7 +856,9 @@ func (t *Generator4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator4[A, B, C, D, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D]) *Stream[R] {
+func (t *Generator4[A, B, C, D, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
+) *Stream[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)
@@ -773,8 +885,16 @@ type Generator5[A, B, C, D, E, R any] struct {
 }
 
 // Gen5 registers fn, a named package-level function, as a remote generator.
-func Gen5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option) *Generator5[A, B, C, D, E, R] {
-	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts)
+func Gen5[A, B, C, D, E, R any](
+	fn func(context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option,
+) *Generator5[A, B, C, D, E, R] {
+	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+		reflect.TypeFor[E](),
+	}, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		a, err := argument[A](in, 0)
 		if err != nil {
@@ -806,7 +926,13 @@ func Gen5[A, B, C, D, E, R any](fn func(context.Context, A, B, C, D, E) iter.Seq
 // PythonGen5 is Python5 for a function that yields.
 func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A, B, C, D, E, R] {
 	return &Generator5[A, B, C, D, E, R]{
-		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{reflect.TypeFor[A](), reflect.TypeFor[B](), reflect.TypeFor[C](), reflect.TypeFor[D](), reflect.TypeFor[E]()}, opts),
+		options: declarePython(name, true, reflect.TypeFor[R](), []reflect.Type{
+			reflect.TypeFor[A](),
+			reflect.TypeFor[B](),
+			reflect.TypeFor[C](),
+			reflect.TypeFor[D](),
+			reflect.TypeFor[E](),
+		}, opts),
 		fn: func(context.Context, A, B, C, D, E) iter.Seq2[R, error] {
 			return func(yield func(R, error) bool) { yield(*new(R), errNoLocal) }
 		},
@@ -827,7 +953,9 @@ func (t *Generator5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator5[A, B, C, D, E, R]) RemoteArgs(ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E]) *Stream[R] {
+func (t *Generator5[A, B, C, D, E, R]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
+) *Stream[R] {
 	x := t.options.call(ctx)
 	addArg(x, a)
 	addArg(x, b)

@@ -51,7 +51,9 @@ type classHere struct {
 }
 
 func newWorker(s *attachment) *worker {
-	return &worker{s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1)}
+	return &worker{
+		s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1),
+	}
 }
 
 // serve runs tasks until the peer ends the worker. It does not return.
@@ -224,11 +226,13 @@ func resolveClass(c ipc.Class) *classHere {
 	k := &classHere{class: c, f: functionNamed(c.Function)}
 	switch {
 	case k.f == nil:
-		k.err = words.Fail(words.CodeSetup, "the worker's program has no function %q: register it in a package-level variable of a package that the program always imports, not after the start", c.Function)
+		k.err = words.Fail(words.CodeSetup, "the worker's program has no function %q: register it in a package-level "+
+			"variable of a package that the program always imports, not after the start", c.Function)
 	case c.Signature == "":
 		k.f, k.err = k.f.forPython(&c.Options)
 	case k.f.sig != c.Signature:
-		k.err = words.Fail(words.CodeSetup, "function %q has other types in the worker's program (signature %s) than in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
+		k.err = words.Fail(words.CodeSetup, "function %q has other types in the worker's program (signature %s) than "+
+			"in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
 		k.f = nil
 	}
 	return k
@@ -280,7 +284,9 @@ func (w *worker) stop(m ipc.Mark) {
 		if q.mark.Task == m.Task && q.mark.Award == m.Award {
 			w.queue = append(w.queue[:i:i], w.queue[i+1:]...)
 			s.mu.Unlock()
-			_ = s.out.now(ipc.AppendResult(nil, &ipc.Result{Task: m.Task, Award: m.Award, Status: ipc.StatusNotStarted}))
+			_ = s.out.now(ipc.AppendResult(nil, &ipc.Result{
+				Task: m.Task, Award: m.Award, Status: ipc.StatusNotStarted,
+			}))
 			return
 		}
 	}
@@ -357,7 +363,10 @@ func (s *attachment) idle() {
 		s.worker.ran.Store(true)
 		return
 	}
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}
+	sample := []metrics.Sample{
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/unused:bytes"},
+	}
 	metrics.Read(sample)
 	var held uint64
 	for i := range sample {

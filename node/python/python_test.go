@@ -130,7 +130,9 @@ func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {
 		var runs atomic.Int32
 		var wg sync.WaitGroup
 		for i := range 6 {
-			room := &testRoom{dir: t.TempDir(), install: func(to string) error { runs.Add(1); write(t, to+"/x.py"); return nil }}
+			room := &testRoom{
+				dir: t.TempDir(), install: func(to string) error { runs.Add(1); write(t, to+"/x.py"); return nil },
+			}
 			if i == 0 {
 				room.blind = cache.Dir
 			}

@@ -30,7 +30,8 @@ func agree(t *testing.T, k Kind, body []byte) (read bool) {
 	m := fastBody(k, body)
 	want, err := slow(k, body)
 	if m != nil && (err != nil || !reflect.DeepEqual(m, want)) {
-		t.Fatalf("%.500x is read as\n%.500s, by the library as\n%.500s, %v", body, fmt.Sprintf("%+v", m), fmt.Sprintf("%+v", want), err)
+		t.Fatalf("%.500x is read as\n%.500s, by the library as\n%.500s, %v",
+			body, fmt.Sprintf("%+v", m), fmt.Sprintf("%+v", want), err)
 	}
 	if err == nil {
 		agreeWritten(t, k, want)
@@ -64,7 +65,10 @@ func (d *dice) maybe() bool { return d.IntN(3) > 0 }
 
 // number is near one of the sizes that heads have, or anywhere.
 func (d *dice) number() uint64 {
-	edges := []uint64{0, 0, 1, 23, 24, math.MaxUint8, math.MaxUint8 + 1, math.MaxUint16, math.MaxUint16 + 1, math.MaxInt32, math.MaxUint32, math.MaxUint32 + 1, math.MaxInt64, math.MaxUint64}
+	edges := []uint64{
+		0, 0, 1, 23, 24, math.MaxUint8, math.MaxUint8 + 1, math.MaxUint16, math.MaxUint16 + 1, math.MaxInt32,
+		math.MaxUint32, math.MaxUint32 + 1, math.MaxInt64, math.MaxUint64,
+	}
 	if i := d.IntN(2 * len(edges)); i < len(edges) {
 		return edges[i]
 	}
@@ -128,8 +132,8 @@ func (d *dice) object() (o raygo.ObjectID) { d.id(o[:]); return o }
 func (d *dice) value() (v sched.Value) {
 	if d.maybe() {
 		v = sched.Value{
-			Kind: sched.ValueKind(d.number()), Format: uint8(d.number()), Code: raygo.Code(d.number()), Bytes: d.bytes(), Failure: d.failure(),
-			Size: d.number(), Parts: uint32(d.number()), Store: d.object(),
+			Kind: sched.ValueKind(d.number()), Format: uint8(d.number()), Code: raygo.Code(d.number()),
+			Bytes: d.bytes(), Failure: d.failure(), Size: d.number(), Parts: uint32(d.number()), Store: d.object(),
 		}
 	}
 	return v
@@ -143,7 +147,10 @@ func (d *dice) assigned() (a sched.Assigned) {
 		Attempt: uint32(d.number()), Award: uint32(d.number()), Depth: int32(d.signed()), Args: d.bytes(),
 		Values: list(d, func() sched.Resolved { return sched.Resolved{ID: d.object(), Value: d.value()} }),
 		Sources: list(d, func() sched.Source {
-			return sched.Source{Object: d.object(), Size: d.number(), Format: uint8(d.number()), CID: d.text(), Holders: list(d, d.text)}
+			return sched.Source{
+				Object: d.object(), Size: d.number(), Format: uint8(d.number()), CID: d.text(),
+				Holders: list(d, d.text),
+			}
 		}),
 		From: uint32(d.number()), Taken: uint32(d.number()), Stream: d.maybe(), Created: d.signed(),
 	}
@@ -157,11 +164,13 @@ func (d *dice) result() (r sched.TaskResult) {
 		return r
 	}
 	r = sched.TaskResult{
-		Award: uint32(d.number()), Status: sched.Status(d.number()), Run: time.Duration(d.signed()), Items: uint32(d.number()),
+		Award: uint32(d.number()), Status: sched.Status(d.number()), Run: time.Duration(d.signed()),
+		Items: uint32(d.number()),
 		Outcomes: list(d, func() sched.Outcome {
 			return sched.Outcome{Index: uint32(d.number()), Value: d.value(), Nested: list(d, d.object)}
 		}),
-		Failure: d.failure(), Cancel: sched.CancelOutcome(d.number()), Missing: list(d, d.object), Denied: list(d, d.text), PID: int(d.signed()),
+		Failure: d.failure(), Cancel: sched.CancelOutcome(d.number()), Missing: list(d, d.object),
+		Denied: list(d, d.text), PID: int(d.signed()),
 	}
 	d.id(r.Task[:])
 	return r
@@ -171,7 +180,9 @@ func (d *dice) message() (Kind, sched.Message) {
 	d.unread, d.neither = 0, 0
 	if d.IntN(2) == 0 {
 		return KindDone, &sched.Done{Results: list(d, d.result), Stands: list(d, func() sched.Stand {
-			return sched.Stand{Class: sched.ClassID(d.number()), Slots: int(d.signed()), Running: int(d.signed()), Seen: d.number()}
+			return sched.Stand{
+				Class: sched.ClassID(d.number()), Slots: int(d.signed()), Running: int(d.signed()), Seen: d.number(),
+			}
 		})}
 	}
 	a := &sched.Assign{Class: sched.ClassID(d.number()), Tasks: list(d, d.assigned), More: d.maybe()}
@@ -300,7 +311,8 @@ func TestFastLeavesTheRestToTheLibrary(t *testing.T) {
 		return slices.Concat([]byte{0xa1, 1, 0x81, 0xa3, 1}, task, []byte{2, 1, 4, 0x1b, 0, 0, 0, 1, 0, 0, 0, 0})
 	}
 	stands := func(n int) []byte {
-		return slices.Concat([]byte{0xa1, 2, 0x9a, 0, byte(n >> 16), byte(n >> 8), byte(n)}, bytes.Repeat([]byte{0xa1, 1, 3}, n))
+		return slices.Concat([]byte{0xa1, 2, 0x9a, 0, byte(n >> 16), byte(n >> 8), byte(n)},
+			bytes.Repeat([]byte{0xa1, 1, 3}, n))
 	}
 	for name, c := range map[string]struct {
 		kind Kind
@@ -320,19 +332,21 @@ func TestFastLeavesTheRestToTheLibrary(t *testing.T) {
 		"text for bytes":         {KindAssign, assign(6, 0x61, 'a'), false, true},
 		"a number for a bool":    {KindAssign, assign(11, 1), false, true},
 		"a number of 33 bits":    {KindAssign, assign(9, 0x1b, 0, 0, 0, 1, 0, 0, 0, 0), false, true},
-		"less than any number":   {KindAssign, assign(12, 0x3b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), false, true},
-		"a negative count":       {KindAssign, assign(3, 0x20), false, true},
-		"bytes after the end":    {KindAssign, append(assign(6, 0x41, 9), 0), false, true},
-		"an ID as it should be":  {KindDone, result(id...), true, false},
-		"an ID that is short":    {KindDone, result(append([]byte{0x53}, id[:19]...)...), false, false},
-		"an ID that is long":     {KindDone, result(append([]byte{0x55}, id...)...), false, false},
-		"no UTF-8":               {KindAssign, assign(8, 0x81, 0xa1, 4, 0x61, 0xff), false, true},
-		"an array for a map":     {KindAssign, []byte{0x80}, false, true},
-		"a map without an end":   {KindDone, []byte{0xbf, 0xff}, false, false},
-		"as many as the limit":   {KindDone, stands(maxElements), true, false},
-		"more than the limit":    {KindDone, stands(maxElements + 1), false, true},
-		"nothing":                {KindDone, nil, false, true},
-		"another message":        {KindFree, []byte{0xa1, 1, 3}, false, false},
+		"less than any number": {
+			KindAssign, assign(12, 0x3b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), false, true,
+		},
+		"a negative count":      {KindAssign, assign(3, 0x20), false, true},
+		"bytes after the end":   {KindAssign, append(assign(6, 0x41, 9), 0), false, true},
+		"an ID as it should be": {KindDone, result(id...), true, false},
+		"an ID that is short":   {KindDone, result(append([]byte{0x53}, id[:19]...)...), false, false},
+		"an ID that is long":    {KindDone, result(append([]byte{0x55}, id...)...), false, false},
+		"no UTF-8":              {KindAssign, assign(8, 0x81, 0xa1, 4, 0x61, 0xff), false, true},
+		"an array for a map":    {KindAssign, []byte{0x80}, false, true},
+		"a map without an end":  {KindDone, []byte{0xbf, 0xff}, false, false},
+		"as many as the limit":  {KindDone, stands(maxElements), true, false},
+		"more than the limit":   {KindDone, stands(maxElements + 1), false, true},
+		"nothing":               {KindDone, nil, false, true},
+		"another message":       {KindFree, []byte{0xa1, 1, 3}, false, false},
 	} {
 		if fast := agree(t, c.kind, c.body); fast != c.fast {
 			t.Errorf("%s: read by hand: %v", name, fast)
@@ -352,7 +366,8 @@ func TestFastMakesRoomForWhatCame(t *testing.T) {
 	m := fastBody(KindAssign, body)
 	runtime.ReadMemStats(&after)
 	if made, most := after.TotalAlloc-before.TotalAlloc, uint64(8*len(body)); m != nil || made > most {
-		t.Errorf("%d elements of %d bytes in %d bytes: %d bytes were made, at most %d are in proportion", n, unsafe.Sizeof(sched.Assigned{}), len(body), made, most)
+		t.Errorf("%d elements of %d bytes in %d bytes: %d bytes were made, at most %d are in proportion",
+			n, unsafe.Sizeof(sched.Assigned{}), len(body), made, most)
 	}
 }
 
@@ -399,9 +414,13 @@ func BenchmarkFast(b *testing.B) {
 		a, d := &sched.Assign{Class: 3}, &sched.Done{}
 		for i := range n {
 			id := raygo.NewTaskID(job, 1, uint32(i))
-			a.Tasks = append(a.Tasks, sched.Assigned{Task: id, Parent: task, Award: 1, Args: make([]byte, 16), Created: 1 << 60})
+			a.Tasks = append(a.Tasks, sched.Assigned{
+				Task: id, Parent: task, Award: 1, Args: make([]byte, 16), Created: 1 << 60,
+			})
 			value := sched.Value{Kind: sched.Inline, Format: 1, Bytes: make([]byte, 16), Size: 16}
-			d.Results = append(d.Results, sched.TaskResult{Task: id, Award: 1, Run: 50 * time.Microsecond, Outcomes: []sched.Outcome{{Value: value}}})
+			d.Results = append(d.Results, sched.TaskResult{
+				Task: id, Award: 1, Run: 50 * time.Microsecond, Outcomes: []sched.Outcome{{Value: value}},
+			})
 		}
 		d.Stands = []sched.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 1000}}
 		for k, m := range map[Kind]sched.Message{KindAssign: a, KindDone: d} {

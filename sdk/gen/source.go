@@ -18,7 +18,8 @@ func (a arity) each(join, form string) string {
 	var parts []string
 	for i := range a.N {
 		upper := string(rune('A' + i))
-		parts = append(parts, strings.NewReplacer("$T", upper, "$v", strings.ToLower(upper), "$i", fmt.Sprint(i)).Replace(form))
+		parts = append(parts,
+			strings.NewReplacer("$T", upper, "$v", strings.ToLower(upper), "$i", fmt.Sprint(i)).Replace(form))
 	}
 	return strings.Join(parts, join)
 }
@@ -38,8 +39,8 @@ func (a arity) Names() string { return a.each("", ", $v") }
 // FuncTypes is ", A, B".
 func (a arity) FuncTypes() string { return a.each("", ", $T") }
 
-// Reflect is "reflect.TypeFor[A](), reflect.TypeFor[B]()".
-func (a arity) Reflect() string { return a.each(", ", "reflect.TypeFor[$T]()") }
+// Reflect is "reflect.TypeFor[A](), reflect.TypeFor[B](),", each on its own line.
+func (a arity) Reflect() string { return a.each("", "\nreflect.TypeFor[$T](),") + "\n" }
 
 // Decode reads the arguments into variables.
 func (a arity) Decode() string {
@@ -71,7 +72,9 @@ type Task{{.N}}[{{.Types}} any] struct {
 }
 
 // Func{{.N}} registers fn, a named package-level function, as a remote function.
-func Func{{.N}}[{{.Types}} any](fn func(context.Context{{.FuncTypes}}) (R, error), opts ...Option) *Task{{.N}}[{{.Types}}] {
+func Func{{.N}}[{{.Types}} any](
+	fn func(context.Context{{.FuncTypes}}) (R, error), opts ...Option,
+) *Task{{.N}}[{{.Types}}] {
 	f, co := register(fn, false, reflect.TypeFor[R](), []reflect.Type{ {{- .Reflect -}} }, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		{{.Decode}}
@@ -107,7 +110,9 @@ func (t *Task{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) Ref[R] {
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // function gets.
-func (t *Task{{.N}}[{{.Types}}]) RemoteArgs(ctx context.Context{{.Args}}) Ref[R] {
+func (t *Task{{.N}}[{{.Types}}]) RemoteArgs(
+	ctx context.Context{{.Args}},
+) Ref[R] {
 	x := t.options.call(ctx)
 	{{.AddArgs}}
 	return Ref[R]{h: x.submit()}
@@ -133,7 +138,9 @@ type Generator{{.N}}[{{.Types}} any] struct {
 }
 
 // Gen{{.N}} registers fn, a named package-level function, as a remote generator.
-func Gen{{.N}}[{{.Types}} any](fn func(context.Context{{.FuncTypes}}) iter.Seq2[R, error], opts ...Option) *Generator{{.N}}[{{.Types}}] {
+func Gen{{.N}}[{{.Types}} any](
+	fn func(context.Context{{.FuncTypes}}) iter.Seq2[R, error], opts ...Option,
+) *Generator{{.N}}[{{.Types}}] {
 	f, co := register(fn, true, reflect.TypeFor[R](), []reflect.Type{ {{- .Reflect -}} }, opts)
 	f.prepare = func(in *inbound) (body, error) {
 		{{.Decode}}
@@ -164,7 +171,9 @@ func (t *Generator{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) *St
 
 // RemoteArgs is Remote with arguments that may be refs, whose values the
 // generator gets.
-func (t *Generator{{.N}}[{{.Types}}]) RemoteArgs(ctx context.Context{{.Args}}) *Stream[R] {
+func (t *Generator{{.N}}[{{.Types}}]) RemoteArgs(
+	ctx context.Context{{.Args}},
+) *Stream[R] {
 	x := t.options.call(ctx)
 	{{.AddArgs}}
 	return startStream[R](x)
