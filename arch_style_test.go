@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -216,6 +217,29 @@ func TestPackagesAreNamedForWhatTheyOwn(t *testing.T) {
 	for _, p := range packages(t) {
 		if name := filepath.Base(p.ImportPath); slices.Contains(vague, name) {
 			t.Errorf("package %s: %q says nothing of what is in it: name it for the one thing it owns", p.short(), name)
+		}
+	}
+}
+
+// A type with more methods than this has a second thing inside it.
+func TestTypesOfAPeerAreSmall(t *testing.T) {
+	const maxMethods = 60
+	_, all := sources(t)
+	methods := map[string]int{}
+	for _, s := range all {
+		if s.test || !strings.HasPrefix(s.path, "node/") {
+			continue
+		}
+		for _, d := range s.file.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil {
+				methods[s.pkg.short()+"."+strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")]++
+			}
+		}
+	}
+	for name, n := range methods {
+		if n > maxMethods {
+			t.Errorf("%s has %d methods, at most %d are allowed: move some to the thing they act on",
+				name, n, maxMethods)
 		}
 	}
 }
