@@ -96,7 +96,7 @@ var allowed = map[string]struct {
 	"node/procs":       {own: []string{"internal/nowait"}},
 	// The page of a cluster: it asks whoever answers, a peer inside or one outside.
 	"node/dashboard": {own: []string{".", "sdk/ipc"}},
-	"node/machine":   {own: []string{".", "node/cgroup", "node/launch"}, other: []string{"golang.org/x/sys"}},
+	"node/machine":   {own: []string{".", "sdk/ipc", "node/cgroup", "node/launch"}, other: []string{"golang.org/x/sys"}},
 
 	// Flags and text.
 	"cmd/raygo": {

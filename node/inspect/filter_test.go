@@ -88,7 +88,9 @@ func TestUniquePrefixes(t *testing.T) {
 			t.Errorf("%q is %q, %v; want %q", prefix, got, err, want)
 		}
 	}
-	for prefix, says := range map[string]string{"ab": "2 begin with it", "z": "there is no task z", "": "4 begin so"} {
+	for prefix, says := range map[string]string{
+		"ab": "2 begin with it", "z": "there is no task z", "": "4 begin with it",
+	} {
 		if _, err := Resolve("task", prefix, ids); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", prefix, err)
 		}

@@ -6,20 +6,13 @@ import (
 	"os/exec"
 	"strings"
 	"time"
-)
 
-// GPUUse is what one GPU does.
-type GPUUse struct {
-	ID          string // UUID
-	Name        string
-	Busy        float64 // share of the last moments, 0 to 1
-	Memory      int64   // bytes in use
-	MemoryTotal int64
-}
+	"github.com/raygo/raygo/sdk/ipc"
+)
 
 // ReadGPUs asks smi, NVIDIA's own program, what the GPUs do. That costs some ten
 // milliseconds of a CPU. It is killed when it takes longer than timeout.
-func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]GPUUse, error) {
+func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]ipc.GPUUse, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, smi, "--query-gpu=uuid,name,utilization.gpu,memory.used,memory.total",
@@ -33,14 +26,14 @@ func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]GPUUse,
 }
 
 // parseGPUs reads a line for each GPU. What a GPU does not tell is words, and 0 here.
-func parseGPUs(out string) []GPUUse {
-	var all []GPUUse
+func parseGPUs(out string) []ipc.GPUUse {
+	var all []ipc.GPUUse
 	for line := range strings.Lines(out) {
 		f := strings.Split(strings.TrimSpace(line), ", ")
 		if len(f) != 5 || !uuidPattern.MatchString(f[0]) {
 			continue
 		}
-		all = append(all, GPUUse{
+		all = append(all, ipc.GPUUse{
 			ID: f[0], Name: f[1], Busy: min(max(float64(number(f[2]))/100, 0), 1), Memory: number(f[3]) << 20,
 			MemoryTotal: number(f[4]) << 20,
 		})

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestShareOfTime(t *testing.T) {
@@ -41,7 +43,7 @@ echo 'Unable to determine the device handle for GPU 0000:03:00.0: Unknown Error'
 		t.Fatal(err)
 	}
 	got, err := ReadGPUs(context.Background(), smi, 10*time.Second)
-	want := []GPUUse{
+	want := []ipc.GPUUse{
 		{ID: "GPU-01-ab", Name: "NVIDIA A100-SXM4-40GB", Busy: 0.37, Memory: 1 << 30, MemoryTotal: 40 << 30},
 		{ID: "GPU-02-cd", Name: "Tesla K80", Memory: 5 << 20, MemoryTotal: 11441 << 20},
 	}

@@ -39,13 +39,9 @@ func (m *Meter) Now() *ipc.MachineUse {
 
 // readGPUs has NVIDIA's program tell what the GPUs do.
 func (m *Meter) readGPUs(ctx context.Context) {
-	read, err := machine.ReadGPUs(ctx, m.smi, gpusWait)
+	gpus, err := machine.ReadGPUs(ctx, m.smi, gpusWait)
 	if err != nil && ctx.Err() == nil {
 		m.log.Debug("read what the GPUs do", "err", err)
-	}
-	gpus := make([]ipc.GPUUse, len(read))
-	for i := range read {
-		gpus[i] = ipc.GPUUse(read[i])
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
