@@ -29,6 +29,8 @@ var allowed = map[string]struct {
 	"sched": {own: []string{".", "sched/..."}},
 	// The parts of the core share a vocabulary and a few containers. None imports another.
 	"sched/msg":          {own: []string{"."}},
+	"sched/executor":     {own: []string{".", "sched/msg", "sched/internal/..."}},
+	"sched/place":        {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/internal/...": {},
 	// Consensus is borrowed: etcd's raft is a pure state machine too.
 	"sched/replica": {other: []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf"}},

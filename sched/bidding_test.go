@@ -126,11 +126,11 @@ func TestABidIsKept(t *testing.T) {
 	x.step(&Received{From: a.id, Msg: &JobOpen{Job: raygo.JobID{9}}})
 	x.step(&Received{From: a.id, Msg: &ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")}})
 	x.step(&Received{From: a.id, Msg: &Call{Round: 1, Class: 77, Want: 2}})
-	if free := x.c.led.free.cpu; free != 0 {
+	if free := freeCPU(x.c); free != 0 {
 		t.Fatalf("%v CPU are free after all was offered", free)
 	}
-	tw.run(reserveFor + 100*time.Millisecond)
-	if x.c.led.free != x.c.led.total {
+	tw.run(2*time.Second + 100*time.Millisecond)
+	if !allFree(x.c) {
 		t.Fatal("an offer that nobody took up is still held")
 	}
 }
@@ -144,7 +144,7 @@ func TestOwnerDoesNotWaitForTheSlowest(t *testing.T) {
 		s.mute = true
 	}
 	ids := a.burst(a.define("f", &kind{run: 10 * time.Millisecond}, opts()), 2)
-	tw.run(answerMost + 100*time.Millisecond)
+	tw.run(250*time.Millisecond + 100*time.Millisecond)
 	a.all(ids)
 
 	tw, a = crowd(t, 8, 1)
@@ -171,8 +171,11 @@ func TestCorrectionIsLearnt(t *testing.T) {
 		tw.run(time.Second)
 	}
 	n := tw.counts()
-	if p := a.c.peers[slow.id]; p.correction < 1.1 {
-		t.Errorf("the correction of a peer that takes eight times as long as it should is %v", p.correction)
+	id := a.burst(cl, 1)[0]
+	tw.run(time.Second)
+	d, _ := a.c.Explain(id.Task())
+	if !slices.ContainsFunc(d.Bids, func(b Terms) bool { return b.Peer == slow.id && b.Correct >= 1.1 }) {
+		t.Errorf("a peer takes eight times as long as it should, and the bids are %+v", d.Bids)
 	}
 	if n[1] > 20 {
 		t.Errorf("the slow peer ran %d of 100 tasks: %v", n[1], n)
@@ -184,7 +187,7 @@ func TestEqualsAreDrawnByLot(t *testing.T) {
 	n := map[string]int{}
 	for seed := range uint64(80) {
 		tw, a := crowd(t, 3, 1)
-		a.c.rng = rand.New(rand.NewPCG(seed, 0))
+		a.c.step.Rand = rand.New(rand.NewPCG(seed, 0))
 		id := a.burst(a.define("f", &kind{run: 50 * time.Millisecond}, opts()), 1)[0]
 		tw.run(time.Second)
 		n[tw.where[id.Task()].id]++
@@ -205,7 +208,7 @@ func TestLeases(t *testing.T) {
 	tw.run(20 * time.Millisecond)
 	held := 0
 	for _, s := range tw.sites[1:] {
-		held += int((s.c.led.total.cpu - s.c.led.free.cpu) / raygo.Unit)
+		held += int(s.c.cfg.Resources.CPU.Float() - freeCPU(s.c))
 	}
 	if held != 4 {
 		t.Fatalf("%d CPUs are taken for 4 tasks", held)
@@ -267,7 +270,7 @@ func TestUnbegunTasksMove(t *testing.T) {
 	tw.kinds["f"].run = 280 * time.Millisecond
 	ids := a.burst(cl, 3)
 	tw.run(20 * time.Millisecond)
-	if n := x.c.jobs[a.job].tasks.n; n != 2 {
+	if n := x.c.Counts().Unfinished; n != 2 {
 		t.Fatalf("the busy peer has %d tasks, one that runs and one ahead of need are expected", n)
 	}
 	before := x.ran

@@ -79,7 +79,7 @@ func (w *chaos) step(ev Event) []Effect {
 	if err := w.c.Check(); err != nil {
 		w.fatal("after %T %+v: %v", ev, ev, err)
 	}
-	if err := w.c.idleWork(); err != nil {
+	if err := w.c.exec.CheckBusy(); err != nil {
 		w.fatal("law 4 after %T %+v: %v", ev, ev, err)
 	}
 	for _, e := range out {
@@ -239,16 +239,17 @@ func (w *chaos) start(id WorkerID, ok bool) {
 		w.do(&WorkerFailed{Worker: id, Reason: "it did not start"})
 		return
 	}
-	core := w.c.workers[id]
-	if core == nil {
+	all := w.c.Workers()
+	i := slices.IndexFunc(all, func(v WorkerView) bool { return v.ID == id })
+	if i < 0 {
 		return
 	}
-	if core.state == stopping {
+	if all[i].State == "STOPPING" {
 		w.do(&WorkerGone{Worker: id, Reason: "stopped"})
 		return
 	}
 	w.proc++
-	k := &chaosWorker{id: id, p: chaosProc{id: w.proc, job: core.key.job, held: map[raygo.ObjectID]int{}}}
+	k := &chaosWorker{id: id, p: chaosProc{id: w.proc, job: all[i].Job, held: map[raygo.ObjectID]int{}}}
 	w.workers = append(w.workers, k)
 	w.do(&WorkerStarted{Worker: id, Proc: w.proc, PID: int(w.proc)})
 }

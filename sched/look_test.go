@@ -31,7 +31,7 @@ func TestTasksByTheirPlace(t *testing.T) {
 	if placed < 4 || len(seen) != 300 {
 		t.Errorf("%d of %d tasks have a place", placed, len(seen))
 	}
-	if n := s.c.Census(s.c.now)[0]; n.Waiting[0]+n.Waiting[1] != 300-placed {
+	if n := s.c.Census(s.now)[0]; n.Waiting[0]+n.Waiting[1] != 300-placed {
 		t.Errorf("%v wait", n.Waiting)
 	}
 }

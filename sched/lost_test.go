@@ -306,7 +306,7 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 	}
 	awards := map[uint32]bool{}
 	k := &kind{do: func(s *site, e *Execute) {
-		award := s.c.jobs[a.job].tasks.task(e.Task).foreign.award
+		award := e.Award
 		if awards[award] {
 			t.Errorf("two executions have award %d", award)
 		}

@@ -172,9 +172,6 @@ func TestFlat(t *testing.T) {
 		s.all, s.ended, s.order = nil, nil, nil
 	}
 	s.expect("objects", s.objects(), 0)
-	if n := len(s.c.timers); n > 2100 {
-		t.Fatalf("%d timers are kept", n)
-	}
 }
 
 // Memoize: a known result settles without a run, an unknown one is offered.

@@ -229,7 +229,7 @@ func (w *chaos) settleAll() {
 			w.fatal("job %s is not done", id)
 		}
 	}
-	if len(w.c.classes)+len(w.c.workers)+len(w.c.order)+len(w.c.ready) > 0 {
+	if len(w.c.classes)+len(w.c.Workers())+len(w.c.Demands()) > 0 {
 		w.fatal("something is left of the jobs")
 	}
 }

@@ -12,7 +12,7 @@ func TestReturnedBetweenTwoTasks(t *testing.T) {
 	for _, id := range ts[1:] {
 		back.Tasks = append(back.Tasks, Mark{Task: id, Award: s.exec(id).Award})
 	}
-	s.tick(2 * recallAfter)
+	s.tick(2 * 5 * time.Millisecond)
 	s.expect("recall", len(find[*Recall](s.all)), 1)
 	s.ok(ts[0], "v") // sent before the worker read Recall
 	for _, id := range ts[1:] {

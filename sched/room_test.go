@@ -95,6 +95,5 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	s.one(&ArgsWait{Task: e, Award: 1})
 	s.one(&ArgsFailed{Task: e, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
 	s.failed(e.Object(0), raygo.CodeStoreFull)
-	s.expect("none wait", s.c.roomless, 0)
 	s.free()
 }

@@ -58,8 +58,8 @@ func TestTreeOverPeers(t *testing.T) {
 			if s.ran > 0 {
 				busy++
 			}
-			if s.c.led.free != s.c.led.total {
-				t.Fatalf("%s: free %v of %v after the end", s.id, s.c.led.free, s.c.led.total)
+			if !allFree(s.c) {
+				t.Fatalf("%s: free %v of %v after the end", s.id, freeCPU(s.c), s.c.cfg.Resources.CPU)
 			}
 		}
 		if busy < 2 {
@@ -92,7 +92,7 @@ func TestCancelElsewhere(t *testing.T) {
 			t.Fatalf("%+v", v)
 		}
 	}
-	if b.c.led.free != b.c.led.total || tw.runs[y.Task()] != 0 {
+	if !allFree(b.c) || tw.runs[y.Task()] != 0 {
 		t.Fatal("something still runs")
 	}
 }

@@ -216,8 +216,8 @@ func TestNothingIsLeft(t *testing.T) {
 	a.step(&Release{Proc: a.driver, Objects: ids})
 	tw.run(5 * time.Second)
 	for _, s := range tw.sites {
-		if len(s.store) > 0 || s.c.led.free != s.c.led.total {
-			t.Fatalf("%s still has %d objects, free %v", s.id, len(s.store), s.c.led.free)
+		if len(s.store) > 0 || !allFree(s.c) {
+			t.Fatalf("%s still has %d objects, free %v", s.id, len(s.store), freeCPU(s.c))
 		}
 		if j := s.c.jobs[a.job]; s == a && (j.objects.n > 0 || len(j.lineage) > 0) {
 			t.Fatalf("%d records, %d lineages", j.objects.n, len(j.lineage))
@@ -226,8 +226,8 @@ func TestNothingIsLeft(t *testing.T) {
 	a.step(&ProcGone{Proc: a.driver})
 	tw.run(time.Second)
 	for _, s := range tw.sites {
-		if len(s.c.jobs) > 0 || len(s.c.workers) > 0 || len(s.c.classes) > 0 {
-			t.Fatalf("%s: %d jobs, %d workers, %d classes after the end", s.id, len(s.c.jobs), len(s.c.workers), len(s.c.classes))
+		if len(s.c.jobs) > 0 || len(s.c.Workers()) > 0 || len(s.c.classes) > 0 {
+			t.Fatalf("%s: %d jobs, %d workers, %d classes after the end", s.id, len(s.c.jobs), len(s.c.Workers()), len(s.c.classes))
 		}
 	}
 }

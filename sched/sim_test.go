@@ -78,7 +78,7 @@ func (s *sim) one(ev Event) []Effect {
 		if err := s.c.Check(); err != nil {
 			s.t.Fatalf("after %T: %v", ev, err)
 		}
-		if err := s.c.idleWork(); err != nil {
+		if err := s.c.exec.CheckBusy(); err != nil {
 			s.t.Fatalf("after %T: %v", ev, err)
 		}
 	}
@@ -282,6 +282,13 @@ func (s *sim) free() {
 	}
 }
 
+func allFree(c *Core) bool { return reflect.DeepEqual(c.Capacity()) }
+
+func freeCPU(c *Core) float64 {
+	_, free := c.Capacity()
+	return free[raygo.CPU]
+}
+
 func (s *sim) objects() int {
 	n := 0
 	for _, j := range s.c.jobs {
@@ -305,31 +312,4 @@ func find[E Effect](effects []Effect) []E {
 		}
 	}
 	return found
-}
-
-// idleWork is law 4 for one step: no task waits that could be placed.
-func (c *Core) idleWork() error {
-	reserve := c.reserved()
-	for _, cl := range c.ready {
-		h := cl.queue.head()
-		if h == nil || cl.refused != "" || c.crowded(cl) || reserve != nil && reserve != cl && c.yields(cl, h.depth, reserve) || cl.demand.cpu > 0 && len(c.resume) > 0 {
-			continue
-		}
-		if fits, _ := c.led.fits(&cl.demand); !fits {
-			continue
-		}
-		live := 0
-		for _, w := range c.order {
-			if w.state != stopping {
-				live++
-			}
-			if w.state == idle && w.key.job == cl.job.id && w.key.env == cl.env && cl.demand.gpu == 0 {
-				return fmt.Errorf("class %d has a ready task that fits, and worker %d is idle", cl.id, w.id)
-			}
-		}
-		if live < c.cfg.MaxWorkers {
-			return fmt.Errorf("class %d has a ready task that fits, and a worker may be started", cl.id)
-		}
-	}
-	return nil
 }

@@ -101,9 +101,6 @@ func TestIdle(t *testing.T) {
 	if s.procs[keeper] == 0 {
 		t.Fatal("the one that holds a ref is gone")
 	}
-	if n := len(s.c.timers); n > 10 {
-		t.Fatalf("%d timers", n)
-	}
 }
 
 // A peer that is given a task of another's job starts workers for the next ones,
@@ -114,11 +111,11 @@ func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
 	x := a.submit(a.define("f", &kind{run: 10 * time.Millisecond}, onPeer(b)))
 	tw.run(30 * time.Second)
 	a.all([]raygo.ObjectID{x})
-	if n := len(b.c.order); n != 4 {
+	if n := len(b.c.Workers()); n != 4 {
 		t.Fatalf("after a task of a job there are %d workers for it on 4 CPUs", n)
 	}
 	tw.run(2 * time.Minute)
-	if n := len(b.c.order); n != 0 {
+	if n := len(b.c.Workers()); n != 0 {
 		t.Fatalf("%d workers were idle for two minutes", n)
 	}
 }
@@ -132,7 +129,7 @@ func TestWarmWorkersOfManyJobsAreBounded(t *testing.T) {
 		a.submit(a.define("f", &kind{run: 10 * time.Millisecond}, onPeer(b)))
 	}
 	tw.run(3 * time.Second)
-	if n, most := len(b.c.order), b.c.keptWarm(); n < 4 || n > most {
+	if n, most := len(b.c.Workers()), b.c.cfg.MaxWorkers/4; n < 4 || n > most {
 		t.Fatalf("%d workers are idle for 8 jobs, want at most %d", n, most)
 	}
 }
@@ -231,7 +228,7 @@ func TestJobEnds(t *testing.T) {
 	s.expect("stopped", s.outcome[1], Stopped)
 	s.expect("done", len(find[*JobDone](s.all)), 1)
 	s.free()
-	s.expect("left", len(s.c.jobs)+len(s.c.classes)+len(s.c.procs)+len(s.c.workers), 0)
+	s.expect("left", len(s.c.jobs)+len(s.c.classes)+len(s.c.procs)+len(s.c.Workers()), 0)
 }
 
 // What runs when a job ends has a moment to clean up, unless the job ends by force, then

@@ -361,7 +361,8 @@ func fill(n int, sum string) ([]byte, error) {
 	b := make([]byte, n)
 	s, err := hex.DecodeString(sum)
 	if err != nil || len(s) > min(n, sumSize) {
-		return nil, fmt.Errorf("the sum of %d bytes has %d bytes in hexadecimal at most, not %.40q", n, min(n, sumSize), sum)
+		return nil, fmt.Errorf("the sum of %d bytes has %d bytes in hexadecimal at most, not %.40q",
+			n, min(n, sumSize), sum)
 	}
 	copy(b, s)
 	return b, nil

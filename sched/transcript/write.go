@@ -133,7 +133,8 @@ var enums = map[reflect.Type][]string{
 // word is a string, in quotes if it has more than letters, digits and a few signs.
 func word(s string) string {
 	plain := func(r rune) bool {
-		return r < 128 && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-./:+@%", r))
+		return r < 128 && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
+			strings.ContainsRune("_-./:+@%", r))
 	}
 	if s == "" || strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
 		return strconv.Quote(s)

@@ -6,6 +6,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // chance is a class that waits and a peer that has room for it.
@@ -133,7 +134,7 @@ func (l *laws) suits(p *Peer, o *raygo.Options) bool {
 			return false
 		}
 	case raygo.StrategyLabels:
-		if ok, err := sched.Match(s.Selector, p.m.Labels); !ok || err != nil {
+		if ok, err := msg.Match(s.Selector, p.m.Labels); !ok || err != nil {
 			return false
 		}
 	}

@@ -11,6 +11,7 @@ import (
 type Ticket struct {
 	Task     any           // the record; only its keeper looks inside
 	Since    int64         // when the task became ready, in Unix nanoseconds
+	Sent     int64         // when it was last sent to another peer
 	Estimate time.Duration // how long it was expected to take at the place that it got
 	Depth    int32         // 0 for a driver's task, 1 for its children, and so on
 	queued   bool

@@ -1,0 +1,373 @@
+package executor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	timeoutGrace = time.Second // past a task's Timeout, its worker is killed
+	spareMost    = 1024        // records of attempts that are kept to be used again
+)
+
+// attempt is one award of a task to this machine. It is in one place at a time: in its class's
+// queue, bound to a worker that starts, or in a worker's queue.
+type attempt struct {
+	msg.Assigned
+	class   *Class
+	ticket  ready.Ticket
+	state   raygo.TaskState
+	worker  *worker
+	grant   grant
+	stored  []raygo.ObjectID // arguments whose bytes have to be fetched
+	started int64            // Unix nanoseconds; 0: not yet
+
+	// mark is the award that workers and fetches know it by. It rises when the attempt is taken off
+	// a worker, so that late news from there does not count.
+	mark uint32
+
+	guest     bool // another peer owns it
+	pinned    bool // a Fetch is out
+	cancelled bool
+	over      bool // it was reported, or its job ended; it may still be on a worker
+}
+
+func attemptOf(t *ready.Ticket) *attempt {
+	a, _ := t.Task.(*attempt)
+	return a
+}
+
+func (cl *Class) newAttempt() *attempt {
+	x := cl.x
+	if n := len(x.spare); n > 0 {
+		a := x.spare[n-1]
+		x.spare, a.class = x.spare[:n-1], cl
+		return a
+	}
+	return &attempt{class: cl}
+}
+
+// admit enters an attempt whose Assigned is filled in.
+func (a *attempt) admit() {
+	j := a.class.job
+	a.state, a.mark = raygo.PendingNodeAssignment, a.Award
+	a.ticket = ready.Ticket{Task: a, Depth: a.Depth, Since: j.x.step.Now.UnixNano()}
+	for i := range a.Values {
+		if v := &a.Values[i].Value; v.Kind == msg.Stored {
+			a.stored = append(a.stored, v.Store)
+		}
+	}
+	if old := j.attempts[a.Task]; old != nil { // its owner has given up on that one
+		old.forget()
+		j.x.after(0, old.abandon)
+	}
+	j.attempts[a.Task] = a
+	a.setGuest(!j.local)
+}
+
+// abandon stops an attempt that a later one has replaced, if nobody has. It runs from a timer,
+// because the later one arrives while workers are being chosen.
+func (a *attempt) abandon() {
+	if !a.cancelled && (a.worker == nil || slices.Contains(a.worker.queue, a)) {
+		a.stop(false)
+	}
+}
+
+func (a *attempt) setGuest(guest bool) {
+	switch {
+	case guest && !a.guest:
+		a.class.x.guests++
+	case !guest && a.guest:
+		a.class.x.guests--
+	}
+	a.guest = guest
+}
+
+// give puts an attempt at the end of the worker's queue.
+func (w *worker) give(a *attempt) {
+	a.worker = w
+	w.queue = append(w.queue, a)
+	w.calls++
+	if n := a.class.opts.MaxCalls; n > 0 && (w.maxCalls == 0 || n < w.maxCalls) {
+		w.maxCalls = n
+	}
+	if len(w.queue) == 1 {
+		w.state, w.since = busy, w.x.step.Now
+		a.class.workers = append(a.class.workers, w)
+	}
+	if len(a.stored) == 0 {
+		w.execute(a)
+		return
+	}
+	a.state, a.pinned = raygo.PendingArgsFetch, true
+	w.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
+}
+
+func (w *worker) execute(a *attempt) {
+	if a.state = raygo.SubmittedToWorker; w.queue[0] == a {
+		w.begin()
+	}
+	e := w.x.executes.New()
+	e.Worker, e.Task, e.Attempt, e.Award, e.Class = w.id, a.Task, a.Attempt, a.mark, a.class.id
+	e.Args, e.Values, e.Stream, e.From, e.Taken = a.Args, a.Values, a.Stream, a.From, a.Taken
+	w.x.step.Emit(e)
+}
+
+// begin notes that the first attempt of the worker's queue runs now.
+func (w *worker) begin() {
+	x, a := w.x, w.queue[0]
+	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
+	w.noAhead, w.recalled = false, false
+	w.begun++
+	if d := a.class.opts.Timeout; d > 0 {
+		if x.deadlines.Len() >= x.compactAt {
+			x.deadlines.Keep(deadline.matters)
+			x.compactAt = max(2*x.deadlines.Len(), 1024)
+		}
+		x.deadlines.Push(x.step.Now.Add(d+timeoutGrace), deadline{w, w.begun})
+	}
+}
+
+// deadline is the Timeout of the nth attempt that a worker began.
+type deadline struct {
+	worker *worker
+	nth    uint64
+}
+
+func (d deadline) matters() bool {
+	w := d.worker
+	return w.begun == d.nth && len(w.queue) > 0 && w.queue[0].state >= raygo.Running && !w.job.ended
+}
+
+func (w *worker) timedOut() {
+	limit := w.queue[0].class.opts.Timeout
+	w.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
+	w.stop(true)
+}
+
+// onWorker finds the attempt that a worker speaks of; nil if the news is stale (law 2).
+func (x *Executor) onWorker(id msg.WorkerID, task raygo.TaskID, mark uint32) *attempt {
+	if w := x.workers[id]; w != nil {
+		for _, a := range w.queue {
+			if a.Task == task && a.mark == mark {
+				return a
+			}
+		}
+	}
+	return nil
+}
+
+// fetching finds the attempt that a Fetch was for; nil if the news is stale.
+func (x *Executor) fetching(task raygo.TaskID, mark uint32) *attempt {
+	if j := x.jobs[task.Job()]; j != nil {
+		if a := j.attempts[task]; a != nil && a.mark == mark && a.state == raygo.PendingArgsFetch {
+			return a
+		}
+	}
+	return nil
+}
+
+func (x *Executor) argsReady(e *msg.ArgsReady) {
+	switch a := x.fetching(e.Task, e.Award); {
+	case a == nil:
+	case a.worker.state != blocked:
+		a.worker.execute(a)
+	case !slices.Contains(x.resume, a):
+		x.resume = append(x.resume, a)
+	}
+}
+
+func (x *Executor) argsFailed(e *msg.ArgsFailed) {
+	a := x.fetching(e.Task, e.Award)
+	if a == nil {
+		return
+	}
+	w := a.worker
+	w.detach(a)
+	a.worker = nil
+	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be brought"))
+	a.end(msg.TaskResult{Status: msg.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied})
+	w.next()
+}
+
+func (x *Executor) started(e *msg.Started) {
+	if a := x.onWorker(e.Worker, e.Task, e.Award); a != nil && a.worker.queue[0] == a {
+		a.started = x.step.Now.UnixNano()
+	}
+}
+
+func (x *Executor) yield(e *msg.Yield) {
+	a := x.onWorker(e.Worker, e.Task, e.Award)
+	if a == nil || a.over {
+		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
+		return
+	}
+	x.host.Send(a.class.job.id, &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome})
+}
+
+func (x *Executor) result(e *msg.Result) {
+	a := x.onWorker(e.Worker, e.Task, e.Award)
+	if a == nil {
+		x.host.Discard(e.Task, e.Outcomes)
+		return
+	}
+	w, ran := a.worker, e.Run
+	if e.Status != msg.StatusNotStarted && w.queue[0] == a {
+		ran = a.ran(e.Run)
+		a.class.measure(ran)
+	}
+	w.detach(a)
+	switch {
+	case e.Status == msg.StatusNotStarted:
+		a.giveBack()
+	case a.over || a.cancelled:
+		x.host.Discard(e.Task, e.Outcomes)
+		a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.Stopped})
+	default:
+		r := msg.TaskResult{Status: e.Status, Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
+		if r.Status > msg.StatusRetry { // only an executor says that a task was cancelled or died
+			r.Status = msg.StatusFailed
+		}
+		if a.end(r); len(x.spare) < spareMost { // nothing points to it any more
+			*a = attempt{}
+			x.spare = append(x.spare, a)
+		}
+	}
+	w.next()
+}
+
+// ran is how long an attempt took. Results come in batches, so a worker's own figure is believed
+// where it is plausible, and the start is moved back to match it.
+func (a *attempt) ran(said time.Duration) time.Duration {
+	now := a.class.x.step.Now
+	seen := time.Duration(now.UnixNano() - a.started)
+	if said <= 0 || said >= seen && seen >= recallAfter {
+		return seen
+	}
+	a.started = min(a.started, max(now.UnixNano()-int64(said), a.worker.since.UnixNano()))
+	return said
+}
+
+// detach takes an attempt off the worker. The next one is of the same class, and takes its slot.
+func (w *worker) detach(a *attempt) {
+	i := slices.Index(w.queue, a)
+	if i == 0 && len(w.queue) > 1 {
+		w.queue[1].grant, a.grant = a.grant, grant{}
+		w.queue[0], w.queue = nil, w.queue[1:]
+		w.begin()
+	} else {
+		if i == 0 {
+			w.leaveClass()
+			w.setRoomless(false)
+		}
+		w.queue = slices.Delete(w.queue, i, i+1)
+	}
+	a.release()
+}
+
+// unbind takes the attempt off the worker that is being started for it, if there is one.
+func (a *attempt) unbind() {
+	for _, w := range a.class.x.order {
+		if w.bound == a {
+			w.bound = nil
+			a.release()
+		}
+	}
+}
+
+// release gives back the attempt's slot and its pinned arguments.
+func (a *attempt) release() {
+	cl := a.class
+	cl.freeSlot(&a.grant)
+	if a.pinned {
+		a.pinned = false
+		cl.x.step.Emit(&msg.Unpin{Task: a.Task, Award: a.mark, Objects: a.stored})
+	}
+	cl.job.running--
+	cl.active--
+	cl.x.resume = without(cl.x.resume, a)
+}
+
+// giveBack returns an attempt that has not begun to the nearest queue: its owner's if that is on
+// this machine, else its class's.
+func (a *attempt) giveBack() {
+	a.worker, a.started = nil, 0
+	switch {
+	case a.cancelled:
+		a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.NeverStarted})
+	case a.guest:
+		a.mark++
+		a.class.enqueue(a, true)
+	default:
+		a.end(msg.TaskResult{Status: msg.StatusNotStarted})
+	}
+}
+
+// end reports the attempt to its owner, once.
+func (a *attempt) end(r msg.TaskResult) {
+	if a.over {
+		return
+	}
+	r.Task, r.Award = a.Task, a.Award
+	if w := a.worker; w != nil {
+		if r.PID = w.pid; !a.guest {
+			r.Worker, r.Started = w.id, a.started
+		}
+	}
+	if a.guest {
+		a.class.oweStand()
+		switch {
+		case r.Status == msg.StatusNotStarted:
+		case r.Status == msg.StatusOK:
+			a.record(raygo.Finished, msg.Value{}, true)
+		default:
+			a.record(raygo.Failed, failureOf(&r), false)
+		}
+	}
+	a.forget()
+	a.class.x.host.Report(r)
+}
+
+func failureOf(r *msg.TaskResult) msg.Value {
+	switch {
+	case r.Failure != nil:
+		return msg.Fail(r.Failure)
+	case len(r.Outcomes) > 0:
+		return r.Outcomes[0].Value
+	case r.Status == msg.StatusCancelled:
+		return msg.Fail(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
+	}
+	return msg.Value{}
+}
+
+func (a *attempt) forget() {
+	a.over = true
+	a.setGuest(false)
+	a.class.queue.Remove(&a.ticket)
+	delete(a.class.job.attempts, a.Task)
+}
+
+// record adds another peer's attempt to this peer's history. An owner records its own.
+func (a *attempt) record(state raygo.TaskState, failure msg.Value, final bool) {
+	cl := a.class
+	if state == raygo.Finished {
+		cl.job.finished++
+	} else {
+		cl.job.failed++
+	}
+	e := cl.x.records.New()
+	*e = msg.Ended{
+		Task: a.Task, Parent: a.Parent, Job: cl.job.id, Function: cl.function, Class: cl.id,
+		Attempt: a.Attempt, Depth: int(a.Depth), State: state, Failure: failure, Final: final, Args: a.Args,
+		Created: msg.When(a.Created), Started: msg.When(a.started), Ended: cl.x.step.Now,
+	}
+	if w := a.worker; w != nil {
+		e.PID, e.Worker = w.pid, w.id
+	}
+	cl.x.step.Emit(e)
+}

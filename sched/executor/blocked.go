@@ -1,0 +1,111 @@
+package executor
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	hintBlocked = 8 // a program is told once when it has so many blocked workers for each CPU
+	crowdReads  = 4 // see crowded
+
+	whyCrowded = "room in the object store: other tasks of its job wait for some already"
+)
+
+// blocked lends the CPU of a task that waits. The worker has dropped what was sent ahead.
+func (x *Executor) blocked(e *msg.Blocked) {
+	a := x.onWorker(e.Worker, e.Task, e.Award)
+	if a == nil || a.worker.state != busy || a.state < raygo.Running {
+		return
+	}
+	w := a.worker
+	for len(w.queue) > 1 {
+		w.takeBack(w.queue[len(w.queue)-1])
+	}
+	if w.block(e.InRoom); !e.InRoom {
+		w.job.adviseOnBlocking()
+	}
+	a.state = raygo.RunningInGet
+	if e.InWait || e.InRoom {
+		a.state = raygo.RunningInWait
+	}
+}
+
+// argsWait lends the CPU of a task whose arguments find no room in the object store yet.
+func (x *Executor) argsWait(e *msg.ArgsWait) {
+	if a := x.fetching(e.Task, e.Award); a != nil && a.worker.state == busy {
+		a.worker.block(true)
+	}
+}
+
+func (w *worker) block(roomless bool) {
+	w.leaveClass()
+	w.x.led.lend(&w.queue[0].grant)
+	w.state = blocked
+	w.setRoomless(roomless)
+}
+
+func (w *worker) setRoomless(roomless bool) {
+	switch {
+	case roomless && !w.roomless:
+		w.x.roomless++
+	case !roomless && w.roomless:
+		w.x.roomless--
+	}
+	w.roomless = roomless
+}
+
+func (x *Executor) unblocked(e *msg.Unblocked) {
+	a := x.onWorker(e.Worker, e.Task, e.Award)
+	if a != nil && a.worker.state == blocked && !slices.Contains(x.resume, a) {
+		x.resume = append(x.resume, a)
+	}
+}
+
+// resumeBlocked lets tasks go on in order, as CPUs are free. While one waits, no new task gets a CPU.
+func (x *Executor) resumeBlocked() {
+	for ; len(x.resume) > 0; x.resume = x.resume[1:] {
+		a := x.resume[0]
+		w := a.worker
+		if w.state != blocked {
+			continue
+		}
+		if !x.led.reclaim(&a.class.demand, &a.grant) {
+			return
+		}
+		w.state, w.noAhead = busy, true
+		w.setRoomless(false)
+		a.class.workers = append(a.class.workers, w)
+		if a.state == raygo.PendingArgsFetch {
+			w.execute(a)
+			continue
+		}
+		a.state = raygo.Running
+		x.step.Emit(&msg.Resume{Worker: w.id, Task: a.Task, Award: a.mark})
+	}
+}
+
+// crowded reports whether too many tasks of the job wait for room in the object store to start one
+// more. Each has a process and what it made, so more would fill the machine's memory. The limit is
+// higher for a task that reads stored values, because its end can give room back.
+func (cl *Class) crowded() bool {
+	if cl.x.roomless == 0 {
+		return false
+	}
+	n := cl.x.count(func(w *worker) bool { return w.roomless && w.job == cl.job })
+	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !cl.reads()
+}
+
+func (j *Job) adviseOnBlocking() {
+	limit := hintBlocked * j.x.cpus()
+	if j.advisedBlocked || j.workers < limit {
+		return
+	}
+	if n := j.x.count(func(w *worker) bool { return w.state == blocked && !w.roomless && w.job == j }); n >= limit {
+		j.advisedBlocked = true
+		j.hint("%d worker processes only wait for results of other tasks: "+
+			"pass refs on as arguments, or recurse less deep", n)
+	}
+}

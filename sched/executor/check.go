@@ -1,0 +1,103 @@
+package executor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Check returns the first breach of the laws that an executor can break. Tests call it after every
+// step.
+func (x *Executor) Check() error { return cmp.Or(x.checkLedger(), x.checkWorkers()) }
+
+// checkLedger is law 3: what is free and what is held add up to the totals.
+func (x *Executor) checkLedger() error {
+	l := *x.led
+	l.gpuFree, l.customFree = slices.Clone(l.gpuFree), slices.Clone(l.customFree)
+	negative := func(q raygo.Quantity) bool { return q < 0 }
+	if l.free.cpu < 0 || l.free.memory < 0 || slices.ContainsFunc(slices.Concat(l.gpuFree, l.customFree), negative) {
+		return fmt.Errorf("more is held than there is: %+v", l)
+	}
+	back := func(cl *Class, slots ...grant) {
+		for _, g := range slots {
+			l.give(&cl.demand, &g)
+		}
+	}
+	for _, j := range x.jobs {
+		for _, cl := range j.classes {
+			back(cl, cl.reserved...)
+			back(cl, cl.lease...)
+		}
+	}
+	for _, w := range x.order {
+		if a := w.bound; a != nil {
+			back(a.class, a.grant)
+		}
+		for _, a := range w.queue {
+			back(a.class, a.grant)
+		}
+	}
+	partial := func(q raygo.Quantity) bool { return q != raygo.Unit }
+	if l.free != l.total || !slices.Equal(l.customFree, l.customTotal) || slices.ContainsFunc(l.gpuFree, partial) {
+		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", l)
+	}
+	return nil
+}
+
+// checkWorkers verifies that every attempt is in one place, and that the counts are true.
+func (x *Executor) checkWorkers() error {
+	unplaced, running, guests := 0, 0, x.guests
+	for _, j := range x.jobs {
+		unplaced += len(j.attempts)
+		running += j.running
+		if !j.local {
+			guests -= len(j.attempts)
+		}
+	}
+	for _, cl := range x.ready {
+		unplaced -= cl.queue.Len()
+	}
+	see := func(a *attempt) {
+		if running--; !a.over {
+			unplaced--
+		}
+	}
+	for _, w := range x.order {
+		if x.workers[w.id] != w || w.state != stopping && w.executes() != (len(w.queue) > 0) {
+			return fmt.Errorf("worker %d is %s with %d tasks", w.id, WorkerStates()[w.state], len(w.queue))
+		}
+		if w.bound != nil {
+			see(w.bound)
+		}
+		for i, a := range w.queue {
+			if see(a); a.worker != w || a.grant.held != (i == 0) {
+				return fmt.Errorf("task %s, number %d on worker %d, has the wrong worker or slot", a.Task, i, w.id)
+			}
+		}
+	}
+	roomless := x.roomless - x.count(func(w *worker) bool { return w.roomless })
+	if off := [...]int{unplaced, running, guests, roomless, len(x.workers) - len(x.order)}; off != [5]int{} {
+		return fmt.Errorf("the counts of attempts, running ones, guests, roomless and all workers are off by %v", off)
+	}
+	return nil
+}
+
+// CheckBusy is law 4 on a peer that is alone: after a step, no task waits that could start.
+func (x *Executor) CheckBusy() error {
+	starved := x.starved()
+	for _, cl := range x.ready {
+		if cl.waiting() == 0 || cl.refused() || cl.crowded() || cl.yields(starved) {
+			continue
+		}
+		if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
+			continue
+		}
+		if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||
+			cl.demand.gpu == 0 && cl.Bid().Warm > 0 {
+			return fmt.Errorf("class %d has a ready task that fits, and a worker is to be had", cl.id)
+		}
+	}
+	return nil
+}

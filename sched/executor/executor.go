@@ -1,0 +1,166 @@
+package executor
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/slab"
+	"github.com/raygo/raygo/sched/internal/timers"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Config is fixed for an executor's life.
+type Config struct {
+	Self       string // this peer's ID
+	Resources  msg.Resources
+	Labels     map[string]string
+	MaxWorkers int           // processes, blocked ones included; deeper tasks may exceed it
+	MaxTasks   int           // attempts; other peers get further ones back
+	HoldMemory bool          // workers are held to the Memory of their tasks
+	WorkerIdle time.Duration // an idle worker is kept so long
+}
+
+// Host connects an executor to the owners of its jobs.
+type Host interface {
+	// Report tells a task's owner how an attempt ended, once. It must not call the executor.
+	Report(r msg.TaskResult)
+	// Stand tells an owner at another peer what it has here of a class.
+	Stand(job raygo.JobID, s msg.Stand)
+	// Send gives a job's owner a Bid or a Yielded.
+	Send(job raygo.JobID, m msg.Message)
+	// Discard is given what an attempt made that no longer counts.
+	Discard(task raygo.TaskID, made []msg.Outcome)
+	// Attach makes a worker a process of its job. It reports false if the ID is taken.
+	Attach(job raygo.JobID, proc raygo.ProcID) bool
+	// Detach says that such a process has ended.
+	Detach(proc raygo.ProcID)
+	// HoldsRefs reports whether the end of a process would drop refs.
+	HoldsRefs(proc raygo.ProcID) bool
+	// Vacated says that a job has ended and its last worker is gone.
+	Vacated(job raygo.JobID)
+}
+
+// Executor is the state machine. It is not safe for concurrent use.
+type Executor struct {
+	cfg  Config
+	step *msg.Step
+	host Host
+	led  *ledger
+
+	jobs    map[raygo.JobID]*Job
+	workers map[msg.WorkerID]*worker
+	order   []*worker  // by age, so that no choice depends on the order of a map
+	resume  []*attempt // were blocked, and wait for their CPU
+
+	ready    []*Class // want room
+	leased   []*Class // have leases
+	bidding  []*Class // owe a Bid at the end of the step
+	standing []*Class // owe a Stand
+
+	timers    timers.Heap[func()]
+	deadlines timers.Heap[deadline]
+	compactAt int // deadlines that no longer matter are dropped at this count
+
+	spare    []*attempt // records to be used again
+	executes slab.Of[msg.Execute]
+	records  slab.Of[msg.Ended]
+
+	nextWorker  msg.WorkerID
+	pass        uint64 // counts passes over the ready classes
+	served      uint64 // counts slots given out
+	guests      int    // attempts of other peers that are not reported yet
+	roomless    int    // workers that wait for room in the object store
+	oomKills    int
+	storeUsed   float64
+	draining    bool
+	starveTimed bool // a timer is set
+}
+
+// New makes an executor without jobs or workers.
+func New(cfg Config, step *msg.Step, host Host) *Executor {
+	return &Executor{
+		cfg: cfg, step: step, host: host, led: newLedger(cfg.Resources),
+		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{},
+	}
+}
+
+// Handle takes an event about this machine, and reports false for any other. An event about
+// something unknown or outdated changes nothing.
+func (x *Executor) Handle(ev msg.Event) bool {
+	switch e := ev.(type) {
+	case *msg.Result:
+		x.result(e)
+	case *msg.Yield:
+		x.yield(e)
+	case *msg.Started:
+		x.started(e)
+	case *msg.Blocked:
+		x.blocked(e)
+	case *msg.Unblocked:
+		x.unblocked(e)
+	case *msg.Returned:
+		x.returned(e)
+	case *msg.ArgsReady:
+		x.argsReady(e)
+	case *msg.ArgsWait:
+		x.argsWait(e)
+	case *msg.ArgsFailed:
+		x.argsFailed(e)
+	case *msg.WorkerStarted:
+		x.workerStarted(e)
+	case *msg.WorkerFailed:
+		x.workerFailed(e)
+	case *msg.WorkerGone:
+		x.workerGone(e)
+	case *msg.KillForMemory:
+		x.killForMemory(e)
+	case *msg.StoreUsed:
+		x.storeUsed = e.Used
+	case *msg.ProgramHere:
+		if j := x.jobs[e.Job]; j != nil {
+			j.program = true
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// Next is when Fire has something to do; zero means never.
+func (x *Executor) Next() time.Time { return timers.Earlier(x.timers.Next(), x.deadlines.Next()) }
+
+// Fire handles the timers that are due.
+func (x *Executor) Fire() {
+	for x.timers.Due(x.step.Now) {
+		x.timers.Pop()()
+	}
+	for x.deadlines.Due(x.step.Now) {
+		if d := x.deadlines.Pop(); d.matters() {
+			d.worker.timedOut()
+		}
+	}
+}
+
+func (x *Executor) after(d time.Duration, f func()) { x.timers.Push(x.step.Now.Add(d), f) }
+
+// Drain ends all offers, hands back what has not begun, and takes no more from other peers.
+func (x *Executor) Drain() {
+	x.draining = true
+	byID := func(a, b *Job) int { return slices.Compare(a.id[:], b.id[:]) }
+	for _, j := range slices.SortedFunc(maps.Values(x.jobs), byID) {
+		for _, cl := range j.classes {
+			cl.dropOffers()
+			cl.handBack(cl.queue.Len())
+		}
+	}
+}
+
+// without removes v from s, if it is there.
+func without[T comparable](s []T, v T) []T {
+	if i := slices.Index(s, v); i >= 0 {
+		return slices.Delete(s, i, i+1)
+	}
+	return s
+}

@@ -1,0 +1,146 @@
+package executor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Job is what an executor has of one job. The caller checks that messages come from its owner.
+type Job struct {
+	x          *Executor
+	id         raygo.JobID
+	classes    []*Class
+	attempts   map[raygo.TaskID]*attempt // the latest of each task, until it is reported
+	startFails map[poolKey]int           // failed starts in a row
+
+	workers          int
+	running          int // attempts that have a slot or were sent ahead
+	finished, failed int // attempts for other peers
+
+	local   bool // this peer owns it
+	program bool // its program is here
+	warmed  bool
+	ended   bool
+	hurried bool // its tasks have no time to clean up
+
+	advisedSize, advisedBlocked bool
+}
+
+// Open makes a job known. The ID must not be in use: see [Host.Vacated].
+func (x *Executor) Open(id raygo.JobID, owner string) *Job {
+	local := owner == x.cfg.Self
+	j := &Job{
+		x: x, id: id, local: local, program: local,
+		attempts: map[raygo.TaskID]*attempt{}, startFails: map[poolKey]int{},
+	}
+	x.jobs[id] = j
+	return j
+}
+
+// SetOwner gives the job to another owner, or to none that can be reached. What runs goes on.
+// Calls, offers and leases end.
+func (j *Job) SetOwner(owner string) {
+	j.local = owner == j.x.cfg.Self
+	for _, cl := range j.classes {
+		cl.dropOffers()
+		if cl.number = 0; j.local {
+			cl.handBack(cl.queue.Len())
+		} else {
+			cl.caller = nil
+		}
+	}
+	for _, a := range j.sorted() {
+		a.setGuest(!j.local)
+	}
+}
+
+// End drops the job's attempts without a report and stops its workers. Tasks have a moment to clean
+// up, unless force is set. A second End with force cuts that moment short.
+func (j *Job) End(reason string, force bool) {
+	if j.ended && (j.hurried || !force) {
+		return
+	}
+	j.ended, j.hurried = true, force
+	for _, cl := range j.classes {
+		cl.dropOffers()
+		cl.caller = nil
+	}
+	why := msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))
+	for _, a := range j.sorted() {
+		if a.guest {
+			a.record(raygo.Failed, why, true)
+		}
+		a.forget()
+	}
+	j.x.resume = slices.DeleteFunc(j.x.resume, func(a *attempt) bool { return a.class.job == j })
+	for _, w := range j.x.order {
+		switch {
+		case w.job != j:
+		case force || !w.executes():
+			w.stop(true)
+		default:
+			w.leaveClass()
+			w.state = stopping
+			j.x.step.Emit(&msg.StopWorker{Worker: w.id, Kill: true, Over: reason})
+		}
+	}
+	j.mayBeVacated()
+}
+
+func (j *Job) mayBeVacated() {
+	if j.ended && j.workers == 0 && j.x.jobs[j.id] == j {
+		delete(j.x.jobs, j.id)
+		j.x.host.Vacated(j.id)
+	}
+}
+
+// Stop cancels an attempt. Its end is reported when it is certain.
+func (j *Job) Stop(m *msg.StopTask) {
+	if a := j.attempts[m.Task]; a != nil && a.Award == m.Award {
+		a.stop(m.Force)
+	}
+}
+
+func (a *attempt) stop(force bool) {
+	a.cancelled = true
+	switch w := a.worker; {
+	case w == nil:
+		a.unbind()
+		a.giveBack()
+	case a.state == raygo.PendingArgsFetch:
+		w.detach(a)
+		a.giveBack()
+		w.next()
+	case force && w.queue[0] == a:
+		w.stop(true)
+	default:
+		w.x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
+	}
+}
+
+// Credit tells a generator how many of its items were taken.
+func (j *Job) Credit(m *msg.CreditTask) {
+	if a := j.attempts[m.Task]; a != nil {
+		a.Taken = max(a.Taken, m.N)
+		if a.worker != nil {
+			j.x.step.Emit(&msg.Credit{Worker: a.worker.id, Task: a.Task, N: m.N})
+		}
+	}
+}
+
+func (j *Job) sorted() []*attempt {
+	byID := func(a, b *attempt) int { return slices.Compare(a.Task[:], b.Task[:]) }
+	return slices.SortedFunc(maps.Values(j.attempts), byID)
+}
+
+func (j *Job) warn(format string, args ...any) {
+	j.x.step.Emit(&msg.Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
+}
+
+func (j *Job) hint(format string, args ...any) {
+	j.x.step.Emit(&msg.Warn{Job: j.id, Hint: true, Text: fmt.Sprintf(format, args...)})
+}

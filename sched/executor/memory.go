@@ -1,0 +1,65 @@
+package executor
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// alikeBytes and alikeShare are how far workers may differ in what they use beyond
+// what was asked for and still count as equals.
+const (
+	alikeBytes = 64 << 20
+	alikeShare = 8 // an eighth of the most
+)
+
+// killForMemory kills the worker that uses most beyond what its task asked for.
+// Among equals that is the newest whose task can be tried again; only if there is
+// none, the newest.
+func (x *Executor) killForMemory(e *msg.KillForMemory) {
+	var running []*worker
+	most := int64(0)
+	for _, w := range x.order {
+		if w.executes() {
+			running = append(running, w)
+			most = max(most, w.excess(e.Used))
+		}
+	}
+	least := most - max(alikeBytes, most/alikeShare)
+	var victim *worker
+	for _, w := range running {
+		if w.excess(e.Used) >= least && (victim == nil || newer(w, victim)) {
+			victim = w
+		}
+	}
+	if victim == nil {
+		x.step.Emit(&msg.OOMKill{Reason: e.Reason})
+		return
+	}
+	victim.killedFor = raygo.Fail(raygo.CodeOutOfMemory,
+		"its worker was killed because the machine was short of memory: %s", e.Reason)
+	victim.killedForMemory(victim.queue[0], e.Reason)
+	victim.stop(true)
+}
+
+// killedForMemory counts and tells of a worker that was killed for its memory, by this
+// peer or by the kernel.
+func (w *worker) killedForMemory(a *attempt, why string) {
+	w.x.oomKills++
+	w.x.step.Emit(&msg.OOMKill{Worker: w.id, Task: a.Task, Function: a.class.function, Reason: why})
+	w.job.warn("killed worker %d, which ran %s: %s", w.pid, a.class.function, why)
+}
+
+// excess is what a worker uses beyond what its task asked for.
+func (w *worker) excess(used map[msg.WorkerID]int64) int64 {
+	return max(0, used[w.id]-w.queue[0].class.opts.Memory)
+}
+
+// newer orders victims: retriable before not, then the later start.
+func newer(a, b *worker) bool {
+	x, y := a.queue[0], b.queue[0]
+	xr, yr := x.class.opts.MaxRetries != 0, y.class.opts.MaxRetries != 0
+	if xr != yr {
+		return xr
+	}
+	return x.started > y.started
+}

@@ -1,0 +1,201 @@
+package executor
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// View is an attempt as lists show it.
+type View struct {
+	Task, Parent raygo.TaskID
+	Class        msg.ClassID
+	Function     string
+	Attempt      uint32
+	Award        uint32
+	Depth        int32
+	State        raygo.TaskState // PendingNodeAssignment until it has a worker
+	Created      time.Time
+	Started      time.Time // zero until it runs
+	Worker       msg.WorkerID
+	Proc         raygo.ProcID
+	PID          int
+	Stopping     bool // its worker is being ended
+}
+
+func (a *attempt) view() View {
+	v := View{
+		Task: a.Task, Parent: a.Parent, Class: a.class.id, Function: a.class.function, Attempt: a.Attempt,
+		Award: a.Award, Depth: a.Depth, State: a.state, Created: msg.When(a.Created), Started: msg.When(a.started),
+	}
+	if w := a.worker; w != nil {
+		v.Worker, v.Proc, v.PID, v.Stopping = w.id, w.proc, w.pid, w.state == stopping
+	}
+	return v
+}
+
+// Attempt is the attempt of a task that is here and not yet reported.
+func (j *Job) Attempt(id raygo.TaskID) (View, bool) {
+	if a := j.attempts[id]; a != nil {
+		return a.view(), true
+	}
+	return View{}, false
+}
+
+// Attempts lists all such attempts, in the order of their IDs.
+func (j *Job) Attempts() []View {
+	all := make([]View, 0, len(j.attempts))
+	for _, a := range j.sorted() {
+		all = append(all, a.view())
+	}
+	return all
+}
+
+// Why says in a sentence why an attempt is where it is; "" if it is not here.
+func (j *Job) Why(id raygo.TaskID) string {
+	const roomless = "it waits in worker %d for room in the object store for %s; its CPU is given back meanwhile"
+	switch a := j.attempts[id]; {
+	case a == nil:
+		return ""
+	case a.ticket.Queued():
+		return a.class.Why()
+	case a.worker == nil:
+		return "it has its resources and waits for a worker process to start"
+	case a.worker.roomless && a.state == raygo.PendingArgsFetch:
+		return fmt.Sprintf(roomless, a.worker.pid, "its arguments")
+	case a.worker.roomless:
+		return fmt.Sprintf(roomless, a.worker.pid, "a value that it makes")
+	case a.state == raygo.PendingArgsFetch:
+		return "it has a place and its resources; its argument bytes are being brought"
+	case a.state == raygo.SubmittedToWorker:
+		return fmt.Sprintf("it was sent ahead to process %d, which still runs the task before it", a.worker.pid)
+	default:
+		return fmt.Sprintf("it runs in process %d", a.worker.pid)
+	}
+}
+
+// Why says in a sentence why tasks of the class that wait have not started.
+func (cl *Class) Why() string {
+	why := "others come first"
+	switch ok, lacks := cl.x.led.fits(&cl.demand); {
+	case cl.refusal != "":
+		return "infeasible: " + cl.refusal
+	case !ok:
+		why = "not enough " + lacks + " is free"
+	case cl.lacks != "":
+		why = "the last try lacked " + cl.lacks
+	}
+	return why + "; " + msg.Many(cl.waiting(), "task") + " of this kind wait"
+}
+
+// Demand counts the tasks of a class that wait for a slot.
+type Demand struct {
+	Class msg.ClassID
+	Count int
+	Waits string // for what, if that is not a resource
+}
+
+// Demands lists what waits for a slot, at owners on this machine too.
+func (x *Executor) Demands() (all []Demand) {
+	for _, cl := range x.ready {
+		if d := (Demand{Class: cl.id, Count: cl.waiting()}); d.Count > 0 {
+			if cl.crowded() {
+				d.Waits = whyCrowded
+			}
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// JobCounts are the attempts of one job.
+type JobCounts struct {
+	Pending          int // not reported yet
+	Running          int // have a slot, or were sent ahead
+	Finished, Failed int // for other peers
+}
+
+// Counts counts the job's attempts.
+func (j *Job) Counts() JobCounts { return JobCounts{len(j.attempts), j.running, j.finished, j.failed} }
+
+// Counts are an executor's totals.
+type Counts struct {
+	Guests   int // attempts of other peers that are not reported yet
+	Running  int // workers that execute a task
+	OOMKills int
+}
+
+// Counts returns the totals.
+func (x *Executor) Counts() Counts { return Counts{x.guests, x.count((*worker).executes), x.oomKills} }
+
+// IsWorker reports whether a process is one of the workers.
+func (x *Executor) IsWorker(id raygo.ProcID) bool {
+	return slices.ContainsFunc(x.order, func(w *worker) bool { return w.proc == id })
+}
+
+// WorkerStates are all that a WorkerView can have.
+func WorkerStates() []string { return []string{"STARTING", "IDLE", "BUSY", "BLOCKED", "STOPPING"} }
+
+// WorkerView is a worker as lists show it.
+type WorkerView struct {
+	ID    msg.WorkerID
+	PID   int
+	Job   raygo.JobID
+	State string
+	GPUs  string
+	Task  raygo.TaskID
+	Func  string
+	Calls int
+
+	// Of the task that it executes.
+	Class   msg.ClassID
+	Attempt uint32
+	Began   time.Time
+}
+
+// Workers lists the worker processes by age.
+func (x *Executor) Workers() []WorkerView {
+	vs := make([]WorkerView, 0, len(x.order))
+	for _, w := range x.order {
+		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, GPUs: w.key.gpus, Calls: w.calls}
+		v.State = WorkerStates()[w.state]
+		if len(w.queue) > 0 {
+			t := w.queue[0]
+			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
+			v.Began = msg.When(t.started)
+		}
+		vs = append(vs, v)
+	}
+	return vs
+}
+
+// RunsNow is the task that a worker executes, if any.
+func (x *Executor) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, attempt uint32) {
+	if w := x.workers[id]; w != nil && len(w.queue) > 0 {
+		t := w.queue[0]
+		return t.Task, t.class.function, t.Attempt
+	}
+	return raygo.TaskID{}, "", 0
+}
+
+// Capacity is the machine's total and free resources.
+func (x *Executor) Capacity() (total, free map[string]float64) {
+	l := x.led
+	total = map[string]float64{raygo.CPU: l.total.cpu.Float(), raygo.Memory: float64(l.total.memory)}
+	free = map[string]float64{raygo.CPU: l.free.cpu.Float(), raygo.Memory: float64(l.free.memory)}
+	if len(l.gpuIDs) > 0 {
+		total[raygo.GPU] = float64(len(l.gpuIDs))
+		var q raygo.Quantity
+		for _, f := range l.gpuFree {
+			q += f
+		}
+		free[raygo.GPU] = q.Float()
+	}
+	for i, name := range l.names {
+		total[name], free[name] = l.customTotal[i].Float(), l.customFree[i].Float()
+	}
+	return total, free
+}

@@ -1,0 +1,322 @@
+package executor
+
+import (
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	idleOverLimit = time.Second // a worker beyond those that are kept warm may be idle so long
+	warmShare     = 4           // one in so many of MaxWorkers may be idle, over all pools
+	warmMost      = 64          // workers that are started ahead of need for one job
+	startTries    = 3           // failed starts in a row before tasks fail
+)
+
+// poolKey says which tasks a worker can serve. The job is part of it, so that no program can map
+// another's objects or meet its leftovers.
+type poolKey struct {
+	job    raygo.JobID
+	env    string
+	gpus   string
+	memory int64 // bytes that the worker is held to; 0: no limit
+}
+
+type workerState uint8
+
+const (
+	starting workerState = iota
+	idle
+	busy
+	blocked
+	stopping
+)
+
+// worker is a process of the user's program.
+type worker struct {
+	x     *Executor
+	id    msg.WorkerID
+	key   poolKey
+	job   *Job
+	proc  raygo.ProcID
+	pid   int
+	state workerState
+	since time.Time // when it last became idle, or got a slot
+
+	bound *attempt   // waits for its start, and has a slot already
+	queue []*attempt // it executes the first; the rest were sent ahead
+
+	calls    int
+	maxCalls int    // the smallest MaxCalls of the classes that it has served; 0: no limit
+	begun    uint64 // counts attempts
+	tries    int    // starts of its pool that had failed before its own
+
+	noAhead   bool // its task turned out to be long
+	recalled  bool
+	roomless  bool // it is blocked for want of room in the object store
+	killedFor *raygo.Failure
+
+	recallTimed, idleTimed bool // a timer is set
+}
+
+func (w *worker) executes() bool { return w.state == busy || w.state == blocked }
+
+func (x *Executor) count(is func(*worker) bool) (n int) {
+	for _, w := range x.order {
+		if is(w) {
+			n++
+		}
+	}
+	return n
+}
+
+// cpus is how many workers one pool keeps warm, and keptWarm how many all pools do.
+func (x *Executor) cpus() int     { return max(1, int(x.led.total.cpu/raygo.Unit)) }
+func (x *Executor) keptWarm() int { return max(x.cpus(), x.cfg.MaxWorkers/warmShare) }
+
+func (cl *Class) pool(gpus []string) poolKey {
+	key := poolKey{job: cl.job.id, env: cl.env, gpus: strings.Join(gpus, ",")}
+	if cl.x.cfg.HoldMemory {
+		key.memory = cl.opts.Memory
+	}
+	return key
+}
+
+// warmUp starts workers ahead of need, once a job has shown that it has ordinary tasks. Another
+// peer's job shows that with its first task, since most peers that are called get none.
+func (cl *Class) warmUp() {
+	x, j := cl.x, cl.job
+	if j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" || x.draining {
+		return
+	}
+	j.warmed = true
+	n := min(x.cpus(), x.cfg.MaxWorkers-len(x.order), warmMost)
+	if !j.local {
+		n = min(n, x.keptWarm()-len(x.order)) // there may be many such jobs
+	}
+	for range n - j.workers {
+		cl.startWorker(nil)
+	}
+}
+
+// findWorker prefers the worker that became idle last, then one that is starting.
+func (x *Executor) findWorker(key poolKey) (found *worker) {
+	for _, w := range x.order {
+		switch {
+		case w.state > idle || w.key != key:
+		case w.state == idle && (found == nil || found.state == starting || w.since.After(found.since)):
+			found = w
+		case w.state == starting && w.bound == nil && found == nil:
+			found = w
+		}
+	}
+	return found
+}
+
+// canStartWorker keeps the bound of processes. At the bound an idle worker of another pool makes
+// room, one without refs if possible. Otherwise a task may exceed the bound only if it is deeper
+// than all that have begun, or all are blocked. So work goes on however many parents wait.
+func (x *Executor) canStartWorker(depth int32) bool {
+	live, deepest, stuck := 0, int32(-1), true
+	var spare *worker
+	for _, w := range x.order {
+		if w.state == stopping {
+			continue
+		}
+		live++
+		stuck = stuck && w.state == blocked
+		if w.state == idle && (spare == nil || x.host.HoldsRefs(spare.proc) && !x.host.HoldsRefs(w.proc)) {
+			spare = w
+		}
+		for _, a := range w.queue {
+			deepest = max(deepest, a.Depth)
+		}
+		if w.bound != nil {
+			deepest = max(deepest, w.bound.Depth)
+		}
+	}
+	if live < x.cfg.MaxWorkers {
+		return true
+	}
+	if spare != nil {
+		spare.stop(false)
+		return true
+	}
+	return depth > deepest || stuck && len(x.resume) == 0
+}
+
+func (cl *Class) startWorker(gpus []string) *worker {
+	x, j, key := cl.x, cl.job, cl.pool(gpus)
+	x.nextWorker++
+	w := &worker{x: x, id: x.nextWorker, key: key, job: j, tries: j.startFails[key]}
+	x.workers[w.id] = w
+	x.order = append(x.order, w)
+	j.workers++
+	x.step.Emit(&msg.StartWorker{Worker: w.id, Job: j.id, Env: cl.opts.Env, GPUs: gpus, Memory: key.memory})
+	return w
+}
+
+func (x *Executor) workerStarted(e *msg.WorkerStarted) {
+	w := x.workers[e.Worker]
+	if w == nil || w.state != starting || e.Proc == 0 || !x.host.Attach(w.job.id, e.Proc) {
+		return
+	}
+	w.proc, w.pid = e.Proc, e.PID
+	delete(w.job.startFails, w.key)
+	if a := w.bound; a != nil {
+		w.bound = nil
+		w.give(a)
+	}
+	w.next()
+}
+
+// next decides what becomes of a worker that may have run out of tasks.
+func (w *worker) next() {
+	x := w.x
+	if len(w.queue) > 0 || w.state == stopping {
+		return
+	}
+	if w.maxCalls > 0 && w.calls >= w.maxCalls {
+		w.stop(false)
+		return
+	}
+	for _, o := range x.order { // a task need not wait for another worker's start
+		if a := o.bound; a != nil && o.key == w.key {
+			o.bound = nil
+			w.give(a)
+			return
+		}
+	}
+	w.state, w.since = idle, x.step.Now
+	if !w.idleTimed {
+		w.idleTimed = true
+		x.after(min(idleOverLimit, x.cfg.WorkerIdle), w.idleDue)
+	}
+}
+
+// idleDue stops a worker that has been idle long enough, unless it holds refs.
+func (w *worker) idleDue() {
+	x := w.x
+	if w.idleTimed = w.state == idle; !w.idleTimed {
+		return
+	}
+	limit := x.cfg.WorkerIdle
+	if x.count(func(o *worker) bool { return o.state == idle && o.key == w.key }) > x.cpus() ||
+		x.count(func(o *worker) bool { return o.state == idle }) > x.keptWarm() {
+		limit = min(limit, idleOverLimit)
+	}
+	switch rest := w.since.Add(limit).Sub(x.step.Now); {
+	case rest > 0:
+		x.after(min(rest, idleOverLimit), w.idleDue) // more may become idle meanwhile
+	case x.host.HoldsRefs(w.proc):
+		x.after(idleOverLimit, w.idleDue)
+	default:
+		w.stop(false)
+	}
+}
+
+func (w *worker) stop(kill bool) {
+	w.leaveClass()
+	w.state = stopping
+	w.x.step.Emit(&msg.StopWorker{Worker: w.id, Kill: kill})
+}
+
+// leaveClass takes the worker off the list of those that execute its class.
+func (w *worker) leaveClass() {
+	if len(w.queue) > 0 {
+		cl := w.queue[0].class
+		cl.workers = without(cl.workers, w)
+	}
+}
+
+func (x *Executor) workerFailed(e *msg.WorkerFailed) {
+	w := x.workers[e.Worker]
+	if w == nil || w.proc != 0 {
+		return
+	}
+	if j := w.job; w.state == starting {
+		if w.tries == j.startFails[w.key] { // workers that were started together count as one try
+			j.startFails[w.key]++
+		}
+		if j.startFails[w.key] >= startTries {
+			j.failPool(w.key, e.Reason)
+		} else {
+			j.warn("a worker did not start, trying again: %s", e.Reason)
+		}
+	}
+	if a := w.bound; a != nil {
+		a.unbind()
+		a.giveBack()
+	}
+	w.forget()
+}
+
+// failPool fails every task that only a worker of that pool could run.
+func (j *Job) failPool(key poolKey, reason string) {
+	delete(j.startFails, key)
+	why := raygo.Fail(raygo.CodeSetup, "its worker could not be set up: %s", reason)
+	for _, cl := range j.classes {
+		if cl.env != key.env || (cl.demand.gpu > 0) != (key.gpus != "") {
+			continue
+		}
+		if cl.caller != nil {
+			cl.caller.FailAll(why)
+		}
+		for cl.queue.Len() > 0 {
+			attemptOf(cl.queue.Pop()).end(msg.TaskResult{Status: msg.StatusDied, Failure: why})
+		}
+	}
+	for _, w := range j.x.order {
+		if a := w.bound; a != nil && w.key == key {
+			a.unbind()
+			a.end(msg.TaskResult{Status: msg.StatusDied, Failure: why})
+		}
+	}
+}
+
+// workerGone handles the end of a process. Only now do its resources come back (law 3).
+func (x *Executor) workerGone(e *msg.WorkerGone) {
+	w := x.workers[e.Worker]
+	if w == nil || w.proc == 0 {
+		x.workerFailed(&msg.WorkerFailed{Worker: e.Worker, Reason: e.Reason})
+		return
+	}
+	w.leaveClass()
+	queue := w.queue
+	w.queue, w.state = nil, stopping
+	for i, a := range queue {
+		switch a.release(); {
+		case i > 0:
+			a.giveBack()
+		case a.over || a.cancelled:
+			a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.Stopped})
+		default:
+			f := w.causeOfDeath(a, e)
+			f.PID = w.pid
+			a.end(msg.TaskResult{Status: msg.StatusDied, Failure: f})
+		}
+	}
+	x.host.Detach(w.proc)
+	w.forget()
+}
+
+func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
+	switch {
+	case w.killedFor != nil:
+		return w.killedFor
+	case e.OOM != "":
+		w.killedForMemory(a, e.OOM)
+		return raygo.Fail(raygo.CodeOutOfMemory, "its worker was killed: %s", e.OOM)
+	}
+	return raygo.Fail(raygo.CodeWorkerCrashed, "its worker process %d ended: %s", w.pid, e.Reason)
+}
+
+func (w *worker) forget() {
+	w.setRoomless(false)
+	delete(w.x.workers, w.id)
+	w.x.order = without(w.x.order, w)
+	w.job.workers--
+	w.job.mayBeVacated()
+}

@@ -1,0 +1,91 @@
+package place
+
+import (
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// aheadSeat is a seat whose slots are all busy but which may have one more task
+// of the class on its way: when tasks are short against the round trip, or when
+// their arguments can be brought meanwhile.
+func (cl *Class) aheadSeat(t *ready.Ticket) *seat {
+	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.patient() || len(cl.seats) == 0 || cl.mean == 0 {
+		return nil
+	}
+	if cl.mean >= aheadRemoteIn && len(cl.inputs(t)) == 0 && cl.pl.slowestRTT <= cl.mean/10 {
+		return nil // aheadDepth is 0 for every peer
+	}
+	var best *seat
+	far := cl.near().limit
+	for _, p := range cl.feasible() {
+		s := cl.seats[p]
+		if s == nil || s.running == 0 || cl.pl.kept(p) || p.rtt > far {
+			continue
+		}
+		depth := cl.aheadDepth(t, p)
+		if depth == 0 || cl.Len() < s.running || s.inflight >= s.running*(1+depth) {
+			continue
+		}
+		if best == nil || s.inflight*best.running < best.inflight*s.running {
+			best = s
+		}
+	}
+	if best != nil {
+		cl.listAhead()
+		t.Estimate = 0
+		if cl.mean > explainAbove {
+			cl.decide(t, best)
+		}
+	}
+	return best
+}
+
+// listAhead notes that tasks of a class wait behind others at other peers.
+func (cl *Class) listAhead() {
+	if !cl.aheadListed {
+		cl.aheadListed = true
+		cl.pl.aheads = append(cl.pl.aheads, cl)
+	}
+}
+
+// aheadDepth is how many tasks may wait behind each that runs at a peer.
+func (cl *Class) aheadDepth(t *ready.Ticket, p *peer) int {
+	switch {
+	case cl.mean == 0:
+		return 0
+	case cl.mean < aheadRemoteIn:
+		return min(aheadMax, max(1, int((aheadRemote+2*p.rtt)/cl.mean)))
+	case p.rtt > cl.mean/10:
+		return 1
+	case cl.inputs(t).missingAt(p) > elsewhere:
+		return 1
+	}
+	return 0
+}
+
+// steal asks for tasks back that were sent ahead to busy peers, when there is
+// room for them elsewhere.
+func (cl *Class) steal() {
+	var most *seat
+	over, room := 0, 0
+	for _, p := range cl.feasible() {
+		if s := cl.seats[p]; s != nil {
+			room += s.free(cl.pl.step.Now)
+			if n := s.inflight - s.running; n > over && !s.recalled {
+				most, over = s, n
+			}
+		}
+	}
+	if most == nil {
+		return
+	}
+	if room == 0 && cl.atHome() {
+		if ok, _ := cl.home.Room(); ok {
+			room = 1
+		}
+	}
+	if room > 0 {
+		most.recalled = true
+		cl.pl.send(most.peer, &msg.RecallTasks{Class: cl.id, N: min((over+1)/2, room)})
+	}
+}

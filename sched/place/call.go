@@ -1,0 +1,265 @@
+package place
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// How an owner asks.
+const (
+	askAtMost     = 64                     // peers in one call for bids
+	askAll        = 32                     // below so many peers all are asked
+	askLeast      = 4                      // of many peers, at least so many
+	askSurplus    = 1.3                    // slots asked for above the need, by what peers usually offer
+	askCompare    = 3                      // answers that are waited for even if fewer offer enough
+	askHolders    = 3                      // peers asked for the argument bytes they hold
+	answerFirst   = 20 * time.Millisecond  // the usual answer time before one was seen
+	answerLeast   = 5 * time.Millisecond   // bounds of how long bids are waited for
+	answerMost    = 250 * time.Millisecond // …
+	leaseTrust    = msg.LeaseIdle * 8 / 10 // a kept slot is counted on so long
+	aheadRemote   = 10 * time.Millisecond  // work kept ahead at an executor for each slot
+	aheadRemoteIn = 20 * time.Millisecond  // classes slower than this are not sent ahead for speed alone
+	seekFirst     = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
+	warmFor       = time.Second            // a peer that got a task is taken to have a worker so long
+	aheadMax      = 256                    // tasks ahead for each slot
+	explainAbove  = time.Millisecond       // shorter tasks are sent ahead without a Decision
+	seekMost      = 500 * time.Millisecond
+	spreadLeast   = 20 * time.Millisecond // SPREAD waits at least so long, or twice as long as a task takes,
+	spreadPatient = time.Second           // SPREAD waits so long for the peer whose turn it is
+)
+
+// round is a call for bids that is being answered.
+type round struct {
+	id       uint64
+	want     int
+	asked    int
+	answered int
+	offered  int
+	began    time.Time
+	from     map[*peer]bool // who has yet to answer
+	holders  []*peer        // of the head's arguments, among those asked
+}
+
+// seek calls for bids for what waits of a class, if no call is out and somebody
+// is left to ask.
+func (cl *Class) seek() {
+	pl := cl.pl
+	if cl.asking != nil || cl.Len() == 0 {
+		return
+	}
+	ask := cl.unasked()
+	if len(ask) == 0 {
+		cl.seekLater()
+		return
+	}
+	ask = cl.sample(ask)
+	pl.rounds++
+	r := &round{id: pl.rounds, want: min(cl.Len(), msg.MaxWant), began: pl.step.Now, from: map[*peer]bool{}}
+	if cl.opts.Strategy.Kind == raygo.StrategyPack {
+		r.want = msg.MaxWant // who has room for most is to be known
+	}
+	cl.asking = r
+	brief := len(pl.peers) >= askAll && cl.seekWait == 0 // of many peers others are asked rather than waited for
+	h := cl.queue.Head()
+	far := cl.near().limit
+	for _, p := range ask {
+		s := cl.seatAt(p)
+		s.stands, s.wanting, s.brief = pl.step.Now.Add(msg.StandFor), r.want, brief
+		if brief {
+			s.stands = pl.step.Now.Add(2 * msg.BriefFor)
+		}
+		holds := cl.inputs(h).heldBy(p) > elsewhere
+		if p.rtt <= far || holds && pl.moving(cl.inputs(h), &pl.self) > farHolder*p.rtt {
+			r.from[p] = true
+			if holds {
+				r.holders = append(r.holders, p)
+			}
+		}
+		pl.cfg.Introduce(p.id, cl.id)
+		pl.send(p, &msg.Call{
+			Round: r.id, Class: cl.id, Want: r.want, Depth: h.Depth,
+			Quiet: len(pl.peers) >= askAll, Brief: brief, Reads: cl.Reads(),
+		})
+	}
+	if r.asked = len(r.from); r.asked == 0 { // what far peers offer is taken when it comes
+		cl.asking = nil
+		cl.seekLater()
+		return
+	}
+	wait := max(2*pl.answerTime, answerLeast)
+	if b := cl.inputs(h).missingAt(&pl.self); b > elsewhere { // its holders are worth waiting for
+		wait = max(wait, time.Duration(float64(b)/guessRate*float64(time.Second)))
+	}
+	wait = min(wait, answerMost)
+	pl.after(wait, func() {
+		if cl.asking == r {
+			cl.endRound()
+		}
+	})
+	cl.seekLater()
+}
+
+// seekLater makes sure that a class which waits is looked at again when it may
+// ask anew, at the latest when the calls that stand for it have run out.
+func (cl *Class) seekLater() {
+	if !cl.seekTimed {
+		cl.seekTimed = true
+		wait := msg.StandFor
+		if d := cl.nextSeek.Sub(cl.pl.step.Now); d > 0 {
+			wait = min(wait, d)
+		}
+		cl.pl.after(wait, func() { cl.seekTimed = false })
+	}
+}
+
+// unasked are the peers that are not known to be full and have offered nothing
+// that is still to be had, none if the class asked too short a while ago.
+func (cl *Class) unasked() []*peer {
+	pl := cl.pl
+	if pl.step.Now.Before(cl.nextSeek) {
+		return nil
+	}
+	var ask []*peer
+	far := cl.near().limit
+	for _, p := range cl.feasible() {
+		if s := cl.seats[p]; s != nil && (s.free(pl.step.Now) > 0 || s.wanting > 0 && pl.step.Now.Before(s.stands)) {
+			continue
+		}
+		if !pl.kept(p) && (p.rtt <= far || cl.seatAt(p).forFar(0) != nil) {
+			ask = append(ask, p)
+		}
+	}
+	return ask
+}
+
+// sample chooses whom to ask: all of few; of many those that hold most of the
+// head's arguments and a random rest.
+func (cl *Class) sample(ask []*peer) []*peer {
+	pl := cl.pl
+	if len(pl.peers) < askAll {
+		return ask
+	}
+	enough := int(askSurplus * float64(cl.Len()) / max(pl.offers, 0.5))
+	limit := min(askAtMost, 2*cl.Len(), max(askLeast, enough))
+	if len(ask) <= limit {
+		return ask
+	}
+	var picked []*peer
+	h := cl.queue.Head()
+	for range askHolders {
+		var best *peer
+		var most uint64
+		for _, p := range ask {
+			if b := cl.inputs(h).heldBy(p); b > most && !slices.Contains(picked, p) {
+				best, most = p, b
+			}
+		}
+		if best == nil {
+			break
+		}
+		picked = append(picked, best)
+	}
+	// Where the class ran lately there are workers for it: up to half of those
+	// asked.
+	chosen := make(map[*peer]bool, limit)
+	for _, p := range picked {
+		chosen[p] = true
+	}
+	for i := range ask {
+		k := i + pl.step.Rand.IntN(len(ask)-i)
+		ask[i], ask[k] = ask[k], ask[i]
+		p := ask[i]
+		s := cl.seats[p]
+		if len(picked) < limit*3/4 && !chosen[p] && s != nil && pl.step.Now.Sub(s.used) < warmFor {
+			picked, chosen[p] = append(picked, p), true
+		}
+	}
+	for _, p := range ask {
+		if len(picked) < limit && !chosen[p] {
+			picked = append(picked, p)
+		}
+	}
+	return picked
+}
+
+// Bid takes a peer's answer to a call.
+func (cl *Class) Bid(id string, m *msg.Bid) {
+	pl := cl.pl
+	from := pl.peers[id]
+	if from == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
+		return
+	}
+	s := cl.seatAt(from)
+	s.bid = *m
+	s.offered += m.Slots
+	s.wanting = max(0, s.wanting-m.Slots)
+	if m.Slots > 0 {
+		s.listOpen()
+	}
+	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
+		delete(r.from, from)
+		r.answered++
+		r.offered += m.Slots
+		if from.rtt <= cl.near().limit {
+			pl.answerTime += (pl.step.Now.Sub(r.began) - pl.answerTime) / 8
+		}
+		cl.roundMayEnd()
+	}
+}
+
+func (s *seat) listOpen() {
+	cl := s.class
+	if !s.open {
+		s.open = true
+		cl.open = append(cl.open, s)
+	}
+	cl.pl.openSeats = append(cl.pl.openSeats, cl)
+}
+
+// roundMayEnd ends a call when enough is offered, by more than one to choose from,
+// or everybody has answered.
+func (cl *Class) roundMayEnd() {
+	r := cl.asking
+	if r.answered < r.asked {
+		if cl.patient() || r.answered < askCompare || r.offered < min(r.want, cl.Len()) {
+			return
+		}
+		for _, p := range r.holders {
+			if r.from[p] {
+				return // what it offers may save bringing the arguments
+			}
+		}
+	}
+	cl.endRound()
+}
+
+// endRound ends a call. One that brought too little is not repeated at once: who
+// was asked will offer what falls free.
+func (cl *Class) endRound() {
+	pl := cl.pl
+	r := cl.asking
+	cl.asking = nil
+	pl.openSeats = append(pl.openSeats, cl) // what nobody takes now is given back
+	if r.asked > 0 && len(pl.peers) >= askAll {
+		pl.offers += (float64(r.offered)/float64(r.asked) - pl.offers) / 8
+	}
+	if r.offered >= min(r.want, cl.Len()) {
+		cl.seekWait = 0
+		return
+	}
+	limit := seekMost
+	if cl.mean > 0 {
+		limit = min(max(cl.mean/8, seekFirst), seekMost)
+	}
+	cl.seekWait = min(max(2*cl.seekWait, seekFirst/2), limit)
+	cl.nextSeek = pl.step.Now.Add(cl.seekWait/2 + time.Duration(pl.step.Rand.Int64N(int64(cl.seekWait))))
+}
+
+// patient reports whether the strategy has to know all offers before it chooses.
+func (cl *Class) patient() bool {
+	k := cl.opts.Strategy.Kind
+	return k == raygo.StrategySpread || k == raygo.StrategyPack
+}

@@ -1,0 +1,192 @@
+package place
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+)
+
+// What estimates are made of when nothing was measured yet.
+const (
+	guessRate     = 300e6                  // bytes a second between peers
+	guessStart    = 30 * time.Millisecond  // a worker's start
+	guessProgram  = 200 * time.Millisecond // bringing a program
+	loadWeight    = 20 * time.Millisecond  // what a fully used peer counts more than an idle one
+	gpuWeight     = 50 * time.Millisecond  // what a peer's GPUs count against it for tasks that want none
+	storeWeight   = 100 * time.Millisecond // what a full object store counts
+	storeCrowded  = 0.7
+	tieShare      = 1.1 // estimates within a tenth are ties
+	tieAtLeast    = time.Millisecond
+	correctionMax = 4.0
+)
+
+// Terms are what an estimate was made of.
+type Terms struct {
+	Peer    string // "" for this one
+	Slots   int
+	Program time.Duration // to bring the program
+	Start   time.Duration // to start a worker
+	Bytes   uint64        // of arguments that it lacks
+	Move    time.Duration // to bring them, and the result back from a far peer
+	Run     time.Duration // the class's mean
+	Load    time.Duration // weight of how busy it is
+	Correct float64       // learnt from past bids
+	Total   time.Duration
+	Placed  int
+}
+
+// estimate is the expected time until a task is done at a seat; nil is this machine.
+func (cl *Class) estimate(t *ready.Ticket, s *seat) Terms {
+	pl := cl.pl
+	if s == nil {
+		s = &seat{peer: &pl.self, bid: cl.home.Bid(), placed: cl.placedHere}
+		s.bid.Program = true
+	}
+	p := s.peer
+	e := Terms{Run: cl.mean, Slots: s.free(pl.step.Now), Placed: s.placed, Correct: p.correction}
+	if p != &pl.self {
+		e.Peer = p.id
+	}
+	if !s.bid.Program && s.sent == 0 {
+		e.Program = guessProgram
+	}
+	if s.bid.Warm == 0 && s.running == 0 && s.lease == 0 {
+		e.Start = guessStart
+	}
+	e.Load = time.Duration(s.bid.Used*float64(loadWeight)) + crowded(s.bid.Stored) + p.rtt
+	if cl.opts.GPU == 0 && p.totals[raygo.GPU] > 0 {
+		e.Load += gpuWeight
+	}
+	e.Bytes, e.Move = cl.inputs(t).missingAt(p), pl.moving(cl.inputs(t), p)
+	if p.rtt >= farAway {
+		e.Move += cl.back(p)
+	}
+	e.Total = time.Duration(float64(e.Program+e.Start+e.Move+e.Run)*e.Correct) + e.Load
+	return e
+}
+
+func crowded(used float64) time.Duration {
+	if used <= storeCrowded {
+		return 0
+	}
+	return time.Duration((used - storeCrowded) / (1 - storeCrowded) * float64(storeWeight))
+}
+
+// choose picks the best place for a task among those that have room now: a seat,
+// or here.
+func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat, here bool) {
+	pl := cl.pl
+	switch cl.opts.Strategy.Kind {
+	case raygo.StrategySpread:
+		return cl.chooseSpread(fits)
+	case raygo.StrategyPack:
+		return cl.choosePack(fits)
+	}
+	var least Terms
+	ties := 0
+	consider := func(e Terms, s *seat) {
+		switch {
+		case ties > 0 && float64(e.Total) > float64(least.Total)*tieShare && e.Total > least.Total+tieAtLeast:
+			return
+		case ties == 0 || float64(e.Total)*tieShare < float64(least.Total) && e.Total+tieAtLeast < least.Total:
+			least, ties, best = e, 1, s
+			return
+		}
+		if e.Total < least.Total {
+			least.Total = e.Total
+		}
+		if ties++; pl.step.Rand.IntN(ties) == 0 { // a lot among equals
+			best = s
+			least.Peer = e.Peer
+		}
+	}
+	far, room := cl.near().limit, fits
+	for _, s := range cl.open {
+		if s.free(pl.step.Now) > 0 && !pl.kept(s.peer) {
+			consider(cl.estimate(t, s), s)
+			room = room || s.peer.rtt <= far
+		}
+	}
+	if fits {
+		consider(cl.estimate(t, nil), nil)
+	}
+	if ties == 0 || !room { // a far peer has to be better than a place that is yet to fall free
+		return nil, false
+	}
+	t.Estimate = least.Total
+	cl.decide(t, best)
+	return best, best == nil
+}
+
+// chooseSpread takes the peer with the fewest tasks of the class so far. While
+// one with room has two more than one without, it waits a while for that one.
+func (cl *Class) chooseSpread(fits bool) (best *seat, here bool) {
+	pl := cl.pl
+	fewest, room := -1, -1
+	ties := 0
+	see := func(placed int, free bool, s *seat) {
+		if fewest < 0 || placed < fewest {
+			fewest = placed
+		}
+		if !free {
+			return
+		}
+		switch {
+		case room < 0 || placed < room:
+			room, best, here, ties = placed, s, s == nil, 1
+		case placed == room:
+			if ties++; pl.step.Rand.IntN(ties) == 0 {
+				best, here = s, s == nil
+			}
+		}
+	}
+	for _, p := range cl.feasible() {
+		if s := cl.seats[p]; s != nil {
+			see(s.placed, s.free(pl.step.Now) > 0 && !pl.kept(p), s)
+		}
+	}
+	if cl.atHome() && !pl.kept(nil) {
+		see(cl.placedHere, fits, nil)
+	}
+	if room < 0 {
+		return nil, false
+	}
+	if room > fewest+1 {
+		patience := min(spreadPatient, max(2*cl.mean, spreadLeast))
+		if since := pl.turn.Stuck; since.IsZero() || pl.step.Now.Sub(since) < patience {
+			if !pl.step.Now.Before(cl.patientUntil) { // one timer at a time
+				cl.patientUntil = pl.step.Now.Add(patience)
+				pl.wake(patience)
+			}
+			return nil, false
+		}
+	}
+	cl.decide(cl.queue.Head(), best)
+	return best, here
+}
+
+// choosePack takes the fullest peer that has room.
+func (cl *Class) choosePack(fits bool) (best *seat, here bool) {
+	most := -1.0
+	if fits {
+		most, here = cl.home.Bid().Used+0.001, true
+	}
+	for _, p := range cl.feasible() {
+		s := cl.seats[p]
+		if s == nil || s.free(cl.pl.step.Now) == 0 || cl.pl.kept(p) {
+			continue
+		}
+		used := s.bid.Used
+		if total := p.totals[raygo.CPU]; total > 0 {
+			used = max(used, float64(cl.opts.CPU)*float64(s.inflight)/float64(total))
+		}
+		if used > most {
+			most, best, here = used, s, false
+		}
+	}
+	if best != nil || here {
+		cl.decide(cl.queue.Head(), best)
+	}
+	return best, here
+}

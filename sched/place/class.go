@@ -1,0 +1,181 @@
+package place
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Owner keeps the tasks that tickets stand for. It may push and remove tickets while it is called.
+type Owner interface {
+	// ID names a task.
+	ID(t *ready.Ticket) raygo.TaskID
+	// Inputs appends the sizes and holders of a task's stored arguments to buf.
+	Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source
+	// Lost reports whether an argument was lost after the task became ready.
+	Lost(t *ready.Ticket) bool
+	// Rebuild takes such a task back, to have its arguments made again.
+	Rebuild(t *ready.Ticket)
+	// Award gives a task to a peer, which may be this one, and fills in what that peer is told.
+	Award(t *ready.Ticket, peer string, a *msg.Assigned)
+	// Fail takes back a task that can run nowhere.
+	Fail(t *ready.Ticket, why *raygo.Failure)
+}
+
+// Class holds the ready tasks of one function with its options. It is a [msg.Caller].
+type Class struct {
+	pl       *Placer
+	index    int // in Placer.classes
+	owner    Owner
+	home     msg.Home
+	id       msg.ClassID
+	job      raygo.JobID
+	function string
+	opts     raygo.Options
+	builds   []string // platforms that the program runs on; none means all
+	queue    ready.Queue
+	closed   bool
+
+	// Where it can run.
+	selector string   // of labels, in force
+	others   []string // all selectors, if there is a choice
+	chosenAt uint64   // the topology for which selector was chosen
+	refused  string   // why it cannot run here
+	never    bool     // nor on any other peer
+	warned   bool
+	peers    []*peer
+	lookedAt uint64 // the topology for which peers was made
+	nearby   nearby
+
+	// What it has at other peers, and whom it asks.
+	seats       map[*peer]*seat
+	open        []*seat // with room
+	away        int     // tasks at all seats
+	placedHere  int
+	asking      *round
+	nextSeek    time.Time
+	seekWait    time.Duration
+	seekTimed   bool
+	aheadListed bool
+
+	patientUntil time.Time // SPREAD has a timer for then
+	farUntil     time.Time // far peers are looked at again then
+	nearAt       time.Time // a task last got a place near by
+
+	mean time.Duration // of a run
+	size float64       // mean bytes of a task's stored results
+}
+
+// Define makes a class known. builds are the platforms that its program runs on; none means all.
+func (pl *Placer) Define(spec *msg.ClassOf, builds []string, owner Owner, home msg.Home) *Class {
+	cl := &Class{
+		pl: pl, index: len(pl.classes), owner: owner, home: home, builds: builds,
+		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
+	}
+	cl.selector, cl.others = raygo.Selectors(&cl.opts.Strategy)
+	cl.refused, cl.never = home.Refuses(cl.selector)
+	pl.classes = append(pl.classes, cl)
+	return cl
+}
+
+// Close forgets the class with its ready tasks, and tells no peer.
+func (cl *Class) Close() {
+	if cl.closed {
+		return
+	}
+	for cl.Len() > 0 {
+		cl.queue.Pop()
+	}
+	cl.closed, cl.asking, cl.queue = true, nil, ready.Queue{}
+	cl.home.Call(nil)
+	all, last := cl.pl.classes, len(cl.pl.classes)-1
+	all[cl.index], all[last].index = all[last], cl.index
+	cl.pl.classes = slices.Delete(all, last, last+1)
+}
+
+// Unschedulable is why tasks of the class should fail and not wait; nil if they may find a place.
+func (cl *Class) Unschedulable() *raygo.Failure {
+	switch {
+	case !cl.Refused():
+	case cl.never || cl.affineToNobody():
+		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)
+	case cl.pl.cfg.Alone:
+		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
+	}
+	return nil
+}
+
+// Push adds a ready task, behind those of its depth or in front of them.
+func (cl *Class) Push(t *ready.Ticket, front bool) {
+	cl.queue.Push(t, front)
+	cl.home.Call(cl)
+	if !cl.warned && cl.Refused() && !cl.Shared() {
+		cl.warned = true
+		const text = "%s cannot run as the cluster stands: %s; it waits until a peer joins that can"
+		cl.pl.step.Emit(&msg.Warn{Job: cl.job, Text: fmt.Sprintf(text, cl.function, cl.Infeasible())})
+	}
+}
+
+// Remove takes a task out, if it waits.
+func (cl *Class) Remove(t *ready.Ticket) { cl.queue.Remove(t) }
+
+// Len is the number of ready tasks.
+func (cl *Class) Len() int { return cl.queue.Len() }
+
+// FailAll fails the ready tasks.
+func (cl *Class) FailAll(why *raygo.Failure) {
+	for cl.Len() > 0 {
+		cl.owner.Fail(cl.queue.Pop(), why)
+	}
+}
+
+// Seat notes that a peer has a task which an earlier owner gave to it.
+func (cl *Class) Seat(peer string) {
+	if p := cl.pl.peers[peer]; p != nil {
+		cl.seatAt(p).inflight++
+		cl.away++
+	}
+}
+
+// Left notes that a peer, which may be this one, no longer has a task. If the peer reported a
+// result, the class learns from it.
+func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
+	estimate := t.Estimate
+	t.Estimate = 0
+	s := cl.seats[cl.pl.peers[peer]]
+	if s != nil {
+		s.inflight--
+		cl.away--
+	}
+	if r == nil || r.Status != msg.StatusOK {
+		return
+	}
+	var size uint64
+	for i := range r.Outcomes {
+		if v := &r.Outcomes[i].Value; v.Kind == msg.Stored {
+			size += v.Size
+		}
+	}
+	cl.size += (float64(size) - cl.size) / 8
+	cl.mean = msg.Mean(cl.mean, r.Run)
+	if s == nil || estimate < time.Millisecond {
+		return
+	}
+	took := time.Duration(cl.pl.step.Now.UnixNano() - t.Sent)
+	bounded := func(f float64) float64 { return min(max(f, 1/correctionMax), correctionMax) }
+	s.peer.correction = bounded(s.peer.correction * (1 + (bounded(float64(took)/float64(estimate))-1)/16))
+	if d := cl.pl.decisions[id]; d != nil {
+		d.Took = took
+	}
+}
+
+// StoreFull has a full object store count against a peer until its next bid.
+func (cl *Class) StoreFull(peer string) {
+	if s := cl.seats[cl.pl.peers[peer]]; s != nil {
+		s.bid.Stored = 1
+	}
+}

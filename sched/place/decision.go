@@ -1,0 +1,63 @@
+package place
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+)
+
+// Decision is why a task is where it is.
+type Decision struct {
+	At     time.Time
+	Asked  int
+	Winner string // "" for this peer
+	Bids   []Terms
+	Took   time.Duration // what it turned out to be, once it ended
+}
+
+// maxDecisions bounds those that are kept; the oldest go.
+const maxDecisions = 8192
+
+// decide keeps the decision about a task.
+func (cl *Class) decide(t *ready.Ticket, best *seat) {
+	pl := cl.pl
+	if pl.cfg.NoDecisions {
+		return
+	}
+	id := cl.owner.ID(t)
+	d := &Decision{At: pl.step.Now, Asked: len(cl.seats)}
+	if best != nil {
+		d.Winner = best.peer.id
+	}
+	const shown = 8
+	if best != nil {
+		d.Bids = append(d.Bids, cl.estimate(t, best))
+	}
+	for _, s := range cl.open {
+		if len(d.Bids) < shown && s != best && s.free(pl.step.Now) > 0 {
+			d.Bids = append(d.Bids, cl.estimate(t, s))
+		}
+	}
+	if cl.atHome() {
+		d.Bids = append(d.Bids, cl.estimate(t, nil))
+	}
+	if pl.decisions[id] == nil {
+		if len(pl.decided) < maxDecisions {
+			pl.decided = append(pl.decided, id)
+		} else {
+			delete(pl.decisions, pl.decided[pl.nextDecided])
+			pl.decided[pl.nextDecided] = id
+			pl.nextDecided = (pl.nextDecided + 1) % maxDecisions
+		}
+	}
+	pl.decisions[id] = d
+}
+
+// Explain is the last decision about a task, if it was not simply started here.
+func (pl *Placer) Explain(id raygo.TaskID) (Decision, bool) {
+	if d := pl.decisions[id]; d != nil {
+		return *d, true
+	}
+	return Decision{}, false
+}

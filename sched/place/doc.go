@@ -1,0 +1,29 @@
+// Package place owns the choice of where a ready task runs. Its state is soft: queues, offers and
+// measurements that can be thrown away and learnt again. What must survive is kept by the [Owner].
+//
+// A [Placer] knows the peers, and has a [Class] for each function with its options in the jobs that
+// this peer owns. Ready tasks wait in their class and not in the queues of peers, so they are bound
+// to a machine late. The executor of this machine ranks the classes, and gives each its
+// [Class.Turn]. A step begins with [Placer.Fire] and ends with [Placer.Flush].
+//
+// # The way of a task
+//
+//  1. A task without special wishes starts here if its arguments are here and half of the CPUs stay
+//     free. No message is sent (turn.go).
+//  2. Otherwise the class calls for bids, for all its ready tasks. It asks the peers that have the
+//     resources, the labels and a build of the program (feasible.go). Of 32 peers or more it asks a
+//     sample: first those that hold the arguments, then those where it ran lately (call.go).
+//  3. The round ends when enough is offered, or after twice the usual answer time. What a class has
+//     at one peer is its seat there: offered slots, leases, and tasks (seat.go).
+//  4. Each task goes to the seat where it is expected to be done first. The estimate adds up
+//     bringing the program, starting a worker, moving the arguments, and the mean run. It is
+//     corrected by how the peer's earlier estimates turned out. Load, unwanted GPUs and a full store
+//     count against a peer, and ties within a tenth go by lot. SPREAD takes the peer with the fewest
+//     tasks instead, and PACK the fullest (choose.go).
+//  5. Short tasks, and tasks whose arguments have to travel, are sent ahead to busy peers. They are
+//     recalled when another peer is idle (ahead.go).
+//  6. A peer that is more than 10 ms farther than the nearest is not waited for. It gets a task
+//     only if the way there takes less than half of the wait near by (far.go).
+//
+// The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
+package place

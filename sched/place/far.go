@@ -1,0 +1,191 @@
+package place
+
+import (
+	"math"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A peer is far when a message there and back takes longer than a task may well wait
+// for a place near by. Peers near by are asked and used as if all of them were equal.
+// A far one gets what is done there sooner than it would be here, its turn included:
+// long tasks, those whose arguments it has, and the last of a long queue. So it is of
+// use, and the end of a job does not wait for it.
+
+const (
+	farAway     = 10 * time.Millisecond // there and back, beyond the nearest place
+	farMargin   = 2                     // what it takes there may be underestimated so much
+	farHolder   = 4                     // a far holder's bid is awaited if its bytes take so many round trips
+	farWindow   = 256 << 10             // bytes that are on their way at once over a fresh connection
+	farPatience = time.Second           // a task that has waited so long for a near place goes wherever there is room
+)
+
+// nearby is what a class has near by.
+type nearby struct {
+	at    uint64        // the state of topology and distances that it was made from
+	limit time.Duration // peers are far above this round trip
+	slots float64       // tasks of the class that run near by at the same time
+}
+
+// near finds out which peers are near to where most of a class's tasks are.
+func (cl *Class) near() *nearby {
+	pl := cl.pl
+	n := &cl.nearby
+	if at := pl.topology + pl.distances; n.at == at {
+		return n
+	}
+	*n = nearby{at: pl.topology + pl.distances, limit: math.MaxInt64}
+	if pl.slowestRTT < farAway || cl.patient() {
+		return n
+	}
+	peers := cl.feasible()
+	nearest := time.Duration(math.MaxInt64)
+	if cl.atHome() {
+		nearest = 0
+		n.slots = pl.self.slots(&cl.opts)
+	}
+	for _, p := range peers {
+		nearest = min(nearest, p.rtt)
+	}
+	n.limit = nearest + farAway
+	for _, p := range peers {
+		if p.rtt <= n.limit {
+			n.slots += p.slots(&cl.opts)
+		}
+	}
+	return n
+}
+
+// slots is how many tasks with those options the peer runs at the same time.
+func (p *peer) slots(o *raygo.Options) float64 {
+	cpu, gpu, memory := p.totals[raygo.CPU], p.totals[raygo.GPU], p.totals[raygo.Memory]
+	n := math.Inf(1)
+	if o.CPU > 0 {
+		n = math.Floor(float64(cpu) / float64(o.CPU))
+	}
+	if o.GPU > 0 {
+		n = min(n, math.Floor(float64(gpu)/float64(o.GPU)))
+	}
+	if o.Memory > 0 {
+		n = min(n, math.Floor(float64(memory)/float64(o.Memory)))
+	}
+	return n
+}
+
+// back is how long it takes to bring the result of a call back from a far peer.
+func (cl *Class) back(p *peer) time.Duration {
+	if cl.size == 0 {
+		return 0
+	}
+	return p.rtt + took(cl.size, p.speed())
+}
+
+// speed is how many bytes a second come from a peer. From a far one it is one window a
+// round trip until more was measured.
+func (p *peer) speed() float64 {
+	switch {
+	case p.rate > 0:
+		return p.rate
+	case p.rtt >= farAway:
+		return min(guessRate, farWindow/p.rtt.Seconds())
+	}
+	return guessRate
+}
+
+func took(bytes, rate float64) time.Duration {
+	return time.Duration(bytes / rate * float64(time.Second))
+}
+
+// worth reports whether a task is done sooner at a far peer, after the tasks that
+// wait for it there, than near by, after so many others of its class.
+func (s *seat) worth(t *ready.Ticket, before int, wait time.Duration) bool {
+	cl := s.class
+	waited := cl.waited(cl.pl.step.Now, t)
+	if waited >= farPatience {
+		return true
+	}
+	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
+	turn = max(turn, waited) // who has waited may well wait as long again
+	if turn += cl.pl.moving(cl.inputs(t), &cl.pl.self); turn < s.peer.rtt {
+		return false
+	}
+	return farMargin*(s.detour(t)+wait) < turn
+}
+
+// detour is how long a task takes at a far peer besides its run.
+func (s *seat) detour(t *ready.Ticket) time.Duration {
+	e := s.class.estimate(t, s)
+	return e.Total - time.Duration(float64(e.Run)*e.Correct)
+}
+
+// waited is how long a task has been waiting while no place near by fell free.
+func (cl *Class) waited(now time.Time, t *ready.Ticket) time.Duration {
+	return min(now.Sub(cl.nearAt), time.Duration(now.UnixNano()-t.Since))
+}
+
+// forFar picks the task of a class that a far peer is to have, if any: the next one, or
+// else the one that would wait longest.
+func (s *seat) forFar(wait time.Duration) *ready.Ticket {
+	cl := s.class
+	if h := cl.queue.Head(); h == nil || s.worth(h, 0, wait) {
+		return h
+	}
+	if t := cl.queue.Tail(); !cl.owner.Lost(t) && s.worth(t, cl.Len()-1, wait) {
+		return t
+	}
+	s.lookAgain()
+	return nil
+}
+
+// lookAgain has the class looked at when its next task has waited long enough for a
+// far peer.
+func (s *seat) lookAgain() {
+	cl, pl := s.class, s.class.pl
+	h := cl.queue.Head()
+	if pl.step.Now.Before(cl.farUntil) {
+		return
+	}
+	d := max(answerLeast, min(farPatience, farMargin*s.detour(h))-cl.waited(pl.step.Now, h))
+	cl.farUntil = pl.step.Now.Add(d)
+	pl.wake(d)
+}
+
+// placeFar gives a task of a class for which there is no room near by to a far peer,
+// if one is worth the way.
+func (cl *Class) placeFar() bool {
+	limit := cl.near().limit
+	if limit == math.MaxInt64 {
+		return false
+	}
+	for _, p := range cl.feasible() {
+		s := cl.seats[p]
+		if p.rtt <= limit || s == nil || cl.pl.kept(p) {
+			continue
+		}
+		wait := time.Duration(0)
+		if s.free(cl.pl.step.Now) == 0 {
+			if s.running == 0 || cl.Len() < s.running ||
+				s.inflight >= s.running*(1+cl.aheadDepth(cl.queue.Head(), p)) {
+				continue
+			}
+			wait = cl.mean * time.Duration(s.inflight-s.running+1) / time.Duration(s.running)
+			if wait > msg.ReturnAfter/2 {
+				continue // it would be sent back
+			}
+		}
+		if t := s.forFar(wait); t != nil {
+			if t.Estimate = 0; wait == 0 {
+				t.Estimate = cl.estimate(t, s).Total
+			} else {
+				cl.listAhead()
+			}
+			cl.decide(t, s)
+			s.assign(t)
+			return true
+		}
+	}
+	return false
+}

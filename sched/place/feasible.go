@@ -1,0 +1,134 @@
+package place
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Refused reports whether the class cannot run on this machine.
+func (cl *Class) Refused() bool {
+	cl.chooseSelector()
+	return cl.refused != ""
+}
+
+// affineToNobody reports whether the class can run on one peer only, and that is not there.
+func (cl *Class) affineToNobody() bool {
+	s := &cl.opts.Strategy
+	return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil
+}
+
+// runs reports whether the peer can run one of the builds of a program.
+func (p *peer) runs(builds []string) bool {
+	return len(builds) == 0 || p.platform == "" ||
+		slices.ContainsFunc(builds, func(b string) bool { return raygo.Runs(p.platform, b) })
+}
+
+// Within reports whether another class could use every place that this one could.
+func (cl *Class) Within(other msg.Caller) bool {
+	o, ok := other.(*Class)
+	return ok && (o.atHome() || !cl.atHome()) &&
+		!slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return !p.among(o.feasible()) })
+}
+
+func (p *peer) among(sorted []*peer) bool {
+	_, ok := slices.BinarySearchFunc(sorted, p, byID)
+	return ok
+}
+
+// feasible are the peers on which tasks of a class could run, by their totals,
+// labels and the strategy.
+func (cl *Class) feasible() []*peer {
+	pl := cl.pl
+	cl.chooseSelector()
+	if cl.lookedAt == pl.topology {
+		return cl.peers
+	}
+	cl.lookedAt = pl.topology
+	cl.peers = cl.peers[:0]
+	for _, p := range pl.peerOrder {
+		if cl.suits(p) {
+			cl.peers = append(cl.peers, p)
+		}
+	}
+	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity {
+		at := slices.IndexFunc(cl.peers, func(p *peer) bool { return p.id == s.Peer })
+		switch {
+		case at >= 0:
+			cl.peers = cl.peers[at : at+1]
+		case !s.Soft || s.Peer == pl.cfg.Self && cl.refused == "":
+			cl.peers = nil
+		}
+	}
+	return cl.peers
+}
+
+// chooseSelector puts the first of a class's label selectors in force that this peer
+// or another one meets; the first one if nobody meets any.
+func (cl *Class) chooseSelector() {
+	pl := cl.pl
+	if cl.others == nil || cl.chosenAt == pl.topology {
+		return
+	}
+	cl.chosenAt = pl.topology
+	for _, s := range cl.others {
+		cl.selector = s
+		if cl.refused, cl.never = cl.home.Refuses(cl.selector); cl.refused == "" {
+			return
+		}
+		if slices.ContainsFunc(pl.peerOrder, cl.suits) {
+			return
+		}
+	}
+	cl.selector = cl.others[0]
+	cl.refused, cl.never = cl.home.Refuses(cl.selector)
+}
+
+// suits reports whether a peer as a whole could run tasks of the class.
+func (cl *Class) suits(p *peer) bool { return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) }
+
+// hasFor reports whether a peer has what tasks of the class ask for.
+func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }
+
+// fits reports whether a peer's totals are enough for one task.
+func (p *peer) fits(o *raygo.Options) bool {
+	if p.totals == nil { // it runs nothing, not even what asks for nothing
+		return false
+	}
+	if o.CPU > p.totals[raygo.CPU] || o.GPU > p.totals[raygo.GPU] ||
+		raygo.Quantity(o.Memory) > p.totals[raygo.Memory] {
+		return false
+	}
+	for name, q := range o.Custom {
+		if q > p.totals[name] {
+			return false
+		}
+	}
+	return true
+}
+
+// atHome reports whether tasks of the class may run on this peer.
+func (cl *Class) atHome() bool {
+	cl.chooseSelector()
+	if cl.refused != "" || cl.pl.draining && len(cl.feasible()) > 0 {
+		return false
+	}
+	s := &cl.opts.Strategy
+	return s.Kind != raygo.StrategyAffinity || s.Peer == cl.pl.cfg.Self ||
+		s.Soft && !slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return p.id == s.Peer })
+}
+
+// Shared reports whether a class's tasks may have to go to other peers.
+func (cl *Class) Shared() bool {
+	return len(cl.pl.peers) > 0 && len(cl.feasible()) > 0
+}
+
+// meets reports whether a peer with those labels may run tasks of the class.
+func meets(cl *Class, labels map[string]string) bool {
+	if cl.opts.Strategy.Kind != raygo.StrategyLabels {
+		return true
+	}
+	ok, err := msg.Match(cl.selector, labels)
+	return ok && err == nil
+}

@@ -1,0 +1,62 @@
+package place
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// inputs are the stored arguments of a task.
+type inputs []msg.Source
+
+// inputs asks the owner once for all the estimates of a turn.
+func (cl *Class) inputs(t *ready.Ticket) inputs {
+	pl := cl.pl
+	if pl.inputsOf != t {
+		pl.inputsOf, pl.inputs = t, cl.owner.Inputs(t, pl.inputs[:0])
+	}
+	return pl.inputs
+}
+
+// heldBy are the bytes that a peer has, and missingAt those that it lacks.
+func (in inputs) heldBy(p *peer) uint64    { return in.bytes(p, true) }
+func (in inputs) missingAt(p *peer) uint64 { return in.bytes(p, false) }
+
+func (in inputs) bytes(p *peer, held bool) (n uint64) {
+	for i := range in {
+		if slices.Contains(in[i].Holders, p.id) == held {
+			n += in[i].Size
+		}
+	}
+	return n
+}
+
+// moving is how long it takes to bring a peer the inputs that it lacks.
+func (pl *Placer) moving(in inputs, to *peer) time.Duration {
+	bytes := in.missingAt(to)
+	d, way := took(float64(bytes), to.speed()), time.Duration(0)
+	if bytes == 0 || pl.slowestRTT < farAway {
+		return d
+	}
+	if to.rtt >= farAway {
+		way = to.rtt
+	}
+	for _, src := range in { // what only far peers have comes slower
+		if slices.Contains(src.Holders, to.id) || slices.Contains(src.Holders, pl.self.id) {
+			continue
+		}
+		var nearest *peer
+		for _, id := range src.Holders {
+			if h := pl.peers[id]; h != nil && (nearest == nil || h.rtt < nearest.rtt) {
+				nearest = h
+			}
+		}
+		if nearest != nil && nearest.rtt >= farAway {
+			way = max(way, nearest.rtt)
+			d += took(float64(src.Size), nearest.speed())
+		}
+	}
+	return d + way
+}

@@ -1,0 +1,198 @@
+package place
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/internal/timers"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Config is fixed for a placer's life.
+type Config struct {
+	Self        string // this peer's ID
+	Resources   msg.Resources
+	Labels      map[string]string
+	Alone       bool // no other peer will ever come
+	NoDecisions bool // keep nothing for Explain
+
+	// Introduce is called before a message about a class is sent, so that the peer can be told of
+	// the class and its job first.
+	Introduce func(peer string, class msg.ClassID)
+}
+
+// Placer is the state machine. It is not safe for concurrent use.
+type Placer struct {
+	cfg    Config
+	step   *msg.Step
+	timers timers.Heap[func()]
+
+	self      peer
+	peers     map[string]*peer
+	peerOrder []*peer // by ID
+	topology  uint64  // rises when a peer comes, goes or changes
+	distances uint64  // rises when a peer is nearer or farther than it was
+	draining  bool
+
+	classes   []*Class
+	assigning []*seat  // have tasks to be sent at the end of the step
+	openSeats []*Class // have offers that may be of no use
+	aheads    []*Class // have tasks that were sent ahead
+
+	turn     msg.Turn     // of the class that is being placed
+	inputs   []msg.Source // the stored arguments of inputsOf, during that turn
+	inputsOf *ready.Ticket
+
+	rounds     uint64
+	offers     float64       // slots that a peer usually offers
+	answerTime time.Duration // that bids usually take
+	slowestRTT time.Duration // of any peer so far
+
+	decisions   map[raygo.TaskID]*Decision
+	decided     []raygo.TaskID // their ring
+	nextDecided int
+}
+
+// peer is a machine on which tasks may run.
+type peer struct {
+	id         string
+	totals     map[string]raygo.Quantity // nil: it runs no tasks
+	labels     map[string]string
+	platform   string
+	draining   bool
+	distrusted bool
+
+	rtt        time.Duration
+	rate       float64 // bytes a second from there, measured
+	correction float64 // of estimates, learnt from how they turned out
+}
+
+func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted }
+
+func byID(a, b *peer) int { return cmp.Compare(a.id, b.id) }
+
+// New makes a placer that knows no other peer.
+func New(cfg Config, step *msg.Step) *Placer {
+	r := &cfg.Resources
+	totals := map[string]raygo.Quantity{
+		raygo.CPU: r.CPU, raygo.GPU: raygo.Unit * raygo.Quantity(len(r.GPUIDs)), raygo.Memory: raygo.Quantity(r.Memory),
+	}
+	maps.Copy(totals, r.Custom)
+	return &Placer{
+		cfg: cfg, step: step, self: peer{id: cfg.Self, totals: totals, correction: 1}, peers: map[string]*peer{},
+		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
+	}
+}
+
+// PeerUp adds another peer, or changes what is known of it.
+func (pl *Placer) PeerUp(e *msg.PeerUp) {
+	p := pl.peers[e.Peer]
+	if p == nil {
+		p = &peer{id: e.Peer, correction: 1}
+		pl.peers[p.id] = p
+		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
+		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
+	}
+	p.totals, p.labels, p.platform, p.draining = e.Totals, e.Labels, e.Platform, e.Draining
+	pl.topologyChanged()
+}
+
+// PeerDown forgets a peer and its seats. Ready tasks that could run only there fail.
+func (pl *Placer) PeerDown(id string) {
+	p := pl.peers[id]
+	if p == nil {
+		return
+	}
+	delete(pl.peers, id)
+	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
+	pl.topologyChanged()
+	for _, cl := range slices.Clone(pl.classes) {
+		if cl.leaveSeat(p); cl.affineToNobody() {
+			cl.FailAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
+		}
+	}
+}
+
+// PeerStats takes what was measured of the way to a peer.
+func (pl *Placer) PeerStats(e *msg.PeerStats) {
+	p := pl.peers[e.Peer]
+	if p == nil {
+		return
+	}
+	if e.RTT > 0 {
+		if max(p.rtt, e.RTT) >= farAway {
+			pl.distances++
+		}
+		p.rtt, pl.slowestRTT = e.RTT, max(pl.slowestRTT, e.RTT)
+	}
+	if e.Rate > 0 {
+		p.rate = e.Rate
+	}
+}
+
+// Leaving says that a peer drains, and gets no more tasks. If it is this peer, it still gets those
+// that can run nowhere else.
+func (pl *Placer) Leaving(id string) {
+	if id == pl.cfg.Self {
+		pl.draining = true
+	} else if p := pl.peers[id]; p != nil && !p.draining {
+		p.draining = true
+		pl.topologyChanged()
+	}
+}
+
+// Distrust gives a peer no more tasks until it has been down. It reports whether that is news.
+func (pl *Placer) Distrust(id string) bool {
+	p := pl.peers[id]
+	if p == nil || p.distrusted {
+		return false
+	}
+	p.distrusted = true
+	pl.topologyChanged()
+	return true
+}
+
+// topologyChanged has every class look again: a task that fitted nowhere may fit now.
+func (pl *Placer) topologyChanged() {
+	pl.topology++
+	for _, cl := range pl.classes {
+		if cl.Len() > 0 {
+			cl.home.Afresh()
+			cl.nextSeek, cl.seekWait = time.Time{}, 0
+		}
+	}
+}
+
+// Next is when Fire has something to do; zero means never.
+func (pl *Placer) Next() time.Time { return pl.timers.Next() }
+
+// Fire handles the timers that are due.
+func (pl *Placer) Fire() {
+	for pl.timers.Due(pl.step.Now) {
+		pl.timers.Pop()()
+	}
+}
+
+// Flush ends a step. It recalls tasks for which there is room elsewhere, sends one Assign for each
+// seat, and gives back offers that are of no use. It comes before the executor's Flush.
+func (pl *Placer) Flush() {
+	pl.aheads = slices.DeleteFunc(pl.aheads, func(cl *Class) bool {
+		cl.aheadListed = !cl.closed && cl.away > 0
+		if cl.aheadListed && cl.Len() == 0 && cl.mean >= aheadRemoteIn/4 {
+			cl.steal()
+		}
+		return !cl.aheadListed
+	})
+	pl.flushSeats()
+}
+
+func (pl *Placer) after(d time.Duration, f func()) { pl.timers.Push(pl.step.Now.Add(d), f) }
+
+// wake asks for a step after d, in which classes that wait have another turn.
+func (pl *Placer) wake(d time.Duration) { pl.after(d, func() {}) }
+
+func (pl *Placer) send(p *peer, m msg.Message) { pl.step.Emit(&msg.Send{To: p.id, Msg: m}) }

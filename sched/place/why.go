@@ -1,0 +1,110 @@
+package place
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Why says in a sentence why the ready tasks have no place.
+func (cl *Class) Why() string {
+	switch {
+	case cl.Shared() && cl.asking != nil:
+		return msg.Many(cl.asking.asked, "other peer") + " asked for room, not all have answered"
+	case cl.Shared():
+		return cl.whoHasNoRoom()
+	case cl.Refused():
+		return "infeasible: " + cl.Infeasible()
+	}
+	return cl.home.Why()
+}
+
+// Infeasible is why no peer can run the class as the cluster stands, or "".
+func (cl *Class) Infeasible() string {
+	if !cl.Refused() || cl.Shared() {
+		return ""
+	}
+	return cmp.Or(cl.unbuilt(), cl.tooLarge(), cl.refused)
+}
+
+// unbuilt is why peers that could run tasks of the class otherwise do not, if it
+// is for want of a build of the program.
+func (cl *Class) unbuilt() string {
+	for _, p := range cl.pl.peerOrder {
+		if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Peer != p.id && !s.Soft {
+			continue
+		}
+		if !p.draining && !p.runs(cl.builds) && cl.hasFor(p) {
+			return raygo.Lacks(p.id, p.platform, cl.builds)
+		}
+	}
+	return ""
+}
+
+// tooLarge names the resources that tasks of the class ask for and of which no peer
+// that they may run on has so much; "" if resources are not what is missing, or
+// there is no other peer to compare with.
+func (cl *Class) tooLarge() string {
+	pl := cl.pl
+	s := &cl.opts.Strategy
+	if pl.self.fits(&cl.opts) || s.Kind == raygo.StrategyAffinity && !s.Soft {
+		return ""
+	}
+	var among []*peer
+	for _, p := range pl.peerOrder {
+		if p.takesTasks() && p.totals != nil && meets(cl, p.labels) {
+			among = append(among, p)
+		}
+	}
+	if len(among) == 0 {
+		return ""
+	}
+	o, home := &cl.opts, meets(cl, pl.cfg.Labels)
+	var why []string
+	look := func(name string, want raygo.Quantity, text func(raygo.Quantity) string) {
+		var most raygo.Quantity
+		if home {
+			most = pl.self.totals[name]
+		}
+		for _, p := range among {
+			most = max(most, p.totals[name])
+		}
+		if want > most {
+			why = append(why, fmt.Sprintf("%s %s, of which no peer has more than %s", name, text(want), text(most)))
+		}
+	}
+	look(raygo.CPU, o.CPU, raygo.Quantity.String)
+	look(raygo.GPU, o.GPU, raygo.Quantity.String)
+	look(raygo.Memory, raygo.Quantity(o.Memory), func(q raygo.Quantity) string { return raygo.SizeText(int64(q)) })
+	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
+		look(name, o.Custom[name], raygo.Quantity.String)
+	}
+	return "it asks for " + cmp.Or(strings.Join(why, ", "), "resources that no single peer has together")
+}
+
+// whoHasNoRoom counts the peers that could run a shared class's tasks, this one,
+// which owns them, among them.
+func (cl *Class) whoHasNoRoom() string {
+	others := len(cl.feasible())
+	all, who := others, "its own is none of them"
+	if cl.atHome() {
+		all, who = others+1, fmt.Sprintf("its own and %d more", others)
+	}
+	text := fmt.Sprintf("no peer has room; %s could run it (%s), and will be given it when there is room",
+		msg.Many(all, "peer"), who)
+	far := 0
+	for _, p := range cl.feasible() {
+		if p.rtt > cl.near().limit {
+			far++
+		}
+	}
+	if far > 0 {
+		text += fmt.Sprintf("; %d of them are so far away that it is probably done sooner if it waits", far)
+	}
+	return text
+}
