@@ -61,8 +61,7 @@ func TestWhatNoPeerHas(t *testing.T) {
 
 // Where no other peer can ever come, a call that cannot run here fails at once.
 func TestNobodyWillCome(t *testing.T) {
-	s := newSim(t, 1)
-	s.c.cfg.Alone = true
+	s := newSim(t, 1, func(c *Config) { c.Alone = true })
 	gold := func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"gold": raygo.Unit} }
 	a := s.submit(s.define(opts(gold)))
 	if v := s.failed(a.Object(0), raygo.CodeUnschedulable); !strings.Contains(v.Failure.Message, "gold") {

@@ -2,6 +2,7 @@ package sched
 
 import (
 	"testing"
+	"time"
 )
 
 // A worker that is asked for what it has not begun between two tasks gives all

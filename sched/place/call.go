@@ -185,14 +185,14 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	return picked
 }
 
-// Bid takes a peer's answer to a call.
+// Bid takes a peer's answer to a call. A peer that has no seat is not heard.
 func (cl *Class) Bid(id string, m *msg.Bid) {
 	pl := cl.pl
 	from := pl.peers[id]
-	if from == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
+	s := cl.seats[from]
+	if s == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
 		return
 	}
-	s := cl.seatAt(from)
 	s.bid = *m
 	s.offered += m.Slots
 	s.wanting = max(0, s.wanting-m.Slots)

@@ -31,6 +31,9 @@ type seat struct {
 
 // free is the number of tasks that could start there at once.
 func (s *seat) free(now time.Time) int {
+	if !s.peer.takesTasks() {
+		return 0
+	}
 	n := s.offered
 	if now.Before(s.until) {
 		n += s.lease

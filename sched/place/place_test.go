@@ -1,0 +1,209 @@
+package place
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// rig drives a placer with one class by hand. It is the owner, and a machine of four CPUs.
+type rig struct {
+	t     *testing.T
+	pl    *Placer
+	cl    *Class
+	step  msg.Step
+	used  int // CPUs here
+	tasks []*task
+}
+
+type task struct {
+	ready.Ticket
+	id     raygo.TaskID
+	inputs []msg.Source
+	lost   bool
+	fate   string // its peer, "rebuilt" or "failed"; "-" while it waits
+}
+
+func taskOf(t *ready.Ticket) *task {
+	k, _ := t.Task.(*task)
+	return k
+}
+
+func (r *rig) ID(t *ready.Ticket) raygo.TaskID                     { return taskOf(t).id }
+func (r *rig) Lost(t *ready.Ticket) bool                           { return taskOf(t).lost }
+func (r *rig) Rebuild(t *ready.Ticket)                             { taskOf(t).fate = "rebuilt" }
+func (r *rig) Fail(t *ready.Ticket, _ *raygo.Failure)              { taskOf(t).fate = "failed" }
+func (r *rig) Award(t *ready.Ticket, peer string, _ *msg.Assigned) { taskOf(t).fate = peer }
+
+func (r *rig) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
+	return append(buf, taskOf(t).inputs...)
+}
+
+func (r *rig) Call(msg.Caller)               {}
+func (r *rig) Afresh()                       {}
+func (r *rig) Refuses(string) (string, bool) { return "", false }
+func (r *rig) Room() (bool, string)          { return r.used < 4, raygo.CPU }
+func (r *rig) Bid() msg.Bid                  { return msg.Bid{Warm: 1, Used: float64(r.used) / 4} }
+func (r *rig) Why() string                   { return "" }
+
+func (r *rig) Start() (bool, string) {
+	r.used++
+	r.cl.Take(new(msg.Assigned))
+	return true, ""
+}
+
+// newRig has the peers a and b, and so many CPUs in use here.
+func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
+	r := &rig{t: t, used: used, step: msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}}
+	cfg := Config{Self: "self", Resources: msg.Resources{CPU: 4 * raygo.Unit}, Introduce: func(string, msg.ClassID) {}}
+	r.pl = New(cfg, &r.step)
+	for _, id := range []string{"a", "b"} {
+		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
+	}
+	r.cl = r.pl.Define(&msg.ClassOf{Class: 1, Options: raygo.Options{CPU: raygo.Unit, Strategy: s}}, nil, r, r)
+	return r
+}
+
+func (r *rig) push(n int, inputs ...msg.Source) {
+	for range n {
+		k := &task{id: raygo.NewTaskID(raygo.JobID{1}, 1, uint32(len(r.tasks))), inputs: inputs, fate: "-"}
+		k.Task, k.Since = k, r.step.Now.UnixNano()
+		r.tasks = append(r.tasks, k)
+		r.cl.Push(&k.Ticket, false)
+	}
+}
+
+func (r *rig) bid(peer string, slots int, used float64) {
+	r.cl.Bid(peer, &msg.Bid{Round: r.pl.rounds, Slots: slots, Program: true, Warm: 1, Used: used})
+}
+
+// expect ends a step, and compares where the tasks are and what was sent.
+func (r *rig) expect(fates, sent string) {
+	r.t.Helper()
+	r.pl.Fire()
+	for ok := true; ok && r.cl.Len() > 0; {
+		ok, _ = r.cl.Turn(msg.Turn{})
+	}
+	r.pl.Flush()
+	var are, said []string
+	for _, k := range r.tasks {
+		are = append(are, k.fate)
+	}
+	for _, e := range r.step.Out {
+		if s, ok := e.(*msg.Send); ok {
+			said = append(said, reflect.TypeOf(s.Msg).Elem().Name()+":"+s.To)
+		}
+	}
+	if r.step.Out = nil; strings.Join(are, " ") != fates || strings.Join(said, " ") != sent {
+		r.t.Fatalf("tasks %v, sent %v; want [%s], [%s]", are, said, fates, sent)
+	}
+}
+
+func TestAboveHalfTheBestBidWins(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.push(2)
+	r.expect("self self", "")
+	r.push(1)
+	r.expect("self self -", "Call:a Call:b")
+	r.bid("a", 1, 0.75)
+	r.expect("self self -", "")
+	r.bid("b", 1, 0)
+	r.expect("self self b", "Assign:b Free:a")
+	if d, _ := r.pl.Explain(r.tasks[2].id); d.Winner != "b" || len(d.Bids) != 3 {
+		t.Errorf("the decision is %+v", d)
+	}
+}
+
+func TestASilentPeerIsNotWaitedForLong(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(2)
+	r.expect("- -", "Call:a Call:b")
+	r.bid("a", 2, 0)
+	r.step.Now = r.step.Now.Add(2 * answerFirst)
+	r.expect("a a", "Assign:a")
+}
+
+func TestALargeArgumentDrawsItsTask(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"a"}})
+	r.expect("-", "Call:a Call:b")
+	r.bid("a", 1, 0.75)
+	r.bid("b", 1, 0)
+	r.expect("a", "Assign:a Free:b")
+}
+
+func TestALeaseNeedsNoCallAndWhatWaitsIsRecalled(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.bid("b", 0, 1)
+	r.expect("a", "Assign:a")
+	r.cl.Left(&r.tasks[0].Ticket, r.tasks[0].id, "a", &msg.TaskResult{Run: 10 * time.Millisecond})
+	r.cl.Stand("a", msg.Stand{Slots: 1, Seen: 1})
+	r.push(1)
+	r.expect("a a", "Assign:a")
+	r.push(1)
+	r.expect("a a -", "Call:a")
+	r.bid("a", 0, 1)
+	r.expect("a a a", "Assign:a") // ahead
+	r.used--
+	r.expect("a a a", "RecallTasks:a")
+}
+
+func TestPackTakesTheFullest(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{Kind: raygo.StrategyPack})
+	r.push(2)
+	r.expect("- -", "Call:a Call:b")
+	r.bid("a", 4, 0)
+	r.bid("b", 2, 0.5)
+	r.expect("b b", "Assign:b Free:a")
+}
+
+func TestAFarPeerIsAskedOnlyAfterAWait(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.pl.PeerStats(&msg.PeerStats{Peer: "b", RTT: 100 * time.Millisecond})
+	r.push(1)
+	r.expect("-", "Call:a")
+	r.bid("a", 0, 1)
+	r.step.Now = r.step.Now.Add(farPatience)
+	r.expect("-", "Call:b")
+	r.bid("b", 1, 0)
+	r.expect("b", "Assign:b")
+}
+
+func TestLeavingAndDistrustedPeersAreNotAsked(t *testing.T) {
+	r := newRig(t, 3, raygo.Strategy{})
+	r.pl.Leaving("a")
+	r.pl.Distrust("b")
+	r.push(2)
+	r.expect("self -", "")
+}
+
+func TestTheOwnerGetsBackWhatCannotRun(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "b"})
+	r.push(2)
+	r.tasks[0].lost = true
+	r.expect("rebuilt -", "Call:b")
+	r.bid("a", 1, 0) // unasked
+	r.bid("b", 0, 1)
+	r.expect("rebuilt -", "")
+	r.pl.PeerDown("b")
+	r.expect("rebuilt failed", "")
+}
+
+func TestOffersOfPeersThatMayNotRunItAreNotTaken(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.pl.Distrust("a")
+	r.bid("b", 1, 0.75)
+	r.expect("b", "Assign:b Free:a")
+}
