@@ -1,8 +1,17 @@
 package place
 
 import (
+	"time"
+
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	aheadRemote   = 10 * time.Millisecond // work kept ahead at an executor for each slot
+	aheadRemoteIn = 20 * time.Millisecond // classes slower than this are not sent ahead for speed alone
+	aheadMax      = 256                   // tasks ahead for each slot
+	explainAbove  = time.Millisecond      // shorter tasks are sent ahead without a Decision
 )
 
 // aheadSeat is a seat whose slots are all busy but which may have one more task

@@ -10,25 +10,18 @@ import (
 
 // How an owner asks.
 const (
-	askAtMost     = 64                     // peers in one call for bids
-	askAll        = 32                     // below so many peers all are asked
-	askLeast      = 4                      // of many peers, at least so many
-	askSurplus    = 1.3                    // slots asked for above the need, by what peers usually offer
-	askCompare    = 3                      // answers that are waited for even if fewer offer enough
-	askHolders    = 3                      // peers asked for the argument bytes they hold
-	answerFirst   = 20 * time.Millisecond  // the usual answer time before one was seen
-	answerLeast   = 5 * time.Millisecond   // bounds of how long bids are waited for
-	answerMost    = 250 * time.Millisecond // …
-	leaseTrust    = msg.LeaseIdle * 8 / 10 // a kept slot is counted on so long
-	aheadRemote   = 10 * time.Millisecond  // work kept ahead at an executor for each slot
-	aheadRemoteIn = 20 * time.Millisecond  // classes slower than this are not sent ahead for speed alone
-	seekFirst     = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
-	warmFor       = time.Second            // a peer that got a task is taken to have a worker so long
-	aheadMax      = 256                    // tasks ahead for each slot
-	explainAbove  = time.Millisecond       // shorter tasks are sent ahead without a Decision
-	seekMost      = 500 * time.Millisecond
-	spreadLeast   = 20 * time.Millisecond // SPREAD waits at least so long, or twice as long as a task takes,
-	spreadPatient = time.Second           // SPREAD waits so long for the peer whose turn it is
+	askAtMost   = 64                     // peers in one call for bids
+	askAll      = 32                     // below so many peers all are asked
+	askLeast    = 4                      // of many peers, at least so many
+	askSurplus  = 1.3                    // slots asked for above the need, by what peers usually offer
+	askCompare  = 3                      // answers that are waited for even if fewer offer enough
+	askHolders  = 3                      // peers asked for the argument bytes they hold
+	answerFirst = 20 * time.Millisecond  // the usual answer time before one was seen
+	answerLeast = 5 * time.Millisecond   // bids are waited for at least so long
+	answerMost  = 250 * time.Millisecond // and at most
+	seekFirst   = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
+	warmFor     = time.Second            // a peer that got a task is taken to have a worker so long
+	seekMost    = 500 * time.Millisecond
 )
 
 // round is a call for bids that is being answered.
@@ -43,8 +36,7 @@ type round struct {
 	holders  []*peer        // of the head's arguments, among those asked
 }
 
-// seek calls for bids for what waits of a class, if no call is out and somebody
-// is left to ask.
+// seek calls for bids, unless a round is open or nobody is left to ask.
 func (cl *Class) seek() {
 	pl := cl.pl
 	if cl.asking != nil || cl.Len() == 0 {
@@ -102,8 +94,7 @@ func (cl *Class) seek() {
 	cl.seekLater()
 }
 
-// seekLater makes sure that a class which waits is looked at again when it may
-// ask anew, at the latest when the calls that stand for it have run out.
+// seekLater asks for another turn when the class may call again, or its calls have run out.
 func (cl *Class) seekLater() {
 	if !cl.seekTimed {
 		cl.seekTimed = true
@@ -115,8 +106,8 @@ func (cl *Class) seekLater() {
 	}
 }
 
-// unasked are the peers that are not known to be full and have offered nothing
-// that is still to be had, none if the class asked too short a while ago.
+// unasked are the peers with neither a standing call nor an unused offer. There are none while the
+// class pauses between rounds.
 func (cl *Class) unasked() []*peer {
 	pl := cl.pl
 	if pl.step.Now.Before(cl.nextSeek) {
@@ -135,8 +126,8 @@ func (cl *Class) unasked() []*peer {
 	return ask
 }
 
-// sample chooses whom to ask: all of few; of many those that hold most of the
-// head's arguments and a random rest.
+// sample chooses whom to ask. In a small cluster that is everybody. In a large one it is those who
+// hold most of the next task's arguments, and a random rest.
 func (cl *Class) sample(ask []*peer) []*peer {
 	pl := cl.pl
 	if len(pl.peers) < askAll {
@@ -162,8 +153,7 @@ func (cl *Class) sample(ask []*peer) []*peer {
 		}
 		picked = append(picked, best)
 	}
-	// Where the class ran lately there are workers for it: up to half of those
-	// asked.
+	// Peers where the class ran lately have workers for it. They are up to three quarters of the sample.
 	chosen := make(map[*peer]bool, limit)
 	for _, p := range picked {
 		chosen[p] = true
@@ -236,8 +226,8 @@ func (cl *Class) roundMayEnd() {
 	cl.endRound()
 }
 
-// endRound ends a call. One that brought too little is not repeated at once: who
-// was asked will offer what falls free.
+// endRound ends a round. If it brought too little, the next one waits: the calls still stand, and
+// peers offer what falls free.
 func (cl *Class) endRound() {
 	pl := cl.pl
 	r := cl.asking

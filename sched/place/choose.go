@@ -21,6 +21,12 @@ const (
 	correctionMax = 4.0
 )
 
+// SPREAD waits for the peer with the fewest tasks twice as long as a task takes, within these bounds.
+const (
+	spreadLeast   = 20 * time.Millisecond
+	spreadPatient = time.Second
+)
+
 // Terms are what an estimate was made of.
 type Terms struct {
 	Peer    string // "" for this one

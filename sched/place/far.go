@@ -9,11 +9,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A peer is far when a message there and back takes longer than a task may well wait
-// for a place near by. Peers near by are asked and used as if all of them were equal.
-// A far one gets what is done there sooner than it would be here, its turn included:
-// long tasks, those whose arguments it has, and the last of a long queue. So it is of
-// use, and the end of a job does not wait for it.
+// A peer is far when the round trip to it is longer than a task usually waits near by. A far peer
+// gets only what is done sooner there: long tasks, tasks whose arguments it holds, and the last of
+// a long queue. So it helps, and the end of a job does not wait for it.
 
 const (
 	farAway     = 10 * time.Millisecond // there and back, beyond the nearest place
@@ -108,7 +106,7 @@ func (s *seat) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 		return true
 	}
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
-	turn = max(turn, waited) // who has waited may well wait as long again
+	turn = max(turn, waited) // a task is expected to wait as long again
 	if turn += cl.pl.moving(cl.inputs(t), &cl.pl.self); turn < s.peer.rtt {
 		return false
 	}

@@ -8,6 +8,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
+// leaseTrust is how long a lease is counted on: less than its executor keeps it.
+const leaseTrust = msg.LeaseIdle * 8 / 10
+
 // seat is what an owner has at one executor for one class.
 type seat struct {
 	peer     *peer

@@ -125,8 +125,8 @@ func (cl *Class) placeHere() (ok bool, lacks string) {
 	return ok, lacks
 }
 
-// startsHere is rule one: no question is asked for a task of no special wishes
-// whose arguments are here and which leaves half of this machine free.
+// startsHere reports whether a task starts here without a call for bids. It must have no special
+// wishes, have its arguments here, and leave half of the CPUs free.
 func (cl *Class) startsHere(t *ready.Ticket) bool {
 	pl := cl.pl
 	switch cl.opts.Strategy.Kind {
