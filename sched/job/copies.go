@@ -1,0 +1,306 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// How often bytes are looked for whose holders live but are out of reach.
+const (
+	MaxFetches      = 10 // then whoever needs them fails
+	FetchPatience   = 3  // then they are made again, if they can be
+	FetchBackoff    = 100 * time.Millisecond
+	FetchBackoffMax = 5 * time.Second
+)
+
+// Copies says where the bytes of a stored object are.
+type Copies struct {
+	Holders   []string
+	Keepers   []string // the holders that do not drop it when memory is short
+	Maker     string   // the peer that made the bytes last
+	CID       string
+	Wanted    int    // keepers that there are to be
+	Unreached uint32 // tries to fetch it that taught nothing
+	WithOwner bool   // the last copy went with an owner of the job
+}
+
+func (o *Object) copies() *Copies {
+	if o.Copies == nil {
+		o.Copies = &Copies{}
+	}
+
+	return o.Copies
+}
+
+// HasBytes reports whether the object is stored under its own ID. A reused result is not.
+func (o *Object) HasBytes() bool { return o.Value.Kind == msg.Stored && o.Value.Store == o.ID }
+
+// Bytes is the object under whose ID this one's value is stored; nil if there is none.
+func (o *Object) Bytes() *Object {
+	switch {
+	case o.Value.Kind != msg.Stored:
+		return nil
+	case o.Value.Store == o.ID:
+		return o
+	}
+
+	return o.job.Object(o.Value.Store)
+}
+
+// Holders are the peers that have a copy. The slice is valid until the next entry.
+func (o *Object) Holders() []string {
+	if o.Copies == nil {
+		return nil
+	}
+
+	return o.Copies.Holders
+}
+
+// IsAt reports whether a peer has a copy.
+func (o *Object) IsAt(peer string) bool { return slices.Contains(o.Holders(), peer) }
+
+// Lost reports whether the object is stored and nobody has a copy.
+func (o *Object) Lost() bool { return o.HasBytes() && len(o.Holders()) == 0 }
+
+// onlyAtOwner reports whether the bytes are surely at the owner. A store may drop what others have
+// too, and says so only afterwards.
+func (o *Object) onlyAtOwner() bool { return len(o.Holders()) == 1 && o.IsAt(o.job.Owner) }
+
+// Source tells others how to fetch the object.
+func (o *Object) Source() msg.Source {
+	src := msg.Source{Object: o.ID, Size: o.Value.Size, Format: o.Value.Format}
+	if c := o.Copies; c != nil {
+		src.CID, src.Holders = c.CID, append(src.Holders, c.Holders...)
+	}
+
+	return src
+}
+
+// made notes where the bytes of a new value are.
+func (o *Object) made() {
+	c := o.copies()
+	c.Maker, c.CID = o.job.from, "" // a function may give other bytes each time
+	o.addCopy(c.Maker, true)
+}
+
+func (o *Object) addCopy(peer string, keeps bool) {
+	c := o.copies()
+	if !o.IsAt(peer) {
+		c.Holders = append(c.Holders, peer)
+		o.job.listCopy(o, peer)
+	}
+
+	if keeps && !slices.Contains(c.Keepers, peer) {
+		c.Keepers = append(c.Keepers, peer)
+	}
+
+	o.job.emit(Moved{o})
+}
+
+func (o *Object) dropCopy(peer string) {
+	if c := o.Copies; c != nil {
+		c.Holders, c.Keepers = without(c.Holders, peer), without(c.Keepers, peer)
+		o.job.unlistCopy(o, peer)
+		o.job.emit(Dropped{peer, o})
+	}
+
+}
+func (s *State) listCopy(o *Object, peer string) {
+	if s.copiesAt[peer] == nil {
+		s.copiesAt[peer] = map[raygo.ObjectID]*Object{}
+	}
+
+	s.copiesAt[peer][o.ID] = o
+}
+
+func (s *State) unlistCopy(o *Object, peer string) {
+	if delete(s.copiesAt[peer], o.ID); len(s.copiesAt[peer]) == 0 {
+		delete(s.copiesAt, peer)
+	}
+
+}
+
+// freeBytes has all copies deleted.
+func (o *Object) freeBytes() {
+	c := o.Copies
+	if c == nil {
+		return
+	}
+
+	for _, peer := range c.Holders {
+		o.job.unlistCopy(o, peer)
+		o.job.emit(Free{peer, o.ID})
+	}
+
+	c.Holders, c.Keepers = nil, nil
+	o.job.emit(Moved{o})
+}
+
+// discard frees the stored values of a report that does not count. They are used after all for an
+// object that has no other bytes.
+func (s *State) discard(task raygo.TaskID, outs ...msg.Outcome) {
+	for i := range outs {
+		id, v := task.Object(outs[i].Index), &outs[i].Value
+		switch o := s.Object(id); {
+		case v.Kind != msg.Stored:
+		case o != nil && o.Lost() && o.Value.Size == v.Size:
+			o.made()
+		case o == nil || !o.IsAt(s.from):
+			s.emit(Free{s.from, id})
+		}
+
+	}
+}
+
+func (e *Copy) apply(s *State) {
+	if o := s.Object(e.Object); o != nil && o.HasBytes() {
+		o.addCopy(e.Peer, e.Keeps)
+	} else {
+		s.emit(Free{e.Peer, e.Object})
+	}
+
+}
+func (e *Drop) apply(s *State) {
+	if o := s.Object(e.Object); o != nil {
+		o.dropCopy(e.Peer)
+	}
+
+}
+func (e *Damage) apply(s *State) {
+	o := s.Object(e.Object)
+	if o == nil || o.Value.Kind != msg.Stored {
+		return
+	}
+
+	if o.dropCopy(s.Owner); !o.HasBytes() || o.Lost() && s.lineage[o.ID.Task()] == nil {
+		o.set(msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "the bytes of object %s are gone", o.ID))))
+	}
+
+}
+func (e *Name) apply(s *State) {
+	o := s.Object(e.Object)
+	if o != nil && o.HasBytes() && (e.Peer == s.Owner || o.IsAt(e.Peer) && o.Copies.CID == "") {
+		o.copies().CID = e.CID
+	}
+
+}
+func (e *Replicate) apply(s *State) {
+	if o := s.Object(e.Object); o != nil && o.Bytes() != nil {
+		o.Bytes().copies().Wanted = e.Copies
+		s.emit(Moved{o.Bytes()})
+	}
+
+}
+
+// deny drops the holders that said they do not have the object, and reports whether that was news.
+// A holder may have fetched it again since, so it is told to delete it. About the owner's copy only
+// the owner is believed.
+func (o *Object) deny(peers []string) (news bool) {
+	if o.Value.Kind != msg.Stored {
+		return true
+	}
+
+	s := o.job
+	o = cmp.Or(o.Bytes(), o)
+	for _, peer := range peers {
+		if !o.IsAt(peer) || peer == s.Owner && s.from != s.Owner {
+			continue
+		}
+
+		news = true
+		if peer != s.Owner {
+			if o.Copies.Maker == peer {
+				s.emit(Denied{peer})
+			}
+
+			s.emit(Free{peer, o.ID})
+		}
+
+		o.dropCopy(peer)
+	}
+
+	return news || o.Lost()
+}
+
+// giveUp frees those of the objects that can be made again, because their holders are out of reach.
+// It reports whether there was one.
+func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
+	for _, id := range ids {
+		if o := s.Object(id); o != nil && o.Bytes() != nil && o.Bytes().whyLost() == nil {
+			o.Bytes().freeBytes()
+			some = true
+		}
+
+	}
+	return some
+}
+
+// missed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. Only tries
+// that taught nothing count against the task.
+func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
+	news := false
+	for i, id := range ids {
+		peers := denied // more peers than objects: each denies all
+		if len(denied) <= len(ids) {
+			peers = denied[min(i, len(denied)):min(i+1, len(denied))]
+		}
+
+		if o := t.job.Object(id); o == nil || o.deny(peers) {
+			news = true
+		}
+
+	}
+	if news {
+		t.awaitArgs()
+		return
+	}
+
+	switch t.Fetches++; {
+	case t.Fetches > MaxFetches:
+		t.fail(why)
+	case t.Fetches > FetchPatience && t.job.giveUp(ids...):
+		t.awaitArgs()
+	default: // the holders will be reached, or turn out to be dead
+		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
+	}
+
+}
+func (e *FetchLost) apply(s *State) {
+	o, p := s.Object(e.Object), s.procs[e.Proc]
+	if o == nil || p == nil {
+		return
+	}
+
+	s.from = p.Peer
+	c, w := o.copies(), Waiter{e.Proc, e.Mode}
+	if !o.deny(e.Denied) {
+		c.Unreached++
+		unreadable := e.Unreadable && o.onlyAtOwner()
+		switch {
+		case (unreadable || c.Unreached > FetchPatience) && s.giveUp(o.ID):
+		case unreadable || c.Unreached > MaxFetches:
+			c.Unreached = 0
+			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost,
+				"object %s could not be brought from those that have it; another try may succeed", o.ID))))
+			return
+		default:
+			o.addWaiter(w)
+			s.emit(Unreached{o})
+			return
+		}
+
+	}
+	c.Unreached = 0
+	o.want(w)
+}
+
+func (e *Remind) apply(s *State) {
+	if o := s.Object(e.Object); o != nil && o.Value.Kind != msg.None {
+		o.tell()
+	}
+
+}

@@ -1,0 +1,254 @@
+package job
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Object is the record behind a ref: the value once there is one, and who still needs it. It goes
+// when nobody does (law 6).
+type Object struct {
+	ID        raygo.ObjectID
+	Value     msg.Value
+	Nested    []raygo.ObjectID // refs inside the value
+	Copies    *Copies          // nil unless it has been stored
+	Waiters   []Waiter
+	Submitter raygo.ProcID // is told of the value without asking
+	Maker     uint32       // the class of its task; 0 for none
+
+	Refs        int32 // holds of processes
+	TaskPins    int32 // unfinished tasks that need it
+	Contained   int32 // live objects that it is nested in
+	LineagePins int32 // finished tasks that would need it to run again
+	Untaken     bool  // an item that no consumer has taken
+	Kept        bool  // the job itself holds it
+	Put         bool  // a process made it, not a task
+
+	listed     bool // in State.unneeded
+	job        *State
+	dependents []*Task // wait for its value
+}
+
+// Waiter is a process that has asked for an object.
+type Waiter struct {
+	Proc raygo.ProcID
+	Mode uint8
+}
+
+// Needed reports whether anything but lineage keeps the object.
+func (o *Object) Needed() bool { return o.Refs > 0 || o.TaskPins > 0 || o.Contained > 0 || o.Untaken }
+
+// Function names the function that makes the object; "" if none does.
+func (o *Object) Function() string {
+	if cl := o.job.class(o.Maker); cl != nil {
+		return cl.Function
+	}
+
+	return ""
+}
+
+func (s *State) newObject(id raygo.ObjectID, maker uint32) *Object {
+	o := &Object{ID: id, Maker: maker, job: s}
+	s.objects.set(id, o)
+	if ln := s.lineage[id.Task()]; ln != nil {
+		ln.Live++
+	}
+
+	return o
+}
+
+// refer finds the record of an object that somebody names. Parts and items get theirs only then. It
+// returns nil if the object is gone or never was.
+func (s *State) refer(id raygo.ObjectID) *Object {
+	if o := s.Object(id); o != nil {
+		return o
+	}
+
+	if t := s.Task(id.Task()); t != nil {
+		if !t.makes(id.Index()) {
+			return nil
+		}
+
+		o := s.newObject(id, t.Number)
+		if t.stream != nil {
+			t.stream.expect(o)
+		}
+
+		return o
+	}
+
+	if st := s.streams[id.Task()]; st != nil && st.Ended {
+		return st.late(id)
+	}
+
+	// Who asks late for a part of a failed result is told the same as who asked early.
+	whole := s.Object(id.Task().Object(0))
+	if id.Index() >= raygo.StreamIndex || whole == nil || whole.Value.Kind != msg.Failed {
+		return nil
+	}
+
+	o := s.newObject(id, whole.Maker)
+	o.set(whole.Value)
+	o.mayGo()
+	return o
+}
+
+// InlineBytes is what a value adds to Load.Values. Failures add nothing: they are shared.
+func InlineBytes(v *msg.Value) int64 {
+	if v.Kind == msg.Inline {
+		return int64(len(v.Bytes))
+	}
+
+	return 0
+}
+
+func (o *Object) set(v msg.Value) {
+	o.job.Load.Values += InlineBytes(&v) - InlineBytes(&o.Value)
+	o.Value = v
+}
+
+// resolve gives an object its value, once (law 1).
+func (s *State) resolve(id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID) {
+	if o := s.Object(id); o != nil && o.Value.Kind == msg.None {
+		o.fill(v, nested)
+		o.announce()
+	} else if v.Store == id {
+		s.discard(id.Task(), msg.Outcome{Index: id.Index(), Value: v})
+	}
+
+}
+
+// fill takes a value that was just made.
+func (o *Object) fill(v msg.Value, nested []raygo.ObjectID) {
+	if o.set(v); o.HasBytes() {
+		o.made()
+	}
+
+	for _, id := range nested {
+		if in := o.job.refer(id); in != nil && in != o {
+			o.contain(in)
+		}
+
+	}
+}
+
+func (o *Object) contain(in *Object) {
+	in.Contained++
+	o.Nested = append(o.Nested, in.ID)
+}
+
+// announce tells everybody who waits that the object has its value.
+func (o *Object) announce() {
+	if p := o.job.procs[o.Submitter]; p != nil && p.refs.get(o.ID) > 0 {
+		o.tell(p.ID)
+	} else {
+		o.tell()
+	}
+
+	o.wake()
+}
+
+// tell notifies the waiters, and other processes that have not asked.
+func (o *Object) tell(others ...raygo.ProcID) {
+	for _, w := range o.Waiters {
+		o.notify(w, true)
+	}
+
+	for _, id := range others {
+		if !slices.ContainsFunc(o.Waiters, func(w Waiter) bool { return w.Proc == id }) {
+			o.notify(Waiter{Proc: id}, false)
+		}
+
+	}
+	o.Waiters = nil
+}
+
+func (o *Object) notify(w Waiter, wanted bool) {
+	s := o.job
+	if s.quiet {
+		return
+	}
+
+	n := &msg.Notify{Proc: w.Proc, Object: o.ID, Value: o.Value, Wanted: wanted, Mode: w.Mode}
+	if b := o.Bytes(); b != nil && s.Shared {
+		if p := s.procs[w.Proc]; !b.onlyAtOwner() || p != nil && p.Peer != s.Owner {
+			src := b.Source()
+			n.Source = &src
+		}
+
+	}
+	s.emit(n)
+}
+
+// refuse tells a waiter that it will not get an object.
+func (s *State) refuse(w Waiter, id raygo.ObjectID, why msg.Value) {
+	s.emit(&msg.Notify{Proc: w.Proc, Object: id, Value: why, Wanted: true, Mode: w.Mode})
+}
+
+// wake lets the tasks go on that wait for the object.
+func (o *Object) wake() {
+	for _, t := range o.dependents {
+		switch t.waiting--; {
+		case t.Settled:
+		case o.Value.Kind == msg.Failed:
+			o.job.doomed = append(o.job.doomed, doom{t, o.Value})
+		case t.waiting == 0:
+			o.job.emit(Ready{t})
+		}
+
+	}
+	o.dependents = nil
+	o.mayGo()
+}
+
+// mayGo has the object collected at the end of the entry, unless something needs it by then.
+func (o *Object) mayGo() {
+	if !o.listed && !o.Needed() {
+		o.listed = true
+		o.job.unneeded = append(o.job.unneeded, o)
+	}
+
+}
+
+// collect frees an object that nothing needs. Lineage keeps its record, but not its stored bytes.
+func (o *Object) collect() {
+	s := o.job
+	if o.listed = false; o.Needed() || s.Object(o.ID) != o {
+		return
+	}
+
+	o.freeBytes()
+	if o.LineagePins > 0 && o.Value.Kind != msg.None {
+		return
+	}
+
+	s.objects.drop(o.ID)
+	s.Load.Values -= InlineBytes(&o.Value)
+	if ln := s.lineage[o.ID.Task()]; ln != nil {
+		if ln.Live--; ln.Live <= 0 {
+			s.forget(ln)
+		}
+
+	}
+	for _, w := range o.Waiters {
+		s.refuse(w, o.ID, failure(raygo.CodeObjectFreed, "object %s was released", o.ID))
+	}
+
+	switch st := s.streams[o.ID.Task()]; {
+	case st == nil:
+	case o.ID.Index() == raygo.StreamIndex:
+		st.release()
+	case o.Value.Kind == msg.None:
+		st.unexpect()
+	}
+
+	for _, id := range o.Nested {
+		if in := s.Object(id); in != nil {
+			in.Contained--
+			in.mayGo()
+		}
+
+	}
+}

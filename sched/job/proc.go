@@ -1,0 +1,174 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// MaxKept bounds the objects that a detached job holds itself.
+const MaxKept = 1 << 20
+
+// Proc is a process that is attached to the job.
+type Proc struct {
+	ID   raygo.ProcID
+	Peer string // where it is attached
+	refs *index[int32]
+}
+
+// Holds counts the objects that the process has refs to.
+func (p *Proc) Holds() int { return p.refs.n }
+
+// hold adds n holds on an object, or takes them away.
+func (p *Proc) hold(o *Object, n int32) {
+	p.refs.set(o.ID, p.refs.get(o.ID)+n)
+	if o.Refs += n; n < 0 {
+		o.mayGo()
+	}
+
+}
+func (e *Join) apply(s *State) {
+	if s.procs[e.Proc] == nil {
+		s.procs[e.Proc] = &Proc{ID: e.Proc, Peer: e.Peer, refs: newIndex[int32](s.ID)}
+	}
+
+}
+func (e *Leave) apply(s *State) {
+	if p := s.procs[e.Proc]; p != nil {
+		s.leave(p)
+	}
+
+}
+
+// leave forgets a process. The first driver's record stays: the job itself keeps what that one held,
+// for whoever goes on with the job.
+func (s *State) leave(p *Proc) {
+	for id, n := range p.refs.sorted() {
+		o := s.Object(id)
+		o.Waiters = slices.DeleteFunc(o.Waiters, func(w Waiter) bool { return w.Proc == p.ID })
+		if p.ID != s.Driver {
+			o.Refs -= n
+			o.mayGo()
+		}
+
+	}
+	for _, st := range s.streams {
+		st.Consumers = without(st.Consumers, p.ID)
+	}
+
+	if p.ID == s.Driver {
+		s.DriverLeft, p.Peer = true, ""
+	} else {
+		delete(s.procs, p.ID)
+	}
+
+}
+func (e *Put) apply(s *State) {
+	p := s.procs[e.Proc]
+	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {
+		return
+	}
+
+	s.from = cmp.Or(p.Peer, s.Owner)
+	o := s.newObject(e.Object, 0)
+	o.Put = true
+	o.fill(msg.Sound(e.Value), e.Nested)
+	p.hold(o, 1)
+}
+
+// holder is the record that counts the holds which a process asks for: its own, or the first
+// driver's for those of a detached job itself.
+func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
+	switch p := s.procs[id]; {
+	case p == nil || !forJob:
+		return p
+	case s.Detached:
+		return s.procs[s.Driver]
+	}
+
+	return nil
+}
+
+func (e *Borrow) apply(s *State) {
+	p := s.holder(e.Proc, e.ForJob)
+	if p == nil {
+		return
+	}
+
+	for _, id := range e.Objects {
+		switch o := s.refer(id); {
+		case o == nil, e.ForJob && o.Kept:
+		case !e.ForJob:
+			if o.Submitter == 0 && o.Value.Kind == msg.None {
+				o.Submitter = p.ID
+			}
+
+			p.hold(o, 1)
+		case s.Kept >= MaxKept:
+			s.emit(KeepsTooMany{})
+		default:
+			s.Kept++
+			o.Kept = true
+			p.hold(o, 1)
+		}
+
+	}
+}
+
+func (e *Release) apply(s *State) {
+	p := s.holder(e.Proc, e.ForJob)
+	if p == nil {
+		return
+	}
+
+	for _, id := range e.Objects {
+		o, n := s.Object(id), p.refs.get(id)
+		switch {
+		case n == 0:
+			continue
+		case e.ForJob && s.DriverLeft: // nobody else can release what the first driver held
+			p.hold(o, -n)
+		case !e.ForJob || o.Kept:
+			p.hold(o, -1)
+		}
+
+		if e.ForJob && o.Kept {
+			o.Kept = false
+			s.Kept--
+		}
+
+	}
+}
+
+func (e *Want) apply(s *State) {
+	if s.procs[e.Proc] == nil {
+		return
+	}
+
+	w := Waiter{e.Proc, e.Mode}
+	for _, id := range e.Objects {
+		if o := s.refer(id); o != nil {
+			o.want(w)
+		} else {
+			s.refuse(w, id, failure(raygo.CodeObjectFreed, "object %s was released, or is of another job", id))
+		}
+
+	}
+}
+
+func (o *Object) want(w Waiter) {
+	if o.rebuildIfLost(); o.Value.Kind != msg.None {
+		o.notify(w, true)
+	} else {
+		o.addWaiter(w)
+	}
+
+}
+func (o *Object) addWaiter(w Waiter) {
+	if !slices.Contains(o.Waiters, w) {
+		o.Waiters = append(o.Waiters, w)
+	}
+
+}

@@ -1,0 +1,77 @@
+package job
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Result is something that follows from an entry, for the owner to act on. It is a msg.Answer for a
+// process, a *msg.MemoKeep, or of a type of this file. The records that it points to show the state
+// after the whole entry: a task may be Ready and, a few results later, Over.
+type Result any
+
+// Results about tasks.
+type (
+	// Ready says that a task has its arguments and needs a place.
+	Ready struct{ Task *Task }
+
+	// Retry says that a task needs a place again. It first waits for Base, doubled for each of its
+	// Tries but the first, at most for Max. With no Base it goes to the front of its queue at once.
+	Retry struct {
+		Task      *Task
+		Base, Max time.Duration
+		Tries     uint32
+	}
+
+	// Left says that a task is at its executor no more.
+	Left struct{ Task *Task }
+
+	// Over says that an attempt is over; if the record is Final, so is the task. The owner adds to the
+	// record what only it knows: the times, the worker, its number of the class.
+	Over struct {
+		Task   *Task
+		Record msg.Ended
+	}
+
+	// Stop is for the executor of a task. With Grace, the owner appends Overdue if no End comes soon.
+	Stop struct {
+		Peer string
+		msg.StopTask
+		Grace bool
+	}
+
+	// Credit is for the executor of a generator.
+	Credit struct {
+		Peer string
+		msg.CreditTask
+	}
+)
+
+// Results about objects.
+type (
+	// Free says that a peer can delete an object's bytes.
+	Free struct {
+		Peer   string
+		Object raygo.ObjectID
+	}
+
+	// Moved says that an object's copies have changed, or how many there are to be.
+	Moved struct{ Object *Object }
+
+	// Dropped says that a peer has no copy of an object.
+	Dropped struct {
+		Peer   string
+		Object *Object
+	}
+
+	// Denied says that a peer does not have an object which it has made itself.
+	Denied struct{ Peer string }
+
+	// Unreached says that processes wait to fetch an object again. The owner appends Remind later.
+	Unreached struct{ Object *Object }
+
+	// KeepsTooMany says that the job holds MaxKept objects itself and was asked to hold one more.
+	KeepsTooMany struct{}
+)

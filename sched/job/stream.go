@@ -1,0 +1,358 @@
+package job
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// stream is what is known of a generator's items. It outlives its task until nobody holds it.
+type stream struct {
+	ID        raygo.TaskID
+	Consumers []raygo.ProcID
+	Produced  uint32
+	Taken     uint32
+	Asked     uint32 // items below this were asked for by ID
+	All       bool   // the list of all items was asked for
+	Expected  int    // records of items that are still to come
+	Released  bool   // nobody holds the stream; refs to its items may still be held
+	Ended     bool
+	Failure   msg.Value
+
+	// A fixed stream has exactly Limit items, which are held back until all are there.
+	Fixed  bool
+	Limit  int
+	Held   []msg.Outcome
+	HeldAt string // the peer that made them
+
+	job  *State
+	task *Task // nil once it has ended
+}
+
+// maxListed bounds the list of a stream's items, so that it fits a frame.
+const maxListed = 500_000
+
+// credit is how many items count as taken. A producer must not wait if its items were asked for by
+// ID, or as a list.
+func (st *stream) credit() uint32 {
+	if st.Released || st.Fixed || st.All {
+		return raygo.StreamIndex
+	}
+
+	return max(st.Taken, st.Asked)
+}
+
+// grant tells the producer of its credit, if that has changed.
+func (st *stream) grant(before uint32) {
+	if n := st.credit(); n != before && st.task != nil && st.task.At != "" {
+		st.job.emit(&Credit{st.task.At, msg.CreditTask{Task: st.ID, N: n}})
+	}
+
+}
+func (st *stream) item(i uint32) *Object { return st.job.Object(st.ID.Object(i)) }
+
+// items yields the records that exist of the items in [from, to).
+func (st *stream) items(from, to uint32) iter.Seq[*Object] {
+	return func(yield func(*Object) bool) {
+		for i := from; i < to; i++ {
+			if o := st.item(i); o != nil && !yield(o) {
+				return
+			}
+
+		}
+	}
+
+}
+
+// expect notes a ref to something that is still to come.
+func (st *stream) expect(o *Object) {
+	st.Expected++
+	defer st.grant(st.credit())
+	if i := o.ID.Index(); i != raygo.CompletedIndex {
+		st.Asked = max(st.Asked, i+1)
+		return
+	}
+
+	if st.All = true; !st.Fixed {
+		for in := range st.items(0, st.Produced) {
+			o.contain(in)
+		}
+
+	}
+}
+
+// unexpect notes that such a ref is gone.
+func (st *stream) unexpect() {
+	if st.Expected--; st.Expected == 0 && st.Released {
+		st.stopProducer()
+	}
+
+}
+func (e *Yield) apply(s *State) {
+	s.from = e.Peer
+	t, out := s.Awarded(e.Task, e.Award), e.Outcome
+	if t == nil || t.At != e.Peer || t.Settled {
+		s.discard(e.Task, out)
+		return
+	}
+
+	t.Reached = out.Index + 1
+	out.Value = msg.Sound(out.Value)
+	switch st := t.stream; {
+	case t.Regen, t.Redo && st != nil && out.Index < st.Produced:
+		t.yieldedAgain(out)
+	case st == nil, out.Index < st.Produced: // an earlier attempt has yielded it
+		s.discard(t.ID, out)
+	case out.Index > st.Produced, out.Index >= raygo.MaxYields:
+		s.discard(t.ID, out)
+		t.fail(raygo.Fail(raygo.CodeApp, "it yielded item %d after %d items; the limit is %d",
+			out.Index, st.Produced, raygo.MaxYields))
+		t.stop(false)
+	case st.Fixed:
+		st.Produced++
+		st.Held, st.HeldAt = append(st.Held, out), e.Peer
+	default:
+		st.Produced++
+		st.publish(out)
+		st.tell(st.Consumers...)
+	}
+
+}
+
+// publish turns an item into an object with a value.
+func (st *stream) publish(out msg.Outcome) {
+	o := st.item(out.Index)
+	if o != nil {
+		st.Expected--
+	} else if o = st.job.newObject(st.ID.Object(out.Index), st.task.Number); len(st.Consumers) > 0 {
+		o.Submitter = st.Consumers[0]
+	}
+
+	o.Untaken = !st.Released && out.Index >= st.Taken
+	if list := st.item(raygo.CompletedIndex); list != nil {
+		list.contain(o)
+	}
+
+	o.fill(out.Value, out.Nested)
+	o.tell(st.Consumers...)
+	o.wake()
+}
+
+func (st *stream) tell(procs ...raygo.ProcID) {
+	for _, p := range procs {
+		st.job.emit(&msg.StreamState{Proc: p, Task: st.ID, Produced: st.Produced, Ended: st.Ended, Failure: st.Failure})
+	}
+
+}
+func (e *StreamOpen) apply(s *State) {
+	if s.procs[e.Proc] == nil {
+		return
+	}
+
+	st := s.streams[e.Task]
+	if st == nil {
+		why := failure(raygo.CodeObjectFreed, "stream %s was closed, or is of another job", e.Task)
+		s.emit(&msg.StreamState{Proc: e.Proc, Task: e.Task, Ended: true, Failure: why})
+		return
+	}
+
+	if !slices.Contains(st.Consumers, e.Proc) {
+		st.Consumers = append(st.Consumers, e.Proc)
+	}
+
+	for o := range st.items(st.Taken, st.Produced) {
+		if !st.Fixed && o.Value.Kind != msg.None {
+			o.notify(Waiter{Proc: e.Proc}, false)
+		}
+
+	}
+	if !st.Fixed || st.Ended {
+		st.tell(e.Proc)
+	}
+
+}
+func (e *StreamTaken) apply(s *State) {
+	st := s.streams[e.Task]
+	if st == nil || s.procs[e.Proc] == nil {
+		return
+	}
+
+	before, n := st.credit(), max(st.Taken, min(e.N, st.Produced))
+	st.letGo(n)
+	st.Taken = n
+	st.grant(before)
+}
+
+// letGo ends the stream's own hold on the items below n.
+func (st *stream) letGo(n uint32) {
+	for o := range st.items(st.Taken, n) {
+		if o.Untaken {
+			o.Untaken = false
+			o.mayGo()
+		}
+
+	}
+}
+
+func (e *StreamClose) apply(s *State) {
+	if p, o := s.procs[e.Proc], s.Object(e.Task.Object(raygo.StreamIndex)); p != nil && o != nil {
+		p.hold(o, -p.refs.get(o.ID))
+	}
+
+}
+
+// release frees the untaken items of a stream that nobody holds. The producer stops, unless somebody
+// has refs to items that are still to come.
+func (st *stream) release() {
+	before := st.credit()
+	st.Released = true
+	st.letGo(st.Produced)
+	switch {
+	case st.Ended:
+		delete(st.job.streams, st.ID)
+	case st.Expected == 0:
+		st.stopProducer()
+	default:
+		st.grant(before)
+	}
+
+}
+func (st *stream) stopProducer() {
+	if t := st.task; t != nil {
+		if t.Cancel == nil {
+			t.Cancel = &Cancellation{Closed: true}
+		}
+
+		t.cancel(raygo.Fail(raygo.CodeCancelled, "its stream was closed"), false, true)
+	}
+
+}
+
+// end ends the stream after the items that it has, with the failure v or with none.
+func (st *stream) end(v msg.Value) {
+	s, last := st.job, st.Asked
+	if st.Fixed {
+		v, last = st.publishHeld(v), uint32(st.Limit)
+	}
+
+	st.Ended, st.Failure, st.task = true, v, nil
+	if s.Shared {
+		st.settleLost()
+	}
+
+	for o := range st.items(st.Produced, last) {
+		s.resolve(o.ID, st.absent(), nil)
+	}
+
+	if o := st.item(raygo.CompletedIndex); o != nil {
+		s.resolve(o.ID, st.list(), nil)
+	}
+
+	st.tell(st.Consumers...)
+	if st.Released {
+		delete(s.streams, st.ID)
+	}
+
+}
+
+// settleLost sees to the items that were lost and that the last attempt did not make again.
+func (st *stream) settleLost() {
+	for o := range st.items(0, st.Produced) {
+		switch {
+		case o.Value.Kind != msg.None:
+		case st.Failure.Kind != msg.None: // it was there before the failure, so it stays readable
+			o.rebuild()
+		default:
+			st.job.resolve(o.ID, failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index()), nil)
+		}
+
+	}
+}
+
+// publishHeld publishes all items of a fixed stream or none. It returns the stream's failure.
+func (st *stream) publishHeld(v msg.Value) msg.Value {
+	if v.Kind == msg.None && int(st.Produced) != st.Limit {
+		v = msg.Fail(&raygo.Failure{
+			Code: raygo.CodeCountMismatch, Want: st.Limit, Got: int(st.Produced), TaskID: st.ID.String(),
+			Function: st.task.Class().Function,
+			Message:  "the generator yielded another number of items than NumReturns says",
+		})
+	}
+
+	if v.Kind != msg.None {
+		st.dropHeld()
+	}
+
+	for _, out := range st.Held {
+		st.publish(out)
+	}
+
+	st.Held = nil
+	return v
+}
+
+func (st *stream) dropHeld() {
+	for _, out := range st.Held {
+		if out.Value.Kind == msg.Stored {
+			st.job.emit(Free{st.HeldAt, st.ID.Object(out.Index)})
+		}
+
+	}
+	st.Held, st.Produced = nil, 0
+}
+
+// late makes a record after the stream has ended: of its list, or of an item that never came.
+func (st *stream) late(id raygo.ObjectID) *Object {
+	i := id.Index()
+	if i != raygo.CompletedIndex && (i < st.Produced || i >= raygo.StreamIndex) {
+		return nil
+	}
+
+	o := st.job.newObject(id, 0)
+	if i == raygo.CompletedIndex {
+		o.set(st.list())
+		for in := range st.items(0, st.Produced) {
+			o.contain(in)
+		}
+
+	} else {
+		o.set(st.absent())
+	}
+
+	o.mayGo()
+	return o
+}
+
+// absent is the value of an item that never came.
+func (st *stream) absent() msg.Value {
+	if st.Failure.Kind != msg.None {
+		return st.Failure
+	}
+
+	return msg.Fail(&raygo.Failure{
+		Code: raygo.CodeCountMismatch, Want: int(st.Asked), Got: int(st.Produced), TaskID: st.ID.String(),
+		Message: "the stream ended before this item",
+	})
+}
+
+// list is a CBOR array of the items' IDs, which the SDK reads as a slice of refs.
+func (st *stream) list() msg.Value {
+	switch {
+	case st.Failure.Kind != msg.None:
+		return st.Failure
+	case st.Produced > maxListed:
+		return failure(raygo.CodeApp, "the stream has %d items, a list of them may have %d", st.Produced, maxListed)
+	}
+
+	const array, byteString = 0x9a, 0x58 // with lengths of four bytes and of one
+	b := binary.BigEndian.AppendUint32([]byte{array}, st.Produced)
+	for i := range st.Produced {
+		id := st.ID.Object(i)
+		b = append(append(b, byteString, byte(len(id))), id[:]...)
+	}
+
+	return msg.Value{Kind: msg.Inline, Bytes: b}
+}

@@ -1,0 +1,408 @@
+package job
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Call is what a task was submitted with, and how often it has been tried.
+type Call struct {
+	ID      raygo.TaskID
+	Parent  raygo.TaskID
+	Args    []byte
+	Deps    []raygo.ObjectID // values that the function needs
+	Pins    []raygo.ObjectID // refs and streams inside its arguments
+	Created int64            // Unix nanoseconds
+	Number  uint32           // of its class
+	Depth   int32
+	Attempt uint32
+	Award   uint32 // rises whenever it is given to a peer
+}
+
+// Task is a call whose outcome is open. Its record goes once it is settled and no executor has it.
+type Task struct {
+	Call
+	At     string        // the peer that has it; "" for none
+	Cancel *Cancellation // nil unless somebody has cancelled it
+
+	// Failed tries, by cause. Each cause has a budget of its own.
+	Crashes, Errors, Kills, Fetches uint32
+
+	Reached uint32 // items that this attempt has yielded
+	Until   uint32 // Regen: it is stopped after so many items; 0: it ends by itself
+	Rebuilt bool   // it runs again for results that were lost
+	Regen   bool   // a generator that runs again after its stream has ended
+	Redo    bool   // a generator that began anew before its stream had ended
+	Excess  bool   // see Submit
+	Settled bool   // its outcome is decided
+
+	Soft any // the owner's own notes; no part of the state
+
+	job     *State
+	stream  *stream
+	waiting int32 // arguments without a value
+	slot    int32 // in State.given
+
+	parent, child, next, prev *Task // the tree of unfinished tasks, for cancelling
+}
+
+// Phase is where a task stands.
+type Phase uint8
+
+// A task goes through the phases in this order, and back when it is tried again.
+const (
+	Waiting Phase = iota // for its arguments
+	Placing              // it needs an executor
+	Given                // an executor has it
+	Settled
+)
+
+// Phase is where the task stands.
+func (t *Task) Phase() Phase {
+	switch {
+	case t.Settled:
+		return Settled
+	case t.At != "":
+		return Given
+	case t.waiting > 0:
+		return Waiting
+	}
+
+	return Placing
+}
+
+// Class is the task's class.
+func (t *Task) Class() *Class { return t.job.classes[t.Number-1] }
+
+// Awaits counts the arguments that have no value yet.
+func (t *Task) Awaits() int { return int(t.waiting) }
+
+// HasChildren reports whether tasks that it submitted are unfinished.
+func (t *Task) HasChildren() bool { return t.child != nil }
+
+func (t *Task) options() *raygo.Options { return &t.Class().Options }
+
+func (e *Submit) apply(s *State) {
+	p := s.procs[e.Proc]
+	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID || s.knows(e.Task) {
+		return
+	}
+
+	t := &Task{Excess: e.Excess, Call: Call{
+		ID: e.Task, Parent: e.Parent, Args: e.Args, Pins: e.Nested, Created: e.Created, Number: uint32(e.Class),
+	}}
+	if !e.Parent.IsZero() {
+		t.Depth = 1
+		if parent := s.Task(e.Parent); parent != nil {
+			t.link(parent)
+			t.Depth += parent.Depth
+		}
+
+	}
+	s.addTask(t)
+	t.promise(p)
+	for _, id := range e.Streams {
+		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))
+	}
+
+	t.Deps, t.Pins = s.pin(e.Deps), s.pin(t.Pins)
+	switch {
+	case e.Refused != nil:
+		t.fail(e.Refused)
+	case len(t.Deps) < len(e.Deps):
+		t.fail(raygo.Fail(raygo.CodeObjectFreed, "an argument of the call was released before it"))
+	default:
+		t.awaitArgs()
+	}
+
+}
+
+// knows reports whether a task or a put has that ID already.
+func (s *State) knows(id raygo.TaskID) bool {
+	return s.Task(id) != nil || s.Object(id.Object(0)) != nil || s.streams[id] != nil
+}
+
+func (s *State) addTask(t *Task) {
+	t.job = s
+	s.tasks.set(t.ID.Object(0), t)
+	t.count(1)
+}
+
+// count adds the task to the job's totals, or with -1 takes it away.
+func (t *Task) count(n int) {
+	s, args := t.job, int64(n*len(t.Args))
+	t.Class().Pending += n
+	s.Load.Calls += n
+	s.Load.Args += args
+	if t.Excess {
+		s.Excess.Calls += n
+		s.Excess.Args += args
+	}
+
+}
+
+// promise makes the object that the submitter holds from the start.
+func (t *Task) promise(p *Proc) {
+	s := t.job
+	switch opts := t.options(); {
+	case opts.Generator:
+		t.stream = &stream{
+			ID: t.ID, Fixed: opts.FixedYields, Limit: opts.NumReturns, Consumers: []raygo.ProcID{p.ID}, job: s, task: t,
+		}
+
+		s.streams[t.ID] = t.stream
+		o := s.newObject(t.ID.Object(raygo.StreamIndex), 0)
+		o.set(msg.Value{Kind: msg.Inline})
+		p.hold(o, 1)
+	case opts.NumReturns != 0:
+		o := s.newObject(t.ID.Object(0), t.Number)
+		o.Submitter = p.ID
+		p.hold(o, 1)
+	}
+
+}
+
+// makes reports whether the object with that index is still to come.
+func (t *Task) makes(index uint32) bool {
+	n := uint32(t.options().NumReturns)
+	switch {
+	case t.stream == nil:
+		return index == 0 && n > 0 || index > 0 && index <= uint32(t.options().Parts())
+	case t.stream.Fixed:
+		return index < n || index == raygo.CompletedIndex
+	}
+
+	return index >= t.stream.Produced && index < raygo.MaxYields || index == raygo.CompletedIndex
+}
+
+// pin keeps objects for a task. It returns those that exist.
+func (s *State) pin(ids []raygo.ObjectID) []raygo.ObjectID {
+	all := true
+	for _, id := range ids {
+		if o := s.refer(id); o != nil {
+			o.TaskPins++
+		} else {
+			all = false
+		}
+
+	}
+	if all {
+		return ids
+	}
+
+	return slices.DeleteFunc(slices.Clone(ids), func(id raygo.ObjectID) bool { return s.Object(id) == nil })
+}
+
+func (s *State) unpin(ids []raygo.ObjectID) {
+	for _, id := range ids {
+		if o := s.Object(id); o != nil {
+			o.TaskPins--
+			o.mayGo()
+		}
+
+	}
+}
+
+// awaitArgs makes the task wait for the arguments that have no value. One that failed fails it.
+func (t *Task) awaitArgs() {
+	for _, id := range t.Deps {
+		o := t.job.Object(id)
+		o.rebuildIfLost()
+		if b := o.Bytes(); b != nil {
+			o = b // the bytes of a reused result may be being made again
+		}
+
+		switch {
+		case id.Task() == t.ID:
+			t.fail(raygo.Fail(raygo.CodeRefused, "its argument %s is its own result", id))
+			return
+		case o.Value.Kind == msg.Failed:
+			t.failWith(o.Value)
+			return
+		case o.Value.Kind == msg.None:
+			t.waiting++
+			o.dependents = append(o.dependents, t)
+		}
+
+	}
+	if t.waiting == 0 {
+		t.job.emit(Ready{t})
+	}
+
+}
+
+// Arguments yields the objects whose values the task needs, and the parts of composite ones.
+func (t *Task) Arguments(yield func(*Object) bool) {
+	for _, id := range t.Deps {
+		o := t.job.Object(id)
+		if o == nil {
+			continue
+		}
+
+		if !yield(o) {
+			return
+		}
+
+		for i := uint32(0); o.Value.Kind == msg.Composite && i < o.Value.Parts; i++ {
+			if part := t.job.Object(id.Task().Object(i + 1)); part != nil && !yield(part) {
+				return
+			}
+
+		}
+	}
+
+}
+
+// Values are the values of Arguments.
+func (t *Task) Values() (vs []msg.Resolved) {
+	for o := range t.Arguments {
+		vs = append(vs, msg.Resolved{ID: o.ID, Value: o.Value})
+	}
+
+	return vs
+}
+
+// Record describes the current attempt as one that ended with the failure v, or with none.
+func (t *Task) Record(r *msg.Ended, v msg.Value) {
+	r.Task, r.Parent, r.Job, r.Function = t.ID, t.Parent, t.job.ID, t.Class().Function
+	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), time.Unix(0, t.Created), t.Args
+	r.State, r.Final = raygo.Finished, t.Settled
+	if v.Kind != msg.None {
+		r.State, r.Failure = raygo.Failed, v
+	}
+
+	if len(t.Deps) > 0 && t.waiting == 0 {
+		r.Values = t.Values()
+	}
+
+}
+func (t *Task) attemptOver(v msg.Value) {
+	if !t.job.quiet {
+		r := &Over{Task: t}
+		t.Record(&r.Record, v)
+		t.job.emit(r)
+	}
+
+}
+func (e *Abort) apply(s *State) {
+	if t := s.Task(e.Task); t != nil {
+		t.stop(false)
+		t.fail(&e.Why)
+	}
+
+}
+
+// fail settles the task with a failure that is not the program's own.
+func (t *Task) fail(why *raygo.Failure) {
+	f := t.blame(why)
+	f.Peer = t.job.Owner
+	t.failWith(msg.Fail(f))
+}
+
+// blame returns a copy of a failure that names this attempt.
+func (t *Task) blame(why *raygo.Failure) *raygo.Failure {
+	f := *why
+	f.TaskID, f.Function, f.Attempt = t.ID.String(), t.Class().Function, int(t.Attempt)
+	return &f
+}
+
+// failWith settles the task, and fails every object that it was to make.
+func (t *Task) failWith(v msg.Value) {
+	if t.Settled {
+		return
+	}
+
+	// Items stay readable, even if they are lost later. But what was cancelled runs no more (law 8).
+	closed := t.Cancel != nil && t.Cancel.Closed
+	if st := t.stream; st != nil && st.Produced > 0 && !st.Fixed && (closed || v.Code != raygo.CodeCancelled) {
+		t.job.remember(t, true)
+	}
+
+	t.settle(v)
+	t.job.Failed++
+	switch {
+	case t.Regen:
+		t.endRegen(v)
+	case t.stream != nil:
+		t.stream.end(v)
+	default:
+		for i := range t.options().Parts() + 1 {
+			t.job.resolve(t.ID.Object(uint32(i)), v, nil)
+		}
+
+	}
+	if t.child != nil && (t.Cancel == nil || !t.Cancel.Alone) {
+		t.cancelChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function), false)
+	}
+
+	t.leaveTree()
+}
+
+// settle takes the task out of the tables. If an executor still has it, it lingers until that one
+// reports.
+func (t *Task) settle(v msg.Value) {
+	s := t.job
+	t.Settled = true
+	t.attemptOver(v)
+	s.tasks.drop(t.ID.Object(0))
+	t.count(-1)
+	s.unpin(t.Deps)
+	s.unpin(t.Pins)
+	if t.At != "" {
+		s.lingering = append(s.lingering, t)
+	}
+
+	if ln := s.lineage[t.ID]; ln != nil { // its next run must not be taken for this one
+		ln.Attempt, ln.Award = t.Attempt, t.Award
+	}
+
+}
+func (t *Task) link(parent *Task) {
+	t.parent, t.next = parent, parent.child
+	if t.next != nil {
+		t.next.prev = t
+	}
+
+	parent.child = t
+}
+
+func (t *Task) unlink() {
+	switch {
+	case t.parent == nil:
+		return
+	case t.prev != nil:
+		t.prev.next = t.next
+	default:
+		t.parent.child = t.next
+	}
+
+	if t.next != nil {
+		t.next.prev = t.prev
+	}
+
+	t.next, t.prev, t.parent = nil, nil, nil
+}
+
+// children are the unfinished tasks under this one, the oldest first.
+func (t *Task) children() (all []*Task) {
+	for k := t.child; k != nil; k = k.next {
+		all = append(all, k)
+	}
+
+	slices.Reverse(all)
+	return all
+}
+
+// leaveTree hands the task's unfinished children to its parent.
+func (t *Task) leaveTree() {
+	for k := t.child; k != nil; k = t.child {
+		if k.unlink(); t.parent != nil {
+			k.link(t.parent)
+		}
+
+	}
+	t.unlink()
+}
