@@ -133,6 +133,7 @@ func (t *Task) ended(e *End) {
 	}
 
 }
+
 func (t *Task) succeed(outs []msg.Outcome) {
 	s := t.job
 	if f := t.mismatch(outs); f != nil {
@@ -218,6 +219,7 @@ func (t *Task) mismatch(outs []msg.Outcome) *raygo.Failure {
 	}
 
 }
+
 func (e *Reuse) apply(s *State) {
 	t := s.placing(e.Task)
 	if t == nil {

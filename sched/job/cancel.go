@@ -30,6 +30,7 @@ func (c *Cancellation) ask(e *Cancel) {
 	}
 
 }
+
 func (e *Cancel) apply(s *State) {
 	if e.Why != nil {
 		for _, t := range e.calls(s) {
@@ -142,6 +143,7 @@ func (t *Task) stopped(r *msg.TaskResult) {
 	}
 
 }
+
 func (e *Overdue) apply(s *State) {
 	if t := s.Awarded(e.Task, e.Award); t != nil && t.Cancel != nil {
 		t.cancelled("it was cancelled; it ignores its context and still runs, "+

@@ -109,6 +109,7 @@ func (o *Object) dropCopy(peer string) {
 	}
 
 }
+
 func (s *State) listCopy(o *Object, peer string) {
 	if s.copiesAt[peer] == nil {
 		s.copiesAt[peer] = map[raygo.ObjectID]*Object{}
@@ -164,12 +165,14 @@ func (e *Copy) apply(s *State) {
 	}
 
 }
+
 func (e *Drop) apply(s *State) {
 	if o := s.Object(e.Object); o != nil {
 		o.dropCopy(e.Peer)
 	}
 
 }
+
 func (e *Damage) apply(s *State) {
 	o := s.Object(e.Object)
 	if o == nil || o.Value.Kind != msg.Stored {
@@ -181,6 +184,7 @@ func (e *Damage) apply(s *State) {
 	}
 
 }
+
 func (e *Name) apply(s *State) {
 	o := s.Object(e.Object)
 	if o != nil && o.HasBytes() && (e.Peer == s.Owner || o.IsAt(e.Peer) && o.Copies.CID == "") {
@@ -188,10 +192,10 @@ func (e *Name) apply(s *State) {
 	}
 
 }
+
 func (e *Replicate) apply(s *State) {
 	if o := s.Object(e.Object); o != nil && o.Bytes() != nil {
 		o.Bytes().copies().Wanted = e.Copies
-		s.emit(Moved{o.Bytes()})
 	}
 
 }
@@ -269,6 +273,7 @@ func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure)
 	}
 
 }
+
 func (e *FetchLost) apply(s *State) {
 	o, p := s.Object(e.Object), s.procs[e.Proc]
 	if o == nil || p == nil {

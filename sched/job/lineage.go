@@ -61,6 +61,7 @@ func (s *State) remember(t *Task, cut bool) {
 	}
 
 }
+
 func (s *State) forget(ln *lineage) {
 	delete(s.lineage, ln.ID)
 	s.Load.Lineage -= ln.size()

@@ -171,7 +171,8 @@ func (o *Object) notify(w Waiter, wanted bool) {
 		return
 	}
 
-	n := &msg.Notify{Proc: w.Proc, Object: o.ID, Value: o.Value, Wanted: wanted, Mode: w.Mode}
+	n := s.notes.New()
+	n.Proc, n.Object, n.Value, n.Wanted, n.Mode = w.Proc, o.ID, o.Value, wanted, w.Mode
 	if b := o.Bytes(); b != nil && s.Shared {
 		if p := s.procs[w.Proc]; !b.onlyAtOwner() || p != nil && p.Peer != s.Owner {
 			src := b.Source()

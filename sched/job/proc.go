@@ -29,12 +29,14 @@ func (p *Proc) hold(o *Object, n int32) {
 	}
 
 }
+
 func (e *Join) apply(s *State) {
 	if s.procs[e.Proc] == nil {
 		s.procs[e.Proc] = &Proc{ID: e.Proc, Peer: e.Peer, refs: newIndex[int32](s.ID)}
 	}
 
 }
+
 func (e *Leave) apply(s *State) {
 	if p := s.procs[e.Proc]; p != nil {
 		s.leave(p)
@@ -65,6 +67,7 @@ func (s *State) leave(p *Proc) {
 	}
 
 }
+
 func (e *Put) apply(s *State) {
 	p := s.procs[e.Proc]
 	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {
@@ -166,6 +169,7 @@ func (o *Object) want(w Waiter) {
 	}
 
 }
+
 func (o *Object) addWaiter(w Waiter) {
 	if !slices.Contains(o.Waiters, w) {
 		o.Waiters = append(o.Waiters, w)

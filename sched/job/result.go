@@ -57,7 +57,7 @@ type (
 		Object raygo.ObjectID
 	}
 
-	// Moved says that an object's copies have changed, or how many there are to be.
+	// Moved says that an object's copies have changed.
 	Moved struct{ Object *Object }
 
 	// Dropped says that a peer has no copy of an object.

@@ -19,6 +19,7 @@ func (s *State) Snapshot() iter.Seq[Entry] {
 	}
 
 }
+
 func (s *State) snapshotRecords(add func(Entry)) {
 	add(&s.Start)
 	add(&s.Progress)
@@ -105,6 +106,7 @@ func (o *Object) apply(s *State) {
 	}
 
 }
+
 func (t *Task) apply(s *State) {
 	own := *t
 	own.job = s
@@ -124,6 +126,7 @@ func (t *Task) apply(s *State) {
 	}
 
 }
+
 func (st *stream) apply(s *State) {
 	own := *st
 	own.job = s
@@ -133,6 +136,7 @@ func (st *stream) apply(s *State) {
 	}
 
 }
+
 func (ln *lineage) apply(s *State) {
 	if own := *ln; s.class(ln.Number) != nil && s.lineage[ln.ID] == nil {
 		s.lineage[ln.ID] = &own
@@ -140,12 +144,14 @@ func (ln *lineage) apply(s *State) {
 	}
 
 }
+
 func (e *holds) apply(s *State) {
 	if p := s.procs[e.Proc]; p != nil && s.Object(e.Object) != nil {
 		p.refs.set(e.Object, e.Times)
 	}
 
 }
+
 func (e *awaits) apply(s *State) {
 	if t, o := s.Task(e.Task), s.Object(e.Object); t != nil && o != nil {
 		t.waiting++
@@ -153,6 +159,7 @@ func (e *awaits) apply(s *State) {
 	}
 
 }
+
 func (e *childOf) apply(s *State) {
 	if t, up := s.Task(e.Task), s.Task(e.Parent); t != nil && up != nil && t.parent == nil && t.Depth > up.Depth {
 		t.link(up)

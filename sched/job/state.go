@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/slab"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -34,6 +35,9 @@ type State struct {
 	from     string // the peer that has the bytes which the entry speaks of
 	unneeded []*Object
 	doomed   []doom
+
+	overs slab.Of[Over]
+	notes slab.Of[msg.Notify]
 }
 
 // Progress is what changes about a job as a whole.

@@ -52,6 +52,7 @@ func (st *stream) grant(before uint32) {
 	}
 
 }
+
 func (st *stream) item(i uint32) *Object { return st.job.Object(st.ID.Object(i)) }
 
 // items yields the records that exist of the items in [from, to).
@@ -91,6 +92,7 @@ func (st *stream) unexpect() {
 	}
 
 }
+
 func (e *Yield) apply(s *State) {
 	s.from = e.Peer
 	t, out := s.Awarded(e.Task, e.Award), e.Outcome
@@ -147,6 +149,7 @@ func (st *stream) tell(procs ...raygo.ProcID) {
 	}
 
 }
+
 func (e *StreamOpen) apply(s *State) {
 	if s.procs[e.Proc] == nil {
 		return
@@ -174,6 +177,7 @@ func (e *StreamOpen) apply(s *State) {
 	}
 
 }
+
 func (e *StreamTaken) apply(s *State) {
 	st := s.streams[e.Task]
 	if st == nil || s.procs[e.Proc] == nil {
@@ -220,6 +224,7 @@ func (st *stream) release() {
 	}
 
 }
+
 func (st *stream) stopProducer() {
 	if t := st.task; t != nil {
 		if t.Cancel == nil {

@@ -279,14 +279,17 @@ func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	}
 
 }
+
 func (t *Task) attemptOver(v msg.Value) {
 	if !t.job.quiet {
-		r := &Over{Task: t}
+		r := t.job.overs.New()
+		r.Task = t
 		t.Record(&r.Record, v)
 		t.job.emit(r)
 	}
 
 }
+
 func (e *Abort) apply(s *State) {
 	if t := s.Task(e.Task); t != nil {
 		t.stop(false)
@@ -360,6 +363,7 @@ func (t *Task) settle(v msg.Value) {
 	}
 
 }
+
 func (t *Task) link(parent *Task) {
 	t.parent, t.next = parent, parent.child
 	if t.next != nil {

@@ -1,0 +1,111 @@
+package owner
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// Class ties a class of the job to the queue in which its ready tasks wait.
+type Class struct {
+	Place *place.Class
+
+	o          *Owner
+	id         msg.ClassID // this peer's number for it
+	state      *job.Class
+	backingOff int // tasks that wait for their next try
+}
+
+// Define adds a class to the job.
+func (o *Owner) Define(spec *msg.ClassOf, home msg.Home) *Class {
+	o.Apply(&job.Define{Function: spec.Function, Options: spec.Options, Def: spec.Def})
+	all := o.State.Classes()
+	return o.Bind(all[len(all)-1], spec, home)
+}
+
+// Bind takes up a class that the job has already.
+func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home msg.Home) *Class {
+	cl := &Class{o: o, id: spec.Class, state: state}
+	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, tickets{o}, home), cl
+	return cl
+}
+
+func classOf(t *job.Task) *Class {
+	cl, _ := t.Class().Soft.(*Class)
+	return cl
+}
+
+func (o *Owner) classes(yield func(*Class) bool) {
+	for _, state := range o.State.Classes() {
+		if cl, ok := state.Soft.(*Class); ok && !yield(cl) {
+			return
+		}
+
+	}
+}
+
+// Submit takes a call of the class.
+func (cl *Class) Submit(r *msg.Submit) {
+	o, e := cl.o, &cl.o.submit
+	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooMany(haltAt), cl.refusal(r)
+	e.Class = msg.ClassID(cl.state.Number)
+	if o.Apply(e); e.Refused == nil && o.tooMany(haltAt) {
+		o.halt(r)
+	}
+
+}
+
+// refusal is why a call fails at once; nil if it is taken.
+func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
+	o, g := cl.o, cl.o.g
+	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
+	switch left := g.left(); {
+	case calls > haltAt*left.Calls+UnderWay || args > haltAt*left.Args+UnderWayBytes:
+		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; "+
+			"the peer takes %d with %d of all jobs, and keeps room for others: "+
+			"wait for some results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
+	case g.draining && o.State.Task(r.Parent) == nil:
+		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
+	}
+
+	return cl.Place.Unschedulable()
+}
+
+// tickets is the owner as package place sees it.
+type tickets struct{ o *Owner }
+
+func taskOf(tk *ready.Ticket) *task {
+	t, _ := tk.Task.(*task)
+	return t
+}
+
+func (tickets) ID(tk *ready.Ticket) raygo.TaskID { return taskOf(tk).state.ID }
+
+func (tickets) Lost(tk *ready.Ticket) bool {
+	t := taskOf(tk).state
+	return len(t.Deps) > 0 && t.LacksArgs()
+}
+
+func (tickets) Inputs(tk *ready.Ticket, buf []msg.Source) []msg.Source {
+	for obj := range taskOf(tk).state.Arguments {
+		if b := obj.Bytes(); b != nil {
+			buf = append(buf, msg.Source{Object: b.ID, Size: b.Value.Size, Holders: b.Holders()})
+		}
+
+	}
+	return buf
+}
+
+func (ts tickets) Rebuild(tk *ready.Ticket) { ts.o.Apply(&job.Stall{Task: ts.ID(tk)}) }
+
+func (tickets) Fail(tk *ready.Ticket, why *raygo.Failure) { taskOf(tk).abort(why) }
+
+func (ts tickets) Award(tk *ready.Ticket, peer string, a *msg.Assigned) {
+	o, t := ts.o, taskOf(tk)
+	o.give = job.Give{Task: t.state.ID, Peer: peer}
+	o.Apply(&o.give)
+	t.sent()
+	t.state.Assignment(a)
+}

@@ -1,0 +1,323 @@
+package owner
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// CopyWait is how long a peer has to make a copy, besides the time for its bytes. One that refuses is
+// not asked again for as long.
+const CopyWait = 30 * time.Second
+
+const (
+	copyRate    = 10e6 // bytes a second
+	copyWaitMax = time.Hour
+	maxCopies   = 1024 // that may be asked for of one object
+)
+
+// copies asks peers to keep objects: as many times as Replicate says, and once if all its holders are
+// leaving. The next owner knows nothing of these requests. It counts what there is and asks anew.
+type copies struct {
+	o     *Owner
+	g     *Group
+	asks  map[raygo.ObjectID]*asks // of the objects that lack copies
+	timed bool
+}
+
+// asks are the requests for copies of one object.
+type asks struct {
+	peers     []ask
+	here      bool // this peer is making one
+	hereUntil time.Time
+}
+
+type ask struct {
+	peer    *peer
+	until   time.Time
+	refused bool
+}
+
+func (a *asks) find(p *peer) *ask {
+	for i := range a.peers {
+		if a.peers[i].peer == p {
+			return &a.peers[i]
+		}
+
+	}
+	return nil
+}
+
+func (a *asks) forget(p *peer) {
+	a.peers = slices.DeleteFunc(a.peers, func(k ask) bool { return k.peer == p })
+}
+
+func (k *ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
+
+func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
+
+func (c *copies) of(obj *job.Object) *asks {
+	if c.asks[obj.ID] == nil {
+		c.asks[obj.ID] = &asks{}
+	}
+
+	return c.asks[obj.ID]
+}
+
+// Copied takes a peer's word that it has a copy. It keeps the copy if it was asked for one.
+func (o *Owner) Copied(peer string, id raygo.ObjectID) {
+	e := &job.Copy{Object: id, Peer: peer}
+	switch a, p := o.copies.asks[id], o.g.peers[peer]; {
+	case a == nil:
+	case peer == o.g.cfg.Self:
+		e.Keeps, a.here = a.here, false
+	case a.find(p) != nil:
+		e.Keeps = !a.find(p).refused
+		a.forget(p)
+	}
+
+	o.Apply(e)
+}
+
+// Dropped takes a peer's word that it has no copy, or could not make one.
+func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
+	obj, here := o.State.Object(id), peer == o.g.cfg.Self
+	if obj == nil {
+		return
+	}
+
+	if a := o.copies.asks[id]; a != nil && here {
+		a.here = false
+	}
+
+	if !here || obj.IsAt(peer) {
+		o.Apply(&job.Drop{Object: id, Peer: peer})
+	}
+
+	if here && o.copies.endangered(obj) {
+		o.copies.want(obj, max(obj.Copies.Wanted, 1))
+	}
+
+}
+
+// Refused says that a peer could not open the job, and so makes none of the copies it was asked for.
+func (o *Owner) Refused(peer string) {
+	for _, obj := range o.copies.lacking() {
+		if o.copies.of(obj).find(o.g.peers[peer]) != nil {
+			o.copies.refusedBy(obj, peer)
+		}
+
+	}
+}
+
+func (c *copies) refusedBy(obj *job.Object, peer string) {
+	if p := c.g.peers[peer]; p != nil && obj.Copies.Wanted > 0 {
+		a := c.of(obj)
+		a.forget(p)
+		a.peers = append(a.peers, ask{p, c.g.step.Now.Add(CopyWait), true})
+	}
+
+	c.look(obj)
+}
+
+func (c *copies) want(obj *job.Object, n int) {
+	c.o.Apply(&job.Replicate{Object: obj.ID, Copies: n})
+	c.spread(obj)
+}
+
+func (c *copies) lacking() (all []*job.Object) {
+	for _, id := range slices.SortedFunc(maps.Keys(c.asks), job.ByObjectID) {
+		if obj := c.o.State.Object(id); obj != nil {
+			all = append(all, obj)
+		}
+
+	}
+	return all
+}
+
+// retry looks again at the objects that lack copies.
+func (c *copies) retry() {
+	for _, obj := range c.lacking() {
+		c.spread(obj)
+	}
+
+}
+
+// stays reports whether a peer will be there for as long as the job. A job that is not detached ends
+// with its owner.
+func (c *copies) stays(peer string) bool {
+	if peer == c.g.cfg.Self {
+		return !c.g.draining || !c.o.State.Detached
+	}
+
+	p := c.g.peers[peer]
+	return p == nil || !p.draining
+}
+
+// safe counts the copies that are kept by peers that stay, other than except.
+func (c *copies) safe(obj *job.Object, except string) (n int) {
+	for _, peer := range obj.Copies.Keepers {
+		if peer != except && c.stays(peer) {
+			n++
+		}
+
+	}
+	return n
+}
+
+// endangered reports whether bytes that are needed may soon be nowhere.
+func (c *copies) endangered(obj *job.Object) bool {
+	return obj.HasBytes() && !obj.Lost() && obj.Needed() && c.safe(obj, "") == 0
+}
+
+// look sees to an object whose copies have changed. An endangered one is kept by a peer that has it
+// already, or else here, or else anywhere.
+func (c *copies) look(obj *job.Object) {
+	if c.spread(obj); !c.endangered(obj) {
+		return
+	}
+
+	a, self := c.of(obj), c.g.cfg.Self
+	switch {
+	case obj.IsAt(self) && c.stays(self):
+		if !a.here {
+			c.askHere(obj)
+		}
+
+	case c.askHolder(obj):
+	case c.stays(self):
+		c.askHere(obj)
+	case obj.Copies.Wanted < 1:
+		c.want(obj, 1)
+	}
+
+}
+
+// askHolder has one of the holders keep its copy. It reports false if none will.
+func (c *copies) askHolder(obj *job.Object) bool {
+	for _, peer := range obj.Holders() {
+		p := c.g.peers[peer]
+		switch k := c.of(obj).find(p); {
+		case !p.takesCopies():
+		case k == nil:
+			c.ask(obj, p)
+			return true
+		case k.open(c.g.step.Now):
+			return true
+		}
+
+	}
+	return false
+}
+
+// spread asks for copies until there are as many as wanted, counting those that are being made.
+func (c *copies) spread(obj *job.Object) {
+	if !obj.HasBytes() || !obj.Needed() || c.safe(obj, "") >= max(obj.Copies.Wanted, 1) {
+		delete(c.asks, obj.ID)
+		return
+	}
+
+	if obj.Lost() || obj.Copies.Wanted < 1 {
+		return
+	}
+
+	g, a, now := c.g, c.of(obj), c.g.step.Now
+	a.peers = slices.DeleteFunc(a.peers, func(k ask) bool { return g.peers[k.peer.id] != k.peer || k.peer.draining })
+	lacks := obj.Copies.Wanted - c.safe(obj, "")
+	for _, k := range a.peers {
+		if k.open(now) {
+			lacks--
+		}
+
+	}
+	for ; lacks > 0; lacks-- {
+		p := c.choose(obj)
+		if p == nil {
+			break
+		}
+
+		c.ask(obj, p)
+	}
+
+	keeps := slices.Contains(obj.Copies.Keepers, g.cfg.Self)
+	if lacks > 0 && !keeps && !g.draining && g.cfg.HasCPU && !now.Before(a.hereUntil) {
+		c.askHere(obj)
+	}
+
+	if !c.timed && (len(a.peers) > 0 || now.Before(a.hereUntil)) {
+		c.timed = true
+		c.o.after(CopyWait, func() {
+			c.timed = false
+			c.retry()
+		})
+	}
+
+}
+
+// choose picks the peer to ask next; nil if there is none. Holders come first, and peers that failed
+// before come last. A peer without CPUs ranks lower: it is mostly there for one program, and leaves
+// with it.
+func (c *copies) choose(obj *job.Object) (best *peer) {
+	all, a, least := c.g.order, c.of(obj), 0
+	first := c.g.step.Rand.IntN(max(len(all), 1))
+	for i := range all {
+		p := all[(first+i)%len(all)]
+		k, rank := a.find(p), 2
+		switch {
+		case !p.takesCopies(), slices.Contains(obj.Copies.Keepers, p.id), k != nil && c.g.step.Now.Before(k.until):
+			continue
+		case k != nil:
+			rank = 4
+		case obj.IsAt(p.id):
+			rank = 0
+		}
+
+		if !p.hasCPU {
+			rank++
+		}
+
+		if best == nil || rank < least {
+			best, least = p, rank
+		}
+
+	}
+	return best
+}
+
+func (c *copies) deadline(obj *job.Object) time.Time {
+	seconds := min(CopyWait.Seconds()+float64(obj.Value.Size)/copyRate, copyWaitMax.Seconds())
+	return c.g.step.Now.Add(time.Duration(seconds * float64(time.Second)))
+}
+
+func (c *copies) ask(obj *job.Object, p *peer) {
+	a := c.of(obj)
+	a.forget(p)
+	a.peers = append(a.peers, ask{peer: p, until: c.deadline(obj)})
+	c.g.host.Open(c.o.State.ID, p.id)
+	c.g.send(p.id, &msg.CopyObject{Source: obj.Source()})
+}
+
+func (c *copies) askHere(obj *job.Object) {
+	a := c.of(obj)
+	a.here, a.hereUntil = true, c.deadline(obj)
+	c.g.step.Emit(&msg.CopyHere{Source: obj.Source()})
+}
+
+// SoleAt counts the needed objects that would be lost with a peer, as long as somebody could take them.
+func (o *Owner) SoleAt(id string) (n int) {
+	if !o.copies.stays(o.g.cfg.Self) && !slices.ContainsFunc(o.g.order, (*peer).takesCopies) {
+		return 0
+	}
+
+	for _, obj := range o.State.CopiesAt(id) {
+		if obj.Needed() && o.copies.safe(obj, id) == 0 {
+			n++
+		}
+
+	}
+	return n
+}

@@ -1,0 +1,180 @@
+package owner
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/internal/timers"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// Config is fixed for a group's life. The bounds are for all its jobs together.
+type Config struct {
+	Self      string // this peer's ID
+	HasCPU    bool
+	MaxTasks  int   // unfinished tasks
+	MaxArgs   int64 // bytes of their arguments
+	MaxValues int64 // bytes of values that are not in the object store
+}
+
+// Host connects owners to processes and peers. In Tell and Free the peer may be this one.
+type Host interface {
+	// Tell gives an answer to a process at a peer.
+	Tell(peer string, a msg.Answer)
+	// Free has a peer delete the bytes of an object.
+	Free(peer string, id raygo.ObjectID)
+	// Open makes a job known to another peer, unless it is.
+	Open(id raygo.JobID, peer string)
+	// Expire ends a detached job that nobody uses.
+	Expire(id raygo.JobID, why string)
+}
+
+// Group is the owners at one peer, with what they share. It is not safe for concurrent use.
+type Group struct {
+	cfg    Config
+	step   *msg.Step
+	host   Host
+	placer *place.Placer
+	exec   *executor.Executor
+
+	owners   []*Owner // the oldest first
+	peers    map[string]*peer
+	order    []*peer // by ID
+	shared   bool    // there has been another peer
+	draining bool
+
+	load      job.Load // of all jobs, without their Excess
+	halts     []halt
+	pastBound int
+
+	timers    timers.Heap[timer]
+	compactAt int
+	rolls     uint64
+	rollTimed bool
+}
+
+// peer is another peer in reach.
+type peer struct {
+	id       string
+	offers   bool // a program's bridge offers nothing
+	hasCPU   bool
+	draining bool
+
+	denied      int // objects that it made and does not have
+	deniedSince time.Time
+	roll        uint64 // the roll call that it has to answer; 0: none
+	rollAt      time.Time
+}
+
+// NewGroup makes a group without jobs or peers.
+func NewGroup(cfg Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Group {
+	return &Group{cfg: cfg, step: step, host: host, placer: placer, exec: exec, peers: map[string]*peer{}}
+}
+
+// PeerUp adds another peer, or changes what is known of it.
+func (g *Group) PeerUp(e *msg.PeerUp) {
+	p := g.peers[e.Peer]
+	takesMore := p == nil || p.draining && !e.Draining
+	if p == nil {
+		p = &peer{id: e.Peer}
+		i, _ := slices.BinarySearchFunc(g.order, p.id, func(q *peer, id string) int { return cmp.Compare(q.id, id) })
+		g.peers[p.id], g.order = p, slices.Insert(g.order, i, p)
+	}
+
+	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
+	if g.shared = true; e.Draining {
+		g.Leaving(p.id)
+	}
+
+	p.draining = e.Draining
+	for _, o := range g.owners {
+		if o.share(); takesMore {
+			o.copies.retry()
+		}
+
+	}
+}
+
+// PeerDown says that a peer is out of reach. Each job gives up what it has there by [Owner.Lose].
+func (g *Group) PeerDown(id string) {
+	delete(g.peers, id)
+	g.order = slices.DeleteFunc(g.order, func(p *peer) bool { return p.id == id })
+}
+
+// Leaving says that a peer drains, which may be this one. What only it has is copied to others.
+func (g *Group) Leaving(id string) {
+	switch p := g.peers[id]; {
+	case id == g.cfg.Self:
+		g.draining = true
+	case p == nil || p.draining:
+		return
+	default:
+		p.draining = true
+	}
+
+	for _, o := range g.owners {
+		for _, obj := range o.State.CopiesAt(id) {
+			o.copies.look(obj)
+		}
+
+	}
+}
+
+func (g *Group) send(peer string, m msg.Message) {
+	if g.peers[peer] != nil {
+		g.step.Emit(&msg.Send{To: peer, Msg: m})
+	}
+
+}
+
+// timer is something to do later, unless its job or its task has ended by then.
+type timer struct {
+	owner *Owner    // may be nil
+	task  *job.Task // may be nil
+	do    func()
+}
+
+func (t timer) matters() bool {
+	return (t.owner == nil || !t.owner.ended) && (t.task == nil || !t.task.Settled)
+}
+
+func (g *Group) after(d time.Duration, t timer) {
+	if g.timers.Len() >= g.compactAt { // a long PendingTimeout must not keep millions of finished tasks
+		g.timers.Keep(timer.matters)
+		g.compactAt = max(2*g.timers.Len(), 1024)
+	}
+
+	g.timers.Push(g.step.Now.Add(d), t)
+}
+
+// Fire handles the timers that are due.
+func (g *Group) Fire() {
+	for g.timers.Due(g.step.Now) {
+		if t := g.timers.Pop(); t.matters() {
+			t.do()
+		}
+
+	}
+}
+
+// Next is when Fire has something to do; zero means never.
+func (g *Group) Next() time.Time { return g.timers.Next() }
+
+// backoff doubles from base up to limit, with jitter over the upper half.
+func (g *Group) backoff(base, limit time.Duration, tries uint32) time.Duration {
+	if base <= 0 {
+		return 0
+	}
+
+	d := base << min(max(tries, 1)-1, 30)
+	if d <= 0 || limit > 0 && d > limit {
+		d = max(limit, base)
+	}
+
+	return d/2 + time.Duration(g.step.Rand.Int64N(int64(d/2)+1))
+}

@@ -1,0 +1,150 @@
+package owner
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// The bounds of Config are for all jobs together, and each job may have so many times what is left.
+// So there is always room for one more job, and a flood harms only its own.
+const (
+	storeAt = 0.5 // its processes put all but the smallest values into the object store
+	haltAt  = 3   // they make no more calls
+	goOnAt  = 2   // they go on
+)
+
+// What was under way when a job was halted is still taken. Beyond that, calls and values fail.
+const (
+	UnderWay      = 1 << 16  // calls
+	UnderWayBytes = 32 << 20 // bytes of their arguments, or of values
+)
+
+// SmallInline is how many bytes a value may have in a frame while its job keeps much already.
+const SmallInline = 4 << 10
+
+// left is what all jobs together leave of the bounds.
+func (g *Group) left() job.Load {
+	return job.Load{
+		Calls:  max(0, g.cfg.MaxTasks-g.load.Calls),
+		Args:   max(0, g.cfg.MaxArgs-g.load.Args),
+		Values: max(0, g.cfg.MaxValues-g.load.Values),
+	}
+
+}
+
+// weigh brings the group's load up to date, and tells processes if their limits change. Calls past
+// the halt do not count, so that a job which ignores it takes no room from others.
+func (o *Owner) weigh() {
+	g, s := o.g, o.State
+	now := job.Load{Calls: s.Load.Calls - s.Excess.Calls, Args: s.Load.Args - s.Excess.Args, Values: s.Load.Values}
+	g.load.Calls += now.Calls - o.counted.Calls
+	g.load.Args += now.Args - o.counted.Args
+	g.load.Values += now.Values - o.counted.Values
+	o.counted = now
+	if tight := o.tooMuch(storeAt) || o.tight && o.tooMuch(storeAt/2); tight != o.tight {
+		o.tight = tight
+		for _, p := range s.Procs() {
+			o.TellLimits(p.ID)
+		}
+
+	}
+	for i := 0; i < len(g.halts); {
+		h := g.halts[i]
+		if h.lasts() {
+			i++
+			continue
+		}
+
+		g.halts = slices.Delete(g.halts, i, i+1)
+		h.owner.TellLimits(h.proc)
+	}
+
+}
+func (o *Owner) tooMuch(times float64) bool {
+	has, left := &o.State.Load, o.g.left()
+	return float64(has.Args) > times*float64(left.Args) || float64(has.Values) > times*float64(left.Values)
+}
+
+func (o *Owner) tooMany(times int) bool {
+	has, left := &o.State.Load, o.g.left()
+	return has.Calls > times*left.Calls || has.Args > int64(times)*left.Args
+}
+
+// hasRoom reports whether the job may keep n more bytes of values.
+func (o *Owner) hasRoom(n int64) bool {
+	return n == 0 || o.State.Load.Values+n <= haltAt*max(0, o.g.left().Values-n)+UnderWayBytes
+}
+
+func (o *Owner) noRoom() msg.Value {
+	return msg.Fail(raygo.Fail(raygo.CodeStoreFull,
+		"this job has %d bytes of small values at peer %s, which takes %d of all jobs: release some",
+		o.State.Load.Values, o.g.cfg.Self, o.g.cfg.MaxValues))
+}
+
+// admit returns a task's results, with failures for the small values if there is no room for them.
+func (o *Owner) admit(outs []msg.Outcome) []msg.Outcome {
+	var n int64
+	for i := range outs {
+		n += job.InlineBytes(&outs[i].Value)
+	}
+
+	if o.hasRoom(n) {
+		return outs
+	}
+
+	outs = slices.Clone(outs)
+	for i := range outs {
+		if outs[i].Value.Kind == msg.Inline {
+			outs[i].Value = o.noRoom()
+		}
+
+	}
+	return outs
+}
+
+// halt is a process that is to make no calls.
+type halt struct {
+	owner *Owner
+	proc  raygo.ProcID
+	task  *job.Task // that made the last call; nil for a driver
+}
+
+// lasts reports whether the process has to go on waiting. A task waits at most until its own calls
+// have ended. Those are deeper than it and go first, so there is no deadlock.
+func (h halt) lasts() bool {
+	return h.owner.tooMany(goOnAt) && (h.task == nil || h.task.HasChildren()) && h.owner.State.Proc(h.proc) != nil
+}
+
+func (o *Owner) halt(r *msg.Submit) {
+	h := halt{o, r.Proc, o.State.Task(r.Parent)}
+	if o.Halted(r.Proc) || h.task == nil && !r.Parent.IsZero() || !h.lasts() {
+		return
+	}
+
+	o.g.halts = append(o.g.halts, h)
+	o.TellLimits(r.Proc)
+	o.warnOnce(&o.warnedHalt, "this job has %d unfinished calls with %d bytes of arguments, "+
+		"as many as its peer takes of one job: Remote waits until some end", o.State.Load.Calls, o.State.Load.Args)
+}
+
+// Halted reports whether a process is to make no calls now.
+func (o *Owner) Halted(proc raygo.ProcID) bool {
+	return slices.ContainsFunc(o.g.halts, func(h halt) bool { return h.proc == proc })
+}
+
+// TellLimits tells a process what it may send. Limits are no fact of the job, so they wait for no
+// commit.
+func (o *Owner) TellLimits(proc raygo.ProcID) {
+	l := &msg.Limits{Proc: proc, Halt: o.Halted(proc)}
+	if o.tight {
+		l.Inline = SmallInline
+	}
+
+	if o.State.Proc(proc) != nil {
+		o.g.host.Tell(o.peerOf(proc), l)
+	}
+
+}

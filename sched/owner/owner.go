@@ -1,0 +1,328 @@
+package owner
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/internal/slab"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Log is where the entries of a detached job go. Other jobs have none, and wait for nothing.
+type Log interface {
+	// Append takes an entry before it is applied. It must not keep e.
+	Append(e job.Entry)
+	// Hold calls f once all entries so far are committed.
+	Hold(f func())
+}
+
+// Owner drives one job.
+type Owner struct {
+	State *job.State // to read; Apply changes it
+
+	g      *Group
+	log    Log
+	here   *executor.Job
+	copies copies
+	ended  bool
+
+	results []job.Result // not yet acted on
+	acting  bool
+	counted job.Load // its part of the group's load
+	tight   bool     // its processes use the object store for all but the smallest values
+
+	warnedHalt, warnedKept bool
+
+	// The entries of a task's short way are used again, so that they cost no allocation.
+	submit job.Submit
+	give   job.Give
+	end    job.End // while it is applied, it also tells the records about the worker
+	tasks  slab.Of[task]
+}
+
+// maxResults bounds the room for results that is kept between entries.
+const maxResults = 1 << 12
+
+// Own makes this peer the owner of a job, new or replayed. log may be nil. The caller then binds the
+// state's classes and calls Resume.
+func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
+	o := &Owner{State: state, g: g, log: log, here: here}
+	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
+	g.owners = append(g.owners, o)
+	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
+	o.share()
+	return o
+}
+
+// Resume derives from the state all that an owner keeps beside it. This is the whole of a takeover.
+func (o *Owner) Resume() {
+	for _, t := range o.State.Given() {
+		o.task(t).sent()
+		classOf(t).Place.Seat(t.At)
+	}
+
+	for _, t := range slices.Collect(o.State.Tasks) {
+		o.task(t).enqueue(false)
+	}
+
+	for _, peer := range o.State.Peers() {
+		for _, t := range o.State.GivenTo(peer) {
+			if t.Cancel != nil || t.Settled { // the last owner may not have told the executor
+				o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
+			}
+
+		}
+		for _, obj := range o.State.CopiesAt(peer) {
+			o.copies.look(obj)
+		}
+
+	}
+	if o.State.Detached && o.State.Expire > 0 {
+		o.watchUse(0)
+	}
+
+}
+func (o *Owner) share() {
+	if o.g.shared && !o.State.Shared {
+		o.Apply(&job.Share{})
+	}
+
+}
+
+// Apply is the one way in which an owner changes its job. It logs the entry, applies it, and acts on
+// the results. Acting may apply further entries, whose results queue up behind.
+func (o *Owner) Apply(e job.Entry) {
+	if o.ended {
+		return
+	}
+
+	if o.log != nil {
+		o.log.Append(e)
+	}
+
+	if o.results = o.State.Apply(e, o.results); o.acting {
+		return
+	}
+
+	o.acting = true
+	for i := 0; i < len(o.results); i++ {
+		o.act(o.results[i])
+		o.results[i] = nil
+	}
+
+	if o.acting, o.results = false, o.results[:0]; cap(o.results) > maxResults {
+		o.results = nil
+	}
+
+	o.weigh()
+}
+
+func (o *Owner) act(result job.Result) {
+	switch r := result.(type) {
+	case job.Ready:
+		o.task(r.Task).enqueue(false)
+	case job.Retry:
+		o.task(r.Task).retry(o.g.backoff(r.Base, r.Max, r.Tries))
+	case job.Left:
+		o.task(r.Task).left()
+	case *job.Over:
+		o.task(r.Task).over(&r.Record)
+	case *job.Stop:
+		o.stop(r)
+	case *job.Credit:
+		if r.Peer == o.g.cfg.Self {
+			o.here.Credit(&r.CreditTask)
+		} else {
+			o.g.send(r.Peer, &r.CreditTask)
+		}
+
+	case job.Free:
+		o.free(r)
+	case job.Moved:
+		o.copies.look(r.Object)
+	case job.Dropped:
+		o.copies.refusedBy(r.Object, r.Peer)
+	case job.Denied:
+		o.denied(r.Peer)
+	case job.Unreached:
+		wait := o.g.backoff(job.FetchBackoff, job.FetchBackoffMax, r.Object.Copies.Unreached)
+		o.after(wait, func() { o.Apply(&job.Remind{Object: r.Object.ID}) })
+	case job.KeepsTooMany:
+		o.g.pastBound++
+		o.warnOnce(&o.warnedKept, "this job has given away the IDs of %d objects, the limit: "+
+			"others go with the last ref that a process has of them; release what nobody needs", job.MaxKept)
+	case *msg.MemoKeep:
+		o.g.step.Emit(r)
+	case msg.Answer:
+		o.tell(r)
+	}
+
+}
+
+// tell answers a process. What somebody has seen must never be taken back, so the answer waits until
+// the entries behind it are committed.
+func (o *Owner) tell(a msg.Answer) {
+	if peer := o.peerOf(a.Reader()); o.log == nil {
+		o.g.host.Tell(peer, a)
+	} else {
+		o.log.Hold(func() { o.g.host.Tell(peer, a) })
+	}
+
+}
+func (o *Owner) peerOf(id raygo.ProcID) string {
+	if p := o.State.Proc(id); p != nil && p.Peer != "" {
+		return p.Peer
+	}
+
+	return o.g.cfg.Self
+}
+
+// free deletes bytes. That cannot be taken back either, and the peer may have them anew by the time
+// the entry is committed.
+func (o *Owner) free(f job.Free) {
+	if o.log == nil {
+		o.g.host.Free(f.Peer, f.Object)
+		return
+	}
+
+	o.log.Hold(func() {
+		if obj := o.State.Object(f.Object); obj == nil || !obj.IsAt(f.Peer) {
+			o.g.host.Free(f.Peer, f.Object)
+		}
+
+	})
+}
+
+func (o *Owner) after(d time.Duration, do func()) { o.g.after(d, timer{owner: o, do: do}) }
+
+func (o *Owner) warn(format string, args ...any) {
+	o.g.step.Emit(&msg.Warn{Job: o.State.ID, Text: fmt.Sprintf(format, args...)})
+}
+
+func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
+	if !*warned {
+		*warned = true
+		o.warn(format, args...)
+	}
+
+}
+
+// Join attaches a process at a peer.
+func (o *Owner) Join(proc raygo.ProcID, peer string) {
+	if o.Apply(&job.Join{Proc: proc, Peer: peer}); o.tight {
+		o.TellLimits(proc)
+	}
+
+}
+
+// Request takes what a process asks, but for a Submit: that goes to its class.
+func (o *Owner) Request(request msg.Request) {
+	switch r := request.(type) {
+	case *msg.Release:
+		o.Apply((*job.Release)(r))
+	case *msg.Want:
+		o.Apply((*job.Want)(r))
+	case *msg.Borrow:
+		o.Apply((*job.Borrow)(r))
+	case *msg.Put:
+		e := job.Put(*r)
+		if !o.hasRoom(job.InlineBytes(&e.Value)) {
+			e.Value = o.noRoom()
+		}
+
+		o.Apply(&e)
+	case *msg.Cancel:
+		o.Apply((*job.Cancel)(r))
+	case *msg.StreamOpen:
+		o.Apply((*job.StreamOpen)(r))
+	case *msg.StreamTaken:
+		o.Apply((*job.StreamTaken)(r))
+	case *msg.StreamClose:
+		o.Apply((*job.StreamClose)(r))
+	case *msg.FetchLost:
+		o.Apply((*job.FetchLost)(r))
+	case *msg.Replicate:
+		if obj := o.State.Object(r.Object); obj != nil && obj.Bytes() != nil && r.Copies <= maxCopies {
+			o.copies.want(obj.Bytes(), r.Copies)
+		}
+
+	}
+}
+
+// Lose gives up the tasks, bytes and processes at a peer.
+func (o *Owner) Lose(peer, reason string) {
+	if slices.Contains(o.State.Peers(), peer) {
+		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})
+	}
+
+	o.copies.retry()
+}
+
+// expiryLooks is how often within its Expire a detached job is checked for use.
+const expiryLooks = 16
+
+// watchUse ends a detached job once it has been unused at so many checks in a row.
+func (o *Owner) watchUse(unused int) {
+	s := o.State
+	// A worker at another peer passes for a program until it has been idle long enough to end.
+	program := func(p *job.Proc) bool { return p.ID != s.Driver && !o.g.exec.IsWorker(p.ID) }
+	o.after(s.Expire/expiryLooks, func() {
+		switch {
+		case !s.DriverLeft || s.Load.Calls > 0 || slices.ContainsFunc(s.Procs(), program):
+			o.watchUse(0)
+		case unused < expiryLooks:
+			o.watchUse(unused + 1)
+		default:
+			o.g.host.Expire(s.ID, fmt.Sprintf("nothing of it ran, and no program was attached to it, for %s", s.Expire))
+		}
+
+	})
+}
+
+// End records the unfinished tasks as failed and throws the owner away. It appends no entry and tells
+// no executor. The owner's State is empty afterwards.
+func (o *Owner) End(reason string) {
+	g, s := o.g, o.State
+	// A task that had no place says why. All others share the failure under nil.
+	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
+	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
+	for t := range s.Tasks {
+		var waitsIn *Class
+		if o.task(t).Queued() {
+			waitsIn = classOf(t)
+		}
+
+		if _, ok := whys[waitsIn]; !ok {
+			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
+				"job finished: %s; it had no place until then: %s", reason, waitsIn.Place.Why()))
+		}
+
+		r := &msg.Ended{}
+		t.Record(r, whys[waitsIn])
+		r.Final = true
+		o.task(t).over(r)
+	}
+
+	for _, t := range s.Given() {
+		for i := 0; t.Cancel != nil && i < len(t.Cancel.Asked); i++ {
+			a := t.Cancel.Asked[i]
+			if a.Outcome = msg.Unreachable; o.peerOf(a.Proc) == g.cfg.Self {
+				g.host.Tell(g.cfg.Self, &a)
+			}
+
+		}
+	}
+
+	for cl := range o.classes {
+		cl.Place.Close()
+	}
+
+	o.ended, o.State = true, job.New(s.ID)
+	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
+	g.timers.Keep(timer.matters)
+	o.weigh()
+}

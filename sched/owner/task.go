@@ -1,0 +1,232 @@
+package owner
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// CancelGrace is how long a cancelled task may ignore its context before its refs fail without it. A
+// task at another peer gets twice as long.
+const CancelGrace = 2 * time.Second
+
+// task is what an owner notes about a task beside the state. The next owner does without it.
+type task struct {
+	ready.Ticket
+	state      *job.Task
+	class      *Class
+	peer       string // that has the current attempt, or had it until now
+	memo       memo
+	backingOff bool
+}
+
+// memo says how far the question for a known result is.
+type memo uint8
+
+const (
+	unasked memo = iota
+	asked
+	answered
+)
+
+func (o *Owner) task(state *job.Task) *task {
+	t, ok := state.Soft.(*task)
+	if !ok {
+		t = o.tasks.New()
+		t.Task, t.Depth, t.state, t.class = t, state.Depth, state, classOf(state)
+		state.Soft = t
+	}
+
+	return t
+}
+
+// later does something after a while, if the task is still at the same attempt.
+func (t *task) later(d time.Duration, do func()) {
+	o, attempt := t.class.o, t.state.Attempt
+	o.g.after(d, timer{o, t.state, func() {
+		if t.state.Attempt == attempt {
+			do()
+		}
+
+	}})
+}
+
+// enqueue has a task placed, if it still needs that.
+func (t *task) enqueue(front bool) {
+	s, cl, step := t.state, t.class, t.class.o.g.step
+	if s.Phase() != job.Placing || t.Queued() || t.memo == asked {
+		return
+	}
+
+	t.peer, t.Sent = "", 0
+	opts := &cl.state.Options
+	if opts.Memoize && t.memo == unasked && !s.Rebuilt && !opts.Generator && opts.NumReturns == 1 && !opts.OnePart {
+		t.memo = asked
+		step.Emit(&msg.Memo{Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values()})
+		return
+	}
+
+	if why := cl.Place.Unschedulable(); why != nil {
+		t.abort(why)
+		return
+	}
+
+	if t.Since == 0 {
+		if t.Since = step.Now.UnixNano(); opts.PendingTimeout > 0 {
+			t.later(opts.PendingTimeout, t.pendingTimeout)
+		}
+
+	}
+	cl.Place.Push(&t.Ticket, front)
+}
+
+func (t *task) pendingTimeout() {
+	if o := t.class.o; !o.View(t.state).Placed() {
+		t.abort(raygo.Fail(raygo.CodePendingTimeout, "no place was found within %s: %s",
+			t.class.state.Options.PendingTimeout, o.Why(t.state)))
+	}
+
+}
+func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
+
+// MemoAnswer takes the answer to a msg.Memo.
+func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
+	state := o.State.Task(e.Task)
+	if state == nil || state.Award != e.Award || o.task(state).memo != asked {
+		return
+	}
+
+	t := o.task(state)
+	if t.memo = answered; e.Value.Kind == msg.None || !o.hasRoom(job.InlineBytes(&e.Value)) {
+		t.enqueue(false)
+		return
+	}
+
+	t.Sent = o.g.step.Now.UnixNano()
+	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
+}
+
+func (t *task) retry(wait time.Duration) {
+	if wait <= 0 || t.state.Settled {
+		t.enqueue(true)
+		return
+	}
+
+	t.peer, t.Sent = "", 0
+	t.backOff(true)
+	t.later(wait, func() {
+		t.backOff(false)
+		t.enqueue(false)
+	})
+}
+
+func (t *task) backOff(on bool) {
+	switch {
+	case on && !t.backingOff:
+		t.class.backingOff++
+	case !on && t.backingOff:
+		t.class.backingOff--
+	}
+
+	t.backingOff = on
+}
+
+// sent notes that an executor has the task from now on.
+func (t *task) sent() {
+	g := t.class.o.g
+	if t.peer, t.memo = t.state.At, answered; t.peer != g.cfg.Self {
+		t.Sent = g.step.Now.UnixNano()
+		g.rollLater()
+	}
+
+}
+
+// Report takes a peer's report that an attempt has ended.
+func (o *Owner) Report(peer string, r *msg.TaskResult) {
+	e := &o.end
+	e.Peer, e.TaskResult = peer, *r
+	e.Outcomes = o.admit(r.Outcomes)
+	if r.Failure != nil && r.Failure.Code == raygo.CodeStoreFull {
+		if t := o.State.Awarded(r.Task, r.Award); t != nil {
+			classOf(t).Place.StoreFull(peer)
+			e.Elsewhere = classOf(t).Place.Shared()
+		}
+
+	}
+	o.Apply(e)
+	*e = job.End{}
+}
+
+// Yielded takes a peer's report of a generator's item.
+func (o *Owner) Yielded(peer string, m *msg.Yielded) {
+	e := &job.Yield{Peer: peer, Yielded: *m}
+	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
+		e.Outcome.Value = o.noRoom()
+	}
+
+	o.Apply(e)
+}
+
+// report is the executor's report of this attempt, while it is being applied; else nil.
+func (t *task) report() *msg.TaskResult {
+	if r := &t.class.o.end.TaskResult; r.Task == t.state.ID && r.Award == t.state.Award {
+		return r
+	}
+
+	return nil
+}
+
+func (t *task) left() { t.class.Place.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
+
+// over completes the record of an attempt and emits it.
+func (t *task) over(e *msg.Ended) {
+	o, started := t.class.o, t.Sent
+	e.Class, e.Ended = t.class.id, o.g.step.Now
+	switch r := t.report(); {
+	case t.peer != o.g.cfg.Self:
+		if e.Peer = t.peer; r != nil {
+			e.PID = r.PID
+		}
+
+		if r != nil && r.Run > 0 { // it began when its turn came there
+			started = max(started, e.Ended.UnixNano()-int64(r.Run))
+		}
+
+		e.Started = msg.When(started)
+	case r != nil:
+		e.PID, e.Worker, e.Started = r.PID, r.Worker, msg.When(r.Started)
+	default:
+		a, _ := o.here.Attempt(e.Task)
+		e.PID, e.Worker, e.Started = a.PID, a.Worker, a.Started
+	}
+
+	t.Since = 0
+	t.backOff(false)
+	t.class.Place.Remove(&t.Ticket)
+	o.g.step.Emit(e)
+}
+
+func (o *Owner) stop(r *job.Stop) {
+	grace := CancelGrace
+	if r.Peer == o.g.cfg.Self {
+		o.here.Stop(&r.StopTask)
+	} else {
+		o.g.send(r.Peer, &r.StopTask)
+		grace *= 2
+	}
+
+	if !r.Grace {
+		return
+	}
+
+	o.after(grace, func() {
+		// A worker that is being killed will be gone soon, and then the outcome is certain.
+		if a, _ := o.here.Attempt(r.Task); !a.Stopping && o.State.Awarded(r.Task, r.Award) != nil {
+			o.Apply(&job.Overdue{Task: r.Task, Award: r.Award})
+		}
+
+	})
+}

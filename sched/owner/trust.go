@@ -1,0 +1,108 @@
+package owner
+
+import (
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// An executor that takes a task and never speaks of it again would hang it. So owners ask now and then
+// which tasks a peer has. Links keep order: a task that was sent before the question, and is neither
+// reported nor in the answer, is lost.
+const (
+	RollEvery = 5 * time.Second  // tasks that are elsewhere for longer are asked about
+	RollWait  = 30 * time.Second // a peer that does not answer for so long loses them
+)
+
+// A peer that loses what it has just made would have it made again for ever. After MaxDenied objects
+// within deniedIn it gets no more tasks.
+const (
+	MaxDenied = 8
+	deniedIn  = 10 * time.Second
+)
+
+func (g *Group) rollLater() {
+	if !g.rollTimed {
+		g.rollTimed = true
+		g.after(RollEvery, timer{do: g.callRoll})
+	}
+
+}
+func (g *Group) callRoll() {
+	g.rollTimed = false
+	now, long := g.step.Now, map[string]bool{}
+	for _, o := range g.owners {
+		for _, t := range o.State.Given() {
+			if t.At != g.cfg.Self {
+				g.rollLater()
+				long[t.At] = long[t.At] || now.UnixNano()-o.task(t).Sent >= int64(RollEvery)
+			}
+
+		}
+	}
+
+	for _, p := range g.order {
+		switch {
+		case !long[p.id]:
+		case p.roll == 0:
+			g.rolls++
+			p.roll, p.rollAt = g.rolls, now
+			g.send(p.id, &msg.RollCall{Number: p.roll})
+		case now.Sub(p.rollAt) >= RollWait:
+			g.endRoll(p, nil, fmt.Sprintf("peer %s has not said for %s what it does with its tasks", p.id, RollWait))
+		}
+
+	}
+}
+
+// Present takes a peer's answer to a roll call.
+func (g *Group) Present(peer string, m *msg.Present) {
+	if p := g.peers[peer]; p != nil && m.Number != 0 && m.Number == p.roll {
+		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s took it and does not have it", peer))
+	}
+
+}
+
+// endRoll has the tasks tried elsewhere that a peer should have and does not.
+func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
+	p.roll = 0
+	has := make(map[raygo.TaskID]bool, len(present))
+	for _, id := range present {
+		has[id] = true
+	}
+
+	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
+	for _, o := range g.owners {
+		for _, t := range o.State.GivenTo(p.id) {
+			if t.At == p.id && !has[t.ID] && o.task(t).Sent < p.rollAt.UnixNano() {
+				o.distrust(p.id, why)
+				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: msg.StatusDied, Failure: lost})
+			}
+
+		}
+	}
+
+}
+func (o *Owner) denied(peer string) {
+	p, now := o.g.peers[peer], o.g.step.Now
+	if p == nil {
+		return
+	}
+
+	if now.Sub(p.deniedSince) > deniedIn {
+		p.denied, p.deniedSince = 0, now
+	}
+
+	if p.denied++; p.denied >= MaxDenied {
+		o.distrust(peer, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied))
+	}
+
+}
+func (o *Owner) distrust(peer, why string) {
+	if o.g.placer.Distrust(peer) {
+		o.warn("%s: it gets no more tasks until it has been started anew", why)
+	}
+
+}

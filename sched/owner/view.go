@@ -1,0 +1,136 @@
+package owner
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// TaskView is an unfinished task as lists show it.
+type TaskView struct {
+	ID       raygo.TaskID
+	Parent   raygo.TaskID
+	Job      raygo.JobID
+	Function string
+	Class    msg.ClassID
+	Attempt  uint32
+	Depth    int
+	State    raygo.TaskState
+	PID      int
+	Worker   msg.WorkerID
+	Created  time.Time
+	Started  time.Time
+	Given    time.Time // when it began here, or went to Peer; zero: neither
+	NoEvents bool
+	Demand   map[string]float64
+	Reason   string
+	Peer     string // the peer that has it, "" for this one or none
+	Foreign  bool   // another peer's task
+}
+
+// Placed reports whether a worker or another peer has the task.
+func (v TaskView) Placed() bool { return v.State > raygo.PendingNodeAssignment }
+
+// View describes a task, but for its Demand and Reason.
+func (o *Owner) View(t *job.Task) TaskView {
+	cl := classOf(t)
+	v := TaskView{
+		ID: t.ID, Parent: t.Parent, Job: o.State.ID, Function: cl.state.Function, Class: cl.id, Attempt: t.Attempt,
+		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents,
+	}
+
+	switch notes, ok := t.Soft.(*task); {
+	case !ok:
+	case t.At == o.g.cfg.Self:
+		a, _ := o.here.Attempt(t.ID)
+		v.State, v.PID, v.Worker, v.Started, v.Given = a.State, a.PID, a.Worker, a.Started, a.Started
+	case t.At != "":
+		v.State, v.Peer, v.Given = raygo.SubmittedToWorker, t.At, msg.When(notes.Sent)
+	case notes.Queued() || notes.backingOff:
+		v.State = raygo.PendingNodeAssignment
+	}
+
+	return v
+}
+
+// Why says in a sentence why a task is where it is.
+func (o *Owner) Why(t *job.Task) string {
+	switch {
+	case t.At == o.g.cfg.Self:
+		return o.here.Why(t.ID)
+	case t.At != "":
+		return "peer " + t.At + " has it"
+	case t.Awaits() > 0:
+		return "it waits for " + msg.Many(t.Awaits(), "argument") + " without a value yet"
+	case o.task(t).memo == asked:
+		return "its result is being looked up among those of equal calls"
+	case !o.task(t).backingOff:
+		return classOf(t).Place.Why()
+	case t.Attempt == 0:
+		return "its arguments could not be brought; the next try waits for its backoff"
+	}
+
+	return fmt.Sprintf("attempt %d failed; the next one waits for its backoff", t.Attempt-1)
+}
+
+// Counts says how many tasks of the class are unfinished, and how many of them wait for a place.
+func (cl *Class) Counts() (pending, ready int) {
+	return cl.state.Pending, cl.Place.Len() + cl.backingOff
+}
+
+// PastBound counts the holds that jobs had no room for.
+func (g *Group) PastBound() int { return g.pastBound }
+
+// Timers counts the timers that are set.
+func (g *Group) Timers() int { return g.timers.Len() }
+
+// Check returns the first contradiction within the jobs, or between a job and its owner's notes.
+func (g *Group) Check() error {
+	var load job.Load
+	for _, o := range g.owners {
+		if err := cmp.Or(o.State.Check(), o.check()); err != nil {
+			return err
+		}
+
+		load.Calls += o.State.Load.Calls - o.State.Excess.Calls
+		load.Args += o.State.Load.Args - o.State.Excess.Args
+		load.Values += o.State.Load.Values
+	}
+
+	if load != g.load {
+		return fmt.Errorf("a load of %+v is counted of all jobs, it is %+v", g.load, load)
+	}
+
+	return nil
+}
+
+// check makes sure that somebody sees to each task that needs a place, and to no other.
+func (o *Owner) check() error {
+	pending, ready := o.State.Load.Calls, 0
+	for state := range o.State.Tasks {
+		t := o.task(state)
+		waits := t.Queued() || t.backingOff
+		if waits {
+			ready++
+		}
+
+		if (waits || t.memo == asked) != (state.Phase() == job.Placing) {
+			return fmt.Errorf("task %s is in phase %d, and its owner notes %+v", state.ID, state.Phase(), *t)
+		}
+
+	}
+	for cl := range o.classes {
+		p, r := cl.Counts()
+		pending, ready = pending-p, ready-r
+	}
+
+	if pending != 0 || ready != 0 {
+		return fmt.Errorf("the classes of job %s miss %d unfinished and %d ready tasks", o.State.ID, pending, ready)
+	}
+
+	return nil
+}
