@@ -1,13 +1,11 @@
 package sched
 
-import (
-	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/msg"
-)
+import "github.com/raygo/raygo/sched/msg"
 
 // The types of package msg.
 type (
 	Effect        = msg.Effect
+	Resources     = msg.Resources
 	StartWorker   = msg.StartWorker
 	StopWorker    = msg.StopWorker
 	Execute       = msg.Execute
@@ -157,7 +155,3 @@ const (
 	Failed           = msg.Failed
 	Composite        = msg.Composite
 )
-
-func failed(f *raygo.Failure) Value { return msg.Fail(f) }
-
-func sound(v Value) Value { return msg.Sound(v) }

@@ -3,382 +3,186 @@ package sched
 import (
 	"bytes"
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/owner"
 )
 
-// endJob ends every task of a job and its workers, and forgets its objects. What
-// runs has a moment to clean up, unless the job is in a hurry. Resources come back as
-// the workers are gone, JobDone follows the last one.
-func (c *Core) endJob(j *job, reason string) {
-	if j == nil || j.ended {
+// jobHere is a job as this peer has it: it runs tasks of it, and may own it.
+type jobHere struct {
+	c     *Core
+	id    raygo.JobID
+	run   *executor.Job
+	own   *owner.Owner // set while this peer owns it
+	owner *peer        // set if another peer does
+
+	classes []*class
+	byDef   map[string]*class
+	full    map[string]bool // peers that had no room for it, of which its driver was told
+
+	ended bool // it only waits for its workers to go
+	done  JobDone
+}
+
+// class is a function with its options, in each part that knows it.
+type class struct {
+	spec ClassOf // under this peer's number
+	job  *jobHere
+	run  *executor.Class
+	own  *owner.Class // set if this peer owns the job
+}
+
+// ownClass is set in the numbers that the core gives to classes, so that they differ from its caller's.
+const ownClass ClassID = 1 << 31
+
+// liveJob finds a job that has not ended.
+func (c *Core) liveJob(id raygo.JobID) *jobHere {
+	if j := c.jobs[id]; j != nil && !j.ended {
+		return j
+	}
+
+	return nil
+}
+
+// ownerOf finds a job that this peer owns.
+func (c *Core) ownerOf(id raygo.JobID) *owner.Owner {
+	if j := c.jobs[id]; j != nil {
+		return j.own
+	}
+
+	return nil
+}
+
+func (c *Core) sortedJobs() []*jobHere {
+	return slices.SortedFunc(maps.Values(c.jobs), func(a, b *jobHere) int { return bytes.Compare(a.id[:], b.id[:]) })
+}
+
+func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
+	j := &jobHere{
+		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: JobDone{Job: id},
+		byDef: map[string]*class{}, full: map[string]bool{},
+	}
+
+	c.jobs[id] = j
+	return j
+}
+
+func (c *Core) startJob(e *JobStarted) {
+	if c.jobs[e.Job] != nil || c.procs[e.Driver] != nil {
 		return
 	}
-	j.ended = true
-	j.guards, j.adopting = nil, nil
-	if w := c.wards[j.id]; w != nil {
-		c.dropWard(w)
-	}
-	for _, cl := range c.sortedClasses() {
-		if cl.job == j && cl.job.owner != nil {
-			cl.want = 0
-			c.unreserve(cl)
-			c.endLease(cl)
+
+	state := job.New(e.Job)
+	state.Apply(&job.Start{Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms}, nil)
+	j := c.addJob(e.Job, c.cfg.Self)
+	j.becomeOwner(state, 0, nil)
+	j.attach(e.Driver, nil)
+}
+
+// becomeOwner makes this peer the owner of a job in any state. What runs here goes on.
+func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
+	o := j.c.owners.Own(state, term, j.run, log)
+	j.owner = nil
+	j.run.SetOwner(j.c.cfg.Self)
+	for _, known := range state.Classes() {
+		cl := j.byDef[string(known.Def)]
+		if cl == nil || cl.own != nil {
+			cl = j.learn(ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
 		}
+
+		cl.own = o.Bind(known, &cl.spec, cl.run)
 	}
-	whys := map[*class]Value{} // by what they waited for: nil is for those that were not waiting for a place
-	c.out = slices.Grow(c.out, j.tasks.n)
-	for _, t := range sortedTasks(j.tasks) {
-		why := c.whyEnded(t, reason, whys)
-		c.unqueue(t)
-		if t.worker == nil {
-			c.dropFetch(t)
+
+	for _, cl := range j.classes {
+		if cl.own == nil {
+			cl.own = o.Define(&cl.spec, cl.run)
 		}
-		t.settled = true
-		delete(c.reasons, t)
-		j.failed++
-		j.stopped++
-		c.tasks--
-		c.weighTask(t, -1)
-		c.record(t, raygo.Failed, why, true)
-		if t.worker == nil {
-			c.answerCancels(t, t.unstarted())
-		}
-		t.state = raygo.Failed
+
 	}
-	c.load.add(0, 0, -int(j.load.values))
-	j.load = load{}
-	j.tasks, j.streams = newIndex[*task](j.id), map[raygo.TaskID]*stream{}
-	j.objects = newIndex[*object](j.id)
-	j.lineage, j.lineageBytes, j.short = nil, 0, nil
-	for _, w := range slices.Clone(c.order) {
-		if w.key.job == j.id {
-			c.leaveJob(w, reason)
-		}
+	j.own = o
+	o.Resume()
+}
+
+func (j *jobHere) define(spec ClassOf) *class {
+	spec.Function = cmp.Or(spec.Options.Name, spec.Function)
+	cl := &class{spec: spec, job: j}
+	j.c.classes[spec.Class], j.classes = cl, append(j.classes, cl)
+	if len(spec.Def) > 0 && j.byDef[string(spec.Def)] == nil {
+		j.byDef[string(spec.Def)] = cl
 	}
-	c.forgetJobAt(j, reason)
-	for id, p := range c.procs {
+
+	if cl.run = j.run.Define(&cl.spec); j.own != nil {
+		cl.own = j.own.Define(&cl.spec, cl.run)
+	}
+
+	return cl
+}
+
+// learn defines a class that comes from another peer, under a new number.
+func (j *jobHere) learn(spec ClassOf) *class {
+	j.c.nextClass++
+	spec.Class = j.c.nextClass | ownClass
+	j.c.emit(&ClassKnown{Class: spec.Class, Job: j.id, Def: spec.Def})
+	return j.define(spec)
+}
+
+// toOwner is the one way from this peer's executor, store and processes to the owner of a job.
+func (c *Core) toOwner(id raygo.JobID, m Message) {
+	switch j := c.liveJob(id); {
+	case j == nil:
+	case j.own != nil:
+		c.hear(c.cfg.Self, m)
+	default:
+		j.owner.send(m)
+	}
+
+}
+
+func (j *jobHere) warn(format string, args ...any) {
+	j.c.emit(&Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
+}
+
+// end ends the job here, and at its executors if this peer owns it. Tasks have a moment to clean up,
+// unless force is set, even by a later call. JobDone follows when the last worker is gone.
+func (j *jobHere) end(reason string, force bool) {
+	if !j.ended {
+		v := j.view()
+		j.ended, j.done.Finished, j.done.Failed, j.done.Stopped = true, v.Finished, v.Failed+v.Pending, v.Pending
+		if j.own != nil {
+			j.own.End(reason)
+			j.own = nil
+		}
+
+		j.forget(&JobOver{Job: j.id, Reason: reason, Force: force})
+	}
+
+	j.run.End(reason, force)
+}
+
+// forget takes the job's processes and classes out of the tables, and tells the peers that know it.
+func (j *jobHere) forget(over *JobOver) {
+	c := j.c
+	for _, p := range c.peerOrder {
+		if _, ok := p.opened[j.id]; ok {
+			p.send(over)
+		}
+
+		p.forget(j)
+	}
+
+	for _, p := range c.sortedProcs() {
 		if p.job == j {
-			if delete(c.procs, id); p.peer != nil {
-				p.peer.procs--
-			}
+			p.forget()
 		}
-	}
-	for id, cl := range c.classes {
-		if cl.job == j {
-			delete(c.classes, id)
-		}
-	}
-	c.ready = slices.DeleteFunc(c.ready, func(cl *class) bool { return cl.job == j })
-	c.resume = slices.DeleteFunc(c.resume, func(t *task) bool { return t.job == j })
-	c.goOn()
-	c.jobMayBeDone(j)
-}
 
-// whyEnded is the failure of a task that ends with its job. If it waited for a place that
-// says for what, as of the first one of its class.
-func (c *Core) whyEnded(t *task, reason string, whys map[*class]Value) Value {
-	cl := t.class
-	if !t.queued {
-		cl = nil
 	}
-	why, ok := whys[cl]
-	if !ok {
-		text := "job finished: " + reason
-		if cl != nil {
-			text += "; it had no place until then: " + c.whyPending(t)
-		}
-		why = failed(raygo.Fail(raygo.CodeJobEnded, "%s", text))
-		whys[cl] = why
+	for _, cl := range j.classes {
+		delete(c.classes, cl.spec.Class)
 	}
-	return why
-}
 
-// leaveJob ends a worker whose job is over.
-func (c *Core) leaveJob(w *worker, reason string) {
-	if w.job.hurry || len(w.queue) == 0 || w.state != busy && w.state != blockedState {
-		c.stopWorker(w, true)
-		return
-	}
-	c.leaveClass(w)
-	w.state = stopping
-	c.emit(&StopWorker{Worker: w.id, Kill: true, Over: reason})
-}
-
-// hurry leaves the tasks of a job no time to clean up: somebody ends it by force, or
-// it is to begin here again.
-func (c *Core) hurry(j *job) {
-	if j == nil || j.hurry {
-		return
-	}
-	if j.hurry = true; !j.ended {
-		return
-	}
-	for _, w := range slices.Clone(c.order) {
-		if w.job == j {
-			c.stopWorker(w, true)
-		}
-	}
-}
-
-func (c *Core) jobMayBeDone(j *job) {
-	if j.ended && j.workers == 0 && c.jobs[j.id] == j {
-		delete(c.jobs, j.id)
-		for key := range c.startFails {
-			if key.job == j.id {
-				delete(c.startFails, key)
-			}
-		}
-		c.emit(&JobDone{Job: j.id, Finished: j.finished, Failed: j.failed, Stopped: j.stopped, Expired: j.expired})
-	}
-}
-
-// record emits the row of an attempt that is over.
-func (c *Core) record(t *task, state raygo.TaskState, v Value, final bool) {
-	e := &Ended{
-		Task: t.id, Parent: t.parentID, Job: t.job.id, Function: t.class.function, Class: t.class.id, Attempt: t.attempt, Depth: int(t.depth),
-		State: state, Failure: v, Created: when(t.created), Started: when(t.startedAt), Ended: c.now, Final: final, Args: t.args,
-	}
-	switch {
-	case t.worker != nil:
-		e.PID, e.Worker = t.worker.pid, t.worker.id
-	case t.last != nil:
-		e.Peer = t.last.id
-		if c.ran.task == t {
-			e.PID = c.ran.pid
-		}
-	case t.at != nil: // it ends while that peer has it
-		e.Peer = t.at.id
-	}
-	t.last = nil
-	if len(t.deps) > 0 && t.waiting == 0 {
-		e.Values, _ = c.values(t)
-	}
-	c.emit(e)
-}
-
-// sortedTasks are a job's tasks in the order of their IDs.
-func sortedTasks(x *index[*task]) []*task {
-	type entry struct {
-		proc uint64
-		seq  uint32
-		task *task
-	}
-	es := make([]entry, 0, x.n)
-	for _, t := range x.all() {
-		es = append(es, entry{uint64(t.id.Proc()), t.id.Seq(), t})
-	}
-	slices.SortFunc(es, func(a, b entry) int {
-		return cmp.Or(cmp.Compare(a.proc, b.proc), cmp.Compare(a.seq, b.seq))
-	})
-	ts := make([]*task, len(es))
-	for i := range es {
-		ts[i] = es[i].task
-	}
-	return ts
-}
-
-func sortedRefs(x *index[int32]) []raygo.ObjectID {
-	ids := make([]raygo.ObjectID, 0, x.n)
-	for id := range x.all() {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, func(a, b raygo.ObjectID) int { return bytes.Compare(a[:], b[:]) })
-	return ids
-}
-
-// timer is a moment at which something is to be looked at again. What it is
-// about may have changed meanwhile: fire checks.
-type timer struct {
-	at     time.Time
-	kind   timerKind
-	task   *task
-	mark   uint32 // the award, attempt or turn it was set for
-	work   *worker
-	class  *class
-	job    *job
-	object *object
-}
-
-type timerKind uint8
-
-const (
-	timerRetry   timerKind = iota // a backoff is over
-	timerPending                  // PendingTimeout
-	timerTimeout                  // Timeout and its grace
-	timerCancel                   // cancelGrace
-	timerRecall                   // recallAfter
-	timerIdle                     // a worker may have been idle long enough
-	timerStarve                   // starveAfter: only a reason to schedule
-	timerReserve                  // offered slots were not used
-	timerLease                    // kept slots were not used
-	timerReturn                   // assigned tasks have waited long
-	timerRound                    // bids are no longer waited for
-	timerSeek                     // calls for bids have run out
-	timerRoll                     // a roll call is due
-	timerGuard                    // guardians are to be told of changes
-	timerTake                     // nobody has taken a dead owner's job over
-	timerOrphan                   // likewise, at an executor
-	timerAdopt                    // executors have had their time to say what they have
-	timerCopies                   // peers have had their time to make copies
-	timerTell                     // processes look for an object's bytes once more
-	timerExpire                   // a detached job may be of no use to anybody
-)
-
-// timerHeap is a binary heap by time.
-type timerHeap []timer
-
-func (c *Core) after(d time.Duration, t timer) {
-	t.at = c.now.Add(d)
-	if len(c.timers) >= max(c.compactAt, 1024) {
-		c.compact()
-	}
-	c.push(t)
-}
-
-func (c *Core) push(t timer) {
-	h := append(c.timers, t)
-	for i := len(h) - 1; i > 0; {
-		up := (i - 1) / 2
-		if !h[i].at.Before(h[up].at) {
-			break
-		}
-		h[i], h[up] = h[up], h[i]
-		i = up
-	}
-	c.timers = h
-}
-
-// compact drops timers about what is over, so that a long Timeout does not keep
-// millions of finished tasks.
-func (c *Core) compact() {
-	old := c.timers
-	c.timers = make(timerHeap, 0, len(old)/2)
-	for _, tm := range old {
-		t := tm.task
-		switch tm.kind {
-		case timerRetry, timerPending:
-			if t.settled || t.attempt != tm.mark {
-				continue
-			}
-		case timerTimeout:
-			if t.settled || t.award != tm.mark {
-				continue
-			}
-		}
-		c.push(tm)
-	}
-	c.compactAt = 2 * len(c.timers)
-}
-
-func (c *Core) pop() timer {
-	h := c.timers
-	top := h[0]
-	last := len(h) - 1
-	h[0], h[last] = h[last], timer{}
-	h = h[:last]
-	for i := 0; ; {
-		least := i
-		for _, k := range [2]int{2*i + 1, 2*i + 2} {
-			if k < len(h) && h[k].at.Before(h[least].at) {
-				least = k
-			}
-		}
-		if least == i {
-			break
-		}
-		h[i], h[least] = h[least], h[i]
-		i = least
-	}
-	c.timers = h
-	return top
-}
-
-// fire handles the timers that are due.
-func (c *Core) fire() {
-	for len(c.timers) > 0 && !c.timers[0].at.After(c.now) {
-		tm := c.pop()
-		t := tm.task
-		switch tm.kind {
-		case timerRetry:
-			if !t.settled && t.backingOff && t.attempt == tm.mark {
-				t.backedOff()
-				c.enqueue(t, false)
-			}
-		case timerPending:
-			if !t.settled && t.worker == nil && t.at == nil && t.attempt == tm.mark && t.readySince != 0 {
-				why := raygo.Fail(raygo.CodePendingTimeout, "no place was found within %s: %s", t.class.opts.PendingTimeout, c.whyPending(t))
-				c.unbind(t)
-				c.finishFailed(t, why)
-				c.answerCancels(t, t.unstarted())
-			}
-		case timerTimeout:
-			if !t.settled && t.award == tm.mark && t.worker != nil && t.state >= raygo.Running {
-				t.worker.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", t.class.opts.Timeout)
-				c.stopWorker(t.worker, true)
-			}
-		case timerCancel:
-			c.cancelOverdue(t, tm.mark)
-		case timerRecall:
-			c.recallDue(tm.work)
-		case timerIdle:
-			c.reap(tm.work)
-		case timerStarve:
-		case timerRoll:
-			c.rollDue()
-		case timerTell:
-			c.tellAgain(tm.object)
-		case timerGuard, timerTake, timerOrphan, timerAdopt, timerCopies, timerExpire:
-			c.fireJob(&tm)
-		default:
-			c.fireClass(&tm)
-		}
-	}
-}
-
-// fireJob handles the timers of jobs, most of them of those that outlive their owner.
-func (c *Core) fireJob(tm *timer) {
-	switch j := tm.job; tm.kind {
-	case timerGuard:
-		c.guardDue(j)
-	case timerTake:
-		c.takeDue(j)
-	case timerOrphan:
-		c.orphanDue(j, tm.mark)
-	case timerAdopt:
-		if j.adopting != nil && j.adopting.began == tm.mark {
-			clear(j.adopting.waiting)
-			c.adopted(j)
-		}
-	case timerExpire:
-		c.expiryDue(j, tm.mark)
-	case timerCopies:
-		j.copiesTimed = false
-		c.spreadShort(j)
-	}
-}
-
-// fireClass handles the timers of classes that other peers have to do with.
-func (c *Core) fireClass(tm *timer) {
-	cl := tm.class
-	if cl.job.ended {
-		return
-	}
-	switch tm.kind {
-	case timerReserve:
-		c.reserveDue(cl)
-	case timerLease:
-		c.leaseDue(cl)
-	case timerReturn:
-		c.returnDue(cl)
-	case timerRound:
-		c.roundDue(cl, tm.mark)
-	case timerSeek:
-		cl.seekTimed = false
-		if cl.queue.n > 0 {
-			c.list(cl)
-		}
-	}
 }

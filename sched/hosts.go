@@ -1,0 +1,95 @@
+package sched
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// executorHost is the core as its executor sees it.
+type executorHost struct{ c *Core }
+
+func (h executorHost) Report(r TaskResult) {
+	switch j := h.c.liveJob(r.Task.Job()); {
+	case j == nil:
+	case j.owner == nil:
+		h.c.reports = append(h.c.reports, r)
+	default:
+		j.owner.report(r)
+	}
+
+}
+
+func (h executorHost) Stand(id raygo.JobID, s Stand) {
+	p := h.c.jobs[id].owner
+	p.done.Stands = append(p.done.Stands, s)
+	p.touch()
+}
+
+func (h executorHost) Send(id raygo.JobID, m Message) { h.c.toOwner(id, m) }
+
+// Discard leaves it to an owner here, since the bytes may be the only ones of an object that is needed.
+func (h executorHost) Discard(task raygo.TaskID, made []Outcome) {
+	if o := h.c.ownerOf(task.Job()); o != nil {
+		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: TaskResult{Task: task, Outcomes: made}}) // of no award
+		return
+	}
+
+	for _, out := range made {
+		if out.Value.Kind == Stored {
+			h.c.emit(&Delete{Object: task.Object(out.Index)})
+		}
+
+	}
+}
+
+func (h executorHost) Attach(id raygo.JobID, proc raygo.ProcID) bool {
+	return h.c.jobs[id].attach(proc, nil)
+}
+
+func (h executorHost) Detach(proc raygo.ProcID) { h.c.detach(proc) }
+
+func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
+	p := h.c.procs[id]
+	if p == nil || p.job.own == nil {
+		return p != nil && p.refs > 0
+	}
+
+	known := p.job.own.State.Proc(id)
+	return known != nil && known.Holds() > 0
+}
+
+func (h executorHost) Vacated(id raygo.JobID) {
+	done := h.c.jobs[id].done
+	delete(h.c.jobs, id)
+	h.c.emit(&done)
+}
+
+// ownerHost is the core as its owners see it.
+type ownerHost struct{ c *Core }
+
+func (h ownerHost) Tell(peer string, a Answer) {
+	if peer == h.c.cfg.Self {
+		h.c.emit(a)
+	} else if p := h.c.peers[peer]; p != nil {
+		p.send(a)
+	}
+
+}
+
+func (h ownerHost) Free(peer string, id raygo.ObjectID) {
+	if peer == h.c.cfg.Self {
+		h.c.emit(&Delete{Object: id})
+	} else if p := h.c.peers[peer]; p != nil {
+		p.frees = append(p.frees, id)
+		p.touch()
+	}
+
+}
+
+func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.jobs[id]) }
+
+func (h ownerHost) Expire(id raygo.JobID, why string) {
+	j := h.c.jobs[id]
+	j.done.Expired = why
+	j.end(why, false)
+}

@@ -1,0 +1,245 @@
+package sched
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// proc is a process of a job. It is attached to one peer, and its job is owned by one. Where the two
+// differ, both know the process, and its peer relays its requests and their answers.
+type proc struct {
+	id   raygo.ProcID
+	job  *jobHere
+	peer *peer // where it is attached; nil: here
+
+	// What the relaying peer knows of it.
+	refs   int // about so many
+	halted bool
+}
+
+func (c *Core) sortedProcs() []*proc {
+	return slices.SortedFunc(maps.Values(c.procs), func(a, b *proc) int { return cmp.Compare(a.id, b.id) })
+}
+
+// attach adds a process at a peer, or with nil here. It reports false if the ID is taken.
+func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
+	c := j.c
+	if c.procs[id] != nil {
+		return false
+	}
+
+	c.procs[id] = &proc{id: id, job: j, peer: at}
+	switch {
+	case at != nil:
+		at.procs++
+		j.own.Join(id, at.id)
+	case j.own != nil:
+		j.own.Join(id, c.cfg.Self)
+	default:
+		c.toOwner(j.id, &ProcJoined{Proc: id, Job: j.id})
+	}
+
+	return true
+}
+
+// detach handles the end of a process. A job ends with its driver, unless it is detached.
+func (c *Core) detach(id raygo.ProcID) {
+	p := c.procs[id]
+	if p == nil {
+		return
+	}
+
+	p.forget()
+	switch o := p.job.own; {
+	case o == nil:
+		c.toOwner(p.job.id, &ProcLeft{Proc: id})
+	case id == o.State.Driver && !o.State.Detached:
+		p.job.end("its driver ended", false)
+	default:
+		o.Apply(&job.Leave{Proc: id})
+	}
+
+}
+
+func (p *proc) forget() {
+	if delete(p.job.c.procs, p.id); p.peer != nil {
+		p.peer.procs--
+	}
+
+}
+
+// request takes what a process here asks of its job.
+func (c *Core) request(r Request) {
+	p := c.procs[r.Asker()]
+	submit, isSubmit := r.(*Submit)
+	switch {
+	case p == nil:
+		if e, ok := r.(*Cancel); ok && e.Why == nil {
+			c.cancelForPerson(e)
+		}
+
+	case isSubmit:
+		p.submit(c.classes[submit.Class], submit)
+	case p.job.own != nil:
+		p.job.own.Request(r)
+	default:
+		p.relay(r)
+	}
+
+}
+
+// cancelForPerson takes a Cancel that comes from no process of a job, as from the command line.
+func (c *Core) cancelForPerson(e *Cancel) {
+	if o := c.ownerOf(e.Task.Job()); o != nil {
+		o.Request(e)
+		return
+	}
+
+	outcome := AlreadyDone
+	if _, runs := c.Task(e.Task); runs { // only its owner can cancel it
+		outcome = Unreachable
+	}
+
+	c.emit(&Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
+}
+
+func (p *proc) submit(cl *class, r *Submit) {
+	switch {
+	case cl == nil || cl.job != p.job:
+	case cl.own != nil:
+		cl.own.Submit(r)
+	default:
+		p.job.owner.introduce(cl)
+		p.relay(r)
+	}
+
+}
+
+func (p *proc) relay(r Request) {
+	p.refs = max(0, p.refs+refsAdded(r))
+	p.job.c.toOwner(p.job.id, r)
+}
+
+// refsAdded is about how many more refs a process holds after a request.
+func refsAdded(r Request) int {
+	switch r := r.(type) {
+	case *Submit, *Put:
+		return 1
+	case *Borrow:
+		if !r.ForJob {
+			return len(r.Objects)
+		}
+
+	case *Release:
+		if !r.ForJob {
+			return -len(r.Objects)
+		}
+
+	case *StreamClose:
+		return -1
+	}
+
+	return 0
+}
+
+// procJoined attaches a process of the peer to a job of ours.
+func (p *peer) procJoined(m *ProcJoined) {
+	switch c := p.c; {
+	case c.ownerOf(m.Job) == nil || raygo.PeerTag(m.Proc) != p.tag || !p.opened[m.Job]:
+	case p.procs >= maxTheirProcs: // it is told when it asks for something: see refuse
+		c.pastBound++
+	default:
+		c.jobs[m.Job].attach(m.Proc, p)
+	}
+
+}
+
+// request takes what the peer relays for one of its processes.
+func (p *peer) request(request Request) {
+	asker := p.c.procs[request.Asker()]
+	if asker == nil && raygo.PeerTag(request.Asker()) == p.tag {
+		p.refuse(request)
+	}
+
+	if asker == nil || asker.peer != p {
+		return
+	}
+
+	switch r := request.(type) {
+	case *Submit:
+		switch cl := p.theirs[r.Class]; {
+		case r.Task.Proc() != r.Proc:
+		case cl == nil:
+			p.send(&Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+				"its peer has told of more than %d classes: define one per function and set of options, not per call",
+				maxTheirs))})
+		default:
+			asker.submit(cl, r)
+		}
+
+	case *Put:
+		if r.Object.Task().Proc() == r.Proc {
+			asker.job.own.Request(r)
+		}
+
+	default:
+		asker.job.own.Request(r)
+	}
+
+}
+
+// refuse answers a process for which there was no room, so that it does not wait for ever.
+func (p *peer) refuse(request Request) {
+	id := request.Asker()
+	why := msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+		"peer %s has %d processes attached to jobs of this one, the limit, or had when this one came",
+		p.id, maxTheirProcs))
+	answer := func(about raygo.JobID, a Answer) {
+		if p.c.ownerOf(about) != nil {
+			p.send(a)
+		}
+
+	}
+	switch r := request.(type) {
+	case *Submit:
+		if cl := p.theirs[r.Class]; cl != nil && cl.spec.Options.Generator {
+			answer(r.Task.Job(), &StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
+		} else {
+			answer(r.Task.Job(), &Notify{Proc: id, Object: r.Task.Object(0), Value: why})
+		}
+
+	case *Want:
+		for _, o := range r.Objects {
+			answer(o.Job(), &Notify{Proc: id, Object: o, Value: why, Wanted: true, Mode: r.Mode})
+		}
+
+	case *FetchLost:
+		answer(r.Object.Job(), &Notify{Proc: id, Object: r.Object, Value: why, Wanted: true, Mode: r.Mode})
+	case *StreamOpen:
+		answer(r.Task.Job(), &StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
+	case *Cancel:
+		if r.Why == nil {
+			answer(r.Task.Job(), &Cancelled{Proc: id, Request: r.Request, Outcome: Unreachable})
+		}
+
+	}
+}
+
+// answer hands an answer of the peer to a process here, if the peer owns that one's job.
+func (p *peer) answer(a Answer) {
+	reader := p.c.procs[a.Reader()]
+	if reader == nil || reader.job.owner != p {
+		return
+	}
+
+	if l, ok := a.(*Limits); ok {
+		reader.halted = l.Halt
+	}
+
+	p.c.emit(a)
+}

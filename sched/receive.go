@@ -1,0 +1,254 @@
+package sched
+
+import (
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// receive routes a message. A peer is believed only about itself, its own jobs, and what it was given.
+func (p *peer) receive(message Message) {
+	switch m := message.(type) {
+	case Request:
+		p.request(m)
+	case Answer:
+		p.answer(m)
+	case *ClassOf:
+		p.classOf(m)
+	case *JobOver:
+		p.jobOver(m)
+	case *Leaving:
+		p.draining = true
+		p.c.placer.Leaving(p.id)
+		p.c.owners.Leaving(p.id)
+	default:
+		if !p.asOwner(m) {
+			p.asExecutor(m)
+		}
+
+	}
+}
+
+// itsJob finds a job that the peer owns.
+func (p *peer) itsJob(id raygo.JobID) *jobHere {
+	if j := p.c.jobs[id]; j != nil && j.owner == p {
+		return j
+	}
+
+	return nil
+}
+
+// itsClass finds a class of such a job, by the peer's number.
+func (p *peer) itsClass(id ClassID) *executor.Class {
+	if cl := p.theirs[id]; cl != nil && cl.job.owner == p {
+		return cl.run
+	}
+
+	return nil
+}
+
+// asOwner takes what the peer says as the owner of a job, and reports whether the message is such.
+func (p *peer) asOwner(message Message) bool {
+	switch m := message.(type) {
+	case *JobOpen:
+		p.jobOpen(m)
+	case *Call:
+		if cl := p.itsClass(m.Class); cl != nil {
+			cl.Called(m)
+		}
+
+	case *Assign:
+		p.assign(m)
+	case *Free:
+		if cl := p.itsClass(m.Class); cl != nil {
+			cl.Free()
+		}
+
+	case *RecallTasks:
+		if cl := p.itsClass(m.Class); cl != nil {
+			cl.Recall(m.N)
+		}
+
+	case *StopTask:
+		if j := p.itsJob(m.Task.Job()); j != nil {
+			j.run.Stop(m)
+		}
+
+	case *CreditTask:
+		if j := p.itsJob(m.Task.Job()); j != nil {
+			j.run.Credit(m)
+		}
+
+	case *RollCall:
+		p.rolled = m.Number
+		p.touch()
+	case *FreeObjects:
+		p.freeObjects(m)
+	case *CopyObject:
+		if j := p.itsJob(m.Source.Object.Job()); j != nil && !j.ended {
+			p.c.emit(&CopyHere{Source: m.Source})
+		} else {
+			p.c.impostors++
+		}
+
+	default:
+		return false
+	}
+
+	return true
+}
+
+func (p *peer) assign(m *Assign) {
+	if cl := p.itsClass(m.Class); cl != nil {
+		cl.Assign(m)
+		return
+	}
+
+	for i := range m.Tasks {
+		p.report(TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: StatusNotStarted})
+	}
+
+}
+
+func (p *peer) freeObjects(m *FreeObjects) {
+	for _, id := range m.Objects {
+		if p.itsJob(id.Job()) != nil {
+			p.c.emit(&Delete{Object: id})
+		}
+
+	}
+}
+
+// asExecutor takes what the peer says about jobs of ours.
+func (p *peer) asExecutor(message Message) {
+	switch c := p.c; m := message.(type) {
+	case *Bid:
+		if cl := c.classes[m.Class]; cl != nil && cl.own != nil && p.defined[m.Class] {
+			cl.own.Place.Bid(p.id, m)
+		}
+
+	case *Present:
+		c.owners.Present(p.id, m)
+	case *ProcJoined:
+		p.procJoined(m)
+	case *ProcLeft:
+		if pr := c.procs[m.Proc]; pr != nil && pr.peer == p {
+			c.detach(m.Proc)
+		}
+
+	default:
+		c.hear(p.id, m)
+	}
+
+}
+
+// hear gives the owners here a report about tasks or bytes, from any peer or from this one.
+func (c *Core) hear(from string, message Message) {
+	switch m := message.(type) {
+	case *Done:
+		c.done(from, m)
+	case *Yielded:
+		if o := c.ownerOf(m.Task.Job()); o != nil {
+			o.Yielded(from, m)
+		}
+
+	case *Holds:
+		for _, id := range m.Objects {
+			if o := c.ownerOf(id.Job()); o != nil {
+				o.Copied(from, id)
+			}
+
+		}
+	case *Drops:
+		for _, id := range m.Objects {
+			if o := c.ownerOf(id.Job()); o != nil {
+				o.Dropped(from, id)
+			}
+
+		}
+	case *NamedAs:
+		if o := c.ownerOf(m.Object.Job()); o != nil {
+			o.Apply(&job.Name{Object: m.Object, Peer: from, CID: m.CID})
+		}
+
+	}
+}
+
+func (c *Core) done(from string, m *Done) {
+	for i := range m.Results {
+		if o := c.ownerOf(m.Results[i].Task.Job()); o != nil {
+			o.Report(from, &m.Results[i])
+		}
+
+	}
+	for _, s := range m.Stands {
+		if cl := c.classes[s.Class]; cl != nil && cl.own != nil {
+			cl.own.Place.Stand(from, s)
+		}
+
+	}
+}
+
+func (p *peer) jobOpen(m *JobOpen) {
+	switch j := p.c.jobs[m.Job]; {
+	case j == nil && p.jobs() >= maxTheirJobs:
+		p.c.pastBound++
+		reason := fmt.Sprintf("%d jobs of its owner are open here, the limit", maxTheirJobs)
+		p.send(&JobOver{Job: m.Job, Reason: reason, Full: true})
+	case j == nil:
+		p.c.addJob(m.Job, p.id)
+		p.c.emit(&JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
+	case j.ended || j.owner != p:
+		if j.ended { // its last run here is in the way
+			j.end("", true)
+		}
+
+		p.send(&JobOver{Job: m.Job, Reason: "it cannot be opened yet"})
+	}
+
+}
+
+// jobs counts the peer's jobs that are kept here, those from earlier links too.
+func (p *peer) jobs() (n int) {
+	for _, j := range p.c.jobs {
+		if j.owner != nil && j.owner.id == p.id {
+			n++
+		}
+
+	}
+	return n
+}
+
+// jobOver ends the peer's job here. Of a job of ours it means that the peer cannot open it yet.
+func (p *peer) jobOver(m *JobOver) {
+	switch j := p.c.jobs[m.Job]; {
+	case j == nil:
+	case j.owner == p:
+		j.end(m.Reason, m.Force)
+	case j.own != nil && p.opened[j.id]:
+		if m.Full && !j.full[p.id] {
+			j.full[p.id] = true
+			j.warn("peer %s has as many jobs of this one open as it may: "+
+				"nothing of this job runs there until others of them end", p.id)
+		}
+
+		p.opened[j.id] = false // it is still told of the end, since it may have the job after all
+		p.undefine(j)
+		j.own.Refused(p.id)
+	}
+
+}
+
+// classOf learns the peer's number for a class. An owner keeps one record of equal classes.
+func (p *peer) classOf(m *ClassOf) {
+	switch j := p.c.liveJob(m.Job); {
+	case j == nil || j.owner != p && !p.opened[m.Job] || p.theirs[m.Class] != nil || len(p.theirs) >= maxTheirs:
+	case j.own != nil && j.byDef[string(m.Def)] != nil:
+		p.theirs[m.Class] = j.byDef[string(m.Def)]
+	default:
+		p.theirs[m.Class] = j.learn(*m)
+	}
+
+}

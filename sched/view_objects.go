@@ -1,0 +1,119 @@
+package sched
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// ObjectView is an object as lists show it.
+type ObjectView struct {
+	ID        raygo.ObjectID
+	Value     Value
+	Refs      int
+	TaskPins  int
+	Contained int
+	Function  string
+}
+
+// MadeByPut is the Function of objects that no task returned.
+const MadeByPut = "raygo.Put"
+
+func (v *ObjectView) show(o *job.Object) {
+	v.ID, v.Value, v.Function = o.ID, o.Value, o.Function()
+	v.Refs, v.TaskPins, v.Contained = int(o.Refs), int(o.TaskPins), int(o.Contained)
+	if o.Put {
+		v.Function = MadeByPut
+	}
+
+}
+
+// Objects calls f for each needed object, in no order, until f returns false. The view is valid only
+// during the call.
+func (c *Core) Objects(f func(*ObjectView) bool) {
+	var v ObjectView
+	for _, j := range c.sortedJobs() {
+		if j.own == nil {
+			continue
+		}
+
+		for o := range j.own.State.Objects {
+			if v.show(o); o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
+				return
+			}
+
+		}
+	}
+
+}
+
+func (c *Core) object(id raygo.ObjectID) *job.Object {
+	if o := c.ownerOf(id.Job()); o != nil {
+		return o.State.Object(id)
+	}
+
+	return nil
+}
+
+// Object is one object that is needed.
+func (c *Core) Object(id raygo.ObjectID) (v ObjectView, ok bool) {
+	o := c.object(id)
+	if ok = o != nil && o.Needed(); ok {
+		v.show(o)
+	}
+
+	return v, ok
+}
+
+// ArgumentsOf are the objects that a task was given, as far as this peer still knows them.
+func (c *Core) ArgumentsOf(id raygo.TaskID) []raygo.ObjectID {
+	if o := c.ownerOf(id.Job()); o != nil && o.State.CallOf(id) != nil {
+		return slices.Clone(o.State.CallOf(id).Deps)
+	}
+
+	return nil
+}
+
+// ResultsOf are the first objects that a task makes, without those that nobody needs any more.
+func (c *Core) ResultsOf(id raygo.TaskID, most uint32) (ids []raygo.ObjectID) {
+	for i := range most {
+		if _, ok := c.Object(id.Object(i)); ok {
+			ids = append(ids, id.Object(i))
+		}
+
+	}
+	return ids
+}
+
+// HoldersOf are the peers that have a copy of a stored object's bytes.
+func (c *Core) HoldersOf(id raygo.ObjectID) []string {
+	if o := c.object(id); o != nil && o.Bytes() != nil {
+		return o.Bytes().Source().Holders
+	}
+
+	return nil
+}
+
+// SoleAt counts the needed objects that would be lost with another peer, as long as somebody could
+// take them.
+func (c *Core) SoleAt(peer string) (n int) {
+	for _, j := range c.sortedJobs() {
+		if j.own != nil {
+			n += j.own.SoleAt(peer)
+		}
+
+	}
+	return n
+}
+
+// SoleHere is SoleAt for this peer, and for the jobs that outlive it.
+func (c *Core) SoleHere() (n int) {
+	for _, j := range c.sortedJobs() {
+		if c.draining && c.HasHeir(j.id) {
+			n += j.own.SoleAt(c.cfg.Self)
+		}
+
+	}
+	return n
+}

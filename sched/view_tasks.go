@@ -1,0 +1,246 @@
+package sched
+
+import (
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// What the parts show of themselves.
+type (
+	TaskView   = owner.TaskView
+	Decision   = place.Decision
+	Terms      = place.Terms
+	WorkerView = executor.WorkerView
+)
+
+// guestView describes an attempt that runs here for another peer.
+func (c *Core) guestView(a *executor.View) TaskView {
+	return TaskView{
+		ID: a.Task, Parent: a.Parent, Job: a.Task.Job(), Function: a.Function, Class: a.Class, Attempt: a.Attempt,
+		Depth: int(a.Depth), State: a.State, PID: a.PID, Worker: a.Worker, Foreign: true,
+		Created: a.Created, Started: a.Started, Given: a.Started, NoEvents: c.classes[a.Class].spec.Options.NoEvents,
+	}
+
+}
+
+// given yields the job's unfinished tasks that an executor has. They are few.
+func (j *jobHere) given(yield func(*TaskView) bool) {
+	var v TaskView
+	if j.own == nil {
+		for _, a := range j.run.Attempts() {
+			if v = j.c.guestView(&a); !yield(&v) {
+				return
+			}
+
+		}
+		return
+	}
+
+	for _, t := range j.own.State.Given() {
+		if v = j.own.View(t); !t.Settled && !yield(&v) {
+			return
+		}
+
+	}
+}
+
+func (j *jobHere) tasks(yield func(*TaskView) bool) {
+	if j.own == nil {
+		j.given(yield)
+		return
+	}
+
+	var v TaskView
+	for t := range j.own.State.Tasks {
+		if v = j.own.View(t); !yield(&v) {
+			return
+		}
+
+	}
+}
+
+// Tasks calls f for each unfinished task until f returns false. Here and below, a view is valid only
+// during the call.
+func (c *Core) Tasks(f func(*TaskView) bool) {
+	for _, j := range c.sortedJobs() {
+		for v := range j.tasks {
+			if !f(v) {
+				return
+			}
+
+		}
+	}
+
+}
+
+// Placed calls f for the unfinished tasks that a worker or another peer has.
+func (c *Core) Placed(f func(*TaskView)) {
+	for _, j := range c.sortedJobs() {
+		for v := range j.given {
+			if v.Placed() {
+				f(v)
+			}
+
+		}
+	}
+
+}
+
+// Part is a few tasks that one process submitted in a row, or all that are here of another peer's job.
+type Part struct {
+	job  *jobHere
+	part job.Part
+}
+
+// Follows reports whether a part is of the same process as another one.
+func (p Part) Follows(q Part) bool { return p.job == q.job && p.part.Follows(q.part) }
+
+// Parts cover all unfinished tasks, those of each process from the oldest on.
+func (c *Core) Parts() (all []Part) {
+	for _, j := range c.sortedJobs() {
+		if j.own == nil {
+			all = append(all, Part{job: j})
+			continue
+		}
+
+		for _, p := range j.own.State.Parts() {
+			all = append(all, Part{j, p})
+		}
+
+	}
+	return all
+}
+
+// Unplaced calls f for the tasks of a part that have no place yet, the oldest first.
+func (c *Core) Unplaced(p Part, f func(*TaskView)) {
+	switch o := p.job.own; {
+	case o == nil:
+		for v := range p.job.given {
+			if !v.Placed() {
+				f(v)
+			}
+
+		}
+	case o.State == p.part.Job():
+		var v TaskView
+		for t := range p.part.Tasks {
+			if v = o.View(t); !v.Placed() {
+				f(&v)
+			}
+
+		}
+	}
+
+}
+
+// Task is one unfinished task, with its demand and the reason why it is where it is.
+func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
+	j := c.liveJob(id.Job())
+	if j == nil {
+		return v, false
+	}
+
+	a, here := j.run.Attempt(id)
+	switch o := j.own; {
+	case o == nil && here:
+		v = c.guestView(&a)
+		v.Reason = j.run.Why(id)
+	case o != nil && o.State.Task(id) != nil:
+		v = o.View(o.State.Task(id))
+		v.Reason = o.Why(o.State.Task(id))
+	default:
+		return v, false
+	}
+
+	if p := c.procs[a.Proc]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
+		v.Reason = fmt.Sprintf("it runs in process %d, and waits to make calls: "+
+			"its job has as many unfinished ones, or bytes of arguments, as it may", v.PID)
+	}
+
+	v.Demand = Shape(&c.classes[v.Class].spec.Options)
+	return v, true
+}
+
+func (p *proc) isHalted() bool {
+	if o := p.job.own; o != nil {
+		return o.Halted(p.id)
+	}
+
+	return p.halted
+}
+
+// Explain is the last decision about a task, if it was not simply started here.
+func (c *Core) Explain(id raygo.TaskID) (Decision, bool) { return c.placer.Explain(id) }
+
+// RunsNow is the task that a worker executes, if any.
+func (c *Core) RunsNow(id WorkerID) (task raygo.TaskID, function string, attempt uint32) {
+	return c.exec.RunsNow(id)
+}
+
+// ClassCount is how many unfinished tasks a class has.
+type ClassCount struct {
+	Class    ClassID
+	Function string
+	States   [raygo.Finished]int // by state, those that this peer has
+	Away     map[string]int      // by peer, those that others have
+	Ran      time.Duration       // how long those in state Running have run by now, added up
+	Waiting  [2]int              // of States, those without a place: PendingArgsAvail and PendingNodeAssignment
+}
+
+// Census counts the unfinished tasks of each class that has any. It does not look at those that wait,
+// of which there may be millions.
+func (c *Core) Census(now time.Time) (all []ClassCount) {
+	at := map[ClassID]int{}
+	count := func(id ClassID) *ClassCount {
+		if _, ok := at[id]; !ok {
+			at[id], all = len(all), append(all, ClassCount{Class: id, Function: c.classes[id].spec.Function})
+		}
+
+		return &all[at[id]]
+	}
+
+	for _, j := range c.sortedJobs() {
+		for i := 0; j.own != nil && i < len(j.classes); i++ {
+			if pending, ready := j.classes[i].own.Counts(); pending > 0 {
+				n := count(j.classes[i].spec.Class)
+				n.States[raygo.PendingArgsAvail], n.States[raygo.PendingNodeAssignment] = pending-ready, ready
+			}
+
+		}
+		for v := range j.given {
+			count(v.Class).addGiven(v, now)
+		}
+
+	}
+	for i := range all {
+		all[i].Waiting = [2]int(all[i].States[:2])
+	}
+
+	return all
+}
+
+func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
+	if !v.Foreign {
+		n.States[raygo.PendingArgsAvail]-- // where it was counted at first
+	}
+
+	switch {
+	case v.Peer == "":
+		n.States[v.State]++
+	case n.Away == nil:
+		n.Away = map[string]int{v.Peer: 1}
+	default:
+		n.Away[v.Peer]++
+	}
+
+	if v.State == raygo.Running {
+		n.Ran += max(0, now.Sub(v.Started))
+	}
+
+}
