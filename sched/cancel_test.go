@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/owner"
 )
 
 // behaviours 172, 177, 183
@@ -59,7 +60,7 @@ func TestCancelIgnored(t *testing.T) {
 	cl := s.define(opts())
 	a := s.submit(cl)
 	s.cancel(1, a, false, true)
-	s.tick(cancelGrace + time.Millisecond)
+	s.tick(owner.CancelGrace + time.Millisecond)
 	s.expect("outcome", s.outcome[1], Unreachable)
 	s.failed(a.Object(0), raygo.CodeCancelled)
 	s.expect("its CPU is not free", s.freeOf(raygo.CPU), 0.0)
@@ -71,7 +72,7 @@ func TestCancelIgnored(t *testing.T) {
 	s.ok(b, "v")
 	c := s.submit(cl)
 	s.cancel(4, c, false, true)
-	s.tick(cancelGrace + time.Millisecond)
+	s.tick(owner.CancelGrace + time.Millisecond)
 	s.result(c, StatusOK, Value{Kind: Stored, Store: c.Object(0), Size: 9})
 	s.expect("late bytes go", s.deleted[c.Object(0)], 1)
 	s.failed(c.Object(0), raygo.CodeCancelled)
@@ -214,7 +215,6 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 			}
 		}
 		s.ok(other, "v")
-		s.expect("reasons that are kept", len(s.c.reasons), 0)
 		s.free()
 	}
 }

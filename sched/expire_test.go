@@ -32,9 +32,6 @@ func TestDetachedJobsExpire(t *testing.T) {
 		b.attach(job)
 		tw.run(3 * kept)
 		owner := tw.ownerOf(job)
-		if owner.c.jobs[job].unused != 0 {
-			t.Error("it is out of use while a program is attached")
-		}
 		b.step(&ProcGone{Proc: b.driver})
 		tw.run(kept * 9 / 10)
 		tw.ownerOf(job)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 )
 
 // ask looks for an object at its holders, and says who denies to have it.
@@ -76,7 +77,7 @@ func once(o *raygo.Options) { o.MaxRetries = 0 }
 func TestHoldersThatAreOutOfReach(t *testing.T) {
 	for _, tt := range []struct {
 		silent, ran int
-	}{{fetchPatience, 1}, {fetchPatience + 1, 2}} {
+	}{{job.FetchPatience, 1}, {job.FetchPatience + 1, 2}} {
 		for _, get := range []bool{true, false} {
 			tw := newTown(t, 3, 2)
 			a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/owner"
 )
 
 // limits are what a process was told last.
@@ -39,7 +40,7 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 	if n := len(made); n != 121 || len(s.warns) != 1 {
 		t.Fatalf("halted after %d calls of 160, warnings %q", n, s.warns)
 	}
-	for range underWay - 10 { // it does not heed
+	for range owner.UnderWay - 10 { // it does not heed
 		made = append(made, s.submit(cl))
 	}
 	s.expect("what was under way", len(s.values), 0)
@@ -111,7 +112,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 		made = append(made, s.submit(cl, mib))
 	}
 	s.expect("calls until it is halted", len(made), 13)
-	for range underWayBytes>>20 - 10 {
+	for range owner.UnderWayBytes>>20 - 10 {
 		made = append(made, s.submit(cl, mib))
 	}
 	s.expect("what was under way", len(s.values), 0)
@@ -132,7 +133,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	s.expect("free again", s.limits(1), Limits{Proc: 1})
 
 	var last raygo.ObjectID
-	for range 16 + underWayBytes>>20 {
+	for range 16 + owner.UnderWayBytes>>20 {
 		last = s.put(Value{Kind: Inline, Bytes: args})
 	}
 	s.want(last)

@@ -45,7 +45,7 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 			heir.step(&Release{Proc: heir.driver, Objects: ids})
 			heir.step(&Release{Proc: heir.driver, Objects: ids, ForJob: true})
 			tw.run(time.Second)
-			if n := heir.c.jobs[job].objects.n; n != 0 {
+			if n := heir.c.jobs[job].records().Objects; n != 0 {
 				t.Fatalf("%d objects are left that the job was asked to let go", n)
 			}
 		})

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/owner"
 )
 
 // behaviour 124
@@ -68,13 +70,12 @@ func TestLostPut(t *testing.T) {
 
 // behaviour 125
 func TestLineageHasALimit(t *testing.T) {
-	tw := newTown(t, 3, 2)
-	a, b := tw.sites[0].start(), tw.sites[1]
+	tw := newTown(t, 2, 2)
+	a, b := tw.add("owner", 2, nil, func(c *Config) { c.MaxArgs = 1 << 30 }).start(), tw.sites[1]
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true})))
-	a.c.cfg.MaxArgs = 1 << 30
 	args := make([]byte, 1<<20)
 	var ids []raygo.ObjectID
-	for range lineageBytes>>20 + 10 {
+	for range job.MaxLineage>>20 + 10 {
 		a.seq++
 		id := raygo.NewTaskID(a.job, a.driver, a.seq)
 		a.step(&Submit{Task: id, Class: cl, Proc: a.driver, Args: args})
@@ -154,7 +155,7 @@ func TestObjectsThatAPeerDenies(t *testing.T) {
 	a.want(x)
 	tw.run(30 * time.Second)
 	a.all([]raygo.ObjectID{x, use})
-	if liar.ran > 2*deniedMost+2 {
+	if liar.ran > 2*owner.MaxDenied+2 {
 		t.Fatalf("the peer that denies ran %d tasks", liar.ran)
 	}
 	if len(a.warns) != 1 || !strings.Contains(a.warns[0], liar.id) {
@@ -352,7 +353,7 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 	if len(awards) < 3 {
 		t.Fatalf("it ran %d times: nothing was lost anew", len(awards))
 	}
-	if n := a.c.jobs[a.job].running; n != 0 {
+	if n := a.c.jobs[a.job].view().Running; n != 0 {
 		t.Fatalf("%d tasks are still taken to run", n)
 	}
 }
@@ -395,8 +396,8 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	a.want(refs[0])
 	tw.run(time.Second)
 	d.denies = false
-	if o := a.c.jobs[a.job].objects.get(refs[0]); o.value.Kind != None || tw.runs[id] != 2 {
-		t.Fatalf("before the death: %+v, %d runs", o.value, tw.runs[id])
+	if o := a.c.jobs[a.job].own.State.Object(refs[0]); o.Value.Kind != None || tw.runs[id] != 2 {
+		t.Fatalf("before the death: %+v, %d runs", o.Value, tw.runs[id])
 	}
 	tw.murder(a)
 	tw.run(20 * time.Second)
@@ -443,11 +444,11 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 	}))))
 	tw.run(300 * time.Millisecond)
 	stale := func(id raygo.TaskID) uint32 {
-		held := a.c.peers[b.id].running[id]
-		if held == nil {
+		held := a.c.ownerOf(a.job).State.Task(id)
+		if held == nil || held.At != b.id {
 			t.Fatalf("%s is not at the peer", id)
 		}
-		return held.award - 1
+		return held.Award - 1
 	}
 	wrong := Value{Kind: Inline, Bytes: []byte("stale")}
 	a.step(&Received{From: b.id, Msg: &Done{Results: []TaskResult{{Task: x.Task(), Award: stale(x.Task()), Outcomes: []Outcome{{Value: wrong}}}}}})
@@ -455,7 +456,7 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 	if v := a.values[x]; v.Kind != None {
 		t.Fatalf("a result of an earlier award was taken: %+v", v)
 	}
-	if st := a.c.jobs[a.job].streams[y.Task()]; st.produced != 0 {
+	if a.c.object(y.Task().Object(0)) != nil {
 		t.Fatal("an item of an earlier award was taken")
 	}
 	tw.run(2 * time.Second)

@@ -176,7 +176,7 @@ func (w *chaos) memory(t *dice) {
 // every task ends, all comes back, and nothing that nobody holds is kept.
 func (w *chaos) settleAll() {
 	for range 2000 {
-		if w.c.tasks == 0 && w.c.Counts().Running == 0 && len(w.starting) == 0 {
+		if w.c.Counts().Unfinished == 0 && w.c.Counts().Running == 0 && len(w.starting) == 0 {
 			break
 		}
 		w.calm()
@@ -209,15 +209,15 @@ func (w *chaos) settleAll() {
 			continue // its job is over
 		}
 		var ids []raygo.ObjectID
-		for id, n := range w.c.procs[p.id].refs.all() {
-			ids = append(ids, slices.Repeat([]raygo.ObjectID{id}, int(n))...)
+		for o := range w.c.procs[p.id].job.own.State.Objects { // releasing too often does no harm
+			ids = append(ids, slices.Repeat([]raygo.ObjectID{o.ID}, int(o.Refs))...)
 		}
 		slices.SortFunc(ids, func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) })
 		w.do(&Release{Proc: p.id, Objects: ids})
 	}
 	for _, j := range w.c.jobs {
-		if j.objects.n > 0 || len(j.streams) > 0 {
-			w.fatal("law 6: %d objects and %d streams are left", j.objects.n, len(j.streams))
+		if j.records().Objects > 0 || j.records().Streams > 0 {
+			w.fatal("law 6: %d objects and %d streams are left", j.records().Objects, j.records().Streams)
 		}
 	}
 	for _, id := range w.jobs {

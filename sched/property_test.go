@@ -201,7 +201,7 @@ func (w *chaos) submit(t *dice) {
 	}
 	e.Task = w.newID(p.job, p.id)
 	p.held[e.Task.Object(0)]++
-	if def.opts.Generator {
+	if def.spec.Options.Generator {
 		p.held[e.Task.Object(raygo.StreamIndex)]++
 	}
 	w.do(e)
@@ -248,7 +248,7 @@ func (w *chaos) finish(t *dice) {
 func (w *chaos) complete(k *chaosWorker, v Value, nested []raygo.ObjectID) {
 	x := k.queue[0]
 	var outs []Outcome
-	o := &w.c.classes[x.Class].opts
+	o := &w.c.classes[x.Class].spec.Options
 	if parts := o.Parts(); !o.Generator && parts > 0 {
 		outs = append(outs, Outcome{Value: Value{Kind: Composite, Parts: uint32(parts)}})
 		for i := range parts {

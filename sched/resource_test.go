@@ -2,6 +2,7 @@ package sched
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,7 +71,7 @@ func TestGPUSets(t *testing.T) {
 	whole := s.submit(s.define(opts(func(o *raygo.Options) { o.GPU = q(1) })))
 	var got []string
 	for _, e := range find[*StartWorker](s.all) {
-		got = append(got, gpuKey(e.GPUs))
+		got = append(got, strings.Join(e.GPUs, ","))
 	}
 	s.expect("sets", got, []string{"a", "a", "b"})
 	for _, id := range []raygo.TaskID{a, b, whole} {

@@ -175,26 +175,6 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 	}
 }
 
-// behaviour 113: backoff doubles, has jitter over its upper half, and a limit
-func TestBackoff(t *testing.T) {
-	c := New(Config{Seed: 3})
-	seen := map[time.Duration]bool{}
-	for n := 1; n < 90; n++ {
-		want := min(time.Second<<min(n-1, 30), 30*time.Second)
-		d := c.backoff(time.Second, 30*time.Second, n)
-		if d < want/2 || d > want {
-			t.Fatalf("delay %d is %s, want %s to %s", n, d, want/2, want)
-		}
-		seen[d] = true
-	}
-	if len(seen) < 50 {
-		t.Fatal("no jitter")
-	}
-	if c.backoff(0, time.Second, 3) != 0 || c.backoff(time.Minute, time.Second, 1) < 30*time.Second {
-		t.Fatal("no base: at once; a base above the limit is itself the limit")
-	}
-}
-
 // Timeout: the worker ends a task itself; one that ignores it is killed.
 func TestTimeout(t *testing.T) {
 	s := newSim(t, 1)

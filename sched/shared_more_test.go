@@ -65,8 +65,8 @@ func TestTreeOverPeers(t *testing.T) {
 		if busy < 2 {
 			t.Fatalf("a tree of 127 tasks ran on %v", tw.counts())
 		}
-		if j := a.c.jobs[a.job]; j.objects.n != 1 {
-			t.Fatalf("%d records are left", j.objects.n)
+		if j := a.c.jobs[a.job]; j.records().Objects != 1 {
+			t.Fatalf("%d records are left", j.records().Objects)
 		}
 	}
 }

@@ -219,8 +219,8 @@ func TestNothingIsLeft(t *testing.T) {
 		if len(s.store) > 0 || !allFree(s.c) {
 			t.Fatalf("%s still has %d objects, free %v", s.id, len(s.store), freeCPU(s.c))
 		}
-		if j := s.c.jobs[a.job]; s == a && (j.objects.n > 0 || len(j.lineage) > 0) {
-			t.Fatalf("%d records, %d lineages", j.objects.n, len(j.lineage))
+		if j := s.c.jobs[a.job]; s == a && (j.records().Objects > 0 || j.records().Lineage > 0) {
+			t.Fatalf("%d records, %d lineages", j.records().Objects, j.records().Lineage)
 		}
 	}
 	a.step(&ProcGone{Proc: a.driver})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 )
 
 // sim drives a core by hand: it answers starts and ends of workers at once
@@ -289,10 +290,18 @@ func freeCPU(c *Core) float64 {
 	return free[raygo.CPU]
 }
 
+func (j *jobHere) records() job.Records {
+	if j.own == nil {
+		return job.Records{}
+	}
+
+	return j.own.State.Records()
+}
+
 func (s *sim) objects() int {
 	n := 0
 	for _, j := range s.c.jobs {
-		n += j.objects.n
+		n += j.records().Objects
 	}
 	return n
 }

@@ -84,7 +84,7 @@ func TestBackpressure(t *testing.T) {
 	s.expect("late items go", s.deleted[g.Object(3)], 1)
 	s.result(g, StatusCancelled)
 	s.expect("objects", s.objects(), 0)
-	s.expect("streams", len(s.c.jobs[s.job].streams), 0)
+	s.expect("streams", s.c.jobs[s.job].records().Streams, 0)
 	s.free()
 }
 

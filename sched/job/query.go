@@ -136,3 +136,9 @@ func (p Part) Tasks(yield func(*Task) bool) {
 	}
 
 }
+
+// Records counts the records of a job.
+type Records struct{ Objects, Streams, Lineage int }
+
+// Records counts what is kept besides the unfinished tasks.
+func (s *State) Records() Records { return Records{s.objects.n, len(s.streams), len(s.lineage)} }
