@@ -59,6 +59,9 @@ func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
 }
 
 func (h executorHost) Vacated(id raygo.JobID) {
+	for _, a := range h.c.jobs[id].cancels {
+		h.c.emit(&a)
+	}
 	done := h.c.jobs[id].done
 	delete(h.c.jobs, id)
 	h.c.emit(&done)

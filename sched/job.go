@@ -27,6 +27,8 @@ type jobHere struct {
 
 	ended bool // it only waits for its workers to go
 	done  JobDone
+
+	cancels []Cancelled // are answered when the workers are gone
 }
 
 // class is a function with its options, in each part that knows it.
@@ -154,7 +156,7 @@ func (j *jobHere) end(reason string, force bool) {
 		v := j.view()
 		j.ended, j.done.Finished, j.done.Failed, j.done.Stopped = true, v.Finished, v.Failed+v.Pending, v.Pending
 		if j.own != nil {
-			j.own.End(reason)
+			j.cancels = j.own.End(reason)
 			j.own = nil
 		}
 

@@ -2,7 +2,6 @@ package job
 
 import (
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -268,7 +267,7 @@ func (t *Task) Values() (vs []msg.Resolved) {
 // Record describes the current attempt as one that ended with the failure v, or with none.
 func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	r.Task, r.Parent, r.Job, r.Function = t.ID, t.Parent, t.job.ID, t.Class().Function
-	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), time.Unix(0, t.Created), t.Args
+	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), msg.When(t.Created), t.Args
 	r.State, r.Final = raygo.Finished, t.Settled
 	if v.Kind != msg.None {
 		r.State, r.Failure = raygo.Failed, v

@@ -284,8 +284,9 @@ func (o *Owner) watchUse(unused int) {
 }
 
 // End records the unfinished tasks as failed and throws the owner away. It appends no entry and tells
-// no executor. The owner's State is empty afterwards.
-func (o *Owner) End(reason string) {
+// no executor. The owner's State is empty afterwards. It returns the answers to open cancels, which
+// are true once the job's workers here are gone.
+func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	g, s := o.g, o.State
 	// A task that had no place says why. All others share the failure under nil.
 	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
@@ -307,15 +308,7 @@ func (o *Owner) End(reason string) {
 		o.task(t).over(r)
 	}
 
-	for _, t := range s.Given() {
-		for i := 0; t.Cancel != nil && i < len(t.Cancel.Asked); i++ {
-			a := t.Cancel.Asked[i]
-			if a.Outcome = msg.Unreachable; o.peerOf(a.Proc) == g.cfg.Self {
-				g.host.Tell(g.cfg.Self, &a)
-			}
-
-		}
-	}
+	stopping = o.openCancels()
 
 	for cl := range o.classes {
 		cl.Place.Close()
@@ -325,4 +318,22 @@ func (o *Owner) End(reason string) {
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.timers.Keep(timer.matters)
 	o.weigh()
+	return stopping
+}
+
+func (o *Owner) openCancels() (answers []msg.Cancelled) {
+	for _, t := range o.State.Given() {
+		if t.Cancel == nil {
+			continue
+		}
+		for _, a := range t.Cancel.Asked {
+			if a.Outcome = msg.Unreachable; t.At == o.g.cfg.Self {
+				a.Outcome = msg.Stopped
+			}
+			if o.peerOf(a.Proc) == o.g.cfg.Self {
+				answers = append(answers, a)
+			}
+		}
+	}
+	return answers
 }

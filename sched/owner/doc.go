@@ -1,0 +1,17 @@
+// Package owner owns what the peer that leads a job does: it turns requests, reports and the passing
+// of time into entries, and acts on what follows from them.
+//
+//	request, report, timer ──▶ Owner.Apply ──▶ job.State ──▶ results ──▶ place, executors, processes
+//	                                └──▶ Log, if the job is detached
+//
+// [Owner.Apply] is the only way in which a job changes (owner.go). Entries take effect at once. Only
+// answers to processes and the deletion of bytes wait for the [Log], because they cannot be taken
+// back. A job that is not detached has no log, and runs the same code without waiting.
+//
+// All that an owner keeps beside the state can be lost. [Owner.Resume] derives it again:
+//
+//   - which tasks are queued, back off, or wait for a known result (class.go, task.go);
+//   - which peers were asked for copies (copies.go);
+//   - which processes must slow down, because the jobs of a [Group] share its memory (load.go);
+//   - which peers have lost tasks or objects without saying so (trust.go).
+package owner
