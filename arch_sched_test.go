@@ -21,6 +21,8 @@ var pureImports = []string{
 	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
 	// Raft's random timeouts are never used: see sched/replica, whose tests run seeds twice.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
+	// For the codec of sched/job, which sorts the keys of maps.
+	"reflect",
 }
 
 // clock are the names of package time that read the clock or wait.
@@ -37,15 +39,8 @@ var anyOrder = map[string]string{
 	"checkRefs":    "the same",
 	"checkLedger":  "the same",
 	"checkWorkers": "the same",
-	"checkLoad":    "the same",
-	"checkCensus":  "the same",
-	"hasSince":     "it reports whether one of them is so",
-	"hasFor":       "it reports whether all of them fit",
-	"Tasks":        "a query for lists, which sort; it changes nothing and makes no effects",
-	"Objects":      "the same",
-	"Census":       "the same",
-	"Parts":        "the same",
-	"Placed":       "the same",
+	"fits":         "it reports whether all of them fit",
+	"Objects":      "a query for lists, which sort; it changes nothing and makes no effects",
 	"all":          "the order is its caller's affair, whose loops over it are checked",
 }
 

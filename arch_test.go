@@ -29,6 +29,8 @@ var allowed = map[string]struct {
 	"sched": {own: []string{".", "sched/..."}},
 	// The parts of the core share a vocabulary and a few containers. None imports another.
 	"sched/msg":          {own: []string{"."}},
+	"sched/job":          {own: []string{".", "sched/msg", "sched/internal/..."}},
+	"sched/owner":        {own: []string{".", "sched/msg", "sched/internal/...", "sched/job", "sched/place", "sched/executor"}},
 	"sched/executor":     {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/place":        {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/internal/...": {},

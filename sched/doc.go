@@ -1,15 +1,35 @@
-// Package sched owns every decision of a peer about tasks, refs, resources and
-// workers: what is ready, what starts where, who is told, what is retried,
-// cancelled and freed.
+// Package sched owns every decision of a peer about tasks, refs, resources and workers: what is
+// ready, what starts where, who is told, and what is retried, cancelled or freed.
 //
-// It is a state machine: Step takes the time and an event and returns effects,
-// which the caller carries out; Next says when to call with a Tick if nothing
-// else happens. It has no clock, no goroutines, no I/O and no dependence on map
-// order; its random numbers come from a seed. The same events give the same
-// effects, so an incident can be replayed and a test can drive it by hand.
+// A [Core] is a state machine. [Core.Step] takes the time and an event, and returns effects for the
+// caller to carry out. [Core.Next] says when to call it with a Tick if nothing else happens. It has
+// no clock, no goroutines and no I/O, and its random numbers come from a seed. The same events give
+// the same effects, so an incident can be replayed and a test can drive it by hand.
 //
-// A Core plays two roles. As owner it holds tasks and objects of jobs attached
-// here (task.go, object.go, stream.go, attempt.go, cancel.go). As executor it
-// holds this machine's resources and workers (ledger.go, worker.go, place.go);
-// what it would bid for and what it admits come from one function, fits.
+// # The parts
+//
+// This package only routes. The decisions are made in its parts, best read in this order:
+//
+//	msg        the words that all parts share: events, effects, messages
+//	job        what is true of one job, as a log of entries; this must survive
+//	owner      appends those entries and acts on what follows from them
+//	place      where ready tasks go: calls and bids; it can all be learnt again
+//	executor   this machine: resources, workers, leases
+//	replica    one log at three peers, by Raft
+//	failover   how a detached job changes its owner
+//
+// The stories in testdata show them at work, event by event.
+//
+// # A step
+//
+//  1. Each part handles its timers that are due.
+//  2. The event goes to its part (core.go). A request of a process goes to the owner of its job,
+//     here or at another peer (proc.go). A message is first checked against what its sender may
+//     speak of (receive.go).
+//  3. Owners get the reports of this peer's executor, and the executor gives out what is free. That
+//     repeats until no report is left.
+//  4. What was collected for other peers is sent, one message of each kind (peer.go).
+//
+// Owner and executor use the same messages on one machine as between two. Here they are structs
+// handed over within the step (hosts.go), so a task is submitted, placed and sent to a worker in one.
 package sched

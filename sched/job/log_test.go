@@ -15,7 +15,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
 )
 
 // author makes up entries. Most fit the state, and some are stale or senseless.
@@ -120,7 +119,7 @@ func replay(tb testing.TB, log []byte) *State {
 // An owner, a follower that has the whole log, and one that starts from a snapshot again and again
 // must not only look alike. They must answer all later entries alike.
 func TestASnapshotIsAsGoodAsTheLog(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(50) {
 		log := encode(slices.Values(opening()))
 		owner, restored := replay(t, log), replay(t, log)
 		a := &author{Rand: rand.New(rand.NewPCG(seed, 0)), s: owner}

@@ -85,9 +85,6 @@ func (cl *Class) Counts() (pending, ready int) {
 // PastBound counts the holds that jobs had no room for.
 func (g *Group) PastBound() int { return g.pastBound }
 
-// Timers counts the timers that are set.
-func (g *Group) Timers() int { return g.timers.Len() }
-
 // Check returns the first contradiction within the jobs, or between a job and its owner's notes.
 func (g *Group) Check() error {
 	var load job.Load

@@ -1,0 +1,147 @@
+package owner
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// bench is an owner at peer a, which has no CPUs, with a log that commits when the test says so.
+type bench struct {
+	executor.Host // is never called, since nothing runs here
+
+	step  msg.Step
+	o     *Owner
+	class *Class
+	log   []byte
+	held  []func()
+	told  []msg.Answer
+	freed []raygo.ObjectID
+}
+
+func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e) }
+func (b *bench) Hold(f func())                    { b.held = append(b.held, f) }
+func (b *bench) Tell(_ string, a msg.Answer)      { b.told = append(b.told, a) }
+func (b *bench) Free(_ string, id raygo.ObjectID) { b.freed = append(b.freed, id) }
+func (b *bench) Open(raygo.JobID, string)         {}
+func (b *bench) Expire(raygo.JobID, string)       {}
+
+func (b *bench) commit() {
+	for ; len(b.held) > 0; b.held = b.held[1:] {
+		b.held[0]()
+	}
+
+}
+
+var jobID = raygo.JobID{1}
+
+// newBench takes over the job of a log, or starts one.
+func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
+	b := &bench{step: msg.Step{Now: time.Unix(1, 0), Rand: rand.New(rand.NewPCG(1, 0))}}
+	state := job.New(jobID)
+	if err := state.Replay(log); err != nil {
+		t.Fatal(err)
+	}
+
+	exec := executor.New(executor.Config{Self: "a"}, &b.step, b)
+	cfg := Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
+	g := NewGroup(cfg, &b.step, b, place.New(place.Config{Self: "a"}, &b.step), exec)
+	g.PeerUp(&msg.PeerUp{Peer: "b"})
+	here, spec := exec.Open(jobID, "a"), &msg.ClassOf{Class: 1, Job: jobID, Options: opts}
+	if b.o = g.Own(state, state.Term+1, here, b); log == nil {
+		b.class = b.o.Define(spec, here.Define(spec))
+	} else {
+		b.class = b.o.Bind(state.Classes()[0], spec, here.Define(spec))
+	}
+
+	b.o.Resume()
+	b.o.Join(1, "a")
+	t.Cleanup(func() {
+		if err := g.Check(); err != nil {
+			t.Error(err)
+		}
+
+	})
+	return b
+}
+
+func (b *bench) submit(seq uint32, deps ...raygo.ObjectID) raygo.TaskID {
+	id := raygo.NewTaskID(jobID, 1, seq)
+	b.class.Submit(&msg.Submit{Task: id, Proc: 1, Deps: deps})
+	return id
+}
+
+// give awards a task to peer b as the placer would, and returns the report of its success.
+func (b *bench) give(id raygo.TaskID) *msg.TaskResult {
+	var a msg.Assigned
+	tk := &b.o.task(b.o.State.Task(id)).Ticket
+	b.class.Place.Remove(tk)
+	tickets{b.o}.Award(tk, "b", &a)
+	value := msg.Value{Kind: msg.Stored, Size: 1, Store: id.Object(0)}
+	return &msg.TaskResult{Task: id, Award: a.Award, Outcomes: []msg.Outcome{{Value: value}}}
+}
+
+func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
+	b := newBench(t, nil, raygo.DefaultOptions())
+	id := b.submit(1)
+	b.o.Report("b", b.give(id))
+	b.o.Request(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{id.Object(0)}})
+	if len(b.told)+len(b.freed) > 0 {
+		t.Fatalf("before the commit: told %v, freed %v", b.told, b.freed)
+	}
+
+	if b.commit(); len(b.told) != 1 || len(b.freed) != 1 {
+		t.Fatalf("after the commit: told %v, freed %v", b.told, b.freed)
+	}
+
+}
+func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
+	first := newBench(t, nil, raygo.DefaultOptions())
+	running := first.give(first.submit(1))
+	first.submit(2)
+	first.submit(3, running.Task.Object(0))
+
+	next := newBench(t, first.log, raygo.DefaultOptions())
+	if pending, ready := next.class.Counts(); pending != 3 || ready != 1 {
+		t.Fatalf("%d unfinished and %d ready, want 3 and 1", pending, ready)
+	}
+
+	next.o.Report("b", running)
+	if pending, ready := next.class.Counts(); pending != 2 || ready != 2 {
+		t.Fatalf("after what ran has ended: %d unfinished and %d ready, want 2 and 2", pending, ready)
+	}
+
+}
+func TestAKnownResultOfAnotherAwardIsNotTaken(t *testing.T) {
+	opts := raygo.DefaultOptions()
+	opts.Memoize = true
+	b := newBench(t, nil, opts)
+	id := b.submit(1)
+	for finished, award := range []uint32{1, 0} {
+		b.o.MemoAnswer(&msg.MemoAnswer{Task: id, Award: award, Value: msg.Value{Kind: msg.Inline}})
+		if b.o.State.Finished != finished {
+			t.Fatalf("after an answer for award %d, %d tasks are finished", award, b.o.State.Finished)
+		}
+
+	}
+}
+
+func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
+	opts := raygo.DefaultOptions()
+	opts.PendingTimeout = time.Hour
+	b := newBench(t, nil, opts)
+	for seq := range uint32(3000) {
+		b.o.Report("b", b.give(b.submit(seq)))
+	}
+
+	if n := b.o.g.timers.Len(); n > 1024 {
+		t.Errorf("%d timers are set", n)
+	}
+
+}
