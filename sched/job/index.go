@@ -3,6 +3,7 @@ package job
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"maps"
 	"slices"
@@ -10,18 +11,18 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// index finds what belongs to an object, or to a task by its result 0. A process
-// numbers its tasks in sequence, so results 0 lie in chunks, neighbours next to
-// each other; a map of them all would miss the cache at each look. Parts and
-// items are in a map.
+// index maps the IDs of one job's objects to something; a task goes by its result 0. A process numbers
+// its tasks in sequence, so results 0 lie side by side in chunks, where a map of them all would miss
+// the CPU's cache at each look. Parts and items are in a map.
 type index[V comparable] struct {
 	job    raygo.JobID
 	n      int
 	chunks map[chunkKey]*chunk[V]
 	other  map[raygo.ObjectID]V
 
-	lastKey chunkKey // the chunk that was looked at last
-	last    *chunk[V]
+	// Tasks are submitted in one chunk and end in another, so the last few are kept at hand.
+	recent [16]*chunk[V]
+	spare  *chunk[V] // empty; one call at a time would else allocate a chunk each
 }
 
 type chunkKey struct {
@@ -33,6 +34,7 @@ type chunkKey struct {
 const chunkBits = 6
 
 type chunk[V comparable] struct {
+	key   chunkKey
 	n     int
 	slots [1 << chunkBits]V
 }
@@ -41,70 +43,91 @@ func newIndex[V comparable](job raygo.JobID) *index[V] {
 	return &index[V]{job: job, chunks: map[chunkKey]*chunk[V]{}, other: map[raygo.ObjectID]V{}}
 }
 
-// slot is where in the chunks an object of index 0 lies.
-func slot(id raygo.ObjectID) (chunkKey, uint32) {
-	t := id.Task()
-	seq := t.Seq()
-	return chunkKey{proc: t.Proc(), high: seq >> chunkBits}, seq & (1<<chunkBits - 1)
+// locate finds a task's chunk, which may be nil, and its slot there. It reads the ID in place: the
+// methods of raygo.TaskID copy it, and this runs some twenty times for each task.
+func (x *index[V]) locate(id *raygo.TaskID) (*chunk[V], uint32) {
+	seq := binary.BigEndian.Uint32(id[16:])
+	key := chunkKey{raygo.ProcID(binary.BigEndian.Uint64(id[8:])), seq >> chunkBits}
+	c := x.cached(key)
+	if *c == nil || (*c).key != key {
+		*c = x.chunks[key]
+	}
+
+	return *c, seq % (1 << chunkBits)
+}
+
+func (x *index[V]) cached(k chunkKey) **chunk[V] {
+	return &x.recent[(k.high+uint32(k.proc))%uint32(len(x.recent))]
+}
+
+// first is the ID of the task whose result 0 an object is; nil for any other object.
+func first(id *raygo.ObjectID) *raygo.TaskID {
+	if binary.BigEndian.Uint32(id[len(raygo.TaskID{}):]) != 0 {
+		return nil
+	}
+
+	return (*raygo.TaskID)(id[:])
 }
 
 // get is what is kept for id, zero for nothing.
-func (x *index[V]) get(id raygo.ObjectID) (v V) {
-	if id.Index() != 0 {
-		return x.other[id]
+func (x *index[V]) get(id raygo.ObjectID) V {
+	if t := first(&id); t != nil {
+		return x.task(t)
 	}
-	k, i := slot(id)
-	if k != x.lastKey || x.last == nil {
-		c := x.chunks[k]
-		if c == nil {
-			return v
-		}
-		x.lastKey, x.last = k, c
-	}
-	if id.Job() != x.job {
-		return v
-	}
-	return x.last.slots[i]
+
+	return x.other[id]
 }
 
-// task is get for a task.
-func (x *index[V]) task(id raygo.TaskID) V { return x.get(id.Object(0)) }
+func (x *index[V]) task(id *raygo.TaskID) (v V) {
+	if c, i := x.locate(id); c != nil && raygo.JobID(id[:]) == x.job {
+		return c.slots[i]
+	}
+
+	return v
+}
 
 // set keeps v for id, of the index's own job; zero removes.
 func (x *index[V]) set(id raygo.ObjectID, v V) {
+	if t := first(&id); t != nil {
+		x.setTask(t, v)
+		return
+	}
+
 	var zero V
-	old := x.get(id)
-	switch {
-	case old == zero && v != zero:
-		x.n++
-	case old != zero && v == zero:
-		x.n--
-	case v == zero:
-		return
+	if x.n -= len(x.other); v == zero {
+		delete(x.other, id)
+	} else {
+		x.other[id] = v
 	}
-	if id.Index() != 0 {
-		if v == zero {
-			delete(x.other, id)
-		} else {
-			x.other[id] = v
-		}
-		return
-	}
-	k, i := slot(id)
-	c := x.chunks[k]
+
+	x.n += len(x.other)
+}
+
+func (x *index[V]) setTask(id *raygo.TaskID, v V) {
+	c, i := x.locate(id)
 	if c == nil {
-		c = new(chunk[V])
-		x.chunks[k] = c
-	}
-	c.slots[i] = v
-	if old == zero {
-		c.n++
-	} else if v == zero {
-		if c.n--; c.n == 0 {
-			delete(x.chunks, k)
-			x.last = nil
+		if c, x.spare = x.spare, nil; c == nil {
+			c = new(chunk[V])
 		}
+
+		c.key = chunkKey{id.Proc(), id.Seq() >> chunkBits}
+		x.chunks[c.key], *x.cached(c.key) = c, c
 	}
+
+	var zero V
+	if c.slots[i] != zero {
+		c.n, x.n = c.n-1, x.n-1
+	}
+
+	if c.slots[i] = v; v != zero {
+		c.n, x.n = c.n+1, x.n+1
+	}
+
+	if c.n == 0 {
+		delete(x.chunks, c.key)
+		x.spare, *x.cached(c.key) = c, nil
+	}
+
 }
 
 // drop removes what is kept for id.

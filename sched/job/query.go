@@ -9,7 +9,7 @@ import (
 )
 
 // Task finds an unfinished task; nil if there is none.
-func (s *State) Task(id raygo.TaskID) *Task { return s.tasks.task(id) }
+func (s *State) Task(id raygo.TaskID) *Task { return s.tasks.task(&id) }
 
 // Object finds an object's record; nil if there is none.
 func (s *State) Object(id raygo.ObjectID) *Object { return s.objects.get(id) }

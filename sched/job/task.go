@@ -121,12 +121,12 @@ func (e *Submit) apply(s *State) {
 
 // knows reports whether a task or a put has that ID already.
 func (s *State) knows(id raygo.TaskID) bool {
-	return s.Task(id) != nil || s.Object(id.Object(0)) != nil || s.streams[id] != nil
+	return s.Task(id) != nil || s.objects.task(&id) != nil || s.streams[id] != nil
 }
 
 func (s *State) addTask(t *Task) {
 	t.job = s
-	s.tasks.set(t.ID.Object(0), t)
+	s.tasks.setTask(&t.ID, t)
 	t.count(1)
 }
 
@@ -349,7 +349,7 @@ func (t *Task) settle(v msg.Value) {
 	s := t.job
 	t.Settled = true
 	t.attemptOver(v)
-	s.tasks.drop(t.ID.Object(0))
+	s.tasks.setTask(&t.ID, nil)
 	t.count(-1)
 	s.unpin(t.Deps)
 	s.unpin(t.Pins)
