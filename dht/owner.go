@@ -16,7 +16,7 @@ import (
 // Bounds of a record of ownership.
 const (
 	maxOwnerBytes = 1 << 10
-	maxGuardians  = 8
+	maxFollowers  = 8
 	maxEpoch      = 1 << 48 // no job changes hands that often: a claim above it only means to win
 )
 
@@ -30,9 +30,9 @@ const signContext = "raygo-owner-v1\x00"
 // OwnerRecord says which peer owns a job. The owner signs it.
 type OwnerRecord struct {
 	Job       raygo.JobID
-	Epoch     uint64 // grows when a guardian takes the job over
+	Epoch     uint64 // grows when a follower takes the job over
 	Peer      peer.ID
-	Guardians []peer.ID // who may take it over, in this order
+	Followers []peer.ID // who may take it over, in this order
 	Seq       uint64    // counts the owner's changes of the record within an epoch; PutOwner sets it
 	Sig       []byte
 }
@@ -42,7 +42,7 @@ type ownerWire struct {
 	Job       []byte   `cbor:"1,keyasint"`
 	Epoch     uint64   `cbor:"2,keyasint"`
 	Peer      []byte   `cbor:"3,keyasint"`
-	Guardians [][]byte `cbor:"4,keyasint,omitempty"`
+	Followers [][]byte `cbor:"4,keyasint,omitempty"`
 	Sig       []byte   `cbor:"5,keyasint,omitempty"`
 	Seq       uint64   `cbor:"6,keyasint,omitempty"`
 }
@@ -66,8 +66,8 @@ func must[T any](v T, err error) T {
 // Marshal is the record's canonical encoding.
 func (r OwnerRecord) Marshal() ([]byte, error) {
 	w := ownerWire{Job: r.Job[:], Epoch: r.Epoch, Peer: []byte(r.Peer), Sig: r.Sig, Seq: r.Seq}
-	for _, g := range r.Guardians {
-		w.Guardians = append(w.Guardians, []byte(g))
+	for _, g := range r.Followers {
+		w.Followers = append(w.Followers, []byte(g))
 	}
 	return encMode.Marshal(w)
 }
@@ -83,7 +83,7 @@ func ParseOwner(data []byte) (OwnerRecord, error) {
 	if err := decMode.Unmarshal(data, &w); err != nil {
 		return r, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if len(w.Job) != len(r.Job) || len(w.Guardians) > maxGuardians || w.Epoch >= maxEpoch {
+	if len(w.Job) != len(r.Job) || len(w.Followers) > maxFollowers || w.Epoch >= maxEpoch {
 		return r, fmt.Errorf("%w: a field is out of bounds", ErrInvalid)
 	}
 	r = OwnerRecord{Job: raygo.JobID(w.Job), Epoch: w.Epoch, Sig: w.Sig, Seq: w.Seq}
@@ -91,12 +91,12 @@ func ParseOwner(data []byte) (OwnerRecord, error) {
 	if r.Peer, err = peer.IDFromBytes(w.Peer); err != nil {
 		return r, fmt.Errorf("%w: owner: %w", ErrInvalid, err)
 	}
-	for _, b := range w.Guardians {
+	for _, b := range w.Followers {
 		g, err := peer.IDFromBytes(b)
 		if err != nil {
-			return r, fmt.Errorf("%w: guardian: %w", ErrInvalid, err)
+			return r, fmt.Errorf("%w: follower: %w", ErrInvalid, err)
 		}
-		r.Guardians = append(r.Guardians, g)
+		r.Followers = append(r.Followers, g)
 	}
 	if again, err := r.Marshal(); err != nil || !bytes.Equal(again, data) {
 		return r, fmt.Errorf("%w: not in canonical form", ErrInvalid)

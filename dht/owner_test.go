@@ -54,7 +54,7 @@ func record(t testing.TB, n byte, r OwnerRecord) (OwnerRecord, []byte) {
 func TestOwnerRecordKeepsItsBytes(t *testing.T) {
 	_, a := identity(t, 2)
 	_, b := identity(t, 3)
-	want, data := record(t, 1, OwnerRecord{Job: job(5), Epoch: 3, Guardians: []peer.ID{a, b}, Seq: 2})
+	want, data := record(t, 1, OwnerRecord{Job: job(5), Epoch: 3, Followers: []peer.ID{a, b}, Seq: 2})
 	golden := filepath.Join("testdata", "owner-v1.cbor")
 	if *update {
 		if err := os.WriteFile(golden, data, 0o644); err != nil {
@@ -72,7 +72,7 @@ func TestOwnerRecordKeepsItsBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Job != want.Job || got.Epoch != 3 || got.Peer != want.Peer || len(got.Guardians) != 2 || got.Seq != 2 {
+	if got.Job != want.Job || got.Epoch != 3 || got.Peer != want.Peer || len(got.Followers) != 2 || got.Seq != 2 {
 		t.Errorf("%+v", got)
 	}
 	if err := got.Verify("test"); err != nil {
@@ -111,7 +111,7 @@ func TestForgedRecordsAreRefused(t *testing.T) {
 		"no such kind":      {"/raygo/else/00", data},
 		"a higher epoch":    {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Epoch++ })},
 		"another owner":     {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Peer = thief })},
-		"added guardians":   {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Guardians = []peer.ID{thief} })},
+		"added followers":   {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Followers = []peer.ID{thief} })},
 		"a later word":      {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Seq++ })},
 		"no signature":      {ownerKey(job(5)), forged(func(r *OwnerRecord) { r.Sig = nil })},
 		"a changed signature": {
@@ -175,20 +175,20 @@ func TestOwnershipMovesByEpoch(t *testing.T) {
 	if _, err := reader.Owner(ctx, job(5)); !errors.Is(err, ErrNotFound) {
 		t.Errorf("no record yet: %v", err)
 	}
-	if err := first.PutOwner(ctx, OwnerRecord{Job: job(5), Epoch: 1, Guardians: []peer.ID{second.self}}); err != nil {
+	if err := first.PutOwner(ctx, OwnerRecord{Job: job(5), Epoch: 1, Followers: []peer.ID{second.self}}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := reader.Owner(ctx, job(5))
-	if err != nil || r.Peer != first.self || len(r.Guardians) != 1 || r.Guardians[0] != second.self {
+	if err != nil || r.Peer != first.self || len(r.Followers) != 1 || r.Followers[0] != second.self {
 		t.Fatalf("owner is %+v, %v", r, err)
 	}
-	// New guardians in the same epoch replace the old ones.
+	// New followers in the same epoch replace the old ones.
 	if err := first.PutOwner(ctx, OwnerRecord{
-		Job: job(5), Epoch: 1, Guardians: []peer.ID{second.self, reader.self},
+		Job: job(5), Epoch: 1, Followers: []peer.ID{second.self, reader.self},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if r, err = reader.Owner(ctx, job(5)); err != nil || len(r.Guardians) != 2 {
+	if r, err = reader.Owner(ctx, job(5)); err != nil || len(r.Followers) != 2 {
 		t.Fatalf("owner is %+v, %v", r, err)
 	}
 	if err := second.PutOwner(ctx, OwnerRecord{Job: job(5), Epoch: 2}); err != nil {
@@ -287,7 +287,7 @@ func TestOneSignerHasAShareOfTheRecords(t *testing.T) {
 func FuzzParseOwner(f *testing.F) {
 	_, data := record(f, 1, OwnerRecord{Job: job(5), Epoch: 3})
 	_, g := identity(f, 2)
-	_, more := record(f, 1, OwnerRecord{Job: job(5), Epoch: 3, Guardians: []peer.ID{g}, Seq: 1})
+	_, more := record(f, 1, OwnerRecord{Job: job(5), Epoch: 3, Followers: []peer.ID{g}, Seq: 1})
 	f.Add(data)
 	f.Add(more)
 	f.Add([]byte{0xa0})

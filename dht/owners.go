@@ -75,12 +75,12 @@ func (o *owners) admit(r OwnerRecord) (*kept, error) {
 		o.d.metrics.full.WithLabelValues("owners").Inc()
 		return nil, fmt.Errorf("%d records: %w", len(o.kept), ErrFull)
 	}
-	if len(r.Guardians) > maxGuardians || r.Epoch >= maxEpoch {
+	if len(r.Followers) > maxFollowers || r.Epoch >= maxEpoch {
 		return nil, fmt.Errorf("%w: a field is out of bounds", ErrInvalid)
 	}
 	if len(r.Sig) == 0 {
 		if ok && old.record.Epoch == r.Epoch && old.record.Peer == o.d.self {
-			if slices.Equal(old.record.Guardians, r.Guardians) {
+			if slices.Equal(old.record.Followers, r.Followers) {
 				return old, nil
 			}
 			r.Seq = max(r.Seq, old.record.Seq+1)

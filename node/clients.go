@@ -65,7 +65,7 @@ func (r *remote) heed(m sched.Message) sched.Message {
 		return m
 	}
 	if m, ok := m.(*sched.Rejoin); ok {
-		return &sched.Rejoin{Job: m.Job, Epoch: m.Epoch, Unknown: true, Last: true}
+		return &sched.Rejoin{Job: m.Job, Term: m.Term}
 	}
 	return nil
 }
@@ -88,7 +88,9 @@ func aboutJob(m sched.Message) raygo.JobID {
 		return m.Job
 	case *sched.Rejoin:
 		return m.Job
-	case *sched.JobTaken:
+	case *sched.Replica:
+		return m.Job
+	case *sched.Owns:
 		return m.Job
 	case *sched.NamedAs:
 		return m.Object.Job()

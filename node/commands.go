@@ -19,6 +19,8 @@ func (c commands) run(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any,
 	switch q.Op {
 	case ipc.QueryCancel:
 		return c.cancel(ctx, a, q)
+	case ipc.QueryRecover:
+		return c.recoverJob(a, q)
 	case ipc.QueryReplay:
 		return c.replay(ctx, a, q)
 	case ipc.QueryInvite, ipc.QueryRevoke, ipc.QueryMembers:
@@ -75,6 +77,27 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 		}
 	})
 	return report, nil
+}
+
+// recoverJob lists the detached jobs that wait here for a majority. It has the one in q.ID go on.
+func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
+	if !a.Governs {
+		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
+	}
+	waiting := []ipc.WaitingJob{}
+	c.n.turn(func() {
+		for _, l := range c.n.core.Logs() {
+			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {
+				if waiting = append(waiting, ipc.WaitingJob{JobID: l.Job.String(), Peers: l.WaitsFor}); q.ID != "" {
+					c.n.step(&sched.Recover{Job: l.Job})
+				}
+			}
+		}
+	})
+	if q.ID != "" && len(waiting) == 0 {
+		return nil, raygo.Fail(raygo.CodeRefused, "job %s does not wait at this peer; 'raygo recover' lists those that do", q.ID)
+	}
+	return waiting, nil
 }
 
 // owns reports whether a job is, or was, of this peer.

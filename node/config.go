@@ -89,6 +89,9 @@ type Config struct {
 	// HistorySize bounds the bytes on disk of what tasks of this peer's jobs did; the
 	// oldest goes first. Default 256 MiB; negative keeps none. A private peer has none.
 	HistorySize int64
+	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or
+	// JobLogOff. A private peer stores none.
+	JobLog string
 	// DrainTimeout is how long running tasks get when the peer is asked to
 	// stop. Default 30 s.
 	DrainTimeout time.Duration
@@ -160,6 +163,12 @@ const defaultHistory = 256 << 20
 
 // complete fills in defaults and checks the rest.
 func (c *Config) complete() error {
+	switch {
+	case c.JobLog != "" && c.JobLog != JobLogWrite && c.JobLog != JobLogSync && c.JobLog != JobLogOff:
+		return fmt.Errorf("job log %q: choose write, sync or off", c.JobLog)
+	case c.Private || c.Simulation != nil:
+		c.JobLog = JobLogOff
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -31,7 +31,6 @@ const (
 	attachWait  = 15 * time.Second // for a job that changes hands
 	attachRetry = 200 * time.Millisecond
 	shownLook   = 2 * time.Millisecond
-	yieldWait   = 5 * time.Second
 )
 
 // jobTook makes another peer's job one of this peer's. The loop is held.
@@ -42,10 +41,10 @@ func (d *detachedJobs) jobTook(e *sched.JobTook) {
 		return
 	}
 	j.of.Store(nil)
-	j.detached, j.reads = true, ""
+	j.reads = ""
 	n.book.JobChanged(e.Job, j.row(&sched.JobView{}))
 	n.metrics.jobsTaken.Inc()
-	n.log.Warn("took a job over", "job", e.Job, "from", e.From, "epoch", e.Epoch)
+	n.log.Warn("took a job over", "job", e.Job, "from", e.From, "term", e.Term)
 }
 
 // jobMoved notes who owns another peer's job now. The loop is held.
@@ -56,14 +55,14 @@ func (d *detachedJobs) jobMoved(e *sched.JobMoved) {
 	}
 }
 
-// jobGuarded has it published where a job is to be found. The loop is held.
-func (d *detachedJobs) jobGuarded(e *sched.JobGuarded) {
+// jobFollowed has it published where a job is to be found. The loop is held.
+func (d *detachedJobs) jobFollowed(e *sched.JobFollowed) {
 	n := d.n
 	j := n.jobs[e.Job]
 	if n.mesh == nil || n.stopped || j == nil {
 		return
 	}
-	j.guarded = e
+	j.followed = e
 	n.wg.Go(func() { d.publish(e.Job) })
 }
 
@@ -74,11 +73,11 @@ func (d *detachedJobs) publish(id raygo.JobID) {
 	m := n.mesh
 	d.publishing.Lock()
 	defer d.publishing.Unlock()
-	now := func() *sched.JobGuarded {
+	now := func() *sched.JobFollowed {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if j := n.jobs[id]; j != nil && j.owner() == "" {
-			return j.guarded
+			return j.followed
 		}
 		return nil
 	}
@@ -86,10 +85,10 @@ func (d *detachedJobs) publish(id raygo.JobID) {
 	if e == nil {
 		return
 	}
-	r := dht.OwnerRecord{Job: id, Epoch: uint64(e.Epoch), Peer: n.membership.Certificate().Peer}
-	for _, g := range e.Guardians {
+	r := dht.OwnerRecord{Job: id, Epoch: uint64(e.Term), Peer: n.membership.Certificate().Peer}
+	for _, g := range e.Followers {
 		if p, err := peer.Decode(g); err == nil {
-			r.Guardians = append(r.Guardians, p)
+			r.Followers = append(r.Followers, p)
 		}
 	}
 	if err := m.DHT.PutOwner(n.ctx, r); err != nil && n.ctx.Err() == nil {
@@ -234,34 +233,6 @@ func (d *detachedJobs) jobShown(ctx context.Context, id raygo.JobID) (*job, erro
 		case <-ctx.Done():
 			return nil, fmt.Errorf("job %s was not made known here: %w", id, ctx.Err())
 		case <-time.After(shownLook):
-		}
-	}
-}
-
-// yieldJobs gives the jobs that outlive this peer away, and waits a little until
-// others have them.
-func (d *detachedJobs) yieldJobs(ctx context.Context) {
-	n := d.n
-	ctx, cancel := context.WithTimeout(ctx, yieldWait)
-	defer cancel()
-	n.do(&sched.HandOver{})
-	for {
-		left := 0
-		n.mu.Lock()
-		for id, j := range n.jobs {
-			if j.owner() == "" && n.core.HasHeir(id) {
-				left++
-			}
-		}
-		n.mu.Unlock()
-		if left == 0 {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			n.log.Warn("jobs that were given away have not been taken: their guardians will find this peer dead", "jobs", left)
-			return
-		case <-time.After(soleEvery):
 		}
 	}
 }

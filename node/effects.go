@@ -85,12 +85,14 @@ func (n *Node) carryRare(e sched.Effect) {
 		n.classKnown(e)
 	case *sched.CopyHere:
 		n.fetcher.CopyHere(e)
+	case *sched.WriteLog:
+		n.jobLogs.add(e)
 	case *sched.JobTook:
 		n.detached.jobTook(e)
 	case *sched.JobMoved:
 		n.detached.jobMoved(e)
-	case *sched.JobGuarded:
-		n.detached.jobGuarded(e)
+	case *sched.JobFollowed:
+		n.detached.jobFollowed(e)
 	}
 }
 

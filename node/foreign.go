@@ -63,7 +63,9 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
 	}
 	j.of.Store(&e.Owner)
-	j.identity = n.mesh.Submitter(e.Owner, info.BelongsTo)
+	if j.identity = info.BelongsTo; e.Owner != n.id { // else it comes from this peer's own log
+		j.identity = n.mesh.Submitter(e.Owner, info.BelongsTo)
+	}
 	n.jobs[e.Job] = j
 	n.book.Belongs(e.Job, j.identity)
 	var ctx context.Context
@@ -107,6 +109,9 @@ func (j *job) bringProgram(ctx context.Context) {
 				continue
 			}
 		}
+		if err == nil && j.detached {
+			j.n.jobLogs.noteProgram(j.id, name)
+		}
 		j.n.turn(func() {
 			switch {
 			case err != nil:
@@ -139,6 +144,11 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 	if j.python == nil && len(j.platforms) > 0 && !slices.Contains(j.platforms, platform) {
 		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; add one with: raygo run --platform %s",
 			j.binary, j.id, errForGood, platform, j.platforms, platform)
+	}
+	if name := n.jobLogs.dir.Program(j.id); name != "" {
+		if prog, err := keptProgram(filepath.Join(n.dir.programs(), name), name); err == nil {
+			return prog, name, nil
+		}
 	}
 	a, from, err := j.askForProgram(ctx)
 	if err != nil {
@@ -185,7 +195,7 @@ func (j *job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from str
 	q := &wire.ProgramAsk{Job: j.id, Platform: platform}
 	from = j.owner()
 	err = mesh.ErrPeerGone
-	if from != "" && n.mesh.IsLinked(from) {
+	if from != "" && from != n.id && n.mesh.IsLinked(from) {
 		var f *raygo.Failure
 		err = n.mesh.Ask(ctx, from, wire.OpProgram, q, &a)
 		if err == nil || errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
@@ -205,8 +215,18 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	n := h.n
 	n.mu.Lock()
 	j := n.jobs[q.Job]
+	unusable := j != nil && j.unusable != ""
 	n.mu.Unlock()
+	if q.Platform == "" { // an owner that drains asks whether this peer has its own build
+		if q.Platform = platform; unusable {
+			return nil, raygo.Fail(raygo.CodeUnschedulable, "this peer cannot run job %s", q.Job)
+		}
+	}
 	if j == nil || j.guest && j.cid.Load() == nil {
+		name := n.jobLogs.dir.Program(q.Job)
+		if st, err := os.Stat(filepath.Join(n.dir.programs(), name)); err == nil && name != "" && q.Platform == platform {
+			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
+		}
 		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is not of this peer, which does not have its program either", q.Job)
 	}
 	name := j.programName(ctx)

@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
 )
 
 // soleEvery is how often a peer that leaves asks whether it is still needed.
@@ -41,8 +42,7 @@ func (d *detachedJobs) handOver(ctx context.Context) error {
 			n.log.Debug("handing over what only this peer has", "objects", left)
 		}
 		if left == 0 && sure {
-			d.yieldJobs(ctx)
-			return nil
+			return d.leaveJobs(ctx)
 		}
 		sure = left == 0
 		select {
@@ -51,6 +51,65 @@ func (d *detachedJobs) handOver(ctx context.Context) error {
 		case <-ctx.Done():
 			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w", left, n.cfg.DrainTimeout, ctx.Err())
 		case <-tick.C:
+		}
+	}
+}
+
+// leaveWait is how long a peer that drains waits for what it cannot bring about: a majority for its
+// own jobs, and its replacement as a follower.
+const leaveWait = 5 * time.Second
+
+// leaveJobs hands this peer's detached jobs over, and waits until no log counts on its vote.
+func (d *detachedJobs) leaveJobs(ctx context.Context) error {
+	n := d.n
+	for until := time.Now().Add(leaveWait); time.Now().Before(until); {
+		n.mu.Lock()
+		logs := n.core.Logs()
+		n.mu.Unlock()
+		owned, followed := 0, 0
+		for _, l := range logs {
+			switch {
+			case l.Owner == n.id && l.CanMove:
+				if owned++; !l.Stalled {
+					d.offer(ctx, l.Job, l.Successors)
+					until = time.Now().Add(leaveWait)
+				}
+			case l.Owner != n.id && (l.Owner != "" || len(l.Successors) > 0):
+				followed++
+			}
+		}
+		if owned+followed == 0 {
+			return nil
+		}
+		select {
+		case <-n.ctx.Done():
+			return nil
+		case <-ctx.Done():
+			if owned == 0 {
+				return nil
+			}
+			return fmt.Errorf("drain: no other peer has the log and the program of %d detached jobs after %s: %w",
+				owned, n.cfg.DrainTimeout, ctx.Err())
+		case <-time.After(soleEvery):
+		}
+	}
+	n.log.Warn("detached jobs still count on this peer; they may have to wait until it is back")
+	return nil
+}
+
+// offer hands a job to a follower that has the whole program, since this peer may be its only other
+// source. If none of them can ever run it, any will do.
+func (d *detachedJobs) offer(ctx context.Context, id raygo.JobID, followers []string) {
+	unable := 0
+	for _, peer := range followers {
+		var f *raygo.Failure
+		err := d.n.mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: id}, &wire.ProgramAnswer{})
+		if errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
+			unable++
+		}
+		if err == nil || unable == len(followers) || d.n.cfg.Simulation != nil {
+			d.n.do(&sched.HandOver{Job: id, To: peer})
+			return
 		}
 	}
 }

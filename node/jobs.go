@@ -36,8 +36,8 @@ type job struct {
 	cleanup   time.Duration // as in its driver's Hello
 	pid       int
 	started   time.Time
-	guarded   *sched.JobGuarded // what was last to be published of it; nil: nothing
-	detached  bool              // it outlives its driver, and its owner if there are others
+	followed  *sched.JobFollowed // what was last to be published of it; nil: nothing
+	detached  bool               // it outlives its driver, and its owner if there are others
 	logs      bool
 	drivers   []*proc
 	readers   map[string]bool // peers with drivers of this peer's job

@@ -19,7 +19,7 @@ const fetchLeft = time.Hour
 
 // prunePrograms leaves the programs that were used last. One that goes while a job
 // still runs it is held open by the peer, and fetched again by others.
-func prunePrograms(dir string, now time.Time) error {
+func prunePrograms(dir string, now time.Time, needed ...string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -29,6 +29,7 @@ func prunePrograms(dir string, now time.Time) error {
 		info, err := e.Info()
 		switch {
 		case err != nil || !info.Mode().IsRegular(): // it went meanwhile, or is none
+		case slices.Contains(needed, e.Name()): // by a detached job, after a restart too
 		case !strings.HasPrefix(e.Name(), "."):
 			kept = append(kept, info)
 		case now.Sub(info.ModTime()) > fetchLeft:
@@ -51,7 +52,11 @@ func (n *Node) usedProgram(name string) {
 	if err := os.Chtimes(path, now, now); err != nil {
 		n.log.Debug("note that a program is used", "program", name, "err", err)
 	}
-	if err := prunePrograms(n.dir.programs(), now); err != nil {
+	needed, err := n.jobLogs.dir.Programs(now)
+	if err == nil {
+		err = prunePrograms(n.dir.programs(), now, needed...)
+	}
+	if err != nil {
 		n.log.Warn("remove old programs", "err", err)
 	}
 }

@@ -97,21 +97,22 @@ func (h meshHandler) LinkDown(peer, reason string) {
 			}
 		}
 		n.step(&sched.PeerDown{Peer: peer, Reason: reason})
-		if why, dead := n.dead[peer]; dead {
+		if death, dead := n.dead[peer]; dead {
 			delete(n.dead, peer)
-			n.step(&sched.PeerDead{Peer: peer, Reason: why})
+			n.step(death)
 		}
 	})
 }
 
 // PeerDead makes a peer's death known to the core, once its link is down.
-func (h meshHandler) PeerDead(peer, reason string) {
+func (h meshHandler) PeerDead(peer, reason string, exited bool) {
+	death := &sched.PeerDead{Peer: peer, Reason: reason, Exited: exited}
 	n := h.n
 	n.turn(func() {
 		if n.remotes[peer] != nil {
-			n.dead[peer] = reason
+			n.dead[peer] = death
 		} else {
-			n.step(&sched.PeerDead{Peer: peer, Reason: reason})
+			n.step(death)
 		}
 	})
 }

@@ -52,6 +52,7 @@ type Node struct {
 	metrics  *metrics
 	fetcher  *fetch.Fetcher
 	detached detachedJobs
+	jobLogs  jobLogs
 
 	membership *member.Opened // nil, like mesh, for a peer that works alone
 	mesh       *mesh.Mesh
@@ -77,11 +78,11 @@ type Node struct {
 	classes      map[sched.ClassID]*history.Class
 	workers      map[sched.WorkerID]*worker
 	memos        *memo.Table
-	pending      []sched.Event      // what effects gave rise to; stepped in the same turn
-	dirty        []*proc            // connections with unflushed frames
-	remotes      map[string]*remote // peers to which there is a link
-	dead         map[string]string  // of them, those that are known to be dead, and why
-	dirtyRemotes []*remote          // those with unflushed frames
+	pending      []sched.Event              // what effects gave rise to; stepped in the same turn
+	dirty        []*proc                    // connections with unflushed frames
+	remotes      map[string]*remote         // peers to which there is a link
+	dead         map[string]*sched.PeerDead // of them, those that are known to be dead, and why
+	dirtyRemotes []*remote                  // those with unflushed frames
 	late         map[*proc]struct{}
 	commands     map[uint32]chan sched.CancelOutcome // cancels asked for by commands
 	timer        *time.Timer
@@ -114,12 +115,13 @@ func New(cfg Config) (*Node, error) {
 		paging: make(chan struct{}, pageLists), book: history.NewBook(cfg.MaxEvents),
 		cfg: cfg, log: cfg.Logger, born: time.Now(),
 		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[sched.ClassID]*history.Class{},
-		remotes: map[string]*remote{}, dead: map[string]string{}, workers: map[sched.WorkerID]*worker{}, memos: memo.New(),
+		remotes: map[string]*remote{}, dead: map[string]*sched.PeerDead{},
+		workers: map[sched.WorkerID]*worker{}, memos: memo.New(),
 		late: map[*proc]struct{}{}, commands: map[uint32]chan sched.CancelOutcome{}, idle: make(chan struct{}),
 		ballast: make([]byte, ballastSize),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.socket.n, n.detached.n = n, n
+	n.socket.n, n.detached.n, n.jobLogs.n = n, n, n
 	return n, n.open()
 }
 
@@ -133,9 +135,15 @@ func (n *Node) Reads() bool { return n.reads }
 // is called once, when programs can connect.
 func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	defer n.close()
+	if err := n.jobLogs.open(); err != nil {
+		return err
+	}
 	stop := context.AfterFunc(ctx, n.cancel)
 	defer stop()
 	parts := []func(context.Context) error{n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime, n.pushLate}
+	if n.jobLogs.dir != nil {
+		parts = append(parts, n.jobLogs.run)
+	}
 	if n.mesh != nil {
 		parts = append(parts, n.mesh.Run, n.measure)
 	}
@@ -164,6 +172,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 			ended++
 		}
 	}
+	n.do(&sched.Stopping{}) // first, since others take the goodbye for proof that this peer commits no more
 	n.mesh.Leave()
 	n.cancel()
 	n.endAll()
@@ -205,9 +214,8 @@ func (n *Node) endAll() {
 	var procs []*proc
 	n.turn(func() {
 		n.stopped = true
-		n.step(&sched.HandOver{}) // what was not given away by a drain
 		for id, j := range n.jobs {
-			if j.owner() == "" && !n.core.HasHeir(id) {
+			if j.owner() == "" && !j.detached {
 				n.step(&sched.JobEnded{Job: id, Reason: "the peer stopped"})
 			}
 		}

@@ -27,6 +27,9 @@ func (j *job) keepProgram() {
 		id, _, err := held.Keep(n.ctx, n.dir.programs(), programID)
 		switch {
 		case err == nil:
+			if j.detached {
+				n.jobLogs.noteProgram(j.id, id)
+			}
 			j.cid.Store(&id)
 			n.usedProgram(id)
 		case n.ctx.Err() == nil:

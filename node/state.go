@@ -106,7 +106,7 @@ func (s state) ownRow() ipc.NodeRow {
 func (j *job) row(v *sched.JobView) ipc.JobRow {
 	r := ipc.JobRow{
 		JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.binary, PID: j.pid, Started: j.started, PeerID: j.n.id,
-		Tasks: v.Pending + v.Finished + v.Failed, Finished: v.Finished, Failed: v.Failed, Guardians: v.Heirs,
+		Tasks: v.Pending + v.Finished + v.Failed, Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
 		BelongsTo: j.identity,
 	}
 	if v.Halted > 0 {

@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -25,6 +26,7 @@ type Config struct {
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
 	Alone bool
 
+	Disk        bool // the logs of detached jobs are stored: see WriteLog
 	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
 
 	MaxWorkers int           // processes, blocked ones included; default 64
@@ -43,9 +45,10 @@ type Core struct {
 	cfg  Config
 	step msg.Step
 
-	owners *owner.Group
-	placer *place.Placer
-	exec   *executor.Executor
+	owners   *owner.Group
+	placer   *place.Placer
+	exec     *executor.Executor
+	detached *failover.Jobs
 
 	jobs      map[raygo.JobID]*jobHere
 	classes   map[ClassID]*class
@@ -88,6 +91,7 @@ func New(cfg Config) *Core {
 		Self: cfg.Self, HasCPU: cfg.Resources.CPU > 0,
 		MaxTasks: cfg.MaxTasks, MaxArgs: cfg.MaxArgs, MaxValues: cfg.MaxValues,
 	}, &c.step, ownerHost{c}, c.placer, c.exec)
+	c.detached = failover.New(&c.step, failoverHost{c}, cfg.Self, cfg.Disk)
 	return c
 }
 
@@ -109,13 +113,17 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	c.deliver()
 	c.route(ev)
 	c.schedule()
+	for c.detached.Run() {
+		c.schedule()
+	}
 	c.flush()
 	return c.step.Out
 }
 
 // Next is when a Tick is due; zero means never.
 func (c *Core) Next() time.Time {
-	return timers.Earlier(c.exec.Next(), timers.Earlier(c.placer.Next(), c.owners.Next()))
+	next := timers.Earlier(c.exec.Next(), c.placer.Next())
+	return timers.Earlier(next, timers.Earlier(c.owners.Next(), c.detached.Next()))
 }
 
 // schedule starts all that can start.
@@ -154,7 +162,7 @@ func (c *Core) route(ev Event) {
 	switch e := ev.(type) {
 	case *Tick:
 	case *Received:
-		if p := c.peers[e.From]; p != nil {
+		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)
 		}
 
@@ -237,9 +245,8 @@ func (c *Core) routePeer(ev Event) bool {
 		c.placer.PeerStats(e)
 	case *Drain:
 		c.drain()
-	case *PeerDead, *HandOver:
 	default:
-		return false
+		return c.detached.Handle(ev)
 	}
 
 	return true

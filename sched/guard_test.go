@@ -367,7 +367,7 @@ func TestHandOver(t *testing.T) {
 	if n := a.c.SoleHere(); n != 0 {
 		t.Fatalf("%d objects are only at the peer that leaves", n)
 	}
-	a.step(&HandOver{})
+	a.step(&HandOver{Job: a.job, To: a.c.Logs()[0].Successors[0]})
 	tw.run(100 * time.Millisecond)
 	if a.owns(a.job) {
 		t.Fatal("it still owns the job")
@@ -480,7 +480,7 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 // for the last moments: then this owner and the next one may die.
 func (s *site) isGuarded(id raygo.JobID) bool {
 	j := s.c.jobs[id]
-	return len(j.view().Heirs) > 0
+	return len(j.view().Followers) > 0
 }
 
 func (s *site) attachedTo(id raygo.JobID) bool {

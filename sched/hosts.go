@@ -13,6 +13,8 @@ func (h executorHost) Report(r TaskResult) {
 	case j == nil:
 	case j.owner == nil:
 		h.c.reports = append(h.c.reports, r)
+	case j.session != nil:
+		j.say(&Done{Results: []TaskResult{r}})
 	default:
 		j.owner.report(r)
 	}
@@ -65,6 +67,7 @@ func (h executorHost) Vacated(id raygo.JobID) {
 	done := h.c.jobs[id].done
 	delete(h.c.jobs, id)
 	h.c.emit(&done)
+	h.c.detached.Done(id)
 }
 
 // ownerHost is the core as its owners see it.

@@ -9,6 +9,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/owner"
 )
@@ -20,6 +21,10 @@ type jobHere struct {
 	run   *executor.Job
 	own   *owner.Owner // set while this peer owns it
 	owner *peer        // set if another peer does
+
+	// A detached job has one of these.
+	log     *failover.Copy    // if this peer owns it
+	session *failover.Session // if another does
 
 	classes []*class
 	byDef   map[string]*class
@@ -82,7 +87,12 @@ func (c *Core) startJob(e *JobStarted) {
 	state := job.New(e.Job)
 	state.Apply(&job.Start{Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
-	j.becomeOwner(state, 0, nil)
+	if e.Detached {
+		j.log = c.detached.Start(j.id, state, detachedOwner{j})
+		j.becomeOwner(state, uint64(j.log.Term()), j.log)
+	} else {
+		j.becomeOwner(state, 0, nil)
+	}
 	j.attach(e.Driver, nil)
 }
 
@@ -135,10 +145,13 @@ func (j *jobHere) learn(spec ClassOf) *class {
 
 // toOwner is the one way from this peer's executor, store and processes to the owner of a job.
 func (c *Core) toOwner(id raygo.JobID, m Message) {
+	_, isBid := m.(*Bid) // good for this owner alone
 	switch j := c.liveJob(id); {
 	case j == nil:
 	case j.own != nil:
 		c.hear(c.cfg.Self, m)
+	case j.session != nil && !isBid:
+		j.say(m)
 	default:
 		j.owner.send(m)
 	}
@@ -160,6 +173,12 @@ func (j *jobHere) end(reason string, force bool) {
 			j.own = nil
 		}
 
+		if j.log != nil {
+			j.log.End()
+		} else if j.session != nil {
+			j.session.Close()
+		}
+		j.log, j.session = nil, nil
 		j.forget(&JobOver{Job: j.id, Reason: reason, Force: force})
 	}
 

@@ -50,6 +50,7 @@ func (c *Core) peerUp(e *PeerUp) {
 	}
 
 	p.tag, p.draining = e.Tag, e.Draining
+	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining)
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)
 	if c.draining {
@@ -71,11 +72,14 @@ func (c *Core) peerDown(e *PeerDown) {
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })
 	c.owners.PeerDown(p.id)
 	c.placer.PeerDown(p.id)
+	c.detached.PeerDown(p.id)
 	for _, j := range c.sortedJobs() {
 		switch {
+		case j.owner == p && j.session != nil: // what runs goes on, for the next owner
+			j.run.SetOwner(p.id)
 		case j.owner == p:
 			j.end(fmt.Sprintf("its owner, peer %s, is gone: %s", p.id, e.Reason), false)
-		case j.own != nil:
+		case j.own != nil && j.log == nil:
 			if p.opened[j.id] && !p.draining {
 				j.warn("peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere",
 					p.id, e.Reason)
@@ -159,7 +163,10 @@ func (p *peer) present() *Present {
 func (p *peer) open(j *jobHere) {
 	if !p.opened[j.id] {
 		p.opened[j.id] = true
-		p.send(&JobOpen{Job: j.id, Info: j.own.State.Info})
+		p.send(&JobOpen{Job: j.id, Info: j.own.State.Info, Detached: j.log != nil})
+		if j.log != nil {
+			j.log.Greet(p.id)
+		}
 	}
 
 }
@@ -185,10 +192,14 @@ func (p *peer) undefine(j *jobHere) {
 
 }
 
-func (p *peer) forget(j *jobHere) {
-	delete(p.opened, j.id)
+func (p *peer) forgetClasses(j *jobHere) {
 	p.undefine(j)
 	maps.DeleteFunc(p.theirs, func(_ ClassID, cl *class) bool { return cl.job == j })
+}
+
+func (p *peer) forget(j *jobHere) {
+	delete(p.opened, j.id)
+	p.forgetClasses(j)
 	p.done.Results = slices.DeleteFunc(p.done.Results, func(r TaskResult) bool { return r.Task.Job() == j.id })
 	p.frees = slices.DeleteFunc(p.frees, func(id raygo.ObjectID) bool { return id.Job() == j.id })
 }

@@ -237,6 +237,9 @@ func (p *peer) answer(a Answer) {
 		return
 	}
 
+	if s := reader.job.session; s != nil && !s.Answered(a) {
+		return
+	}
 	if l, ok := a.(*Limits); ok {
 		reader.halted = l.Halt
 	}

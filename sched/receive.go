@@ -21,6 +21,7 @@ func (p *peer) receive(message Message) {
 		p.jobOver(m)
 	case *Leaving:
 		p.draining = true
+		p.c.detached.PeerUp(p.id, false, true)
 		p.c.placer.Leaving(p.id)
 		p.c.owners.Leaving(p.id)
 	default:
@@ -114,7 +115,10 @@ func (p *peer) assign(m *Assign) {
 
 func (p *peer) freeObjects(m *FreeObjects) {
 	for _, id := range m.Objects {
-		if p.itsJob(id.Job()) != nil {
+		if j := p.itsJob(id.Job()); j != nil {
+			if j.session != nil {
+				j.session.Freed(id)
+			}
 			p.c.emit(&Delete{Object: id})
 		}
 
@@ -198,7 +202,9 @@ func (p *peer) jobOpen(m *JobOpen) {
 		reason := fmt.Sprintf("%d jobs of its owner are open here, the limit", maxTheirJobs)
 		p.send(&JobOver{Job: m.Job, Reason: reason, Full: true})
 	case j == nil:
-		p.c.addJob(m.Job, p.id)
+		if j = p.c.addJob(m.Job, p.id); m.Detached {
+			j.session = p.c.detached.Open(m.Job, p.id)
+		}
 		p.c.emit(&JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
 	case j.ended || j.owner != p:
 		if j.ended { // its last run here is in the way

@@ -10,14 +10,14 @@ import (
 
 // JobView is a job's counts.
 type JobView struct {
-	ID       raygo.JobID
-	Detached bool
-	Pending  int
-	Finished int
-	Failed   int
-	Running  int
-	Halted   int      // processes that wait to make more calls
-	Heirs    []string // followers that have all of its log
+	ID        raygo.JobID
+	Detached  bool
+	Pending   int
+	Finished  int
+	Failed    int
+	Running   int
+	Halted    int      // processes that wait to make more calls
+	Followers []string // that have all of its log
 }
 
 // Jobs lists the jobs that are not over.
@@ -40,6 +40,9 @@ func (j *jobHere) view() JobView {
 		return v
 	}
 
+	if j.log != nil {
+		v.Followers = j.log.View().Voters
+	}
 	s := j.own.State
 	v.Detached, v.Pending, v.Running = s.Detached, s.Load.Calls, len(s.Given())
 	v.Finished, v.Failed = s.Finished, s.Failed
@@ -51,9 +54,6 @@ func (j *jobHere) view() JobView {
 	}
 	return v
 }
-
-// HasHeir reports whether a job of this peer goes on elsewhere when it ends here.
-func (c *Core) HasHeir(id raygo.JobID) bool { return false }
 
 // Workers lists the worker processes by age.
 func (c *Core) Workers() []WorkerView { return c.exec.Workers() }
@@ -125,7 +125,7 @@ func (c *Core) Counts() Counts {
 	}
 
 	for _, d := range c.exec.Demands() {
-		if n.Ready += d.Count; c.HasHeir(c.classes[d.Class].job.id) {
+		if n.Ready += d.Count; c.classes[d.Class].job.outlivesPeer() {
 			n.Yields += d.Count
 		}
 
@@ -143,7 +143,7 @@ func (c *Core) Counts() Counts {
 
 		}
 		n.Unfinished += j.own.State.Load.Calls
-		if n.Away += away; c.HasHeir(j.id) {
+		if n.Away += away; j.outlivesPeer() {
 			n.Yields += away
 		}
 

@@ -110,7 +110,7 @@ func (c *Core) SoleAt(peer string) (n int) {
 // SoleHere is SoleAt for this peer, and for the jobs that outlive it.
 func (c *Core) SoleHere() (n int) {
 	for _, j := range c.sortedJobs() {
-		if c.draining && c.HasHeir(j.id) {
+		if c.draining && j.outlivesPeer() {
 			n += j.own.SoleAt(c.cfg.Self)
 		}
 

@@ -33,7 +33,7 @@ func newSettings() *settings {
 			Resources: map[string]float64{}, Labels: map[string]string{},
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
 			WorkerIdle: time.Minute, WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
-			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20,
+			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
 		},
 	}
 }
@@ -81,6 +81,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "task events kept for the commands")
 	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
 		"disk space for the history of tasks, or off")
+	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
+		"how detached jobs are kept on disk: write outlives a kill of all peers, sync a power cut too")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,
 		"how long running tasks get when the peer is asked to stop")
 

@@ -117,7 +117,7 @@ var (
 		{Head: "program_cid", Detail: true, Cell: func(r ipc.JobRow) string { return r.CID }},
 		{Head: "peer_id", Detail: true, Cell: func(r ipc.JobRow) string { return r.PeerID }},
 		{Head: "belongs_to", Detail: true, Cell: func(r ipc.JobRow) string { return r.BelongsTo }},
-		{Head: "guardians", Detail: true, Cell: func(r ipc.JobRow) string { return strings.Join(r.Guardians, " ") }},
+		{Head: "followers", Detail: true, Cell: func(r ipc.JobRow) string { return strings.Join(r.Followers, " ") }},
 	}
 )
 

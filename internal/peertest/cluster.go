@@ -23,6 +23,9 @@ import (
 // meetTime bounds how long peers may take to find each other.
 const meetTime = 20 * time.Second
 
+// drainTime is how long a test waits for a drain, which may have to pass a large program on.
+const drainTime = 3 * time.Minute
+
 // Processes are raygo-peer processes on loopback that share a cluster of their
 // own.
 type Processes struct {
@@ -288,8 +291,8 @@ func (p *Process) drained() {
 			p.c.t.Errorf("peer %d ended with: %v", p.i, err)
 		}
 		p.cmd = nil
-	case <-time.After(2 * endTime):
-		p.c.t.Fatalf("peer %d did not end within %s of SIGTERM", p.i, 2*endTime)
+	case <-time.After(drainTime):
+		p.c.t.Fatalf("peer %d did not end within %s of SIGTERM", p.i, drainTime)
 	}
 }
 

@@ -137,10 +137,10 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 		}
 	}
 
-	waitFor(t, "the job has guardians", func() bool {
+	waitFor(t, "the job has followers", func() bool {
 		var jobs ipc.Rows[ipc.JobRow]
 		hers.Ask(t, &ipc.Query{Op: ipc.QueryJobs}, &jobs)
-		return jobs.Total == 1 && len(jobs.Rows[0].Guardians) == 2
+		return jobs.Total == 1 && len(jobs.Rows[0].Followers) == 2
 	})
 	_ = s.Close()
 	hers.Stop()
@@ -215,13 +215,13 @@ func (l *liar) hears(is func(sched.Message) bool) func() bool {
 // over, and has it ask for an object. It returns when there is an answer.
 func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	l.t.Helper()
-	job, epoch := object.Job(), uint32(0)
+	job, term := object.Job(), uint32(0)
 	waitFor(l.t, "the job is taken over", l.hears(func(m sched.Message) bool {
-		taken, ok := m.(*sched.JobTaken)
+		taken, ok := m.(*sched.Owns)
 		if ok && taken.Job == job {
-			epoch = taken.Epoch
+			term = taken.Term
 		}
-		return epoch > 0
+		return term > 0
 	}))
 	id, err := peer.Decode(l.id)
 	if err != nil {
@@ -230,7 +230,7 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	tag := binary.BigEndian.Uint32([]byte(id)[len(id)-4:]) | 1
 	proc := root.ProcID(uint64(tag)<<32 | 1)
 	l.say(p, &sched.ProcJoined{Proc: proc, Job: job})
-	l.say(p, &sched.Rejoin{Job: job, Epoch: epoch, Last: true})
+	l.say(p, &sched.Rejoin{Job: job, Term: term, Session: 1})
 	l.say(p, &sched.Want{Proc: proc, Mode: uint8(ipc.WantValue), Objects: []root.ObjectID{object}})
 	waitFor(l.t, "an answer to its process", l.hears(func(m sched.Message) bool {
 		_, ok := m.(sched.Answer)
@@ -326,8 +326,8 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 		return ok
 	}))
 	_ = machine.host.Close()
-	waitFor(t, "the job has a guardian", func() bool {
-		return slices.Equal(program().Guardians, []string{peers[1].Ready.ID})
+	waitFor(t, "the job has a follower", func() bool {
+		return slices.Equal(program().Followers, []string{peers[1].Ready.ID})
 	})
 	peers[0].Stop()
 	thief.pose(peers[1], object)

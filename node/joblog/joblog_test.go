@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 )
@@ -90,4 +91,14 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q was read as %q", b, records)
 		}
 	})
+}
+
+func TestAProgramIsRememberedWhileItsJobHasALog(t *testing.T) {
+	d, _ := written(t, false)
+	over := raygo.JobID{2}
+	must(t, d.SetProgram(job, "/programs/a"), d.SetProgram(job, "/programs/a"), d.SetProgram(over, "/programs/b"))
+	names, err := d.Programs(time.Now().Add(2 * linkKept))
+	if must(t, err); !slices.Equal(names, []string{"a"}) || d.Program(over) != "" {
+		t.Fatal(names, d.Program(over))
+	}
 }

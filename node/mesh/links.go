@@ -69,7 +69,7 @@ func (h *linkHandler) Down(peer, reason string) {
 	m.Swarm.Forget(peer)
 	m.cfg.Handler.LinkDown(peer, reason)
 	if left {
-		m.cfg.Handler.PeerDead(peer, "it left")
+		m.cfg.Handler.PeerDead(peer, "it left", true)
 	}
 }
 

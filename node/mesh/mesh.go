@@ -68,7 +68,8 @@ type Handler interface {
 	// PeerChanged takes what a linked peer offers now.
 	PeerChanged(up *sched.PeerUp)
 	// PeerDead takes the failure detector's verdict. It may come before LinkDown.
-	PeerDead(peer, reason string)
+	// With exited its process has certainly ended: it said so, or its machine refuses connections.
+	PeerDead(peer, reason string, exited bool)
 	// Reply returns the last part of the answer to a question. It may block until ctx ends.
 	Reply(ctx context.Context, q *Question) ([]byte, error)
 	// MayFetch reports whether a member may have the bytes of an object or a program.

@@ -241,7 +241,7 @@ func (w *roster) judged(e *gossip.Judged) {
 		w.dead.Add(1)
 	}
 	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
-	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason)
+	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason, e.Refused)
 	if id, err := peer.Decode(e.Peer); err == nil {
 		w.m.DHT.Remove(id)
 	}

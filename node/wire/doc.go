@@ -15,6 +15,7 @@
 //
 //	1  2026-11-23  the first
 //	2  2026-12-17  what processes ask, and are told, has kinds of its own
+//	3  2026-12-24  detached jobs are logs that raft keeps; kinds 23 to 29 have new meanings
 package wire
 
 import (
@@ -25,7 +26,7 @@ import (
 )
 
 // Version is the version of this package's frames.
-const Version = 2
+const Version = 3
 
 // Limits of frames and of what is put together from them.
 const (
@@ -71,12 +72,12 @@ const (
 	KindLeaving
 	KindRollCall
 	KindPresent
-	KindGuardedBy
-	KindGuard
-	KindGuarded
-	KindSafe
-	KindTakeNow
-	KindJobTaken
+	KindOwns
+	KindReplica
+	KindNumbered
+	KindCommitted
+	KindAwaits
+	KindInventory
 	KindRejoin
 	KindSubmit
 	KindPut

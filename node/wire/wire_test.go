@@ -15,6 +15,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/replica"
 )
 
 var update = flag.Bool("update", false, "write the golden bytes anew")
@@ -81,37 +82,21 @@ func samples() map[Kind]any {
 		KindLeaving:     &sched.Leaving{},
 		KindRollCall:    &sched.RollCall{Number: 3},
 		KindPresent:     &sched.Present{Number: 3, Tasks: []raygo.TaskID{task}},
-		KindGuardedBy:   &sched.GuardedBy{Job: job, Guardians: []string{"p1", "p2"}, Yields: true},
-		KindGuard: &sched.Guard{
-			Job: job, Seq: 8, First: true, Over: true, Rank: 1, Epoch: 2, Driver: task.Proc(), Builds: []string{"linux/amd64"}, Info: []byte("info"), Finished: 5, Failed: 6,
-			Classes: []sched.ClassOf{{Class: 3, Job: job, Function: "main.square", Options: opts, Def: []byte("def")}},
-			Objects: []sched.ObjectRecord{{ID: obj, Value: stored, Nested: []raygo.ObjectID{obj}, Holders: []string{"p1"}, CID: "bafy", Copies: 2, Refs: 1, Untaken: true}},
-			Tasks: []sched.TaskRecord{{
-				ID: task, Class: 3, Parent: task, Args: []byte("args"), Deps: []raygo.ObjectID{obj}, Pins: []raygo.ObjectID{obj}, Depth: 1, Attempt: 2, Award: 3, Created: 99,
-				Pending: &sched.PendingRecord{At: "p1", Sys: 1, App: 2, OOM: 3, Cancelled: true, Spares: true, Regen: true, Redo: true, Until: 4},
-				Lineage: &sched.LineageRecord{Rebuilds: 1, Items: 2, Cut: true, Stream: true},
-				Stream: &sched.StreamRecord{
-					Produced: 9, Taken: 8, Asked: 7, All: true, Unheld: true, Fixed: true, Limit: 10, Held: []sched.Outcome{{Index: 1, Value: value}}, Ended: true,
-					Failure: sched.Value{Kind: sched.Failed, Code: raygo.CodePeerDied, Failure: failure},
-				},
-			}},
-			NoObject: []raygo.ObjectID{obj}, NoTask: []raygo.TaskID{task}, Others: []string{"p1", "p2"},
+		KindOwns:        &sched.Owns{Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4},
+		KindReplica: &sched.Replica{Job: job, Log: replica.Message{
+			Kind: replica.Piece, From: 1, To: 2, Type: 3, Term: 4, LogTerm: 5, Index: 6, Commit: 7, Reject: true, Hint: 8,
+			Entries: []replica.Entry{{Term: 4, Index: 7, Change: true, Data: []byte{1}}}, Invites: true, Offset: 9, Size: 10,
+			Snapshot: &replica.Snapshot{
+				Index: 1, Term: 2, Members: []replica.Member{{ID: 1, Peer: "p1", Voter: true}}, LastID: 3, State: []byte{2},
+			},
+		}},
+		KindNumbered:  &sched.Numbered{Job: job, N: 8},
+		KindCommitted: &sched.Committed{Job: job, Session: 3, N: 9},
+		KindAwaits:    &sched.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
+		KindRejoin:    &sched.Rejoin{Job: job, Term: 2, Session: 3},
+		KindInventory: &sched.Inventory{
+			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []sched.HeldTask{{Task: task, Award: 3}}, Last: true,
 		},
-		KindGuarded:  &sched.Guarded{Job: job, Seq: 8, Refused: true},
-		KindSafe:     &sched.Safe{Job: job, N: 9},
-		KindTakeNow:  &sched.TakeNow{Job: job},
-		KindJobTaken: &sched.JobTaken{Job: job, Epoch: 2},
-		KindRejoin: &sched.Rejoin{
-			Job: job, Epoch: 2, Unknown: true, Last: true, Holds: []raygo.ObjectID{obj}, Owner: "p2", Tasks: []sched.HeldTask{{Task: task, Award: 3}},
-			Procs: []sched.ProcHolds{{
-				Proc: task.Proc(), Refs: []sched.HeldRef{{Object: obj, N: 2}}, Awaits: []sched.Await{{Object: obj, Asked: true, Mode: 1}},
-				Streams: []sched.StreamTaken{{Proc: task.Proc(), Task: task, N: 4}}, Cancels: []sched.Cancel{{Request: 1, Proc: task.Proc(), Task: task, Force: true, Recursive: true}},
-			}},
-		},
-		KindLog:       &Log{Job: job, Body: []byte("lines")},
-		KindReadsLogs: &ReadsLogs{Job: job, Reads: true},
-		KindAsk:       &Ask{ID: 7, Op: OpQuery, Wait: 1500, Body: []byte("query")},
-		KindAnswer:    &Answer{ID: 7, Body: []byte("rows"), Failure: failure, More: true},
 	}
 }
 

@@ -166,10 +166,14 @@ func (o *Object) tell(others ...raygo.ProcID) {
 }
 
 func (o *Object) notify(w Waiter, wanted bool) {
-	s := o.job
-	if s.quiet {
-		return
+	if !o.job.quiet {
+		o.job.emit(o.Notice(w, wanted))
 	}
+}
+
+// Notice tells a process the object's value, and where its bytes are.
+func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
+	s := o.job
 
 	n := s.notes.New()
 	n.Proc, n.Object, n.Value, n.Wanted, n.Mode = w.Proc, o.ID, o.Value, wanted, w.Mode
@@ -180,7 +184,7 @@ func (o *Object) notify(w Waiter, wanted bool) {
 		}
 
 	}
-	s.emit(n)
+	return n
 }
 
 // refuse tells a waiter that it will not get an object.

@@ -45,6 +45,14 @@ func (st *stream) credit() uint32 {
 	return max(st.Taken, st.Asked)
 }
 
+// Credit is how many items of a generator were taken or asked for. ok is false for other tasks.
+func (t *Task) Credit() (n uint32, ok bool) {
+	if t.stream == nil {
+		return 0, false
+	}
+	return t.stream.credit(), true
+}
+
 // grant tells the producer of its credit, if that has changed.
 func (st *stream) grant(before uint32) {
 	if n := st.credit(); n != before && st.task != nil && st.task.At != "" {

@@ -289,6 +289,7 @@ type PeerDown struct {
 type PeerDead struct {
 	Peer   string
 	Reason string
+	Exited bool // its process has certainly ended; otherwise it may be frozen or cut off
 }
 
 // JobShown asks this peer to make a detached job of its own known to a peer, so
@@ -297,10 +298,6 @@ type JobShown struct {
 	Job  raygo.JobID
 	Peer string
 }
-
-// HandOver asks for the jobs that outlive their driver to be given to their
-// guardians; for each the answer is JobDone.
-type HandOver struct{}
 
 // PeerStats is what was measured of a peer: a round trip, and bytes a second.
 type PeerStats struct {
@@ -397,7 +394,6 @@ func (*PeerUp) event()        {}
 func (*PeerDown) event()      {}
 func (*PeerDead) event()      {}
 func (*JobShown) event()      {}
-func (*HandOver) event()      {}
 func (*PeerStats) event()     {}
 func (*Received) event()      {}
 func (*ProgramHere) event()   {}

@@ -84,6 +84,11 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		p = &peer{id: e.Peer}
 		i, _ := slices.BinarySearchFunc(g.order, p.id, func(q *peer, id string) int { return cmp.Compare(q.id, id) })
 		g.peers[p.id], g.order = p, slices.Insert(g.order, i, p)
+		for _, o := range g.owners { // a detached job keeps its tasks there while the link is mended
+			for _, t := range o.State.GivenTo(p.id) {
+				classOf(t).Place.Seat(p.id)
+			}
+		}
 	}
 
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0

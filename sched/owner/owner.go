@@ -18,6 +18,8 @@ type Log interface {
 	Append(e job.Entry)
 	// Hold calls f once all entries so far are committed.
 	Hold(f func())
+	// Serves reports whether a peer surely takes this one for the job's owner.
+	Serves(peer string) bool
 }
 
 // Owner drives one job.
@@ -70,12 +72,6 @@ func (o *Owner) Resume() {
 	}
 
 	for _, peer := range o.State.Peers() {
-		for _, t := range o.State.GivenTo(peer) {
-			if t.Cancel != nil || t.Settled { // the last owner may not have told the executor
-				o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
-			}
-
-		}
 		for _, obj := range o.State.CopiesAt(peer) {
 			o.copies.look(obj)
 		}

@@ -75,6 +75,9 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 
 	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
 	for _, o := range g.owners {
+		if o.log != nil && !o.log.Serves(p.id) {
+			continue
+		}
 		for _, t := range o.State.GivenTo(p.id) {
 			if t.At == p.id && !has[t.ID] && o.task(t).Sent < p.rollAt.UnixNano() {
 				o.distrust(p.id, why)

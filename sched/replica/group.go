@@ -60,10 +60,20 @@ func (l *Log) Depose(term uint64) {
 	}
 }
 
+// WaitsFor names the voters out of reach, if this peer is a voter and has no majority without them.
+func (l *Log) WaitsFor() (peers []string) {
+	for _, m := range l.members {
+		if m.Voter && l.health(m.ID) >= Down && l.isVoter(l.id) && !l.reachesMajority() {
+			peers = append(peers, m.Peer)
+		}
+	}
+	return peers
+}
+
 // Force goes on without the voters that are out of reach, on a person's word that they are gone for
 // good. Entries that only they had are lost.
 func (l *Log) Force() {
-	if l.err != nil || l.reachesMajority() {
+	if l.err != nil || l.WaitsFor() == nil {
 		return
 	}
 	for _, m := range l.members {

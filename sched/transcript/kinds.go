@@ -22,7 +22,7 @@ var (
 		&sched.Tick{}, &sched.PeerUp{}, &sched.PeerDown{}, &sched.PeerDead{}, &sched.JobShown{},
 		&sched.HandOver{}, &sched.PeerStats{}, &sched.Received{}, &sched.ProgramHere{},
 		&sched.StoreUsed{}, &sched.Copied{}, &sched.Evicted{}, &sched.Named{}, &sched.FetchLost{},
-		&sched.Replicate{},
+		&sched.Replicate{}, &sched.LogWritten{}, &sched.LogFound{}, &sched.Recover{}, &sched.Stopping{},
 	)
 	messages = named[sched.Message](
 		&sched.JobOpen{}, &sched.JobOver{}, &sched.ClassOf{}, &sched.Call{}, &sched.Bid{},
@@ -30,8 +30,8 @@ var (
 		&sched.RecallTasks{}, &sched.CreditTask{}, &sched.ProcJoined{}, &sched.ProcLeft{},
 		&sched.Holds{}, &sched.Drops{}, &sched.NamedAs{}, &sched.FreeObjects{},
 		&sched.CopyObject{}, &sched.Leaving{}, &sched.RollCall{}, &sched.Present{},
-		&sched.GuardedBy{}, &sched.Guard{}, &sched.Guarded{}, &sched.Safe{}, &sched.TakeNow{},
-		&sched.JobTaken{}, &sched.Rejoin{}, &sched.Submit{}, &sched.Put{}, &sched.Want{},
+		&sched.Owns{}, &sched.Replica{}, &sched.Numbered{}, &sched.Committed{}, &sched.Awaits{},
+		&sched.Inventory{}, &sched.Rejoin{}, &sched.Submit{}, &sched.Put{}, &sched.Want{},
 		&sched.Borrow{}, &sched.Release{}, &sched.Cancel{}, &sched.StreamOpen{},
 		&sched.StreamTaken{}, &sched.StreamClose{}, &sched.FetchLost{}, &sched.Replicate{},
 		&sched.Notify{}, &sched.StreamState{}, &sched.Cancelled{}, &sched.Limits{},

@@ -79,7 +79,7 @@ func TestADetachedJobOutlivesItsOwner(t *testing.T) {
 	}
 	await(ctx, t, chain)
 	await(ctx, t, made)
-	// Its tasks run elsewhere, the put is copied, and the guardians know.
+	// Its tasks run elsewhere, the put is copied, and the followers know.
 	if _, _, err := raygo.Wait(ctx, slow, 1, raygo.WithTimeout(time.Second)); err != nil {
 		t.Fatal(err)
 	}
@@ -120,14 +120,14 @@ func TestADetachedJobOutlivesItsOwner(t *testing.T) {
 	}
 }
 
-// guardedOwner asks a peer who owns a job, once n guardians have what the owner knows.
-func guardedOwner(t *testing.T, p *peertest.Process, job string, n int) (owner string) {
+// followedOwner asks a peer who owns a job, once n followers have what the owner knows.
+func followedOwner(t *testing.T, p *peertest.Process, job string, n int) (owner string) {
 	t.Helper()
-	eventually(t, "the job has an owner, and guardians that have its records", func() bool {
+	eventually(t, "the job has an owner, and followers that have its records", func() bool {
 		var rows ipc.Rows[ipc.JobRow]
 		p.Ask(&ipc.Query{Op: ipc.QueryJobs}, &rows)
 		for _, r := range rows.Rows {
-			if r.JobID == job && len(r.Guardians) == n {
+			if r.JobID == job && len(r.Followers) == n {
 				owner = r.PeerID
 			}
 		}
@@ -143,19 +143,19 @@ func TestEveryOwnerDies(t *testing.T) {
 	slow := childOf.Options(raygo.MaxRetries(-1), on(c.IDs()[3])).Remote(ctx, 12*time.Second)
 	quick := square.Remote(ctx, 5)
 	await(ctx, t, quick)
-	await(ctx, t, square.Options(on(c.IDs()[3])).Remote(ctx, 1)) // what was submitted before is with the guardians soon
+	await(ctx, t, square.Options(on(c.IDs()[3])).Remote(ctx, 1)) // what was submitted before is with the followers soon
 	if _, _, err := raygo.Wait(ctx, []raygo.Ref[int64]{slow}, 1, raygo.WithTimeout(500*time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
 	job := s.JobID()
-	guardedOwner(t, c.Peer(3), job, 2)
+	followedOwner(t, c.Peer(3), job, 2)
 	c.Peer(0).Kill()
 	for i := range 2 {
 		actx, _ := session(t, c.Peer(3), raygo.Attach(job))
 		if v, err := raygo.Get(actx, again(actx, quick)); err != nil || v != 25 {
 			t.Fatalf("%d, %v", v, err)
 		}
-		owner := guardedOwner(t, c.Peer(3), job, 2-i)
+		owner := followedOwner(t, c.Peer(3), job, 2-i)
 		for i, id := range c.IDs() {
 			if id == owner && i != 3 {
 				c.Peer(i).Kill()
@@ -204,7 +204,7 @@ func TestADrainingOwnerHandsItsJobOver(t *testing.T) {
 // same moment: the value is copied to one that stays. It is not made again, which
 // MaxRetries(0) rules out.
 func TestOwnerAndHolderDrainTogether(t *testing.T) {
-	c := peertest.Cluster(t, 4)
+	c := peertest.Cluster(t, 4, peertest.Options{Args: []string{"--drain-timeout", "5m"}})
 	ctx, s := session(t, c.Peer(0), raygo.Detached())
 	value := bigBlob.Options(on(c.IDs()[1]), raygo.MaxRetries(0)).Remote(ctx, 4<<20)
 	if _, _, err := raygo.Wait(ctx, []raygo.Ref[[]byte]{value}, 1, raygo.FetchLocal(false)); err != nil {

@@ -81,11 +81,11 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 		}
 	}
 
-	eventually(t, "a guardian has the whole job", func() bool {
+	eventually(t, "a follower has the whole job", func() bool {
 		var jobs ipc.Rows[ipc.JobRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs, Detail: true}, &jobs)
 		return slices.ContainsFunc(jobs.Rows, func(r ipc.JobRow) bool {
-			return r.JobID == s.JobID() && len(r.Guardians) == 2
+			return r.JobID == s.JobID() && len(r.Followers) == 2
 		})
 	})
 	c.Peer(0).Kill()

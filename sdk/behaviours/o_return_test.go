@@ -161,7 +161,7 @@ func TestADetachedSessionComesBackToItsJob(t *testing.T) {
 	for _, peer := range c.IDs() { // its program is there, too: whoever takes the job can run it
 		await(ctx, t, square.Options(on(peer)).Remote(ctx, 1))
 	}
-	guardedOwner(t, c.Peer(0), job, 2)
+	followedOwner(t, c.Peer(0), job, 2)
 	c.Peer(0).Kill()
 	c.Peer(0).Start()
 	works(ctx, t)

@@ -197,12 +197,19 @@ const (
 	QueryInvite    = "invite"  // Invite; ID is the role, Filters may have "ttl=1h"; from commands only
 	QueryRevoke    = "revoke"  // Revoked; ID is a peer; from commands only
 	QueryMembers   = "members" // Rows[MemberRow]
+	QueryRecover   = "recover" // []WaitingJob; the job in ID, if any, goes on; from commands only
 	QueryHTTP      = "http"    // HTTPAccess; from commands only
 
 	QueryFunctions = "functions" // Functions; of the job in ID, if any
 	QueryStream    = "stream"    // Stream; of the job in ID, if any
 	QuerySeries    = "series"    // Series; points after From
 )
+
+// WaitingJob is a detached job that cannot go on until one of Peers is back.
+type WaitingJob struct {
+	JobID string   `cbor:"1,keyasint" json:"job_id"`
+	Peers []string `cbor:"2,keyasint" json:"peers"`
+}
 
 // Answer is the reply to a Query; a query that follows has many, the last one
 // with More false.

@@ -188,7 +188,7 @@ type JobRow struct {
 	Failed   int       `cbor:"11,keyasint" json:"failed"`
 	PeerID   string    `cbor:"12,keyasint" json:"peer_id"` // the owner
 	// with copies of its records: they go on with it if the owner dies
-	Guardians []string `cbor:"13,keyasint,omitempty" json:"guardians,omitempty"`
+	Followers []string `cbor:"13,keyasint,omitempty" json:"followers,omitempty"`
 	// why it failed, was stopped, or is held back
 	Reason string `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`
 	// who submitted it: a peer, or "user NAME"

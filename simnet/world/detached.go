@@ -89,26 +89,16 @@ func (j *Job) stays() {
 	}
 }
 
-// surely has everybody learn that a peer is dead, not only out of reach.
-func (w *World) surely(p *Peer) {
-	for _, q := range w.peers {
-		if q != p {
-			q.at(2*w.cfg.Detect, func() {
-				if !w.linked(p, q) {
-					q.step(&sched.PeerDead{Peer: p.Name, Reason: "crashed"})
-				}
-			})
-		}
-	}
-}
-
 // took notes that a job has a new owner.
 func (w *World) took(p *Peer, e *sched.JobTook) {
 	j := w.byJob[e.Job]
-	if !j.detached || j.owner.up && j.life == j.owner.inc {
-		w.Fail("%s takes job %d over from %s", p.Name, j.n, e.From)
+	if !j.detached || !w.faulty || e.Term == j.term {
+		w.Fail("%s takes job %d over from %s in term %d", p.Name, j.n, e.From, e.Term)
+	}
+	if e.Term <= j.term { // it was frozen between its election and now
 		return
 	}
+	j.term = e.Term
 	w.trace.note(w.now, "%s takes job %d over", p.Name, j.n)
 	w.lastFault = max(w.lastFault, w.now)
 	w.Stats.Taken++
@@ -166,6 +156,7 @@ func (r *reader) notify(n *sched.Notify) {
 		if delete(r.left, n.Object); len(r.left) > 0 {
 			return
 		}
+		r.j.wasRead = true
 		delete(r.p.attached, r.proc)
 		r.p.step(&sched.ProcGone{Proc: r.proc})
 		r.p.step(&sched.JobEnded{Job: r.j.ID, Reason: "its values have been read"})

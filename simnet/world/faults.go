@@ -24,7 +24,7 @@ func (w *World) Crash(p *Peer, machine bool) {
 		return
 	}
 	w.fault("%s crashes (machine: %t)", p.Name, machine)
-	p.up = false
+	p.up, p.refuses = false, !machine
 	for _, k := range p.sortedWorkers() {
 		k.alive = false
 		for _, r := range k.queue {
@@ -32,7 +32,7 @@ func (w *World) Crash(p *Peer, machine bool) {
 		}
 	}
 	for _, j := range w.jobs {
-		if j.owner == p && j.started && (!j.detached || !p.core.HasHeir(j.ID)) {
+		if j.owner == p && j.started && !j.detached {
 			j.dead()
 		}
 	}
@@ -48,9 +48,6 @@ func (w *World) Crash(p *Peer, machine bool) {
 		}
 		w.breakSession(s, "crashed", after(), after())
 		w.endKnows(s, s.side(p))
-	}
-	if w.outlives {
-		w.surely(p)
 	}
 }
 

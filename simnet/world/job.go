@@ -35,6 +35,8 @@ type Job struct {
 	life     uint32        // of its owner
 	readAt   time.Duration // a detached job's values, not before that
 	reader   *reader
+	wasRead  bool
+	term     uint32 // of its owner, once that has changed
 }
 
 // node is what the driver knows of one of its calls.
@@ -224,6 +226,10 @@ func (j *Job) end() {
 
 // ended is called with the core's JobDone.
 func (j *Job) ended(p *Peer) {
+	if j.detached && !j.wasRead { // its owner has resigned
+		j.life = 0
+		return
+	}
 	if !j.over {
 		if j.open > 0 && !j.gone {
 			j.w.Fail("job %d ended by itself on %s: %s", j.n, p.Name, j.left())

@@ -201,6 +201,9 @@ func (w *World) learn(s *session, side int) {
 	s.down[side] = true
 	if s.up[side] {
 		p.step(&sched.PeerDown{Peer: other.Name, Reason: s.why})
+		if w.outlives {
+			p.judge(other)
+		}
 	}
 	w.endKnows(s, side)
 }

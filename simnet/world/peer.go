@@ -46,6 +46,11 @@ type Peer struct {
 	next      time.Duration // when its core is to be ticked
 	steps     int
 	draining  bool
+
+	logs     map[raygo.JobID]*sched.LogFound // on its disk
+	diskBusy time.Duration
+	refuses  bool // it has crashed, and its machine has not
+	client   *client
 }
 
 // classKey names a class of a job's program.
@@ -74,7 +79,7 @@ type process interface {
 }
 
 func newPeer(w *World, i int, m *Machine) *Peer {
-	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m}
+	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*sched.LogFound{}}
 }
 
 // Tag is the upper half of the IDs of the peer's processes.
@@ -93,6 +98,7 @@ func (w *World) boot(p *Peer) {
 	p.procs = p.inc << 20 // numbers of processes are never given again
 	cfg := sched.Config{
 		Self: p.Name, Seed: w.cfg.Seed<<8 + uint64(p.index) + uint64(p.inc)<<40, Resources: p.m.Resources, Labels: p.m.Labels, MaxWorkers: p.m.MaxWorkers, MaxTasks: p.m.MaxTasks,
+		Disk: true,
 	}
 	p.core = sched.New(cfg)
 	if p.record = nil; w.cfg.Record != nil {
@@ -105,6 +111,12 @@ func (w *World) boot(p *Peer) {
 	p.classes, p.classIDs = map[sched.ClassID]classKey{}, map[classKey]sched.ClassID{}
 	p.programs = map[raygo.JobID]*program{}
 	p.memos, p.nesting, p.asked = map[string]*memo{}, nil, map[raygo.TaskID]string{}
+	p.client = nil
+	for _, j := range w.jobs {
+		if found := p.logs[j.ID]; found != nil {
+			p.step(new(*found))
+		}
+	}
 	for _, q := range w.peers {
 		w.replace(p, q)
 		w.dial(p, q)
@@ -242,6 +254,8 @@ func (p *Peer) carry(e sched.Effect) {
 		p.openJob(e)
 	case *sched.ClassKnown:
 		p.knowClass(e)
+	case *sched.WriteLog:
+		p.writeLog(e)
 	case *sched.JobTook:
 		p.w.took(p, e)
 	case *sched.JobDone:

@@ -34,6 +34,7 @@ type Task struct {
 	Copies   int           // that are to be had of what Put or Puts stores; 0: none is asked for
 	Same     int           // 1 + the number of the call that it repeats word for word; 0: it is the first of its kind
 
+	Lot        bool    // each execution draws another value
 	CrashFirst int     // so many attempts take their worker with them
 	FailFirst  int     // so many attempts return an error that is retried
 	Crash      float64 // an attempt's chance to take its worker with it

@@ -51,6 +51,10 @@ func (p *Peer) classID(j *Job, class int) sched.ClassID {
 
 func (p *Peer) discardJob(job raygo.JobID) {
 	delete(p.programs, job)
+	if c := p.client; c != nil && c.j.ID == job {
+		delete(p.attached, c.proc)
+		p.client = nil
+	}
 	for id := range p.store {
 		if id.Job() == job {
 			delete(p.store, id)

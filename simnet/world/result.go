@@ -14,6 +14,9 @@ const defaultAhead = raygo.DefaultBackpressureItems
 // of the program, so that a wrong argument shows.
 func (r *run) sum() uint64 {
 	w := r.k.p.w
+	if r.task.Lot {
+		return w.rng.Uint64() | 1
+	}
 	h := mix(uint64(r.i), 7)
 	g := r.k.job.Program
 	values := map[raygo.ObjectID]*sched.Value{}

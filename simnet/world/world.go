@@ -46,7 +46,8 @@ type Machine struct {
 
 // World is a cluster in virtual time. It is not safe for concurrent use.
 type World struct {
-	Stats Stats
+	Stats   Stats
+	History []*Op // what the clients of Failover saw
 
 	cfg   Config
 	rng   *rand.Rand

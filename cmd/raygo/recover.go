@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func newRecover(s *shared) *cobra.Command {
+	return &cobra.Command{
+		Use:   "recover [JOB]",
+		Short: "Let a detached job go on without peers that are gone for good",
+		Long: `A detached job waits while most of the peers that keep its log are out of reach.
+Without JOB, list the jobs that wait at this machine's peer, and for whom.
+
+With JOB, by its whole ID, go on from this peer's copy. Do that at one peer only,
+and only if the others will never come back with their data directories: otherwise
+the job can have two owners. What only the others knew is lost.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := s.dial(cmd)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			q, verb := ipc.Query{Op: ipc.QueryRecover}, "waits for"
+			if len(args) > 0 {
+				q.ID, verb = args[0], "goes on without"
+			}
+			jobs, err := ask.One[[]ipc.WaitingJob](cmd.Context(), c, q)
+			if err != nil {
+				return err
+			}
+			return s.printer(cmd).Value(jobs, func(w io.Writer) {
+				if len(jobs) == 0 {
+					fmt.Fprintln(w, "No job waits at this peer.")
+				}
+				for _, j := range jobs {
+					fmt.Fprintln(w, "job", j.JobID, verb, strings.Join(j.Peers, ", "))
+				}
+			})
+		},
+	}
+}

@@ -1,0 +1,60 @@
+package joblog
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// A job needs its program as well as its log. A symbolic link beside the log says which file it is.
+const (
+	programSuffix = ".program"
+	linkKept      = time.Hour // without a log: the program may come first, or others may ask for it
+)
+
+func (d *Dir) link(job raygo.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }
+
+// SetProgram notes the file of a job's program, and makes it as durable as the log. This call,
+// Program and Programs may overlap with any other.
+func (d *Dir) SetProgram(job raygo.JobID, path string) error {
+	err := os.Symlink(path, d.link(job))
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return errors.Join(err, d.Sync(path), d.Sync(filepath.Dir(path)), d.Sync(d.path))
+}
+
+// Program is the base name of that file. It is empty if none was noted, or d is nil.
+func (d *Dir) Program(job raygo.JobID) string {
+	if d == nil {
+		return ""
+	}
+	path, _ := os.Readlink(d.link(job))
+	_, name := filepath.Split(path)
+	return name
+}
+
+// Programs names the programs of all jobs that have a log, and forgets those of old jobs.
+func (d *Dir) Programs(now time.Time) (names []string, err error) {
+	if d == nil {
+		return nil, nil
+	}
+	files, err := os.ReadDir(d.path)
+	for _, f := range files {
+		job, bad := raygo.ParseJobID(strings.TrimSuffix(f.Name(), programSuffix))
+		if bad != nil {
+			continue
+		}
+		if _, err := os.Stat(d.file(job)); err == nil {
+			names = append(names, d.Program(job))
+		} else if info, err := f.Info(); err == nil && now.Sub(info.ModTime()) > linkKept {
+			_ = os.Remove(d.link(job)) // or the next call does
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,146 @@
+package sched
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// LogView describes this peer's copy of a detached job's log.
+type LogView = failover.View
+
+// Logs lists the logs that this peer keeps, as owner or follower.
+func (c *Core) Logs() (all []LogView) {
+	for _, log := range c.detached.Copies() {
+		all = append(all, log.View())
+	}
+	return all
+}
+
+// outlivesPeer reports whether a job that this peer owns could go on at another.
+func (j *jobHere) outlivesPeer() bool { return j.log != nil && j.log.View().CanMove }
+
+// say tells the owner of a detached job something that may have to be said again. It copies what
+// belongs to the core's caller.
+func (j *jobHere) say(message Message) {
+	var options *raygo.Options
+	switch m := message.(type) {
+	case *Submit:
+		message, options = new(*m), &j.c.classes[m.Class].spec.Options
+	case *Release:
+		message = &Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
+	case *Done:
+		m.Results[0].Outcomes = slices.Clone(m.Results[0].Outcomes)
+	}
+	j.session.Say(message, options)
+}
+
+// failoverHost is the core as package failover sees it.
+type failoverHost struct{ c *Core }
+
+func (h failoverHost) Open(id raygo.JobID, peer string) { ownerHost(h).Open(id, peer) }
+
+func (h failoverHost) Introduce(peer string, class ClassID) {
+	h.c.peers[peer].introduce(h.c.classes[class])
+}
+
+func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
+	c, j := h.c, h.c.jobs[state.ID]
+	if j != nil && (j.ended || j.session == nil) { // an earlier run here is in the way
+		if j.end("this peer takes it over", true); c.jobs[state.ID] != nil {
+			return nil
+		}
+		j = nil
+	}
+	if j == nil {
+		j = c.addJob(state.ID, c.cfg.Self)
+		c.emit(&JobOpened{Job: j.id, Owner: c.cfg.Self, Info: state.Info})
+	}
+	for _, p := range c.peerOrder {
+		p.forget(j)
+	}
+	c.emit(&JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
+	j.warn("this peer goes on with the job, which peer %s owned until now (term %d)", state.Owner, log.Term())
+	j.session, j.log = nil, log
+	j.becomeOwner(state, uint64(log.Term()), log)
+	return detachedOwner{j}
+}
+
+func (h failoverHost) Close(id raygo.JobID, reason string) {
+	if j := h.c.liveJob(id); j != nil {
+		for _, p := range h.c.peerOrder {
+			delete(p.opened, id) // it is not over for them
+		}
+		j.end(reason, false)
+	}
+}
+
+func (h failoverHost) Move(id raygo.JobID, owner string) {
+	j := h.c.jobs[id]
+	j.owner = h.c.peers[owner]
+	j.owner.undefine(j)
+	j.run.SetOwner(owner)
+	h.c.emit(&JobMoved{Job: id, Owner: owner})
+}
+
+func (h failoverHost) Attempts(id raygo.JobID) (held []HeldTask) {
+	for _, a := range h.c.jobs[id].run.Attempts() {
+		held = append(held, HeldTask{Task: a.Task, Award: a.Award})
+	}
+	return held
+}
+
+// detachedOwner is a job that this peer owns, as package failover sees it.
+type detachedOwner struct{ *jobHere }
+
+func (j detachedOwner) Joined(peer string, open bool) {
+	p := j.c.peers[peer]
+	if !open {
+		if p.opened[j.id] {
+			p.opened[j.id] = false
+		}
+		p.forgetClasses(j.jobHere)
+		return
+	}
+	p.opened[j.id] = true
+	for _, known := range j.own.State.Procs() {
+		if known.Peer == peer && j.c.procs[known.ID] == nil && p.procs < maxTheirProcs {
+			j.c.procs[known.ID] = &proc{id: known.ID, job: j.jobHere, peer: p}
+			p.procs++
+		}
+	}
+}
+
+func (j detachedOwner) Lose(peer, reason string) {
+	for _, p := range j.c.sortedProcs() {
+		if p.job == j.jobHere && p.peer != nil && p.peer.id == peer {
+			p.forget()
+		}
+	}
+	if len(j.own.State.GivenTo(peer)) > 0 {
+		j.warn("peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere", peer, reason)
+	}
+	j.own.Lose(peer, reason)
+}
+
+// Hear takes Awaits and Inventory from any peer. All else is what this peer told the last owner.
+func (j detachedOwner) Hear(peer string, message Message) {
+	switch m := message.(type) {
+	case *Awaits:
+		j.own.Awaits(peer, m)
+	case *Inventory:
+		j.own.Inventory(peer, m)
+	case *ProcJoined:
+		j.own.Join(m.Proc, peer)
+	case *ProcLeft:
+		j.own.Apply(&job.Leave{Proc: m.Proc})
+	case *Submit:
+		j.c.classes[m.Class].own.Submit(m)
+	case Request:
+		j.own.Request(m)
+	default:
+		j.c.hear(peer, m)
+	}
+}

@@ -1,0 +1,221 @@
+package failover
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// Session is what this peer remembers of another's detached job, from opening it to closing it.
+type Session struct {
+	f   *Jobs
+	job raygo.JobID
+	id  uint64
+
+	owner  string
+	last   msg.Owns             // the owner's last word
+	joined bool                 // on the present link
+	until  time.Time            // without an owner that can commit, the job closes here then
+	offers map[string]*msg.Owns // of peers that are not believed yet
+
+	said    uint64
+	outbox  replica.Outbox[msg.Message]
+	objects map[raygo.ObjectID]struct{} // whose bytes are here
+	procs   map[raygo.ProcID]*waits
+}
+
+// Open begins a session. Its number is the time, which no earlier run of this peer has used.
+func (f *Jobs) Open(id raygo.JobID, owner string) *Session {
+	f.session = max(f.session+1, uint64(f.step.Now.UnixNano()))
+	f.sessions[id] = &Session{
+		f: f, job: id, id: f.session, owner: owner, offers: map[string]*msg.Owns{},
+		objects: map[raygo.ObjectID]struct{}{}, procs: map[raygo.ProcID]*waits{},
+	}
+	return f.sessions[id]
+}
+
+// Close ends the session.
+func (s *Session) Close() {
+	if s.f.sessions[s.job] != s {
+		return
+	}
+	delete(s.f.sessions, s.job)
+	s.joined = false
+	for _, peer := range slices.Sorted(maps.Keys(s.offers)) {
+		s.f.send(peer, &msg.Rejoin{Job: s.job, Term: s.offers[peer].Term})
+	}
+}
+
+func (s *Session) giveUp(reason string) {
+	if s.f.sessions[s.job] == s {
+		s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term})
+		s.f.core.Close(s.job, reason)
+	}
+}
+
+// Say tells the owner something, now or when there is one. The message is the session's from now on.
+// A Done has one result. For a Submit, options are those of its class.
+func (s *Session) Say(m msg.Message, options *raygo.Options) {
+	s.said++
+	if s.outbox.Add(m, s.note(m)); s.outbox.Bytes() > maxOutbox {
+		s.f.full = append(s.f.full, s)
+	}
+	if r, ok := m.(msg.Request); ok {
+		if s.procs[r.Asker()] == nil {
+			s.procs[r.Asker()] = newWaits()
+		}
+		s.procs[r.Asker()].asked(s.said, r, options)
+	}
+	if s.joined {
+		s.send(s.said, m)
+	}
+}
+
+// send sends a message, after its number unless that is 0.
+func (s *Session) send(n uint64, m msg.Message) {
+	if call, ok := m.(*msg.Submit); ok {
+		s.f.core.Introduce(s.owner, call.Class)
+	}
+	if n != 0 {
+		s.f.send(s.owner, &msg.Numbered{Job: s.job, N: n})
+	}
+	s.f.send(s.owner, m)
+}
+
+// note keeps track of the bytes and processes that are here. It returns about the message's size.
+func (s *Session) note(message msg.Message) int {
+	size := 256
+	made := func(id raygo.ObjectID, v *msg.Value) {
+		if size += len(v.Bytes); v.Kind == msg.Stored && v.Store == id {
+			s.objects[id] = struct{}{}
+		}
+	}
+	switch m := message.(type) {
+	case *msg.Submit:
+		size += len(m.Args)
+	case *msg.Put:
+		made(m.Object, &m.Value)
+	case *msg.Yielded:
+		made(m.Task.Object(m.Outcome.Index), &m.Outcome.Value)
+	case *msg.Done:
+		r := &m.Results[0]
+		for i := range r.Outcomes {
+			made(r.Task.Object(r.Outcomes[i].Index), &r.Outcomes[i].Value)
+		}
+	case *msg.Holds:
+		for _, id := range m.Objects {
+			s.objects[id] = struct{}{}
+		}
+	case *msg.Drops:
+		for _, id := range m.Objects {
+			s.Freed(id)
+		}
+	case *msg.ProcLeft:
+		delete(s.procs, m.Proc)
+	}
+	return size
+}
+
+// Freed says that the bytes of an object are no longer here.
+func (s *Session) Freed(id raygo.ObjectID) { delete(s.objects, id) }
+
+// Answered notes an answer of the owner. It reports false for one that the process has had.
+func (s *Session) Answered(a msg.Answer) bool {
+	w := s.procs[a.Reader()]
+	return w == nil || w.answered(a)
+}
+
+func (s *Session) peerDown(peer string) {
+	delete(s.offers, peer)
+	if peer == s.owner {
+		s.joined = false
+		s.choose()
+	}
+}
+
+// choose accepts the word of each peer that it can believe, and starts or stops waiting for an owner.
+func (s *Session) choose() {
+	for {
+		peers := slices.Sorted(maps.Keys(s.offers))
+		i := slices.IndexFunc(peers, s.believes)
+		if i < 0 || s.f.sessions[s.job] != s {
+			break
+		}
+		s.accept(peers[i])
+	}
+	if s.joined && !s.last.Stalled {
+		s.until = time.Time{}
+	} else if s.until.IsZero() {
+		s.until = s.f.step.Now.Add(ownerWait)
+		s.f.timers.Push(s.until, s.job)
+	}
+}
+
+func (s *Session) believes(peer string) bool {
+	term, c := s.offers[peer].Term, s.f.copies[s.job]
+	switch {
+	case peer == s.owner:
+		return term >= s.last.Term
+	case term <= s.last.Term:
+		return false
+	case c != nil && c.log.Leader() == peer:
+		return true
+	}
+	return slices.Contains(s.last.Followers, peer) && (!s.joined || s.last.Stalled)
+}
+
+func (s *Session) accept(peer string) {
+	m := s.offers[peer]
+	delete(s.offers, peer)
+	known := s.joined && m.Term == s.last.Term
+	if s.owner, s.last = peer, *m; known {
+		return
+	}
+	mark := replica.Mark{Session: m.Session, N: m.Heard}
+	if !s.canResume(mark) {
+		s.giveUp("its owner, peer " + peer + ", could not reach this peer and went on without it")
+		return
+	}
+	s.joined = true
+	s.f.core.Move(s.job, peer)
+	s.f.send(peer, &msg.Rejoin{Job: s.job, Term: m.Term, Session: s.id})
+	s.repeat(mark, s.send)
+}
+
+// heard is how many of this session's messages a mark covers.
+func (s *Session) heard(mark replica.Mark) uint64 {
+	if mark.Session != s.id {
+		return 0
+	}
+	return mark.N
+}
+
+func (s *Session) canResume(mark replica.Mark) bool {
+	_, ok := s.outbox.After(s.heard(mark))
+	return ok
+}
+
+// repeat says all that an owner needs who has heard this peer up to mark.
+func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
+	heard, tasks := s.heard(mark), s.f.core.Attempts(s.job)
+	for _, proc := range slices.Sorted(maps.Keys(s.procs)) {
+		for _, m := range s.procs[proc].again(s.job, proc, heard) {
+			say(0, m)
+		}
+	}
+	rest, _ := s.outbox.After(heard)
+	for i, m := range rest {
+		say(heard+1+uint64(i), m)
+	}
+	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(s.objects), byObject), partSize) {
+		say(0, &msg.Inventory{Job: s.job, Objects: part})
+	}
+	say(0, &msg.Inventory{Job: s.job, Tasks: tasks, Last: true})
+}
+
+func byObject(a, b raygo.ObjectID) int { return bytes.Compare(a[:], b[:]) }

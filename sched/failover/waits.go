@@ -1,0 +1,122 @@
+package failover
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// waits is the answers that one process has not had yet. An owner can die between committing a
+// request and answering it. The next one sees no waiter in the log, so it has to be asked again.
+type waits struct {
+	questions map[question]asked
+	results   map[raygo.ObjectID]result
+}
+
+// question is what an answer is matched by: a value in some mode, a stream, or a cancel.
+type question struct {
+	object raygo.ObjectID
+	mode   uint8
+	stream raygo.TaskID
+	cancel uint32
+}
+
+// asked is the number of the message that asked a question, and how to ask it again.
+type asked struct {
+	n     uint64
+	again msg.Message
+}
+
+// result is an object whose value comes unasked, as long as the process holds it.
+type result struct {
+	n    uint64
+	refs int
+}
+
+func newWaits() *waits {
+	return &waits{questions: map[question]asked{}, results: map[raygo.ObjectID]result{}}
+}
+
+// asked notes the request with number n.
+func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
+	proc := request.Asker()
+	want := func(id raygo.ObjectID, mode uint8) {
+		w.questions[question{object: id, mode: mode}] = asked{n, &msg.Want{Proc: proc, Mode: mode, Objects: []raygo.ObjectID{id}}}
+	}
+	switch r := request.(type) {
+	case *msg.Submit:
+		if options.Generator {
+			w.questions[question{stream: r.Task}] = asked{n, &msg.StreamOpen{Proc: proc, Task: r.Task}}
+		} else if options.NumReturns != 0 {
+			w.hold(n, 1, r.Task.Object(0))
+		}
+	case *msg.Borrow:
+		if !r.ForJob {
+			w.hold(n, 1, r.Objects...)
+		}
+	case *msg.Release:
+		if !r.ForJob {
+			w.hold(n, -1, r.Objects...)
+		}
+	case *msg.Want:
+		for _, id := range r.Objects {
+			want(id, r.Mode)
+		}
+	case *msg.FetchLost:
+		want(r.Object, r.Mode)
+	case *msg.Cancel:
+		if r.Why == nil { // others have no answer
+			w.questions[question{cancel: r.Request}] = asked{n, r}
+		}
+	case *msg.StreamOpen:
+		w.questions[question{stream: r.Task}] = asked{n, r}
+	case *msg.StreamClose:
+		delete(w.questions, question{stream: r.Task})
+		delete(w.results, r.Task.Object(raygo.StreamIndex))
+	}
+}
+
+func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
+	for _, id := range ids {
+		if r := w.results[id]; r.refs+refs > 0 {
+			w.results[id] = result{n: cmp.Or(r.n, n), refs: r.refs + refs}
+		} else {
+			delete(w.results, id)
+		}
+	}
+}
+
+// answered notes an answer. It reports false for a second answer to a cancel.
+func (w *waits) answered(answer msg.Answer) bool {
+	switch a := answer.(type) {
+	case *msg.Notify:
+		if delete(w.results, a.Object); a.Wanted {
+			delete(w.questions, question{object: a.Object, mode: a.Mode})
+		}
+	case *msg.Cancelled:
+		_, open := w.questions[question{cancel: a.Request}]
+		delete(w.questions, question{cancel: a.Request})
+		return open
+	}
+	return true
+}
+
+// again asks once more what messages up to number heard had asked. Later ones are repeated anyway.
+func (w *waits) again(job raygo.JobID, proc raygo.ProcID, heard uint64) (out []msg.Message) {
+	results := slices.SortedFunc(maps.Keys(w.results), byObject)
+	results = slices.DeleteFunc(results, func(id raygo.ObjectID) bool { return w.results[id].n > heard })
+	for part := range slices.Chunk(results, partSize) {
+		out = append(out, &msg.Awaits{Job: job, Proc: proc, Objects: part})
+	}
+	for _, q := range slices.SortedFunc(maps.Keys(w.questions), func(a, b question) int {
+		return cmp.Or(cmp.Compare(w.questions[a].n, w.questions[b].n), byObject(a.object, b.object))
+	}) {
+		if a := w.questions[q]; a.n <= heard {
+			out = append(out, a.again)
+		}
+	}
+	return out
+}

@@ -1,0 +1,136 @@
+package msg
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// What is said about detached jobs, which outlive their owner. Package failover has the protocol.
+
+// Replica carries a message between two peers that keep a job's log.
+type Replica struct {
+	Job raygo.JobID     `cbor:"1,keyasint"`
+	Log replica.Message `cbor:"2,keyasint"`
+}
+
+// Owns says that the sender owns a job, and how far it has heard the receiver.
+type Owns struct {
+	Job       raygo.JobID `cbor:"1,keyasint"`
+	Term      uint32      `cbor:"2,keyasint"`
+	Followers []string    `cbor:"3,keyasint,omitempty"` // one of them will be the next owner
+	Stalled   bool        `cbor:"4,keyasint,omitempty"` // it cannot commit: expect a new owner
+	Session   uint64      `cbor:"5,keyasint,omitempty"`
+	Heard     uint64      `cbor:"6,keyasint,omitempty"`
+}
+
+// Rejoin accepts an owner. Session is 0 if the sender does not have the job open.
+type Rejoin struct {
+	Job     raygo.JobID `cbor:"1,keyasint"`
+	Term    uint32      `cbor:"2,keyasint"`
+	Session uint64      `cbor:"3,keyasint,omitempty"`
+}
+
+// Awaits names objects whose values a process expects without asking: it made or borrowed them.
+type Awaits struct {
+	Job     raygo.JobID      `cbor:"1,keyasint"`
+	Proc    raygo.ProcID     `cbor:"2,keyasint"`
+	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
+}
+
+// Inventory is what an executor has of a job. It comes in parts, and the last one has all tasks.
+type Inventory struct {
+	Job     raygo.JobID      `cbor:"1,keyasint"`
+	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"` // whose bytes it has
+	Tasks   []HeldTask       `cbor:"3,keyasint,omitempty"`
+	Last    bool             `cbor:"4,keyasint,omitempty"`
+}
+
+// HeldTask is a task that an executor has, and its award.
+type HeldTask struct {
+	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Award uint32       `cbor:"2,keyasint"`
+}
+
+// Numbered gives the number of the sender's next message.
+type Numbered struct {
+	Job raygo.JobID `cbor:"1,keyasint"`
+	N   uint64      `cbor:"2,keyasint"`
+}
+
+// Committed says that a session's messages up to number N need never be said again.
+type Committed struct {
+	Job     raygo.JobID `cbor:"1,keyasint"`
+	Session uint64      `cbor:"2,keyasint"`
+	N       uint64      `cbor:"3,keyasint"`
+}
+
+// WriteLog asks for a record of a job's log to be stored. The answer is LogWritten. A nil record
+// asks for the log to be deleted, and has no answer. Writes must happen in order.
+type WriteLog struct {
+	Job    raygo.JobID
+	Write  uint64
+	Record *replica.Record
+}
+
+// LogWritten answers WriteLog.
+type LogWritten struct {
+	Job   raygo.JobID
+	Write uint64
+}
+
+// LogFound brings a log that an earlier run of this peer stored. It must come before any PeerUp.
+type LogFound struct {
+	Job     raygo.JobID
+	Records []replica.Record
+}
+
+// HandOver asks for a detached job to be given to one of its followers. JobDone follows if it was.
+type HandOver struct {
+	Job raygo.JobID
+	To  string
+}
+
+// Recover is a person's word that the unreachable peers with a job's log are gone for good.
+type Recover struct{ Job raygo.JobID }
+
+// Stopping says that this peer is about to stop. Its logs stay as they are, whatever happens next.
+type Stopping struct{}
+
+// JobTook says that this peer owns a job from now on. From was its last owner.
+type JobTook struct {
+	Job  raygo.JobID
+	From string
+	Term uint32
+}
+
+// JobFollowed names the followers of a job that this peer owns, whenever they change.
+type JobFollowed struct {
+	Job       raygo.JobID
+	Term      uint32
+	Followers []string
+}
+
+// JobMoved says that another peer's job has a new owner.
+type JobMoved struct {
+	Job   raygo.JobID
+	Owner string
+}
+
+func (*Replica) message()   {}
+func (*Owns) message()      {}
+func (*Rejoin) message()    {}
+func (*Awaits) message()    {}
+func (*Inventory) message() {}
+func (*Numbered) message()  {}
+func (*Committed) message() {}
+
+func (*LogWritten) event() {}
+func (*LogFound) event()   {}
+func (*HandOver) event()   {}
+func (*Recover) event()    {}
+func (*Stopping) event()   {}
+
+func (*WriteLog) effect()    {}
+func (*JobTook) effect()     {}
+func (*JobFollowed) effect() {}
+func (*JobMoved) effect()    {}

@@ -1,0 +1,55 @@
+package owner
+
+import (
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// An executor of a detached job rejoins after a change of owner or a broken link. It repeats what it
+// said. What it was told may be lost too, and the owner derives that from the state again.
+
+// Awaits tells a process of the results that it may have missed.
+func (o *Owner) Awaits(peer string, m *msg.Awaits) {
+	if p := o.State.Proc(m.Proc); p == nil || p.Peer != peer {
+		return
+	}
+	for _, id := range m.Objects {
+		if obj := o.State.Object(id); obj != nil && obj.Value.Kind != msg.None {
+			o.tell(obj.Notice(job.Waiter{Proc: m.Proc}, false))
+		}
+	}
+}
+
+// Inventory compares what an executor has with what the state says, and mends the difference.
+func (o *Owner) Inventory(peer string, m *msg.Inventory) {
+	for _, id := range m.Objects {
+		if obj := o.State.Object(id); id.Job() == o.State.ID && (obj == nil || !obj.IsAt(peer)) {
+			o.free(job.Free{Peer: peer, Object: id})
+		}
+	}
+	if !m.Last {
+		return
+	}
+	has := make(map[msg.HeldTask]bool, len(m.Tasks))
+	for _, held := range m.Tasks {
+		has[held] = true
+		if t := o.State.Awarded(held.Task, held.Award); t == nil || t.At != peer {
+			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: held.Task, Award: held.Award, Force: true}})
+		}
+	}
+	for _, t := range o.State.GivenTo(peer) {
+		switch credit, streams := t.Credit(); {
+		case !has[msg.HeldTask{Task: t.ID, Award: t.Award}]:
+			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: msg.StatusNotStarted})
+		case t.Cancel != nil || t.Settled:
+			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
+		case streams:
+			o.act(&job.Credit{Peer: peer, CreditTask: msg.CreditTask{Task: t.ID, N: credit}})
+		}
+	}
+	for _, p := range o.State.Procs() {
+		if p.Peer == peer {
+			o.TellLimits(p.ID)
+		}
+	}
+}

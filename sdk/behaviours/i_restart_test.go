@@ -1,0 +1,82 @@
+package behaviours
+
+import (
+	"context"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/raygo/raygo/internal/peertest"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+var drawLot = raygo.Func1(drawLotFn)
+
+func drawLotFn(context.Context, int) (int64, error) { return rand.Int64(), nil }
+
+// behaviour 144: kill -9 of all peers at once. What was seen stays, and what waited runs. Later two
+// of the three go for good, and a person lets the last one go on.
+func TestADetachedJobOutlivesAllItsPeers(t *testing.T) {
+	flags := []string{"--job-log", "sync"}
+	c := peertest.Cluster(t, 3, peertest.Options{Each: func(int) []string { return flags }})
+	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	job := s.JobID()
+	followedOwner(t, c.Peer(0), job, 2)
+	await(ctx, t, square.Options(on(c.IDs()[1])).Remote(ctx, 1)) // so the program is on disk
+	waiting := square.Options(raygo.Resource("later", 1)).Remote(ctx, 7).ID()
+	ref := drawLot.Options(on(c.IDs()[1])).Remote(ctx, 0)
+	lot := ref.ID()
+	seen, err := raygo.Get(ctx, ref)
+	if err != nil {
+		t.Fatal(err)
+	}
+	killTogether(c.Peer(0), c.Peer(1), c.Peer(2))
+	flags = append(flags, "--resources", "later=1")
+	for i := range 3 {
+		c.Peer(i).Start()
+	}
+	c.Meet()
+	goesOn := func() {
+		t.Helper()
+		ctx, _ := session(t, c.Peer(1), raygo.Attach(job))
+		if v, err := raygo.Get(ctx, raygo.RefOf[int64](ctx, lot)); err != nil || v != seen {
+			t.Fatalf("the value that was seen as %d: %d, %v", seen, v, err)
+		}
+		if v, err := raygo.Get(ctx, raygo.RefOf[int](ctx, waiting)); err != nil || v != 49 {
+			t.Fatalf("the call that waited: %d, %v", v, err)
+		}
+	}
+	followedOwner(t, c.Peer(1), job, 2)
+	goesOn()
+
+	killTogether(c.Peer(0), c.Peer(2))
+	var jobs []ipc.WaitingJob
+	eventually(t, "the job waits for a majority", func() bool {
+		c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryRecover}, &jobs)
+		return len(jobs) == 1
+	})
+	c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryRecover, ID: job}, &jobs)
+	goesOn()
+}
+
+// killTogether stops all peers first, so that none of them sees another die.
+func killTogether(peers ...*peertest.Process) {
+	for _, p := range peers {
+		p.Pause()
+	}
+	for _, p := range peers {
+		p.Kill()
+	}
+}
+
+// behaviours 96, 144: the owner drains at once, when nobody else can have the program yet.
+func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1, Args: []string{"--drain-timeout", "5m"}})
+	_, s := session(t, c.Peer(0), raygo.Detached())
+	job := s.JobID()
+	c.Peer(0).Drain()
+	ctx, _ := session(t, c.Peer(1), raygo.Attach(job))
+	if v, err := raygo.Get(ctx, square.Remote(ctx, 3)); err != nil || v != 9 {
+		t.Fatalf("%d, %v", v, err)
+	}
+}

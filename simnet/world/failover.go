@@ -1,0 +1,195 @@
+package world
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+)
+
+// Failover makes a world about one detached job. Its owner dies three times, freezes and is cut off,
+// links break, and once all peers lose power. Peers come back on the same disk. Meanwhile a client
+// at each peer makes calls whose values are drawn by lot, and reads those of the others.
+func Failover(seed uint64, o Options) *World {
+	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x6661696c))}
+	d.cfg = Config{Seed: seed, CheckEvery: 50, MaxSteps: 500_000, KeepTrace: o.Trace, Record: o.Record}
+	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 20*time.Millisecond), Jitter: d.time(1, 10*time.Millisecond)}
+	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
+	for range d.n(2, 6) {
+		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: sched.Resources{CPU: 2 * raygo.Unit}})
+	}
+	w := New(d.cfg)
+	w.outlives = true
+	g := departing(d.rng)
+	for i := 0; i < 10; i += 3 {
+		g.Tasks[i].Children = []int{len(g.Tasks)}
+		g.Tasks = append(g.Tasks, Task{Child: true, Run: d.time(1, 3*time.Second)})
+	}
+	g.Tasks = append(g.Tasks, Task{Child: true, Run: 20 * time.Millisecond, Lot: true})
+	j := w.Start(0, time.Second, g)
+	j.detached = true
+	j.leaves(1100 * time.Millisecond)
+	j.readAt = d.unseat(j, 2*time.Second) + time.Minute
+	j.lastAt = j.readAt
+	return w
+}
+
+// unseat plans the faults from a moment on, and returns when the last one begins. They may overlap.
+// Clients are busy around each, so that it finds messages on their way.
+func (d *plan) unseat(j *Job, at time.Duration) time.Duration {
+	w := j.w
+	some := func() *Peer { return w.peers[d.rng.IntN(len(w.peers))] }
+	while := func() time.Duration { return d.time(100*time.Millisecond, 8*time.Second) }
+	crash := func(p *Peer) {
+		w.Crash(p, d.one(2))
+		w.after(while(), func() { w.Restart(p) })
+	}
+	die := func() { crash(j.owner) }
+	faults := []func(){
+		die, die, die,
+		func() { w.Pause(j.owner, while()) },
+		func() { w.Partition([]*Peer{j.owner}, while()) },
+		func() { w.Partition([]*Peer{j.owner, some()}, while()) },
+		func() { w.Cut(j.owner, some(), while()) },
+		func() { w.Reset(j.owner, some()) },
+		func() {
+			for _, p := range w.peers {
+				crash(p)
+			}
+		},
+	}
+	for _, i := range d.rng.Perm(len(faults)) {
+		at += d.time(200*time.Millisecond, 12*time.Second)
+		w.At(at, faults[i])
+		for range 12 {
+			w.At(at+d.time(-150*time.Millisecond, 20*time.Millisecond), func() { j.useAt(some()) })
+			w.At(at+while(), func() { j.useAt(some()) })
+		}
+	}
+	w.At(at+50*time.Second, func() { j.useAt(j.owner) })
+	w.At(at+51*time.Second, j.readHistory)
+	return at
+}
+
+// Op is what a client asked about an object, and what it saw.
+type Op struct {
+	Object   raygo.ObjectID
+	Makes    bool // the client made the call, and had the job keep its result
+	From, To time.Duration
+	Answered bool   // if not, the client's peer died or lost the job first
+	Value    uint64 // 0: there is no such object
+}
+
+// client is a program that is attached to a detached job at some peer.
+type client struct {
+	j    *Job
+	p    *Peer
+	proc raygo.ProcID
+	seq  uint32
+	open map[raygo.ObjectID]*Op
+}
+
+// useAt has the client at a peer make a call or read a recent one. It attaches first if need be.
+func (j *Job) useAt(p *Peer) {
+	w, c := j.w, p.client
+	switch {
+	case !p.answers():
+	case c == nil && p.hasJob(j.ID):
+		p.client = &client{j: j, p: p, proc: p.proc(), open: map[raygo.ObjectID]*Op{}}
+		p.attached[p.client.proc] = p.client
+		p.step(&sched.JobAttached{Job: j.ID, Driver: p.client.proc})
+	case c == nil:
+		if j.owner.answers() {
+			j.owner.step(&sched.JobShown{Job: j.ID, Peer: p.Name})
+		}
+	case len(w.History) == 0 || w.chance(0.5):
+		c.seq++
+		task := raygo.NewTaskID(j.ID, c.proc, c.seq)
+		p.step(&sched.Submit{Task: task, Class: p.classID(j, 0), Proc: c.proc, Args: args(len(j.Program.Tasks) - 1)})
+		p.step(&sched.Borrow{Proc: c.proc, Objects: []raygo.ObjectID{task.Object(0)}, ForJob: true})
+		c.get(task.Object(0), true)
+	default:
+		c.get(w.History[max(0, len(w.History)-1-w.rng.IntN(10))].Object, false)
+	}
+}
+
+func (p *Peer) hasJob(id raygo.JobID) bool {
+	return slices.ContainsFunc(p.core.Jobs(), func(v sched.JobView) bool { return v.ID == id })
+}
+
+// readHistory reads every object once more, long after the last fault. By then each client that is
+// still attached must have all its answers.
+func (j *Job) readHistory() {
+	w := j.w
+	if j.owner.client == nil {
+		w.Fail("law 5: nobody owns the job, long after the last fault")
+		return
+	}
+	for _, op := range w.History {
+		j.owner.client.get(op.Object, false)
+	}
+	w.after(5*time.Second, func() {
+		for _, op := range w.History {
+			for _, p := range w.peers {
+				if p.client != nil && p.client.open[op.Object] == op {
+					w.Fail("law 5: the Get of %s at %s, asked at %s, has no answer", show(op.Object), p.Name, op.From)
+				}
+			}
+		}
+	})
+}
+
+func (c *client) get(id raygo.ObjectID, makes bool) {
+	if w := c.j.w; c.open[id] == nil {
+		c.open[id] = &Op{Object: id, Makes: makes, From: w.now}
+		w.History = append(w.History, c.open[id])
+		c.p.step(&sched.Want{Proc: c.proc, Objects: []raygo.ObjectID{id}})
+	}
+}
+
+func (c *client) notify(n *sched.Notify) {
+	w, op := c.j.w, c.open[n.Object]
+	if op == nil || !n.Wanted {
+		return
+	}
+	delete(c.open, n.Object)
+	if op.To, op.Answered = w.now, true; n.Value.Kind == sched.Inline {
+		op.Value = w.parse(&n.Value).sum
+	}
+	if op.Makes {
+		c.p.step(&sched.Release{Proc: c.proc, Objects: []raygo.ObjectID{n.Object}})
+	}
+}
+
+func (c *client) stream(*sched.StreamState)  {}
+func (c *client) cancelled(*sched.Cancelled) {}
+
+// writeLog stores a record of a job's log. That takes a while, and a crash before then loses it.
+func (p *Peer) writeLog(e *sched.WriteLog) {
+	p.diskBusy = max(p.diskBusy, p.w.now) + p.w.between(100*time.Microsecond, 3*time.Millisecond)
+	p.at(p.diskBusy-p.w.now, func() {
+		if e.Record == nil {
+			delete(p.logs, e.Job)
+			return
+		}
+		if e.Record.Snapshot != nil {
+			p.logs[e.Job] = &sched.LogFound{Job: e.Job}
+		}
+		p.logs[e.Job].Records = append(p.logs[e.Job].Records, *e.Record)
+		p.step(&sched.LogWritten{Job: e.Job, Write: e.Write})
+	})
+}
+
+// judge has a peer take another for dead if their link does not come back. It is certain if the
+// other's machine is there to say that the process is not.
+func (p *Peer) judge(other *Peer) {
+	w := p.w
+	p.at(w.cfg.Detect, func() {
+		if !w.linked(p, other) {
+			reached := w.group[p.index] == w.group[other.index] && w.cuts[pairOf(p.index, other.index)] == 0
+			p.step(&sched.PeerDead{Peer: other.Name, Reason: "no link", Exited: reached && !other.up && other.refuses})
+		}
+	})
+}
