@@ -77,7 +77,7 @@ func TestImpostorAsksForCopies(t *testing.T) {
 			t.Fatalf("%s has made a copy for a liar", at.id)
 		}
 	}
-	guardian := tw.site(a.c.jobs[a.job].guards.told[0])
+	guardian := tw.site(a.c.Logs()[0].Voters[0])
 	lies(guardian, a)
 	lies(a)
 	var stranger *site // it knows nothing of the job
