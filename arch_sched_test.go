@@ -18,7 +18,8 @@ import (
 // pureImports is all that the pure core may import. math/rand/v2 is there for
 // generators made from a seed; see seeded.
 var pureImports = []string{
-	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
+	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits",
+	"math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
 	// Raft's random timeouts are never used: see sched/replica, whose tests run seeds twice.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	// For the codec of sched/job, which sorts the keys of maps.
@@ -65,7 +66,8 @@ func pure(t *testing.T, p *checked) {
 	for _, f := range p.files {
 		for _, imp := range f.Imports {
 			if path, _ := strconv.Unquote(imp.Path.Value); !slices.Contains(pureImports, path) && !inCore(path) {
-				t.Errorf("%s: sched imports %s: the core does no I/O, has no clock, lock or log; let an event bring what it needs, or an effect ask for it", p.fset.Position(imp.Pos()), path)
+				t.Errorf("%s: sched imports %s: the core does no I/O, has no clock, lock or log; "+
+					"let an event bring what it needs, or an effect ask for it", p.fset.Position(imp.Pos()), path)
 			}
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
@@ -98,7 +100,10 @@ func typed(t *testing.T, path string) *checked {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &checked{fset: token.NewFileSet(), info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}}
+	c := &checked{
+		fset: token.NewFileSet(),
+		info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}},
+	}
 	for _, name := range all[path].GoFiles {
 		f, err := parser.ParseFile(c.fset, filepath.Join(all[path].Dir, name), nil, parser.SkipObjectResolution)
 		if err != nil {
@@ -106,7 +111,9 @@ func typed(t *testing.T, path string) *checked {
 		}
 		c.files = append(c.files, f)
 	}
-	imp := importer.ForCompiler(c.fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(all[path].Export) })
+	imp := importer.ForCompiler(c.fset, "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(all[path].Export)
+	})
 	conf := types.Config{Importer: imp}
 	if _, err := conf.Check(path, c.fset, c.files, c.info); err != nil {
 		t.Fatalf("%s does not compile: %v", path, err)
@@ -154,7 +161,8 @@ func (c *checked) state(t *testing.T, d ast.Decl) {
 			continue
 		}
 		if len(v.Values) == 0 && v.Names[0].Name != "_" {
-			t.Errorf("%s: the package variable %s has no value of its own, so it is state: move it into Core", c.fset.Position(v.Pos()), v.Names[0].Name)
+			t.Errorf("%s: the package variable %s has no value of its own, so it is state: move it into Core",
+				c.fset.Position(v.Pos()), v.Names[0].Name)
 		}
 	}
 }
@@ -168,7 +176,9 @@ func (c *checked) order(t *testing.T, fn *ast.FuncDecl) {
 			return true
 		}
 		if bad := c.visible(loop, sorted); bad != nil {
-			t.Errorf("%s: %s goes over a map and does at line %d what may depend on the order: go over slices.Sorted(maps.Keys(m)), or sort what it collects, or give the reason in anyOrder of arch_sched_test.go",
+			t.Errorf("%s: %s goes over a map and does at line %d what may depend on the order: "+
+				"go over slices.Sorted(maps.Keys(m)), or sort what it collects, or give the reason in anyOrder of "+
+				"arch_sched_test.go",
 				c.fset.Position(loop.Pos()), fn.Name.Name, c.fset.Position(bad.Pos()).Line)
 		}
 		return true
@@ -211,7 +221,8 @@ func (c *checked) sortedSlices(fn *ast.FuncDecl) map[string]bool {
 			return true
 		}
 		if sel, ok := call.Fun.(*ast.SelectorExpr); ok {
-			if id, ok := sel.X.(*ast.Ident); ok && id.Name == "slices" && len(sel.Sel.Name) >= 4 && sel.Sel.Name[:4] == "Sort" {
+			if id, ok := sel.X.(*ast.Ident); ok && id.Name == "slices" && len(sel.Sel.Name) >= 4 &&
+				sel.Sel.Name[:4] == "Sort" {
 				sorted[types.ExprString(call.Args[0])] = true
 			}
 		}

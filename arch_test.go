@@ -28,9 +28,12 @@ var allowed = map[string]struct {
 	// Five siblings: none imports another. (gossip and dht come with clusters.)
 	"sched": {own: []string{".", "sched/..."}},
 	// The parts of the core share a vocabulary and a few containers. None imports another.
-	"sched/msg":          {own: []string{"."}},
-	"sched/job":          {own: []string{".", "sched/msg", "sched/internal/..."}},
-	"sched/owner":        {own: []string{".", "sched/msg", "sched/internal/...", "sched/job", "sched/place", "sched/executor"}},
+	"sched/msg":      {own: []string{".", "sched/replica"}},
+	"sched/failover": {own: []string{".", "sched/msg", "sched/internal/...", "sched/job", "sched/replica"}},
+	"sched/job":      {own: []string{".", "sched/msg", "sched/internal/..."}},
+	"sched/owner": {
+		own: []string{".", "sched/msg", "sched/internal/...", "sched/job", "sched/place", "sched/executor"},
+	},
 	"sched/executor":     {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/place":        {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/internal/...": {},
@@ -38,13 +41,31 @@ var allowed = map[string]struct {
 	"sched/replica": {other: []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf"}},
 	// What happens to a core, as text.
 	"sched/transcript": {own: []string{".", "sched", "sched/msg"}},
-	"objects":          {own: []string{"."}, other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/multiformats/go-multihash", "github.com/fxamacker/cbor/v2"}},
+	"objects": {
+		own: []string{"."}, other: []string{
+			"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/multiformats/go-multihash",
+			"github.com/fxamacker/cbor/v2",
+		},
+	},
 	// Blocks between peers, over streams that somebody else opens.
 	"objects/swarm": {own: []string{".", "objects"}, other: []string{"github.com/ipfs/go-cid"}},
 	"gossip":        {own: []string{"."}, other: []string{"github.com/fxamacker/cbor/v2"}},
-	"gossip/topic":  {own: []string{"gossip"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/libp2p/go-libp2p-pubsub", "github.com/prometheus/client_golang"}},
-	"dht":           {own: []string{"."}, other: []string{"github.com/libp2p/go-libp2p", "github.com/libp2p/go-libp2p-kad-dht", "github.com/libp2p/go-libp2p-record", "google.golang.org/protobuf", "github.com/ipfs/go-cid", "github.com/ipfs/go-datastore", "github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"}},
-	"sdk/ipc":       {own: []string{".", "internal/nowait"}, other: []string{"golang.org/x/sys", "github.com/fxamacker/cbor/v2"}},
+	"gossip/topic": {
+		own: []string{"gossip"}, other: []string{
+			"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/libp2p/go-libp2p-pubsub",
+			"github.com/prometheus/client_golang",
+		},
+	},
+	"dht": {
+		own: []string{"."}, other: []string{
+			"github.com/libp2p/go-libp2p", "github.com/libp2p/go-libp2p-kad-dht", "github.com/libp2p/go-libp2p-record",
+			"google.golang.org/protobuf", "github.com/ipfs/go-cid", "github.com/ipfs/go-datastore",
+			"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang",
+		},
+	},
+	"sdk/ipc": {
+		own: []string{".", "internal/nowait"}, other: []string{"golang.org/x/sys", "github.com/fxamacker/cbor/v2"},
+	},
 
 	// What programs import. Every byte here is in every worker: no libp2p, no
 	// flags, no tables.
@@ -52,20 +73,42 @@ var allowed = map[string]struct {
 	// OpenTelemetry's API alone, for programs that use it.
 	"sdk/otelraygo": {own: []string{"sdk"}, other: []string{"go.opentelemetry.io/otel/trace"}},
 	"sdk/lint":      {other: []string{"golang.org/x/tools"}},
-	"sdk/p2p":       {own: []string{"sdk", "sdk/ipc", "node"}, other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}},
+	"sdk/p2p": {
+		own:   []string{"sdk", "sdk/ipc", "node"},
+		other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"},
+	},
 
 	// What joins them.
 	"node": {
-		own: []string{".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "dht", "sdk/ipc", "internal/beat", "internal/door", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine", "node/member", "node/memo", "node/python", "node/wire",
-			"node/fetch", "node/history", "node/tracing", "node/inspect", "node/mesh", "node/output", "node/usage", "internal/atomicfile", "internal/scrape"},
-		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/prometheus/client_golang"},
+		own: []string{
+			".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "dht", "sdk/ipc",
+			"internal/beat", "internal/door", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine",
+			"node/member", "node/memo", "node/python", "node/wire",
+			"node/joblog", "sched/replica",
+			"node/fetch", "node/history", "node/tracing", "node/inspect", "node/mesh", "node/output", "node/usage",
+			"internal/atomicfile", "internal/scrape",
+		},
+		other: []string{
+			"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p",
+			"github.com/prometheus/client_golang",
+		},
 	},
 	"node/mesh": {
-		own:   []string{".", "sched", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/atomicfile", "internal/beat", "internal/scrape", "node/host", "node/launch", "node/link", "node/member", "node/python", "node/wire"},
-		other: []string{"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"},
+		own: []string{
+			".", "sched", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/atomicfile",
+			"internal/beat", "internal/scrape", "node/host", "node/launch", "node/link", "node/member",
+			"node/python", "node/wire",
+		},
+		other: []string{
+			"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p",
+			"github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang",
+		},
 	},
 	"node/inspect": {
-		own:   []string{".", "sched", "objects", "sdk/ipc", "internal/scrape", "node/archive", "node/history", "node/machine", "node/member", "node/timeline", "node/output", "node/usage", "node/wire"},
+		own: []string{
+			".", "sched", "objects", "sdk/ipc", "internal/scrape", "node/archive", "node/history", "node/machine",
+			"node/member", "node/timeline", "node/output", "node/usage", "node/wire",
+		},
 		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},
 	},
 	"node/history/historytest": {own: []string{".", "sched", "node/history"}},
@@ -82,9 +125,25 @@ var allowed = map[string]struct {
 	"node/memo":   {own: []string{".", "sched", "objects", "sdk/ipc"}},
 	"node/output": {own: []string{".", "sched", "sdk/ipc"}},
 	"node/usage":  {own: []string{"sdk/ipc", "internal/beat", "internal/scrape", "node/machine"}},
-	"node/host":   {own: []string{"internal/door"}, other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
-	"node/link":   {own: []string{"internal/beat"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/prometheus/client_golang"}},
-	"node/member": {own: []string{"internal/nowait"}, other: []string{"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr", "github.com/multiformats/go-multiaddr-dns", "github.com/multiformats/go-multistream", "github.com/prometheus/client_golang", "github.com/quic-go/quic-go"}},
+	"node/host": {
+		own: []string{"internal/door"}, other: []string{
+			"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr",
+			"github.com/prometheus/client_golang",
+		},
+	},
+	"node/link": {
+		own: []string{"internal/beat"}, other: []string{
+			"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr",
+			"github.com/prometheus/client_golang",
+		},
+	},
+	"node/member": {
+		own: []string{"internal/nowait"}, other: []string{
+			"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr",
+			"github.com/multiformats/go-multiaddr-dns", "github.com/multiformats/go-multistream",
+			"github.com/prometheus/client_golang", "github.com/quic-go/quic-go",
+		},
+	},
 	// Written out: the official exporter makes every peer 3 MB larger.
 	"node/otlp": {other: []string{"google.golang.org/protobuf"}},
 	"node/wire": {own: []string{".", "sched", "sched/msg"}, other: []string{"github.com/fxamacker/cbor/v2"}},
@@ -104,20 +163,39 @@ var allowed = map[string]struct {
 
 	// Flags and text.
 	"cmd/raygo": {
-		own:   []string{".", "cmd/internal/...", "cmd/raygo/internal/...", "internal/door", "node", "node/dashboard", "node/procs", "sched/transcript", "sdk", "sdk/ipc", "sdk/lint", "sdk/p2p"},
-		other: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/tools"},
+		own: []string{
+			".", "cmd/internal/...", "cmd/raygo/internal/...", "internal/door", "node", "node/dashboard", "node/procs",
+			"sched/transcript", "sdk", "sdk/ipc", "sdk/lint", "sdk/p2p",
+		},
+		other: []string{
+			"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/sys", "golang.org/x/term",
+			"golang.org/x/tools",
+		},
 	},
 	"cmd/raygo/internal/...": {
-		own:   []string{".", "cmd/internal/...", "cmd/raygo/internal/...", "node/procs", "node/python", "sdk", "sdk/ipc", "sdk/p2p"},
-		other: []string{"github.com/dustin/go-humanize", "github.com/vbauerster/mpb/v8", "golang.org/x/sys", "golang.org/x/term", "github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p"},
+		own: []string{
+			".", "cmd/internal/...", "cmd/raygo/internal/...", "node/procs", "node/python", "sdk", "sdk/ipc", "sdk/p2p",
+		},
+		other: []string{
+			"github.com/dustin/go-humanize", "github.com/vbauerster/mpb/v8", "golang.org/x/sys", "golang.org/x/term",
+			"github.com/fxamacker/cbor/v2", "github.com/libp2p/go-libp2p",
+		},
 	},
 	"cmd/raygo-peer": {
-		own:   []string{".", "cmd/internal/...", "node", "node/cgroup", "node/dashboard", "node/machine", "node/procs", "sdk/ipc"},
-		other: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys", "github.com/dustin/go-humanize"},
+		own: []string{
+			".", "cmd/internal/...", "node", "node/cgroup", "node/dashboard", "node/machine", "node/procs", "sdk/ipc",
+		},
+		other: []string{
+			"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys",
+			"github.com/dustin/go-humanize",
+		},
 	},
 	"cmd/internal/...": {
-		own:   []string{".", "sdk/ipc"},
-		other: []string{"github.com/spf13/cobra", "github.com/dustin/go-humanize", "github.com/jedib0t/go-pretty/v6", "go.yaml.in/yaml/v3"},
+		own: []string{".", "sdk/ipc"},
+		other: []string{
+			"github.com/spf13/cobra", "github.com/dustin/go-humanize", "github.com/jedib0t/go-pretty/v6",
+			"go.yaml.in/yaml/v3",
+		},
 	},
 
 	"internal/atomicfile": {},
@@ -132,9 +210,15 @@ var allowed = map[string]struct {
 	// A browser, for the page. It speaks Chromium's own protocol, and needs no driver beside it.
 	"internal/browsertest": {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
 	"sdk/behaviours":       {},
-	"simnet/hosts":         {other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}}, // only _test files import it
-	"simnet":               {own: []string{".", "node", "node/member", "sched", "gossip", "sdk", "sdk/ipc", "simnet/hosts", "simnet/world"}, other: []string{"github.com/libp2p/go-libp2p"}},
-	"simnet/world":         {own: []string{".", "sched", "sched/msg", "sched/transcript", "gossip"}},
+	// only _test files import it
+	"simnet/hosts": {other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}},
+	"simnet": {
+		own: []string{
+			".", "node", "node/member", "sched", "gossip", "sdk", "sdk/ipc", "simnet/hosts", "simnet/world",
+		},
+		other: []string{"github.com/libp2p/go-libp2p"},
+	},
+	"simnet/world": {own: []string{".", "sched", "sched/msg", "sched/transcript", "gossip"}},
 
 	"node/wire/gen": {own: []string{"sched/msg"}}, // writes node/wire/fast_gen.go
 
@@ -149,7 +233,10 @@ var allowed = map[string]struct {
 var thin = []string{".", "sdk/ipc", "sdk", "sched", "objects"}
 
 // heavy are prefixes of what thin packages never link.
-var heavy = []string{"github.com/libp2p/", "github.com/prometheus/", "github.com/spf13/", module + "/node", module + "/cmd", "google.golang.org/protobuf", "net/http"}
+var heavy = []string{
+	"github.com/libp2p/", "github.com/prometheus/", "github.com/spf13/", module + "/node", module + "/cmd",
+	"google.golang.org/protobuf", "net/http",
+}
 
 // pkg is what go list says of a package.
 type pkg struct {
@@ -177,7 +264,9 @@ var listed = sync.OnceValues(func() (map[string]*pkg, error) {
 })
 
 func goList(args ...string) (map[string]*pkg, error) {
-	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Dir,Name,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps,Standard,Export,Module"}, args...)...)
+	cmd := exec.Command("go", append([]string{
+		"list", "-e", "-json=ImportPath,Dir,Name,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps,Standard,Export,Module",
+	}, args...)...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -242,7 +331,8 @@ func TestImportsAreThoseOfTheDrawing(t *testing.T) {
 	for _, p := range packages(t) {
 		key, ok := row(p.short())
 		if !ok {
-			t.Errorf("package %s has no row in the table of arch_test.go: say there what it may import, and in ARCHITECTURE.md what it owns", p.short())
+			t.Errorf("package %s has no row in the table of arch_test.go: say there what it may import, "+
+				"and in ARCHITECTURE.md what it owns", p.short())
 			continue
 		}
 		for _, path := range p.Imports {
@@ -258,7 +348,8 @@ func TestImportsAreThoseOfTheDrawing(t *testing.T) {
 				list, what = allowed[key].own, dep.short()
 			}
 			if !slices.ContainsFunc(list, func(s string) bool { return matches(s, what) }) {
-				t.Errorf("package %s imports %s, which its row in arch_test.go does not have: take the import out, or add it to the row and say in the commit why", p.short(), what)
+				t.Errorf("package %s imports %s, which its row in arch_test.go does not have: "+
+					"take the import out, or add it to the row and say in the commit why", p.short(), what)
 			}
 		}
 	}
@@ -282,7 +373,8 @@ func TestProgramsStayThin(t *testing.T) {
 		for _, dep := range p.Deps {
 			for _, h := range heavy {
 				if strings.HasPrefix(dep, h) {
-					t.Errorf("package %s links %s: it is in every program and every worker; find the import with 'go mod why -vendor %s' or 'go list -deps' and take it out", name, dep, dep)
+					t.Errorf("package %s links %s: it is in every program and every worker; find the import with 'go "+
+						"mod why -vendor %s' or 'go list -deps' and take it out", name, dep, dep)
 				}
 			}
 		}

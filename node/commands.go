@@ -95,7 +95,8 @@ func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, 
 		}
 	})
 	if q.ID != "" && len(waiting) == 0 {
-		return nil, raygo.Fail(raygo.CodeRefused, "job %s does not wait at this peer; 'raygo recover' lists those that do", q.ID)
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"job %s does not wait at this peer; 'raygo recover' lists those that do", q.ID)
 	}
 	return waiting, nil
 }
@@ -184,7 +185,8 @@ func (c commands) replayValue(ctx context.Context, r *sched.Resolved) ([]byte, e
 		return append([]byte{r.Value.Format}, r.Value.Bytes...), nil
 	case sched.Stored:
 		if r.Value.Size > ipc.MaxFrame/2 {
-			return nil, raygo.Fail(raygo.CodeRefused, "argument %s has %d bytes, too many to replay", r.ID, r.Value.Size)
+			return nil, raygo.Fail(raygo.CodeRefused, "argument %s has %d bytes, too many to replay",
+				r.ID, r.Value.Size)
 		}
 		b := make([]byte, r.Value.Size+1)
 		b[0] = r.Value.Format
@@ -193,7 +195,8 @@ func (c commands) replayValue(ctx context.Context, r *sched.Resolved) ([]byte, e
 		}
 		return b, nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "argument %s was put together of parts; such a task cannot be replayed", r.ID)
+	return nil, raygo.Fail(raygo.CodeRefused, "argument %s was put together of parts; such a task cannot be replayed",
+		r.ID)
 }
 
 // govern answers what is asked about the cluster's membership. Who is a member
@@ -204,7 +207,8 @@ func (c commands) govern(a *inspect.Asker, q *ipc.Query) (any, error) {
 	case q.Op == ipc.QueryMembers:
 		return c.n.mesh.Members()
 	case !a.Governs:
-		return nil, raygo.Fail(raygo.CodeRefused, "who is a member is decided by the raygo command on the machine of a peer with the cluster's key")
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"who is a member is decided by the raygo command on the machine of a peer with the cluster's key")
 	case q.Op == ipc.QueryInvite:
 		return c.n.mesh.Invite(q)
 	}
@@ -215,7 +219,8 @@ func (c commands) govern(a *inspect.Asker, q *ipc.Query) (any, error) {
 func (c commands) revoke(q *ipc.Query) (*ipc.Revoked, error) {
 	n := c.n
 	if n.mesh == nil || n.membership.Loopback {
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster from which others could be expelled: the peers of one user on one machine share a key")
+		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster from which others could be expelled: "+
+			"the peers of one user on one machine share a key")
 	}
 	p, err := peer.Decode(q.ID)
 	if err != nil {

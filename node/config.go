@@ -173,8 +173,9 @@ func (c *Config) complete() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	for field, d := range map[*time.Duration]time.Duration{
-		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.DrainTimeout: 30 * time.Second, &c.MemoryCheck: 250 * time.Millisecond,
-		&c.PutWait: 30 * time.Second,
+		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.DrainTimeout: 30 * time.Second,
+		&c.MemoryCheck: 250 * time.Millisecond,
+		&c.PutWait:     30 * time.Second,
 	} {
 		if *field < 0 {
 			return fmt.Errorf("a time of %s is negative", *field)

@@ -183,9 +183,11 @@ func (d *detachedJobs) jobHere(ctx context.Context, id raygo.JobID) (*job, error
 // worth trying again: somebody has heard of the job.
 func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) (again bool, err error) {
 	n := d.n
-	none := raygo.Fail(raygo.CodeRefused, "there is no job %s on this peer or on others that it knows of; list jobs shows those there are", id)
+	none := raygo.Fail(raygo.CodeRefused,
+		"there is no job %s on this peer or on others that it knows of; list jobs shows those there are", id)
 	if r := n.book.Job(id); r != nil {
-		none = raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s: %s", id, r.State, cmp.Or(r.Reason, "its driver returned"))
+		none = raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s: %s",
+			id, r.State, cmp.Or(r.Reason, "its driver returned"))
 	}
 	if n.mesh == nil {
 		return false, none

@@ -131,7 +131,9 @@ func (n *Node) execute(e *sched.Execute) {
 		p.sent[e.Class] = true
 		p.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, uint32(e.Class), &cl.Def) })
 	}
-	x := ipc.Execute{Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args}}
+	x := ipc.Execute{
+		Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args},
+	}
 	if len(e.Values) > 0 {
 		x.Values = make([]ipc.Resolved, len(e.Values))
 		pinned := n.fetcher.Extents(e.Task)

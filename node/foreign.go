@@ -57,8 +57,8 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		n.log.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
 	j := &job{
-		n: n, id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions, dir: info.Dir, pid: info.PID,
-		args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
+		n: n, id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions,
+		dir: info.Dir, pid: info.PID, args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
 		started: time.Unix(0, info.Started), logs: info.Logs, platforms: info.Platforms, detached: info.Detached,
 		interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
 	}
@@ -142,7 +142,8 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 		return prog, "", err
 	}
 	if j.python == nil && len(j.platforms) > 0 && !slices.Contains(j.platforms, platform) {
-		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; add one with: raygo run --platform %s",
+		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; "+
+			"add one with: raygo run --platform %s",
 			j.binary, j.id, errForGood, platform, j.platforms, platform)
 	}
 	if name := n.jobLogs.dir.Program(j.id); name != "" {
@@ -224,10 +225,12 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	}
 	if j == nil || j.guest && j.cid.Load() == nil {
 		name := n.jobLogs.dir.Program(q.Job)
-		if st, err := os.Stat(filepath.Join(n.dir.programs(), name)); err == nil && name != "" && q.Platform == platform {
+		if st, err := os.Stat(filepath.Join(n.dir.programs(), name)); err == nil && name != "" &&
+			q.Platform == platform {
 			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 		}
-		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is not of this peer, which does not have its program either", q.Job)
+		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is not of this peer, which does not have its program either",
+			q.Job)
 	}
 	name := j.programName(ctx)
 	if ctx.Err() != nil {
@@ -239,7 +242,8 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	switch {
 	case name != "":
 	case j.python == nil && !slices.Contains(j.platforms, q.Platform):
-		return nil, raygo.Fail(raygo.CodeUnschedulable, "there is no build of %s for %s; add one with: raygo run --platform %s", j.binary, q.Platform, q.Platform)
+		return nil, raygo.Fail(raygo.CodeUnschedulable,
+			"there is no build of %s for %s; add one with: raygo run --platform %s", j.binary, q.Platform, q.Platform)
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
 	}

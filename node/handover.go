@@ -49,7 +49,8 @@ func (d *detachedJobs) handOver(ctx context.Context) error {
 		case <-n.ctx.Done():
 			return nil
 		case <-ctx.Done():
-			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w", left, n.cfg.DrainTimeout, ctx.Err())
+			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w",
+				left, n.cfg.DrainTimeout, ctx.Err())
 		case <-tick.C:
 		}
 	}

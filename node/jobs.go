@@ -98,10 +98,11 @@ func (p *proc) findJob() (*job, error) {
 		return nil, fmt.Errorf("open the program of process %d: %w", p.pid, err)
 	}
 	j := &job{
-		n: n, id: raygo.NewJobID(), name: h.JobName, program: prog, binary: h.Program, functions: h.Functions, dir: h.Dir, pid: p.pid,
-		args: h.Args, env: h.Env, cleanup: h.Cleanup,
-		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
-		platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform), binaries: h.Binaries, builds: map[string]string{},
+		n: n, id: raygo.NewJobID(), name: h.JobName, program: prog, binary: h.Program, functions: h.Functions,
+		dir: h.Dir, pid: p.pid, args: h.Args, env: h.Env, cleanup: h.Cleanup,
+		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]sched.ClassID{},
+		kept: make(chan struct{}), platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform),
+		binaries: h.Binaries, builds: map[string]string{},
 		identity: n.self().Identity,
 	}
 	if h.Python != nil {
@@ -142,7 +143,9 @@ func (j *job) internClass(def *ipc.Class) sched.ClassID {
 		return id
 	}
 	n.nextClass++
-	cl := &history.Class{ID: n.nextClass, Job: j.id, Command: j.args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options)}
+	cl := &history.Class{
+		ID: n.nextClass, Job: j.id, Command: j.args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options),
+	}
 	n.classes[cl.ID] = cl
 	j.interned[key] = cl.ID
 	n.step(&sched.ClassDefined{Class: cl.ID, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})

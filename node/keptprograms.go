@@ -36,7 +36,9 @@ func prunePrograms(dir string, now time.Time, needed ...string) error {
 			_ = os.Remove(filepath.Join(dir, e.Name())) // tried again by the next peer
 		}
 	}
-	slices.SortFunc(kept, func(a, b fs.FileInfo) int { return cmp.Compare(b.ModTime().UnixNano(), a.ModTime().UnixNano()) })
+	slices.SortFunc(kept, func(a, b fs.FileInfo) int {
+		return cmp.Compare(b.ModTime().UnixNano(), a.ModTime().UnixNano())
+	})
 	for _, old := range kept[min(len(kept), maxPrograms):] {
 		if err := os.Remove(filepath.Join(dir, old.Name())); err != nil {
 			return err

@@ -140,7 +140,9 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	}
 	stop := context.AfterFunc(ctx, n.cancel)
 	defer stop()
-	parts := []func(context.Context) error{n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime, n.pushLate}
+	parts := []func(context.Context) error{
+		n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime, n.pushLate,
+	}
 	if n.jobLogs.dir != nil {
 		parts = append(parts, n.jobLogs.run)
 	}

@@ -42,7 +42,8 @@ func (n *Node) open() (err error) {
 	}()
 	if n.cfg.Simulation == nil {
 		if err = ipc.CheckSocketPath(n.cfg.Socket); err != nil {
-			return fmt.Errorf("%w: listen on socket %s: %w; choose a shorter one with --socket", ErrConfig, n.cfg.Socket, err)
+			return fmt.Errorf("%w: listen on socket %s: %w; choose a shorter one with --socket",
+				ErrConfig, n.cfg.Socket, err)
 		}
 	}
 	key, err := n.identify()
@@ -64,7 +65,8 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	sc := objects.Config{
-		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, DiskHigh: n.cfg.DiskHigh, PutWait: n.cfg.PutWait, Logger: n.log,
+		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, DiskHigh: n.cfg.DiskHigh,
+		PutWait: n.cfg.PutWait, Logger: n.log,
 		Dropped: func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
 		Named:   func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
 	}
@@ -76,7 +78,8 @@ func (n *Node) open() (err error) {
 	}
 	if n.cfg.Simulation == nil {
 		n.launcher, err = launch.New(launch.Config{
-			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(), Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
+			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(),
+			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
 		})
 	}
 	if err != nil {
@@ -90,7 +93,8 @@ func (n *Node) open() (err error) {
 	}
 	err = n.newCore(sched.Config{
 		Self: n.id, Seed: uint64(n.tag), Resources: n.res, Labels: n.cfg.Labels, Alone: n.cfg.GiveUp && n.cfg.alone(),
-		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks, MaxArgs: min(max(n.store.Usage().Limit/4, 64<<20), 256<<20),
+		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks,
+		MaxArgs:    min(max(n.store.Usage().Limit/4, 64<<20), 256<<20),
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
 	})
@@ -150,7 +154,8 @@ func (n *Node) identify() (crypto.PrivKey, error) {
 		return nil, fmt.Errorf("derive the peer's ID: %w", err)
 	}
 	n.id, n.tag = id.String(), mesh.TagOf([]byte(id))
-	n.nextProc = mathrand.Uint32() // a restarted peer must not give its processes the IDs of those before: other peers' jobs go on
+	// a restarted peer must not give its processes the IDs of those before: other peers' jobs go on
+	n.nextProc = mathrand.Uint32()
 	return key, nil
 }
 
@@ -179,7 +184,8 @@ func (c *Config) resources() (sched.Resources, error) {
 	r.Custom = map[string]raygo.Quantity{}
 	for name, v := range c.Resources {
 		if name == raygo.CPU || name == raygo.GPU || name == raygo.Memory || name == "" {
-			return r, fmt.Errorf("custom resource %q: the name is taken; there are flags for CPUs, GPUs and memory", name)
+			return r, fmt.Errorf("custom resource %q: the name is taken; there are flags for CPUs, GPUs and memory",
+				name)
 		}
 		if r.Custom[name], err = raygo.QuantityOf(v); err != nil {
 			return r, fmt.Errorf("resource %s: %w", name, err)
@@ -192,7 +198,8 @@ func (c *Config) resources() (sched.Resources, error) {
 func orChoose(err error, flag string) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
-		return fmt.Errorf("%w: stop the program that listens there, or choose another address or port with %s (port 0 is one that is free)", err, flag)
+		return fmt.Errorf("%w: stop the program that listens there, or choose another address or port with %s (port "+
+			"0 is one that is free)", err, flag)
 	case errors.Is(err, unix.EADDRNOTAVAIL):
 		return fmt.Errorf("%w: no interface of this machine has that address; choose another with %s", err, flag)
 	}

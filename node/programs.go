@@ -109,7 +109,8 @@ func keptProgram(path, name string) (*launch.Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(fmt.Errorf("kept program %s has other bytes than its name says: %w", path, objects.ErrCorrupt), os.Remove(path))
+	return nil, errors.Join(fmt.Errorf("kept program %s has other bytes than its name says: %w",
+		path, objects.ErrCorrupt), os.Remove(path))
 }
 
 // programID is a program's CID in text.

@@ -91,9 +91,10 @@ func (s state) ownRow() ipc.NodeRow {
 	defer n.mu.Unlock()
 	c := n.core.Counts()
 	r := ipc.NodeRow{
-		PeerID: n.id, Alive: true, State: "ALIVE", Addrs: n.mesh.Addrs(), Labels: n.cfg.Labels, Platform: runtime.GOOS + "/" + runtime.GOARCH,
-		Pythons: python.Versions(n.pythons),
-		Version: Version, Tier: n.tier(), Workers: len(n.workers), Pending: c.Ready, Running: c.Running,
+		PeerID: n.id, Alive: true, State: "ALIVE", Addrs: n.mesh.Addrs(), Labels: n.cfg.Labels,
+		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Pythons:  python.Versions(n.pythons),
+		Version:  Version, Tier: n.tier(), Workers: len(n.workers), Pending: c.Ready, Running: c.Running,
 		Store: inspect.StoreUsage(n.store), Started: n.born, Hostname: host, PID: os.Getpid(),
 	}
 	r.Total, r.Free = n.core.Capacity()
@@ -105,12 +106,14 @@ func (s state) ownRow() ipc.NodeRow {
 
 func (j *job) row(v *sched.JobView) ipc.JobRow {
 	r := ipc.JobRow{
-		JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.binary, PID: j.pid, Started: j.started, PeerID: j.n.id,
-		Tasks: v.Pending + v.Finished + v.Failed, Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
+		JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.binary, PID: j.pid,
+		Started: j.started, PeerID: j.n.id, Tasks: v.Pending + v.Finished + v.Failed, Finished: v.Finished,
+		Failed: v.Failed, Followers: v.Followers,
 		BelongsTo: j.identity,
 	}
 	if v.Halted > 0 {
-		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, or bytes of arguments, as it may", v.Halted)
+		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, "+
+			"or bytes of arguments, as it may", v.Halted)
 	}
 	if j.detached {
 		r.State = ipc.JobDetached

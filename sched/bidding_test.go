@@ -32,7 +32,8 @@ func crowd(t *testing.T, n int, cpus float64) (*town, *site) {
 		tw.add(fmt.Sprintf("x%d", i), cpus, nil)
 	}
 	a := tw.sites[0].start()
-	a.submit(a.define("busy", &kind{run: time.Hour}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
+	a.submit(a.define("busy", &kind{run: time.Hour},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
 	tw.run(100 * time.Millisecond)
 	if a.ran != 1 {
 		t.Fatal("the owner is not busy")
@@ -42,7 +43,8 @@ func crowd(t *testing.T, n int, cpus float64) (*town, *site) {
 
 // burst submits n calls that become ready in one step: what they wait for does.
 func (s *site) burst(cl ClassID, n int, deps ...raygo.ObjectID) (ids []raygo.ObjectID) {
-	gate := s.submit(s.define("gate", &kind{run: time.Millisecond}, opts(func(o *raygo.Options) { o.CPU = 0 }, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))))
+	gate := s.submit(s.define("gate", &kind{run: time.Millisecond},
+		opts(func(o *raygo.Options) { o.CPU = 0 }, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))))
 	for range n {
 		ids = append(ids, s.submit(cl, append(slices.Clone(deps), gate)...))
 	}
@@ -75,7 +77,8 @@ func TestWhoIsAsked(t *testing.T) {
 		t.Run(fmt.Sprint(c.peers, " peers, ", c.tasks, " tasks"), func(t *testing.T) {
 			tw, a := crowd(t, c.peers, 1)
 			holder := tw.sites[c.peers/2]
-			x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: holder.id}))))
+			x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20},
+				opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: holder.id}))))
 			tw.run(time.Second)
 			cl := a.define("f", &kind{run: time.Minute}, opts())
 			asked := tw.asked()
@@ -104,7 +107,8 @@ func TestABidIsKept(t *testing.T) {
 	offered := 0
 	for _, o := range tw.sites[:2] {
 		o.start()
-		o.submit(o.define("busy", &kind{run: time.Hour}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id}))))
+		o.submit(o.define("busy", &kind{run: time.Hour},
+			opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id}))))
 	}
 	tw.run(time.Second)
 	tw.onSend = func(_ string, m Message) {
@@ -124,7 +128,9 @@ func TestABidIsKept(t *testing.T) {
 	tw, a := crowd(t, 1, 2)
 	x = tw.sites[1]
 	x.step(&Received{From: a.id, Msg: &JobOpen{Job: raygo.JobID{9}}})
-	x.step(&Received{From: a.id, Msg: &ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")}})
+	x.step(&Received{
+		From: a.id, Msg: &ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")},
+	})
 	x.step(&Received{From: a.id, Msg: &Call{Round: 1, Class: 77, Want: 2}})
 	if free := freeCPU(x.c); free != 0 {
 		t.Fatalf("%v CPU are free after all was offered", free)
@@ -262,7 +268,8 @@ func TestUnbegunTasksMove(t *testing.T) {
 	tw := newTown(t, 1, 2)
 	x := tw.add("x", 1, nil)
 	a := tw.sites[0].start()
-	a.submit(a.define("busy", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.CPU = q(2) }, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
+	a.submit(a.define("busy", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.CPU = q(2) },
+		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
 	cl := a.define("f", &kind{run: 6 * time.Millisecond}, opts())
 	short := a.burst(cl, 20)
 	tw.run(900 * time.Millisecond)
@@ -285,7 +292,8 @@ func TestUnbegunTasksMove(t *testing.T) {
 // be.
 func TestDecisionsAreKept(t *testing.T) {
 	tw, a := crowd(t, 3, 1)
-	x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "x1"}))))
+	x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "x1"}))))
 	tw.run(time.Second)
 	ids := a.burst(a.define("f", &kind{run: 200 * time.Millisecond}, opts()), 1, x)
 	tw.run(time.Second)

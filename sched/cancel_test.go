@@ -204,7 +204,10 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 		s := newSim(t, 1)
 		cl := s.define(opts())
 		runs, waits, other := s.submit(cl), s.submit(cl), s.submit(cl)
-		why := &raygo.Failure{Code: raygo.CodeCancelled, Message: "the client went away", Causes: []raygo.Cause{{Name: "context.Canceled"}}}
+		why := &raygo.Failure{
+			Code: raygo.CodeCancelled, Message: "the client went away",
+			Causes: []raygo.Cause{{Name: "context.Canceled"}},
+		}
 		spans := []Span{{From: runs.Seq(), To: waits.Seq() + 1}, {From: other.Seq() + 1, To: other.Seq() + most}}
 		s.one(&Cancel{Proc: s.driver, Calls: spans, Why: why})
 		s.expect("asked to stop", len(find[*Stop](s.last)), 1)

@@ -17,10 +17,23 @@ func TestWhatNoPeerHas(t *testing.T) {
 		set  func(*raygo.Options)
 		want string
 	}{
-		{"too many CPUs", func(o *raygo.Options) { o.CPU = cpu(8) }, "it asks for CPU 8, of which no peer has more than 4"},
-		{"too much memory", func(o *raygo.Options) { o.Memory = 1 << 31 }, "memory 2 GiB, of which no peer has more than 1 GiB"},
-		{"a resource of nobody", func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"y": cpu(1)} }, "y 1, of which no peer has more than 0"},
-		{"each has one of them", func(o *raygo.Options) { o.CPU, o.Custom = cpu(4), map[string]raygo.Quantity{"x": cpu(1)} }, "resources that no single peer has together"},
+		{
+			"too many CPUs",
+			func(o *raygo.Options) { o.CPU = cpu(8) }, "it asks for CPU 8, of which no peer has more than 4",
+		},
+		{
+			"too much memory",
+			func(o *raygo.Options) { o.Memory = 1 << 31 }, "memory 2 GiB, of which no peer has more than 1 GiB",
+		},
+		{
+			"a resource of nobody", func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"y": cpu(1)} },
+			"y 1, of which no peer has more than 0",
+		},
+		{
+			"each has one of them", func(o *raygo.Options) {
+				o.CPU, o.Custom = cpu(4), map[string]raygo.Quantity{"x": cpu(1)}
+			}, "resources that no single peer has together",
+		},
 		{"among those with the label", func(o *raygo.Options) {
 			o.CPU, o.Strategy = cpu(4), raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=a"}
 		}, "CPU 4, of which no peer has more than 1"},
@@ -40,8 +53,14 @@ func TestWhatNoPeerHas(t *testing.T) {
 					}
 				}
 			}
-			step(&PeerUp{Peer: "big", Tag: 7, Totals: map[string]raygo.Quantity{raygo.CPU: cpu(4), raygo.Memory: 1 << 30}})
-			step(&PeerUp{Peer: "odd", Tag: 8, Totals: map[string]raygo.Quantity{raygo.CPU: cpu(1), raygo.Memory: 1 << 20, "x": cpu(1)}, Labels: map[string]string{"zone": "a"}})
+			step(&PeerUp{
+				Peer: "big", Tag: 7, Totals: map[string]raygo.Quantity{raygo.CPU: cpu(4), raygo.Memory: 1 << 30},
+			})
+			step(&PeerUp{
+				Peer: "odd", Tag: 8, Totals: map[string]raygo.Quantity{
+					raygo.CPU: cpu(1), raygo.Memory: 1 << 20, "x": cpu(1),
+				}, Labels: map[string]string{"zone": "a"},
+			})
 			job := raygo.JobID{1}
 			step(&JobStarted{Job: job, Driver: 1})
 			o := raygo.DefaultOptions()

@@ -67,8 +67,9 @@ type chaosWorker struct {
 func newChaos(cfg Config, fatal func(string, ...any)) *chaos {
 	return &chaos{
 		c: New(cfg), cfg: cfg, now: time.Unix(1000, 0), fatal: fatal, gens: map[ClassID]bool{}, proc: 1000,
-		values: map[raygo.ObjectID]Value{}, lost: map[raygo.ObjectID]bool{}, dead: map[raygo.TaskID]bool{}, asked: map[uint32]raygo.TaskID{},
-		answers: map[uint32]int{}, final: map[raygo.TaskID]int{}, done: map[raygo.JobID]bool{},
+		values: map[raygo.ObjectID]Value{}, lost: map[raygo.ObjectID]bool{}, dead: map[raygo.TaskID]bool{},
+		asked: map[uint32]raygo.TaskID{}, answers: map[uint32]int{}, final: map[raygo.TaskID]int{},
+		done: map[raygo.JobID]bool{},
 	}
 }
 
@@ -271,7 +272,8 @@ func (w *chaos) replay() {
 		}
 		for k := range out {
 			if !reflect.DeepEqual(out[k], h.out[k]) {
-				w.fatal("replay of event %d, %T: %s, was %s", i, h.ev, fmt.Sprintf("%T%+v", out[k], out[k]), fmt.Sprintf("%T%+v", h.out[k], h.out[k]))
+				w.fatal("replay of event %d, %T: %s, was %s",
+					i, h.ev, fmt.Sprintf("%T%+v", out[k], out[k]), fmt.Sprintf("%T%+v", h.out[k], h.out[k]))
 			}
 		}
 	}

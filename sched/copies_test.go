@@ -200,7 +200,8 @@ func TestCopiesGoWhereTheyStay(t *testing.T) {
 		tw.run(2 * time.Minute)
 		tw.copies(id, want.got)
 		if bridge.store[id] || front.store[id] != (want.front == 1) {
-			t.Errorf("of %d copies one is at a peer without CPUs: %t; at one that offers nothing: %t", want.asked, front.store[id], bridge.store[id])
+			t.Errorf("of %d copies one is at a peer without CPUs: %t; at one that offers nothing: %t",
+				want.asked, front.store[id], bridge.store[id])
 		}
 	}
 }
@@ -220,14 +221,14 @@ func TestCopiesAfterATakeover(t *testing.T) {
 			id := a.keep(3)
 			tw.run(at + 50*time.Millisecond)
 			if at == 100*time.Millisecond {
-				tw.murder(asked()[before])
+				tw.crash(asked()[before])
 			}
 			tw.run(time.Second)
-			tw.murder(a)
+			tw.crash(a)
 			tw.run(time.Minute)
-			heir := tw.ownerOf(a.job)
-			heir.attach(a.job)
-			heir.take(first, id)
+			successor := tw.ownerOf(a.job)
+			successor.attach(a.job)
+			successor.take(first, id)
 			tw.run(time.Minute)
 			tw.copies(first, 3)
 			tw.copies(id, 3)
@@ -236,8 +237,8 @@ func TestCopiesAfterATakeover(t *testing.T) {
 	}
 }
 
-// A guardian hears of copies that were asked for before anybody has made one.
-func TestWantedCopiesAreGuarded(t *testing.T) {
+// A follower hears of copies that were asked for before anybody has made one.
+func TestWantedCopiesOutliveTheOwner(t *testing.T) {
 	tw := newTown(t, 6, 2)
 	a := tw.sites[0].startDetached()
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(tw.sites[1])))
@@ -249,11 +250,11 @@ func TestWantedCopiesAreGuarded(t *testing.T) {
 	for _, s := range tw.sites {
 		s.copying = nil
 	}
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(time.Minute)
-	heir := tw.ownerOf(a.job)
-	heir.attach(a.job)
-	heir.take(made)
+	successor := tw.ownerOf(a.job)
+	successor.attach(a.job)
+	successor.take(made)
 	tw.run(time.Minute)
 	tw.copies(made, 3)
 }
@@ -346,7 +347,8 @@ func TestOwnerAndHoldersLeave(t *testing.T) {
 				}
 			}
 			if stays == 0 || a.c.SoleAt(b.id)+a.c.SoleHere() != 0 {
-				t.Errorf("order %v, owner has it: %v: %d copies stay, %d peers were asked, still needed: %d at b, %d at the owner",
+				t.Errorf("order %v, owner has it: %v: %d copies stay, %d peers were asked, still needed: "+
+					"%d at b, %d at the owner",
 					order, ownerHasIt, stays, len(asked()), a.c.SoleAt(b.id), a.c.SoleHere())
 			}
 		}

@@ -64,6 +64,7 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 	c.emit(&JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
 	j.warn("this peer goes on with the job, which peer %s owned until now (term %d)", state.Owner, log.Term())
 	j.session, j.log = nil, log
+	log.Proclaim()
 	j.becomeOwner(state, uint64(log.Term()), log)
 	return detachedOwner{j}
 }

@@ -25,7 +25,7 @@ func TestDetachedJobsExpire(t *testing.T) {
 		a.step(&ProcGone{Proc: a.driver})
 		if dies {
 			tw.run(time.Second)
-			tw.murder(a)
+			tw.crash(a)
 			tw.run(time.Minute)
 		}
 		tw.run(kept / 2)

@@ -39,7 +39,7 @@ func TestImpostor(t *testing.T) {
 	tw.run(200 * time.Millisecond)
 	lie(a, nil)
 	followers := a.c.Logs()[0].Voters
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(1200 * time.Millisecond) // its links are down, and nobody is sure yet
 	lie(a, followers)
 	tw.run(2 * time.Second)
@@ -67,7 +67,9 @@ func TestImpostorAsksForCopies(t *testing.T) {
 				continue
 			}
 			had := at.c.Counts().Impostors
-			at.step(&Received{From: s.id, Msg: &CopyObject{Source: Source{Object: id, Size: 1 << 20, Holders: []string{s.id}}}})
+			at.step(&Received{
+				From: s.id, Msg: &CopyObject{Source: Source{Object: id, Size: 1 << 20, Holders: []string{s.id}}},
+			})
 			if n := at.c.Counts().Impostors; n != had+1 {
 				t.Errorf("%d such messages were counted, then %d", had, n)
 			}
@@ -77,8 +79,8 @@ func TestImpostorAsksForCopies(t *testing.T) {
 			t.Fatalf("%s has made a copy for a liar", at.id)
 		}
 	}
-	guardian := tw.site(a.c.Logs()[0].Voters[0])
-	lies(guardian, a)
+	follower := tw.site(a.c.Logs()[0].Voters[0])
+	lies(follower, a)
 	lies(a)
 	var stranger *site // it knows nothing of the job
 	for _, s := range tw.sites {
@@ -91,16 +93,16 @@ func TestImpostorAsksForCopies(t *testing.T) {
 	a.step(&Replicate{Proc: a.driver, Object: id, Copies: 2})
 	tw.run(time.Second)
 	tw.copies(id, 2)
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(10 * time.Second)
-	heir := tw.ownerOf(a.job)
-	heir.attach(a.job)
-	heir.take(id)
+	successor := tw.ownerOf(a.job)
+	successor.attach(a.job)
+	successor.take(id)
 	tw.run(time.Second)
-	tw.copies(id, 2) // the heir's word counts now
+	tw.copies(id, 2) // the successor's word counts now
 	for _, s := range tw.sites {
 		if !s.dead && !s.store[id] {
-			lies(s, heir)
+			lies(s, successor)
 		}
 	}
 }

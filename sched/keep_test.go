@@ -28,24 +28,24 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 			b.step(&Borrow{Proc: b.driver, Objects: ids[:5], ForJob: true}) // counts once
 			b.step(&Release{Proc: b.driver, Objects: ids})
 			tw.run(time.Duration(5*late) * time.Millisecond)
-			tw.murder(a)
+			tw.crash(a)
 			tw.run(3 * time.Second)
 			b.step(&ProcGone{Proc: b.driver})
 			tw.run(time.Second)
-			heir := tw.ownerOf(job)
-			heir.attach(job)
-			heir.take(ids...)
+			successor := tw.ownerOf(job)
+			successor.attach(job)
+			successor.take(ids...)
 			tw.run(time.Second)
-			heir.all(ids)
+			successor.all(ids)
 			for _, id := range ids {
-				if v := heir.values[id]; v.Kind == Failed {
+				if v := successor.values[id]; v.Kind == Failed {
 					t.Fatalf("%s: %+v", id, v)
 				}
 			}
-			heir.step(&Release{Proc: heir.driver, Objects: ids})
-			heir.step(&Release{Proc: heir.driver, Objects: ids, ForJob: true})
+			successor.step(&Release{Proc: successor.driver, Objects: ids})
+			successor.step(&Release{Proc: successor.driver, Objects: ids, ForJob: true})
 			tw.run(time.Second)
-			if n := heir.c.jobs[job].records().Objects; n != 0 {
+			if n := successor.c.jobs[job].records().Objects; n != 0 {
 				t.Fatalf("%d objects are left that the job was asked to let go", n)
 			}
 		})

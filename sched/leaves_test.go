@@ -12,11 +12,12 @@ import (
 func TestWhoLeavesWaitsForTheNextOwner(t *testing.T) {
 	tw := newTown(t, 4, 2)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
-	cl := a.define("make", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+	cl := a.define("make", &kind{run: time.Millisecond, big: 1 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
 	x := a.submit(cl)
 	tw.run(time.Second)
 	a.all([]raygo.ObjectID{x})
-	tw.murder(a)
+	tw.crash(a)
 	b.step(&Drain{})
 	for range 3000 {
 		tw.run(10 * time.Millisecond)

@@ -15,7 +15,8 @@ func TestSlowRebuildIsWaitedFor(t *testing.T) {
 	tw := newTown(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	k := &kind{run: time.Millisecond, big: 1 << 20}
-	x := a.submit(a.define("f", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
+	x := a.submit(
+		a.define("f", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
 	tw.run(time.Second)
 	k.run = 5 * time.Minute
 	tw.kill(b)
@@ -39,7 +40,10 @@ func TestLostPut(t *testing.T) {
 		put = raygo.NewTaskID(a.job, s.procs[e.Worker], 1000+s.seq).Object(0)
 		s.store[put] = true
 		s.step(&Put{Object: put, Proc: s.procs[e.Worker], Value: Value{Kind: Stored, Size: 1 << 20, Store: put}})
-		s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcomes: []Outcome{{Value: Value{Kind: Inline, Bytes: []byte{1}}, Nested: []raygo.ObjectID{put}}}})
+		s.over(&Result{
+			Worker: e.Worker, Task: e.Task, Award: e.Award,
+			Outcomes: []Outcome{{Value: Value{Kind: Inline, Bytes: []byte{1}}, Nested: []raygo.ObjectID{put}}},
+		})
 	}}, onPeer(b))
 	outer := a.submit(there)
 	tw.run(time.Second)
@@ -72,7 +76,8 @@ func TestLostPut(t *testing.T) {
 func TestLineageHasALimit(t *testing.T) {
 	tw := newTown(t, 2, 2)
 	a, b := tw.add("owner", 2, nil, func(c *Config) { c.MaxArgs = 1 << 30 }).start(), tw.sites[1]
-	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true})))
+	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true})))
 	args := make([]byte, 1<<20)
 	var ids []raygo.ObjectID
 	for range job.MaxLineage>>20 + 10 {
@@ -148,7 +153,8 @@ func TestObjectsThatAPeerDenies(t *testing.T) {
 	a, liar := tw.sites[0].start(), tw.sites[1]
 	liar.denies = true
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(
-		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: liar.id, Soft: true}), func(o *raygo.Options) { o.MaxRetries = -1 }))
+		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: liar.id, Soft: true}),
+		func(o *raygo.Options) { o.MaxRetries = -1 }))
 	x := a.submit(cl)
 	use := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(tw.sites[2])), a.submit(cl))
 	tw.run(100 * time.Millisecond)
@@ -188,7 +194,10 @@ func TestItemsLostOneByOne(t *testing.T) {
 			for i := range uint32(6) {
 				item := e.Task.Object(i)
 				s.store[item] = true
-				s.step(&Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}}})
+				s.step(&Yield{
+					Worker: e.Worker, Task: e.Task, Award: e.Award,
+					Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+				})
 			}
 			return
 		}
@@ -238,7 +247,10 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 			}
 			item := e.Task.Object(i)
 			s.store[item], most = true, max(most, i)
-			s.step(&Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}}})
+			s.step(&Yield{
+				Worker: e.Worker, Task: e.Task, Award: e.Award,
+				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+			})
 			tw.after(10*time.Millisecond, func() { next(i + 1) })
 		}
 		next(0)
@@ -271,10 +283,12 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 func TestArgumentLostWhileQueued(t *testing.T) {
 	tw := newTown(t, 1, 0)
 	a, b := tw.sites[0].start(), tw.add("b", 2, nil)
-	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
+	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
+		opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
 	tw.run(time.Second)
 	use := &kind{run: time.Millisecond}
-	y := a.submit(a.define("use", use, opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}))), x)
+	y := a.submit(a.define("use", use, opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}))),
+		x)
 	tw.run(time.Second)
 	tw.kill(b)
 	tw.run(2 * time.Second)
@@ -303,7 +317,10 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 	yield := func(s *site, e *Execute, i uint32) {
 		item := e.Task.Object(i)
 		s.store[item] = true
-		s.step(&Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}}})
+		s.step(&Yield{
+			Worker: e.Worker, Task: e.Task, Award: e.Award,
+			Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+		})
 	}
 	awards := map[uint32]bool{}
 	k := &kind{do: func(s *site, e *Execute) {
@@ -379,7 +396,10 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 		for i := range uint32(6) {
 			item := e.Task.Object(i)
 			s.store[item] = true
-			s.step(&Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}}})
+			s.step(&Yield{
+				Worker: e.Worker, Task: e.Task, Award: e.Award,
+				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+			})
 		}
 		end := 5 * time.Second
 		if s == b {
@@ -390,7 +410,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	id := a.submit(cl).Task()
 	refs := a.takeItems(id, 6)
 	tw.run(time.Second)
-	tw.kill(b)
+	tw.crash(b)
 	tw.run(2 * time.Second)
 	d.denies = true
 	a.want(refs[0])
@@ -399,7 +419,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	if o := a.c.jobs[a.job].own.State.Object(refs[0]); o.Value.Kind != None || tw.runs[id] != 2 {
 		t.Fatalf("before the death: %+v, %d runs", o.Value, tw.runs[id])
 	}
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(20 * time.Second)
 	h.attach(a.job)
 	h.take(refs...)
@@ -451,7 +471,11 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 		return held.Award - 1
 	}
 	wrong := Value{Kind: Inline, Bytes: []byte("stale")}
-	a.step(&Received{From: b.id, Msg: &Done{Results: []TaskResult{{Task: x.Task(), Award: stale(x.Task()), Outcomes: []Outcome{{Value: wrong}}}}}})
+	a.step(&Received{
+		From: b.id, Msg: &Done{
+			Results: []TaskResult{{Task: x.Task(), Award: stale(x.Task()), Outcomes: []Outcome{{Value: wrong}}}},
+		},
+	})
 	a.step(&Received{From: b.id, Msg: &Yielded{Task: y.Task(), Award: stale(y.Task()), Outcome: Outcome{Value: wrong}}})
 	if v := a.values[x]; v.Kind != None {
 		t.Fatalf("a result of an earlier award was taken: %+v", v)

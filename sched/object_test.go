@@ -82,7 +82,10 @@ func TestContainment(t *testing.T) {
 	mid := s.put(inline("m"), in)
 	a := s.submit(cl)
 	e := s.exec(a)
-	s.one(&Result{Worker: e.Worker, Task: a, Award: e.Award, Outcomes: []Outcome{{Value: inline("out"), Nested: []raygo.ObjectID{mid, mid}}}})
+	s.one(&Result{
+		Worker: e.Worker, Task: a, Award: e.Award,
+		Outcomes: []Outcome{{Value: inline("out"), Nested: []raygo.ObjectID{mid, mid}}},
+	})
 	s.release(in, mid)
 	s.expect("objects", s.objects(), 3)
 	s.borrow(in)

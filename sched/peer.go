@@ -44,7 +44,9 @@ func (c *Core) peerUp(e *PeerUp) {
 
 	p := c.peers[e.Peer]
 	if p == nil {
-		p = &peer{c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[ClassID]bool{}, theirs: map[ClassID]*class{}}
+		p = &peer{
+			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[ClassID]bool{}, theirs: map[ClassID]*class{},
+		}
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
 	}

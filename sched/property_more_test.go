@@ -68,7 +68,10 @@ func (w *chaos) streamOp(t *dice) {
 }
 
 func (w *chaos) time(t *dice) {
-	w.now = w.now.Add(one(t, []time.Duration{time.Millisecond, time.Millisecond, time.Millisecond, 6 * time.Millisecond, time.Second, 5 * time.Second, 2 * time.Minute}))
+	w.now = w.now.Add(one(t, []time.Duration{
+		time.Millisecond, time.Millisecond, time.Millisecond, 6 * time.Millisecond, time.Second, 5 * time.Second,
+		2 * time.Minute,
+	}))
 	w.do(&Tick{})
 }
 
@@ -85,7 +88,10 @@ func (w *chaos) staleEvent(t *dice) {
 	var ev Event
 	switch t.n(0, 6) {
 	case 0:
-		ev = &Result{Worker: on, Task: m.Task, Award: m.Award, Outcomes: []Outcome{{Value: Value{Kind: Stored, Store: m.Task.Object(0)}}}}
+		ev = &Result{
+			Worker: on, Task: m.Task, Award: m.Award,
+			Outcomes: []Outcome{{Value: Value{Kind: Stored, Store: m.Task.Object(0)}}},
+		}
 	case 1:
 		ev = &Blocked{Worker: on, Task: m.Task, Award: m.Award}
 	case 2:
@@ -119,14 +125,20 @@ func (w *chaos) rubbish(t *dice) {
 	id := task.Object(index)
 	k := WorkerID(t.n(0, 9))
 	evs := []Event{
-		&Submit{Task: task, Class: 1, Proc: p.id}, &Submit{Task: task, Class: 99, Proc: 98}, &Put{Object: id, Proc: p.id, Value: Value{Kind: 77, Parts: 1 << 31}},
-		&Want{Proc: p.id, Objects: []raygo.ObjectID{id}}, &Borrow{Proc: p.id, Objects: []raygo.ObjectID{id, id}}, &Release{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
-		&Result{Worker: 99, Task: task, Award: 3, Status: 99}, &Yield{Worker: 99, Task: task}, &Started{Worker: k, Task: task, Award: 77},
-		&Returned{Worker: k, Tasks: []Mark{{task, 77}}}, &StreamOpen{Proc: p.id, Task: task}, &StreamTaken{Proc: p.id, Task: task, N: 1 << 31},
-		&WorkerStarted{Worker: 99, Proc: 5}, &WorkerStarted{Worker: k, Proc: p.id}, &WorkerFailed{Worker: 99}, &WorkerGone{Worker: 99},
-		&ArgsReady{Task: task, Award: 77}, &ArgsWait{Task: task, Award: 77}, &ArgsFailed{Task: task, Award: 77}, &MemoAnswer{Task: task, Award: 77}, &ObjectLost{Object: raygo.ObjectID{9}},
-		&JobStarted{Job: p.job, Driver: 55}, &JobStarted{Job: raygo.JobID{7}, Driver: p.id}, &JobAttached{Job: raygo.JobID{9}, Driver: 3}, &JobEnded{Job: raygo.JobID{9}},
-		&ProcGone{Proc: 4444}, &ClassDefined{Class: 1, Job: raygo.JobID{9}}, &StreamClose{Proc: 4444, Task: task}, &Cancel{Proc: 4444, Task: raygo.TaskID{9}},
+		&Submit{Task: task, Class: 1, Proc: p.id}, &Submit{Task: task, Class: 99, Proc: 98},
+		&Put{Object: id, Proc: p.id, Value: Value{Kind: 77, Parts: 1 << 31}},
+		&Want{Proc: p.id, Objects: []raygo.ObjectID{id}}, &Borrow{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
+		&Release{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
+		&Result{Worker: 99, Task: task, Award: 3, Status: 99}, &Yield{Worker: 99, Task: task},
+		&Started{Worker: k, Task: task, Award: 77}, &Returned{Worker: k, Tasks: []Mark{{task, 77}}},
+		&StreamOpen{Proc: p.id, Task: task}, &StreamTaken{Proc: p.id, Task: task, N: 1 << 31},
+		&WorkerStarted{Worker: 99, Proc: 5}, &WorkerStarted{Worker: k, Proc: p.id}, &WorkerFailed{Worker: 99},
+		&WorkerGone{Worker: 99}, &ArgsReady{Task: task, Award: 77}, &ArgsWait{Task: task, Award: 77},
+		&ArgsFailed{Task: task, Award: 77}, &MemoAnswer{Task: task, Award: 77}, &ObjectLost{Object: raygo.ObjectID{9}},
+		&JobStarted{Job: p.job, Driver: 55}, &JobStarted{Job: raygo.JobID{7}, Driver: p.id},
+		&JobAttached{Job: raygo.JobID{9}, Driver: 3}, &JobEnded{Job: raygo.JobID{9}},
+		&ProcGone{Proc: 4444}, &ClassDefined{Class: 1, Job: raygo.JobID{9}}, &StreamClose{Proc: 4444, Task: task},
+		&Cancel{Proc: 4444, Task: raygo.TaskID{9}},
 	}
 	ev, _ := pick(t, evs, "event")
 	_, submits := ev.(*Submit)

@@ -48,7 +48,8 @@ func TestLaws(t *testing.T) {
 		w := newChaos(Config{
 			Self: "self", Seed: 7, MaxWorkers: d.n(2, 6), MaxTasks: 60,
 			Resources: Resources{
-				CPU: raygo.Unit * 2, Memory: 1000, GPUIDs: []string{"a", "b"}, Custom: map[string]raygo.Quantity{"x": raygo.Unit},
+				CPU: raygo.Unit * 2, Memory: 1000, GPUIDs: []string{"a", "b"},
+				Custom: map[string]raygo.Quantity{"x": raygo.Unit},
 			},
 		}, t.Fatalf)
 		w.begin(d)
@@ -71,10 +72,12 @@ type action struct {
 
 func (w *chaos) actions() map[string]action {
 	return map[string]action{
-		"submit": {6, w.submit}, "start": {4, w.startOne}, "finish": {5, w.finish}, "fail": {1, w.failTask}, "crash": {1, w.crash},
-		"block": {2, w.block}, "unblock": {2, w.unblock}, "yield": {3, w.yieldItem}, "return": {1, w.giveBack}, "fetched": {2, w.fetched},
-		"memo": {1, w.memo}, "cancel": {1, w.cancel}, "release": {2, w.releaseSome}, "borrow": {1, w.borrowSome}, "want": {1, w.wantSome},
-		"put": {1, w.putOne}, "stream": {2, w.streamOp}, "time": {1, w.time}, "stale": {1, w.staleEvent}, "rubbish": {1, w.rubbish},
+		"submit": {6, w.submit}, "start": {4, w.startOne}, "finish": {5, w.finish}, "fail": {1, w.failTask},
+		"crash": {1, w.crash}, "block": {2, w.block}, "unblock": {2, w.unblock}, "yield": {3, w.yieldItem},
+		"return": {1, w.giveBack}, "fetched": {2, w.fetched},
+		"memo": {1, w.memo}, "cancel": {1, w.cancel}, "release": {2, w.releaseSome}, "borrow": {1, w.borrowSome},
+		"want": {1, w.wantSome}, "put": {1, w.putOne}, "stream": {2, w.streamOp}, "time": {1, w.time},
+		"stale": {1, w.staleEvent}, "rubbish": {1, w.rubbish},
 		"lost": {1, w.lose}, "memory": {1, w.memory}, "end": {1, w.end},
 	}
 }
@@ -280,7 +283,9 @@ func (w *chaos) block(t *dice) {
 		for len(k.queue) > 1 {
 			w.drop(k, 1)
 		}
-		w.do(&Blocked{Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award, InWait: chance(t, 30), InRoom: chance(t, 30)})
+		w.do(&Blocked{
+			Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award, InWait: chance(t, 30), InRoom: chance(t, 30),
+		})
 	}
 }
 
@@ -307,7 +312,10 @@ func (w *chaos) yieldItem(t *dice) {
 		x := k.queue[0]
 		i := x.From
 		x.From++ // the worker's own count
-		w.do(&Yield{Worker: k.id, Task: x.Task, Award: x.Award, Outcome: Outcome{Index: i, Value: w.someValue(t, x.Task.Object(i)), Nested: w.inner(t, x.Task)}})
+		w.do(&Yield{
+			Worker: k.id, Task: x.Task, Award: x.Award,
+			Outcome: Outcome{Index: i, Value: w.someValue(t, x.Task.Object(i)), Nested: w.inner(t, x.Task)},
+		})
 	}
 }
 

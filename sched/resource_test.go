@@ -18,14 +18,16 @@ func TestConcurrency(t *testing.T) {
 		set  func(*raygo.Options)
 		want int
 	}{
-		"2 CPUs of 4":       {func(o *raygo.Options) { o.CPU = q(2) }, 2},
-		"no CPU":            {func(o *raygo.Options) { o.CPU = 0 }, 30},
-		"half":              {func(o *raygo.Options) { o.CPU = q(0.5) }, 8},
-		"0.3":               {func(o *raygo.Options) { o.CPU = q(0.3) }, 13},
-		"memory":            {func(o *raygo.Options) { o.CPU, o.Memory = 0, 400<<20 }, 2},
-		"custom":            {custom("x", 0.4), 2},
-		"absent":            {custom("y", 1), 0},
-		"the scarcest":      {func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"x": q(0.3)}; o.Memory = 1 << 20 }, 3},
+		"2 CPUs of 4": {func(o *raygo.Options) { o.CPU = q(2) }, 2},
+		"no CPU":      {func(o *raygo.Options) { o.CPU = 0 }, 30},
+		"half":        {func(o *raygo.Options) { o.CPU = q(0.5) }, 8},
+		"0.3":         {func(o *raygo.Options) { o.CPU = q(0.3) }, 13},
+		"memory":      {func(o *raygo.Options) { o.CPU, o.Memory = 0, 400<<20 }, 2},
+		"custom":      {custom("x", 0.4), 2},
+		"absent":      {custom("y", 1), 0},
+		"the scarcest": {
+			func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"x": q(0.3)}; o.Memory = 1 << 20 }, 3,
+		},
 		"whole GPUs":        {func(o *raygo.Options) { o.CPU, o.GPU = 0, q(2) }, 1},
 		"thirds of GPUs":    {func(o *raygo.Options) { o.CPU, o.GPU = 0, q(0.3) }, 9},
 		"a GPU and a half":  {func(o *raygo.Options) { o.GPU = q(1.5) }, 0},
@@ -89,7 +91,8 @@ func TestExactSums(t *testing.T) {
 	var cls []ClassID
 	for range 12 {
 		o := opts(func(o *raygo.Options) {
-			o.CPU, o.GPU, o.Memory = raygo.Quantity(rng.IntN(20000)), raygo.Quantity(rng.IntN(10000)), int64(rng.IntN(1<<29))
+			o.CPU, o.GPU, o.Memory = raygo.Quantity(rng.IntN(20000)), raygo.Quantity(rng.IntN(10000)),
+				int64(rng.IntN(1<<29))
 			o.Custom = map[string]raygo.Quantity{"x": raygo.Quantity(rng.IntN(9999))}
 		})
 		cls = append(cls, s.define(o))
@@ -176,7 +179,10 @@ func TestTurns(t *testing.T) {
 		delete(s.running, id)
 		count[of[id]]++
 		s.now = s.now.Add(100 * time.Microsecond)
-		s.one(&Result{Worker: e.Worker, Task: id, Award: e.Award, Run: 100 * time.Microsecond, Outcomes: []Outcome{{Value: inline("v")}}})
+		s.one(&Result{
+			Worker: e.Worker, Task: id, Award: e.Award, Run: 100 * time.Microsecond,
+			Outcomes: []Outcome{{Value: inline("v")}},
+		})
 	}
 	for _, cl := range cls {
 		if count[cl] < 200 {

@@ -40,20 +40,43 @@ func TestAttempts(t *testing.T) {
 		want int
 		code raygo.Code
 	}{
-		"fails, no retry": {3, func(s *sim) func(*Execute) { return func(e *Execute) { s.fail(e.Task, "boom") } }, 1, raygo.CodeApp},
+		"fails, no retry": {
+			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.fail(e.Task, "boom") } }, 1, raygo.CodeApp,
+		},
 		"fails, retry": {3, func(s *sim) func(*Execute) {
 			return func(e *Execute) { s.result(e.Task, StatusRetry, failure("boom")) }
 		}, 4, raygo.CodeApp},
 		"fails, retry 0": {0, func(s *sim) func(*Execute) {
 			return func(e *Execute) { s.result(e.Task, StatusRetry, failure("boom")) }
 		}, 1, raygo.CodeApp},
-		"crashes":              {2, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 3, raygo.CodeWorkerCrashed},
-		"crashes, 0":           {0, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 1, raygo.CodeWorkerCrashed},
-		"crashes, without end": {-1, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 50, raygo.CodeNone},
-		"says nothing":         {3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed) } }, 1, raygo.CodeWorkerCrashed},
-		"fails with a value":   {3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed, inline("v")) } }, 1, raygo.CodeRefused},
-		"memory, retriable":    {1, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 16, raygo.CodeOutOfMemory},
-		"memory, not":          {0, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 1, raygo.CodeOutOfMemory},
+		"crashes": {
+			2, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 3,
+			raygo.CodeWorkerCrashed,
+		},
+		"crashes, 0": {
+			0, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 1,
+			raygo.CodeWorkerCrashed,
+		},
+		"crashes, without end": {
+			-1, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } },
+			50, raygo.CodeNone,
+		},
+		"says nothing": {
+			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed) } }, 1,
+			raygo.CodeWorkerCrashed,
+		},
+		"fails with a value": {
+			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed, inline("v")) } },
+			1, raygo.CodeRefused,
+		},
+		"memory, retriable": {
+			1, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 16,
+			raygo.CodeOutOfMemory,
+		},
+		"memory, not": {
+			0, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 1,
+			raygo.CodeOutOfMemory,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 1)
@@ -76,7 +99,8 @@ func TestCrashOnce(t *testing.T) {
 	s.crash(s.exec(a).Worker, "exit code 0") // behaviour 23: also a crash
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
-	s.expect("rows", []raygo.TaskState{s.ended[0].State, s.ended[1].State}, []raygo.TaskState{raygo.Failed, raygo.Finished})
+	s.expect("rows", []raygo.TaskState{s.ended[0].State, s.ended[1].State},
+		[]raygo.TaskState{raygo.Failed, raygo.Finished})
 	s.expect("message", s.ended[0].Failure.Failure.Message, "its worker process 101 ended: exit code 0")
 	s.expect("final", []bool{s.ended[0].Final, s.ended[1].Final}, []bool{false, true})
 	b := s.submit(cl)
@@ -151,11 +175,17 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 		runs []run // the oldest first
 		want int
 	}{
-		"the hog, though it is old and cannot be tried again": {[]run{{0, 3000, true}, {0, 20, false}, {0, 30, false}}, 0},
-		"not who asked for what it has":                       {[]run{{4000, 3900, false}, {0, 900, false}, {0, 30, false}}, 1},
-		"the newest of equals":                                {[]run{{0, 1000, false}, {0, 990, false}, {0, 1010, true}, {0, 200, false}}, 1},
-		"small differences are none":                          {[]run{{0, 50, false}, {0, 12, false}}, 1},
-		"nobody takes more than it asked for":                 {[]run{{500, 400, false}, {100, 90, false}}, 1},
+		"the hog, though it is old and cannot be tried again": {
+			[]run{{0, 3000, true}, {0, 20, false}, {0, 30, false}}, 0,
+		},
+		"not who asked for what it has": {
+			[]run{{4000, 3900, false}, {0, 900, false}, {0, 30, false}}, 1,
+		},
+		"the newest of equals": {
+			[]run{{0, 1000, false}, {0, 990, false}, {0, 1010, true}, {0, 200, false}}, 1,
+		},
+		"small differences are none":          {[]run{{0, 50, false}, {0, 12, false}}, 1},
+		"nobody takes more than it asked for": {[]run{{500, 400, false}, {100, 90, false}}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 8, func(c *Config) { c.Resources.Memory = 8 << 30 })
@@ -192,7 +222,11 @@ func TestTimeout(t *testing.T) {
 	s.ok(b, "v")
 	s.tick(time.Minute)
 	s.value(b.Object(0), "v")
-	again := s.define(opts(func(o *raygo.Options) { o.Timeout = time.Second; o.RetryExceptions = true; o.MaxRetries = 2 }))
+	again := s.define(opts(func(o *raygo.Options) {
+		o.Timeout = time.Second
+		o.RetryExceptions = true
+		o.MaxRetries = 2
+	}))
 	n := s.runs(s.submit(again), func(*Execute) { s.tick(3 * time.Second) })
 	s.expect("runs", n, 3)
 	s.free()

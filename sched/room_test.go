@@ -69,7 +69,8 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	a := s.submit(cl, reads)
 	s.one(&ArgsWait{Task: a, Award: 1})
 	s.one(&ArgsWait{Task: a, Award: 1})
-	if v, _ := s.c.Task(a); v.State != raygo.PendingArgsFetch || !strings.Contains(v.Reason, "room in the object store for its arguments") {
+	if v, _ := s.c.Task(a); v.State != raygo.PendingArgsFetch ||
+		!strings.Contains(v.Reason, "room in the object store for its arguments") {
 		t.Errorf("%s: %q", v.State, v.Reason)
 	}
 	s.expect("CPU", s.freeOf(raygo.CPU), 1.0)

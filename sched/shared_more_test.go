@@ -32,7 +32,9 @@ func TestTreeOverPeers(t *testing.T) {
 					s.nextC++
 					ids[s.id] = s.nextC
 					s.names[s.nextC] = "fib"
-					s.step(&ClassDefined{Class: s.nextC, Job: a.job, Function: "fib", Options: opts(), Def: []byte("fib")})
+					s.step(&ClassDefined{
+						Class: s.nextC, Job: a.job, Function: "fib", Options: opts(), Def: []byte("fib"),
+					})
 				}
 				own = ids[s.id]
 			}
@@ -116,7 +118,10 @@ func generate(n uint32, pause time.Duration) func(s *site, e *Execute) {
 			}
 			id := e.Task.Object(i)
 			s.store[id] = true
-			s.step(&Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}}})
+			s.step(&Yield{
+				Worker: e.Worker, Task: e.Task, Award: e.Award,
+				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}},
+			})
 			s.tw.after(pause, func() { next(i + 1) })
 		}
 		s.tw.after(pause, func() { next(e.From) })
@@ -186,7 +191,8 @@ func TestItemLostWhileProducing(t *testing.T) {
 func TestLostForGood(t *testing.T) {
 	tw := newTown(t, 4, 2)
 	a := tw.sites[0].start()
-	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "p1", Soft: true}), func(o *raygo.Options) { o.MaxRetries = 0 })
+	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "p1", Soft: true}),
+		func(o *raygo.Options) { o.MaxRetries = 0 })
 	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, o))
 	tw.run(time.Second)
 	tw.kill(tw.sites[1])
@@ -267,7 +273,8 @@ func TestFallbackSelectors(t *testing.T) {
 	tw := newTown(t, 1, 0) // the owner has no CPUs
 	a := tw.sites[0].start()
 	slow := tw.add("slow", 2, map[string]string{"tier": "slow"})
-	cl := a.define("f", &kind{run: time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "tier=fast;tier=slow"})))
+	cl := a.define("f", &kind{run: time.Millisecond},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "tier=fast;tier=slow"})))
 	on := func(want *site) {
 		t.Helper()
 		before := want.ran

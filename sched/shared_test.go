@@ -63,7 +63,8 @@ func TestSpread(t *testing.T) {
 	for _, n := range []int{2, 5, 9} {
 		tw := newTown(t, n, 2)
 		a := tw.sites[0].start()
-		cl := a.define("f", &kind{run: 50 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+		cl := a.define("f", &kind{run: 50 * time.Millisecond},
+			opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 		var ids []raygo.ObjectID
 		for range 10 * n {
 			ids = append(ids, a.submit(cl))
@@ -105,7 +106,8 @@ func TestPack(t *testing.T) {
 func TestArgumentDrawsTask(t *testing.T) {
 	tw := newTown(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	make := a.define("make", &kind{run: 10 * time.Millisecond, big: 64 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+	make := a.define("make", &kind{run: 10 * time.Millisecond, big: 64 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
 	use := a.define("use", &kind{run: 10 * time.Millisecond}, opts())
 	x := a.submit(make)
 	tw.run(time.Second)
@@ -122,7 +124,8 @@ func TestArgumentDrawsTask(t *testing.T) {
 func TestHardAffinity(t *testing.T) {
 	tw := newTown(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	cl := a.define("f", &kind{run: 50 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+	cl := a.define("f", &kind{run: 50 * time.Millisecond},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
 	var ids []raygo.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(cl))
@@ -133,7 +136,8 @@ func TestHardAffinity(t *testing.T) {
 		t.Fatalf("landed %v", n)
 	}
 	t.Log(tw.sent)
-	long := a.define("long", &kind{run: time.Hour}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+	long := a.define("long", &kind{run: time.Hour},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
 	x, y := a.submit(long), a.submit(long)
 	tw.run(time.Second)
 	tw.kill(b)
@@ -227,7 +231,8 @@ func TestNothingIsLeft(t *testing.T) {
 	tw.run(time.Second)
 	for _, s := range tw.sites {
 		if len(s.c.jobs) > 0 || len(s.c.Workers()) > 0 || len(s.c.classes) > 0 {
-			t.Fatalf("%s: %d jobs, %d workers, %d classes after the end", s.id, len(s.c.jobs), len(s.c.Workers()), len(s.c.classes))
+			t.Fatalf("%s: %d jobs, %d workers, %d classes after the end",
+				s.id, len(s.c.jobs), len(s.c.Workers()), len(s.c.classes))
 		}
 	}
 }
@@ -252,7 +257,8 @@ func TestPeerJoinsDuringBacklog(t *testing.T) {
 func TestLabels(t *testing.T) {
 	tw := newTown(t, 2, 2)
 	a := tw.sites[0].start()
-	cl := a.define("f", &kind{run: 10 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=eu"})))
+	cl := a.define("f", &kind{run: 10 * time.Millisecond},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=eu"})))
 	x := a.submit(cl)
 	tw.run(time.Second)
 	if a.values[x].Kind != None {

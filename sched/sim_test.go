@@ -103,7 +103,8 @@ func (s *sim) see(e Effect) {
 		s.running[e.Task] = e
 		s.order = append(s.order, e.Task)
 	case *Notify:
-		if old, ok := s.values[e.Object]; ok && !reflect.DeepEqual(old, e.Value) && e.Value.Code != raygo.CodeObjectFreed && e.Value.Code != raygo.CodeObjectLost {
+		if old, ok := s.values[e.Object]; ok && !reflect.DeepEqual(old, e.Value) &&
+			e.Value.Code != raygo.CodeObjectFreed && e.Value.Code != raygo.CodeObjectLost {
 			s.t.Fatalf("object %s resolved twice: %v, %v", e.Object, old, e.Value)
 		}
 		s.values[e.Object] = e.Value

@@ -7,7 +7,9 @@ import (
 )
 
 func gen(set ...func(*raygo.Options)) raygo.Options {
-	return opts(append([]func(*raygo.Options){func(o *raygo.Options) { o.Generator = true; o.NumReturns = 0 }}, set...)...)
+	return opts(append([]func(*raygo.Options){
+		func(o *raygo.Options) { o.Generator = true; o.NumReturns = 0 },
+	}, set...)...)
 }
 
 func fixed(n int) raygo.Options {
@@ -111,7 +113,8 @@ func TestStreamFails(t *testing.T) {
 	s.failed(g.Object(9), raygo.CodeApp)
 	s.want(g.Object(raygo.MaxYields + 5)) // no such item can be
 	s.failed(g.Object(raygo.MaxYields+5), raygo.CodeApp)
-	s.release(g.Object(raygo.CompletedIndex), g.Object(2), g.Object(1), g.Object(raygo.StreamIndex), on1.Object(0), on2.Object(0))
+	s.release(g.Object(raygo.CompletedIndex), g.Object(2), g.Object(1), g.Object(raygo.StreamIndex),
+		on1.Object(0), on2.Object(0))
 	s.expect("objects", s.objects(), 0)
 	s.free()
 }

@@ -112,6 +112,8 @@ func (c *Core) SoleHere() (n int) {
 	for _, j := range c.sortedJobs() {
 		if c.draining && j.outlivesPeer() {
 			n += j.own.SoleAt(c.cfg.Self)
+		} else if j.session != nil {
+			n += j.session.Unaccounted()
 		}
 
 	}

@@ -19,7 +19,10 @@ func aheadSim(t *testing.T, n int) (*sim, []raygo.TaskID) {
 		ts = append(ts, s.submit(cl))
 	}
 	delete(s.running, first)
-	s.one(&Result{Worker: e.Worker, Task: first, Award: e.Award, Run: 10 * time.Microsecond, Outcomes: []Outcome{{Value: inline("v")}}})
+	s.one(&Result{
+		Worker: e.Worker, Task: first, Award: e.Award, Run: 10 * time.Microsecond,
+		Outcomes: []Outcome{{Value: inline("v")}},
+	})
 	for _, id := range ts {
 		s.exec(id)
 	}
@@ -37,7 +40,9 @@ func TestSentAhead(t *testing.T) {
 	e := s.exec(ts[1])
 	s.tick(6 * time.Millisecond)
 	s.expect("recall", len(find[*Recall](s.all)), 1)
-	s.one(&Returned{Worker: e.Worker, Tasks: []Mark{{ts[2], s.exec(ts[2]).Award}, {ts[3], s.exec(ts[3]).Award}, {ts[4], 99}}})
+	s.one(&Returned{
+		Worker: e.Worker, Tasks: []Mark{{ts[2], s.exec(ts[2]).Award}, {ts[3], s.exec(ts[3]).Award}, {ts[4], 99}},
+	})
 	s.expect("the one that has begun stays", s.state(ts[1]), raygo.Running)
 	s.expect("given back", s.state(ts[2]), raygo.PendingNodeAssignment)
 	delete(s.running, ts[2])

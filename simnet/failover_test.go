@@ -98,7 +98,8 @@ func TestFailoverWorlds(t *testing.T) {
 					t.Errorf("clients saw what no single owner could have said: %+v", ops)
 				}
 			}
-			if t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History)); w.Stats.Taken == 0 || len(byObject) == 0 {
+			if t.Logf("%d takeovers, %d Gets", w.Stats.Taken, len(w.History)); w.Stats.Taken == 0 ||
+				len(byObject) == 0 {
 				t.Error("the world has tested nothing")
 			}
 			if t.Failed() && *words != "" {

@@ -103,7 +103,9 @@ func halves(m sched.Message) (left, right sched.Message) {
 	switch m := m.(type) {
 	case *sched.Assign:
 		if n := len(m.Tasks) / 2; n > 0 {
-			return &sched.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true}, &sched.Assign{Class: m.Class, Tasks: m.Tasks[n:], More: m.More}
+			return &sched.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true}, &sched.Assign{
+				Class: m.Class, Tasks: m.Tasks[n:], More: m.More,
+			}
 		}
 	case *sched.Done:
 		if n := len(m.Results) / 2; n > 0 { // how the owner stands is said last, when all results are told

@@ -39,9 +39,13 @@ func samples() map[Kind]any {
 		KindJobOver: &sched.JobOver{Job: job, Reason: "its driver ended"},
 		KindClassOf: &sched.ClassOf{Class: 3, Job: job, Function: "main.square", Options: opts, Def: []byte("def")},
 		KindCall:    &sched.Call{Round: 9, Class: 3, Want: 20, Depth: 1},
-		KindBid:     &sched.Bid{Round: 9, Class: 3, Slots: 4, Delay: time.Second, Program: true, Warm: 2, Used: 0.5, Stored: 0.25, Reason: "none"},
+		KindBid: &sched.Bid{
+			Round: 9, Class: 3, Slots: 4, Delay: time.Second, Program: true, Warm: 2, Used: 0.5,
+			Stored: 0.25, Reason: "none",
+		},
 		KindAssign: &sched.Assign{Class: 3, More: true, Tasks: []sched.Assigned{{
-			Task: task, Parent: task, Attempt: 1, Award: 2, Depth: 1, Args: []byte("args"), Values: []sched.Resolved{{ID: obj, Value: value}},
+			Task: task, Parent: task, Attempt: 1, Award: 2, Depth: 1, Args: []byte("args"),
+			Values:  []sched.Resolved{{ID: obj, Value: value}},
 			Sources: []sched.Source{source}, From: 1, Taken: 1, Stream: true, Created: 99,
 		}}},
 		KindFree: &sched.Free{Class: 3},
@@ -59,17 +63,26 @@ func samples() map[Kind]any {
 		KindCreditTask:  &sched.CreditTask{Task: task, N: 6},
 		KindProcJoined:  &sched.ProcJoined{Proc: task.Proc(), Job: job},
 		KindProcLeft:    &sched.ProcLeft{Proc: task.Proc()},
-		KindSubmit:      &sched.Submit{Task: task, Class: 3, Proc: task.Proc(), Parent: task, Args: []byte("args"), Deps: []raygo.ObjectID{obj}},
-		KindNotify:      &sched.Notify{Proc: task.Proc(), Object: obj, Value: stored, Wanted: true, Mode: 1, Source: &source},
-		KindPut:         &sched.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []raygo.ObjectID{obj}},
-		KindWant:        &sched.Want{Proc: task.Proc(), Mode: 1, Objects: []raygo.ObjectID{obj}},
-		KindBorrow:      &sched.Borrow{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
-		KindRelease:     &sched.Release{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
-		KindCancel:      &sched.Cancel{Request: 1, Proc: task.Proc(), Task: task, Force: true, Recursive: true, Calls: []sched.Span{{From: 1, To: 9}}, Why: failure},
+		KindSubmit: &sched.Submit{
+			Task: task, Class: 3, Proc: task.Proc(), Parent: task, Args: []byte("args"), Deps: []raygo.ObjectID{obj},
+		},
+		KindNotify: &sched.Notify{
+			Proc: task.Proc(), Object: obj, Value: stored, Wanted: true, Mode: 1, Source: &source,
+		},
+		KindPut:     &sched.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []raygo.ObjectID{obj}},
+		KindWant:    &sched.Want{Proc: task.Proc(), Mode: 1, Objects: []raygo.ObjectID{obj}},
+		KindBorrow:  &sched.Borrow{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
+		KindRelease: &sched.Release{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
+		KindCancel: &sched.Cancel{
+			Request: 1, Proc: task.Proc(), Task: task, Force: true, Recursive: true,
+			Calls: []sched.Span{{From: 1, To: 9}}, Why: failure,
+		},
 		KindStreamOpen:  &sched.StreamOpen{Proc: task.Proc(), Task: task},
 		KindStreamTaken: &sched.StreamTaken{Proc: task.Proc(), Task: task, N: 4},
 		KindStreamClose: &sched.StreamClose{Proc: task.Proc(), Task: task},
-		KindFetchLost:   &sched.FetchLost{Proc: task.Proc(), Object: obj, Mode: 1, Denied: []string{"p1"}, Failure: failure, Unreadable: true},
+		KindFetchLost: &sched.FetchLost{
+			Proc: task.Proc(), Object: obj, Mode: 1, Denied: []string{"p1"}, Failure: failure, Unreadable: true,
+		},
 		KindReplicate:   &sched.Replicate{Proc: task.Proc(), Object: obj, Copies: 3},
 		KindStreamState: &sched.StreamState{Proc: task.Proc(), Task: task, Produced: 5, Ended: true, Failure: value},
 		KindCancelled:   &sched.Cancelled{Proc: task.Proc(), Request: 1, Outcome: sched.Stopped},
@@ -82,12 +95,16 @@ func samples() map[Kind]any {
 		KindLeaving:     &sched.Leaving{},
 		KindRollCall:    &sched.RollCall{Number: 3},
 		KindPresent:     &sched.Present{Number: 3, Tasks: []raygo.TaskID{task}},
-		KindOwns:        &sched.Owns{Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4},
+		KindOwns: &sched.Owns{
+			Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4,
+		},
 		KindReplica: &sched.Replica{Job: job, Log: replica.Message{
-			Kind: replica.Piece, From: 1, To: 2, Type: 3, Term: 4, LogTerm: 5, Index: 6, Commit: 7, Reject: true, Hint: 8,
-			Entries: []replica.Entry{{Term: 4, Index: 7, Change: true, Data: []byte{1}}}, Invites: true, Offset: 9, Size: 10,
+			Kind: replica.Piece, From: 1, To: 2, Type: 3, Term: 4, LogTerm: 5, Index: 6, Commit: 7,
+			Reject: true, Hint: 8, Entries: []replica.Entry{{Term: 4, Index: 7, Change: true, Data: []byte{1}}},
+			Invites: true, Offset: 9, Size: 10,
 			Snapshot: &replica.Snapshot{
-				Index: 1, Term: 2, Members: []replica.Member{{ID: 1, Peer: "p1", Voter: true}}, LastID: 3, State: []byte{2},
+				Index: 1, Term: 2, Members: []replica.Member{{ID: 1, Peer: "p1", Voter: true}}, LastID: 3,
+				State: []byte{2},
 			},
 		}},
 		KindNumbered:  &sched.Numbered{Job: job, N: 8},
@@ -111,7 +128,8 @@ func encoded(t testing.TB, k Kind, v any) []byte {
 		return b
 	}
 	var frames [][]byte
-	if err := Encode(m, func(b []byte) error { frames = append(frames, b); return nil }); err != nil || len(frames) != 1 {
+	err := Encode(m, func(b []byte) error { frames = append(frames, b); return nil })
+	if err != nil || len(frames) != 1 {
 		t.Fatalf("encode %T: %d frames, %v", v, len(frames), err)
 	}
 	return frames[0]
@@ -120,7 +138,8 @@ func encoded(t testing.TB, k Kind, v any) []byte {
 // The bytes of a version never change: peers of different builds talk.
 func TestGoldenBytes(t *testing.T) {
 	for k, v := range samples() {
-		path := filepath.Join("testdata", fmt.Sprintf("v%d", Version), fmt.Sprintf("%02d_%s.hex", k, strings.ToLower(reflect.TypeOf(v).Elem().Name())))
+		path := filepath.Join("testdata", fmt.Sprintf("v%d", Version),
+			fmt.Sprintf("%02d_%s.hex", k, strings.ToLower(reflect.TypeOf(v).Elem().Name())))
 		have := encoded(t, k, v)
 		if *update {
 			if err := os.WriteFile(path, []byte(hex.EncodeToString(have)+"\n"), 0o644); err != nil {
@@ -191,7 +210,15 @@ func TestBatchesAreSplit(t *testing.T) {
 
 // One message that is too long is cut, and put together again.
 func TestLongMessagesAreCut(t *testing.T) {
-	d := &sched.Done{Results: []sched.TaskResult{{Task: task, Outcomes: []sched.Outcome{{Value: sched.Value{Kind: sched.Inline, Bytes: bytes.Repeat([]byte("0123456789"), 1<<20)}}}}}}
+	d := &sched.Done{
+		Results: []sched.TaskResult{
+			{
+				Task: task, Outcomes: []sched.Outcome{
+					{Value: sched.Value{Kind: sched.Inline, Bytes: bytes.Repeat([]byte("0123456789"), 1<<20)}},
+				},
+			},
+		},
+	}
 	var r Reader
 	var got sched.Message
 	if err := Encode(d, func(b []byte) error {
@@ -222,9 +249,10 @@ func TestPartsWithoutEndAreRefused(t *testing.T) {
 
 func TestBadFrames(t *testing.T) {
 	for name, b := range map[string][]byte{
-		"empty": nil, "a byte": {Version}, "another version": {9, byte(KindCall)}, "a body that is no CBOR": {Version, byte(KindCall), 0xff},
-		"a list of 2^32":  {Version, byte(KindHolds), 0xa1, 0x01, 0x9a, 0xff, 0xff, 0xff, 0xff},
-		"longer than any": make([]byte, MaxFrame+1),
+		"empty": nil, "a byte": {Version}, "another version": {9, byte(KindCall)},
+		"a body that is no CBOR": {Version, byte(KindCall), 0xff},
+		"a list of 2^32":         {Version, byte(KindHolds), 0xa1, 0x01, 0x9a, 0xff, 0xff, 0xff, 0xff},
+		"longer than any":        make([]byte, MaxFrame+1),
 	} {
 		if m, err := Decode(b); !errors.Is(err, ErrFrame) {
 			t.Errorf("%s: decoded to %T, %v", name, m, err)
@@ -258,7 +286,9 @@ func FuzzDecode(f *testing.F) {
 func BenchmarkAssign(b *testing.B) {
 	a := &sched.Assign{Class: 3}
 	for i := range 64 {
-		a.Tasks = append(a.Tasks, sched.Assigned{Task: raygo.NewTaskID(job, 1, uint32(i)), Award: 1, Args: make([]byte, 64), Created: 1 << 60})
+		a.Tasks = append(a.Tasks, sched.Assigned{
+			Task: raygo.NewTaskID(job, 1, uint32(i)), Award: 1, Args: make([]byte, 64), Created: 1 << 60,
+		})
 	}
 	for b.Loop() {
 		if err := Encode(a, func(f []byte) error { _, err := Decode(f); return err }); err != nil {

@@ -103,7 +103,9 @@ type View struct {
 
 // View describes the copy.
 func (c *Copy) View() View {
-	v := View{Job: c.id, Owner: c.log.Leader(), Stalled: c.Term() != 0 && !c.log.CanCommit(), WaitsFor: c.log.WaitsFor()}
+	v := View{
+		Job: c.id, Owner: c.log.Leader(), Stalled: c.Term() != 0 && !c.log.CanCommit(), WaitsFor: c.log.WaitsFor(),
+	}
 	candidates := c.f.candidates(c.id)
 	v.CanMove = len(candidates) > 0
 	for _, m := range c.log.Members() {
@@ -189,11 +191,17 @@ func (c *Copy) takeOver() {
 		s.repeat(mark, func(_ uint64, m msg.Message) { c.owner.Hear(f.self, m) })
 	}
 	c.touch().SetHeard(f.self, ownMark)
+}
+
+// Proclaim tells every peer about a new owner. It must come before all else that the owner says.
+func (c *Copy) Proclaim() {
+	f := c.f
 	for _, peer := range slices.Concat(c.state.Peers(), slices.Sorted(maps.Keys(f.links))) {
 		if peer != f.self {
 			c.await(peer)
 		}
 	}
+	c.announce()
 }
 
 // await gives a peer time to rejoin.

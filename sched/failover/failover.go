@@ -28,7 +28,8 @@ const (
 type Core interface {
 	// Open makes a job of this peer known to another, unless it is. That leads to Copy.Greet.
 	Open(id raygo.JobID, peer string)
-	// Own makes this peer the owner of a job. It returns nil while the job is still closing here.
+	// Own makes this peer the owner of a job, and calls Proclaim. It returns nil while the job is
+	// still closing here.
 	Own(c *Copy, state *job.State) Owner
 	// Close ends a job at this peer alone.
 	Close(id raygo.JobID, reason string)
@@ -98,7 +99,9 @@ func (f *Jobs) Copy(id raygo.JobID) *Copy { return f.copies[id] }
 func (f *Jobs) Copies() []*Copy { return inOrder(f.copies) }
 
 func inOrder[T any](m map[raygo.JobID]T) (all []T) {
-	for _, id := range slices.SortedFunc(maps.Keys(m), func(a, b raygo.JobID) int { return bytes.Compare(a[:], b[:]) }) {
+	for _, id := range slices.SortedFunc(maps.Keys(m), func(a, b raygo.JobID) int {
+		return bytes.Compare(a[:], b[:])
+	}) {
 		all = append(all, m[id])
 	}
 	return all

@@ -124,6 +124,14 @@ func (s *Session) note(message msg.Message) int {
 // Freed says that the bytes of an object are no longer here.
 func (s *Session) Freed(id raygo.ObjectID) { delete(s.objects, id) }
 
+// Unaccounted counts the objects here while there is no owner to say whether they are needed.
+func (s *Session) Unaccounted() int {
+	if s.until.IsZero() || len(s.f.candidates(s.job)) == 0 {
+		return 0
+	}
+	return len(s.objects)
+}
+
 // Answered notes an answer of the owner. It reports false for one that the process has had.
 func (s *Session) Answered(a msg.Answer) bool {
 	w := s.procs[a.Reader()]

@@ -44,7 +44,9 @@ func newWaits() *waits {
 func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 	proc := request.Asker()
 	want := func(id raygo.ObjectID, mode uint8) {
-		w.questions[question{object: id, mode: mode}] = asked{n, &msg.Want{Proc: proc, Mode: mode, Objects: []raygo.ObjectID{id}}}
+		w.questions[question{object: id, mode: mode}] = asked{
+			n, &msg.Want{Proc: proc, Mode: mode, Objects: []raygo.ObjectID{id}},
+		}
 	}
 	switch r := request.(type) {
 	case *msg.Submit:

@@ -66,7 +66,8 @@ func (t *Task) takeBack() {
 // Assignment fills in what the executor of a task that was just given needs to know.
 func (t *Task) Assignment(a *msg.Assigned) {
 	*a = msg.Assigned{
-		Task: t.ID, Parent: t.Parent, Attempt: t.Attempt, Award: t.Award, Depth: t.Depth, Args: t.Args, Created: t.Created,
+		Task: t.ID, Parent: t.Parent, Attempt: t.Attempt, Award: t.Award, Depth: t.Depth, Args: t.Args,
+		Created: t.Created,
 	}
 
 	for o := range t.Arguments {
@@ -215,7 +216,8 @@ func (t *Task) mismatch(outs []msg.Outcome) *raygo.Failure {
 	}
 
 	return &raygo.Failure{
-		Code: raygo.CodeCountMismatch, Want: want, Got: got, Message: "the worker sent other results than NumReturns says",
+		Code: raygo.CodeCountMismatch, Want: want, Got: got,
+		Message: "the worker sent other results than NumReturns says",
 	}
 
 }

@@ -97,7 +97,7 @@ func shapeOf(t reflect.Type) *shape {
 		sh.kind = reflect.Uint64
 	case sh.kind == reflect.Struct:
 		for i := range t.NumField() {
-			if f := t.Field(i); f.IsExported() && f.Name != "Soft" && f.Tag.Get("cbor") != "-" {
+			if f := t.Field(i); f.IsExported() && f.Type.Kind() != reflect.Interface && f.Tag.Get("cbor") != "-" {
 				field := shapeOf(f.Type)
 				field.index = i
 				sh.fields = append(sh.fields, field)

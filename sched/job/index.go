@@ -161,7 +161,9 @@ func (x *index[V]) parts() []chunkKey {
 	for k := range x.chunks {
 		keys = append(keys, k)
 	}
-	slices.SortFunc(keys, func(a, b chunkKey) int { return cmp.Or(cmp.Compare(a.proc, b.proc), cmp.Compare(a.high, b.high)) })
+	slices.SortFunc(keys, func(a, b chunkKey) int {
+		return cmp.Or(cmp.Compare(a.proc, b.proc), cmp.Compare(a.high, b.high))
+	})
 	return keys
 }
 

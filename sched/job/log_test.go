@@ -92,7 +92,9 @@ func (a *author) advance(t *Task, peer string) Entry {
 	case t.Number == plain:
 		e.Outcomes = []msg.Outcome{a.outcome(t.ID, 0)}
 	case t.Number == pair:
-		e.Outcomes = []msg.Outcome{{Value: msg.Value{Kind: msg.Composite, Parts: 2}}, a.outcome(t.ID, 1), a.outcome(t.ID, 2)}
+		e.Outcomes = []msg.Outcome{
+			{Value: msg.Value{Kind: msg.Composite, Parts: 2}}, a.outcome(t.ID, 1), a.outcome(t.ID, 2),
+		}
 	}
 
 	return e

@@ -24,8 +24,9 @@ type State struct {
 	streams map[raygo.TaskID]*stream
 	lineage map[raygo.TaskID]*lineage
 
-	given     []*Task                               // tasks that an executor has, in no order
-	lingering []*Task                               // of them, those that are settled: their executors have yet to stop them
+	given []*Task // tasks that an executor has, in no order
+	// of them, those that are settled: their executors have yet to stop them
+	lingering []*Task
 	copiesAt  map[string]map[raygo.ObjectID]*Object // by holder
 
 	// These last for one Apply. The lists stand in for recursion, since chains of objects can be

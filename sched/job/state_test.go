@@ -38,7 +38,9 @@ func opening() []Entry {
 		&Define{Function: "plain", Options: raygo.Options{NumReturns: 1, MaxRetries: 1}},
 		&Define{Function: "pair", Options: raygo.Options{NumReturns: 2, MaxRetries: 3}},
 		&Define{Function: "generator", Options: raygo.Options{NumReturns: 1, MaxRetries: 3, Generator: true}},
-		&Define{Function: "fixed", Options: raygo.Options{NumReturns: 2, MaxRetries: 3, Generator: true, FixedYields: true}},
+		&Define{
+			Function: "fixed", Options: raygo.Options{NumReturns: 2, MaxRetries: 3, Generator: true, FixedYields: true},
+		},
 	}
 
 }
@@ -111,7 +113,9 @@ func submit(n uint32, class msg.ClassID, deps ...raygo.ObjectID) *Submit {
 }
 
 func done(n uint32, peer string, award uint32, v msg.Value) *End {
-	return &End{Peer: peer, TaskResult: msg.TaskResult{Task: taskID(n), Award: award, Outcomes: []msg.Outcome{{Value: v}}}}
+	return &End{
+		Peer: peer, TaskResult: msg.TaskResult{Task: taskID(n), Award: award, Outcomes: []msg.Outcome{{Value: v}}},
+	}
 }
 
 func release(n uint32) *Release { return &Release{Proc: driver, Objects: []raygo.ObjectID{result(n)}} }
@@ -202,7 +206,8 @@ func TestAClosedStreamStopsItsProducer(t *testing.T) {
 	s.do(&Give{taskID(1), "b"}, "")
 	for i := range uint32(2) {
 		item := msg.Outcome{Index: i, Value: stored(taskID(1).Object(i))}
-		s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}}, fmt.Sprintf("tell 1, %d produced", i+1))
+		s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}},
+			fmt.Sprintf("tell 1, %d produced", i+1))
 	}
 
 	s.do(&StreamTaken{Proc: driver, Task: taskID(1), N: 1}, "credit 1, free 1 at b")

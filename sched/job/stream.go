@@ -279,7 +279,8 @@ func (st *stream) settleLost() {
 		case st.Failure.Kind != msg.None: // it was there before the failure, so it stays readable
 			o.rebuild()
 		default:
-			st.job.resolve(o.ID, failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index()), nil)
+			st.job.resolve(o.ID, failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index()),
+				nil)
 		}
 
 	}

@@ -109,6 +109,11 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 func (g *Group) PeerDown(id string) {
 	delete(g.peers, id)
 	g.order = slices.DeleteFunc(g.order, func(p *peer) bool { return p.id == id })
+	for _, o := range g.owners {
+		if o.log != nil { // it loses the peer later, but need not wait for copies from there
+			o.copies.retry()
+		}
+	}
 }
 
 // Leaving says that a peer drains, which may be this one. What only it has is copied to others.

@@ -22,9 +22,10 @@ const (
 
 // Hello is the body of the first frame.
 type Hello struct {
-	Role    Role   `cbor:"1,keyasint"`
-	PID     int    `cbor:"2,keyasint,omitempty"`
-	Program string `cbor:"3,keyasint,omitempty"` // base name of the executable; the peer reads its bytes through the process
+	Role Role `cbor:"1,keyasint"`
+	PID  int  `cbor:"2,keyasint,omitempty"`
+	// base name of the executable; the peer reads its bytes through the process
+	Program string `cbor:"3,keyasint,omitempty"`
 	OS      string `cbor:"4,keyasint,omitempty"`
 	Arch    string `cbor:"5,keyasint,omitempty"`
 	JobName string `cbor:"6,keyasint,omitempty"`
@@ -39,8 +40,9 @@ type Hello struct {
 	Dir         string            `cbor:"13,keyasint,omitempty"` // working directory for workers
 	Env         []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
 	Cleanup     time.Duration     `cbor:"15,keyasint,omitempty"` // what CleanupOf makes of it
-	Expire      time.Duration     `cbor:"16,keyasint,omitempty"` // how long a detached job is kept that nobody uses; 0: for ever
-	Python      *Python           `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
+	// how long a detached job is kept that nobody uses; 0: for ever
+	Expire time.Duration `cbor:"16,keyasint,omitempty"`
+	Python *Python       `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every
@@ -56,8 +58,10 @@ func (h *Hello) CheckInvocation() error {
 		}
 	}
 	if n > MaxInvocation {
-		return fmt.Errorf("the program's arguments and environment have %d bytes, and tasks can be given %d: pass long "+
-			"lists in a file, or keep variables from tasks with raygo.KeepPrivate or $RAYGO_PRIVATE_ENV", n, MaxInvocation)
+		return fmt.Errorf(
+			"the program's arguments and environment have %d bytes, and tasks can be given %d: pass long "+
+				"lists in a file, or keep variables from tasks with raygo.KeepPrivate or $RAYGO_PRIVATE_ENV",
+			n, MaxInvocation)
 	}
 	return nil
 }
@@ -294,7 +298,8 @@ func ParseHello(p []byte) (h Hello, version uint16, err error) {
 	low, high := binary.LittleEndian.Uint16(p), binary.LittleEndian.Uint16(p[2:])
 	version = min(high, MaxVersion)
 	if version < low || version < MinVersion {
-		return h, 0, fmt.Errorf("the program speaks raygo protocol %d to %d, this peer %d to %d: rebuild the older of the two", low, high, MinVersion, MaxVersion)
+		return h, 0, fmt.Errorf("the program speaks raygo protocol %d to %d, this peer %d to %d: "+
+			"rebuild the older of the two", low, high, MinVersion, MaxVersion)
 	}
 	return h, version, Unmarshal(p[4:], &h)
 }

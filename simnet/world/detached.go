@@ -108,7 +108,8 @@ func (w *World) took(p *Peer, e *sched.JobTook) {
 // outlive has somebody read the values of detached jobs, at whoever owns them.
 func (l *laws) outlive() {
 	for _, j := range l.w.jobs {
-		if j.detached && j.gone && !j.over && j.reader == nil && l.w.now >= j.readAt && j.owner.answers() && j.life == j.owner.inc {
+		if j.detached && j.gone && !j.over && j.reader == nil && l.w.now >= j.readAt && j.owner.answers() &&
+			j.life == j.owner.inc {
 			j.read()
 		}
 	}
@@ -150,7 +151,8 @@ func (r *reader) notify(n *sched.Notify) {
 			return
 		}
 		if want := r.j.sums[i]; failed || c.sum != want {
-			r.j.w.Fail("detached job %d: %s has %s for task %d (%s), want %x", r.j.n, r.p.Name, show(n.Value), i, show(n.Object), want)
+			r.j.w.Fail("detached job %d: %s has %s for task %d (%s), want %x",
+				r.j.n, r.p.Name, show(n.Value), i, show(n.Object), want)
 		}
 		r.j.nodes[i].done = true
 		if delete(r.left, n.Object); len(r.left) > 0 {

@@ -52,8 +52,14 @@ type node struct {
 
 // Start has a driver attach to a peer and run a program.
 func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
-	j := &Job{Program: g, w: w, n: len(w.jobs), owner: w.peers[peer], nodes: make([]node, len(g.Tasks)), users: make([]int, len(g.Tasks)), asked: map[uint32]int{}}
-	j.ID = raygo.JobID{'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8), byte(w.cfg.Seed), 1}
+	j := &Job{
+		Program: g, w: w, n: len(w.jobs), owner: w.peers[peer], nodes: make([]node, len(g.Tasks)),
+		users: make([]int, len(g.Tasks)), asked: map[uint32]int{},
+	}
+	j.ID = raygo.JobID{
+		'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8),
+		byte(w.cfg.Seed), 1,
+	}
 	j.owner.drives = true
 	j.sums, j.shaky = g.sums(), g.shaky()
 	for i := range g.Tasks {
@@ -100,7 +106,9 @@ func (j *Job) begin() {
 	j.begun, j.life = j.w.now, p.inc
 	j.proc = p.proc()
 	p.attached[j.proc] = j
-	p.step(&sched.JobStarted{Job: j.ID, Driver: j.proc, Detached: j.detached, Info: []byte(fmt.Sprint("program of job ", j.n))})
+	p.step(&sched.JobStarted{
+		Job: j.ID, Driver: j.proc, Detached: j.detached, Info: []byte(fmt.Sprint("program of job ", j.n)),
+	})
 	for i := range j.Program.Classes {
 		p.classID(j, i)
 	}
@@ -186,7 +194,9 @@ func (j *Job) cancel(i int) {
 	j.requests++
 	req := j.requests
 	j.asked[req] = i
-	j.owner.step(&sched.Cancel{Request: req, Proc: j.proc, Task: j.id(i), Force: j.Program.Tasks[i].Force, Recursive: true})
+	j.owner.step(&sched.Cancel{
+		Request: req, Proc: j.proc, Task: j.id(i), Force: j.Program.Tasks[i].Force, Recursive: true,
+	})
 }
 
 // letGo releases a call's ref when nothing of the driver's needs it.

@@ -97,7 +97,9 @@ func (w *World) dial(a, b *Peer) {
 			}
 			s.up[side] = true
 			p.step(other.advert())
-			p.step(&sched.PeerStats{Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth})
+			p.step(&sched.PeerStats{
+				Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth,
+			})
 		})
 	}
 }

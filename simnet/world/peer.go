@@ -97,7 +97,8 @@ func (w *World) boot(p *Peer) {
 	p.up, p.asleep, p.late, p.next, p.draining = true, 0, nil, math.MaxInt64, false
 	p.procs = p.inc << 20 // numbers of processes are never given again
 	cfg := sched.Config{
-		Self: p.Name, Seed: w.cfg.Seed<<8 + uint64(p.index) + uint64(p.inc)<<40, Resources: p.m.Resources, Labels: p.m.Labels, MaxWorkers: p.m.MaxWorkers, MaxTasks: p.m.MaxTasks,
+		Self: p.Name, Seed: w.cfg.Seed<<8 + uint64(p.index) + uint64(p.inc)<<40, Resources: p.m.Resources,
+		Labels: p.m.Labels, MaxWorkers: p.m.MaxWorkers, MaxTasks: p.m.MaxTasks,
 		Disk: true,
 	}
 	p.core = sched.New(cfg)
@@ -133,7 +134,10 @@ func (p *Peer) advert() *sched.PeerUp {
 	for name, q := range r.Custom {
 		totals[name] = q
 	}
-	return &sched.PeerUp{Peer: p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining, Incarnation: uint64(p.inc)}
+	return &sched.PeerUp{
+		Peer: p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
+		Incarnation: uint64(p.inc),
+	}
 }
 
 func (p *Peer) answers() bool { return p.up && p.asleep == 0 }

@@ -45,7 +45,9 @@ func (p *Peer) classID(j *Job, class int) sched.ClassID {
 	id := p.nextClass
 	p.classIDs[key], p.classes[id] = id, key
 	c := &j.Program.Classes[class]
-	p.step(&sched.ClassDefined{Class: id, Job: j.ID, Function: j.function(class), Options: c.Options, Def: []byte{byte(class)}})
+	p.step(&sched.ClassDefined{
+		Class: id, Job: j.ID, Function: j.function(class), Options: c.Options, Def: []byte{byte(class)},
+	})
 	return id
 }
 

@@ -67,7 +67,9 @@ func (r *run) finish() {
 	switch {
 	case r.unlucky:
 		f := raygo.Fail(raygo.CodeApp, "a child failed")
-		r.report(sched.StatusFailed, []sched.Outcome{{Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}}})
+		r.report(sched.StatusFailed, []sched.Outcome{
+			{Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}},
+		})
 		return
 	case int(r.x.Attempt) < r.task.FailFirst:
 		f := raygo.Fail(raygo.CodeApp, "attempt %d fails", r.x.Attempt)
@@ -169,7 +171,8 @@ func (r *run) report(status sched.Status, outs []sched.Outcome) {
 	k.queue = k.queue[1:]
 	k.waiting = false
 	k.p.step(&sched.Result{
-		Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: status, Run: k.p.w.now - r.began, Items: r.items, Outcomes: outs,
+		Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: status, Run: k.p.w.now - r.began,
+		Items: r.items, Outcomes: outs,
 	})
 	var refs []raygo.ObjectID
 	for _, c := range r.children {

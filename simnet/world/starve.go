@@ -93,7 +93,8 @@ func (l *laws) waits1(k chance) {
 	}
 	x.seen = now
 	if now-x.since > l.w.cfg.StarveAfter+lawEvery {
-		l.w.Fail("law 4: a task of %s fits %s and has not begun for %s; waiting are: %s", k.class, k.peer.Name, now-x.since, l.demands())
+		l.w.Fail("law 4: a task of %s fits %s and has not begun for %s; waiting are: %s",
+			k.class, k.peer.Name, now-x.since, l.demands())
 	}
 }
 
@@ -104,7 +105,8 @@ func (l *laws) demands() string {
 		if !j.over && j.owner.answers() && j.begun > 0 {
 			for _, d := range j.owner.core.Demands() {
 				if class := j.classNamed(d.Function); class >= 0 {
-					text += fmt.Sprintf("%d of %s wanting %v by %v; ", d.Count, d.Function, d.Shape, j.Program.Classes[class].Options.Strategy)
+					text += fmt.Sprintf("%d of %s wanting %v by %v; ",
+						d.Count, d.Function, d.Shape, j.Program.Classes[class].Options.Strategy)
 				}
 			}
 		}
@@ -190,7 +192,8 @@ func (l *laws) once() {
 	for _, j := range l.w.jobs {
 		for i := range j.nodes {
 			t := &j.Program.Tasks[i]
-			if j.Void || j.gone || t.Child || t.Put || t.Same > 0 || j.shaky[i] || l.lies() || j.Program.Classes[t.Class].Options.NumReturns == 0 {
+			if j.Void || j.gone || t.Child || t.Put || t.Same > 0 || j.shaky[i] || l.lies() ||
+				j.Program.Classes[t.Class].Options.NumReturns == 0 {
 				continue
 			}
 			if n, want := l.begun[j.id(i)], 1+max(t.CrashFirst, t.FailFirst); n != want {

@@ -97,8 +97,9 @@ func New(cfg Config) *World {
 	}
 	cfg.Net.fill()
 	w := &World{
-		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x776f726c64)), byName: map[string]*Peer{}, sessions: map[pair]*session{},
-		cuts: map[pair]int{}, group: make([]int, len(cfg.Peers)), byJob: map[raygo.JobID]*Job{}, loss: cfg.Net.Loss,
+		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x776f726c64)), byName: map[string]*Peer{},
+		sessions: map[pair]*session{}, cuts: map[pair]int{}, group: make([]int, len(cfg.Peers)),
+		byJob: map[raygo.JobID]*Job{}, loss: cfg.Net.Loss,
 	}
 	w.laws.init(w)
 	w.trace.init(cfg.KeepTrace)
@@ -177,7 +178,8 @@ func (w *World) Finish(limit time.Duration) error {
 	if w.err != nil {
 		return w.err
 	}
-	for end := w.now + restAfter; w.now < end; end = max(end, w.lastFault+restAfter) { // a frozen peer may go on meanwhile
+	for end := w.now + restAfter; w.now < end; end = max(end, w.lastFault+restAfter) {
+		// a frozen peer may go on meanwhile
 		if err := w.Run(end, nil); err != nil {
 			return err
 		}

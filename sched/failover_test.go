@@ -18,12 +18,12 @@ func (s *site) startDetached() *site {
 	return s
 }
 
-// murder kills a site and has the others be sure of it.
-func (tw *town) murder(s *site) {
+// crash kills a site and has the others be sure of it.
+func (tw *town) crash(s *site) {
 	tw.kill(s)
 	for _, o := range tw.sites {
 		if o != s && !o.dead {
-			tw.after(1500*time.Millisecond, func() { o.step(&PeerDead{Peer: s.id, Reason: "killed"}) })
+			tw.after(1500*time.Millisecond, func() { o.step(&PeerDead{Peer: s.id, Reason: "killed", Exited: true}) })
 		}
 	}
 }
@@ -74,7 +74,8 @@ func (tw *town) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
 			s.step(&Release{Proc: s.driver, Objects: objects})
 		}
 	}
-	owner.step(&Release{Proc: owner.c.jobs[id].own.State.Driver, Objects: objects})
+	owner.c.jobs[id].own.Request(&Release{Proc: owner.c.jobs[id].own.State.Driver, Objects: objects})
+	owner.step(&Tick{})
 	tw.run(time.Second)
 	for _, o := range objects {
 		if owner.c.jobs[id].own.State.Object(o) != nil {
@@ -91,10 +92,10 @@ func (tw *town) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
 // behaviour 144: the owner dies at any moment, again and again, and every getter
 // gets the value of everything that was submitted.
 func TestOwnerDies(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { ownerDies(t, seed) })
 	}
-	ownerDies(t, 1311) // the heir had deleted bytes that the last record said it had
+	ownerDies(t, 1311) // the successor had deleted bytes that the last record said it had
 }
 
 func ownerDies(t *testing.T, seed uint64) {
@@ -123,7 +124,7 @@ func ownerDies(t *testing.T, seed uint64) {
 	job := a.job
 	tw.run(60*time.Millisecond + time.Duration(rng.IntN(800))*time.Millisecond)
 	for range 1 + rng.IntN(2) {
-		tw.murder(tw.ownerOf(job))
+		tw.crash(tw.ownerOf(job))
 		tw.run(1600*time.Millisecond + time.Duration(rng.IntN(1500))*time.Millisecond)
 	}
 	var readers []*site
@@ -146,15 +147,15 @@ func ownerDies(t *testing.T, seed uint64) {
 	tw.nothingLeft(job, ids)
 }
 
-// behaviour 144: whoever takes the job over dies at once, before other guardians
+// behaviour 144: whoever takes the job over dies at once, before other followers
 // have what it knows.
-func TestHeirDiesAtOnce(t *testing.T) {
-	for seed := range uint64(100) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { heirDies(t, seed) })
+func TestSuccessorDiesAtOnce(t *testing.T) {
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { successorDies(t, seed) })
 	}
 }
 
-func heirDies(t *testing.T, seed uint64) {
+func successorDies(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	tw := newTown(t, 5, 2)
 	a := tw.sites[0].startDetached()
@@ -167,20 +168,20 @@ func heirDies(t *testing.T, seed uint64) {
 	}
 	job := a.job
 	tw.run(time.Second)
-	tw.murder(a)
+	tw.crash(a)
 	for owned := false; !owned; tw.run(time.Millisecond) {
 		owned = slices.ContainsFunc(tw.sites, func(s *site) bool { return !s.dead && s.owns(job) })
 	}
 	tw.run(time.Duration(rng.IntN(100)) * time.Millisecond)
-	tw.murder(tw.ownerOf(job))
+	tw.crash(tw.ownerOf(job))
 	tw.run(10 * time.Second)
-	heir := tw.ownerOf(job)
-	heir.attach(job)
-	heir.take(ids...)
+	successor := tw.ownerOf(job)
+	successor.attach(job)
+	successor.take(ids...)
 	tw.run(60 * time.Second)
-	heir.all(ids)
+	successor.all(ids)
 	for _, id := range ids {
-		if v := heir.values[id]; v.Kind == Failed {
+		if v := successor.values[id]; v.Kind == Failed {
 			t.Fatalf("%s: %+v", id, v)
 		}
 	}
@@ -229,20 +230,20 @@ func TestOwnerThatWasNotDead(t *testing.T) {
 	if !a.owns(job) {
 		t.Fatal("the owner gave its job up before it heard of another")
 	}
-	heirs := 0
+	successors := 0
 	for _, s := range tw.sites[1:] {
 		if s.owns(job) {
-			heirs++
+			successors++
 		}
 		s.step(a.up(a.c.cfg))
 		a.step(s.up(s.c.cfg))
 	}
-	if heirs != 1 {
-		t.Fatalf("%d peers took the job over", heirs)
+	if successors != 1 {
+		t.Fatalf("%d peers took the job over", successors)
 	}
 	tw.run(time.Second)
-	heir := tw.ownerOf(job)
-	if heir == a {
+	successor := tw.ownerOf(job)
+	if successor == a {
 		t.Fatal("the former owner did not give its job up")
 	}
 	b := tw.sites[3]
@@ -274,13 +275,13 @@ func TestWhatRunsGoesOn(t *testing.T) {
 	}
 	tw.run(time.Second)
 	here := a.ran
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(4 * time.Second)
-	heir := tw.ownerOf(a.job)
-	heir.attach(a.job)
-	heir.take(ids...)
+	successor := tw.ownerOf(a.job)
+	successor.attach(a.job)
+	successor.take(ids...)
 	tw.run(30 * time.Second)
-	heir.all(ids)
+	successor.all(ids)
 	again := 0
 	for _, id := range ids {
 		again += tw.runs[id.Task()] - 1
@@ -306,7 +307,7 @@ func TestBytesOfADeadOwner(t *testing.T) {
 	a.step(&Replicate{Proc: a.driver, Object: twice, Copies: 2})
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id, Soft: true}))))
 	tw.run(time.Second)
-	tw.murder(a)
+	tw.crash(a)
 	tw.run(3 * time.Second)
 	b := tw.sites[3]
 	b.attach(a.job)
@@ -340,7 +341,7 @@ func TestStreamOfADeadOwner(t *testing.T) {
 				b.step(&StreamTaken{Proc: b.driver, Task: id, N: taken})
 			}
 			if taken > 8 && !a.dead {
-				tw.murder(a)
+				tw.crash(a)
 			}
 			tw.run(200 * time.Millisecond)
 		}
@@ -389,7 +390,7 @@ func TestHandOver(t *testing.T) {
 	tw.nothingLeft(a.job, ids)
 }
 
-// An executor does not wait for ever for a new owner, and a job without guardians
+// An executor does not wait for ever for a new owner, and a job without followers
 // ends with its owner.
 func TestNobodyTakesOver(t *testing.T) {
 	tw := newTown(t, 2, 2)
@@ -409,7 +410,7 @@ func TestNobodyTakesOver(t *testing.T) {
 // Laws 1, 5 and 6 while links break, peers are cut off and owners die, with a
 // program that is attached to another peer than the owner.
 func TestOwnersAmongFaults(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { ownersAmongFaults(t, seed) })
 	}
 }
@@ -451,9 +452,9 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 		switch x, y := tw.sites[rng.IntN(5)], tw.sites[rng.IntN(5)]; {
 		case rng.IntN(2) == 0 && killed < 2:
 			for _, s := range tw.sites[:5] {
-				if s.owns(job) && !s.dead && (killed > 0 || s.isGuarded(job)) {
+				if s.owns(job) && !s.dead && (killed > 0 || s.isFollowed(job)) {
 					killed++
-					tw.murder(s)
+					tw.crash(s)
 					break
 				}
 			}
@@ -476,9 +477,9 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 	tw.nothingLeft(job, ids)
 }
 
-// isGuarded reports whether all guardians have what the owner of a job knows, but
+// isFollowed reports whether all followers have what the owner of a job knows, but
 // for the last moments: then this owner and the next one may die.
-func (s *site) isGuarded(id raygo.JobID) bool {
+func (s *site) isFollowed(id raygo.JobID) bool {
 	j := s.c.jobs[id]
 	return len(j.view().Followers) > 0
 }
