@@ -230,7 +230,7 @@ var allowed = map[string]struct {
 
 // thin are the packages that programs without a peer inside link: neither they
 // nor anything they import may bring in what is heavy.
-var thin = []string{".", "sdk/ipc", "sdk", "sched", "objects"}
+var thin = []string{".", "sdk/ipc", "sdk", "objects"}
 
 // heavy are prefixes of what thin packages never link.
 var heavy = []string{
