@@ -12,6 +12,7 @@ from typing import Any
 
 _UINT, _NEGATIVE, _BYTES, _TEXT, _ARRAY, _MAP, _TAG, _SIMPLE = range(0, 256, 32)
 _TIME, _BIG, _BIG_NEGATIVE = 0, 2, 3  # tags
+_NUMBERS = {24: struct.Struct(">B"), 25: struct.Struct(">H"), 26: struct.Struct(">I"), 27: struct.Struct(">Q")}
 _FLOATS = {25: struct.Struct(">e"), 26: struct.Struct(">f"), 27: struct.Struct(">d")}
 _CONSTANTS = {20: False, 21: True, 22: None, 23: None}
 
@@ -19,8 +20,9 @@ _CONSTANTS = {20: False, 21: True, 22: None, 23: None}
 def _head(major: int, n: int) -> bytes:
     if n < 24:
         return (major | n).to_bytes(1, "big")
-    width = 0 if n < 1 << 8 else 1 if n < 1 << 16 else 2 if n < 1 << 32 else 3
-    return ((major | 24 + width) << (8 << width) | n).to_bytes(1 + (1 << width), "big")
+    if n < 1 << 16:
+        return struct.pack(">BB", major | 24, n) if n < 1 << 8 else struct.pack(">BH", major | 25, n)
+    return struct.pack(">BI", major | 26, n) if n < 1 << 32 else struct.pack(">BQ", major | 27, n)
 
 
 def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
@@ -72,8 +74,8 @@ def _read(data: bytes, at: int) -> tuple[Any, int]:
             return _CONSTANTS[n], at
         return _FLOATS[n].unpack_from(data, at)[0], at + _FLOATS[n].size
     if n >= 24:
-        end = at + (1, 2, 4, 8)[n - 24]
-        n, at = int.from_bytes(_slice(data, at, end), "big"), end
+        number = _NUMBERS[n]
+        n, at = number.unpack_from(data, at)[0], at + number.size
     if major <= _NEGATIVE:
         return (n if major == _UINT else ~n), at
     if major <= _TEXT:

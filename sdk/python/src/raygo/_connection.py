@@ -75,6 +75,11 @@ class Connection:
         self._bell, self._ear = socket.socketpair()
         for end in (sock, self._bell, self._ear):
             end.setblocking(False)
+        self._poller, self._readable = select.epoll(), select.poll()
+        self._poller.register(sock, select.EPOLLIN)
+        self._poller.register(self._ear, select.EPOLLIN)
+        self._readable.register(sock, select.POLLIN)
+        self._relieved = False  # another thread reads in the reader's place; guarded by the lock
 
     def start(self) -> None:
         """Start the reader. It ends with the connection, and tasks do not see it in `threading`."""
@@ -194,33 +199,59 @@ class Connection:
         self.error = why
         self._ticking = True
         with self._writing:
-            for end in (self._sock, self._bell, self._ear):
+            for end in (self._sock, self._bell, self._ear, self._poller):
                 end.close()
 
     def _serve(self) -> None:
-        poller, ear = select.poll(), self._ear.fileno()
-        poller.register(self._sock, select.POLLIN)
-        poller.register(ear, select.POLLIN)
-        due = 0.0
+        ear, due = self._ear.fileno(), 0.0
         while True:
-            for fd, events in poller.poll(_TICK * 1000 if self._ticking else None):
+            for fd, events in self._poller.poll(_TICK if self._ticking else None, 2):
                 if fd == ear:
                     self._ear.recv(64)
                     due = monotonic() + _TICK
-                elif events == select.POLLOUT:
+                elif events == select.EPOLLOUT:
+                    self._poller.modify(self._sock, select.EPOLLIN)
                     due = 0.0
                 else:
-                    self._read()
-            if self._ticking and monotonic() >= due:
-                self._ticking = False
+                    with self.lock:
+                        if not self._relieved:
+                            self._read()
+            if self._ticking and (now := monotonic()) >= due:
+                self._ticking = now - self._last_send < _TICK  # while calls keep coming, none need ring
+                due = now + _TICK
                 self.tidy()
                 self.flush()
-                full = len(self.unsent) > _CHUNK
-                poller.modify(self._sock, select.POLLIN | select.POLLOUT if full else select.POLLIN)
+                if len(self.unsent) > _CHUNK:
+                    self._poller.modify(self._sock, select.EPOLLIN | select.EPOLLOUT)
             self._notify()
 
+    def read_here(self, condition: Condition, timeout: float) -> None:
+        """Unless the condition holds, wait for frames and handle them in this thread.
+
+        That saves waking the reader, which would then wake this thread. Only a thread that gets no
+        KeyboardInterrupt may do it.
+        """
+        try:
+            with self.lock:
+                if condition():
+                    return
+                self._relieved = True
+            self._poller.modify(self._sock, 0)
+            self._readable.poll(timeout * 1000)
+            with self.lock:
+                self._relieved = False
+                self._read()
+            self._poller.modify(self._sock, select.EPOLLIN)
+        except (OSError, ValueError, RayError):
+            self.hang_up()
+        self._notify()
+
     def _read(self) -> None:
-        data = self._sock.recv(_CHUNK)
+        """Handle the frames that have arrived. The lock is held."""
+        try:
+            data = self._sock.recv(_CHUNK)
+        except BlockingIOError:
+            return
         if not data:
             raise ConnectionError("it closed the connection")
         unread, header, handlers = self._unread, _wire.HEADER.unpack_from, self.handlers
@@ -230,17 +261,16 @@ class Connection:
                 return
             data = bytes(unread)
         at, end = 0, len(data)
-        with self.lock:
-            while at + 5 <= end:
-                size, kind = header(data, at)
-                if not 0 < size <= _wire.MAX_FRAME:
-                    raise ValueError(f"a frame of {size} bytes")
-                stop = at + 4 + size
-                if stop > end:
-                    break
-                if kind in handlers:
-                    handlers[kind](data[at + 5 : stop])
-                at = stop
+        while at + 5 <= end:
+            size, kind = header(data, at)
+            if not 0 < size <= _wire.MAX_FRAME:
+                raise ValueError(f"a frame of {size} bytes")
+            stop = at + 4 + size
+            if stop > end:
+                break
+            if kind in handlers:
+                handlers[kind](data[at + 5 : stop])
+            at = stop
         unread[:] = data[at:]
 
     def _notify(self) -> None:

@@ -23,7 +23,7 @@ from . import _alias, _cbor, _session, _wire
 from ._task import RESULT, Class, Function, Task
 from ._wire import TASK_ID, U32
 
-_IDLE = 1.0  # seconds without a task after which garbage is collected
+_IDLE = 0.5  # seconds without a task after which a worker counts as idle
 _MARK = TASK_ID + 4
 _HELD, _LENT, _ASKED_BACK = range(3)  # where the task's CPU is
 
@@ -66,17 +66,18 @@ class Worker(_session.Session):
             elif self._dismissed:
                 self.until(lambda: not self.unsent, _IDLE)
                 return
-            elif not self.until(self._has_news, _IDLE):
-                self._collect()
-                self.until(self._has_news)
+            else:
+                self._await_news()
+
+    def _await_news(self) -> None:
+        self.read_here(self._has_news, _IDLE)
+        if not self._has_news() and not self.until(self._has_news, _IDLE):
+            if self.entries:
+                gc.collect()  # an idle interpreter never would, and garbage may hold objects
+            self.until(self._has_news)
 
     def _has_news(self) -> object:
         return self._queue or self._dismissed
-
-    def _collect(self) -> None:
-        """Free the objects that only garbage holds. An idle interpreter never would."""
-        if self.entries:
-            gc.collect()
 
     def _run_next(self) -> None:
         with self.lock:

@@ -86,6 +86,7 @@ class RemoteFunction(Generic[Handle]):
         self._function = source.function
         self._source = source
         self._options = options
+        self._variant: tuple[object, RemoteFunction[Any]] | None = None
         self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)  # epoch, number, code
 
     def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
@@ -117,7 +118,14 @@ class RemoteFunction(Generic[Handle]):
         >>> raygo.get(rest)
         1
         """
-        return RemoteFunction(self._source, {**self._options, **options})
+        # Programs call this for every task, so the last answer is kept if nothing in it can change.
+        key = [(name, type(value), value) for name, value in options.items()]
+        last = self._variant
+        if last is None or last[0] != key:
+            last = key, RemoteFunction(self._source, {**self._options, **options})
+            if _values.SCALARS.issuperset(map(type, options.values())):
+                self._variant = last
+        return last[1]
 
     def _remote(
         self, args: Sequence[Any] | None = None, kwargs: Mapping[str, Any] | None = None, **options: Any
