@@ -56,6 +56,8 @@ def pack(session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: 
     positional = [None if i in refs else arg for i, arg in enumerate(args)]
     named = {name: None if name in refs else arg for name, arg in kwargs.items()}
     encoded = _values.encode((positional, named, list(refs)))
+    if not refs and not code:
+        return _section(session, [encoded])
     return _section(session, [encoded, list(refs.values()), *([code] if code else [])])
 
 

@@ -91,7 +91,8 @@ class Driver(Session):
             if self._shell:
                 self._shell.events.unregister("pre_run_cell", self._on_cell)
             if self.private:
-                os.environ.pop(_PARENT_ADDRESS, None)
+                if os.environ.get(_PARENT_ADDRESS) == self.address:
+                    del os.environ[_PARENT_ADDRESS]
                 self.private.stop()
 
     def _goodbye(self, exiting: bool) -> dict[int, str]:

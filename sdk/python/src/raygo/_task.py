@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
+_ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _LAZY = (GeneratorType, AsyncGeneratorType, CoroutineType)
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
 _MAX_FUNCTIONS = 1024  # that a worker keeps unpickled
@@ -106,15 +107,11 @@ class Task:
 
     def _call(self) -> None:
         cls = self.cls
-        given, values = self._parse()
-        function = self.function = self._worker.functions.get(cls.signature) or self._import(given, values)
-        if not cls.go:
-            args, kwargs, slots = self._load(given[0], values)
-            if slots:
-                for slot, value in zip(slots, self._load(given[1], values), strict=True):
-                    (args if isinstance(slot, int) else kwargs)[slot] = value
+        function = self.function = self._worker.functions.get(cls.signature)
+        if function and self._frame.startswith(_ONE_PICKLE, _EXECUTE.size):
+            args, kwargs, _ = pickle.loads(self._frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
         else:
-            args, kwargs = self._load_from_go(cls.go, given, values), {}
+            function, args, kwargs = self._prepare()
         result = function.call(*args, **kwargs)
         if cls.streams:
             self._stream(result)
@@ -122,6 +119,20 @@ class Task:
             self._outcomes.append(self._outcome(0, result))
         else:
             self._return_each(result)
+
+    def _prepare(self) -> tuple[Function, Any, Any]:
+        """Return the function, its positional arguments and its keywords."""
+        cls = self.cls
+        given, values = self._parse()
+        function = self.function = self.function or self._import(given, values)
+        if not cls.go:
+            args, kwargs, slots = self._load(given[0], values)
+            if slots:
+                for slot, value in zip(slots, self._load(given[1], values), strict=True):
+                    (args if isinstance(slot, int) else kwargs)[slot] = value
+        else:
+            args, kwargs = self._load_from_go(cls.go, given, values), {}
+        return function, args, kwargs
 
     def _parse(self) -> tuple[list[Any], dict[bytes, Value]]:
         """Return the arguments, each (format, bytes) or an ID or a list of IDs, and the IDs' values."""

@@ -40,7 +40,7 @@ class Worker(_session.Session):
         # Guarded by the lock, as `task` is.
         self.known: dict[int, Class] = {}
         self._queue: deque[Task] = deque()
-        self._resumed: dict[bytes, tuple[int, int]] = {}  # sent and credit of generators about to come
+        self._resumed: dict[bytes, tuple[int, int]] = {}  # sent and credit of a generator about to come
         self._cpu = _HELD
         self._waiting = 0  # threads of the task that are blocked
         self._dismissed = False
@@ -135,7 +135,8 @@ class Worker(_session.Session):
     def _on_execute(self, payload: bytes) -> None:
         task = Task(self, payload)
         if self._resumed:
-            task.sent, task.credit = self._resumed.pop(task.id, (0, 0))
+            task.sent, task.credit = self._resumed.get(task.id, (0, 0))
+            self._resumed.clear()
         if self._cpu == _HELD:
             self._queue.append(task)
 
@@ -154,8 +155,8 @@ class Worker(_session.Session):
     def _on_stream_state(self, payload: bytes) -> None:
         id = payload[:TASK_ID]
         super()._on_stream_state(payload)
-        if id not in self.streams and not id.startswith(self.process):
-            self._resumed[id] = (U32.unpack_from(payload, TASK_ID)[0], 0)
+        if not payload[_MARK]:  # it has not ended, so this may announce the next Execute
+            self._resumed = {id: (U32.unpack_from(payload, TASK_ID)[0], 0)}
 
     def _on_credit(self, payload: bytes) -> None:
         id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
