@@ -9,6 +9,7 @@ import socket
 import stat
 import subprocess
 import sys
+import tempfile
 from collections.abc import Mapping, Sequence
 
 _START = 60.0  # seconds that a peer may take to serve
@@ -77,7 +78,7 @@ class PrivatePeer:
 
     def __init__(self, flags: Sequence[str]) -> None:
         command = [find_binary("raygo-peer"), "--private", *flags]
-        with open(os.memfd_create("raygo-peer-log"), "w+b") as log:
+        with tempfile.TemporaryFile() as log:
             # In a session of its own: Ctrl-C is for the program, which may go on after it.
             self.process = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, start_new_session=True
