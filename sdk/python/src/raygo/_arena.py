@@ -8,10 +8,10 @@ from __future__ import annotations
 import ctypes
 import mmap
 import os
-import threading
 import weakref
 from collections.abc import Iterable
 
+from ._locks import RLock
 from ._wire import Extent
 
 ALIGNMENT = 64
@@ -54,7 +54,7 @@ class Arena:
             os.set_inheritable(fd, False)
         self._fd = fd
         self._budget = budget
-        self._mapping = threading.RLock()  # two threads must not map the same value
+        self._mapping = RLock()  # two threads must not map the same value
         self._viewed = 0  # bytes of _views
         self._views: dict[int, weakref.ref[_Memory]] = {}  # by offset
         self._sizes: dict[int, int] = {}  # by address

@@ -13,12 +13,12 @@ import select
 import signal
 import socket
 import struct
-import threading
 from collections.abc import Callable
 from time import monotonic
 from typing import Any
 
 from . import _cbor, _failures, _wire
+from ._locks import RLock
 from .exceptions import NodeDiedError, RayError, RaySystemError
 
 _HANDSHAKE = 120.0  # seconds; the peer reads the program's bundle meanwhile
@@ -60,7 +60,7 @@ class Connection:
 
     def __init__(self, sock: socket.socket) -> None:
         # The lock guards _watches and all that handlers change. Handlers and conditions run under it.
-        self.lock = threading.RLock()
+        self.lock = RLock()
         self.handlers: dict[int, Callable[[bytes], None]] = {_wire.REFUSED: self._on_refused}
         self.error: RayError | None = None  # why the connection is over
         self.ending: RayError | None = None  # what error is to be, if this side ends it
@@ -68,7 +68,7 @@ class Connection:
         self._watches: dict[Callable[[], object], Condition] = {}
         self._sock = sock
         self._unread = bytearray()
-        self._writing = threading.RLock()  # guards _written and the front of unsent
+        self._writing = RLock()  # guards _written and the front of unsent
         self._written: list[int] = []
         self._last_send = 0.0
         self._ticking = False  # the reader will tick without being woken
@@ -116,19 +116,22 @@ class Connection:
 
     def flush(self) -> None:
         """Write what the socket takes without waiting. The reader writes the rest."""
-        unsent, written = self.unsent, self._written
         with self._writing:
             try:
-                while unsent:
-                    # With `n = send()`, a KeyboardInterrupt could come before n is stored, and the
-                    # bytes would go twice. Here C code stores the count.
-                    if not written:
-                        written.extend(map(self._sock.send, (unsent[:_CHUNK],)))
-                    del unsent[: written[0]], written[0]
+                self._write()
             except BlockingIOError:
                 self.tick_soon()
             except OSError:
-                unsent.clear()  # the reader finds out why
+                self.unsent.clear()  # the reader finds out why
+
+    def _write(self) -> None:
+        unsent, written = self.unsent, self._written
+        while unsent:
+            # With `n = send()`, a KeyboardInterrupt could come before n is stored, and the
+            # bytes would go twice. Here C code stores the count.
+            if not written:
+                written.extend(map(self._sock.send, (unsent[:_CHUNK],)))
+            del unsent[: written[0]], written[0]
 
     def when(self, condition: Condition, action: Callable[[], object]) -> None:
         """Call `action` once, when the condition holds or the connection is over. It must not block."""
@@ -171,7 +174,7 @@ class Connection:
 
     def disown(self) -> None:
         """In the child of a fork: leave the connection to the parent."""
-        self.lock, self._writing = threading.RLock(), threading.RLock()
+        self.lock, self._writing = RLock(), RLock()
         self._close(RaySystemError("this process was forked: refs of its parent cannot be used in it"))
 
     def tidy(self) -> None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _FORMATS: dict[str, Any] = dict(zip("i1 i2 i4 i8 u2 u4 u8 f4 f8".split(), "bhiqHIQfd", strict=True))
 
 
-def go(name: str, **options: Unpack[_options.Options]) -> GoFunction:
+def go(name: str, /, **options: Unpack[_options.Options]) -> GoFunction:
     """Return a function that the job's Go program has registered, such as "main.Resize".
 
     `init(runtime_env={"go": PATH})` names the program. The options are those of `remote`; of a

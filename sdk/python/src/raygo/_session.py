@@ -131,15 +131,19 @@ class Session(Connection):
     def tidy(self) -> None:
         """Release the objects whose last ref was collected."""
         self.checked = None
+        if self.dropped:
+            with self.lock:
+                self._release_dropped()
+
+    def _release_dropped(self) -> None:
         dropped, released = self.dropped, []
-        with self.lock:
-            while dropped:
-                entry = dropped.popleft()
-                entry.refs -= 1
-                if not entry.refs:
-                    del self.entries[entry.id]
-                    released.append(entry.id)
-            self.unsent += _wire.id_frames(_wire.RELEASE, released)
+        while dropped:
+            entry = dropped.popleft()
+            entry.refs -= 1
+            if not entry.refs:
+                del self.entries[entry.id]
+                released.append(entry.id)
+        self.unsent += _wire.id_frames(_wire.RELEASE, released)
 
     def ask(self, entries: Sequence[Entry]) -> None:
         """Have the peer say when these objects are ready."""
