@@ -1,0 +1,111 @@
+package failover
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+var theJob = raygo.JobID{1}
+
+// rig is one peer's failover, with links to a, b and c. It stands in for the rest of the core.
+type rig struct {
+	*Jobs
+	t    *testing.T
+	lost []string // peers that were given up, and "job" if the job was closed
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{t: t}
+	r.Jobs = New(&msg.Step{Now: time.Unix(1, 0)}, r, "self", false)
+	for _, peer := range []string{"a", "b", "c"} {
+		r.PeerUp(peer, false, false)
+	}
+	return r
+}
+
+func (*rig) Open(raygo.JobID, string)            {}
+func (*rig) Own(*Copy, *job.State) Owner         { return nil }
+func (*rig) Move(raygo.JobID, string)            {}
+func (*rig) Introduce(string, msg.ClassID)       {}
+func (*rig) Attempts(raygo.JobID) []msg.HeldTask { return nil }
+func (*rig) Joined(string, bool)                 {}
+func (*rig) Hear(string, msg.Message)            {}
+func (r *rig) Close(raygo.JobID, string)         { r.lost = append(r.lost, "job") }
+func (r *rig) Lose(peer, _ string)               { r.lost = append(r.lost, peer) }
+
+// answers checks what is sent in answer to a message.
+func (r *rig) answers(from string, m msg.Message, want string) {
+	r.t.Helper()
+	r.step.Out = nil
+	r.Receive(from, m)
+	var got []string
+	for _, e := range r.step.Out {
+		got = append(got, strings.TrimPrefix(fmt.Sprintf("%T", e.(*msg.Send).Msg), "*msg."))
+	}
+	if strings.Join(got, " ") != want {
+		r.t.Fatalf("%+v of %s is answered with %v, want %q", m, from, got, want)
+	}
+}
+
+func (r *rig) wait(d time.Duration, lost string) {
+	r.t.Helper()
+	r.step.Now = r.step.Now.Add(d)
+	if r.Run(); strings.Join(r.lost, " ") != lost {
+		r.t.Fatalf("given up: %v, want %q", r.lost, lost)
+	}
+}
+
+func TestAnExecutorRepeatsWhatTheNextOwnerLacks(t *testing.T) {
+	r := newRig(t)
+	s := r.Jobs.Open(theJob, "a")
+	r.answers("a", &msg.Owns{Job: theJob, Term: 2, Followers: []string{"b"}}, "Rejoin Inventory")
+	task := raygo.NewTaskID(theJob, 1, 1)
+	s.Say(&msg.Submit{Proc: 1, Task: task}, &raygo.Options{NumReturns: 1})
+	s.Say(&msg.Want{Proc: 1, Objects: []raygo.ObjectID{task.Object(0), task.Object(1)}}, nil)
+	s.Say(&msg.Put{Proc: 1}, nil)
+	s.Answered(&msg.Notify{Proc: 1, Object: task.Object(1), Wanted: true})
+	r.PeerDown("a")
+	r.answers("c", &msg.Owns{Job: theJob, Term: 3}, "") // no follower
+	r.answers("b", &msg.Owns{Job: theJob, Term: 1}, "") // an older term
+	r.answers("b", &msg.Owns{Job: theJob, Term: 3, Session: s.id, Heard: 2},
+		"Rejoin Awaits Want Numbered Put Inventory")
+	r.wait(time.Hour, "")
+	r.PeerDown("b")
+	r.wait(ownerWait, "job")
+}
+
+func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
+	r := newRig(t)
+	r.Start(theJob, job.New(theJob), r)
+	takes := func(n uint64, want bool) {
+		t.Helper()
+		if r.Receive("a", &msg.Numbered{Job: theJob, N: n}); r.Receive("a", &msg.Release{}) != want {
+			t.Fatalf("number %d: want %t", n, want)
+		}
+	}
+	rejoin := &msg.Rejoin{Job: theJob, Term: 1, Session: 7}
+	r.answers("a", &msg.Rejoin{Job: theJob, Session: 7}, "") // for an older term
+	takes(1, false)
+	r.answers("a", rejoin, "")
+	takes(1, true)
+	takes(1, false)
+	takes(3, false)
+
+	r.PeerDown("a") // a short break loses nothing
+	r.wait(time.Second, "")
+	r.PeerUp("a", false, false)
+	r.answers("a", rejoin, "")
+	takes(2, true)
+
+	r.PeerDown("a") // a long one closes the session for good
+	r.wait(rejoinWait, "a")
+	r.PeerUp("a", false, false)
+	r.answers("a", rejoin, "JobOver")
+	takes(3, false)
+}
