@@ -26,6 +26,8 @@ type Copies struct {
 	Wanted    int    // keepers that there are to be
 	Unreached uint32 // tries to fetch it that taught nothing
 	WithOwner bool   // the last copy went with an owner of the job
+	Freed     bool   // the bytes were deleted because nobody needed them
+	Retained  uint64 // its part of Progress.Retained
 }
 
 func (o *Object) copies() *Copies {
@@ -83,7 +85,7 @@ func (o *Object) Source() msg.Source {
 // made notes where the bytes of a new value are.
 func (o *Object) made() {
 	c := o.copies()
-	c.Maker, c.CID = o.job.from, "" // a function may give other bytes each time
+	c.Maker, c.Freed, c.CID = o.job.from, false, "" // a function may give other bytes each time
 	o.addCopy(c.Maker, true)
 }
 

@@ -10,6 +10,9 @@ import (
 // MaxLineage bounds the bytes of arguments that a job keeps to make lost objects again.
 const MaxLineage = 256 << 20
 
+// MaxRetained bounds the bytes in object stores that a job keeps for the same purpose.
+const MaxRetained = 256 << 20
+
 // lineage is how a finished task's stored results can be made again. It lives as long as one of them
 // has a record, and it keeps the records of the task's arguments.
 type lineage struct {
@@ -74,6 +77,25 @@ func (s *State) forget(ln *lineage) {
 	}
 }
 
+// retain reports whether the bytes of an object that nothing needs are kept all the same, and counts
+// them. They are if a task would need them to run again and nothing could make them, as for a put.
+func (o *Object) retain() bool {
+	s, c := o.job, o.Copies
+	if c == nil {
+		return false
+	}
+	s.Retained, c.Retained = s.Retained-c.Retained, 0
+	if o.LineagePins == 0 || len(c.Holders) == 0 || s.lineage[o.ID.Task()] != nil || s.Task(o.ID.Task()) != nil ||
+		o.Value.Size > MaxRetained-s.Retained {
+		return false
+	}
+	s.Retained, c.Retained = s.Retained+o.Value.Size, o.Value.Size
+	return true
+}
+
+// freed reports whether the bytes were deleted on purpose. Making them again is no retry.
+func (o *Object) freed() bool { return o.Copies != nil && o.Copies.Freed }
+
 // LacksArgs reports whether an argument was lost since the task became ready. See Stall.
 func (t *Task) LacksArgs() bool {
 	for o := range t.Arguments {
@@ -134,7 +156,9 @@ func (o *Object) rebuild() {
 	}
 
 	ln := s.lineage[id]
-	ln.Rebuilds++
+	if !o.freed() {
+		ln.Rebuilds++
+	}
 	ln.Attempt++
 	t := &Task{Call: ln.Call, Crashes: ln.Rebuilds, Rebuilt: true}
 	s.addTask(t)
@@ -166,7 +190,7 @@ func (o *Object) whyLost() *raygo.Failure {
 	switch ln := s.lineage[o.ID.Task()]; {
 	case ln != nil:
 		limit := s.class(ln.Number).Options.MaxRetries
-		if within(ln.Rebuilds, limit) {
+		if o.freed() || within(ln.Rebuilds, limit) {
 			return nil
 		}
 

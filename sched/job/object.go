@@ -217,13 +217,20 @@ func (o *Object) mayGo() {
 
 }
 
-// collect frees an object that nothing needs. Lineage keeps its record, but not its stored bytes.
+// collect frees an object that nothing needs. Lineage keeps its record, and only such stored
+// bytes as could not be made again.
 func (o *Object) collect() {
 	s := o.job
 	if o.listed = false; o.Needed() || s.Object(o.ID) != o {
 		return
 	}
 
+	if o.retain() {
+		return
+	}
+	if len(o.Holders()) > 0 {
+		o.Copies.Freed = true
+	}
 	o.freeBytes()
 	if o.LineagePins > 0 && o.Value.Kind != msg.None {
 		return

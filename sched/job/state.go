@@ -51,6 +51,7 @@ type Progress struct {
 	Finished, Failed int    // tasks
 	Kept             int    // objects that the job itself holds
 	LineageFull      bool   // some lineage was not kept for want of room
+	Retained         uint64 // stored bytes that are kept only for lineage
 }
 
 // Load is what a job takes of its owner's memory.

@@ -174,6 +174,45 @@ func TestRebuildsCountAgainstMaxRetries(t *testing.T) {
 	s.failed(1, raygo.CodeObjectLost)
 }
 
+func TestMakingAFreedArgumentAgainIsNoRetry(t *testing.T) {
+	s := begin(t)
+	run := func(n uint32, peer string) {
+		s.Apply(&Give{taskID(n), peer}, nil)
+		s.Apply(done(n, peer, s.Task(taskID(n)).Award, stored(result(n))), nil)
+	}
+	s.do(submit(1, plain), "ready 1")
+	run(1, "a")
+	for n := uint32(2); n < 5; n++ {
+		s.Apply(submit(n, plain, result(1)), nil)
+		run(n, "b")
+	}
+	s.do(release(1), "free 1 at a")
+	s.do(&PeerLost{Peer: "b"}, "")
+	for n := uint32(2); n < 5; n++ {
+		s.do(want(n), "ready 1")
+		run(1, "a")
+		run(n, "a")
+	}
+}
+
+func TestLineageKeepsWhatCannotBeMadeAgainUpToALimit(t *testing.T) {
+	s := begin(t)
+	for n := uint32(1); n < 3; n++ {
+		v := stored(result(n))
+		v.Size = MaxRetained
+		s.do(&Put{Object: result(n), Proc: driver, Value: v}, "")
+	}
+	s.do(submit(3, plain, result(1), result(2)), "ready 3")
+	s.do(&Give{taskID(3), "b"}, "")
+	s.do(done(3, "b", 1, stored(result(3))), "FINISHED 3, tell 3")
+	s.do(release(1), "")
+	s.do(release(2), "free 2 at a")
+	s.do(release(3), "free 3 at b, free 1 at a")
+	if s.Retained != 0 {
+		t.Errorf("%d bytes are still counted", s.Retained)
+	}
+}
+
 func TestChildrenOfAFailedAttemptAreCancelled(t *testing.T) {
 	s := begin(t)
 	s.do(submit(1, plain), "ready 1")
