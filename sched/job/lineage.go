@@ -121,6 +121,8 @@ func (e *Stall) apply(s *State) {
 func (o *Object) rebuildIfLost() {
 	if b := o.Bytes(); b != nil && b.Lost() {
 		b.rebuild()
+	} else if b != nil && b.Value.Kind == msg.Inline {
+		o.set(b.Value) // the result that it reuses came out smaller when it was made again
 	}
 
 	if o.Value.Kind != msg.Composite {

@@ -2,6 +2,7 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -118,6 +119,19 @@ func replay(tb testing.TB, log []byte) *State {
 	return s
 }
 
+// stuck finds what would never go on after an entry.
+func stuck(s *State, last Entry) error {
+	if e, ok := last.(*Stall); ok && s.placing(e.Task) != nil && s.Task(e.Task).LacksArgs() {
+		return fmt.Errorf("task %s is ready again and still lacks arguments", e.Task)
+	}
+	for o := range s.Objects {
+		if o.Value.Kind == msg.None && s.Task(o.ID.Task()) == nil {
+			return fmt.Errorf("object %s has no value, and no task makes it", o.ID)
+		}
+	}
+	return nil
+}
+
 // An owner, a follower that has the whole log, and one that starts from a snapshot again and again
 // must not only look alike. They must answer all later entries alike.
 func TestASnapshotIsAsGoodAsTheLog(t *testing.T) {
@@ -132,7 +146,7 @@ func TestASnapshotIsAsGoodAsTheLog(t *testing.T) {
 				t.Fatalf("seed %d, entry %d: %T leads to %q, but after a snapshot to %q", seed, i, e, want, got)
 			}
 
-			if err := owner.Check(); err != nil {
+			if err := cmp.Or(owner.Check(), stuck(owner, e)); err != nil {
 				t.Fatalf("seed %d, entry %d, %T: %v", seed, i, e, err)
 			}
 
@@ -182,6 +196,14 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 			t.Errorf("nothing of a %s is encoded", sh.typ)
 		}
 
+		for i := range sh.typ.NumField() {
+			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
+			local := slices.Contains([]string{"Task.Soft", "TaskResult.Worker", "TaskResult.Started"}, name)
+			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
+			if sh.typ.Field(i).IsExported() && !local && !encoded {
+				t.Errorf("%s is not encoded", name)
+			}
+		}
 		var fields []string
 		for _, f := range sh.fields {
 			fields = append(fields, sh.typ.Field(f.index).Name+" "+fill(t, f, v.Field(f.index)))
