@@ -25,7 +25,6 @@ func (s *State) placing(id raygo.TaskID) *Task {
 	if t := s.Task(id); t != nil && t.Phase() == Placing {
 		return t
 	}
-
 	return nil
 }
 
@@ -34,11 +33,9 @@ func (e *Give) apply(s *State) {
 	if t == nil || e.Peer == "" {
 		return
 	}
-
 	if first := uint32(s.Term << termShift); s.Term > 0 && t.Award>>termShift != first>>termShift {
 		t.Award = first
 	}
-
 	t.Award++
 	t.At, t.Reached = e.Peer, 0
 	s.addGiven(t)
@@ -55,11 +52,9 @@ func (t *Task) takeBack() {
 	if last := pop(&s.given); last != t {
 		s.given[t.slot], last.slot = last, t.slot
 	}
-
 	if t.At = ""; t.Settled {
 		s.lingering = without(s.lingering, t)
 	}
-
 	s.emit(Left{t})
 }
 
@@ -69,13 +64,11 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		Task: t.ID, Parent: t.Parent, Attempt: t.Attempt, Award: t.Award, Depth: t.Depth, Args: t.Args,
 		Created: t.Created,
 	}
-
 	for o := range t.Arguments {
 		a.Values = append(a.Values, msg.Resolved{ID: o.ID, Value: o.Value})
 		if b := o.Bytes(); b != nil && (t.At != t.job.Owner || !b.onlyAtOwner()) {
 			a.Sources = append(a.Sources, b.Source())
 		}
-
 	}
 	switch st := t.stream; {
 	case t.Regen:
@@ -85,7 +78,6 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		if !st.Fixed && !t.Redo {
 			a.From = st.Produced
 		}
-
 	}
 }
 
@@ -95,12 +87,10 @@ func (s *State) Awarded(id raygo.TaskID, award uint32) *Task {
 	if t := s.Task(id); t != nil && t.At != "" && t.Award == award {
 		return t
 	}
-
 	for _, t := range s.lingering {
 		if t.ID == id && t.Award == award {
 			return t
 		}
-
 	}
 	return nil
 }
@@ -111,7 +101,6 @@ func (e *End) apply(s *State) {
 		t.ended(e)
 		return
 	}
-
 	s.discard(e.Task, e.Outcomes...)
 }
 
@@ -132,7 +121,6 @@ func (t *Task) ended(e *End) {
 	default:
 		t.raised(&e.TaskResult)
 	}
-
 }
 
 func (t *Task) succeed(outs []msg.Outcome) {
@@ -142,16 +130,13 @@ func (t *Task) succeed(outs []msg.Outcome) {
 		t.fail(f)
 		return
 	}
-
 	stored := t.stream != nil
 	for i := range outs {
 		stored = stored || outs[i].Value.Kind == msg.Stored
 	}
-
 	if stored {
 		s.remember(t, false)
 	}
-
 	t.settle(msg.Value{})
 	t.leaveTree()
 	s.Finished++
@@ -163,7 +148,6 @@ func (t *Task) succeed(outs []msg.Outcome) {
 	default:
 		t.deliver(outs)
 	}
-
 }
 
 // deliver gives the task's results their values. Parts come first, so that they exist when their
@@ -173,25 +157,20 @@ func (t *Task) deliver(outs []msg.Outcome) {
 	if t.options().Memoize && len(outs) == 1 && len(outs[0].Nested) == 0 {
 		s.emit(&msg.MemoKeep{Task: t.ID, Value: outs[0].Value})
 	}
-
 	for i := len(outs) - 1; i >= 0; i-- {
 		id, v, nested := t.ID.Object(uint32(i)), outs[i].Value, slices.Clip(outs[i].Nested)
 		if i > 0 && s.Object(t.ID.Object(0)) != nil && s.Object(id) == nil {
 			s.newObject(id, t.Number) // the composite will contain it
 		}
-
 		if v.Kind == msg.Composite {
 			for k := range v.Parts {
 				nested = append(nested, t.ID.Object(k+1))
 			}
-
 		} else {
 			v = msg.Sound(v)
 		}
-
 		s.resolve(id, v, nested)
 	}
-
 }
 
 // mismatch is the failure of a report that lacks one value for each result, in order.
@@ -199,27 +178,22 @@ func (t *Task) mismatch(outs []msg.Outcome) *raygo.Failure {
 	if t.stream != nil || t.Regen {
 		return nil
 	}
-
 	want, parts, got := t.options().NumReturns, t.options().Parts(), len(outs)
 	if parts > 0 || got > 1 {
 		got-- // the composite itself
 	}
-
 	ok := got == want
 	for i := range outs {
 		v := &outs[i].Value
 		ok = ok && int(outs[i].Index) == i && (v.Kind != msg.Composite || i == 0 && parts > 0 && int(v.Parts) == parts)
 	}
-
 	if ok {
 		return nil
 	}
-
 	return &raygo.Failure{
 		Code: raygo.CodeCountMismatch, Want: want, Got: got,
 		Message: "the worker sent other results than NumReturns says",
 	}
-
 }
 
 func (e *Reuse) apply(s *State) {
@@ -227,7 +201,6 @@ func (e *Reuse) apply(s *State) {
 	if t == nil {
 		return
 	}
-
 	var nested []raygo.ObjectID
 	if e.Value.Kind != msg.Inline {
 		o := s.Object(e.Value.Store)
@@ -235,10 +208,8 @@ func (e *Reuse) apply(s *State) {
 			s.emit(Ready{t})
 			return
 		}
-
 		nested = append(nested, o.ID)
 	}
-
 	t.settle(msg.Value{})
 	t.leaveTree()
 	s.Finished++
@@ -254,18 +225,15 @@ func (t *Task) raised(r *msg.TaskResult) {
 		t.fail(raygo.Fail(raygo.CodeWorkerCrashed, "its worker reported a failure without saying which"))
 		return
 	}
-
 	v := msg.Sound(r.Outcomes[0].Value)
 	if v.Kind != msg.Failed {
 		t.job.discard(t.ID, r.Outcomes...)
 		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")
 	}
-
 	if o := t.options(); r.Status == msg.StatusRetry && within(t.Errors, o.MaxRetries) {
 		t.retry(v, &t.Errors, o.RetryBase, o.RetryMax)
 		return
 	}
-
 	t.failWith(v)
 }
 
@@ -275,7 +243,6 @@ func (t *Task) died(e *End) {
 	if f == nil {
 		f = raygo.Fail(raygo.CodeWorkerCrashed, "peer %s reported its end without saying why", e.Peer)
 	}
-
 	crashed := f.Code == raygo.CodeWorkerCrashed || f.Code == raygo.CodePeerDied || f.Code == raygo.CodeObjectLost
 	switch {
 	case len(e.Missing) > 0:
@@ -294,12 +261,10 @@ func (t *Task) died(e *End) {
 		if last.Message = fmt.Sprintf("after %d attempts: %s", t.Attempt+1, f.Message); t.Attempt == 0 {
 			last.Message = "after 1 attempt: " + f.Message
 		}
-
 		t.fail(&last)
 	default:
 		t.fail(f)
 	}
-
 }
 
 // retry counts a failed attempt against a budget and begins the next one. The children of the failed
@@ -308,17 +273,14 @@ func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
 	if v.Failure != nil {
 		v.Failure = t.blame(v.Failure)
 	}
-
 	t.attemptOver(v)
 	if t.child != nil {
 		why := raygo.Fail(raygo.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
 		t.cancelChildren(why, false)
 	}
-
 	if st := t.stream; st != nil && st.Fixed {
 		st.dropHeld()
 	}
-
 	*used++
 	t.Attempt++
 	t.job.emit(Retry{t, base, most, *used})

@@ -20,7 +20,6 @@ func (t *Task) cancellation() *Cancellation {
 	if t.Cancel == nil {
 		t.Cancel = &Cancellation{}
 	}
-
 	return t.Cancel
 }
 
@@ -28,7 +27,6 @@ func (c *Cancellation) ask(e *Cancel) {
 	if a := (msg.Cancelled{Proc: e.Proc, Request: e.Request}); !slices.Contains(c.Asked, a) {
 		c.Asked = append(c.Asked, a)
 	}
-
 }
 
 func (e *Cancel) apply(s *State) {
@@ -36,10 +34,8 @@ func (e *Cancel) apply(s *State) {
 		for _, t := range e.calls(s) {
 			t.cancel(e.Why, false, true)
 		}
-
 		return
 	}
-
 	if t := s.Task(e.Task); t != nil {
 		c := t.cancellation()
 		c.Alone, c.Closed = !e.Recursive, false
@@ -47,7 +43,6 @@ func (e *Cancel) apply(s *State) {
 		t.cancel(raygo.Fail(raygo.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
 		return
 	}
-
 	switch i := slices.IndexFunc(s.lingering, func(t *Task) bool { return t.ID == e.Task }); {
 	case i < 0:
 		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: msg.AlreadyDone})
@@ -57,7 +52,6 @@ func (e *Cancel) apply(s *State) {
 	default:
 		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: msg.Unreachable})
 	}
-
 }
 
 // calls are the unfinished tasks among e.Calls. It walks the spans or the job's tasks, whichever are
@@ -67,27 +61,22 @@ func (e *Cancel) calls(s *State) (found []*Task) {
 	for _, span := range e.Calls {
 		n += int(span.To - min(span.From, span.To))
 	}
-
 	if n > s.tasks.n {
 		for t := range s.Tasks {
 			has := func(span msg.Span) bool { return span.From <= t.ID.Seq() && t.ID.Seq() < span.To }
 			if t.ID.Proc() == e.Proc && slices.ContainsFunc(e.Calls, has) {
 				found = append(found, t)
 			}
-
 		}
 		return found
 	}
-
 	for _, span := range e.Calls {
 		for seq := span.From; seq < span.To; seq++ {
 			if t := s.Task(raygo.NewTaskID(s.ID, e.Proc, seq)); t != nil {
 				found = append(found, t)
 			}
-
 		}
 	}
-
 	return found
 }
 
@@ -96,21 +85,17 @@ func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 	if t.Settled {
 		return
 	}
-
 	if recursive {
 		t.cancelChildren(why, force)
 	}
-
 	if t.At == "" {
 		t.fail(why)
 		t.answerCancels(msg.NeverStarted)
 		return
 	}
-
 	if c := t.cancellation(); len(why.Causes) > 0 {
 		c.Why = why
 	}
-
 	t.job.emit(&Stop{Peer: t.At, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: force}, Grace: true})
 }
 
@@ -118,7 +103,6 @@ func (t *Task) cancelChildren(why *raygo.Failure, force bool) {
 	for _, k := range t.children() {
 		k.cancel(why, force, true)
 	}
-
 }
 
 // stop tells the task's executor, if it has one, to end the attempt.
@@ -126,7 +110,6 @@ func (t *Task) stop(force bool) {
 	if t.At != "" {
 		t.job.emit(&Stop{Peer: t.At, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: force}})
 	}
-
 }
 
 // stopped handles the end of an attempt whose result nobody wants.
@@ -141,7 +124,6 @@ func (t *Task) stopped(r *msg.TaskResult) {
 	default:
 		t.cancelled("cancelled while it ran", msg.Stopped)
 	}
-
 }
 
 func (e *Overdue) apply(s *State) {
@@ -149,7 +131,6 @@ func (e *Overdue) apply(s *State) {
 		t.cancelled("it was cancelled; it ignores its context and still runs, "+
 			"its result will be discarded (Force ends its process)", msg.Unreachable)
 	}
-
 }
 
 // cancelled settles a cancelled task with the program's reason, or else with how it ended.
@@ -157,7 +138,6 @@ func (t *Task) cancelled(how string, outcome msg.CancelOutcome) {
 	if !t.Settled {
 		t.fail(cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how)))
 	}
-
 	t.answerCancels(outcome)
 }
 
@@ -165,15 +145,12 @@ func (t *Task) answerCancels(outcome msg.CancelOutcome) {
 	if t.Cancel == nil {
 		return
 	}
-
 	if outcome == msg.NeverStarted && t.Attempt > 0 {
 		outcome = msg.Stopped // an earlier attempt did start
 	}
-
 	for _, a := range t.Cancel.Asked {
 		a.Outcome = outcome
 		t.job.emit(&a)
 	}
-
 	t.Cancel.Asked = nil
 }

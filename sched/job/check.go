@@ -18,18 +18,15 @@ func (s *State) Check() error {
 		if t.At != "" {
 			given++
 		}
-
 		if t.Settled || t.At != "" && t.waiting > 0 || t.At == "" && t.Cancel != nil {
 			return fmt.Errorf("task %s is unfinished, and in no phase: %+v", t.ID, *t)
 		}
-
 	}
 	for _, o := range s.objects.all() {
 		load.Values += InlineBytes(&o.Value)
 		if !o.Needed() && o.LineagePins == 0 && (o.Value.Kind != msg.None || s.Task(o.ID.Task()) == nil) {
 			return fmt.Errorf("object %s is needed by nothing and still there", o.ID)
 		}
-
 	}
 	switch {
 	case load != s.Load:
@@ -37,7 +34,6 @@ func (s *State) Check() error {
 	case given != len(s.given):
 		return fmt.Errorf("job %s lists %d tasks at executors, there are %d", s.ID, len(s.given), given)
 	}
-
 	return s.checkRefs()
 }
 
@@ -49,24 +45,20 @@ func (s *State) checkRefs() error {
 		for id, n := range p.refs.all() {
 			refs += uint64(n) * weight(id)
 		}
-
 	}
 	for _, t := range s.tasks.all() {
 		pins += weight(t.Deps...) + weight(t.Pins...)
 	}
-
 	for id, o := range s.objects.all() {
 		w := weight(id)
 		refs -= uint64(o.Refs) * w
 		pins -= uint64(o.TaskPins) * w
 		nested += weight(o.Nested...) - uint64(o.Contained)*w
 	}
-
 	if refs != 0 || pins != 0 || nested != 0 {
 		return fmt.Errorf("objects of job %s miscount their holds (by processes: %t, tasks: %t, objects: %t)",
 			s.ID, refs != 0, pins != 0, nested != 0)
 	}
-
 	return nil
 }
 
@@ -78,6 +70,5 @@ func weight(ids ...raygo.ObjectID) (sum uint64) {
 		z = (z ^ z>>27) * 0x94d049bb133111eb
 		sum += z ^ z>>31
 	}
-
 	return sum
 }

@@ -63,7 +63,6 @@ func (s *State) Replay(log []byte) (err error) {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: its entries contradict each other: %v", ErrBadLog, p)
 		}
-
 	}()
 	for r := (reader{rest: log}); len(r.rest) > 0; {
 		at := len(log) - len(r.rest)
@@ -71,10 +70,8 @@ func (s *State) Replay(log []byte) (err error) {
 		if r.bad {
 			return fmt.Errorf("%w: the entry at byte %d cannot be read", ErrBadLog, at)
 		}
-
 		s.Apply(e, nil)
 	}
-
 	return nil
 }
 
@@ -102,12 +99,10 @@ func shapeOf(t reflect.Type) *shape {
 				field.index = i
 				sh.fields = append(sh.fields, field)
 			}
-
 		}
 	case sh.kind != reflect.Bool && sh.kind != reflect.String:
 		sh.elem, sh.bytes = shapeOf(t.Elem()), t.Elem().Kind() == reflect.Uint8
 	}
-
 	return sh
 }
 
@@ -131,11 +126,9 @@ func (sh *shape) write(b []byte, v reflect.Value) []byte {
 		if b = binary.AppendUvarint(b, uint64(v.Len())); sh.bytes {
 			return append(b, v.Bytes()...)
 		}
-
 		for i := range v.Len() {
 			b = sh.elem.write(b, v.Index(i))
 		}
-
 	case reflect.Map:
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return cmp.Compare(a.String(), b.String()) })
@@ -143,20 +136,17 @@ func (sh *shape) write(b []byte, v reflect.Value) []byte {
 		for _, k := range keys {
 			b = sh.elem.write(appendString(b, k.String()), v.MapIndex(k))
 		}
-
 	case reflect.Struct:
 		var set uint64
 		for i, f := range sh.fields {
 			if f.kind == reflect.Struct || !v.Field(f.index).IsZero() {
 				set |= 1 << i
 			}
-
 		}
 		for b = binary.AppendUvarint(b, set); set != 0; set &= set - 1 {
 			f := sh.fields[bits.TrailingZeros64(set)]
 			b = f.write(b, v.Field(f.index))
 		}
-
 	}
 	return b
 }
@@ -175,7 +165,6 @@ func (r *reader) entry() Entry {
 	if !r.spare[kind].IsValid() {
 		r.spare[kind] = reflect.New(shapes[kind].typ)
 	}
-
 	v := r.spare[kind]
 	v.Elem().SetZero()
 	r.read(shapes[kind], v.Elem())
@@ -189,7 +178,6 @@ func (r *reader) number(most uint64) uint64 {
 		r.rest, r.bad = nil, true
 		return 0
 	}
-
 	r.rest = r.rest[size:]
 	return n
 }
@@ -202,7 +190,6 @@ func (r *reader) take(n int) (b []byte) {
 		r.rest, r.bad = nil, true
 		return nil
 	}
-
 	b, r.rest = r.rest[:n], r.rest[n:]
 	return b
 }
@@ -211,7 +198,6 @@ func (r *reader) text() string {
 	if b := r.take(r.length()); string(b) != r.last {
 		r.last = string(b)
 	}
-
 	return r.last
 }
 
@@ -236,14 +222,12 @@ func (r *reader) read(sh *shape, v reflect.Value) {
 			v.SetBytes(append([]byte{}, r.take(n)...))
 			return
 		}
-
 		v.Grow(1) // an empty slice is not nil
 		for i := 0; i < n && !r.bad; i++ {
 			v.Grow(1)
 			v.SetLen(i + 1)
 			r.read(sh.elem, v.Index(i))
 		}
-
 	case reflect.Map:
 		v.Set(reflect.MakeMap(sh.typ))
 		for n := r.length(); n > 0 && !r.bad; n-- {
@@ -251,12 +235,10 @@ func (r *reader) read(sh *shape, v reflect.Value) {
 			r.read(sh.elem, elem)
 			v.SetMapIndex(reflect.ValueOf(key), elem)
 		}
-
 	case reflect.Struct:
 		for set := r.number(1<<len(sh.fields) - 1); set != 0; set &= set - 1 {
 			f := sh.fields[bits.TrailingZeros64(set)]
 			r.read(f, v.Field(f.index))
 		}
-
 	}
 }

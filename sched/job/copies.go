@@ -34,7 +34,6 @@ func (o *Object) copies() *Copies {
 	if o.Copies == nil {
 		o.Copies = &Copies{}
 	}
-
 	return o.Copies
 }
 
@@ -49,7 +48,6 @@ func (o *Object) Bytes() *Object {
 	case o.Value.Store == o.ID:
 		return o
 	}
-
 	return o.job.Object(o.Value.Store)
 }
 
@@ -58,7 +56,6 @@ func (o *Object) Holders() []string {
 	if o.Copies == nil {
 		return nil
 	}
-
 	return o.Copies.Holders
 }
 
@@ -78,7 +75,6 @@ func (o *Object) Source() msg.Source {
 	if c := o.Copies; c != nil {
 		src.CID, src.Holders = c.CID, append(src.Holders, c.Holders...)
 	}
-
 	return src
 }
 
@@ -95,11 +91,9 @@ func (o *Object) addCopy(peer string, keeps bool) {
 		c.Holders = append(c.Holders, peer)
 		o.job.listCopy(o, peer)
 	}
-
 	if keeps && !slices.Contains(c.Keepers, peer) {
 		c.Keepers = append(c.Keepers, peer)
 	}
-
 	o.job.emit(Moved{o})
 }
 
@@ -109,14 +103,12 @@ func (o *Object) dropCopy(peer string) {
 		o.job.unlistCopy(o, peer)
 		o.job.emit(Dropped{peer, o})
 	}
-
 }
 
 func (s *State) listCopy(o *Object, peer string) {
 	if s.copiesAt[peer] == nil {
 		s.copiesAt[peer] = map[raygo.ObjectID]*Object{}
 	}
-
 	s.copiesAt[peer][o.ID] = o
 }
 
@@ -124,7 +116,6 @@ func (s *State) unlistCopy(o *Object, peer string) {
 	if delete(s.copiesAt[peer], o.ID); len(s.copiesAt[peer]) == 0 {
 		delete(s.copiesAt, peer)
 	}
-
 }
 
 // freeBytes has all copies deleted.
@@ -133,12 +124,10 @@ func (o *Object) freeBytes() {
 	if c == nil {
 		return
 	}
-
 	for _, peer := range c.Holders {
 		o.job.unlistCopy(o, peer)
 		o.job.emit(Free{peer, o.ID})
 	}
-
 	c.Holders, c.Keepers = nil, nil
 	o.job.emit(Moved{o})
 }
@@ -155,7 +144,6 @@ func (s *State) discard(task raygo.TaskID, outs ...msg.Outcome) {
 		case o == nil || !o.IsAt(s.from):
 			s.emit(Free{s.from, id})
 		}
-
 	}
 }
 
@@ -165,14 +153,12 @@ func (e *Copy) apply(s *State) {
 	} else {
 		s.emit(Free{e.Peer, e.Object})
 	}
-
 }
 
 func (e *Drop) apply(s *State) {
 	if o := s.Object(e.Object); o != nil {
 		o.dropCopy(e.Peer)
 	}
-
 }
 
 func (e *Damage) apply(s *State) {
@@ -180,11 +166,9 @@ func (e *Damage) apply(s *State) {
 	if o == nil || o.Value.Kind != msg.Stored {
 		return
 	}
-
 	if o.dropCopy(s.Owner); !o.HasBytes() || o.Lost() && s.lineage[o.ID.Task()] == nil {
 		o.set(msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "the bytes of object %s are gone", o.ID))))
 	}
-
 }
 
 func (e *Name) apply(s *State) {
@@ -192,14 +176,12 @@ func (e *Name) apply(s *State) {
 	if o != nil && o.HasBytes() && (e.Peer == s.Owner || o.IsAt(e.Peer) && o.Copies.CID == "") {
 		o.copies().CID = e.CID
 	}
-
 }
 
 func (e *Replicate) apply(s *State) {
 	if o := s.Object(e.Object); o != nil && o.Bytes() != nil {
 		o.Bytes().copies().Wanted = e.Copies
 	}
-
 }
 
 // deny drops the holders that said they do not have the object, and reports whether that was news.
@@ -209,26 +191,21 @@ func (o *Object) deny(peers []string) (news bool) {
 	if o.Value.Kind != msg.Stored {
 		return true
 	}
-
 	s := o.job
 	o = cmp.Or(o.Bytes(), o)
 	for _, peer := range peers {
 		if !o.IsAt(peer) || peer == s.Owner && s.from != s.Owner {
 			continue
 		}
-
 		news = true
 		if peer != s.Owner {
 			if o.Copies.Maker == peer {
 				s.emit(Denied{peer})
 			}
-
 			s.emit(Free{peer, o.ID})
 		}
-
 		o.dropCopy(peer)
 	}
-
 	return news || o.Lost()
 }
 
@@ -240,7 +217,6 @@ func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
 			o.Bytes().freeBytes()
 			some = true
 		}
-
 	}
 	return some
 }
@@ -254,17 +230,14 @@ func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure)
 		if len(denied) <= len(ids) {
 			peers = denied[min(i, len(denied)):min(i+1, len(denied))]
 		}
-
 		if o := t.job.Object(id); o == nil || o.deny(peers) {
 			news = true
 		}
-
 	}
 	if news {
 		t.awaitArgs()
 		return
 	}
-
 	switch t.Fetches++; {
 	case t.Fetches > MaxFetches:
 		t.fail(why)
@@ -273,7 +246,6 @@ func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure)
 	default: // the holders will be reached, or turn out to be dead
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
 	}
-
 }
 
 func (e *FetchLost) apply(s *State) {
@@ -281,7 +253,6 @@ func (e *FetchLost) apply(s *State) {
 	if o == nil || p == nil {
 		return
 	}
-
 	s.from = p.Peer
 	c, w := o.copies(), Waiter{e.Proc, e.Mode}
 	if !o.deny(e.Denied) {
@@ -299,7 +270,6 @@ func (e *FetchLost) apply(s *State) {
 			s.emit(Unreached{o})
 			return
 		}
-
 	}
 	c.Unreached = 0
 	o.want(w)
@@ -309,5 +279,4 @@ func (e *Remind) apply(s *State) {
 	if o := s.Object(e.Object); o != nil && o.Value.Kind != msg.None {
 		o.tell()
 	}
-
 }

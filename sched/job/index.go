@@ -52,7 +52,6 @@ func (x *index[V]) locate(id *raygo.TaskID) (*chunk[V], uint32) {
 	if *c == nil || (*c).key != key {
 		*c = x.chunks[key]
 	}
-
 	return *c, seq % (1 << chunkBits)
 }
 
@@ -65,7 +64,6 @@ func first(id *raygo.ObjectID) *raygo.TaskID {
 	if binary.BigEndian.Uint32(id[len(raygo.TaskID{}):]) != 0 {
 		return nil
 	}
-
 	return (*raygo.TaskID)(id[:])
 }
 
@@ -74,7 +72,6 @@ func (x *index[V]) get(id raygo.ObjectID) V {
 	if t := first(&id); t != nil {
 		return x.task(t)
 	}
-
 	return x.other[id]
 }
 
@@ -82,7 +79,6 @@ func (x *index[V]) task(id *raygo.TaskID) (v V) {
 	if c, i := x.locate(id); c != nil && raygo.JobID(id[:]) == x.job {
 		return c.slots[i]
 	}
-
 	return v
 }
 
@@ -92,14 +88,12 @@ func (x *index[V]) set(id raygo.ObjectID, v V) {
 		x.setTask(t, v)
 		return
 	}
-
 	var zero V
 	if x.n -= len(x.other); v == zero {
 		delete(x.other, id)
 	} else {
 		x.other[id] = v
 	}
-
 	x.n += len(x.other)
 }
 
@@ -109,25 +103,20 @@ func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 		if c, x.spare = x.spare, nil; c == nil {
 			c = new(chunk[V])
 		}
-
 		c.key = chunkKey{id.Proc(), id.Seq() >> chunkBits}
 		x.chunks[c.key], *x.cached(c.key) = c, c
 	}
-
 	var zero V
 	if c.slots[i] != zero {
 		c.n, x.n = c.n-1, x.n-1
 	}
-
 	if c.slots[i] = v; v != zero {
 		c.n, x.n = c.n+1, x.n+1
 	}
-
 	if c.n == 0 {
 		delete(x.chunks, c.key)
 		x.spare, *x.cached(c.key) = c, nil
 	}
-
 }
 
 // drop removes what is kept for id.

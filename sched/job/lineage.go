@@ -30,39 +30,32 @@ func (s *State) remember(t *Task, cut bool) {
 	if !s.Shared || t.options().MaxRetries == 0 || s.lineage[t.ID] != nil {
 		return
 	}
-
 	if s.Load.Lineage+t.size() > MaxLineage {
 		s.LineageFull = true
 		return
 	}
-
 	ln := &lineage{Call: t.Call, Last: uint32(t.options().NumReturns), Cut: cut}
 	if t.stream != nil {
 		ln.Last = t.stream.Produced
 	}
-
 	count := func(i uint32) {
 		if s.Object(t.ID.Object(i)) != nil {
 			ln.Live++
 		}
-
 	}
 	for i := range ln.Last + 1 {
 		count(i)
 	}
-
 	count(raygo.StreamIndex)
 	count(raygo.CompletedIndex)
 	if ln.Live == 0 {
 		return
 	}
-
 	s.lineage[t.ID] = ln
 	s.Load.Lineage += ln.size()
 	for _, id := range slices.Concat(ln.Deps, ln.Pins) {
 		s.Object(id).LineagePins++
 	}
-
 }
 
 func (s *State) forget(ln *lineage) {
@@ -73,7 +66,6 @@ func (s *State) forget(ln *lineage) {
 			o.LineagePins--
 			o.mayGo()
 		}
-
 	}
 }
 
@@ -105,7 +97,6 @@ func (t *Task) LacksArgs() bool {
 		case o.Value.Kind == msg.Failed && slices.Contains(t.Deps, o.ID): // a failed part is passed on
 			return true
 		}
-
 	}
 	return false
 }
@@ -114,7 +105,6 @@ func (e *Stall) apply(s *State) {
 	if t := s.placing(e.Task); t != nil {
 		t.awaitArgs()
 	}
-
 }
 
 // rebuildIfLost has a lost object made again, or the lost parts of a composite.
@@ -124,21 +114,17 @@ func (o *Object) rebuildIfLost() {
 	} else if b != nil && b.Value.Kind == msg.Inline {
 		o.set(b.Value) // the result that it reuses came out smaller when it was made again
 	}
-
 	if o.Value.Kind != msg.Composite {
 		return
 	}
-
 	for i := range o.Value.Parts {
 		part := o.job.Object(o.ID.Task().Object(i + 1))
 		if part != nil && part.Lost() {
 			part.rebuild()
 		}
-
 		if part != nil && part.Value.Kind == msg.None {
 			o.set(msg.Value{}) // the task that makes the part makes the whole
 		}
-
 	}
 }
 
@@ -150,13 +136,11 @@ func (o *Object) rebuild() {
 		t.restartFor(o.ID.Index())
 		return
 	}
-
 	if why := o.whyLost(); why != nil {
 		o.set(msg.Fail(why))
 		o.announce()
 		return
 	}
-
 	ln := s.lineage[id]
 	if !o.freed() {
 		ln.Rebuilds++
@@ -167,21 +151,18 @@ func (o *Object) rebuild() {
 	if t.Regen = t.options().Generator; ln.Cut {
 		t.Until = ln.Last
 	}
-
 	t.Deps, t.Pins = s.pin(t.Deps), s.pin(t.Pins)
 	o.set(msg.Value{})
 	for i := range ln.Last + 1 {
 		if other := s.Object(id.Object(i)); other != nil && other.Lost() {
 			other.set(msg.Value{})
 		}
-
 	}
 	if len(t.Deps) < len(ln.Deps) {
 		t.fail(raygo.Fail(raygo.CodeObjectLost,
 			"object %s was lost, and an argument of the task that made it is gone", o.ID))
 		return
 	}
-
 	t.awaitArgs()
 }
 
@@ -195,7 +176,6 @@ func (o *Object) whyLost() *raygo.Failure {
 		if o.freed() || within(ln.Rebuilds, limit) {
 			return nil
 		}
-
 		return raygo.Fail(raygo.CodeObjectLost,
 			lost+" for the %d. time; MaxRetries(%d) is used up (max attempts exceeded)", o.ID, ln.Rebuilds+1, limit)
 	case !s.Shared:
@@ -207,7 +187,6 @@ func (o *Object) whyLost() *raygo.Failure {
 		return raygo.Fail(raygo.CodeObjectLost, lost+", and how it was made is no longer remembered: "+
 			"the job's lineage passed its limit of %d MiB", o.ID, MaxLineage>>20)
 	}
-
 	return raygo.Fail(raygo.CodeObjectLost,
 		lost+", and cannot be made again: it was put, or its task was cancelled or has MaxRetries(0)", o.ID)
 }
@@ -218,15 +197,12 @@ func (t *Task) restartFor(item uint32) {
 	if t.stream == nil || item >= t.stream.Produced || t.Redo && item >= t.Reached {
 		return // it is still to come
 	}
-
 	if t.Cancel != nil {
 		return // its items are made again once it has ended
 	}
-
 	if t.Redo = true; t.At == "" {
 		return
 	}
-
 	t.stop(true)
 	t.takeBack()
 	t.Attempt++
@@ -235,7 +211,6 @@ func (t *Task) restartFor(item uint32) {
 			"item %d was lost and MaxRetries(%d) is used up (max attempts exceeded)", item, limit))
 		return
 	}
-
 	t.Crashes++
 	t.job.emit(Retry{Task: t})
 }
@@ -249,7 +224,6 @@ func (t *Task) yieldedAgain(out msg.Outcome) {
 	} else {
 		t.job.discard(t.ID, out)
 	}
-
 	if t.Until > 0 && t.Reached >= t.Until && t.Cancel == nil {
 		t.stop(false)
 		t.takeBack()
@@ -257,7 +231,6 @@ func (t *Task) yieldedAgain(out msg.Outcome) {
 		t.leaveTree()
 		t.endRegen(msg.Value{})
 	}
-
 }
 
 // endRegen ends a generator that ran again, with the failure v or with none. The items that it did
@@ -267,13 +240,11 @@ func (t *Task) endRegen(v msg.Value) {
 	if v.Kind == msg.None {
 		v, reached = failure(raygo.CodeObjectLost, "the generator ran again and yielded fewer items"), t.Reached
 	}
-
 	var open []raygo.ObjectID
 	for id, o := range s.objects.all() {
 		if id.Task() == t.ID && o.Value.Kind == msg.None && id.Index() < raygo.StreamIndex {
 			open = append(open, id)
 		}
-
 	}
 	slices.SortFunc(open, ByObjectID)
 	for _, id := range open {
@@ -282,6 +253,5 @@ func (t *Task) endRegen(v msg.Value) {
 		} else {
 			s.resolve(id, v, nil)
 		}
-
 	}
 }

@@ -56,7 +56,6 @@ func (a *author) next() Entry {
 	case n == 6:
 		return &Want{Proc: proc, Objects: a.objects()}
 	}
-
 	yes := a.IntN(3) == 0
 	return oneOf[Entry](a,
 		&Join{2, peer}, &Leave{proc}, &PeerLost{Peer: peer}, &Elect{peer, a.s.Term + 1},
@@ -68,7 +67,6 @@ func (a *author) next() Entry {
 		&Copy{a.object(), peer, yes}, &Drop{a.object(), peer}, &Damage{Object: a.object()},
 		&Name{a.object(), peer, "cid"}, &Replicate{a.object(), 2}, &Abort{Task: a.task()},
 	)
-
 }
 func (a *author) advance(t *Task, peer string) Entry {
 	switch {
@@ -83,7 +81,6 @@ func (a *author) advance(t *Task, peer string) Entry {
 	case t.options().Generator && t.Reached < 2:
 		return &Yield{t.At, msg.Yielded{Task: t.ID, Award: t.Award, Outcome: a.outcome(t.ID, t.Reached)}}
 	}
-
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch {
 	case a.IntN(4) == 0:
@@ -97,7 +94,6 @@ func (a *author) advance(t *Task, peer string) Entry {
 			{Value: msg.Value{Kind: msg.Composite, Parts: 2}}, a.outcome(t.ID, 1), a.outcome(t.ID, 2),
 		}
 	}
-
 	return e
 }
 
@@ -105,7 +101,6 @@ func encode(entries iter.Seq[Entry]) (log []byte) {
 	for e := range entries {
 		log = Append(log, e)
 	}
-
 	return log
 }
 
@@ -115,7 +110,6 @@ func replay(tb testing.TB, log []byte) *State {
 	if err := s.Replay(log); err != nil {
 		tb.Fatal(err)
 	}
-
 	return s
 }
 
@@ -145,24 +139,19 @@ func TestASnapshotIsAsGoodAsTheLog(t *testing.T) {
 			if want, got := describe(owner.Apply(e, nil)), describe(restored.Apply(e, nil)); got != want {
 				t.Fatalf("seed %d, entry %d: %T leads to %q, but after a snapshot to %q", seed, i, e, want, got)
 			}
-
 			if err := cmp.Or(owner.Check(), stuck(owner, e)); err != nil {
 				t.Fatalf("seed %d, entry %d, %T: %v", seed, i, e, err)
 			}
-
 			if a.IntN(20) == 0 {
 				restored = replay(t, encode(restored.Snapshot()))
 			}
-
 		}
 		for from, s := range map[string]*State{"snapshots": restored, "the log": replay(t, log)} {
 			if !bytes.Equal(encode(s.Snapshot()), encode(owner.Snapshot())) || s.Load != owner.Load {
 				t.Fatalf("seed %d: the state from %s is not the owner's", seed, from)
 			}
-
 		}
 	}
-
 }
 
 // fill gives every encoded field a value, and returns the fields' names and kinds in their order.
@@ -195,7 +184,6 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 		if len(sh.fields) == 0 && sh.typ.Size() > 0 {
 			t.Errorf("nothing of a %s is encoded", sh.typ)
 		}
-
 		for i := range sh.typ.NumField() {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{"Task.Soft", "TaskResult.Worker", "TaskResult.Started"}, name)
@@ -208,10 +196,8 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 		for _, f := range sh.fields {
 			fields = append(fields, sh.typ.Field(f.index).Name+" "+fill(t, f, v.Field(f.index)))
 		}
-
 		return "{" + strings.Join(fields, ", ") + "}"
 	}
-
 	return sh.typ.Kind().String()
 }
 
@@ -228,27 +214,22 @@ func TestEveryFieldSurvivesAndStaysInItsPlace(t *testing.T) {
 		if got := (&reader{rest: log}).entry(); !reflect.DeepEqual(got, e) {
 			t.Errorf("wrote %+v, read %+v", e, got)
 		}
-
 		for n := 1; n < len(log); n++ {
 			if err := New(jobID).Replay(log[:n]); !errors.Is(err, ErrBadLog) {
 				t.Fatalf("%T cut off at byte %d: %v", e, n, err)
 			}
-
 		}
 	}
-
 	const file = "testdata/layout.txt"
 	if *rewrite {
 		if err := os.WriteFile(file, layout, 0o600); err != nil {
 			t.Fatal(err)
 		}
-
 	}
 	if was, err := os.ReadFile(file); err != nil || !bytes.Equal(was, layout) {
 		t.Errorf("the entries differ from %s (%v). Run go test ./sched/job -rewrite, and check in the diff "+
 			"that kinds and fields were only added at the end", file, err)
 	}
-
 }
 func TestUnknownKindsAndFieldsAreRefused(t *testing.T) {
 	leave := Append(nil, &Leave{})[0]
@@ -256,7 +237,6 @@ func TestUnknownKindsAndFieldsAreRefused(t *testing.T) {
 		if err := New(jobID).Replay(log); !errors.Is(err, ErrBadLog) {
 			t.Errorf("%v: %v", log, err)
 		}
-
 	}
 }
 
@@ -268,7 +248,6 @@ func FuzzEntries(f *testing.F) {
 		f.Add(Append(nil, e))
 		a.s.Apply(e, nil)
 	}
-
 	f.Add(encode(a.s.Snapshot()))
 	f.Fuzz(func(t *testing.T, log []byte) {
 		r := reader{rest: log}
@@ -277,7 +256,6 @@ func FuzzEntries(f *testing.F) {
 			if got := again.entry(); again.bad || len(again.rest) > 0 || !reflect.DeepEqual(got, e) {
 				t.Fatalf("wrote %+v, read %+v", e, got)
 			}
-
 		}
 	})
 }
@@ -292,7 +270,6 @@ func BenchmarkLog(b *testing.B) {
 			for _, e := range life {
 				log = Append(log, e)
 			}
-
 		}
 		b.ReportMetric(float64(len(log)), "B/task")
 	})
@@ -303,7 +280,6 @@ func BenchmarkLog(b *testing.B) {
 			if err := s.Replay(logs); err != nil {
 				b.Fatal(err)
 			}
-
 		}
 	})
 }

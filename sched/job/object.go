@@ -45,7 +45,6 @@ func (o *Object) Function() string {
 	if cl := o.job.class(o.Maker); cl != nil {
 		return cl.Function
 	}
-
 	return ""
 }
 
@@ -55,7 +54,6 @@ func (s *State) newObject(id raygo.ObjectID, maker uint32) *Object {
 	if ln := s.lineage[id.Task()]; ln != nil {
 		ln.Live++
 	}
-
 	return o
 }
 
@@ -65,30 +63,24 @@ func (s *State) refer(id raygo.ObjectID) *Object {
 	if o := s.Object(id); o != nil {
 		return o
 	}
-
 	if t := s.Task(id.Task()); t != nil {
 		if !t.makes(id.Index()) {
 			return nil
 		}
-
 		o := s.newObject(id, t.Number)
 		if t.stream != nil {
 			t.stream.expect(o)
 		}
-
 		return o
 	}
-
 	if st := s.streams[id.Task()]; st != nil && st.Ended {
 		return st.late(id)
 	}
-
 	// Who asks late for a part of a failed result is told the same as who asked early.
 	whole := s.Object(id.Task().Object(0))
 	if id.Index() >= raygo.StreamIndex || whole == nil || whole.Value.Kind != msg.Failed {
 		return nil
 	}
-
 	o := s.newObject(id, whole.Maker)
 	o.set(whole.Value)
 	o.mayGo()
@@ -100,7 +92,6 @@ func InlineBytes(v *msg.Value) int64 {
 	if v.Kind == msg.Inline {
 		return int64(len(v.Bytes))
 	}
-
 	return 0
 }
 
@@ -117,7 +108,6 @@ func (s *State) resolve(id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID)
 	} else if v.Store == id {
 		s.discard(id.Task(), msg.Outcome{Index: id.Index(), Value: v})
 	}
-
 }
 
 // fill takes a value that was just made.
@@ -125,12 +115,10 @@ func (o *Object) fill(v msg.Value, nested []raygo.ObjectID) {
 	if o.set(v); o.HasBytes() {
 		o.made()
 	}
-
 	for _, id := range nested {
 		if in := o.job.refer(id); in != nil && in != o {
 			o.contain(in)
 		}
-
 	}
 }
 
@@ -146,7 +134,6 @@ func (o *Object) announce() {
 	} else {
 		o.tell()
 	}
-
 	o.wake()
 }
 
@@ -155,12 +142,10 @@ func (o *Object) tell(others ...raygo.ProcID) {
 	for _, w := range o.Waiters {
 		o.notify(w, true)
 	}
-
 	for _, id := range others {
 		if !slices.ContainsFunc(o.Waiters, func(w Waiter) bool { return w.Proc == id }) {
 			o.notify(Waiter{Proc: id}, false)
 		}
-
 	}
 	o.Waiters = nil
 }
@@ -182,7 +167,6 @@ func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
 			src := b.Source()
 			n.Source = &src
 		}
-
 	}
 	return n
 }
@@ -202,7 +186,6 @@ func (o *Object) wake() {
 		case t.waiting == 0:
 			o.job.emit(Ready{t})
 		}
-
 	}
 	o.dependents = nil
 	o.mayGo()
@@ -214,7 +197,6 @@ func (o *Object) mayGo() {
 		o.listed = true
 		o.job.unneeded = append(o.job.unneeded, o)
 	}
-
 }
 
 // collect frees an object that nothing needs. Lineage keeps its record, and only such stored
@@ -224,7 +206,6 @@ func (o *Object) collect() {
 	if o.listed = false; o.Needed() || s.Object(o.ID) != o {
 		return
 	}
-
 	if o.retain() {
 		return
 	}
@@ -235,19 +216,16 @@ func (o *Object) collect() {
 	if o.LineagePins > 0 && o.Value.Kind != msg.None {
 		return
 	}
-
 	s.objects.drop(o.ID)
 	s.Load.Values -= InlineBytes(&o.Value)
 	if ln := s.lineage[o.ID.Task()]; ln != nil {
 		if ln.Live--; ln.Live <= 0 {
 			s.forget(ln)
 		}
-
 	}
 	for _, w := range o.Waiters {
 		s.refuse(w, o.ID, failure(raygo.CodeObjectFreed, "object %s was released", o.ID))
 	}
-
 	switch st := s.streams[o.ID.Task()]; {
 	case st == nil:
 	case o.ID.Index() == raygo.StreamIndex:
@@ -255,12 +233,10 @@ func (o *Object) collect() {
 	case o.Value.Kind == msg.None:
 		st.unexpect()
 	}
-
 	for _, id := range o.Nested {
 		if in := s.Object(id); in != nil {
 			in.Contained--
 			in.mayGo()
 		}
-
 	}
 }

@@ -27,21 +27,18 @@ func (p *Proc) hold(o *Object, n int32) {
 	if o.Refs += n; n < 0 {
 		o.mayGo()
 	}
-
 }
 
 func (e *Join) apply(s *State) {
 	if s.procs[e.Proc] == nil {
 		s.procs[e.Proc] = &Proc{ID: e.Proc, Peer: e.Peer, refs: newIndex[int32](s.ID)}
 	}
-
 }
 
 func (e *Leave) apply(s *State) {
 	if p := s.procs[e.Proc]; p != nil {
 		s.leave(p)
 	}
-
 }
 
 // leave forgets a process. The first driver's record stays: the job itself keeps what that one held,
@@ -54,18 +51,15 @@ func (s *State) leave(p *Proc) {
 			o.Refs -= n
 			o.mayGo()
 		}
-
 	}
 	for _, st := range s.streams {
 		st.Consumers = without(st.Consumers, p.ID)
 	}
-
 	if p.ID == s.Driver {
 		s.DriverLeft, p.Peer = true, ""
 	} else {
 		delete(s.procs, p.ID)
 	}
-
 }
 
 func (e *Put) apply(s *State) {
@@ -73,7 +67,6 @@ func (e *Put) apply(s *State) {
 	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {
 		return
 	}
-
 	s.from = cmp.Or(p.Peer, s.Owner)
 	o := s.newObject(e.Object, 0)
 	o.Put = true
@@ -90,7 +83,6 @@ func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
 	case s.Detached:
 		return s.procs[s.Driver]
 	}
-
 	return nil
 }
 
@@ -99,7 +91,6 @@ func (e *Borrow) apply(s *State) {
 	if p == nil {
 		return
 	}
-
 	for _, id := range e.Objects {
 		switch o := s.refer(id); {
 		case o == nil, e.ForJob && o.Kept:
@@ -107,7 +98,6 @@ func (e *Borrow) apply(s *State) {
 			if o.Submitter == 0 && o.Value.Kind == msg.None {
 				o.Submitter = p.ID
 			}
-
 			p.hold(o, 1)
 		case s.Kept >= MaxKept:
 			s.emit(KeepsTooMany{})
@@ -116,7 +106,6 @@ func (e *Borrow) apply(s *State) {
 			o.Kept = true
 			p.hold(o, 1)
 		}
-
 	}
 }
 
@@ -125,7 +114,6 @@ func (e *Release) apply(s *State) {
 	if p == nil {
 		return
 	}
-
 	for _, id := range e.Objects {
 		o, n := s.Object(id), p.refs.get(id)
 		switch {
@@ -136,12 +124,10 @@ func (e *Release) apply(s *State) {
 		case !e.ForJob || o.Kept:
 			p.hold(o, -1)
 		}
-
 		if e.ForJob && o.Kept {
 			o.Kept = false
 			s.Kept--
 		}
-
 	}
 }
 
@@ -149,7 +135,6 @@ func (e *Want) apply(s *State) {
 	if s.procs[e.Proc] == nil {
 		return
 	}
-
 	w := Waiter{e.Proc, e.Mode}
 	for _, id := range e.Objects {
 		if o := s.refer(id); o != nil {
@@ -157,7 +142,6 @@ func (e *Want) apply(s *State) {
 		} else {
 			s.refuse(w, id, failure(raygo.CodeObjectFreed, "object %s was released, or is of another job", id))
 		}
-
 	}
 }
 
@@ -167,12 +151,10 @@ func (o *Object) want(w Waiter) {
 	} else {
 		o.addWaiter(w)
 	}
-
 }
 
 func (o *Object) addWaiter(w Waiter) {
 	if !slices.Contains(o.Waiters, w) {
 		o.Waiters = append(o.Waiters, w)
 	}
-
 }

@@ -24,7 +24,6 @@ func (s *State) class(number uint32) *Class {
 	if number == 0 || int(number) > len(s.classes) {
 		return nil
 	}
-
 	return s.classes[number-1]
 }
 
@@ -40,7 +39,6 @@ func (s *State) Tasks(yield func(*Task) bool) {
 		if !yield(t) {
 			return
 		}
-
 	}
 }
 
@@ -50,7 +48,6 @@ func (s *State) Objects(yield func(*Object) bool) {
 		if !yield(o) {
 			return
 		}
-
 	}
 }
 
@@ -63,7 +60,6 @@ func (s *State) GivenTo(peer string) (ts []*Task) {
 		if t.At == peer {
 			ts = append(ts, t)
 		}
-
 	}
 	slices.SortFunc(ts, func(a, b *Task) int { return cmp.Or(byTaskID(a.ID, b.ID), cmp.Compare(a.Award, b.Award)) })
 	return ts
@@ -80,11 +76,9 @@ func (s *State) Peers() []string {
 	for _, p := range s.Procs() {
 		peers = append(peers, p.Peer)
 	}
-
 	for _, t := range s.given {
 		peers = append(peers, t.At)
 	}
-
 	slices.Sort(peers)
 	return without(slices.Compact(peers), "")
 }
@@ -94,11 +88,9 @@ func (s *State) CallOf(id raygo.TaskID) *Call {
 	if t := s.Task(id); t != nil {
 		return &t.Call
 	}
-
 	if ln := s.lineage[id]; ln != nil {
 		return &ln.Call
 	}
-
 	return nil
 }
 
@@ -114,7 +106,6 @@ func (s *State) Parts() (all []Part) {
 	for _, k := range s.tasks.parts() {
 		all = append(all, Part{s, k})
 	}
-
 	return all
 }
 
@@ -131,10 +122,8 @@ func (p Part) Tasks(yield func(*Task) bool) {
 			if t != nil && !yield(t) {
 				return
 			}
-
 		}
 	}
-
 }
 
 // Records counts the records of a job.

@@ -17,7 +17,6 @@ func (s *State) Snapshot() iter.Seq[Entry] {
 		s.snapshotRecords(add)
 		s.snapshotLinks(add)
 	}
-
 }
 
 func (s *State) snapshotRecords(add func(Entry)) {
@@ -26,27 +25,21 @@ func (s *State) snapshotRecords(add func(Entry)) {
 	for _, cl := range s.classes {
 		add(&cl.Define)
 	}
-
 	for _, o := range s.objects.sorted() {
 		add(o)
 	}
-
 	for t := range s.Tasks {
 		add(t)
 	}
-
 	for _, t := range s.lingering {
 		add(t)
 	}
-
 	for _, id := range slices.SortedFunc(maps.Keys(s.streams), byTaskID) {
 		add(s.streams[id])
 	}
-
 	for _, id := range slices.SortedFunc(maps.Keys(s.lineage), byTaskID) {
 		add(s.lineage[id])
 	}
-
 }
 
 // The links between records are pointers in memory, and entries of their own in a snapshot.
@@ -71,22 +64,18 @@ func (s *State) snapshotLinks(add func(Entry)) {
 		for id, n := range p.refs.sorted() {
 			add(&holds{p.ID, id, n})
 		}
-
 	}
 	for id, o := range s.objects.sorted() {
 		for _, t := range o.dependents {
 			if !t.Settled {
 				add(&awaits{t.ID, id})
 			}
-
 		}
 	}
-
 	for t := range s.Tasks {
 		for _, k := range t.children() {
 			add(&childOf{k.ID, t.ID})
 		}
-
 	}
 }
 
@@ -96,7 +85,6 @@ func (o *Object) apply(s *State) {
 	if o.ID.Job() != s.ID || s.Object(o.ID) != nil {
 		return
 	}
-
 	own := *o
 	own.job = s
 	s.objects.set(o.ID, &own)
@@ -104,7 +92,6 @@ func (o *Object) apply(s *State) {
 	for _, peer := range o.Holders() {
 		s.listCopy(&own, peer)
 	}
-
 }
 
 func (t *Task) apply(s *State) {
@@ -120,11 +107,9 @@ func (t *Task) apply(s *State) {
 	default:
 		s.addTask(&own)
 	}
-
 	if t.At != "" {
 		s.addGiven(&own)
 	}
-
 }
 
 func (st *stream) apply(s *State) {
@@ -134,7 +119,6 @@ func (st *stream) apply(s *State) {
 	if t := s.Task(st.ID); t != nil && !st.Ended {
 		own.task, t.stream = t, &own
 	}
-
 }
 
 func (ln *lineage) apply(s *State) {
@@ -142,14 +126,12 @@ func (ln *lineage) apply(s *State) {
 		s.lineage[ln.ID] = &own
 		s.Load.Lineage += ln.size()
 	}
-
 }
 
 func (e *holds) apply(s *State) {
 	if p := s.procs[e.Proc]; p != nil && s.Object(e.Object) != nil {
 		p.refs.set(e.Object, e.Times)
 	}
-
 }
 
 func (e *awaits) apply(s *State) {
@@ -157,12 +139,10 @@ func (e *awaits) apply(s *State) {
 		t.waiting++
 		o.dependents = append(o.dependents, t)
 	}
-
 }
 
 func (e *childOf) apply(s *State) {
 	if t, up := s.Task(e.Task), s.Task(e.Parent); t != nil && up != nil && t.parent == nil && t.Depth > up.Depth {
 		t.link(up)
 	}
-
 }

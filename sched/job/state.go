@@ -77,7 +77,6 @@ func New(id raygo.JobID) *State {
 		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
 		copiesAt: map[string]map[raygo.ObjectID]*Object{},
 	}
-
 }
 
 // Apply changes the state by one entry and appends what follows from it to out. An entry about
@@ -95,7 +94,6 @@ func (s *State) emit(r Result) {
 	if !s.quiet {
 		s.out = append(s.out, r)
 	}
-
 }
 
 // doom is a task that is to fail as its argument did.
@@ -116,7 +114,6 @@ func (s *State) sweep() {
 		default:
 			return
 		}
-
 	}
 }
 
@@ -151,13 +148,11 @@ func (e *PeerLost) apply(s *State) {
 		if o.Lost() && e.Peer == s.Former {
 			o.Copies.WithOwner = true
 		}
-
 	}
 	for _, p := range s.Procs() {
 		if p.Peer == e.Peer {
 			s.leave(p)
 		}
-
 	}
 	for _, t := range s.GivenTo(e.Peer) {
 		if t.At == e.Peer { // else it has ended with one before it
@@ -166,6 +161,5 @@ func (e *PeerLost) apply(s *State) {
 				Failure: raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason),
 			}})
 		}
-
 	}
 }

@@ -42,7 +42,6 @@ func opening() []Entry {
 			Function: "fixed", Options: raygo.Options{NumReturns: 2, MaxRetries: 3, Generator: true, FixedYields: true},
 		},
 	}
-
 }
 
 // describe puts results into words. Tasks and objects go by their numbers.
@@ -70,7 +69,6 @@ func describe(results []Result) string {
 		case *msg.Cancelled:
 			say("%s", [...]string{"never started", "stopped", "already done", "unreachable"}[r.Outcome])
 		}
-
 	}
 	return strings.Join(words, ", ")
 }
@@ -86,7 +84,6 @@ func begin(t *testing.T) script {
 	for _, e := range opening() {
 		s.do(e, "")
 	}
-
 	return s
 }
 
@@ -95,18 +92,15 @@ func (s script) do(e Entry, want string) {
 	if got := describe(s.Apply(e, nil)); got != want {
 		s.t.Fatalf("%T leads to %q, want %q", e, got, want)
 	}
-
 	if err := s.Check(); err != nil {
 		s.t.Fatal(err)
 	}
-
 }
 func (s script) failed(n uint32, want raygo.Code) {
 	s.t.Helper()
 	if v := s.Object(result(n)).Value; v.Kind != msg.Failed || v.Code != want {
 		s.t.Fatalf("result %d is %+v, want a failure %s", n, v, want)
 	}
-
 }
 func submit(n uint32, class msg.ClassID, deps ...raygo.ObjectID) *Submit {
 	return &Submit{Submit: msg.Submit{Task: taskID(n), Class: class, Proc: driver, Deps: deps}}
@@ -135,7 +129,6 @@ func TestAnArgumentIsKeptUntilItsReaderEnds(t *testing.T) {
 	if s.Records() != (Records{}) || s.Load != (Load{}) {
 		t.Errorf("left: %+v, %+v", s.Records(), s.Load)
 	}
-
 }
 
 // Law 2.
@@ -170,7 +163,6 @@ func TestRebuildsCountAgainstMaxRetries(t *testing.T) {
 		s.do(&PeerLost{Peer: "b"}, "")
 		s.do(want(1), then)
 	}
-
 	s.failed(1, raygo.CodeObjectLost)
 }
 
@@ -248,7 +240,6 @@ func TestAClosedStreamStopsItsProducer(t *testing.T) {
 		s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}},
 			fmt.Sprintf("tell 1, %d produced", i+1))
 	}
-
 	s.do(&StreamTaken{Proc: driver, Task: taskID(1), N: 1}, "credit 1, free 1 at b")
 	s.do(&StreamClose{Proc: driver, Task: taskID(1)}, "stop 1 at b, free 1 at b")
 }

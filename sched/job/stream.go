@@ -41,7 +41,6 @@ func (st *stream) credit() uint32 {
 	if st.Released || st.Fixed || st.All {
 		return raygo.StreamIndex
 	}
-
 	return max(st.Taken, st.Asked)
 }
 
@@ -58,7 +57,6 @@ func (st *stream) grant(before uint32) {
 	if n := st.credit(); n != before && st.task != nil && st.task.At != "" {
 		st.job.emit(&Credit{st.task.At, msg.CreditTask{Task: st.ID, N: n}})
 	}
-
 }
 
 func (st *stream) item(i uint32) *Object { return st.job.Object(st.ID.Object(i)) }
@@ -70,10 +68,8 @@ func (st *stream) items(from, to uint32) iter.Seq[*Object] {
 			if o := st.item(i); o != nil && !yield(o) {
 				return
 			}
-
 		}
 	}
-
 }
 
 // expect notes a ref to something that is still to come.
@@ -84,12 +80,10 @@ func (st *stream) expect(o *Object) {
 		st.Asked = max(st.Asked, i+1)
 		return
 	}
-
 	if st.All = true; !st.Fixed {
 		for in := range st.items(0, st.Produced) {
 			o.contain(in)
 		}
-
 	}
 }
 
@@ -98,7 +92,6 @@ func (st *stream) unexpect() {
 	if st.Expected--; st.Expected == 0 && st.Released {
 		st.stopProducer()
 	}
-
 }
 
 func (e *Yield) apply(s *State) {
@@ -108,7 +101,6 @@ func (e *Yield) apply(s *State) {
 		s.discard(e.Task, out)
 		return
 	}
-
 	t.Reached = out.Index + 1
 	out.Value = msg.Sound(out.Value)
 	switch st := t.stream; {
@@ -129,7 +121,6 @@ func (e *Yield) apply(s *State) {
 		st.publish(out)
 		st.tell(st.Consumers...)
 	}
-
 }
 
 // publish turns an item into an object with a value.
@@ -140,12 +131,10 @@ func (st *stream) publish(out msg.Outcome) {
 	} else if o = st.job.newObject(st.ID.Object(out.Index), st.task.Number); len(st.Consumers) > 0 {
 		o.Submitter = st.Consumers[0]
 	}
-
 	o.Untaken = !st.Released && out.Index >= st.Taken
 	if list := st.item(raygo.CompletedIndex); list != nil {
 		list.contain(o)
 	}
-
 	o.fill(out.Value, out.Nested)
 	o.tell(st.Consumers...)
 	o.wake()
@@ -155,35 +144,29 @@ func (st *stream) tell(procs ...raygo.ProcID) {
 	for _, p := range procs {
 		st.job.emit(&msg.StreamState{Proc: p, Task: st.ID, Produced: st.Produced, Ended: st.Ended, Failure: st.Failure})
 	}
-
 }
 
 func (e *StreamOpen) apply(s *State) {
 	if s.procs[e.Proc] == nil {
 		return
 	}
-
 	st := s.streams[e.Task]
 	if st == nil {
 		why := failure(raygo.CodeObjectFreed, "stream %s was closed, or is of another job", e.Task)
 		s.emit(&msg.StreamState{Proc: e.Proc, Task: e.Task, Ended: true, Failure: why})
 		return
 	}
-
 	if !slices.Contains(st.Consumers, e.Proc) {
 		st.Consumers = append(st.Consumers, e.Proc)
 	}
-
 	for o := range st.items(st.Taken, st.Produced) {
 		if !st.Fixed && o.Value.Kind != msg.None {
 			o.notify(Waiter{Proc: e.Proc}, false)
 		}
-
 	}
 	if !st.Fixed || st.Ended {
 		st.tell(e.Proc)
 	}
-
 }
 
 func (e *StreamTaken) apply(s *State) {
@@ -191,7 +174,6 @@ func (e *StreamTaken) apply(s *State) {
 	if st == nil || s.procs[e.Proc] == nil {
 		return
 	}
-
 	before, n := st.credit(), max(st.Taken, min(e.N, st.Produced))
 	st.letGo(n)
 	st.Taken = n
@@ -205,7 +187,6 @@ func (st *stream) letGo(n uint32) {
 			o.Untaken = false
 			o.mayGo()
 		}
-
 	}
 }
 
@@ -213,7 +194,6 @@ func (e *StreamClose) apply(s *State) {
 	if p, o := s.procs[e.Proc], s.Object(e.Task.Object(raygo.StreamIndex)); p != nil && o != nil {
 		p.hold(o, -p.refs.get(o.ID))
 	}
-
 }
 
 // release frees the untaken items of a stream that nobody holds. The producer stops, unless somebody
@@ -230,7 +210,6 @@ func (st *stream) release() {
 	default:
 		st.grant(before)
 	}
-
 }
 
 func (st *stream) stopProducer() {
@@ -238,10 +217,8 @@ func (st *stream) stopProducer() {
 		if t.Cancel == nil {
 			t.Cancel = &Cancellation{Closed: true}
 		}
-
 		t.cancel(raygo.Fail(raygo.CodeCancelled, "its stream was closed"), false, true)
 	}
-
 }
 
 // end ends the stream after the items that it has, with the failure v or with none.
@@ -250,25 +227,20 @@ func (st *stream) end(v msg.Value) {
 	if st.Fixed {
 		v, last = st.publishHeld(v), uint32(st.Limit)
 	}
-
 	st.Ended, st.Failure, st.task = true, v, nil
 	if s.Shared {
 		st.settleLost()
 	}
-
 	for o := range st.items(st.Produced, last) {
 		s.resolve(o.ID, st.absent(), nil)
 	}
-
 	if o := st.item(raygo.CompletedIndex); o != nil {
 		s.resolve(o.ID, st.list(), nil)
 	}
-
 	st.tell(st.Consumers...)
 	if st.Released {
 		delete(s.streams, st.ID)
 	}
-
 }
 
 // settleLost sees to the items that were lost and that the last attempt did not make again.
@@ -282,7 +254,6 @@ func (st *stream) settleLost() {
 			st.job.resolve(o.ID, failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index()),
 				nil)
 		}
-
 	}
 }
 
@@ -295,15 +266,12 @@ func (st *stream) publishHeld(v msg.Value) msg.Value {
 			Message:  "the generator yielded another number of items than NumReturns says",
 		})
 	}
-
 	if v.Kind != msg.None {
 		st.dropHeld()
 	}
-
 	for _, out := range st.Held {
 		st.publish(out)
 	}
-
 	st.Held = nil
 	return v
 }
@@ -313,7 +281,6 @@ func (st *stream) dropHeld() {
 		if out.Value.Kind == msg.Stored {
 			st.job.emit(Free{st.HeldAt, st.ID.Object(out.Index)})
 		}
-
 	}
 	st.Held, st.Produced = nil, 0
 }
@@ -324,18 +291,15 @@ func (st *stream) late(id raygo.ObjectID) *Object {
 	if i != raygo.CompletedIndex && (i < st.Produced || i >= raygo.StreamIndex) {
 		return nil
 	}
-
 	o := st.job.newObject(id, 0)
 	if i == raygo.CompletedIndex {
 		o.set(st.list())
 		for in := range st.items(0, st.Produced) {
 			o.contain(in)
 		}
-
 	} else {
 		o.set(st.absent())
 	}
-
 	o.mayGo()
 	return o
 }
@@ -345,7 +309,6 @@ func (st *stream) absent() msg.Value {
 	if st.Failure.Kind != msg.None {
 		return st.Failure
 	}
-
 	return msg.Fail(&raygo.Failure{
 		Code: raygo.CodeCountMismatch, Want: int(st.Asked), Got: int(st.Produced), TaskID: st.ID.String(),
 		Message: "the stream ended before this item",
@@ -360,13 +323,11 @@ func (st *stream) list() msg.Value {
 	case st.Produced > maxListed:
 		return failure(raygo.CodeApp, "the stream has %d items, a list of them may have %d", st.Produced, maxListed)
 	}
-
 	const array, byteString = 0x9a, 0x58 // with lengths of four bytes and of one
 	b := binary.BigEndian.AppendUint32([]byte{array}, st.Produced)
 	for i := range st.Produced {
 		id := st.ID.Object(i)
 		b = append(append(b, byteString, byte(len(id))), id[:]...)
 	}
-
 	return msg.Value{Kind: msg.Inline, Bytes: b}
 }

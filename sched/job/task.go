@@ -69,7 +69,6 @@ func (t *Task) Phase() Phase {
 	case t.waiting > 0:
 		return Waiting
 	}
-
 	return Placing
 }
 
@@ -89,7 +88,6 @@ func (e *Submit) apply(s *State) {
 	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID || s.knows(e.Task) {
 		return
 	}
-
 	t := &Task{Excess: e.Excess, Call: Call{
 		ID: e.Task, Parent: e.Parent, Args: e.Args, Pins: e.Nested, Created: e.Created, Number: uint32(e.Class),
 	}}
@@ -99,14 +97,12 @@ func (e *Submit) apply(s *State) {
 			t.link(parent)
 			t.Depth += parent.Depth
 		}
-
 	}
 	s.addTask(t)
 	t.promise(p)
 	for _, id := range e.Streams {
 		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))
 	}
-
 	t.Deps, t.Pins = s.pin(e.Deps), s.pin(t.Pins)
 	switch {
 	case e.Refused != nil:
@@ -116,7 +112,6 @@ func (e *Submit) apply(s *State) {
 	default:
 		t.awaitArgs()
 	}
-
 }
 
 // knows reports whether a task or a put has that ID already.
@@ -140,7 +135,6 @@ func (t *Task) count(n int) {
 		s.Excess.Calls += n
 		s.Excess.Args += args
 	}
-
 }
 
 // promise makes the object that the submitter holds from the start.
@@ -151,7 +145,6 @@ func (t *Task) promise(p *Proc) {
 		t.stream = &stream{
 			ID: t.ID, Fixed: opts.FixedYields, Limit: opts.NumReturns, Consumers: []raygo.ProcID{p.ID}, job: s, task: t,
 		}
-
 		s.streams[t.ID] = t.stream
 		o := s.newObject(t.ID.Object(raygo.StreamIndex), 0)
 		o.set(msg.Value{Kind: msg.Inline})
@@ -161,7 +154,6 @@ func (t *Task) promise(p *Proc) {
 		o.Submitter = p.ID
 		p.hold(o, 1)
 	}
-
 }
 
 // makes reports whether the object with that index is still to come.
@@ -173,7 +165,6 @@ func (t *Task) makes(index uint32) bool {
 	case t.stream.Fixed:
 		return index < n || index == raygo.CompletedIndex
 	}
-
 	return index >= t.stream.Produced && index < raygo.MaxYields || index == raygo.CompletedIndex
 }
 
@@ -186,12 +177,10 @@ func (s *State) pin(ids []raygo.ObjectID) []raygo.ObjectID {
 		} else {
 			all = false
 		}
-
 	}
 	if all {
 		return ids
 	}
-
 	return slices.DeleteFunc(slices.Clone(ids), func(id raygo.ObjectID) bool { return s.Object(id) == nil })
 }
 
@@ -201,7 +190,6 @@ func (s *State) unpin(ids []raygo.ObjectID) {
 			o.TaskPins--
 			o.mayGo()
 		}
-
 	}
 }
 
@@ -213,7 +201,6 @@ func (t *Task) awaitArgs() {
 		if b := o.Bytes(); b != nil {
 			o = b // the bytes of a reused result may be being made again
 		}
-
 		switch {
 		case id.Task() == t.ID:
 			t.fail(raygo.Fail(raygo.CodeRefused, "its argument %s is its own result", id))
@@ -225,12 +212,10 @@ func (t *Task) awaitArgs() {
 			t.waiting++
 			o.dependents = append(o.dependents, t)
 		}
-
 	}
 	if t.waiting == 0 {
 		t.job.emit(Ready{t})
 	}
-
 }
 
 // Arguments yields the objects whose values the task needs, and the parts of composite ones.
@@ -240,19 +225,15 @@ func (t *Task) Arguments(yield func(*Object) bool) {
 		if o == nil {
 			continue
 		}
-
 		if !yield(o) {
 			return
 		}
-
 		for i := uint32(0); o.Value.Kind == msg.Composite && i < o.Value.Parts; i++ {
 			if part := t.job.Object(id.Task().Object(i + 1)); part != nil && !yield(part) {
 				return
 			}
-
 		}
 	}
-
 }
 
 // Values are the values of Arguments.
@@ -260,7 +241,6 @@ func (t *Task) Values() (vs []msg.Resolved) {
 	for o := range t.Arguments {
 		vs = append(vs, msg.Resolved{ID: o.ID, Value: o.Value})
 	}
-
 	return vs
 }
 
@@ -272,11 +252,9 @@ func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	if v.Kind != msg.None {
 		r.State, r.Failure = raygo.Failed, v
 	}
-
 	if len(t.Deps) > 0 && t.waiting == 0 {
 		r.Values = t.Values()
 	}
-
 }
 
 func (t *Task) attemptOver(v msg.Value) {
@@ -286,7 +264,6 @@ func (t *Task) attemptOver(v msg.Value) {
 		t.Record(&r.Record, v)
 		t.job.emit(r)
 	}
-
 }
 
 func (e *Abort) apply(s *State) {
@@ -294,7 +271,6 @@ func (e *Abort) apply(s *State) {
 		t.stop(false)
 		t.fail(&e.Why)
 	}
-
 }
 
 // fail settles the task with a failure that is not the program's own.
@@ -316,13 +292,11 @@ func (t *Task) failWith(v msg.Value) {
 	if t.Settled {
 		return
 	}
-
 	// Items stay readable, even if they are lost later. But what was cancelled runs no more (law 8).
 	closed := t.Cancel != nil && t.Cancel.Closed
 	if st := t.stream; st != nil && st.Produced > 0 && !st.Fixed && (closed || v.Code != raygo.CodeCancelled) {
 		t.job.remember(t, true)
 	}
-
 	t.settle(v)
 	t.job.Failed++
 	switch {
@@ -334,12 +308,10 @@ func (t *Task) failWith(v msg.Value) {
 		for i := range t.options().Parts() + 1 {
 			t.job.resolve(t.ID.Object(uint32(i)), v, nil)
 		}
-
 	}
 	if t.child != nil && (t.Cancel == nil || !t.Cancel.Alone) {
 		t.cancelChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function), false)
 	}
-
 	t.leaveTree()
 }
 
@@ -356,11 +328,9 @@ func (t *Task) settle(v msg.Value) {
 	if t.At != "" {
 		s.lingering = append(s.lingering, t)
 	}
-
 	if ln := s.lineage[t.ID]; ln != nil { // its next run must not be taken for this one
 		ln.Attempt, ln.Award = t.Attempt, t.Award
 	}
-
 }
 
 func (t *Task) link(parent *Task) {
@@ -368,7 +338,6 @@ func (t *Task) link(parent *Task) {
 	if t.next != nil {
 		t.next.prev = t
 	}
-
 	parent.child = t
 }
 
@@ -381,11 +350,9 @@ func (t *Task) unlink() {
 	default:
 		t.parent.child = t.next
 	}
-
 	if t.next != nil {
 		t.next.prev = t.prev
 	}
-
 	t.next, t.prev, t.parent = nil, nil, nil
 }
 
@@ -394,7 +361,6 @@ func (t *Task) children() (all []*Task) {
 	for k := t.child; k != nil; k = k.next {
 		all = append(all, k)
 	}
-
 	slices.Reverse(all)
 	return all
 }
@@ -405,7 +371,6 @@ func (t *Task) leaveTree() {
 		if k.unlink(); t.parent != nil {
 			k.link(t.parent)
 		}
-
 	}
 	t.unlink()
 }

@@ -42,7 +42,6 @@ func (o *Owner) classes(yield func(*Class) bool) {
 		if cl, ok := state.Soft.(*Class); ok && !yield(cl) {
 			return
 		}
-
 	}
 }
 
@@ -54,7 +53,6 @@ func (cl *Class) Submit(r *msg.Submit) {
 	if o.Apply(e); e.Refused == nil && o.tooMany(haltAt) {
 		o.halt(r)
 	}
-
 }
 
 // refusal is why a call fails at once; nil if it is taken.
@@ -69,7 +67,6 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	case g.draining && o.State.Task(r.Parent) == nil:
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
-
 	return cl.Place.Unschedulable()
 }
 
@@ -93,7 +90,6 @@ func (tickets) Inputs(tk *ready.Ticket, buf []msg.Source) []msg.Source {
 		if b := obj.Bytes(); b != nil {
 			buf = append(buf, msg.Source{Object: b.ID, Size: b.Value.Size, Holders: b.Holders()})
 		}
-
 	}
 	return buf
 }

@@ -47,7 +47,6 @@ func (a *asks) find(p *peer) *ask {
 		if a.peers[i].peer == p {
 			return &a.peers[i]
 		}
-
 	}
 	return nil
 }
@@ -64,7 +63,6 @@ func (c *copies) of(obj *job.Object) *asks {
 	if c.asks[obj.ID] == nil {
 		c.asks[obj.ID] = &asks{}
 	}
-
 	return c.asks[obj.ID]
 }
 
@@ -79,7 +77,6 @@ func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 		e.Keeps = !a.find(p).refused
 		a.forget(p)
 	}
-
 	o.Apply(e)
 }
 
@@ -89,19 +86,15 @@ func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
 	if obj == nil {
 		return
 	}
-
 	if a := o.copies.asks[id]; a != nil && here {
 		a.here = false
 	}
-
 	if !here || obj.IsAt(peer) {
 		o.Apply(&job.Drop{Object: id, Peer: peer})
 	}
-
 	if here && o.copies.endangered(obj) {
 		o.copies.want(obj, max(obj.Copies.Wanted, 1))
 	}
-
 }
 
 // Refused says that a peer could not open the job, and so makes none of the copies it was asked for.
@@ -110,7 +103,6 @@ func (o *Owner) Refused(peer string) {
 		if o.copies.of(obj).find(o.g.peers[peer]) != nil {
 			o.copies.refusedBy(obj, peer)
 		}
-
 	}
 }
 
@@ -120,7 +112,6 @@ func (c *copies) refusedBy(obj *job.Object, peer string) {
 		a.forget(p)
 		a.peers = append(a.peers, ask{p, c.g.step.Now.Add(CopyWait), true})
 	}
-
 	c.look(obj)
 }
 
@@ -134,7 +125,6 @@ func (c *copies) lacking() (all []*job.Object) {
 		if obj := c.o.State.Object(id); obj != nil {
 			all = append(all, obj)
 		}
-
 	}
 	return all
 }
@@ -144,7 +134,6 @@ func (c *copies) retry() {
 	for _, obj := range c.lacking() {
 		c.spread(obj)
 	}
-
 }
 
 // stays reports whether a peer will be there for as long as the job. A job that is not detached ends
@@ -153,7 +142,6 @@ func (c *copies) stays(peer string) bool {
 	if peer == c.g.cfg.Self {
 		return !c.g.draining || !c.o.State.Detached
 	}
-
 	p := c.g.peers[peer]
 	return p == nil || !p.draining
 }
@@ -164,7 +152,6 @@ func (c *copies) safe(obj *job.Object, except string) (n int) {
 		if peer != except && c.stays(peer) {
 			n++
 		}
-
 	}
 	return n
 }
@@ -180,21 +167,18 @@ func (c *copies) look(obj *job.Object) {
 	if c.spread(obj); !c.endangered(obj) {
 		return
 	}
-
 	a, self := c.of(obj), c.g.cfg.Self
 	switch {
 	case obj.IsAt(self) && c.stays(self):
 		if !a.here {
 			c.askHere(obj)
 		}
-
 	case c.askHolder(obj):
 	case c.stays(self):
 		c.askHere(obj)
 	case obj.Copies.Wanted < 1:
 		c.want(obj, 1)
 	}
-
 }
 
 // askHolder has one of the holders keep its copy. It reports false if none will.
@@ -209,7 +193,6 @@ func (c *copies) askHolder(obj *job.Object) bool {
 		case k.open(c.g.step.Now):
 			return true
 		}
-
 	}
 	return false
 }
@@ -220,11 +203,9 @@ func (c *copies) spread(obj *job.Object) {
 		delete(c.asks, obj.ID)
 		return
 	}
-
 	if obj.Lost() || obj.Copies.Wanted < 1 {
 		return
 	}
-
 	g, a, now := c.g, c.of(obj), c.g.step.Now
 	a.peers = slices.DeleteFunc(a.peers, func(k ask) bool { return g.peers[k.peer.id] != k.peer || k.peer.draining })
 	lacks := obj.Copies.Wanted - c.safe(obj, "")
@@ -232,22 +213,18 @@ func (c *copies) spread(obj *job.Object) {
 		if k.open(now) {
 			lacks--
 		}
-
 	}
 	for ; lacks > 0; lacks-- {
 		p := c.choose(obj)
 		if p == nil {
 			break
 		}
-
 		c.ask(obj, p)
 	}
-
 	keeps := slices.Contains(obj.Copies.Keepers, g.cfg.Self)
 	if lacks > 0 && !keeps && !g.draining && g.cfg.HasCPU && !now.Before(a.hereUntil) {
 		c.askHere(obj)
 	}
-
 	if !c.timed && (len(a.peers) > 0 || now.Before(a.hereUntil)) {
 		c.timed = true
 		c.o.after(CopyWait, func() {
@@ -255,7 +232,6 @@ func (c *copies) spread(obj *job.Object) {
 			c.retry()
 		})
 	}
-
 }
 
 // choose picks the peer to ask next; nil if there is none. Holders come first, and peers that failed
@@ -275,15 +251,12 @@ func (c *copies) choose(obj *job.Object) (best *peer) {
 		case obj.IsAt(p.id):
 			rank = 0
 		}
-
 		if !p.hasCPU {
 			rank++
 		}
-
 		if best == nil || rank < least {
 			best, least = p, rank
 		}
-
 	}
 	return best
 }
@@ -312,12 +285,10 @@ func (o *Owner) SoleAt(id string) (n int) {
 	if !o.copies.stays(o.g.cfg.Self) && !slices.ContainsFunc(o.g.order, (*peer).takesCopies) {
 		return 0
 	}
-
 	for _, obj := range o.State.CopiesAt(id) {
 		if obj.Needed() && o.copies.safe(obj, id) == 0 {
 			n++
 		}
-
 	}
 	return n
 }

@@ -90,18 +90,15 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 			}
 		}
 	}
-
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
 	if g.shared = true; e.Draining {
 		g.Leaving(p.id)
 	}
-
 	p.draining = e.Draining
 	for _, o := range g.owners {
 		if o.share(); takesMore {
 			o.copies.retry()
 		}
-
 	}
 }
 
@@ -126,12 +123,10 @@ func (g *Group) Leaving(id string) {
 	default:
 		p.draining = true
 	}
-
 	for _, o := range g.owners {
 		for _, obj := range o.State.CopiesAt(id) {
 			o.copies.look(obj)
 		}
-
 	}
 }
 
@@ -139,7 +134,6 @@ func (g *Group) send(peer string, m msg.Message) {
 	if g.peers[peer] != nil {
 		g.step.Emit(&msg.Send{To: peer, Msg: m})
 	}
-
 }
 
 // timer is something to do later, unless its job or its task has ended by then.
@@ -158,7 +152,6 @@ func (g *Group) after(d time.Duration, t timer) {
 		g.timers.Keep(timer.matters)
 		g.compactAt = max(2*g.timers.Len(), 1024)
 	}
-
 	g.timers.Push(g.step.Now.Add(d), t)
 }
 
@@ -168,7 +161,6 @@ func (g *Group) Fire() {
 		if t := g.timers.Pop(); t.matters() {
 			t.do()
 		}
-
 	}
 }
 
@@ -180,11 +172,9 @@ func (g *Group) backoff(base, limit time.Duration, tries uint32) time.Duration {
 	if base <= 0 {
 		return 0
 	}
-
 	d := base << min(max(tries, 1)-1, 30)
 	if d <= 0 || limit > 0 && d > limit {
 		d = max(limit, base)
 	}
-
 	return d/2 + time.Duration(g.step.Rand.Int64N(int64(d/2)+1))
 }

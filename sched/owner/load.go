@@ -32,7 +32,6 @@ func (g *Group) left() job.Load {
 		Args:   max(0, g.cfg.MaxArgs-g.load.Args),
 		Values: max(0, g.cfg.MaxValues-g.load.Values),
 	}
-
 }
 
 // weigh brings the group's load up to date, and tells processes if their limits change. Calls past
@@ -49,7 +48,6 @@ func (o *Owner) weigh() {
 		for _, p := range s.Procs() {
 			o.TellLimits(p.ID)
 		}
-
 	}
 	for i := 0; i < len(g.halts); {
 		h := g.halts[i]
@@ -57,11 +55,9 @@ func (o *Owner) weigh() {
 			i++
 			continue
 		}
-
 		g.halts = slices.Delete(g.halts, i, i+1)
 		h.owner.TellLimits(h.proc)
 	}
-
 }
 func (o *Owner) tooMuch(times float64) bool {
 	has, left := &o.State.Load, o.g.left()
@@ -90,17 +86,14 @@ func (o *Owner) admit(outs []msg.Outcome) []msg.Outcome {
 	for i := range outs {
 		n += job.InlineBytes(&outs[i].Value)
 	}
-
 	if o.hasRoom(n) {
 		return outs
 	}
-
 	outs = slices.Clone(outs)
 	for i := range outs {
 		if outs[i].Value.Kind == msg.Inline {
 			outs[i].Value = o.noRoom()
 		}
-
 	}
 	return outs
 }
@@ -123,7 +116,6 @@ func (o *Owner) halt(r *msg.Submit) {
 	if o.Halted(r.Proc) || h.task == nil && !r.Parent.IsZero() || !h.lasts() {
 		return
 	}
-
 	o.g.halts = append(o.g.halts, h)
 	o.TellLimits(r.Proc)
 	o.warnOnce(&o.warnedHalt, "this job has %d unfinished calls with %d bytes of arguments, "+
@@ -142,9 +134,7 @@ func (o *Owner) TellLimits(proc raygo.ProcID) {
 	if o.tight {
 		l.Inline = SmallInline
 	}
-
 	if o.State.Proc(proc) != nil {
 		o.g.host.Tell(o.peerOf(proc), l)
 	}
-
 }

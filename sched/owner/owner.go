@@ -66,27 +66,22 @@ func (o *Owner) Resume() {
 		o.task(t).sent()
 		classOf(t).Place.Seat(t.At)
 	}
-
 	for _, t := range slices.Collect(o.State.Tasks) {
 		o.task(t).enqueue(false)
 	}
-
 	for _, peer := range o.State.Peers() {
 		for _, obj := range o.State.CopiesAt(peer) {
 			o.copies.look(obj)
 		}
-
 	}
 	if o.State.Detached && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
-
 }
 func (o *Owner) share() {
 	if o.g.shared && !o.State.Shared {
 		o.Apply(&job.Share{})
 	}
-
 }
 
 // Apply is the one way in which an owner changes its job. It logs the entry, applies it, and acts on
@@ -95,25 +90,20 @@ func (o *Owner) Apply(e job.Entry) {
 	if o.ended {
 		return
 	}
-
 	if o.log != nil {
 		o.log.Append(e)
 	}
-
 	if o.results = o.State.Apply(e, o.results); o.acting {
 		return
 	}
-
 	o.acting = true
 	for i := 0; i < len(o.results); i++ {
 		o.act(o.results[i])
 		o.results[i] = nil
 	}
-
 	if o.acting, o.results = false, o.results[:0]; cap(o.results) > maxResults {
 		o.results = nil
 	}
-
 	o.weigh()
 }
 
@@ -135,7 +125,6 @@ func (o *Owner) act(result job.Result) {
 		} else {
 			o.g.send(r.Peer, &r.CreditTask)
 		}
-
 	case job.Free:
 		o.free(r)
 	case job.Moved:
@@ -156,7 +145,6 @@ func (o *Owner) act(result job.Result) {
 	case msg.Answer:
 		o.tell(r)
 	}
-
 }
 
 // tell answers a process. What somebody has seen must never be taken back, so the answer waits until
@@ -167,13 +155,11 @@ func (o *Owner) tell(a msg.Answer) {
 	} else {
 		o.log.Hold(func() { o.g.host.Tell(peer, a) })
 	}
-
 }
 func (o *Owner) peerOf(id raygo.ProcID) string {
 	if p := o.State.Proc(id); p != nil && p.Peer != "" {
 		return p.Peer
 	}
-
 	return o.g.cfg.Self
 }
 
@@ -184,12 +170,10 @@ func (o *Owner) free(f job.Free) {
 		o.g.host.Free(f.Peer, f.Object)
 		return
 	}
-
 	o.log.Hold(func() {
 		if obj := o.State.Object(f.Object); obj == nil || !obj.IsAt(f.Peer) {
 			o.g.host.Free(f.Peer, f.Object)
 		}
-
 	})
 }
 
@@ -204,7 +188,6 @@ func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 		*warned = true
 		o.warn(format, args...)
 	}
-
 }
 
 // Join attaches a process at a peer.
@@ -212,7 +195,6 @@ func (o *Owner) Join(proc raygo.ProcID, peer string) {
 	if o.Apply(&job.Join{Proc: proc, Peer: peer}); o.tight {
 		o.TellLimits(proc)
 	}
-
 }
 
 // Request takes what a process asks, but for a Submit: that goes to its class.
@@ -229,7 +211,6 @@ func (o *Owner) Request(request msg.Request) {
 		if !o.hasRoom(job.InlineBytes(&e.Value)) {
 			e.Value = o.noRoom()
 		}
-
 		o.Apply(&e)
 	case *msg.Cancel:
 		o.Apply((*job.Cancel)(r))
@@ -245,7 +226,6 @@ func (o *Owner) Request(request msg.Request) {
 		if obj := o.State.Object(r.Object); obj != nil && obj.Bytes() != nil && r.Copies <= maxCopies {
 			o.copies.want(obj.Bytes(), r.Copies)
 		}
-
 	}
 }
 
@@ -254,7 +234,6 @@ func (o *Owner) Lose(peer, reason string) {
 	if slices.Contains(o.State.Peers(), peer) {
 		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})
 	}
-
 	o.copies.retry()
 }
 
@@ -275,7 +254,6 @@ func (o *Owner) watchUse(unused int) {
 		default:
 			o.g.host.Expire(s.ID, fmt.Sprintf("nothing of it ran, and no program was attached to it, for %s", s.Expire))
 		}
-
 	})
 }
 
@@ -292,24 +270,20 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		if o.task(t).Queued() {
 			waitsIn = classOf(t)
 		}
-
 		if _, ok := whys[waitsIn]; !ok {
 			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
 				"job finished: %s; it had no place until then: %s", reason, waitsIn.Place.Why()))
 		}
-
 		r := &msg.Ended{}
 		t.Record(r, whys[waitsIn])
 		r.Final = true
 		o.task(t).over(r)
 	}
-
 	stopping = o.openCancels()
 
 	for cl := range o.classes {
 		cl.Place.Close()
 	}
-
 	o.ended, o.State = true, job.New(s.ID)
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.timers.Keep(timer.matters)

@@ -27,6 +27,7 @@ type bench struct {
 
 func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e) }
 func (b *bench) Hold(f func())                    { b.held = append(b.held, f) }
+func (b *bench) Serves(string) bool               { return true }
 func (b *bench) Tell(_ string, a msg.Answer)      { b.told = append(b.told, a) }
 func (b *bench) Free(_ string, id raygo.ObjectID) { b.freed = append(b.freed, id) }
 func (b *bench) Open(raygo.JobID, string)         {}
@@ -36,7 +37,6 @@ func (b *bench) commit() {
 	for ; len(b.held) > 0; b.held = b.held[1:] {
 		b.held[0]()
 	}
-
 }
 
 var jobID = raygo.JobID{1}
@@ -48,7 +48,6 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	if err := state.Replay(log); err != nil {
 		t.Fatal(err)
 	}
-
 	exec := executor.New(executor.Config{Self: "a"}, &b.step, b)
 	cfg := Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
 	g := NewGroup(cfg, &b.step, b, place.New(place.Config{Self: "a"}, &b.step), exec)
@@ -59,14 +58,12 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	} else {
 		b.class = b.o.Bind(state.Classes()[0], spec, here.Define(spec))
 	}
-
 	b.o.Resume()
 	b.o.Join(1, "a")
 	t.Cleanup(func() {
 		if err := g.Check(); err != nil {
 			t.Error(err)
 		}
-
 	})
 	return b
 }
@@ -95,11 +92,9 @@ func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
 	if len(b.told)+len(b.freed) > 0 {
 		t.Fatalf("before the commit: told %v, freed %v", b.told, b.freed)
 	}
-
 	if b.commit(); len(b.told) != 1 || len(b.freed) != 1 {
 		t.Fatalf("after the commit: told %v, freed %v", b.told, b.freed)
 	}
-
 }
 func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
 	first := newBench(t, nil, raygo.DefaultOptions())
@@ -111,12 +106,10 @@ func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
 	if pending, ready := next.class.Counts(); pending != 3 || ready != 1 {
 		t.Fatalf("%d unfinished and %d ready, want 3 and 1", pending, ready)
 	}
-
 	next.o.Report("b", running)
 	if pending, ready := next.class.Counts(); pending != 2 || ready != 2 {
 		t.Fatalf("after what ran has ended: %d unfinished and %d ready, want 2 and 2", pending, ready)
 	}
-
 }
 func TestAKnownResultOfAnotherAwardIsNotTaken(t *testing.T) {
 	opts := raygo.DefaultOptions()
@@ -128,7 +121,6 @@ func TestAKnownResultOfAnotherAwardIsNotTaken(t *testing.T) {
 		if b.o.State.Finished != finished {
 			t.Fatalf("after an answer for award %d, %d tasks are finished", award, b.o.State.Finished)
 		}
-
 	}
 }
 
@@ -139,9 +131,7 @@ func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
 	for seq := range uint32(3000) {
 		b.o.Report("b", b.give(b.submit(seq)))
 	}
-
 	if n := b.o.g.timers.Len(); n > 1024 {
 		t.Errorf("%d timers are set", n)
 	}
-
 }

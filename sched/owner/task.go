@@ -39,7 +39,6 @@ func (o *Owner) task(state *job.Task) *task {
 		t.Task, t.Depth, t.state, t.class = t, state.Depth, state, classOf(state)
 		state.Soft = t
 	}
-
 	return t
 }
 
@@ -50,7 +49,6 @@ func (t *task) later(d time.Duration, do func()) {
 		if t.state.Attempt == attempt {
 			do()
 		}
-
 	}})
 }
 
@@ -60,7 +58,6 @@ func (t *task) enqueue(front bool) {
 	if s.Phase() != job.Placing || t.Queued() || t.memo == asked {
 		return
 	}
-
 	t.peer, t.Sent = "", 0
 	opts := &cl.state.Options
 	if opts.Memoize && t.memo == unasked && !s.Rebuilt && !opts.Generator && opts.NumReturns == 1 && !opts.OnePart {
@@ -68,17 +65,14 @@ func (t *task) enqueue(front bool) {
 		step.Emit(&msg.Memo{Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values()})
 		return
 	}
-
 	if why := cl.Place.Unschedulable(); why != nil {
 		t.abort(why)
 		return
 	}
-
 	if t.Since == 0 {
 		if t.Since = step.Now.UnixNano(); opts.PendingTimeout > 0 {
 			t.later(opts.PendingTimeout, t.pendingTimeout)
 		}
-
 	}
 	cl.Place.Push(&t.Ticket, front)
 }
@@ -88,7 +82,6 @@ func (t *task) pendingTimeout() {
 		t.abort(raygo.Fail(raygo.CodePendingTimeout, "no place was found within %s: %s",
 			t.class.state.Options.PendingTimeout, o.Why(t.state)))
 	}
-
 }
 func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
 
@@ -98,13 +91,11 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 	if state == nil || state.Award != e.Award || o.task(state).memo != asked {
 		return
 	}
-
 	t := o.task(state)
 	if t.memo = answered; e.Value.Kind == msg.None || !o.hasRoom(job.InlineBytes(&e.Value)) {
 		t.enqueue(false)
 		return
 	}
-
 	t.Sent = o.g.step.Now.UnixNano()
 	o.Apply(&job.Reuse{Task: e.Task, Value: e.Value})
 }
@@ -114,7 +105,6 @@ func (t *task) retry(wait time.Duration) {
 		t.enqueue(true)
 		return
 	}
-
 	t.peer, t.Sent = "", 0
 	t.backOff(true)
 	t.later(wait, func() {
@@ -130,7 +120,6 @@ func (t *task) backOff(on bool) {
 	case !on && t.backingOff:
 		t.class.backingOff--
 	}
-
 	t.backingOff = on
 }
 
@@ -141,7 +130,6 @@ func (t *task) sent() {
 		t.Sent = g.step.Now.UnixNano()
 		g.rollLater()
 	}
-
 }
 
 // Report takes a peer's report that an attempt has ended.
@@ -154,7 +142,6 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 			classOf(t).Place.StoreFull(peer)
 			e.Elsewhere = classOf(t).Place.Shared()
 		}
-
 	}
 	o.Apply(e)
 	*e = job.End{}
@@ -166,7 +153,6 @@ func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
 		e.Outcome.Value = o.noRoom()
 	}
-
 	o.Apply(e)
 }
 
@@ -175,7 +161,6 @@ func (t *task) report() *msg.TaskResult {
 	if r := &t.class.o.end.TaskResult; r.Task == t.state.ID && r.Award == t.state.Award {
 		return r
 	}
-
 	return nil
 }
 
@@ -190,11 +175,9 @@ func (t *task) over(e *msg.Ended) {
 		if e.Peer = t.peer; r != nil {
 			e.PID = r.PID
 		}
-
 		if r != nil && r.Run > 0 { // it began when its turn came there
 			started = max(started, e.Ended.UnixNano()-int64(r.Run))
 		}
-
 		e.Started = msg.When(started)
 	case r != nil:
 		e.PID, e.Worker, e.Started = r.PID, r.Worker, msg.When(r.Started)
@@ -202,7 +185,6 @@ func (t *task) over(e *msg.Ended) {
 		a, _ := o.here.Attempt(e.Task)
 		e.PID, e.Worker, e.Started = a.PID, a.Worker, a.Started
 	}
-
 	t.Since = 0
 	t.backOff(false)
 	t.class.Place.Remove(&t.Ticket)
@@ -217,16 +199,13 @@ func (o *Owner) stop(r *job.Stop) {
 		o.g.send(r.Peer, &r.StopTask)
 		grace *= 2
 	}
-
 	if !r.Grace {
 		return
 	}
-
 	o.after(grace, func() {
 		// A worker that is being killed will be gone soon, and then the outcome is certain.
 		if a, _ := o.here.Attempt(r.Task); !a.Stopping && o.State.Awarded(r.Task, r.Award) != nil {
 			o.Apply(&job.Overdue{Task: r.Task, Award: r.Award})
 		}
-
 	})
 }

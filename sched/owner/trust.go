@@ -28,7 +28,6 @@ func (g *Group) rollLater() {
 		g.rollTimed = true
 		g.after(RollEvery, timer{do: g.callRoll})
 	}
-
 }
 func (g *Group) callRoll() {
 	g.rollTimed = false
@@ -39,10 +38,8 @@ func (g *Group) callRoll() {
 				g.rollLater()
 				long[t.At] = long[t.At] || now.UnixNano()-o.task(t).Sent >= int64(RollEvery)
 			}
-
 		}
 	}
-
 	for _, p := range g.order {
 		switch {
 		case !long[p.id]:
@@ -53,7 +50,6 @@ func (g *Group) callRoll() {
 		case now.Sub(p.rollAt) >= RollWait:
 			g.endRoll(p, nil, fmt.Sprintf("peer %s has not said for %s what it does with its tasks", p.id, RollWait))
 		}
-
 	}
 }
 
@@ -62,7 +58,6 @@ func (g *Group) Present(peer string, m *msg.Present) {
 	if p := g.peers[peer]; p != nil && m.Number != 0 && m.Number == p.roll {
 		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s took it and does not have it", peer))
 	}
-
 }
 
 // endRoll has the tasks tried elsewhere that a peer should have and does not.
@@ -72,7 +67,6 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 	for _, id := range present {
 		has[id] = true
 	}
-
 	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
 	for _, o := range g.owners {
 		if o.log != nil && !o.log.Serves(p.id) {
@@ -83,29 +77,23 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 				o.distrust(p.id, why)
 				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: msg.StatusDied, Failure: lost})
 			}
-
 		}
 	}
-
 }
 func (o *Owner) denied(peer string) {
 	p, now := o.g.peers[peer], o.g.step.Now
 	if p == nil {
 		return
 	}
-
 	if now.Sub(p.deniedSince) > deniedIn {
 		p.denied, p.deniedSince = 0, now
 	}
-
 	if p.denied++; p.denied >= MaxDenied {
 		o.distrust(peer, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied))
 	}
-
 }
 func (o *Owner) distrust(peer, why string) {
 	if o.g.placer.Distrust(peer) {
 		o.warn("%s: it gets no more tasks until it has been started anew", why)
 	}
-
 }

@@ -42,7 +42,6 @@ func (o *Owner) View(t *job.Task) TaskView {
 		ID: t.ID, Parent: t.Parent, Job: o.State.ID, Function: cl.state.Function, Class: cl.id, Attempt: t.Attempt,
 		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents,
 	}
-
 	switch notes, ok := t.Soft.(*task); {
 	case !ok:
 	case t.At == o.g.cfg.Self:
@@ -53,7 +52,6 @@ func (o *Owner) View(t *job.Task) TaskView {
 	case notes.Queued() || notes.backingOff:
 		v.State = raygo.PendingNodeAssignment
 	}
-
 	return v
 }
 
@@ -73,7 +71,6 @@ func (o *Owner) Why(t *job.Task) string {
 	case t.Attempt == 0:
 		return "its arguments could not be brought; the next try waits for its backoff"
 	}
-
 	return fmt.Sprintf("attempt %d failed; the next one waits for its backoff", t.Attempt-1)
 }
 
@@ -92,16 +89,13 @@ func (g *Group) Check() error {
 		if err := cmp.Or(o.State.Check(), o.check()); err != nil {
 			return err
 		}
-
 		load.Calls += o.State.Load.Calls - o.State.Excess.Calls
 		load.Args += o.State.Load.Args - o.State.Excess.Args
 		load.Values += o.State.Load.Values
 	}
-
 	if load != g.load {
 		return fmt.Errorf("a load of %+v is counted of all jobs, it is %+v", g.load, load)
 	}
-
 	return nil
 }
 
@@ -114,20 +108,16 @@ func (o *Owner) check() error {
 		if waits {
 			ready++
 		}
-
 		if (waits || t.memo == asked) != (state.Phase() == job.Placing) {
 			return fmt.Errorf("task %s is in phase %d, and its owner notes %+v", state.ID, state.Phase(), *t)
 		}
-
 	}
 	for cl := range o.classes {
 		p, r := cl.Counts()
 		pending, ready = pending-p, ready-r
 	}
-
 	if pending != 0 || ready != 0 {
 		return fmt.Errorf("the classes of job %s miss %d unfinished and %d ready tasks", o.State.ID, pending, ready)
 	}
-
 	return nil
 }
