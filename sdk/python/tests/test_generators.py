@@ -86,4 +86,5 @@ def test_a_producer_waits_for_its_consumer_and_stops_without_one(monkeypatch):
     raygo.get(raygo.remote(abs).remote(0))  # gets a CPU only when the producer waits
     monkeypatch.setattr(sys, "stdout", io.StringIO())
     del items
-    assert "stopped at 2." in eventually(sys.stdout.getvalue)
+    eventually(lambda: "stopped at" in sys.stdout.getvalue())
+    assert "stopped at 2." in sys.stdout.getvalue()
