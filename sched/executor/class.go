@@ -33,11 +33,12 @@ type Class struct {
 	call      msg.Call // Want counts down as slots are offered
 	callUntil time.Time
 
-	listed bool      // in Executor.ready
-	served uint64    // when it last got a slot
-	skip   uint64    // the pass in which it found none
-	stuck  time.Time // it has found none since
-	lacks  string    // for want of this
+	listed  bool      // in Executor.ready
+	served  uint64    // when it last got a slot
+	skip    uint64    // the pass in which it found none
+	stuck   time.Time // it has found none since
+	lacks   string    // for want of this
+	starves time.Time // room is set aside for it from then on, if it is still stuck
 
 	workers []*worker // execute it now and are not blocked
 	active  int       // attempts that have a slot or were sent ahead
@@ -166,7 +167,7 @@ func (cl *Class) room(hasSlot bool) (ok bool, lacks string) {
 		return false, whyCrowded
 	}
 	if !hasSlot {
-		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && cl.revokeLeases() {
+		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && len(cl.x.leased) > 0 && cl.revokeLeases() {
 			ok, lacks = cl.x.led.fits(&cl.demand)
 		}
 		if !ok {

@@ -61,6 +61,9 @@ func (cl *Class) reserve() {
 
 // Flush ends a step: it answers calls, and tells owners what they have here.
 func (x *Executor) Flush() {
+	if len(x.bidding)+len(x.standing) == 0 {
+		return
+	}
 	for _, cl := range x.bidding {
 		if cl.job.ended || !cl.mustBid && cl.offer == 0 {
 			continue

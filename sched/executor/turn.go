@@ -37,7 +37,7 @@ func (x *Executor) schedulePass() bool {
 		if ok, lacks := cl.turn(starved); !ok {
 			cl.skip, cl.lacks = x.pass, lacks
 			if cl.stuck.IsZero() {
-				cl.stuck = x.step.Now
+				cl.stuck, cl.starves = x.step.Now, x.step.Now.Add(starveAfter)
 				x.wakeForStarved()
 			}
 			continue
@@ -59,8 +59,8 @@ func (x *Executor) wakeForStarved() {
 	}
 	var first time.Time
 	for _, cl := range x.ready {
-		if at := cl.stuck.Add(starveAfter); !cl.stuck.IsZero() && at.After(x.step.Now) {
-			first = timers.Earlier(first, at)
+		if !cl.stuck.IsZero() && cl.starves.After(x.step.Now) {
+			first = timers.Earlier(first, cl.starves)
 		}
 	}
 	if x.starveTimed = !first.IsZero(); x.starveTimed {
@@ -96,7 +96,7 @@ func (cl *Class) turn(starved *Class) (ok bool, lacks string) {
 func (x *Executor) starved() *Class {
 	var worst *Class
 	for _, cl := range x.ready {
-		if cl.stuck.IsZero() || x.step.Now.Sub(cl.stuck) < starveAfter {
+		if cl.stuck.IsZero() || x.step.Now.Before(cl.starves) {
 			continue
 		}
 		if cl.waiting() > 0 && !cl.refused() && !cl.crowded() && (worst == nil || cl.stuck.Before(worst.stuck)) {

@@ -180,6 +180,9 @@ func (pl *Placer) Fire() {
 // Flush ends a step. It recalls tasks for which there is room elsewhere, sends one Assign for each
 // seat, and gives back offers that are of no use. It comes before the executor's Flush.
 func (pl *Placer) Flush() {
+	if len(pl.aheads)+len(pl.assigning)+len(pl.openSeats) == 0 {
+		return
+	}
 	pl.aheads = slices.DeleteFunc(pl.aheads, func(cl *Class) bool {
 		cl.aheadListed = !cl.closed && cl.away > 0
 		if cl.aheadListed && cl.Len() == 0 && cl.mean >= aheadRemoteIn/4 {
