@@ -318,9 +318,14 @@ func TestKilledWhileItWaitsForRoom(t *testing.T) {
 			return false
 		})
 	}
-	eventually(t, "another waits", func() bool {
+	eventually(t, "another waits, and has lent its CPU", func() bool {
 		a := p.Account()
-		return a.Store.Waiting == 1 && len(a.PIDs) == 1 && a.Free["CPU"] == 0
+		for pid := range a.PIDs {
+			if killed[pid] {
+				return false
+			}
+		}
+		return a.Store.Waiting == 1 && len(a.PIDs) == 1 && a.Free["CPU"] == 1
 	})
 	for _, r := range refs {
 		raygo.Release(r)
