@@ -95,9 +95,9 @@ var allowed = map[string]struct {
 	},
 	"node/mesh": {
 		own: []string{
-			".", "sched", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc", "internal/atomicfile",
-			"internal/beat", "internal/scrape", "node/host", "node/launch", "node/link", "node/member",
-			"node/python", "node/wire",
+			".", "sched/msg", "objects", "objects/swarm", "gossip", "gossip/topic", "dht", "sdk/ipc",
+			"internal/atomicfile", "internal/beat", "internal/scrape", "node/host", "node/launch",
+			"node/link", "node/member", "node/python", "node/wire",
 		},
 		other: []string{
 			"golang.org/x/sys", "github.com/ipfs/go-cid", "github.com/libp2p/go-libp2p",
@@ -106,24 +106,24 @@ var allowed = map[string]struct {
 	},
 	"node/inspect": {
 		own: []string{
-			".", "sched", "objects", "sdk/ipc", "internal/scrape", "node/archive", "node/history", "node/machine",
-			"node/member", "node/timeline", "node/output", "node/usage", "node/wire",
+			".", "sched", "sched/msg", "objects", "sdk/ipc", "internal/scrape", "node/archive",
+			"node/history", "node/machine", "node/member", "node/timeline", "node/output", "node/usage", "node/wire",
 		},
 		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},
 	},
-	"node/history/historytest": {own: []string{".", "sched", "node/history"}},
+	"node/history/historytest": {own: []string{".", "sched/msg", "node/history"}},
 	"node/history": {
-		own:   []string{".", "sched", "sdk/ipc", "internal/beat", "node/archive", "node/member"},
+		own:   []string{".", "sched/msg", "sdk/ipc", "internal/beat", "node/archive", "node/member"},
 		other: []string{"github.com/prometheus/client_golang"},
 	},
 	"node/timeline": {own: []string{".", "sched", "sdk/ipc", "node/history"}},
-	"node/tracing":  {own: []string{".", "sched", "sdk/ipc", "internal/scrape", "node/history", "node/otlp"}},
+	"node/tracing":  {own: []string{".", "sched/msg", "sdk/ipc", "internal/scrape", "node/history", "node/otlp"}},
 	"node/fetch": {
-		own:   []string{".", "sched", "objects", "objects/swarm", "node/mesh"},
+		own:   []string{".", "sched/msg", "objects", "objects/swarm", "node/mesh"},
 		other: []string{"golang.org/x/sync", "github.com/ipfs/go-cid"},
 	},
-	"node/memo":   {own: []string{".", "sched", "objects", "sdk/ipc"}},
-	"node/output": {own: []string{".", "sched", "sdk/ipc"}},
+	"node/memo":   {own: []string{".", "sched/msg", "objects", "sdk/ipc"}},
+	"node/output": {own: []string{".", "sched/msg", "sdk/ipc"}},
 	"node/usage":  {own: []string{"sdk/ipc", "internal/beat", "internal/scrape", "node/machine"}},
 	"node/host": {
 		own: []string{"internal/door"}, other: []string{
@@ -146,7 +146,7 @@ var allowed = map[string]struct {
 	},
 	// Written out: the official exporter makes every peer 3 MB larger.
 	"node/otlp": {other: []string{"google.golang.org/protobuf"}},
-	"node/wire": {own: []string{".", "sched", "sched/msg"}, other: []string{"github.com/fxamacker/cbor/v2"}},
+	"node/wire": {own: []string{".", "sched/msg"}, other: []string{"github.com/fxamacker/cbor/v2"}},
 	// The logs of detached jobs on disk, as records of bytes.
 	"node/joblog": {own: []string{"."}},
 	// Files of what ran, and nothing of how.
@@ -159,7 +159,9 @@ var allowed = map[string]struct {
 	"node/procs":       {own: []string{"internal/nowait"}},
 	// The page of a cluster: it asks whoever answers, a peer inside or one outside.
 	"node/dashboard": {own: []string{".", "sdk/ipc"}},
-	"node/machine":   {own: []string{".", "sdk/ipc", "node/cgroup", "node/launch"}, other: []string{"golang.org/x/sys"}},
+	"node/machine": {
+		own: []string{".", "sdk/ipc", "node/cgroup", "node/launch"}, other: []string{"golang.org/x/sys"},
+	},
 
 	// Flags and text.
 	"cmd/raygo": {

@@ -7,7 +7,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -77,25 +77,25 @@ func (p *proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error)
 	v := ipc.Value{Kind: ipc.ValueStored, ID: id, Offset: x.Offset, Size: r.size}
 	if err != nil {
 		f := fetch.Failure("store", id, err)
-		v = valueOf(&sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f})
+		v = valueOf(&msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f})
 	} else {
 		p.allocs[id] = r
 	}
 	p.send(func(b []byte) []byte { return ipc.AppendAlloced(b, id, &v) })
 }
 
-func (p *proc) seal(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
+func (p *proc) seal(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	p.n.mu.Lock()
 	r, ok := p.allocs[id]
 	delete(p.allocs, id)
 	p.n.mu.Unlock()
 	if !ok || v.ID != id || v.Size != r.size {
-		return sched.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given",
+		return msg.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given",
 			id, v.ID, v.Size)
 	}
 	size, err := p.n.store.SealAs(r.draft, id)
 	if err != nil {
-		return sched.Value{}, p.bad("object %s: %v", id, err)
+		return msg.Value{}, p.bad("object %s: %v", id, err)
 	}
-	return sched.Value{Kind: sched.Stored, Format: uint8(v.Format), Size: size, Store: id}, nil
+	return msg.Value{Kind: msg.Stored, Format: uint8(v.Format), Size: size, Store: id}, nil
 }

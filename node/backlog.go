@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -58,8 +58,8 @@ func (p *proc) pause(look time.Duration, wait func() bool) {
 
 // hold queues an answer for a process at a slow peer. Later answers queue behind it to keep their
 // order. The loop is held.
-func (r *remote) hold(m sched.Message) bool {
-	if _, ok := m.(sched.Answer); !ok || len(r.held) == 0 && !r.n.behind(r.id) {
+func (r *remote) hold(m msg.Message) bool {
+	if _, ok := m.(msg.Answer); !ok || len(r.held) == 0 && !r.n.behind(r.id) {
 		return false
 	}
 	if len(r.held) >= maxHeld {

@@ -1,28 +1,30 @@
 package node
 
-import "github.com/raygo/raygo/sched"
+import (
+	"github.com/raygo/raygo/sched/msg"
+)
 
 // batch collects the events of the frames that have arrived. Submits and results live in reused
 // slabs. That is safe because the core keeps an event's contents, never the event.
 type batch struct {
-	events   []sched.Event
-	submits  []sched.Submit
-	results  []sched.Result
-	outcomes []sched.Outcome
+	events   []msg.Event
+	submits  []msg.Submit
+	results  []msg.Result
+	outcomes []msg.Outcome
 }
 
-func (b *batch) submit() *sched.Submit {
-	b.submits = append(b.submits, sched.Submit{})
+func (b *batch) submit() *msg.Submit {
+	b.submits = append(b.submits, msg.Submit{})
 	return &b.submits[len(b.submits)-1] // one in a slab that is outgrown stays valid
 }
 
 // result gives a result with room for n outcomes.
-func (b *batch) result(n int) *sched.Result {
+func (b *batch) result(n int) *msg.Result {
 	at := len(b.outcomes)
 	for range n {
-		b.outcomes = append(b.outcomes, sched.Outcome{})
+		b.outcomes = append(b.outcomes, msg.Outcome{})
 	}
-	b.results = append(b.results, sched.Result{Outcomes: b.outcomes[at : at+n : at+n]})
+	b.results = append(b.results, msg.Result{Outcomes: b.outcomes[at : at+n : at+n]})
 	return &b.results[len(b.results)-1]
 }
 

@@ -4,7 +4,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -52,8 +52,8 @@ func (h meshHandler) MayFetch(id string, k swarm.Key) bool {
 
 // heed is what a client's message comes to. About a job that is not theirs it says
 // nothing, but that it has no part in it, for which a new owner of the job waits.
-func (r *remote) heed(m sched.Message) sched.Message {
-	if h, ok := m.(*sched.Holds); ok {
+func (r *remote) heed(m msg.Message) msg.Message {
+	if h, ok := m.(*msg.Holds); ok {
 		for _, id := range h.Objects {
 			if !r.heeds(id.Job()) {
 				return nil
@@ -64,8 +64,8 @@ func (r *remote) heed(m sched.Message) sched.Message {
 	if id := aboutJob(m); id.IsZero() || r.heeds(id) {
 		return m
 	}
-	if m, ok := m.(*sched.Rejoin); ok {
-		return &sched.Rejoin{Job: m.Job, Term: m.Term}
+	if m, ok := m.(*msg.Rejoin); ok {
+		return &msg.Rejoin{Job: m.Job, Term: m.Term}
 	}
 	return nil
 }
@@ -80,19 +80,19 @@ func (r *remote) heeds(id raygo.JobID) bool {
 
 // aboutJob is the job that a message has to do with by which a member comes to have a
 // part in it; zero for others, which change nothing for who has none.
-func aboutJob(m sched.Message) raygo.JobID {
+func aboutJob(m msg.Message) raygo.JobID {
 	switch m := m.(type) {
-	case *sched.ProcJoined:
+	case *msg.ProcJoined:
 		return m.Job
-	case *sched.ClassOf:
+	case *msg.ClassOf:
 		return m.Job
-	case *sched.Rejoin:
+	case *msg.Rejoin:
 		return m.Job
-	case *sched.Replica:
+	case *msg.Replica:
 		return m.Job
-	case *sched.Owns:
+	case *msg.Owns:
 		return m.Job
-	case *sched.NamedAs:
+	case *msg.NamedAs:
 		return m.Object.Job()
 	}
 	return raygo.JobID{}
@@ -100,9 +100,9 @@ func aboutJob(m sched.Message) raygo.JobID {
 
 // ofExecutor reports whether a message is one that only who runs tasks has to
 // say.
-func ofExecutor(m sched.Message) bool {
+func ofExecutor(m msg.Message) bool {
 	switch m.(type) {
-	case *sched.Bid, *sched.Done, *sched.Yielded:
+	case *msg.Bid, *msg.Done, *msg.Yielded:
 		return true
 	}
 	return false

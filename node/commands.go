@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -70,7 +71,7 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 		j.endsAs(ipc.JobStopped, "it was cancelled")
 	}
 	n.mu.Unlock()
-	n.do(&sched.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
+	n.do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
 	n.turn(func() {
 		if j := n.jobs[job]; j != nil { // its tasks clean up; its drivers need not wait for that
 			j.dismiss(raygo.Fail(raygo.CodeJobEnded, "the job was cancelled"))
@@ -89,7 +90,7 @@ func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, 
 		for _, l := range c.n.core.Logs() {
 			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {
 				if waiting = append(waiting, ipc.WaitingJob{JobID: l.Job.String(), Peers: l.WaitsFor}); q.ID != "" {
-					c.n.step(&sched.Recover{Job: l.Job})
+					c.n.step(&msg.Recover{Job: l.Job})
 				}
 			}
 		}
@@ -118,13 +119,13 @@ func (c commands) cancelTasks(ctx context.Context, ids []raygo.TaskID, force boo
 	ctx, cancel := context.WithTimeout(ctx, inspect.CancelWait)
 	defer cancel()
 	for _, id := range ids {
-		answer := make(chan sched.CancelOutcome, 1)
+		answer := make(chan msg.CancelOutcome, 1)
 		var ask uint32
 		n.turn(func() {
 			n.nextAsk++
 			ask = n.nextAsk
 			n.commands[ask] = answer
-			n.step(&sched.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
+			n.step(&msg.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
 		})
 		select {
 		case <-ctx.Done():
@@ -134,11 +135,11 @@ func (c commands) cancelTasks(ctx context.Context, ids []raygo.TaskID, force boo
 			report.Unreachable++
 		case outcome := <-answer:
 			switch outcome {
-			case sched.NeverStarted:
+			case msg.NeverStarted:
 				report.NeverStarted++
-			case sched.Stopped:
+			case msg.Stopped:
 				report.Stopped++
-			case sched.AlreadyDone:
+			case msg.AlreadyDone:
 				report.AlreadyDone++
 			default:
 				report.Unreachable++
@@ -179,11 +180,11 @@ func (c commands) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 	return spec, nil
 }
 
-func (c commands) replayValue(ctx context.Context, r *sched.Resolved) ([]byte, error) {
+func (c commands) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, error) {
 	switch r.Value.Kind {
-	case sched.Inline:
+	case msg.Inline:
 		return append([]byte{r.Value.Format}, r.Value.Bytes...), nil
-	case sched.Stored:
+	case msg.Stored:
 		if r.Value.Size > ipc.MaxFrame/2 {
 			return nil, raygo.Fail(raygo.CodeRefused, "argument %s has %d bytes, too many to replay",
 				r.ID, r.Value.Size)

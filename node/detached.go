@@ -16,6 +16,7 @@ import (
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -34,7 +35,7 @@ const (
 )
 
 // jobTook makes another peer's job one of this peer's. The loop is held.
-func (d *detachedJobs) jobTook(e *sched.JobTook) {
+func (d *detachedJobs) jobTook(e *msg.JobTook) {
 	n := d.n
 	j := n.jobs[e.Job]
 	if j == nil {
@@ -48,7 +49,7 @@ func (d *detachedJobs) jobTook(e *sched.JobTook) {
 }
 
 // jobMoved notes who owns another peer's job now. The loop is held.
-func (d *detachedJobs) jobMoved(e *sched.JobMoved) {
+func (d *detachedJobs) jobMoved(e *msg.JobMoved) {
 	if j := d.n.jobs[e.Job]; j != nil {
 		j.of.Store(&e.Owner)
 		j.tellReads()
@@ -56,7 +57,7 @@ func (d *detachedJobs) jobMoved(e *sched.JobMoved) {
 }
 
 // jobFollowed has it published where a job is to be found. The loop is held.
-func (d *detachedJobs) jobFollowed(e *sched.JobFollowed) {
+func (d *detachedJobs) jobFollowed(e *msg.JobFollowed) {
 	n := d.n
 	j := n.jobs[e.Job]
 	if n.mesh == nil || n.stopped || j == nil {
@@ -73,7 +74,7 @@ func (d *detachedJobs) publish(id raygo.JobID) {
 	m := n.mesh
 	d.publishing.Lock()
 	defer d.publishing.Unlock()
-	now := func() *sched.JobFollowed {
+	now := func() *msg.JobFollowed {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if j := n.jobs[id]; j != nil && j.owner() == "" {
@@ -120,7 +121,7 @@ func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, erro
 			err = history.NotYours(id, j.identity)
 		default:
 			a.Shown = true
-			n.step(&sched.JobShown{Job: id, Peer: peer})
+			n.step(&msg.JobShown{Job: id, Peer: peer})
 		}
 	})
 	return a, err

@@ -6,49 +6,49 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // carry does what the core decided. Nothing here blocks; the loop is held.
-func (n *Node) carry(e sched.Effect) {
+func (n *Node) carry(e msg.Effect) {
 	switch e := e.(type) {
-	case *sched.Execute:
+	case *msg.Execute:
 		n.execute(e)
-	case *sched.Notify:
+	case *msg.Notify:
 		n.notify(e)
-	case *sched.Send:
+	case *msg.Send:
 		n.sendTo(e)
-	case *sched.Ended:
+	case *msg.Ended:
 		n.ended(e)
-	case *sched.Limits:
+	case *msg.Limits:
 		if p := n.procs[e.Proc]; p != nil {
 			p.halted.Store(e.Halt)
 			p.send(func(b []byte) []byte { return ipc.AppendLimits(b, ipc.Limits{Halt: e.Halt, Inline: e.Inline}) })
 		}
-	case *sched.Delete:
+	case *msg.Delete:
 		n.store.Delete(e.Object)
 		n.mesh.Withdraw(e.Object)
-	case *sched.StreamState:
+	case *msg.StreamState:
 		n.streamState(e)
-	case *sched.Credit:
+	case *msg.Credit:
 		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
 			w.proc.send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
 		}
-	case *sched.Fetch:
+	case *msg.Fetch:
 		n.fetcher.Arguments(e)
-	case *sched.Unpin:
+	case *msg.Unpin:
 		n.fetcher.Unpin(e)
-	case *sched.Resume:
+	case *msg.Resume:
 		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
 			if since := w.waitsSince.Swap(0); since != 0 && !w.quiet.Load() {
 				n.book.Waited(e.Task, w.proc.pid, since)
 			}
 		}
 		n.workers[e.Worker].mark(ipc.TypeResume, ipc.Mark{Task: e.Task, Award: e.Award})
-	case *sched.Stop:
+	case *msg.Stop:
 		n.workers[e.Worker].mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
-	case *sched.Recall:
+	case *msg.Recall:
 		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
 			w.proc.send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeRecall); return ipc.End(b, at) })
 		}
@@ -57,41 +57,41 @@ func (n *Node) carry(e sched.Effect) {
 	}
 }
 
-func (n *Node) carryRare(e sched.Effect) {
+func (n *Node) carryRare(e msg.Effect) {
 	switch e := e.(type) {
-	case *sched.StartWorker:
+	case *msg.StartWorker:
 		n.startWorker(e)
-	case *sched.StopWorker:
+	case *msg.StopWorker:
 		n.stopWorker(e)
-	case *sched.Memo:
+	case *msg.Memo:
 		n.memoLookup(e)
-	case *sched.MemoKeep:
+	case *msg.MemoKeep:
 		n.memos.Keep(e.Task, e.Value)
-	case *sched.Cancelled:
+	case *msg.Cancelled:
 		n.cancelled(e)
-	case *sched.Warn:
+	case *msg.Warn:
 		n.warn(e.Job, e.Text, e.Hint)
-	case *sched.OOMKill:
+	case *msg.OOMKill:
 		if e.Worker == 0 {
 			n.log.Debug("short of memory, and no task runs", "why", e.Reason)
 			return
 		}
 		n.log.Warn("killed for memory", "worker", e.Worker, "task", e.Task, "function", e.Function, "why", e.Reason)
-	case *sched.JobDone:
+	case *msg.JobDone:
 		n.jobDone(e)
-	case *sched.JobOpened:
+	case *msg.JobOpened:
 		n.jobOpened(e)
-	case *sched.ClassKnown:
+	case *msg.ClassKnown:
 		n.classKnown(e)
-	case *sched.CopyHere:
+	case *msg.CopyHere:
 		n.fetcher.CopyHere(e)
-	case *sched.WriteLog:
+	case *msg.WriteLog:
 		n.jobLogs.add(e)
-	case *sched.JobTook:
+	case *msg.JobTook:
 		n.detached.jobTook(e)
-	case *sched.JobMoved:
+	case *msg.JobMoved:
 		n.detached.jobMoved(e)
-	case *sched.JobFollowed:
+	case *msg.JobFollowed:
 		n.detached.jobFollowed(e)
 	}
 }
@@ -103,7 +103,7 @@ func (w *worker) mark(t ipc.Type, m ipc.Mark) {
 	}
 }
 
-func (n *Node) cancelled(e *sched.Cancelled) {
+func (n *Node) cancelled(e *msg.Cancelled) {
 	if e.Proc == 0 {
 		if ch := n.commands[e.Request]; ch != nil {
 			delete(n.commands, e.Request)
@@ -117,7 +117,7 @@ func (n *Node) cancelled(e *sched.Cancelled) {
 }
 
 // execute sends a task to its worker, with the class if the worker is new to it.
-func (n *Node) execute(e *sched.Execute) {
+func (n *Node) execute(e *msg.Execute) {
 	w := n.workers[e.Worker]
 	if w == nil || w.proc == nil {
 		return
@@ -140,7 +140,7 @@ func (n *Node) execute(e *sched.Execute) {
 		for i := range e.Values {
 			r := &e.Values[i]
 			x.Values[i] = ipc.Resolved{ID: r.ID, Value: valueOf(&r.Value)}
-			if r.Value.Kind == sched.Stored && pinned != nil {
+			if r.Value.Kind == msg.Stored && pinned != nil {
 				x.Values[i].Value = storedAt(&r.Value, pinned[r.Value.Store])
 			}
 		}
@@ -156,27 +156,27 @@ func (n *Node) execute(e *sched.Execute) {
 
 // valueOf is a value as the protocol carries it. Stored bytes are Elsewhere until
 // they are pinned for the reader.
-func valueOf(v *sched.Value) ipc.Value {
+func valueOf(v *msg.Value) ipc.Value {
 	switch v.Kind {
-	case sched.Inline:
+	case msg.Inline:
 		return ipc.Value{Kind: ipc.ValueInline, Format: ipc.Format(v.Format), Bytes: v.Bytes}
-	case sched.Failed:
+	case msg.Failed:
 		if v.Bytes == nil && v.Failure != nil {
 			v.Bytes = ipc.Marshal(v.Failure)
 		}
 		return ipc.Value{Kind: ipc.ValueFailed, Code: v.Code, Bytes: v.Bytes}
-	case sched.Composite:
+	case msg.Composite:
 		return ipc.Value{Kind: ipc.ValueComposite, Parts: v.Parts}
 	default:
 		return ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(v.Format), Size: v.Size}
 	}
 }
 
-func storedAt(v *sched.Value, x objects.Extent) ipc.Value {
+func storedAt(v *msg.Value, x objects.Extent) ipc.Value {
 	return ipc.Value{Kind: ipc.ValueStored, Format: ipc.Format(v.Format), ID: v.Store, Offset: x.Offset, Size: v.Size}
 }
 
-func (n *Node) ended(e *sched.Ended) {
+func (n *Node) ended(e *msg.Ended) {
 	if e.Peer == "" {
 		n.endedHere++
 		if e.State == raygo.Failed {
@@ -192,9 +192,9 @@ func (n *Node) ended(e *sched.Ended) {
 
 // memoLookup answers whether the result of a call is known. Hashing stored
 // arguments can take its time and is done aside. The loop is held.
-func (n *Node) memoLookup(e *sched.Memo) {
+func (n *Node) memoLookup(e *msg.Memo) {
 	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
-	answer := &sched.MemoAnswer{Task: e.Task, Award: e.Award}
+	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 	if cl == nil || j == nil {
 		n.later(answer)
 		return

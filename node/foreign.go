@@ -20,6 +20,7 @@ import (
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -43,7 +44,7 @@ func (j *job) info() []byte {
 }
 
 // jobOpened makes ready for tasks of another peer's job. The loop is held.
-func (n *Node) jobOpened(e *sched.JobOpened) {
+func (n *Node) jobOpened(e *msg.JobOpened) {
 	if n.jobs[e.Job] != nil || n.stopped {
 		return
 	}
@@ -60,7 +61,7 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 		n: n, id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions,
 		dir: info.Dir, pid: info.PID, args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
 		started: time.Unix(0, info.Started), logs: info.Logs, platforms: info.Platforms, detached: info.Detached,
-		interned: map[string]sched.ClassID{}, kept: make(chan struct{}),
+		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
 	}
 	j.of.Store(&e.Owner)
 	if j.identity = info.BelongsTo; e.Owner != n.id { // else it comes from this peer's own log
@@ -79,7 +80,7 @@ func (n *Node) jobOpened(e *sched.JobOpened) {
 }
 
 // classKnown notes a class that another peer defined. The loop is held.
-func (n *Node) classKnown(e *sched.ClassKnown) {
+func (n *Node) classKnown(e *msg.ClassKnown) {
 	cl := &history.Class{ID: e.Class, Job: e.Job}
 	if err := ipc.Unmarshal(e.Def, &cl.Def); err != nil {
 		n.log.Warn("a peer's description of a function", "job", e.Job, "err", err)
@@ -125,7 +126,7 @@ func (j *job) bringProgram(ctx context.Context) {
 				}
 				j.program = prog
 				j.cid.Store(&name)
-				j.n.step(&sched.ProgramHere{Job: j.id})
+				j.n.step(&msg.ProgramHere{Job: j.id})
 			}
 			close(j.kept)
 		})

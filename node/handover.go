@@ -8,7 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // soleEvery is how often a peer that leaves asks whether it is still needed.
@@ -109,7 +109,7 @@ func (d *detachedJobs) offer(ctx context.Context, id raygo.JobID, followers []st
 			unable++
 		}
 		if err == nil || unable == len(followers) || d.n.cfg.Simulation != nil {
-			d.n.do(&sched.HandOver{Job: id, To: peer})
+			d.n.do(&msg.HandOver{Job: id, To: peer})
 			return
 		}
 	}

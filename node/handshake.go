@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,8 +20,8 @@ const (
 
 func (n *Node) newProc(c *ipc.Conn) *proc {
 	return &proc{
-		n: n, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]sched.ClassID{},
-		sent: map[sched.ClassID]bool{}, pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
+		n: n, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
+		sent: map[msg.ClassID]bool{}, pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
 		waiting: map[raygo.ObjectID]context.CancelFunc{},
 	}
 }
@@ -102,12 +103,12 @@ func (p *proc) enter(w *ipc.Welcome, j *job) error {
 		if fresh {
 			n.book.Belongs(j.id, j.identity)
 			n.book.JobChanged(j.id, j.row(&sched.JobView{}))
-			n.step(&sched.JobStarted{
+			n.step(&msg.JobStarted{
 				Job: j.id, Driver: p.id, Detached: j.detached, Expire: max(p.hello.Expire, 0), Info: j.info(),
 				Platforms: j.platforms,
 			})
 		} else {
-			n.step(&sched.JobAttached{Job: j.id, Driver: p.id})
+			n.step(&msg.JobAttached{Job: j.id, Driver: p.id})
 			j.tellReads()
 		}
 	}
@@ -119,7 +120,7 @@ func (p *proc) enter(w *ipc.Welcome, j *job) error {
 	err := p.conn.SendWelcome(w, arena)
 	if err != nil {
 		p.forget()
-		n.step(&sched.ProcGone{Proc: p.id})
+		n.step(&msg.ProcGone{Proc: p.id})
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/joblog"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -25,7 +25,7 @@ type jobLogs struct {
 	dir  *joblog.Dir // nil if logs are in memory only
 	wake chan struct{}
 
-	queue []*sched.WriteLog // guarded by the loop; a log has one write under way at most
+	queue []*msg.WriteLog // guarded by the loop; a log has one write under way at most
 }
 
 // open gives the core the logs that an earlier run left. It leaves out one that cannot be read:
@@ -42,7 +42,7 @@ func (l *jobLogs) open() error {
 	l.dir, l.wake = dir, make(chan struct{}, 1)
 	for _, id := range jobs {
 		records, err := dir.Read(id)
-		found := &sched.LogFound{Job: id, Records: make([]replica.Record, len(records))}
+		found := &msg.LogFound{Job: id, Records: make([]replica.Record, len(records))}
 		for i := 0; i < len(records) && err == nil; i++ {
 			err = wire.Decoded(records[i], &found.Records[i])
 		}
@@ -56,7 +56,7 @@ func (l *jobLogs) open() error {
 }
 
 // add queues a write. The loop is held.
-func (l *jobLogs) add(e *sched.WriteLog) {
+func (l *jobLogs) add(e *msg.WriteLog) {
 	l.queue = append(l.queue, e)
 	select {
 	case l.wake <- struct{}{}:
@@ -79,7 +79,7 @@ func (l *jobLogs) run(ctx context.Context) error {
 		l.n.mu.Unlock()
 		for _, e := range queue {
 			if l.store(e, failed) {
-				l.n.do(&sched.LogWritten{Job: e.Job, Write: e.Write})
+				l.n.do(&msg.LogWritten{Job: e.Job, Write: e.Write})
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func (l *jobLogs) run(ctx context.Context) error {
 // store carries out a write, and reports whether the log may go on. If the disk fails, the log goes
 // on in memory until its next snapshot. Its file must go first: after a restart no log is safe, and
 // an old one is not.
-func (l *jobLogs) store(e *sched.WriteLog, failed map[raygo.JobID]bool) bool {
+func (l *jobLogs) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 	var err error
 	switch {
 	case e.Record == nil:

@@ -15,6 +15,7 @@ import (
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -36,14 +37,14 @@ type job struct {
 	cleanup   time.Duration // as in its driver's Hello
 	pid       int
 	started   time.Time
-	followed  *sched.JobFollowed // what was last to be published of it; nil: nothing
-	detached  bool               // it outlives its driver, and its owner if there are others
+	followed  *msg.JobFollowed // what was last to be published of it; nil: nothing
+	detached  bool             // it outlives its driver, and its owner if there are others
 	logs      bool
 	drivers   []*proc
 	readers   map[string]bool // peers with drivers of this peer's job
 	reads     string          // the owner that was told of drivers here
-	interned  map[string]sched.ClassID
-	known     []sched.ClassID // classes that other peers defined
+	interned  map[string]msg.ClassID
+	known     []msg.ClassID // classes that other peers defined
 	ended     bool
 	end       *ipc.Goodbye           // how it ends, once that is known
 	platforms []string               // of the builds that there are
@@ -100,7 +101,7 @@ func (p *proc) findJob() (*job, error) {
 	j := &job{
 		n: n, id: raygo.NewJobID(), name: h.JobName, program: prog, binary: h.Program, functions: h.Functions,
 		dir: h.Dir, pid: p.pid, args: h.Args, env: h.Env, cleanup: h.Cleanup,
-		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]sched.ClassID{},
+		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]msg.ClassID{},
 		kept: make(chan struct{}), platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform),
 		binaries: h.Binaries, builds: map[string]string{},
 		identity: n.self().Identity,
@@ -136,7 +137,7 @@ func registryDiff(want, have map[string]string) string {
 }
 
 // internClass gives equal classes of a job one number. The loop is held.
-func (j *job) internClass(def *ipc.Class) sched.ClassID {
+func (j *job) internClass(def *ipc.Class) msg.ClassID {
 	n := j.n
 	key := string(ipc.Marshal(def))
 	if id, ok := j.interned[key]; ok {
@@ -148,12 +149,12 @@ func (j *job) internClass(def *ipc.Class) sched.ClassID {
 	}
 	n.classes[cl.ID] = cl
 	j.interned[key] = cl.ID
-	n.step(&sched.ClassDefined{Class: cl.ID, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})
+	n.step(&msg.ClassDefined{Class: cl.ID, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})
 	return cl.ID
 }
 
 // jobDone forgets a job of which nothing runs any more. The loop is held.
-func (n *Node) jobDone(e *sched.JobDone) {
+func (n *Node) jobDone(e *msg.JobDone) {
 	id := e.Job
 	j := n.jobs[id]
 	if j == nil || j.ended {

@@ -17,7 +17,7 @@ import (
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -60,7 +60,7 @@ func (n *Node) openMesh(key crypto.PrivKey, known *mesh.Known) (err error) {
 }
 
 // LinkUp makes a link known to the core.
-func (h meshHandler) LinkUp(peer string, role member.Role, up *sched.PeerUp) {
+func (h meshHandler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 	n := h.n
 	n.turn(func() {
 		if n.remotes[peer] != nil || n.stopped {
@@ -74,7 +74,7 @@ func (h meshHandler) LinkUp(peer string, role member.Role, up *sched.PeerUp) {
 }
 
 // PeerChanged makes known what a linked peer offers now.
-func (h meshHandler) PeerChanged(up *sched.PeerUp) {
+func (h meshHandler) PeerChanged(up *msg.PeerUp) {
 	h.n.turn(func() {
 		if h.n.remotes[up.Peer] != nil {
 			h.n.step(up)
@@ -96,7 +96,7 @@ func (h meshHandler) LinkDown(peer, reason string) {
 				j.reads = ""
 			}
 		}
-		n.step(&sched.PeerDown{Peer: peer, Reason: reason})
+		n.step(&msg.PeerDown{Peer: peer, Reason: reason})
 		if death, dead := n.dead[peer]; dead {
 			delete(n.dead, peer)
 			n.step(death)
@@ -106,7 +106,7 @@ func (h meshHandler) LinkDown(peer, reason string) {
 
 // PeerDead makes a peer's death known to the core, once its link is down.
 func (h meshHandler) PeerDead(peer, reason string, exited bool) {
-	death := &sched.PeerDead{Peer: peer, Reason: reason, Exited: exited}
+	death := &msg.PeerDead{Peer: peer, Reason: reason, Exited: exited}
 	n := h.n
 	n.turn(func() {
 		if n.remotes[peer] != nil {
@@ -127,7 +127,7 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 	if r == nil {
 		return nil
 	}
-	evs := make([]sched.Event, 0, len(frames))
+	evs := make([]msg.Event, 0, len(frames))
 	for _, frame := range frames {
 		k, m, body, err := r.reader.Read(frame)
 		switch {
@@ -139,10 +139,10 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
 		case m != nil && r.client:
 			if m = r.heed(m); m != nil {
-				evs = append(evs, &sched.Received{From: peer, Msg: m})
+				evs = append(evs, &msg.Received{From: peer, Msg: m})
 			}
 		case m != nil:
-			evs = append(evs, &sched.Received{From: peer, Msg: m})
+			evs = append(evs, &msg.Received{From: peer, Msg: m})
 		case k == wire.KindLog:
 			r.foreignLog(body)
 		case k == wire.KindReadsLogs:

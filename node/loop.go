@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // turn takes the loop and runs f, which may step the core and append frames but must not block.
@@ -32,7 +32,7 @@ func (n *Node) turn(f func()) {
 }
 
 // do steps the core through events, in one turn.
-func (n *Node) do(evs ...sched.Event) {
+func (n *Node) do(evs ...msg.Event) {
 	n.turn(func() {
 		now := time.Now()
 		for _, ev := range evs {
@@ -42,9 +42,9 @@ func (n *Node) do(evs ...sched.Event) {
 }
 
 // step gives the core one event and carries out the effects. It must be called inside a turn.
-func (n *Node) step(ev sched.Event) { n.stepAt(time.Now(), ev) }
+func (n *Node) step(ev msg.Event) { n.stepAt(time.Now(), ev) }
 
-func (n *Node) stepAt(now time.Time, ev sched.Event) {
+func (n *Node) stepAt(now time.Time, ev msg.Event) {
 	n.stepOnce(now, ev)
 	for len(n.pending) > 0 {
 		next := n.pending[0]
@@ -53,7 +53,7 @@ func (n *Node) stepAt(now time.Time, ev sched.Event) {
 	}
 }
 
-func (n *Node) stepOnce(now time.Time, ev sched.Event) {
+func (n *Node) stepOnce(now time.Time, ev msg.Event) {
 	if n.record.Recorder != nil {
 		n.record.Event(now, ev)
 	}
@@ -63,7 +63,7 @@ func (n *Node) stepOnce(now time.Time, ev sched.Event) {
 }
 
 // later queues an event for the end of the step that is being carried out.
-func (n *Node) later(ev sched.Event) { n.pending = append(n.pending, ev) }
+func (n *Node) later(ev msg.Event) { n.pending = append(n.pending, ev) }
 
 func (n *Node) afterTurn() {
 	if next := n.core.Next(); !next.IsZero() && (n.armed.IsZero() || next.Before(n.armed)) {
@@ -91,7 +91,7 @@ func (n *Node) keepTime(ctx context.Context) error {
 		}
 		n.turn(func() {
 			n.armed = time.Time{}
-			n.step(&sched.Tick{})
+			n.step(&msg.Tick{})
 		})
 	}
 }
@@ -134,7 +134,7 @@ func (n *Node) pushLate(ctx context.Context) error {
 // fetchLoop is the loop as package fetch uses it.
 type fetchLoop struct{ n *Node }
 
-func (l fetchLoop) Turn(f func())        { l.n.turn(f) }
-func (l fetchLoop) Step(ev sched.Event)  { l.n.step(ev) }
-func (l fetchLoop) Later(ev sched.Event) { l.n.later(ev) }
-func (l fetchLoop) Go(f func())          { l.n.wg.Go(f) }
+func (l fetchLoop) Turn(f func())      { l.n.turn(f) }
+func (l fetchLoop) Step(ev msg.Event)  { l.n.step(ev) }
+func (l fetchLoop) Later(ev msg.Event) { l.n.later(ev) }
+func (l fetchLoop) Go(f func())        { l.n.wg.Go(f) }

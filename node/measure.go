@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // measureEvery is how often the core is told what was measured of other peers and
@@ -35,7 +35,7 @@ func (n *Node) measure(ctx context.Context) error {
 		case <-tick.C:
 			tick.Next()
 		}
-		var evs []sched.Event
+		var evs []msg.Event
 		for _, s := range n.mesh.Links.Peers() {
 			if ev := remeasured(n.mesh, told, &s); ev != nil {
 				evs = append(evs, ev)
@@ -49,7 +49,7 @@ func (n *Node) measure(ctx context.Context) error {
 		u := n.store.Usage()
 		if now := float64(u.Used) / float64(max(u.Limit, 1)); now-used > 0.02 || used-now > 0.02 {
 			used = now
-			evs = append(evs, &sched.StoreUsed{Used: now})
+			evs = append(evs, &msg.StoreUsed{Used: now})
 		}
 		if len(evs) > 0 {
 			n.do(evs...)
@@ -58,7 +58,7 @@ func (n *Node) measure(ctx context.Context) error {
 }
 
 // remeasured returns new figures for a peer, or nil if they changed by less than a fifth.
-func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) sched.Event {
+func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) msg.Event {
 	if !s.Up {
 		delete(told, s.Peer)
 		return nil
@@ -76,5 +76,5 @@ func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) sched.Ev
 		return nil
 	}
 	told[s.Peer] = now
-	return &sched.PeerStats{Peer: s.Peer, RTT: now.rtt, Rate: now.rate}
+	return &msg.PeerStats{Peer: s.Peer, RTT: now.rtt, Rate: now.rate}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // topUsers is how many of the workers with most memory a kill names.
@@ -58,7 +59,7 @@ func (g memoryGuard) run(ctx context.Context) error {
 			continue
 		}
 		own, top := g.memoryUsers()
-		n.do(&sched.KillForMemory{
+		n.do(&msg.KillForMemory{
 			Used: own, Reason: fmt.Sprintf("%.1f %% of %d MiB are in use, the limit is %.1f %%; most is used by %s",
 				100*used, total>>20, 100*n.cfg.MemoryHigh, top),
 		})
@@ -85,7 +86,7 @@ func (g memoryGuard) victimDying() bool {
 }
 
 // memoryUsers says what each worker has for itself, and names those with most.
-func (g memoryGuard) memoryUsers() (own map[sched.WorkerID]int64, top string) {
+func (g memoryGuard) memoryUsers() (own map[msg.WorkerID]int64, top string) {
 	g.n.mu.Lock()
 	workers := g.n.core.Workers()
 	g.n.mu.Unlock()
@@ -94,7 +95,7 @@ func (g memoryGuard) memoryUsers() (own map[sched.WorkerID]int64, top string) {
 		pids[i] = workers[i].PID
 	}
 	of := machine.OwnMemory(pids)
-	own = make(map[sched.WorkerID]int64, len(workers))
+	own = make(map[msg.WorkerID]int64, len(workers))
 	for i := range workers {
 		own[workers[i].ID] = of[workers[i].PID]
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // ErrInUse is wrapped when another peer serves the socket or the data
@@ -41,7 +42,7 @@ type Node struct {
 	id       string
 	tag      uint32
 	born     time.Time
-	res      sched.Resources
+	res      msg.Resources
 	store    *objects.Store
 	launcher *launch.Launcher
 	pythons  []python.Interpreter
@@ -75,22 +76,22 @@ type Node struct {
 	record       recording // of what happens to it
 	procs        map[raygo.ProcID]*proc
 	jobs         map[raygo.JobID]*job
-	classes      map[sched.ClassID]*history.Class
-	workers      map[sched.WorkerID]*worker
+	classes      map[msg.ClassID]*history.Class
+	workers      map[msg.WorkerID]*worker
 	memos        *memo.Table
-	pending      []sched.Event              // what effects gave rise to; stepped in the same turn
-	dirty        []*proc                    // connections with unflushed frames
-	remotes      map[string]*remote         // peers to which there is a link
-	dead         map[string]*sched.PeerDead // of them, those that are known to be dead, and why
-	dirtyRemotes []*remote                  // those with unflushed frames
+	pending      []msg.Event              // what effects gave rise to; stepped in the same turn
+	dirty        []*proc                  // connections with unflushed frames
+	remotes      map[string]*remote       // peers to which there is a link
+	dead         map[string]*msg.PeerDead // of them, those that are known to be dead, and why
+	dirtyRemotes []*remote                // those with unflushed frames
 	late         map[*proc]struct{}
-	commands     map[uint32]chan sched.CancelOutcome // cancels asked for by commands
+	commands     map[uint32]chan msg.CancelOutcome // cancels asked for by commands
 	timer        *time.Timer
 	armed        time.Time
 	lateTimer    *time.Timer // what waits is looked at
 	lookAt       time.Time   // when; zero: nothing waits
 	nextProc     uint32
-	nextClass    sched.ClassID
+	nextClass    msg.ClassID
 	nextAsk      uint32
 	endedHere    uint64 // attempts, without those that other peers had
 	failedHere   uint64 // of them
@@ -114,10 +115,10 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		paging: make(chan struct{}, pageLists), book: history.NewBook(cfg.MaxEvents),
 		cfg: cfg, log: cfg.Logger, born: time.Now(),
-		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[sched.ClassID]*history.Class{},
-		remotes: map[string]*remote{}, dead: map[string]*sched.PeerDead{},
-		workers: map[sched.WorkerID]*worker{}, memos: memo.New(),
-		late: map[*proc]struct{}{}, commands: map[uint32]chan sched.CancelOutcome{}, idle: make(chan struct{}),
+		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[msg.ClassID]*history.Class{},
+		remotes: map[string]*remote{}, dead: map[string]*msg.PeerDead{},
+		workers: map[msg.WorkerID]*worker{}, memos: memo.New(),
+		late: map[*proc]struct{}{}, commands: map[uint32]chan msg.CancelOutcome{}, idle: make(chan struct{}),
 		ballast: make([]byte, ballastSize),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -174,7 +175,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 			ended++
 		}
 	}
-	n.do(&sched.Stopping{}) // first, since others take the goodbye for proof that this peer commits no more
+	n.do(&msg.Stopping{}) // first, since others take the goodbye for proof that this peer commits no more
 	n.mesh.Leave()
 	n.cancel()
 	n.endAll()
@@ -195,7 +196,7 @@ func (n *Node) Drain(ctx context.Context) error {
 		if !n.draining {
 			n.draining = true
 			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
-			n.step(&sched.Drain{})
+			n.step(&msg.Drain{})
 		}
 	})
 	n.mesh.Advertise(true)
@@ -218,16 +219,16 @@ func (n *Node) endAll() {
 		n.stopped = true
 		for id, j := range n.jobs {
 			if j.owner() == "" && !j.detached {
-				n.step(&sched.JobEnded{Job: id, Reason: "the peer stopped"})
+				n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
 			}
 		}
 		for id, r := range n.remotes { // what runs here for others ends too
 			r.full = true // it hears nothing more but what was said already
-			n.step(&sched.PeerDown{Peer: id, Reason: "this peer stopped"})
+			n.step(&msg.PeerDown{Peer: id, Reason: "this peer stopped"})
 			delete(n.remotes, id)
 		}
 		for id := range n.jobs { // and what goes on without this peer: nobody is told that it is over
-			n.step(&sched.JobEnded{Job: id, Reason: "the peer stopped"})
+			n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
 		}
 		procs = slices.Collect(maps.Values(n.procs))
 	})

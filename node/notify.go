@@ -4,13 +4,13 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // notify tells a process that an object is ready: with the value if that is
 // small or was asked for.
-func (n *Node) notify(e *sched.Notify) {
+func (n *Node) notify(e *msg.Notify) {
 	p := n.procs[e.Proc]
 	if p == nil {
 		return
@@ -21,10 +21,10 @@ func (n *Node) notify(e *sched.Notify) {
 		return
 	}
 	switch {
-	case wantsValue && e.Value.Kind == sched.Stored:
+	case wantsValue && e.Value.Kind == msg.Stored:
 		p.deliver(e)
 		return
-	case !wantsValue && e.Value.Kind == sched.Inline && len(e.Value.Bytes) > ipc.PushLimit:
+	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
 		v := ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(e.Value.Format), Size: uint64(len(e.Value.Bytes))}
 		p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
 		return
@@ -34,7 +34,7 @@ func (n *Node) notify(e *sched.Notify) {
 }
 
 // deliver pins a stored object for a process and tells it where the bytes are.
-func (p *proc) deliver(e *sched.Notify) {
+func (p *proc) deliver(e *msg.Notify) {
 	n := p.n
 	v := e.Value
 	if x, ok := n.store.TryPin([]raygo.ObjectID{v.Store}); ok {
@@ -57,7 +57,7 @@ func (p *proc) deliver(e *sched.Notify) {
 			default:
 				denied := n.fetcher.DeniedBy(v.Store, note.Source, err)
 				n.log.Info("an object could not be brought", "object", note.Object, "denied", denied, "err", err)
-				n.step(&sched.FetchLost{
+				n.step(&msg.FetchLost{
 					Proc: p.id, Object: note.Object, Mode: note.Mode, Denied: denied,
 					Failure:    fetch.Failure("bring", note.Object, err),
 					Unreadable: note.Source == nil && len(denied) == 0,
@@ -68,7 +68,7 @@ func (p *proc) deliver(e *sched.Notify) {
 }
 
 // miss keeps a notice for later. A process that misses too many is cut off.
-func (p *proc) miss(e *sched.Notify) {
+func (p *proc) miss(e *msg.Notify) {
 	switch {
 	case p.deaf:
 	case len(p.missed) >= maxMissed:
@@ -98,12 +98,12 @@ func (p *proc) catchUp() {
 		p.missed = p.missed[1:]
 		if m.note != nil {
 			n.notify(m.note)
-		} else if o, ok := n.core.Object(m.id); ok && o.Value.Kind != sched.None {
-			n.notify(&sched.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
+		} else if o, ok := n.core.Object(m.id); ok && o.Value.Kind != msg.None {
+			n.notify(&msg.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
 		} else if m.wanted {
 			f := raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)
-			n.notify(&sched.Notify{
-				Proc: p.id, Object: m.id, Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f},
+			n.notify(&msg.Notify{
+				Proc: p.id, Object: m.id, Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f},
 				Wanted: true, Mode: m.mode,
 			})
 		}
@@ -114,7 +114,7 @@ func (p *proc) catchUp() {
 	}
 }
 
-func (p *proc) giveView(id raygo.ObjectID, v *sched.Value, x objects.Extent) {
+func (p *proc) giveView(id raygo.ObjectID, v *msg.Value, x objects.Extent) {
 	p.pins[v.Store]++
 	out := storedAt(v, x)
 	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
@@ -122,17 +122,17 @@ func (p *proc) giveView(id raygo.ObjectID, v *sched.Value, x objects.Extent) {
 
 // refuse answers that an object cannot be had. The loop is held.
 func (p *proc) refuse(id raygo.ObjectID, f *raygo.Failure) {
-	out := valueOf(&sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f})
+	out := valueOf(&msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f})
 	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
 }
 
-func (n *Node) streamState(e *sched.StreamState) {
+func (n *Node) streamState(e *msg.StreamState) {
 	p := n.procs[e.Proc]
 	if p == nil {
 		return
 	}
 	s := ipc.StreamState{Task: e.Task, Produced: e.Produced, Ended: e.Ended}
-	if e.Failure.Kind == sched.Failed {
+	if e.Failure.Kind == msg.Failed {
 		s.Failure = valueOf(&e.Failure)
 	}
 	p.send(func(b []byte) []byte { return ipc.AppendStreamState(b, &s) })

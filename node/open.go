@@ -26,6 +26,7 @@ import (
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -160,8 +161,8 @@ func (n *Node) identify() (crypto.PrivKey, error) {
 }
 
 // resources are what the peer offers.
-func (c *Config) resources() (sched.Resources, error) {
-	var r sched.Resources
+func (c *Config) resources() (msg.Resources, error) {
+	var r msg.Resources
 	m, err := machine.Detect(context.Background(), machine.Options{GPUs: c.GPUs})
 	if err != nil {
 		return r, err
@@ -169,7 +170,7 @@ func (c *Config) resources() (sched.Resources, error) {
 	cpus := c.CPUs
 	switch {
 	case c.Client:
-		return sched.Resources{Custom: map[string]raygo.Quantity{}}, nil
+		return msg.Resources{Custom: map[string]raygo.Quantity{}}, nil
 	case cpus < 0:
 		cpus = m.CPUs
 	}

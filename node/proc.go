@@ -10,7 +10,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -30,12 +30,12 @@ type proc struct {
 	role   ipc.Role
 	pid    int
 	job    *job
-	worker sched.WorkerID
+	worker msg.WorkerID
 	self   *worker // the worker it is
 	hello  ipc.Hello
 
-	classes map[uint32]sched.ClassID // its own numbers; the reader's
-	batch   batch                    // the reader's, too
+	classes map[uint32]msg.ClassID // its own numbers; the reader's
+	batch   batch                  // the reader's, too
 
 	halted   atomic.Bool // it was told to make no calls
 	heedless int         // bytes of those that it made since; its reader's
@@ -48,7 +48,7 @@ type proc struct {
 
 	// The loop guards the rest.
 	dirty   bool
-	sent    map[sched.ClassID]bool
+	sent    map[msg.ClassID]bool
 	pins    map[raygo.ObjectID]int
 	allocs  map[raygo.ObjectID]room               // given, not sealed yet
 	part    raygo.ObjectID                        // that it asked for room for last
@@ -63,7 +63,7 @@ type missed struct {
 	id     raygo.ObjectID
 	wanted bool
 	mode   uint8
-	note   *sched.Notify // of another peer's job, whose core tells it once
+	note   *msg.Notify // of another peer's job, whose core tells it once
 }
 
 // send appends a frame and marks the connection for flushing. The loop is held.
@@ -84,7 +84,7 @@ func (p *proc) read() error {
 			if t == ipc.TypeResult {
 				p.beforeResult()
 			}
-			var ev sched.Event
+			var ev msg.Event
 			if ev, err = p.decode(t, payload); err != nil {
 				break
 			}
@@ -166,7 +166,7 @@ func (p *proc) bad(format string, args ...any) error {
 
 // decode turns a frame into an event, copying what outlives the frame. Frames
 // that are not the core's business are handled here and give none.
-func (p *proc) decode(t ipc.Type, b []byte) (sched.Event, error) {
+func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 	if p.role == ipc.RoleCommand && t != ipc.TypeQuery {
 		return nil, p.bad("a command may only ask questions, this is a frame of type %d", t)
 	}
@@ -183,7 +183,7 @@ func (p *proc) decode(t ipc.Type, b []byte) (sched.Event, error) {
 		return p.decodeIDs(t, b)
 	case ipc.TypeWant:
 		mode, ids, err := ipc.ParseWant(b)
-		return &sched.Want{Proc: p.id, Mode: uint8(mode), Objects: ids}, err
+		return &msg.Want{Proc: p.id, Mode: uint8(mode), Objects: ids}, err
 	case ipc.TypeBlocked, ipc.TypeUnblocked, ipc.TypeStarted:
 		return p.decodeMark(t, b)
 	case ipc.TypeReturned:
@@ -192,10 +192,10 @@ func (p *proc) decode(t ipc.Type, b []byte) (sched.Event, error) {
 		return p.decodeStream(t, b)
 	case ipc.TypeReplicate:
 		id, copies, err := ipc.ParseReplicate(b)
-		return &sched.Replicate{Proc: p.id, Object: id, Copies: int(copies)}, err
+		return &msg.Replicate{Proc: p.id, Object: id, Copies: int(copies)}, err
 	case ipc.TypeCancel:
 		r, err := ipc.ParseCancel(b)
-		return &sched.Cancel{Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive}, err
+		return &msg.Cancel{Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive}, err
 	case ipc.TypeAlloc:
 		return nil, p.alloc(b)
 	case ipc.TypeClass:
@@ -214,7 +214,7 @@ func (p *proc) decode(t ipc.Type, b []byte) (sched.Event, error) {
 	return nil, nil // of a later minor version
 }
 
-func (p *proc) decodeSubmit(b []byte) (sched.Event, error) {
+func (p *proc) decodeSubmit(b []byte) (msg.Event, error) {
 	s, err := ipc.ParseSubmit(b)
 	if err != nil {
 		return nil, err
@@ -230,7 +230,7 @@ func (p *proc) decodeSubmit(b []byte) (sched.Event, error) {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
 	ev := p.batch.submit()
-	*ev = sched.Submit{
+	*ev = msg.Submit{
 		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested,
 	}
 	for i := range s.Args.List {
@@ -244,7 +244,7 @@ func (p *proc) decodeSubmit(b []byte) (sched.Event, error) {
 	return ev, nil
 }
 
-func (p *proc) decodeResult(b []byte) (sched.Event, error) {
+func (p *proc) decodeResult(b []byte) (msg.Event, error) {
 	r, err := ipc.ParseResult(b)
 	if err != nil {
 		return nil, err
@@ -256,7 +256,7 @@ func (p *proc) decodeResult(b []byte) (sched.Event, error) {
 		p.self.keepStack(&r)
 	}
 	ev := p.batch.result(len(r.Outcomes))
-	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, sched.Status(r.Status)
+	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, msg.Status(r.Status)
 	ev.Run, ev.Items = time.Duration(r.RunNanos), r.Items
 	for i := range r.Outcomes {
 		if ev.Outcomes[i], err = p.outcome(r.Task, &r.Outcomes[i]); err != nil {
@@ -266,7 +266,7 @@ func (p *proc) decodeResult(b []byte) (sched.Event, error) {
 	return ev, nil
 }
 
-func (p *proc) decodeYield(b []byte) (sched.Event, error) {
+func (p *proc) decodeYield(b []byte) (msg.Event, error) {
 	y, err := ipc.ParseYield(b)
 	if err != nil {
 		return nil, err
@@ -275,15 +275,15 @@ func (p *proc) decodeYield(b []byte) (sched.Event, error) {
 		return nil, p.bad("an item from a process that is no worker")
 	}
 	out, err := p.outcome(y.Task, &y.Outcome)
-	return &sched.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
+	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
 }
 
-func (p *proc) outcome(task raygo.TaskID, o *ipc.Outcome) (sched.Outcome, error) {
+func (p *proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
 	v, err := p.take(task.Object(o.Index), &o.Value)
-	return sched.Outcome{Index: o.Index, Value: v, Nested: o.Nested}, err
+	return msg.Outcome{Index: o.Index, Value: v, Nested: o.Nested}, err
 }
 
-func (p *proc) decodePut(b []byte) (sched.Event, error) {
+func (p *proc) decodePut(b []byte) (msg.Event, error) {
 	r, nested, err := ipc.ParsePut(b)
 	if err != nil {
 		return nil, err
@@ -292,40 +292,40 @@ func (p *proc) decodePut(b []byte) (sched.Event, error) {
 		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
 	}
 	v, err := p.take(r.ID, &r.Value)
-	return &sched.Put{Object: r.ID, Proc: p.id, Value: v, Nested: nested}, err
+	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: nested}, err
 }
 
 // take copies a value out of a frame; a stored one is sealed.
-func (p *proc) take(id raygo.ObjectID, v *ipc.Value) (sched.Value, error) {
+func (p *proc) take(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	switch v.Kind {
 	case ipc.ValueInline:
-		return sched.Value{
-			Kind: sched.Inline, Format: uint8(v.Format), Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
+		return msg.Value{
+			Kind: msg.Inline, Format: uint8(v.Format), Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
 		}, nil
 	case ipc.ValueFailed:
-		return sched.Value{Kind: sched.Failed, Code: v.Code, Bytes: bytes.Clone(v.Bytes)}, nil
+		return msg.Value{Kind: msg.Failed, Code: v.Code, Bytes: bytes.Clone(v.Bytes)}, nil
 	case ipc.ValueComposite:
-		return sched.Value{Kind: sched.Composite, Parts: v.Parts}, nil
+		return msg.Value{Kind: msg.Composite, Parts: v.Parts}, nil
 	case ipc.ValueStored:
 		return p.seal(id, v)
 	}
-	return sched.Value{}, p.bad("object %s: a value of kind %d where one is given", id, v.Kind)
+	return msg.Value{}, p.bad("object %s: a value of kind %d where one is given", id, v.Kind)
 }
 
-func (p *proc) decodeIDs(t ipc.Type, b []byte) (sched.Event, error) {
+func (p *proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 	ids, err := ipc.ParseIDs(b)
 	if err != nil {
 		return nil, err
 	}
 	switch t {
 	case ipc.TypeRelease:
-		return &sched.Release{Proc: p.id, Objects: ids}, nil
+		return &msg.Release{Proc: p.id, Objects: ids}, nil
 	case ipc.TypeBorrow:
-		return &sched.Borrow{Proc: p.id, Objects: ids}, nil
+		return &msg.Borrow{Proc: p.id, Objects: ids}, nil
 	case ipc.TypeKeep:
-		return &sched.Borrow{Proc: p.id, Objects: ids, ForJob: true}, nil
+		return &msg.Borrow{Proc: p.id, Objects: ids, ForJob: true}, nil
 	case ipc.TypeLetGo:
-		return &sched.Release{Proc: p.id, Objects: ids, ForJob: true}, nil
+		return &msg.Release{Proc: p.id, Objects: ids, ForJob: true}, nil
 	}
 	p.n.mu.Lock()
 	defer p.n.mu.Unlock()
@@ -345,7 +345,7 @@ func (p *proc) decodeIDs(t ipc.Type, b []byte) (sched.Event, error) {
 	return nil, nil
 }
 
-func (p *proc) decodeMark(t ipc.Type, b []byte) (sched.Event, error) {
+func (p *proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
 	m, err := ipc.ParseMark(b)
 	if err != nil || p.worker == 0 {
 		return nil, err
@@ -354,35 +354,35 @@ func (p *proc) decodeMark(t ipc.Type, b []byte) (sched.Event, error) {
 	case ipc.TypeBlocked:
 		p.self.waits()
 		kind := ipc.BlockKind(m.Arg)
-		return &sched.Blocked{
+		return &msg.Blocked{
 			Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait,
 			InRoom: kind == ipc.BlockRoom,
 		}, nil
 	case ipc.TypeUnblocked:
-		return &sched.Unblocked{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
+		return &msg.Unblocked{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
 	default:
-		return &sched.Started{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
+		return &msg.Started{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
 	}
 }
 
-func (p *proc) decodeReturned(b []byte) (sched.Event, error) {
+func (p *proc) decodeReturned(b []byte) (msg.Event, error) {
 	ms, err := ipc.ParseReturned(b)
-	ev := &sched.Returned{Worker: p.worker}
+	ev := &msg.Returned{Worker: p.worker}
 	for _, m := range ms {
-		ev.Tasks = append(ev.Tasks, sched.Mark{Task: m.Task, Award: m.Award})
+		ev.Tasks = append(ev.Tasks, msg.Mark{Task: m.Task, Award: m.Award})
 	}
 	return ev, err
 }
 
-func (p *proc) decodeStream(t ipc.Type, b []byte) (sched.Event, error) {
+func (p *proc) decodeStream(t ipc.Type, b []byte) (msg.Event, error) {
 	task, k, err := ipc.ParseStreamMark(b)
 	switch t {
 	case ipc.TypeStreamOpen:
-		return &sched.StreamOpen{Proc: p.id, Task: task}, err
+		return &msg.StreamOpen{Proc: p.id, Task: task}, err
 	case ipc.TypeStreamTaken:
-		return &sched.StreamTaken{Proc: p.id, Task: task, N: k}, err
+		return &msg.StreamTaken{Proc: p.id, Task: task, N: k}, err
 	default:
-		return &sched.StreamClose{Proc: p.id, Task: task}, err
+		return &msg.StreamClose{Proc: p.id, Task: task}, err
 	}
 }
 
@@ -420,7 +420,7 @@ func (p *proc) note(b []byte) error {
 }
 
 // contextOver has the core cancel calls whose context has ended.
-func (p *proc) contextOver(b []byte) (sched.Event, error) {
+func (p *proc) contextOver(b []byte) (msg.Event, error) {
 	var m ipc.ContextOver
 	if err := ipc.Unmarshal(b, &m); err != nil {
 		return nil, err
@@ -431,9 +431,9 @@ func (p *proc) contextOver(b []byte) (sched.Event, error) {
 	if n := len(ipc.Marshal(m.Why)); n > ipc.MaxWhy {
 		return nil, p.bad("the end of a context for a reason of %d bytes, the limit is %d", n, ipc.MaxWhy)
 	}
-	ev := &sched.Cancel{Proc: p.id, Why: m.Why}
+	ev := &msg.Cancel{Proc: p.id, Why: m.Why}
 	for i := 0; i < len(m.Calls); i += 2 {
-		ev.Calls = append(ev.Calls, sched.Span{From: m.Calls[i], To: m.Calls[i+1]})
+		ev.Calls = append(ev.Calls, msg.Span{From: m.Calls[i], To: m.Calls[i+1]})
 	}
 	return ev, nil
 }

@@ -7,7 +7,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // remote is a linked peer. The loop guards all fields except reader, which the link's goroutine
@@ -20,13 +20,13 @@ type remote struct {
 	full   bool // its queue was: the link is being dropped, nothing more is sent
 	dirty  bool // it has unflushed frames
 	logs   []jobLog
-	logged int             // bytes of logs
-	held   []sched.Message // answers to its processes, while it does not keep up
+	logged int           // bytes of logs
+	held   []msg.Message // answers to its processes, while it does not keep up
 }
 
 // sendTo sends a message to another core. If the queue is full the link is dropped, so both cores
 // know that messages were lost. The loop is held.
-func (n *Node) sendTo(e *sched.Send) {
+func (n *Node) sendTo(e *msg.Send) {
 	r := n.remotes[e.To]
 	if r == nil || r.full {
 		return // its end is on its way to the core
@@ -37,7 +37,7 @@ func (n *Node) sendTo(e *sched.Send) {
 }
 
 // say sends one message. The loop is held.
-func (r *remote) say(m sched.Message) {
+func (r *remote) say(m msg.Message) {
 	if len(r.logs) > 0 {
 		r.flushLogs()
 	}
@@ -64,25 +64,25 @@ func (r *remote) touch() {
 
 // tooLarge handles a message that exceeds the frame limit. It fails the tasks in it if it can, and
 // drops the link otherwise. The loop is held.
-func (r *remote) tooLarge(m sched.Message, err error) {
+func (r *remote) tooLarge(m msg.Message, err error) {
 	n := r.n
 	f := raygo.Fail(raygo.CodeRefused, "its values are too large to travel between peers in one piece: %v", err)
 	switch m := m.(type) {
-	case *sched.Assign:
-		d := &sched.Done{}
+	case *msg.Assign:
+		d := &msg.Done{}
 		for i := range m.Tasks {
 			d.Results = append(d.Results,
-				sched.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: sched.StatusDied, Failure: f})
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusDied, Failure: f})
 		}
-		n.later(&sched.Received{From: r.id, Msg: d})
-	case *sched.Done:
-		short := &sched.Done{Stands: m.Stands}
+		n.later(&msg.Received{From: r.id, Msg: d})
+	case *msg.Done:
+		short := &msg.Done{Stands: m.Stands}
 		for i := range m.Results {
-			short.Results = append(short.Results, sched.TaskResult{
-				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: sched.StatusDied, Failure: f,
+			short.Results = append(short.Results, msg.TaskResult{
+				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: msg.StatusDied, Failure: f,
 			})
 		}
-		n.sendTo(&sched.Send{To: r.id, Msg: short})
+		n.sendTo(&msg.Send{To: r.id, Msg: short})
 	default:
 		n.log.Error("a message is too large to be sent", "peer", r.id, "err", err)
 		r.full = true
@@ -91,7 +91,7 @@ func (r *remote) tooLarge(m sched.Message, err error) {
 }
 
 // do steps a link's events, unless the link has ended meanwhile.
-func (r *remote) do(evs []sched.Event) {
+func (r *remote) do(evs []msg.Event) {
 	r.n.turn(func() {
 		if r.n.remotes[r.id] == r {
 			now := time.Now()

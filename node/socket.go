@@ -13,7 +13,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -145,7 +145,7 @@ func (s *socket) serve(c *ipc.Conn) {
 	}
 	p.serve()
 	p.driverEnded()
-	n.do(&sched.ProcGone{Proc: p.id})
+	n.do(&msg.ProcGone{Proc: p.id})
 	n.turn(func() {
 		if p.job != nil {
 			p.job.drivers = slices.DeleteFunc(p.job.drivers, func(q *proc) bool { return q == p })

@@ -13,6 +13,7 @@ import (
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,9 +23,9 @@ type state struct{ n *Node }
 func (s state) Lock()   { s.n.mu.Lock() }
 func (s state) Unlock() { s.n.mu.Unlock() }
 
-func (s state) Class(id sched.ClassID) *history.Class { return s.n.classes[id] }
+func (s state) Class(id msg.ClassID) *history.Class { return s.n.classes[id] }
 
-func (s state) Worker(id sched.WorkerID) (inspect.Worker, bool) {
+func (s state) Worker(id msg.WorkerID) (inspect.Worker, bool) {
 	w := s.n.workers[id]
 	if w == nil {
 		return inspect.Worker{}, false

@@ -10,7 +10,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -20,7 +20,7 @@ const stopGrace = 5 * time.Second
 // worker is a worker process of this peer.
 type worker struct {
 	n       *Node
-	id      sched.WorkerID
+	id      msg.WorkerID
 	job     *job
 	gpus    []string
 	memory  int64 // that it is held to; 0: to none
@@ -38,10 +38,10 @@ type worker struct {
 }
 
 // startWorker starts a process and serves it to its end. The loop is held.
-func (n *Node) startWorker(e *sched.StartWorker) {
+func (n *Node) startWorker(e *msg.StartWorker) {
 	j := n.jobs[e.Job]
 	if j == nil || n.stopped {
-		n.later(&sched.WorkerFailed{Worker: e.Worker, Reason: "the peer is stopping"})
+		n.later(&msg.WorkerFailed{Worker: e.Worker, Reason: "the peer is stopping"})
 		return
 	}
 	w := &worker{n: n, id: e.Worker, job: j, gpus: e.GPUs, memory: e.Memory, started: time.Now()}
@@ -101,7 +101,7 @@ func (w *worker) run(env map[string]string) {
 	n.mu.Lock()
 	delete(n.workers, w.id)
 	n.mu.Unlock()
-	gone := &sched.WorkerGone{Worker: w.id, Reason: exitText(process.Exit())}
+	gone := &msg.WorkerGone{Worker: w.id, Reason: exitText(process.Exit())}
 	if process.Exit().OutOfMemory {
 		gone.OOM = fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
 	}
@@ -117,7 +117,7 @@ func (w *worker) failed(reason string) {
 	if wanted {
 		n.log.Warn("worker did not start", "worker", w.id, "program", w.job.binary, "err", reason)
 	}
-	n.do(&sched.WorkerFailed{Worker: w.id, Reason: reason})
+	n.do(&msg.WorkerFailed{Worker: w.id, Reason: reason})
 }
 
 // welcome speaks the handshake with a fresh worker.
@@ -167,12 +167,12 @@ func (w *worker) enter(p *proc, version uint16) error {
 		p.forget()
 		return err
 	}
-	n.step(&sched.WorkerStarted{Worker: w.id, Proc: p.id, PID: p.pid})
+	n.step(&msg.WorkerStarted{Worker: w.id, Proc: p.id, PID: p.pid})
 	return nil
 }
 
 // stopWorker asks a worker to end, or ends it. The loop is held.
-func (n *Node) stopWorker(e *sched.StopWorker) {
+func (n *Node) stopWorker(e *msg.StopWorker) {
 	w := n.workers[e.Worker]
 	switch {
 	case w == nil:

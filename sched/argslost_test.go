@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // An argument whose last holder goes just as its bytes have come is made again: the task
@@ -14,14 +15,15 @@ func TestArgumentLostAsItComes(t *testing.T) {
 	a, b := tw.sites[0].start(), tw.sites[1]
 	onA := raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}
 	k := &kind{run: time.Millisecond, big: 1 << 20}
-	x := a.submit(a.define("make", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
+	x := a.submit(
+		a.define("make", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
 	tw.run(time.Second)
 	k.run = 100 * time.Millisecond
-	y := a.submit(a.define("use", &kind{do: func(s *site, e *Execute) {
-		if v := e.Values[0].Value; v.Kind != Stored {
+	y := a.submit(a.define("use", &kind{do: func(s *site, e *msg.Execute) {
+		if v := e.Values[0].Value; v.Kind != msg.Stored {
 			t.Errorf("it runs with the value %+v", v)
 		}
-		s.finish(e, Value{Kind: Inline, Bytes: []byte{1}})
+		s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte{1}})
 	}}, opts(strategy(onA))), x)
 	for range 100 {
 		if v, ok := a.c.Task(y.Task()); !ok || v.State == raygo.PendingArgsFetch {

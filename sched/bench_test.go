@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // bench is a core with running workers and nothing that checks.
@@ -14,26 +15,29 @@ type bench struct {
 	c    *Core
 	now  time.Time
 	seq  uint32
-	work []*Execute
+	work []*msg.Execute
 	job  raygo.JobID
 }
 
 func newBench(cpus int, o raygo.Options) *bench {
-	b := &bench{c: New(Config{Resources: Resources{CPU: raygo.Unit * raygo.Quantity(cpus)}}), now: time.Unix(1000, 0), job: raygo.JobID{1}}
-	b.step(&JobStarted{Job: b.job, Driver: 1})
-	for _, e := range append([]Effect(nil), b.step(&ClassDefined{Class: 1, Job: b.job, Options: o})...) {
-		if w, ok := e.(*StartWorker); ok {
-			b.step(&WorkerStarted{Worker: w.Worker, Proc: raygo.ProcID(100 + w.Worker), PID: 1})
+	b := &bench{
+		c: New(Config{Resources: msg.Resources{CPU: raygo.Unit * raygo.Quantity(cpus)}}), now: time.Unix(1000, 0),
+		job: raygo.JobID{1},
+	}
+	b.step(&msg.JobStarted{Job: b.job, Driver: 1})
+	for _, e := range append([]msg.Effect(nil), b.step(&msg.ClassDefined{Class: 1, Job: b.job, Options: o})...) {
+		if w, ok := e.(*msg.StartWorker); ok {
+			b.step(&msg.WorkerStarted{Worker: w.Worker, Proc: raygo.ProcID(100 + w.Worker), PID: 1})
 		}
 	}
 	return b
 }
 
-func (b *bench) step(ev Event) []Effect {
+func (b *bench) step(ev msg.Event) []msg.Effect {
 	b.now = b.now.Add(time.Microsecond)
 	out := b.c.Step(b.now, ev)
 	for _, e := range out {
-		if x, ok := e.(*Execute); ok {
+		if x, ok := e.(*msg.Execute); ok {
 			b.work = append(b.work, x)
 		}
 	}
@@ -45,12 +49,15 @@ func (b *bench) submit() raygo.TaskID {
 	var args [32]byte
 	binary.LittleEndian.PutUint32(args[:], b.seq)
 	id := raygo.NewTaskID(b.job, 1, b.seq)
-	b.step(&Submit{Task: id, Class: 1, Proc: 1, Args: args[:]})
+	b.step(&msg.Submit{Task: id, Class: 1, Proc: 1, Args: args[:]})
 	return id
 }
 
-func (b *bench) finish(e *Execute) {
-	b.step(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Run: 20 * time.Microsecond, Outcomes: []Outcome{{Value: Value{Kind: Inline, Bytes: e.Args}}}})
+func (b *bench) finish(e *msg.Execute) {
+	b.step(&msg.Result{
+		Worker: e.Worker, Task: e.Task, Award: e.Award, Run: 20 * time.Microsecond,
+		Outcomes: []msg.Outcome{{Value: msg.Value{Kind: msg.Inline, Bytes: e.Args}}},
+	})
 }
 
 // BenchmarkTask is one task after another: submit, execute, result, release.
@@ -61,7 +68,7 @@ func BenchmarkTask(b *testing.B) {
 		id := s.submit()
 		s.finish(s.work[0])
 		s.work = s.work[:0]
-		s.step(&Release{Proc: 1, Objects: []raygo.ObjectID{id.Object(0)}})
+		s.step(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{id.Object(0)}})
 	}
 }
 
@@ -77,7 +84,7 @@ func BenchmarkTasksAsync(b *testing.B) {
 		s.work = s.work[1:]
 		s.submit()
 		s.finish(e)
-		s.step(&Release{Proc: 1, Objects: []raygo.ObjectID{e.Task.Object(0)}})
+		s.step(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{e.Task.Object(0)}})
 	}
 }
 
@@ -99,7 +106,7 @@ func BenchmarkQueued(b *testing.B) {
 		runtime.ReadMemStats(&after)
 		b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/n, "B/task")
 		begin = time.Now()
-		s.step(&JobEnded{Job: s.job})
+		s.step(&msg.JobEnded{Job: s.job})
 		b.ReportMetric(time.Since(begin).Seconds(), "s/jobend")
 	}
 }

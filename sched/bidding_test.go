@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // The protocol of placement, point by point: who is asked, what an offer is worth,
@@ -16,8 +17,8 @@ import (
 // asked notes from now on which peers are called for bids.
 func (tw *town) asked() map[string]int {
 	n := map[string]int{}
-	tw.onSend = func(to string, m Message) {
-		if _, ok := m.(*Call); ok {
+	tw.onSend = func(to string, m msg.Message) {
+		if _, ok := m.(*msg.Call); ok {
 			n[to]++
 		}
 	}
@@ -42,13 +43,13 @@ func crowd(t *testing.T, n int, cpus float64) (*town, *site) {
 }
 
 // burst submits n calls that become ready in one step: what they wait for does.
-func (s *site) burst(cl ClassID, n int, deps ...raygo.ObjectID) (ids []raygo.ObjectID) {
+func (s *site) burst(cl msg.ClassID, n int, deps ...raygo.ObjectID) (ids []raygo.ObjectID) {
 	gate := s.submit(s.define("gate", &kind{run: time.Millisecond},
 		opts(func(o *raygo.Options) { o.CPU = 0 }, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))))
 	for range n {
 		ids = append(ids, s.submit(cl, append(slices.Clone(deps), gate)...))
 	}
-	for s.values[gate].Kind == None {
+	for s.values[gate].Kind == msg.None {
 		s.tw.run(50 * time.Microsecond)
 	}
 	return ids
@@ -111,8 +112,8 @@ func TestABidIsKept(t *testing.T) {
 			opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id}))))
 	}
 	tw.run(time.Second)
-	tw.onSend = func(_ string, m Message) {
-		if b, ok := m.(*Bid); ok {
+	tw.onSend = func(_ string, m msg.Message) {
+		if b, ok := m.(*msg.Bid); ok {
 			offered += b.Slots
 		}
 	}
@@ -127,11 +128,11 @@ func TestABidIsKept(t *testing.T) {
 	// An offer to an owner that falls silent is not held for ever.
 	tw, a := crowd(t, 1, 2)
 	x = tw.sites[1]
-	x.step(&Received{From: a.id, Msg: &JobOpen{Job: raygo.JobID{9}}})
-	x.step(&Received{
-		From: a.id, Msg: &ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")},
+	x.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: raygo.JobID{9}}})
+	x.step(&msg.Received{
+		From: a.id, Msg: &msg.ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")},
 	})
-	x.step(&Received{From: a.id, Msg: &Call{Round: 1, Class: 77, Want: 2}})
+	x.step(&msg.Received{From: a.id, Msg: &msg.Call{Round: 1, Class: 77, Want: 2}})
 	if free := freeCPU(x.c); free != 0 {
 		t.Fatalf("%v CPU are free after all was offered", free)
 	}
@@ -250,7 +251,7 @@ func TestOwnerQueuesFairly(t *testing.T) {
 	before := done(first)
 	a.nextP++
 	a.job, a.driver = raygo.JobID{200}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
-	a.step(&JobStarted{Job: a.job, Driver: a.driver})
+	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver})
 	late := a.burst(a.define("g", &kind{run: 20 * time.Millisecond}, opts()), 40)
 	tw.run(600 * time.Millisecond)
 	mine, theirs := done(a.job), done(first)-before

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
@@ -14,11 +15,11 @@ func TestCancelQueued(t *testing.T) {
 	cl := s.define(opts())
 	a, b := s.submit(cl), s.submit(cl)
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], NeverStarted)
+	s.expect("outcome", s.outcome[1], msg.NeverStarted)
 	s.failed(b.Object(0), raygo.CodeCancelled)
 	s.ok(a, "v")
 	s.cancel(2, a, true, true)
-	s.expect("outcome", s.outcome[2], AlreadyDone)
+	s.expect("outcome", s.outcome[2], msg.AlreadyDone)
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -31,7 +32,7 @@ func TestCancelWaitingForArgument(t *testing.T) {
 	a := s.submit(cl)
 	b := s.submit(cl, deps(a))
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], NeverStarted)
+	s.expect("outcome", s.outcome[1], msg.NeverStarted)
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
@@ -39,15 +40,15 @@ func TestCancelWaitingForArgument(t *testing.T) {
 
 // behaviours 174, 183: a running task is asked to stop; not retried
 func TestCancelRunning(t *testing.T) {
-	for _, status := range []Status{StatusCancelled, StatusFailed, StatusRetry, StatusOK} {
+	for _, status := range []msg.Status{msg.StatusCancelled, msg.StatusFailed, msg.StatusRetry, msg.StatusOK} {
 		s := newSim(t, 1)
 		a := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = -1; o.RetryExceptions = true })))
 		s.cancel(1, a, false, true)
-		if len(find[*Stop](s.last)) != 1 || len(s.outcome) != 0 {
+		if len(find[*msg.Stop](s.last)) != 1 || len(s.outcome) != 0 {
 			t.Fatal("not asked to stop, or answered too early")
 		}
 		s.result(a, status, failure("context canceled"))
-		s.expect("outcome", s.outcome[1], Stopped)
+		s.expect("outcome", s.outcome[1], msg.Stopped)
 		s.failed(a.Object(0), raygo.CodeCancelled)
 		s.free()
 	}
@@ -61,23 +62,23 @@ func TestCancelIgnored(t *testing.T) {
 	a := s.submit(cl)
 	s.cancel(1, a, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.expect("outcome", s.outcome[1], Unreachable)
+	s.expect("outcome", s.outcome[1], msg.Unreachable)
 	s.failed(a.Object(0), raygo.CodeCancelled)
 	s.expect("its CPU is not free", s.freeOf(raygo.CPU), 0.0)
 	s.cancel(2, a, false, true)
-	s.expect("still there", s.outcome[2], Unreachable)
+	s.expect("still there", s.outcome[2], msg.Unreachable)
 	b := s.submit(cl)
 	s.cancel(3, a, true, true)
-	s.expect("ended", s.outcome[3], Stopped)
+	s.expect("ended", s.outcome[3], msg.Stopped)
 	s.ok(b, "v")
 	c := s.submit(cl)
 	s.cancel(4, c, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.result(c, StatusOK, Value{Kind: Stored, Store: c.Object(0), Size: 9})
+	s.result(c, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: c.Object(0), Size: 9})
 	s.expect("late bytes go", s.deleted[c.Object(0)], 1)
 	s.failed(c.Object(0), raygo.CodeCancelled)
 	s.cancel(5, c, true, true)
-	s.expect("over", s.outcome[5], AlreadyDone)
+	s.expect("over", s.outcome[5], msg.AlreadyDone)
 	s.free()
 }
 
@@ -89,7 +90,7 @@ func TestCancelForce(t *testing.T) {
 	s.block(a)
 	s.unblock(a)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], Stopped)
+	s.expect("outcome", s.outcome[1], msg.Stopped)
 	s.failed(a.Object(0), raygo.CodeCancelled)
 	s.expect("runs", len(s.order), 1)
 	s.ok(s.submit(cl), "v")
@@ -106,12 +107,12 @@ func TestCancelRecursive(t *testing.T) {
 		g := s.submit(cl, s.child(k))
 		late := s.submit(cl, deps(g), s.child(p))
 		s.cancel(1, p, false, recursive)
-		s.expect("stops", len(find[*Stop](s.all)), map[bool]int{true: 3, false: 1}[recursive])
-		s.result(p, StatusCancelled)
-		s.expect("outcome", s.outcome[1], Stopped)
+		s.expect("stops", len(find[*msg.Stop](s.all)), map[bool]int{true: 3, false: 1}[recursive])
+		s.result(p, msg.StatusCancelled)
+		s.expect("outcome", s.outcome[1], msg.Stopped)
 		if recursive {
-			s.result(k, StatusCancelled)
-			s.result(g, StatusCancelled)
+			s.result(k, msg.StatusCancelled)
+			s.result(g, msg.StatusCancelled)
 			s.exec(s.submit(s.define(opts(func(o *raygo.Options) { o.CPU = q(4) })))) // all 4 CPUs are back
 			s.expect("late", s.state(late), raygo.Finished)
 			continue
@@ -128,14 +129,14 @@ func TestCancelRecursive(t *testing.T) {
 func TestCancelSentAhead(t *testing.T) {
 	s, ts := aheadSim(t, 6)
 	s.cancel(1, ts[3], false, true)
-	if len(s.outcome) != 0 || len(find[*Stop](s.last)) != 1 {
+	if len(s.outcome) != 0 || len(find[*msg.Stop](s.last)) != 1 {
 		t.Fatal("answered before the worker did")
 	}
-	s.result(ts[3], StatusNotStarted)
-	s.expect("outcome", s.outcome[1], NeverStarted)
+	s.result(ts[3], msg.StatusNotStarted)
+	s.expect("outcome", s.outcome[1], msg.NeverStarted)
 	s.cancel(2, ts[4], true, true)
 	s.block(ts[0]) // the worker drops what it has not begun
-	s.expect("outcome", s.outcome[2], NeverStarted)
+	s.expect("outcome", s.outcome[2], msg.NeverStarted)
 	s.unblock(ts[0])
 	for _, id := range []raygo.TaskID{ts[0], ts[1], ts[2], ts[5]} {
 		if s.running[id] == nil {
@@ -151,11 +152,11 @@ func TestCancelDuringFetch(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
 	s.cancel(1, a, false, true)
-	s.expect("outcome", s.outcome[1], NeverStarted)
-	s.expect("unpinned", len(find[*Unpin](s.all)), 1)
-	s.one(&ArgsReady{Task: a, Award: 1})
+	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.expect("unpinned", len(find[*msg.Unpin](s.all)), 1)
+	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.ok(s.submit(cl), "v")
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -168,17 +169,17 @@ func TestCancelUnplaced(t *testing.T) {
 	cl := s.define(opts(func(o *raygo.Options) { o.RetryBase = time.Minute }))
 	a := s.submit(cl)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], NeverStarted)
+	s.expect("outcome", s.outcome[1], msg.NeverStarted)
 	s.free()
 	s.held = false
-	for _, e := range find[*StartWorker](s.take()) {
+	for _, e := range find[*msg.StartWorker](s.take()) {
 		s.started(e.Worker)
 	}
 	b := s.submit(cl)
 	s.crash(s.exec(b).Worker, "signal 9")
 	s.expect("backs off", s.state(b), raygo.PendingNodeAssignment)
 	s.cancel(2, b, false, true)
-	s.expect("an earlier attempt ran", s.outcome[2], Stopped)
+	s.expect("an earlier attempt ran", s.outcome[2], msg.Stopped)
 	s.tick(2 * time.Minute)
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -188,10 +189,10 @@ func TestCancelUnplaced(t *testing.T) {
 func TestCancelOfAnotherJobsTask(t *testing.T) {
 	s := newSim(t, 2)
 	a := s.submit(s.define(opts()))
-	s.one(&JobStarted{Job: raygo.JobID{9}, Driver: 99})
+	s.one(&msg.JobStarted{Job: raygo.JobID{9}, Driver: 99})
 	for request, task := range []raygo.TaskID{a, s.submit(s.define(opts()))} {
-		s.step(&Cancel{Request: uint32(request + 1), Proc: 99, Task: task, Force: true, Recursive: true})
-		s.expect("outcome", s.outcome[uint32(request+1)], AlreadyDone)
+		s.step(&msg.Cancel{Request: uint32(request + 1), Proc: 99, Task: task, Force: true, Recursive: true})
+		s.expect("outcome", s.outcome[uint32(request+1)], msg.AlreadyDone)
 	}
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
@@ -208,10 +209,10 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 			Code: raygo.CodeCancelled, Message: "the client went away",
 			Causes: []raygo.Cause{{Name: "context.Canceled"}},
 		}
-		spans := []Span{{From: runs.Seq(), To: waits.Seq() + 1}, {From: other.Seq() + 1, To: other.Seq() + most}}
-		s.one(&Cancel{Proc: s.driver, Calls: spans, Why: why})
-		s.expect("asked to stop", len(find[*Stop](s.last)), 1)
-		s.result(runs, StatusCancelled)
+		spans := []msg.Span{{From: runs.Seq(), To: waits.Seq() + 1}, {From: other.Seq() + 1, To: other.Seq() + most}}
+		s.one(&msg.Cancel{Proc: s.driver, Calls: spans, Why: why})
+		s.expect("asked to stop", len(find[*msg.Stop](s.last)), 1)
+		s.result(runs, msg.StatusCancelled)
 		for _, id := range []raygo.TaskID{runs, waits} {
 			if v := s.failed(id.Object(0), raygo.CodeCancelled); v.Failure.Message != why.Message {
 				t.Errorf("the reason is %q", v.Failure.Message)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviours 67, 228: what is missing is told of the cluster, not of the peer
@@ -43,31 +44,31 @@ func TestWhatNoPeerHas(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			now := time.Unix(1, 0)
-			c := New(Config{Self: "here", Seed: 1, Resources: Resources{CPU: cpu(2), Memory: 1 << 29}})
+			c := New(Config{Self: "here", Seed: 1, Resources: msg.Resources{CPU: cpu(2), Memory: 1 << 29}})
 			var said []string
-			step := func(ev Event) {
+			step := func(ev msg.Event) {
 				now = now.Add(time.Millisecond)
 				for _, e := range c.Step(now, ev) {
-					if w, ok := e.(*Warn); ok {
+					if w, ok := e.(*msg.Warn); ok {
 						said = append(said, w.Text)
 					}
 				}
 			}
-			step(&PeerUp{
+			step(&msg.PeerUp{
 				Peer: "big", Tag: 7, Totals: map[string]raygo.Quantity{raygo.CPU: cpu(4), raygo.Memory: 1 << 30},
 			})
-			step(&PeerUp{
+			step(&msg.PeerUp{
 				Peer: "odd", Tag: 8, Totals: map[string]raygo.Quantity{
 					raygo.CPU: cpu(1), raygo.Memory: 1 << 20, "x": cpu(1),
 				}, Labels: map[string]string{"zone": "a"},
 			})
 			job := raygo.JobID{1}
-			step(&JobStarted{Job: job, Driver: 1})
+			step(&msg.JobStarted{Job: job, Driver: 1})
 			o := raygo.DefaultOptions()
 			tc.set(&o)
-			step(&ClassDefined{Class: 1, Job: job, Function: "f", Options: o})
+			step(&msg.ClassDefined{Class: 1, Job: job, Function: "f", Options: o})
 			task := raygo.NewTaskID(job, 1, 1)
-			step(&Submit{Task: task, Class: 1, Proc: 1})
+			step(&msg.Submit{Task: task, Class: 1, Proc: 1})
 			if len(said) != 1 || !strings.Contains(said[0], tc.want) {
 				t.Errorf("the driver is told %q, want %q", said, tc.want)
 			}

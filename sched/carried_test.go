@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A request that another peer carries is believed only from the peer that its process is attached
@@ -12,11 +13,11 @@ func TestACarriedRequestIsBelievedOnlyFromItsOwnPeer(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts(func(o *raygo.Options) { o.CPU = q(2) })) // so that it is for the others
 	for i, id := range []string{"home", "other"} {
-		s.step(&PeerUp{Peer: id, Tag: uint32(i + 1), Totals: map[string]raygo.Quantity{raygo.CPU: q(2)}})
+		s.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: map[string]raygo.Quantity{raygo.CPU: q(2)}})
 	}
 	task := s.submit(cl) // both are called, and know the job
 	const guest raygo.ProcID = 1<<32 | 7
-	s.step(&Received{From: "home", Msg: &ProcJoined{Proc: guest, Job: s.job}})
+	s.step(&msg.Received{From: "home", Msg: &msg.ProcJoined{Proc: guest, Job: s.job}})
 	result := []raygo.ObjectID{task.Object(0)}
 	type facts struct {
 		refs         int
@@ -24,9 +25,9 @@ func TestACarriedRequestIsBelievedOnlyFromItsOwnPeer(t *testing.T) {
 	}
 	ask := func(from string, proc raygo.ProcID) (f facts) {
 		put := raygo.NewTaskID(s.job, proc, 99).Object(0)
-		s.step(&Received{From: from, Msg: &Borrow{Proc: proc, Objects: result}})
-		s.step(&Received{From: from, Msg: &Put{Proc: proc, Object: put, Value: inline("v")}})
-		s.step(&Received{From: from, Msg: &Cancel{Proc: proc, Request: 1, Task: task}})
+		s.step(&msg.Received{From: from, Msg: &msg.Borrow{Proc: proc, Objects: result}})
+		s.step(&msg.Received{From: from, Msg: &msg.Put{Proc: proc, Object: put, Value: inline("v")}})
+		s.step(&msg.Received{From: from, Msg: &msg.Cancel{Proc: proc, Request: 1, Task: task}})
 		o, _ := s.c.Object(result[0])
 		f.refs = o.Refs
 		_, f.put = s.c.Object(put)

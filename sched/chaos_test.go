@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // chaos is a machine for the property test: workers that keep the protocol but
@@ -20,22 +21,22 @@ type chaos struct {
 
 	jobs    []raygo.JobID
 	procs   []*chaosProc // drivers
-	classes []ClassID
-	gens    map[ClassID]bool
+	classes []msg.ClassID
+	gens    map[msg.ClassID]bool
 	tasks   []raygo.TaskID
 	seq     uint32
 	proc    raygo.ProcID
 	request uint32
 
-	backlog  []Event
-	starting []WorkerID
+	backlog  []msg.Event
+	starting []msg.WorkerID
 	workers  []*chaosWorker
-	fetches  []*Fetch
-	memos    []*Memo
-	stale    []Mark // awards that are over
-	staleOn  []WorkerID
+	fetches  []*msg.Fetch
+	memos    []*msg.Memo
+	stale    []msg.Mark // awards that are over
+	staleOn  []msg.WorkerID
 
-	values  map[raygo.ObjectID]Value
+	values  map[raygo.ObjectID]msg.Value
 	lost    map[raygo.ObjectID]bool
 	dead    map[raygo.TaskID]bool // a cancel said that it runs nowhere
 	asked   map[uint32]raygo.TaskID
@@ -46,8 +47,8 @@ type chaos struct {
 
 type timed struct {
 	at  time.Time
-	ev  Event
-	out []Effect
+	ev  msg.Event
+	out []msg.Effect
 }
 
 type chaosProc struct {
@@ -57,25 +58,25 @@ type chaosProc struct {
 }
 
 type chaosWorker struct {
-	id      WorkerID
+	id      msg.WorkerID
 	p       chaosProc
-	queue   []*Execute
+	queue   []*msg.Execute
 	blocked bool
 	recall  bool
 }
 
 func newChaos(cfg Config, fatal func(string, ...any)) *chaos {
 	return &chaos{
-		c: New(cfg), cfg: cfg, now: time.Unix(1000, 0), fatal: fatal, gens: map[ClassID]bool{}, proc: 1000,
-		values: map[raygo.ObjectID]Value{}, lost: map[raygo.ObjectID]bool{}, dead: map[raygo.TaskID]bool{},
+		c: New(cfg), cfg: cfg, now: time.Unix(1000, 0), fatal: fatal, gens: map[msg.ClassID]bool{}, proc: 1000,
+		values: map[raygo.ObjectID]msg.Value{}, lost: map[raygo.ObjectID]bool{}, dead: map[raygo.TaskID]bool{},
 		asked: map[uint32]raygo.TaskID{}, answers: map[uint32]int{}, final: map[raygo.TaskID]int{},
 		done: map[raygo.JobID]bool{},
 	}
 }
 
 // step lets ev happen and checks the laws.
-func (w *chaos) step(ev Event) []Effect {
-	out := append([]Effect(nil), w.c.Step(w.now, ev)...)
+func (w *chaos) step(ev msg.Event) []msg.Effect {
+	out := append([]msg.Effect(nil), w.c.Step(w.now, ev)...)
 	w.history = append(w.history, timed{w.now, ev, out})
 	if err := w.c.Check(); err != nil {
 		w.fatal("after %T %+v: %v", ev, ev, err)
@@ -89,11 +90,11 @@ func (w *chaos) step(ev Event) []Effect {
 	return out
 }
 
-func (w *chaos) see(e Effect) {
+func (w *chaos) see(e msg.Effect) {
 	switch e := e.(type) {
-	case *StartWorker:
+	case *msg.StartWorker:
 		w.starting = append(w.starting, e.Worker)
-	case *StopWorker:
+	case *msg.StopWorker:
 		if k := w.worker(e.Worker); k != nil && e.Kill {
 			w.gone(k)
 		} else if k != nil && len(k.queue) > 0 {
@@ -101,38 +102,38 @@ func (w *chaos) see(e Effect) {
 		} else if k != nil {
 			w.gone(k)
 		}
-	case *Execute:
+	case *msg.Execute:
 		w.execute(e)
-	case *Fetch:
+	case *msg.Fetch:
 		w.fetches = append(w.fetches, e)
-	case *Memo:
+	case *msg.Memo:
 		w.memos = append(w.memos, e)
-	case *Recall:
+	case *msg.Recall:
 		if k := w.worker(e.Worker); k != nil {
 			k.recall = true
 		}
-	case *Resume:
+	case *msg.Resume:
 		if k := w.worker(e.Worker); k != nil {
 			k.blocked = false
 		}
-	case *Stop:
+	case *msg.Stop:
 		w.stopped(e)
-	case *Notify:
+	case *msg.Notify:
 		w.told(e)
-	case *Cancelled:
+	case *msg.Cancelled:
 		w.cancelled(e)
-	case *Ended:
+	case *msg.Ended:
 		if e.Final {
 			if w.final[e.Task]++; w.final[e.Task] > 1 {
 				w.fatal("task %d was settled twice", e.Task.Seq())
 			}
 		}
-	case *JobDone:
+	case *msg.JobDone:
 		w.done[e.Job] = true
 	}
 }
 
-func (w *chaos) execute(e *Execute) {
+func (w *chaos) execute(e *msg.Execute) {
 	k := w.worker(e.Worker)
 	switch {
 	case k == nil:
@@ -151,7 +152,7 @@ func (w *chaos) execute(e *Execute) {
 }
 
 // stopped is a worker's answer to Stop: what it has not begun it never begins.
-func (w *chaos) stopped(e *Stop) {
+func (w *chaos) stopped(e *msg.Stop) {
 	k := w.worker(e.Worker)
 	if k == nil {
 		return
@@ -159,14 +160,14 @@ func (w *chaos) stopped(e *Stop) {
 	for i, x := range k.queue {
 		if i > 0 && x.Task == e.Task && x.Award == e.Award {
 			w.drop(k, i)
-			w.later(&Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: StatusNotStarted})
+			w.later(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: msg.StatusNotStarted})
 			return
 		}
 	}
 }
 
 // told is law 1.
-func (w *chaos) told(e *Notify) {
+func (w *chaos) told(e *msg.Notify) {
 	if e.Value.Code == raygo.CodeObjectFreed {
 		return
 	}
@@ -178,12 +179,12 @@ func (w *chaos) told(e *Notify) {
 }
 
 // cancelled is law 8.
-func (w *chaos) cancelled(e *Cancelled) {
+func (w *chaos) cancelled(e *msg.Cancelled) {
 	task, ok := w.asked[e.Request]
 	if w.answers[e.Request]++; !ok || w.answers[e.Request] > 1 {
 		w.fatal("cancel %d was answered %d times", e.Request, w.answers[e.Request])
 	}
-	if e.Outcome != NeverStarted && e.Outcome != Stopped {
+	if e.Outcome != msg.NeverStarted && e.Outcome != msg.Stopped {
 		return
 	}
 	w.dead[task] = true
@@ -197,10 +198,10 @@ func (w *chaos) cancelled(e *Cancelled) {
 }
 
 // later queues an event: what an effect causes comes after the whole step.
-func (w *chaos) later(ev Event) { w.backlog = append(w.backlog, ev) }
+func (w *chaos) later(ev msg.Event) { w.backlog = append(w.backlog, ev) }
 
 // do lets ev happen and all that follows at once.
-func (w *chaos) do(ev Event) []Effect {
+func (w *chaos) do(ev msg.Event) []msg.Effect {
 	out := w.step(ev)
 	for len(w.backlog) > 0 {
 		next := w.backlog[0]
@@ -210,7 +211,7 @@ func (w *chaos) do(ev Event) []Effect {
 	return out
 }
 
-func (w *chaos) worker(id WorkerID) *chaosWorker {
+func (w *chaos) worker(id msg.WorkerID) *chaosWorker {
 	for _, k := range w.workers {
 		if k.id == id {
 			return k
@@ -222,7 +223,7 @@ func (w *chaos) worker(id WorkerID) *chaosWorker {
 // drop takes an execution off a worker and keeps its award for stale events.
 func (w *chaos) drop(k *chaosWorker, i int) {
 	x := k.queue[i]
-	w.stale, w.staleOn = append(w.stale, Mark{x.Task, x.Award}), append(w.staleOn, k.id)
+	w.stale, w.staleOn = append(w.stale, msg.Mark{Task: x.Task, Award: x.Award}), append(w.staleOn, k.id)
 	k.queue = slices.Delete(k.queue, i, i+1)
 }
 
@@ -231,13 +232,13 @@ func (w *chaos) gone(k *chaosWorker) {
 		w.drop(k, 0)
 	}
 	w.workers = slices.DeleteFunc(w.workers, func(o *chaosWorker) bool { return o == k })
-	w.later(&WorkerGone{Worker: k.id, Reason: "signal 9"})
+	w.later(&msg.WorkerGone{Worker: k.id, Reason: "signal 9"})
 }
 
-func (w *chaos) start(id WorkerID, ok bool) {
-	w.starting = slices.DeleteFunc(w.starting, func(o WorkerID) bool { return o == id })
+func (w *chaos) start(id msg.WorkerID, ok bool) {
+	w.starting = slices.DeleteFunc(w.starting, func(o msg.WorkerID) bool { return o == id })
 	if !ok {
-		w.do(&WorkerFailed{Worker: id, Reason: "it did not start"})
+		w.do(&msg.WorkerFailed{Worker: id, Reason: "it did not start"})
 		return
 	}
 	all := w.c.Workers()
@@ -246,20 +247,20 @@ func (w *chaos) start(id WorkerID, ok bool) {
 		return
 	}
 	if all[i].State == "STOPPING" {
-		w.do(&WorkerGone{Worker: id, Reason: "stopped"})
+		w.do(&msg.WorkerGone{Worker: id, Reason: "stopped"})
 		return
 	}
 	w.proc++
 	k := &chaosWorker{id: id, p: chaosProc{id: w.proc, job: all[i].Job, held: map[raygo.ObjectID]int{}}}
 	w.workers = append(w.workers, k)
-	w.do(&WorkerStarted{Worker: id, Proc: w.proc, PID: int(w.proc)})
+	w.do(&msg.WorkerStarted{Worker: id, Proc: w.proc, PID: int(w.proc)})
 }
 
-func (w *chaos) result(k *chaosWorker, status Status, outs []Outcome, run time.Duration) {
+func (w *chaos) result(k *chaosWorker, status msg.Status, outs []msg.Outcome, run time.Duration) {
 	x := k.queue[0]
 	w.drop(k, 0)
 	k.blocked = false
-	w.do(&Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: status, Outcomes: outs, Run: run})
+	w.do(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: status, Outcomes: outs, Run: run})
 }
 
 // replay is determinism: the same events give the same effects.

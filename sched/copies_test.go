@@ -5,18 +5,19 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Copies that were asked for: who was asked may die, refuse, or say nothing.
 
 // copy does what CopyHere asks for.
-func (s *site) copy(e *CopyHere) {
+func (s *site) copy(e *msg.CopyHere) {
 	if s.copying != nil {
 		s.copying(e.Source.Object)
 		return
 	}
 	s.store[e.Source.Object] = true
-	s.step(&Copied{Object: e.Source.Object})
+	s.step(&msg.Copied{Object: e.Source.Object})
 }
 
 // keep puts an object of which there are to be n copies.
@@ -24,8 +25,8 @@ func (s *site) keep(n int) raygo.ObjectID {
 	s.seq++
 	id := raygo.NewTaskID(s.job, s.driver, s.seq).Object(0)
 	s.store[id] = true
-	s.step(&Put{Object: id, Proc: s.driver, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}})
-	s.step(&Replicate{Proc: s.driver, Object: id, Copies: n})
+	s.step(&msg.Put{Object: id, Proc: s.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
+	s.step(&msg.Replicate{Proc: s.driver, Object: id, Copies: n})
 	return id
 }
 
@@ -54,7 +55,7 @@ func (tw *town) slow(but *site, d time.Duration) (asked func() []*site) {
 				tw.after(d, func() {
 					if !s.dead {
 						s.store[id] = true
-						s.step(&Copied{Object: id})
+						s.step(&msg.Copied{Object: id})
 					}
 				})
 			}
@@ -79,7 +80,7 @@ func TestCopyOfAPeerThatDies(t *testing.T) {
 	tw.kill(asked()[1]) // one that has its copy
 	tw.run(10 * time.Second)
 	tw.copies(id, 3)
-	a.step(&Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+	a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
 	tw.run(time.Second)
 	tw.copies(id, 0)
 }
@@ -92,7 +93,7 @@ func TestCopyRefused(t *testing.T) {
 	refuse := func(s *site) {
 		s.copying = func(id raygo.ObjectID) {
 			refusals++
-			s.step(&Evicted{Object: id})
+			s.step(&msg.Evicted{Object: id})
 		}
 	}
 	for _, s := range tw.sites[1:3] {
@@ -104,7 +105,7 @@ func TestCopyRefused(t *testing.T) {
 	last := tw.sites[3]
 	refuse(last)
 	delete(last.store, id)
-	last.step(&Evicted{Object: id})
+	last.step(&msg.Evicted{Object: id})
 	tw.run(10 * time.Second)
 	tw.copies(id, 1)
 	if refusals > 6 {
@@ -138,7 +139,7 @@ func TestCopyAtAPeerThatCannotOpenTheJob(t *testing.T) {
 	a := tw.sites[0].start()
 	for _, s := range tw.sites[1:3] { // it has the job of somebody else
 		s.copying = func(raygo.ObjectID) {}
-		s.step(&Received{From: tw.sites[3].id, Msg: &JobOpen{Job: a.job}})
+		s.step(&msg.Received{From: tw.sites[3].id, Msg: &msg.JobOpen{Job: a.job}})
 	}
 	var ids []raygo.ObjectID
 	for range 10 {
@@ -159,10 +160,10 @@ func TestNoMoreCopiesThanWanted(t *testing.T) {
 	id := a.keep(7) // all but one are asked
 	tw.run(100 * time.Millisecond)
 	n := len(asked())
-	a.step(&Replicate{Proc: a.driver, Object: id, Copies: 7})
+	a.step(&msg.Replicate{Proc: a.driver, Object: id, Copies: 7})
 	if tw.sites[1].store[id] { // it loses what it has copied
 		delete(tw.sites[1].store, id)
-		tw.sites[1].step(&Evicted{Object: id})
+		tw.sites[1].step(&msg.Evicted{Object: id})
 		n++ // the one that was not asked
 	}
 	tw.run(5 * time.Second)
@@ -245,7 +246,7 @@ func TestWantedCopiesOutliveTheOwner(t *testing.T) {
 	tw.run(time.Second)
 	a.all([]raygo.ObjectID{made})
 	tw.slow(a, time.Hour)
-	a.step(&Replicate{Proc: a.driver, Object: made, Copies: 3})
+	a.step(&msg.Replicate{Proc: a.driver, Object: made, Copies: 3})
 	tw.run(time.Second)
 	for _, s := range tw.sites {
 		s.copying = nil
@@ -266,7 +267,7 @@ func TestCopyOfAPeerThatDiesWhileTheOwnerDrains(t *testing.T) {
 	id := a.keep(1)
 	tw.run(time.Second)
 	asked := tw.slow(a, 3*time.Second)
-	a.step(&Drain{})
+	a.step(&msg.Drain{})
 	tw.run(100 * time.Millisecond)
 	tw.kill(asked()[0])
 	tw.run(10 * time.Second)
@@ -292,23 +293,23 @@ func TestAllHoldersLeave(t *testing.T) {
 		}
 		wanted := false
 		a.copying = func(raygo.ObjectID) { wanted = true }
-		b.step(&Drain{})
+		b.step(&msg.Drain{})
 		tw.run(10 * time.Millisecond)
 		if wanted || a.c.SoleAt(b.id) != 0 {
 			t.Fatal("there is one that stays")
 		}
 		if together {
-			x.step(&Drain{})
+			x.step(&msg.Drain{})
 		} else {
 			delete(x.store, made)
-			x.step(&Evicted{Object: made})
+			x.step(&msg.Evicted{Object: made})
 		}
 		tw.run(10 * time.Millisecond)
 		if a.c.SoleAt(b.id) != 1 || together && a.c.SoleAt(x.id) != 1 || !wanted {
 			t.Fatalf("together: %v: they may leave; a copy was asked for: %v", together, wanted)
 		}
 		a.store[made] = true
-		a.step(&Copied{Object: made})
+		a.step(&msg.Copied{Object: made})
 		if a.c.SoleAt(b.id)+a.c.SoleAt(x.id) != 0 {
 			t.Fatal("they are still needed")
 		}
@@ -326,14 +327,14 @@ func TestOwnerAndHoldersLeave(t *testing.T) {
 			tw.run(time.Second)
 			if ownerHasIt {
 				a.store[made] = true
-				a.step(&Copied{Object: made})
+				a.step(&msg.Copied{Object: made})
 			}
 			if !b.store[made] || a.store[made] != ownerHasIt {
 				t.Fatal("it is not where it should be")
 			}
 			asked := tw.slow(nil, time.Second)
 			for _, i := range order {
-				tw.sites[i].step(&Drain{})
+				tw.sites[i].step(&msg.Drain{})
 				tw.run(50 * time.Millisecond)
 			}
 			if a.c.SoleAt(b.id) != 1 || ownerHasIt && a.c.SoleHere() != 1 {
@@ -366,7 +367,7 @@ func TestAllLeave(t *testing.T) {
 	}
 	for _, s := range tw.sites {
 		s.copying = func(raygo.ObjectID) {} // none is made
-		s.step(&Drain{})
+		s.step(&msg.Drain{})
 	}
 	tw.run(time.Second)
 	if at, here := a.c.SoleAt(b.id), a.c.SoleHere(); at+here != 0 {
@@ -383,9 +384,9 @@ func TestOwnerCannotCopyWhatLeaves(t *testing.T) {
 	tried := 0
 	a.copying = func(id raygo.ObjectID) {
 		tried++
-		a.step(&Evicted{Object: id})
+		a.step(&msg.Evicted{Object: id})
 	}
-	b.step(&Drain{})
+	b.step(&msg.Drain{})
 	tw.run(time.Second)
 	if tried == 0 || a.store[made] || !tw.sites[2].store[made] && !tw.sites[3].store[made] {
 		t.Errorf("the owner tried %d times; copies at %v, %v", tried, tw.sites[2].store[made], tw.sites[3].store[made])
@@ -404,16 +405,16 @@ func TestOwnerMakesACopyWhereThereAreNoOthers(t *testing.T) {
 	if !b.store[made] || a.store[made] {
 		t.Fatal("it is not where it should be")
 	}
-	a.step(&Replicate{Proc: a.driver, Object: made, Copies: 2})
+	a.step(&msg.Replicate{Proc: a.driver, Object: made, Copies: 2})
 	tw.run(time.Second)
 	tw.copies(made, 2)
 	if a.store[made] {
 		t.Error("the owner has one though another peer could")
 	}
-	a.step(&Replicate{Proc: a.driver, Object: made, Copies: 3})
+	a.step(&msg.Replicate{Proc: a.driver, Object: made, Copies: 3})
 	tw.run(time.Second)
 	tw.copies(made, 3)
-	a.step(&Replicate{Proc: a.driver, Object: made, Copies: 9}) // more than there can be
+	a.step(&msg.Replicate{Proc: a.driver, Object: made, Copies: 9}) // more than there can be
 	tw.run(time.Second)
 	tw.copies(made, 3)
 }

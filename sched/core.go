@@ -20,7 +20,7 @@ import (
 type Config struct {
 	Self      string // this peer's ID; "self" if empty
 	Seed      uint64
-	Resources Resources
+	Resources msg.Resources
 	Labels    map[string]string
 
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
@@ -51,15 +51,15 @@ type Core struct {
 	detached *failover.Jobs
 
 	jobs      map[raygo.JobID]*jobHere
-	classes   map[ClassID]*class
+	classes   map[msg.ClassID]*class
 	procs     map[raygo.ProcID]*proc
 	peers     map[string]*peer
 	peerOrder []*peer // by ID
 
-	reports    []TaskResult // of this peer's executor, for owners here
-	dirtyPeers []*peer      // are told something at the end of the step
+	reports    []msg.TaskResult // of this peer's executor, for owners here
+	dirtyPeers []*peer          // are told something at the end of the step
 
-	nextClass ClassID
+	nextClass msg.ClassID
 	draining  bool
 	impostors int
 	pastBound int
@@ -75,7 +75,7 @@ func New(cfg Config) *Core {
 	cfg.WorkerIdle = cmp.Or(max(cfg.WorkerIdle, 0), time.Minute)
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
-		jobs: map[raygo.JobID]*jobHere{}, classes: map[ClassID]*class{},
+		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
 
@@ -85,7 +85,7 @@ func New(cfg Config) *Core {
 	}, &c.step, executorHost{c})
 	c.placer = place.New(place.Config{
 		Self: cfg.Self, Resources: cfg.Resources, Labels: cfg.Labels, Alone: cfg.Alone, NoDecisions: cfg.NoDecisions,
-		Introduce: func(peer string, class ClassID) { c.peers[peer].introduce(c.classes[class]) },
+		Introduce: func(peer string, class msg.ClassID) { c.peers[peer].introduce(c.classes[class]) },
 	}, &c.step)
 	c.owners = owner.NewGroup(owner.Config{
 		Self: cfg.Self, HasCPU: cfg.Resources.CPU > 0,
@@ -97,7 +97,7 @@ func New(cfg Config) *Core {
 
 // Step lets one event happen at now and returns what is to be done about it. The slice is valid until
 // the next Step. An event about something unknown or outdated changes nothing.
-func (c *Core) Step(now time.Time, ev Event) []Effect {
+func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 	if now.After(c.step.Now) {
 		c.step.Now = now
 	}
@@ -158,15 +158,15 @@ func (c *Core) flush() {
 	c.dirtyPeers = c.dirtyPeers[:0]
 }
 
-func (c *Core) route(ev Event) {
+func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
-	case *Tick:
-	case *Received:
+	case *msg.Tick:
+	case *msg.Received:
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)
 		}
 
-	case Request:
+	case msg.Request:
 		c.request(e)
 	default:
 		if !c.exec.Handle(ev) && !c.routeObject(ev) && !c.routeJob(ev) && !c.routePeer(ev) {
@@ -177,20 +177,20 @@ func (c *Core) route(ev Event) {
 }
 
 // routeObject handles the news of this peer's object store.
-func (c *Core) routeObject(ev Event) bool {
+func (c *Core) routeObject(ev msg.Event) bool {
 	switch e := ev.(type) {
-	case *Copied:
-		c.toOwner(e.Object.Job(), &Holds{Objects: []raygo.ObjectID{e.Object}})
-	case *Evicted:
-		c.toOwner(e.Object.Job(), &Drops{Objects: []raygo.ObjectID{e.Object}})
-	case *Named:
-		c.toOwner(e.Object.Job(), &NamedAs{Object: e.Object, CID: e.CID})
-	case *ObjectLost:
+	case *msg.Copied:
+		c.toOwner(e.Object.Job(), &msg.Holds{Objects: []raygo.ObjectID{e.Object}})
+	case *msg.Evicted:
+		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []raygo.ObjectID{e.Object}})
+	case *msg.Named:
+		c.toOwner(e.Object.Job(), &msg.NamedAs{Object: e.Object, CID: e.CID})
+	case *msg.ObjectLost:
 		if o := c.ownerOf(e.Object.Job()); o != nil {
 			o.Apply((*job.Damage)(e))
 		}
 
-	case *MemoAnswer:
+	case *msg.MemoAnswer:
 		if o := c.ownerOf(e.Task.Job()); o != nil {
 			o.MemoAnswer(e)
 		}
@@ -202,30 +202,30 @@ func (c *Core) routeObject(ev Event) bool {
 	return true
 }
 
-func (c *Core) routeJob(ev Event) bool {
+func (c *Core) routeJob(ev msg.Event) bool {
 	switch e := ev.(type) {
-	case *JobStarted:
+	case *msg.JobStarted:
 		c.startJob(e)
-	case *JobAttached:
+	case *msg.JobAttached:
 		if j := c.liveJob(e.Job); j != nil {
 			j.attach(e.Driver, nil)
 		}
 
-	case *JobShown:
+	case *msg.JobShown:
 		if o, p := c.ownerOf(e.Job), c.peers[e.Peer]; o != nil && p != nil && o.State.Detached {
 			p.open(c.jobs[e.Job])
 		}
 
-	case *JobEnded:
+	case *msg.JobEnded:
 		if j := c.jobs[e.Job]; j != nil {
 			j.end(e.Reason, e.Force)
 		}
 
-	case *ProcGone:
+	case *msg.ProcGone:
 		c.detach(e.Proc)
-	case *ClassDefined:
+	case *msg.ClassDefined:
 		if j := c.liveJob(e.Job); j != nil && c.classes[e.Class] == nil {
-			j.define(ClassOf{Class: e.Class, Job: e.Job, Function: e.Function, Options: e.Options, Def: e.Def})
+			j.define(msg.ClassOf{Class: e.Class, Job: e.Job, Function: e.Function, Options: e.Options, Def: e.Def})
 		}
 
 	default:
@@ -235,15 +235,15 @@ func (c *Core) routeJob(ev Event) bool {
 	return true
 }
 
-func (c *Core) routePeer(ev Event) bool {
+func (c *Core) routePeer(ev msg.Event) bool {
 	switch e := ev.(type) {
-	case *PeerUp:
+	case *msg.PeerUp:
 		c.peerUp(e)
-	case *PeerDown:
+	case *msg.PeerDown:
 		c.peerDown(e)
-	case *PeerStats:
+	case *msg.PeerStats:
 		c.placer.PeerStats(e)
-	case *Drain:
+	case *msg.Drain:
 		c.drain()
 	default:
 		return c.detached.Handle(ev)
@@ -252,4 +252,4 @@ func (c *Core) routePeer(ev Event) bool {
 	return true
 }
 
-func (c *Core) emit(e Effect) { c.step.Emit(e) }
+func (c *Core) emit(e msg.Effect) { c.step.Emit(e) }

@@ -6,6 +6,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // LogView describes this peer's copy of a detached job's log.
@@ -24,14 +25,14 @@ func (j *jobHere) outlivesPeer() bool { return j.log != nil && j.log.View().CanM
 
 // say tells the owner of a detached job something that may have to be said again. It copies what
 // belongs to the core's caller.
-func (j *jobHere) say(message Message) {
+func (j *jobHere) say(message msg.Message) {
 	var options *raygo.Options
 	switch m := message.(type) {
-	case *Submit:
+	case *msg.Submit:
 		message, options = new(*m), &j.c.classes[m.Class].spec.Options
-	case *Release:
-		message = &Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
-	case *Done:
+	case *msg.Release:
+		message = &msg.Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
+	case *msg.Done:
 		m.Results[0].Outcomes = slices.Clone(m.Results[0].Outcomes)
 	}
 	j.session.Say(message, options)
@@ -42,7 +43,7 @@ type failoverHost struct{ c *Core }
 
 func (h failoverHost) Open(id raygo.JobID, peer string) { ownerHost(h).Open(id, peer) }
 
-func (h failoverHost) Introduce(peer string, class ClassID) {
+func (h failoverHost) Introduce(peer string, class msg.ClassID) {
 	h.c.peers[peer].introduce(h.c.classes[class])
 }
 
@@ -56,12 +57,12 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 	}
 	if j == nil {
 		j = c.addJob(state.ID, c.cfg.Self)
-		c.emit(&JobOpened{Job: j.id, Owner: c.cfg.Self, Info: state.Info})
+		c.emit(&msg.JobOpened{Job: j.id, Owner: c.cfg.Self, Info: state.Info})
 	}
 	for _, p := range c.peerOrder {
 		p.forget(j)
 	}
-	c.emit(&JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
+	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
 	j.warn("this peer goes on with the job, which peer %s owned until now (term %d)", state.Owner, log.Term())
 	j.session, j.log = nil, log
 	log.Proclaim()
@@ -83,12 +84,12 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 	j.owner = h.c.peers[owner]
 	j.owner.undefine(j)
 	j.run.SetOwner(owner)
-	h.c.emit(&JobMoved{Job: id, Owner: owner})
+	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 
-func (h failoverHost) Attempts(id raygo.JobID) (held []HeldTask) {
+func (h failoverHost) Attempts(id raygo.JobID) (held []msg.HeldTask) {
 	for _, a := range h.c.jobs[id].run.Attempts() {
-		held = append(held, HeldTask{Task: a.Task, Award: a.Award})
+		held = append(held, msg.HeldTask{Task: a.Task, Award: a.Award})
 	}
 	return held
 }
@@ -127,19 +128,19 @@ func (j detachedOwner) Lose(peer, reason string) {
 }
 
 // Hear takes Awaits and Inventory from any peer. All else is what this peer told the last owner.
-func (j detachedOwner) Hear(peer string, message Message) {
+func (j detachedOwner) Hear(peer string, message msg.Message) {
 	switch m := message.(type) {
-	case *Awaits:
+	case *msg.Awaits:
 		j.own.Awaits(peer, m)
-	case *Inventory:
+	case *msg.Inventory:
 		j.own.Inventory(peer, m)
-	case *ProcJoined:
+	case *msg.ProcJoined:
 		j.own.Join(m.Proc, peer)
-	case *ProcLeft:
+	case *msg.ProcLeft:
 		j.own.Apply(&job.Leave{Proc: m.Proc})
-	case *Submit:
+	case *msg.Submit:
 		j.c.classes[m.Class].own.Submit(m)
-	case Request:
+	case msg.Request:
 		j.own.Request(m)
 	default:
 		j.c.hear(peer, m)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A detached job ends by itself when nobody has used it for as long as it said: at its
@@ -16,13 +17,13 @@ func TestDetachedJobsExpire(t *testing.T) {
 		a, b := tw.sites[0], tw.sites[1]
 		a.nextP++
 		a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
-		a.step(&JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: kept})
+		a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: kept})
 		job := a.job
 		tw.run(3 * kept)
 		if a.c.jobs[job] == nil {
 			t.Fatal("it ended under its first program")
 		}
-		a.step(&ProcGone{Proc: a.driver})
+		a.step(&msg.ProcGone{Proc: a.driver})
 		if dies {
 			tw.run(time.Second)
 			tw.crash(a)
@@ -32,7 +33,7 @@ func TestDetachedJobsExpire(t *testing.T) {
 		b.attach(job)
 		tw.run(3 * kept)
 		owner := tw.ownerOf(job)
-		b.step(&ProcGone{Proc: b.driver})
+		b.step(&msg.ProcGone{Proc: b.driver})
 		tw.run(kept * 9 / 10)
 		tw.ownerOf(job)
 		tw.run(kept / 4)

@@ -8,86 +8,8 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
-
-// startDetached makes a job that outlives its driver.
-func (s *site) startDetached() *site {
-	s.nextP++
-	s.job, s.driver = raygo.JobID{byte(s.tag)}, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
-	s.step(&JobStarted{Job: s.job, Driver: s.driver, Detached: true})
-	return s
-}
-
-// crash kills a site and has the others be sure of it.
-func (tw *town) crash(s *site) {
-	tw.kill(s)
-	for _, o := range tw.sites {
-		if o != s && !o.dead {
-			tw.after(1500*time.Millisecond, func() { o.step(&PeerDead{Peer: s.id, Reason: "killed", Exited: true}) })
-		}
-	}
-}
-
-// ownerOf is the one site that owns a job.
-func (tw *town) ownerOf(id raygo.JobID) *site {
-	tw.t.Helper()
-	var owner *site
-	for _, s := range tw.sites {
-		if j := s.c.jobs[id]; !s.dead && j != nil && !j.ended && j.owner == nil {
-			if owner != nil {
-				tw.t.Fatalf("%s and %s own the job", owner.id, s.id)
-			}
-			owner = s
-		}
-	}
-	if owner == nil {
-		tw.t.Fatal("nobody owns the job")
-	}
-	return owner
-}
-
-// attach has a program at s go on with a job.
-func (s *site) attach(id raygo.JobID) {
-	if owner := s.tw.ownerOf(id); owner != s {
-		owner.step(&JobShown{Job: id, Peer: s.id})
-		s.tw.run(10 * time.Millisecond)
-	}
-	s.nextP++
-	s.job, s.driver, s.seq = id, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP)), 0
-	s.step(&JobAttached{Job: id, Driver: s.driver})
-	s.tw.run(10 * time.Millisecond)
-}
-
-// take has the program at s hold objects and ask for them.
-func (s *site) take(ids ...raygo.ObjectID) {
-	s.step(&Borrow{Proc: s.driver, Objects: ids})
-	s.want(ids...)
-}
-
-// nothingLeft drops what programs hold and checks that the objects are gone, but
-// for what the job itself keeps: the refs of its first driver.
-func (tw *town) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
-	tw.t.Helper()
-	owner := tw.ownerOf(id)
-	for _, s := range tw.sites {
-		if !s.dead && s.job == id {
-			s.step(&Release{Proc: s.driver, Objects: objects})
-		}
-	}
-	owner.c.jobs[id].own.Request(&Release{Proc: owner.c.jobs[id].own.State.Driver, Objects: objects})
-	owner.step(&Tick{})
-	tw.run(time.Second)
-	for _, o := range objects {
-		if owner.c.jobs[id].own.State.Object(o) != nil {
-			tw.t.Fatalf("object %s is left", o)
-		}
-		for _, s := range tw.sites {
-			if !s.dead && s.store[o] {
-				tw.t.Fatalf("the bytes of %s are left at %s", o, s.id)
-			}
-		}
-	}
-}
 
 // behaviour 144: the owner dies at any moment, again and again, and every getter
 // gets the value of everything that was submitted.
@@ -106,11 +28,11 @@ func ownerDies(t *testing.T, seed uint64) {
 	long := a.define("long", &kind{run: 300 * time.Millisecond}, opts())
 	big := a.define("big", &kind{run: 50 * time.Millisecond, big: 1 << 20}, opts())
 	leaf := &kind{run: 100 * time.Millisecond}
-	parent := a.define("parent", &kind{do: func(s *site, e *Execute) {
+	parent := a.define("parent", &kind{do: func(s *site, e *msg.Execute) {
 		id := s.child(e, "leaf", leaf)
 		s.await(e, []raygo.ObjectID{id}, func() {
-			s.step(&Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
-			s.finish(e, Value{Kind: Inline, Bytes: []byte("parent")})
+			s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
+			s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte("parent")})
 		})
 	}}, opts())
 	var ids []raygo.ObjectID
@@ -119,7 +41,7 @@ func ownerDies(t *testing.T, seed uint64) {
 		if len(ids) > 0 && rng.IntN(2) == 0 {
 			deps = []raygo.ObjectID{ids[rng.IntN(len(ids))]}
 		}
-		ids = append(ids, a.submit([]ClassID{short, long, big, parent}[(i+int(seed))%4], deps...))
+		ids = append(ids, a.submit([]msg.ClassID{short, long, big, parent}[(i+int(seed))%4], deps...))
 	}
 	job := a.job
 	tw.run(60*time.Millisecond + time.Duration(rng.IntN(800))*time.Millisecond)
@@ -139,7 +61,8 @@ func ownerDies(t *testing.T, seed uint64) {
 	for _, s := range readers {
 		s.all(ids)
 		for _, id := range ids {
-			if v, w := s.values[id], readers[0].values[id]; v.Kind == Failed || v.Kind != w.Kind || !slices.Equal(v.Bytes, w.Bytes) {
+			if v, w := s.values[id], readers[0].values[id]; v.Kind == msg.Failed || v.Kind != w.Kind ||
+				!slices.Equal(v.Bytes, w.Bytes) {
 				t.Fatalf("%s of %s: %+v, for %s %+v", id, s.id, v, readers[0].id, w)
 			}
 		}
@@ -161,7 +84,8 @@ func successorDies(t *testing.T, seed uint64) {
 	a := tw.sites[0].startDetached()
 	retry := func(o *raygo.Options) { o.MaxRetries = -1 }
 	short := a.define("short", &kind{run: 5 * time.Millisecond}, opts(retry))
-	long := a.define("long", &kind{run: 8 * time.Second}, opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+	long := a.define("long", &kind{run: 8 * time.Second},
+		opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 	var ids []raygo.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(short), a.submit(long))
@@ -181,7 +105,7 @@ func successorDies(t *testing.T, seed uint64) {
 	tw.run(60 * time.Second)
 	successor.all(ids)
 	for _, id := range ids {
-		if v := successor.values[id]; v.Kind == Failed {
+		if v := successor.values[id]; v.Kind == msg.Failed {
 			t.Fatalf("%s: %+v", id, v)
 		}
 	}
@@ -189,9 +113,9 @@ func successorDies(t *testing.T, seed uint64) {
 }
 
 // child submits a call from inside a task.
-func (s *site) child(e *Execute, name string, k *kind) raygo.ObjectID {
+func (s *site) child(e *msg.Execute, name string, k *kind) raygo.ObjectID {
 	s.tw.kinds[name] = k
-	cl := ClassID(0)
+	cl := msg.ClassID(0)
 	for id, have := range s.names {
 		if have == name && id < ownClass {
 			cl = max(cl, id)
@@ -201,11 +125,11 @@ func (s *site) child(e *Execute, name string, k *kind) raygo.ObjectID {
 		s.nextC++
 		cl = s.nextC
 		s.names[cl] = name
-		s.step(&ClassDefined{Class: cl, Job: e.Task.Job(), Function: name, Options: opts(), Def: []byte(name)})
+		s.step(&msg.ClassDefined{Class: cl, Job: e.Task.Job(), Function: name, Options: opts(), Def: []byte(name)})
 	}
 	s.seq++
 	task := raygo.NewTaskID(e.Task.Job(), s.procs[e.Worker], s.seq)
-	s.step(&Submit{Task: task, Class: cl, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte(name)})
+	s.step(&msg.Submit{Task: task, Class: cl, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte(name)})
 	return task.Object(0)
 }
 
@@ -222,9 +146,9 @@ func TestOwnerThatWasNotDead(t *testing.T) {
 	job := a.job
 	tw.run(500 * time.Millisecond)
 	for _, s := range tw.sites[1:] { // a partition: each side takes the other for dead
-		s.step(&PeerDown{Peer: a.id, Reason: "cut"})
-		a.step(&PeerDown{Peer: s.id, Reason: "cut"})
-		tw.after(time.Second, func() { s.step(&PeerDead{Peer: a.id, Reason: "cut"}) })
+		s.step(&msg.PeerDown{Peer: a.id, Reason: "cut"})
+		a.step(&msg.PeerDown{Peer: s.id, Reason: "cut"})
+		tw.after(time.Second, func() { s.step(&msg.PeerDead{Peer: a.id, Reason: "cut"}) })
 	}
 	tw.run(1500 * time.Millisecond)
 	if !a.owns(job) {
@@ -259,16 +183,12 @@ func TestOwnerThatWasNotDead(t *testing.T) {
 	tw.nothingLeft(job, ids)
 }
 
-func (s *site) owns(id raygo.JobID) bool {
-	j := s.c.jobs[id]
-	return j != nil && !j.ended && j.owner == nil
-}
-
 // What other peers run when its owner dies is not begun anew.
 func TestWhatRunsGoesOn(t *testing.T) {
 	tw := newTown(t, 4, 2)
 	a := tw.sites[0].startDetached()
-	cl := a.define("f", &kind{run: 10 * time.Second, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+	cl := a.define("f", &kind{run: 10 * time.Second, big: 1 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 	var ids []raygo.ObjectID
 	for range 8 {
 		ids = append(ids, a.submit(cl))
@@ -300,12 +220,13 @@ func TestBytesOfADeadOwner(t *testing.T) {
 	put := func(n uint32) raygo.ObjectID {
 		id := raygo.NewTaskID(a.job, a.driver, 1000+n).Object(0)
 		a.store[id] = true
-		a.step(&Put{Object: id, Proc: a.driver, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}})
+		a.step(&msg.Put{Object: id, Proc: a.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
 		return id
 	}
 	alone, twice := put(1), put(2)
-	a.step(&Replicate{Proc: a.driver, Object: twice, Copies: 2})
-	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id, Soft: true}))))
+	a.step(&msg.Replicate{Proc: a.driver, Object: twice, Copies: 2})
+	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id, Soft: true}))))
 	tw.run(time.Second)
 	tw.crash(a)
 	tw.run(3 * time.Second)
@@ -314,10 +235,10 @@ func TestBytesOfADeadOwner(t *testing.T) {
 	b.take(alone, twice, made, raygo.NewTaskID(a.job, a.driver, 5000).Object(0))
 	tw.run(3 * time.Second)
 	b.all([]raygo.ObjectID{twice, made})
-	if v := b.values[alone]; v.Kind != Failed || v.Code != raygo.CodeOwnerDied {
+	if v := b.values[alone]; v.Kind != msg.Failed || v.Code != raygo.CodeOwnerDied {
 		t.Fatalf("%+v", v)
 	}
-	if v := b.values[raygo.NewTaskID(a.job, a.driver, 5000).Object(0)]; v.Kind != Failed {
+	if v := b.values[raygo.NewTaskID(a.job, a.driver, 5000).Object(0)]; v.Kind != msg.Failed {
 		t.Fatalf("of an object that never was: %+v", v)
 	}
 }
@@ -333,19 +254,20 @@ func TestStreamOfADeadOwner(t *testing.T) {
 		b := tw.sites[3]
 		b.attach(a.job)
 		b.take(id.Object(raygo.StreamIndex))
-		b.step(&StreamOpen{Proc: b.driver, Task: id})
+		b.step(&msg.StreamOpen{Proc: b.driver, Task: id})
 		taken := uint32(0)
 		for range 100 {
 			if st := b.streams[id]; st != nil && st.Produced > taken {
 				taken = st.Produced
-				b.step(&StreamTaken{Proc: b.driver, Task: id, N: taken})
+				b.step(&msg.StreamTaken{Proc: b.driver, Task: id, N: taken})
 			}
 			if taken > 8 && !a.dead {
 				tw.crash(a)
 			}
 			tw.run(200 * time.Millisecond)
 		}
-		if st := b.streams[id]; st == nil || !st.Ended || st.Produced != 30 || st.Failure.Kind != None || taken != 30 {
+		if st := b.streams[id]; st == nil || !st.Ended || st.Produced != 30 ||
+			st.Failure.Kind != msg.None || taken != 30 {
 			t.Fatalf("generator at %s: %+v, %d taken", at.id, st, taken)
 		}
 	}
@@ -356,19 +278,21 @@ func TestHandOver(t *testing.T) {
 	tw := newTown(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 2 * time.Second}, opts())
-	big := a.define("big", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}), func(o *raygo.Options) { o.MaxRetries = 0 }))
+	big := a.define("big", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{
+		Kind: raygo.StrategyAffinity, Peer: a.id,
+	}), func(o *raygo.Options) { o.MaxRetries = 0 }))
 	var ids []raygo.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(cl))
 	}
 	ids = append(ids, a.submit(big))
 	tw.run(time.Second)
-	a.step(&Drain{})
+	a.step(&msg.Drain{})
 	tw.run(3 * time.Second)
 	if n := a.c.SoleHere(); n != 0 {
 		t.Fatalf("%d objects are only at the peer that leaves", n)
 	}
-	a.step(&HandOver{Job: a.job, To: a.c.Logs()[0].Successors[0]})
+	a.step(&msg.HandOver{Job: a.job, To: a.c.Logs()[0].Successors[0]})
 	tw.run(100 * time.Millisecond)
 	if a.owns(a.job) {
 		t.Fatal("it still owns the job")
@@ -422,18 +346,19 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 	job := a.job
 	d := tw.sites[5] // the program's
 	d.attach(job)
-	var kinds []ClassID
+	var kinds []msg.ClassID
 	leaf := &kind{run: 80 * time.Millisecond}
 	retry := func(o *raygo.Options) { o.MaxRetries = -1 }
 	kinds = append(kinds,
 		d.define("short", &kind{run: 5 * time.Millisecond}, opts(retry)),
-		d.define("long", &kind{run: 400 * time.Millisecond}, opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread}))),
+		d.define("long", &kind{run: 400 * time.Millisecond},
+			opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread}))),
 		d.define("big", &kind{run: 30 * time.Millisecond, big: 1 << 20}, opts(retry)),
-		d.define("parent", &kind{do: func(s *site, e *Execute) {
+		d.define("parent", &kind{do: func(s *site, e *msg.Execute) {
 			id := s.child(e, "leaf", leaf)
 			s.await(e, []raygo.ObjectID{id}, func() {
-				s.step(&Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
-				s.finish(e, Value{Kind: Inline, Bytes: []byte("parent")})
+				s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
+				s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte("parent")})
 			})
 		}}, opts(retry)))
 	var ids []raygo.ObjectID
@@ -470,21 +395,9 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 	tw.run(20 * time.Second)
 	d.all(ids)
 	for _, id := range ids {
-		if v := d.values[id]; v.Kind == Failed {
+		if v := d.values[id]; v.Kind == msg.Failed {
 			t.Fatalf("%s: %+v", id, v)
 		}
 	}
 	tw.nothingLeft(job, ids)
-}
-
-// isFollowed reports whether all followers have what the owner of a job knows, but
-// for the last moments: then this owner and the next one may die.
-func (s *site) isFollowed(id raygo.JobID) bool {
-	j := s.c.jobs[id]
-	return len(j.view().Followers) > 0
-}
-
-func (s *site) attachedTo(id raygo.JobID) bool {
-	j := s.c.jobs[id]
-	return j != nil && !j.ended && s.c.procs[s.driver] != nil
 }

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // ask looks for an object at its holders, and says who denies to have it.
@@ -24,14 +25,14 @@ func (s *site) ask(id raygo.ObjectID, holders []string) (found bool, denied []st
 	return false, denied
 }
 
-func (s *site) fetch(e *Fetch) {
-	ev := &ArgsFailed{Task: e.Task, Award: e.Award}
+func (s *site) fetch(e *msg.Fetch) {
+	ev := &msg.ArgsFailed{Task: e.Task, Award: e.Award}
 	for _, id := range e.Objects {
 		if s.store[id] {
 			continue
 		}
 		var holders []string
-		if i := slices.IndexFunc(e.Sources, func(src Source) bool { return src.Object == id }); i >= 0 {
+		if i := slices.IndexFunc(e.Sources, func(src msg.Source) bool { return src.Object == id }); i >= 0 {
 			holders = e.Sources[i].Holders
 		}
 		found, denied := s.ask(id, holders)
@@ -51,10 +52,10 @@ func (s *site) fetch(e *Fetch) {
 			if !s.store[id] {
 				s.store[id] = true
 				s.fetched++
-				s.step(&Copied{Object: id})
+				s.step(&msg.Copied{Object: id})
 			}
 		}
-		s.step(&ArgsReady{Task: e.Task, Award: e.Award})
+		s.step(&msg.ArgsReady{Task: e.Task, Award: e.Award})
 	})
 }
 
@@ -140,7 +141,7 @@ func TestWhatCameWhileItWasLookedFor(t *testing.T) {
 	a := tw.sites[0].start()
 	x := a.made(a, once)
 	delete(a.values, x)
-	a.step(&FetchLost{Proc: a.driver, Object: x})
+	a.step(&msg.FetchLost{Proc: a.driver, Object: x})
 	tw.run(time.Second)
 	a.all([]raygo.ObjectID{x})
 }
@@ -152,7 +153,7 @@ func TestTheLastCopyIsKept(t *testing.T) {
 	x := a.made(b, once)
 	var asked []*site
 	for _, s := range []*site{a, c} {
-		s.copying = func(raygo.ObjectID) { asked = append(asked, s); s.step(&Copied{Object: x}) }
+		s.copying = func(raygo.ObjectID) { asked = append(asked, s); s.step(&msg.Copied{Object: x}) }
 	}
 	use := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(c)), x)
 	tw.run(100 * time.Millisecond)

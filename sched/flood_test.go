@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
 // limits are what a process was told last.
-func (s *sim) limits(id raygo.ProcID) Limits {
-	var last Limits
-	for _, l := range find[*Limits](s.all) {
+func (s *sim) limits(id raygo.ProcID) msg.Limits {
+	var last msg.Limits
+	for _, l := range find[*msg.Limits](s.all) {
 		if l.Proc == id {
 			last = *l
 		}
@@ -21,7 +22,7 @@ func (s *sim) limits(id raygo.ProcID) Limits {
 
 // second adds a job, and gives what makes it the one that the sim acts for.
 func (s *sim) second() (turn func()) {
-	s.one(&JobStarted{Job: raygo.JobID{2}, Driver: 2})
+	s.one(&msg.JobStarted{Job: raygo.JobID{2}, Driver: 2})
 	job, driver := raygo.JobID{2}, raygo.ProcID(2)
 	return func() { s.job, job, s.driver, driver = job, s.job, driver, s.driver }
 }
@@ -54,13 +55,13 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 	for range 20 {
 		s.submit(other)
 	}
-	s.expect("another job's driver", s.limits(2), Limits{})
+	s.expect("another job's driver", s.limits(2), msg.Limits{})
 	s.expect("another job's call", s.state(mine), raygo.PendingNodeAssignment)
 	turn()
 	s.ok(made[0], "v")
 	s.expect("has its turn", s.state(mine), raygo.Running)
 	s.ok(mine, "v")
-	s.one(&JobEnded{Job: s.job})
+	s.one(&msg.JobEnded{Job: s.job})
 	if err := s.c.Check(); err != nil {
 		t.Error(err)
 	}
@@ -82,7 +83,7 @@ func TestTasksThatCallAreNotHaltedForEver(t *testing.T) {
 			k := s.submit(cl, s.child(p))
 			halted := s.limits(proc).Halt
 			e := s.exec(p)
-			s.one(&Blocked{Worker: e.Worker, Task: p, Award: e.Award, InWait: true})
+			s.one(&msg.Blocked{Worker: e.Worker, Task: p, Award: e.Award, InWait: true})
 			if v, _ := s.c.Task(p); halted && !strings.Contains(v.Reason, "waits to make calls") {
 				t.Fatalf("the reason is %q", v.Reason)
 			}
@@ -102,7 +103,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	turn := s.second()
 	cl := s.define(opts())
 	args := make([]byte, 1<<20)
-	mib := func(e *Submit) { e.Args = args }
+	mib := func(e *msg.Submit) { e.Args = args }
 	var made []raygo.TaskID
 	for s.limits(1).Inline == 0 {
 		made = append(made, s.submit(cl, mib))
@@ -130,11 +131,11 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	}
 	s.value(made[0].Object(0), "v")
 	s.value(other.Object(0), "v")
-	s.expect("free again", s.limits(1), Limits{Proc: 1})
+	s.expect("free again", s.limits(1), msg.Limits{Proc: 1})
 
 	var last raygo.ObjectID
 	for range 16 + owner.UnderWayBytes>>20 {
-		last = s.put(Value{Kind: Inline, Bytes: args})
+		last = s.put(msg.Value{Kind: msg.Inline, Bytes: args})
 	}
 	s.want(last)
 	s.failed(last, raygo.CodeStoreFull)

@@ -3,42 +3,43 @@ package sched
 import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // executorHost is the core as its executor sees it.
 type executorHost struct{ c *Core }
 
-func (h executorHost) Report(r TaskResult) {
+func (h executorHost) Report(r msg.TaskResult) {
 	switch j := h.c.liveJob(r.Task.Job()); {
 	case j == nil:
 	case j.owner == nil:
 		h.c.reports = append(h.c.reports, r)
 	case j.session != nil:
-		j.say(&Done{Results: []TaskResult{r}})
+		j.say(&msg.Done{Results: []msg.TaskResult{r}})
 	default:
 		j.owner.report(r)
 	}
 
 }
 
-func (h executorHost) Stand(id raygo.JobID, s Stand) {
+func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 	p := h.c.jobs[id].owner
 	p.done.Stands = append(p.done.Stands, s)
 	p.touch()
 }
 
-func (h executorHost) Send(id raygo.JobID, m Message) { h.c.toOwner(id, m) }
+func (h executorHost) Send(id raygo.JobID, m msg.Message) { h.c.toOwner(id, m) }
 
 // Discard leaves it to an owner here, since the bytes may be the only ones of an object that is needed.
-func (h executorHost) Discard(task raygo.TaskID, made []Outcome) {
+func (h executorHost) Discard(task raygo.TaskID, made []msg.Outcome) {
 	if o := h.c.ownerOf(task.Job()); o != nil {
-		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: TaskResult{Task: task, Outcomes: made}}) // of no award
+		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: msg.TaskResult{Task: task, Outcomes: made}}) // of no award
 		return
 	}
 
 	for _, out := range made {
-		if out.Value.Kind == Stored {
-			h.c.emit(&Delete{Object: task.Object(out.Index)})
+		if out.Value.Kind == msg.Stored {
+			h.c.emit(&msg.Delete{Object: task.Object(out.Index)})
 		}
 
 	}
@@ -73,7 +74,7 @@ func (h executorHost) Vacated(id raygo.JobID) {
 // ownerHost is the core as its owners see it.
 type ownerHost struct{ c *Core }
 
-func (h ownerHost) Tell(peer string, a Answer) {
+func (h ownerHost) Tell(peer string, a msg.Answer) {
 	if peer == h.c.cfg.Self {
 		h.c.emit(a)
 	} else if p := h.c.peers[peer]; p != nil {
@@ -84,7 +85,7 @@ func (h ownerHost) Tell(peer string, a Answer) {
 
 func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 	if peer == h.c.cfg.Self {
-		h.c.emit(&Delete{Object: id})
+		h.c.emit(&msg.Delete{Object: id})
 	} else if p := h.c.peers[peer]; p != nil {
 		p.frees = append(p.frees, id)
 		p.touch()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -27,12 +28,12 @@ func TestImpostor(t *testing.T) {
 					continue
 				}
 				invitation := replica.Message{From: 98, To: 99, Type: 8, Term: 9, Invites: true}
-				s.step(&Received{From: liar.id, Msg: &Replica{Job: a.job, Log: invitation}})
-				s.step(&Received{From: liar.id, Msg: &Owns{Job: a.job, Term: 9}})
+				s.step(&msg.Received{From: liar.id, Msg: &msg.Replica{Job: a.job, Log: invitation}})
+				s.step(&msg.Received{From: liar.id, Msg: &msg.Owns{Job: a.job, Term: 9}})
 				if j := s.c.liveJob(a.job); j == nil || s != owner && j.owner.id != owner.id {
 					t.Fatalf("%s believes %s", s.id, liar.id)
 				}
-				s.step(&Received{From: liar.id, Msg: &Owns{Job: a.job}}) // takes it back
+				s.step(&msg.Received{From: liar.id, Msg: &msg.Owns{Job: a.job}}) // takes it back
 			}
 		}
 	}
@@ -67,8 +68,9 @@ func TestImpostorAsksForCopies(t *testing.T) {
 				continue
 			}
 			had := at.c.Counts().Impostors
-			at.step(&Received{
-				From: s.id, Msg: &CopyObject{Source: Source{Object: id, Size: 1 << 20, Holders: []string{s.id}}},
+			at.step(&msg.Received{
+				From: s.id,
+				Msg:  &msg.CopyObject{Source: msg.Source{Object: id, Size: 1 << 20, Holders: []string{s.id}}},
 			})
 			if n := at.c.Counts().Impostors; n != had+1 {
 				t.Errorf("%d such messages were counted, then %d", had, n)
@@ -90,7 +92,7 @@ func TestImpostorAsksForCopies(t *testing.T) {
 	}
 	lies(stranger)
 
-	a.step(&Replicate{Proc: a.driver, Object: id, Copies: 2})
+	a.step(&msg.Replicate{Proc: a.driver, Object: id, Copies: 2})
 	tw.run(time.Second)
 	tw.copies(id, 2)
 	tw.crash(a)

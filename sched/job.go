@@ -11,6 +11,7 @@ import (
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
@@ -31,21 +32,21 @@ type jobHere struct {
 	full    map[string]bool // peers that had no room for it, of which its driver was told
 
 	ended bool // it only waits for its workers to go
-	done  JobDone
+	done  msg.JobDone
 
-	cancels []Cancelled // are answered when the workers are gone
+	cancels []msg.Cancelled // are answered when the workers are gone
 }
 
 // class is a function with its options, in each part that knows it.
 type class struct {
-	spec ClassOf // under this peer's number
+	spec msg.ClassOf // under this peer's number
 	job  *jobHere
 	run  *executor.Class
 	own  *owner.Class // set if this peer owns the job
 }
 
 // ownClass is set in the numbers that the core gives to classes, so that they differ from its caller's.
-const ownClass ClassID = 1 << 31
+const ownClass msg.ClassID = 1 << 31
 
 // liveJob finds a job that has not ended.
 func (c *Core) liveJob(id raygo.JobID) *jobHere {
@@ -71,7 +72,7 @@ func (c *Core) sortedJobs() []*jobHere {
 
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
-		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: JobDone{Job: id},
+		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
 		byDef: map[string]*class{}, full: map[string]bool{},
 	}
 
@@ -79,7 +80,7 @@ func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	return j
 }
 
-func (c *Core) startJob(e *JobStarted) {
+func (c *Core) startJob(e *msg.JobStarted) {
 	if c.jobs[e.Job] != nil || c.procs[e.Driver] != nil {
 		return
 	}
@@ -105,7 +106,7 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	for _, known := range state.Classes() {
 		cl := j.byDef[string(known.Def)]
 		if cl == nil || cl.own != nil {
-			cl = j.learn(ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
+			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
 		}
 
 		cl.own = o.Bind(known, &cl.spec, cl.run)
@@ -121,7 +122,7 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o.Resume()
 }
 
-func (j *jobHere) define(spec ClassOf) *class {
+func (j *jobHere) define(spec msg.ClassOf) *class {
 	spec.Function = cmp.Or(spec.Options.Name, spec.Function)
 	cl := &class{spec: spec, job: j}
 	j.c.classes[spec.Class], j.classes = cl, append(j.classes, cl)
@@ -137,16 +138,16 @@ func (j *jobHere) define(spec ClassOf) *class {
 }
 
 // learn defines a class that comes from another peer, under a new number.
-func (j *jobHere) learn(spec ClassOf) *class {
+func (j *jobHere) learn(spec msg.ClassOf) *class {
 	j.c.nextClass++
 	spec.Class = j.c.nextClass | ownClass
-	j.c.emit(&ClassKnown{Class: spec.Class, Job: j.id, Def: spec.Def})
+	j.c.emit(&msg.ClassKnown{Class: spec.Class, Job: j.id, Def: spec.Def})
 	return j.define(spec)
 }
 
 // toOwner is the one way from this peer's executor, store and processes to the owner of a job.
-func (c *Core) toOwner(id raygo.JobID, m Message) {
-	_, isBid := m.(*Bid) // good for this owner alone
+func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
+	_, isBid := m.(*msg.Bid) // good for this owner alone
 	switch j := c.liveJob(id); {
 	case j == nil:
 	case j.own != nil:
@@ -160,7 +161,7 @@ func (c *Core) toOwner(id raygo.JobID, m Message) {
 }
 
 func (j *jobHere) warn(format string, args ...any) {
-	j.c.emit(&Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
+	j.c.emit(&msg.Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
 }
 
 // end ends the job here, and at its executors if this peer owns it. Tasks have a moment to clean up,
@@ -180,14 +181,14 @@ func (j *jobHere) end(reason string, force bool) {
 			j.session.Close()
 		}
 		j.log, j.session = nil, nil
-		j.forget(&JobOver{Job: j.id, Reason: reason, Force: force})
+		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force})
 	}
 
 	j.run.End(reason, force)
 }
 
 // forget takes the job's processes and classes out of the tables, and tells the peers that know it.
-func (j *jobHere) forget(over *JobOver) {
+func (j *jobHere) forget(over *msg.JobOver) {
 	c := j.c
 	for _, p := range c.peerOrder {
 		if _, ok := p.opened[j.id]; ok {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviour 142: what a detached job was asked to keep outlives whoever asked, and the
@@ -24,13 +25,13 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 			for range 10 {
 				ids = append(ids, b.submit(cl))
 			}
-			b.step(&Borrow{Proc: b.driver, Objects: ids, ForJob: true})
-			b.step(&Borrow{Proc: b.driver, Objects: ids[:5], ForJob: true}) // counts once
-			b.step(&Release{Proc: b.driver, Objects: ids})
+			b.step(&msg.Borrow{Proc: b.driver, Objects: ids, ForJob: true})
+			b.step(&msg.Borrow{Proc: b.driver, Objects: ids[:5], ForJob: true}) // counts once
+			b.step(&msg.Release{Proc: b.driver, Objects: ids})
 			tw.run(time.Duration(5*late) * time.Millisecond)
 			tw.crash(a)
 			tw.run(3 * time.Second)
-			b.step(&ProcGone{Proc: b.driver})
+			b.step(&msg.ProcGone{Proc: b.driver})
 			tw.run(time.Second)
 			successor := tw.ownerOf(job)
 			successor.attach(job)
@@ -38,12 +39,12 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 			tw.run(time.Second)
 			successor.all(ids)
 			for _, id := range ids {
-				if v := successor.values[id]; v.Kind == Failed {
+				if v := successor.values[id]; v.Kind == msg.Failed {
 					t.Fatalf("%s: %+v", id, v)
 				}
 			}
-			successor.step(&Release{Proc: successor.driver, Objects: ids})
-			successor.step(&Release{Proc: successor.driver, Objects: ids, ForJob: true})
+			successor.step(&msg.Release{Proc: successor.driver, Objects: ids})
+			successor.step(&msg.Release{Proc: successor.driver, Objects: ids, ForJob: true})
 			tw.run(time.Second)
 			if n := successor.c.jobs[job].records().Objects; n != 0 {
 				t.Fatalf("%d objects are left that the job was asked to let go", n)
@@ -56,24 +57,24 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 func TestAJobLetsGo(t *testing.T) {
 	s := newSim(t, 1)
 	s.job, s.driver = raygo.JobID{2}, 2
-	s.one(&JobStarted{Job: s.job, Driver: 2, Detached: true})
+	s.one(&msg.JobStarted{Job: s.job, Driver: 2, Detached: true})
 	cl := s.define(opts())
 	a := s.submit(cl)
 	s.ok(a, "v")
 	ids := []raygo.ObjectID{a.Object(0)}
-	s.one(&Borrow{Proc: 2, Objects: ids, ForJob: true})
-	s.one(&JobAttached{Job: s.job, Driver: 3})
-	s.one(&Release{Proc: 3, Objects: ids, ForJob: true})
+	s.one(&msg.Borrow{Proc: 2, Objects: ids, ForJob: true})
+	s.one(&msg.JobAttached{Job: s.job, Driver: 3})
+	s.one(&msg.Release{Proc: 3, Objects: ids, ForJob: true})
 	s.expect("its driver has it", s.objects(), 1)
-	s.one(&Borrow{Proc: 3, Objects: ids, ForJob: true})
+	s.one(&msg.Borrow{Proc: 3, Objects: ids, ForJob: true})
 	s.release(ids...)
 	s.expect("the job has it", s.objects(), 1)
-	s.one(&ProcGone{Proc: 2})
-	s.one(&ProcGone{Proc: 3})
+	s.one(&msg.ProcGone{Proc: 2})
+	s.one(&msg.ProcGone{Proc: 3})
 	s.expect("still", s.objects(), 1)
-	s.one(&JobAttached{Job: s.job, Driver: 4})
-	s.one(&Release{Proc: 4, Objects: ids, ForJob: true})
+	s.one(&msg.JobAttached{Job: s.job, Driver: 4})
+	s.one(&msg.Release{Proc: 4, Objects: ids, ForJob: true})
 	s.expect("nobody", s.objects(), 0)
-	s.one(&JobEnded{Job: s.job, Reason: "cancelled"})
+	s.one(&msg.JobEnded{Job: s.job, Reason: "cancelled"})
 	s.free()
 }

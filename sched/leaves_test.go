@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A peer that leaves is told that its bytes are needed at every moment in which the job
@@ -18,7 +19,7 @@ func TestWhoLeavesWaitsForTheNextOwner(t *testing.T) {
 	tw.run(time.Second)
 	a.all([]raygo.ObjectID{x})
 	tw.crash(a)
-	b.step(&Drain{})
+	b.step(&msg.Drain{})
 	for range 3000 {
 		tw.run(10 * time.Millisecond)
 		kept := false // by one that stays

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // BenchmarkLoad80 is what placement costs and how long tasks of 100 ms wait at
@@ -29,7 +30,7 @@ func load80(b *testing.B, n int) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	owners := max(1, n/10)
 	var as []*site
-	var cls []ClassID
+	var cls []msg.ClassID
 	run := 100 * time.Millisecond
 	for i := range owners {
 		a := tw.sites[i*10].start()

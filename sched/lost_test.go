@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
@@ -23,7 +24,7 @@ func TestSlowRebuildIsWaitedFor(t *testing.T) {
 	tw.run(2 * time.Second)
 	a.want(x)
 	tw.run(4 * time.Minute)
-	if v := a.values[x]; v.Kind != None {
+	if v := a.values[x]; v.Kind != msg.None {
 		t.Fatalf("while it is made again: %+v", v)
 	}
 	tw.run(2 * time.Minute)
@@ -35,19 +36,23 @@ func TestLostPut(t *testing.T) {
 	tw := newTown(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	var put raygo.ObjectID
-	there := a.define("putter", &kind{do: func(s *site, e *Execute) {
+	there := a.define("putter", &kind{do: func(s *site, e *msg.Execute) {
 		s.seq++
 		put = raygo.NewTaskID(a.job, s.procs[e.Worker], 1000+s.seq).Object(0)
 		s.store[put] = true
-		s.step(&Put{Object: put, Proc: s.procs[e.Worker], Value: Value{Kind: Stored, Size: 1 << 20, Store: put}})
-		s.over(&Result{
+		s.step(&msg.Put{
+			Object: put, Proc: s.procs[e.Worker], Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: put},
+		})
+		s.over(&msg.Result{
 			Worker: e.Worker, Task: e.Task, Award: e.Award,
-			Outcomes: []Outcome{{Value: Value{Kind: Inline, Bytes: []byte{1}}, Nested: []raygo.ObjectID{put}}},
+			Outcomes: []msg.Outcome{
+				{Value: msg.Value{Kind: msg.Inline, Bytes: []byte{1}}, Nested: []raygo.ObjectID{put}},
+			},
 		})
 	}}, onPeer(b))
 	outer := a.submit(there)
 	tw.run(time.Second)
-	a.step(&Borrow{Proc: a.driver, Objects: []raygo.ObjectID{put}})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{put}})
 	use := a.define("use", &kind{run: time.Millisecond}, opts())
 	made := a.submit(use, put)
 	tw.run(time.Second)
@@ -55,7 +60,7 @@ func TestLostPut(t *testing.T) {
 	for _, s := range tw.sites { // no copy but the first
 		if s != b {
 			delete(s.store, put)
-			s.step(&Evicted{Object: put})
+			s.step(&msg.Evicted{Object: put})
 		}
 	}
 	tw.run(time.Second)
@@ -65,7 +70,7 @@ func TestLostPut(t *testing.T) {
 	a.want(put)
 	tw.run(2 * time.Second)
 	for _, id := range []raygo.ObjectID{put, late} {
-		if v := a.values[id]; v.Kind != Failed || v.Code != raygo.CodeObjectLost {
+		if v := a.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost {
 			t.Fatalf("%+v", v)
 		}
 	}
@@ -83,7 +88,7 @@ func TestLineageHasALimit(t *testing.T) {
 	for range job.MaxLineage>>20 + 10 {
 		a.seq++
 		id := raygo.NewTaskID(a.job, a.driver, a.seq)
-		a.step(&Submit{Task: id, Class: cl, Proc: a.driver, Args: args})
+		a.step(&msg.Submit{Task: id, Class: cl, Proc: a.driver, Args: args})
 		ids = append(ids, id.Object(0))
 	}
 	tw.run(10 * time.Second)
@@ -95,8 +100,8 @@ func TestLineageHasALimit(t *testing.T) {
 	refused := 0
 	for _, id := range ids {
 		switch v := a.values[id]; {
-		case v.Kind == Stored:
-		case v.Kind == Failed && v.Code == raygo.CodeObjectLost && strings.Contains(v.Failure.Message, "limit"):
+		case v.Kind == msg.Stored:
+		case v.Kind == msg.Failed && v.Code == raygo.CodeObjectLost && strings.Contains(v.Failure.Message, "limit"):
 			refused++
 		default:
 			t.Fatalf("%+v", v)
@@ -116,7 +121,7 @@ func TestWarningOfADeath(t *testing.T) {
 		a.submit(cl)
 	}
 	tw.run(500 * time.Millisecond)
-	tw.sites[2].step(&Drain{})
+	tw.sites[2].step(&msg.Drain{})
 	tw.run(100 * time.Millisecond)
 	a.warns = nil
 	tw.kill(tw.sites[1])
@@ -189,14 +194,14 @@ func TestItemsLostOneByOne(t *testing.T) {
 	a, b := tw.sites[0].start(), tw.sites[1]
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	made := generate(6, time.Millisecond)
-	cl := a.define("gen", &kind{do: func(s *site, e *Execute) {
+	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
 		if s == b { // all items, and no end
 			for i := range uint32(6) {
 				item := e.Task.Object(i)
 				s.store[item] = true
-				s.step(&Yield{
+				s.step(&msg.Yield{
 					Worker: e.Worker, Task: e.Task, Award: e.Award,
-					Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+					Outcome: msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: item}},
 				})
 			}
 			return
@@ -208,7 +213,7 @@ func TestItemsLostOneByOne(t *testing.T) {
 	for i := range uint32(6) {
 		refs = append(refs, id.Object(i))
 	}
-	a.step(&Borrow{Proc: a.driver, Objects: refs})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: refs})
 	tw.run(200 * time.Millisecond)
 	if st := a.streams[id]; st == nil || st.Produced != 6 || st.Ended {
 		t.Fatalf("before the death: %+v", st)
@@ -236,7 +241,7 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	const had, has = 6, 1000
 	most := uint32(0)
-	cl := a.define("gen", &kind{do: func(s *site, e *Execute) {
+	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
 		n, next := uint32(has), func(uint32) {}
 		if s == b { // and no end
 			n = had
@@ -247,9 +252,9 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 			}
 			item := e.Task.Object(i)
 			s.store[item], most = true, max(most, i)
-			s.step(&Yield{
+			s.step(&msg.Yield{
 				Worker: e.Worker, Task: e.Task, Award: e.Award,
-				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+				Outcome: msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: item}},
 			})
 			tw.after(10*time.Millisecond, func() { next(i + 1) })
 		}
@@ -260,14 +265,14 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 	for i := range uint32(had) {
 		refs = append(refs, id.Object(i))
 	}
-	a.step(&Borrow{Proc: a.driver, Objects: refs})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: refs})
 	tw.run(200 * time.Millisecond)
 	tw.kill(b)
 	if downFirst {
 		tw.run(time.Second)
 	}
 	a.want(refs[0]) // it is tried again
-	a.step(&StreamClose{Proc: a.driver, Task: id})
+	a.step(&msg.StreamClose{Proc: a.driver, Task: id})
 	for _, ref := range refs {
 		a.want(ref)
 		tw.run(300 * time.Millisecond)
@@ -297,7 +302,7 @@ func TestArgumentLostWhileQueued(t *testing.T) {
 	z := tw.add("z", 2, map[string]string{"zone": "z"})
 	a.want(y)
 	tw.run(5 * time.Second)
-	if v := a.values[y]; v.Kind != Failed || v.Code != raygo.CodeObjectLost || z.ran != 0 {
+	if v := a.values[y]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost || z.ran != 0 {
 		t.Fatalf("%+v, and z ran %d tasks", v, z.ran)
 	}
 }
@@ -314,16 +319,16 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 	tw := newTown(t, 1, 0)
 	a, b, d := tw.sites[0].start(), tw.add("b", 2, nil), tw.add("d", 2, nil)
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
-	yield := func(s *site, e *Execute, i uint32) {
+	yield := func(s *site, e *msg.Execute, i uint32) {
 		item := e.Task.Object(i)
 		s.store[item] = true
-		s.step(&Yield{
+		s.step(&msg.Yield{
 			Worker: e.Worker, Task: e.Task, Award: e.Award,
-			Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+			Outcome: msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: item}},
 		})
 	}
 	awards := map[uint32]bool{}
-	k := &kind{do: func(s *site, e *Execute) {
+	k := &kind{do: func(s *site, e *msg.Execute) {
 		award := e.Award
 		if awards[award] {
 			t.Errorf("two executions have award %d", award)
@@ -342,7 +347,7 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 			for i := range uint32(6) {
 				tw.after(time.Duration(i+1)*20*time.Millisecond, func() {
 					if yield(s, e, i); i == 5 {
-						s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 6})
+						s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 6})
 					}
 				})
 			}
@@ -355,7 +360,7 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 		t.Fatalf("before the death: %+v", st)
 	}
 	if closed {
-		a.step(&StreamClose{Proc: a.driver, Task: id})
+		a.step(&msg.StreamClose{Proc: a.driver, Task: id})
 	}
 	tw.kill(b)
 	tw.run(2 * time.Second)
@@ -380,8 +385,8 @@ func (s *site) takeItems(id raygo.TaskID, n uint32) (refs []raygo.ObjectID) {
 	for i := range n {
 		refs = append(refs, id.Object(i))
 	}
-	s.step(&Borrow{Proc: s.driver, Objects: refs})
-	s.step(&StreamTaken{Proc: s.driver, Task: id, N: n})
+	s.step(&msg.Borrow{Proc: s.driver, Objects: refs})
+	s.step(&msg.StreamTaken{Proc: s.driver, Task: id, N: n})
 	return refs
 }
 
@@ -392,20 +397,20 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	a, b, d := tw.sites[0].startDetached(), tw.add("b", 2, nil), tw.add("d", 2, nil)
 	h := tw.add("h", 0, nil)
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
-	cl := a.define("gen", &kind{do: func(s *site, e *Execute) {
+	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
 		for i := range uint32(6) {
 			item := e.Task.Object(i)
 			s.store[item] = true
-			s.step(&Yield{
+			s.step(&msg.Yield{
 				Worker: e.Worker, Task: e.Task, Award: e.Award,
-				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: item}},
+				Outcome: msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: item}},
 			})
 		}
 		end := 5 * time.Second
 		if s == b {
 			end = 0
 		}
-		tw.after(end, func() { s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 6}) })
+		tw.after(end, func() { s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 6}) })
 	}}, generator(soft))
 	id := a.submit(cl).Task()
 	refs := a.takeItems(id, 6)
@@ -416,7 +421,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	a.want(refs[0])
 	tw.run(time.Second)
 	d.denies = false
-	if o := a.c.jobs[a.job].own.State.Object(refs[0]); o.Value.Kind != None || tw.runs[id] != 2 {
+	if o := a.c.jobs[a.job].own.State.Object(refs[0]); o.Value.Kind != msg.None || tw.runs[id] != 2 {
 		t.Fatalf("before the death: %+v, %d runs", o.Value, tw.runs[id])
 	}
 	tw.crash(a)
@@ -432,22 +437,22 @@ func TestClassesPastTheBound(t *testing.T) {
 	tw := newTown(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	var child raygo.ObjectID
-	cl := a.define("f", &kind{do: func(s *site, e *Execute) {
-		for n := range ClassID(maxTheirs) { // what a hostile peer could tell of
+	cl := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		for n := range msg.ClassID(maxTheirs) { // what a hostile peer could tell of
 			if at := a.c.peers[b.id]; at.theirs[1<<20+n] == nil {
 				at.theirs[1<<20+n] = a.c.classes[1]
 			}
 		}
 		s.nextC++
-		s.step(&ClassDefined{Class: s.nextC, Job: a.job, Function: "g", Options: opts(), Def: []byte("g")})
+		s.step(&msg.ClassDefined{Class: s.nextC, Job: a.job, Function: "g", Options: opts(), Def: []byte("g")})
 		s.seq++
 		task := raygo.NewTaskID(a.job, s.procs[e.Worker], s.seq)
 		child = task.Object(0)
-		s.step(&Submit{Task: task, Class: s.nextC, Proc: s.procs[e.Worker], Parent: e.Task})
+		s.step(&msg.Submit{Task: task, Class: s.nextC, Proc: s.procs[e.Worker], Parent: e.Task})
 	}}, onPeer(b))
 	a.submit(cl)
 	tw.run(time.Second)
-	if v := b.values[child]; v.Kind != Failed || v.Code != raygo.CodeQueueFull {
+	if v := b.values[child]; v.Kind != msg.Failed || v.Code != raygo.CodeQueueFull {
 		t.Fatalf("%+v", v)
 	}
 }
@@ -458,7 +463,7 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 	tw := newTown(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.submit(a.define("f", &kind{run: time.Second}, onPeer(b)))
-	y := a.submit(a.define("gen", &kind{do: func(*site, *Execute) {}}, generator(opts(func(o *raygo.Options) {
+	y := a.submit(a.define("gen", &kind{do: func(*site, *msg.Execute) {}}, generator(opts(func(o *raygo.Options) {
 		o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}
 		o.CPU = 0
 	}))))
@@ -470,21 +475,25 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 		}
 		return held.Award - 1
 	}
-	wrong := Value{Kind: Inline, Bytes: []byte("stale")}
-	a.step(&Received{
-		From: b.id, Msg: &Done{
-			Results: []TaskResult{{Task: x.Task(), Award: stale(x.Task()), Outcomes: []Outcome{{Value: wrong}}}},
+	wrong := msg.Value{Kind: msg.Inline, Bytes: []byte("stale")}
+	a.step(&msg.Received{
+		From: b.id, Msg: &msg.Done{
+			Results: []msg.TaskResult{
+				{Task: x.Task(), Award: stale(x.Task()), Outcomes: []msg.Outcome{{Value: wrong}}},
+			},
 		},
 	})
-	a.step(&Received{From: b.id, Msg: &Yielded{Task: y.Task(), Award: stale(y.Task()), Outcome: Outcome{Value: wrong}}})
-	if v := a.values[x]; v.Kind != None {
+	a.step(&msg.Received{
+		From: b.id, Msg: &msg.Yielded{Task: y.Task(), Award: stale(y.Task()), Outcome: msg.Outcome{Value: wrong}},
+	})
+	if v := a.values[x]; v.Kind != msg.None {
 		t.Fatalf("a result of an earlier award was taken: %+v", v)
 	}
 	if a.c.object(y.Task().Object(0)) != nil {
 		t.Fatal("an item of an earlier award was taken")
 	}
 	tw.run(2 * time.Second)
-	if v := a.values[x]; v.Kind != Inline || string(v.Bytes) == "stale" {
+	if v := a.values[x]; v.Kind != msg.Inline || string(v.Bytes) == "stale" {
 		t.Fatalf("%+v", v)
 	}
 }

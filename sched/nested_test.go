@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func (s *sim) freeOf(name string) float64 {
@@ -35,11 +36,11 @@ func TestBlockedGivesItsCPUBack(t *testing.T) {
 	s.expect("CPU", s.freeOf(raygo.CPU), 0.0)
 	s.unblock(p)
 	s.unblock(p)
-	s.expect("no CPU, no resume", len(find[*Resume](s.all)), 0)
+	s.expect("no CPU, no resume", len(find[*msg.Resume](s.all)), 0)
 	s.expect("parent", s.state(p), raygo.RunningInGet)
 	other := s.submit(kid)
 	s.ok(k, "v")
-	s.expect("resumed before a new task", len(find[*Resume](s.all)), 1)
+	s.expect("resumed before a new task", len(find[*msg.Resume](s.all)), 1)
 	s.expect("parent", s.state(p), raygo.Running)
 	s.expect("other", s.state(other), raygo.PendingNodeAssignment)
 	s.ok(p, "v")
@@ -48,7 +49,7 @@ func TestBlockedGivesItsCPUBack(t *testing.T) {
 
 	w := s.submit(parent)
 	x := s.exec(w)
-	s.one(&Blocked{Worker: x.Worker, Task: w, Award: x.Award, InWait: true})
+	s.one(&msg.Blocked{Worker: x.Worker, Task: w, Award: x.Award, InWait: true})
 	s.expect("in wait", s.state(w), raygo.RunningInWait)
 	s.crash(x.Worker, "signal 9") // behaviour 70: back once
 	s.ok(w, "v")
@@ -58,7 +59,8 @@ func TestBlockedGivesItsCPUBack(t *testing.T) {
 // A blocked task with much to take back is not starved by small ones.
 func TestResumeIsNotStarved(t *testing.T) {
 	s := newSim(t, 2)
-	big, small := s.define(opts(func(o *raygo.Options) { o.CPU = q(2) })), s.define(opts(func(o *raygo.Options) { o.CPU = q(0.5) }))
+	big, small := s.define(opts(func(o *raygo.Options) { o.CPU = q(2) })),
+		s.define(opts(func(o *raygo.Options) { o.CPU = q(0.5) }))
 	p := s.submit(big)
 	s.block(p)
 	var ks []raygo.TaskID
@@ -67,16 +69,16 @@ func TestResumeIsNotStarved(t *testing.T) {
 	}
 	s.unblock(p)
 	for i, k := range ks[:4] {
-		s.expect(fmt.Sprint("resumed after ", i), len(find[*Resume](s.all)), 0)
+		s.expect(fmt.Sprint("resumed after ", i), len(find[*msg.Resume](s.all)), 0)
 		s.ok(k, "v")
 	}
-	s.expect("resumed", len(find[*Resume](s.all)), 1)
+	s.expect("resumed", len(find[*msg.Resume](s.all)), 1)
 	s.expect("others wait", s.state(ks[4]), raygo.PendingNodeAssignment)
 }
 
 // drive plays a program: plan says what a task submits when it begins; it then
 // blocks for its children and ends when all have.
-func (s *sim) drive(plan func(raygo.TaskID) int, cl ClassID, level map[raygo.TaskID]int) {
+func (s *sim) drive(plan func(raygo.TaskID) int, cl msg.ClassID, level map[raygo.TaskID]int) {
 	s.t.Helper()
 	waits, parent := map[raygo.TaskID]int{}, map[raygo.TaskID]raygo.TaskID{}
 	begun := map[raygo.TaskID]bool{}
@@ -94,7 +96,10 @@ func (s *sim) drive(plan func(raygo.TaskID) int, cl ClassID, level map[raygo.Tas
 			begun[id], moved = true, true
 			n := plan(id)
 			for range n {
-				k := s.submit(cl, func(e *Submit) { level[e.Task] = level[id] - 1; parent[e.Task] = id }, s.child(id))
+				k := s.submit(cl, func(e *msg.Submit) {
+					level[e.Task] = level[id] - 1
+					parent[e.Task] = id
+				}, s.child(id))
 				_ = k
 			}
 			if waits[id] = n; n > 0 {
@@ -103,7 +108,7 @@ func (s *sim) drive(plan func(raygo.TaskID) int, cl ClassID, level map[raygo.Tas
 			}
 			s.end(id, waits, parent)
 		}
-		for _, e := range find[*Resume](s.take()) {
+		for _, e := range find[*msg.Resume](s.take()) {
 			if waits[e.Task] == 0 && s.running[e.Task] != nil {
 				s.end(e.Task, waits, parent)
 				moved = true
@@ -116,7 +121,7 @@ func (s *sim) drive(plan func(raygo.TaskID) int, cl ClassID, level map[raygo.Tas
 }
 
 // take is what was done since it was last called.
-func (s *sim) take() []Effect {
+func (s *sim) take() []msg.Effect {
 	all := s.all
 	s.all = nil
 	return all
@@ -196,9 +201,9 @@ func TestChildOutlivesParent(t *testing.T) {
 	p := s.submit(cl)
 	k := s.submit(cl, s.child(p))
 	proc := s.procs[s.exec(p).Worker]
-	s.one(&Release{Proc: proc, Objects: []raygo.ObjectID{k.Object(0)}})
+	s.one(&msg.Release{Proc: proc, Objects: []raygo.ObjectID{k.Object(0)}})
 	s.ok(p, "v")
-	s.result(k, StatusOK, Value{Kind: Stored, Store: k.Object(0), Size: 1 << 20})
+	s.result(k, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: k.Object(0), Size: 1 << 20})
 	s.expect("its result is freed", s.deleted[k.Object(0)], 1)
 	s.expect("parent in the record", s.ended[len(s.ended)-1].Parent, p)
 	s.release(p.Object(0))
@@ -216,9 +221,9 @@ func TestParentFails(t *testing.T) {
 	s.crash(s.exec(p).Worker, "exit code 3")
 	s.failed(p.Object(0), raygo.CodeWorkerCrashed)
 	s.expect("queued grandchild", s.state(queued), raygo.Finished)
-	s.expect("stops", len(find[*Stop](s.all)), 2)
-	s.result(k, StatusCancelled)
-	s.result(g, StatusCancelled)
+	s.expect("stops", len(find[*msg.Stop](s.all)), 2)
+	s.result(k, msg.StatusCancelled)
+	s.result(g, msg.StatusCancelled)
 	n := 0
 	for _, e := range s.ended {
 		if e.Final && e.State == raygo.Failed {

@@ -4,18 +4,19 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
-func (s *sim) put(v Value, nested ...raygo.ObjectID) raygo.ObjectID {
+func (s *sim) put(v msg.Value, nested ...raygo.ObjectID) raygo.ObjectID {
 	id := s.taskID().Object(0)
-	if v.Kind == Stored {
+	if v.Kind == msg.Stored {
 		v.Store = id
 	}
-	s.one(&Put{Object: id, Proc: s.driver, Value: v, Nested: nested})
+	s.one(&msg.Put{Object: id, Proc: s.driver, Value: v, Nested: nested})
 	return id
 }
 
-var stored = Value{Kind: Stored, Size: 1 << 20}
+var stored = msg.Value{Kind: msg.Stored, Size: 1 << 20}
 
 // behaviours 134, 135: counts add up, the last release frees
 func TestRelease(t *testing.T) {
@@ -38,22 +39,22 @@ func TestArgumentOfPendingTask(t *testing.T) {
 	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
 	busy := s.submit(cl)
 	id, nested := s.put(stored), s.put(stored)
-	user := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{id}; e.Nested = []raygo.ObjectID{nested} })
+	user := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id}; e.Nested = []raygo.ObjectID{nested} })
 	s.release(id, nested)
 	s.ok(busy, "v")
-	f := find[*Fetch](s.last)
+	f := find[*msg.Fetch](s.last)
 	if len(f) != 1 || f[0].Task != user || f[0].Objects[0] != id {
 		t.Fatalf("fetch: %+v", f)
 	}
 	s.expect("state", s.state(user), raygo.PendingArgsFetch)
-	s.one(&ArgsReady{Task: user, Award: f[0].Award + 1})
+	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award + 1})
 	s.expect("another award", s.running[user] == nil, true)
-	s.one(&ArgsReady{Task: user, Award: f[0].Award})
-	s.one(&ArgsReady{Task: user, Award: f[0].Award})
+	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award})
+	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award})
 	s.expect("deleted", len(s.deleted), 0)
 	s.crash(s.exec(user).Worker, "signal 9")
 	s.failed(user.Object(0), raygo.CodeWorkerCrashed)
-	s.expect("unpinned", len(find[*Unpin](s.all)), 1)
+	s.expect("unpinned", len(find[*msg.Unpin](s.all)), 1)
 	s.expect("deleted", s.deleted[id]+s.deleted[nested], 2)
 	s.free()
 }
@@ -63,12 +64,12 @@ func TestFetchFails(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{id, id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id, id} })
 	b := s.submit(cl)
-	s.one(&ArgsFailed{Task: a, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
+	s.one(&msg.ArgsFailed{Task: a, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
 	s.failed(a.Object(0), raygo.CodeStoreFull)
 	s.ok(b, "v")
-	s.one(&ObjectLost{Object: id})
+	s.one(&msg.ObjectLost{Object: id})
 	s.want(id)
 	s.failed(id, raygo.CodeObjectLost)
 	s.free()
@@ -82,9 +83,9 @@ func TestContainment(t *testing.T) {
 	mid := s.put(inline("m"), in)
 	a := s.submit(cl)
 	e := s.exec(a)
-	s.one(&Result{
+	s.one(&msg.Result{
 		Worker: e.Worker, Task: a, Award: e.Award,
-		Outcomes: []Outcome{{Value: inline("out"), Nested: []raygo.ObjectID{mid, mid}}},
+		Outcomes: []msg.Outcome{{Value: inline("out"), Nested: []raygo.ObjectID{mid, mid}}},
 	})
 	s.release(in, mid)
 	s.expect("objects", s.objects(), 3)
@@ -100,13 +101,13 @@ func TestBorrowerCrashes(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *Submit) { e.Nested = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Nested = []raygo.ObjectID{id} })
 	for range 2 {
 		e := s.exec(a)
 		p := s.procs[e.Worker]
-		s.one(&Borrow{Proc: p, Objects: []raygo.ObjectID{id, id}})
+		s.one(&msg.Borrow{Proc: p, Objects: []raygo.ObjectID{id, id}})
 		own := raygo.NewTaskID(s.job, p, 1).Object(0)
-		s.one(&Put{Object: own, Proc: p, Value: stored})
+		s.one(&msg.Put{Object: own, Proc: p, Value: stored})
 		s.crash(e.Worker, "signal 9")
 		s.expect("its own put is gone", s.objects(), 2)
 	}
@@ -123,7 +124,7 @@ func TestReleaseWhileWaiting(t *testing.T) {
 	s.want(a.Object(0))
 	s.release(a.Object(0))
 	s.failed(a.Object(0), raygo.CodeObjectFreed)
-	s.result(a, StatusOK, Value{Kind: Stored, Store: a.Object(0), Size: 9})
+	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 9})
 	s.expect("its bytes go", s.deleted[a.Object(0)], 1)
 	s.expect("objects", s.objects(), 0)
 }
@@ -134,14 +135,14 @@ func TestManyGetters(t *testing.T) {
 	cl := s.define(opts())
 	a := s.submit(cl)
 	for i := range 100 {
-		s.one(&JobAttached{Job: s.job, Driver: raygo.ProcID(1000 + i)})
-		s.one(&Borrow{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
-		s.one(&Want{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
+		s.one(&msg.JobAttached{Job: s.job, Driver: raygo.ProcID(1000 + i)})
+		s.one(&msg.Borrow{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
+		s.one(&msg.Want{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
 	}
 	s.ok(a, "v")
 	s.expect("told", s.told[a.Object(0)], 101)
 	for i := range 100 {
-		s.one(&ProcGone{Proc: raygo.ProcID(1000 + i)})
+		s.one(&msg.ProcGone{Proc: raygo.ProcID(1000 + i)})
 	}
 	s.release(a.Object(0))
 	s.expect("objects", s.objects(), 0)
@@ -154,9 +155,12 @@ func TestReleasedArgument(t *testing.T) {
 	cl := s.define(opts())
 	id, kept := s.put(inline("v")), s.put(inline("v"))
 	s.release(id)
-	a := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{kept, id, kept}; e.Nested = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) {
+		e.Deps = []raygo.ObjectID{kept, id, kept}
+		e.Nested = []raygo.ObjectID{id}
+	})
 	s.failed(a.Object(0), raygo.CodeObjectFreed)
-	b := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{e.Task.Object(0)} })
+	b := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{e.Task.Object(0)} })
 	s.failed(b.Object(0), raygo.CodeRefused)
 	s.release(kept, a.Object(0), b.Object(0))
 	s.expect("objects", s.objects(), 0)
@@ -182,21 +186,21 @@ func TestMemoize(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts(func(o *raygo.Options) { o.Memoize = true }))
 	a := s.submit(cl)
-	s.one(&MemoAnswer{Task: a})
-	s.one(&MemoAnswer{Task: a, Value: inline("forged")})
+	s.one(&msg.MemoAnswer{Task: a})
+	s.one(&msg.MemoAnswer{Task: a, Value: inline("forged")})
 	s.ok(a, "v")
-	s.expect("offered", len(find[*MemoKeep](s.all)), 1)
+	s.expect("offered", len(find[*msg.MemoKeep](s.all)), 1)
 	b := s.submit(cl)
-	s.one(&MemoAnswer{Task: b, Value: inline("v")})
+	s.one(&msg.MemoAnswer{Task: b, Value: inline("v")})
 	s.value(b.Object(0), "v")
 	gone := s.put(stored)
 	s.release(gone)
 	c := s.submit(cl) // what was known has been freed since: run it
-	s.one(&MemoAnswer{Task: c, Value: Value{Kind: Stored, Store: gone, Size: 1}})
+	s.one(&msg.MemoAnswer{Task: c, Value: msg.Value{Kind: msg.Stored, Store: gone, Size: 1}})
 	s.ok(c, "v")
 	keep := s.put(stored)
 	d := s.submit(cl)
-	s.one(&MemoAnswer{Task: d, Value: Value{Kind: Stored, Store: keep, Size: 1}})
+	s.one(&msg.MemoAnswer{Task: d, Value: msg.Value{Kind: msg.Stored, Store: keep, Size: 1}})
 	s.release(keep)
 	s.expect("the value needs it", s.deleted[keep], 0)
 	s.release(d.Object(0))

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // What another peer may make this one keep. A peer takes half as many programs, so honest ones stay
@@ -25,19 +26,19 @@ type peer struct {
 	draining bool
 	down     bool
 
-	opened  map[raygo.JobID]bool // our jobs that it was told of; false if it could not open one
-	defined map[ClassID]bool     // classes that it was told of, under our number
-	theirs  map[ClassID]*class   // classes that it told of, under its number
-	procs   int                  // its processes that are attached to jobs of ours
+	opened  map[raygo.JobID]bool   // our jobs that it was told of; false if it could not open one
+	defined map[msg.ClassID]bool   // classes that it was told of, under our number
+	theirs  map[msg.ClassID]*class // classes that it told of, under its number
+	procs   int                    // its processes that are attached to jobs of ours
 
 	// What it is told at the end of the step.
 	dirty  bool
-	done   Done
+	done   msg.Done
 	rolled uint64 // its roll call
 	frees  []raygo.ObjectID
 }
 
-func (c *Core) peerUp(e *PeerUp) {
+func (c *Core) peerUp(e *msg.PeerUp) {
 	if e.Peer == c.cfg.Self || e.Peer == "" {
 		return
 	}
@@ -45,7 +46,8 @@ func (c *Core) peerUp(e *PeerUp) {
 	p := c.peers[e.Peer]
 	if p == nil {
 		p = &peer{
-			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[ClassID]bool{}, theirs: map[ClassID]*class{},
+			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[msg.ClassID]bool{},
+			theirs: map[msg.ClassID]*class{},
 		}
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
@@ -56,13 +58,13 @@ func (c *Core) peerUp(e *PeerUp) {
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)
 	if c.draining {
-		p.send(&Leaving{})
+		p.send(&msg.Leaving{})
 	}
 
 }
 
 // peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it.
-func (c *Core) peerDown(e *PeerDown) {
+func (c *Core) peerDown(e *msg.PeerDown) {
 	p := c.peers[e.Peer]
 	if p == nil {
 		return
@@ -101,7 +103,7 @@ func (c *Core) drain() {
 
 	c.draining = true
 	for _, p := range c.peerOrder {
-		p.send(&Leaving{})
+		p.send(&msg.Leaving{})
 	}
 
 	c.placer.Leaving(c.cfg.Self)
@@ -109,9 +111,9 @@ func (c *Core) drain() {
 	c.exec.Drain()
 }
 
-func (p *peer) send(m Message) {
+func (p *peer) send(m msg.Message) {
 	if !p.down {
-		p.c.emit(&Send{To: p.id, Msg: m})
+		p.c.emit(&msg.Send{To: p.id, Msg: m})
 	}
 
 }
@@ -125,7 +127,7 @@ func (p *peer) touch() {
 
 }
 
-func (p *peer) report(r TaskResult) {
+func (p *peer) report(r msg.TaskResult) {
 	p.done.Results = append(p.done.Results, r)
 	p.touch()
 }
@@ -141,14 +143,14 @@ func (p *peer) flush() {
 	}
 
 	if len(p.frees) > 0 {
-		p.send(&FreeObjects{Objects: p.frees})
+		p.send(&msg.FreeObjects{Objects: p.frees})
 	}
 
-	p.dirty, p.done, p.rolled, p.frees = false, Done{}, 0, nil
+	p.dirty, p.done, p.rolled, p.frees = false, msg.Done{}, 0, nil
 }
 
-func (p *peer) present() *Present {
-	m := &Present{Number: p.rolled}
+func (p *peer) present() *msg.Present {
+	m := &msg.Present{Number: p.rolled}
 	for _, j := range p.c.sortedJobs() {
 		if j.owner == p {
 			for _, a := range j.run.Attempts() {
@@ -165,7 +167,7 @@ func (p *peer) present() *Present {
 func (p *peer) open(j *jobHere) {
 	if !p.opened[j.id] {
 		p.opened[j.id] = true
-		p.send(&JobOpen{Job: j.id, Info: j.own.State.Info, Detached: j.log != nil})
+		p.send(&msg.JobOpen{Job: j.id, Info: j.own.State.Info, Detached: j.log != nil})
 		if j.log != nil {
 			j.log.Greet(p.id)
 		}
@@ -196,12 +198,12 @@ func (p *peer) undefine(j *jobHere) {
 
 func (p *peer) forgetClasses(j *jobHere) {
 	p.undefine(j)
-	maps.DeleteFunc(p.theirs, func(_ ClassID, cl *class) bool { return cl.job == j })
+	maps.DeleteFunc(p.theirs, func(_ msg.ClassID, cl *class) bool { return cl.job == j })
 }
 
 func (p *peer) forget(j *jobHere) {
 	delete(p.opened, j.id)
 	p.forgetClasses(j)
-	p.done.Results = slices.DeleteFunc(p.done.Results, func(r TaskResult) bool { return r.Task.Job() == j.id })
+	p.done.Results = slices.DeleteFunc(p.done.Results, func(r msg.TaskResult) bool { return r.Task.Job() == j.id })
 	p.frees = slices.DeleteFunc(p.frees, func(id raygo.ObjectID) bool { return id.Job() == j.id })
 }

@@ -41,7 +41,7 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 	case j.own != nil:
 		j.own.Join(id, c.cfg.Self)
 	default:
-		c.toOwner(j.id, &ProcJoined{Proc: id, Job: j.id})
+		c.toOwner(j.id, &msg.ProcJoined{Proc: id, Job: j.id})
 	}
 
 	return true
@@ -57,7 +57,7 @@ func (c *Core) detach(id raygo.ProcID) {
 	p.forget()
 	switch o := p.job.own; {
 	case o == nil:
-		c.toOwner(p.job.id, &ProcLeft{Proc: id})
+		c.toOwner(p.job.id, &msg.ProcLeft{Proc: id})
 	case id == o.State.Driver && !o.State.Detached:
 		p.job.end("its driver ended", false)
 	default:
@@ -74,12 +74,12 @@ func (p *proc) forget() {
 }
 
 // request takes what a process here asks of its job.
-func (c *Core) request(r Request) {
+func (c *Core) request(r msg.Request) {
 	p := c.procs[r.Asker()]
-	submit, isSubmit := r.(*Submit)
+	submit, isSubmit := r.(*msg.Submit)
 	switch {
 	case p == nil:
-		if e, ok := r.(*Cancel); ok && e.Why == nil {
+		if e, ok := r.(*msg.Cancel); ok && e.Why == nil {
 			c.cancelForPerson(e)
 		}
 
@@ -94,21 +94,21 @@ func (c *Core) request(r Request) {
 }
 
 // cancelForPerson takes a Cancel that comes from no process of a job, as from the command line.
-func (c *Core) cancelForPerson(e *Cancel) {
+func (c *Core) cancelForPerson(e *msg.Cancel) {
 	if o := c.ownerOf(e.Task.Job()); o != nil {
 		o.Request(e)
 		return
 	}
 
-	outcome := AlreadyDone
+	outcome := msg.AlreadyDone
 	if _, runs := c.Task(e.Task); runs { // only its owner can cancel it
-		outcome = Unreachable
+		outcome = msg.Unreachable
 	}
 
-	c.emit(&Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
+	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
 
-func (p *proc) submit(cl *class, r *Submit) {
+func (p *proc) submit(cl *class, r *msg.Submit) {
 	switch {
 	case cl == nil || cl.job != p.job:
 	case cl.own != nil:
@@ -120,27 +120,27 @@ func (p *proc) submit(cl *class, r *Submit) {
 
 }
 
-func (p *proc) relay(r Request) {
+func (p *proc) relay(r msg.Request) {
 	p.refs = max(0, p.refs+refsAdded(r))
 	p.job.c.toOwner(p.job.id, r)
 }
 
 // refsAdded is about how many more refs a process holds after a request.
-func refsAdded(r Request) int {
+func refsAdded(r msg.Request) int {
 	switch r := r.(type) {
-	case *Submit, *Put:
+	case *msg.Submit, *msg.Put:
 		return 1
-	case *Borrow:
+	case *msg.Borrow:
 		if !r.ForJob {
 			return len(r.Objects)
 		}
 
-	case *Release:
+	case *msg.Release:
 		if !r.ForJob {
 			return -len(r.Objects)
 		}
 
-	case *StreamClose:
+	case *msg.StreamClose:
 		return -1
 	}
 
@@ -148,7 +148,7 @@ func refsAdded(r Request) int {
 }
 
 // procJoined attaches a process of the peer to a job of ours.
-func (p *peer) procJoined(m *ProcJoined) {
+func (p *peer) procJoined(m *msg.ProcJoined) {
 	switch c := p.c; {
 	case c.ownerOf(m.Job) == nil || raygo.PeerTag(m.Proc) != p.tag || !p.opened[m.Job]:
 	case p.procs >= maxTheirProcs: // it is told when it asks for something: see refuse
@@ -160,7 +160,7 @@ func (p *peer) procJoined(m *ProcJoined) {
 }
 
 // request takes what the peer relays for one of its processes.
-func (p *peer) request(request Request) {
+func (p *peer) request(request msg.Request) {
 	asker := p.c.procs[request.Asker()]
 	if asker == nil && raygo.PeerTag(request.Asker()) == p.tag {
 		p.refuse(request)
@@ -171,18 +171,18 @@ func (p *peer) request(request Request) {
 	}
 
 	switch r := request.(type) {
-	case *Submit:
+	case *msg.Submit:
 		switch cl := p.theirs[r.Class]; {
 		case r.Task.Proc() != r.Proc:
 		case cl == nil:
-			p.send(&Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+			p.send(&msg.Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
 				"its peer has told of more than %d classes: define one per function and set of options, not per call",
 				maxTheirs))})
 		default:
 			asker.submit(cl, r)
 		}
 
-	case *Put:
+	case *msg.Put:
 		if r.Object.Task().Proc() == r.Proc {
 			asker.job.own.Request(r)
 		}
@@ -194,44 +194,44 @@ func (p *peer) request(request Request) {
 }
 
 // refuse answers a process for which there was no room, so that it does not wait for ever.
-func (p *peer) refuse(request Request) {
+func (p *peer) refuse(request msg.Request) {
 	id := request.Asker()
 	why := msg.Fail(raygo.Fail(raygo.CodeQueueFull,
 		"peer %s has %d processes attached to jobs of this one, the limit, or had when this one came",
 		p.id, maxTheirProcs))
-	answer := func(about raygo.JobID, a Answer) {
+	answer := func(about raygo.JobID, a msg.Answer) {
 		if p.c.ownerOf(about) != nil {
 			p.send(a)
 		}
 
 	}
 	switch r := request.(type) {
-	case *Submit:
+	case *msg.Submit:
 		if cl := p.theirs[r.Class]; cl != nil && cl.spec.Options.Generator {
-			answer(r.Task.Job(), &StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
+			answer(r.Task.Job(), &msg.StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
 		} else {
-			answer(r.Task.Job(), &Notify{Proc: id, Object: r.Task.Object(0), Value: why})
+			answer(r.Task.Job(), &msg.Notify{Proc: id, Object: r.Task.Object(0), Value: why})
 		}
 
-	case *Want:
+	case *msg.Want:
 		for _, o := range r.Objects {
-			answer(o.Job(), &Notify{Proc: id, Object: o, Value: why, Wanted: true, Mode: r.Mode})
+			answer(o.Job(), &msg.Notify{Proc: id, Object: o, Value: why, Wanted: true, Mode: r.Mode})
 		}
 
-	case *FetchLost:
-		answer(r.Object.Job(), &Notify{Proc: id, Object: r.Object, Value: why, Wanted: true, Mode: r.Mode})
-	case *StreamOpen:
-		answer(r.Task.Job(), &StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
-	case *Cancel:
+	case *msg.FetchLost:
+		answer(r.Object.Job(), &msg.Notify{Proc: id, Object: r.Object, Value: why, Wanted: true, Mode: r.Mode})
+	case *msg.StreamOpen:
+		answer(r.Task.Job(), &msg.StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
+	case *msg.Cancel:
 		if r.Why == nil {
-			answer(r.Task.Job(), &Cancelled{Proc: id, Request: r.Request, Outcome: Unreachable})
+			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: msg.Unreachable})
 		}
 
 	}
 }
 
 // answer hands an answer of the peer to a process here, if the peer owns that one's job.
-func (p *peer) answer(a Answer) {
+func (p *peer) answer(a msg.Answer) {
 	reader := p.c.procs[a.Reader()]
 	if reader == nil || reader.job.owner != p {
 		return
@@ -240,7 +240,7 @@ func (p *peer) answer(a Answer) {
 	if s := reader.job.session; s != nil && !s.Answered(a) {
 		return
 	}
-	if l, ok := a.(*Limits); ok {
+	if l, ok := a.(*msg.Limits); ok {
 		reader.halted = l.Halt
 	}
 

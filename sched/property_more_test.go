@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func (w *chaos) cancel(t *dice) {
@@ -14,7 +15,7 @@ func (w *chaos) cancel(t *dice) {
 	}
 	w.request++
 	w.asked[w.request] = id
-	w.do(&Cancel{Request: w.request, Proc: w.procs[0].id, Task: id, Force: chance(t, 30), Recursive: chance(t, 50)})
+	w.do(&msg.Cancel{Request: w.request, Proc: w.procs[0].id, Task: id, Force: chance(t, 30), Recursive: chance(t, 50)})
 }
 
 // someProc is any process.
@@ -31,24 +32,24 @@ func (w *chaos) releaseSome(t *dice) {
 			ids = append(ids, id.Task().Object(raygo.StreamIndex))
 		}
 	}
-	w.do(&Release{Proc: p.id, Objects: ids})
+	w.do(&msg.Release{Proc: p.id, Objects: ids})
 }
 
 func (w *chaos) borrowSome(t *dice) {
 	p := w.someProc(t)
-	w.do(&Borrow{Proc: p.id, Objects: w.ids(t, p.job, 2)})
+	w.do(&msg.Borrow{Proc: p.id, Objects: w.ids(t, p.job, 2)})
 }
 
 func (w *chaos) wantSome(t *dice) {
 	p := w.someProc(t)
-	w.do(&Want{Proc: p.id, Objects: w.ids(t, p.job, 2), Mode: 1})
+	w.do(&msg.Want{Proc: p.id, Objects: w.ids(t, p.job, 2), Mode: 1})
 }
 
 func (w *chaos) putOne(t *dice) {
 	p := w.someProc(t)
 	nested := w.ids(t, p.job, 2)
 	id := w.newID(p.job, p.id)
-	w.do(&Put{Object: id.Object(0), Proc: p.id, Value: w.someValue(t, id.Object(0)), Nested: nested})
+	w.do(&msg.Put{Object: id.Object(0), Proc: p.id, Value: w.someValue(t, id.Object(0)), Nested: nested})
 }
 
 func (w *chaos) streamOp(t *dice) {
@@ -59,11 +60,11 @@ func (w *chaos) streamOp(t *dice) {
 	}
 	switch t.n(0, 3) {
 	case 0:
-		w.do(&StreamOpen{Proc: p.id, Task: id})
+		w.do(&msg.StreamOpen{Proc: p.id, Task: id})
 	case 1:
-		w.do(&StreamClose{Proc: p.id, Task: id})
+		w.do(&msg.StreamClose{Proc: p.id, Task: id})
 	default:
-		w.do(&StreamTaken{Proc: p.id, Task: id, N: uint32(t.n(0, 4))})
+		w.do(&msg.StreamTaken{Proc: p.id, Task: id, N: uint32(t.n(0, 4))})
 	}
 }
 
@@ -72,7 +73,7 @@ func (w *chaos) time(t *dice) {
 		time.Millisecond, time.Millisecond, time.Millisecond, 6 * time.Millisecond, time.Second, 5 * time.Second,
 		2 * time.Minute,
 	}))
-	w.do(&Tick{})
+	w.do(&msg.Tick{})
 }
 
 // staleEvent is law 2: what is over changes nothing but dropping bytes.
@@ -85,30 +86,30 @@ func (w *chaos) staleEvent(t *dice) {
 	if k, ok := pick(t, w.workers, "on"); ok && chance(t, 50) {
 		on = k.id
 	}
-	var ev Event
+	var ev msg.Event
 	switch t.n(0, 6) {
 	case 0:
-		ev = &Result{
+		ev = &msg.Result{
 			Worker: on, Task: m.Task, Award: m.Award,
-			Outcomes: []Outcome{{Value: Value{Kind: Stored, Store: m.Task.Object(0)}}},
+			Outcomes: []msg.Outcome{{Value: msg.Value{Kind: msg.Stored, Store: m.Task.Object(0)}}},
 		}
 	case 1:
-		ev = &Blocked{Worker: on, Task: m.Task, Award: m.Award}
+		ev = &msg.Blocked{Worker: on, Task: m.Task, Award: m.Award}
 	case 2:
-		ev = &Unblocked{Worker: on, Task: m.Task, Award: m.Award}
+		ev = &msg.Unblocked{Worker: on, Task: m.Task, Award: m.Award}
 	case 3:
-		ev = &Returned{Worker: on, Tasks: []Mark{m}}
+		ev = &msg.Returned{Worker: on, Tasks: []msg.Mark{m}}
 	case 4:
-		ev = &Yield{Worker: on, Task: m.Task, Award: m.Award, Outcome: Outcome{Value: inline("old")}}
+		ev = &msg.Yield{Worker: on, Task: m.Task, Award: m.Award, Outcome: msg.Outcome{Value: inline("old")}}
 	case 5:
-		ev = &ArgsReady{Task: m.Task, Award: m.Award}
+		ev = &msg.ArgsReady{Task: m.Task, Award: m.Award}
 	default:
-		ev = &Started{Worker: on, Task: m.Task, Award: m.Award}
+		ev = &msg.Started{Worker: on, Task: m.Task, Award: m.Award}
 	}
-	w.do(&Tick{}) // timers that are due are not the stale event's doing
+	w.do(&msg.Tick{}) // timers that are due are not the stale event's doing
 	before := w.c.Counts()
 	for _, e := range w.do(ev) {
-		if _, ok := e.(*Delete); !ok {
+		if _, ok := e.(*msg.Delete); !ok {
 			w.fatal("law 2: stale %T had the effect %T%+v", ev, e, e)
 		}
 	}
@@ -123,35 +124,40 @@ func (w *chaos) rubbish(t *dice) {
 	task, _ := pick(t, append(w.tasks, raygo.TaskID{9}, raygo.TaskID{}), "task")
 	index := one(t, []uint32{0, 7, raygo.MaxYields, raygo.StreamIndex, raygo.CompletedIndex})
 	id := task.Object(index)
-	k := WorkerID(t.n(0, 9))
-	evs := []Event{
-		&Submit{Task: task, Class: 1, Proc: p.id}, &Submit{Task: task, Class: 99, Proc: 98},
-		&Put{Object: id, Proc: p.id, Value: Value{Kind: 77, Parts: 1 << 31}},
-		&Want{Proc: p.id, Objects: []raygo.ObjectID{id}}, &Borrow{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
-		&Release{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
-		&Result{Worker: 99, Task: task, Award: 3, Status: 99}, &Yield{Worker: 99, Task: task},
-		&Started{Worker: k, Task: task, Award: 77}, &Returned{Worker: k, Tasks: []Mark{{task, 77}}},
-		&StreamOpen{Proc: p.id, Task: task}, &StreamTaken{Proc: p.id, Task: task, N: 1 << 31},
-		&WorkerStarted{Worker: 99, Proc: 5}, &WorkerStarted{Worker: k, Proc: p.id}, &WorkerFailed{Worker: 99},
-		&WorkerGone{Worker: 99}, &ArgsReady{Task: task, Award: 77}, &ArgsWait{Task: task, Award: 77},
-		&ArgsFailed{Task: task, Award: 77}, &MemoAnswer{Task: task, Award: 77}, &ObjectLost{Object: raygo.ObjectID{9}},
-		&JobStarted{Job: p.job, Driver: 55}, &JobStarted{Job: raygo.JobID{7}, Driver: p.id},
-		&JobAttached{Job: raygo.JobID{9}, Driver: 3}, &JobEnded{Job: raygo.JobID{9}},
-		&ProcGone{Proc: 4444}, &ClassDefined{Class: 1, Job: raygo.JobID{9}}, &StreamClose{Proc: 4444, Task: task},
-		&Cancel{Proc: 4444, Task: raygo.TaskID{9}},
+	k := msg.WorkerID(t.n(0, 9))
+	evs := []msg.Event{
+		&msg.Submit{Task: task, Class: 1, Proc: p.id}, &msg.Submit{Task: task, Class: 99, Proc: 98},
+		&msg.Put{Object: id, Proc: p.id, Value: msg.Value{Kind: 77, Parts: 1 << 31}},
+		&msg.Want{Proc: p.id, Objects: []raygo.ObjectID{id}},
+		&msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
+		&msg.Release{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
+		&msg.Result{Worker: 99, Task: task, Award: 3, Status: 99}, &msg.Yield{Worker: 99, Task: task},
+		&msg.Started{Worker: k, Task: task, Award: 77},
+		&msg.Returned{Worker: k, Tasks: []msg.Mark{{Task: task, Award: 77}}},
+		&msg.StreamOpen{Proc: p.id, Task: task}, &msg.StreamTaken{Proc: p.id, Task: task, N: 1 << 31},
+		&msg.WorkerStarted{Worker: 99, Proc: 5}, &msg.WorkerStarted{Worker: k, Proc: p.id},
+		&msg.WorkerFailed{Worker: 99}, &msg.WorkerGone{Worker: 99}, &msg.ArgsReady{Task: task, Award: 77},
+		&msg.ArgsWait{Task: task, Award: 77}, &msg.ArgsFailed{Task: task, Award: 77},
+		&msg.MemoAnswer{Task: task, Award: 77}, &msg.ObjectLost{Object: raygo.ObjectID{9}},
+		&msg.JobStarted{Job: p.job, Driver: 55},
+		&msg.JobStarted{Job: raygo.JobID{7}, Driver: p.id},
+		&msg.JobAttached{Job: raygo.JobID{9}, Driver: 3}, &msg.JobEnded{Job: raygo.JobID{9}},
+		&msg.ProcGone{Proc: 4444}, &msg.ClassDefined{Class: 1, Job: raygo.JobID{9}},
+		&msg.StreamClose{Proc: 4444, Task: task},
+		&msg.Cancel{Proc: 4444, Task: raygo.TaskID{9}},
 	}
 	ev, _ := pick(t, evs, "event")
-	_, submits := ev.(*Submit)
-	_, puts := ev.(*Put)
+	_, submits := ev.(*msg.Submit)
+	_, puts := ev.(*msg.Put)
 	if _, unfinished := w.c.Task(task); (submits || puts) && !unfinished && slices.Contains(w.tasks, task) {
 		return // an ID used again when all of the old one is gone is a new one
 	}
-	if e, ok := ev.(*Cancel); ok {
+	if e, ok := ev.(*msg.Cancel); ok {
 		w.request++
 		e.Request = w.request
 		w.asked[w.request] = e.Task
 	}
-	if e, ok := ev.(*WorkerStarted); ok && w.c.procs[e.Proc] == nil {
+	if e, ok := ev.(*msg.WorkerStarted); ok && w.c.procs[e.Proc] == nil {
 		e.Proc = 0 // a worker that would be believed
 	}
 	w.do(ev)
@@ -161,26 +167,26 @@ func (w *chaos) lose(t *dice) {
 	job, _ := pick(t, w.jobs, "job")
 	for _, id := range w.ids(t, job, 1) {
 		w.lost[id] = true
-		w.do(&ObjectLost{Object: id, Failure: raygo.Fail(raygo.CodeObjectLost, "gone")})
+		w.do(&msg.ObjectLost{Object: id, Failure: raygo.Fail(raygo.CodeObjectLost, "gone")})
 	}
 }
 
 // end ends a job, rarely; what is asked of it later changes nothing.
 func (w *chaos) end(t *dice) {
 	if chance(t, 2) {
-		w.do(&ProcGone{Proc: w.procs[0].id})
+		w.do(&msg.ProcGone{Proc: w.procs[0].id})
 	} else if chance(t, 2) {
-		w.do(&JobEnded{Job: w.jobs[1], Reason: "cancelled"})
+		w.do(&msg.JobEnded{Job: w.jobs[1], Reason: "cancelled"})
 	} else if chance(t, 10) {
 		w.proc++
 		w.procs = append(w.procs, &chaosProc{w.proc, w.jobs[1], map[raygo.ObjectID]int{}})
-		w.do(&JobAttached{Job: w.jobs[1], Driver: w.proc})
+		w.do(&msg.JobAttached{Job: w.jobs[1], Driver: w.proc})
 	}
 }
 
 func (w *chaos) memory(t *dice) {
 	if chance(t, 30) {
-		w.do(&KillForMemory{Reason: "95 %"})
+		w.do(&msg.KillForMemory{Reason: "95 %"})
 	}
 }
 
@@ -200,7 +206,7 @@ func (w *chaos) settleAll() {
 	})
 	w.calm()
 	w.now = w.now.Add(time.Minute)
-	w.do(&Tick{})
+	w.do(&msg.Tick{})
 	total, free := w.c.Capacity()
 	for name := range total {
 		if total[name] != free[name] {
@@ -214,7 +220,7 @@ func (w *chaos) settleAll() {
 	}
 	for len(w.workers) > 0 {
 		w.gone(w.workers[0])
-		w.do(&Tick{})
+		w.do(&msg.Tick{})
 	}
 	for _, p := range w.procs {
 		if w.c.procs[p.id] == nil {
@@ -225,7 +231,7 @@ func (w *chaos) settleAll() {
 			ids = append(ids, slices.Repeat([]raygo.ObjectID{o.ID}, int(o.Refs))...)
 		}
 		slices.SortFunc(ids, func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) })
-		w.do(&Release{Proc: p.id, Objects: ids})
+		w.do(&msg.Release{Proc: p.id, Objects: ids})
 	}
 	for _, j := range w.c.jobs {
 		if j.records().Objects > 0 || j.records().Streams > 0 {
@@ -233,7 +239,7 @@ func (w *chaos) settleAll() {
 		}
 	}
 	for _, id := range w.jobs {
-		w.do(&JobEnded{Job: id, Reason: "over"})
+		w.do(&msg.JobEnded{Job: id, Reason: "over"})
 		for len(w.starting) > 0 {
 			w.start(w.starting[0], true)
 		}
@@ -254,19 +260,19 @@ func (w *chaos) calm() {
 	for len(w.fetches) > 0 {
 		f := w.fetches[0]
 		w.fetches = w.fetches[1:]
-		w.do(&ArgsReady{Task: f.Task, Award: f.Award})
+		w.do(&msg.ArgsReady{Task: f.Task, Award: f.Award})
 	}
 	for len(w.memos) > 0 {
 		m := w.memos[0]
 		w.memos = w.memos[1:]
-		w.do(&MemoAnswer{Task: m.Task, Award: m.Award})
+		w.do(&msg.MemoAnswer{Task: m.Task, Award: m.Award})
 	}
 	for _, k := range slices.Clone(w.workers) {
 		k.recall = false
 		switch {
 		case w.worker(k.id) == nil || len(k.queue) == 0:
 		case k.blocked:
-			w.do(&Unblocked{Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award})
+			w.do(&msg.Unblocked{Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award})
 		default:
 			w.complete(k, inline("v"), nil)
 		}
@@ -275,5 +281,5 @@ func (w *chaos) calm() {
 	if next := w.c.Next(); next.After(w.now) && w.c.Counts().Running == 0 {
 		w.now = next
 	}
-	w.do(&Tick{})
+	w.do(&msg.Tick{})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"pgregory.net/rapid"
 )
 
@@ -47,7 +48,7 @@ func TestLaws(t *testing.T) {
 		d := roll(t)
 		w := newChaos(Config{
 			Self: "self", Seed: 7, MaxWorkers: d.n(2, 6), MaxTasks: 60,
-			Resources: Resources{
+			Resources: msg.Resources{
 				CPU: raygo.Unit * 2, Memory: 1000, GPUIDs: []string{"a", "b"},
 				Custom: map[string]raygo.Quantity{"x": raygo.Unit},
 			},
@@ -87,13 +88,13 @@ func (w *chaos) begin(t *dice) {
 		job, driver := raygo.JobID{byte(i + 1)}, raygo.ProcID(i+1)
 		w.jobs = append(w.jobs, job)
 		w.procs = append(w.procs, &chaosProc{driver, job, map[raygo.ObjectID]int{}})
-		w.do(&JobStarted{Job: job, Driver: driver, Detached: i == 1})
+		w.do(&msg.JobStarted{Job: job, Driver: driver, Detached: i == 1})
 		for range t.n(1, 4) {
 			o := drawOptions(t)
-			id := ClassID(len(w.classes) + 1)
+			id := msg.ClassID(len(w.classes) + 1)
 			w.classes = append(w.classes, id)
 			w.gens[id] = o.Generator
-			w.do(&ClassDefined{Class: id, Job: job, Function: "f", Options: o})
+			w.do(&msg.ClassDefined{Class: id, Job: job, Function: "f", Options: o})
 		}
 	}
 }
@@ -191,7 +192,9 @@ func (w *chaos) submit(t *dice) {
 		return
 	}
 	p := w.procOf(t, def.job.id)
-	e := &Submit{Class: cl, Proc: p.id, Deps: w.ids(t, p.job, 2), Nested: w.ids(t, p.job, 1), Args: []byte{byte(w.seq)}}
+	e := &msg.Submit{
+		Class: cl, Proc: p.id, Deps: w.ids(t, p.job, 2), Nested: w.ids(t, p.job, 1), Args: []byte{byte(w.seq)},
+	}
 	for _, k := range w.workers {
 		if &k.p == p && len(k.queue) > 0 && !k.blocked {
 			e.Parent = k.queue[0].Task
@@ -228,10 +231,10 @@ func (w *chaos) busy(t *dice) *chaosWorker {
 	return k
 }
 
-func (w *chaos) someValue(t *dice, id raygo.ObjectID) Value {
+func (w *chaos) someValue(t *dice, id raygo.ObjectID) msg.Value {
 	switch t.n(0, 9) {
 	case 0, 1:
-		return Value{Kind: Stored, Size: 1 << 20, Store: id}
+		return msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}
 	case 2:
 		return failure("item")
 	default:
@@ -248,32 +251,32 @@ func (w *chaos) finish(t *dice) {
 }
 
 // complete ends what a worker executes with as many values as there must be.
-func (w *chaos) complete(k *chaosWorker, v Value, nested []raygo.ObjectID) {
+func (w *chaos) complete(k *chaosWorker, v msg.Value, nested []raygo.ObjectID) {
 	x := k.queue[0]
-	var outs []Outcome
+	var outs []msg.Outcome
 	o := &w.c.classes[x.Class].spec.Options
 	if parts := o.Parts(); !o.Generator && parts > 0 {
-		outs = append(outs, Outcome{Value: Value{Kind: Composite, Parts: uint32(parts)}})
+		outs = append(outs, msg.Outcome{Value: msg.Value{Kind: msg.Composite, Parts: uint32(parts)}})
 		for i := range parts {
-			outs = append(outs, Outcome{Index: uint32(i + 1), Value: inline("p")})
+			outs = append(outs, msg.Outcome{Index: uint32(i + 1), Value: inline("p")})
 		}
 	} else if !o.Generator && o.NumReturns == 1 {
-		outs = []Outcome{{Value: v, Nested: nested}}
+		outs = []msg.Outcome{{Value: v, Nested: nested}}
 	}
-	w.result(k, StatusOK, outs, 100*time.Microsecond)
+	w.result(k, msg.StatusOK, outs, 100*time.Microsecond)
 }
 
 func (w *chaos) failTask(t *dice) {
 	if k := w.busy(t); k != nil {
-		status := one(t, []Status{StatusFailed, StatusRetry, StatusCancelled, StatusNotStarted})
-		w.result(k, status, []Outcome{{Value: failure("boom")}}, time.Millisecond)
+		status := one(t, []msg.Status{msg.StatusFailed, msg.StatusRetry, msg.StatusCancelled, msg.StatusNotStarted})
+		w.result(k, status, []msg.Outcome{{Value: failure("boom")}}, time.Millisecond)
 	}
 }
 
 func (w *chaos) crash(t *dice) {
 	if k, ok := pick(t, w.workers, "worker"); ok && chance(t, 30) {
 		w.gone(k)
-		w.do(&Tick{})
+		w.do(&msg.Tick{})
 	}
 }
 
@@ -283,7 +286,7 @@ func (w *chaos) block(t *dice) {
 		for len(k.queue) > 1 {
 			w.drop(k, 1)
 		}
-		w.do(&Blocked{
+		w.do(&msg.Blocked{
 			Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award, InWait: chance(t, 30), InRoom: chance(t, 30),
 		})
 	}
@@ -297,7 +300,7 @@ func (w *chaos) unblock(t *dice) {
 		}
 	}
 	if k, ok := pick(t, ks, "blocked"); ok {
-		w.do(&Unblocked{Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award})
+		w.do(&msg.Unblocked{Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award})
 	}
 }
 
@@ -312,9 +315,9 @@ func (w *chaos) yieldItem(t *dice) {
 		x := k.queue[0]
 		i := x.From
 		x.From++ // the worker's own count
-		w.do(&Yield{
+		w.do(&msg.Yield{
 			Worker: k.id, Task: x.Task, Award: x.Award,
-			Outcome: Outcome{Index: i, Value: w.someValue(t, x.Task.Object(i)), Nested: w.inner(t, x.Task)},
+			Outcome: msg.Outcome{Index: i, Value: w.someValue(t, x.Task.Object(i)), Nested: w.inner(t, x.Task)},
 		})
 	}
 }
@@ -325,13 +328,13 @@ func (w *chaos) giveBack(t *dice) {
 			continue
 		}
 		k.recall = false
-		e := &Returned{Worker: k.id}
+		e := &msg.Returned{Worker: k.id}
 		keep := 1
 		if !k.blocked && len(k.queue) > 0 && chance(t, 30) {
 			keep = 0 // it was between two tasks
 		}
 		for len(k.queue) > keep {
-			e.Tasks = append(e.Tasks, Mark{k.queue[keep].Task, k.queue[keep].Award})
+			e.Tasks = append(e.Tasks, msg.Mark{Task: k.queue[keep].Task, Award: k.queue[keep].Award})
 			w.drop(k, keep)
 		}
 		w.do(e)
@@ -342,22 +345,22 @@ func (w *chaos) giveBack(t *dice) {
 func (w *chaos) fetched(t *dice) {
 	if f, ok := pick(t, w.fetches, "fetch"); ok {
 		if chance(t, 20) { // there is no room yet
-			w.do(&ArgsWait{Task: f.Task, Award: f.Award})
+			w.do(&msg.ArgsWait{Task: f.Task, Award: f.Award})
 			return
 		}
-		w.fetches = slices.DeleteFunc(w.fetches, func(o *Fetch) bool { return o == f })
+		w.fetches = slices.DeleteFunc(w.fetches, func(o *msg.Fetch) bool { return o == f })
 		if chance(t, 80) {
-			w.do(&ArgsReady{Task: f.Task, Award: f.Award})
+			w.do(&msg.ArgsReady{Task: f.Task, Award: f.Award})
 		} else {
-			w.do(&ArgsFailed{Task: f.Task, Award: f.Award, Failure: raygo.Fail(raygo.CodeObjectLost, "lost")})
+			w.do(&msg.ArgsFailed{Task: f.Task, Award: f.Award, Failure: raygo.Fail(raygo.CodeObjectLost, "lost")})
 		}
 	}
 }
 
 func (w *chaos) memo(t *dice) {
 	if m, ok := pick(t, w.memos, "memo"); ok {
-		w.memos = slices.DeleteFunc(w.memos, func(o *Memo) bool { return o == m })
-		e := &MemoAnswer{Task: m.Task, Award: m.Award}
+		w.memos = slices.DeleteFunc(w.memos, func(o *msg.Memo) bool { return o == m })
+		e := &msg.MemoAnswer{Task: m.Task, Award: m.Award}
 		if chance(t, 50) {
 			e.Value = inline("known")
 		}

@@ -6,20 +6,21 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // receive routes a message. A peer is believed only about itself, its own jobs, and what it was given.
-func (p *peer) receive(message Message) {
+func (p *peer) receive(message msg.Message) {
 	switch m := message.(type) {
-	case Request:
+	case msg.Request:
 		p.request(m)
-	case Answer:
+	case msg.Answer:
 		p.answer(m)
-	case *ClassOf:
+	case *msg.ClassOf:
 		p.classOf(m)
-	case *JobOver:
+	case *msg.JobOver:
 		p.jobOver(m)
-	case *Leaving:
+	case *msg.Leaving:
 		p.draining = true
 		p.c.detached.PeerUp(p.id, false, true)
 		p.c.placer.Leaving(p.id)
@@ -42,7 +43,7 @@ func (p *peer) itsJob(id raygo.JobID) *jobHere {
 }
 
 // itsClass finds a class of such a job, by the peer's number.
-func (p *peer) itsClass(id ClassID) *executor.Class {
+func (p *peer) itsClass(id msg.ClassID) *executor.Class {
 	if cl := p.theirs[id]; cl != nil && cl.job.owner == p {
 		return cl.run
 	}
@@ -51,45 +52,45 @@ func (p *peer) itsClass(id ClassID) *executor.Class {
 }
 
 // asOwner takes what the peer says as the owner of a job, and reports whether the message is such.
-func (p *peer) asOwner(message Message) bool {
+func (p *peer) asOwner(message msg.Message) bool {
 	switch m := message.(type) {
-	case *JobOpen:
+	case *msg.JobOpen:
 		p.jobOpen(m)
-	case *Call:
+	case *msg.Call:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Called(m)
 		}
 
-	case *Assign:
+	case *msg.Assign:
 		p.assign(m)
-	case *Free:
+	case *msg.Free:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Free()
 		}
 
-	case *RecallTasks:
+	case *msg.RecallTasks:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Recall(m.N)
 		}
 
-	case *StopTask:
+	case *msg.StopTask:
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Stop(m)
 		}
 
-	case *CreditTask:
+	case *msg.CreditTask:
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Credit(m)
 		}
 
-	case *RollCall:
+	case *msg.RollCall:
 		p.rolled = m.Number
 		p.touch()
-	case *FreeObjects:
+	case *msg.FreeObjects:
 		p.freeObjects(m)
-	case *CopyObject:
+	case *msg.CopyObject:
 		if j := p.itsJob(m.Source.Object.Job()); j != nil && !j.ended {
-			p.c.emit(&CopyHere{Source: m.Source})
+			p.c.emit(&msg.CopyHere{Source: m.Source})
 		} else {
 			p.c.impostors++
 		}
@@ -101,43 +102,43 @@ func (p *peer) asOwner(message Message) bool {
 	return true
 }
 
-func (p *peer) assign(m *Assign) {
+func (p *peer) assign(m *msg.Assign) {
 	if cl := p.itsClass(m.Class); cl != nil {
 		cl.Assign(m)
 		return
 	}
 
 	for i := range m.Tasks {
-		p.report(TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: StatusNotStarted})
+		p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusNotStarted})
 	}
 
 }
 
-func (p *peer) freeObjects(m *FreeObjects) {
+func (p *peer) freeObjects(m *msg.FreeObjects) {
 	for _, id := range m.Objects {
 		if j := p.itsJob(id.Job()); j != nil {
 			if j.session != nil {
 				j.session.Freed(id)
 			}
-			p.c.emit(&Delete{Object: id})
+			p.c.emit(&msg.Delete{Object: id})
 		}
 
 	}
 }
 
 // asExecutor takes what the peer says about jobs of ours.
-func (p *peer) asExecutor(message Message) {
+func (p *peer) asExecutor(message msg.Message) {
 	switch c := p.c; m := message.(type) {
-	case *Bid:
+	case *msg.Bid:
 		if cl := c.classes[m.Class]; cl != nil && cl.own != nil && p.defined[m.Class] {
 			cl.own.Place.Bid(p.id, m)
 		}
 
-	case *Present:
+	case *msg.Present:
 		c.owners.Present(p.id, m)
-	case *ProcJoined:
+	case *msg.ProcJoined:
 		p.procJoined(m)
-	case *ProcLeft:
+	case *msg.ProcLeft:
 		if pr := c.procs[m.Proc]; pr != nil && pr.peer == p {
 			c.detach(m.Proc)
 		}
@@ -149,30 +150,30 @@ func (p *peer) asExecutor(message Message) {
 }
 
 // hear gives the owners here a report about tasks or bytes, from any peer or from this one.
-func (c *Core) hear(from string, message Message) {
+func (c *Core) hear(from string, message msg.Message) {
 	switch m := message.(type) {
-	case *Done:
+	case *msg.Done:
 		c.done(from, m)
-	case *Yielded:
+	case *msg.Yielded:
 		if o := c.ownerOf(m.Task.Job()); o != nil {
 			o.Yielded(from, m)
 		}
 
-	case *Holds:
+	case *msg.Holds:
 		for _, id := range m.Objects {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Copied(from, id)
 			}
 
 		}
-	case *Drops:
+	case *msg.Drops:
 		for _, id := range m.Objects {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Dropped(from, id)
 			}
 
 		}
-	case *NamedAs:
+	case *msg.NamedAs:
 		if o := c.ownerOf(m.Object.Job()); o != nil {
 			o.Apply(&job.Name{Object: m.Object, Peer: from, CID: m.CID})
 		}
@@ -180,7 +181,7 @@ func (c *Core) hear(from string, message Message) {
 	}
 }
 
-func (c *Core) done(from string, m *Done) {
+func (c *Core) done(from string, m *msg.Done) {
 	for i := range m.Results {
 		if o := c.ownerOf(m.Results[i].Task.Job()); o != nil {
 			o.Report(from, &m.Results[i])
@@ -195,23 +196,23 @@ func (c *Core) done(from string, m *Done) {
 	}
 }
 
-func (p *peer) jobOpen(m *JobOpen) {
+func (p *peer) jobOpen(m *msg.JobOpen) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil && p.jobs() >= maxTheirJobs:
 		p.c.pastBound++
 		reason := fmt.Sprintf("%d jobs of its owner are open here, the limit", maxTheirJobs)
-		p.send(&JobOver{Job: m.Job, Reason: reason, Full: true})
+		p.send(&msg.JobOver{Job: m.Job, Reason: reason, Full: true})
 	case j == nil:
 		if j = p.c.addJob(m.Job, p.id); m.Detached {
 			j.session = p.c.detached.Open(m.Job, p.id)
 		}
-		p.c.emit(&JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
+		p.c.emit(&msg.JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
 	case j.ended || j.owner != p:
 		if j.ended { // its last run here is in the way
 			j.end("", true)
 		}
 
-		p.send(&JobOver{Job: m.Job, Reason: "it cannot be opened yet"})
+		p.send(&msg.JobOver{Job: m.Job, Reason: "it cannot be opened yet"})
 	}
 
 }
@@ -228,7 +229,7 @@ func (p *peer) jobs() (n int) {
 }
 
 // jobOver ends the peer's job here. Of a job of ours it means that the peer cannot open it yet.
-func (p *peer) jobOver(m *JobOver) {
+func (p *peer) jobOver(m *msg.JobOver) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil:
 	case j.owner == p:
@@ -248,7 +249,7 @@ func (p *peer) jobOver(m *JobOver) {
 }
 
 // classOf learns the peer's number for a class. An owner keeps one record of equal classes.
-func (p *peer) classOf(m *ClassOf) {
+func (p *peer) classOf(m *msg.ClassOf) {
 	switch j := p.c.liveJob(m.Job); {
 	case j == nil || j.owner != p && !p.opened[m.Job] || p.theirs[m.Class] != nil || len(p.theirs) >= maxTheirs:
 	case j.own != nil && j.byDef[string(m.Def)] != nil:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviours 60, 61, 62, 63, 66, 72, 242
@@ -72,7 +73,7 @@ func TestGPUSets(t *testing.T) {
 	a, b := s.submit(third), s.submit(third)
 	whole := s.submit(s.define(opts(func(o *raygo.Options) { o.GPU = q(1) })))
 	var got []string
-	for _, e := range find[*StartWorker](s.all) {
+	for _, e := range find[*msg.StartWorker](s.all) {
 		got = append(got, strings.Join(e.GPUs, ","))
 	}
 	s.expect("sets", got, []string{"a", "a", "b"})
@@ -88,7 +89,7 @@ func TestExactSums(t *testing.T) {
 		c.Resources.GPUIDs, c.Resources.Custom = []string{"a", "b"}, map[string]raygo.Quantity{"x": q(1)}
 	})
 	rng := rand.New(rand.NewPCG(1, 2))
-	var cls []ClassID
+	var cls []msg.ClassID
 	for range 12 {
 		o := opts(func(o *raygo.Options) {
 			o.CPU, o.GPU, o.Memory = raygo.Quantity(rng.IntN(20000)), raygo.Quantity(rng.IntN(10000)),
@@ -161,27 +162,27 @@ func TestNoStarvation(t *testing.T) {
 // enough to be sent ahead; higher priority goes first
 func TestTurns(t *testing.T) {
 	s := newSim(t, 1)
-	var cls []ClassID
+	var cls []msg.ClassID
 	for range 5 {
 		cls = append(cls, s.define(opts()))
 	}
 	high := s.define(opts(func(o *raygo.Options) { o.Priority = 1 }))
-	of := map[raygo.TaskID]ClassID{}
+	of := map[raygo.TaskID]msg.ClassID{}
 	for range 400 {
 		for _, cl := range cls {
 			of[s.submit(cl)] = cl
 		}
 	}
-	count := map[ClassID]int{}
+	count := map[msg.ClassID]int{}
 	for i := range 1500 {
 		id := s.order[i]
 		e := s.exec(id)
 		delete(s.running, id)
 		count[of[id]]++
 		s.now = s.now.Add(100 * time.Microsecond)
-		s.one(&Result{
+		s.one(&msg.Result{
 			Worker: e.Worker, Task: id, Award: e.Award, Run: 100 * time.Microsecond,
-			Outcomes: []Outcome{{Value: inline("v")}},
+			Outcomes: []msg.Outcome{{Value: inline("v")}},
 		})
 	}
 	for _, cl := range cls {

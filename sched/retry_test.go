@@ -5,10 +5,11 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // runs plays attempts until the task is settled and counts them.
-func (s *sim) runs(id raygo.TaskID, end func(e *Execute)) int {
+func (s *sim) runs(id raygo.TaskID, end func(e *msg.Execute)) int {
 	n := 0
 	for ; n < 50; n++ {
 		if s.running[id] == nil {
@@ -36,45 +37,53 @@ func TestAttempts(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		max  int
-		end  func(*sim) func(*Execute)
+		end  func(*sim) func(*msg.Execute)
 		want int
 		code raygo.Code
 	}{
 		"fails, no retry": {
-			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.fail(e.Task, "boom") } }, 1, raygo.CodeApp,
+			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.fail(e.Task, "boom") } },
+			1, raygo.CodeApp,
 		},
-		"fails, retry": {3, func(s *sim) func(*Execute) {
-			return func(e *Execute) { s.result(e.Task, StatusRetry, failure("boom")) }
+		"fails, retry": {3, func(s *sim) func(*msg.Execute) {
+			return func(e *msg.Execute) { s.result(e.Task, msg.StatusRetry, failure("boom")) }
 		}, 4, raygo.CodeApp},
-		"fails, retry 0": {0, func(s *sim) func(*Execute) {
-			return func(e *Execute) { s.result(e.Task, StatusRetry, failure("boom")) }
+		"fails, retry 0": {0, func(s *sim) func(*msg.Execute) {
+			return func(e *msg.Execute) { s.result(e.Task, msg.StatusRetry, failure("boom")) }
 		}, 1, raygo.CodeApp},
 		"crashes": {
-			2, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 3,
+			2, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } }, 3,
 			raygo.CodeWorkerCrashed,
 		},
 		"crashes, 0": {
-			0, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } }, 1,
+			0, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } }, 1,
 			raygo.CodeWorkerCrashed,
 		},
 		"crashes, without end": {
-			-1, func(s *sim) func(*Execute) { return func(e *Execute) { s.crash(e.Worker, "signal 9") } },
+			-1, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } },
 			50, raygo.CodeNone,
 		},
 		"says nothing": {
-			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed) } }, 1,
+			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.result(e.Task, msg.StatusFailed) } },
+			1,
 			raygo.CodeWorkerCrashed,
 		},
 		"fails with a value": {
-			3, func(s *sim) func(*Execute) { return func(e *Execute) { s.result(e.Task, StatusFailed, inline("v")) } },
+			3, func(s *sim) func(*msg.Execute) {
+				return func(e *msg.Execute) { s.result(e.Task, msg.StatusFailed, inline("v")) }
+			},
 			1, raygo.CodeRefused,
 		},
 		"memory, retriable": {
-			1, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 16,
+			1, func(s *sim) func(*msg.Execute) {
+				return func(*msg.Execute) { s.one(&msg.KillForMemory{Reason: "95 %"}) }
+			}, 16,
 			raygo.CodeOutOfMemory,
 		},
 		"memory, not": {
-			0, func(s *sim) func(*Execute) { return func(*Execute) { s.one(&KillForMemory{Reason: "95 %"}) } }, 1,
+			0, func(s *sim) func(*msg.Execute) {
+				return func(*msg.Execute) { s.one(&msg.KillForMemory{Reason: "95 %"}) }
+			}, 1,
 			raygo.CodeOutOfMemory,
 		},
 	} {
@@ -123,7 +132,7 @@ func TestMemoryBudget(t *testing.T) {
 			s.tick(10 * time.Millisecond)
 		}
 		waits = append(waits, s.now.Sub(begin))
-		s.one(&KillForMemory{Reason: "95 %"})
+		s.one(&msg.KillForMemory{Reason: "95 %"})
 	}
 	if waits[1] < 100*time.Millisecond || waits[4] < 4*waits[1] {
 		t.Fatalf("waits %v", waits)
@@ -147,8 +156,8 @@ func TestMemoryVictim(t *testing.T) {
 	s.tick(time.Second)
 	newest := s.submit(not)
 	kill := func() raygo.TaskID {
-		s.one(&KillForMemory{Reason: "95 %"})
-		kills := find[*OOMKill](s.all)
+		s.one(&msg.KillForMemory{Reason: "95 %"})
+		kills := find[*msg.OOMKill](s.all)
 		return kills[len(kills)-1].Task
 	}
 	s.expect("victim", kill(), newer)
@@ -189,7 +198,7 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 8, func(c *Config) { c.Resources.Memory = 8 << 30 })
-			used, ids := map[WorkerID]int64{}, []raygo.TaskID{}
+			used, ids := map[msg.WorkerID]int64{}, []raygo.TaskID{}
 			for _, r := range tt.runs {
 				id := s.submit(s.define(opts(func(o *raygo.Options) {
 					if o.Memory = r.asked * mib; r.once {
@@ -199,8 +208,8 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 				s.tick(time.Second)
 				ids, used[s.exec(id).Worker] = append(ids, id), r.used*mib
 			}
-			s.one(&KillForMemory{Reason: "95 %", Used: used})
-			s.expect("victim", find[*OOMKill](s.all)[0].Task, ids[tt.want])
+			s.one(&msg.KillForMemory{Reason: "95 %", Used: used})
+			s.expect("victim", find[*msg.OOMKill](s.all)[0].Task, ids[tt.want])
 		})
 	}
 }
@@ -210,9 +219,9 @@ func TestTimeout(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts(func(o *raygo.Options) { o.Timeout = 5 * time.Second }))
 	id := s.put(stored)
-	a := s.submit(cl, func(e *Submit) { e.Deps = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
 	s.tick(20 * time.Second) // bringing arguments does not count
-	s.one(&ArgsReady{Task: a, Award: 1})
+	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.tick(5 * time.Second)
 	s.exec(a)
 	s.tick(2 * time.Second)
@@ -227,7 +236,7 @@ func TestTimeout(t *testing.T) {
 		o.RetryExceptions = true
 		o.MaxRetries = 2
 	}))
-	n := s.runs(s.submit(again), func(*Execute) { s.tick(3 * time.Second) })
+	n := s.runs(s.submit(again), func(*msg.Execute) { s.tick(3 * time.Second) })
 	s.expect("runs", n, 3)
 	s.free()
 }
@@ -237,12 +246,12 @@ func TestTimeout(t *testing.T) {
 func TestWorkersAreHeldToOneAmount(t *testing.T) {
 	for _, hold := range []bool{true, false} {
 		s := newSim(t, 1, func(c *Config) { c.HoldMemory = hold })
-		workers := map[WorkerID]bool{}
+		workers := map[msg.WorkerID]bool{}
 		for _, memory := range []int64{0, 1 << 20, 2 << 20, 1 << 20, 0} {
 			id := s.submit(s.define(opts(func(o *raygo.Options) { o.Memory = memory })))
 			w := s.exec(id).Worker
 			workers[w] = true
-			for _, e := range find[*StartWorker](s.all) {
+			for _, e := range find[*msg.StartWorker](s.all) {
 				if e.Worker == w && hold && e.Memory != memory {
 					t.Errorf("a task that asks for %d bytes runs in a worker that may use %d", memory, e.Memory)
 				}

@@ -3,18 +3,20 @@ package sched
 import (
 	"testing"
 	"time"
+
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A worker that is asked for what it has not begun between two tasks gives all
 // of it back, and that includes the one which the core takes for begun.
 func TestReturnedBetweenTwoTasks(t *testing.T) {
 	s, ts := aheadSim(t, 4)
-	back := &Returned{Worker: s.exec(ts[0]).Worker}
+	back := &msg.Returned{Worker: s.exec(ts[0]).Worker}
 	for _, id := range ts[1:] {
-		back.Tasks = append(back.Tasks, Mark{Task: id, Award: s.exec(id).Award})
+		back.Tasks = append(back.Tasks, msg.Mark{Task: id, Award: s.exec(id).Award})
 	}
 	s.tick(2 * 5 * time.Millisecond)
-	s.expect("recall", len(find[*Recall](s.all)), 1)
+	s.expect("recall", len(find[*msg.Recall](s.all)), 1)
 	s.ok(ts[0], "v") // sent before the worker read Recall
 	for _, id := range ts[1:] {
 		delete(s.running, id)

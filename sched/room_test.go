@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // noRoom says that a task waits for room for what it makes.
 func (s *sim) noRoom(t raygo.TaskID) {
 	e := s.exec(t)
-	s.one(&Blocked{Worker: e.Worker, Task: t, Award: e.Award, InRoom: true})
+	s.one(&msg.Blocked{Worker: e.Worker, Task: t, Award: e.Award, InRoom: true})
 }
 
 // A job that fills the store gives its CPUs to others, starts as many more tasks as
@@ -35,14 +36,14 @@ func TestWaitingForRoomGivesTheCPUBack(t *testing.T) {
 			t.Errorf("the reason is %q", v.Reason)
 		}
 	}
-	reader := s.submit(eats, func(e *Submit) { e.Deps = []raygo.ObjectID{id} })
-	f := find[*Fetch](s.last)
+	reader := s.submit(eats, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
+	f := find[*msg.Fetch](s.last)
 	s.expect("a reader starts", len(f), 1)
-	s.one(&ArgsReady{Task: reader, Award: f[0].Award})
+	s.one(&msg.ArgsReady{Task: reader, Award: f[0].Award})
 
 	mine, driver := s.job, s.driver // and another job has all that is left
 	s.job, s.driver = raygo.JobID{2}, 2
-	s.one(&JobStarted{Job: s.job, Driver: s.driver})
+	s.one(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	small := s.define(opts())
 	for range 50 {
 		s.ok(s.submit(small), "v")
@@ -65,36 +66,36 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	reads := func(e *Submit) { e.Deps = []raygo.ObjectID{id} }
+	reads := func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} }
 	a := s.submit(cl, reads)
-	s.one(&ArgsWait{Task: a, Award: 1})
-	s.one(&ArgsWait{Task: a, Award: 1})
+	s.one(&msg.ArgsWait{Task: a, Award: 1})
+	s.one(&msg.ArgsWait{Task: a, Award: 1})
 	if v, _ := s.c.Task(a); v.State != raygo.PendingArgsFetch ||
 		!strings.Contains(v.Reason, "room in the object store for its arguments") {
 		t.Errorf("%s: %q", v.State, v.Reason)
 	}
 	s.expect("CPU", s.freeOf(raygo.CPU), 1.0)
 	b := s.submit(cl, reads)
-	s.one(&ArgsReady{Task: b, Award: 1})
-	s.one(&ArgsReady{Task: a, Award: 1})
+	s.one(&msg.ArgsReady{Task: b, Award: 1})
+	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.expect("waits for the CPU", s.running[a] == nil, true)
 	s.ok(b, "v")
 	s.expect("runs", s.state(a), raygo.Running)
 	s.ok(a, "v")
 
 	c := s.submit(cl, reads)
-	s.one(&ArgsWait{Task: c, Award: 1})
-	s.one(&ArgsReady{Task: c, Award: 1}) // at once: the CPU is free
+	s.one(&msg.ArgsWait{Task: c, Award: 1})
+	s.one(&msg.ArgsReady{Task: c, Award: 1}) // at once: the CPU is free
 	s.ok(c, "v")
 
 	d := s.submit(cl, reads)
-	s.one(&ArgsWait{Task: d, Award: 1})
+	s.one(&msg.ArgsWait{Task: d, Award: 1})
 	s.cancel(1, d, false, false)
 	s.failed(d.Object(0), raygo.CodeCancelled)
 
 	e := s.submit(cl, reads)
-	s.one(&ArgsWait{Task: e, Award: 1})
-	s.one(&ArgsFailed{Task: e, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
+	s.one(&msg.ArgsWait{Task: e, Award: 1})
+	s.one(&msg.ArgsFailed{Task: e, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
 	s.failed(e.Object(0), raygo.CodeStoreFull)
 	s.free()
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // onPeer are the options of tasks that can run on one peer only.
@@ -17,13 +18,13 @@ func TestTreeOverPeers(t *testing.T) {
 	for _, n := range []int{2, 5} {
 		tw := newTown(t, n, 1)
 		a := tw.sites[0].start()
-		ids := map[string]ClassID{} // by site: the worker's own number of the class
-		var cl ClassID
+		ids := map[string]msg.ClassID{} // by site: the worker's own number of the class
+		var cl msg.ClassID
 		k := &kind{}
-		k.do = func(s *site, e *Execute) {
+		k.do = func(s *site, e *msg.Execute) {
 			level := e.Args[0]
 			if level == 0 {
-				tw.after(5*time.Millisecond, func() { s.finish(e, Value{Kind: Inline, Bytes: []byte{1}}) })
+				tw.after(5*time.Millisecond, func() { s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte{1}}) })
 				return
 			}
 			own := cl
@@ -32,7 +33,7 @@ func TestTreeOverPeers(t *testing.T) {
 					s.nextC++
 					ids[s.id] = s.nextC
 					s.names[s.nextC] = "fib"
-					s.step(&ClassDefined{
+					s.step(&msg.ClassDefined{
 						Class: s.nextC, Job: a.job, Function: "fib", Options: opts(), Def: []byte("fib"),
 					})
 				}
@@ -42,17 +43,19 @@ func TestTreeOverPeers(t *testing.T) {
 			for range 2 {
 				s.seq++
 				id := raygo.NewTaskID(a.job, s.procs[e.Worker], s.seq)
-				s.step(&Submit{Task: id, Class: own, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte{level - 1}})
+				s.step(&msg.Submit{
+					Task: id, Class: own, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte{level - 1},
+				})
 				kids = append(kids, id.Object(0))
 			}
 			s.await(e, kids, func() {
-				s.step(&Release{Proc: s.procs[e.Worker], Objects: kids})
-				s.finish(e, Value{Kind: Inline, Bytes: []byte{level}})
+				s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: kids})
+				s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte{level}})
 			})
 		}
 		cl = a.define("fib", k, opts())
 		root := raygo.NewTaskID(a.job, a.driver, 1)
-		a.step(&Submit{Task: root, Class: cl, Proc: a.driver, Args: []byte{6}})
+		a.step(&msg.Submit{Task: root, Class: cl, Proc: a.driver, Args: []byte{6}})
 		tw.run(60 * time.Second)
 		a.all([]raygo.ObjectID{root.Object(0)})
 		busy := 0
@@ -80,13 +83,13 @@ func TestCancelElsewhere(t *testing.T) {
 	cl := a.define("f", &kind{run: time.Hour}, onPeer(b))
 	x, y := a.submit(cl), a.submit(cl)
 	tw.run(time.Second)
-	a.step(&Cancel{Request: 1, Proc: a.driver, Task: x.Task(), Recursive: true})
-	a.step(&Cancel{Request: 2, Proc: a.driver, Task: y.Task(), Recursive: true})
+	a.step(&msg.Cancel{Request: 1, Proc: a.driver, Task: x.Task(), Recursive: true})
+	a.step(&msg.Cancel{Request: 2, Proc: a.driver, Task: y.Task(), Recursive: true})
 	tw.run(time.Second)
-	if o, ok := a.outcome[1]; !ok || o != Stopped {
+	if o, ok := a.outcome[1]; !ok || o != msg.Stopped {
 		t.Fatalf("cancel of the running one: %v %v", o, ok)
 	}
-	if o, ok := a.outcome[2]; !ok || o != NeverStarted {
+	if o, ok := a.outcome[2]; !ok || o != msg.NeverStarted {
 		t.Fatalf("cancel of the waiting one: %v %v", o, ok)
 	}
 	for _, id := range []raygo.ObjectID{x, y} {
@@ -100,8 +103,8 @@ func TestCancelElsewhere(t *testing.T) {
 }
 
 // generate yields items of a big value each, as credit allows, and ends.
-func generate(n uint32, pause time.Duration) func(s *site, e *Execute) {
-	return func(s *site, e *Execute) {
+func generate(n uint32, pause time.Duration) func(s *site, e *msg.Execute) {
+	return func(s *site, e *msg.Execute) {
 		taken := e.Taken
 		var next func(i uint32)
 		next = func(i uint32) {
@@ -109,7 +112,7 @@ func generate(n uint32, pause time.Duration) func(s *site, e *Execute) {
 				return
 			}
 			if i == n {
-				s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: n})
+				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: n})
 				return
 			}
 			if c := max(taken, s.credits[e.Task]); uint64(i) >= uint64(c)+4 {
@@ -118,9 +121,9 @@ func generate(n uint32, pause time.Duration) func(s *site, e *Execute) {
 			}
 			id := e.Task.Object(i)
 			s.store[id] = true
-			s.step(&Yield{
+			s.step(&msg.Yield{
 				Worker: e.Worker, Task: e.Task, Award: e.Award,
-				Outcome: Outcome{Index: i, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}},
+				Outcome: msg.Outcome{Index: i, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}},
 			})
 			s.tw.after(pause, func() { next(i + 1) })
 		}
@@ -144,7 +147,7 @@ func TestGeneratorElsewhere(t *testing.T) {
 	if st := a.streams[id]; st == nil || st.Produced != 4 {
 		t.Fatalf("without a consumer: %+v", st)
 	}
-	a.step(&StreamTaken{Proc: a.driver, Task: id, N: 4})
+	a.step(&msg.StreamTaken{Proc: a.driver, Task: id, N: 4})
 	tw.run(time.Second)
 	if st := a.streams[id]; st.Produced != 8 {
 		t.Fatalf("4 taken: %+v", st)
@@ -153,7 +156,7 @@ func TestGeneratorElsewhere(t *testing.T) {
 	for i := range uint32(20) {
 		refs = append(refs, id.Object(i))
 	}
-	a.step(&Borrow{Proc: a.driver, Objects: refs[4:]})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: refs[4:]})
 	tw.run(time.Second)
 	if st := a.streams[id]; st.Produced != 20 || !st.Ended {
 		t.Fatalf("all asked for: %+v", st)
@@ -175,14 +178,14 @@ func TestItemLostWhileProducing(t *testing.T) {
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: generate(20, 50*time.Millisecond)}, generator(soft))
 	id := a.submit(cl).Task()
-	a.step(&Borrow{Proc: a.driver, Objects: []raygo.ObjectID{id.Object(19), id.Object(0)}})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{id.Object(19), id.Object(0)}})
 	tw.run(500 * time.Millisecond)
 	tw.kill(b)
 	tw.run(2 * time.Second)
 	a.want(id.Object(0))
 	tw.run(10 * time.Second)
 	a.all([]raygo.ObjectID{id.Object(0)})
-	if st := a.streams[id]; st.Produced != 20 || !st.Ended || st.Failure.Kind != None {
+	if st := a.streams[id]; st.Produced != 20 || !st.Ended || st.Failure.Kind != msg.None {
 		t.Fatalf("%+v", st)
 	}
 }
@@ -199,7 +202,7 @@ func TestLostForGood(t *testing.T) {
 	tw.run(2 * time.Second)
 	a.want(x)
 	tw.run(time.Second)
-	if v := a.values[x]; v.Kind != Failed || v.Code != raygo.CodeObjectLost {
+	if v := a.values[x]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost {
 		t.Fatalf("max retries 0: %+v", v)
 	}
 }
@@ -212,7 +215,7 @@ func TestFalseDeath(t *testing.T) {
 	cl := a.define("f", &kind{run: 500 * time.Millisecond}, o)
 	x := a.submit(cl)
 	tw.run(100 * time.Millisecond)
-	a.step(&PeerDown{Peer: b.id, Reason: "paused"})
+	a.step(&msg.PeerDown{Peer: b.id, Reason: "paused"})
 	tw.run(100 * time.Millisecond)
 	// b goes on as if nothing had happened: its result comes from a peer that is not there.
 	tw.run(2 * time.Second)
@@ -220,7 +223,7 @@ func TestFalseDeath(t *testing.T) {
 	if tw.where[x.Task()] != a || tw.runs[x.Task()] != 2 {
 		t.Fatalf("ran %d times, last on %s", tw.runs[x.Task()], tw.where[x.Task()].id)
 	}
-	b.step(&PeerDown{Peer: a.id, Reason: "the link broke"})
+	b.step(&msg.PeerDown{Peer: a.id, Reason: "the link broke"})
 	a.step(b.up(b.c.cfg))
 	b.step(a.up(a.c.cfg))
 	y := a.submit(cl)
@@ -237,8 +240,8 @@ func TestReplicas(t *testing.T) {
 	a.seq++
 	id := raygo.NewTaskID(a.job, a.driver, a.seq).Object(0)
 	a.store[id] = true
-	a.step(&Put{Object: id, Proc: a.driver, Value: Value{Kind: Stored, Size: 1 << 20, Store: id}})
-	a.step(&Replicate{Proc: a.driver, Object: id, Copies: 3})
+	a.step(&msg.Put{Object: id, Proc: a.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
+	a.step(&msg.Replicate{Proc: a.driver, Object: id, Copies: 3})
 	count := func() (n int) {
 		for _, s := range tw.sites {
 			if !s.dead && s.store[id] {
@@ -261,7 +264,7 @@ func TestReplicas(t *testing.T) {
 	if count() != 3 {
 		t.Fatalf("%d copies after a holder died", count())
 	}
-	a.step(&Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+	a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
 	tw.run(time.Second)
 	if count() != 0 {
 		t.Fatalf("%d copies after the release", count())
@@ -295,7 +298,7 @@ func TestFallbackSelectors(t *testing.T) {
 	tw.run(2 * time.Second)
 	id := a.submit(cl)
 	tw.run(5 * time.Second)
-	if v := a.values[id]; v.Kind != None {
+	if v := a.values[id]; v.Kind != msg.None {
 		t.Fatalf("with nobody there: %+v", v)
 	}
 	tw.add("again", 1, map[string]string{"tier": "slow"})

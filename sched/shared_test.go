@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func strategy(s raygo.Strategy) func(*raygo.Options) {
@@ -15,7 +16,7 @@ func strategy(s raygo.Strategy) func(*raygo.Options) {
 func (s *site) all(ids []raygo.ObjectID) {
 	s.tw.t.Helper()
 	for i, id := range ids {
-		if v := s.values[id]; v.Kind != Inline && v.Kind != Stored {
+		if v := s.values[id]; v.Kind != msg.Inline && v.Kind != msg.Stored {
 			view, _ := s.c.Task(id.Task())
 			s.tw.t.Fatalf("object %d of %d has no value: %+v, task %+v", i, len(ids), v, view)
 		}
@@ -143,7 +144,7 @@ func TestHardAffinity(t *testing.T) {
 	tw.kill(b)
 	tw.run(10 * time.Second)
 	for _, id := range []raygo.ObjectID{x, y} {
-		if v := a.values[id]; v.Kind != Failed || v.Code != raygo.CodeUnschedulable {
+		if v := a.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeUnschedulable {
 			t.Fatalf("with its peer dead: %+v", v)
 		}
 	}
@@ -192,7 +193,7 @@ func TestLostChain(t *testing.T) {
 	tw.run(3 * time.Second)
 	a.all(ids)
 	for _, id := range ids[:19] { // only the last is still held: the others can go
-		a.step(&Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+		a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
 	}
 	tw.run(time.Second)
 	tw.kill(b)
@@ -217,7 +218,7 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 	tw.run(5 * time.Second)
 	a.all(ids)
-	a.step(&Release{Proc: a.driver, Objects: ids})
+	a.step(&msg.Release{Proc: a.driver, Objects: ids})
 	tw.run(5 * time.Second)
 	for _, s := range tw.sites {
 		if len(s.store) > 0 || !allFree(s.c) {
@@ -227,7 +228,7 @@ func TestNothingIsLeft(t *testing.T) {
 			t.Fatalf("%d records, %d lineages", j.records().Objects, j.records().Lineage)
 		}
 	}
-	a.step(&ProcGone{Proc: a.driver})
+	a.step(&msg.ProcGone{Proc: a.driver})
 	tw.run(time.Second)
 	for _, s := range tw.sites {
 		if len(s.c.jobs) > 0 || len(s.c.Workers()) > 0 || len(s.c.classes) > 0 {
@@ -261,7 +262,7 @@ func TestLabels(t *testing.T) {
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=eu"})))
 	x := a.submit(cl)
 	tw.run(time.Second)
-	if a.values[x].Kind != None {
+	if a.values[x].Kind != msg.None {
 		t.Fatal("it ran without a peer that matches")
 	}
 	eu := tw.add("eu", 2, map[string]string{"zone": "eu"})
@@ -285,8 +286,8 @@ func TestDrainingPeer(t *testing.T) {
 	up := b.up(b.c.cfg) // its advert comes before its word
 	up.Draining = true
 	a.step(up)
-	b.step(&Drain{})
-	b.step(&Drain{})
+	b.step(&msg.Drain{})
+	b.step(&msg.Drain{})
 	tw.run(200 * time.Millisecond)
 	n := b.ran
 	tw.run(5 * time.Second)

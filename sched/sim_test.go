@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // sim drives a core by hand: it answers starts and ends of workers at once
@@ -20,38 +21,39 @@ type sim struct {
 	driver raygo.ProcID
 
 	seq, proc uint32
-	class     ClassID
+	class     msg.ClassID
 	held      bool // workers are started by hand
 	nocheck   bool
 
-	all     []Effect
-	last    []Effect
-	procs   map[WorkerID]raygo.ProcID
-	running map[raygo.TaskID]*Execute
+	all     []msg.Effect
+	last    []msg.Effect
+	procs   map[msg.WorkerID]raygo.ProcID
+	running map[raygo.TaskID]*msg.Execute
 	order   []raygo.TaskID // of Execute
-	values  map[raygo.ObjectID]Value
+	values  map[raygo.ObjectID]msg.Value
 	told    map[raygo.ObjectID]int
-	outcome map[uint32]CancelOutcome
+	outcome map[uint32]msg.CancelOutcome
 	deleted map[raygo.ObjectID]int
-	ended   []*Ended
+	ended   []*msg.Ended
 	warns   []string
-	streams map[raygo.TaskID]*StreamState
+	streams map[raygo.TaskID]*msg.StreamState
 	peak    int // workers at once
 }
 
 func newSim(t testing.TB, cpus float64, more ...func(*Config)) *sim {
 	t.Helper()
-	cfg := Config{Self: "self", Seed: 1, Resources: Resources{CPU: q(cpus), Memory: 1 << 30}}
+	cfg := Config{Self: "self", Seed: 1, Resources: msg.Resources{CPU: q(cpus), Memory: 1 << 30}}
 	for _, f := range more {
 		f(&cfg)
 	}
 	s := &sim{
 		t: t, c: New(cfg), now: time.Unix(1000, 0), job: raygo.JobID{1}, driver: 1, proc: 100,
-		procs: map[WorkerID]raygo.ProcID{}, running: map[raygo.TaskID]*Execute{}, values: map[raygo.ObjectID]Value{},
-		told: map[raygo.ObjectID]int{}, outcome: map[uint32]CancelOutcome{}, deleted: map[raygo.ObjectID]int{},
-		streams: map[raygo.TaskID]*StreamState{},
+		procs: map[msg.WorkerID]raygo.ProcID{}, running: map[raygo.TaskID]*msg.Execute{},
+		values: map[raygo.ObjectID]msg.Value{}, told: map[raygo.ObjectID]int{}, outcome: map[uint32]msg.CancelOutcome{},
+		deleted: map[raygo.ObjectID]int{},
+		streams: map[raygo.TaskID]*msg.StreamState{},
 	}
-	s.step(&JobStarted{Job: s.job, Driver: s.driver})
+	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	return s
 }
 
@@ -66,15 +68,15 @@ func opts(set ...func(*raygo.Options)) raygo.Options {
 }
 
 // step lets ev happen, and then what the fake workers answer.
-func (s *sim) step(ev Event) []Effect {
+func (s *sim) step(ev msg.Event) []msg.Effect {
 	s.t.Helper()
 	out := s.one(ev)
 	return out
 }
 
-func (s *sim) one(ev Event) []Effect {
+func (s *sim) one(ev msg.Event) []msg.Effect {
 	s.t.Helper()
-	effects := append([]Effect(nil), s.c.Step(s.now, ev)...)
+	effects := append([]msg.Effect(nil), s.c.Step(s.now, ev)...)
 	if !s.nocheck {
 		if err := s.c.Check(); err != nil {
 			s.t.Fatalf("after %T: %v", ev, err)
@@ -94,73 +96,73 @@ func (s *sim) one(ev Event) []Effect {
 	return effects
 }
 
-func (s *sim) see(e Effect) {
+func (s *sim) see(e msg.Effect) {
 	switch e := e.(type) {
-	case *Execute:
+	case *msg.Execute:
 		if s.procs[e.Worker] == 0 {
 			s.t.Fatalf("Execute to worker %d, which is not there", e.Worker)
 		}
 		s.running[e.Task] = e
 		s.order = append(s.order, e.Task)
-	case *Notify:
+	case *msg.Notify:
 		if old, ok := s.values[e.Object]; ok && !reflect.DeepEqual(old, e.Value) &&
 			e.Value.Code != raygo.CodeObjectFreed && e.Value.Code != raygo.CodeObjectLost {
 			s.t.Fatalf("object %s resolved twice: %v, %v", e.Object, old, e.Value)
 		}
 		s.values[e.Object] = e.Value
 		s.told[e.Object]++
-	case *Cancelled:
+	case *msg.Cancelled:
 		s.outcome[e.Request] = e.Outcome
-	case *Delete:
+	case *msg.Delete:
 		s.deleted[e.Object]++
-	case *Ended:
+	case *msg.Ended:
 		s.ended = append(s.ended, e)
-	case *Warn:
+	case *msg.Warn:
 		s.warns = append(s.warns, e.Text)
-	case *StreamState:
+	case *msg.StreamState:
 		s.streams[e.Task] = e
 	}
 }
 
-func (s *sim) react(e Effect) {
+func (s *sim) react(e msg.Effect) {
 	switch e := e.(type) {
-	case *StartWorker:
+	case *msg.StartWorker:
 		if !s.held {
 			s.started(e.Worker)
 		}
-	case *StopWorker:
+	case *msg.StopWorker:
 		if s.procs[e.Worker] != 0 {
 			s.crash(e.Worker, "stopped")
 		}
 	}
 }
 
-func (s *sim) started(w WorkerID) {
+func (s *sim) started(w msg.WorkerID) {
 	s.proc++
 	s.procs[w] = raygo.ProcID(s.proc)
 	s.peak = max(s.peak, len(s.procs))
-	s.one(&WorkerStarted{Worker: w, Proc: raygo.ProcID(s.proc), PID: int(s.proc)})
+	s.one(&msg.WorkerStarted{Worker: w, Proc: raygo.ProcID(s.proc), PID: int(s.proc)})
 }
 
-func (s *sim) crash(w WorkerID, reason string) {
+func (s *sim) crash(w msg.WorkerID, reason string) {
 	delete(s.procs, w)
 	for id, e := range s.running {
 		if e.Worker == w {
 			delete(s.running, id)
 		}
 	}
-	s.one(&WorkerGone{Worker: w, Reason: reason})
+	s.one(&msg.WorkerGone{Worker: w, Reason: reason})
 }
 
 func (s *sim) tick(d time.Duration) {
 	s.t.Helper()
 	s.now = s.now.Add(d)
-	s.one(&Tick{})
+	s.one(&msg.Tick{})
 }
 
-func (s *sim) define(o raygo.Options) ClassID {
+func (s *sim) define(o raygo.Options) msg.ClassID {
 	s.class++
-	s.one(&ClassDefined{Class: s.class, Job: s.job, Function: fmt.Sprint("f", s.class), Options: o})
+	s.one(&msg.ClassDefined{Class: s.class, Job: s.job, Function: fmt.Sprint("f", s.class), Options: o})
 	return s.class
 }
 
@@ -170,9 +172,9 @@ func (s *sim) taskID() raygo.TaskID {
 }
 
 // submit is a call by the driver; set changes the event.
-func (s *sim) submit(cl ClassID, set ...func(*Submit)) raygo.TaskID {
+func (s *sim) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.TaskID {
 	s.t.Helper()
-	e := &Submit{Task: s.taskID(), Class: cl, Proc: s.driver}
+	e := &msg.Submit{Task: s.taskID(), Class: cl, Proc: s.driver}
 	for _, f := range set {
 		f(e)
 	}
@@ -180,8 +182,8 @@ func (s *sim) submit(cl ClassID, set ...func(*Submit)) raygo.TaskID {
 	return e.Task
 }
 
-func deps(ts ...raygo.TaskID) func(*Submit) {
-	return func(e *Submit) {
+func deps(ts ...raygo.TaskID) func(*msg.Submit) {
+	return func(e *msg.Submit) {
 		for _, t := range ts {
 			e.Deps = append(e.Deps, t.Object(0))
 		}
@@ -189,8 +191,8 @@ func deps(ts ...raygo.TaskID) func(*Submit) {
 }
 
 // child is a call by a running task.
-func (s *sim) child(parent raygo.TaskID) func(*Submit) {
-	return func(e *Submit) {
+func (s *sim) child(parent raygo.TaskID) func(*msg.Submit) {
+	return func(e *msg.Submit) {
 		e.Parent = parent
 		if x := s.running[parent]; x != nil {
 			e.Proc = s.procs[x.Worker]
@@ -198,13 +200,13 @@ func (s *sim) child(parent raygo.TaskID) func(*Submit) {
 	}
 }
 
-func inline(text string) Value { return Value{Kind: Inline, Bytes: []byte(text)} }
+func inline(text string) msg.Value { return msg.Value{Kind: msg.Inline, Bytes: []byte(text)} }
 
-func failure(text string) Value {
-	return Value{Kind: Failed, Code: raygo.CodeApp, Bytes: []byte(text)}
+func failure(text string) msg.Value {
+	return msg.Value{Kind: msg.Failed, Code: raygo.CodeApp, Bytes: []byte(text)}
 }
 
-func (s *sim) exec(t raygo.TaskID) *Execute {
+func (s *sim) exec(t raygo.TaskID) *msg.Execute {
 	s.t.Helper()
 	e := s.running[t]
 	if e == nil {
@@ -213,52 +215,52 @@ func (s *sim) exec(t raygo.TaskID) *Execute {
 	return e
 }
 
-func (s *sim) result(t raygo.TaskID, status Status, vs ...Value) {
+func (s *sim) result(t raygo.TaskID, status msg.Status, vs ...msg.Value) {
 	s.t.Helper()
 	e := s.exec(t)
 	delete(s.running, t)
-	r := &Result{Worker: e.Worker, Task: t, Award: e.Award, Status: status, Run: 10 * time.Millisecond}
+	r := &msg.Result{Worker: e.Worker, Task: t, Award: e.Award, Status: status, Run: 10 * time.Millisecond}
 	for i, v := range vs {
-		r.Outcomes = append(r.Outcomes, Outcome{Index: uint32(i), Value: v})
+		r.Outcomes = append(r.Outcomes, msg.Outcome{Index: uint32(i), Value: v})
 	}
 	s.one(r)
 }
 
-func (s *sim) ok(t raygo.TaskID, text string) { s.t.Helper(); s.result(t, StatusOK, inline(text)) }
+func (s *sim) ok(t raygo.TaskID, text string) { s.t.Helper(); s.result(t, msg.StatusOK, inline(text)) }
 func (s *sim) fail(t raygo.TaskID, text string) {
 	s.t.Helper()
-	s.result(t, StatusFailed, failure(text))
+	s.result(t, msg.StatusFailed, failure(text))
 }
 
 func (s *sim) block(t raygo.TaskID) {
 	e := s.exec(t)
-	s.one(&Blocked{Worker: e.Worker, Task: t, Award: e.Award})
+	s.one(&msg.Blocked{Worker: e.Worker, Task: t, Award: e.Award})
 }
 
 func (s *sim) unblock(t raygo.TaskID) {
 	e := s.exec(t)
-	s.one(&Unblocked{Worker: e.Worker, Task: t, Award: e.Award})
+	s.one(&msg.Unblocked{Worker: e.Worker, Task: t, Award: e.Award})
 }
 
-func (s *sim) release(ids ...raygo.ObjectID) { s.one(&Release{Proc: s.driver, Objects: ids}) }
-func (s *sim) borrow(ids ...raygo.ObjectID)  { s.one(&Borrow{Proc: s.driver, Objects: ids}) }
-func (s *sim) want(ids ...raygo.ObjectID)    { s.one(&Want{Proc: s.driver, Objects: ids}) }
+func (s *sim) release(ids ...raygo.ObjectID) { s.one(&msg.Release{Proc: s.driver, Objects: ids}) }
+func (s *sim) borrow(ids ...raygo.ObjectID)  { s.one(&msg.Borrow{Proc: s.driver, Objects: ids}) }
+func (s *sim) want(ids ...raygo.ObjectID)    { s.one(&msg.Want{Proc: s.driver, Objects: ids}) }
 
 func (s *sim) cancel(req uint32, t raygo.TaskID, force, recursive bool) {
-	s.one(&Cancel{Request: req, Proc: s.driver, Task: t, Force: force, Recursive: recursive})
+	s.one(&msg.Cancel{Request: req, Proc: s.driver, Task: t, Force: force, Recursive: recursive})
 }
 
 func (s *sim) value(id raygo.ObjectID, want string) {
 	s.t.Helper()
-	if v := s.values[id]; v.Kind != Inline || string(v.Bytes) != want {
+	if v := s.values[id]; v.Kind != msg.Inline || string(v.Bytes) != want {
 		s.t.Fatalf("object %d/%d is %+v, want %q", id.Task().Seq(), id.Index(), v, want)
 	}
 }
 
-func (s *sim) failed(id raygo.ObjectID, code raygo.Code) Value {
+func (s *sim) failed(id raygo.ObjectID, code raygo.Code) msg.Value {
 	s.t.Helper()
 	v := s.values[id]
-	if v.Kind != Failed || v.Code != code {
+	if v.Kind != msg.Failed || v.Code != code {
 		s.t.Fatalf("object %d/%d is %+v (%v), want failure %s", id.Task().Seq(), id.Index(), v, v.Failure, code)
 	}
 	return v
@@ -314,7 +316,7 @@ func (s *sim) expect(what string, got, want any) {
 	}
 }
 
-func find[E Effect](effects []Effect) []E {
+func find[E msg.Effect](effects []msg.Effect) []E {
 	var found []E
 	for _, e := range effects {
 		if e, ok := e.(E); ok {

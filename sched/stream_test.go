@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func gen(set ...func(*raygo.Options)) raygo.Options {
@@ -16,19 +17,21 @@ func fixed(n int) raygo.Options {
 	return gen(func(o *raygo.Options) { o.FixedYields = true; o.NumReturns = n })
 }
 
-func (s *sim) yield(t raygo.TaskID, i uint32, v Value, nested ...raygo.ObjectID) {
+func (s *sim) yield(t raygo.TaskID, i uint32, v msg.Value, nested ...raygo.ObjectID) {
 	s.t.Helper()
 	e := s.exec(t)
-	if v.Kind == Stored {
+	if v.Kind == msg.Stored {
 		v.Store = t.Object(i)
 	}
-	s.one(&Yield{Worker: e.Worker, Task: t, Award: e.Award, Outcome: Outcome{Index: i, Value: v, Nested: nested}})
+	s.one(&msg.Yield{
+		Worker: e.Worker, Task: t, Award: e.Award, Outcome: msg.Outcome{Index: i, Value: v, Nested: nested},
+	})
 }
 
-func (s *sim) taken(t raygo.TaskID, n uint32) { s.one(&StreamTaken{Proc: s.driver, Task: t, N: n}) }
+func (s *sim) taken(t raygo.TaskID, n uint32) { s.one(&msg.StreamTaken{Proc: s.driver, Task: t, N: n}) }
 
 func (s *sim) credit() uint32 {
-	cs := find[*Credit](s.all)
+	cs := find[*msg.Credit](s.all)
 	if len(cs) == 0 {
 		return 0
 	}
@@ -42,7 +45,7 @@ func TestStream(t *testing.T) {
 	g := s.submit(cl)
 	for i := range uint32(3) {
 		s.yield(g, i, stored)
-		s.expect("readable before the end", s.values[g.Object(i)].Kind, Stored)
+		s.expect("readable before the end", s.values[g.Object(i)].Kind, msg.Stored)
 		s.expect("produced", s.streams[g].Produced, i+1)
 	}
 	s.borrow(g.Object(0))
@@ -51,14 +54,14 @@ func TestStream(t *testing.T) {
 	s.expect("held by a ref stays", s.deleted[g.Object(0)], 0)
 	s.release(g.Object(0))
 	s.expect("goes with its ref", s.deleted[g.Object(0)], 1)
-	s.result(g, StatusOK)
+	s.result(g, msg.StatusOK)
 	s.expect("ended", s.streams[g].Ended, true)
 	s.taken(g, 3)
-	s.one(&StreamClose{Proc: s.driver, Task: g})
+	s.one(&msg.StreamClose{Proc: s.driver, Task: g})
 	empty := s.submit(cl)
-	s.result(empty, StatusOK)
-	s.expect("empty", [2]any{s.streams[empty].Ended, s.streams[empty].Failure.Kind}, [2]any{true, None})
-	s.one(&StreamClose{Proc: s.driver, Task: empty})
+	s.result(empty, msg.StatusOK)
+	s.expect("empty", [2]any{s.streams[empty].Ended, s.streams[empty].Failure.Kind}, [2]any{true, msg.None})
+	s.one(&msg.StreamClose{Proc: s.driver, Task: empty})
 	s.expect("objects", s.objects(), 0)
 	s.free()
 }
@@ -79,12 +82,12 @@ func TestBackpressure(t *testing.T) {
 	s.release(g.Object(raygo.StreamIndex))
 	s.expect("credit", s.credit(), raygo.StreamIndex)
 	s.expect("freed", s.deleted[g.Object(2)], 1)
-	s.expect("no stop while item 5 is wanted", len(find[*Stop](s.all)), 0)
+	s.expect("no stop while item 5 is wanted", len(find[*msg.Stop](s.all)), 0)
 	s.release(g.Object(5))
-	s.expect("stop", len(find[*Stop](s.all)), 1)
+	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
 	s.yield(g, 3, stored)
 	s.expect("late items go", s.deleted[g.Object(3)], 1)
-	s.result(g, StatusCancelled)
+	s.result(g, msg.StatusCancelled)
 	s.expect("objects", s.objects(), 0)
 	s.expect("streams", s.c.jobs[s.job].records().Streams, 0)
 	s.free()
@@ -96,8 +99,8 @@ func TestStreamFails(t *testing.T) {
 	cl, user := s.define(gen()), s.define(opts(func(o *raygo.Options) { o.CPU = 0 }))
 	g := s.submit(cl)
 	s.borrow(g.Object(raygo.CompletedIndex), g.Object(2), g.Object(1))
-	on1 := s.submit(user, func(e *Submit) { e.Deps = []raygo.ObjectID{g.Object(1)} })
-	on2 := s.submit(user, func(e *Submit) { e.Deps = []raygo.ObjectID{g.Object(2)} })
+	on1 := s.submit(user, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{g.Object(1)} })
+	on2 := s.submit(user, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{g.Object(2)} })
 	s.yield(g, 0, inline("0"))
 	s.yield(g, 1, failure("cannot be encoded"))
 	s.failed(g.Object(1), raygo.CodeApp)
@@ -131,11 +134,11 @@ func TestStreamRetries(t *testing.T) {
 	s.expect("from", [2]uint32{s.exec(g).From, s.exec(g).Taken}, [2]uint32{2, 1})
 	s.yield(g, 1, inline("other")) // a worker that yields again what is there
 	s.yield(g, 2, inline("2"))
-	s.result(g, StatusRetry, failure("boom"))
+	s.result(g, msg.StatusRetry, failure("boom"))
 	s.expect("from", s.exec(g).From, uint32(3))
 	s.expect("consumers", s.streams[g].Ended, false)
 	s.yield(g, 3, inline("3"))
-	s.result(g, StatusOK)
+	s.result(g, msg.StatusOK)
 	for i, want := range []string{"0", "1", "2", "3"} {
 		s.value(g.Object(uint32(i)), want)
 		s.expect("told once", s.told[g.Object(uint32(i))], 1)
@@ -154,8 +157,8 @@ func TestStreamCancel(t *testing.T) {
 	s.borrow(g.Object(raygo.CompletedIndex))
 	s.yield(g, 0, inline("0"))
 	s.cancel(1, g, false, true)
-	s.result(g, StatusCancelled)
-	s.expect("outcome", s.outcome[1], Stopped)
+	s.result(g, msg.StatusCancelled)
+	s.expect("outcome", s.outcome[1], msg.Stopped)
 	s.expect("failure", s.streams[g].Failure.Code, raygo.CodeCancelled)
 	s.want(g.Object(0), g.Object(raygo.CompletedIndex))
 	s.value(g.Object(0), "0")
@@ -178,12 +181,12 @@ func TestCompleted(t *testing.T) {
 				s.yield(g, uint32(i), stored)
 			}
 		}
-		s.result(g, StatusOK)
+		s.result(g, msg.StatusOK)
 		s.want(all)
 		b := s.values[all].Bytes
 		s.expect("list", len(b), 5+2*26)
 		s.taken(g, 2)
-		s.one(&StreamClose{Proc: s.driver, Task: g})
+		s.one(&msg.StreamClose{Proc: s.driver, Task: g})
 		s.expect("the list keeps its items", len(s.deleted), 0)
 		s.release(all)
 		s.expect("freed", len(s.deleted), 2)
@@ -203,7 +206,7 @@ func TestFixedYields(t *testing.T) {
 	s.expect("from the start", s.exec(g).From, uint32(0))
 	s.yield(g, 0, inline("a"))
 	s.yield(g, 1, inline("b"))
-	s.result(g, StatusOK)
+	s.result(g, msg.StatusOK)
 	s.value(g.Object(0), "a")
 	s.value(g.Object(1), "b")
 	for _, n := range []uint32{1, 3} {
@@ -212,7 +215,7 @@ func TestFixedYields(t *testing.T) {
 		for i := range n {
 			s.yield(h, i, stored)
 		}
-		s.result(h, StatusOK)
+		s.result(h, msg.StatusOK)
 		for i := range uint32(2) {
 			v := s.failed(h.Object(i), raygo.CodeCountMismatch)
 			s.expect("counts", [2]int{v.Failure.Want, v.Failure.Got}, [2]int{2, int(n)})
@@ -223,7 +226,7 @@ func TestFixedYields(t *testing.T) {
 	skip := s.submit(s.define(gen()))
 	s.yield(skip, 7, inline("v"))
 	s.expect("a gap", s.streams[skip].Failure.Code, raygo.CodeApp)
-	s.result(skip, StatusCancelled)
+	s.result(skip, msg.StatusCancelled)
 	s.free()
 }
 
@@ -231,19 +234,19 @@ func TestFixedYields(t *testing.T) {
 func TestStreamPassedOn(t *testing.T) {
 	s := newSim(t, 2)
 	g := s.submit(s.define(gen()))
-	c := s.submit(s.define(opts()), func(e *Submit) { e.Streams = []raygo.TaskID{g} })
+	c := s.submit(s.define(opts()), func(e *msg.Submit) { e.Streams = []raygo.TaskID{g} })
 	s.release(g.Object(raygo.StreamIndex))
-	s.expect("no stop", len(find[*Stop](s.all)), 0)
+	s.expect("no stop", len(find[*msg.Stop](s.all)), 0)
 	p := s.procs[s.exec(c).Worker]
 	s.yield(g, 0, inline("0"))
-	s.one(&StreamOpen{Proc: p, Task: g})
+	s.one(&msg.StreamOpen{Proc: p, Task: g})
 	s.expect("state to the consumer", s.streams[g].Proc, p)
-	s.one(&StreamTaken{Proc: p, Task: g, N: 1})
+	s.one(&msg.StreamTaken{Proc: p, Task: g, N: 1})
 	s.expect("credit", s.credit(), uint32(1))
 	s.ok(c, "v")
-	s.expect("stop", len(find[*Stop](s.all)), 1)
-	s.result(g, StatusCancelled)
-	s.one(&StreamOpen{Proc: s.driver, Task: g})
+	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
+	s.result(g, msg.StatusCancelled)
+	s.one(&msg.StreamOpen{Proc: s.driver, Task: g})
 	s.expect("closed", s.streams[g].Failure.Code, raygo.CodeObjectFreed)
 	s.free()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviours 1, 5, 101, 143, 212
@@ -77,10 +78,10 @@ func TestParts(t *testing.T) {
 
 	a := s.submit(cl)
 	s.borrow(a.Object(1), a.Object(2), a.Object(3))
-	s.result(a, StatusOK, Value{Kind: Composite, Parts: 3}, inline("1"), inline("2"), inline("3"))
+	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 3}, inline("1"), inline("2"), inline("3"))
 	s.value(a.Object(1), "1")
 	s.value(a.Object(3), "3")
-	s.expect("composite", s.values[a.Object(0)].Kind, Composite)
+	s.expect("composite", s.values[a.Object(0)].Kind, msg.Composite)
 	// The parts live as long as the composite, and go one by one.
 	s.release(a.Object(1))
 	s.expect("objects", s.objects(), 4)
@@ -105,36 +106,36 @@ func TestParts(t *testing.T) {
 	}
 	s.release(late.Object(0), late.Object(1), late.Object(2))
 
-	for _, vs := range [][]Value{ // behaviour 7: another count, or rubbish
-		{{Kind: Composite, Parts: 2}, inline("1"), inline("2")},
-		{{Kind: Composite, Parts: 1 << 31}, inline("1"), inline("2"), inline("3")},
+	for _, vs := range [][]msg.Value{ // behaviour 7: another count, or rubbish
+		{{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2")},
+		{{Kind: msg.Composite, Parts: 1 << 31}, inline("1"), inline("2"), inline("3")},
 		{inline("1")}, {},
 	} {
 		d := s.submit(cl)
 		s.borrow(d.Object(2))
-		s.result(d, StatusOK, vs...)
+		s.result(d, msg.StatusOK, vs...)
 		v := s.failed(d.Object(2), raygo.CodeCountMismatch)
 		s.expect("want", v.Failure.Want, 3)
 		s.failed(d.Object(0), raygo.CodeCountMismatch)
 		s.release(d.Object(0), d.Object(2))
 	}
 	n := s.submit(none)
-	s.result(n, StatusOK)
+	s.result(n, msg.StatusOK)
 	s.expect("objects", s.objects(), 0)
 
 	single := s.define(opts(func(o *raygo.Options) { o.OnePart = true })) // behaviour 7: one part is a part
 	o := s.submit(single)
 	s.borrow(o.Object(1))
-	s.result(o, StatusOK, Value{Kind: Composite, Parts: 1}, inline("1"))
-	s.expect("composite", s.values[o.Object(0)].Kind, Composite)
+	s.result(o, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 1}, inline("1"))
+	s.expect("composite", s.values[o.Object(0)].Kind, msg.Composite)
 	s.value(o.Object(1), "1")
 	s.release(o.Object(0))
 	s.value(o.Object(1), "1")
 	s.release(o.Object(1))
-	for _, vs := range [][]Value{{inline("1")}, {{Kind: Composite, Parts: 2}, inline("1"), inline("2")}} {
+	for _, vs := range [][]msg.Value{{inline("1")}, {{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2")}} {
 		o := s.submit(single)
 		s.borrow(o.Object(1))
-		s.result(o, StatusOK, vs...)
+		s.result(o, msg.StatusOK, vs...)
 		s.failed(o.Object(1), raygo.CodeCountMismatch)
 		s.release(o.Object(0), o.Object(1))
 	}
@@ -148,7 +149,7 @@ func TestPartsAsArgument(t *testing.T) {
 	a := s.submit(many)
 	b := s.submit(one, deps(a))
 	s.release(a.Object(0))
-	s.result(a, StatusOK, Value{Kind: Composite, Parts: 2}, inline("1"), inline("2"))
+	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2"))
 	s.expect("values", len(s.exec(b).Values), 3)
 	s.ok(b, "")
 	s.release(b.Object(0))
@@ -164,14 +165,14 @@ func TestStaleAward(t *testing.T) {
 	s.crash(e.Worker, "signal 9")
 	x := s.exec(a)
 	s.expect("attempt", x.Attempt, uint32(1))
-	late := &Result{Worker: e.Worker, Task: a, Award: e.Award, Outcomes: []Outcome{{Value: inline("old")}}}
+	late := &msg.Result{Worker: e.Worker, Task: a, Award: e.Award, Outcomes: []msg.Outcome{{Value: inline("old")}}}
 	s.one(late)
 	late.Worker = x.Worker
 	s.one(late)
-	s.one(&Blocked{Worker: x.Worker, Task: a, Award: e.Award})
-	s.one(&Returned{Worker: x.Worker, Tasks: []Mark{{Task: a, Award: e.Award}}})
-	s.expect("effects", len(find[*Notify](s.all)), 0)
-	late.Outcomes[0].Value = Value{Kind: Stored, Store: a.Object(0), Size: 1 << 20}
+	s.one(&msg.Blocked{Worker: x.Worker, Task: a, Award: e.Award})
+	s.one(&msg.Returned{Worker: x.Worker, Tasks: []msg.Mark{{Task: a, Award: e.Award}}})
+	s.expect("effects", len(find[*msg.Notify](s.all)), 0)
+	late.Outcomes[0].Value = msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 1 << 20}
 	s.one(late)
 	s.expect("deleted", s.deleted[a.Object(0)], 1)
 	s.expect("state", s.state(a), raygo.Running)
@@ -226,12 +227,15 @@ func TestPendingTimeout(t *testing.T) {
 	s.failed(b.Object(0), raygo.CodePendingTimeout)
 	s.ok(a, "")
 	s.held = true // a worker that does not come: the place it was to have is free again
-	other := s.define(opts(func(o *raygo.Options) { o.PendingTimeout = time.Second; o.Env = map[string]string{"A": "1"} }))
+	other := s.define(opts(func(o *raygo.Options) {
+		o.PendingTimeout = time.Second
+		o.Env = map[string]string{"A": "1"}
+	}))
 	d := s.submit(other)
 	s.tick(2 * time.Second)
 	s.failed(d.Object(0), raygo.CodePendingTimeout)
 	s.free()
-	s.started(find[*StartWorker](s.all)[len(find[*StartWorker](s.all))-1].Worker)
+	s.started(find[*msg.StartWorker](s.all)[len(find[*msg.StartWorker](s.all))-1].Worker)
 	s.free()
 }
 
@@ -240,8 +244,8 @@ func TestDrain(t *testing.T) {
 	s := newSim(t, 2)
 	cl := s.define(opts())
 	a := s.submit(cl)
-	s.one(&Drain{})
-	s.one(&Drain{})
+	s.one(&msg.Drain{})
+	s.one(&msg.Drain{})
 	s.failed(s.submit(cl).Object(0), raygo.CodeUnschedulable)
 	k := s.submit(cl, s.child(a))
 	s.ok(k, "")

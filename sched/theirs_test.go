@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Law 9: what one peer may have another keep has a bound, and what is past it is said.
@@ -17,7 +18,7 @@ func TestJobsPastTheBound(t *testing.T) {
 	a, b, other := tw.sites[0], tw.sites[1], tw.sites[2]
 	job := func(n int) raygo.JobID { return raygo.JobID{255, byte(n >> 8), byte(n)} }
 	for n := range maxTheirJobs + 100 {
-		b.step(&Received{From: a.id, Msg: &JobOpen{Job: job(n)}})
+		b.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: job(n)}})
 	}
 	if n := len(b.c.jobs); n != maxTheirJobs {
 		t.Fatalf("it keeps %d jobs of one peer", n)
@@ -45,7 +46,7 @@ func TestJobsPastTheBound(t *testing.T) {
 	if b.ran != 1 {
 		t.Fatal("the jobs of one peer keep those of another out")
 	}
-	b.step(&Received{From: a.id, Msg: &JobOver{Job: job(0)}})
+	b.step(&msg.Received{From: a.id, Msg: &msg.JobOver{Job: job(0)}})
 	ids = append(ids, a.submit(a.define("h", &kind{run: time.Millisecond}, onPeer(b))))
 	tw.run(5 * time.Second)
 	a.all(ids)
@@ -65,7 +66,7 @@ func TestProcsPastTheBound(t *testing.T) {
 	tw.quick = true
 	proc := func(n int) raygo.ProcID { return raygo.ProcID(uint64(b.tag)<<32 | uint64(1<<20+n)) }
 	for n := range maxTheirProcs + 99 {
-		a.step(&Received{From: b.id, Msg: &ProcJoined{Proc: proc(n), Job: a.job}})
+		a.step(&msg.Received{From: b.id, Msg: &msg.ProcJoined{Proc: proc(n), Job: a.job}})
 	}
 	if n := len(a.c.procs); n > maxTheirProcs+2 {
 		t.Fatalf("it keeps %d processes", n)
@@ -80,12 +81,12 @@ func TestProcsPastTheBound(t *testing.T) {
 	x, y := b.submit(cl), b.submit(gen).Task()
 	b.take(kept)
 	z := raygo.NewTaskID(a.job, a.driver, 77)
-	b.step(&StreamOpen{Proc: b.driver, Task: z})
+	b.step(&msg.StreamOpen{Proc: b.driver, Task: z})
 	b.outcome[5] = 99
-	b.step(&Cancel{Request: 5, Proc: b.driver, Task: kept.Task()})
+	b.step(&msg.Cancel{Request: 5, Proc: b.driver, Task: kept.Task()})
 	tw.run(time.Second)
 	for _, id := range []raygo.ObjectID{x, kept} {
-		if v := b.values[id]; v.Kind != Failed || v.Code != raygo.CodeQueueFull {
+		if v := b.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeQueueFull {
 			t.Errorf("%s: %+v", id, v)
 		}
 	}
@@ -94,10 +95,10 @@ func TestProcsPastTheBound(t *testing.T) {
 			t.Errorf("stream of %s: %+v", id, st)
 		}
 	}
-	if b.outcome[5] != Unreachable {
+	if b.outcome[5] != msg.Unreachable {
 		t.Errorf("cancel: %v", b.outcome[5])
 	}
-	a.step(&Received{From: b.id, Msg: &ProcLeft{Proc: proc(0)}})
+	a.step(&msg.Received{From: b.id, Msg: &msg.ProcLeft{Proc: proc(0)}})
 	b.attach(a.job)
 	b.take(kept)
 	x = b.submit(b.define("again", &kind{run: time.Millisecond}, opts()))

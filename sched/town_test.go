@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // town is some cores that hear each other, in virtual time, with fake workers.
@@ -24,15 +25,15 @@ type town struct {
 	byID   map[string]*site
 	quick  bool // do not check the laws after each step
 	ranAt  func(raygo.TaskID)
-	onSend func(to string, m Message)
+	onSend func(to string, m msg.Message)
 	breaks map[[2]string]int // of links, counted: what is on its way is lost with one
 }
 
 // kind is what tasks of a function do.
 type kind struct {
 	run time.Duration
-	big uint64                    // bytes of a stored result, 0: inline
-	do  func(s *site, e *Execute) // in place of a result after run
+	big uint64                        // bytes of a stored result, 0: inline
+	do  func(s *site, e *msg.Execute) // in place of a result after run
 }
 
 type site struct {
@@ -45,18 +46,18 @@ type site struct {
 	job     raygo.JobID
 	driver  raygo.ProcID
 	seq     uint32
-	names   map[ClassID]string
-	nextC   ClassID
-	procs   map[WorkerID]raygo.ProcID
+	names   map[msg.ClassID]string
+	nextC   msg.ClassID
+	procs   map[msg.WorkerID]raygo.ProcID
 	store   map[raygo.ObjectID]bool
-	values  map[raygo.ObjectID]Value
-	execs   map[raygo.TaskID]*Execute
-	waits   map[raygo.ObjectID]func(Value) // of workers
-	outcome map[uint32]CancelOutcome
-	streams map[raygo.TaskID]*StreamState
+	values  map[raygo.ObjectID]msg.Value
+	execs   map[raygo.TaskID]*msg.Execute
+	waits   map[raygo.ObjectID]func(msg.Value) // of workers
+	outcome map[uint32]msg.CancelOutcome
+	streams map[raygo.TaskID]*msg.StreamState
 	credits map[raygo.TaskID]uint32
 	resumes map[raygo.TaskID]func()
-	queues  map[WorkerID][]*Execute
+	queues  map[msg.WorkerID][]*msg.Execute
 	warns   []string
 	loses   bool                    // every task that it is given
 	denies  bool                    // what it has
@@ -91,7 +92,10 @@ func (h *eventHeap) Pop() any {
 }
 
 func newTown(t testing.TB, n int, cpus float64) *town {
-	tw := &town{t: t, now: time.Unix(1000, 0), lag: 200 * time.Microsecond, kinds: map[string]*kind{}, sent: map[string]int{}, runs: map[raygo.TaskID]int{}, where: map[raygo.TaskID]*site{}, byID: map[string]*site{}}
+	tw := &town{
+		t: t, now: time.Unix(1000, 0), lag: 200 * time.Microsecond, kinds: map[string]*kind{}, sent: map[string]int{},
+		runs: map[raygo.TaskID]int{}, where: map[raygo.TaskID]*site{}, byID: map[string]*site{},
+	}
 	for i := range n {
 		tw.add(fmt.Sprintf("p%d", i), cpus, nil)
 	}
@@ -99,14 +103,21 @@ func newTown(t testing.TB, n int, cpus float64) *town {
 }
 
 func (tw *town) add(id string, cpus float64, labels map[string]string, more ...func(*Config)) *site {
-	cfg := Config{Self: id, Seed: uint64(len(tw.sites) + 1), Resources: Resources{CPU: q(cpus), Memory: 1 << 30}, Labels: labels}
+	cfg := Config{
+		Self: id, Seed: uint64(len(tw.sites) + 1),
+		Resources: msg.Resources{CPU: q(cpus), Memory: 1 << 30}, Labels: labels,
+	}
 	for _, f := range more {
 		f(&cfg)
 	}
 	s := &site{
-		tw: tw, id: id, tag: uint32(len(tw.sites) + 1), c: New(cfg), names: map[ClassID]string{}, procs: map[WorkerID]raygo.ProcID{},
-		store: map[raygo.ObjectID]bool{}, values: map[raygo.ObjectID]Value{}, execs: map[raygo.TaskID]*Execute{}, waits: map[raygo.ObjectID]func(Value){},
-		outcome: map[uint32]CancelOutcome{}, streams: map[raygo.TaskID]*StreamState{}, credits: map[raygo.TaskID]uint32{}, resumes: map[raygo.TaskID]func(){}, queues: map[WorkerID][]*Execute{},
+		tw: tw, id: id, tag: uint32(len(tw.sites) + 1), c: New(cfg), names: map[msg.ClassID]string{},
+		procs: map[msg.WorkerID]raygo.ProcID{}, store: map[raygo.ObjectID]bool{},
+		values: map[raygo.ObjectID]msg.Value{}, execs: map[raygo.TaskID]*msg.Execute{},
+		waits: map[raygo.ObjectID]func(msg.Value){}, outcome: map[uint32]msg.CancelOutcome{},
+		streams: map[raygo.TaskID]*msg.StreamState{}, credits: map[raygo.TaskID]uint32{},
+		resumes: map[raygo.TaskID]func(){},
+		queues:  map[msg.WorkerID][]*msg.Execute{},
 	}
 	for _, o := range tw.sites {
 		if !o.dead {
@@ -119,12 +130,15 @@ func (tw *town) add(id string, cpus float64, labels map[string]string, more ...f
 	return s
 }
 
-func (s *site) up(cfg Config) *PeerUp {
-	totals := map[string]raygo.Quantity{raygo.CPU: cfg.Resources.CPU, raygo.Memory: raygo.Quantity(cfg.Resources.Memory), raygo.GPU: q(float64(len(cfg.Resources.GPUIDs)))}
+func (s *site) up(cfg Config) *msg.PeerUp {
+	totals := map[string]raygo.Quantity{
+		raygo.CPU: cfg.Resources.CPU, raygo.Memory: raygo.Quantity(cfg.Resources.Memory),
+		raygo.GPU: q(float64(len(cfg.Resources.GPUIDs))),
+	}
 	for k, v := range cfg.Resources.Custom {
 		totals[k] = v
 	}
-	return &PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels}
+	return &msg.PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels}
 }
 
 func (tw *town) site(id string) *site {
@@ -158,7 +172,7 @@ func (tw *town) kill(s *site) {
 		if o != s && !o.dead {
 			tw.after(time.Second, func() {
 				if !o.dead {
-					o.step(&PeerDown{Peer: s.id, Reason: "killed"})
+					o.step(&msg.PeerDown{Peer: s.id, Reason: "killed"})
 				}
 			})
 		}
@@ -177,11 +191,11 @@ func (tw *town) cut(a, b *site, d time.Duration) {
 	tw.breaks[link]++
 	session := tw.breaks[link]
 	for _, x := range [][2]*site{{a, b}, {b, a}} {
-		x[0].step(&PeerDown{Peer: x[1].id, Reason: "cut"})
+		x[0].step(&msg.PeerDown{Peer: x[1].id, Reason: "cut"})
 		if d > 1500*time.Millisecond {
 			tw.after(1500*time.Millisecond, func() {
 				if tw.breaks[link] == session {
-					x[0].step(&PeerDead{Peer: x[1].id, Reason: "cut"})
+					x[0].step(&msg.PeerDead{Peer: x[1].id, Reason: "cut"})
 				}
 			})
 		}
@@ -195,12 +209,12 @@ func (tw *town) cut(a, b *site, d time.Duration) {
 	})
 }
 
-func (s *site) step(ev Event) {
+func (s *site) step(ev msg.Event) {
 	if s.dead {
 		return
 	}
 	tw := s.tw
-	effects := append([]Effect(nil), s.c.Step(tw.now, ev)...)
+	effects := append([]msg.Effect(nil), s.c.Step(tw.now, ev)...)
 	if !tw.quick {
 		if err := s.c.Check(); err != nil {
 			tw.t.Fatalf("%s after %T: %v", s.id, ev, err)
@@ -214,16 +228,16 @@ func (s *site) step(ev Event) {
 		tw.after(max(0, next.Sub(tw.now)), func() {
 			if s.alarm.Equal(next) {
 				s.alarm = time.Time{}
-				s.step(&Tick{})
+				s.step(&msg.Tick{})
 			}
 		})
 	}
 }
 
-func (s *site) carry(e Effect) {
+func (s *site) carry(e msg.Effect) {
 	tw := s.tw
 	switch e := e.(type) {
-	case *Send:
+	case *msg.Send:
 		tw.sent[fmt.Sprintf("%T", e.Msg)]++
 		if tw.onSend != nil {
 			tw.onSend(e.To, e.Msg)
@@ -237,73 +251,73 @@ func (s *site) carry(e Effect) {
 			if tw.breaks[link] != session {
 				return
 			}
-			if _, task := e.Msg.(*Assign); task && tw.byID[e.To].loses {
+			if _, task := e.Msg.(*msg.Assign); task && tw.byID[e.To].loses {
 				return
 			}
 			if o := tw.site(e.To); o != nil && !s.dead {
-				o.step(&Received{From: s.id, Msg: e.Msg})
+				o.step(&msg.Received{From: s.id, Msg: e.Msg})
 			}
 		})
-	case *JobOpened:
-		tw.after(0, func() { s.step(&ProgramHere{Job: e.Job}) })
-	case *ClassKnown:
+	case *msg.JobOpened:
+		tw.after(0, func() { s.step(&msg.ProgramHere{Job: e.Job}) })
+	case *msg.ClassKnown:
 		s.names[e.Class] = string(e.Def)
-	case *StartWorker:
+	case *msg.StartWorker:
 		s.nextP++
 		p := raygo.ProcID(uint64(s.tag)<<32 | uint64(s.nextP))
 		s.procs[e.Worker] = p
-		tw.after(time.Millisecond, func() { s.step(&WorkerStarted{Worker: e.Worker, Proc: p, PID: int(s.nextP)}) })
-	case *StopWorker:
+		tw.after(time.Millisecond, func() { s.step(&msg.WorkerStarted{Worker: e.Worker, Proc: p, PID: int(s.nextP)}) })
+	case *msg.StopWorker:
 		delete(s.queues, e.Worker)
-		tw.after(0, func() { s.step(&WorkerGone{Worker: e.Worker, Reason: "stopped"}) })
-	case *Fetch:
+		tw.after(0, func() { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "stopped"}) })
+	case *msg.Fetch:
 		s.fetch(e)
-	case *Execute:
+	case *msg.Execute:
 		s.execute(e)
-	case *Notify:
+	case *msg.Notify:
 		s.told(e)
-	case *Stop:
+	case *msg.Stop:
 		if x := s.execs[e.Task]; x != nil {
 			tw.after(time.Millisecond, func() {
-				s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: StatusCancelled})
+				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: msg.StatusCancelled})
 			})
 		}
-	case *Cancelled:
+	case *msg.Cancelled:
 		s.outcome[e.Request] = e.Outcome
-	case *StreamState:
+	case *msg.StreamState:
 		s.streams[e.Task] = e
-	case *Credit:
+	case *msg.Credit:
 		s.credits[e.Task] = e.N
-	case *Warn:
+	case *msg.Warn:
 		s.warns = append(s.warns, e.Text)
-	case *Resume:
+	case *msg.Resume:
 		s.resume(e)
-	case *Recall:
+	case *msg.Recall:
 		tw.after(0, func() {
-			ev := &Returned{Worker: e.Worker}
+			ev := &msg.Returned{Worker: e.Worker}
 			if q := s.queues[e.Worker]; len(q) > 1 { // the first has begun
 				for _, x := range q[1:] {
-					ev.Tasks = append(ev.Tasks, Mark{Task: x.Task, Award: x.Award})
+					ev.Tasks = append(ev.Tasks, msg.Mark{Task: x.Task, Award: x.Award})
 				}
 				s.queues[e.Worker] = q[:1:1]
 			}
 			s.step(ev)
 		})
-	case *Delete:
+	case *msg.Delete:
 		delete(s.store, e.Object)
-	case *JobDone:
+	case *msg.JobDone:
 		for id := range s.store {
 			if id.Job() == e.Job {
 				delete(s.store, id)
 			}
 		}
-	case *CopyHere:
+	case *msg.CopyHere:
 		tw.after(time.Millisecond, func() { s.copy(e) })
 	}
 }
 
 // execute queues a task at its worker, which does one at a time.
-func (s *site) execute(e *Execute) {
+func (s *site) execute(e *msg.Execute) {
 	s.queues[e.Worker] = append(s.queues[e.Worker], e)
 	if len(s.queues[e.Worker]) == 1 {
 		s.begin(e)
@@ -311,13 +325,13 @@ func (s *site) execute(e *Execute) {
 }
 
 // over ends the task that a worker does and begins the next.
-func (s *site) over(r *Result) {
+func (s *site) over(r *msg.Result) {
 	q := s.queues[r.Worker]
 	if len(q) == 0 || q[0].Task != r.Task || q[0].Award != r.Award {
 		return
 	}
 	s.queues[r.Worker] = q[1:]
-	var next *Execute
+	var next *msg.Execute
 	if len(q) > 1 {
 		next = q[1]
 	}
@@ -327,7 +341,7 @@ func (s *site) over(r *Result) {
 	}
 }
 
-func (s *site) begin(e *Execute) {
+func (s *site) begin(e *msg.Execute) {
 	s.tw.after(0, func() {
 		if q := s.queues[e.Worker]; len(q) > 0 && q[0] == e {
 			s.do(e)
@@ -335,7 +349,7 @@ func (s *site) begin(e *Execute) {
 	})
 }
 
-func (s *site) do(e *Execute) {
+func (s *site) do(e *msg.Execute) {
 	tw := s.tw
 	tw.runs[e.Task]++
 	if tw.ranAt != nil {
@@ -353,50 +367,54 @@ func (s *site) do(e *Execute) {
 		return
 	}
 	tw.after(k.run*time.Duration(max(s.factor, 1)), func() {
-		v := Value{Kind: Inline, Bytes: e.Args}
+		v := msg.Value{Kind: msg.Inline, Bytes: e.Args}
 		if k.big > 0 && !s.dead {
 			id := e.Task.Object(0)
 			s.store[id] = true
-			v = Value{Kind: Stored, Size: k.big, Store: id}
+			v = msg.Value{Kind: msg.Stored, Size: k.big, Store: id}
 		}
-		s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Run: k.run, Outcomes: []Outcome{{Value: v}}})
+		s.over(&msg.Result{
+			Worker: e.Worker, Task: e.Task, Award: e.Award, Run: k.run, Outcomes: []msg.Outcome{{Value: v}},
+		})
 	})
 }
 
 // await has a worker's task wait for objects: it blocks, and goes on with then.
-func (s *site) await(e *Execute, ids []raygo.ObjectID, then func()) {
+func (s *site) await(e *msg.Execute, ids []raygo.ObjectID, then func()) {
 	left := len(ids)
 	for _, id := range ids {
-		s.waits[id] = func(Value) {
+		s.waits[id] = func(msg.Value) {
 			if left--; left == 0 {
 				s.resumes[e.Task] = then
-				s.step(&Unblocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
+				s.step(&msg.Unblocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
 			}
 		}
 	}
 	s.queues[e.Worker] = s.queues[e.Worker][:1:1] // what was sent ahead is dropped
-	s.step(&Blocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
-	s.step(&Want{Proc: s.procs[e.Worker], Objects: ids})
+	s.step(&msg.Blocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
+	s.step(&msg.Want{Proc: s.procs[e.Worker], Objects: ids})
 }
 
-func (s *site) resume(e *Resume) {
+func (s *site) resume(e *msg.Resume) {
 	if then := s.resumes[e.Task]; then != nil {
 		delete(s.resumes, e.Task)
 		s.tw.after(0, then)
 	}
 }
 
-func (s *site) finish(e *Execute, v Value) {
-	s.over(&Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Run: time.Millisecond, Outcomes: []Outcome{{Value: v}}})
+func (s *site) finish(e *msg.Execute, v msg.Value) {
+	s.over(&msg.Result{
+		Worker: e.Worker, Task: e.Task, Award: e.Award, Run: time.Millisecond, Outcomes: []msg.Outcome{{Value: v}},
+	})
 }
 
-func (s *site) told(n *Notify) {
+func (s *site) told(n *msg.Notify) {
 	if f := s.waits[n.Object]; f != nil && n.Wanted {
 		delete(s.waits, n.Object)
 		f(n.Value)
 		return
 	}
-	if n.Value.Kind != Stored || s.store[n.Value.Store] {
+	if n.Value.Kind != msg.Stored || s.store[n.Value.Store] {
 		s.values[n.Object] = n.Value
 		return
 	}
@@ -410,7 +428,7 @@ func (s *site) told(n *Notify) {
 	}
 	if n.Wanted {
 		s.tw.after(time.Millisecond, func() {
-			s.step(&FetchLost{Proc: n.Proc, Object: n.Object, Mode: n.Mode, Denied: denied})
+			s.step(&msg.FetchLost{Proc: n.Proc, Object: n.Object, Mode: n.Mode, Denied: denied})
 		})
 	}
 }
@@ -419,22 +437,22 @@ func (s *site) told(n *Notify) {
 func (s *site) start() *site {
 	s.nextP++
 	s.job, s.driver = raygo.JobID{byte(s.tag)}, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
-	s.step(&JobStarted{Job: s.job, Driver: s.driver})
+	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	return s
 }
 
-func (s *site) define(name string, k *kind, o raygo.Options) ClassID {
+func (s *site) define(name string, k *kind, o raygo.Options) msg.ClassID {
 	s.nextC++
 	s.tw.kinds[name] = k
 	s.names[s.nextC] = name
-	s.step(&ClassDefined{Class: s.nextC, Job: s.job, Function: name, Options: o, Def: []byte(name)})
+	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Function: name, Options: o, Def: []byte(name)})
 	return s.nextC
 }
 
-func (s *site) submit(cl ClassID, deps ...raygo.ObjectID) raygo.ObjectID {
+func (s *site) submit(cl msg.ClassID, deps ...raygo.ObjectID) raygo.ObjectID {
 	s.seq++
 	id := raygo.NewTaskID(s.job, s.driver, s.seq)
-	s.step(&Submit{Task: id, Class: cl, Proc: s.driver, Args: []byte{byte(s.seq)}, Deps: deps})
+	s.step(&msg.Submit{Task: id, Class: cl, Proc: s.driver, Args: []byte{byte(s.seq)}, Deps: deps})
 	return id.Object(0)
 }
 
@@ -442,7 +460,7 @@ func (s *site) want(ids ...raygo.ObjectID) {
 	for _, id := range ids {
 		delete(s.values, id)
 	}
-	s.step(&Want{Proc: s.driver, Objects: ids})
+	s.step(&msg.Want{Proc: s.driver, Objects: ids})
 }
 
 func (tw *town) counts() (n []int) {

@@ -5,12 +5,13 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // ObjectView is an object as lists show it.
 type ObjectView struct {
 	ID        raygo.ObjectID
-	Value     Value
+	Value     msg.Value
 	Refs      int
 	TaskPins  int
 	Contained int

@@ -7,6 +7,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 	"github.com/raygo/raygo/sched/place"
 )
@@ -179,13 +180,13 @@ func (p *proc) isHalted() bool {
 func (c *Core) Explain(id raygo.TaskID) (Decision, bool) { return c.placer.Explain(id) }
 
 // RunsNow is the task that a worker executes, if any.
-func (c *Core) RunsNow(id WorkerID) (task raygo.TaskID, function string, attempt uint32) {
+func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, attempt uint32) {
 	return c.exec.RunsNow(id)
 }
 
 // ClassCount is how many unfinished tasks a class has.
 type ClassCount struct {
-	Class    ClassID
+	Class    msg.ClassID
 	Function string
 	States   [raygo.Finished]int // by state, those that this peer has
 	Away     map[string]int      // by peer, those that others have
@@ -196,8 +197,8 @@ type ClassCount struct {
 // Census counts the unfinished tasks of each class that has any. It does not look at those that wait,
 // of which there may be millions.
 func (c *Core) Census(now time.Time) (all []ClassCount) {
-	at := map[ClassID]int{}
-	count := func(id ClassID) *ClassCount {
+	at := map[msg.ClassID]int{}
+	count := func(id msg.ClassID) *ClassCount {
 		if _, ok := at[id]; !ok {
 			at[id], all = len(all), append(all, ClassCount{Class: id, Function: c.classes[id].spec.Function})
 		}

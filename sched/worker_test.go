@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // aheadSim is a machine with one CPU whose class is known to be short, so that
@@ -19,9 +20,9 @@ func aheadSim(t *testing.T, n int) (*sim, []raygo.TaskID) {
 		ts = append(ts, s.submit(cl))
 	}
 	delete(s.running, first)
-	s.one(&Result{
+	s.one(&msg.Result{
 		Worker: e.Worker, Task: first, Award: e.Award, Run: 10 * time.Microsecond,
-		Outcomes: []Outcome{{Value: inline("v")}},
+		Outcomes: []msg.Outcome{{Value: inline("v")}},
 	})
 	for _, id := range ts {
 		s.exec(id)
@@ -39,9 +40,12 @@ func TestSentAhead(t *testing.T) {
 	s.expect("next", s.state(ts[1]), raygo.Running)
 	e := s.exec(ts[1])
 	s.tick(6 * time.Millisecond)
-	s.expect("recall", len(find[*Recall](s.all)), 1)
-	s.one(&Returned{
-		Worker: e.Worker, Tasks: []Mark{{ts[2], s.exec(ts[2]).Award}, {ts[3], s.exec(ts[3]).Award}, {ts[4], 99}},
+	s.expect("recall", len(find[*msg.Recall](s.all)), 1)
+	s.one(&msg.Returned{
+		Worker: e.Worker, Tasks: []msg.Mark{
+			{Task: ts[2], Award: s.exec(ts[2]).Award}, {Task: ts[3], Award: s.exec(ts[3]).Award},
+			{Task: ts[4], Award: 99},
+		},
 	})
 	s.expect("the one that has begun stays", s.state(ts[1]), raygo.Running)
 	s.expect("given back", s.state(ts[2]), raygo.PendingNodeAssignment)
@@ -68,7 +72,7 @@ func TestSentAhead(t *testing.T) {
 func TestMaxCalls(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts(func(o *raygo.Options) { o.MaxCalls = 2 }))
-	on := map[WorkerID]int{}
+	on := map[msg.WorkerID]int{}
 	for range 6 {
 		a := s.submit(cl)
 		on[s.exec(a).Worker]++
@@ -91,7 +95,9 @@ func TestIdle(t *testing.T) {
 	}
 	s.expect("workers", len(s.procs), 6)
 	keeper := s.exec(ts[0]).Worker
-	s.one(&Put{Object: raygo.NewTaskID(s.job, s.procs[keeper], 1).Object(0), Proc: s.procs[keeper], Value: inline("v")})
+	s.one(&msg.Put{
+		Object: raygo.NewTaskID(s.job, s.procs[keeper], 1).Object(0), Proc: s.procs[keeper], Value: inline("v"),
+	})
 	for _, id := range ts {
 		s.ok(id, "v")
 	}
@@ -150,10 +156,10 @@ func TestSetupFails(t *testing.T) {
 	g := s.submit(good)
 	tries := 0
 	for range 20 {
-		for _, e := range find[*StartWorker](s.take()) {
+		for _, e := range find[*msg.StartWorker](s.take()) {
 			if e.Env != nil {
 				tries++
-				s.one(&WorkerFailed{Worker: e.Worker, Reason: "no such file"})
+				s.one(&msg.WorkerFailed{Worker: e.Worker, Reason: "no such file"})
 			} else {
 				s.started(e.Worker)
 			}
@@ -176,8 +182,8 @@ func TestEndsBeforeRegistering(t *testing.T) {
 	s.held = true
 	a := s.submit(s.define(opts()))
 	for range 3 {
-		for _, e := range find[*StartWorker](s.take()) {
-			s.one(&WorkerGone{Worker: e.Worker, Reason: "exit code 2"})
+		for _, e := range find[*msg.StartWorker](s.take()) {
+			s.one(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 2"})
 		}
 	}
 	s.failed(a.Object(0), raygo.CodeSetup)
@@ -187,7 +193,7 @@ func TestEndsBeforeRegistering(t *testing.T) {
 // behaviour 238: no worker serves two environments
 func TestEnvironments(t *testing.T) {
 	s := newSim(t, 1, func(c *Config) { c.MaxWorkers = 2 })
-	seen := map[WorkerID]string{}
+	seen := map[msg.WorkerID]string{}
 	for i := range 12 {
 		env := string(rune('a' + i%4))
 		a := s.submit(s.define(opts(func(o *raygo.Options) { o.Env = map[string]string{"A": env} })))
@@ -208,30 +214,30 @@ func TestJobEnds(t *testing.T) {
 	s := newSim(t, 2)
 	s.held = true
 	cl := s.define(opts())
-	for _, e := range find[*StartWorker](s.take()) {
+	for _, e := range find[*msg.StartWorker](s.take()) {
 		s.started(e.Worker)
 	}
 	a, b, queued := s.submit(cl), s.submit(cl), s.submit(cl)
 	s.ok(a, "v")
 	s.cancel(1, b, false, true)
 	gone := s.procs
-	s.procs = map[WorkerID]raygo.ProcID{} // the processes take their time to die
-	s.one(&ProcGone{Proc: s.driver})
+	s.procs = map[msg.WorkerID]raygo.ProcID{} // the processes take their time to die
+	s.one(&msg.ProcGone{Proc: s.driver})
 	s.expect("still held", s.freeOf(raygo.CPU), 0.0)
 	s.expect("not said to be stopped yet", len(s.outcome), 0)
-	s.expect("not done", len(find[*JobDone](s.all)), 0)
+	s.expect("not done", len(find[*msg.JobDone](s.all)), 0)
 	states := map[raygo.TaskID]raygo.TaskState{}
 	for _, e := range s.ended {
 		states[e.Task] = e.State
 	}
 	s.expect("rows", states, map[raygo.TaskID]raygo.TaskState{a: raygo.Finished, b: raygo.Failed, queued: raygo.Failed})
-	for _, w := range []WorkerID{1, 2} {
+	for _, w := range []msg.WorkerID{1, 2} {
 		if gone[w] != 0 {
-			s.one(&WorkerGone{Worker: w, Reason: "killed"})
+			s.one(&msg.WorkerGone{Worker: w, Reason: "killed"})
 		}
 	}
-	s.expect("stopped", s.outcome[1], Stopped)
-	s.expect("done", len(find[*JobDone](s.all)), 1)
+	s.expect("stopped", s.outcome[1], msg.Stopped)
+	s.expect("done", len(find[*msg.JobDone](s.all)), 1)
 	s.free()
 	s.expect("left", len(s.c.jobs)+len(s.c.classes)+len(s.c.procs)+len(s.c.Workers()), 0)
 }
@@ -243,15 +249,15 @@ func TestJobEndsPolitely(t *testing.T) {
 		s := newSim(t, 2)
 		s.held = true
 		cl := s.define(opts())
-		for _, e := range find[*StartWorker](s.take()) {
+		for _, e := range find[*msg.StartWorker](s.take()) {
 			s.started(e.Worker)
 		}
 		s.submit(cl)
 		s.take()
-		s.procs = map[WorkerID]raygo.ProcID{} // the processes take their time to die
-		s.one(&JobEnded{Job: s.job, Reason: "enough", Force: force})
+		s.procs = map[msg.WorkerID]raygo.ProcID{} // the processes take their time to die
+		s.one(&msg.JobEnded{Job: s.job, Reason: "enough", Force: force})
 		patient := 0
-		for _, e := range find[*StopWorker](s.take()) {
+		for _, e := range find[*msg.StopWorker](s.take()) {
 			if e.Over == "enough" {
 				patient++
 			}
@@ -261,8 +267,8 @@ func TestJobEndsPolitely(t *testing.T) {
 			continue
 		}
 		s.expect("the one that runs a task has time", patient, 1)
-		s.one(&JobEnded{Job: s.job, Force: true})
-		for _, e := range find[*StopWorker](s.take()) {
+		s.one(&msg.JobEnded{Job: s.job, Force: true})
+		for _, e := range find[*msg.StopWorker](s.take()) {
 			s.expect("no longer", e.Kill && e.Over == "", true)
 			patient--
 		}
@@ -274,13 +280,13 @@ func TestJobEndsPolitely(t *testing.T) {
 func TestDetached(t *testing.T) {
 	s := newSim(t, 1)
 	s.job, s.driver = raygo.JobID{2}, 2
-	s.one(&JobStarted{Job: s.job, Driver: 2, Detached: true})
+	s.one(&msg.JobStarted{Job: s.job, Driver: 2, Detached: true})
 	cl := s.define(opts())
 	a := s.submit(cl)
 	s.want(a.Object(0))
-	s.one(&ProcGone{Proc: 2})
+	s.one(&msg.ProcGone{Proc: 2})
 	s.ok(a, "v")
-	s.one(&JobAttached{Job: s.job, Driver: 3})
+	s.one(&msg.JobAttached{Job: s.job, Driver: 3})
 	s.driver = 3
 	s.borrow(a.Object(0))
 	s.told = map[raygo.ObjectID]int{}
@@ -288,9 +294,9 @@ func TestDetached(t *testing.T) {
 	s.expect("told", s.told[a.Object(0)], 1)
 	b := s.submit(cl)
 	s.ok(b, "w")
-	s.one(&ProcGone{Proc: 3})
+	s.one(&msg.ProcGone{Proc: 3})
 	s.expect("the job keeps its first driver's refs", s.objects(), 1)
-	s.one(&JobEnded{Job: s.job, Reason: "cancelled"})
-	s.expect("done", len(find[*JobDone](s.all)), 1)
+	s.one(&msg.JobEnded{Job: s.job, Reason: "cancelled"})
+	s.expect("done", len(find[*msg.JobDone](s.all)), 1)
 	s.free()
 }

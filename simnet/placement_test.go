@@ -6,7 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -18,7 +18,10 @@ const (
 
 // machine is a peer with so many CPUs.
 func machine(cpus int, set ...func(*world.Machine)) world.Machine {
-	m := world.Machine{Resources: sched.Resources{CPU: raygo.Quantity(cpus) * raygo.Unit, Memory: 1 << 34}, MaxWorkers: 200, Start: 30 * ms}
+	m := world.Machine{
+		Resources:  msg.Resources{CPU: raygo.Quantity(cpus) * raygo.Unit, Memory: 1 << 34},
+		MaxWorkers: 200, Start: 30 * ms,
+	}
 	for _, f := range set {
 		f(&m)
 	}
@@ -135,7 +138,8 @@ func TestOneSeedIsOneRun(t *testing.T) {
 		a, b := world.Random(seed, world.Options{}), world.Random(seed, world.Options{})
 		errA, errB := a.Finish(limit), b.Finish(limit)
 		if fmt.Sprint(errA) != fmt.Sprint(errB) || a.Sum() != b.Sum() || a.Stats.Steps != b.Stats.Steps {
-			t.Errorf("seed %d gives two runs: %d steps, sum %x, %v; %d steps, sum %x, %v", seed, a.Stats.Steps, a.Sum(), errA, b.Stats.Steps, b.Sum(), errB)
+			t.Errorf("seed %d gives two runs: %d steps, sum %x, %v; %d steps, sum %x, %v",
+				seed, a.Stats.Steps, a.Sum(), errA, b.Stats.Steps, b.Sum(), errB)
 		}
 	}
 }
@@ -221,7 +225,10 @@ func TestFullHolderIsNotWaitedFor(t *testing.T) {
 
 // behaviour 90
 func TestTasksWithoutGPUKeepOffGPUPeers(t *testing.T) {
-	peers := []world.Machine{machine(1), machine(4, func(m *world.Machine) { m.Resources.GPUIDs = []string{"0", "1"} }), machine(4), machine(4)}
+	peers := []world.Machine{
+		machine(1), machine(4, func(m *world.Machine) { m.Resources.GPUIDs = []string{"0", "1"} }),
+		machine(4), machine(4),
+	}
 	g := program(class())
 	calls(g, 6, 0, s)
 	_, j := play(t, peers, g)

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -38,7 +38,7 @@ func TestRecordHasWhatHappened(t *testing.T) {
 	}
 	began := false
 	err = transcript.Play(f, func(s *transcript.Step) error {
-		if e, ok := s.Event.(*sched.JobStarted); ok && e.Job == w.Job {
+		if e, ok := s.Event.(*msg.JobStarted); ok && e.Job == w.Job {
 			began = true
 		}
 		return nil

@@ -25,7 +25,7 @@ import (
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -45,8 +45,8 @@ type liar struct {
 
 	mu      sync.Mutex
 	answers map[uint32]*wire.Answer
-	task    []sched.Message // what others said to it on task streams
-	lines   bool            // of output were among it
+	task    []msg.Message // what others said to it on task streams
+	lines   bool          // of output were among it
 	downs   map[string]bool
 	reader  map[string]*wire.Reader
 }
@@ -171,7 +171,7 @@ func (l *liar) ask(p *peertest.Peer, id uint32, op wire.Op, q *ipc.Query) *wire.
 }
 
 // say says what only peers' cores say to each other.
-func (l *liar) say(p *peertest.Peer, m sched.Message) {
+func (l *liar) say(p *peertest.Peer, m msg.Message) {
 	l.t.Helper()
 	if err := wire.Encode(m, func(f []byte) error { return l.links.Send(p.Ready.ID, link.Task, f) }); err != nil {
 		l.t.Fatal(err)
@@ -298,7 +298,7 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	l.say(peers[0], &sched.JobOpen{Job: job})
+	l.say(peers[0], &msg.JobOpen{Job: job})
 	if err := l.links.Send(peers[0].Ready.ID, link.Control, wire.Gossip((&gossip.Advert{}).Bytes())); err != nil {
 		t.Fatal(err)
 	}
@@ -369,12 +369,12 @@ func TestAClientCannotPoseAsAnExecutor(t *testing.T) {
 	l.mu.Lock()
 	for _, m := range l.task {
 		switch m.(type) {
-		case *sched.Call, *sched.Assign:
+		case *msg.Call, *msg.Assign:
 			t.Errorf("it was sent %T", m)
 		}
 	}
 	l.mu.Unlock()
-	l.say(peers[0], &sched.Bid{Round: 1, Class: 1, Slots: 100})
+	l.say(peers[0], &msg.Bid{Round: 1, Class: 1, Slots: 100})
 	waitFor(t, "its link ends", func() bool { return l.down(peers[0]) })
 	unharmed(t, peers)
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -203,7 +203,7 @@ func (l *liar) tell(p *peertest.Peer, k wire.Kind, body any) {
 }
 
 // hears reports whether a message of a kind has come.
-func (l *liar) hears(is func(sched.Message) bool) func() bool {
+func (l *liar) hears(is func(msg.Message) bool) func() bool {
 	return func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -216,8 +216,8 @@ func (l *liar) hears(is func(sched.Message) bool) func() bool {
 func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	l.t.Helper()
 	job, term := object.Job(), uint32(0)
-	waitFor(l.t, "the job is taken over", l.hears(func(m sched.Message) bool {
-		taken, ok := m.(*sched.Owns)
+	waitFor(l.t, "the job is taken over", l.hears(func(m msg.Message) bool {
+		taken, ok := m.(*msg.Owns)
 		if ok && taken.Job == job {
 			term = taken.Term
 		}
@@ -229,11 +229,11 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	}
 	tag := binary.BigEndian.Uint32([]byte(id)[len(id)-4:]) | 1
 	proc := root.ProcID(uint64(tag)<<32 | 1)
-	l.say(p, &sched.ProcJoined{Proc: proc, Job: job})
-	l.say(p, &sched.Rejoin{Job: job, Term: term, Session: 1})
-	l.say(p, &sched.Want{Proc: proc, Mode: uint8(ipc.WantValue), Objects: []root.ObjectID{object}})
-	waitFor(l.t, "an answer to its process", l.hears(func(m sched.Message) bool {
-		_, ok := m.(sched.Answer)
+	l.say(p, &msg.ProcJoined{Proc: proc, Job: job})
+	l.say(p, &msg.Rejoin{Job: job, Term: term, Session: 1})
+	l.say(p, &msg.Want{Proc: proc, Mode: uint8(ipc.WantValue), Objects: []root.ObjectID{object}})
+	waitFor(l.t, "an answer to its process", l.hears(func(m msg.Message) bool {
+		_, ok := m.(msg.Answer)
 		return ok
 	}))
 }
@@ -248,12 +248,12 @@ func (l *liar) heard(job root.JobID) (what []string) {
 	}
 	for _, m := range l.task {
 		switch m := m.(type) {
-		case *sched.JobOpen:
+		case *msg.JobOpen:
 			if m.Job == job {
 				what = append(what, "the job was opened to it")
 			}
-		case *sched.Notify:
-			if m.Value.Kind != sched.Failed {
+		case *msg.Notify:
+			if m.Value.Kind != msg.Failed {
 				what = append(what, "it was told a value")
 			}
 		}
@@ -320,9 +320,9 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 	if _, err := raygo.Get(ctx, say.Remote(ctx, "a secret")); err != nil {
 		t.Fatal(err)
 	}
-	thief.say(peers[0], &sched.RollCall{Number: 1}) // what was to be said to it is said before the answer
-	waitFor(t, "an answer to a roll call", thief.hears(func(m sched.Message) bool {
-		_, ok := m.(*sched.Present)
+	thief.say(peers[0], &msg.RollCall{Number: 1}) // what was to be said to it is said before the answer
+	waitFor(t, "an answer to a roll call", thief.hears(func(m msg.Message) bool {
+		_, ok := m.(*msg.Present)
 		return ok
 	}))
 	_ = machine.host.Close()

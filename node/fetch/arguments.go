@@ -10,16 +10,16 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Arguments brings a task's stored arguments into memory, all or none. The loop is held.
-func (f *Fetcher) Arguments(e *sched.Fetch) {
+func (f *Fetcher) Arguments(e *msg.Fetch) {
 	args := &arguments{award: e.Award, ids: e.Objects}
 	f.fetches[e.Task] = args
 	if xs, ok := f.Store.TryPin(e.Objects); ok {
 		args.pinned(xs)
-		f.Loop.Later(&sched.ArgsReady{Task: e.Task, Award: e.Award})
+		f.Loop.Later(&msg.ArgsReady{Task: e.Task, Award: e.Award})
 		return
 	}
 	ctx, cancel := context.WithCancel(f.ctx)
@@ -41,7 +41,7 @@ func (f *Fetcher) Arguments(e *sched.Fetch) {
 			default:
 				args.cancel = nil
 				args.pinned(xs)
-				f.Loop.Step(&sched.ArgsReady{Task: order.Task, Award: order.Award})
+				f.Loop.Step(&msg.ArgsReady{Task: order.Task, Award: order.Award})
 			}
 		})
 	})
@@ -50,13 +50,13 @@ func (f *Fetcher) Arguments(e *sched.Fetch) {
 // absent is an argument that could not be brought.
 type absent struct {
 	id  raygo.ObjectID
-	src *sched.Source // nil if the core thought that it was here
+	src *msg.Source // nil if the core thought that it was here
 	err error
 }
 
 // argsFailed builds the event for arguments that could not be brought. The loop is held.
-func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.ArgsFailed {
-	failed := &sched.ArgsFailed{
+func (f *Fetcher) argsFailed(e *msg.Fetch, gone []absent, err error) *msg.ArgsFailed {
+	failed := &msg.ArgsFailed{
 		Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err),
 	}
 	for _, a := range gone {
@@ -74,14 +74,14 @@ func (f *Fetcher) argsFailed(e *sched.Fetch, gone []absent, err error) *sched.Ar
 // bringArgs pins a task's arguments. It brings and pins missing ones one by one, because the store
 // may drop an unpinned copy at any time. Tasks that each hold some of theirs could deadlock. So the
 // tasks that are gathering may need at most half the store together, unless there is only one.
-func (f *Fetcher) bringArgs(ctx context.Context, e *sched.Fetch) ([]objects.Extent, []absent, error) {
+func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent, []absent, error) {
 	xs, err := f.pin(ctx, e.Objects)
 	if !errors.Is(err, objects.ErrNotFound) {
 		return xs, nil, err
 	}
 	size := min(f.sizeOf(e), f.gatherMost)
 	if !f.gathering.TryAcquire(size) {
-		f.do(&sched.ArgsWait{Task: e.Task, Award: e.Award})
+		f.do(&msg.ArgsWait{Task: e.Task, Award: e.Award})
 		if err := f.gathering.Acquire(ctx, size); err != nil {
 			return nil, nil, err
 		}
@@ -104,7 +104,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *sched.Fetch) ([]objects.Exte
 }
 
 // sizeOf is what a task's arguments take of the store.
-func (f *Fetcher) sizeOf(e *sched.Fetch) int64 {
+func (f *Fetcher) sizeOf(e *msg.Fetch) int64 {
 	var size uint64
 	for _, id := range e.Objects {
 		if src := sourceOf(e.Sources, id); src != nil {
@@ -117,7 +117,7 @@ func (f *Fetcher) sizeOf(e *sched.Fetch) int64 {
 }
 
 // bringAbsent brings and pins what is not here, all at the same time.
-func (f *Fetcher) bringAbsent(ctx context.Context, e *sched.Fetch) (got []raygo.ObjectID, gone []absent, err error) {
+func (f *Fetcher) bringAbsent(ctx context.Context, e *msg.Fetch) (got []raygo.ObjectID, gone []absent, err error) {
 	var mu sync.Mutex // guards the results
 	var wg sync.WaitGroup
 	seen := map[raygo.ObjectID]bool{}
@@ -147,7 +147,7 @@ func (f *Fetcher) bringAbsent(ctx context.Context, e *sched.Fetch) (got []raygo.
 	return got, gone, err
 }
 
-func sourceOf(all []sched.Source, id raygo.ObjectID) *sched.Source {
+func sourceOf(all []msg.Source, id raygo.ObjectID) *msg.Source {
 	for i := range all {
 		if all[i].Object == id {
 			return &all[i]
@@ -172,7 +172,7 @@ func (args *arguments) pinned(xs []objects.Extent) {
 }
 
 // Unpin releases a task's arguments, or stops bringing them. The loop is held.
-func (f *Fetcher) Unpin(e *sched.Unpin) {
+func (f *Fetcher) Unpin(e *msg.Unpin) {
 	args := f.fetches[e.Task]
 	if args == nil || args.award != e.Award {
 		return
@@ -191,7 +191,7 @@ const roomLook = 20 * time.Millisecond
 
 // lendCPU tells the core if the arguments of a task wait for room: the task needs no
 // CPU then.
-func (f *Fetcher) lendCPU(ctx context.Context, e *sched.Fetch) {
+func (f *Fetcher) lendCPU(ctx context.Context, e *msg.Fetch) {
 	tick := time.NewTicker(roomLook)
 	defer tick.Stop()
 	for {
@@ -201,7 +201,7 @@ func (f *Fetcher) lendCPU(ctx context.Context, e *sched.Fetch) {
 		case <-tick.C:
 		}
 		if f.Store.Waits(e.Task.Job()) {
-			f.do(&sched.ArgsWait{Task: e.Task, Award: e.Award})
+			f.do(&msg.ArgsWait{Task: e.Task, Award: e.Award})
 			return
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Loop is the peer's loop, through which the core is reached.
@@ -24,9 +24,9 @@ type Loop interface {
 	// Turn runs f with the loop held.
 	Turn(f func())
 	// Step gives the core an event, inside Turn.
-	Step(sched.Event)
+	Step(msg.Event)
 	// Later is Step while an effect is being carried out: the event follows the current one.
-	Later(sched.Event)
+	Later(msg.Event)
 	// Go starts a goroutine that the peer waits for when it stops.
 	Go(f func())
 }
@@ -62,4 +62,4 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 	}
 }
 
-func (f *Fetcher) do(ev sched.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }
+func (f *Fetcher) do(ev msg.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }

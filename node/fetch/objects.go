@@ -11,14 +11,14 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // errNoHolder is what bringing an object fails with when nobody has it.
 var errNoHolder = errors.New("no peer that can be reached has it")
 
 // bring fetches an object of which others have the bytes, unless it is here.
-func (f *Fetcher) bring(ctx context.Context, src *sched.Source, p swarm.Priority, pin bool) error {
+func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, pin bool) error {
 	if f.Mesh == nil {
 		return errNoHolder
 	}
@@ -58,9 +58,9 @@ func (f *Fetcher) tellWhether(ids ...raygo.ObjectID) {
 	f.Loop.Turn(func() {
 		for _, id := range ids {
 			if _, ok := f.Store.Info(id); ok {
-				f.Loop.Step(&sched.Copied{Object: id})
+				f.Loop.Step(&msg.Copied{Object: id})
 			} else {
-				f.Loop.Step(&sched.Evicted{Object: id})
+				f.Loop.Step(&msg.Evicted{Object: id})
 			}
 		}
 	})
@@ -75,7 +75,7 @@ func NoRoom(err error) bool {
 
 // DeniedBy lists the peers, this one included, that turned out not to have an object. The loop is
 // held.
-func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *sched.Source, err error) (names []string) {
+func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *msg.Source, err error) (names []string) {
 	var gone *swarm.GoneError
 	if src != nil && errors.As(err, &gone) {
 		names = slices.DeleteFunc(slices.Clone(gone.Denied), func(p string) bool {
@@ -101,7 +101,7 @@ func (f *Fetcher) pin(ctx context.Context, ids []raygo.ObjectID) ([]objects.Exte
 }
 
 // Pin pins a stored object, bringing it if it is not here. src may be nil.
-func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *sched.Source) (objects.Extent, error) {
+func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *msg.Source) (objects.Extent, error) {
 	ids := []raygo.ObjectID{id}
 	xs, err := f.pin(ctx, ids)
 	if errors.Is(err, objects.ErrNotFound) && src != nil {
@@ -118,10 +118,10 @@ func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *sched.Source)
 
 // CopyHere keeps a copy of an object that the store must not drop. If there is none it fetches one
 // at low priority. The loop is held.
-func (f *Fetcher) CopyHere(e *sched.CopyHere) {
+func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 	src := e.Source
 	if f.Store.Keep(src.Object) {
-		f.Loop.Later(&sched.Copied{Object: src.Object})
+		f.Loop.Later(&msg.Copied{Object: src.Object})
 		return
 	}
 	f.Loop.Go(func() {
@@ -171,7 +171,7 @@ func (f *Fetcher) Named(id raygo.ObjectID, c cid.Cid) {
 	if f.Mesh == nil || !f.Mesh.Joined() {
 		return
 	}
-	f.do(&sched.Named{Object: id, CID: c.String()})
+	f.do(&msg.Named{Object: id, CID: c.String()})
 	f.Mesh.Provide(id, c)
 }
 

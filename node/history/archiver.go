@@ -13,7 +13,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/archive"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -268,14 +268,14 @@ func (k *keeping) attempt(r *Attempt) archive.Attempt {
 }
 
 // endedOf converts an archived attempt back to the core's report.
-func endedOf(a *archive.Attempt, job raygo.JobID) *sched.Ended {
-	e := &sched.Ended{
+func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
+	e := &msg.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
 		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
 		Ended: FromNanos(a.Ended),
 	}
 	if f := a.Failure; f != nil {
-		e.Failure = sched.Value{Kind: sched.Failed, Code: f.Code, Failure: &raygo.Failure{
+		e.Failure = msg.Value{Kind: msg.Failed, Code: f.Code, Failure: &raygo.Failure{
 			Code: f.Code, Message: f.Message, Stack: f.Stack, TaskID: f.Cause, Function: f.CauseFunction,
 		}}
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -13,7 +13,7 @@ import (
 type Attempt struct {
 	Task, Parent raygo.TaskID
 	Class        *Class
-	Failure      *sched.Value
+	Failure      *msg.Value
 	Function     string
 	Created      int64 // nanoseconds, 0: never
 	Started      int64
@@ -26,12 +26,12 @@ type Attempt struct {
 }
 
 // Fill sets the attempt from the core's report.
-func (r *Attempt) Fill(e *sched.Ended, cl *Class) {
+func (r *Attempt) Fill(e *msg.Ended, cl *Class) {
 	*r = Attempt{
 		Task: e.Task, Parent: e.Parent, Class: cl, Function: e.Function, Number: e.Attempt, Depth: int32(e.Depth),
 		PID: int32(e.PID), State: e.State, Created: Nanos(e.Created), Started: Nanos(e.Started), Ended: Nanos(e.Ended),
 	}
-	if e.Failure.Kind != sched.None {
+	if e.Failure.Kind != msg.None {
 		v := e.Failure
 		r.Failure = &v
 	}
@@ -194,7 +194,7 @@ func causeOf(f *raygo.Failure, task string) (id, function string) {
 }
 
 // FailureOf decodes the failure in a value. It returns nil if there is none, or v is nil.
-func FailureOf(v *sched.Value) *raygo.Failure {
+func FailureOf(v *msg.Value) *raygo.Failure {
 	if v == nil {
 		return nil
 	}

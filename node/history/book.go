@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -39,7 +39,7 @@ type Book struct {
 	progress  map[raygo.TaskID]ipc.Note
 	peers     map[string]*string // names in records, kept once
 	runs      map[string]uint64  // incarnations of peers
-	replays   ring[*sched.Ended]
+	replays   ring[*msg.Ended]
 	kept      int                        // bytes of replays
 	whose     map[raygo.JobID]*belonging // the identities that jobs belong to, of those that ended lately too
 	over      ring[raygo.JobID]          // the latter
@@ -62,13 +62,13 @@ func NewBook(attempts int) *Book {
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
 		attempts: newAttempts(attempts), spans: ring[Span]{limit: maxSpans},
 		waits: ring[Wait]{limit: maxWaits}, transfers: ring[Transfer]{limit: maxTransfers},
-		jobs: ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*sched.Ended]{limit: maxReplays},
+		jobs: ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
 	}
 }
 
 // Ended notes an attempt that is over. It is on the path of every task.
-func (b *Book) Ended(e *sched.Ended, cl *Class) {
+func (b *Book) Ended(e *msg.Ended, cl *Class) {
 	if cl == nil || cl.Def.Options.NoEvents {
 		return
 	}
@@ -89,7 +89,7 @@ func (b *Book) Ended(e *sched.Ended, cl *Class) {
 }
 
 // enter lists and counts an attempt.
-func (b *Book) enter(e *sched.Ended, cl *Class) {
+func (b *Book) enter(e *msg.Ended, cl *Class) {
 	r := b.attempts.slot()
 	r.Fill(e, cl)
 	if e.Peer != "" {
@@ -102,7 +102,7 @@ func (b *Book) enter(e *sched.Ended, cl *Class) {
 }
 
 // tallyOf is where an attempt is counted.
-func (b *Book) tallyOf(e *sched.Ended, cl *Class) *Tally {
+func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
 	if e.Peer == "" && cl.here != nil {
 		return cl.here
 	}
@@ -131,7 +131,7 @@ func (b *Book) peerName(peer string) *string {
 }
 
 // keepForReplay keeps the arguments of the last attempts.
-func (b *Book) keepForReplay(e *sched.Ended) {
+func (b *Book) keepForReplay(e *msg.Ended) {
 	size := replaySize(e)
 	if size > maxReplaySize || e.Started.IsZero() {
 		return
@@ -143,15 +143,15 @@ func (b *Book) keepForReplay(e *sched.Ended) {
 	for i := 0; b.kept > maxReplayAll && i < len(b.replays.all); i++ {
 		old := &b.replays.all[(b.replays.next+i)%len(b.replays.all)]
 		b.kept -= replaySize(*old)
-		*old = &sched.Ended{}
+		*old = &msg.Ended{}
 	}
 }
 
 // Replay returns a task's last attempt with its arguments, or an error if they are no longer kept.
-func (b *Book) Replay(id raygo.TaskID) (e *sched.Ended, cl *Class, err error) {
+func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.replays.each(func(r **sched.Ended) {
+	b.replays.each(func(r **msg.Ended) {
 		if (*r).Task == id {
 			e = *r
 		}
@@ -165,7 +165,7 @@ func (b *Book) Replay(id raygo.TaskID) (e *sched.Ended, cl *Class, err error) {
 		id, maxReplaySize>>10, maxReplays)
 }
 
-func replaySize(e *sched.Ended) int {
+func replaySize(e *msg.Ended) int {
 	n := len(e.Args)
 	for i := range e.Values {
 		n += len(e.Values[i].Value.Bytes)
@@ -188,7 +188,7 @@ func (b *Book) Note(pid int, n *ipc.Note) {
 
 // Class is a function with its options, as a job's processes defined it.
 type Class struct {
-	ID      sched.ClassID
+	ID      msg.ClassID
 	Job     raygo.JobID
 	Def     ipc.Class
 	Demand  map[string]float64

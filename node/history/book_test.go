@@ -5,13 +5,13 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-func endedTask(job raygo.JobID, i int) *sched.Ended {
+func endedTask(job raygo.JobID, i int) *msg.Ended {
 	now := time.Now()
-	return &sched.Ended{
+	return &msg.Ended{
 		Task: raygo.NewTaskID(job, 1, uint32(i)), Function: "f", State: raygo.Finished, PID: 7, Created: now,
 		Started: now, Ended: now, Final: true,
 		Args: []byte{0, 1, 2},
@@ -49,7 +49,7 @@ func TestArgumentsForReplayAreBounded(t *testing.T) {
 		b.Ended(e, cl)
 	}
 	kept, last := 0, uint32(0)
-	b.replays.each(func(r **sched.Ended) {
+	b.replays.each(func(r **msg.Ended) {
 		e := *r
 		kept += replaySize(e)
 		if len(e.Args) > 0 {

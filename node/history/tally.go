@@ -4,7 +4,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -30,7 +30,7 @@ type Tally struct {
 }
 
 // ended counts one attempt.
-func (t *Tally) ended(e *sched.Ended) {
+func (t *Tally) ended(e *msg.Ended) {
 	if !e.Started.IsZero() {
 		t.Run.Add(e.Ended.Sub(e.Started))
 		t.Wait.Add(e.Started.Sub(e.Created))

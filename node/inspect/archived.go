@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -115,8 +116,8 @@ func (in *Inspector) closeArchived() {
 // ended is the State of a job that is over: nothing runs.
 type ended struct{ sync.Mutex }
 
-func (*ended) Class(sched.ClassID) *history.Class       { return nil }
-func (*ended) Worker(sched.WorkerID) (Worker, bool)     { return Worker{}, false }
+func (*ended) Class(msg.ClassID) *history.Class         { return nil }
+func (*ended) Worker(msg.WorkerID) (Worker, bool)       { return Worker{}, false }
 func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
 func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
 func (*ended) Linked() map[string]bool                  { return nil }

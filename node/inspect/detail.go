@@ -6,6 +6,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -52,7 +53,7 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 
 // objectKnown returns an object's row. If the object was released, kept may still know its size.
 // The loop is held.
-func (in *Inspector) objectKnown(id raygo.ObjectID, kept *sched.Ended) ipc.ObjectRow {
+func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
 		r := in.objectRow(&v)
 		r.Holders = in.core.HoldersOf(id)

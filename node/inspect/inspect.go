@@ -25,6 +25,7 @@ import (
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -33,9 +34,9 @@ import (
 type State interface {
 	sync.Locker
 	// Class returns a class of a running job, or nil.
-	Class(sched.ClassID) *history.Class
+	Class(msg.ClassID) *history.Class
 	// Worker returns a living worker.
-	Worker(sched.WorkerID) (Worker, bool)
+	Worker(msg.WorkerID) (Worker, bool)
 	// Jobs returns a new map of the jobs that run here: true for those that this peer owns.
 	Jobs() map[raygo.JobID]bool
 	// JobRow describes a job if this peer owns it.

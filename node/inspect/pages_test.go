@@ -7,6 +7,7 @@ import (
 
 	"github.com/raygo/raygo/node/history/historytest"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -61,7 +62,7 @@ func TestPagesByDigestsAreThoseOfAllAttempts(t *testing.T) {
 func TestTheLargestObjectsAreOfAll(t *testing.T) {
 	page := objectPage{most: 3, bySize: true}
 	for _, size := range rand.New(rand.NewPCG(1, 2)).Perm(3 * maxRows) {
-		page.add(&sched.ObjectView{Value: sched.Value{Kind: sched.Stored, Size: uint64(size)}})
+		page.add(&sched.ObjectView{Value: msg.Value{Kind: msg.Stored, Size: uint64(size)}})
 	}
 	page.cut()
 	var got []uint64

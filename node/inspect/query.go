@@ -11,6 +11,7 @@ import (
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -188,9 +189,9 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	row.Holders = in.core.HoldersOf(id)
 	in.state.Unlock()
 	switch v.Value.Kind {
-	case sched.Inline:
+	case msg.Inline:
 		row.CID = objects.SumBytes(v.Value.Bytes).String()
-	case sched.Stored:
+	case msg.Stored:
 		ctx, cancel := context.WithTimeout(ctx, cidWait)
 		defer cancel()
 		if c, err := in.cfg.Store.CID(ctx, v.Value.Store); err == nil {
@@ -219,7 +220,7 @@ func (in *Inspector) memory(a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
 	return m, nil
 }
 
-func workerName(id sched.WorkerID) string { return fmt.Sprintf("w%d", id) }
+func workerName(id msg.WorkerID) string { return fmt.Sprintf("w%d", id) }
 
 // FindJob resolves a job's ID or a unique prefix of one, and reports whether the job still runs.
 func (in *Inspector) FindJob(prefix string) (id raygo.JobID, running bool, err error) {

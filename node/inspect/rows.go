@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -81,8 +82,8 @@ func (p *objectPage) cut() {
 }
 
 // bytesOf is the memory that a value takes.
-func bytesOf(v *sched.Value) uint64 {
-	if v.Kind == sched.Stored {
+func bytesOf(v *msg.Value) uint64 {
+	if v.Kind == msg.Stored {
 		return v.Size
 	}
 	return uint64(len(v.Bytes))
@@ -101,15 +102,15 @@ func (in *Inspector) objectRow(v *sched.ObjectView) ipc.ObjectRow {
 
 // valueState is where an object's value is, and its size. The store's own record is there
 // if it has the bytes.
-func (in *Inspector) valueState(v *sched.Value) (state string, size int64, info objects.Info) {
+func (in *Inspector) valueState(v *msg.Value) (state string, size int64, info objects.Info) {
 	switch v.Kind {
-	case sched.Inline:
+	case msg.Inline:
 		return "INLINE", int64(len(v.Bytes)), info
-	case sched.Composite:
+	case msg.Composite:
 		return "INLINE", int64(v.Size), info
-	case sched.Failed:
+	case msg.Failed:
 		return "FAILED", int64(v.Size), info
-	case sched.Stored:
+	case msg.Stored:
 		info, here := in.cfg.Store.Info(v.Store)
 		switch {
 		case !here:

@@ -9,7 +9,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -32,7 +32,7 @@ type Key [32]byte
 
 type entry struct {
 	key   Key
-	value sched.Value
+	value msg.Value
 }
 
 // New returns an empty table.
@@ -42,12 +42,12 @@ func New() *Table {
 
 // Find returns the result kept under a key. A stored result counts only within its own job, and
 // while it exists. Without a result Find returns the zero Value and remembers the key for Keep.
-func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) sched.Value {
+func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) msg.Value {
 	el := m.byKey[key]
 	if el != nil {
 		v := el.Value.(*entry).value
-		usable := v.Kind == sched.Inline
-		if v.Kind == sched.Stored && v.Store.Job() == task.Job() {
+		usable := v.Kind == msg.Inline
+		if v.Kind == msg.Stored && v.Store.Job() == task.Job() {
 			usable = exists(v.Store)
 		}
 		if usable {
@@ -62,14 +62,14 @@ func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) boo
 		}
 	}
 	m.asked[task] = key
-	return sched.Value{}
+	return msg.Value{}
 }
 
 // Keep keeps the result of a task that Find found nothing for.
-func (m *Table) Keep(task raygo.TaskID, v sched.Value) {
+func (m *Table) Keep(task raygo.TaskID, v msg.Value) {
 	key, ok := m.asked[task]
 	delete(m.asked, task)
-	if !ok || v.Kind != sched.Inline && v.Kind != sched.Stored {
+	if !ok || v.Kind != msg.Inline && v.Kind != msg.Stored {
 		return
 	}
 	if el := m.byKey[key]; el != nil {
@@ -103,7 +103,7 @@ type Call struct {
 	Program  string // its CID
 	Class    *ipc.Class
 	Args     []ipc.Arg
-	Values   []sched.Resolved // of the refs among Args
+	Values   []msg.Resolved // of the refs among Args
 }
 
 // Key hashes the call, each argument by its content. That may take long for stored values. A call
@@ -122,7 +122,7 @@ func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool)
 	text([]byte(c.Class.Signature))
 	text(c.Class.Code)
 	text([]byte(raygo.EnvKey(c.Class.Options.Env)))
-	content := map[raygo.ObjectID]*sched.Value{}
+	content := map[raygo.ObjectID]*msg.Value{}
 	for i := range c.Values {
 		content[c.Values[i].ID] = &c.Values[i].Value
 	}
@@ -140,10 +140,10 @@ func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool)
 			switch {
 			case v == nil:
 				return key, false
-			case v.Kind == sched.Inline:
+			case v.Kind == msg.Inline:
 				text([]byte{v.Format})
 				text([]byte(objects.SumBytes(v.Bytes).KeyString()))
-			case v.Kind == sched.Stored:
+			case v.Kind == msg.Stored:
 				name, err := store.CID(ctx, v.Store)
 				if err != nil {
 					return key, false

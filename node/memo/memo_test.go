@@ -6,14 +6,14 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func inlineArg(s string) ipc.Arg { return ipc.Arg{Kind: ipc.ArgInline, Bytes: []byte(s)} }
 
 // memoStore is a store that has these objects.
-func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store, []sched.Resolved) {
+func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store, []msg.Resolved) {
 	t.Helper()
 	store, err := objects.Open(objects.Config{Limit: 8 << 20})
 	if err != nil {
@@ -26,14 +26,14 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 	if _, _, err := store.OpenJob(job); err != nil {
 		t.Fatal(err)
 	}
-	var values []sched.Resolved
+	var values []msg.Resolved
 	for i, s := range content {
 		id := raygo.NewTaskID(job, 1, uint32(i+1)).Object(0)
 		if err := store.PutBytes(t.Context(), id, []byte(s)); err != nil {
 			t.Fatal(err)
 		}
-		values = append(values, sched.Resolved{
-			ID: id, Value: sched.Value{Kind: sched.Stored, Size: uint64(len(s)), Store: id},
+		values = append(values, msg.Resolved{
+			ID: id, Value: msg.Value{Kind: msg.Stored, Size: uint64(len(s)), Store: id},
 		})
 	}
 	return store, values
@@ -44,8 +44,8 @@ func TestMemoKeys(t *testing.T) {
 	const j = "program"
 	job := raygo.NewJobID()
 	store, stored := memoStore(t, job, "large", "other", "large")
-	small := sched.Resolved{
-		ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: sched.Value{Kind: sched.Inline, Bytes: []byte("large")},
+	small := msg.Resolved{
+		ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: msg.Value{Kind: msg.Inline, Bytes: []byte("large")},
 	}
 	values := append(stored, small)
 	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{values[i].ID}} }
@@ -97,20 +97,20 @@ func TestMemoKeys(t *testing.T) {
 func TestMemosAreBounded(t *testing.T) {
 	m := New()
 	job := raygo.NewJobID()
-	ask := func(i int, k byte) sched.Value {
+	ask := func(i int, k byte) msg.Value {
 		return m.Find(raygo.NewTaskID(job, 1, uint32(i)), Key{k, byte(i), byte(i >> 8)}, nil)
 	}
 	big := make([]byte, 1<<20)
 	for i := range 100 {
-		if v := ask(i, 1); v.Kind != sched.None {
+		if v := ask(i, 1); v.Kind != msg.None {
 			t.Fatalf("result %d is known before it was made", i)
 		}
-		m.Keep(raygo.NewTaskID(job, 1, uint32(i)), sched.Value{Kind: sched.Inline, Bytes: big})
-		if ask(0, 1).Kind != sched.Inline {
+		m.Keep(raygo.NewTaskID(job, 1, uint32(i)), msg.Value{Kind: msg.Inline, Bytes: big})
+		if ask(0, 1).Kind != msg.Inline {
 			t.Fatalf("what is used most was dropped at %d", i)
 		}
 	}
-	if m.bytes > maxMemoBytes || ask(1, 1).Kind != sched.None || ask(99, 1).Kind != sched.Inline {
+	if m.bytes > maxMemoBytes || ask(1, 1).Kind != msg.None || ask(99, 1).Kind != msg.Inline {
 		t.Errorf("%d bytes are kept, or not what was used last", m.bytes)
 	}
 	for i := range maxMemos + 10 { // tasks that never have a result

@@ -24,7 +24,7 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Files of the mesh in the data directory.
@@ -61,12 +61,12 @@ type Config struct {
 // Handler is the peer that a mesh works for. Many goroutines call it.
 type Handler interface {
 	// LinkUp and LinkDown bracket a link to a peer or client. Frames come between them, in order.
-	LinkUp(peer string, role member.Role, up *sched.PeerUp)
+	LinkUp(peer string, role member.Role, up *msg.PeerUp)
 	LinkDown(peer, reason string)
 	// Frames takes frames of the task stream. An error bans the sender.
 	Frames(peer string, frames [][]byte) error
 	// PeerChanged takes what a linked peer offers now.
-	PeerChanged(up *sched.PeerUp)
+	PeerChanged(up *msg.PeerUp)
 	// PeerDead takes the failure detector's verdict. It may come before LinkDown.
 	// With exited its process has certainly ended: it said so, or its machine refuses connections.
 	PeerDead(peer, reason string, exited bool)

@@ -17,7 +17,7 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Bounds of what is known of others.
@@ -74,7 +74,7 @@ func newRoster(m *Mesh) (*roster, error) {
 }
 
 // verified checks what a peer signed; its ID is its key.
-func verified(id string, msg, sig []byte) bool {
+func verified(id string, message, sig []byte) bool {
 	p, err := peer.Decode(id)
 	if err != nil {
 		return false
@@ -83,7 +83,7 @@ func verified(id string, msg, sig []byte) bool {
 	if err != nil {
 		return false
 	}
-	ok, err := key.Verify(msg, sig)
+	ok, err := key.Verify(message, sig)
 	return err == nil && ok
 }
 
@@ -261,7 +261,7 @@ func (w *roster) forgetDead(now time.Time) {
 }
 
 // up takes a new link.
-func (w *roster) up(id string, role member.Role, h *link.Hello) (*sched.PeerUp, error) {
+func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
 	a, err := gossip.ParseAdvert(h.Advert)
 	switch {
 	case err != nil:
@@ -301,8 +301,8 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*sched.PeerUp, 
 }
 
 // upOf is what the scheduler is told of a peer.
-func upOf(a *gossip.Advert) *sched.PeerUp {
-	up := &sched.PeerUp{
+func upOf(a *gossip.Advert) *msg.PeerUp {
+	up := &msg.PeerUp{
 		Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier,
 		Draining: a.Draining,
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Bounds of what is kept of tasks' output.
@@ -28,7 +28,7 @@ const (
 
 // Worker is a process that writes output.
 type Worker struct {
-	ID       sched.WorkerID
+	ID       msg.WorkerID
 	PID      int
 	Job      raygo.JobID
 	Identity string // that the job belongs to
@@ -39,7 +39,7 @@ type Files struct {
 	dir string
 
 	mu       sync.Mutex // guards all below
-	files    map[sched.WorkerID]*logFile
+	files    map[msg.WorkerID]*logFile
 	order    []*logFile
 	segments map[raygo.TaskID][]segment
 	tasks    []raygo.TaskID         // in order of their first segment
@@ -49,7 +49,7 @@ type Files struct {
 
 // logFile is a part of a worker's output. When it is full the next one begins.
 type logFile struct {
-	worker sched.WorkerID
+	worker msg.WorkerID
 	part   int
 	path   string
 	job    raygo.JobID
@@ -83,7 +83,7 @@ func Open(dir string) (*Files, error) {
 		return nil, err
 	}
 	l := &Files{
-		dir: dir, files: map[sched.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
+		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
 		whose: map[raygo.JobID]string{},
 	}
 	paths, err := pruneLogs(dir)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 func someLogs(t *testing.T) *Files {
@@ -97,7 +97,7 @@ func TestOldLogsGo(t *testing.T) {
 	j := raygo.NewJobID()
 	task := raygo.NewTaskID(j, 1, 1)
 	for i := range maxLogFiles + 3 {
-		say(t, l, Worker{ID: sched.WorkerID(i + 1), Job: j, Identity: "ann"}, task, fmt.Sprint("worker ", i))
+		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Identity: "ann"}, task, fmt.Sprint("worker ", i))
 	}
 	entries, err := os.ReadDir(l.dir)
 	if err != nil || len(entries) != 2*maxLogFiles { // each with one that says who wrote

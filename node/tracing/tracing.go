@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/otlp"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -43,7 +43,7 @@ func New(peer, version string, log *slog.Logger) *Tracer {
 
 // Attempt queues the span of an ended attempt. The executor reports it, or the owner if the
 // executor died. The loop is held, so the span is built later, by the exporter.
-func (t *Tracer) Attempt(e *sched.Ended, cl *history.Class) {
+func (t *Tracer) Attempt(e *msg.Ended, cl *history.Class) {
 	in := ipc.SpanOf(e.Args)
 	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
 		return

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Message is a core's message.
-type Message = sched.Message
+type Message = msg.Message
 
 // Op is what an Ask wants to know.
 type Op uint8

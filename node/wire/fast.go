@@ -3,7 +3,7 @@ package wire
 import (
 	"encoding/binary"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 //go:generate go run ./gen
@@ -31,7 +31,7 @@ const (
 func fastFrame(k Kind, body any) ([]byte, bool) {
 	var w fastWriter
 	switch m := body.(type) {
-	case *sched.Assign:
+	case *msg.Assign:
 		if m.Tasks == nil {
 			return nil, false
 		}
@@ -45,7 +45,7 @@ func fastFrame(k Kind, body any) ([]byte, bool) {
 		}
 		w.b = append(make([]byte, 0, size), Version, byte(k))
 		w.assign(m)
-	case *sched.Done:
+	case *msg.Done:
 		size := 32 + 32*len(m.Stands)
 		for i := range m.Results {
 			r := &m.Results[i]

@@ -13,11 +13,11 @@ import (
 	"unsafe"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // slow is what the library makes of a body.
-func slow(k Kind, body []byte) (sched.Message, error) {
+func slow(k Kind, body []byte) (msg.Message, error) {
 	m := fresh(k)
 	return m, decode(body, m)
 }
@@ -40,7 +40,7 @@ func agree(t *testing.T, k Kind, body []byte) (read bool) {
 }
 
 // agreeWritten is the same of writing. body is the library's.
-func agreeWritten(t *testing.T, k Kind, m sched.Message) (body []byte, written bool) {
+func agreeWritten(t *testing.T, k Kind, m msg.Message) (body []byte, written bool) {
 	t.Helper()
 	want, err := enc.Marshal(m)
 	if err != nil {
@@ -129,25 +129,25 @@ func list[T any](d *dice, one func() T) []T {
 
 func (d *dice) object() (o raygo.ObjectID) { d.id(o[:]); return o }
 
-func (d *dice) value() (v sched.Value) {
+func (d *dice) value() (v msg.Value) {
 	if d.maybe() {
-		v = sched.Value{
-			Kind: sched.ValueKind(d.number()), Format: uint8(d.number()), Code: raygo.Code(d.number()),
+		v = msg.Value{
+			Kind: msg.ValueKind(d.number()), Format: uint8(d.number()), Code: raygo.Code(d.number()),
 			Bytes: d.bytes(), Failure: d.failure(), Size: d.number(), Parts: uint32(d.number()), Store: d.object(),
 		}
 	}
 	return v
 }
 
-func (d *dice) assigned() (a sched.Assigned) {
+func (d *dice) assigned() (a msg.Assigned) {
 	if !d.maybe() {
 		return a
 	}
-	a = sched.Assigned{
+	a = msg.Assigned{
 		Attempt: uint32(d.number()), Award: uint32(d.number()), Depth: int32(d.signed()), Args: d.bytes(),
-		Values: list(d, func() sched.Resolved { return sched.Resolved{ID: d.object(), Value: d.value()} }),
-		Sources: list(d, func() sched.Source {
-			return sched.Source{
+		Values: list(d, func() msg.Resolved { return msg.Resolved{ID: d.object(), Value: d.value()} }),
+		Sources: list(d, func() msg.Source {
+			return msg.Source{
 				Object: d.object(), Size: d.number(), Format: uint8(d.number()), CID: d.text(),
 				Holders: list(d, d.text),
 			}
@@ -159,33 +159,33 @@ func (d *dice) assigned() (a sched.Assigned) {
 	return a
 }
 
-func (d *dice) result() (r sched.TaskResult) {
+func (d *dice) result() (r msg.TaskResult) {
 	if !d.maybe() {
 		return r
 	}
-	r = sched.TaskResult{
-		Award: uint32(d.number()), Status: sched.Status(d.number()), Run: time.Duration(d.signed()),
+	r = msg.TaskResult{
+		Award: uint32(d.number()), Status: msg.Status(d.number()), Run: time.Duration(d.signed()),
 		Items: uint32(d.number()),
-		Outcomes: list(d, func() sched.Outcome {
-			return sched.Outcome{Index: uint32(d.number()), Value: d.value(), Nested: list(d, d.object)}
+		Outcomes: list(d, func() msg.Outcome {
+			return msg.Outcome{Index: uint32(d.number()), Value: d.value(), Nested: list(d, d.object)}
 		}),
-		Failure: d.failure(), Cancel: sched.CancelOutcome(d.number()), Missing: list(d, d.object),
+		Failure: d.failure(), Cancel: msg.CancelOutcome(d.number()), Missing: list(d, d.object),
 		Denied: list(d, d.text), PID: int(d.signed()),
 	}
 	d.id(r.Task[:])
 	return r
 }
 
-func (d *dice) message() (Kind, sched.Message) {
+func (d *dice) message() (Kind, msg.Message) {
 	d.unread, d.neither = 0, 0
 	if d.IntN(2) == 0 {
-		return KindDone, &sched.Done{Results: list(d, d.result), Stands: list(d, func() sched.Stand {
-			return sched.Stand{
-				Class: sched.ClassID(d.number()), Slots: int(d.signed()), Running: int(d.signed()), Seen: d.number(),
+		return KindDone, &msg.Done{Results: list(d, d.result), Stands: list(d, func() msg.Stand {
+			return msg.Stand{
+				Class: msg.ClassID(d.number()), Slots: int(d.signed()), Running: int(d.signed()), Seen: d.number(),
 			}
 		})}
 	}
-	a := &sched.Assign{Class: sched.ClassID(d.number()), Tasks: list(d, d.assigned), More: d.maybe()}
+	a := &msg.Assign{Class: msg.ClassID(d.number()), Tasks: list(d, d.assigned), More: d.maybe()}
 	if a.Tasks == nil {
 		d.neither++
 	}
@@ -211,7 +211,7 @@ func TestFastIsTheLibrary(t *testing.T) {
 
 // A field that the messages get is written and read by hand too.
 func TestFastKnowsEveryField(t *testing.T) {
-	for k, m := range map[Kind]sched.Message{KindAssign: new(sched.Assign), KindDone: new(sched.Done)} {
+	for k, m := range map[Kind]msg.Message{KindAssign: new(msg.Assign), KindDone: new(msg.Done)} {
 		set(reflect.ValueOf(m).Elem())
 		if body, written := agreeWritten(t, k, m); !written || !agree(t, k, body) {
 			t.Errorf("%+v is left to the library", m)
@@ -248,7 +248,7 @@ func set(v reflect.Value) {
 // plain are bodies with each field that is read by hand.
 func plain(t testing.TB) map[Kind][][]byte {
 	all := map[Kind][][]byte{}
-	add := func(k Kind, m sched.Message) {
+	add := func(k Kind, m msg.Message) {
 		body, err := enc.Marshal(m)
 		if err != nil {
 			t.Fatal(err)
@@ -259,16 +259,16 @@ func plain(t testing.TB) map[Kind][][]byte {
 		all[k] = append(all[k], body)
 	}
 	s := samples()
-	done := s[KindDone].(*sched.Done)
+	done := s[KindDone].(*msg.Done)
 	done.Results[0].Failure = nil
 	done.Results[0].Run, done.Stands[0].Running = -time.Hour, -300
 	add(KindDone, done)
-	add(KindDone, &sched.Done{})
-	assign := s[KindAssign].(*sched.Assign)
+	add(KindDone, &msg.Done{})
+	assign := s[KindAssign].(*msg.Assign)
 	assign.Tasks[0].Depth = -1
 	add(KindAssign, assign)
-	add(KindAssign, &sched.Assign{Tasks: []sched.Assigned{}})
-	add(KindAssign, &sched.Assign{Class: 70000, Tasks: []sched.Assigned{{}, {}}})
+	add(KindAssign, &msg.Assign{Tasks: []msg.Assigned{}})
+	add(KindAssign, &msg.Assign{Class: 70000, Tasks: []msg.Assigned{{}, {}}})
 	return all
 }
 
@@ -367,7 +367,7 @@ func TestFastMakesRoomForWhatCame(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if made, most := after.TotalAlloc-before.TotalAlloc, uint64(8*len(body)); m != nil || made > most {
 		t.Errorf("%d elements of %d bytes in %d bytes: %d bytes were made, at most %d are in proportion",
-			n, unsafe.Sizeof(sched.Assigned{}), len(body), made, most)
+			n, unsafe.Sizeof(msg.Assigned{}), len(body), made, most)
 	}
 }
 
@@ -411,19 +411,19 @@ func FuzzFast(f *testing.F) {
 // the library.
 func BenchmarkFast(b *testing.B) {
 	for _, n := range []int{1, 64} {
-		a, d := &sched.Assign{Class: 3}, &sched.Done{}
+		a, d := &msg.Assign{Class: 3}, &msg.Done{}
 		for i := range n {
 			id := raygo.NewTaskID(job, 1, uint32(i))
-			a.Tasks = append(a.Tasks, sched.Assigned{
+			a.Tasks = append(a.Tasks, msg.Assigned{
 				Task: id, Parent: task, Award: 1, Args: make([]byte, 16), Created: 1 << 60,
 			})
-			value := sched.Value{Kind: sched.Inline, Format: 1, Bytes: make([]byte, 16), Size: 16}
-			d.Results = append(d.Results, sched.TaskResult{
-				Task: id, Award: 1, Run: 50 * time.Microsecond, Outcomes: []sched.Outcome{{Value: value}},
+			value := msg.Value{Kind: msg.Inline, Format: 1, Bytes: make([]byte, 16), Size: 16}
+			d.Results = append(d.Results, msg.TaskResult{
+				Task: id, Award: 1, Run: 50 * time.Microsecond, Outcomes: []msg.Outcome{{Value: value}},
 			})
 		}
-		d.Stands = []sched.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 1000}}
-		for k, m := range map[Kind]sched.Message{KindAssign: a, KindDone: d} {
+		d.Stands = []msg.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 1000}}
+		for k, m := range map[Kind]msg.Message{KindAssign: a, KindDone: d} {
 			body := Encoded(m)
 			for name, once := range map[string]func() bool{
 				"write/generated": func() bool { _, ok := fastFrame(k, m); return ok },

@@ -5,21 +5,21 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // fastBody reads an Assign or a Done in the form that this package writes: known keys, in order,
 // once each. For anything else it returns nil, and the library decides whether the body is valid.
-func fastBody(k Kind, body []byte) sched.Message {
+func fastBody(k Kind, body []byte) msg.Message {
 	r := fastReader{b: body}
-	var m sched.Message
+	var m msg.Message
 	switch k {
 	case KindAssign:
-		a := new(sched.Assign)
+		a := new(msg.Assign)
 		r.assign(a)
 		m = a
 	case KindDone:
-		d := new(sched.Done)
+		d := new(msg.Done)
 		r.done(d)
 		m = d
 	default:

@@ -4,55 +4,55 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // messages are the cores' messages by their kinds.
-var messages = [...]func() sched.Message{
-	KindJobOpen:     func() sched.Message { return new(sched.JobOpen) },
-	KindJobOver:     func() sched.Message { return new(sched.JobOver) },
-	KindClassOf:     func() sched.Message { return new(sched.ClassOf) },
-	KindCall:        func() sched.Message { return new(sched.Call) },
-	KindBid:         func() sched.Message { return new(sched.Bid) },
-	KindAssign:      func() sched.Message { return new(sched.Assign) },
-	KindFree:        func() sched.Message { return new(sched.Free) },
-	KindDone:        func() sched.Message { return new(sched.Done) },
-	KindYielded:     func() sched.Message { return new(sched.Yielded) },
-	KindStopTask:    func() sched.Message { return new(sched.StopTask) },
-	KindRecallTasks: func() sched.Message { return new(sched.RecallTasks) },
-	KindCreditTask:  func() sched.Message { return new(sched.CreditTask) },
-	KindProcJoined:  func() sched.Message { return new(sched.ProcJoined) },
-	KindProcLeft:    func() sched.Message { return new(sched.ProcLeft) },
-	KindHolds:       func() sched.Message { return new(sched.Holds) },
-	KindDrops:       func() sched.Message { return new(sched.Drops) },
-	KindNamedAs:     func() sched.Message { return new(sched.NamedAs) },
-	KindFreeObjects: func() sched.Message { return new(sched.FreeObjects) },
-	KindCopyObject:  func() sched.Message { return new(sched.CopyObject) },
-	KindLeaving:     func() sched.Message { return new(sched.Leaving) },
-	KindRollCall:    func() sched.Message { return new(sched.RollCall) },
-	KindPresent:     func() sched.Message { return new(sched.Present) },
-	KindOwns:        func() sched.Message { return new(sched.Owns) },
-	KindReplica:     func() sched.Message { return new(sched.Replica) },
-	KindNumbered:    func() sched.Message { return new(sched.Numbered) },
-	KindCommitted:   func() sched.Message { return new(sched.Committed) },
-	KindAwaits:      func() sched.Message { return new(sched.Awaits) },
-	KindInventory:   func() sched.Message { return new(sched.Inventory) },
-	KindRejoin:      func() sched.Message { return new(sched.Rejoin) },
-	KindSubmit:      func() sched.Message { return new(sched.Submit) },
-	KindPut:         func() sched.Message { return new(sched.Put) },
-	KindWant:        func() sched.Message { return new(sched.Want) },
-	KindBorrow:      func() sched.Message { return new(sched.Borrow) },
-	KindRelease:     func() sched.Message { return new(sched.Release) },
-	KindCancel:      func() sched.Message { return new(sched.Cancel) },
-	KindStreamOpen:  func() sched.Message { return new(sched.StreamOpen) },
-	KindStreamTaken: func() sched.Message { return new(sched.StreamTaken) },
-	KindStreamClose: func() sched.Message { return new(sched.StreamClose) },
-	KindFetchLost:   func() sched.Message { return new(sched.FetchLost) },
-	KindReplicate:   func() sched.Message { return new(sched.Replicate) },
-	KindNotify:      func() sched.Message { return new(sched.Notify) },
-	KindStreamState: func() sched.Message { return new(sched.StreamState) },
-	KindCancelled:   func() sched.Message { return new(sched.Cancelled) },
-	KindLimits:      func() sched.Message { return new(sched.Limits) },
+var messages = [...]func() msg.Message{
+	KindJobOpen:     func() msg.Message { return new(msg.JobOpen) },
+	KindJobOver:     func() msg.Message { return new(msg.JobOver) },
+	KindClassOf:     func() msg.Message { return new(msg.ClassOf) },
+	KindCall:        func() msg.Message { return new(msg.Call) },
+	KindBid:         func() msg.Message { return new(msg.Bid) },
+	KindAssign:      func() msg.Message { return new(msg.Assign) },
+	KindFree:        func() msg.Message { return new(msg.Free) },
+	KindDone:        func() msg.Message { return new(msg.Done) },
+	KindYielded:     func() msg.Message { return new(msg.Yielded) },
+	KindStopTask:    func() msg.Message { return new(msg.StopTask) },
+	KindRecallTasks: func() msg.Message { return new(msg.RecallTasks) },
+	KindCreditTask:  func() msg.Message { return new(msg.CreditTask) },
+	KindProcJoined:  func() msg.Message { return new(msg.ProcJoined) },
+	KindProcLeft:    func() msg.Message { return new(msg.ProcLeft) },
+	KindHolds:       func() msg.Message { return new(msg.Holds) },
+	KindDrops:       func() msg.Message { return new(msg.Drops) },
+	KindNamedAs:     func() msg.Message { return new(msg.NamedAs) },
+	KindFreeObjects: func() msg.Message { return new(msg.FreeObjects) },
+	KindCopyObject:  func() msg.Message { return new(msg.CopyObject) },
+	KindLeaving:     func() msg.Message { return new(msg.Leaving) },
+	KindRollCall:    func() msg.Message { return new(msg.RollCall) },
+	KindPresent:     func() msg.Message { return new(msg.Present) },
+	KindOwns:        func() msg.Message { return new(msg.Owns) },
+	KindReplica:     func() msg.Message { return new(msg.Replica) },
+	KindNumbered:    func() msg.Message { return new(msg.Numbered) },
+	KindCommitted:   func() msg.Message { return new(msg.Committed) },
+	KindAwaits:      func() msg.Message { return new(msg.Awaits) },
+	KindInventory:   func() msg.Message { return new(msg.Inventory) },
+	KindRejoin:      func() msg.Message { return new(msg.Rejoin) },
+	KindSubmit:      func() msg.Message { return new(msg.Submit) },
+	KindPut:         func() msg.Message { return new(msg.Put) },
+	KindWant:        func() msg.Message { return new(msg.Want) },
+	KindBorrow:      func() msg.Message { return new(msg.Borrow) },
+	KindRelease:     func() msg.Message { return new(msg.Release) },
+	KindCancel:      func() msg.Message { return new(msg.Cancel) },
+	KindStreamOpen:  func() msg.Message { return new(msg.StreamOpen) },
+	KindStreamTaken: func() msg.Message { return new(msg.StreamTaken) },
+	KindStreamClose: func() msg.Message { return new(msg.StreamClose) },
+	KindFetchLost:   func() msg.Message { return new(msg.FetchLost) },
+	KindReplicate:   func() msg.Message { return new(msg.Replicate) },
+	KindNotify:      func() msg.Message { return new(msg.Notify) },
+	KindStreamState: func() msg.Message { return new(msg.StreamState) },
+	KindCancelled:   func() msg.Message { return new(msg.Cancelled) },
+	KindLimits:      func() msg.Message { return new(msg.Limits) },
 }
 
 // kinds are the kinds of the cores' messages.
@@ -68,7 +68,7 @@ var kinds = func() map[reflect.Type]Kind {
 
 // fresh makes the message of a kind, to decode into; nil for a kind that is no
 // core's message.
-func fresh(k Kind) sched.Message {
+func fresh(k Kind) msg.Message {
 	if int(k) >= len(messages) || messages[k] == nil {
 		return nil
 	}
@@ -77,7 +77,7 @@ func fresh(k Kind) sched.Message {
 
 // Encode calls each with the frames of a message, in order. What each is given is
 // its own. ErrTooLarge says that a single task or result does not fit.
-func Encode(m sched.Message, each func(frame []byte) error) error {
+func Encode(m msg.Message, each func(frame []byte) error) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
 		return fmt.Errorf("encode %T: %w", m, ErrFrame)
@@ -99,29 +99,29 @@ func Encode(m sched.Message, each func(frame []byte) error) error {
 }
 
 // halves splits a batch in two; nil if the message is none, or has one element.
-func halves(m sched.Message) (left, right sched.Message) {
+func halves(m msg.Message) (left, right msg.Message) {
 	switch m := m.(type) {
-	case *sched.Assign:
+	case *msg.Assign:
 		if n := len(m.Tasks) / 2; n > 0 {
-			return &sched.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true}, &sched.Assign{
+			return &msg.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true}, &msg.Assign{
 				Class: m.Class, Tasks: m.Tasks[n:], More: m.More,
 			}
 		}
-	case *sched.Done:
+	case *msg.Done:
 		if n := len(m.Results) / 2; n > 0 { // how the owner stands is said last, when all results are told
-			return &sched.Done{Results: m.Results[:n]}, &sched.Done{Results: m.Results[n:], Stands: m.Stands}
+			return &msg.Done{Results: m.Results[:n]}, &msg.Done{Results: m.Results[n:], Stands: m.Stands}
 		}
-	case *sched.Holds:
+	case *msg.Holds:
 		if n := len(m.Objects) / 2; n > 0 {
-			return &sched.Holds{Objects: m.Objects[:n]}, &sched.Holds{Objects: m.Objects[n:]}
+			return &msg.Holds{Objects: m.Objects[:n]}, &msg.Holds{Objects: m.Objects[n:]}
 		}
-	case *sched.Drops:
+	case *msg.Drops:
 		if n := len(m.Objects) / 2; n > 0 {
-			return &sched.Drops{Objects: m.Objects[:n]}, &sched.Drops{Objects: m.Objects[n:]}
+			return &msg.Drops{Objects: m.Objects[:n]}, &msg.Drops{Objects: m.Objects[n:]}
 		}
-	case *sched.FreeObjects:
+	case *msg.FreeObjects:
 		if n := len(m.Objects) / 2; n > 0 {
-			return &sched.FreeObjects{Objects: m.Objects[:n]}, &sched.FreeObjects{Objects: m.Objects[n:]}
+			return &msg.FreeObjects{Objects: m.Objects[:n]}, &msg.FreeObjects{Objects: m.Objects[n:]}
 		}
 	}
 	return nil, nil
@@ -129,7 +129,7 @@ func halves(m sched.Message) (left, right sched.Message) {
 
 // Decode reads a core's message from a frame. It is nil, without an error, for a
 // kind that is another's business or unknown.
-func Decode(frame []byte) (sched.Message, error) {
+func Decode(frame []byte) (msg.Message, error) {
 	k, body, err := KindOf(frame)
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func Decode(frame []byte) (sched.Message, error) {
 	return decodeBody(k, body)
 }
 
-func decodeBody(k Kind, body []byte) (sched.Message, error) {
+func decodeBody(k Kind, body []byte) (msg.Message, error) {
 	if m := fastBody(k, body); m != nil {
 		return m, nil
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -30,75 +30,75 @@ var (
 func samples() map[Kind]any {
 	opts := raygo.DefaultOptions()
 	opts.Custom = map[string]raygo.Quantity{"b": 1, "a": 2}
-	value := sched.Value{Kind: sched.Inline, Format: 1, Bytes: []byte("value"), Size: 5}
-	stored := sched.Value{Kind: sched.Stored, Format: 2, Size: 1 << 20, Store: obj}
+	value := msg.Value{Kind: msg.Inline, Format: 1, Bytes: []byte("value"), Size: 5}
+	stored := msg.Value{Kind: msg.Stored, Format: 2, Size: 1 << 20, Store: obj}
 	failure := raygo.Fail(raygo.CodePeerDied, "it died")
-	source := sched.Source{Object: obj, Size: 1 << 20, Format: 2, CID: "bafy", Holders: []string{"p1", "p2"}}
+	source := msg.Source{Object: obj, Size: 1 << 20, Format: 2, CID: "bafy", Holders: []string{"p1", "p2"}}
 	return map[Kind]any{
-		KindJobOpen: &sched.JobOpen{Job: job, Info: []byte("info")},
-		KindJobOver: &sched.JobOver{Job: job, Reason: "its driver ended"},
-		KindClassOf: &sched.ClassOf{Class: 3, Job: job, Function: "main.square", Options: opts, Def: []byte("def")},
-		KindCall:    &sched.Call{Round: 9, Class: 3, Want: 20, Depth: 1},
-		KindBid: &sched.Bid{
+		KindJobOpen: &msg.JobOpen{Job: job, Info: []byte("info")},
+		KindJobOver: &msg.JobOver{Job: job, Reason: "its driver ended"},
+		KindClassOf: &msg.ClassOf{Class: 3, Job: job, Function: "main.square", Options: opts, Def: []byte("def")},
+		KindCall:    &msg.Call{Round: 9, Class: 3, Want: 20, Depth: 1},
+		KindBid: &msg.Bid{
 			Round: 9, Class: 3, Slots: 4, Delay: time.Second, Program: true, Warm: 2, Used: 0.5,
 			Stored: 0.25, Reason: "none",
 		},
-		KindAssign: &sched.Assign{Class: 3, More: true, Tasks: []sched.Assigned{{
+		KindAssign: &msg.Assign{Class: 3, More: true, Tasks: []msg.Assigned{{
 			Task: task, Parent: task, Attempt: 1, Award: 2, Depth: 1, Args: []byte("args"),
-			Values:  []sched.Resolved{{ID: obj, Value: value}},
-			Sources: []sched.Source{source}, From: 1, Taken: 1, Stream: true, Created: 99,
+			Values:  []msg.Resolved{{ID: obj, Value: value}},
+			Sources: []msg.Source{source}, From: 1, Taken: 1, Stream: true, Created: 99,
 		}}},
-		KindFree: &sched.Free{Class: 3},
-		KindDone: &sched.Done{
-			Results: []sched.TaskResult{{
-				Task: task, Award: 2, Status: sched.StatusDied, Run: time.Millisecond, Items: 3,
-				Outcomes: []sched.Outcome{{Index: 1, Value: stored, Nested: []raygo.ObjectID{obj}}},
-				Failure:  failure, Cancel: sched.Stopped, Missing: []raygo.ObjectID{obj}, Denied: []string{"p1"},
+		KindFree: &msg.Free{Class: 3},
+		KindDone: &msg.Done{
+			Results: []msg.TaskResult{{
+				Task: task, Award: 2, Status: msg.StatusDied, Run: time.Millisecond, Items: 3,
+				Outcomes: []msg.Outcome{{Index: 1, Value: stored, Nested: []raygo.ObjectID{obj}}},
+				Failure:  failure, Cancel: msg.Stopped, Missing: []raygo.ObjectID{obj}, Denied: []string{"p1"},
 			}},
-			Stands: []sched.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 100}},
+			Stands: []msg.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 100}},
 		},
-		KindYielded:     &sched.Yielded{Task: task, Award: 2, Outcome: sched.Outcome{Index: 4, Value: value}},
-		KindStopTask:    &sched.StopTask{Task: task, Award: 2, Force: true},
-		KindRecallTasks: &sched.RecallTasks{Class: 3, N: 5},
-		KindCreditTask:  &sched.CreditTask{Task: task, N: 6},
-		KindProcJoined:  &sched.ProcJoined{Proc: task.Proc(), Job: job},
-		KindProcLeft:    &sched.ProcLeft{Proc: task.Proc()},
-		KindSubmit: &sched.Submit{
+		KindYielded:     &msg.Yielded{Task: task, Award: 2, Outcome: msg.Outcome{Index: 4, Value: value}},
+		KindStopTask:    &msg.StopTask{Task: task, Award: 2, Force: true},
+		KindRecallTasks: &msg.RecallTasks{Class: 3, N: 5},
+		KindCreditTask:  &msg.CreditTask{Task: task, N: 6},
+		KindProcJoined:  &msg.ProcJoined{Proc: task.Proc(), Job: job},
+		KindProcLeft:    &msg.ProcLeft{Proc: task.Proc()},
+		KindSubmit: &msg.Submit{
 			Task: task, Class: 3, Proc: task.Proc(), Parent: task, Args: []byte("args"), Deps: []raygo.ObjectID{obj},
 		},
-		KindNotify: &sched.Notify{
+		KindNotify: &msg.Notify{
 			Proc: task.Proc(), Object: obj, Value: stored, Wanted: true, Mode: 1, Source: &source,
 		},
-		KindPut:     &sched.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []raygo.ObjectID{obj}},
-		KindWant:    &sched.Want{Proc: task.Proc(), Mode: 1, Objects: []raygo.ObjectID{obj}},
-		KindBorrow:  &sched.Borrow{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
-		KindRelease: &sched.Release{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
-		KindCancel: &sched.Cancel{
+		KindPut:     &msg.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []raygo.ObjectID{obj}},
+		KindWant:    &msg.Want{Proc: task.Proc(), Mode: 1, Objects: []raygo.ObjectID{obj}},
+		KindBorrow:  &msg.Borrow{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
+		KindRelease: &msg.Release{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
+		KindCancel: &msg.Cancel{
 			Request: 1, Proc: task.Proc(), Task: task, Force: true, Recursive: true,
-			Calls: []sched.Span{{From: 1, To: 9}}, Why: failure,
+			Calls: []msg.Span{{From: 1, To: 9}}, Why: failure,
 		},
-		KindStreamOpen:  &sched.StreamOpen{Proc: task.Proc(), Task: task},
-		KindStreamTaken: &sched.StreamTaken{Proc: task.Proc(), Task: task, N: 4},
-		KindStreamClose: &sched.StreamClose{Proc: task.Proc(), Task: task},
-		KindFetchLost: &sched.FetchLost{
+		KindStreamOpen:  &msg.StreamOpen{Proc: task.Proc(), Task: task},
+		KindStreamTaken: &msg.StreamTaken{Proc: task.Proc(), Task: task, N: 4},
+		KindStreamClose: &msg.StreamClose{Proc: task.Proc(), Task: task},
+		KindFetchLost: &msg.FetchLost{
 			Proc: task.Proc(), Object: obj, Mode: 1, Denied: []string{"p1"}, Failure: failure, Unreadable: true,
 		},
-		KindReplicate:   &sched.Replicate{Proc: task.Proc(), Object: obj, Copies: 3},
-		KindStreamState: &sched.StreamState{Proc: task.Proc(), Task: task, Produced: 5, Ended: true, Failure: value},
-		KindCancelled:   &sched.Cancelled{Proc: task.Proc(), Request: 1, Outcome: sched.Stopped},
-		KindLimits:      &sched.Limits{Proc: task.Proc(), Halt: true, Inline: 1000},
-		KindHolds:       &sched.Holds{Objects: []raygo.ObjectID{obj}},
-		KindDrops:       &sched.Drops{Objects: []raygo.ObjectID{obj}},
-		KindNamedAs:     &sched.NamedAs{Object: obj, CID: "bafy"},
-		KindFreeObjects: &sched.FreeObjects{Objects: []raygo.ObjectID{obj, obj}},
-		KindCopyObject:  &sched.CopyObject{Source: source},
-		KindLeaving:     &sched.Leaving{},
-		KindRollCall:    &sched.RollCall{Number: 3},
-		KindPresent:     &sched.Present{Number: 3, Tasks: []raygo.TaskID{task}},
-		KindOwns: &sched.Owns{
+		KindReplicate:   &msg.Replicate{Proc: task.Proc(), Object: obj, Copies: 3},
+		KindStreamState: &msg.StreamState{Proc: task.Proc(), Task: task, Produced: 5, Ended: true, Failure: value},
+		KindCancelled:   &msg.Cancelled{Proc: task.Proc(), Request: 1, Outcome: msg.Stopped},
+		KindLimits:      &msg.Limits{Proc: task.Proc(), Halt: true, Inline: 1000},
+		KindHolds:       &msg.Holds{Objects: []raygo.ObjectID{obj}},
+		KindDrops:       &msg.Drops{Objects: []raygo.ObjectID{obj}},
+		KindNamedAs:     &msg.NamedAs{Object: obj, CID: "bafy"},
+		KindFreeObjects: &msg.FreeObjects{Objects: []raygo.ObjectID{obj, obj}},
+		KindCopyObject:  &msg.CopyObject{Source: source},
+		KindLeaving:     &msg.Leaving{},
+		KindRollCall:    &msg.RollCall{Number: 3},
+		KindPresent:     &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
+		KindOwns: &msg.Owns{
 			Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4,
 		},
-		KindReplica: &sched.Replica{Job: job, Log: replica.Message{
+		KindReplica: &msg.Replica{Job: job, Log: replica.Message{
 			Kind: replica.Piece, From: 1, To: 2, Type: 3, Term: 4, LogTerm: 5, Index: 6, Commit: 7,
 			Reject: true, Hint: 8, Entries: []replica.Entry{{Term: 4, Index: 7, Change: true, Data: []byte{1}}},
 			Invites: true, Offset: 9, Size: 10,
@@ -107,19 +107,19 @@ func samples() map[Kind]any {
 				State: []byte{2},
 			},
 		}},
-		KindNumbered:  &sched.Numbered{Job: job, N: 8},
-		KindCommitted: &sched.Committed{Job: job, Session: 3, N: 9},
-		KindAwaits:    &sched.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
-		KindRejoin:    &sched.Rejoin{Job: job, Term: 2, Session: 3},
-		KindInventory: &sched.Inventory{
-			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []sched.HeldTask{{Task: task, Award: 3}}, Last: true,
+		KindNumbered:  &msg.Numbered{Job: job, N: 8},
+		KindCommitted: &msg.Committed{Job: job, Session: 3, N: 9},
+		KindAwaits:    &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
+		KindRejoin:    &msg.Rejoin{Job: job, Term: 2, Session: 3},
+		KindInventory: &msg.Inventory{
+			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.HeldTask{{Task: task, Award: 3}}, Last: true,
 		},
 	}
 }
 
 func encoded(t testing.TB, k Kind, v any) []byte {
 	t.Helper()
-	m, ok := v.(sched.Message)
+	m, ok := v.(msg.Message)
 	if !ok {
 		b, err := Frame(k, v)
 		if err != nil {
@@ -181,11 +181,11 @@ func TestEveryMessageHasAKind(t *testing.T) {
 // A batch that is too long for a frame goes as several, in order, and what holds
 // for all of it comes last.
 func TestBatchesAreSplit(t *testing.T) {
-	a := &sched.Assign{Class: 3}
+	a := &msg.Assign{Class: 3}
 	for i := range 90 {
-		a.Tasks = append(a.Tasks, sched.Assigned{Task: raygo.NewTaskID(job, 1, uint32(i)), Args: make([]byte, 100<<10)})
+		a.Tasks = append(a.Tasks, msg.Assigned{Task: raygo.NewTaskID(job, 1, uint32(i)), Args: make([]byte, 100<<10)})
 	}
-	var got []sched.Assigned
+	var got []msg.Assigned
 	frames := 0
 	err := Encode(a, func(b []byte) error {
 		frames++
@@ -196,7 +196,7 @@ func TestBatchesAreSplit(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		part := m.(*sched.Assign)
+		part := m.(*msg.Assign)
 		got = append(got, part.Tasks...)
 		if last := len(got) == len(a.Tasks); part.More == last {
 			t.Errorf("after %d tasks more is %v", len(got), part.More)
@@ -210,17 +210,17 @@ func TestBatchesAreSplit(t *testing.T) {
 
 // One message that is too long is cut, and put together again.
 func TestLongMessagesAreCut(t *testing.T) {
-	d := &sched.Done{
-		Results: []sched.TaskResult{
+	d := &msg.Done{
+		Results: []msg.TaskResult{
 			{
-				Task: task, Outcomes: []sched.Outcome{
-					{Value: sched.Value{Kind: sched.Inline, Bytes: bytes.Repeat([]byte("0123456789"), 1<<20)}},
+				Task: task, Outcomes: []msg.Outcome{
+					{Value: msg.Value{Kind: msg.Inline, Bytes: bytes.Repeat([]byte("0123456789"), 1<<20)}},
 				},
 			},
 		},
 	}
 	var r Reader
-	var got sched.Message
+	var got msg.Message
 	if err := Encode(d, func(b []byte) error {
 		_, m, _, err := r.Read(b)
 		if m != nil {
@@ -284,9 +284,9 @@ func FuzzDecode(f *testing.F) {
 }
 
 func BenchmarkAssign(b *testing.B) {
-	a := &sched.Assign{Class: 3}
+	a := &msg.Assign{Class: 3}
 	for i := range 64 {
-		a.Tasks = append(a.Tasks, sched.Assigned{
+		a.Tasks = append(a.Tasks, msg.Assigned{
 			Task: raygo.NewTaskID(job, 1, uint32(i)), Award: 1, Args: make([]byte, 64), Created: 1 << 60,
 		})
 	}

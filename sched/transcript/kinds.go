@@ -5,36 +5,36 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // What a line or a message can be, by the name that it has in text. A test holds the
 // lists against the types that there are.
 var (
-	events = named[sched.Event](
-		&sched.JobStarted{}, &sched.JobAttached{}, &sched.JobEnded{}, &sched.ProcGone{},
-		&sched.ClassDefined{}, &sched.Submit{}, &sched.Put{}, &sched.Want{}, &sched.Borrow{},
-		&sched.Release{}, &sched.Result{}, &sched.Yield{}, &sched.Started{}, &sched.Blocked{},
-		&sched.Unblocked{}, &sched.Returned{}, &sched.Cancel{}, &sched.StreamOpen{},
-		&sched.StreamTaken{}, &sched.StreamClose{}, &sched.WorkerStarted{}, &sched.WorkerFailed{},
-		&sched.WorkerGone{}, &sched.KillForMemory{}, &sched.ArgsReady{}, &sched.ArgsWait{},
-		&sched.ArgsFailed{}, &sched.MemoAnswer{}, &sched.ObjectLost{}, &sched.Drain{},
-		&sched.Tick{}, &sched.PeerUp{}, &sched.PeerDown{}, &sched.PeerDead{}, &sched.JobShown{},
-		&sched.HandOver{}, &sched.PeerStats{}, &sched.Received{}, &sched.ProgramHere{},
-		&sched.StoreUsed{}, &sched.Copied{}, &sched.Evicted{}, &sched.Named{}, &sched.FetchLost{},
-		&sched.Replicate{}, &sched.LogWritten{}, &sched.LogFound{}, &sched.Recover{}, &sched.Stopping{},
+	events = named[msg.Event](
+		&msg.JobStarted{}, &msg.JobAttached{}, &msg.JobEnded{}, &msg.ProcGone{},
+		&msg.ClassDefined{}, &msg.Submit{}, &msg.Put{}, &msg.Want{}, &msg.Borrow{},
+		&msg.Release{}, &msg.Result{}, &msg.Yield{}, &msg.Started{}, &msg.Blocked{},
+		&msg.Unblocked{}, &msg.Returned{}, &msg.Cancel{}, &msg.StreamOpen{},
+		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.WorkerStarted{}, &msg.WorkerFailed{},
+		&msg.WorkerGone{}, &msg.KillForMemory{}, &msg.ArgsReady{}, &msg.ArgsWait{},
+		&msg.ArgsFailed{}, &msg.MemoAnswer{}, &msg.ObjectLost{}, &msg.Drain{},
+		&msg.Tick{}, &msg.PeerUp{}, &msg.PeerDown{}, &msg.PeerDead{}, &msg.JobShown{},
+		&msg.HandOver{}, &msg.PeerStats{}, &msg.Received{}, &msg.ProgramHere{},
+		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
+		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
 	)
-	messages = named[sched.Message](
-		&sched.JobOpen{}, &sched.JobOver{}, &sched.ClassOf{}, &sched.Call{}, &sched.Bid{},
-		&sched.Assign{}, &sched.Free{}, &sched.Done{}, &sched.Yielded{}, &sched.StopTask{},
-		&sched.RecallTasks{}, &sched.CreditTask{}, &sched.ProcJoined{}, &sched.ProcLeft{},
-		&sched.Holds{}, &sched.Drops{}, &sched.NamedAs{}, &sched.FreeObjects{},
-		&sched.CopyObject{}, &sched.Leaving{}, &sched.RollCall{}, &sched.Present{},
-		&sched.Owns{}, &sched.Replica{}, &sched.Numbered{}, &sched.Committed{}, &sched.Awaits{},
-		&sched.Inventory{}, &sched.Rejoin{}, &sched.Submit{}, &sched.Put{}, &sched.Want{},
-		&sched.Borrow{}, &sched.Release{}, &sched.Cancel{}, &sched.StreamOpen{},
-		&sched.StreamTaken{}, &sched.StreamClose{}, &sched.FetchLost{}, &sched.Replicate{},
-		&sched.Notify{}, &sched.StreamState{}, &sched.Cancelled{}, &sched.Limits{},
+	messages = named[msg.Message](
+		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},
+		&msg.Assign{}, &msg.Free{}, &msg.Done{}, &msg.Yielded{}, &msg.StopTask{},
+		&msg.RecallTasks{}, &msg.CreditTask{}, &msg.ProcJoined{}, &msg.ProcLeft{},
+		&msg.Holds{}, &msg.Drops{}, &msg.NamedAs{}, &msg.FreeObjects{},
+		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{},
+		&msg.Owns{}, &msg.Replica{}, &msg.Numbered{}, &msg.Committed{}, &msg.Awaits{},
+		&msg.Inventory{}, &msg.Rejoin{}, &msg.Submit{}, &msg.Put{}, &msg.Want{},
+		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},
+		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
+		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
 	)
 )
 

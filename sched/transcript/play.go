@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // maxLine bounds a line of a transcript, in bytes. One that is recorded has the IDs of a
@@ -21,10 +22,10 @@ const maxLine = 64 << 20
 type Step struct {
 	Line    int
 	At      time.Duration // since the beginning
-	Event   sched.Event   // nil for a comment or an empty line, which is in Text
+	Event   msg.Event     // nil for a comment or an empty line, which is in Text
 	Text    string
-	Effects []sched.Effect // valid until the next step
-	Core    *sched.Core    // as it is now
+	Effects []msg.Effect // valid until the next step
+	Core    *sched.Core  // as it is now
 }
 
 // Play makes a core and steps it through a transcript. Decisions that stand in it are

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // ErrText is wrapped by errors about text that is no transcript.
@@ -368,10 +368,10 @@ func fill(n int, sum string) ([]byte, error) {
 	return b, nil
 }
 
-func parseEvent(s string) (sched.Event, error) {
+func parseEvent(s string) (msg.Event, error) {
 	v, err := parseNamed(s, events)
 	if err != nil {
 		return nil, err
 	}
-	return v.Interface().(sched.Event), nil
+	return v.Interface().(msg.Event), nil
 }

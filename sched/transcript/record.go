@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Recorder writes a transcript. It is for one goroutine at a time, the one that steps the
@@ -29,7 +30,7 @@ func NewRecorder(w io.Writer, limit int64, cfg sched.Config) *Recorder {
 }
 
 // Event notes an event that is about to be given to the core.
-func (r *Recorder) Event(now time.Time, ev sched.Event) {
+func (r *Recorder) Event(now time.Time, ev msg.Event) {
 	if r.err != nil || r.left <= 0 {
 		return
 	}
@@ -49,7 +50,7 @@ func (r *Recorder) Event(now time.Time, ev sched.Event) {
 
 // Decisions notes what the core made of the last event. They may be left out: Rewrite makes
 // them again.
-func (r *Recorder) Decisions(all []sched.Effect) {
+func (r *Recorder) Decisions(all []msg.Effect) {
 	for _, e := range all {
 		if r.err != nil || r.left <= 0 {
 			return
@@ -59,7 +60,7 @@ func (r *Recorder) Decisions(all []sched.Effect) {
 	}
 }
 
-func appendDecision(b []byte, e sched.Effect) []byte {
+func appendDecision(b []byte, e msg.Effect) []byte {
 	return appendNamed(append(b, "  "...), reflect.ValueOf(e).Elem())
 }
 

@@ -13,6 +13,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // TestEveryKindHasAName holds the lists of kinds.go against sched's own source.
@@ -30,7 +31,8 @@ func TestEveryKindHasAName(t *testing.T) {
 		}
 		for _, m := range marker.FindAllStringSubmatch(string(src), -1) {
 			found++
-			if kinds := map[string]map[string]reflect.Type{"event": events, "message": messages}[m[2]]; kinds[lower(m[1])] == nil {
+			kinds := map[string]map[string]reflect.Type{"event": events, "message": messages}[m[2]]
+			if kinds[lower(m[1])] == nil {
 				t.Errorf("msg.%s is missing in kinds.go", m[1])
 			}
 		}
@@ -76,7 +78,7 @@ func fillAll(v reflect.Value, depth int) {
 			fillAll(v.Elem(), depth+1)
 		}
 	case reflect.Interface:
-		v.Set(reflect.ValueOf(&sched.RollCall{Number: 7}))
+		v.Set(reflect.ValueOf(&msg.RollCall{Number: 7}))
 	case reflect.Struct:
 		for i := range v.NumField() {
 			fillAll(v.Field(i), depth+1)
@@ -109,18 +111,21 @@ func fillAll(v reflect.Value, depth int) {
 }
 
 func TestWhatWasRecordedIsPlayedAgain(t *testing.T) {
-	cfg := sched.Config{Self: "self", Seed: 1, Resources: sched.Resources{CPU: 2 * raygo.Unit, Memory: 1 << 30}}
+	cfg := sched.Config{Self: "self", Seed: 1, Resources: msg.Resources{CPU: 2 * raygo.Unit, Memory: 1 << 30}}
 	var file bytes.Buffer
 	r := NewRecorder(&file, 1<<20, cfg)
 	core, now := sched.New(cfg), time.Now()
 	var want []string
 	job, task := raygo.JobID{1}, raygo.NewTaskID(raygo.JobID{1}, 1, 1)
-	for i, ev := range []sched.Event{
-		&sched.JobStarted{Job: job, Driver: 1},
-		&sched.ClassDefined{Class: 1, Job: job, Function: "main.double", Options: raygo.DefaultOptions()},
-		&sched.Submit{Task: task, Class: 1, Proc: 1, Args: []byte("a secret")},
-		&sched.WorkerStarted{Worker: 1, Proc: 2, PID: 3},
-		&sched.Result{Worker: 1, Task: task, Award: 1, Run: time.Millisecond, Outcomes: []sched.Outcome{{Value: sched.Value{Kind: sched.Inline, Bytes: []byte("42")}}}},
+	for i, ev := range []msg.Event{
+		&msg.JobStarted{Job: job, Driver: 1},
+		&msg.ClassDefined{Class: 1, Job: job, Function: "main.double", Options: raygo.DefaultOptions()},
+		&msg.Submit{Task: task, Class: 1, Proc: 1, Args: []byte("a secret")},
+		&msg.WorkerStarted{Worker: 1, Proc: 2, PID: 3},
+		&msg.Result{
+			Worker: 1, Task: task, Award: 1, Run: time.Millisecond,
+			Outcomes: []msg.Outcome{{Value: msg.Value{Kind: msg.Inline, Bytes: []byte("42")}}},
+		},
 	} {
 		at := now.Add(time.Duration(i/2) * time.Millisecond)
 		r.Event(at, ev)
@@ -153,7 +158,7 @@ func TestARecordingIsBounded(t *testing.T) {
 	var file bytes.Buffer
 	r := NewRecorder(&file, 300, sched.Config{})
 	for range 1000 {
-		r.Event(time.Now(), &sched.Tick{})
+		r.Event(time.Now(), &msg.Tick{})
 	}
 	if err := r.Err(); err != nil || file.Len() > 400 || !strings.HasSuffix(file.String(), "limit\n") {
 		t.Errorf("%v: %d bytes that end with %q", err, file.Len(), file.Bytes()[max(0, file.Len()-60):])

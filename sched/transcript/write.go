@@ -13,7 +13,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Text is an event, an effect, a message, or a value of one, in one line.
@@ -124,10 +124,10 @@ func scalar(v reflect.Value) (string, bool) {
 
 // enums are the names of numbers that have some.
 var enums = map[reflect.Type][]string{
-	reflect.TypeFor[sched.Status]():        {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
-	reflect.TypeFor[sched.ValueKind]():     {"none", "inline", "stored", "failed", "composite"},
-	reflect.TypeFor[sched.CancelOutcome](): {"neverStarted", "stopped", "alreadyDone", "unreachable"},
-	reflect.TypeFor[raygo.StrategyKind]():  {"default", "spread", "pack", "affinity", "labels"},
+	reflect.TypeFor[msg.Status]():         {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
+	reflect.TypeFor[msg.ValueKind]():      {"none", "inline", "stored", "failed", "composite"},
+	reflect.TypeFor[msg.CancelOutcome]():  {"neverStarted", "stopped", "alreadyDone", "unreachable"},
+	reflect.TypeFor[raygo.StrategyKind](): {"default", "spread", "pack", "affinity", "labels"},
 }
 
 // word is a string, in quotes if it has more than letters, digits and a few signs.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Bytes come from other peers as node and package swarm bring them.
@@ -32,7 +32,7 @@ type caller struct {
 }
 
 // bring gets an object into the store from whoever has it.
-func (p *Peer) bring(src *sched.Source, c caller) {
+func (p *Peer) bring(src *msg.Source, c caller) {
 	f := p.flights[src.Object]
 	if f != nil {
 		f.join(src, c)
@@ -52,7 +52,7 @@ func (p *Peer) bring(src *sched.Source, c caller) {
 	f.look()
 }
 
-func (f *flight) join(src *sched.Source, c caller) {
+func (f *flight) join(src *msg.Source, c caller) {
 	for _, name := range src.Holders {
 		if !slices.Contains(f.holders, name) {
 			f.holders = append(f.holders, name)
@@ -64,7 +64,8 @@ func (f *flight) join(src *sched.Source, c caller) {
 // wanted reports whether somebody still waits for the flight, and whether there is
 // anything left of its job here.
 func (f *flight) wanted() bool {
-	return f.p.flights[f.id] == f && f.p.knows(f.id.Job()) && slices.ContainsFunc(f.callers, func(c caller) bool { return c.wanted == nil || c.wanted() })
+	return f.p.flights[f.id] == f && f.p.knows(f.id.Job()) &&
+		slices.ContainsFunc(f.callers, func(c caller) bool { return c.wanted == nil || c.wanted() })
 }
 
 // look asks the next holder.
@@ -170,13 +171,13 @@ func (p *Peer) knows(job raygo.JobID) bool {
 type fetching struct {
 	pinned []raygo.ObjectID
 	left   int // objects on their way
-	failed sched.ArgsFailed
+	failed msg.ArgsFailed
 }
 
 // fetch pins a task's arguments, and brings what is not here.
-func (p *Peer) fetch(e *sched.Fetch) {
+func (p *Peer) fetch(e *msg.Fetch) {
 	key := execution{e.Task, e.Award}
-	f := &fetching{left: len(e.Objects), failed: sched.ArgsFailed{Task: e.Task, Award: e.Award}}
+	f := &fetching{left: len(e.Objects), failed: msg.ArgsFailed{Task: e.Task, Award: e.Award}}
 	p.fetches[key] = f
 	wanted := func() bool { return p.fetches[key] == f }
 	if !p.fits(e) {
@@ -190,8 +191,8 @@ func (p *Peer) fetch(e *sched.Fetch) {
 		return
 	}
 	for _, id := range e.Objects {
-		var src *sched.Source
-		if i := slices.IndexFunc(e.Sources, func(s sched.Source) bool { return s.Object == id }); i >= 0 {
+		var src *msg.Source
+		if i := slices.IndexFunc(e.Sources, func(s msg.Source) bool { return s.Object == id }); i >= 0 {
 			src = &e.Sources[i]
 		}
 		p.at(ipcDelay, func() {
@@ -213,7 +214,7 @@ func (p *Peer) fetch(e *sched.Fetch) {
 }
 
 // fits reports whether what a Fetch brings is no larger than the store.
-func (p *Peer) fits(e *sched.Fetch) bool {
+func (p *Peer) fits(e *msg.Fetch) bool {
 	need := uint64(0)
 	for i := range e.Sources {
 		need += e.Sources[i].Size
@@ -236,7 +237,7 @@ func (f *fetching) missing(id raygo.ObjectID, lacks []string) {
 func (p *Peer) fetched(f *fetching) {
 	e := &f.failed
 	if len(e.Missing) == 0 {
-		p.step(&sched.ArgsReady{Task: e.Task, Award: e.Award})
+		p.step(&msg.ArgsReady{Task: e.Task, Award: e.Award})
 		return
 	}
 	delete(p.fetches, execution{e.Task, e.Award})
@@ -247,7 +248,7 @@ func (p *Peer) fetched(f *fetching) {
 }
 
 // unpinArgs undoes a Fetch.
-func (p *Peer) unpinArgs(e *sched.Unpin) {
+func (p *Peer) unpinArgs(e *msg.Unpin) {
 	key := execution{e.Task, e.Award}
 	if f := p.fetches[key]; f != nil {
 		delete(p.fetches, key)
@@ -259,7 +260,7 @@ func (p *Peer) unpinArgs(e *sched.Unpin) {
 const view = 100 * time.Millisecond
 
 // pinHere pins an object, bringing it if it is not here. src is nil if nobody else has it.
-func (p *Peer) pinHere(id raygo.ObjectID, src *sched.Source, wanted func() bool, done func(ok bool, lacks []string)) {
+func (p *Peer) pinHere(id raygo.ObjectID, src *msg.Source, wanted func() bool, done func(ok bool, lacks []string)) {
 	if took, ok := p.pin(id); ok {
 		p.at(took, func() { done(true, nil) })
 	} else if src != nil {
@@ -276,10 +277,10 @@ const (
 )
 
 // copyHere has a copy here that is not dropped when memory is short.
-func (p *Peer) copyHere(src *sched.Source, try int, wait time.Duration) {
+func (p *Peer) copyHere(src *msg.Source, try int, wait time.Duration) {
 	if o := p.has(src.Object); o != nil {
 		o.cached = false
-		p.step(&sched.Copied{Object: src.Object})
+		p.step(&msg.Copied{Object: src.Object})
 		return
 	}
 	p.bring(src, caller{pin: true, done: func(ok bool, _ []string) {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // replicated is an object that copies were asked for.
@@ -37,12 +37,14 @@ func (l *laws) spread() {
 			continue
 		}
 		o, ok := j.owner.core.Object(r.id)
-		if have, could, sending := l.copiesOf(j, r.id); !ok || o.Value.Kind != sched.Stored || sending || have >= min(r.n, could) {
+		if have, could, sending := l.copiesOf(j, r.id); !ok || o.Value.Kind != msg.Stored || sending ||
+			have >= min(r.n, could) {
 			r.short = 0
 		} else if r.short == 0 {
 			r.short = w.now
 		} else if w.now-r.short > copiesIn {
-			w.Fail("there are %d copies of object %s since %s, %d were asked for and %d peers could have one", have, show(r.id), r.short, r.n, could)
+			w.Fail("there are %d copies of object %s since %s, %d were asked for and %d peers could have one",
+				have, show(r.id), r.short, r.n, could)
 			return
 		}
 	}

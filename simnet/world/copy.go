@@ -3,13 +3,13 @@ package world
 import (
 	"reflect"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // copied is a message as the other side would decode it: nothing is shared with
 // what the sender keeps.
-func copied(m sched.Message) sched.Message {
-	return deep(reflect.ValueOf(m)).Interface().(sched.Message)
+func copied(m msg.Message) msg.Message {
+	return deep(reflect.ValueOf(m)).Interface().(msg.Message)
 }
 
 func deep(v reflect.Value) reflect.Value {
@@ -58,7 +58,7 @@ func deep(v reflect.Value) reflect.Value {
 const frameHead = 4
 
 // size is the length of a message on the wire: CBOR with whole numbers as keys.
-func size(m sched.Message) int { return frameHead + encoded(reflect.ValueOf(m)) }
+func size(m msg.Message) int { return frameHead + encoded(reflect.ValueOf(m)) }
 
 func encoded(v reflect.Value) int {
 	switch v.Kind() {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // depart adds jobs whose driver leaves in the middle of them: a detached one, whose
@@ -63,7 +63,7 @@ func (j *Job) leaves(at time.Duration) {
 		}
 		j.gone = true
 		delete(j.owner.attached, j.proc)
-		j.owner.step(&sched.ProcGone{Proc: j.proc})
+		j.owner.step(&msg.ProcGone{Proc: j.proc})
 		if !j.detached {
 			j.w.after(goneAfter, j.stays)
 		}
@@ -90,7 +90,7 @@ func (j *Job) stays() {
 }
 
 // took notes that a job has a new owner.
-func (w *World) took(p *Peer, e *sched.JobTook) {
+func (w *World) took(p *Peer, e *msg.JobTook) {
 	j := w.byJob[e.Job]
 	if !j.detached || !w.faulty || e.Term == j.term {
 		w.Fail("%s takes job %d over from %s in term %d", p.Name, j.n, e.From, e.Term)
@@ -136,13 +136,13 @@ func (j *Job) read() {
 			r.left[id] = i
 		}
 	}
-	p.step(&sched.JobAttached{Job: j.ID, Driver: r.proc})
-	p.step(&sched.Borrow{Proc: r.proc, Objects: ids})
-	p.step(&sched.Want{Proc: r.proc, Objects: ids})
+	p.step(&msg.JobAttached{Job: j.ID, Driver: r.proc})
+	p.step(&msg.Borrow{Proc: r.proc, Objects: ids})
+	p.step(&msg.Want{Proc: r.proc, Objects: ids})
 }
 
-func (r *reader) notify(n *sched.Notify) {
-	if n.Value.Kind == sched.Stored && !n.Wanted {
+func (r *reader) notify(n *msg.Notify) {
+	if n.Value.Kind == msg.Stored && !n.Wanted {
 		return
 	}
 	r.p.value(n, r.proc, func(c content, failed bool) {
@@ -160,10 +160,10 @@ func (r *reader) notify(n *sched.Notify) {
 		}
 		r.j.wasRead = true
 		delete(r.p.attached, r.proc)
-		r.p.step(&sched.ProcGone{Proc: r.proc})
-		r.p.step(&sched.JobEnded{Job: r.j.ID, Reason: "its values have been read"})
+		r.p.step(&msg.ProcGone{Proc: r.proc})
+		r.p.step(&msg.JobEnded{Job: r.j.ID, Reason: "its values have been read"})
 	})
 }
 
-func (r *reader) stream(*sched.StreamState)  {}
-func (r *reader) cancelled(*sched.Cancelled) {}
+func (r *reader) stream(*msg.StreamState)  {}
+func (r *reader) cancelled(*msg.Cancelled) {}

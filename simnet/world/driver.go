@@ -4,17 +4,17 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // value is what a process makes of a Notify: bytes that are elsewhere are
 // brought. When they cannot be had the core is told, and tells again.
-func (p *Peer) value(n *sched.Notify, proc raygo.ProcID, f func(c content, failed bool)) {
+func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed bool)) {
 	switch n.Value.Kind {
-	case sched.Inline:
+	case msg.Inline:
 		f(p.w.parse(&n.Value), false)
 		return
-	case sched.Stored:
+	case msg.Stored:
 	default:
 		f(content{}, true)
 		return
@@ -33,7 +33,7 @@ func (p *Peer) value(n *sched.Notify, proc raygo.ProcID, f func(c content, faile
 		}
 		if p.attached[proc] != nil {
 			p.w.laws.notFound(p, []raygo.ObjectID{id})
-			p.step(&sched.FetchLost{Proc: proc, Object: n.Object, Mode: n.Mode, Denied: lacks})
+			p.step(&msg.FetchLost{Proc: proc, Object: n.Object, Mode: n.Mode, Denied: lacks})
 		}
 	})
 }
@@ -48,7 +48,7 @@ func (j *Job) index(id raygo.ObjectID) int {
 }
 
 // notify is told of a value.
-func (j *Job) notify(n *sched.Notify) {
+func (j *Job) notify(n *msg.Notify) {
 	i := j.index(n.Object)
 	if i < 0 {
 		j.inner(n)
@@ -67,17 +67,17 @@ func (j *Job) notify(n *sched.Notify) {
 	switch {
 	case n.Object.Index() > 0:
 		j.part(i, n)
-	case v.Kind == sched.Failed:
+	case v.Kind == msg.Failed:
 		j.fails(i, v)
-	case v.Kind == sched.Composite && k.parts == 0:
+	case v.Kind == msg.Composite && k.parts == 0:
 		k.parts = int(v.Parts)
 		var ids []raygo.ObjectID
 		for p := range v.Parts {
 			ids = append(ids, j.id(i).Object(p+1))
 		}
-		j.owner.step(&sched.Want{Proc: j.proc, Objects: ids})
-	case v.Kind == sched.Composite:
-	case v.Kind == sched.Stored && !n.Wanted:
+		j.owner.step(&msg.Want{Proc: j.proc, Objects: ids})
+	case v.Kind == msg.Composite:
+	case v.Kind == msg.Stored && !n.Wanted:
 		if t.Get {
 			return
 		}
@@ -92,8 +92,8 @@ func (j *Job) notify(n *sched.Notify) {
 			}
 			if len(c.nested) > 0 {
 				j.open++ // the inner value
-				j.owner.step(&sched.Borrow{Proc: j.proc, Objects: c.nested})
-				j.owner.step(&sched.Want{Proc: j.proc, Objects: c.nested, Mode: 1})
+				j.owner.step(&msg.Borrow{Proc: j.proc, Objects: c.nested})
+				j.owner.step(&msg.Want{Proc: j.proc, Objects: c.nested, Mode: 1})
 			}
 			j.settle(i)
 		})
@@ -101,7 +101,7 @@ func (j *Job) notify(n *sched.Notify) {
 }
 
 // fails notes a failure, which must be one that can be.
-func (j *Job) fails(i int, v *sched.Value) {
+func (j *Job) fails(i int, v *msg.Value) {
 	code := v.Code
 	j.nodes[i].failed = code
 	lost := code == raygo.CodeObjectLost && (j.w.hides || j.w.faulty && j.tookReleased(i))
@@ -124,7 +124,7 @@ func (j *Job) tookReleased(i int) bool {
 }
 
 // part checks one value of several.
-func (j *Job) part(i int, n *sched.Notify) {
+func (j *Job) part(i int, n *msg.Notify) {
 	k := &j.nodes[i]
 	if k.items == nil {
 		k.items = map[uint32]bool{}
@@ -149,7 +149,7 @@ func (j *Job) part(i int, n *sched.Notify) {
 
 // inner is told of an object that a task had put and returned a ref to. It goes
 // with the peer that has it: then an honest failure is all there can be.
-func (j *Job) inner(n *sched.Notify) {
+func (j *Job) inner(n *msg.Notify) {
 	if n.Mode != 1 || !n.Wanted {
 		return
 	}
@@ -157,11 +157,12 @@ func (j *Job) inner(n *sched.Notify) {
 		if j.over {
 			return
 		}
-		excused := (j.w.faulty || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost || n.Value.Code == raygo.CodeObjectFreed || n.Value.Code == raygo.CodeOwnerDied)
+		excused := (j.w.faulty || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
+			n.Value.Code == raygo.CodeObjectFreed || n.Value.Code == raygo.CodeOwnerDied)
 		if failed && !excused {
 			j.w.Fail("inner object %s failed with %s", show(n.Object), n.Value.Code)
 		}
-		j.owner.step(&sched.Release{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
+		j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
 		if j.open--; j.open == 0 {
 			j.end()
 		}
@@ -170,19 +171,19 @@ func (j *Job) inner(n *sched.Notify) {
 
 // item takes an item of a generator: held first, so that it is there when the
 // stream lets it go.
-func (j *Job) item(i int, n *sched.Notify) {
+func (j *Job) item(i int, n *msg.Notify) {
 	k := &j.nodes[i]
 	index := n.Object.Index()
 	hidden := j.w.hides && n.Value.Code == raygo.CodeObjectLost
-	if index >= raygo.MaxYields || n.Value.Kind == sched.Failed && !j.shaky[i] && !hidden {
+	if index >= raygo.MaxYields || n.Value.Kind == msg.Failed && !j.shaky[i] && !hidden {
 		return
 	}
 	if k.items == nil {
 		k.items = map[uint32]bool{}
 	}
-	if k.items[index] || n.Value.Kind == sched.Stored && !n.Wanted {
+	if k.items[index] || n.Value.Kind == msg.Stored && !n.Wanted {
 		if !k.items[index] {
-			j.owner.step(&sched.Want{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
+			j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
 		}
 		return
 	}
@@ -197,19 +198,19 @@ func (j *Job) item(i int, n *sched.Notify) {
 		for k.items[k.taken] {
 			k.taken++
 		}
-		j.owner.step(&sched.StreamTaken{Proc: j.proc, Task: j.id(i), N: k.taken})
+		j.owner.step(&msg.StreamTaken{Proc: j.proc, Task: j.id(i), N: k.taken})
 		j.streamOver(i)
 	})
 }
 
 // stream is told how far a generator is.
-func (j *Job) stream(s *sched.StreamState) {
+func (j *Job) stream(s *msg.StreamState) {
 	i := j.index(s.Task.Object(0))
 	if i < 0 || j.nodes[i].done || !s.Ended {
 		return
 	}
 	k := &j.nodes[i]
-	if s.Failure.Kind == sched.Failed {
+	if s.Failure.Kind == msg.Failed {
 		k.failed = s.Failure.Code
 		if !j.shaky[i] {
 			j.w.Fail("generator %d (%s) failed with %s", i, show(j.id(i)), show(s.Failure))
@@ -228,12 +229,12 @@ func (j *Job) streamOver(i int) {
 		return
 	}
 	k.held = false
-	j.owner.step(&sched.StreamClose{Proc: j.proc, Task: j.id(i)})
+	j.owner.step(&msg.StreamClose{Proc: j.proc, Task: j.id(i)})
 	j.settle(i)
 }
 
 // cancelled is the answer to a cancel.
-func (j *Job) cancelled(c *sched.Cancelled) {
+func (j *Job) cancelled(c *msg.Cancelled) {
 	i, ok := j.asked[c.Request]
 	if !ok {
 		j.w.Fail("cancel %d of job %d was answered twice", c.Request, j.n)

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Failover makes a world about one detached job. Its owner dies three times, freezes and is cut off,
@@ -18,7 +19,7 @@ func Failover(seed uint64, o Options) *World {
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 20*time.Millisecond), Jitter: d.time(1, 10*time.Millisecond)}
 	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
 	for range d.n(2, 6) {
-		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: sched.Resources{CPU: 2 * raygo.Unit}})
+		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 2 * raygo.Unit}})
 	}
 	w := New(d.cfg)
 	w.outlives = true
@@ -99,16 +100,16 @@ func (j *Job) useAt(p *Peer) {
 	case c == nil && p.hasJob(j.ID):
 		p.client = &client{j: j, p: p, proc: p.proc(), open: map[raygo.ObjectID]*Op{}}
 		p.attached[p.client.proc] = p.client
-		p.step(&sched.JobAttached{Job: j.ID, Driver: p.client.proc})
+		p.step(&msg.JobAttached{Job: j.ID, Driver: p.client.proc})
 	case c == nil:
 		if j.owner.answers() {
-			j.owner.step(&sched.JobShown{Job: j.ID, Peer: p.Name})
+			j.owner.step(&msg.JobShown{Job: j.ID, Peer: p.Name})
 		}
 	case len(w.History) == 0 || w.chance(0.5):
 		c.seq++
 		task := raygo.NewTaskID(j.ID, c.proc, c.seq)
-		p.step(&sched.Submit{Task: task, Class: p.classID(j, 0), Proc: c.proc, Args: args(len(j.Program.Tasks) - 1)})
-		p.step(&sched.Borrow{Proc: c.proc, Objects: []raygo.ObjectID{task.Object(0)}, ForJob: true})
+		p.step(&msg.Submit{Task: task, Class: p.classID(j, 0), Proc: c.proc, Args: args(len(j.Program.Tasks) - 1)})
+		p.step(&msg.Borrow{Proc: c.proc, Objects: []raygo.ObjectID{task.Object(0)}, ForJob: true})
 		c.get(task.Object(0), true)
 	default:
 		c.get(w.History[max(0, len(w.History)-1-w.rng.IntN(10))].Object, false)
@@ -145,29 +146,29 @@ func (c *client) get(id raygo.ObjectID, makes bool) {
 	if w := c.j.w; c.open[id] == nil {
 		c.open[id] = &Op{Object: id, Makes: makes, From: w.now}
 		w.History = append(w.History, c.open[id])
-		c.p.step(&sched.Want{Proc: c.proc, Objects: []raygo.ObjectID{id}})
+		c.p.step(&msg.Want{Proc: c.proc, Objects: []raygo.ObjectID{id}})
 	}
 }
 
-func (c *client) notify(n *sched.Notify) {
+func (c *client) notify(n *msg.Notify) {
 	w, op := c.j.w, c.open[n.Object]
 	if op == nil || !n.Wanted {
 		return
 	}
 	delete(c.open, n.Object)
-	if op.To, op.Answered = w.now, true; n.Value.Kind == sched.Inline {
+	if op.To, op.Answered = w.now, true; n.Value.Kind == msg.Inline {
 		op.Value = w.parse(&n.Value).sum
 	}
 	if op.Makes {
-		c.p.step(&sched.Release{Proc: c.proc, Objects: []raygo.ObjectID{n.Object}})
+		c.p.step(&msg.Release{Proc: c.proc, Objects: []raygo.ObjectID{n.Object}})
 	}
 }
 
-func (c *client) stream(*sched.StreamState)  {}
-func (c *client) cancelled(*sched.Cancelled) {}
+func (c *client) stream(*msg.StreamState)  {}
+func (c *client) cancelled(*msg.Cancelled) {}
 
 // writeLog stores a record of a job's log. That takes a while, and a crash before then loses it.
-func (p *Peer) writeLog(e *sched.WriteLog) {
+func (p *Peer) writeLog(e *msg.WriteLog) {
 	p.diskBusy = max(p.diskBusy, p.w.now) + p.w.between(100*time.Microsecond, 3*time.Millisecond)
 	p.at(p.diskBusy-p.w.now, func() {
 		if e.Record == nil {
@@ -175,10 +176,10 @@ func (p *Peer) writeLog(e *sched.WriteLog) {
 			return
 		}
 		if e.Record.Snapshot != nil {
-			p.logs[e.Job] = &sched.LogFound{Job: e.Job}
+			p.logs[e.Job] = &msg.LogFound{Job: e.Job}
 		}
 		p.logs[e.Job].Records = append(p.logs[e.Job].Records, *e.Record)
-		p.step(&sched.LogWritten{Job: e.Job, Write: e.Write})
+		p.step(&msg.LogWritten{Job: e.Job, Write: e.Write})
 	})
 }
 
@@ -189,7 +190,7 @@ func (p *Peer) judge(other *Peer) {
 	p.at(w.cfg.Detect, func() {
 		if !w.linked(p, other) {
 			reached := w.group[p.index] == w.group[other.index] && w.cuts[pairOf(p.index, other.index)] == 0
-			p.step(&sched.PeerDead{Peer: other.Name, Reason: "no link", Exited: reached && !other.up && other.refuses})
+			p.step(&msg.PeerDead{Peer: other.Name, Reason: "no link", Exited: reached && !other.up && other.refuses})
 		}
 	})
 }

@@ -3,7 +3,7 @@ package world
 import (
 	"time"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // fault notes that something fails on purpose.
@@ -155,7 +155,7 @@ func (w *World) Drain(p *Peer) {
 	}
 	w.trace.note(w.now, "%s drains", p.Name)
 	p.draining = true
-	p.step(&sched.Drain{})
+	p.step(&msg.Drain{})
 	for _, s := range w.sorted() {
 		if s.of.a == p.index || s.of.b == p.index {
 			other := w.peers[s.of.a+s.of.b-p.index]
@@ -190,6 +190,6 @@ func (w *World) KillWorker(p *Peer) {
 func (w *World) ShortOfMemory(p *Peer) {
 	if p.answers() {
 		w.fault("%s is short of memory", p.Name)
-		p.step(&sched.KillForMemory{Reason: "98 % in use"})
+		p.step(&msg.KillForMemory{Reason: "98 % in use"})
 	}
 }

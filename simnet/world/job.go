@@ -5,7 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Job is one run of a simulated driver.
@@ -106,7 +106,7 @@ func (j *Job) begin() {
 	j.begun, j.life = j.w.now, p.inc
 	j.proc = p.proc()
 	p.attached[j.proc] = j
-	p.step(&sched.JobStarted{
+	p.step(&msg.JobStarted{
 		Job: j.ID, Driver: j.proc, Detached: j.detached, Info: []byte(fmt.Sprint("program of job ", j.n)),
 	})
 	for i := range j.Program.Classes {
@@ -142,7 +142,7 @@ func (j *Job) submit(i int) {
 		j.put(i)
 		return
 	}
-	e := &sched.Submit{Task: j.id(i), Class: j.owner.classID(j, t.Class), Proc: j.proc, Args: args(j.Program.base(i))}
+	e := &msg.Submit{Task: j.id(i), Class: j.owner.classID(j, t.Class), Proc: j.proc, Args: args(j.Program.base(i))}
 	for _, d := range t.Deps {
 		e.Deps = append(e.Deps, j.id(d).Object(0))
 	}
@@ -155,7 +155,7 @@ func (j *Job) submit(i int) {
 		j.settle(i)
 	}
 	if t.Get {
-		j.owner.step(&sched.Want{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
+		j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
 	}
 }
 
@@ -167,13 +167,13 @@ func (j *Job) put(i int) {
 	if t.Size > raygo.InlineLimit {
 		v = j.owner.keep(id, t.Size, c)
 	}
-	j.owner.step(&sched.Put{Object: id, Proc: j.proc, Value: v})
+	j.owner.step(&msg.Put{Object: id, Proc: j.proc, Value: v})
 	j.owner.replicate(j.proc, id, t.Copies)
 	switch {
 	case t.Hold > 0:
 		j.owner.at(t.Hold, func() { j.settle(i) })
 	case t.Get:
-		j.owner.step(&sched.Want{Proc: j.proc, Objects: []raygo.ObjectID{id}})
+		j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{id}})
 	default:
 		j.settle(i)
 	}
@@ -183,7 +183,7 @@ func (j *Job) put(i int) {
 func (p *Peer) replicate(proc raygo.ProcID, id raygo.ObjectID, n int) {
 	if o := p.has(id); n > 0 && o != nil {
 		p.w.laws.copies = append(p.w.laws.copies, &replicated{id: id, n: n})
-		p.step(&sched.Replicate{Proc: proc, Object: id, Copies: n})
+		p.step(&msg.Replicate{Proc: proc, Object: id, Copies: n})
 	}
 }
 
@@ -194,7 +194,7 @@ func (j *Job) cancel(i int) {
 	j.requests++
 	req := j.requests
 	j.asked[req] = i
-	j.owner.step(&sched.Cancel{
+	j.owner.step(&msg.Cancel{
 		Request: req, Proc: j.proc, Task: j.id(i), Force: j.Program.Tasks[i].Force, Recursive: true,
 	})
 }
@@ -206,7 +206,7 @@ func (j *Job) letGo(i int) {
 		return
 	}
 	n.held = false
-	j.owner.step(&sched.Release{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
+	j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
 }
 
 // settle notes that a call has come to what it will come to.
@@ -230,7 +230,7 @@ func (j *Job) end() {
 	j.sent = true
 	j.owner.at(10*time.Millisecond, func() {
 		delete(j.owner.attached, j.proc)
-		j.owner.step(&sched.ProcGone{Proc: j.proc})
+		j.owner.step(&msg.ProcGone{Proc: j.proc})
 	})
 }
 

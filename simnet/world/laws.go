@@ -5,7 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 const (
@@ -52,8 +52,10 @@ type gift struct {
 
 func (l *laws) init(w *World) {
 	*l = laws{
-		w: w, told: map[raygo.ObjectID]told{}, final: map[raygo.TaskID]int{}, begun: map[raygo.TaskID]int{}, running: map[raygo.TaskID][]*run{},
-		dead: map[raygo.TaskID]bool{}, gifts: map[gift]bool{}, fits: map[chance]*waiting{}, progress: map[string]int{}, known: map[raygo.TaskID]bool{}, places: map[raygo.TaskID][]Place{}, inMemos: map[raygo.ObjectID][]parting{},
+		w: w, told: map[raygo.ObjectID]told{}, final: map[raygo.TaskID]int{}, begun: map[raygo.TaskID]int{},
+		running: map[raygo.TaskID][]*run{}, dead: map[raygo.TaskID]bool{}, gifts: map[gift]bool{},
+		fits: map[chance]*waiting{}, progress: map[string]int{}, known: map[raygo.TaskID]bool{},
+		places: map[raygo.TaskID][]Place{}, inMemos: map[raygo.ObjectID][]parting{},
 	}
 }
 
@@ -61,19 +63,19 @@ func (l *laws) given(p *Peer, t raygo.TaskID)         { l.gifts[gift{p, t}] = tr
 func (l *laws) wasGiven(p *Peer, t raygo.TaskID) bool { return l.gifts[gift{p, t}] }
 
 // see looks at an effect.
-func (l *laws) see(p *Peer, e sched.Effect) {
+func (l *laws) see(p *Peer, e msg.Effect) {
 	switch e := e.(type) {
-	case *sched.Notify:
+	case *msg.Notify:
 		if !l.off {
 			l.resolved(p, e)
 		}
-	case *sched.Ended:
+	case *msg.Ended:
 		l.ended(p, e)
 	}
 }
 
 // ended is one half of law 2: the owner accepts one completion of a task.
-func (l *laws) ended(p *Peer, e *sched.Ended) {
+func (l *laws) ended(p *Peer, e *msg.Ended) {
 	j := l.w.byJob[e.Job]
 	if !e.Final || j == nil || j.owner != p || l.off {
 		return
@@ -88,12 +90,12 @@ func (l *laws) ended(p *Peer, e *sched.Ended) {
 func (l *laws) remade(raygo.TaskID) bool { return l.w.faulty || l.w.hides }
 
 // resolved is law 1: every getter on every peer is told the same.
-func (l *laws) resolved(p *Peer, e *sched.Notify) {
+func (l *laws) resolved(p *Peer, e *msg.Notify) {
 	v := &e.Value
-	if v.Kind == sched.Failed && v.Code == raygo.CodeObjectFreed {
+	if v.Kind == msg.Failed && v.Code == raygo.CodeObjectFreed {
 		return
 	}
-	now := told{failed: v.Kind == sched.Failed, code: v.Code, inline: v.Kind == sched.Inline}
+	now := told{failed: v.Kind == msg.Failed, code: v.Code, inline: v.Kind == msg.Inline}
 	if now.inline {
 		now.sum = l.w.parse(v).sum
 	}
@@ -149,8 +151,8 @@ func (l *laws) counts(r *run) bool {
 }
 
 // cancelled is law 8 at the moment of the answer.
-func (l *laws) cancelled(j *Job, i int, o sched.CancelOutcome) {
-	if o != sched.NeverStarted && o != sched.Stopped || l.off {
+func (l *laws) cancelled(j *Job, i int, o msg.CancelOutcome) {
+	if o != msg.NeverStarted && o != msg.Stopped || l.off {
 		return
 	}
 	t := j.id(i)
@@ -172,7 +174,8 @@ func (l *laws) notFound(p *Peer, ids []raygo.ObjectID) {
 		if j == nil || j.over || !j.owner.up {
 			continue
 		}
-		if _, needed := j.owner.core.Object(id); needed && !slices.ContainsFunc(l.w.peers, func(q *Peer) bool { return q.Holds(id) }) {
+		if _, needed := j.owner.core.Object(id); needed &&
+			!slices.ContainsFunc(l.w.peers, func(q *Peer) bool { return q.Holds(id) }) {
 			l.w.Fail("law 6: %s does not find object %s, which is needed and nowhere", p.Name, show(id))
 		}
 	}

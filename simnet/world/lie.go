@@ -4,7 +4,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Lie says in which ways a peer is not honest. What it says of tasks that it was
@@ -19,17 +19,17 @@ type Lie struct {
 func (l *Lie) any() bool { return *l != Lie{} }
 
 // send passes on what the core says.
-func (l *Lie) send(p *Peer, e *sched.Send) { p.w.send(p, e.To, e.Msg) }
+func (l *Lie) send(p *Peer, e *msg.Send) { p.w.send(p, e.To, e.Msg) }
 
 // receive reports whether a message is kept from the core.
-func (l *Lie) receive(p, from *Peer, msg sched.Message) bool {
+func (l *Lie) receive(p, from *Peer, message msg.Message) bool {
 	if !l.any() {
 		return false
 	}
 	if p.w.chance(l.Garbage) {
 		p.at(0, func() { l.slander(p) })
 	}
-	m, ok := msg.(*sched.Assign)
+	m, ok := message.(*msg.Assign)
 	if !ok {
 		return false
 	}
@@ -38,9 +38,10 @@ func (l *Lie) receive(p, from *Peer, msg sched.Message) bool {
 	}
 	switch {
 	case p.w.chance(l.Refuse):
-		d := &sched.Done{}
+		d := &msg.Done{}
 		for i := range m.Tasks {
-			d.Results = append(d.Results, sched.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: sched.StatusNotStarted})
+			d.Results = append(d.Results,
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusNotStarted})
 		}
 		p.say(from, d)
 	case p.w.chance(l.Lose):
@@ -51,7 +52,7 @@ func (l *Lie) receive(p, from *Peer, msg sched.Message) bool {
 }
 
 // say sends a message that the core knows nothing of.
-func (p *Peer) say(to *Peer, m sched.Message) {
+func (p *Peer) say(to *Peer, m msg.Message) {
 	s := p.w.sessions[pairOf(p.index, to.index)]
 	if s != nil && s.up[s.side(p)] && !s.down[s.side(p)] {
 		p.w.send(p, to.Name, m)
@@ -75,11 +76,11 @@ func (l *Lie) slander(p *Peer) {
 	}
 	m := l.garbage(w, j, task)
 	switch m := m.(type) {
-	case *sched.JobOver:
+	case *msg.JobOver:
 		if j.owner == to {
 			return // that is for it to say: it does not have the job
 		}
-	case *sched.ClassOf:
+	case *msg.ClassOf:
 		if p.drives {
 			m.Class |= 1 << 20 // a number of no class of its drivers' calls, which it could as well get wrong
 		}
@@ -87,64 +88,68 @@ func (l *Lie) slander(p *Peer) {
 	p.say(to, m)
 }
 
-func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) sched.Message {
+func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	n := func(k int) uint32 { return uint32(w.rng.IntN(k)) }
 	object := task.Object(n(2))
 	objects := []raygo.ObjectID{object}
-	wrong := sched.Value{Kind: sched.Inline, Bytes: []byte("a lie of some length")}
-	class := sched.ClassID(n(6))
+	wrong := msg.Value{Kind: msg.Inline, Bytes: []byte("a lie of some length")}
+	class := msg.ClassID(n(6))
 	if n(2) == 0 {
 		class |= 1 << 31
 	}
 	many := []int{-1, 0, 1, 1 << 30, -1 << 40}[n(5)]
 	switch n(24) {
 	case 0:
-		return &sched.Done{Results: []sched.TaskResult{{Task: task, Award: n(4), Outcomes: []sched.Outcome{{Value: wrong}}}}}
+		return &msg.Done{Results: []msg.TaskResult{{Task: task, Award: n(4), Outcomes: []msg.Outcome{{Value: wrong}}}}}
 	case 1:
-		return &sched.Done{Results: []sched.TaskResult{{Task: task, Award: n(4), Status: sched.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}}}}
+		return &msg.Done{
+			Results: []msg.TaskResult{
+				{Task: task, Award: n(4), Status: msg.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}},
+			},
+		}
 	case 2:
-		return &sched.Done{Stands: []sched.Stand{{Class: class, Slots: many, Running: many, Seen: uint64(n(99))}}}
+		return &msg.Done{Stands: []msg.Stand{{Class: class, Slots: many, Running: many, Seen: uint64(n(99))}}}
 	case 3:
-		return &sched.Bid{Round: uint64(n(9)), Class: class, Slots: max(many, -5), Delay: -time.Second, Warm: many}
+		return &msg.Bid{Round: uint64(n(9)), Class: class, Slots: max(many, -5), Delay: -time.Second, Warm: many}
 	case 4:
-		return &sched.Submit{Task: task, Class: class, Proc: j.proc}
+		return &msg.Submit{Task: task, Class: class, Proc: j.proc}
 	case 5:
-		return &sched.Release{Proc: j.proc, Objects: objects}
+		return &msg.Release{Proc: j.proc, Objects: objects}
 	case 6:
-		return &sched.Cancel{Proc: j.proc, Task: task, Force: true, Recursive: true}
+		return &msg.Cancel{Proc: j.proc, Task: task, Force: true, Recursive: true}
 	case 7:
-		return &sched.Put{Object: object, Proc: j.proc, Value: wrong}
+		return &msg.Put{Object: object, Proc: j.proc, Value: wrong}
 	case 8:
-		return &sched.Notify{Proc: j.proc, Object: object, Value: wrong, Wanted: true}
+		return &msg.Notify{Proc: j.proc, Object: object, Value: wrong, Wanted: true}
 	case 9:
-		return &sched.Cancelled{Proc: j.proc, Request: n(3)}
+		return &msg.Cancelled{Proc: j.proc, Request: n(3)}
 	case 10:
-		return &sched.JobOver{Job: j.ID, Reason: "because"}
+		return &msg.JobOver{Job: j.ID, Reason: "because"}
 	case 11:
-		return &sched.StopTask{Task: task, Award: n(4), Force: true}
+		return &msg.StopTask{Task: task, Award: n(4), Force: true}
 	case 12:
-		return &sched.RecallTasks{Class: class, N: many}
+		return &msg.RecallTasks{Class: class, N: many}
 	case 13:
-		return &sched.Holds{Objects: objects}
+		return &msg.Holds{Objects: objects}
 	case 14:
-		return &sched.Drops{Objects: objects}
+		return &msg.Drops{Objects: objects}
 	case 15:
-		return &sched.FreeObjects{Objects: objects}
+		return &msg.FreeObjects{Objects: objects}
 	case 16:
-		return &sched.NamedAs{Object: object, CID: "wrong"}
+		return &msg.NamedAs{Object: object, CID: "wrong"}
 	case 17:
-		return &sched.ProcJoined{Proc: j.proc + 1, Job: j.ID}
+		return &msg.ProcJoined{Proc: j.proc + 1, Job: j.ID}
 	case 18:
-		return &sched.ProcLeft{Proc: j.proc}
+		return &msg.ProcLeft{Proc: j.proc}
 	case 19:
-		return &sched.ClassOf{Class: class, Job: j.ID, Function: "f", Options: raygo.DefaultOptions(), Def: []byte{0}}
+		return &msg.ClassOf{Class: class, Job: j.ID, Function: "f", Options: raygo.DefaultOptions(), Def: []byte{0}}
 	case 20:
-		return &sched.Call{Round: uint64(n(9)), Class: class, Want: many}
+		return &msg.Call{Round: uint64(n(9)), Class: class, Want: many}
 	case 21:
-		return &sched.Assign{Class: class, Tasks: []sched.Assigned{{Task: task, Award: n(4), Args: args(0)}}}
+		return &msg.Assign{Class: class, Tasks: []msg.Assigned{{Task: task, Award: n(4), Args: args(0)}}}
 	case 22:
-		return &sched.Yielded{Task: task, Award: n(4), Outcome: sched.Outcome{Index: n(3), Value: wrong}}
+		return &msg.Yielded{Task: task, Award: n(4), Outcome: msg.Outcome{Index: n(3), Value: wrong}}
 	default:
-		return &sched.CreditTask{Task: task, N: n(9)}
+		return &msg.CreditTask{Task: task, N: n(9)}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Load is a world that is measured: many peers, several owners, ordinary tasks in
@@ -116,10 +116,14 @@ func (l *Load) Measure() (*Measured, error) {
 	if l.Start == 0 {
 		l.Start = 40 * time.Millisecond
 	}
-	cfg := Config{Seed: l.Seed, CheckEvery: 1 << 30, MaxSteps: 1 << 40, Share: true, Sparse: true, KeepTrace: 1000, Net: Net{Latency: l.Latency, Jitter: l.Latency / 2}}
+	cfg := Config{
+		Seed: l.Seed, CheckEvery: 1 << 30, MaxSteps: 1 << 40, Share: true, Sparse: true, KeepTrace: 1000,
+		Net: Net{Latency: l.Latency, Jitter: l.Latency / 2},
+	}
 	for range l.Peers {
 		cfg.Peers = append(cfg.Peers, Machine{
-			Resources: sched.Resources{CPU: raygo.Unit * raygo.Quantity(l.CPUs), Memory: 1 << 34}, Start: l.Start, MaxWorkers: 64 + 16*l.CPUs,
+			Resources: msg.Resources{CPU: raygo.Unit * raygo.Quantity(l.CPUs), Memory: 1 << 34}, Start: l.Start,
+			MaxWorkers: 64 + 16*l.CPUs,
 		})
 	}
 	w := New(cfg)

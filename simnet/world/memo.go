@@ -5,25 +5,25 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // memo is a result that a peer keeps for calls to come.
 type memo struct {
-	value  sched.Value
+	value  msg.Value
 	task   raygo.TaskID     // that made it
 	nested []raygo.ObjectID // what it names: who gets the result must find them
 }
 
 // memoKey is what the result of a call is known by: its job, its function, and the
 // contents of its arguments. There is none while those are not all here.
-func (p *Peer) memoKey(e *sched.Memo) string {
+func (p *Peer) memoKey(e *msg.Memo) string {
 	key := fmt.Sprintf("%s %d %x", e.Task.Job(), p.classes[e.Class].class, e.Args)
 	for i := range e.Values {
 		switch v := &e.Values[i].Value; v.Kind {
-		case sched.Inline:
+		case msg.Inline:
 			key += fmt.Sprintf(" %x", v.Bytes)
-		case sched.Stored:
+		case msg.Stored:
 			o := p.has(v.Store)
 			if o == nil {
 				return ""
@@ -38,9 +38,9 @@ func (p *Peer) memoKey(e *sched.Memo) string {
 
 // memoLookup answers whether the result of a call is known, after as long as it
 // takes to hash its arguments.
-func (p *Peer) memoLookup(e *sched.Memo) {
+func (p *Peer) memoLookup(e *msg.Memo) {
 	p.at(p.w.between(0, 3*time.Millisecond), func() {
-		a := &sched.MemoAnswer{Task: e.Task, Award: e.Award}
+		a := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 		if key := p.memoKey(e); key != "" {
 			if m := p.memos[key]; m != nil && p.good(m) {
 				p.w.laws.lacks(p, m)
@@ -51,7 +51,7 @@ func (p *Peer) memoLookup(e *sched.Memo) {
 		}
 		_, waits := p.core.Task(e.Task)
 		p.step(a)
-		if a.Value.Kind == sched.None || !waits {
+		if a.Value.Kind == msg.None || !waits {
 			return
 		}
 		if _, still := p.core.Task(e.Task); still {
@@ -63,10 +63,10 @@ func (p *Peer) memoLookup(e *sched.Memo) {
 }
 
 // memoKeep keeps a result for calls to come.
-func (p *Peer) memoKeep(e *sched.MemoKeep) {
-	if key, ok := p.asked[e.Task]; ok && (e.Value.Kind == sched.Inline || e.Value.Kind == sched.Stored) {
+func (p *Peer) memoKeep(e *msg.MemoKeep) {
+	if key, ok := p.asked[e.Task]; ok && (e.Value.Kind == msg.Inline || e.Value.Kind == msg.Stored) {
 		m := &memo{value: e.Value, task: e.Task}
-		if e.Value.Kind == sched.Inline {
+		if e.Value.Kind == msg.Inline {
 			m.nested = p.w.parse(&e.Value).nested
 		} else if o := p.has(e.Value.Store); o != nil {
 			m.nested = o.content.nested
@@ -80,11 +80,11 @@ func (p *Peer) memoKeep(e *sched.MemoKeep) {
 
 // good reports whether a result can still be given to calls: it has its bytes.
 func (p *Peer) good(m *memo) bool {
-	if m.value.Kind != sched.Stored {
+	if m.value.Kind != msg.Stored {
 		return true
 	}
 	o, ok := p.core.Object(m.value.Store)
-	return ok && o.Value.Kind == sched.Stored
+	return ok && o.Value.Kind == msg.Stored
 }
 
 // parting is who let a value go that a memoized call had put, and when.
@@ -95,7 +95,7 @@ type parting struct {
 }
 
 // letGo notes who lets values go that memoized calls have put.
-func (l *laws) letGo(p *Peer, e *sched.Release) {
+func (l *laws) letGo(p *Peer, e *msg.Release) {
 	for _, id := range e.Objects {
 		if old, ok := l.inMemos[id]; ok {
 			l.inMemos[id] = append(old, parting{p, e.Proc, l.w.now})
@@ -131,7 +131,8 @@ func (l *laws) lacks(p *Peer, m *memo) {
 			}
 			text += fmt.Sprintf(" process %x of %s at %s", uint64(by.proc), by.peer.Name, by.at)
 		}
-		l.w.Fail("law 6: %s gives calls the result of memoized task %s, and object %s nested in it is there no more: %s", p.Name, show(m.task), show(id), text)
+		l.w.Fail("law 6: %s gives calls the result of memoized task %s, and object %s nested in it is there no "+
+			"more: %s", p.Name, show(m.task), show(id), text)
 		return
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Net is what links are like. Loss is what is under the sessions: a message
@@ -58,8 +58,8 @@ type line struct {
 }
 
 type parcel struct {
-	at  time.Duration
-	msg sched.Message
+	at      time.Duration
+	message msg.Message
 }
 
 func (s *session) side(p *Peer) int {
@@ -97,7 +97,7 @@ func (w *World) dial(a, b *Peer) {
 			}
 			s.up[side] = true
 			p.step(other.advert())
-			p.step(&sched.PeerStats{
+			p.step(&msg.PeerStats{
 				Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far), Rate: w.cfg.Net.Bandwidth,
 			})
 		})
@@ -114,24 +114,24 @@ func (w *World) latency(a, b *Peer) time.Duration {
 }
 
 // send puts a message on its way.
-func (w *World) send(from *Peer, to string, msg sched.Message) {
+func (w *World) send(from *Peer, to string, message msg.Message) {
 	dst := w.byName[to]
 	if dst == nil || dst == from {
-		w.Fail("%s sends %T to %q", from.Name, msg, to)
+		w.Fail("%s sends %T to %q", from.Name, message, to)
 		return
 	}
 	s := w.sessions[pairOf(from.index, dst.index)]
 	if s == nil || !s.up[s.side(from)] || s.down[s.side(from)] {
-		w.Fail("%s sends %T to %s, which it was told is not up", from.Name, msg, to)
+		w.Fail("%s sends %T to %s, which it was told is not up", from.Name, message, to)
 		return
 	}
-	n := size(msg)
-	w.Stats.sent(msg, n)
+	n := size(message)
+	w.Stats.sent(message, n)
 	if s.broken {
 		return
 	}
 	if !w.cfg.Share {
-		msg = copied(msg)
+		message = copied(message)
 	}
 	l := &s.lines[s.side(dst)]
 	l.busy = max(l.busy, w.now) + time.Duration(float64(n)/w.cfg.Net.Bandwidth*float64(time.Second))
@@ -143,7 +143,7 @@ func (w *World) send(from *Peer, to string, msg sched.Message) {
 		w.breakSession(s, "nothing came through", w.between(0, w.cfg.Detect), w.between(0, w.cfg.Detect))
 		return
 	}
-	l.waiting = append(l.waiting, parcel{l.last, msg})
+	l.waiting = append(l.waiting, parcel{l.last, message})
 	w.pump(s, from, dst)
 }
 
@@ -167,13 +167,13 @@ func (w *World) arrive(s *session, from, dst *Peer) {
 		w.after(stuckEvery, func() { w.arrive(s, from, dst) })
 		return
 	}
-	msg := l.waiting[0].msg
+	message := l.waiting[0].message
 	l.waiting = l.waiting[1:]
 	l.pumping = false
 	side := s.side(dst)
 	dst.at(0, func() {
 		if !s.down[side] {
-			dst.receive(from, msg)
+			dst.receive(from, message)
 		}
 	})
 	w.pump(s, from, dst)
@@ -202,7 +202,7 @@ func (w *World) learn(s *session, side int) {
 	}
 	s.down[side] = true
 	if s.up[side] {
-		p.step(&sched.PeerDown{Peer: other.Name, Reason: s.why})
+		p.step(&msg.PeerDown{Peer: other.Name, Reason: s.why})
 		if w.outlives {
 			p.judge(other)
 		}
@@ -273,7 +273,7 @@ type Stats struct {
 	Known    int // calls settled with a result that was known
 }
 
-func (s *Stats) sent(m sched.Message, n int) {
+func (s *Stats) sent(m msg.Message, n int) {
 	if s.Messages == nil {
 		s.Messages, s.Bytes = map[string]int{}, map[string]int{}
 	}

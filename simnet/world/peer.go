@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 )
 
@@ -27,7 +28,7 @@ type Peer struct {
 	procs  uint32
 	drives bool // a driver is attached to it, or will be
 
-	workers   map[sched.WorkerID]*worker
+	workers   map[msg.WorkerID]*worker
 	attached  map[raygo.ProcID]process
 	store     map[raygo.ObjectID]*stored
 	dropped   map[raygo.ObjectID]time.Duration // when it said that it has one no more, or gets none
@@ -36,18 +37,18 @@ type Peer struct {
 	drafts    uint64        // bytes of the store that are being written
 	turn      uint64        // counts uses of what is in it
 	uplink    time.Duration // busy until
-	classes   map[sched.ClassID]classKey
-	classIDs  map[classKey]sched.ClassID
+	classes   map[msg.ClassID]classKey
+	classIDs  map[classKey]msg.ClassID
 	programs  map[raygo.JobID]*program
 	memos     map[string]*memo        // results by what they were computed from
 	nesting   []*memo                 // those that name other values
 	asked     map[raygo.TaskID]string // calls that none was known of
-	nextClass sched.ClassID
+	nextClass msg.ClassID
 	next      time.Duration // when its core is to be ticked
 	steps     int
 	draining  bool
 
-	logs     map[raygo.JobID]*sched.LogFound // on its disk
+	logs     map[raygo.JobID]*msg.LogFound // on its disk
 	diskBusy time.Duration
 	refuses  bool // it has crashed, and its machine has not
 	client   *client
@@ -73,13 +74,13 @@ type execution struct {
 
 // process is what is attached to a peer: a driver or a worker.
 type process interface {
-	notify(n *sched.Notify)
-	stream(s *sched.StreamState)
-	cancelled(c *sched.Cancelled)
+	notify(n *msg.Notify)
+	stream(s *msg.StreamState)
+	cancelled(c *msg.Cancelled)
 }
 
 func newPeer(w *World, i int, m *Machine) *Peer {
-	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*sched.LogFound{}}
+	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{}}
 }
 
 // Tag is the upper half of the IDs of the peer's processes.
@@ -105,11 +106,11 @@ func (w *World) boot(p *Peer) {
 	if p.record = nil; w.cfg.Record != nil {
 		p.record = w.cfg.Record(p.Name, cfg)
 	}
-	p.workers, p.attached = map[sched.WorkerID]*worker{}, map[raygo.ProcID]process{}
+	p.workers, p.attached = map[msg.WorkerID]*worker{}, map[raygo.ProcID]process{}
 	p.store, p.fetches = map[raygo.ObjectID]*stored{}, map[execution]*fetching{}
 	p.drafts = 0
 	p.dropped, p.flights = map[raygo.ObjectID]time.Duration{}, map[raygo.ObjectID]*flight{}
-	p.classes, p.classIDs = map[sched.ClassID]classKey{}, map[classKey]sched.ClassID{}
+	p.classes, p.classIDs = map[msg.ClassID]classKey{}, map[classKey]msg.ClassID{}
 	p.programs = map[raygo.JobID]*program{}
 	p.memos, p.nesting, p.asked = map[string]*memo{}, nil, map[raygo.TaskID]string{}
 	p.client = nil
@@ -125,7 +126,7 @@ func (w *World) boot(p *Peer) {
 }
 
 // advert is what others are told of a peer.
-func (p *Peer) advert() *sched.PeerUp {
+func (p *Peer) advert() *msg.PeerUp {
 	r := &p.m.Resources
 	totals := map[string]raygo.Quantity{raygo.CPU: r.CPU, raygo.Memory: raygo.Quantity(r.Memory)}
 	if len(r.GPUIDs) > 0 {
@@ -134,7 +135,7 @@ func (p *Peer) advert() *sched.PeerUp {
 	for name, q := range r.Custom {
 		totals[name] = q
 	}
-	return &sched.PeerUp{
+	return &msg.PeerUp{
 		Peer: p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
 		Incarnation: uint64(p.inc),
 	}
@@ -165,7 +166,7 @@ func (p *Peer) run(f func()) {
 }
 
 // step lets an event happen at the core and carries out what it says.
-func (p *Peer) step(ev sched.Event) {
+func (p *Peer) step(ev msg.Event) {
 	w := p.w
 	if !p.up || w.err != nil {
 		return
@@ -180,7 +181,7 @@ func (p *Peer) step(ev sched.Event) {
 	w.Stats.Steps++
 	p.steps++
 	w.trace.step(w.now, p.Name, ev, out)
-	if e, ok := ev.(*sched.Release); ok {
+	if e, ok := ev.(*msg.Release); ok {
 		w.laws.letGo(p, e)
 	}
 	if p.steps%w.cfg.CheckEvery == 0 {
@@ -212,64 +213,64 @@ func (p *Peer) tickWhenDue() {
 	p.at(at-p.w.now, func() {
 		if p.next <= p.w.now {
 			p.next = math.MaxInt64
-			p.step(&sched.Tick{})
+			p.step(&msg.Tick{})
 		}
 	})
 }
 
 // carry carries out one effect. What it causes comes after the whole step.
-func (p *Peer) carry(e sched.Effect) {
+func (p *Peer) carry(e msg.Effect) {
 	switch e := e.(type) {
-	case *sched.Send:
+	case *msg.Send:
 		p.m.Lie.send(p, e)
-	case *sched.StartWorker:
+	case *msg.StartWorker:
 		p.startWorker(e)
-	case *sched.StopWorker:
+	case *msg.StopWorker:
 		p.at(ipcDelay, func() { p.stopWorker(e) })
-	case *sched.Execute:
+	case *msg.Execute:
 		p.toWorker(e.Worker, func(k *worker) { k.execute(e) })
-	case *sched.Resume:
+	case *msg.Resume:
 		p.toWorker(e.Worker, func(k *worker) { k.resume(e) })
-	case *sched.Recall:
+	case *msg.Recall:
 		p.toWorker(e.Worker, func(k *worker) { k.recall() })
-	case *sched.Stop:
+	case *msg.Stop:
 		p.toWorker(e.Worker, func(k *worker) { k.stop(e) })
-	case *sched.Credit:
+	case *msg.Credit:
 		p.toWorker(e.Worker, func(k *worker) { k.credit(e) })
-	case *sched.Fetch:
+	case *msg.Fetch:
 		p.fetch(e)
-	case *sched.Unpin:
+	case *msg.Unpin:
 		p.unpinArgs(e)
-	case *sched.Memo:
+	case *msg.Memo:
 		p.memoLookup(e)
-	case *sched.MemoKeep:
+	case *msg.MemoKeep:
 		p.memoKeep(e)
-	case *sched.Notify:
+	case *msg.Notify:
 		p.toProcess(e.Proc, func(x process) { x.notify(e) })
-	case *sched.StreamState:
+	case *msg.StreamState:
 		p.toProcess(e.Proc, func(x process) { x.stream(e) })
-	case *sched.Cancelled:
+	case *msg.Cancelled:
 		p.toProcess(e.Proc, func(x process) { x.cancelled(e) })
-	case *sched.Delete:
+	case *msg.Delete:
 		p.deleteObject(e.Object)
-	case *sched.CopyHere:
+	case *msg.CopyHere:
 		p.at(ipcDelay, func() { p.copyHere(&e.Source, 1, copyRetry) })
-	case *sched.JobOpened:
+	case *msg.JobOpened:
 		p.openJob(e)
-	case *sched.ClassKnown:
+	case *msg.ClassKnown:
 		p.knowClass(e)
-	case *sched.WriteLog:
+	case *msg.WriteLog:
 		p.writeLog(e)
-	case *sched.JobTook:
+	case *msg.JobTook:
 		p.w.took(p, e)
-	case *sched.JobDone:
+	case *msg.JobDone:
 		p.discardJob(e.Job)
 	}
 }
 
 const ipcDelay = 30 * time.Microsecond // between a peer and its processes
 
-func (p *Peer) toWorker(id sched.WorkerID, f func(*worker)) {
+func (p *Peer) toWorker(id msg.WorkerID, f func(*worker)) {
 	p.at(ipcDelay, func() {
 		if k := p.workers[id]; k != nil && k.alive {
 			f(k)
@@ -285,9 +286,9 @@ func (p *Peer) toProcess(id raygo.ProcID, f func(process)) {
 	})
 }
 
-func (p *Peer) receive(from *Peer, msg sched.Message) {
-	if !p.m.Lie.receive(p, from, msg) {
-		p.step(&sched.Received{From: from.Name, Msg: msg})
+func (p *Peer) receive(from *Peer, message msg.Message) {
+	if !p.m.Lie.receive(p, from, message) {
+		p.step(&msg.Received{From: from.Name, Msg: message})
 	}
 }
 

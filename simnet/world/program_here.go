@@ -4,11 +4,11 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // openJob has the program of another peer's job brought here.
-func (p *Peer) openJob(e *sched.JobOpened) {
+func (p *Peer) openJob(e *msg.JobOpened) {
 	if p.programs[e.Job] != nil {
 		return
 	}
@@ -19,7 +19,7 @@ func (p *Peer) openJob(e *sched.JobOpened) {
 			return
 		}
 		pr.here = true
-		p.step(&sched.ProgramHere{Job: e.Job})
+		p.step(&msg.ProgramHere{Job: e.Job})
 		for _, f := range pr.waiting {
 			f()
 		}
@@ -27,7 +27,7 @@ func (p *Peer) openJob(e *sched.JobOpened) {
 	})
 }
 
-func (p *Peer) knowClass(e *sched.ClassKnown) {
+func (p *Peer) knowClass(e *msg.ClassKnown) {
 	key := classKey{e.Job, int(e.Def[0])}
 	p.classes[e.Class] = key
 	if _, ok := p.classIDs[key]; !ok {
@@ -36,7 +36,7 @@ func (p *Peer) knowClass(e *sched.ClassKnown) {
 }
 
 // classID defines a class of a job for the processes of this peer.
-func (p *Peer) classID(j *Job, class int) sched.ClassID {
+func (p *Peer) classID(j *Job, class int) msg.ClassID {
 	key := classKey{j.ID, class}
 	if id, ok := p.classIDs[key]; ok {
 		return id
@@ -45,7 +45,7 @@ func (p *Peer) classID(j *Job, class int) sched.ClassID {
 	id := p.nextClass
 	p.classIDs[key], p.classes[id] = id, key
 	c := &j.Program.Classes[class]
-	p.step(&sched.ClassDefined{
+	p.step(&msg.ClassDefined{
 		Class: id, Job: j.ID, Function: j.function(class), Options: c.Options, Def: []byte{byte(class)},
 	})
 	return id

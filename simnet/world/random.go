@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 )
 
@@ -50,7 +51,10 @@ func (o *Options) had(a Age) bool { return o.Made == Newest || a != Newest && o.
 // Random makes the world of a seed, with its jobs and what will befall it.
 func Random(seed uint64, o Options) *World {
 	dice := func(of uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, of)) }
-	d := &plan{rng: dice(0x706c616e), more: dice(0x6d6f7265), latest: dice(0x6c617374), disk: dice(0x6469736b), owners: map[int]bool{}}
+	d := &plan{
+		rng: dice(0x706c616e), more: dice(0x6d6f7265), latest: dice(0x6c617374), disk: dice(0x6469736b),
+		owners: map[int]bool{},
+	}
 	d.cfg.Seed, d.cfg.MaxSteps = seed, 500_000
 	d.plain = d.one(2)
 	d.lies = d.one(5)
@@ -140,9 +144,10 @@ func (d *plan) net() {
 
 func (d *plan) machine(i int) {
 	m := Machine{
-		Resources:  sched.Resources{CPU: raygo.Unit * raygo.Quantity(d.n(1, 6)), Memory: 1 << 30},
+		Resources:  msg.Resources{CPU: raygo.Unit * raygo.Quantity(d.n(1, 6)), Memory: 1 << 30},
 		Labels:     map[string]string{"zone": fmt.Sprint("z", i%3)},
-		MaxWorkers: 200, Start: d.time(10*time.Millisecond, 150*time.Millisecond), Skew: d.time(0, 20*time.Second) - 10*time.Second,
+		MaxWorkers: 200, Start: d.time(10*time.Millisecond, 150*time.Millisecond),
+		Skew: d.time(0, 20*time.Second) - 10*time.Second,
 	}
 	if i == 0 || d.one(3) {
 		m.Resources.Custom = map[string]raygo.Quantity{"x": raygo.Unit * 2}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // defaultAhead is how many items a generator that sets no bound may be ahead.
@@ -19,7 +19,7 @@ func (r *run) sum() uint64 {
 	}
 	h := mix(uint64(r.i), 7)
 	g := r.k.job.Program
-	values := map[raygo.ObjectID]*sched.Value{}
+	values := map[raygo.ObjectID]*msg.Value{}
 	for i := range r.x.Values {
 		values[r.x.Values[i].ID] = &r.x.Values[i].Value
 	}
@@ -29,9 +29,9 @@ func (r *run) sum() uint64 {
 		case v == nil:
 			w.Fail("%s executes %s without its argument %s", r.k.p.Name, show(r.x), show(id))
 			return 0
-		case v.Kind == sched.Inline:
+		case v.Kind == msg.Inline:
 			return w.parse(v).sum
-		case v.Kind != sched.Stored:
+		case v.Kind != msg.Stored:
 			w.Fail("%s executes %s with an argument of kind %d", r.k.p.Name, show(r.x), v.Kind)
 			return 0
 		}
@@ -67,22 +67,22 @@ func (r *run) finish() {
 	switch {
 	case r.unlucky:
 		f := raygo.Fail(raygo.CodeApp, "a child failed")
-		r.report(sched.StatusFailed, []sched.Outcome{
-			{Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}},
+		r.report(msg.StatusFailed, []msg.Outcome{
+			{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}},
 		})
 		return
 	case int(r.x.Attempt) < r.task.FailFirst:
 		f := raygo.Fail(raygo.CodeApp, "attempt %d fails", r.x.Attempt)
-		r.report(sched.StatusRetry, []sched.Outcome{{Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}}})
+		r.report(msg.StatusRetry, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
 		return
 	}
 	sum := r.sum()
 	var values []content
-	var outs []sched.Outcome
+	var outs []msg.Outcome
 	from := uint32(0)
 	switch n := k.job.Program.parts(r.i); {
 	case n > 0:
-		outs = append(outs, sched.Outcome{Value: sched.Value{Kind: sched.Composite, Parts: uint32(n)}})
+		outs = append(outs, msg.Outcome{Value: msg.Value{Kind: msg.Composite, Parts: uint32(n)}})
 		from = 1
 		for i := range n {
 			values = append(values, content{sum: part(sum, i)})
@@ -95,7 +95,7 @@ func (r *run) finish() {
 		}
 		values = append(values, c)
 	}
-	r.write(from, values, func(written []sched.Outcome) { r.report(sched.StatusOK, append(outs, written...)) })
+	r.write(from, values, func(written []msg.Outcome) { r.report(msg.StatusOK, append(outs, written...)) })
 }
 
 // put stores an object of the task's own.
@@ -110,7 +110,7 @@ func (r *run) put(sum uint64) raygo.ObjectID {
 	if k.job.Program.Classes[r.task.Class].Options.Memoize {
 		k.p.w.laws.inMemos[id] = nil
 	}
-	k.p.step(&sched.Put{Object: id, Proc: k.proc, Value: v})
+	k.p.step(&msg.Put{Object: id, Proc: k.proc, Value: v})
 	k.p.replicate(k.proc, id, r.task.Copies)
 	return id
 }
@@ -128,12 +128,12 @@ const writeRate = 100e6
 // write gives the objects of a task their values, from one on: large ones are written
 // into the store. then is called with the outcomes when all have been, as is said in the
 // same breath.
-func (r *run) write(from uint32, values []content, then func([]sched.Outcome)) {
+func (r *run) write(from uint32, values []content, then func([]msg.Outcome)) {
 	p, size := r.k.p, r.task.Size
-	outs := make([]sched.Outcome, len(values))
+	outs := make([]msg.Outcome, len(values))
 	if size <= raygo.InlineLimit {
 		for i, c := range values {
-			outs[i] = sched.Outcome{Index: from + uint32(i), Nested: c.nested, Value: inline(c)}
+			outs[i] = msg.Outcome{Index: from + uint32(i), Nested: c.nested, Value: inline(c)}
 		}
 		then(outs)
 		return
@@ -144,7 +144,7 @@ func (r *run) write(from uint32, values []content, then func([]sched.Outcome)) {
 	}
 	end := func() {
 		for i, d := range r.drafts {
-			outs[i] = sched.Outcome{Index: from + uint32(i), Nested: d.c.nested, Value: p.keep(d.id, d.size, d.c)}
+			outs[i] = msg.Outcome{Index: from + uint32(i), Nested: d.c.nested, Value: p.keep(d.id, d.size, d.c)}
 		}
 		r.forget()
 		then(outs)
@@ -165,12 +165,12 @@ func (r *run) forget() {
 }
 
 // report ends the run.
-func (r *run) report(status sched.Status, outs []sched.Outcome) {
+func (r *run) report(status msg.Status, outs []msg.Outcome) {
 	k := r.k
 	r.end()
 	k.queue = k.queue[1:]
 	k.waiting = false
-	k.p.step(&sched.Result{
+	k.p.step(&msg.Result{
 		Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: status, Run: k.p.w.now - r.began,
 		Items: r.items, Outcomes: outs,
 	})
@@ -182,7 +182,7 @@ func (r *run) report(status sched.Status, outs []sched.Outcome) {
 		refs = append(refs, o.Nested...)
 	}
 	if len(refs) > 0 {
-		k.p.step(&sched.Release{Proc: k.proc, Objects: refs})
+		k.p.step(&msg.Release{Proc: k.proc, Objects: refs})
 	}
 	k.next()
 }
@@ -196,22 +196,22 @@ func (r *run) produce() {
 	}
 	switch {
 	case int(r.items) >= r.task.Items:
-		r.report(sched.StatusOK, nil)
+		r.report(msg.StatusOK, nil)
 	case int64(r.items)-int64(r.taken) >= int64(limit):
 		r.stalled = true
 	default:
 		r.later(r.length(), func() {
 			i := r.items
 			r.items++
-			r.write(i, []content{{sum: part(r.sum(), int(i))}}, func(outs []sched.Outcome) {
-				r.k.p.step(&sched.Yield{Worker: r.k.id, Task: r.x.Task, Award: r.x.Award, Outcome: outs[0]})
+			r.write(i, []content{{sum: part(r.sum(), int(i))}}, func(outs []msg.Outcome) {
+				r.k.p.step(&msg.Yield{Worker: r.k.id, Task: r.x.Task, Award: r.x.Award, Outcome: outs[0]})
 				r.produce()
 			})
 		})
 	}
 }
 
-func (k *worker) credit(e *sched.Credit) {
+func (k *worker) credit(e *msg.Credit) {
 	if len(k.queue) == 0 || k.queue[0].x.Task != e.Task {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // A store behaves as package objects does where cores can notice: what is written is
@@ -22,15 +22,15 @@ type content struct {
 }
 
 // inline is a value that travels in messages.
-func inline(c content) sched.Value {
+func inline(c content) msg.Value {
 	b := binary.BigEndian.AppendUint64(nil, c.sum)
 	for _, id := range c.nested {
 		b = append(b, id[:]...)
 	}
-	return sched.Value{Kind: sched.Inline, Bytes: b}
+	return msg.Value{Kind: msg.Inline, Bytes: b}
 }
 
-func (w *World) parse(v *sched.Value) content {
+func (w *World) parse(v *msg.Value) content {
 	if len(v.Bytes) < 8 || (len(v.Bytes)-8)%24 != 0 {
 		w.Fail("a value of %d bytes came through: %x", len(v.Bytes), v.Bytes)
 		return content{}
@@ -85,17 +85,17 @@ func (p *Peer) letGo(id raygo.ObjectID, o *stored) {
 }
 
 // keep stores a value of a process's own.
-func (p *Peer) keep(id raygo.ObjectID, size uint64, c content) sched.Value {
+func (p *Peer) keep(id raygo.ObjectID, size uint64, c content) msg.Value {
 	p.seal(id, size, c, false, 0)
 	p.name(id)
-	return sched.Value{Kind: sched.Stored, Size: size, Store: id}
+	return msg.Value{Kind: msg.Stored, Size: size, Store: id}
 }
 
 // name tells the core the CID of a value that was made here, once it is hashed.
 func (p *Peer) name(id raygo.ObjectID) {
 	p.at(p.w.between(time.Millisecond, 20*time.Millisecond), func() {
 		if p.has(id) != nil {
-			p.step(&sched.Named{Object: id, CID: "cid-" + id.String()})
+			p.step(&msg.Named{Object: id, CID: "cid-" + id.String()})
 		}
 	})
 }
@@ -188,7 +188,7 @@ func (p *Peer) drop(id raygo.ObjectID) {
 // was something to tell.
 func (p *Peer) tell(id raygo.ObjectID) {
 	if p.has(id) != nil {
-		p.step(&sched.Copied{Object: id})
+		p.step(&msg.Copied{Object: id})
 		return
 	}
 	p.evicted(id)
@@ -207,7 +207,7 @@ func (p *Peer) lag() time.Duration {
 
 func (p *Peer) evicted(id raygo.ObjectID) {
 	p.dropped[id] = p.w.now
-	p.step(&sched.Evicted{Object: id})
+	p.step(&msg.Evicted{Object: id})
 }
 
 // Evict drops every cached copy that nobody uses.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 )
 
@@ -21,14 +21,14 @@ type trace struct {
 type entry struct {
 	at   time.Duration
 	peer string
-	ev   sched.Event
-	out  []sched.Effect
+	ev   msg.Event
+	out  []msg.Effect
 	note string
 }
 
 func (t *trace) init(size int) { t.ring = make([]entry, size) }
 
-func (t *trace) step(at time.Duration, peer string, ev sched.Event, out []sched.Effect) {
+func (t *trace) step(at time.Duration, peer string, ev msg.Event, out []msg.Effect) {
 	t.ring[t.n%len(t.ring)] = entry{at: at, peer: peer, ev: ev, out: out}
 	t.n++
 	t.sum = t.sum*1099511628211 + uint64(at) + uint64(len(out))

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // worker is a simulated worker process. queue[0] is what it executes.
 type worker struct {
 	p       *Peer
-	id      sched.WorkerID
+	id      msg.WorkerID
 	job     *Job
 	proc    raygo.ProcID
 	alive   bool
@@ -25,7 +25,7 @@ type worker struct {
 // run is one execution of a task.
 type run struct {
 	k     *worker
-	x     *sched.Execute
+	x     *msg.Execute
 	i     int // which task of the program
 	task  *Task
 	began time.Duration
@@ -48,7 +48,7 @@ func (r *run) end() {
 	r.forget()
 }
 
-func (p *Peer) startWorker(e *sched.StartWorker) {
+func (p *Peer) startWorker(e *msg.StartWorker) {
 	k := &worker{p: p, id: e.Worker, job: p.w.byJob[e.Job]}
 	p.workers[e.Worker] = k
 	begin := func() {
@@ -66,7 +66,7 @@ func (p *Peer) startWorker(e *sched.StartWorker) {
 			}
 			k.alive, k.proc = true, p.proc()
 			p.attached[k.proc] = k
-			p.step(&sched.WorkerStarted{Worker: k.id, Proc: k.proc, PID: int(k.proc & 0xffffff)})
+			p.step(&msg.WorkerStarted{Worker: k.id, Proc: k.proc, PID: int(k.proc & 0xffffff)})
 		})
 	}
 	if pr := p.programs[e.Job]; pr != nil && !pr.here {
@@ -76,7 +76,7 @@ func (p *Peer) startWorker(e *sched.StartWorker) {
 	begin()
 }
 
-func (p *Peer) stopWorker(e *sched.StopWorker) {
+func (p *Peer) stopWorker(e *msg.StopWorker) {
 	k := p.workers[e.Worker]
 	if k == nil {
 		return
@@ -108,10 +108,10 @@ func (k *worker) end(reason string) {
 	}
 	delete(k.p.workers, k.id)
 	k.hush()
-	k.p.at(k.p.w.between(0, 2*time.Millisecond), func() { k.p.step(&sched.WorkerGone{Worker: k.id, Reason: reason}) })
+	k.p.at(k.p.w.between(0, 2*time.Millisecond), func() { k.p.step(&msg.WorkerGone{Worker: k.id, Reason: reason}) })
 }
 
-func (k *worker) execute(e *sched.Execute) {
+func (k *worker) execute(e *msg.Execute) {
 	if k.waiting {
 		return
 	}
@@ -128,7 +128,7 @@ func (k *worker) begin(ahead bool) {
 	r.began = k.p.w.now
 	k.p.w.laws.begins(r)
 	if ahead {
-		k.p.step(&sched.Started{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
+		k.p.step(&msg.Started{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 	}
 	long := r.length()
 	if int(r.x.Attempt) < r.task.CrashFirst || k.p.w.chance(r.task.Crash) {
@@ -170,13 +170,13 @@ func (r *run) call() {
 		r.children = append(r.children, id)
 		want = append(want, id.Object(0))
 		class := k.p.classID(k.job, k.job.Program.Tasks[c].Class)
-		k.p.step(&sched.Submit{Task: id, Class: class, Proc: k.proc, Parent: r.x.Task, Args: args(k.job.Program.base(c))})
+		k.p.step(&msg.Submit{Task: id, Class: class, Proc: k.proc, Parent: r.x.Task, Args: args(k.job.Program.base(c))})
 	}
 	r.values, r.left = make([]uint64, len(want)), len(want)
-	k.p.step(&sched.Want{Proc: k.proc, Objects: want})
+	k.p.step(&msg.Want{Proc: k.proc, Objects: want})
 	k.waiting = true
 	k.dropAhead()
-	k.p.step(&sched.Blocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
+	k.p.step(&msg.Blocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 }
 
 func (k *worker) dropAhead() {
@@ -186,7 +186,7 @@ func (k *worker) dropAhead() {
 }
 
 // notify is told of a child's value.
-func (k *worker) notify(n *sched.Notify) {
+func (k *worker) notify(n *msg.Notify) {
 	if len(k.queue) == 0 || !n.Wanted {
 		return
 	}
@@ -204,12 +204,12 @@ func (k *worker) notify(n *sched.Notify) {
 			r.values[c] = v.sum
 		}
 		if r.left--; r.left == 0 {
-			k.p.step(&sched.Unblocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
+			k.p.step(&msg.Unblocked{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 		}
 	})
 }
 
-func (k *worker) resume(e *sched.Resume) {
+func (k *worker) resume(e *msg.Resume) {
 	if len(k.queue) == 0 || !k.waiting || k.queue[0].x.Task != e.Task || k.queue[0].x.Award != e.Award {
 		return
 	}
@@ -220,10 +220,10 @@ func (k *worker) resume(e *sched.Resume) {
 
 // recall gives back what has not begun.
 func (k *worker) recall() {
-	e := &sched.Returned{Worker: k.id}
+	e := &msg.Returned{Worker: k.id}
 	for len(k.queue) > 1 {
 		last := k.queue[len(k.queue)-1]
-		e.Tasks = append(e.Tasks, sched.Mark{Task: last.x.Task, Award: last.x.Award})
+		e.Tasks = append(e.Tasks, msg.Mark{Task: last.x.Task, Award: last.x.Award})
 		k.queue = k.queue[:len(k.queue)-1]
 	}
 	slices.Reverse(e.Tasks)
@@ -231,24 +231,24 @@ func (k *worker) recall() {
 }
 
 // stop cancels what runs, or keeps it from starting.
-func (k *worker) stop(e *sched.Stop) {
+func (k *worker) stop(e *msg.Stop) {
 	i := slices.IndexFunc(k.queue, func(r *run) bool { return r.x.Task == e.Task && r.x.Award == e.Award })
 	switch {
 	case i < 0:
 	case i > 0:
 		k.queue = slices.Delete(k.queue, i, i+1)
-		k.p.step(&sched.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: sched.StatusNotStarted})
+		k.p.step(&msg.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: msg.StatusNotStarted})
 	case !k.queue[0].task.Deaf:
 		r := k.queue[0]
 		r.later(time.Millisecond, func() {
 			f := raygo.Fail(raygo.CodeCancelled, "its context was cancelled")
-			r.report(sched.StatusCancelled, []sched.Outcome{{Value: sched.Value{Kind: sched.Failed, Code: f.Code, Failure: f}}})
+			r.report(msg.StatusCancelled, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
 		})
 	}
 }
 
-func (k *worker) stream(*sched.StreamState)  {}
-func (k *worker) cancelled(*sched.Cancelled) {}
+func (k *worker) stream(*msg.StreamState)  {}
+func (k *worker) cancelled(*msg.Cancelled) {}
 
 // next goes on with what was sent ahead, or ends.
 func (k *worker) next() {

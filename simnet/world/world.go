@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 )
 
@@ -31,7 +32,7 @@ type Config struct {
 
 // Machine is a peer: what it offers, and how it behaves.
 type Machine struct {
-	Resources  sched.Resources
+	Resources  msg.Resources
 	Labels     map[string]string
 	MaxWorkers int
 	MaxTasks   int           // unfinished ones; 0: the core's own bound

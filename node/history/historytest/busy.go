@@ -7,7 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Busy returns a book with the attempts of two jobs, here and at a peer "far" in its incarnation 1.
@@ -19,13 +19,13 @@ func Busy() *history.Book {
 	for i := range int64(13_000) {
 		k := rng.IntN(2)
 		job := classes[k].Job
-		e := &sched.Ended{
+		e := &msg.Ended{
 			Task: raygo.NewTaskID(job, 1, uint32(i)), Parent: raygo.NewTaskID(job, 2, uint32(i/700)),
 			Function: []string{"f", "g"}[k], PID: 1 + k, State: raygo.Finished,
 			Started: time.Unix(1, i*1e4-rng.Int64N(15e3)), Ended: time.Unix(1, i*1e4),
 		}
 		if rng.IntN(900) == 0 {
-			e.State, e.Failure = raygo.Failed, sched.Value{Kind: sched.Failed, Code: raygo.CodePeerDied}
+			e.State, e.Failure = raygo.Failed, msg.Value{Kind: msg.Failed, Code: raygo.CodePeerDied}
 		}
 		if rng.IntN(5) == 0 {
 			e.Peer = "far"
