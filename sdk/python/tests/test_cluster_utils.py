@@ -14,7 +14,10 @@ def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
         ref = raygo.remote(lambda: (raygo.get_runtime_context().get_node_id(), bytes(1 << 20))).remote()
         once = raygo.remote(max_retries=0)(lambda: bytes(1 << 20)).remote()
         raygo.wait([ref, once], num_returns=2, fetch_local=False)
+        fetched = raygo.remote(max_retries=0)(lambda: b"x" * (1 << 20)).remote()
+        raygo.wait([fetched])
         cluster.remove_node(first)
+        assert raygo.get(fetched) == b"x" * (1 << 20)
         second = cluster.add_node(num_cpus=2)
         assert raygo.get(ref, timeout=120)[0] == second.node_id
         with pytest.raises(raygo.exceptions.RayTaskError, match="An argument could not be computed"):

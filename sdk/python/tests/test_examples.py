@@ -30,5 +30,5 @@ def test_the_snippets_of_the_guide_run(tmp_path):
     script.write_text("\n".join(re.findall(r"```python\n(.*?)```", guide, re.DOTALL)))
     done = subprocess.run([sys.executable, script], cwd=tmp_path, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr
-    assert "ZeroDivisionError" in done.stdout
+    assert "return a // b, a % b" in done.stdout
     assert "2/2" in done.stderr

@@ -55,6 +55,7 @@ def test_an_error_shows_the_line_of_the_cell(notebook):
     notebook.run("@ray.remote\ndef share(n):\n    return 100 / n")
     shown = notebook.run("ray.get(share.remote(0))")
     assert "ZeroDivisionError" in shown
+    assert "return 100 / n" in shown
 
 
 def test_an_interrupt_ends_the_wait_and_nothing_else(notebook):

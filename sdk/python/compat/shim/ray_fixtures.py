@@ -31,6 +31,7 @@ def _cluster(**defaults):
                 cluster.connect()
             yield cluster
             raygo.shutdown()
+        os.environ.pop("RAYGO_ADDRESS", None)  # of a further Cluster that the test left behind
 
     return pytest.fixture(fixture)
 

@@ -74,7 +74,7 @@ def wait(
 
     Returns at most `num_returns` ready refs, and all the others. Both lists keep the given order.
     A ref whose task failed is ready. A generator is ready when `next` would not wait.
-    `fetch_local` has no effect: a value on another machine is brought here by `get`.
+    With `fetch_local`, a large value is brought to this machine, and is ready once it is here.
 
     Raises ValueError if a ref is there twice, or if there are fewer than `num_returns`.
 
@@ -98,10 +98,14 @@ def wait(
         items = ray_waitables.copy()
         sound = _prepare(session, items, num_returns)
     arrivals = session.arrivals
-    found = _find_ready(items, num_returns)
+    fetch = fetch_local and not session.alone
+    found = _find_ready(items, num_returns, fetch)
     if len(found) < num_returns:
-        _await_ready(session, items, num_returns, arrivals + num_returns - len(found), timeout)
-        found = _find_ready(items, num_returns)
+        _await_ready(session, items, num_returns, arrivals + num_returns - len(found), timeout, fetch)
+        found = _find_ready(items, num_returns, fetch)
+        if fetch and len(found) < num_returns and _find_ready(items, num_returns, False) != found:
+            session.catch_up()  # bytes that are here already count, however short the timeout
+            found = _find_ready(items, num_returns, fetch)
     if len(found) == 1:
         ready = [items.pop(found[0])]
     else:
@@ -135,23 +139,33 @@ def _prepare(session: Session, items: list[Any], count: int) -> bool:
     return not old
 
 
-def _find_ready(items: list[Any], count: int) -> list[int]:
+def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
     found = []
     for i, item in enumerate(items):
         if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:
+            if fetch and type(item) is not ObjectRefGenerator and not _is_here(item._entry):
+                continue
             found.append(i)
             if len(found) == count:
                 break
     return found
 
 
-def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None) -> None:
+def _is_here(entry: Any) -> bool:
+    if entry.value[0] != _wire.ELSEWHERE:
+        return True
+    if entry.local is None:
+        entry.session.bring(entry)
+    return bool(entry.local)
+
+
+def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None, fetch: bool) -> None:
     """Wait for `count` ready items. There cannot be as many before the session has `due` arrivals."""
 
     def enough() -> bool:
         nonlocal due
         if session.arrivals >= due:
-            due = session.arrivals + count - len(_find_ready(items, count))
+            due = session.arrivals + count - len(_find_ready(items, count, fetch))
         return session.arrivals >= due
 
     session.block(enough, timeout, _wire.IN_WAIT)

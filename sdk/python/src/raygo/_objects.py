@@ -158,8 +158,9 @@ def _fetch_from(session: Session, entries: list[Entry], start: int) -> dict[byte
 
 
 def _fetched(session: Session, ref: ObjectRef[Any], answer: list[Value], deadline: float | None) -> Value:
-    if not session.until(answer.__len__, _PATIENCE):
-        timeout = None if deadline is None else max(deadline - monotonic(), ROUND_TRIP)
+    # The object is ready. Lending the CPU for a short read from disk would only start more workers.
+    if not session.until(answer.__len__, ROUND_TRIP):
+        timeout = None if deadline is None else max(deadline - monotonic(), 0)
         if not session.block(answer.__len__, timeout):
             raise GetTimeoutError(f"Get timed out: the value of {ref} has not reached this machine yet")
     return answer[0]

@@ -24,13 +24,14 @@ ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, wha
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "callbacks", "id", "refs", "session", "value")
+    __slots__ = ("asked", "callbacks", "id", "local", "refs", "session", "value")
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
         self.id = id
         self.asked = asked  # the peer will say when it is ready
         self.refs = 1
+        self.local: bool | None = None  # its bytes have come to this machine; None if not asked for
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
 
@@ -60,6 +61,7 @@ class Session(Connection):
     """The connection of a driver or a worker, with the state that both have."""
 
     is_worker = False
+    alone = False  # its peer is known to be the only one
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
         welcome, arena = handshake(sock, hello)
@@ -151,6 +153,11 @@ class Session(Connection):
         for entry in entries:
             entry.asked = True
 
+    def bring(self, entry: Entry) -> None:
+        """Have the peer bring the bytes of a ready object to this machine, and say when it has."""
+        entry.local = False
+        self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_VALUE))  # the pin is dropped at once
+
     def catch_up(self) -> None:
         """Wait until the peer has said which of the objects asked for are ready now."""
         # The job's owner answers in order, and answers at once for an object that does not exist.
@@ -216,6 +223,9 @@ class Session(Connection):
                 self.failures += 1
             if entry.callbacks:
                 _call_back(entry)
+        elif entry.local is False:
+            entry.local = True
+            self.arrivals += 1
 
     def _on_alloced(self, payload: bytes) -> None:
         id = payload[:OBJECT_ID]

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from . import _failures, _objects, _trace, _values, _wire
 from ._refs import ObjectRef
 from ._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+from .exceptions import ObjectStoreFullError
 
 if TYPE_CHECKING:
     from ._go import Caller
@@ -247,6 +248,8 @@ class Task:
         worker, cls, outcomes, function = self._worker, self.cls, self._outcomes, self.function
         failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid) + NO_IDS
         retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
+        if self._stored and type(error) is ObjectStoreFullError:
+            retry = True  # the arguments of running tasks fill the store: ending this attempt lets others finish
         if not self.cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
             # This was the last attempt, so what it yielded before the error stays readable.
             if function and function.dynamic:

@@ -103,6 +103,7 @@ class Cluster:
             "num_cpus": 1,
             "num_gpus": 0,
             "object_store_memory": 1 << 30,
+            "isolation": "process-group",  # tasks may do what the test may
             "data_dir": home,
             "socket": f"{home}/peer.sock",
             "listen": "/ip4/127.0.0.1/tcp/0",
