@@ -164,3 +164,8 @@ def test_init_says_why_it_cannot_start(settings, said):
 
 def test_the_package_has_the_version_of_its_peer():
     assert _session.current().query("nodes")[1][0][9] == raygo.__version__
+
+
+def test_workers_hide_the_packages_that_the_driver_hides(tmp_path):
+    script = "import sys, raygo; print(raygo.get(raygo.remote(lambda: sys.flags.no_user_site).remote()))"
+    assert subprocess.check_output([sys.executable, "-s", "-c", script], cwd=tmp_path, timeout=120) == b"1\n"

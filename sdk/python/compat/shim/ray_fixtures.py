@@ -2,10 +2,12 @@
 
 import json
 import os
+from types import SimpleNamespace
 
 import pytest
 
 import raygo
+from raygo import _runtime_env
 from raygo.cluster_utils import Cluster
 
 SMALL = {"num_cpus": 1, "object_store_memory": 150 << 20}
@@ -67,6 +69,16 @@ def shutdown_only():
     raygo.shutdown()
     yield
     raygo.shutdown()
+
+
+@pytest.fixture(autouse=True)
+def _site_flags(request, monkeypatch):
+    """One test mocks where Ray reads the driver's sys.flags. This mocks where raygo does."""
+    case = getattr(getattr(request.node, "callspec", None), "params", {})
+    if "root_process_no_site" in case:
+        flags = SimpleNamespace(no_site=case["root_process_no_site"], no_user_site=case["root_process_no_user_site"])
+        options = _runtime_env.site_flags(flags)
+        monkeypatch.setattr(_runtime_env, "site_flags", lambda _: options)
 
 
 def _record(case, outcome, why=""):

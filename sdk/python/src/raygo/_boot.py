@@ -18,6 +18,8 @@ def main() -> None:
 
     with open(sys.argv[1], "rb") as file:
         start = json.load(file)
+    if missing := [option for name, option in start["env"].get("flags", {}).items() if not getattr(sys.flags, name)]:
+        os.execv(sys.executable, [sys.executable, *missing, *sys.orig_argv[1:]])
     sys.argv = start.get("argv", [""])
     packages = start["packages"]
     wanted = [*start["first"], packages, *start["path"]]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -69,6 +70,13 @@ def begin_job(env: Mapping[str, Any] | None) -> None:
     """Makes env what the driver's calls inherit. Its files travel in the job's bundle."""
     global inherited
     inherited = _merged({}, checked(env))
+    if flags := site_flags(sys.flags):
+        inherited["flags"] = flags
+
+
+def site_flags(flags: Any) -> dict[str, str]:
+    """The options by which an interpreter hides packages, by their names in sys.flags. Workers get them too."""
+    return {name: option for name, option in (("no_site", "-S"), ("no_user_site", "-s")) if getattr(flags, name)}
 
 
 def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
@@ -133,7 +141,6 @@ def _exported(lock: str) -> str:
     """The versions and hashes of a lock file. The project's own code travels in the bundle."""
     import shutil
     import subprocess
-    import sys
 
     uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
     if uv is None:
