@@ -80,6 +80,9 @@ type Config struct {
 	// MaxTasks bounds unfinished tasks of this peer. A job may have three times as
 	// many as are left then; who calls more waits. Default 4,000,000.
 	MaxTasks int
+	// NoLineage makes a lost object an error in the jobs that begin at this peer. They then keep
+	// no arguments of finished tasks.
+	NoLineage bool
 	// MaxEvents bounds the ended attempts that are listed and drawn, at 130 bytes each.
 	// All are counted. Default 500,000.
 	MaxEvents int

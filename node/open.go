@@ -94,7 +94,7 @@ func (n *Node) open() (err error) {
 	}
 	err = n.newCore(sched.Config{
 		Self: n.id, Seed: uint64(n.tag), Resources: n.res, Labels: n.cfg.Labels, Alone: n.cfg.GiveUp && n.cfg.alone(),
-		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks,
+		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks, NoLineage: n.cfg.NoLineage,
 		MaxArgs:    min(max(n.store.Usage().Limit/4, 64<<20), 256<<20),
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,

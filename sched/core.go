@@ -27,6 +27,7 @@ type Config struct {
 	Alone bool
 
 	Disk        bool // the logs of detached jobs are stored: see WriteLog
+	NoLineage   bool // jobs that begin here do not make lost objects again
 	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
 
 	MaxWorkers int           // processes, blocked ones included; default 64

@@ -86,8 +86,10 @@ func (c *Core) startJob(e *msg.JobStarted) {
 	}
 
 	state := job.New(e.Job)
-	state.Apply(&job.Start{Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms},
-		nil)
+	state.Apply(&job.Start{
+		Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms,
+		NoLineage: c.cfg.NoLineage,
+	}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
 	if e.Detached {
 		j.log = c.detached.Start(j.id, state, detachedOwner{j})

@@ -76,6 +76,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"its machine and each other (default the first of these that works here)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
 		"weakest isolation of peers that may run this peer's tasks (default any)")
+	fs.BoolVar(&n.NoLineage, "no-lineage", false,
+		"jobs that begin here do not make lost objects again, and keep no arguments for that")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
 		"unfinished tasks of all jobs; one alone may have three quarters, then its calls wait")
 	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "task events kept for the commands")

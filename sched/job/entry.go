@@ -20,6 +20,8 @@ type (
 		Expire   time.Duration // how long a detached job is kept while nobody uses it; 0: for ever
 		Info     []byte        // what its executors are told
 		Builds   []string      // platforms that its program runs on; none means all
+
+		NoLineage bool // lost objects are not made again
 	}
 
 	// Elect says which peer owns the job from here on.

@@ -27,7 +27,7 @@ func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.O
 
 // remember keeps the lineage of a task whose results could be lost.
 func (s *State) remember(t *Task, cut bool) {
-	if !s.Shared || t.options().MaxRetries == 0 || s.lineage[t.ID] != nil {
+	if !s.Shared || s.NoLineage || t.options().MaxRetries == 0 || s.lineage[t.ID] != nil {
 		return
 	}
 	if s.Load.Lineage+t.size() > MaxLineage {
@@ -183,6 +183,8 @@ func (o *Object) whyLost() *raygo.Failure {
 	case o.Copies != nil && o.Copies.WithOwner:
 		return raygo.Fail(raygo.CodeOwnerDied, "object %s: the peer that owned it died with its only copy, "+
 			"and it cannot be made again: it was put, or its task has MaxRetries(0)", o.ID)
+	case s.NoLineage:
+		return raygo.Fail(raygo.CodeObjectLost, lost+", and its job began at a peer with --no-lineage", o.ID)
 	case s.LineageFull:
 		return raygo.Fail(raygo.CodeObjectLost, lost+", and how it was made is no longer remembered: "+
 			"the job's lineage passed its limit of %d MiB", o.ID, MaxLineage>>20)

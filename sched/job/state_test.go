@@ -243,3 +243,14 @@ func TestAClosedStreamStopsItsProducer(t *testing.T) {
 	s.do(&StreamTaken{Proc: driver, Task: taskID(1), N: 1}, "credit 1, free 1 at b")
 	s.do(&StreamClose{Proc: driver, Task: taskID(1)}, "stop 1 at b, free 1 at b")
 }
+
+func TestWithoutLineageALostResultFails(t *testing.T) {
+	s := begin(t)
+	s.NoLineage = true
+	s.do(submit(1, plain), "ready 1")
+	s.do(&Give{taskID(1), "b"}, "")
+	s.do(done(1, "b", 1, stored(result(1))), "FINISHED 1, tell 1")
+	s.Apply(&PeerLost{Peer: "b"}, nil)
+	s.Apply(want(1), nil)
+	s.failed(1, raygo.CodeObjectLost)
+}

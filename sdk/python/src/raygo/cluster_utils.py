@@ -172,6 +172,8 @@ def _without_rays_own(settings: dict[str, Any]) -> dict[str, Any]:
     config = settings.pop("_system_config", None) or {}
     if not config.get("automatic_object_spilling_enabled", True):
         settings["spill_dir"] = "off"
-    for name in ("include_dashboard", "dashboard_port", "node_ip_address", "enable_object_reconstruction"):
+    if not settings.pop("enable_object_reconstruction", True):
+        settings["no_lineage"] = True
+    for name in ("include_dashboard", "dashboard_port", "node_ip_address"):
         settings.pop(name, None)
     return settings
