@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/objects"
@@ -20,8 +22,9 @@ func (n *Node) notify(e *msg.Notify) {
 		p.miss(e)
 		return
 	}
+	away := e.Value.Kind == msg.Stored && e.Source != nil && !slices.Contains(e.Source.Holders, n.id)
 	switch {
-	case wantsValue && e.Value.Kind == msg.Stored:
+	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && ipc.WantMode(e.Mode) == ipc.WantLocal:
 		p.deliver(e)
 		return
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
@@ -30,6 +33,7 @@ func (n *Node) notify(e *msg.Notify) {
 		return
 	}
 	v := valueOf(&e.Value)
+	v.Away = away
 	p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
 }
 
@@ -38,7 +42,7 @@ func (p *proc) deliver(e *msg.Notify) {
 	n := p.n
 	v := e.Value
 	if x, ok := n.store.TryPin([]raygo.ObjectID{v.Store}); ok {
-		p.giveView(e.Object, &v, x[0])
+		p.brought(e, x[0])
 		return
 	}
 	note := *e
@@ -51,7 +55,9 @@ func (p *proc) deliver(e *msg.Notify) {
 					n.store.Unpin(v.Store)
 				}
 			case err == nil:
-				p.giveView(note.Object, &v, x)
+				p.brought(&note, x)
+			case fetch.NoRoom(err) && ipc.WantMode(note.Mode) == ipc.WantLocal:
+				p.sayReady(&note) // a Wait must not fail the ref: a later Get may find room
 			case fetch.NoRoom(err) || n.ctx.Err() != nil:
 				p.refuse(note.Object, fetch.Failure("bring", note.Object, err))
 			default:
@@ -65,6 +71,21 @@ func (p *proc) deliver(e *msg.Notify) {
 			}
 		})
 	})
+}
+
+// brought answers a Want whose bytes are here and pinned. Only a process that reads them keeps the pin.
+func (p *proc) brought(e *msg.Notify, x objects.Extent) {
+	if ipc.WantMode(e.Mode) == ipc.WantValue {
+		p.giveView(e.Object, &e.Value, x)
+		return
+	}
+	p.n.store.Unpin(e.Value.Store)
+	p.sayReady(e)
+}
+
+func (p *proc) sayReady(e *msg.Notify) {
+	v := valueOf(&e.Value)
+	p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
 }
 
 // miss keeps a notice for later. A process that misses too many is cut off.

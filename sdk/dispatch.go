@@ -112,24 +112,25 @@ func (s *attachment) readyUnknown(r *ipc.Resolved) {
 func (s *attachment) resolve(e *entry, o *outcome) {
 	e.out.Store(o)
 	e.asked = askedNothing
-	l := levelValue
-	if o.kind == ipc.ValueElsewhere {
-		l = levelExists
-	}
 	if e.waiters == nil {
 		return
 	}
-	e.waiters = fire(e.waiters, l, o.kind == ipc.ValueFailed)
-	if e.waiters != nil { // somebody wants the value itself
-		e.asked = ipc.WantValue
-		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []words.ObjectID{e.id}))
-		s.out.later()
+	if e.waiters = fire(e.waiters, e.level(), o.kind == ipc.ValueFailed); e.waiters == nil {
+		return
 	}
+	e.asked = ipc.WantLocal // those who still wait want more than what came
+	for n := e.waiters; n != nil; n = n.next {
+		if n.level == levelValue {
+			e.asked = ipc.WantValue
+		}
+	}
+	_, _ = s.out.append(ipc.AppendWant(nil, e.asked, []words.ObjectID{e.id}))
+	s.out.later()
 }
 
 // outcomeOf copies what a frame says.
 func outcomeOf(v *ipc.Value) *outcome {
-	o := &outcome{kind: v.Kind, format: v.Format, size: v.Size, parts: v.Parts}
+	o := &outcome{kind: v.Kind, format: v.Format, away: v.Away, size: v.Size, parts: v.Parts}
 	switch v.Kind {
 	case ipc.ValueInline, ipc.ValueFailed:
 		o.bytes = append([]byte(nil), v.Bytes...)

@@ -46,6 +46,7 @@ const askedNothing ipc.WantMode = 255
 type outcome struct {
 	kind   ipc.ValueKind
 	format ipc.Format
+	away   bool   // only other machines have the bytes
 	bytes  []byte // inline; failed: CBOR of the failure
 	err    error  // failed here, never sent
 	size   uint64
@@ -58,7 +59,8 @@ type level int8
 
 const (
 	levelNothing level = iota
-	levelExists        // it is ready, its bytes are elsewhere
+	levelExists        // it is ready, its bytes are on another machine
+	levelLocal         // its bytes are on this machine
 	levelValue         // its value is at hand
 )
 
@@ -66,8 +68,10 @@ func (e *entry) level() level {
 	switch o := e.out.Load(); {
 	case o == nil:
 		return levelNothing
-	case o.kind == ipc.ValueElsewhere:
+	case o.away:
 		return levelExists
+	case o.kind == ipc.ValueElsewhere:
+		return levelLocal
 	default:
 		return levelValue
 	}

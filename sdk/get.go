@@ -88,7 +88,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	}
 	n.next, e.waiters = e.waiters, &n
 	// What is not said now is said when it turns out that only the value exists.
-	unasked := l != levelExists && e.pushed && (c.small() || c.came.Load())
+	unasked := l == levelNothing && e.pushed && (c.small() || c.came.Load())
 	want := e.asked != ipc.WantValue && !unasked
 	if want {
 		e.asked = ipc.WantValue
@@ -98,14 +98,14 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	if want {
 		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []words.ObjectID{e.id}))
 	}
-	if l == levelExists || !e.pushed {
+	if l > levelNothing || !e.pushed {
 		warn := time.AfterFunc(fetchWarn, func() {
 			fmt.Fprintf(os.Stderr, "raygo: get %s: no value after %s; it may be lost\n", e.id, fetchWarn)
 		})
 		defer warn.Stop()
 	}
 	grace := pollGrace
-	if l == levelExists {
+	if l > levelNothing {
 		grace = fetchGrace
 	}
 	err := sc.wait(ctx, ipc.BlockGet, n.w, grace)

@@ -26,7 +26,8 @@ func WithTimeout(d time.Duration) WaitOption {
 }
 
 // FetchLocal says whether ready means that the bytes are on this machine, which
-// is the default, or somewhere.
+// is the default, or somewhere. With the default, Wait brings the values of all its refs here:
+// pass false for large results that only other tasks read.
 func FetchLocal(local bool) WaitOption {
 	return func(s *waitSettings) { s.elsewhere = !local }
 }
@@ -52,7 +53,7 @@ func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (r
 		o(&conf)
 	}
 	linkAt := func(i int) link { return linkOf(refs[i]) }
-	key := waitKey{uintptr(unsafe.Pointer(unsafe.SliceData(refs))), len(refs)}
+	key := waitKey{uintptr(unsafe.Pointer(unsafe.SliceData(refs))), len(refs), conf.elsewhere}
 	set := sc.s.recallWait(key)
 	if set == nil {
 		if set, err = sc.newWaitSet(len(refs), linkAt, conf.elsewhere); err != nil {
@@ -68,7 +69,7 @@ func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (r
 	}
 	ready, pending = split(refs, at)
 	if set != nil {
-		sc.s.keepWait(set, waitKey{uintptr(unsafe.Pointer(unsafe.SliceData(pending))), len(pending)})
+		sc.s.keepWait(set, waitKey{uintptr(unsafe.Pointer(unsafe.SliceData(pending))), len(pending), conf.elsewhere})
 	}
 	runtime.KeepAlive(refs)
 	if err != nil {
@@ -99,7 +100,7 @@ func split[R any](refs []R, at []int) (ready, pending []R) {
 	return ready, append(pending, refs[from:]...)
 }
 
-// AsCompleted yields refs in the order in which they become ready. It ends early
+// AsCompleted yields refs in the order in which they become ready, on any machine. It ends early
 // when ctx does. When the session or its peer ends it yields what is left: Get
 // says of each why it has no value.
 func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
@@ -113,7 +114,7 @@ func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 			}
 			return
 		}
-		set := sc.newRaw(len(refs), func(i int) link { return linkOf(refs[i]) }, false)
+		set := sc.newRaw(len(refs), func(i int) link { return linkOf(refs[i]) }, true)
 		defer set.leave()
 		for range refs {
 			i, err := sc.nextOf(ctx, set)

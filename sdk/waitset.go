@@ -21,14 +21,16 @@ type waitSet struct {
 	ready   indexHeap
 	removed fenwick
 	key     waitKey
+	level   level // at which a member is ready
 	inUse   bool
 	left    bool // off all lists
 }
 
 // waitKey recognizes a slice that Wait returned.
 type waitKey struct {
-	data uintptr
-	len  int
+	data      uintptr
+	len       int
+	elsewhere bool
 }
 
 // waitLink is one member: an entry or a stream. gone says that it was given out.
@@ -102,8 +104,8 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	}
 	set.w = waiter{list: true, bad: -1, left: 1}
 	mode := ipc.WantLocal
-	if elsewhere {
-		mode = ipc.WantExists
+	if set.level = levelLocal; elsewhere {
+		mode, set.level = ipc.WantExists, levelExists
 	}
 	var want []words.ObjectID
 	sc.s.mu.Lock()
@@ -114,7 +116,7 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 			m.e = l.h.e
 		}
 		set.links[i] = m
-		if e := m.e; e != nil && e.s == sc.s && e.out.Load() == nil && !e.pushed && e.asked == askedNothing {
+		if e := m.e; e != nil && e.s == sc.s && set.mustAsk(e) {
 			e.asked = mode
 			want = append(want, e.id)
 		}
@@ -129,16 +131,22 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	return set
 }
 
+// mustAsk reports whether the peer would not say by itself that e is ready. s.mu is held.
+func (set *waitSet) mustAsk(e *entry) bool {
+	l := e.level()
+	return l < set.level && e.asked == askedNothing && (l > levelNothing || !e.pushed)
+}
+
 // enroll puts member i on the list of what it waits for, or among the ready.
 // s.mu is held.
 func (set *waitSet) enroll(i int32) {
 	m := &set.links[i]
-	if m.isReady() {
+	if m.isReady(set.level) {
 		heap.Push(&set.ready, i)
 		return
 	}
 	n := &set.nodes[i]
-	*n = waitNode{w: &set.w, index: i, level: levelExists}
+	*n = waitNode{w: &set.w, index: i, level: set.level}
 	if m.st != nil {
 		m.st.waiters = append(m.st.waiters, n)
 		return
@@ -148,11 +156,11 @@ func (set *waitSet) enroll(i int32) {
 
 // isReady says whether a member is ready; a member that nothing will ever tell
 // of is. s.mu is held.
-func (m *waitLink) isReady() bool {
+func (m *waitLink) isReady(at level) bool {
 	if m.st != nil {
 		return m.st.readyLocked()
 	}
-	return m.e == nil || m.e.s == nil || m.e.out.Load() != nil
+	return m.e == nil || m.e.s == nil || m.e.level() >= at
 }
 
 // collect moves what has become ready into the heap. s.mu is held.
@@ -169,7 +177,7 @@ func (set *waitSet) pop() (int32, bool) {
 	for len(set.ready) > 0 {
 		i := heap.Pop(&set.ready).(int32)
 		if m := &set.links[i]; !m.gone {
-			if m.isReady() {
+			if m.isReady(levelExists) { // an object that was ready stays so
 				return i, true
 			}
 			set.enroll(i) // a stream whose item somebody took meanwhile

@@ -44,7 +44,8 @@
 //	  ValueStored     format uint8, object ID (24), offset uint64, length uint64: bytes of the arena
 //	  ValueFailed     code uint8, length uint32, CBOR raygo.Failure
 //	  ValueComposite  parts uint32: the value is made of the objects 1..parts of the same task
-//	  ValueElsewhere  format uint8, length uint64: it exists; ask with Want to have it
+//	  ValueElsewhere  format uint8, length uint64: it exists; ask with Want to have it.
+//	                  The format's top bit is set if only other machines have the bytes
 //
 // Formats: FormatCBOR; FormatRaw, the memory of a []byte or of a slice of
 // fixed-size numbers in little-endian order.

@@ -38,7 +38,11 @@ type Value struct {
 	Offset uint64         // ValueStored: in the job's arena
 	Size   uint64         // ValueStored, ValueElsewhere
 	Parts  uint32         // ValueComposite
+	Away   bool           // ValueElsewhere: only other machines have the bytes
 }
+
+// awayBit is Value.Away in the byte of the format.
+const awayBit = 0x80
 
 // Append writes the value at the end of b.
 func (v *Value) Append(b []byte) []byte {
@@ -60,7 +64,9 @@ func (v *Value) Append(b []byte) []byte {
 	case ValueComposite:
 		b = u32(b, v.Parts)
 	case ValueElsewhere:
-		b = append(b, byte(v.Format))
+		if b = append(b, byte(v.Format)&^awayBit); v.Away {
+			b[len(b)-1] |= awayBit
+		}
 		b = u64(b, v.Size)
 	default:
 		panic(fmt.Sprintf("ipc: value of kind %d cannot travel", v.Kind))
@@ -91,7 +97,8 @@ func (c *cursor) value() (v Value) {
 			c.err = fmt.Errorf("%w: composite of %d parts, the limit is %d", ErrFrame, v.Parts, raygo.MaxReturns)
 		}
 	case ValueElsewhere:
-		v.Format = Format(c.u8())
+		format := c.u8()
+		v.Format, v.Away = Format(format&^awayBit), format&awayBit != 0
 		v.Size = c.u64()
 	default:
 		if c.err == nil {
