@@ -1,6 +1,7 @@
 package raygo_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -70,11 +71,11 @@ func TestWaitRefusesBadInput(t *testing.T) {
 // behaviour 42, behaviour 44
 func TestWaitPolls(t *testing.T) {
 	c := soon(t)
-	refs := []raygo.Ref[time.Duration]{slow.Remote(c, time.Second)}
-	start := time.Now()
+	held, stop := context.WithCancel(c)
+	refs := []raygo.Ref[time.Duration]{slow.Remote(held, time.Hour)}
 	ready, _, err := raygo.Wait(c, refs, 1, raygo.WithTimeout(0))
-	if err != nil || len(ready) != 0 || time.Since(start) > 100*time.Millisecond {
-		t.Fatalf("poll: %v %v after %s", ready, err, time.Since(start))
+	if stop(); err != nil || len(ready) != 0 {
+		t.Fatalf("poll: %v %v", ready, err)
 	}
 	bad := failing.Remote(c, 1)
 	if _, err := raygo.Get(c, bad); err == nil {
