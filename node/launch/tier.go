@@ -100,6 +100,9 @@ func probe(ctx context.Context, best Tier) Report {
 		case !best.AtLeast(t):
 		case why == nil:
 			r.Tier = t
+			if t == TierUser && !cell.Can(unix.CAP_SYS_ADMIN) {
+				r.Namespaces = false // they would be in a user namespace that lacks the jobs' users
+			}
 			return r
 		default:
 			r.Missing = append(r.Missing, Reason{t, why})
