@@ -77,8 +77,10 @@ class Cluster(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.peers = []
-        self.dir = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="raygo-", ignore_cleanup_errors=True)))
-        self.dir.chmod(0o755)  # tasks may be other users
+        # Tasks may be other users, to whom $TMPDIR may be closed.
+        folder = tempfile.TemporaryDirectory(prefix="raygo-test-", dir="/tmp", ignore_cleanup_errors=True)
+        self.dir = Path(self.enter_context(folder))
+        self.dir.chmod(0o755)
         self.shared = self.dir / "shared"
         self.shared.mkdir()
 

@@ -148,6 +148,6 @@ def test_the_commands_know_python(cluster, tmp_path):
     write(tmp_path, {"helper.py": "total = 1000"})
     until(lambda: "sharing among 4" in peer.raygo("logs", good))
     assert "[2.5]" in peer.raygo("replay", good)
-    assert "line 7, in share\n" in peer.raygo("replay", bad, ok=False)
+    assert "helper.total / n" in peer.raygo("replay", bad, ok=False)
     assert "division by zero" in peer.raygo("explain", bad)
     assert sum(event["name"] == "share" for event in json.loads(peer.raygo("timeline"))["traceEvents"]) == 2
