@@ -122,7 +122,7 @@ def test_a_detached_job_outlives_its_driver_and_its_peer(cluster, tmp_path):
         raygo.get(double.options(num_cpus=0.5).remote(0))  # answered when all before it is safe
     """
     job, kept = home.drive(tmp_path / "first", script).stdout.split()
-    until(lambda: any(len(row.get("guardians") or ()) == 2 for row in home.rows("jobs", "--detail")))
+    until(lambda: any(len(row.get("followers") or ()) == 2 for row in home.rows("jobs", "--detail")))
     home.kill()
     write(cluster.shared, {"go": ""})
     script = f"raygo.init(attach='{job}'); print(raygo.get(raygo.ObjectRef(bytes.fromhex('{kept}'))))"
