@@ -18,8 +18,8 @@ func (n *Node) self() member.Caller {
 	return n.membership.Certificate().Caller()
 }
 
-// caller is on whose behalf a process of this machine asks: a task, whoever sent it
-// here, sees into no job.
+// caller returns the identity that a local process asks as. A task has none, so it can read no
+// job's data.
 func (p *proc) caller() member.Caller {
 	if p.role == ipc.RoleWorker {
 		return member.Caller{}
@@ -27,8 +27,8 @@ func (p *proc) caller() member.Caller {
 	return p.n.self()
 }
 
-// MayFetch decides whom bytes are served to: all peers, which run tasks, and
-// clients whose job it is.
+// MayFetch lets peers fetch anything, because they run any job's tasks. A client may fetch only
+// from its own jobs.
 func (h meshHandler) MayFetch(id string, k swarm.Key) bool {
 	if h.n.mesh.RoleOf(id) == member.RolePeer {
 		return true
@@ -98,8 +98,7 @@ func aboutJob(m msg.Message) raygo.JobID {
 	return raygo.JobID{}
 }
 
-// ofExecutor reports whether a message is one that only who runs tasks has to
-// say.
+// ofExecutor reports whether only an executor sends this message.
 func ofExecutor(m msg.Message) bool {
 	switch m.(type) {
 	case *msg.Bid, *msg.Done, *msg.Yielded:

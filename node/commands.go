@@ -102,7 +102,7 @@ func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, 
 	return waiting, nil
 }
 
-// owns reports whether a job is, or was, of this peer.
+// owns reports whether this peer owns a job, or owned it when it ended.
 func (c commands) owns(id raygo.JobID) bool {
 	n := c.n
 	n.mu.Lock()
@@ -200,9 +200,8 @@ func (c commands) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, err
 		r.ID)
 }
 
-// govern answers what is asked about the cluster's membership. Who is a member
-// is decided by commands on this machine alone: a member elsewhere, or a task
-// that runs here, could else admit whom it likes.
+// govern handles queries about membership. Only local commands may invite or expel. Otherwise any
+// member or task could admit whom it likes.
 func (c commands) govern(a *inspect.Asker, q *ipc.Query) (any, error) {
 	switch {
 	case q.Op == ipc.QueryMembers:

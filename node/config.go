@@ -65,8 +65,7 @@ type Config struct {
 	// HTTP is the address of the metrics, and of Page: loopback only, "off", or ""
 	// for a free loopback port.
 	HTTP string
-	// Page makes what the HTTP port answers beside metrics, for who has its token, from
-	// the peer. Default: nil, nothing.
+	// Page returns the handler for the rest of the HTTP port, behind the token. Default: none.
 	Page func(*Node) http.Handler
 
 	// WorkerIdle is how long an idle worker is kept. Default 60 s.
@@ -77,8 +76,8 @@ type Config struct {
 	// MaxWorkers bounds worker processes, blocked ones included. Default: 64 +
 	// 16 per CPU. Past it only tasks deeper than every started one are begun.
 	MaxWorkers int
-	// MaxTasks bounds unfinished tasks of this peer. A job may have three times as
-	// many as are left then; who calls more waits. Default 4,000,000.
+	// MaxTasks bounds the unfinished tasks of all jobs. One job may use three quarters of what the
+	// others leave; further calls wait. Default 4,000,000.
 	MaxTasks int
 	// NoLineage makes a lost object an error in the jobs that begin at this peer. They then keep
 	// no arguments of finished tasks.
@@ -86,8 +85,8 @@ type Config struct {
 	// MaxEvents bounds the ended attempts that are listed and drawn, at 130 bytes each.
 	// All are counted. Default 500,000.
 	MaxEvents int
-	// Record is a file for all that happens to the scheduler, to be played again by
-	// 'raygo debug replay'. It ends at 1 GiB. Default: none.
+	// Record is a file for the scheduler's events, which 'raygo debug replay' reads. Recording
+	// stops at 1 GiB. Default: none.
 	Record string
 	// HistorySize bounds the bytes on disk of what tasks of this peer's jobs did; the
 	// oldest goes first. Default 256 MiB; negative keeps none. A private peer has none.
@@ -102,8 +101,8 @@ type Config struct {
 	// out-of-memory guard ends a worker. Default 0.95; 0 < x <= 1. A value
 	// above 1 turns the guard off.
 	MemoryHigh float64
-	// Groups are control groups in which tasks are held to the memory that they ask
-	// for. Default: none, and they are not.
+	// Groups are the control groups that limit tasks to the memory they asked for. Default: no
+	// limits.
 	Groups *cgroup.Tree
 	// MemoryCheck is the guard's period. Default 250 ms.
 	MemoryCheck time.Duration
@@ -131,8 +130,8 @@ type Config struct {
 	Client bool
 	// Alone turns the network off: a peer of this machine's programs only.
 	Alone bool
-	// GiveUp has calls fail at once that this peer can never run, if no other can join
-	// it. Default: they wait, as they do in a cluster for a peer that can.
+	// GiveUp fails calls at once if this peer can never run them and no other peer can join.
+	// Default: they wait.
 	GiveUp bool
 	// QUIC, Relay, HolePunch, PortMap and MDNS turn on what they say.
 	QUIC, Relay, HolePunch, PortMap, MDNS bool

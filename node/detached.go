@@ -67,8 +67,8 @@ func (d *detachedJobs) jobFollowed(e *msg.JobFollowed) {
 	n.wg.Go(func() { d.publish(e.Job) })
 }
 
-// publish puts the record of a job as it is now, one at a time: the last word is
-// the one that stays, and that of a job which ended meanwhile does not.
+// publish puts a job's current owner into the DHT. Calls run one at a time, so the latest state
+// wins. If the job ended meanwhile, the record is dropped again.
 func (d *detachedJobs) publish(id raygo.JobID) {
 	n := d.n
 	m := n.mesh
@@ -100,8 +100,8 @@ func (d *detachedJobs) publish(id raygo.JobID) {
 	}
 }
 
-// show makes a detached job of this peer known to another, where a program
-// attaches to it. A job of which it has only heard may be found in a while.
+// show introduces a detached job to a peer at which a program wants to attach. If this peer knows
+// the job but does not own it, the answer tells the other to try again.
 func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, error) {
 	n := d.n
 	a := &wire.ShowAnswer{}
@@ -131,7 +131,7 @@ func notDetached(id raygo.JobID) *raygo.Failure {
 	return raygo.Fail(raygo.CodeRefused, "job %s is not detached: only its own driver may use it", id)
 }
 
-// jobToAttach finds the job that a driver goes on with, wherever it is.
+// jobToAttach finds the job that a driver attaches to, at any peer.
 func (d *detachedJobs) jobToAttach(h *ipc.Hello) (*job, error) {
 	id, err := raygo.ParseJobID(h.Attach)
 	if err != nil {
@@ -149,8 +149,7 @@ func (d *detachedJobs) jobToAttach(h *ipc.Hello) (*job, error) {
 	return j, nil
 }
 
-// jobHere is a detached job that this peer owns, or that its owner has made known
-// here. One that changes hands is waited for.
+// jobHere returns a detached job once it is known here. It waits while the job changes owners.
 func (d *detachedJobs) jobHere(ctx context.Context, id raygo.JobID) (*job, error) {
 	n := d.n
 	for {

@@ -30,7 +30,7 @@ const platform = runtime.GOOS + "/" + runtime.GOARCH
 // programRetry is the pause before another try to bring a program.
 const programRetry = 500 * time.Millisecond
 
-// info is what peers that run tasks of a job are told of it.
+// info encodes what executors need to know about the job.
 func (j *job) info() []byte {
 	var py []byte
 	if j.python != nil {
@@ -43,7 +43,7 @@ func (j *job) info() []byte {
 	})
 }
 
-// jobOpened makes ready for tasks of another peer's job. The loop is held.
+// jobOpened prepares to run tasks of another peer's job. The loop is held.
 func (n *Node) jobOpened(e *msg.JobOpened) {
 	if n.jobs[e.Job] != nil || n.stopped {
 		return
@@ -94,7 +94,7 @@ func (n *Node) classKnown(e *msg.ClassKnown) {
 	}
 }
 
-// errForGood is wrapped by errors about a program that waiting does not mend.
+// errForGood marks errors about a program that a retry cannot fix.
 var errForGood = errors.New("cannot be had")
 
 // bringProgram gets the program of another peer's job, trying until the job
@@ -190,8 +190,8 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 	return prog, name, err
 }
 
-// askForProgram asks the owner of a job what its program is called, and peers that
-// have run tasks of it when the owner is gone.
+// askForProgram asks the job's owner for the program's CID. If the owner is gone it asks the other
+// peers.
 func (j *job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from string, err error) {
 	n := j.n
 	q := &wire.ProgramAsk{Job: j.id, Platform: platform}
@@ -255,7 +255,7 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 }
 
-// launchable is the job's program, for which it waits if it is on its way.
+// launchable returns the job's program, and waits if it is still being fetched.
 func (j *job) launchable(ctx context.Context) (*launch.Program, error) {
 	if !j.guest {
 		return j.program, nil

@@ -14,9 +14,9 @@ import (
 // soleEvery is how often a peer that leaves asks whether it is still needed.
 const soleEvery = 50 * time.Millisecond
 
-// handOver waits until no other peer needs an object that only this one has: the
-// owners copy them away since they were told that it leaves. A job may change its owner
-// between two questions, so all have to say so twice; who does not answer has not said it.
+// handOver waits until no needed object exists only at this peer. Owners start to copy them when
+// they learn that it drains. A job may change owners between two questions, so all peers must
+// confirm twice in a row. Silence does not count.
 func (d *detachedJobs) handOver(ctx context.Context) error {
 	n := d.n
 	tick := time.NewTicker(soleEvery)

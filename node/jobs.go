@@ -59,7 +59,7 @@ type job struct {
 	pythonHere *pythonJob
 }
 
-// owner is the peer that the job is of, "" for this one.
+// owner returns the peer that owns the job, or "" for this one.
 func (j *job) owner() string {
 	if p := j.of.Load(); p != nil {
 		return *p
@@ -153,7 +153,7 @@ func (j *job) internClass(def *ipc.Class) msg.ClassID {
 	return cl.ID
 }
 
-// jobDone forgets a job of which nothing runs any more. The loop is held.
+// jobDone forgets a job after its last task has stopped. The loop is held.
 func (n *Node) jobDone(e *msg.JobDone) {
 	id := e.Job
 	j := n.jobs[id]

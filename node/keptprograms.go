@@ -10,11 +10,10 @@ import (
 	"time"
 )
 
-// maxPrograms is how many programs are kept for replay and for other peers, this
-// machine's and those that came from elsewhere. Of more the oldest go.
+// maxPrograms bounds the programs kept for replay and for other peers. The oldest go first.
 const maxPrograms = 64
 
-// fetchLeft is how old a half fetched program is that nobody fetches any more.
+// fetchLeft is the age at which a half-fetched program counts as abandoned.
 const fetchLeft = time.Hour
 
 // prunePrograms leaves the programs that were used last. One that goes while a job

@@ -117,8 +117,7 @@ func (h meshHandler) PeerDead(peer, reason string, exited bool) {
 	})
 }
 
-// Frames lets what another core said happen, all of it in one hold of the
-// loop.
+// Frames decodes another core's messages and steps them all in one turn.
 func (h meshHandler) Frames(peer string, frames [][]byte) error {
 	n := h.n
 	n.mu.Lock()

@@ -101,9 +101,8 @@ type Node struct {
 	ballast      []byte
 }
 
-// ballastSize is how much of the heap is there for the garbage collector only:
-// it makes its cycles as rare as they are in a process of that size. Nobody
-// touches it, so it takes no memory.
+// ballastSize is an allocation that makes garbage collections rarer. It is never touched, so it
+// takes no real memory.
 const ballastSize = 32 << 20
 
 // New validates cfg and prepares a peer: its directory, key and socket. Run

@@ -195,7 +195,7 @@ func (c *Config) resources() (msg.Resources, error) {
 	return r, nil
 }
 
-// orChoose adds to why nothing can listen at an address what to do about it.
+// orChoose adds advice to an error from listening on an address.
 func orChoose(err error, flag string) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):

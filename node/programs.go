@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// keepProgram copies a program into the data directory by CID, behind the
-// driver's back, so that an attempt can be run again after it ended.
+// keepProgram copies a program into the data directory in the background, under its CID. Replays
+// and other peers need it there.
 func (j *job) keepProgram() {
 	n := j.n
 	if n.cfg.Simulation != nil {
@@ -94,8 +94,7 @@ func (c commands) programOf(ctx context.Context, id raygo.JobID) (path, cid stri
 	return path, cid
 }
 
-// keptProgram opens a program that was kept under its CID. One that has other bytes
-// by now is removed.
+// keptProgram opens a kept program and checks it against its CID. It removes a damaged one.
 func keptProgram(path, name string) (*launch.Program, error) {
 	prog, err := launch.OpenFile(path)
 	if err != nil {

@@ -39,7 +39,9 @@ func TestStories(t *testing.T) {
 			a, b := strings.Split(string(was), "\n"), strings.Split(is.String(), "\n")
 			for i := range a {
 				if i >= len(b) || a[i] != b[i] {
-					t.Fatalf("%s:%d: the core decides otherwise now:\nwas %s\nis  %s\nif that is right: go test ./sched -run Stories -rewrite", file, i+1, a[i], strings.Join(b[min(i, len(b)):min(i+1, len(b))], ""))
+					t.Fatalf("%s:%d: the core decides otherwise now:\nwas %s\nis  %s\nif that is right: "+
+						"go test ./sched -run Stories -rewrite", file, i+1, a[i],
+						strings.Join(b[min(i, len(b)):min(i+1, len(b))], ""))
 				}
 			}
 		})

@@ -93,7 +93,10 @@ func Run(t testing.TB, cfg Config, test func(c *Cluster)) {
 			tt.Logf("simnet: seed %d; run again with %s=%d", cfg.Seed, SeedVariable, cfg.Seed)
 		}
 	})
-	hosts.Run(tt, hosts.Config{Seed: int64(cfg.Seed), Link: hosts.Link{Latency: cfg.Latency, Jitter: cfg.Jitter, Bandwidth: cfg.Bandwidth, Loss: cfg.Loss}}, func(w *hosts.World) {
+	hosts.Run(tt, hosts.Config{
+		Seed: int64(cfg.Seed),
+		Link: hosts.Link{Latency: cfg.Latency, Jitter: cfg.Jitter, Bandwidth: cfg.Bandwidth, Loss: cfg.Loss},
+	}, func(w *hosts.World) {
 		c := &Cluster{t: w.T, cfg: cfg, world: w, dir: w.T.TempDir()}
 		c.open()
 		test(c)
@@ -167,8 +170,9 @@ func (c *Cluster) start(i int) {
 		c.t.Fatalf("simnet: peer %d's identity: %v", i, err)
 	}
 	cfg := node.Config{
-		DataDir: m.home, Socket: filepath.Join(m.home, "none.sock"), CPUs: c.cfg.CPUsPerPeer, Memory: 8 << 30, ObjectStoreMemory: 256 << 20,
-		HTTP: "off", MemoryHigh: 2, ClusterKeyFile: c.key, Listen: []string{p.Addr().String()}, LoopbackDir: m.home,
+		DataDir: m.home, Socket: filepath.Join(m.home, "none.sock"), CPUs: c.cfg.CPUsPerPeer, Memory: 8 << 30,
+		ObjectStoreMemory: 256 << 20, HTTP: "off", MemoryHigh: 2, ClusterKeyFile: c.key,
+		Listen: []string{p.Addr().String()}, LoopbackDir: m.home,
 		Simulation: &node.Simulation{Transport: p.Transport(), Worker: raygo.ServeOn},
 	}
 	if i > 0 {
@@ -246,7 +250,8 @@ func (c *Cluster) Driver(i int, opts ...raygo.InitOption) context.Context {
 		n.Attach(peer)
 		return mine, nil
 	}
-	ctx, session, err := raygo.Init(context.Background(), append([]raygo.InitOption{raygo.WithConn(dial), raygo.LogToDriver(false)}, opts...)...)
+	ctx, session, err := raygo.Init(context.Background(),
+		append([]raygo.InitOption{raygo.WithConn(dial), raygo.LogToDriver(false)}, opts...)...)
 	if err != nil {
 		c.t.Fatalf("simnet: a driver for peer %d: %v", i, err)
 	}

@@ -72,8 +72,12 @@ func TestLabelsAndAPeerThatJoins(t *testing.T) {
 	zone := func(z string) func(*world.Machine) {
 		return func(m *world.Machine) { m.Labels = map[string]string{"zone": z} }
 	}
-	for selector, want := range map[string]int{"zone=b": 1, "zone!=a,zone!=b": 2, "zone in (c,d)": 2, "zone !in (a,c)": 1} {
-		g := program(class(func(o *raygo.Options) { o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector} }))
+	for selector, want := range map[string]int{
+		"zone=b": 1, "zone!=a,zone!=b": 2, "zone in (c,d)": 2, "zone !in (a,c)": 1,
+	} {
+		g := program(class(func(o *raygo.Options) {
+			o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}
+		}))
 		calls(g, 4, 0, 50*ms)
 		peers := []world.Machine{machine(2, zone("a")), machine(2, zone("b")), machine(2, zone("c"))}
 		_, j := play(t, peers, g)
@@ -168,7 +172,8 @@ func TestADrainingPeerTakesNothingNew(t *testing.T) {
 func TestAFalseDeathCompletesNothingTwice(t *testing.T) {
 	g := program(class(strategy(raygo.StrategySpread), retries(-1)))
 	calls(g, 40, 0, 700*ms)
-	play(t, machines(4, 4), g, at(300*ms, func(w *world.World) { w.Pause(w.Peer(1), 4*s) }), at(600*ms, func(w *world.World) { w.Pause(w.Peer(2), 3*s) }))
+	play(t, machines(4, 4), g, at(300*ms, func(w *world.World) { w.Pause(w.Peer(1), 4*s) }),
+		at(600*ms, func(w *world.World) { w.Pause(w.Peer(2), 3*s) }))
 }
 
 // behaviours 234, 236
@@ -222,7 +227,8 @@ func TestNoRetriesNoObject(t *testing.T) {
 	calls(g, 1, 1, 50*ms, mayFail, func(x *world.Task) { x.Deps, x.At = []int{0}, 4*s })
 	_, j := play(t, machines(3, 2), g, at(s, crash(1)))
 	if c := j.Failed(1); c != raygo.CodeObjectLost || j.Runs(0) != 1 {
-		t.Errorf("the dependent of an object that was lost and may not be made again came to %s after %d runs", c, j.Runs(0))
+		t.Errorf("the dependent of an object that was lost and may not be made again came to %s after %d runs",
+			c, j.Runs(0))
 	}
 }
 

@@ -15,7 +15,9 @@ func graph(seed uint64, n int, run time.Duration) *world.Program {
 	r := rand.New(rand.NewPCG(seed, 1))
 	g := program(class())
 	for i := range n {
-		t := world.Task{Run: time.Duration(r.Int64N(int64(run))), Size: uint64(1024 * math.Exp(r.Float64()*math.Log(4096)))}
+		t := world.Task{
+			Run: time.Duration(r.Int64N(int64(run))), Size: uint64(1024 * math.Exp(r.Float64()*math.Log(4096))),
+		}
 		if i > 0 {
 			for range r.IntN(4) {
 				t.Deps = append(t.Deps, max(0, i-1-r.IntN(100)))
@@ -61,7 +63,8 @@ func TestAFarPeerSlowsNoJob(t *testing.T) {
 				with += took
 			}
 			if with > without*103/100 {
-				t.Errorf("graphs of tasks of up to %s take %s with a peer at %s, %s without it", run, with/seeds, far, without/seeds)
+				t.Errorf("graphs of tasks of up to %s take %s with a peer at %s, %s without it",
+					run, with/seeds, far, without/seeds)
 			}
 		}
 	}
@@ -86,7 +89,8 @@ func TestAFarPeerIsUsedWhereItHelps(t *testing.T) {
 		without, _ := timeOf(t, 1, g, 0)
 		with, j := timeOf(t, 1, g, tt.far)
 		if with.Seconds() > without.Seconds()*(1-tt.gain) {
-			t.Errorf("%s: %s with a peer at %s, which ran %d of %d, %s without it", tt.name, with, tt.far, spread(j, 0, tt.n)[3], tt.n, without)
+			t.Errorf("%s: %s with a peer at %s, which ran %d of %d, %s without it",
+				tt.name, with, tt.far, spread(j, 0, tt.n)[3], tt.n, without)
 		}
 	}
 }

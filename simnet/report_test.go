@@ -24,8 +24,8 @@ func loads(full bool) (names []string, ls []world.Load) {
 		peers, tasks, owners = 1000, 100_000, 8
 	}
 	l := world.Load{
-		Seed: 1, Peers: peers, CPUs: 4, Owners: owners, Tasks: tasks, Shortest: 100 * time.Millisecond, Longest: time.Second,
-		Share: 0.8, Burst: 40, Latency: 500 * time.Microsecond,
+		Seed: 1, Peers: peers, CPUs: 4, Owners: owners, Tasks: tasks, Shortest: 100 * time.Millisecond,
+		Longest: time.Second, Share: 0.8, Burst: 40, Latency: 500 * time.Microsecond,
 	}
 	add("bursts of 40 on average, 80 % load", l)
 	l.Burst = 0
@@ -68,7 +68,8 @@ func TestReport(t *testing.T) {
 			missed("%s: makespan is %.1f %% over the omniscient one, 10 are allowed", names[i], 100*over)
 		}
 		if place, carry := messages(m, aboutPlace), messages(m, carrying); place+carry > 4.5 || place > 2.7 {
-			missed("%s: %.2f messages a task about places and %.2f with tasks and results: 2.7 and 4.5 together are allowed", names[i], place, carry)
+			missed("%s: %.2f messages a task about places and %.2f with tasks and results: "+
+				"2.7 and 4.5 together are allowed", names[i], place, carry)
 		}
 	}
 	if *report {
@@ -112,17 +113,25 @@ func section(name string, l *world.Load, m *world.Measured) string {
 	for _, n := range m.Bytes {
 		total += n
 	}
-	fmt.Fprintf(&b, "\n## %s\n\n%d peers of %d CPUs, %d owner(s), %d tasks of %s to %s.\n\n", strings.ToUpper(name[:1])+name[1:], l.Peers, l.CPUs, l.Owners, m.Tasks, l.Shortest, l.Longest)
+	fmt.Fprintf(&b, "\n## %s\n\n%d peers of %d CPUs, %d owner(s), %d tasks of %s to %s.\n\n",
+		strings.ToUpper(name[:1])+name[1:], l.Peers, l.CPUs, l.Owners, m.Tasks, l.Shortest, l.Longest)
 	fmt.Fprintf(&b, "| | raygo | omniscient |\n|---|---|---|\n")
-	fmt.Fprintf(&b, "| makespan | %.2f s (+%.1f %%) | %.2f s |\n", m.Makespan.Seconds(), 100*(float64(m.Makespan)/float64(m.Best)-1), m.Best.Seconds())
+	fmt.Fprintf(&b, "| makespan | %.2f s (+%.1f %%) | %.2f s |\n",
+		m.Makespan.Seconds(), 100*(float64(m.Makespan)/float64(m.Best)-1), m.Best.Seconds())
 	for _, p := range []float64{0.5, 0.9, 0.99} {
-		fmt.Fprintf(&b, "| wait, p%.0f | %.1f ms | %.1f ms |\n", 100*p, world.Percentile(m.Waits, p).Seconds()*1e3, world.Percentile(m.BestWaits, p).Seconds()*1e3)
+		fmt.Fprintf(&b, "| wait, p%.0f | %.1f ms | %.1f ms |\n",
+			100*p, world.Percentile(m.Waits, p).Seconds()*1e3, world.Percentile(m.BestWaits, p).Seconds()*1e3)
 	}
-	fmt.Fprintf(&b, "\nMessages a task: %.2f about places, %.2f with tasks and results, %.2f in all; %d bytes.\n", messages(m, aboutPlace), messages(m, carrying), messages(m, nil), total/m.Tasks)
-	fmt.Fprintf(&b, "A step of a core takes %.1f µs, simulation included; %.1f steps a task.\n\n", m.Took.Seconds()*1e6/float64(m.Steps), float64(m.Steps)/float64(m.Tasks))
+	fmt.Fprintf(&b, "\nMessages a task: %.2f about places, %.2f with tasks and results, %.2f in all; %d bytes.\n",
+		messages(m, aboutPlace), messages(m, carrying), messages(m, nil), total/m.Tasks)
+	fmt.Fprintf(&b, "A step of a core takes %.1f µs, simulation included; %.1f steps a task.\n\n",
+		m.Took.Seconds()*1e6/float64(m.Steps), float64(m.Steps)/float64(m.Tasks))
 	fmt.Fprintf(&b, "| message | a task | bytes a task |\n|---|---|---|\n")
-	for _, k := range slices.SortedFunc(maps.Keys(m.Messages), func(a, b string) int { return m.Bytes[b] - m.Bytes[a] }) {
-		fmt.Fprintf(&b, "| %s | %.3f | %.1f |\n", k, float64(m.Messages[k])/float64(m.Tasks), float64(m.Bytes[k])/float64(m.Tasks))
+	for _, k := range slices.SortedFunc(maps.Keys(m.Messages), func(a, b string) int {
+		return m.Bytes[b] - m.Bytes[a]
+	}) {
+		fmt.Fprintf(&b, "| %s | %.3f | %.1f |\n",
+			k, float64(m.Messages[k])/float64(m.Tasks), float64(m.Bytes[k])/float64(m.Tasks))
 	}
 	return b.String()
 }

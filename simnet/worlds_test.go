@@ -17,7 +17,8 @@ import (
 var (
 	count = flag.Int("worlds", 200, "seeds that TestWorlds runs")
 	peers = flag.Int("peers", 0, "peers of each world, 0: drawn")
-	words = flag.String("words", "", "steps that name one of these, separated by commas, are the transcript of a failure")
+	words = flag.String("words", "",
+		"steps that name one of these, separated by commas, are the transcript of a failure")
 	first = flag.Uint64("first", 1, "the first of them")
 )
 
@@ -36,7 +37,8 @@ func once(t *testing.T, seed uint64, made world.Age) {
 			t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
 		}
 		keep(seed)
-		t.Errorf("%v\nrun it with: go test ./simnet -run 'Worlds/seed=%d$' -first %d -worlds 1 -words ' '", err, seed, seed)
+		t.Errorf("%v\nrun it with: go test ./simnet -run 'Worlds/seed=%d$' -first %d -worlds 1 -words ' '",
+			err, seed, seed)
 	}
 }
 

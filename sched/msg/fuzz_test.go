@@ -4,7 +4,9 @@ import "testing"
 
 // A selector is text from a user: whatever it is, it is matched or refused.
 func FuzzMatch(f *testing.F) {
-	for _, s := range []string{"zone=eu", "disk!=hdd,arch in (amd64,arm64)", "a !in (b)", "a in (", ",", "=", "a=b=c", "(,)"} {
+	for _, s := range []string{
+		"zone=eu", "disk!=hdd,arch in (amd64,arm64)", "a !in (b)", "a in (", ",", "=", "a=b=c", "(,)",
+	} {
 		f.Add(s)
 	}
 	labels := map[string]string{"zone": "eu", "arch": "amd64", "a": "b=c"}

@@ -41,7 +41,9 @@ func (d *plan) shuffle(g *Program) {
 	size, at := uint64(200<<10+rng.IntN(2<<20)), soon(2*time.Second)
 	first, n := len(g.Tasks), 4+rng.IntN(12)
 	for range n {
-		g.Tasks = append(g.Tasks, Task{Class: cPlain, At: at, Run: soon(100 * time.Millisecond), Size: size, Get: rng.IntN(4) == 0})
+		g.Tasks = append(g.Tasks, Task{
+			Class: cPlain, At: at, Run: soon(100 * time.Millisecond), Size: size, Get: rng.IntN(4) == 0,
+		})
 	}
 	for range n + rng.IntN(2*n) {
 		t := Task{Class: cPlain, At: at + soon(time.Second), Run: soon(100 * time.Millisecond), Get: true}
@@ -67,7 +69,9 @@ type strike struct {
 func (d *plan) strike(w *World) {
 	rng := d.disk
 	for range rng.IntN(4) {
-		s := strike{holder: rng.IntN(3) > 0, restart: rng.IntN(2) == 0, long: time.Duration(rng.Int64N(int64(6 * time.Second)))}
+		s := strike{
+			holder: rng.IntN(3) > 0, restart: rng.IntN(2) == 0, long: time.Duration(rng.Int64N(int64(6 * time.Second))),
+		}
 		if s.restart {
 			s.long /= 12
 		}

@@ -59,7 +59,9 @@ func (d *plan) puts(g *Program) {
 		}
 	}
 	for range d.n(1, 4) {
-		t := Task{Class: cPlain, At: d.time(0, span+time.Second), Put: true, Get: d.one(2), Size: uint64(d.n(1<<10, 3<<20))}
+		t := Task{
+			Class: cPlain, At: d.time(0, span+time.Second), Put: true, Get: d.one(2), Size: uint64(d.n(1<<10, 3<<20)),
+		}
 		if d.one(2) {
 			t.Copies, t.Hold = d.n(1, 4), time.Duration(1+t.Size%12)*time.Second
 		}
@@ -67,7 +69,8 @@ func (d *plan) puts(g *Program) {
 		put := len(g.Tasks) - 1
 		for range d.n(0, 3) {
 			g.Tasks = append(g.Tasks, Task{
-				Class: d.n(cPlain, cPack), At: t.At + d.time(0, 2*time.Second), Run: d.time(0, 100*time.Millisecond), Deps: []int{put}, Get: d.one(2),
+				Class: d.n(cPlain, cPack), At: t.At + d.time(0, 2*time.Second), Run: d.time(0, 100*time.Millisecond),
+				Deps: []int{put}, Get: d.one(2),
 			})
 		}
 	}
@@ -99,7 +102,8 @@ func (d *plan) memoized(g *Program) {
 			again.Same, again.At, again.Get = first+1, t.At+d.time(0, 3*time.Second), d.one(2)
 			g.Tasks = append(g.Tasks, again)
 			if d.one(2) { // others take what may be known
-				g.Tasks = append(g.Tasks, Task{Class: cPlain, At: again.At, Run: time.Millisecond, Deps: []int{len(g.Tasks) - 1}, Get: true})
+				g.Tasks = append(g.Tasks,
+					Task{Class: cPlain, At: again.At, Run: time.Millisecond, Deps: []int{len(g.Tasks) - 1}, Get: true})
 			}
 		}
 	}
