@@ -11,7 +11,7 @@ import (
 // An argument whose last holder goes just as its bytes have come is made again: the task
 // waits for that, rather than run without a value.
 func TestArgumentLostAsItComes(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	onA := raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}
 	k := &kind{run: time.Millisecond, big: 1 << 20}

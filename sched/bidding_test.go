@@ -15,7 +15,7 @@ import (
 // when the owner stops waiting, what it learns, and what is kept.
 
 // asked notes from now on which peers are called for bids.
-func (tw *town) asked() map[string]int {
+func (tw *cluster) asked() map[string]int {
 	n := map[string]int{}
 	tw.onSend = func(to string, m msg.Message) {
 		if _, ok := m.(*msg.Call); ok {
@@ -25,9 +25,9 @@ func (tw *town) asked() map[string]int {
 	return n
 }
 
-// crowd is a town of an owner with one CPU that is taken for an hour, and n others.
-func crowd(t *testing.T, n int, cpus float64) (*town, *site) {
-	tw := newTown(t, 1, 1)
+// crowd is a cluster of an owner with one CPU that is taken for an hour, and n others.
+func crowd(t *testing.T, n int, cpus float64) (*cluster, *site) {
+	tw := newCluster(t, 1, 1)
 	tw.quick = n > 20
 	for i := range n {
 		tw.add(fmt.Sprintf("x%d", i), cpus, nil)
@@ -57,7 +57,7 @@ func (s *site) burst(cl msg.ClassID, n int, deps ...raygo.ObjectID) (ids []raygo
 
 // Point 1: a task that fits here below half load starts here, without a message.
 func TestStartsHereWithoutAMessage(t *testing.T) {
-	tw := newTown(t, 3, 8)
+	tw := newCluster(t, 3, 8)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: time.Second}, opts())
 	var ids []raygo.ObjectID
@@ -103,7 +103,7 @@ func TestWhoIsAsked(t *testing.T) {
 // there is, and every task begins where it is sent without waiting there. What is
 // not used is free again for others.
 func TestABidIsKept(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	x := tw.add("x", 4, nil)
 	offered := 0
 	for _, o := range tw.sites[:2] {
@@ -266,7 +266,7 @@ func TestOwnerQueuesFairly(t *testing.T) {
 // Point 8: what was sent ahead to a busy peer and has not begun moves to one that
 // falls idle.
 func TestUnbegunTasksMove(t *testing.T) {
-	tw := newTown(t, 1, 2)
+	tw := newCluster(t, 1, 2)
 	x := tw.add("x", 1, nil)
 	a := tw.sites[0].start()
 	a.submit(a.define("busy", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.CPU = q(2) },

@@ -31,7 +31,7 @@ func (s *site) keep(n int) raygo.ObjectID {
 }
 
 // copies fails the test unless so many peers have an object.
-func (tw *town) copies(id raygo.ObjectID, want int) {
+func (tw *cluster) copies(id raygo.ObjectID, want int) {
 	tw.t.Helper()
 	var at []string
 	for _, s := range tw.sites {
@@ -46,7 +46,7 @@ func (tw *town) copies(id raygo.ObjectID, want int) {
 
 // slow has every peer but one take so long for a copy. It returns those that were
 // asked.
-func (tw *town) slow(but *site, d time.Duration) (asked func() []*site) {
+func (tw *cluster) slow(but *site, d time.Duration) (asked func() []*site) {
 	var who []*site
 	for _, s := range tw.sites {
 		if s != but {
@@ -66,7 +66,7 @@ func (tw *town) slow(but *site, d time.Duration) (asked func() []*site) {
 
 // A peer that dies before it has made the copy that it was asked for is replaced.
 func TestCopyOfAPeerThatDies(t *testing.T) {
-	tw := newTown(t, 6, 2)
+	tw := newCluster(t, 6, 2)
 	a := tw.sites[0].start()
 	asked := tw.slow(a, 3*time.Second)
 	id := a.keep(3)
@@ -87,7 +87,7 @@ func TestCopyOfAPeerThatDies(t *testing.T) {
 
 // One that refuses is replaced at once, and not asked over and over.
 func TestCopyRefused(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	refusals := 0
 	refuse := func(s *site) {
@@ -118,7 +118,7 @@ func TestCopyRefused(t *testing.T) {
 
 // One that says nothing is replaced after a while.
 func TestCopyNeverMade(t *testing.T) {
-	tw := newTown(t, 5, 2)
+	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].start()
 	for _, s := range tw.sites[1:4] {
 		s.copying = func(raygo.ObjectID) {}
@@ -135,7 +135,7 @@ func TestCopyNeverMade(t *testing.T) {
 
 // One that cannot open the job has not been asked.
 func TestCopyAtAPeerThatCannotOpenTheJob(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	for _, s := range tw.sites[1:3] { // it has the job of somebody else
 		s.copying = func(raygo.ObjectID) {}
@@ -153,7 +153,7 @@ func TestCopyAtAPeerThatCannotOpenTheJob(t *testing.T) {
 
 // Who was asked counts while it is at it: no more are asked than wanted.
 func TestNoMoreCopiesThanWanted(t *testing.T) {
-	tw := newTown(t, 8, 2)
+	tw := newCluster(t, 8, 2)
 	a := tw.sites[0].start()
 	asked := tw.slow(a, 10*time.Second)
 	tw.sites[1].copying = nil
@@ -176,7 +176,7 @@ func TestNoMoreCopiesThanWanted(t *testing.T) {
 
 // Where there were too few peers, one that comes is asked.
 func TestCopyAtAPeerThatComes(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	id := a.keep(3)
 	tw.run(time.Minute)
@@ -190,7 +190,7 @@ func TestCopyAtAPeerThatComes(t *testing.T) {
 // others, and never to one that offers nothing.
 func TestCopiesGoWhereTheyStay(t *testing.T) {
 	for _, want := range []struct{ asked, got, front int }{{4, 4, 0}, {5, 5, 1}, {6, 5, 1}} {
-		tw := newTown(t, 4, 2)
+		tw := newCluster(t, 4, 2)
 		a := tw.sites[0].start()
 		front := tw.add("front", 0, nil)
 		bridge := tw.add("bridge", 0, nil)
@@ -212,7 +212,7 @@ func TestCopiesGoWhereTheyStay(t *testing.T) {
 func TestCopiesAfterATakeover(t *testing.T) {
 	for _, at := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, 10 * time.Second} {
 		t.Run(at.String(), func(t *testing.T) {
-			tw := newTown(t, 7, 2)
+			tw := newCluster(t, 7, 2)
 			a := tw.sites[0].startDetached()
 			tw.run(time.Second)
 			asked := tw.slow(a, 500*time.Millisecond)
@@ -240,7 +240,7 @@ func TestCopiesAfterATakeover(t *testing.T) {
 
 // A follower hears of copies that were asked for before anybody has made one.
 func TestWantedCopiesOutliveTheOwner(t *testing.T) {
-	tw := newTown(t, 6, 2)
+	tw := newCluster(t, 6, 2)
 	a := tw.sites[0].startDetached()
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(tw.sites[1])))
 	tw.run(time.Second)
@@ -262,7 +262,7 @@ func TestWantedCopiesOutliveTheOwner(t *testing.T) {
 
 // A peer that drains does not wait for a copy of one that died.
 func TestCopyOfAPeerThatDiesWhileTheOwnerDrains(t *testing.T) {
-	tw := newTown(t, 5, 2)
+	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()
 	id := a.keep(1)
 	tw.run(time.Second)
@@ -281,7 +281,7 @@ func TestCopyOfAPeerThatDiesWhileTheOwnerDrains(t *testing.T) {
 // or the last one that stays loses it; they are needed until it is.
 func TestAllHoldersLeave(t *testing.T) {
 	for _, together := range []bool{true, false} {
-		tw := newTown(t, 4, 2)
+		tw := newCluster(t, 4, 2)
 		a, b, x := tw.sites[0].start(), tw.sites[1], tw.sites[2]
 		made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 		tw.run(time.Second)
@@ -321,7 +321,7 @@ func TestAllHoldersLeave(t *testing.T) {
 func TestOwnerAndHoldersLeave(t *testing.T) {
 	for _, order := range [][]int{{0, 1}, {1, 0}} {
 		for _, ownerHasIt := range []bool{false, true} {
-			tw := newTown(t, 5, 2)
+			tw := newCluster(t, 5, 2)
 			a, b := tw.sites[0].startDetached(), tw.sites[1]
 			made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 			tw.run(time.Second)
@@ -358,7 +358,7 @@ func TestOwnerAndHoldersLeave(t *testing.T) {
 
 // Where nobody stays nobody waits: there is nothing to be saved.
 func TestAllLeave(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 	tw.run(time.Second)
@@ -377,7 +377,7 @@ func TestAllLeave(t *testing.T) {
 
 // An owner that cannot make a copy of what leaves asks another peer.
 func TestOwnerCannotCopyWhatLeaves(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 	tw.run(time.Second)
@@ -398,7 +398,7 @@ func TestOwnerCannotCopyWhatLeaves(t *testing.T) {
 
 // With as many copies wanted as there are peers the owner makes one, too.
 func TestOwnerMakesACopyWhereThereAreNoOthers(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 	tw.run(time.Second)

@@ -79,7 +79,6 @@ func New(cfg Config) *Core {
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
-
 	c.exec = executor.New(executor.Config{
 		Self: cfg.Self, Resources: cfg.Resources, Labels: cfg.Labels,
 		MaxWorkers: cfg.MaxWorkers, MaxTasks: cfg.MaxTasks, HoldMemory: cfg.HoldMemory, WorkerIdle: cfg.WorkerIdle,
@@ -102,12 +101,10 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 	if now.After(c.step.Now) {
 		c.step.Now = now
 	}
-
 	clear(c.step.Out)
 	if c.step.Out = c.step.Out[:0]; cap(c.step.Out) > maxKept {
 		c.step.Out = nil
 	}
-
 	c.exec.Fire()
 	c.placer.Fire()
 	c.owners.Fire()
@@ -133,7 +130,6 @@ func (c *Core) schedule() {
 		c.deliver()
 		c.exec.Schedule()
 	}
-
 }
 
 // deliver hands the executor's reports to the owners here. That may lead to more reports.
@@ -142,7 +138,6 @@ func (c *Core) deliver() {
 		if o := c.ownerOf(c.reports[i].Task.Job()); o != nil {
 			o.Report(c.cfg.Self, &c.reports[i])
 		}
-
 	}
 	clear(c.reports)
 	c.reports = c.reports[:0]
@@ -155,7 +150,6 @@ func (c *Core) flush() {
 	for _, p := range c.dirtyPeers {
 		p.flush()
 	}
-
 	c.dirtyPeers = c.dirtyPeers[:0]
 }
 
@@ -166,14 +160,12 @@ func (c *Core) route(ev msg.Event) {
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)
 		}
-
 	case msg.Request:
 		c.request(e)
 	default:
 		if !c.exec.Handle(ev) && !c.routeObject(ev) && !c.routeJob(ev) && !c.routePeer(ev) {
 			panic(fmt.Sprintf("sched: event of unknown type %T", ev))
 		}
-
 	}
 }
 
@@ -190,16 +182,13 @@ func (c *Core) routeObject(ev msg.Event) bool {
 		if o := c.ownerOf(e.Object.Job()); o != nil {
 			o.Apply((*job.Damage)(e))
 		}
-
 	case *msg.MemoAnswer:
 		if o := c.ownerOf(e.Task.Job()); o != nil {
 			o.MemoAnswer(e)
 		}
-
 	default:
 		return false
 	}
-
 	return true
 }
 
@@ -211,28 +200,23 @@ func (c *Core) routeJob(ev msg.Event) bool {
 		if j := c.liveJob(e.Job); j != nil {
 			j.attach(e.Driver, nil)
 		}
-
 	case *msg.JobShown:
 		if o, p := c.ownerOf(e.Job), c.peers[e.Peer]; o != nil && p != nil && o.State.Detached {
 			p.open(c.jobs[e.Job])
 		}
-
 	case *msg.JobEnded:
 		if j := c.jobs[e.Job]; j != nil {
 			j.end(e.Reason, e.Force)
 		}
-
 	case *msg.ProcGone:
 		c.detach(e.Proc)
 	case *msg.ClassDefined:
 		if j := c.liveJob(e.Job); j != nil && c.classes[e.Class] == nil {
 			j.define(msg.ClassOf{Class: e.Class, Job: e.Job, Function: e.Function, Options: e.Options, Def: e.Def})
 		}
-
 	default:
 		return false
 	}
-
 	return true
 }
 
@@ -249,7 +233,6 @@ func (c *Core) routePeer(ev msg.Event) bool {
 	default:
 		return c.detached.Handle(ev)
 	}
-
 	return true
 }
 

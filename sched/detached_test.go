@@ -18,7 +18,7 @@ func (s *site) startDetached() *site {
 }
 
 // crash kills a site and has the others be sure of it.
-func (tw *town) crash(s *site) {
+func (tw *cluster) crash(s *site) {
 	tw.kill(s)
 	for _, o := range tw.sites {
 		if o != s && !o.dead {
@@ -30,7 +30,7 @@ func (tw *town) crash(s *site) {
 }
 
 // ownerOf is the one site that owns a job.
-func (tw *town) ownerOf(id raygo.JobID) *site {
+func (tw *cluster) ownerOf(id raygo.JobID) *site {
 	tw.t.Helper()
 	var owner *site
 	for _, s := range tw.sites {
@@ -67,7 +67,7 @@ func (s *site) take(ids ...raygo.ObjectID) {
 
 // nothingLeft drops what programs hold and checks that the objects are gone, but
 // for what the job itself keeps: the refs of its first driver.
-func (tw *town) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
+func (tw *cluster) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
 	tw.t.Helper()
 	owner := tw.ownerOf(id)
 	for _, s := range tw.sites {

@@ -13,7 +13,7 @@ import (
 func TestDetachedJobsExpire(t *testing.T) {
 	const kept = time.Hour
 	for _, dies := range []bool{false, true} {
-		tw := newTown(t, 3, 2)
+		tw := newCluster(t, 3, 2)
 		a, b := tw.sites[0], tw.sites[1]
 		a.nextP++
 		a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))

@@ -22,7 +22,7 @@ func TestOwnerDies(t *testing.T) {
 
 func ownerDies(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	tw := newTown(t, 5, 2)
+	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()
 	short := a.define("short", &kind{run: 5 * time.Millisecond}, opts())
 	long := a.define("long", &kind{run: 300 * time.Millisecond}, opts())
@@ -80,7 +80,7 @@ func TestSuccessorDiesAtOnce(t *testing.T) {
 
 func successorDies(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 3))
-	tw := newTown(t, 5, 2)
+	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()
 	retry := func(o *raygo.Options) { o.MaxRetries = -1 }
 	short := a.define("short", &kind{run: 5 * time.Millisecond}, opts(retry))
@@ -136,7 +136,7 @@ func (s *site) child(e *msg.Execute, name string, k *kind) raygo.ObjectID {
 // behaviours 108, 144, 236: an owner that is taken for dead and lives gives its job
 // up when it hears that another has it; what others ran goes on.
 func TestOwnerThatWasNotDead(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 3 * time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 	var ids []raygo.ObjectID
@@ -185,7 +185,7 @@ func TestOwnerThatWasNotDead(t *testing.T) {
 
 // What other peers run when its owner dies is not begun anew.
 func TestWhatRunsGoesOn(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 10 * time.Second, big: 1 << 20},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
@@ -215,7 +215,7 @@ func TestWhatRunsGoesOn(t *testing.T) {
 // behaviours 129, 144: what only the owner had is lost with it and says so; what
 // had a copy, or can be made again, is there.
 func TestBytesOfADeadOwner(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	put := func(n uint32) raygo.ObjectID {
 		id := raygo.NewTaskID(a.job, a.driver, 1000+n).Object(0)
@@ -246,7 +246,7 @@ func TestBytesOfADeadOwner(t *testing.T) {
 // behaviours 144, 190: a generator's items come once each, whoever owns it.
 func TestStreamOfADeadOwner(t *testing.T) {
 	for _, where := range []int{0, 2} { // where the generator runs
-		tw := newTown(t, 4, 2)
+		tw := newCluster(t, 4, 2)
 		a := tw.sites[0].startDetached()
 		at := tw.sites[where]
 		soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.id, Soft: true}))
@@ -275,7 +275,7 @@ func TestStreamOfADeadOwner(t *testing.T) {
 
 // SIGTERM of the owner: nothing is lost and nothing waits for a death.
 func TestHandOver(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 2 * time.Second}, opts())
 	big := a.define("big", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{
@@ -317,7 +317,7 @@ func TestHandOver(t *testing.T) {
 // An executor does not wait for ever for a new owner, and a job without followers
 // ends with its owner.
 func TestNobodyTakesOver(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
 	a.submit(a.define("f", &kind{run: time.Hour}, onPeer(b)))
 	tw.run(time.Second)
@@ -341,7 +341,7 @@ func TestOwnersAmongFaults(t *testing.T) {
 
 func ownersAmongFaults(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 2))
-	tw := newTown(t, 6, 2)
+	tw := newCluster(t, 6, 2)
 	a := tw.sites[0].startDetached()
 	job := a.job
 	d := tw.sites[5] // the program's

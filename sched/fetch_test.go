@@ -80,7 +80,7 @@ func TestHoldersThatAreOutOfReach(t *testing.T) {
 		silent, ran int
 	}{{job.FetchPatience, 1}, {job.FetchPatience + 1, 2}} {
 		for _, get := range []bool{true, false} {
-			tw := newTown(t, 3, 2)
+			tw := newCluster(t, 3, 2)
 			a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]
 			x := a.made(b)
 			b.silent = map[raygo.ObjectID]int{x: tt.silent}
@@ -102,7 +102,7 @@ func TestHoldersThatAreOutOfReach(t *testing.T) {
 
 // What one holder denies says nothing of what another has.
 func TestWhatOneHolderDenies(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]
 	x, y := a.made(b), a.made(c, once)
 	copied := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(c)), x)
@@ -120,7 +120,7 @@ func TestWhatOneHolderDenies(t *testing.T) {
 
 // A store drops copies before the core hears of it. The task looks elsewhere then.
 func TestACopyThatWentUnheard(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.made(b, once)
 	use := a.define("use", &kind{run: time.Millisecond}, onPeer(a))
@@ -137,7 +137,7 @@ func TestACopyThatWentUnheard(t *testing.T) {
 
 // A getter that could not bring an object, while it was made here, is told where it is.
 func TestWhatCameWhileItWasLookedFor(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	x := a.made(a, once)
 	delete(a.values, x)
@@ -148,7 +148,7 @@ func TestWhatCameWhileItWasLookedFor(t *testing.T) {
 
 // When who made an object is gone, somebody that has a copy is asked to keep it.
 func TestTheLastCopyIsKept(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]
 	x := a.made(b, once)
 	var asked []*site

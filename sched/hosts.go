@@ -19,7 +19,6 @@ func (h executorHost) Report(r msg.TaskResult) {
 	default:
 		j.owner.report(r)
 	}
-
 }
 
 func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
@@ -36,12 +35,10 @@ func (h executorHost) Discard(task raygo.TaskID, made []msg.Outcome) {
 		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: msg.TaskResult{Task: task, Outcomes: made}}) // of no award
 		return
 	}
-
 	for _, out := range made {
 		if out.Value.Kind == msg.Stored {
 			h.c.emit(&msg.Delete{Object: task.Object(out.Index)})
 		}
-
 	}
 }
 
@@ -56,7 +53,6 @@ func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
 	if p == nil || p.job.own == nil {
 		return p != nil && p.refs > 0
 	}
-
 	known := p.job.own.State.Proc(id)
 	return known != nil && known.Holds() > 0
 }
@@ -80,7 +76,6 @@ func (h ownerHost) Tell(peer string, a msg.Answer) {
 	} else if p := h.c.peers[peer]; p != nil {
 		p.send(a)
 	}
-
 }
 
 func (h ownerHost) Free(peer string, id raygo.ObjectID) {
@@ -90,7 +85,6 @@ func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 		p.frees = append(p.frees, id)
 		p.touch()
 	}
-
 }
 
 func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.jobs[id]) }

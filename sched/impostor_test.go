@@ -13,7 +13,7 @@ import (
 // Law 10: no peer can talk others into a new owner while the owner is there. After its death only
 // its followers can. The same holds for the next owner.
 func TestImpostor(t *testing.T) {
-	tw := newTown(t, 6, 2)
+	tw := newCluster(t, 6, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 10 * time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 	var ids []raygo.ObjectID
@@ -57,7 +57,7 @@ func TestImpostor(t *testing.T) {
 
 // Law 10: only the owner of a job has copies of its objects made.
 func TestImpostorAsksForCopies(t *testing.T) {
-	tw := newTown(t, 5, 2)
+	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()
 	id := a.keep(1)
 	tw.run(time.Second)

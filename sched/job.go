@@ -53,7 +53,6 @@ func (c *Core) liveJob(id raygo.JobID) *jobHere {
 	if j := c.jobs[id]; j != nil && !j.ended {
 		return j
 	}
-
 	return nil
 }
 
@@ -62,7 +61,6 @@ func (c *Core) ownerOf(id raygo.JobID) *owner.Owner {
 	if j := c.jobs[id]; j != nil {
 		return j.own
 	}
-
 	return nil
 }
 
@@ -75,7 +73,6 @@ func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
 		byDef: map[string]*class{}, full: map[string]bool{},
 	}
-
 	c.jobs[id] = j
 	return j
 }
@@ -84,7 +81,6 @@ func (c *Core) startJob(e *msg.JobStarted) {
 	if c.jobs[e.Job] != nil || c.procs[e.Driver] != nil {
 		return
 	}
-
 	state := job.New(e.Job)
 	state.Apply(&job.Start{
 		Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms,
@@ -110,15 +106,12 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 		if cl == nil || cl.own != nil {
 			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
 		}
-
 		cl.own = o.Bind(known, &cl.spec, cl.run)
 	}
-
 	for _, cl := range j.classes {
 		if cl.own == nil {
 			cl.own = o.Define(&cl.spec, cl.run)
 		}
-
 	}
 	j.own = o
 	o.Resume()
@@ -131,11 +124,9 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 	if len(spec.Def) > 0 && j.byDef[string(spec.Def)] == nil {
 		j.byDef[string(spec.Def)] = cl
 	}
-
 	if cl.run = j.run.Define(&cl.spec); j.own != nil {
 		cl.own = j.own.Define(&cl.spec, cl.run)
 	}
-
 	return cl
 }
 
@@ -159,7 +150,6 @@ func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	default:
 		j.owner.send(m)
 	}
-
 }
 
 func (j *jobHere) warn(format string, args ...any) {
@@ -176,7 +166,6 @@ func (j *jobHere) end(reason string, force bool) {
 			j.cancels = j.own.End(reason)
 			j.own = nil
 		}
-
 		if j.log != nil {
 			j.log.End()
 		} else if j.session != nil {
@@ -185,7 +174,6 @@ func (j *jobHere) end(reason string, force bool) {
 		j.log, j.session = nil, nil
 		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force})
 	}
-
 	j.run.End(reason, force)
 }
 
@@ -196,18 +184,14 @@ func (j *jobHere) forget(over *msg.JobOver) {
 		if _, ok := p.opened[j.id]; ok {
 			p.send(over)
 		}
-
 		p.forget(j)
 	}
-
 	for _, p := range c.sortedProcs() {
 		if p.job == j {
 			p.forget()
 		}
-
 	}
 	for _, cl := range j.classes {
 		delete(c.classes, cl.spec.Class)
 	}
-
 }

@@ -14,7 +14,7 @@ import (
 func TestAJobKeepsWhatWasNamed(t *testing.T) {
 	for late := range 12 {
 		t.Run(fmt.Sprint(late), func(t *testing.T) {
-			tw := newTown(t, 4, 2)
+			tw := newCluster(t, 4, 2)
 			a := tw.sites[0].startDetached()
 			job := a.job
 			tw.run(time.Second)

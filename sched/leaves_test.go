@@ -11,7 +11,7 @@ import (
 // A peer that leaves is told that its bytes are needed at every moment in which the job
 // changes its owner: it would be gone with them otherwise, before the new one can know.
 func TestWhoLeavesWaitsForTheNextOwner(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
 	cl := a.define("make", &kind{run: time.Millisecond, big: 1 << 20},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))

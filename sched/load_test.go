@@ -24,7 +24,7 @@ func BenchmarkLoad80(b *testing.B) {
 }
 
 func load80(b *testing.B, n int) {
-	tw := newTown(b, n, 4)
+	tw := newCluster(b, n, 4)
 	tw.quick = true
 	tw.lag = 500 * time.Microsecond
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -13,7 +13,7 @@ import (
 
 // behaviour 124
 func TestSlowRebuildIsWaitedFor(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	k := &kind{run: time.Millisecond, big: 1 << 20}
 	x := a.submit(
@@ -33,7 +33,7 @@ func TestSlowRebuildIsWaitedFor(t *testing.T) {
 
 // behaviour 121
 func TestLostPut(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	var put raygo.ObjectID
 	there := a.define("putter", &kind{do: func(s *site, e *msg.Execute) {
@@ -79,7 +79,7 @@ func TestLostPut(t *testing.T) {
 
 // behaviour 125
 func TestLineageHasALimit(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.add("owner", 2, nil, func(c *Config) { c.MaxArgs = 1 << 30 }).start(), tw.sites[1]
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true})))
@@ -114,7 +114,7 @@ func TestLineageHasALimit(t *testing.T) {
 
 // behaviour 109
 func TestWarningOfADeath(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
 	for range 8 {
@@ -134,7 +134,7 @@ func TestWarningOfADeath(t *testing.T) {
 
 // A peer that takes a task and says nothing of it does not hang it.
 func TestTasksThatAPeerLoses(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, liar := tw.sites[0].start(), tw.sites[1]
 	liar.loses = true
 	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
@@ -154,7 +154,7 @@ func TestTasksThatAPeerLoses(t *testing.T) {
 // A peer that denies what it has made gets no more tasks, so that somebody else
 // makes it.
 func TestObjectsThatAPeerDenies(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, liar := tw.sites[0].start(), tw.sites[1]
 	liar.denies = true
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(
@@ -176,7 +176,7 @@ func TestObjectsThatAPeerDenies(t *testing.T) {
 
 // What only takes long is not taken for lost.
 func TestLongTasksAreNotLost(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 10 * time.Minute}, onPeer(b))
 	ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
@@ -190,7 +190,7 @@ func TestLongTasksAreNotLost(t *testing.T) {
 // behaviour 203: items that are found to be lost one after the other while their
 // generator, which had not ended, is tried again.
 func TestItemsLostOneByOne(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	made := generate(6, time.Millisecond)
@@ -236,7 +236,7 @@ func TestLostItemsOfAClosedStream(t *testing.T) {
 }
 
 func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	const had, has = 6, 1000
@@ -286,7 +286,7 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 
 // A task that waits for a place and whose argument is lost meanwhile fails as that did.
 func TestArgumentLostWhileQueued(t *testing.T) {
-	tw := newTown(t, 1, 0)
+	tw := newCluster(t, 1, 0)
 	a, b := tw.sites[0].start(), tw.add("b", 2, nil)
 	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
 		opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
@@ -316,7 +316,7 @@ func TestItemLostAgainWhileMadeAgain(t *testing.T) {
 }
 
 func itemLostAgain(t *testing.T, closed, ends bool) {
-	tw := newTown(t, 1, 0)
+	tw := newCluster(t, 1, 0)
 	a, b, d := tw.sites[0].start(), tw.add("b", 2, nil), tw.add("d", 2, nil)
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	yield := func(s *site, e *msg.Execute, i uint32) {
@@ -393,7 +393,7 @@ func (s *site) takeItems(id raygo.TaskID, n uint32) (refs []raygo.ObjectID) {
 // behaviours 144, 203: the same if its owner dies before the generator has ended: the
 // next one does not know how far it had got.
 func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
-	tw := newTown(t, 1, 0)
+	tw := newCluster(t, 1, 0)
 	a, b, d := tw.sites[0].startDetached(), tw.add("b", 2, nil), tw.add("d", 2, nil)
 	h := tw.add("h", 0, nil)
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
@@ -434,7 +434,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 
 // Whoever submits past the bound of classes is told, and does not wait for ever.
 func TestClassesPastTheBound(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	var child raygo.ObjectID
 	cl := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
@@ -460,7 +460,7 @@ func TestClassesPastTheBound(t *testing.T) {
 // Law 2 between peers: what a peer says under an award that is over changes
 // nothing, though it has the task again.
 func TestStaleAwardFromAPeer(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.submit(a.define("f", &kind{run: time.Second}, onPeer(b)))
 	y := a.submit(a.define("gen", &kind{do: func(*site, *msg.Execute) {}}, generator(opts(func(o *raygo.Options) {

@@ -42,7 +42,6 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	if e.Peer == c.cfg.Self || e.Peer == "" {
 		return
 	}
-
 	p := c.peers[e.Peer]
 	if p == nil {
 		p = &peer{
@@ -52,7 +51,6 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
 	}
-
 	p.tag, p.draining = e.Tag, e.Draining
 	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining)
 	c.placer.PeerUp(e)
@@ -60,7 +58,6 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	if c.draining {
 		p.send(&msg.Leaving{})
 	}
-
 }
 
 // peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it.
@@ -69,7 +66,6 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	if p == nil {
 		return
 	}
-
 	p.down = true
 	delete(c.peers, p.id)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
@@ -88,10 +84,8 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 				j.warn("peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere",
 					p.id, e.Reason)
 			}
-
 			j.own.Lose(p.id, e.Reason)
 		}
-
 	}
 }
 
@@ -100,12 +94,10 @@ func (c *Core) drain() {
 	if c.draining {
 		return
 	}
-
 	c.draining = true
 	for _, p := range c.peerOrder {
 		p.send(&msg.Leaving{})
 	}
-
 	c.placer.Leaving(c.cfg.Self)
 	c.owners.Leaving(c.cfg.Self)
 	c.exec.Drain()
@@ -115,7 +107,6 @@ func (p *peer) send(m msg.Message) {
 	if !p.down {
 		p.c.emit(&msg.Send{To: p.id, Msg: m})
 	}
-
 }
 
 // touch has the peer flushed at the end of the step.
@@ -124,7 +115,6 @@ func (p *peer) touch() {
 		p.dirty = true
 		p.c.dirtyPeers = append(p.c.dirtyPeers, p)
 	}
-
 }
 
 func (p *peer) report(r msg.TaskResult) {
@@ -137,15 +127,12 @@ func (p *peer) flush() {
 	if done := p.done; len(done.Results)+len(done.Stands) > 0 {
 		p.send(&done)
 	}
-
 	if p.rolled != 0 {
 		p.send(p.present())
 	}
-
 	if len(p.frees) > 0 {
 		p.send(&msg.FreeObjects{Objects: p.frees})
 	}
-
 	p.dirty, p.done, p.rolled, p.frees = false, msg.Done{}, 0, nil
 }
 
@@ -156,10 +143,8 @@ func (p *peer) present() *msg.Present {
 			for _, a := range j.run.Attempts() {
 				m.Tasks = append(m.Tasks, a.Task)
 			}
-
 		}
 	}
-
 	return m
 }
 
@@ -172,7 +157,6 @@ func (p *peer) open(j *jobHere) {
 			j.log.Greet(p.id)
 		}
 	}
-
 }
 
 // introduce tells the peer of a class and its job, before the first message about it.
@@ -180,11 +164,9 @@ func (p *peer) introduce(cl *class) {
 	if p.defined[cl.spec.Class] {
 		return
 	}
-
 	if p.defined[cl.spec.Class] = true; cl.job.own != nil {
 		p.open(cl.job)
 	}
-
 	p.send(&cl.spec)
 }
 
@@ -193,7 +175,6 @@ func (p *peer) undefine(j *jobHere) {
 	for _, cl := range j.classes {
 		delete(p.defined, cl.spec.Class)
 	}
-
 }
 
 func (p *peer) forgetClasses(j *jobHere) {

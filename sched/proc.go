@@ -32,7 +32,6 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 	if c.procs[id] != nil {
 		return false
 	}
-
 	c.procs[id] = &proc{id: id, job: j, peer: at}
 	switch {
 	case at != nil:
@@ -43,7 +42,6 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 	default:
 		c.toOwner(j.id, &msg.ProcJoined{Proc: id, Job: j.id})
 	}
-
 	return true
 }
 
@@ -53,7 +51,6 @@ func (c *Core) detach(id raygo.ProcID) {
 	if p == nil {
 		return
 	}
-
 	p.forget()
 	switch o := p.job.own; {
 	case o == nil:
@@ -63,14 +60,12 @@ func (c *Core) detach(id raygo.ProcID) {
 	default:
 		o.Apply(&job.Leave{Proc: id})
 	}
-
 }
 
 func (p *proc) forget() {
 	if delete(p.job.c.procs, p.id); p.peer != nil {
 		p.peer.procs--
 	}
-
 }
 
 // request takes what a process here asks of its job.
@@ -82,7 +77,6 @@ func (c *Core) request(r msg.Request) {
 		if e, ok := r.(*msg.Cancel); ok && e.Why == nil {
 			c.cancelForPerson(e)
 		}
-
 	case isSubmit:
 		p.submit(c.classes[submit.Class], submit)
 	case p.job.own != nil:
@@ -90,7 +84,6 @@ func (c *Core) request(r msg.Request) {
 	default:
 		p.relay(r)
 	}
-
 }
 
 // cancelForPerson takes a Cancel that comes from no process of a job, as from the command line.
@@ -99,12 +92,10 @@ func (c *Core) cancelForPerson(e *msg.Cancel) {
 		o.Request(e)
 		return
 	}
-
 	outcome := msg.AlreadyDone
 	if _, runs := c.Task(e.Task); runs { // only its owner can cancel it
 		outcome = msg.Unreachable
 	}
-
 	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
 
@@ -117,7 +108,6 @@ func (p *proc) submit(cl *class, r *msg.Submit) {
 		p.job.owner.introduce(cl)
 		p.relay(r)
 	}
-
 }
 
 func (p *proc) relay(r msg.Request) {
@@ -134,16 +124,13 @@ func refsAdded(r msg.Request) int {
 		if !r.ForJob {
 			return len(r.Objects)
 		}
-
 	case *msg.Release:
 		if !r.ForJob {
 			return -len(r.Objects)
 		}
-
 	case *msg.StreamClose:
 		return -1
 	}
-
 	return 0
 }
 
@@ -156,7 +143,6 @@ func (p *peer) procJoined(m *msg.ProcJoined) {
 	default:
 		c.jobs[m.Job].attach(m.Proc, p)
 	}
-
 }
 
 // request takes what the peer relays for one of its processes.
@@ -165,11 +151,9 @@ func (p *peer) request(request msg.Request) {
 	if asker == nil && raygo.PeerTag(request.Asker()) == p.tag {
 		p.refuse(request)
 	}
-
 	if asker == nil || asker.peer != p {
 		return
 	}
-
 	switch r := request.(type) {
 	case *msg.Submit:
 		switch cl := p.theirs[r.Class]; {
@@ -181,16 +165,13 @@ func (p *peer) request(request msg.Request) {
 		default:
 			asker.submit(cl, r)
 		}
-
 	case *msg.Put:
 		if r.Object.Task().Proc() == r.Proc {
 			asker.job.own.Request(r)
 		}
-
 	default:
 		asker.job.own.Request(r)
 	}
-
 }
 
 // refuse answers a process for which there was no room, so that it does not wait for ever.
@@ -203,7 +184,6 @@ func (p *peer) refuse(request msg.Request) {
 		if p.c.ownerOf(about) != nil {
 			p.send(a)
 		}
-
 	}
 	switch r := request.(type) {
 	case *msg.Submit:
@@ -212,12 +192,10 @@ func (p *peer) refuse(request msg.Request) {
 		} else {
 			answer(r.Task.Job(), &msg.Notify{Proc: id, Object: r.Task.Object(0), Value: why})
 		}
-
 	case *msg.Want:
 		for _, o := range r.Objects {
 			answer(o.Job(), &msg.Notify{Proc: id, Object: o, Value: why, Wanted: true, Mode: r.Mode})
 		}
-
 	case *msg.FetchLost:
 		answer(r.Object.Job(), &msg.Notify{Proc: id, Object: r.Object, Value: why, Wanted: true, Mode: r.Mode})
 	case *msg.StreamOpen:
@@ -226,7 +204,6 @@ func (p *peer) refuse(request msg.Request) {
 		if r.Why == nil {
 			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: msg.Unreachable})
 		}
-
 	}
 }
 
@@ -236,13 +213,11 @@ func (p *peer) answer(a msg.Answer) {
 	if reader == nil || reader.job.owner != p {
 		return
 	}
-
 	if s := reader.job.session; s != nil && !s.Answered(a) {
 		return
 	}
 	if l, ok := a.(*msg.Limits); ok {
 		reader.halted = l.Halt
 	}
-
 	p.c.emit(a)
 }

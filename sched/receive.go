@@ -29,7 +29,6 @@ func (p *peer) receive(message msg.Message) {
 		if !p.asOwner(m) {
 			p.asExecutor(m)
 		}
-
 	}
 }
 
@@ -38,7 +37,6 @@ func (p *peer) itsJob(id raygo.JobID) *jobHere {
 	if j := p.c.jobs[id]; j != nil && j.owner == p {
 		return j
 	}
-
 	return nil
 }
 
@@ -47,7 +45,6 @@ func (p *peer) itsClass(id msg.ClassID) *executor.Class {
 	if cl := p.theirs[id]; cl != nil && cl.job.owner == p {
 		return cl.run
 	}
-
 	return nil
 }
 
@@ -60,29 +57,24 @@ func (p *peer) asOwner(message msg.Message) bool {
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Called(m)
 		}
-
 	case *msg.Assign:
 		p.assign(m)
 	case *msg.Free:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Free()
 		}
-
 	case *msg.RecallTasks:
 		if cl := p.itsClass(m.Class); cl != nil {
 			cl.Recall(m.N)
 		}
-
 	case *msg.StopTask:
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Stop(m)
 		}
-
 	case *msg.CreditTask:
 		if j := p.itsJob(m.Task.Job()); j != nil {
 			j.run.Credit(m)
 		}
-
 	case *msg.RollCall:
 		p.rolled = m.Number
 		p.touch()
@@ -94,11 +86,9 @@ func (p *peer) asOwner(message msg.Message) bool {
 		} else {
 			p.c.impostors++
 		}
-
 	default:
 		return false
 	}
-
 	return true
 }
 
@@ -107,11 +97,9 @@ func (p *peer) assign(m *msg.Assign) {
 		cl.Assign(m)
 		return
 	}
-
 	for i := range m.Tasks {
 		p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusNotStarted})
 	}
-
 }
 
 func (p *peer) freeObjects(m *msg.FreeObjects) {
@@ -122,7 +110,6 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 			}
 			p.c.emit(&msg.Delete{Object: id})
 		}
-
 	}
 }
 
@@ -133,7 +120,6 @@ func (p *peer) asExecutor(message msg.Message) {
 		if cl := c.classes[m.Class]; cl != nil && cl.own != nil && p.defined[m.Class] {
 			cl.own.Place.Bid(p.id, m)
 		}
-
 	case *msg.Present:
 		c.owners.Present(p.id, m)
 	case *msg.ProcJoined:
@@ -142,11 +128,9 @@ func (p *peer) asExecutor(message msg.Message) {
 		if pr := c.procs[m.Proc]; pr != nil && pr.peer == p {
 			c.detach(m.Proc)
 		}
-
 	default:
 		c.hear(p.id, m)
 	}
-
 }
 
 // hear gives the owners here a report about tasks or bytes, from any peer or from this one.
@@ -158,26 +142,22 @@ func (c *Core) hear(from string, message msg.Message) {
 		if o := c.ownerOf(m.Task.Job()); o != nil {
 			o.Yielded(from, m)
 		}
-
 	case *msg.Holds:
 		for _, id := range m.Objects {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Copied(from, id)
 			}
-
 		}
 	case *msg.Drops:
 		for _, id := range m.Objects {
 			if o := c.ownerOf(id.Job()); o != nil {
 				o.Dropped(from, id)
 			}
-
 		}
 	case *msg.NamedAs:
 		if o := c.ownerOf(m.Object.Job()); o != nil {
 			o.Apply(&job.Name{Object: m.Object, Peer: from, CID: m.CID})
 		}
-
 	}
 }
 
@@ -186,13 +166,11 @@ func (c *Core) done(from string, m *msg.Done) {
 		if o := c.ownerOf(m.Results[i].Task.Job()); o != nil {
 			o.Report(from, &m.Results[i])
 		}
-
 	}
 	for _, s := range m.Stands {
 		if cl := c.classes[s.Class]; cl != nil && cl.own != nil {
 			cl.own.Place.Stand(from, s)
 		}
-
 	}
 }
 
@@ -211,10 +189,8 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 		if j.ended { // its last run here is in the way
 			j.end("", true)
 		}
-
 		p.send(&msg.JobOver{Job: m.Job, Reason: "it cannot be opened yet"})
 	}
-
 }
 
 // jobs counts the peer's jobs that are kept here, those from earlier links too.
@@ -223,7 +199,6 @@ func (p *peer) jobs() (n int) {
 		if j.owner != nil && j.owner.id == p.id {
 			n++
 		}
-
 	}
 	return n
 }
@@ -240,12 +215,10 @@ func (p *peer) jobOver(m *msg.JobOver) {
 			j.warn("peer %s has as many jobs of this one open as it may: "+
 				"nothing of this job runs there until others of them end", p.id)
 		}
-
 		p.opened[j.id] = false // it is still told of the end, since it may have the job after all
 		p.undefine(j)
 		j.own.Refused(p.id)
 	}
-
 }
 
 // classOf learns the peer's number for a class. An owner keeps one record of equal classes.
@@ -257,5 +230,4 @@ func (p *peer) classOf(m *msg.ClassOf) {
 	default:
 		p.theirs[m.Class] = j.learn(*m)
 	}
-
 }

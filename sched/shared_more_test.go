@@ -16,7 +16,7 @@ func onPeer(s *site) raygo.Options {
 // behaviour 58
 func TestTreeOverPeers(t *testing.T) {
 	for _, n := range []int{2, 5} {
-		tw := newTown(t, n, 1)
+		tw := newCluster(t, n, 1)
 		a := tw.sites[0].start()
 		ids := map[string]msg.ClassID{} // by site: the worker's own number of the class
 		var cl msg.ClassID
@@ -78,7 +78,7 @@ func TestTreeOverPeers(t *testing.T) {
 
 // behaviours 181, 172, 174
 func TestCancelElsewhere(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: time.Hour}, onPeer(b))
 	x, y := a.submit(cl), a.submit(cl)
@@ -138,7 +138,7 @@ func generator(o raygo.Options) raygo.Options {
 
 // behaviours 188, 190, 194, 203
 func TestGeneratorElsewhere(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: generate(20, 5*time.Millisecond)}, generator(soft))
@@ -173,7 +173,7 @@ func TestGeneratorElsewhere(t *testing.T) {
 
 // behaviour 204
 func TestItemLostWhileProducing(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: generate(20, 50*time.Millisecond)}, generator(soft))
@@ -192,7 +192,7 @@ func TestItemLostWhileProducing(t *testing.T) {
 
 // behaviours 118, 126
 func TestLostForGood(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "p1", Soft: true}),
 		func(o *raygo.Options) { o.MaxRetries = 0 })
@@ -209,7 +209,7 @@ func TestLostForGood(t *testing.T) {
 
 // behaviour 108
 func TestFalseDeath(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("f", &kind{run: 500 * time.Millisecond}, o)
@@ -235,7 +235,7 @@ func TestFalseDeath(t *testing.T) {
 }
 
 func TestReplicas(t *testing.T) {
-	tw := newTown(t, 4, 2)
+	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	a.seq++
 	id := raygo.NewTaskID(a.job, a.driver, a.seq).Object(0)
@@ -273,7 +273,7 @@ func TestReplicas(t *testing.T) {
 
 // behaviour 88: selectors are tried in order, as peers come and go.
 func TestFallbackSelectors(t *testing.T) {
-	tw := newTown(t, 1, 0) // the owner has no CPUs
+	tw := newCluster(t, 1, 0) // the owner has no CPUs
 	a := tw.sites[0].start()
 	slow := tw.add("slow", 2, map[string]string{"tier": "slow"})
 	cl := a.define("f", &kind{run: time.Millisecond},

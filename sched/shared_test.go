@@ -24,7 +24,7 @@ func (s *site) all(ids []raygo.ObjectID) {
 }
 
 func TestTwoPeersShare(t *testing.T) {
-	tw := newTown(t, 2, 4)
+	tw := newCluster(t, 2, 4)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts())
 	var ids []raygo.ObjectID
@@ -41,7 +41,7 @@ func TestTwoPeersShare(t *testing.T) {
 
 // behaviour 74
 func TestThreePeersShare(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 20 * time.Millisecond}, opts())
 	var ids []raygo.ObjectID
@@ -62,7 +62,7 @@ func TestThreePeersShare(t *testing.T) {
 // behaviour 80
 func TestSpread(t *testing.T) {
 	for _, n := range []int{2, 5, 9} {
-		tw := newTown(t, n, 2)
+		tw := newCluster(t, n, 2)
 		a := tw.sites[0].start()
 		cl := a.define("f", &kind{run: 50 * time.Millisecond},
 			opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
@@ -83,7 +83,7 @@ func TestSpread(t *testing.T) {
 }
 
 func TestPack(t *testing.T) {
-	tw := newTown(t, 4, 4)
+	tw := newCluster(t, 4, 4)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyPack})))
 	var ids []raygo.ObjectID
@@ -105,7 +105,7 @@ func TestPack(t *testing.T) {
 
 // behaviour 81
 func TestArgumentDrawsTask(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	make := a.define("make", &kind{run: 10 * time.Millisecond, big: 64 << 20},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
@@ -123,7 +123,7 @@ func TestArgumentDrawsTask(t *testing.T) {
 
 // behaviour 84
 func TestHardAffinity(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 50 * time.Millisecond},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
@@ -152,7 +152,7 @@ func TestHardAffinity(t *testing.T) {
 
 // behaviour 116
 func TestPeerDies(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 100 * time.Millisecond, big: 1 << 20}, opts())
 	var ids []raygo.ObjectID
@@ -179,7 +179,7 @@ func TestPeerDies(t *testing.T) {
 
 // behaviours 119, 128
 func TestLostChain(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	at := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("f", &kind{run: 10 * time.Millisecond, big: 1 << 20}, at)
@@ -209,7 +209,7 @@ func TestLostChain(t *testing.T) {
 }
 
 func TestNothingIsLeft(t *testing.T) {
-	tw := newTown(t, 3, 2)
+	tw := newCluster(t, 3, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 10 * time.Millisecond, big: 1 << 20}, opts())
 	var ids []raygo.ObjectID
@@ -240,7 +240,7 @@ func TestNothingIsLeft(t *testing.T) {
 
 // behaviour 95
 func TestPeerJoinsDuringBacklog(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts())
 	for range 200 {
@@ -256,7 +256,7 @@ func TestPeerJoinsDuringBacklog(t *testing.T) {
 
 // behaviour 87
 func TestLabels(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 10 * time.Millisecond},
 		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=eu"})))
@@ -275,7 +275,7 @@ func TestLabels(t *testing.T) {
 
 // behaviour 96
 func TestDrainingPeer(t *testing.T) {
-	tw := newTown(t, 2, 2)
+	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 100 * time.Millisecond, big: 1 << 20}, opts())
 	var ids []raygo.ObjectID

@@ -2,6 +2,7 @@ package sched
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"testing"
 	"time"
@@ -286,7 +287,7 @@ func (s *sim) free() {
 	}
 }
 
-func allFree(c *Core) bool { return reflect.DeepEqual(c.Capacity()) }
+func allFree(c *Core) bool { return maps.Equal(c.Capacity()) }
 
 func freeCPU(c *Core) float64 {
 	_, free := c.Capacity()

@@ -13,7 +13,7 @@ import (
 // A peer that has as many jobs open as it may is told so of the next; its tasks run
 // elsewhere, and its program hears why. Where a job ends there is room for another.
 func TestJobsPastTheBound(t *testing.T) {
-	tw := newTown(t, 3, 1)
+	tw := newCluster(t, 3, 1)
 	tw.quick = true
 	a, b, other := tw.sites[0], tw.sites[1], tw.sites[2]
 	job := func(n int) raygo.JobID { return raygo.JobID{255, byte(n >> 8), byte(n)} }
@@ -58,7 +58,7 @@ func TestJobsPastTheBound(t *testing.T) {
 // The processes of a peer that are attached to jobs of another likewise: one past the
 // bound gets answers, and the next can attach when one has left.
 func TestProcsPastTheBound(t *testing.T) {
-	tw := newTown(t, 2, 1)
+	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
 	kept := a.submit(a.define("f", &kind{run: time.Millisecond}, opts()))
 	tw.run(time.Second)

@@ -25,7 +25,6 @@ func (c *Core) Jobs() (all []JobView) {
 	for _, j := range c.sortedJobs() {
 		all = append(all, j.view())
 	}
-
 	return all
 }
 
@@ -35,11 +34,9 @@ func (j *jobHere) view() JobView {
 	if j.ended {
 		v.Finished, v.Failed = j.done.Finished, j.done.Failed
 	}
-
 	if j.own == nil {
 		return v
 	}
-
 	if j.log != nil {
 		v.Followers = j.log.View().Voters
 	}
@@ -50,7 +47,6 @@ func (j *jobHere) view() JobView {
 		if j.own.Halted(p.ID) {
 			v.Halted++
 		}
-
 	}
 	return v
 }
@@ -81,10 +77,8 @@ func (c *Core) Demands() (all []DemandView) {
 		if cl.own != nil {
 			v.Infeasible = cl.own.Place.Infeasible()
 		}
-
 		all = append(all, v)
 	}
-
 	return all
 }
 
@@ -94,15 +88,12 @@ func Shape(o *raygo.Options) map[string]float64 {
 	if o.GPU > 0 {
 		m[raygo.GPU] = o.GPU.Float()
 	}
-
 	if o.Memory > 0 {
 		m[raygo.Memory] = float64(o.Memory)
 	}
-
 	for name, q := range o.Custom {
 		m[name] = q.Float()
 	}
-
 	return m
 }
 
@@ -123,30 +114,25 @@ func (c *Core) Counts() Counts {
 		Unfinished: x.Guests, Running: x.Running, OOMKills: x.OOMKills,
 		Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(),
 	}
-
 	for _, d := range c.exec.Demands() {
 		if n.Ready += d.Count; c.classes[d.Class].job.outlivesPeer() {
 			n.Yields += d.Count
 		}
-
 	}
 	for _, j := range c.sortedJobs() {
 		if j.own == nil {
 			continue
 		}
-
 		away := 0
 		for _, t := range j.own.State.Given() {
 			if t.At != c.cfg.Self {
 				away++
 			}
-
 		}
 		n.Unfinished += j.own.State.Load.Calls
 		if n.Away += away; j.outlivesPeer() {
 			n.Yields += away
 		}
-
 	}
 	return n
 }
@@ -157,13 +143,11 @@ func (c *Core) Check() error {
 	for _, p := range c.procs {
 		n[p.peer]++
 	}
-
 	for _, p := range c.peerOrder {
 		if p.procs != n[p] || n[p] > maxTheirProcs { // law 9
 			return fmt.Errorf("peer %s counts %d processes that are attached here; there are %d, and may be %d",
 				p.id, p.procs, n[p], maxTheirProcs)
 		}
-
 	}
 	return cmp.Or(c.exec.Check(), c.owners.Check())
 }

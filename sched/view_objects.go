@@ -27,7 +27,6 @@ func (v *ObjectView) show(o *job.Object) {
 	if o.Put {
 		v.Function = MadeByPut
 	}
-
 }
 
 // Objects calls f for each needed object, in no order, until f returns false. The view is valid only
@@ -38,22 +37,18 @@ func (c *Core) Objects(f func(*ObjectView) bool) {
 		if j.own == nil {
 			continue
 		}
-
 		for o := range j.own.State.Objects {
 			if v.show(o); o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
 				return
 			}
-
 		}
 	}
-
 }
 
 func (c *Core) object(id raygo.ObjectID) *job.Object {
 	if o := c.ownerOf(id.Job()); o != nil {
 		return o.State.Object(id)
 	}
-
 	return nil
 }
 
@@ -63,7 +58,6 @@ func (c *Core) Object(id raygo.ObjectID) (v ObjectView, ok bool) {
 	if ok = o != nil && o.Needed(); ok {
 		v.show(o)
 	}
-
 	return v, ok
 }
 
@@ -72,7 +66,6 @@ func (c *Core) ArgumentsOf(id raygo.TaskID) []raygo.ObjectID {
 	if o := c.ownerOf(id.Job()); o != nil && o.State.CallOf(id) != nil {
 		return slices.Clone(o.State.CallOf(id).Deps)
 	}
-
 	return nil
 }
 
@@ -82,7 +75,6 @@ func (c *Core) ResultsOf(id raygo.TaskID, most uint32) (ids []raygo.ObjectID) {
 		if _, ok := c.Object(id.Object(i)); ok {
 			ids = append(ids, id.Object(i))
 		}
-
 	}
 	return ids
 }
@@ -92,7 +84,6 @@ func (c *Core) HoldersOf(id raygo.ObjectID) []string {
 	if o := c.object(id); o != nil && o.Bytes() != nil {
 		return o.Bytes().Source().Holders
 	}
-
 	return nil
 }
 
@@ -103,7 +94,6 @@ func (c *Core) SoleAt(peer string) (n int) {
 		if j.own != nil {
 			n += j.own.SoleAt(peer)
 		}
-
 	}
 	return n
 }
@@ -116,7 +106,6 @@ func (c *Core) SoleHere() (n int) {
 		} else if j.session != nil {
 			n += j.session.Unaccounted()
 		}
-
 	}
 	return n
 }

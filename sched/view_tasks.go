@@ -27,7 +27,6 @@ func (c *Core) guestView(a *executor.View) TaskView {
 		Depth: int(a.Depth), State: a.State, PID: a.PID, Worker: a.Worker, Foreign: true,
 		Created: a.Created, Started: a.Started, Given: a.Started, NoEvents: c.classes[a.Class].spec.Options.NoEvents,
 	}
-
 }
 
 // given yields the job's unfinished tasks that an executor has. They are few.
@@ -38,16 +37,13 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 			if v = j.c.guestView(&a); !yield(&v) {
 				return
 			}
-
 		}
 		return
 	}
-
 	for _, t := range j.own.State.Given() {
 		if v = j.own.View(t); !t.Settled && !yield(&v) {
 			return
 		}
-
 	}
 }
 
@@ -56,13 +52,11 @@ func (j *jobHere) tasks(yield func(*TaskView) bool) {
 		j.given(yield)
 		return
 	}
-
 	var v TaskView
 	for t := range j.own.State.Tasks {
 		if v = j.own.View(t); !yield(&v) {
 			return
 		}
-
 	}
 }
 
@@ -74,10 +68,8 @@ func (c *Core) Tasks(f func(*TaskView) bool) {
 			if !f(v) {
 				return
 			}
-
 		}
 	}
-
 }
 
 // Placed calls f for the unfinished tasks that a worker or another peer has.
@@ -87,10 +79,8 @@ func (c *Core) Placed(f func(*TaskView)) {
 			if v.Placed() {
 				f(v)
 			}
-
 		}
 	}
-
 }
 
 // Part is a few tasks that one process submitted in a row, or all that are here of another peer's job.
@@ -109,11 +99,9 @@ func (c *Core) Parts() (all []Part) {
 			all = append(all, Part{job: j})
 			continue
 		}
-
 		for _, p := range j.own.State.Parts() {
 			all = append(all, Part{j, p})
 		}
-
 	}
 	return all
 }
@@ -126,7 +114,6 @@ func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 			if !v.Placed() {
 				f(v)
 			}
-
 		}
 	case o.State == p.part.Job():
 		var v TaskView
@@ -134,10 +121,8 @@ func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 			if v = o.View(t); !v.Placed() {
 				f(&v)
 			}
-
 		}
 	}
-
 }
 
 // Task is one unfinished task, with its demand and the reason why it is where it is.
@@ -146,7 +131,6 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 	if j == nil {
 		return v, false
 	}
-
 	a, here := j.run.Attempt(id)
 	switch o := j.own; {
 	case o == nil && here:
@@ -158,12 +142,10 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 	default:
 		return v, false
 	}
-
 	if p := c.procs[a.Proc]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
 		v.Reason = fmt.Sprintf("it runs in process %d, and waits to make calls: "+
 			"its job has as many unfinished ones, or bytes of arguments, as it may", v.PID)
 	}
-
 	v.Demand = Shape(&c.classes[v.Class].spec.Options)
 	return v, true
 }
@@ -172,7 +154,6 @@ func (p *proc) isHalted() bool {
 	if o := p.job.own; o != nil {
 		return o.Halted(p.id)
 	}
-
 	return p.halted
 }
 
@@ -202,27 +183,22 @@ func (c *Core) Census(now time.Time) (all []ClassCount) {
 		if _, ok := at[id]; !ok {
 			at[id], all = len(all), append(all, ClassCount{Class: id, Function: c.classes[id].spec.Function})
 		}
-
 		return &all[at[id]]
 	}
-
 	for _, j := range c.sortedJobs() {
 		for i := 0; j.own != nil && i < len(j.classes); i++ {
 			if pending, ready := j.classes[i].own.Counts(); pending > 0 {
 				n := count(j.classes[i].spec.Class)
 				n.States[raygo.PendingArgsAvail], n.States[raygo.PendingNodeAssignment] = pending-ready, ready
 			}
-
 		}
 		for v := range j.given {
 			count(v.Class).addGiven(v, now)
 		}
-
 	}
 	for i := range all {
 		all[i].Waiting = [2]int(all[i].States[:2])
 	}
-
 	return all
 }
 
@@ -230,7 +206,6 @@ func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
 	if !v.Foreign {
 		n.States[raygo.PendingArgsAvail]-- // where it was counted at first
 	}
-
 	switch {
 	case v.Peer == "":
 		n.States[v.State]++
@@ -239,9 +214,7 @@ func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
 	default:
 		n.Away[v.Peer]++
 	}
-
 	if v.State == raygo.Running {
 		n.Ran += max(0, now.Sub(v.Started))
 	}
-
 }

@@ -117,7 +117,7 @@ func TestIdle(t *testing.T) {
 // A peer that is given a task of another's job starts workers for the next ones,
 // up to its CPUs, and keeps them until they have been idle for a minute.
 func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
-	tw := newTown(t, 2, 4)
+	tw := newCluster(t, 2, 4)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.submit(a.define("f", &kind{run: 10 * time.Millisecond}, onPeer(b)))
 	tw.run(30 * time.Second)
@@ -133,7 +133,7 @@ func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
 
 // Workers that are started ahead of need have a bound over all jobs.
 func TestWarmWorkersOfManyJobsAreBounded(t *testing.T) {
-	tw := newTown(t, 9, 4)
+	tw := newCluster(t, 9, 4)
 	b := tw.sites[0]
 	for _, a := range tw.sites[1:] {
 		a.start()

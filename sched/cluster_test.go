@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// town is some cores that hear each other, in virtual time, with fake workers.
-type town struct {
+// cluster is some cores that hear each other, in virtual time, with fake workers.
+type cluster struct {
 	t      testing.TB
 	now    time.Time
 	q      eventHeap
@@ -37,7 +37,7 @@ type kind struct {
 }
 
 type site struct {
-	tw      *town
+	tw      *cluster
 	id      string
 	tag     uint32
 	c       *Core
@@ -91,8 +91,8 @@ func (h *eventHeap) Pop() any {
 	return x
 }
 
-func newTown(t testing.TB, n int, cpus float64) *town {
-	tw := &town{
+func newCluster(t testing.TB, n int, cpus float64) *cluster {
+	tw := &cluster{
 		t: t, now: time.Unix(1000, 0), lag: 200 * time.Microsecond, kinds: map[string]*kind{}, sent: map[string]int{},
 		runs: map[raygo.TaskID]int{}, where: map[raygo.TaskID]*site{}, byID: map[string]*site{},
 	}
@@ -102,7 +102,7 @@ func newTown(t testing.TB, n int, cpus float64) *town {
 	return tw
 }
 
-func (tw *town) add(id string, cpus float64, labels map[string]string, more ...func(*Config)) *site {
+func (tw *cluster) add(id string, cpus float64, labels map[string]string, more ...func(*Config)) *site {
 	cfg := Config{
 		Self: id, Seed: uint64(len(tw.sites) + 1),
 		Resources: msg.Resources{CPU: q(cpus), Memory: 1 << 30}, Labels: labels,
@@ -141,20 +141,20 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 	return &msg.PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels}
 }
 
-func (tw *town) site(id string) *site {
+func (tw *cluster) site(id string) *site {
 	if s := tw.byID[id]; s != nil && !s.dead {
 		return s
 	}
 	return nil
 }
 
-func (tw *town) after(d time.Duration, do func()) {
+func (tw *cluster) after(d time.Duration, do func()) {
 	tw.seq++
 	heap.Push(&tw.q, occasion{tw.now.Add(d), tw.seq, do})
 }
 
 // run lets time pass until nothing is left to do or until the limit.
-func (tw *town) run(limit time.Duration) {
+func (tw *cluster) run(limit time.Duration) {
 	end := tw.now.Add(limit)
 	for len(tw.q) > 0 && !tw.q[0].at.After(end) {
 		o := heap.Pop(&tw.q).(occasion)
@@ -165,7 +165,7 @@ func (tw *town) run(limit time.Duration) {
 }
 
 // kill ends a site; the others hear of it after a while.
-func (tw *town) kill(s *site) {
+func (tw *cluster) kill(s *site) {
 	s.dead = true
 	s.gen++
 	for _, o := range tw.sites {
@@ -183,7 +183,7 @@ func linkOf(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
 // cut breaks the link of two sites for a while. If it is long enough each takes the
 // other for dead.
-func (tw *town) cut(a, b *site, d time.Duration) {
+func (tw *cluster) cut(a, b *site, d time.Duration) {
 	if tw.breaks == nil {
 		tw.breaks = map[[2]string]int{}
 	}
@@ -463,7 +463,7 @@ func (s *site) want(ids ...raygo.ObjectID) {
 	s.step(&msg.Want{Proc: s.driver, Objects: ids})
 }
 
-func (tw *town) counts() (n []int) {
+func (tw *cluster) counts() (n []int) {
 	for _, s := range tw.sites {
 		n = append(n, s.ran)
 	}
