@@ -12,11 +12,14 @@ import (
 	"github.com/raygo/raygo/sched/place"
 )
 
-// What the parts show of themselves.
 type (
-	TaskView   = owner.TaskView
-	Decision   = place.Decision
-	Terms      = place.Terms
+	// TaskView is an unfinished task as lists show it.
+	TaskView = owner.TaskView
+	// Decision is why a task is where it is.
+	Decision = place.Decision
+	// Terms are what an estimate was made of.
+	Terms = place.Terms
+	// WorkerView is a worker as lists show it.
 	WorkerView = executor.WorkerView
 )
 

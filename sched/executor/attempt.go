@@ -321,9 +321,9 @@ func (a *attempt) end(r msg.TaskResult) {
 	}
 	if a.guest {
 		a.class.oweStand()
-		switch {
-		case r.Status == msg.StatusNotStarted:
-		case r.Status == msg.StatusOK:
+		switch r.Status {
+		case msg.StatusNotStarted:
+		case msg.StatusOK:
 			a.record(raygo.Finished, msg.Value{}, true)
 		default:
 			a.record(raygo.Failed, failureOf(&r), false)

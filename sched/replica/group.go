@@ -176,17 +176,17 @@ func (l *Log) stand() {
 		l.standAt = time.Time{} // the leader may be right back, or there is nobody to ask
 		return
 	}
-	turn := time.Duration(l.count(func(m Member) bool { return m.ID < l.id && l.health(m.ID) < Down }))
+	turn := l.count(func(m Member) bool { return m.ID < l.id && l.health(m.ID) < Down })
 	if l.standAt.IsZero() {
 		if l.health(l.lastLeader) < Down || l.lastLeader == raft.None && others > 0 {
 			turn += copies // a leader or a candidate may be about to speak
 		}
-		l.standAt = l.now.Add(turn * standStep)
+		l.standAt = l.now.Add(time.Duration(turn) * standStep)
 	}
 	if !l.due(l.standAt) {
 		return
 	}
-	l.standAt = l.now.Add((copies + turn) * standStep << min(l.stood, 4))
+	l.standAt = l.now.Add(time.Duration(copies+turn) * standStep << min(l.stood, 4))
 	l.stood++
 	if l.isVoter(l.id) {
 		must(l.node.Campaign())
