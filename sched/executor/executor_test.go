@@ -229,3 +229,11 @@ func TestHintOnBlockedWorkers(t *testing.T) {
 	}
 	r.oneHint("16 worker")
 }
+
+func TestADrainingExecutorHandsTasksBack(t *testing.T) {
+	r := newRig(t, 1)
+	cl := r.class()
+	r.do(r.x.Drain)
+	id := r.assign(cl, 0)
+	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: msg.StatusNotStarted}})
+}

@@ -254,3 +254,32 @@ func TestWithoutLineageALostResultFails(t *testing.T) {
 	s.Apply(want(1), nil)
 	s.failed(1, raygo.CodeObjectLost)
 }
+
+func TestACancelReachesChildrenAndKnowsOfEarlierAttempts(t *testing.T) {
+	s := begin(t)
+	s.do(submit(1, plain), "ready 1")
+	s.do(&Give{taskID(1), "b"}, "")
+	child := submit(2, plain)
+	child.Parent = taskID(1)
+	s.do(child, "ready 2")
+	s.do(&Cancel{Proc: driver, Task: taskID(1), Recursive: true}, "FAILED 2, tell 2, stop 1 at b")
+
+	s.do(submit(3, plain), "ready 3")
+	s.do(&Give{taskID(3), "c"}, "")
+	s.do(&PeerLost{Peer: "c"}, "FAILED 3, retry 3")
+	s.do(&Cancel{Proc: driver, Task: taskID(3)}, "FAILED 3, tell 3, stopped")
+}
+
+func TestARetriedGeneratorGoesOnAfterItsLastItem(t *testing.T) {
+	s := begin(t)
+	s.do(submit(1, generator), "ready 1")
+	s.do(&Give{taskID(1), "b"}, "")
+	item := msg.Outcome{Value: inline("v")}
+	s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}}, "tell 1, 1 produced")
+	s.do(&PeerLost{Peer: "b"}, "FAILED 1, retry 1")
+	s.do(&Give{taskID(1), "c"}, "")
+	var a msg.Assigned
+	if s.Task(taskID(1)).Assignment(&a); a.From != 1 {
+		t.Errorf("the second attempt goes on at item %d", a.From)
+	}
+}
