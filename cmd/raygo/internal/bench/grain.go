@@ -26,12 +26,8 @@ func spin(_ context.Context, rounds int) (int, error) {
 		x ^= x >> 7
 		x ^= x << 17
 	}
-	spun = x
-	return rounds, nil
+	return int(x & 1), nil // or the compiler would drop the work
 }
-
-// spun keeps the compiler from dropping the work. A process runs one task at a time.
-var spun uint64
 
 // grainWorkload measures on so many other peers, or with 0 on the driver's own.
 func grainWorkload(name string, peers int, aim float64) workload {
