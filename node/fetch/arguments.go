@@ -79,7 +79,11 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 	if !errors.Is(err, objects.ErrNotFound) {
 		return xs, nil, err
 	}
-	size := min(f.sizeOf(e), f.gatherMost)
+	size := f.sizeOf(e)
+	if limit := f.Store.Usage().Limit; size > limit { // the first would keep the last waiting for room
+		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", objects.ErrTooLarge, size, limit)
+	}
+	size = min(size, f.gatherMost)
 	if !f.gathering.TryAcquire(size) {
 		f.do(&msg.ArgsWait{Task: e.Task, Award: e.Award})
 		if err := f.gathering.Acquire(ctx, size); err != nil {
@@ -106,7 +110,12 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 // sizeOf is what a task's arguments take of the store.
 func (f *Fetcher) sizeOf(e *msg.Fetch) int64 {
 	var size uint64
+	seen := make(map[raygo.ObjectID]bool, len(e.Objects))
 	for _, id := range e.Objects {
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
 		if src := sourceOf(e.Sources, id); src != nil {
 			size += src.Size
 		} else if info, ok := f.Store.Info(id); ok {
