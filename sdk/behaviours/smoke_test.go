@@ -2,8 +2,8 @@ package behaviours
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node"
@@ -85,13 +85,9 @@ func TestStream(t *testing.T) {
 
 func TestCancelRunning(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{})
-	ref := sleep.Remote(ctx, time.Minute)
-	for range 100 {
-		_, pending, _ := raygo.Wait(ctx, []raygo.Ref[time.Duration]{ref}, 1, raygo.WithTimeout(2*time.Millisecond))
-		if len(pending) == 0 {
-			t.Fatal("it ended by itself")
-		}
-	}
+	dir := t.TempDir()
+	ref := hold.Remote(ctx, dir)
+	eventually(t, "the task begins", func() bool { return fileExists(filepath.Join(dir, "began")) })
 	out, err := raygo.Cancel(ctx, ref)
 	if err != nil || out != raygo.Stopped {
 		t.Fatalf("cancel: %v, %v", out, err)
