@@ -67,6 +67,10 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		return
 	}
 	p.down = true
+	c.step.Out = slices.DeleteFunc(c.step.Out, func(effect msg.Effect) bool { // of timers that fired in this step
+		send, ok := effect.(*msg.Send)
+		return ok && send.To == p.id
+	})
 	delete(c.peers, p.id)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })

@@ -140,7 +140,11 @@ func (s *Session) Answered(a msg.Answer) bool {
 
 func (s *Session) peerDown(peer string) {
 	delete(s.offers, peer)
-	if peer == s.owner {
+	switch {
+	case peer != s.owner:
+	case s.last.Term == 0: // no follower is known, so no next owner could be believed; it will open the job anew
+		s.f.core.Close(s.job, "its owner, peer "+peer+", was lost while it opened the job here")
+	default:
 		s.joined = false
 		s.choose()
 	}
