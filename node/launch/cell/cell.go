@@ -133,7 +133,7 @@ func (b *Blank) begin() error {
 	// its packages come before this one, and do what they do in the peer, unheard. They
 	// find the peer's environment, which workers cannot look up.
 	b.proc, err = os.StartProcess("/proc/self/exe", []string{Name}, &os.ProcAttr{
-		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, os.Stderr},
+		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, stderr},
 		Sys: b.process(),
 	})
 	if err != nil {
@@ -289,3 +289,6 @@ func (c *Cell) End() {
 
 // Done is closed when nothing of the cell is left.
 func (c *Cell) Done() <-chan struct{} { return c.done }
+
+// stderr is read once, because a program that carries a peer may set os.Stderr while that runs.
+var stderr = os.Stderr
