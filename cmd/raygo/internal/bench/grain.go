@@ -18,7 +18,9 @@ import (
 var spinFunc = raygo.Func1(spin)
 
 // spin computes for a number of rounds. It does not watch the clock: a worker that was kept from
-// its CPU would count that time as work.
+// its CPU would count that time as work. Inlined, it would lose its work where the result is unused.
+//
+//go:noinline
 func spin(_ context.Context, rounds int) (int, error) {
 	x := uint64(rounds) | 1
 	for range rounds {
