@@ -33,6 +33,7 @@ type worker struct {
 	// The loop guards the rest.
 	process process
 	proc    *proc // once it registered
+	asked   bool  // to end
 	doomed  bool  // to be killed as soon as it is there
 	leaves  bool  // its job is over, and its task has a moment to clean up
 }
@@ -100,12 +101,28 @@ func (w *worker) run(env map[string]string) {
 	<-process.Done()
 	n.mu.Lock()
 	delete(n.workers, w.id)
+	n.inspector.WorkerEnded(w.id, w.lastRow())
 	n.mu.Unlock()
 	gone := &msg.WorkerGone{Worker: w.id, Reason: exitText(process.Exit())}
 	if process.Exit().OutOfMemory {
 		gone.OOM = fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
 	}
 	n.do(gone)
+}
+
+// lastRow describes a worker whose process has ended. The loop is held.
+func (w *worker) lastRow() *ipc.WorkerRow {
+	exit := w.process.Exit()
+	tail := exit.StderrTail
+	exit.StderrTail = nil
+	r := &ipc.WorkerRow{
+		PID: w.process.PID(), JobID: w.job.id.String(), Program: w.job.binary, GPUIDs: w.gpus,
+		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exitText(exit),
+	}
+	if r.Crashed && len(tail) > 0 {
+		r.Exit += "; the last it wrote on stderr: " + tail[len(tail)-1]
+	}
+	return r
 }
 
 func (w *worker) failed(reason string) {
@@ -174,8 +191,11 @@ func (w *worker) enter(p *proc, version uint16) error {
 // stopWorker asks a worker to end, or ends it. The loop is held.
 func (n *Node) stopWorker(e *msg.StopWorker) {
 	w := n.workers[e.Worker]
+	if w == nil {
+		return
+	}
+	w.asked = true
 	switch {
-	case w == nil:
 	case w.process == nil:
 		w.doomed = true
 	case e.Over != "" && w.proc != nil && n.cfg.Simulation == nil:

@@ -99,6 +99,7 @@ var (
 		{Head: "task_id", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.TaskID }},
 		{Head: "gpu_ids", Detail: true, Cell: func(r ipc.WorkerRow) string { return strings.Join(r.GPUIDs, " ") }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.WorkerRow) string { return show.Time(r.Started) }},
+		{Head: "exit", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.Exit }},
 		{Head: "peer_id", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.PeerID }},
 	}
 	jobColumns = []show.Column[ipc.JobRow]{

@@ -27,6 +27,7 @@ func newList(s *shared) *cobra.Command {
 		Short: "List tasks, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
   raygo list objects --detail --limit 1000
+  raygo list workers --filter state=DEAD --detail
   raygo list jobs --format json`,
 		RunE: subcommandNeeded,
 	}

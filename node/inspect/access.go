@@ -44,6 +44,15 @@ func (in *Inspector) redactObjects(a *Asker) func(*ipc.ObjectRow) {
 	}
 }
 
+func (in *Inspector) redactWorkers(a *Asker) func(*ipc.WorkerRow) {
+	sees := in.seesInto(a.Caller)
+	return func(r *ipc.WorkerRow) {
+		if !sees(r.JobID) {
+			r.Exit = ""
+		}
+	}
+}
+
 func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.JobRow) {

@@ -101,6 +101,7 @@ type Inspector struct {
 	core  *sched.Core
 	book  *history.Book
 	names functionNames
+	dead  []ipc.WorkerRow // guarded by the lock of state
 
 	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
 	// must not share a bound.

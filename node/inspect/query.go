@@ -78,7 +78,7 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 		}
 		return &f.rows, nil
 	case ipc.QueryWorkers:
-		return in.workerRows(q)
+		return in.workerRows(a, q)
 	case ipc.QueryJobs:
 		return in.jobRows(a, q)
 	case ipc.QuerySummary:
@@ -208,7 +208,7 @@ func (in *Inspector) memory(a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	workers, err := in.workerRows(&ipc.Query{Limit: maxRows})
+	workers, err := in.workerRows(a, &ipc.Query{Limit: maxRows})
 	if err != nil {
 		return nil, err
 	}

@@ -123,10 +123,13 @@ func (in *Inspector) valueState(v *msg.Value) (state string, size int64, info ob
 	return "PENDING", int64(v.Size), info
 }
 
-func (in *Inspector) workerRows(q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
+func (in *Inspector) workerRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
 	f, err := newFilter[ipc.WorkerRow](q)
 	if err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(f.conditions, asksForDead) {
+		return in.deadWorkers(a, f), nil
 	}
 	in.state.Lock()
 	rows := in.workersNow()

@@ -106,12 +106,8 @@ with "$tool" "$@"`
 func (j *Job) install(
 	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, dir string,
 ) (err error) {
-	if seconds := cmp.Or(p.Timeout, installSeconds); seconds > 0 {
-		var cancel context.CancelFunc
-		late := fmt.Errorf("not done after %d s: raise setup_timeout_seconds in the config of runtime_env", seconds)
-		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(seconds)*time.Second, late)
-		defer cancel()
-	}
+	ctx, cancel := withSetupTimeout(ctx, p.Timeout)
+	defer cancel()
 	root, err := os.OpenRoot(room.Dir())
 	if err != nil {
 		return err
@@ -138,6 +134,15 @@ func (j *Job) install(
 		return err
 	}
 	return errors.Join(copyTree(made, dir), j.Cache.prune())
+}
+
+// withSetupTimeout applies the Timeout of ipc.Packages.
+func withSetupTimeout(ctx context.Context, seconds int) (context.Context, context.CancelFunc) {
+	if seconds = cmp.Or(seconds, installSeconds); seconds < 0 {
+		return context.WithCancel(ctx)
+	}
+	late := fmt.Errorf("not done after %d s: raise setup_timeout_seconds in the config of runtime_env", seconds)
+	return context.WithTimeoutCause(ctx, time.Duration(seconds)*time.Second, late)
 }
 
 var packageName = regexp.MustCompile(`^\w[\w.-]*(\[[\w,-]*\])?([<>=!~]=?[\w.*]+)?`)

@@ -180,6 +180,10 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		}
 	}
 	file, err := s.write(room)
+	if err == nil && setup.Conda != nil {
+		c.Args = []string{in.Path, "-I", filepath.Join(s.SDK, "raygo", "_conda.py"), file}
+		setup.Command, err = j.conda(ctx, room, setup.Conda, *c)
+	}
 	if len(setup.Command) == 0 {
 		setup.Command = []string{in.Path}
 	}

@@ -103,6 +103,8 @@ func (cl *Class) Unschedulable() *raygo.Failure {
 	case !cl.Refused():
 	case cl.never || cl.affineToNobody():
 		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)
+	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
+		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, and %s", cl.pl.cfg.Self, cl.refused)
 	case cl.pl.cfg.Alone:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
 	}

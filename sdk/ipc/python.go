@@ -38,9 +38,21 @@ type PythonEnv struct {
 	Command []string `json:"command,omitempty"`
 	// Install are packages that come before those of the interpreter.
 	Install *Packages `json:"install,omitempty"`
+	// Conda is an environment whose Python takes the place of the interpreter and of Command.
+	Conda *Conda `json:"conda,omitempty"`
 	// Work and Modules are small bundles that take the place of the job's work/ and modules/.
 	Work    []byte `json:"work,omitempty"`
 	Modules []byte `json:"modules,omitempty"`
+}
+
+// Conda is a conda environment. It has either a Name or a Spec.
+type Conda struct {
+	// Name is the name or the path of an environment that the peer has.
+	Name string `json:"name,omitempty"`
+	// Spec is the text of an environment.yml, written as JSON.
+	Spec string `json:"spec,omitempty"`
+	// Timeout is as that of Packages.
+	Timeout int `json:"timeout,omitempty"`
 }
 
 // Packages are Python packages to install. A peer installs equal ones once.

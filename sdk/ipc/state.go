@@ -151,7 +151,7 @@ type StoreUsage struct {
 type WorkerRow struct {
 	WorkerID string    `cbor:"1,keyasint" json:"worker_id"`
 	PID      int       `cbor:"2,keyasint" json:"pid"`
-	State    string    `cbor:"3,keyasint" json:"state"` // STARTING, IDLE, BUSY, BLOCKED, STOPPING
+	State    string    `cbor:"3,keyasint" json:"state"` // STARTING, IDLE, BUSY, BLOCKED, STOPPING, DEAD
 	JobID    string    `cbor:"4,keyasint" json:"job_id"`
 	Program  string    `cbor:"5,keyasint" json:"program"`
 	TaskID   string    `cbor:"6,keyasint,omitempty" json:"task_id"`
@@ -161,7 +161,17 @@ type WorkerRow struct {
 	Started  time.Time `cbor:"10,keyasint" json:"start_time"`
 	Calls    int       `cbor:"11,keyasint" json:"calls"`
 	RSS      int64     `cbor:"12,keyasint" json:"rss"`
+
+	// Only a dead worker has these. It has Crashed if its peer did not ask it to end. Exit is the exit
+	// code or signal, and after a crash the last line on stderr.
+	Ended   time.Time `cbor:"13,keyasint,omitempty" json:"end_time,omitzero"`
+	Crashed bool      `cbor:"14,keyasint,omitempty" json:"crashed,omitempty"`
+	Exit    string    `cbor:"15,keyasint,omitempty" json:"exit,omitempty"`
 }
+
+// WorkerDead is the state of a worker that has ended. A peer remembers the last 256, and lists them
+// only for the filter state=DEAD.
+const WorkerDead = "DEAD"
 
 // The states of a job. The last three are those of one that is over: its driver
 // ended well; it failed, or was lost; somebody ended it.

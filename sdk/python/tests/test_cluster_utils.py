@@ -1,11 +1,14 @@
 """Cluster starts and kills real peers."""
 
 import os
+import time
 
 import pytest
+from waiting import DEADLINE, eventually
 
 import raygo
 from raygo.cluster_utils import Cluster
+from raygo.util import state
 
 
 def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
@@ -25,3 +28,19 @@ def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
     assert not second.any_processes_alive()
     assert not raygo.is_initialized()
     assert "RAYGO_ADDRESS" not in os.environ
+
+
+def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
+    nap = raygo.remote(max_retries=0)(lambda: (tmp_path / "runs").touch() or time.sleep(3600))
+    with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
+        node = cluster.add_node()
+        ref = nap.remote()
+        eventually((tmp_path / "runs").exists)
+        cluster.remove_node(node)
+        with pytest.raises(raygo.exceptions.NodeDiedError, match=f"is dead or unavailable.*{node.node_id}"):
+            raygo.get(ref, timeout=DEADLINE)
+        waits = nap.remote().task_id().hex()
+        eventually(lambda: state.get_task(waits))
+        raygo.shutdown()
+        cluster.connect()
+        assert eventually(lambda: state.get_task(waits).error_message).startswith("Job finishes before this task")

@@ -3,6 +3,7 @@ import io
 import linecache
 import os
 import pickle
+import signal
 import sys
 import threading
 import time
@@ -12,6 +13,8 @@ from waiting import DEADLINE, attempt, eventually
 
 import raygo
 from raygo import exceptions
+from raygo.util import state
+from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 pytestmark = pytest.mark.usefixtures("session")
 
@@ -99,3 +102,36 @@ def test_a_cancel_never_hits_another_task():
         assert raygo.get(refs[i]) == i
         raygo.cancel(refs[i + 1])
     assert {type(error_of(ref)) for ref in refs} <= {type(None), exceptions.TaskCancelledError}
+
+
+def test_an_exception_that_except_cannot_catch_is_warned_of_once(caplog):
+    class Final(Exception):
+        def __init_subclass__(cls):
+            raise TypeError
+
+    for _ in range(2):
+        assert isinstance(error_of(fail.remote(Final)).cause, Final)
+    assert caplog.text.count("`except Final` will not catch it") == 1
+
+
+@pytest.mark.parametrize("soft", [False, True])
+def test_an_affinity_is_blamed_only_if_it_is_hard(soft):
+    here = NodeAffinitySchedulingStrategy(raygo.get_runtime_context().get_node_id(), soft)
+    ref = fail.options(num_cpus=5, scheduling_strategy=here).remote(None)
+    for text in (str(error_of(ref)), eventually(lambda: state.get_task(ref)).error_message):
+        assert "CPU" in text and ("Use soft=True" in text) != soft
+
+
+def test_a_worker_that_has_ended_says_why():
+    def ended(id):
+        (row,) = eventually(lambda: state.list_workers(filters=[("worker_id", "=", id), ("is_alive", "=", False)]))
+        return row
+
+    ref = raygo.remote(max_retries=0)(lambda: signal.raise_signal(signal.SIGTERM) or time.sleep(3600)).remote()
+    assert "SIGTERM" in str(error_of(ref))
+    row = ended(eventually(lambda: state.get_task(ref).worker_id))
+    assert row.exit_type == "SYSTEM_ERROR" and "SIGTERM" in row.exit_detail
+    once = raygo.remote(max_calls=1)(lambda: state.get_worker(raygo.get_runtime_context().get_worker_id()))
+    row = raygo.get(once.remote())
+    assert (row.is_alive, row.exit_type, row.end_time_ms) == (True, None, None)
+    assert ended(row.worker_id).exit_type == "INTENDED_SYSTEM_EXIT"

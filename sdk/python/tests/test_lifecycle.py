@@ -6,6 +6,7 @@ import subprocess
 import sys
 import textwrap
 import time
+from pathlib import Path
 
 import pytest
 from waiting import DEADLINE, eventually, is_gone
@@ -50,6 +51,18 @@ def test_a_ray_program_runs_unchanged_and_its_last_lines_are_shown(tmp_path):
     out, err = output(tmp_path, source)
     assert re.fullmatch(r"\(greet pid=\d+\) hello argument\n", out)
     assert re.fullmatch(r"\(greet pid=\d+\) raygo.exceptions\n", err)
+
+
+def test_a_worker_shows_its_task_in_ps(no_session):
+    def title(pid):
+        return Path(f"/proc/{pid}/cmdline").read_text().rstrip("\0")
+
+    raygo.init(num_cpus=1)
+    look = raygo.remote(lambda: (os.getpid(), title("self")))
+    assert raygo.get(look.options(name="resize").remote())[1] == "ray::resize"
+    pid, cut = raygo.get(look.options(name="x" * 250).remote())
+    assert cut.rstrip("x") == "ray::"
+    eventually(lambda: title(pid) == "ray::IDLE")
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])

@@ -1,6 +1,7 @@
 """runtime_env, for jobs and for tasks."""
 
 import io
+import json
 import os
 import shutil
 import subprocess
@@ -65,6 +66,44 @@ def test_a_lock_file_decides_the_version(tmp_path):
     assert value("__import__('sample').version") == 1
 
 
+@pytest.fixture
+def conda(tmp_path, monkeypatch):
+    """A conda that needs no network. It has the environments "ours" and "old", and makes copies of the first."""
+    files = {
+        "ours/bin/python": f'exec {sys.executable} "$@"',
+        "ours/etc/conda/activate.d/a.sh": "export ACTIVE=yes",
+        "old/bin/python": "echo Python 3.1.0",
+        "conda": f"""cd {tmp_path}
+            test $1 = info && exec echo '{{"envs": ["{tmp_path}/ours", "{tmp_path}/old"]}}'
+            ! grep -o unsolvable $5 && cat $5 >> made && cp -r ours $7""",
+    }
+    for name, text in files.items():
+        (write(tmp_path, {name: f"#!/bin/sh\n{text}"}) / name).chmod(0o755)
+    monkeypatch.setenv("CONDA_EXE", str(tmp_path / "conda"))
+    monkeypatch.delenv("MAMBA_EXE", raising=False)
+
+
+def test_a_conda_environment_is_found_and_activated(conda, tmp_path):
+    raygo.init(num_cpus=1, runtime_env={"conda": "ours"})
+    assert value("os.getenv('ACTIVE'), os.getenv('CONDA_PREFIX')") == ("yes", str(tmp_path / "ours"))
+    assert value("os.getenv('ACTIVE')", py_executable=sys.executable) is None
+    for env, why in [
+        ({"conda": "other"}, "'other' doesn't exist.*'old', 'ours'"),
+        ({"conda": tmp_path / "old"}, "has Python 3.1.0, and the driver"),
+        ({"conda": {"dependencies": ["unsolvable"]}}, "unsolvable"),
+        ({"conda": "any", "env_vars": {"CONDA_EXE": "", "PATH": "/nowhere"}}, "has no conda"),
+    ]:
+        with pytest.raises(RuntimeEnvSetupError, match=why):
+            value("1", **env)
+
+
+def test_a_conda_environment_is_made_once_with_the_drivers_python(conda, tmp_path):
+    raygo.init(num_cpus=1, runtime_env={"conda": {"name": "mine", "dependencies": ["zlib"]}})
+    assert value("os.getenv('ACTIVE')") == value("os.getenv('ACTIVE')", env_vars={"OTHER": "worker"}) == "yes"
+    python = "python={}.{}".format(*sys.version_info)
+    assert json.loads((tmp_path / "made").read_text()) == {"dependencies": [python, "zlib"]}
+
+
 def test_an_installer_that_hangs_is_ended(tmp_path):
     os.mkfifo(tmp_path / "never")
     raygo.init(num_cpus=1)
@@ -73,7 +112,7 @@ def test_an_installer_that_hangs_is_ended(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "env", [{"conda": "x"}, {"env_vars": {"A": 1}}, {"pip": [], "uv": []}, {"pip": "numpy"}, {"working_dir": "s3://x"}]
+    "env", [{"conda": {}}, {"env_vars": {"A": 1}}, {"pip": [], "uv": []}, {"pip": "numpy"}, {"working_dir": "s3://x"}]
 )
 def test_what_cannot_work_is_refused_at_once(env):
     with pytest.raises((ValueError, TypeError), match="runtime_env"):

@@ -82,3 +82,10 @@ def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, A
     with open(filename, "w", encoding="utf-8") as file:
         json.dump(events, file)
     return None
+
+
+def worker_id(job: str, peer: str, pid: int) -> str:
+    """Name a process by what the rows of both tasks and workers say of it."""
+    from hashlib import blake2b
+
+    return blake2b(f"{job} {peer} {pid}".encode(), digest_size=8).hexdigest()

@@ -112,11 +112,26 @@ def of_object(id: bytes, data: bytes) -> RayError:
     return error
 
 
+def explained(cls: type[RayError] | None, message: str) -> str:
+    """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it."""
+    if cls is exceptions.NodeDiedError:
+        return f"Task failed because the node it was running on is dead or unavailable: {message}"
+    if cls is exceptions.TaskUnschedulableError and "its affinity is to peer" in message:
+        return (
+            f"{message}. The node specified via NodeAffinitySchedulingStrategy doesn't exist any more or is "
+            "infeasible. Use soft=True to allow others, or a fallback_strategy if a label_selector names the node."
+        )
+    if cls is RaySystemError:
+        return re.sub("^job finished", "Job finishes before this task", message)
+    return message
+
+
 def error_of(failure: dict[int, Any]) -> RayError:
     """Make the exception of a failure."""
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
     if failure[_CODE] != _APP:
-        return _CLASSES.get(failure[_CODE], RaySystemError)(f"{function}: {message}" if function else message)
+        cls = _CLASSES.get(failure[_CODE], RaySystemError)
+        return cls(f"{function}: {explained(cls, message)}" if function else message)
     stack = _with_lines(failure.get(_STACK, ""))
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
     cause: BaseException

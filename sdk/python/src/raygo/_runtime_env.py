@@ -26,10 +26,13 @@ _FIELDS: dict[str, tuple[type, ...]] = {
     "excludes": (list, tuple),
     "pip": (list, dict, *_PATH),
     "uv": (list, dict, *_PATH),
+    "conda": (dict, *_PATH),
     "py_executable": (str,),
     "config": (dict,),
     "go": (dict, *_PATH),
 }
+_EXCLUSIVE = (("pip", "uv"), ("conda", "pip"), ("conda", "uv"), ("conda", "py_executable"))
+_SETUP_KEYS = {"pip": "install", "uv": "install", "conda": "conda", "py_executable": "command"}
 _OPTIONS = {"pip": "pip_install_options", "uv": "uv_pip_install_options"}
 
 # The PythonEnv of this process: the job's in a driver, its tasks' in a worker. "given" in it is
@@ -46,8 +49,7 @@ def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
     env = {name: value for name, value in env.items() if value is not None}
     for name, value in env.items():
         if name not in _FIELDS:
-            hint = ": name the environment's python with py_executable" if name == "conda" else ""
-            raise ValueError(f"runtime_env has no field {name!r} in raygo{hint}; there are {', '.join(_FIELDS)}")
+            raise ValueError(f"runtime_env has no field {name!r} in raygo; there are {', '.join(_FIELDS)}")
         if not isinstance(value, _FIELDS[name]):
             kinds = " or ".join(kind.__name__ for kind in _FIELDS[name])
             raise TypeError(f"runtime_env[{name!r}] must be a {kinds}, not {type(value).__name__}")
@@ -56,8 +58,9 @@ def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
             raise TypeError(f"runtime_env['env_vars'] must map str to str, which {name!r} does not")
         if not name or "=" in name or "\0" in name + value:
             raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is no environment variable")
-    if "pip" in env and "uv" in env:
-        raise ValueError("runtime_env has both 'pip' and 'uv': keep one")
+    for one, other in _EXCLUSIVE:
+        if one in env and other in env:
+            raise ValueError(f"runtime_env has both {one!r} and {other!r}: keep one")
     return env
 
 
@@ -96,19 +99,41 @@ def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
 def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
     given = {**parent.get("given", {}), **env}
     setup = {**parent, "given": given}
+    for pair in _EXCLUSIVE:
+        for new, old in (pair, pair[::-1]):
+            if new in env and old in given:
+                del given[old]
+                setup.pop(_SETUP_KEYS[old], None)
     if "env_vars" in env:
         setup["env_vars"] = given["env_vars"] = {**parent.get("env_vars", {}), **env["env_vars"]}
     if "py_executable" in env:
         import shlex
 
         setup["command"] = shlex.split(env["py_executable"])
-    for tool, other in (("pip", "uv"), ("uv", "pip")):
+    for tool in ("pip", "uv"):
         if tool in env:
             setup["install"] = _packages(tool, env[tool])
-            given.pop(other, None)
-    if "install" in setup and (seconds := given.get("config", {}).get("setup_timeout_seconds")):
-        setup["install"] = {**setup["install"], "timeout": int(seconds)}
+    if "conda" in env:
+        setup["conda"] = _conda(env["conda"])
+    if seconds := given.get("config", {}).get("setup_timeout_seconds"):
+        for key in setup.keys() & {"install", "conda"}:
+            setup[key] = {**setup[key], "timeout": int(seconds)}
     return setup
+
+
+def _conda(value: Any) -> dict[str, str]:
+    if isinstance(value, _PATH):
+        name = os.fspath(value)
+        if not name.endswith((".yml", ".yaml")):
+            return {"name": name}
+        try:
+            with open(name, "rb") as file:
+                value = __import__("yaml").safe_load(file)
+        except Exception as error:
+            raise ValueError(f"runtime_env['conda']: cannot read {name} with PyYAML: {error}") from None
+    if not isinstance(value, dict) or not isinstance(value.get("dependencies"), list):
+        raise ValueError("runtime_env['conda'] needs a list of 'dependencies', as in an environment.yml")
+    return {"spec": json.dumps({key: value[key] for key in sorted(value.keys() - {"name", "prefix"})})}
 
 
 def _packages(tool: str, value: Any) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import NoReturn
 
-from . import _alias, _cbor, _session, _wire
+from . import _alias, _cbor, _session, _title, _wire
 from ._task import RESULT, Class, Function, Task
 from ._wire import TASK_ID, U32
 
@@ -36,6 +36,7 @@ class Worker(_session.Session):
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock, {1: "worker", 2: os.getpid()})
         self.functions: dict[str, Function] = {}  # by signature; the main thread's
+        self._title = _title.Title()
         self._main = threading.get_ident()
         # Guarded by the lock, as `task` is.
         self.known: dict[int, Class] = {}
@@ -59,6 +60,7 @@ class Worker(_session.Session):
         signal.signal(signal.SIGINT, self._on_sigint)
         signal.signal(signal.SIGTERM, self._on_sigterm)
         os.register_at_fork(after_in_child=_default_signals)
+        self._title.set(_title.IDLE)
         self.start()
         while not self.error:
             if self._queue:
@@ -72,6 +74,7 @@ class Worker(_session.Session):
     def _await_news(self) -> None:
         self.read_here(self._has_news, _IDLE)
         if not self._has_news() and not self.until(self._has_news, _IDLE):
+            self._title.set(_title.IDLE)
             if self.entries:
                 gc.collect()  # an idle interpreter never would, and garbage may hold objects
             self.until(self._has_news)
@@ -84,6 +87,8 @@ class Worker(_session.Session):
             if not self._queue:
                 return
             task = self.task = self._queue.popleft()
+        if task.cls.name is not self._title.name:
+            self._title.set(task.cls.name)
         result = task.run()
         with self.lock:
             self.task, self._waiting = None, 0
@@ -180,6 +185,8 @@ class Worker(_session.Session):
             raise KeyboardInterrupt
 
     def _on_sigterm(self, *_: object) -> None:
+        with contextlib.suppress(OSError):  # the exit status will not tell: see _vanish
+            os.write(2, b"raygo: this worker got SIGTERM\n")
         with contextlib.suppress(OSError):
             self._sock.shutdown(socket.SHUT_RD)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 from typing import Any
 
 
@@ -59,12 +60,24 @@ class RayTaskError(RayError):
             both: Any = type(f"RayTaskError({type(cause).__name__})", (RayTaskError, type(cause)), members)
             error: RayTaskError = both(*cause.args)
         except Exception:
+            _warn_once(type(cause).__name__)
             return self
         vars(error).update(vars(cause) | vars(self))
         for name in ("args", *_slots(type(cause))):
             with contextlib.suppress(AttributeError, TypeError):
                 setattr(error, name, getattr(cause, name))
         return error
+
+
+@functools.lru_cache
+def _warn_once(name: str) -> None:
+    import logging
+
+    logging.getLogger(__name__).warning(
+        f"raygo: a task raised {name}, which cannot be subclassed, so `except {name}` will not catch it. "
+        "This exception is raised as RayTaskError only. "
+        "You can use `ray_task_error.cause` to access the user exception."
+    )
 
 
 def _slots(cls: type) -> list[str]:

@@ -19,8 +19,9 @@ class RuntimeContext:
         return _session.current().peer
 
     def get_worker_id(self) -> str:
-        """Return the ID of this process in the cluster."""
-        return _session.current().process[8:].hex()
+        """Return the ID of this process, which a worker also has in `raygo.util.state`."""
+        session = _session.current()
+        return _cluster.worker_id(session.job, session.peer, session.pid)
 
     def get_task_id(self) -> str | None:
         """Return the task's ID. A retry has the same."""

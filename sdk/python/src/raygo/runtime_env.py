@@ -18,6 +18,7 @@ class RuntimeEnv(dict[str, Any]):
         py_modules: packages (folders or imported modules), ``.py`` files and wheels.
         excludes: what to leave out of those two, written as in ``.gitignore``.
         pip, uv: requirements as a list, as a file, as ``uv.lock``, or as ``{"packages": ...}``.
+        conda: the name or path of an environment, an ``environment.yml``, or its content as a dict.
         py_executable: a command that takes the place of ``python``.
         config: a `RuntimeEnvConfig`.
         go: a Go executable or its package's folder, for `raygo.go`. Only a job has this.

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 R = TypeVar("R", bound="Row")
 
+_DEAD = "state=DEAD"
 _PAGE = 10_000  # the most rows that a peer gives at a time
 
 
@@ -85,10 +86,14 @@ def _list(kind: type[R], what: str, options: ListOptions) -> list[R]:
             row = kind(**{name: field["convert"](raw.get(field["key"])) for name, field in fields.items()})
             if _matches(row, here):
                 rows.append(row)
-        if not (page := answer.get(5, "")):
+        if kind is WorkerState and _DEAD not in at_peer:
+            at_peer.append(_DEAD)  # peers list these apart
+        elif not (page := answer.get(5, "")):
             if answer[3] and len(rows) < limit and kind is not TaskState:
                 warnings.warn(f"only {_PAGE} of {answer[2]} {what} were looked at: filter by job_id", stacklevel=3)
             break
+    if kind is WorkerState:  # one that has just ended is in both answers
+        rows = list({(row.node_id, row.worker_id): row for row in rows}.values())
     return rows[:limit]
 
 
@@ -126,7 +131,7 @@ def list_nodes(**options: Unpack[ListOptions]) -> list[NodeState]:
 
 
 def list_workers(**options: Unpack[ListOptions]) -> list[WorkerState]:
-    """Worker processes of all peers."""
+    """Worker processes of all peers: the living, and then the last 256 that have ended at each peer."""
     return _list(WorkerState, "workers", options)
 
 

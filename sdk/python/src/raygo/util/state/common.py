@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from raygo import _cluster, _failures, exceptions
+
 _STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
 _ERRORS = {
     "TASK_ERROR": "TASK_EXECUTION_EXCEPTION",
@@ -18,6 +20,12 @@ _ERRORS = {
     "SETUP_FAILED": "RUNTIME_ENV_SETUP_FAILED",
     "JOB_ENDED": "WORKER_DIED",
 }
+_EXPLAINED = {
+    "TASK_UNSCHEDULABLE_ERROR": exceptions.TaskUnschedulableError,
+    "NODE_DIED": exceptions.NodeDiedError,
+    "WORKER_DIED": exceptions.RaySystemError,
+}
+_DERIVED = 0  # a key that no row has, for a field that __post_init__ sets
 
 
 def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
@@ -74,6 +82,13 @@ class TaskState(Row):
     start_time_ms: int | None = _key(14, _millis)
     end_time_ms: int | None = _key(15, _millis)
     reason: str | None = _key(17)
+    worker_id: str | None = _key(_DERIVED)
+
+    def __post_init__(self) -> None:
+        if self.node_id and self.worker_pid:
+            self.worker_id = _cluster.worker_id(self.job_id, self.node_id, self.worker_pid)
+        if self.error_type and self.error_message:
+            self.error_message = _failures.explained(_EXPLAINED.get(self.error_type), self.error_message)
 
 
 @dataclass
@@ -103,16 +118,25 @@ class NodeState(Row):
 
 @dataclass
 class WorkerState(Row):
-    """A worker process. One that has ended has no row."""
+    """A worker process. If it has ended, exit_type is INTENDED_SYSTEM_EXIT or SYSTEM_ERROR."""
 
     worker_id: str = _key(1)
     worker_type: str = _key(1, lambda _: "WORKER")
     pid: int = _key(2)
-    is_alive: bool = _key(3, lambda state: state != "STOPPING")
+    is_alive: bool = _key(3, lambda state: state != "DEAD")
     job_id: str = _key(4, column="job_id")
     task_id: str | None = _key(6)
     node_id: str = _key(8, column="peer_id")
     start_time_ms: int | None = _key(10, _millis)
+    end_time_ms: int | None = _key(13, _millis)
+    exit_type: str | None = _key(14, lambda crashed: "SYSTEM_ERROR" if crashed else "INTENDED_SYSTEM_EXIT")
+    exit_detail: str | None = _key(15)
+
+    def __post_init__(self) -> None:
+        if self.pid:  # one that is starting has none yet
+            self.worker_id = _cluster.worker_id(self.job_id, self.node_id, self.pid)
+        if self.is_alive:
+            self.exit_type = None
 
 
 @dataclass

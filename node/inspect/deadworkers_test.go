@@ -1,0 +1,33 @@
+package inspect
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func TestRowsOfDeadWorkersAreBoundedAndRedacted(t *testing.T) {
+	in := &Inspector{state: &ended{}, book: history.NewBook(1)}
+	const last = 3 * maxDeadWorkers
+	for pid := range last + 1 {
+		in.WorkerEnded(msg.WorkerID(pid), &ipc.WorkerRow{PID: pid, Exit: strings.Repeat("€", maxExitBytes)})
+	}
+	for _, caller := range []member.Caller{{HasKey: true}, {Identity: "stranger"}} {
+		got, err := in.workerRows(&Asker{Caller: caller}, &ipc.Query{Filters: []string{"state=dead"}, Limit: last})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(got.Rows) != maxDeadWorkers || got.Rows[0].PID != last {
+			t.Fatalf("want the last %d workers, the latest first: %v", maxDeadWorkers, got.Rows)
+		}
+		exit := got.Rows[0].Exit
+		if (exit != "") != caller.HasKey || len(exit) > maxExitBytes || !utf8.ValidString(exit) {
+			t.Errorf("%+v sees the exit %q", caller, exit)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+"""What `ps` and `top -c` show of a worker: ray::FUNCTION or ray::IDLE, as scripts for Ray expect."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+
+IDLE = "IDLE"
+
+
+class Title:
+    """The memory in which Linux keeps the command line. Python has its own copy of that."""
+
+    def __init__(self) -> None:
+        self.name = ""
+        self._start = self._end = 0
+        with contextlib.suppress(OSError, ValueError), open("/proc/self/stat", "rb") as file:
+            fields = file.read().rpartition(b") ")[2].split()
+            self._start, self._end = map(int, fields[45:47])  # arg_start and arg_end of proc_pid_stat(5)
+
+    def set(self, name: str) -> None:
+        """Show as much of a name as fits. Where the system hides that memory, do nothing."""
+        self.name = name
+        if size := self._end - self._start:
+            text = f"ray::{name}".encode(errors="replace")
+            ctypes.memmove(self._start, text[: size - 1].ljust(size, b"\0"), size)
