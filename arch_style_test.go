@@ -222,12 +222,12 @@ func TestPackagesAreNamedForWhatTheyOwn(t *testing.T) {
 }
 
 // A type with more methods than this has a second thing inside it.
-func TestTypesOfAPeerAreSmall(t *testing.T) {
+func TestTypesAreSmall(t *testing.T) {
 	const maxMethods = 60
 	_, all := sources(t)
 	methods := map[string]int{}
 	for _, s := range all {
-		if s.test || !strings.HasPrefix(s.path, "node/") {
+		if s.test {
 			continue
 		}
 		for _, d := range s.file.Decls {

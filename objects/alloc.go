@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,32 +26,24 @@ type allocWait struct {
 func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j := s.jobs[id.Job()]
-	if j == nil || size > uint64(s.limit) || j.entries[id] != nil || len(s.waiting) > 0 {
+	j := s.table.jobs[id.Job()]
+	if j == nil || size > uint64(s.cfg.Limit) || j.entries[id] != nil || len(s.room.waiting) > 0 {
 		return Extent{}, false
 	}
 	n := int64(roundUp(size))
-	if s.used-s.retained+s.promised+n > s.limit || !s.fits(j, n) {
+	if s.mem.used-s.mem.retained+s.room.promised+n > s.cfg.Limit || !s.table.fits(j, n) {
 		return Extent{}, false
 	}
-	ext, ok := s.takeWarm(j, uint64(n))
+	ext, ok := s.mem.takeWarm(j, uint64(n))
 	cold := !ok
-	if cold && s.used+s.promised+n <= s.limit {
-		ext, ok = s.takeCold(j, uint64(n))
+	if cold && s.mem.used+s.room.promised+n <= s.cfg.Limit {
+		ext, ok = s.mem.takeCold(j, uint64(n))
 	}
 	if !ok {
 		return Extent{}, false
 	}
-	s.commit(j, n)
-	return s.addWriting(j, id, size, ext, cold).extent(), true
-}
-
-// addWriting makes the entry of an object that is committed and has its range.
-func (s *Store) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
-	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, fixed: true}
-	j.entries[id] = e
-	s.count.Writing += e.pages()
-	return e
+	s.table.commit(j, n)
+	return s.table.addWriting(j, id, size, ext, cold).extent(), true
 }
 
 // Alloc makes room for an object, evicting others where needed. It waits for at
@@ -72,7 +63,7 @@ func (s *Store) Back(id raygo.ObjectID) error {
 	s.mu.Lock()
 	var arena *os.File
 	var ext Extent
-	if j := s.jobs[id.Job()]; j != nil {
+	if j := s.table.jobs[id.Job()]; j != nil {
 		if e := j.entries[id]; e != nil && e.state == Writing {
 			arena, ext = j.arena, e.ext
 		}
@@ -110,25 +101,25 @@ func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*ent
 func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j := s.jobs[id.Job()]
+	j := s.table.jobs[id.Job()]
 	switch {
 	case s.done:
 		return nil, ErrClosed
 	case j == nil:
 		return nil, ErrNoJob
-	case size > uint64(s.limit):
-		return nil, fmt.Errorf("%w: it has %d bytes, the store %d", ErrTooLarge, size, s.limit)
+	case size > uint64(s.cfg.Limit):
+		return nil, fmt.Errorf("%w: it has %d bytes, the store %d", ErrTooLarge, size, s.cfg.Limit)
 	case j.entries[id] != nil:
 		return nil, existsError(j.entries[id])
 	}
-	if n, _ := s.waits(); !s.mayWait(len(j.allocs), n+len(s.claims)) {
+	if n, _ := s.room.waits(); !s.room.mayWait(len(j.allocs), n+len(s.room.claims)) {
 		return nil, fmt.Errorf("%w: %d calls wait for room already, %d of them of this job",
-			ErrStoreFull, n+len(s.claims), len(j.allocs))
+			ErrStoreFull, n+len(s.room.claims), len(j.allocs))
 	}
 	w := &allocWait{id: id, size: size, job: j, done: make(chan struct{})}
-	s.queue(j)
+	s.room.queue(j)
 	j.allocs = append(j.allocs, w)
-	s.advance()
+	s.room.advance()
 	return w, nil
 }
 
@@ -149,22 +140,22 @@ func (s *Store) giveUpAlloc(w *allocWait, why func() error) {
 	default:
 	}
 	err := why()
-	s.failAllocs(err, func(o *allocWait) bool { return o == w })
-	s.advance()
+	s.room.failAllocs(err, func(o *allocWait) bool { return o == w })
+	s.room.advance()
 }
 
 // whyNoRoom is called with mu held.
 func (s *Store) whyNoRoom(j *job) error {
-	spillErr := s.spillErr
-	if s.dirty.first == nil {
+	spillErr := s.spiller.err
+	if s.table.dirty.first == nil {
 		spillErr = nil // there is nothing that could be spilled
 	}
 	if errors.Is(spillErr, ErrOutOfDisk) {
 		return fmt.Errorf("%w: nothing more can be spilled, and %d of %d bytes of memory are in use",
-			spillErr, s.used-s.retained, s.limit)
+			spillErr, s.mem.used-s.mem.retained, s.cfg.Limit)
 	}
 	why := fmt.Sprintf("limit %d, pinned %d, being written %d, this job has %d of what cannot go, no room after %v",
-		s.limit, s.count.Pinned, s.count.Writing, j.committed, s.cfg.PutWait)
+		s.cfg.Limit, s.table.pinned, s.table.writing, j.committed, s.cfg.PutWait)
 	switch {
 	case spillErr != nil:
 		return fmt.Errorf("%w: %s, spilling fails: %w", ErrStoreFull, why, spillErr)
@@ -174,37 +165,12 @@ func (s *Store) whyNoRoom(j *job) error {
 	return fmt.Errorf("%w: %s", ErrStoreFull, why)
 }
 
-// failAllocs fails the waiting Allocs that match, admitted or not.
-func (s *Store) failAllocs(err error, match func(*allocWait) bool) {
-	for _, j := range s.waiting {
-		j.allocs = slices.DeleteFunc(j.allocs, func(w *allocWait) bool {
-			if !match(w) {
-				return false
-			}
-			w.err = err
-			close(w.done)
-			return true
-		})
-	}
-	s.removeClaims(func(c claim) bool {
-		if c.alloc == nil || !match(c.alloc) {
-			return false
-		}
-		n := int64(roundUp(c.alloc.size))
-		s.promised -= n
-		s.commit(c.alloc.job, -n)
-		c.alloc.err = err
-		close(c.alloc.done)
-		return true
-	})
-}
-
 // Seal declares an object complete. From then on it may be pinned, read and
 // evicted; it is hashed behind this call.
 func (s *Store) Seal(id raygo.ObjectID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, err := s.unsealed(id)
+	e, err := s.table.unsealed(id)
 	if err != nil {
 		return fmt.Errorf("seal object %s: %w", id, err)
 	}
@@ -213,39 +179,24 @@ func (s *Store) Seal(id raygo.ObjectID) error {
 }
 
 func (s *Store) seal(e *entry) {
-	s.endWriting(e)
+	s.table.endWriting(e)
 	if e.deleted {
-		s.reap(e)
-		s.advance()
+		s.table.reap(e)
+		s.room.advance()
 		return
 	}
-	s.dirty.pushBack(e)
-	s.hashSoon(e)
-	s.advance()
-}
-
-func (s *Store) hashSoon(e *entry) {
-	if s.cfg.HashWorkers > 0 {
-		select {
-		case s.hashQueue <- e:
-		default: // hashed when it is spilled or when somebody asks
-		}
-	}
-}
-
-func (s *Store) endWriting(e *entry) {
-	e.state = InMemory
-	s.count.Writing -= e.pages()
-	s.weigh(e)
+	s.table.dirty.pushBack(e)
+	s.hasher.soon(e)
+	s.room.advance()
 }
 
 // Abort forgets an object that will never be sealed. Its writer must be gone.
 func (s *Store) Abort(id raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, err := s.unsealed(id); err == nil {
-		s.discard(e)
-		s.advance()
+	if e, err := s.table.unsealed(id); err == nil {
+		s.table.discard(e)
+		s.room.advance()
 	}
 }
 
@@ -254,57 +205,13 @@ func (s *Store) Abort(id raygo.ObjectID) {
 func (s *Store) Delete(id raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.find(id); e != nil {
+	if e := s.table.find(id); e != nil {
 		e.deleted = true
 		e.unwanted.Store(true)
-		s.weigh(e)
-		s.reap(e)
-		s.advance()
+		s.table.weigh(e)
+		s.table.reap(e)
+		s.room.advance()
 	}
-}
-
-// MarkCopy says that another peer has a sealed object too. Such copies are the
-// first to go when room is short, and are not spilled; Config.Dropped is told.
-func (s *Store) MarkCopy(id raygo.ObjectID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if e := s.find(id); e != nil && e.state != Writing {
-		e.copied = true
-		s.weigh(e)
-		s.list(e)
-		s.advance()
-	}
-}
-
-// reap removes a deleted entry once nothing uses it.
-func (s *Store) reap(e *entry) {
-	if !e.deleted || e.pins > 0 || e.busy > 0 || e.state == Writing {
-		return
-	}
-	s.dropDisk(e)
-	e.unlist()
-	if e.job.closed {
-		return
-	}
-	if e.ext.Size > 0 {
-		s.free(e)
-	}
-	if e.job.entries[e.id] == e { // not what took its place
-		delete(e.job.entries, e.id)
-	}
-}
-
-// hold keeps an entry's bytes where they are while the store itself uses them.
-func (s *Store) hold(e *entry) {
-	e.busy++
-	e.job.busy++
-}
-
-func (s *Store) letGo(e *entry) {
-	e.busy--
-	e.job.busy--
-	s.reap(e)
-	s.advance()
 }
 
 // PutBytes stores a sealed object.

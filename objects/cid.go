@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -29,15 +28,6 @@ func SumBytes(b []byte) cid.Cid {
 		b = b[n:]
 	}
 	return m.CID()
-}
-
-// SumFile names a whole file by content.
-func SumFile(f *os.File) (cid.Cid, error) {
-	st, err := f.Stat()
-	if err != nil {
-		return cid.Undef, fmt.Errorf("hash file: %w", err)
-	}
-	return CIDOf(f, st.Size())
 }
 
 // CIDOf names the first size bytes of r by content, on all cores.

@@ -2,11 +2,7 @@ package objects
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
@@ -32,18 +28,6 @@ func TestCIDOfSmallIsRaw(t *testing.T) {
 		if err != nil || got != c {
 			t.Errorf("CIDOf of %d bytes is %s, %v, want %s", n, got, err, c)
 		}
-		path := filepath.Join(t.TempDir(), "f")
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := SumFile(f); err != nil || got != c {
-			t.Errorf("SumFile of %d bytes is %s, %v, want %s", n, got, err, c)
-		}
-		_ = f.Close()
 	}
 	if _, err := CIDOf(bytes.NewReader(nil), 10); err == nil {
 		t.Error("a short reader has a CID")
@@ -59,8 +43,8 @@ func TestManifestIsDeterministicCBOR(t *testing.T) {
 			t.Fatal(err)
 		}
 		var links []cbor.Tag
-		for i := range m.Digests {
-			links = append(links, cbor.Tag{Number: 42, Content: append([]byte{0}, m.Block(i).Bytes()...)})
+		for _, d := range m.Digests {
+			links = append(links, cbor.Tag{Number: 42, Content: append([]byte{0}, digestCID(cid.Raw, d).Bytes()...)})
 		}
 		mode, err := cbor.CoreDetEncOptions().EncMode()
 		if err != nil {
@@ -72,10 +56,6 @@ func TestManifestIsDeterministicCBOR(t *testing.T) {
 		}
 		if !bytes.Equal(m.Encode(), want) {
 			t.Errorf("manifest of %d bytes differs from the library's encoding", n)
-		}
-		back, err := DecodeManifest(want)
-		if err != nil || back.CID() != m.CID() {
-			t.Errorf("decode: %v, %s, want %s", err, back.CID(), m.CID())
 		}
 	}
 }
@@ -99,23 +79,4 @@ func TestVerifyBlock(t *testing.T) {
 	if err := m.VerifyBlock(2, nil); !errors.Is(err, ErrNotFound) {
 		t.Errorf("a block too many: %v", err)
 	}
-}
-
-func FuzzDecodeManifest(f *testing.F) {
-	good := Manifest{Size: 2*BlockSize + 1, Digests: make([][sha256.Size]byte, 3)}
-	f.Add(good.Encode())
-	f.Add([]byte(manifestSize))
-	f.Add(binary.BigEndian.AppendUint64([]byte(manifestSize+"\x1b"), 1<<40))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		m, err := DecodeManifest(b)
-		if err != nil {
-			return
-		}
-		if !bytes.Equal(m.Encode(), b) {
-			t.Errorf("%x decodes to a manifest with another encoding", b)
-		}
-		if len(m.Digests) != blocksOf(m.Size) {
-			t.Errorf("%d blocks for %d bytes", len(m.Digests), m.Size)
-		}
-	})
 }

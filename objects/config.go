@@ -44,7 +44,7 @@ type Config struct {
 	Idle time.Duration
 	// ArenaSize is the length of a job's sparse arena. Default: 1 TiB.
 	ArenaSize uint64
-	// Dropped, if set, is told which objects of MarkCopy went to make room. It is
+	// Dropped, if set, is told which objects of SealCopy went to make room. It is
 	// called by an I/O worker and must not block for long.
 	Dropped func([]raygo.ObjectID)
 	// Named, if set, is told the CID of each object that was hashed behind its

@@ -11,6 +11,17 @@
 //	            ▼                 │ Delete, CloseJob       │
 //	          gone ◄──────────────┴────────────────────────┘
 //
+// # Parts
+//
+// The Store's methods take one mutex and call its parts. Each part uses only those above it:
+//
+//	memory      ranges of the arenas, and how much memory they cost
+//	spillFiles  where on disk each spilled object is
+//	table       the objects, and the order in which they are evicted
+//	room        the calls that wait for memory
+//	hasher      hashes sealed objects in the background
+//	spiller     copies objects to disk and back
+//
 // # Room
 //
 // The limit covers the ranges of all jobs, those that hold objects (live) and

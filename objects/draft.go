@@ -19,11 +19,11 @@ func (s *Store) Draft(job raygo.JobID) raygo.ObjectID {
 func (s *Store) Written(draft raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, err := s.unsealed(draft); err == nil && !e.written && !e.deleted {
+	if e, err := s.table.unsealed(draft); err == nil && !e.written && !e.deleted {
 		e.written = true
-		s.endWriting(e)
-		s.list(e)
-		s.advance()
+		s.table.endWriting(e)
+		s.table.list(e)
+		s.room.advance()
 	}
 }
 
@@ -33,21 +33,21 @@ func (s *Store) Written(draft raygo.ObjectID) {
 func (s *Store) SealAs(draft, id raygo.ObjectID) (size uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, err := s.unsealed(draft)
+	e, err := s.table.unsealed(draft)
 	if err != nil {
 		return 0, fmt.Errorf("seal object %s: %w", id, err)
 	}
-	if old := s.revive(id); old != nil {
-		s.discard(e)
+	if old := s.table.revive(id); old != nil {
+		s.table.discard(e)
 		s.keep(old)
 		return old.size, nil
 	}
-	if err := s.rename(e, id); err != nil {
+	if err := s.table.rename(e, id); err != nil {
 		return 0, fmt.Errorf("seal object %s: %w", id, err)
 	}
 	if e.written {
 		e.written = false
-		s.hashSoon(e)
+		s.hasher.soon(e)
 	} else {
 		s.seal(e)
 	}
@@ -59,7 +59,7 @@ func (s *Store) SealAs(draft, id raygo.ObjectID) (size uint64, err error) {
 func (s *Store) Keep(id raygo.ObjectID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.revive(id)
+	e := s.table.revive(id)
 	if e != nil {
 		s.keep(e)
 	}
@@ -68,9 +68,9 @@ func (s *Store) Keep(id raygo.ObjectID) bool {
 
 func (s *Store) keep(e *entry) {
 	e.copied = false
-	s.weigh(e)
-	s.list(e)
-	s.advance()
+	s.table.weigh(e)
+	s.table.list(e)
+	s.room.advance()
 }
 
 // Has reports whether an object is here, sealed. One that was deleted and still has
@@ -78,81 +78,8 @@ func (s *Store) keep(e *entry) {
 func (s *Store) Has(id raygo.ObjectID) (size uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.revive(id); e != nil {
+	if e := s.table.revive(id); e != nil {
 		return e.size, true
 	}
 	return 0, false
-}
-
-// revive finds a sealed object, a deleted one too that is still in use.
-func (s *Store) revive(id raygo.ObjectID) *entry {
-	j := s.jobs[id.Job()]
-	if j == nil {
-		return nil
-	}
-	e := j.entries[id]
-	if e == nil || e.state == Writing || s.replaced(e) {
-		return nil
-	}
-	if e.deleted {
-		e.deleted = false
-		e.unwanted.Store(false)
-		s.weigh(e)
-		s.list(e)
-	}
-	return e
-}
-
-// replaced makes way for new bytes of an object that is damaged on disk. It goes when
-// those who read it have seen that.
-func (s *Store) replaced(e *entry) bool {
-	if !e.damaged || e.state != Spilled || e.pins > 0 {
-		return false
-	}
-	delete(e.job.entries, e.id)
-	e.deleted = true
-	s.weigh(e)
-	s.reap(e)
-	return true
-}
-
-// unsealed finds what is being written, or was and is no object yet.
-func (s *Store) unsealed(id raygo.ObjectID) (*entry, error) {
-	j := s.jobs[id.Job()]
-	if j == nil {
-		return nil, ErrNoJob
-	}
-	e := j.entries[id]
-	switch {
-	case e == nil:
-		return nil, ErrNotFound
-	case e.state != Writing && !e.written:
-		return nil, fmt.Errorf("%w (%s)", ErrExists, e.state)
-	}
-	return e, nil
-}
-
-// rename gives a draft the name of its object.
-func (s *Store) rename(e *entry, id raygo.ObjectID) error {
-	switch old := e.job.entries[id]; {
-	case old == e:
-		return nil
-	case old != nil:
-		return existsError(old)
-	}
-	delete(e.job.entries, e.id)
-	e.id = id
-	e.job.entries[id] = e
-	return nil
-}
-
-// discard ends what is being written without a trace.
-func (s *Store) discard(e *entry) {
-	e.deleted = true
-	if e.state == Writing {
-		s.endWriting(e)
-	} else {
-		s.weigh(e)
-	}
-	s.reap(e)
 }

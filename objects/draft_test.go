@@ -104,7 +104,7 @@ func TestCopiesThatAreKept(t *testing.T) {
 	data := content(1, 300_000)
 	for i := range uint32(3) {
 		put(t, s, object(1, i), data)
-		s.MarkCopy(object(1, i))
+		markCopy(s, object(1, i))
 	}
 	sealAs(t, s, draft(t, s, data), object(1, 0), len(data))
 	if !s.Keep(object(1, 1)) || s.Keep(object(1, 9)) {

@@ -75,6 +75,12 @@ func (e *entry) pages() int64 { return int64(roundUp(e.size)) }
 // extent is what readers and writers are told.
 func (e *entry) extent() Extent { return Extent{e.ext.Offset, e.size} }
 
+// hold keeps an entry's bytes where they are while the store itself uses them.
+func (e *entry) hold() {
+	e.busy++
+	e.job.busy++
+}
+
 // location is an object's place on disk.
 type location struct {
 	file *spillFile
@@ -93,7 +99,7 @@ type job struct {
 	idle    uint64     // the least that was retained since the last trim
 	closed  bool
 
-	committed int64 // its part of Store.committed
+	committed int64 // its part of table.committed
 	allocs    []*allocWait
 	pins      []*pinWait // like allocs those that wait to be admitted, in order of arrival
 }

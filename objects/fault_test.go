@@ -91,9 +91,9 @@ func TestBrokenStorage(t *testing.T) {
 	broken.Store(true)
 	put(t, s, object(1, 3), content(3, mib))
 	s.mu.Lock()
-	found := s.victims(mib)
+	found := s.spiller.victims(mib)
 	s.mu.Unlock()
-	s.spill(found) // it fails before somebody is told why there is no room
+	s.spiller.spill(found) // it fails before somebody is told why there is no room
 	s.cfg.PutWait = 100 * time.Millisecond
 	err := s.PutBytes(t.Context(), object(1, 4), content(4, 2*mib))
 	if !errors.Is(err, ErrStoreFull) || !strings.Contains(err.Error(), "input/output error") {

@@ -132,7 +132,7 @@ func checkBooks(t testing.TB, s *Store) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var used, retained, committed, pinned, writing int64
-	for _, j := range s.jobs {
+	for _, j := range s.table.jobs {
 		used += int64(j.ranges.used())
 		retained += int64(j.ranges.warm.total)
 		for _, e := range j.entries {
@@ -147,22 +147,35 @@ func checkBooks(t testing.TB, s *Store) {
 			}
 		}
 	}
-	for _, j := range s.closing {
+	for _, j := range s.mem.closing {
 		used += int64(j.ranges.used())
 	}
-	for _, c := range s.claims {
+	for _, c := range s.room.claims {
 		if c.alloc != nil {
 			committed += c.pages()
 		}
 	}
-	if used != s.used || retained != s.retained || committed != s.committed || pinned != s.count.Pinned ||
-		writing != s.count.Writing {
+	if used != s.mem.used || retained != s.mem.retained || committed != s.table.committed || pinned != s.table.pinned ||
+		writing != s.table.writing {
 		t.Errorf("books: used %d, retained %d, committed %d, pinned %d, writing %d; counted %d, %d, %d, %d, %d",
-			s.used, s.retained, s.committed, s.count.Pinned, s.count.Writing, used, retained, committed,
+			s.mem.used, s.mem.retained, s.table.committed, s.table.pinned, s.table.writing, used, retained, committed,
 			pinned, writing)
 	}
-	if s.used > s.limit || s.committed > s.limit || s.promised < 0 || s.punching < 0 || s.spilling < 0 {
+	if s.mem.used > s.cfg.Limit || s.table.committed > s.cfg.Limit || s.room.promised < 0 ||
+		s.mem.punching < 0 || s.spiller.spilling < 0 {
 		t.Errorf("limit %d: used %d, committed %d, promised %d, punching %d, spilling %d",
-			s.limit, s.used, s.committed, s.promised, s.punching, s.spilling)
+			s.cfg.Limit, s.mem.used, s.table.committed, s.room.promised, s.mem.punching, s.spiller.spilling)
+	}
+}
+
+// markCopy makes a sealed object a copy, as if SealCopy had sealed it.
+func markCopy(s *Store, id raygo.ObjectID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.table.find(id); e != nil && e.state != Writing {
+		e.copied = true
+		s.table.weigh(e)
+		s.table.list(e)
+		s.room.advance()
 	}
 }

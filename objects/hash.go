@@ -8,64 +8,83 @@ import (
 	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
+
 	"github.com/raygo/raygo"
 )
 
-// hashLoop hashes sealed objects, one at a time.
-func (s *Store) hashLoop(ctx context.Context) {
+// hasher computes the manifests of sealed objects in the background.
+type hasher struct {
+	*shared
+	table *table
+	room  *room
+
+	queue chan *entry
+}
+
+func (h *hasher) soon(e *entry) {
+	if h.cfg.HashWorkers > 0 {
+		select {
+		case h.queue <- e:
+		default: // hashed when it is spilled or when somebody asks
+		}
+	}
+}
+
+// loop hashes sealed objects, one at a time.
+func (h *hasher) loop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case e := <-s.hashQueue:
-			s.hash(e)
+		case e := <-h.queue:
+			h.hash(e)
 		}
 	}
 }
 
 // hash gives a sealed object its name, and says it. One that was spilled before its turn
 // came was hashed on the way.
-func (s *Store) hash(e *entry) {
-	s.mu.Lock()
-	todo, id, m := s.beginHash(e), e.id, e.manifest
+func (h *hasher) hash(e *entry) {
+	h.mu.Lock()
+	todo, id, m := h.begin(e), e.id, e.manifest
 	if e.deleted {
 		m = nil
 	}
-	s.mu.Unlock()
+	h.mu.Unlock()
 	if todo {
-		got, err := s.arenaReader(e).manifest()
+		got, err := e.reader().manifest()
 		if err == nil {
 			m = &got
 		} else if !errors.Is(err, ErrNotFound) {
-			s.cfg.Logger.Error("hash", "object", id, "err", err)
+			h.cfg.Logger.Error("hash", "object", id, "err", err)
 		}
-		s.endHash(e, got, err)
+		h.end(e, got, err)
 	}
-	if m != nil && s.cfg.Named != nil {
-		s.cfg.Named(id, m.CID())
+	if m != nil && h.cfg.Named != nil {
+		h.cfg.Named(id, m.CID())
 	}
 }
 
-// beginHash takes an object to hash, unless that is needless or under way.
-func (s *Store) beginHash(e *entry) bool {
+// begin takes an object to hash, unless that is needless or under way.
+func (h *hasher) begin(e *entry) bool {
 	if e.deleted || e.manifest != nil || e.hashing != nil || e.state != InMemory {
 		return false
 	}
 	e.hashing = make(chan struct{})
-	s.hold(e)
+	e.hold()
 	return true
 }
 
-func (s *Store) endHash(e *entry, m Manifest, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (h *hasher) end(e *entry, m Manifest, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	if err == nil && e.manifest == nil {
 		e.manifest = &m
-		s.count.Hashed++
+		h.table.hashed++
 	}
 	close(e.hashing)
 	e.hashing = nil
-	s.letGo(e)
+	h.room.letGo(e)
 }
 
 // CID is the object's name by content. It waits for the hash, or makes it.
@@ -81,7 +100,7 @@ func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
 func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, error) {
 	for {
 		s.mu.Lock()
-		e := s.find(id)
+		e := s.table.find(id)
 		if e == nil || e.state == Writing {
 			s.mu.Unlock()
 			if e == nil {
@@ -94,11 +113,11 @@ func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, erro
 			s.mu.Unlock()
 			return m, nil
 		}
-		mine, wait := s.beginHash(e), e.hashing
+		mine, wait := s.hasher.begin(e), e.hashing
 		s.mu.Unlock()
 		if mine {
-			m, err := ManifestOf(s.arenaReader(e), int64(e.size))
-			s.endHash(e, m, err)
+			m, err := ManifestOf(e.reader(), int64(e.size))
+			s.hasher.end(e, m, err)
 			if err != nil {
 				return Manifest{}, fmt.Errorf("hash object %s: %w", id, err)
 			}
@@ -119,7 +138,7 @@ type arenaReader struct {
 	unwanted *atomic.Bool
 }
 
-func (s *Store) arenaReader(e *entry) arenaReader {
+func (e *entry) reader() arenaReader {
 	return arenaReader{io.NewSectionReader(e.job.arena, int64(e.ext.Offset), int64(e.size)), &e.unwanted}
 }
 

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/raygo/raygo"
@@ -30,60 +29,17 @@ func (s *Store) TryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	out := make([]Extent, len(ids))
 	for i, id := range ids {
-		e := s.find(id)
-		if e == nil || e.state != InMemory || (!e.fixed && s.committed+e.pages() > s.limit) {
+		e := s.table.find(id)
+		if e == nil || e.state != InMemory || (!e.fixed && s.table.committed+e.pages() > s.cfg.Limit) {
 			for _, done := range ids[:i] {
-				s.unpin(s.find(done))
+				s.room.unpin(s.table.find(done))
 			}
 			return nil, false
 		}
-		s.pin(e)
+		s.table.pin(e)
 		out[i] = e.extent()
 	}
 	return out, true
-}
-
-// pin is called for objects in memory and for those whose restore is admitted.
-func (s *Store) pin(e *entry) {
-	if e.pins == 0 {
-		s.count.Pinned += e.pages()
-		e.unlist()
-	}
-	e.pins++
-	s.weigh(e)
-}
-
-func (s *Store) unpin(e *entry) {
-	e.pins--
-	if e.pins > 0 {
-		return
-	}
-	s.count.Pinned -= e.pages()
-	s.weigh(e)
-	if e.state == Restoring && e.ext.Size == 0 {
-		s.dropClaim(e)
-	}
-	if e.deleted {
-		s.reap(e)
-		return
-	}
-	s.list(e)
-}
-
-// list makes an object evictable if it is.
-func (s *Store) list(e *entry) {
-	switch {
-	case e.state != InMemory || e.pins > 0 || e.deleted:
-	case e.copied:
-		e.unlist()
-		s.copies.pushBack(e)
-	case e.disk != nil:
-		e.unlist()
-		s.clean.pushBack(e)
-	default:
-		e.unlist()
-		s.dirty.pushBack(e)
-	}
 }
 
 // Pin pins all of the objects or none, restoring the spilled ones. While pinned,
@@ -110,68 +66,23 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 	if s.done {
 		return nil, nil, ErrClosed
 	}
-	_, total, err := s.inspect(ids)
+	_, total, err := s.table.sizeOf(ids)
 	if err != nil {
 		return nil, nil, err
 	}
-	if total > s.limit {
-		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", ErrTooLarge, total, s.limit)
+	if total > s.cfg.Limit {
+		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", ErrTooLarge, total, s.cfg.Limit)
 	}
-	j := s.jobs[ids[0].Job()]
-	if _, n := s.waits(); !s.mayWait(len(j.pins), n) {
+	j := s.table.jobs[ids[0].Job()]
+	if _, n := s.room.waits(); !s.room.mayWait(len(j.pins), n) {
 		return nil, nil, fmt.Errorf("%w: %d sets of objects wait already, %d of them of this job",
 			ErrStoreFull, n, len(j.pins))
 	}
 	w := &pinWait{job: j, ids: ids, admitted: make(chan struct{}), done: make(chan struct{})}
-	s.queue(j)
+	s.room.queue(j)
 	j.pins = append(j.pins, w)
-	s.advance()
+	s.room.advance()
 	return w, nil, nil
-}
-
-// inspect sums up the pages of a set, and of those in it that nothing commits yet.
-func (s *Store) inspect(ids []raygo.ObjectID) (fresh, total int64, err error) {
-	seen := make(map[raygo.ObjectID]bool, len(ids))
-	for _, id := range ids {
-		if seen[id] {
-			continue
-		}
-		seen[id] = true
-		e := s.find(id)
-		switch {
-		case e == nil:
-			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotFound)
-		case e.state == Writing:
-			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotSealed)
-		case !e.fixed:
-			fresh += e.pages()
-		}
-		total += e.pages()
-	}
-	return fresh, total, nil
-}
-
-// admitPin pins the whole set and claims ranges for what has to be restored.
-func (s *Store) admitPin(w *pinWait) {
-	close(w.admitted)
-	w.pinned = make([]*entry, len(w.ids))
-	for i, id := range w.ids {
-		e := s.find(id)
-		w.pinned[i] = e
-		s.pin(e)
-		if e.state == Spilled {
-			e.state = Restoring
-			s.promised += e.pages()
-			s.claims = append(s.claims, claim{restore: e})
-		}
-		if e.state == Restoring {
-			e.waiters = append(e.waiters, w)
-			w.left++
-		}
-	}
-	if w.left == 0 {
-		close(w.done)
-	}
 }
 
 func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
@@ -224,50 +135,8 @@ func (s *Store) giveUpPin(w *pinWait, why func() error, always bool) {
 	if !always {
 		return
 	}
-	s.failPin(w, why())
-	s.advance()
-}
-
-// failPin ends a waiting Pin, admitted or not, and gives back what it pinned.
-func (s *Store) failPin(w *pinWait, err error) {
-	select {
-	case <-w.done:
-		return
-	default:
-	}
-	w.err = err
-	close(w.done)
-	w.job.pins = without(w.job.pins, w)
-	for _, e := range w.pinned {
-		e.waiters = without(e.waiters, w)
-		s.unpin(e)
-	}
-	w.pinned = nil
-}
-
-// failPins fails the Pins that wait to be admitted and want a matching object.
-func (s *Store) failPins(err error, match func(raygo.ObjectID) bool) {
-	var hit []*pinWait
-	for _, j := range s.waiting {
-		for _, w := range j.pins {
-			if slices.ContainsFunc(w.ids, match) {
-				hit = append(hit, w)
-			}
-		}
-	}
-	for _, w := range hit {
-		s.failPin(w, err)
-	}
-}
-
-func without(ws []*pinWait, gone *pinWait) []*pinWait {
-	var rest []*pinWait
-	for _, w := range ws {
-		if w != gone {
-			rest = append(rest, w)
-		}
-	}
-	return rest
+	s.room.failPin(w, why())
+	s.room.advance()
 }
 
 // Unpin gives back one pin of each object. Objects of closed jobs are passed over.
@@ -275,13 +144,13 @@ func (s *Store) Unpin(ids ...raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {
-		j := s.jobs[id.Job()]
+		j := s.table.jobs[id.Job()]
 		if j == nil {
 			continue
 		}
 		if e := j.entries[id]; e != nil && e.pins > 0 {
-			s.unpin(e)
+			s.room.unpin(e)
 		}
 	}
-	s.advance()
+	s.room.advance()
 }

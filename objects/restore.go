@@ -12,39 +12,39 @@ import (
 
 // restore reads an object back into the range it was given and shows it once
 // all of it is verified.
-func (s *Store) restore(e *entry) {
-	err := s.readBack(e)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (sp *spiller) restore(e *entry) {
+	err := sp.readBack(e)
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
 	waiters := e.waiters
 	e.waiters = nil
 	if err == nil {
-		s.count.Restored += int64(e.size)
+		sp.restored += int64(e.size)
 		e.state, e.damaged = InMemory, false
-		s.list(e)
+		sp.table.list(e)
 	} else {
-		s.cfg.Logger.Error("restore", "object", e.id, "err", err)
+		sp.cfg.Logger.Error("restore", "object", e.id, "err", err)
 		if !e.job.closed {
-			s.free(e)
+			sp.mem.free(e)
 		}
 		e.state = Spilled
 	}
 	for _, w := range waiters {
 		if err != nil {
-			s.failPin(w, err)
+			sp.room.failPin(w, err)
 		} else if w.left--; w.left == 0 && w.err == nil {
 			close(w.done)
 		}
 	}
-	s.letGo(e)
+	sp.room.letGo(e)
 }
 
-func (s *Store) readBack(e *entry) error {
+func (sp *spiller) readBack(e *entry) error {
 	buf := takeBlock()
 	defer giveBlock(buf)
 	for i := range e.manifest.Digests {
 		b := (*buf)[:e.manifest.blockLen(i)]
-		if err := s.readBlock(e, i, b); err != nil {
+		if err := sp.readBlock(e, i, b); err != nil {
 			return &RestoreError{e.id, err}
 		}
 		if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)+int64(i)*BlockSize); err != nil {
@@ -56,7 +56,7 @@ func (s *Store) readBack(e *entry) error {
 
 // readBlock reads one block from disk and verifies it, trying again when that
 // fails. The entry is held, so that its place on disk does not change.
-func (s *Store) readBlock(e *entry, i int, b []byte) error {
+func (sp *spiller) readBlock(e *entry, i int, b []byte) error {
 	var last error
 	for try := range readTries {
 		if try > 0 {
@@ -73,16 +73,16 @@ func (s *Store) readBlock(e *entry, i int, b []byte) error {
 			return nil
 		}
 		last = err
-		s.mu.Lock()
-		s.count.RestoreErrors++
-		done := s.done
-		s.mu.Unlock()
+		sp.mu.Lock()
+		sp.readErrors++
+		done := sp.done
+		sp.mu.Unlock()
 		if done {
 			return last
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
 	e.damaged = e.state != InMemory && errors.Is(last, ErrCorrupt)
 	return last
 }
@@ -91,7 +91,7 @@ func (s *Store) readBlock(e *entry, i int, b []byte) error {
 // block by block, from disk; it restores nothing. It returns io.EOF at the end.
 func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte) (int, error) {
 	s.mu.Lock()
-	e := s.find(id)
+	e := s.table.find(id)
 	var err error
 	switch {
 	case e == nil:
@@ -105,12 +105,12 @@ func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte
 		s.mu.Unlock()
 		return 0, fmt.Errorf("read object %s: %w", id, err)
 	}
-	s.hold(e)
+	e.hold()
 	inMemory := e.state == InMemory
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
-		s.letGo(e)
+		s.room.letGo(e)
 		s.mu.Unlock()
 	}()
 	if uint64(off) >= e.size {
@@ -118,7 +118,7 @@ func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte
 	}
 	p = p[:min(uint64(len(p)), e.size-uint64(off))]
 	if !inMemory {
-		return s.readDisk(ctx, e, off, p)
+		return s.spiller.readDisk(ctx, e, off, p)
 	}
 	n, err := e.job.arena.ReadAt(p, int64(e.ext.Offset)+off)
 	if err != nil {
@@ -127,7 +127,7 @@ func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte
 	return n, nil
 }
 
-func (s *Store) readDisk(ctx context.Context, e *entry, off int64, p []byte) (int, error) {
+func (sp *spiller) readDisk(ctx context.Context, e *entry, off int64, p []byte) (int, error) {
 	buf := takeBlock()
 	defer giveBlock(buf)
 	n := 0
@@ -137,7 +137,7 @@ func (s *Store) readDisk(ctx context.Context, e *entry, off int64, p []byte) (in
 		}
 		i := int((off + int64(n)) / BlockSize)
 		b := (*buf)[:e.manifest.blockLen(i)]
-		if err := s.readBlock(e, i, b); err != nil {
+		if err := sp.readBlock(e, i, b); err != nil {
 			return n, fmt.Errorf("read object %s: %w", e.id, err)
 		}
 		n += copy(p[n:], b[(off+int64(n))%BlockSize:])

@@ -1,5 +1,25 @@
 package objects
 
+import (
+	"slices"
+
+	"github.com/raygo/raygo"
+)
+
+// room queues the calls that wait for memory. It first admits a call, which promises it the bytes,
+// and grants it ranges once they are free. It does no I/O. Callers hold mu.
+type room struct {
+	*shared
+	mem   *memory
+	files *spillFiles
+	table *table
+
+	waiting  []*job   // jobs with calls that wait to be admitted
+	claims   []claim  // admitted, each for one range, in order
+	promised int64    // bytes of all claims; counted in table.committed too
+	restores []*entry // have their range and wait for an I/O worker
+}
+
 // claim is an admitted request for one range: for an Alloc or for a restore.
 type claim struct {
 	alloc   *allocWait
@@ -13,152 +33,290 @@ func (c claim) pages() int64 {
 	return c.restore.pages()
 }
 
-// advance lets those who wait for room go on as far as they can, in order, and
-// wakes the workers if room has to be made. It is called with mu held after
-// every change that may help anybody.
-func (s *Store) advance() {
-	s.admit()
-	for len(s.claims) > 0 && s.grant(s.claims[0]) {
-		s.claims[0] = claim{}
-		s.claims = s.claims[1:]
-		s.admit()
-	}
-	if len(s.claims) > 0 || len(s.restores) > 0 || len(s.trash) > 0 || len(s.dropped) > 0 || len(s.closing) > 0 {
-		s.work.Broadcast()
-	}
-}
-
-// grant gives a claim its range if there is one.
-func (s *Store) grant(c claim) bool {
-	n := uint64(c.pages())
-	j := s.claimJob(c)
-	if c.alloc != nil && j.entries[c.alloc.id] != nil { // made by TryAlloc meanwhile
-		s.promised -= int64(n)
-		s.commit(j, -int64(n))
-		c.alloc.err = existsError(j.entries[c.alloc.id])
-		close(c.alloc.done)
-		return true
-	}
-	ext, ok := s.takeWarm(j, n)
-	cold := !ok
-	if cold && s.used+int64(n) <= s.limit {
-		ext, ok = s.takeCold(j, n)
-	}
-	if !ok {
-		return false
-	}
-	s.promised -= int64(n)
-	if c.restore != nil {
-		c.restore.ext = ext
-		s.hold(c.restore)
-		s.restores = append(s.restores, c.restore)
-		return true
-	}
-	w := c.alloc
-	w.got = s.addWriting(j, w.id, w.size, ext, cold)
-	close(w.done)
-	return true
-}
-
-func (s *Store) claimJob(c claim) *job {
+func (c claim) job() *job {
 	if c.alloc != nil {
 		return c.alloc.job
 	}
 	return c.restore.job
 }
 
-// dropClaim ends the claim of an object that nobody waits for any more. What it
-// committed went with its last pin.
-func (s *Store) dropClaim(e *entry) {
-	s.removeClaims(func(c claim) bool { return c.restore == e })
-	s.promised -= e.pages()
-	e.state = Spilled
+// advance lets those who wait for room go on as far as they can, in order, and
+// wakes the workers if room has to be made. It is called with mu held after
+// every change that may help anybody.
+func (r *room) advance() {
+	r.admit()
+	for len(r.claims) > 0 && r.grant(r.claims[0]) {
+		r.claims[0] = claim{}
+		r.claims = r.claims[1:]
+		r.admit()
+	}
+	if len(r.claims) > 0 || len(r.restores) > 0 ||
+		len(r.files.trash) > 0 || len(r.table.dropped) > 0 || len(r.mem.closing) > 0 {
+		r.work.Broadcast()
+	}
 }
 
-func (s *Store) removeClaims(gone func(claim) bool) {
-	var rest []claim
-	for _, c := range s.claims {
-		if !gone(c) {
-			rest = append(rest, c)
+// admit moves waiting calls to claims while what cannot be evicted leaves room for
+// them: Allocs first. The calls of a job go in order, and wait for no other job's:
+// the job that has least is first.
+func (r *room) admit() {
+	if len(r.waiting) == 0 {
+		return
+	}
+	for j := r.least(r.allocFits); j != nil; j = r.least(r.allocFits) {
+		r.admitAlloc(j)
+	}
+	for j := r.least(r.pinFits); j != nil; j = r.least(r.pinFits) {
+		w := j.pins[0]
+		if _, _, err := r.table.sizeOf(w.ids); err != nil {
+			r.failPin(w, err)
+			continue
+		}
+		j.pins = slices.Delete(j.pins, 0, 1)
+		r.admitPin(w)
+	}
+	r.waiting = slices.DeleteFunc(r.waiting, func(j *job) bool { return len(j.allocs)+len(j.pins) == 0 })
+}
+
+// least is the job with the least committed of those of which something may go on.
+func (r *room) least(may func(*job) bool) *job {
+	var found *job
+	for _, j := range r.waiting {
+		if (found == nil || j.committed < found.committed) && may(j) {
+			found = j
 		}
 	}
-	s.claims = rest
+	return found
 }
 
-func (s *Store) takeWarm(j *job, n uint64) (Extent, bool) {
-	ext, ok := j.ranges.takeWarm(n)
-	if ok {
-		s.retained -= int64(n)
-		j.idle = min(j.idle, j.ranges.warm.total)
+func (r *room) allocFits(j *job) bool {
+	return len(j.allocs) > 0 && r.table.fits(j, int64(roundUp(j.allocs[0].size)))
+}
+
+// pinFits is true, too, of one that fails now.
+func (r *room) pinFits(j *job) bool {
+	if len(j.pins) == 0 {
+		return false
 	}
-	return ext, ok
+	fresh, _, err := r.table.sizeOf(j.pins[0].ids)
+	return err != nil || r.table.committed+fresh <= r.cfg.Limit
 }
 
-func (s *Store) takeCold(j *job, n uint64) (Extent, bool) {
-	ext, ok := j.ranges.takeCold(n)
-	if ok {
-		s.used += int64(n)
+func (r *room) admitAlloc(j *job) {
+	w := j.allocs[0]
+	j.allocs = slices.Delete(j.allocs, 0, 1)
+	if old := j.entries[w.id]; old != nil {
+		w.err = existsError(old)
+		close(w.done)
+		return
 	}
-	return ext, ok
+	n := int64(roundUp(w.size))
+	r.table.commit(j, n)
+	r.promised += n
+	r.claims = append(r.claims, claim{alloc: w})
 }
 
-// free makes an object's range retained memory.
-func (s *Store) free(e *entry) {
-	e.job.ranges.free(e.ext)
-	s.retained += int64(e.ext.Size)
-	e.ext = Extent{}
+// admitPin pins the whole set and claims ranges for what has to be restored.
+func (r *room) admitPin(w *pinWait) {
+	close(w.admitted)
+	w.pinned = make([]*entry, len(w.ids))
+	for i, id := range w.ids {
+		e := r.table.find(id)
+		w.pinned[i] = e
+		r.table.pin(e)
+		if e.state == Spilled {
+			e.state = Restoring
+			r.promised += e.pages()
+			r.claims = append(r.claims, claim{restore: e})
+		}
+		if e.state == Restoring {
+			e.waiters = append(e.waiters, w)
+			w.left++
+		}
+	}
+	if w.left == 0 {
+		close(w.done)
+	}
+}
+
+// grant gives a claim its range if there is one.
+func (r *room) grant(c claim) bool {
+	n := uint64(c.pages())
+	j := c.job()
+	if c.alloc != nil && j.entries[c.alloc.id] != nil { // made by TryAlloc meanwhile
+		r.promised -= int64(n)
+		r.table.commit(j, -int64(n))
+		c.alloc.err = existsError(j.entries[c.alloc.id])
+		close(c.alloc.done)
+		return true
+	}
+	ext, ok := r.mem.takeWarm(j, n)
+	cold := !ok
+	if cold && r.mem.used+int64(n) <= r.cfg.Limit {
+		ext, ok = r.mem.takeCold(j, n)
+	}
+	if !ok {
+		return false
+	}
+	r.promised -= int64(n)
+	if c.restore != nil {
+		c.restore.ext = ext
+		c.restore.hold()
+		r.restores = append(r.restores, c.restore)
+		return true
+	}
+	w := c.alloc
+	w.got = r.table.addWriting(j, w.id, w.size, ext, cold)
+	close(w.done)
+	return true
+}
+
+// queue notes that a call of j is going to wait.
+func (r *room) queue(j *job) {
+	if len(j.allocs)+len(j.pins) == 0 && !slices.Contains(r.waiting, j) {
+		r.waiting = append(r.waiting, j)
+	}
+}
+
+// mayWait reports whether a job of which so many calls wait may have one more do
+// so beside all that wait.
+func (r *room) mayWait(its, all int) bool {
+	left := r.cfg.MaxWaiting - all
+	return left > 0 && its < mostOfRest*left
+}
+
+// waits counts the calls that wait to be admitted.
+func (r *room) waits() (allocs, pins int) {
+	for _, j := range r.waiting {
+		allocs += len(j.allocs)
+		pins += len(j.pins)
+	}
+	return allocs, pins
 }
 
 // shortage is how much memory has to be given back for the claims, beyond what
 // is being punched.
-func (s *Store) shortage() int64 {
-	if len(s.claims) == 0 {
+func (r *room) shortage() int64 {
+	if len(r.claims) == 0 {
 		return 0
 	}
-	return s.used + s.promised - s.limit - s.punching
+	return r.mem.used + r.promised - r.cfg.Limit - r.mem.punching
 }
 
-// dropClean evicts an object that costs nothing to evict: a copy of what another
-// peer has, else what is on disk already, the least recently used. It reports
-// false if there is none.
-func (s *Store) dropClean() bool {
-	for e := s.copies.first; e != nil; e = e.next {
-		if e.busy == 0 {
-			e.deleted = true
-			s.reap(e)
-			if s.cfg.Dropped != nil {
-				s.dropped = append(s.dropped, e.id)
+// evict evicts one object that needs no spilling, and reports whether there was one.
+func (r *room) evict() bool {
+	if !r.table.dropClean() {
+		return false
+	}
+	r.advance()
+	return true
+}
+
+func (r *room) letGo(e *entry) {
+	e.busy--
+	e.job.busy--
+	r.table.reap(e)
+	r.advance()
+}
+
+func (r *room) unpin(e *entry) {
+	e.pins--
+	if e.pins > 0 {
+		return
+	}
+	r.table.pinned -= e.pages()
+	r.table.weigh(e)
+	if e.state == Restoring && e.ext.Size == 0 {
+		r.dropClaim(e)
+	}
+	if e.deleted {
+		r.table.reap(e)
+		return
+	}
+	r.table.list(e)
+}
+
+// failAllocs fails the waiting Allocs that match, admitted or not.
+func (r *room) failAllocs(err error, match func(*allocWait) bool) {
+	for _, j := range r.waiting {
+		j.allocs = slices.DeleteFunc(j.allocs, func(w *allocWait) bool {
+			if !match(w) {
+				return false
 			}
-			s.advance()
+			w.err = err
+			close(w.done)
 			return true
-		}
+		})
 	}
-	for e := s.clean.first; e != nil; e = e.next {
-		if e.busy == 0 {
-			e.unlist()
-			s.free(e)
-			e.state = Spilled
-			s.advance()
-			return true
+	r.removeClaims(func(c claim) bool {
+		if c.alloc == nil || !match(c.alloc) {
+			return false
 		}
-	}
-	return false
+		n := int64(roundUp(c.alloc.size))
+		r.promised -= n
+		r.table.commit(c.alloc.job, -n)
+		c.alloc.err = err
+		close(c.alloc.done)
+		return true
+	})
 }
 
-// victims takes the objects to spill next, least recently used first: enough
-// for the shortage, and more while it is at it.
-func (s *Store) victims(short int64) []*entry {
-	want := max(short, min(s.cfg.FuseBytes, s.limit/8))
-	var found []*entry
-	for e, got := s.dirty.first, int64(0); e != nil && got < want; e = e.next {
-		if e.busy == 0 && (len(found) == 0 || e.job == found[0].job) {
-			found = append(found, e)
-			got += e.pages()
+// failPin ends a waiting Pin, admitted or not, and gives back what it pinned.
+func (r *room) failPin(w *pinWait, err error) {
+	select {
+	case <-w.done:
+		return
+	default:
+	}
+	w.err = err
+	close(w.done)
+	w.job.pins = without(w.job.pins, w)
+	for _, e := range w.pinned {
+		e.waiters = without(e.waiters, w)
+		r.unpin(e)
+	}
+	w.pinned = nil
+}
+
+// failPins fails the Pins that wait to be admitted and want a matching object.
+func (r *room) failPins(err error, match func(raygo.ObjectID) bool) {
+	var hit []*pinWait
+	for _, j := range r.waiting {
+		for _, w := range j.pins {
+			if slices.ContainsFunc(w.ids, match) {
+				hit = append(hit, w)
+			}
 		}
 	}
-	for _, e := range found {
-		s.hold(e)
-		s.spilling += e.pages()
+	for _, w := range hit {
+		r.failPin(w, err)
 	}
-	return found
+}
+
+// dropClaim ends the claim of an object that nobody waits for any more. What it
+// committed went with its last pin.
+func (r *room) dropClaim(e *entry) {
+	r.removeClaims(func(c claim) bool { return c.restore == e })
+	r.promised -= e.pages()
+	e.state = Spilled
+}
+
+func (r *room) removeClaims(gone func(claim) bool) {
+	var rest []claim
+	for _, c := range r.claims {
+		if !gone(c) {
+			rest = append(rest, c)
+		}
+	}
+	r.claims = rest
+}
+
+func without(ws []*pinWait, gone *pinWait) []*pinWait {
+	var rest []*pinWait
+	for _, w := range ws {
+		if w != gone {
+			rest = append(rest, w)
+		}
+	}
+	return rest
 }

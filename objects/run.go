@@ -19,7 +19,7 @@ const punchStep = 256 << 20
 func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for range s.cfg.HashWorkers {
-		wg.Go(func() { s.hashLoop(ctx) })
+		wg.Go(func() { s.hasher.loop(ctx) })
 	}
 	for range s.cfg.IOWorkers {
 		wg.Go(s.ioLoop)
@@ -36,17 +36,17 @@ func (s *Store) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.done = true
-	s.failAllocs(ErrClosed, func(*allocWait) bool { return true })
-	s.failPins(ErrClosed, func(raygo.ObjectID) bool { return true })
-	for _, j := range s.jobs {
+	s.room.failAllocs(ErrClosed, func(*allocWait) bool { return true })
+	s.room.failPins(ErrClosed, func(raygo.ObjectID) bool { return true })
+	for _, j := range s.table.jobs {
 		for _, e := range j.entries {
 			for len(e.waiters) > 0 {
-				s.failPin(e.waiters[0], ErrClosed)
+				s.room.failPin(e.waiters[0], ErrClosed)
 			}
 		}
 	}
-	if s.wake != nil {
-		s.wake.Stop()
+	if s.spiller.wake != nil {
+		s.spiller.wake.Stop()
 	}
 	s.work.Broadcast()
 }
@@ -62,8 +62,8 @@ func (s *Store) unused(j *job) bool {
 func (s *Store) removeAll() error {
 	s.mu.Lock()
 	files := map[*spillFile]bool{}
-	jobs := s.closing
-	for _, j := range s.jobs {
+	jobs := s.mem.closing
+	for _, j := range s.table.jobs {
 		jobs = append(jobs, j)
 		for _, e := range j.entries {
 			if e.disk != nil {
@@ -71,10 +71,10 @@ func (s *Store) removeAll() error {
 			}
 		}
 	}
-	for _, t := range s.trash {
+	for _, t := range s.files.trash {
 		files[t.file] = true
 	}
-	clear(s.jobs)
+	clear(s.table.jobs)
 	s.mu.Unlock()
 	var err error
 	for f := range files {
@@ -115,29 +115,26 @@ func (s *Store) ioLoop() {
 // range already and need nobody, so one worker is enough for spills and
 // restores at once. What it returns is run without the mutex.
 func (s *Store) next() func() {
-	if len(s.restores) > 0 {
-		e := s.restores[0]
-		s.restores[0] = nil
-		s.restores = s.restores[1:]
-		return func() { s.restore(e) }
+	if len(s.room.restores) > 0 {
+		e := s.room.restores[0]
+		s.room.restores[0] = nil
+		s.room.restores = s.room.restores[1:]
+		return func() { s.spiller.restore(e) }
 	}
-	for i, j := range s.closing {
-		if j.busy == 0 {
-			s.closing = append(s.closing[:i], s.closing[i+1:]...)
-			return func() { s.freeJob(j) }
-		}
+	if j := s.mem.takeClosed(); j != nil {
+		return func() { s.freeJob(j) }
 	}
 	if op := s.makeRoom(); op != nil {
 		return op
 	}
-	if d := s.dropped; len(d) > 0 {
-		s.dropped = nil
+	if d := s.table.dropped; len(d) > 0 {
+		s.table.dropped = nil
 		return func() { s.cfg.Dropped(d) }
 	}
-	if len(s.trash) > 0 {
-		t := s.trash
-		s.trash = nil
-		return func() { s.emptyTrash(t) }
+	if len(s.files.trash) > 0 {
+		t := s.files.trash
+		s.files.trash = nil
+		return func() { s.files.emptyTrash(t) }
 	}
 	return nil
 }
@@ -145,32 +142,21 @@ func (s *Store) next() func() {
 // makeRoom prefers what costs least: retained memory, then copies of what is on
 // disk, then spilling.
 func (s *Store) makeRoom() func() {
-	for short := s.shortage(); short > 0; short = s.shortage() {
+	for short := s.room.shortage(); short > 0; short = s.room.shortage() {
 		if j, ext, ok := s.retainedRange(uint64(short)); ok {
 			return func() { s.punch(j, ext) }
 		}
-		if !s.dropClean() {
-			return s.spillMore(short - s.spilling)
+		if !s.room.evict() {
+			return s.spiller.next(short - s.spiller.spilling)
 		}
 	}
 	return nil
 }
 
-func (s *Store) spillMore(short int64) func() {
-	if short <= 0 || s.disk == nil || time.Now().Before(s.spillAfter) {
-		return nil
-	}
-	v := s.victims(short)
-	if len(v) == 0 {
-		return nil
-	}
-	return func() { s.spill(v) }
-}
-
 // retainedRange takes retained memory of the job that has most, to be punched.
 func (s *Store) retainedRange(n uint64) (*job, Extent, bool) {
 	var most *job
-	for _, j := range s.jobs {
+	for _, j := range s.table.jobs {
 		if most == nil || j.ranges.warm.total > most.ranges.warm.total {
 			most = j
 		}
@@ -178,19 +164,8 @@ func (s *Store) retainedRange(n uint64) (*job, Extent, bool) {
 	if most == nil || most.ranges.warm.total == 0 {
 		return nil, Extent{}, false
 	}
-	ext, _ := s.takeToPunch(most, min(roundUp(n), punchStep))
+	ext, _ := s.mem.takeToPunch(most, min(roundUp(n), punchStep))
 	return most, ext, true
-}
-
-func (s *Store) takeToPunch(j *job, n uint64) (Extent, bool) {
-	ext, ok := j.ranges.takeWarmUpTo(n)
-	if ok {
-		s.retained -= int64(ext.Size)
-		s.punching += int64(ext.Size)
-		j.idle = min(j.idle, j.ranges.warm.total)
-		j.busy++
-	}
-	return ext, ok
 }
 
 // punch gives a range back that takeToPunch took.
@@ -198,20 +173,12 @@ func (s *Store) punch(j *job, ext Extent) {
 	err := punch(j.arena, ext)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j.busy--
-	s.punching -= int64(ext.Size)
+	s.mem.endPunch(j, ext, err == nil)
 	if err != nil { // it stays held until the job closes: trying again would fail again
 		s.cfg.Logger.Error("give memory back", "job", j.id, "err", err)
 		return
 	}
-	if j.closed { // all of it goes with the arena
-		s.advance()
-		return
-	}
-	j.ranges.freePunched(ext)
-	s.used -= int64(ext.Size)
-	s.count.Punched += int64(ext.Size)
-	s.advance()
+	s.room.advance()
 }
 
 // freeJob gives back the memory of a closed job, whoever still maps it.
@@ -223,10 +190,8 @@ func (s *Store) freeJob(j *job) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.used -= int64(size)
-	s.punching -= int64(size)
-	s.count.Punched += int64(size)
-	s.advance()
+	s.mem.jobFreed(size)
+	s.room.advance()
 }
 
 // trimLoop gives back retained memory that was not needed for a while.
@@ -245,8 +210,8 @@ func (s *Store) trimLoop(ctx context.Context) {
 
 func (s *Store) trim(ctx context.Context) {
 	s.mu.Lock()
-	jobs := make([]*job, 0, len(s.jobs))
-	for _, j := range s.jobs {
+	jobs := make([]*job, 0, len(s.table.jobs))
+	for _, j := range s.table.jobs {
 		jobs = append(jobs, j)
 	}
 	s.mu.Unlock()
@@ -254,7 +219,7 @@ func (s *Store) trim(ctx context.Context) {
 		s.mu.Lock()
 		todo := j.idle
 		for todo > 0 && !j.closed && ctx.Err() == nil {
-			ext, ok := s.takeToPunch(j, min(todo, punchStep))
+			ext, ok := s.mem.takeToPunch(j, min(todo, punchStep))
 			if !ok {
 				break
 			}

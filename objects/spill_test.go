@@ -14,8 +14,8 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// spillFiles are the sizes of the files under a spill directory.
-func spillFiles(t testing.TB, dir string) (sizes []int64) {
+// filesOnDisk are the sizes of the files under a spill directory.
+func filesOnDisk(t testing.TB, dir string) (sizes []int64) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || filepath.Ext(path) == ".lock" {
@@ -122,7 +122,7 @@ func TestSmallObjectsAreFused(t *testing.T) {
 	for i := range uint32(200) {
 		put(t, s, object(1, i), content(i, 128*kib))
 	}
-	files, small := spillFiles(t, dir), 0
+	files, small := filesOnDisk(t, dir), 0
 	for _, size := range files {
 		if size < 4*mib {
 			small++
@@ -146,7 +146,7 @@ func TestSpillFilesAreRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(spillFiles(t, dir)); n != 0 {
+	if n := len(filesOnDisk(t, dir)); n != 0 {
 		t.Errorf("%d files of a dead process are left", n)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -159,15 +159,15 @@ func TestSpillFilesAreRemoved(t *testing.T) {
 		}
 	}
 	other := runStore(t, Config{Limit: 2 * mib, SpillDir: dir})
-	before := len(spillFiles(t, dir))
+	before := len(filesOnDisk(t, dir))
 	for i := range uint32(10) {
 		s.Delete(object(1, i))
 	}
-	eventually(t, "files of deleted objects removed", func() bool { return len(spillFiles(t, dir)) < before })
-	before = len(spillFiles(t, dir))
+	eventually(t, "files of deleted objects removed", func() bool { return len(filesOnDisk(t, dir)) < before })
+	before = len(filesOnDisk(t, dir))
 	s.CloseJob(jobID(2))
-	eventually(t, "files of the closed job removed", func() bool { return len(spillFiles(t, dir)) < before })
-	eventually(t, "files counted", func() bool { return s.Usage().SpillFiles == len(spillFiles(t, dir)) })
+	eventually(t, "files of the closed job removed", func() bool { return len(filesOnDisk(t, dir)) < before })
+	eventually(t, "files counted", func() bool { return s.Usage().SpillFiles == len(filesOnDisk(t, dir)) })
 	if !bytes.Equal(readAll(t, s, object(3, 0)), content(0, mib)) {
 		t.Error("the third job's object changed")
 	}
@@ -176,7 +176,7 @@ func TestSpillFilesAreRemoved(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("Run: %v", err)
 	}
-	if n := len(spillFiles(t, dir)); n != 0 {
+	if n := len(filesOnDisk(t, dir)); n != 0 {
 		t.Errorf("%d spill files are left at the end", n)
 	}
 	openJob(t, other, 1)

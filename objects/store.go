@@ -3,58 +3,40 @@ package objects
 import (
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/raygo/raygo"
 )
 
-// Store holds the bytes of large objects. All methods may be called from many
-// goroutines; those without a context never wait for anything but the mutex.
-// Whatever waits for room or bytes needs Run to be running.
+// Store holds the bytes of large objects. All methods are safe for concurrent use, and those
+// without a context wait for nothing but the mutex. Calls that wait for room or for bytes from disk
+// need Run to be running.
 type Store struct {
-	cfg   Config
-	limit int64
-	disk  storage // nil: spilling is off
+	*shared
 
-	hashQueue chan *entry
-	drafts    atomic.Uint32 // names given by Draft
+	// The parts. Each uses only parts that are listed before it.
+	mem     *memory
+	files   *spillFiles
+	table   *table
+	room    *room
+	hasher  *hasher
+	spiller *spiller
 
-	// mu guards everything below, and all jobs, entries and spill files. No
-	// system call, hash or copy is made while it is held.
+	drafts atomic.Uint32 // how many IDs Draft has handed out
+}
+
+// shared is what the parts of a Store have in common: settings, the disk and one lock.
+type shared struct {
+	cfg  Config
+	disk storage // nil: spilling is off
+
+	// mu guards done, the state of every part, and all jobs, entries and spill files. No object is
+	// read, written or hashed while it is held.
 	mu   sync.Mutex
 	work sync.Cond // wakes the I/O workers
 	done bool      // Run has ended or is about to
-
-	jobs    map[raygo.JobID]*job
-	closing []*job // closed, but their arenas still cost memory
-
-	// Room, in bytes of whole pages. used <= limit, and committed <= limit.
-	used      int64 // touched pages: live, retained and those being punched
-	retained  int64 // free ranges whose pages have been touched
-	punching  int64 // part of used that is being given back now
-	spilling  int64 // being written to disk, to be evicted then
-	committed int64 // cannot be evicted: see weigh; or promised
-	promised  int64 // part of committed that has no range yet
-
-	// Evictable objects: without and with a copy on disk, and with one elsewhere.
-	dirty, clean, copies entryList
-	dropped              []raygo.ObjectID // copies that went, for Config.Dropped
-
-	// Those who wait for room.
-	waiting  []*job   // have calls that wait to be admitted
-	claims   []claim  // admitted, each for one range, in order
-	restores []*entry // have their range, wait for an I/O worker
-
-	trash      []trash // parts of spill files that nobody needs
-	nextFile   uint64
-	spillAfter time.Time // after a failed write: not to be tried before
-	spillErr   error     // why the last write failed; nil after a good one
-	retries    int       // failed writes in a row
-	wake       *time.Timer
-
-	count Usage // the counters of Usage
 }
 
 // Usage is a Store's account of itself. Byte figures are in whole pages but for
@@ -92,11 +74,7 @@ func Open(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open object store: %w", err)
 	}
-	s := &Store{
-		cfg: cfg, limit: cfg.Limit, disk: cfg.storage,
-		hashQueue: make(chan *entry, hashQueueLen),
-		jobs:      map[raygo.JobID]*job{},
-	}
+	s := &Store{shared: &shared{cfg: cfg, disk: cfg.storage}}
 	s.work.L = &s.mu
 	if s.disk == nil && cfg.SpillDir != "" {
 		d, err := openSpillDir(cfg.SpillDir)
@@ -105,6 +83,12 @@ func Open(cfg Config) (*Store, error) {
 		}
 		s.disk = d
 	}
+	s.mem = &memory{}
+	s.files = &spillFiles{shared: s.shared}
+	s.table = &table{shared: s.shared, mem: s.mem, files: s.files, jobs: map[raygo.JobID]*job{}}
+	s.room = &room{shared: s.shared, mem: s.mem, files: s.files, table: s.table}
+	s.hasher = &hasher{shared: s.shared, table: s.table, room: s.room, queue: make(chan *entry, hashQueueLen)}
+	s.spiller = &spiller{shared: s.shared, mem: s.mem, files: s.files, table: s.table, room: s.room}
 	return s, nil
 }
 
@@ -132,18 +116,18 @@ func (s *Store) OpenJob(id raygo.JobID) (arena *os.File, size uint64, err error)
 		_ = f.Close()
 		return nil, 0, fmt.Errorf("open job %s: %w", id, ErrClosed)
 	}
-	if j := s.jobs[id]; j != nil { // another caller was faster
+	if j := s.table.jobs[id]; j != nil { // another caller was faster
 		_ = f.Close()
 		return j.arena, s.cfg.ArenaSize, nil
 	}
-	s.jobs[id] = &job{id: id, arena: f, ranges: newRanges(s.cfg.ArenaSize), entries: map[raygo.ObjectID]*entry{}}
+	s.table.jobs[id] = &job{id: id, arena: f, ranges: newRanges(s.cfg.ArenaSize), entries: map[raygo.ObjectID]*entry{}}
 	return f, s.cfg.ArenaSize, nil
 }
 
 func (s *Store) findJob(id raygo.JobID) (*job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if j := s.jobs[id]; j != nil {
+	if j := s.table.jobs[id]; j != nil {
 		return j, nil
 	}
 	return nil, ErrNoJob
@@ -154,64 +138,32 @@ func (s *Store) findJob(id raygo.JobID) (*job, error) {
 func (s *Store) CloseJob(id raygo.JobID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j := s.jobs[id]
+	j := s.table.jobs[id]
 	if j == nil {
 		return
 	}
-	delete(s.jobs, id)
+	delete(s.table.jobs, id)
 	j.closed = true
 	err := fmt.Errorf("job %s: %w", id, ErrNoJob)
-	s.failAllocs(err, func(w *allocWait) bool { return w.job == j })
+	s.room.failAllocs(err, func(w *allocWait) bool { return w.job == j })
 	for _, e := range j.entries {
 		for len(e.waiters) > 0 {
-			s.failPin(e.waiters[0], err)
+			s.room.failPin(e.waiters[0], err)
 		}
 	}
 	for _, e := range j.entries {
-		s.forget(e)
+		s.table.forget(e)
 	}
-	s.failPins(err, func(o raygo.ObjectID) bool { return o.Job() == id })
-	s.retained -= int64(j.ranges.warm.total)
-	s.punching += int64(j.ranges.used())
-	s.closing = append(s.closing, j)
-	s.advance()
-}
-
-// forget ends an entry whose job is closed, without giving back its range: that
-// goes with the arena.
-func (s *Store) forget(e *entry) {
-	if e.fixed {
-		s.commit(e.job, -e.pages())
-	}
-	if e.pins > 0 {
-		s.count.Pinned -= e.pages()
-	}
-	if e.state == Writing {
-		s.count.Writing -= e.pages()
-	}
-	e.pins, e.deleted, e.fixed = 0, true, false
-	e.unwanted.Store(true)
-	e.unlist()
-	if e.busy == 0 {
-		s.dropDisk(e)
-	}
-}
-
-// find returns a live entry.
-func (s *Store) find(id raygo.ObjectID) *entry {
-	if j := s.jobs[id.Job()]; j != nil {
-		if e := j.entries[id]; e != nil && !e.deleted {
-			return e
-		}
-	}
-	return nil
+	s.room.failPins(err, func(o raygo.ObjectID) bool { return o.Job() == id })
+	s.mem.closeJob(j)
+	s.room.advance()
 }
 
 // Info describes an object; ok is false if the store does not have it.
 func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.find(id)
+	e := s.table.find(id)
 	if e == nil {
 		return Info{}, false
 	}
@@ -223,15 +175,29 @@ func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 	return info, true
 }
 
+// Waits reports whether something of a job waits for room.
+func (s *Store) Waits(id raygo.JobID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j := s.table.jobs[id]
+	return j != nil && (len(j.allocs)+len(j.pins) > 0 ||
+		slices.ContainsFunc(s.room.claims, func(c claim) bool { return c.job() == j }))
+}
+
 // Usage is the store's account of this moment.
 func (s *Store) Usage() Usage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	u := s.count
-	u.Limit, u.Used, u.Retained = s.limit, s.used, s.retained
-	allocs, pins := s.waits()
-	u.Waiting = allocs + pins + len(s.claims)
-	for _, j := range s.jobs {
+	u := Usage{
+		Limit: s.cfg.Limit, Used: s.mem.used, Retained: s.mem.retained, Punched: s.mem.punched,
+		Pinned: s.table.pinned, Writing: s.table.writing, Hashed: s.table.hashed,
+		SpilledEver: s.spiller.written, SpillErrors: s.spiller.writeErrors,
+		Restored: s.spiller.restored, RestoreErrors: s.spiller.readErrors,
+		SpillFiles: s.files.count, FilesRemoved: s.files.removed,
+	}
+	allocs, pins := s.room.waits()
+	u.Waiting = allocs + pins + len(s.room.claims)
+	for _, j := range s.table.jobs {
 		if j.committed > u.MostBytes {
 			u.Most, u.MostBytes = j.id, j.committed
 		}

@@ -247,7 +247,7 @@ func TestDeleteStopsHash(t *testing.T) {
 	eventually(t, "the hash begins", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.jobs[jobID(1)].entries[id].hashing != nil
+		return s.table.jobs[jobID(1)].entries[id].hashing != nil
 	})
 	s.Delete(id)
 	eventually(t, "the object is gone", func() bool { return s.Usage().Objects == 0 })
@@ -264,7 +264,7 @@ func TestCopiesGoFirst(t *testing.T) {
 	openJob(t, s, 1)
 	put(t, s, object(1, 1), content(1, mib)) // older, but its only copy
 	put(t, s, object(1, 2), content(2, mib))
-	s.MarkCopy(object(1, 2))
+	markCopy(s, object(1, 2))
 	// What is being hashed cannot go; copies that were fetched never are.
 	eventually(t, "both are hashed", func() bool { return s.Usage().Hashed == 2 })
 	put(t, s, object(1, 3), content(3, 3*mib))

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/ipfs/go-cid"
+
 	"github.com/raygo/raygo"
 )
 
@@ -50,7 +51,7 @@ func (s *Store) ReadUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error
 func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.find(id)
+	e := s.table.find(id)
 	switch {
 	case e == nil:
 		return nil, ErrNotFound
@@ -59,14 +60,14 @@ func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error
 	case off < 0 || uint64(off) > e.size || uint64(n) > e.size-uint64(off):
 		return nil, fmt.Errorf("%d bytes at %d of %d: %w", n, off, e.size, io.ErrShortWrite)
 	}
-	s.hold(e)
+	e.hold()
 	return e, nil
 }
 
 func (s *Store) release(e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.letGo(e)
+	s.room.letGo(e)
 }
 
 // SealCopy declares a draft complete that is a copy of another peer's object, whose
@@ -76,29 +77,29 @@ func (s *Store) release(e *entry) {
 func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, err := s.unsealed(draft)
+	e, err := s.table.unsealed(draft)
 	switch {
 	case err != nil:
 	case e.deleted:
 		err = ErrNotFound
 	case e.size != m.Size:
 		err = fmt.Errorf("%d bytes with the manifest of %d: %w", e.size, m.Size, ErrCorrupt)
-	case s.revive(id) != nil:
+	case s.table.revive(id) != nil:
 		err = ErrExists
 	default:
-		err = s.rename(e, id)
+		err = s.table.rename(e, id)
 	}
 	if err != nil {
 		return fmt.Errorf("seal object %s: %w", id, err)
 	}
 	e.copied = true
-	s.endWriting(e)
+	s.table.endWriting(e)
 	e.manifest = &m
 	for range pins {
-		s.pin(e)
+		s.table.pin(e)
 	}
-	s.list(e)
-	s.advance()
+	s.table.list(e)
+	s.room.advance()
 	return nil
 }
 

@@ -64,12 +64,12 @@ func (w *window) close() error {
 // should be quick.
 func (s *Store) View(id raygo.ObjectID, off int64, n int) (b []byte, release func(), ok bool) {
 	s.mu.Lock()
-	e := s.find(id)
+	e := s.table.find(id)
 	if e == nil || e.state != InMemory || off < 0 || uint64(off) > e.size || uint64(n) > e.size-uint64(off) {
 		s.mu.Unlock()
 		return nil, nil, false
 	}
-	s.hold(e)
+	e.hold()
 	at := e.ext.Offset + uint64(off)
 	s.mu.Unlock()
 	release = func() { s.release(e) }

@@ -1,0 +1,85 @@
+package objects
+
+import "slices"
+
+// memory hands out ranges of the jobs' arenas and counts what they cost, in bytes of whole pages.
+// It does no I/O. Callers hold the store's mutex.
+type memory struct {
+	used     int64  // touched pages: live, retained or being punched; at most Config.Limit
+	retained int64  // free ranges whose pages have been touched
+	punching int64  // part of used that is being given back now
+	punched  int64  // given back so far
+	closing  []*job // closed jobs whose arenas still cost memory
+}
+
+func (m *memory) takeWarm(j *job, n uint64) (Extent, bool) {
+	ext, ok := j.ranges.takeWarm(n)
+	if ok {
+		m.retained -= int64(n)
+		j.idle = min(j.idle, j.ranges.warm.total)
+	}
+	return ext, ok
+}
+
+func (m *memory) takeCold(j *job, n uint64) (Extent, bool) {
+	ext, ok := j.ranges.takeCold(n)
+	if ok {
+		m.used += int64(n)
+	}
+	return ext, ok
+}
+
+// free makes an object's range retained memory.
+func (m *memory) free(e *entry) {
+	e.job.ranges.free(e.ext)
+	m.retained += int64(e.ext.Size)
+	e.ext = Extent{}
+}
+
+func (m *memory) takeToPunch(j *job, n uint64) (Extent, bool) {
+	ext, ok := j.ranges.takeWarmUpTo(n)
+	if ok {
+		m.retained -= int64(ext.Size)
+		m.punching += int64(ext.Size)
+		j.idle = min(j.idle, j.ranges.warm.total)
+		j.busy++
+	}
+	return ext, ok
+}
+
+// endPunch records how the punch of a range from takeToPunch went.
+func (m *memory) endPunch(j *job, ext Extent, ok bool) {
+	j.busy--
+	m.punching -= int64(ext.Size)
+	if !ok || j.closed { // the range is freed with the arena
+		return
+	}
+	j.ranges.freePunched(ext)
+	m.used -= int64(ext.Size)
+	m.punched += int64(ext.Size)
+}
+
+// closeJob queues the arena of a closed job to be freed by an I/O worker.
+func (m *memory) closeJob(j *job) {
+	m.retained -= int64(j.ranges.warm.total)
+	m.punching += int64(j.ranges.used())
+	m.closing = append(m.closing, j)
+}
+
+// takeClosed takes a closed job whose arena is no longer in use. It returns nil if there is none.
+func (m *memory) takeClosed() *job {
+	for i, j := range m.closing {
+		if j.busy == 0 {
+			m.closing = slices.Delete(m.closing, i, i+1)
+			return j
+		}
+	}
+	return nil
+}
+
+// jobFreed records that the arena of a closed job, which used size bytes, is gone.
+func (m *memory) jobFreed(size uint64) {
+	m.used -= int64(size)
+	m.punching -= int64(size)
+	m.punched += int64(size)
+}

@@ -1,0 +1,272 @@
+package objects
+
+import (
+	"fmt"
+
+	"github.com/raygo/raygo"
+)
+
+// table holds the objects of all jobs, and knows which can be evicted and in what order.
+// It does no I/O. Callers hold mu.
+type table struct {
+	*shared
+	mem   *memory
+	files *spillFiles
+
+	jobs map[raygo.JobID]*job
+
+	// Bytes, in whole pages.
+	committed int64 // cannot be evicted (see weigh) or is promised; at most Config.Limit
+	pinned    int64
+	writing   int64
+
+	// Objects that can be evicted.
+	dirty  entryList // must be spilled first
+	clean  entryList // are on disk too
+	copies entryList // are on another peer too
+
+	dropped []raygo.ObjectID // evicted copies that Config.Dropped has not been told of
+	hashed  int64            // objects hashed so far
+}
+
+// find returns a live entry.
+func (t *table) find(id raygo.ObjectID) *entry {
+	if j := t.jobs[id.Job()]; j != nil {
+		if e := j.entries[id]; e != nil && !e.deleted {
+			return e
+		}
+	}
+	return nil
+}
+
+// unsealed finds what is being written, or was and is no object yet.
+func (t *table) unsealed(id raygo.ObjectID) (*entry, error) {
+	j := t.jobs[id.Job()]
+	if j == nil {
+		return nil, ErrNoJob
+	}
+	e := j.entries[id]
+	switch {
+	case e == nil:
+		return nil, ErrNotFound
+	case e.state != Writing && !e.written:
+		return nil, fmt.Errorf("%w (%s)", ErrExists, e.state)
+	}
+	return e, nil
+}
+
+// revive finds a sealed object, a deleted one too that is still in use.
+func (t *table) revive(id raygo.ObjectID) *entry {
+	j := t.jobs[id.Job()]
+	if j == nil {
+		return nil
+	}
+	e := j.entries[id]
+	if e == nil || e.state == Writing || t.replaced(e) {
+		return nil
+	}
+	if e.deleted {
+		e.deleted = false
+		e.unwanted.Store(false)
+		t.weigh(e)
+		t.list(e)
+	}
+	return e
+}
+
+// replaced makes way for new bytes of an object that is damaged on disk. It goes when
+// those who read it have seen that.
+func (t *table) replaced(e *entry) bool {
+	if !e.damaged || e.state != Spilled || e.pins > 0 {
+		return false
+	}
+	delete(e.job.entries, e.id)
+	e.deleted = true
+	t.weigh(e)
+	t.reap(e)
+	return true
+}
+
+// sizeOf sums up the pages of a set, and of those in it that nothing commits yet.
+func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
+	seen := make(map[raygo.ObjectID]bool, len(ids))
+	for _, id := range ids {
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
+		e := t.find(id)
+		switch {
+		case e == nil:
+			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotFound)
+		case e.state == Writing:
+			return 0, 0, fmt.Errorf("object %s: %w", id, ErrNotSealed)
+		case !e.fixed:
+			fresh += e.pages()
+		}
+		total += e.pages()
+	}
+	return fresh, total, nil
+}
+
+// addWriting makes the entry of an object that is committed and has its range.
+func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
+	e := &entry{id: id, job: j, size: size, ext: ext, state: Writing, cold: cold, fixed: true}
+	j.entries[id] = e
+	t.writing += e.pages()
+	return e
+}
+
+func (t *table) endWriting(e *entry) {
+	e.state = InMemory
+	t.writing -= e.pages()
+	t.weigh(e)
+}
+
+// rename gives a draft the name of its object.
+func (t *table) rename(e *entry, id raygo.ObjectID) error {
+	switch old := e.job.entries[id]; {
+	case old == e:
+		return nil
+	case old != nil:
+		return existsError(old)
+	}
+	delete(e.job.entries, e.id)
+	e.id = id
+	e.job.entries[id] = e
+	return nil
+}
+
+// discard ends what is being written without a trace.
+func (t *table) discard(e *entry) {
+	e.deleted = true
+	if e.state == Writing {
+		t.endWriting(e)
+	} else {
+		t.weigh(e)
+	}
+	t.reap(e)
+}
+
+// pin is called for objects in memory and for those whose restore is admitted.
+func (t *table) pin(e *entry) {
+	if e.pins == 0 {
+		t.pinned += e.pages()
+		e.unlist()
+	}
+	e.pins++
+	t.weigh(e)
+}
+
+// reap removes a deleted entry once nothing uses it.
+func (t *table) reap(e *entry) {
+	if !e.deleted || e.pins > 0 || e.busy > 0 || e.state == Writing {
+		return
+	}
+	t.files.drop(e)
+	e.unlist()
+	if e.job.closed {
+		return
+	}
+	if e.ext.Size > 0 {
+		t.mem.free(e)
+	}
+	if e.job.entries[e.id] == e { // not what took its place
+		delete(e.job.entries, e.id)
+	}
+}
+
+// forget ends an entry whose job is closed, without giving back its range: that
+// goes with the arena.
+func (t *table) forget(e *entry) {
+	if e.fixed {
+		t.commit(e.job, -e.pages())
+	}
+	if e.pins > 0 {
+		t.pinned -= e.pages()
+	}
+	if e.state == Writing {
+		t.writing -= e.pages()
+	}
+	e.pins, e.deleted, e.fixed = 0, true, false
+	e.unwanted.Store(true)
+	e.unlist()
+	if e.busy == 0 {
+		t.files.drop(e)
+	}
+}
+
+// weigh counts an entry in committed while it cannot be evicted: it is being
+// written or pinned, or there is no disk that could take it and no other peer has
+// it. It is called after each change of these.
+func (t *table) weigh(e *entry) {
+	stays := t.disk == nil && e.state == InMemory && !e.copied && !e.deleted
+	if fixed := e.state == Writing || e.pins > 0 || stays; fixed != e.fixed {
+		e.fixed = fixed
+		n := e.pages()
+		if !fixed {
+			n = -n
+		}
+		t.commit(e.job, n)
+	}
+}
+
+func (t *table) commit(j *job, n int64) {
+	t.committed += n
+	j.committed += n
+}
+
+// mostOfRest is how much a job may have of what jobs share, as a multiple of what
+// is left then. So there is always something left for one more, however many take
+// all that they can get, and one alone has nearly all. (Choudhury and Hahne,
+// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.)
+const mostOfRest = 7
+
+// fits reports whether a job may write n more bytes. With a disk, who writes keeps
+// nobody out for long. Without one it has the room until it deletes the object, so
+// it has to leave some to others; one object may be of any size.
+func (t *table) fits(j *job, n int64) bool {
+	left := t.cfg.Limit - t.committed - n
+	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= mostOfRest*left)
+}
+
+// list makes an object evictable if it is.
+func (t *table) list(e *entry) {
+	switch {
+	case e.state != InMemory || e.pins > 0 || e.deleted:
+	case e.copied:
+		e.unlist()
+		t.copies.pushBack(e)
+	case e.disk != nil:
+		e.unlist()
+		t.clean.pushBack(e)
+	default:
+		e.unlist()
+		t.dirty.pushBack(e)
+	}
+}
+
+// dropClean evicts an object that costs nothing to evict: a copy of what another
+// peer has, else what is on disk already, the least recently used. It reports
+// false if there is none.
+func (t *table) dropClean() bool {
+	for e := t.copies.first; e != nil; e = e.next {
+		if e.busy == 0 {
+			e.deleted = true
+			t.reap(e)
+			if t.cfg.Dropped != nil {
+				t.dropped = append(t.dropped, e.id)
+			}
+			return true
+		}
+	}
+	for e := t.clean.first; e != nil; e = e.next {
+		if e.busy == 0 {
+			e.unlist()
+			t.mem.free(e)
+			e.state = Spilled
+			return true
+		}
+	}
+	return false
+}
