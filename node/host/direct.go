@@ -8,13 +8,12 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// relayKept is how long connections through a relay stay beside a direct one, so
-// that both ends have that.
+// relayKept is how long relayed connections stay open after a direct one appears, so that both ends
+// have seen the new one.
 const relayKept = time.Second
 
-// preferDirect has connections through relays end once there is a direct one to
-// the same peer. Streams do not move by themselves: what runs over a relay would
-// stay there, and what keeps streams opens them again.
+// preferDirect closes relayed connections once there is a direct one to the same peer. Streams
+// would otherwise stay on the relay. Their owners reopen them on the direct connection.
 func (h *Host) preferDirect() {
 	h.Network().Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		p := c.RemotePeer()

@@ -1,11 +1,8 @@
-// Package host owns the libp2p host of a peer: which transports, limits,
-// time-outs and services it has, and what of libp2p's defaults is not good
-// enough for a cluster.
+// Package host owns the libp2p host of a peer: its transports, limits, timeouts and services.
 //
-// Libp2p is made for strangers on the internet. Between members of a cluster,
-// of whom many may run on one machine or behind one address, its bounds are in
-// the way: limits.go has those, the rest of this file the time-outs and the
-// services that a private network has no use for.
+// Libp2p's defaults are made for strangers on the internet. They are too tight for a cluster, where
+// many members may share a machine or an address. limits.go raises the limits. This file shortens
+// the timeouts and turns off services that a private network does not need.
 package host
 
 import (
@@ -47,7 +44,7 @@ const (
 	unknown = "unknown"
 )
 
-// Config says what host to make. The zero value of a field is its default.
+// Config configures a host. A zero field takes its default.
 type Config struct {
 	Key      crypto.PrivKey // required: the peer's identity
 	Member   Member         // required, unless Transport brings its own security
@@ -59,7 +56,8 @@ type Config struct {
 	Relays    []string // multiaddrs with /p2p/ID of relays to be reachable through
 	HolePunch bool     // tries to make relayed connections direct
 	PortMap   bool     // asks the router to forward the port (UPnP, NAT-PMP)
-	// Public or Private: no need to find out. Empty: Public, or found out if any of the above but QUIC is on
+	// Reach is Public, Private or empty. If it is empty, libp2p finds out when relays, HolePunch or
+	// PortMap are on; otherwise Public is assumed.
 	Reach string
 	MDNS  bool // announces this peer on every interface, to members and others, and finds members
 
@@ -70,33 +68,32 @@ type Config struct {
 	UserAgent  string // "raygo"
 	MaxConns   int    // connections with all peers (4,096)
 	MaxStreams int    // streams with one peer, each way (4,096)
-	// connections whose other end has not shown yet who it is (4,096, but a quarter of the descriptors)
+	// Strangers limits inbound connections that have not finished their handshake (4,096, or a
+	// quarter of the file descriptors if that is less).
 	Strangers  int
 	Registerer prometheus.Registerer // nil: libp2p is not measured
 	Logger     *slog.Logger          // nil: silent
 
-	Transport libp2p.Option   // in the place of TCP, QUIC, their security and the resource limits: simulations
+	Transport libp2p.Option   // for simulations: replaces TCP, QUIC, security and resource limits
 	Options   []libp2p.Option // appended
 }
 
-// Connections above the first number are closed when they exceed the second,
-// those without Protect and with the least to do first.
+// Above trimAbove connections, the least active unprotected ones are closed until trimTo are left.
 const trimTo, trimAbove = 800, 1000
 
-// Time-outs. Libp2p's are 15 and 5 s, for which a dead peer holds up whoever
-// asks it.
+// Timeouts. With libp2p's 15 s and 5 s, a dead peer would hold up its callers for too long.
 const (
 	dialTimeout      = 2 * time.Second
 	dialTimeoutLocal = time.Second
 	keepAlive        = 5 * time.Second // of yamux: a host that is gone is noticed in 15 s
 )
 
-// maxMessage is the most that yamux passes on at once. With libp2p's 64 KiB its
-// goroutines' hand-offs cost a transfer a tenth of its CPU time; calls beside a
-// transfer wait no longer for messages of this size.
+// maxMessage is the largest yamux message. With libp2p's 64 KiB, hand-offs between goroutines cost
+// a transfer a tenth of its CPU time. The larger size does not slow down calls that share the
+// connection.
 const maxMessage = 256 << 10
 
-// protectTag is this package's at the connection manager.
+// protectTag is the tag that Protect gives the connection manager.
 const protectTag = "raygo"
 
 // Host is a libp2p host.
@@ -148,9 +145,8 @@ func New(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// listen makes a host listen at each of the addresses. Libp2p asked to start
-// with them would be content if one of several worked, and if none does it
-// writes that to stderr, thrice.
+// listen listens at every address, or fails. Libp2p's own option succeeds if just one address
+// works, and writes to stderr if none does.
 func listen(h host.Host, at []string) error {
 	all, err := addrs(at)
 	if err != nil {
@@ -159,7 +155,7 @@ func listen(h host.Host, at []string) error {
 	for _, a := range all {
 		one := func() error { return h.Network().Listen(a) }
 		if s, ok := h.Network().(*swarm.Swarm); ok {
-			one = func() error { return s.AddListenAddr(a) } // its error is the system's
+			one = func() error { return s.AddListenAddr(a) } // returns the system's error
 		}
 		if err := one(); err != nil {
 			return fmt.Errorf("host: listen at %s: %w", a, err)
@@ -168,7 +164,7 @@ func listen(h host.Host, at []string) error {
 	return nil
 }
 
-// listenLater keeps libp2p from listening where it would without being asked.
+// listenLater keeps libp2p from listening on its default addresses.
 func listenLater(c *libp2p.Config) error {
 	c.ListenAddrs = []ma.Multiaddr{}
 	return nil
@@ -211,13 +207,13 @@ func (c *Config) check() error {
 	return nil
 }
 
-// options are those of every host.
+// options returns the libp2p options, except those for NAT.
 func (c *Config) options(self *late) ([]libp2p.Option, error) {
 	conns, err := trimmer.NewConnManager(trimTo, trimAbove, trimmer.WithGracePeriod(time.Minute))
 	if err != nil {
 		return nil, fmt.Errorf("host: connection manager: %w", err)
 	}
-	mux := *yamux.DefaultTransport // a copy: it is every host's of this process
+	mux := *yamux.DefaultTransport // copied: all hosts of this process share the default
 	mux.KeepAliveInterval = keepAlive
 	mux.MaxMessageSize = maxMessage
 	opts := []libp2p.Option{
@@ -227,9 +223,9 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeoutLocal),
 			swarm.WithDialRanker(rank)),
 		libp2p.UserAgent(c.UserAgent),
-		libp2p.Ping(false), // the link measures
-		// They decide from failures that UDP or IPv6 does not work at all; in a
-		// cluster a failure says that a peer is gone.
+		libp2p.Ping(false), // links have their own ping
+		// These counters conclude from failed dials that UDP or IPv6 is blocked. In a cluster, a
+		// failed dial means that a peer is gone.
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
 		listenLater,
@@ -255,8 +251,8 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 		libp2p.ConnectionGater(c.keepDoor(c.Member.Gater())))
 	var tcpOpts []any
 	if !c.HolePunch {
-		// Dialling from the port it listens on helps only there, and two that
-		// do it at the same moment get a connection without a server.
+		// Only hole punching needs to dial from the listening port. If two peers do that at the
+		// same moment, they get one connection on which both act as the client.
 		tcpOpts = append(tcpOpts, tcp.DisableReuseport())
 	}
 	opts = append(opts, libp2p.Transport(tcp.NewTCPTransport, tcpOpts...))

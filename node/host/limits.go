@@ -12,8 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/x/rate"
 )
 
-// What one peer and all may reserve. It is not memory in use: yamux reserves
-// 256 KiB for each stream, and closes the whole connection when it may not.
+// How much memory may be reserved, per peer and in total. Reserved is not used: yamux reserves 256
+// KiB per stream, and closes the whole connection if it cannot.
 const (
 	peerMemory   = 4 << 30
 	systemMemory = 64 << 30
@@ -22,14 +22,13 @@ const (
 // maxDialling bounds the connections that this host is making.
 const maxDialling = 1024
 
-// limits are the resource manager's. Everything stays finite, but so far away
-// that only what is out of hand meets it:
+// limits makes the resource manager. Its limits are finite, but high enough that normal use never
+// meets them. It changes these defaults of libp2p:
 //
-//   - connections from one address: libp2p allows 8 per IPv4 address and per
-//     /56 of IPv6, so that the ninth peer on a machine is refused, and 16 new
-//     ones at once, then one in 5 s, so that restarts are. Loopback is exempt,
-//     and so nothing of it shows on one machine. Here there is no such limit:
-//     whoever connects shows a certificate.
+//   - connections from one address: 8 per IPv4 address or IPv6 /56, which refuses the ninth peer on
+//     a machine; and one new connection in 5 s after a burst of 16, which refuses restarts.
+//     Loopback is exempt, so neither shows on one machine. We have no such limit, because every
+//     peer must show a certificate.
 //   - streams of one protocol with one peer: 75, and the next is reset.
 //   - connections of all peers: some hundreds, fewer on small machines.
 //   - memory per peer: see peerMemory.
@@ -38,8 +37,8 @@ func limits(conns, streams, strangers int) (network.ResourceManager, error) {
 	libp2p.SetDefaultServiceLimits(&scaling)
 	base := scaling.AutoScale()
 
-	// Connections are transient until their handshake is over. Strangers' are
-	// bounded at the door, and take none of members'.
+	// Connections are transient until their handshake is over. The doorkeeper limits those of
+	// strangers, so they cannot crowd out members.
 	shaking := strangers + min(conns, maxDialling)
 	total := rcmgr.LimitVal(conns + shaking)
 	all := rcmgr.ResourceLimits{

@@ -25,7 +25,7 @@ func (h *Host) startMDNS() error {
 	return nil
 }
 
-// found is told of peers.
+// found adapts a function to mdns.Notifee.
 type found func(peer.AddrInfo)
 
 // HandlePeerFound implements mdns.Notifee.

@@ -14,22 +14,21 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// What a member relays. The traffic is that of members and not limited, other
-// than in libp2p, whose relays only help to punch holes: so a connection
-// through a relay is one like others.
+// Limits of a relay. Libp2p's relays only help to punch holes, and cap the traffic. Ours serve only
+// members and have no such cap, so a relayed connection works like any other.
 const (
 	maxReservations = 512      // peers reachable through this one
 	maxCircuits     = 512      // connections of one such peer
 	relayBuffer     = 64 << 10 // bytes per direction
 )
 
-// crossesNAT reports whether anything is on that a peer needs behind a router.
+// crossesNAT reports whether any kind of NAT traversal is on.
 func (c *Config) crossesNAT() bool {
 	return c.Relay || c.HolePunch || c.PortMap || len(c.Relays) > 0
 }
 
-// nat are the options about being reached. On one network all of it is off:
-// peers would try in vain to find out how the internet sees them.
+// nat returns the options for NAT traversal. It is all off unless asked for: on a private network,
+// peers cannot find out how the internet sees them.
 func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 	var opts []libp2p.Option
 	switch {
@@ -74,13 +73,12 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 	return opts, nil
 }
 
-// relayTag is what libp2p protects connections to the relays with that this
-// peer has a reservation at.
+// relayTag is libp2p's tag for connections to relays where this peer has a reservation.
 const relayTag = "autorelay"
 
-// told makes what others are told of the addresses that libp2p knows: announce
-// in the place of those it listens at, and addresses through relays on private
-// networks, which libp2p leaves out.
+// told returns the function that picks the addresses to advertise. announce, if given, replaces the
+// listen addresses. Addresses through relays on private networks are added, because libp2p leaves
+// them out.
 func (c *Config) told(announce []ma.Multiaddr, self *late) func([]ma.Multiaddr) []ma.Multiaddr {
 	return func(known []ma.Multiaddr) []ma.Multiaddr {
 		var all []ma.Multiaddr
@@ -116,12 +114,12 @@ func relayed(h host.Host) (all []ma.Multiaddr) {
 	return all
 }
 
-// late is the host for options that are made before it.
+// late gives options access to the host, which is created after them.
 type late struct{ h atomic.Pointer[host.Host] }
 
 func (l *late) set(h host.Host) { l.h.Store(&h) }
 
-// connected names members that are connected, who may be relays.
+// connected lists up to n connected members as candidate relays.
 func (l *late) connected(ctx context.Context, n int) <-chan peer.AddrInfo {
 	found := make(chan peer.AddrInfo, n)
 	defer close(found)

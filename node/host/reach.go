@@ -15,15 +15,15 @@ import (
 type Report struct {
 	Reachability string   // Public, Private or "unknown"
 	Forced       bool     // by configuration, not found out
-	Addrs        []string // what others are told
+	Addrs        []string // the advertised addresses
 	Relays       []string // of them, those through relays
 	Direct       int      // connections
 	Relayed      int      // connections through relays
-	Ways         []string // what is on against a router: "relay", "hole-punch", "port-map"
+	Ways         []string // the NAT traversal that is on: "relay", "hole-punch", "port-map"
 	Advice       []string // what to change when others cannot connect
 }
 
-// reach follows what libp2p finds out.
+// reach tracks the reachability that libp2p detects.
 type reach struct {
 	sub  event.Subscription
 	done chan struct{}
@@ -32,8 +32,8 @@ type reach struct {
 	state network.Reachability
 }
 
-// watch begins to follow. Its goroutine does nothing else, since a subscriber
-// that is slow holds up libp2p.
+// watch starts tracking reachability. Its goroutine does little, because a slow subscriber holds up
+// libp2p.
 func watch(h *Host) (*reach, error) {
 	sub, err := h.EventBus().Subscribe(new(event.EvtLocalReachabilityChanged))
 	if err != nil {
@@ -47,7 +47,7 @@ func watch(h *Host) (*reach, error) {
 			r.mu.Lock()
 			r.state = state
 			r.mu.Unlock()
-			if h.cfg.crossesNAT() { // else it is what the configuration says, also on loopback
+			if h.cfg.crossesNAT() { // otherwise it only repeats the configuration
 				h.cfg.Logger.Info("reachability", "is", state.String())
 			}
 		}
@@ -100,7 +100,7 @@ func (h *Host) Reachability() Report {
 	return r
 }
 
-// advice is what to change.
+// advice suggests how to make the peer easier to reach.
 func (h *Host) advice(r Report, local bool) []string {
 	var list []string
 	switch {

@@ -18,8 +18,8 @@ import (
 // shakeTime is how long libp2p lets a handshake take.
 const shakeTime = 15 * time.Second
 
-// doorkeeper is a gater that bounds the TCP connections whose other end has not
-// shown yet who it is. Those of QUIC cost nothing before that.
+// doorkeeper is a gater that limits TCP connections that have not finished their handshake. QUIC
+// connections hold no descriptor, and are not limited.
 type doorkeeper struct {
 	connmgr.ConnectionGater
 	door *door.Door
@@ -39,7 +39,7 @@ func (c *Config) keepDoor(g connmgr.ConnectionGater) connmgr.ConnectionGater {
 	return k
 }
 
-// InterceptAccept takes a connection in.
+// InterceptAccept counts a new connection against the limit.
 func (k *doorkeeper) InterceptAccept(c network.ConnMultiaddrs) bool {
 	if conn, ok := c.(io.Closer); ok {
 		if addr, ok := stranger(c.RemoteMultiaddr()); ok && !k.door.Enter(nameOf(c), addr, conn) {
@@ -57,12 +57,12 @@ func (k *doorkeeper) InterceptSecured(d network.Direction, p peer.ID, c network.
 	return k.ConnectionGater.InterceptSecured(d, p, c)
 }
 
-// nameOf tells connections apart; libp2p may have wrapped one meanwhile.
+// nameOf identifies a connection by its addresses, because libp2p may wrap it between calls.
 func nameOf(c network.ConnMultiaddrs) [2]string {
 	return [2]string{c.RemoteMultiaddr().String(), c.LocalMultiaddr().String()}
 }
 
-// stranger is the address of who connects by TCP, not through a relay.
+// stranger returns the remote IP address of a direct TCP connection.
 func stranger(a ma.Multiaddr) (netip.Addr, bool) {
 	if _, err := a.ValueForProtocol(ma.P_CIRCUIT); err == nil {
 		return netip.Addr{}, false

@@ -18,20 +18,20 @@ type bulks struct {
 	mu      sync.Mutex
 	ended   bool
 	streams map[*bulkStream]struct{}
-	count   [2]int // that are open: opened by the other side, by this one
+	count   [2]int // open streams, indexed by theirs and ours
 	n       atomic.Int32
 }
 
-// written is how many bytes the streams have written, and whether one writes now.
+// written returns how many bytes the streams have written, and whether a write is under way.
 func (b *bulks) written() (bytes uint64, now bool) {
 	now = b.writing.Load() > 0
 	return b.out.Load(), now
 }
 
-// open is how many are.
+// open counts the open streams.
 func (b *bulks) open() int { return int(b.n.Load()) }
 
-// reserve makes room for one more, in one of the two directions.
+// reserve counts one more stream against the limit of the side that opens it.
 func (b *bulks) reserve(side, limit int) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -46,7 +46,7 @@ func (b *bulks) reserve(side, limit int) error {
 	return nil
 }
 
-// release gives the room back.
+// release undoes reserve and add.
 func (b *bulks) release(side int, s *bulkStream) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,7 +55,7 @@ func (b *bulks) release(side int, s *bulkStream) {
 	b.n.Add(-1)
 }
 
-// add has the stream end with the link; the room is reserved.
+// add registers a stream, so that it ends with the link. Call reserve first.
 func (b *bulks) add(side int, s network.Stream) (*bulkStream, error) {
 	t := &bulkStream{Stream: s, of: b, side: side}
 	b.mu.Lock()
@@ -70,7 +70,7 @@ func (b *bulks) add(side int, s network.Stream) (*bulkStream, error) {
 	return t, nil
 }
 
-// end resets all.
+// end resets all streams and refuses new ones.
 func (b *bulks) end() {
 	b.mu.Lock()
 	b.ended = true
@@ -84,7 +84,7 @@ func (b *bulks) end() {
 	}
 }
 
-// bulkStream is a stream that counts.
+// bulkStream is a stream that counts its bytes.
 type bulkStream struct {
 	network.Stream
 	of   *bulks
@@ -131,9 +131,9 @@ const theirs, ours = 0, 1
 // bulkOpen is the longest that OpenBulk takes without a deadline.
 const bulkOpen = 5 * time.Second
 
-// OpenBulk opens a stream to a peer that has a link, for bytes of objects.
-// Close or Reset it; it is reset when the link ends. Opening is given 5 s if
-// ctx has no deadline; the stream has none. ErrFull: too many are open.
+// OpenBulk opens a stream for object data to a linked peer. The caller must Close or Reset it; it
+// is also reset when the link ends. Opening times out after 5 s if ctx has no deadline. The stream
+// itself has no deadline. The error is ErrFull if too many are open.
 func (m *Mesh) OpenBulk(ctx context.Context, p string) (network.Stream, error) {
 	l := m.find(p)
 	if l == nil {
@@ -162,15 +162,15 @@ func (m *Mesh) OpenBulk(ctx context.Context, p string) (network.Stream, error) {
 	return t, nil
 }
 
-// arriving is the link to a peer, which may be up on the other side a moment
-// before it is here.
+// arriving returns the link to a peer, or nil. It waits for a handshake that is under way, because
+// the other side may see the link up a moment before we do.
 func (m *Mesh) arriving(name string) *link {
 	m.mu.Lock()
 	if e := m.peers[name]; e != nil && e.accepting > 0 && m.live[name] == nil {
 		up := make(chan error, 1)
 		e.waiting = append(e.waiting, up)
 		m.mu.Unlock()
-		_ = m.await(e, up) // find says it
+		_ = m.await(e, up) // find returns nil if it failed
 		return m.find(name)
 	}
 	defer m.mu.Unlock()

@@ -12,18 +12,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// What goes wrong here in a way that callers tell apart.
+// Errors that callers can test for.
 var (
 	ErrDown    = errors.New("link: no link to the peer")
-	ErrFull    = errors.New("link: full") // the text has which bound
+	ErrFull    = errors.New("link: full") // the text names the limit
 	ErrTooLong = errors.New("link: frame too long")
-	ErrRefused = errors.New("link: refused") // the other side, or this one, will not have the link; the text has why
+	ErrRefused = errors.New("link: refused") // by either side; the text says why
 	ErrVersion = fmt.Errorf("%w: no common wire version", ErrRefused)
 	ErrClosed  = errors.New("link: closed")
 )
 
-// Class is which of a link's streams a frame travels on. Frames of one class
-// arrive in the order in which they were sent; between classes there is none.
+// Class is which of a link's streams a frame travels on. Frames of one class arrive in the order in
+// which they were sent; there is no order between classes.
 type Class int
 
 // The classes.
@@ -70,28 +70,24 @@ type Hello struct {
 	Version uint16 `cbor:"-"` // the newest version both speak: set in what Up is given
 }
 
-// Handler is told what happens on links. For one peer the calls of Up and Down
-// alternate, and calls of Frames lie between them: never one after Down was
-// called. Frames of one class come one call at a time, those of two classes may
-// come at once. A handler that blocks in Frames stops reading from that peer,
-// which in the end fills the peer's buffers, not ours; it must return when its
-// owner shuts down.
+// Handler is told what happens on links. For each peer, calls of Up and Down alternate, and Frames
+// is only called between an Up and its Down. Calls of Frames for one class never overlap; calls for
+// different classes may. While Frames blocks, its stream is not read, so the sender's buffers fill
+// and ours do not. Frames must return when the handler's owner shuts down.
 type Handler interface {
-	// Up says that a link is up, with what the other side said of itself.
+	// Up reports a new link, with the other side's Hello.
 	Up(p string, h Hello)
-	// Down says that it is up no more. What was sent and not answered may or
-	// may not have arrived.
+	// Down reports that the link has ended. Unanswered frames may or may not have arrived.
 	Down(p string, reason string)
 	// Frames brings all the frames of one read, in order. The bytes are the
 	// handler's to keep.
 	Frames(p string, c Class, frames [][]byte)
 }
 
-// Config says what links there may be. The zero value of a field is its
-// default.
+// Config configures a Mesh. A zero field takes its default, given in parentheses.
 type Config struct {
-	// required; with a method ClearBackoff(peer.ID), as node/host has, dials after a failure do not
-	// wait for libp2p's backoff
+	// Host is required. If it has a method ClearBackoff(peer.ID), as node/host does, dials skip
+	// libp2p's backoff.
 	Host    host.Host
 	Hello   Hello   // required: versions, cluster, incarnation
 	Handler Handler // required
@@ -99,11 +95,11 @@ type Config struct {
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.
 	Bulk func(p string, s network.Stream)
-	// Admit says who may have a link or a bulk stream, beyond what the host's
-	// handshake let in. nil: everybody.
+	// Admit can refuse links and bulk streams to a peer that passed the host's handshake. Nil
+	// admits everybody.
 	Admit func(c network.Conn) error
 
-	MaxLinks  int          // links, and of kept peers (4,096)
+	MaxLinks  int          // most links, and most kept peers (4,096)
 	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)
 	MaxQueued int          // bytes that wait to be sent to all (512 MiB)
 	MaxBulk   int          // bulk streams with one peer, each way (64)
@@ -123,12 +119,12 @@ type Config struct {
 	Logger     *slog.Logger          // nil: silent
 }
 
-// Status is how things stand with one peer.
+// Status describes the link to one peer.
 type Status struct {
 	Peer        string
 	Up          bool
-	Kept        bool      // dialled again and again until it is there
-	Since       time.Time // of being up, or down
+	Kept        bool      // redialled whenever it has no link
+	Since       time.Time // when the link came up or went down
 	Hello       Hello     // of the link that is up
 	Addr        string    // of the other end
 	Relayed     bool

@@ -12,10 +12,9 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// Connect dials multiaddrs that end in /p2p/ID, all at once, and returns when a
-// link to one of them is up; the others go on by themselves for as long as
-// Config.Dial and Config.Handshake let them. The error says what was tried. It does not keep
-// the peers: see Keep.
+// Connect dials multiaddrs that end in /p2p/ID, all at once, and returns when the first link is up.
+// The other attempts go on in the background, within Config.Dial and Config.Handshake. The error
+// lists what was tried. Connect does not redial a peer later; Keep does.
 func (m *Mesh) Connect(ctx context.Context, addrs ...string) error {
 	if len(addrs) == 0 {
 		return errors.New("link: connect to no address")
@@ -73,7 +72,7 @@ func (m *Mesh) connect(id peer.ID, addrs []ma.Multiaddr) error {
 		err = fmt.Errorf("%w: peer %s is banned until %s: %w", ErrRefused, id, e.banned.Format(time.TimeOnly), e.err)
 	default:
 		e.waiting = append(e.waiting, up)
-		if m.lower(id) { // over a connection that is there already
+		if m.lower(id) { // a connection may exist already
 			e.wanted, e.openAt = true, time.Time{}
 		}
 	}
@@ -92,8 +91,7 @@ func (m *Mesh) connect(id peer.ID, addrs []ma.Multiaddr) error {
 	return nil
 }
 
-// await waits until it is settled whether there is a link, as long as one may
-// take to come up.
+// await waits until the link is up or refused, for at most twice Config.Handshake.
 func (m *Mesh) await(e *entry, up chan error) error {
 	timer := time.NewTimer(2 * m.cfg.Handshake)
 	defer timer.Stop()
@@ -113,7 +111,7 @@ func (m *Mesh) await(e *entry, up chan error) error {
 	return fmt.Errorf("connected, but no link came up in %s", 2*m.cfg.Handshake)
 }
 
-// unwait takes a waiter back.
+// unwait removes a waiter.
 func (m *Mesh) unwait(e *entry, up chan error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,18 +1,17 @@
-// Package link owns the long-lived streams between this peer and every other:
-// how they come up, what keeps them honest and how they end.
+// Package link owns the long-lived streams between this peer and every other: how they are opened,
+// checked for health and closed.
 //
-// Two peers have at most one link. It is a pair of streams that the peer with
-// the lower ID opens over whatever connection there is, whoever dialled it:
-// /raygo/ctl/1 for what must not wait and /raygo/task/1 for the rest. Bytes of
-// objects have streams of their own, /raygo/obj/1, opened by whoever fetches.
+// Two peers have at most one link. It is a pair of streams that the peer with the lower ID opens
+// over whatever connection there is, whoever dialled it: /raygo/ctl/1 for urgent messages and
+// /raygo/task/1 for the rest. Objects travel on separate streams, /raygo/obj/1, which the fetching
+// peer opens.
 //
 // # Wire
 //
-// A stream is a sequence of frames: four bytes of length, big endian, then so
-// many bytes. No frame is longer than MaxFrame. A length whose highest bit is
-// set is a frame of this package, at most maxNote bytes; its first byte says
-// which (note.go). The others are the Handler's and their bytes mean nothing
-// here.
+// A stream is a sequence of frames: a four-byte big-endian length, then that many bytes, at most
+// MaxFrame. If the highest bit of the length is set, the frame is a note: a message of this package
+// itself. A note has at most maxNote bytes, and the first gives its kind (note.go). All other
+// frames go to the Handler unread.
 //
 // A link begins with
 //
@@ -23,13 +22,12 @@
 //	opener → acceptor   ctl:  confirm   accepted; the link is up on both sides
 //	                       or refuse
 //
-// so that nobody takes a peer for reachable before that peer has said so: a
-// dial may succeed though the other side refuses us.
+// A dial can succeed even though the other side refuses us. With this handshake, a peer counts as
+// reachable only after it has agreed to the link.
 //
 // # Flow
 //
-// Send only appends to a buffer; Flush hands all that has gathered to the
-// stream at once, which is one TLS record for many frames. It writes in the
-// caller's goroutine if that cannot block, which the sender knows from what the
-// other end has acknowledged (out.go), and otherwise wakes the link's writer.
+// Send only appends to a buffer. Flush writes the whole buffer to the stream, so many frames share
+// one TLS record. The other end's acknowledgements tell whether a write could block (out.go). If it
+// cannot, Flush writes in the caller's goroutine; otherwise it starts a writer goroutine.
 package link

@@ -7,7 +7,8 @@ import (
 	"io"
 )
 
-// Sizes of the reader's buffer when frames are small: it follows what arrives.
+// The reader's buffer adapts to the traffic between these sizes. It grows further for a large
+// frame.
 const minBuffer, maxBuffer = 4 << 10, 64 << 10
 
 // reader takes a stream apart into frames.
@@ -18,9 +19,8 @@ type reader struct {
 	n   int // bytes of the last read
 }
 
-// next reads once and returns the frames that are complete, which are the
-// caller's to keep, and calls note for the notes between them. It may return
-// neither. The error is io.EOF only between frames.
+// next reads once and returns the complete frames, which may be none. The caller may keep them. It
+// calls note for each note among them. The error is io.EOF only between frames.
 func (r *reader) next(note func(kind note, body []byte) error) ([][]byte, error) {
 	if err := r.fill(); err != nil {
 		return nil, err
@@ -29,8 +29,8 @@ func (r *reader) next(note func(kind note, body []byte) error) ([][]byte, error)
 	if err != nil || end == 0 {
 		return nil, err
 	}
-	// A large part is handed over with the buffer it lies in; a small one is
-	// copied, so that a handler that keeps one frame keeps little more.
+	// Many bytes are handed over in place. A few are copied, so that a handler that keeps a small
+	// frame does not keep the whole buffer alive.
 	whole := r.buf[:end]
 	tail := r.buf[end:r.w]
 	if frames > 0 && end > maxBuffer/4 {
@@ -51,8 +51,8 @@ func (r *reader) next(note func(kind note, body []byte) error) ([][]byte, error)
 // fill reads once.
 func (r *reader) fill() error {
 	if r.w == len(r.buf) {
-		// All of it is one frame that is not complete, checked against
-		// MaxFrame; memory grows only with what has arrived.
+		// The buffer holds one incomplete frame, whose length scan has checked. It grows with the
+		// bytes that arrive, not with the length that the peer announced.
 		grown := make([]byte, max(min(2*len(r.buf), 4+MaxFrame), minBuffer))
 		r.w = copy(grown, r.buf[:r.w])
 		r.buf = grown
@@ -101,7 +101,7 @@ func (r *reader) scan(note func(kind note, body []byte) error) (end, frames int,
 
 func kindOf(body []byte) note { return note(body[0]) }
 
-// split lists the handler's frames in complete frames.
+// split returns the handler's frames in b, which holds only complete frames and notes.
 func split(b []byte, frames int) [][]byte {
 	list := make([][]byte, 0, frames)
 	for len(b) > 0 {
@@ -115,8 +115,7 @@ func split(b []byte, frames int) [][]byte {
 	return list
 }
 
-// readNote reads one note of at most limit bytes and nothing that follows it: for
-// what is said before a link is up.
+// readNote reads exactly one note of at most limit bytes. The handshake uses it.
 func readNote(s io.Reader, limit int) (note, []byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(s, head[:]); err != nil {

@@ -15,16 +15,15 @@ import (
 	"github.com/raygo/raygo/internal/beat"
 )
 
-// tick is how often the mesh looks after everything, besides when it is kicked.
+// tick is how often keepUp checks the links.
 const tick = 250 * time.Millisecond
 
-// late is how much later than due a tick comes when this machine is starved, or
-// was asleep. The silence of others proves nothing then.
+// late is the delay of a tick that shows that this machine was overloaded or asleep. Other peers
+// are not blamed for silence during that time.
 const late = time.Second
 
-// Keep has a peer dialled at these addresses, besides those that libp2p knows,
-// whenever there is no link to it, until Forget. Called again it replaces the
-// addresses.
+// Keep redials a peer whenever there is no link to it, until Forget. It uses these addresses and
+// those that libp2p knows. A second call replaces the addresses.
 func (m *Mesh) Keep(p string, addrs ...string) error {
 	id, err := peer.Decode(p)
 	if err != nil {
@@ -67,11 +66,11 @@ func (m *Mesh) Keep(p string, addrs ...string) error {
 	return nil
 }
 
-// stagger is how long the peer with the higher ID leaves it to the other to
-// dial: two that learn of each other at once would make two connections.
+// stagger is how long the peer with the higher ID waits before it dials. Without it, two peers that
+// learn of each other at the same time would make two connections.
 func stagger() time.Duration { return 200*time.Millisecond + rand.N(200*time.Millisecond) }
 
-// kept counts the peers that are. The caller has the lock.
+// kept counts the kept peers. The caller has the lock.
 func (m *Mesh) kept() int {
 	n := 0
 	for _, e := range m.peers {
@@ -95,8 +94,7 @@ func (m *Mesh) Forget(p string) {
 	}
 }
 
-// Alive is evidence that a peer lives: if it is kept and has no link it is
-// dialled at once.
+// Alive tells the mesh that a peer is alive. A kept peer without a link is dialled at once.
 func (m *Mesh) Alive(p string) {
 	m.mu.Lock()
 	e := m.peers[p]
@@ -109,7 +107,7 @@ func (m *Mesh) Alive(p string) {
 	}
 }
 
-// kick has the keeper look at once.
+// kick wakes keepUp to start the dials and handshakes that are due.
 func (m *Mesh) kick() {
 	select {
 	case m.kicked <- struct{}{}:
@@ -117,7 +115,7 @@ func (m *Mesh) kick() {
 	}
 }
 
-// connected is told of every connection; it must not wait.
+// connected is called for every new connection. It must not block.
 func (m *Mesh) connected(_ network.Network, c network.Conn) {
 	if c.Stat().Limited || !m.lower(c.RemotePeer()) {
 		return
@@ -125,24 +123,23 @@ func (m *Mesh) connected(_ network.Network, c network.Conn) {
 	m.mu.Lock()
 	e, err := m.entry(c.RemotePeer())
 	if err == nil && e.link == nil {
-		// A new connection is evidence of life: what failed before counts less.
+		// A new connection shows that the peer is alive, so skip the backoff.
 		e.wanted, e.openAt = true, time.Now()
 	}
 	m.mu.Unlock()
 	m.kick()
 }
 
-// recheck is how long after a dial that succeeded, or was not needed, it is
-// looked whether there is a connection still.
+// recheck is how often a kept peer that has a connection but no link is checked again.
 const recheck = 500 * time.Millisecond
 
-// keepUp looks after links until ctx is done: it opens and dials what is
-// missing, measures, and ends what is silent.
+// keepUp maintains the links until ctx is done. It opens missing links, measures round trips and
+// ends links that are silent.
 func (m *Mesh) keepUp(ctx context.Context) {
 	ticker := beat.New(tick)
 	defer ticker.Stop()
 	last := time.Now()
-	awake := last // since when this machine was not starved
+	awake := last // the end of this machine's last stall
 	nextPing, nextLook := last, last
 	for {
 		select {
@@ -182,7 +179,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 	}
 }
 
-// links are those that are up.
+// links returns the links that are up.
 func (m *Mesh) links() []*link {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -193,14 +190,13 @@ func (m *Mesh) links() []*link {
 	return list
 }
 
-// health reports why a link is not one any more. Nothing counts against the
-// other side before awake.
+// health returns an error if the link is silent or stuck. Time before awake does not count.
 func (l *link) health(now, awake time.Time) error {
 	limit := l.m.cfg.Silence
 	over := func(since int64) bool {
 		return since != 0 && now.Sub(awake) > limit && now.UnixNano()-since > int64(limit)
 	}
-	busy := l.ins[Control].handling.Load() // then the silence is ours
+	busy := l.ins[Control].handling.Load() // we are not reading, so the peer is not to blame
 	if !busy && now.Sub(l.since) > limit && over(l.heard.Load()) {
 		return fmt.Errorf("nothing was heard from it for %s", limit)
 	}
@@ -215,8 +211,7 @@ func (l *link) health(now, awake time.Time) error {
 	return nil
 }
 
-// look finds connections without a link, whatever events were missed, and
-// forgets peers that nobody needs.
+// look finds connections without a link, in case an event was missed, and forgets idle peers.
 func (m *Mesh) look(now time.Time) {
 	ids := m.cfg.Host.Network().Peers()
 	m.mu.Lock()
@@ -236,7 +231,7 @@ func (m *Mesh) look(now time.Time) {
 	}
 }
 
-// begin starts what is due: openings, and dials of kept peers.
+// begin starts the handshakes and dials that are due.
 func (m *Mesh) begin(ctx context.Context, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,7 +247,7 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 			e.opening, e.wanted = true, false
 		case e.kept && !e.dialing && !e.opening && !now.Before(e.dialAt) && len(m.live) < m.cfg.MaxLinks:
 			if m.cfg.Host.Network().Connectedness(e.id) == network.Connected {
-				e.dialAt = now.Add(recheck) // whoever is lower opens
+				e.dialAt = now.Add(recheck) // the peer with the lower ID opens the link
 				continue
 			}
 			addrs := e.addrs
@@ -282,7 +277,7 @@ func (m *Mesh) slot(f func()) bool {
 	return true
 }
 
-// opened takes in how an opening went.
+// opened records the result of open.
 func (m *Mesh) opened(e *entry, err error) {
 	var bad violation
 	if errors.As(err, &bad) {
@@ -309,7 +304,7 @@ func (m *Mesh) opened(e *entry, err error) {
 	e.wanted = m.cfg.Host.Network().Connectedness(e.id) == network.Connected
 }
 
-// dialed takes in how a dial went.
+// dialed records the result of dial.
 func (m *Mesh) dialed(e *entry, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -327,8 +322,7 @@ func (m *Mesh) dialed(e *entry, err error) {
 	m.log.Debug("peer cannot be dialled", "peer", e.name, "err", err)
 }
 
-// dial connects to a peer. When to try again is ours to say, so that what libp2p
-// remembers of failures is cleared.
+// dial connects to a peer. It clears libp2p's backoff, because the mesh has its own.
 func (m *Mesh) dial(ctx context.Context, id peer.ID, addrs []ma.Multiaddr) error {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Dial)
 	defer cancel()

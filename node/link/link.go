@@ -32,18 +32,18 @@ type link struct {
 	once   sync.Once
 	reason string        // why it ended; written before gone is closed
 	hangup bool          // close the connection too
-	gone   chan struct{} // closed when it is to end
+	gone   chan struct{} // closed to end the link
 	done   chan struct{} // closed when run returns
 }
 
-// in is what arrives on one stream.
+// in is the receiving state of one stream.
 type in struct {
 	handling        atomic.Bool  // the handler has the frames: nothing is read meanwhile
-	partial         atomic.Int64 // since when an incomplete frame makes no progress, in nanoseconds; 0: none is there
+	partial         atomic.Int64 // when the incomplete frame last grew, in nanoseconds; 0: there is none
 	frames, bytes   atomic.Uint64
-	tokens          float64 // of frames that it may send; the reader's own
+	tokens          float64 // frames the peer may still send; only the reader uses it
 	refilled        time.Time
-	partialAt, read int // bytes of the incomplete frame when partial was set; the reader's own
+	partialAt, read int // bytes read when partial was set, and so far; only the reader uses them
 }
 
 func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *link {
@@ -63,8 +63,8 @@ func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *lin
 	return l
 }
 
-// run is the life of an installed link. It returns after Down, when another may
-// come up.
+// run serves an installed link until it ends. When it returns, Down has been called and the peer
+// can have a new link.
 func (l *link) run() {
 	defer close(l.done)
 	l.m.cfg.Host.ConnManager().Protect(l.id, protectTag)
@@ -76,13 +76,12 @@ func (l *link) run() {
 	var rest [classes][]byte
 	for c, o := range l.outs {
 		last, free := o.close()
-		if !free { // a writer is at work, perhaps for ever: it goes with its stream
+		if !free { // a write may be stuck, and only a reset ends it
 			_ = l.streams[c].Reset()
 			continue
 		}
 		rest[c] = last
-		// Readers end by a deadline, so that there is still a stream to say
-		// farewell on.
+		// Stop the reader with a deadline, not a reset: farewell still needs the stream.
 		_ = l.streams[c].SetReadDeadline(time.Unix(1, 0))
 	}
 	l.bulk.end()
@@ -105,8 +104,7 @@ func (l *link) farewell(rest [classes][]byte) {
 		}
 		_ = s.CloseWrite()
 	}
-	// The other side resets when it has heard; closing the connection before
-	// would take the word away.
+	// The other side resets the streams once it has read the reason. Closing earlier could lose it.
 	for _, s := range l.streams {
 		_, _ = io.Copy(io.Discard, s)
 		_ = s.Reset()
@@ -134,7 +132,7 @@ func (l *link) fail(err error) {
 // unwritable ends the link because it cannot be written to.
 func (l *link) unwritable(err error) { l.end(broke(err).Error(), false) }
 
-// end ends the link.
+// end tells run to end the link. Only the first call counts.
 func (l *link) end(reason string, hangup bool) {
 	l.once.Do(func() {
 		l.reason, l.hangup = reason, hangup
@@ -142,7 +140,7 @@ func (l *link) end(reason string, hangup bool) {
 	})
 }
 
-// errEnded is how a reader ends when the link has.
+// errEnded is what a reader returns after the link has ended.
 var errEnded = errors.New("the link ended")
 
 // read hands over what arrives on a stream until it breaks.
@@ -178,8 +176,8 @@ func (l *link) read(c Class) error {
 	}
 }
 
-// progress keeps the time since which an incomplete frame has not grown: a few
-// bytes now and then are not progress.
+// progress records when an incomplete frame last grew by minBuffer bytes. A slower trickle does not
+// count as progress.
 func (i *in) progress(r *reader, now time.Time) {
 	i.read += r.n
 	switch {
@@ -201,7 +199,7 @@ func (i *in) allow(frames, rate int, now time.Time) error {
 	return nil
 }
 
-// note takes in a note.
+// note handles a note from the peer.
 func (l *link) note(c Class, kind note, body []byte) error {
 	if err := l.ins[c].allow(1, l.m.cfg.MaxRate[c], time.Now()); err != nil {
 		return err
@@ -234,7 +232,7 @@ func (l *link) note(c Class, kind note, body []byte) error {
 	return nil // a note of a later version
 }
 
-// lost says in words how a stream ended.
+// lost turns a read error into the reason why the link ends.
 func lost(err error) error {
 	var bad violation
 	switch {
@@ -259,7 +257,7 @@ type trip struct {
 	shortest time.Duration
 }
 
-// out begins a measurement; what is still under way is given up.
+// out starts a measurement and abandons the previous one.
 func (t *trip) out(now time.Time) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -268,7 +266,7 @@ func (t *trip) out(now time.Time) uint64 {
 	return t.number
 }
 
-// back ends one.
+// back ends measurement n.
 func (t *trip) back(n uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

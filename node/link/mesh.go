@@ -21,15 +21,15 @@ type Mesh struct {
 	log    *slog.Logger
 	budget budget
 	counts counts
-	kicked chan struct{}   // has one when the keeper is to look at once
-	slots  chan struct{}   // of dials and openings that are under way
-	life   context.Context // done when Run is
+	kicked chan struct{}   // wakes keepUp
+	slots  chan struct{}   // limits concurrent dials and openings
+	life   context.Context // ends with Run
 	stop   context.CancelFunc
 
 	mu      sync.RWMutex
-	hello   Hello // as it goes to others
+	hello   Hello // what this peer sends
 	peers   map[string]*entry
-	live    map[string]*link // that are up
+	live    map[string]*link // the links that are up
 	parked  map[parking]chan network.Stream
 	running bool
 	closing bool
@@ -71,7 +71,7 @@ func (c *Config) defaults() error {
 	return nil
 }
 
-// or is v, or its default when it is zero.
+// or sets *v to standard if it is zero.
 func or[T comparable](v *T, standard T) {
 	var zero T
 	if *v == zero {
@@ -102,8 +102,8 @@ func New(cfg Config) (*Mesh, error) {
 	return m, nil
 }
 
-// Run accepts and keeps links until ctx is done, then ends them all, with Down
-// for each, and returns when all goroutines have. It runs once.
+// Run accepts and maintains links until ctx is done. It then ends them all, calls Down for each,
+// and waits for its goroutines. Call it only once.
 func (m *Mesh) Run(ctx context.Context) error {
 	m.mu.Lock()
 	if m.running || m.closing {
@@ -148,7 +148,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 
 var protocols = [...]protocol.ID{ControlProtocol, TaskProtocol, BulkProtocol}
 
-// enter has Run wait for the caller, until m.wait.Done; not when Run is over.
+// enter makes Run wait until the caller calls m.wait.Done. It reports false if the mesh is closing.
 func (m *Mesh) enter() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -183,8 +183,8 @@ func (m *Mesh) tracked(handle network.StreamHandler) network.StreamHandler {
 	}
 }
 
-// limit has a stream that is not part of a link yet end with the mesh, and gives
-// it the time of a handshake.
+// limit gives a new stream the handshake deadline. Until free is called, the stream is reset if the
+// mesh closes.
 func (m *Mesh) limit(s network.Stream) (free func() bool) {
 	_ = s.SetDeadline(time.Now().Add(m.cfg.Handshake))
 	return context.AfterFunc(m.life, func() { _ = s.Reset() })
@@ -208,9 +208,8 @@ func (m *Mesh) admit(c network.Conn) error {
 	return m.cfg.Admit(c)
 }
 
-// Send appends a frame to what goes to a peer; Flush lets it go. It never
-// blocks: ErrDown without a link, ErrFull at a bound, ErrTooLong above MaxFrame.
-// The bytes are copied.
+// Send copies a frame into a peer's buffer; Flush sends it. Send never blocks. It returns ErrDown
+// without a link, ErrFull when a queue is full, and ErrTooLong above MaxFrame.
 func (m *Mesh) Send(p string, c Class, frame []byte) error {
 	if len(frame) > MaxFrame {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrTooLong, len(frame), MaxFrame)
@@ -245,16 +244,14 @@ func (m *Mesh) Drop(p, reason string) {
 	}
 }
 
-// Ban is Drop of a peer that broke the rules: its links are refused for a while,
-// longer each time.
+// Ban drops a peer that broke the rules and refuses its links for a while, longer each time.
 func (m *Mesh) Ban(p, reason string) {
 	if id, err := peer.Decode(p); err == nil {
 		m.ban(p, id, reason)
 	}
 }
 
-// Advertise replaces what later links say in Hello of this peer's advert and
-// addresses.
+// Advertise sets the advert and addresses that this peer sends in later Hellos.
 func (m *Mesh) Advertise(advert []byte, addrs []string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

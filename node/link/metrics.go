@@ -6,16 +6,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// counts are what the mesh counts besides what its links do.
+// counts are the mesh's counters. Links that are up have their own.
 type counts struct {
 	ups, failed, refused, bans, dials, bulkFull atomic.Uint64
 
-	// Of links that are down. The mesh's mutex guards them.
+	// Totals of links that have ended. The mesh's mutex guards them.
 	framesIn, framesOut, bytesIn, bytesOut [classes]uint64
 	bulkIn, bulkOut, inlined               uint64
 }
 
-// add takes over what a link counted. Readers and writers have ended.
+// add adds a link's counters to the totals.
 func (t *counts) add(l *link) {
 	for c := range classes {
 		t.framesIn[c] += l.ins[c].frames.Load()
@@ -28,7 +28,6 @@ func (t *counts) add(l *link) {
 	t.bulkOut += l.bulk.out.Load()
 }
 
-// The metrics.
 var (
 	descLinks  = prometheus.NewDesc("raygo_links", "Links that are up.", nil, nil)
 	descQueued = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)

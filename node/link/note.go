@@ -8,7 +8,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// note is the kind of a frame of this package. Only append.
+// note is the kind of one of this package's own frames. Add new kinds at the end.
 type note byte
 
 const (
@@ -18,11 +18,11 @@ const (
 	noteConfirm note = 4 // 8 bytes: the session
 	notePing    note = 5 // 8 bytes: a number
 	notePong    note = 6 // 8 bytes: that number
-	noteAck     note = 7 // 8 bytes: how many bytes of this stream's other direction were taken in
+	noteAck     note = 7 // 8 bytes: how many bytes the sender has read from this stream
 	noteBye     note = 8 // text: why the sender ends the link
 )
 
-// noteBit marks the length of a note.
+// noteBit is set in the length field of a note.
 const noteBit = 1 << 31
 
 // maxBye bounds the texts of refusals and farewells.
@@ -31,7 +31,7 @@ const maxBye = 1024
 // ackSize is the size of an acknowledgement with its length.
 const ackSize = 4 + 1 + 8
 
-// appendNote appends a note as it travels.
+// appendNote appends an encoded note.
 func appendNote(b []byte, kind note, body []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, noteBit|uint32(1+len(body)))
 	return append(append(b, byte(kind)), body...)
@@ -43,7 +43,7 @@ func appendNumber(b []byte, kind note, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, byte(kind)), n)
 }
 
-// number is the number that a note is.
+// number decodes the body of a note that holds a number.
 func number(body []byte) (uint64, error) {
 	if len(body) != 8 {
 		return 0, violation(fmt.Sprintf("a note of a number with %d bytes", len(body)))
@@ -56,15 +56,15 @@ type violation string
 
 func (v violation) Error() string { return "it broke the protocol: " + string(v) }
 
-// reason is why a link is refused, for programs.
+// reason is a code for why a link is refused.
 type reason uint8
 
-// Only append.
+// Add new reasons at the end.
 const (
 	refusedOther   reason = 1
 	refusedVersion reason = 2
 	refusedCluster reason = 3
-	refusedStale   reason = 4 // an incarnation that was followed by another
+	refusedStale   reason = 4 // a later incarnation of the peer was seen
 	refusedFull    reason = 5
 	refusedBanned  reason = 6
 )
@@ -83,7 +83,7 @@ func (r *refusal) Is(target error) bool {
 		r.Why == refusedFull && target == ErrFull
 }
 
-// dec refuses what no Hello needs before it costs memory.
+// dec has tight limits, so that a hostile Hello cannot use much memory.
 var dec = func() cbor.DecMode {
 	mode, err := cbor.DecOptions{
 		DupMapKey: cbor.DupMapKeyEnforcedAPF, MaxArrayElements: 64, MaxMapPairs: 64, MaxNestedLevels: 4,

@@ -9,37 +9,36 @@ import (
 	"time"
 )
 
-// When a write cannot block: yamux starts with a window of 256 KiB, which the
-// receiver opens again when half is used, and queues 64 writes per connection.
-// What the other end has acknowledged says how much of both is in use.
+// A write cannot block while the unacknowledged bytes and writes stay within these limits. Yamux
+// starts with a window of 256 KiB, which the receiver reopens when half is used, and it queues 64
+// writes per connection.
 const (
 	inlineBytes  = 96 << 10
 	inlineWrites = 16
 )
 
-// When the reading side acknowledges though it has nothing to send.
+// After this many bytes or reads, the reader acknowledges even if it has nothing else to send.
 const (
 	ackBytes = inlineBytes / 3
 	ackReads = inlineWrites / 2
 )
 
-// piece is the most that is written at once; what makes no progress with that
-// much in Config.Silence is stuck.
+// piece is the largest single write. A link is stuck if one write takes longer than Config.Silence.
 const piece = 256 << 10
 
-// keepSpare is the largest buffer that is kept for the next time, and keepIdle
-// the largest that is kept when there is none for a while.
+// keepSpare is the largest buffer that is kept for reuse. keepIdle is the largest empty buffer that
+// trim keeps.
 const keepSpare, keepIdle = 4 << 20, 32 << 10
 
-// out is what goes to one peer on one stream.
+// out is the sending state of one stream.
 type out struct {
 	s     io.Writer
 	limit int
 	total *budget
-	// what bulk streams have written to the same connection, and whether they do
+	// bulk returns the bytes that the link's bulk streams wrote, and whether one is writing now.
 	bulk    func() (bytes uint64, now bool)
 	fail    func(error)
-	wait    *sync.WaitGroup // of the link: its writers
+	wait    *sync.WaitGroup // the link's; writers join it
 	writing atomic.Int64    // when the write that is under way began, in nanoseconds; 0: none is
 
 	framesOut, bytesOut, inlined atomic.Uint64
@@ -52,17 +51,17 @@ type out struct {
 	again   bool // Flush was called while active
 	closed  bool
 	sent    uint64               // bytes given to the stream
-	acked   uint64               // of them, those the other end has taken in
+	acked   uint64               // bytes that the other end has read
 	ends    [inlineWrites]uint64 // what sent was after each inline write that is not acknowledged
-	pending int                  // how many there are
-	taken   uint64               // bytes that our reader has taken in
-	told    uint64               // of them, those acknowledged
-	reads   int                  // since then
-	beside  uint64               // what bulk streams had written when this was last looked at
-	clear   uint64               // what acked must be before a write cannot wait behind theirs
+	pending int                  // how many of ends are in use
+	taken   uint64               // bytes that our reader has read
+	told    uint64               // bytes that we have acknowledged
+	reads   int                  // reads since our last acknowledgement
+	beside  uint64               // the last result of bulk
+	clear   uint64               // once acked reaches this, no bulk data is ahead of us
 }
 
-// budget bounds what waits on all links together.
+// budget limits the queued bytes of all links together.
 type budget struct {
 	limit int64
 	used  atomic.Int64
@@ -101,8 +100,8 @@ func (o *out) send(frame []byte) error {
 	return nil
 }
 
-// sendNote appends a number. One that finds no room is not sent: it is a
-// measurement.
+// sendNote appends a ping or pong. It drops the note if the queue is full: only a measurement is
+// lost.
 func (o *out) sendNote(kind note, n uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -116,7 +115,7 @@ func (o *out) sendNote(kind note, n uint64) {
 	o.total.used.Add(int64(len(o.buf) - before))
 }
 
-// room makes the place at the start of the buffer where an acknowledgement goes.
+// room reserves space for an acknowledgement at the start of the buffer.
 func (o *out) room() {
 	if len(o.buf) == 0 {
 		if o.buf == nil {
@@ -126,7 +125,7 @@ func (o *out) room() {
 	}
 }
 
-// flush sends what there is: here, if that cannot block, else in a writer.
+// flush sends the buffer: in this goroutine if that cannot block, otherwise in a new one.
 func (o *out) flush() {
 	o.mu.Lock()
 	if o.closed || len(o.buf) == 0 && !o.due() {
@@ -166,9 +165,8 @@ func (o *out) flush() {
 	}
 }
 
-// crowded reports whether bytes of bulk streams may lie before ours on the
-// connection: they have left it when the other end acknowledges something that was
-// sent after them. The caller has the lock.
+// crowded reports whether bulk data may be queued ahead of us on the connection. That data is known
+// to have left once the other end acknowledges something sent after it. The caller has the lock.
 func (o *out) crowded() bool {
 	if n, now := o.bulk(); now || n != o.beside {
 		o.beside, o.clear = n, o.sent+1
@@ -204,8 +202,8 @@ func (o *out) write() {
 	})
 }
 
-// take takes the buffer, with an acknowledgement at its start if one is due:
-// b is what to write, in the buffer whole. The caller has the lock.
+// take removes the buffer for writing, with an acknowledgement in front if there is anything to
+// acknowledge. b is the part to write; whole goes back to give. The caller has the lock.
 func (o *out) take() (b, whole []byte) {
 	o.room()
 	whole = o.buf
@@ -222,8 +220,7 @@ func (o *out) take() (b, whole []byte) {
 	return b, whole
 }
 
-// give gives a buffer back of which n bytes were written. The caller has the
-// lock.
+// give counts n written bytes and keeps the buffer for reuse. The caller has the lock.
 func (o *out) give(whole []byte, n int) {
 	o.queued -= n
 	o.total.used.Add(int64(-n))
@@ -238,7 +235,7 @@ func (o *out) give(whole []byte, n int) {
 	}
 }
 
-// put writes.
+// put writes b and records when it began, so that health can notice a stuck write.
 func (o *out) put(b []byte) error {
 	o.writing.Store(time.Now().UnixNano())
 	_, err := o.s.Write(b)
@@ -246,7 +243,7 @@ func (o *out) put(b []byte) error {
 	return err
 }
 
-// tookIn counts what our reader has read, and acknowledges if it is much.
+// tookIn counts n bytes that our reader has read, and sends an acknowledgement if one is due.
 func (o *out) tookIn(n int) {
 	o.mu.Lock()
 	o.taken += uint64(n)
@@ -258,11 +255,10 @@ func (o *out) tookIn(n int) {
 	}
 }
 
-// due reports whether the other end should hear how far we have read, though
-// there may be nothing to send. The caller has the lock.
+// due reports whether to acknowledge now, even with nothing else to send. The caller has the lock.
 func (o *out) due() bool { return o.taken-o.told >= ackBytes || o.reads >= ackReads }
 
-// ack takes in an acknowledgement.
+// ack handles an acknowledgement from the peer.
 func (o *out) ack(n uint64) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -286,7 +282,7 @@ func (o *out) waiting() int {
 	return o.queued
 }
 
-// trim lets go of memory that a burst took.
+// trim frees buffers that grew during a burst.
 func (o *out) trim() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -296,8 +292,8 @@ func (o *out) trim() {
 	}
 }
 
-// close ends sending. If nothing is being written the stream is free for a last
-// word, after rest, which was appended before.
+// close stops sending and returns the unsent bytes. free reports that no write is under way, so the
+// caller may still write to the stream.
 func (o *out) close() (rest []byte, free bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

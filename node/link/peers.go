@@ -20,36 +20,36 @@ type entry struct {
 
 	link        *link        // from before Up until after Down
 	incarnation uint64       // the highest seen
-	since       time.Time    // of the last change of link
-	err         error        // why there is none
+	since       time.Time    // when link last changed
+	err         error        // why there is no link
 	waiting     []chan error // each is told once: a link is up, or is refused
 
 	kept    bool
 	addrs   []ma.Multiaddr
 	dialing bool
-	dials   int       // that failed in a row
-	dialAt  time.Time // not before
+	dials   int       // failed dials in a row
+	dialAt  time.Time // earliest time of the next dial
 
-	accepting int // handshakes that it began and that are under way
+	accepting int // inbound handshakes under way
 
 	opening bool
 	opens   int
 	openAt  time.Time
-	wanted  bool // there is a connection over which this peer is to open a link
+	wanted  bool // there is a connection, and we should open a link over it
 
 	bans    int
-	banned  time.Time // until
-	shakes  float64   // tokens for handshakes that it begins
+	banned  time.Time // when the ban ends
+	shakes  float64   // token bucket for inbound handshakes
 	shakeAt time.Time
 }
 
-// How many links a peer may begin a second, after so many at once.
+// A peer may start shakeRate handshakes a second, in bursts of up to shakeBurst.
 const shakeRate, shakeBurst = 2, 20
 
-// entryAge is how long a peer without a link is remembered that nobody keeps.
+// entryAge is how long a peer is remembered if it has no link and is not kept.
 const entryAge = 15 * time.Minute
 
-// entry finds a peer's, or makes it. The caller has the lock.
+// entry finds or creates a peer's entry. The caller has the lock.
 func (m *Mesh) entry(id peer.ID) (*entry, error) {
 	name := id.String()
 	if e := m.peers[name]; e != nil {
@@ -67,7 +67,7 @@ func (m *Mesh) entry(id peer.ID) (*entry, error) {
 // settle tells those who wait for a link to the peer.
 func (e *entry) settle(err error) {
 	for _, w := range e.waiting {
-		w <- err // has room for one
+		w <- err // buffered
 	}
 	e.waiting = nil
 }
@@ -78,7 +78,7 @@ func (e *entry) idle(now time.Time) bool {
 		now.After(e.banned) && now.Sub(e.since) > entryAge
 }
 
-// shake counts a handshake that the peer begins.
+// shake counts an inbound handshake and reports whether it is within the rate limit.
 func (e *entry) shake(now time.Time) bool {
 	e.shakes = min(e.shakes+now.Sub(e.shakeAt).Seconds()*shakeRate, shakeBurst)
 	e.shakeAt = now
@@ -98,8 +98,8 @@ func backoff(bounds [2]time.Duration, failures int) time.Duration {
 	return time.Duration(float64(d) * (0.5 + rand.Float64()/2))
 }
 
-// install makes a link that both sides have accepted the peer's link. An older
-// one ends first. It then lives in a goroutine of its own.
+// install makes l the peer's link after a successful handshake, and runs it in a goroutine. It ends
+// any older link first.
 func (m *Mesh) install(l *link) error {
 	for {
 		m.mu.Lock()
@@ -184,7 +184,7 @@ func (m *Mesh) remove(l *link) {
 	m.kick()
 }
 
-// ban ends what there is with a peer and refuses it for a while.
+// ban disconnects a peer and refuses it for a while.
 func (m *Mesh) ban(name string, id peer.ID, reason string) {
 	now := time.Now()
 	m.mu.Lock()
@@ -213,13 +213,12 @@ func (m *Mesh) ban(name string, id peer.ID, reason string) {
 	m.hangup(id)
 }
 
-// hangup closes a peer's connections, elsewhere: closing may take a while.
+// hangup closes a peer's connections in the background, because that can be slow.
 func (m *Mesh) hangup(id peer.ID) {
 	m.track(func() { _ = m.cfg.Host.Network().ClosePeer(id) })
 }
 
-// Peers says how things stand with every peer that has a link, is kept or is
-// banned, in the order of their IDs.
+// Peers returns the status of every peer that is linked, kept or banned, sorted by ID.
 func (m *Mesh) Peers() []Status {
 	now := time.Now()
 	m.mu.RLock()

@@ -38,7 +38,7 @@ func say64(s network.Stream, kind note, n uint64) error {
 func refuse(s network.Stream, err error) {
 	r := &refusal{refusedOther, err.Error()}
 	errors.As(err, &r)
-	b, _ := enc.Marshal(refusal{r.Why, clip(r.Text)}) // a number and a string
+	b, _ := enc.Marshal(refusal{r.Why, clip(r.Text)}) // a number and a string always encode
 	if say(s, noteRefuse, b) != nil {
 		_ = s.Reset()
 		return
@@ -55,8 +55,7 @@ func (m *Mesh) greeting(session uint64) ([]byte, error) {
 	return enc.Marshal(h)
 }
 
-// judge accepts the other side's Hello, in which it sets Version, or says why
-// not.
+// judge checks the other side's Hello and sets its Version.
 func (m *Mesh) judge(id peer.ID, h *Hello) error {
 	if h.Peer != id.String() {
 		return violation(fmt.Sprintf("it says that it is peer %q", h.Peer))
@@ -85,8 +84,7 @@ func (m *Mesh) judge(id peer.ID, h *Hello) error {
 	return nil
 }
 
-// open is the opener's side: it returns when the link is installed, or not to
-// be.
+// open runs the opener's side of the handshake and installs the link.
 func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(network.WithNoDial(ctx, "a link needs a connection"), m.cfg.Handshake)
 	defer cancel()
@@ -130,7 +128,7 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// greet says hello on both streams and hears the other side's.
+// greet sends our Hello and session, and reads the other side's Hello.
 func (m *Mesh) greet(streams [classes]network.Stream, id peer.ID) (Hello, error) {
 	session := rand.Uint64()
 	b, err := m.greeting(session)
@@ -167,10 +165,10 @@ type parking struct {
 	session uint64
 }
 
-// maxParked bounds handshakes that are under way as the acceptor.
+// maxParked limits concurrent inbound handshakes.
 const maxParked = 1024
 
-// park is where the streams of one session meet.
+// park returns the channel over which a session's task stream reaches its control stream.
 func (m *Mesh) park(k parking) (chan network.Stream, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -219,7 +217,7 @@ func (m *Mesh) acceptTask(s network.Stream) {
 	}
 }
 
-// acceptControl is the acceptor's side.
+// acceptControl handles a control stream that another peer opened.
 func (m *Mesh) acceptControl(s network.Stream) {
 	id := s.Conn().RemotePeer()
 	defer m.limit(s)()
@@ -250,8 +248,8 @@ func (m *Mesh) acceptControl(s network.Stream) {
 	m.log.Warn("link refused", "peer", id.String(), "err", err)
 }
 
-// mayBegin reports why a peer may not begin a link now. If it may, the entry
-// counts it until it is accepted or not.
+// mayBegin checks whether a peer may start a handshake now. If so it increments entry.accepting,
+// which the caller must decrement.
 func (m *Mesh) mayBegin(id peer.ID, c network.Conn) error {
 	if m.lower(id) {
 		return fmt.Errorf("peer %s opens the links between us: it has the lower ID", m.name)
@@ -282,11 +280,10 @@ func (m *Mesh) mayBegin(id peer.ID, c network.Conn) error {
 	return nil
 }
 
-// accept hears the opener's Hello and answers; it returns when the link is
-// installed, or not to be.
+// accept runs the acceptor's side of the handshake and installs the link.
 func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 	var task network.Stream
-	told := false // why not, on a stream that has to stay for it to arrive
+	told := false // a refusal was sent, and a reset could lose it
 	defer func() {
 		if err != nil && task != nil {
 			_ = task.Reset()
@@ -335,8 +332,7 @@ func (m *Mesh) accept(s network.Stream, id peer.ID) (err error) {
 	return m.install(newLink(m, id, h, [classes]network.Stream{s, task}))
 }
 
-// taskOf waits for the task stream of a session, and leaves time to say that it
-// did not come.
+// taskOf waits for a session's task stream. It gives up early enough to still send a refusal.
 func (m *Mesh) taskOf(k parking) (network.Stream, error) {
 	c, err := m.park(k)
 	if err != nil {

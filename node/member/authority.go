@@ -42,12 +42,12 @@ func validClusterID(s string) bool {
 	return err == nil && clusterIDText.EncodeToString(b) == s
 }
 
-// Authority holds a cluster's private key: who has it decides who is a member.
+// Authority holds a cluster's private key. Its holder decides who is a member.
 type Authority struct {
 	key ed25519.PrivateKey
 }
 
-// NewAuthority makes a cluster.
+// NewAuthority generates the key of a new cluster.
 func NewAuthority() (*Authority, error) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -56,8 +56,7 @@ func NewAuthority() (*Authority, error) {
 	return &Authority{key: key}, nil
 }
 
-// LoadAuthority reads a cluster key file. One that others than its owner may
-// read is refused.
+// LoadAuthority reads a cluster key file. It refuses a file that other users can access.
 func LoadAuthority(file string) (*Authority, error) {
 	b, err := readSecret(file, maxKeyFile)
 	if err != nil {
@@ -71,7 +70,7 @@ func LoadAuthority(file string) (*Authority, error) {
 	return a, nil
 }
 
-// parseAuthority reads what a cluster key file has.
+// parseAuthority parses the contents of a cluster key file.
 func parseAuthority(b []byte) (*Authority, error) {
 	block, rest := pem.Decode(b)
 	if block == nil || block.Type != keyBlock || len(bytes.TrimSpace(rest)) > 0 {
@@ -88,8 +87,8 @@ func parseAuthority(b []byte) (*Authority, error) {
 	return &Authority{key: key}, nil
 }
 
-// Save writes the key to a new file that only its owner may read. It does not
-// replace a file: what is lost with a cluster's key is the cluster.
+// Save writes the key to a new file that only its owner may read. It never replaces a file, because
+// losing a cluster's key means losing the cluster.
 func (a *Authority) Save(file string) error {
 	der, err := x509.MarshalPKCS8PrivateKey(a.key)
 	if err != nil {
@@ -118,7 +117,7 @@ func (a *Authority) Issue(p peer.ID, r Role, ttl time.Duration, now time.Time) (
 	return a.issue(Certificate{Peer: p, Role: r}, ttl, now)
 }
 
-// issue signs a certificate with what like has of who the member is.
+// issue signs a certificate with the Peer, Role, User and Governs of like.
 func (a *Authority) issue(like Certificate, ttl time.Duration, now time.Time) (Certificate, error) {
 	p, r := like.Peer, like.Role
 	if ttl == 0 {

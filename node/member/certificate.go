@@ -12,13 +12,12 @@ import (
 
 // Limits of certificates.
 const (
-	// DefaultTTL is how long a certificate lasts that is issued without saying.
+	// DefaultTTL is the default lifetime of a certificate.
 	DefaultTTL = 24 * time.Hour
 	// MaxTTL is the longest that any certificate lasts.
 	MaxTTL = 90 * 24 * time.Hour
-	// LapsedGrace is how long after its expiry a certificate still lets its
-	// peer ask for a new one, and for nothing else: a machine that was switched
-	// off over a holiday needs no new invite.
+	// LapsedGrace is how long an expired certificate can still be exchanged for a new one. So a
+	// machine that was off over a holiday needs no new invite.
 	LapsedGrace = 30 * 24 * time.Hour
 	// skew is by how much a member's clock may be behind the issuer's.
 	skew = 5 * time.Minute
@@ -39,21 +38,21 @@ var (
 	ErrDenied        = errors.New("it was expelled from the cluster")
 )
 
-// Certificate says that a peer is a member of a cluster, in a role, for a time.
-// It is worth something only to who holds the peer's own key.
+// Certificate says that a peer is a member of a cluster, in a role, for a time. It is useless
+// without the peer's private key.
 type Certificate struct {
 	Cluster             string // see ClusterID
 	Peer                peer.ID
 	Role                Role
 	NotBefore, NotAfter time.Time // whole seconds
 	Serial              uint64
-	User                string // whose the member is; "" means that it stands for itself
+	User                string // the user that the member belongs to; "" for none
 	Governs             bool   // it holds the cluster's key
 	Sig                 []byte // the cluster's, over all of the above
 }
 
-// Identity is what jobs belong to that are submitted through the member: its user,
-// whose other members have them, too, or the member alone.
+// Identity names whom the jobs submitted through this member belong to: its user if it has one,
+// otherwise the member itself. All members of one user share their jobs.
 func (c Certificate) Identity() string {
 	if c.User != "" {
 		return "user " + c.User // no peer's ID has a space
@@ -86,7 +85,7 @@ func (c Certificate) wire() wireCertificate {
 // Bytes is the certificate's encoding.
 func (c Certificate) Bytes() []byte { return encode(c.wire()) }
 
-// signed is what the signature is over.
+// signed returns the bytes that the signature covers.
 func (c Certificate) signed() []byte {
 	w := c.wire()
 	w.Sig = nil
@@ -133,14 +132,13 @@ func (w wireCertificate) certificate() (Certificate, error) {
 	}, nil
 }
 
-// again is what the next certificate of the same member is to say of it. Who asks
-// another for one does not hold the cluster's key, or holds it no more.
+// again returns the fields that a renewal keeps. Governs is dropped: a member that asks another to
+// renew it does not hold the cluster's key.
 func (c Certificate) again() Certificate {
 	return Certificate{Peer: c.Peer, Role: c.Role, User: c.User}
 }
 
-// CheckUser reports why a text is not the name of a user: 1 to 64 letters, digits
-// and any of . _ @ -
+// CheckUser checks a user name: 1 to 64 letters, digits and any of . _ @ -
 func CheckUser(name string) error {
 	if len(name) == 0 || len(name) > maxUser {
 		return fmt.Errorf("the name of a user has 1 to %d characters, not %d", maxUser, len(name))
@@ -154,8 +152,8 @@ func CheckUser(name string) error {
 	return nil
 }
 
-// Verify reports why the certificate does not make its peer a member now of the
-// cluster with this public key; nil means that it does.
+// Verify checks that the cluster with this public key signed the certificate, and that it is valid
+// now.
 func (c Certificate) Verify(clusterPub []byte, now time.Time) error {
 	if err := c.verifySignature(clusterPub); err != nil {
 		return err

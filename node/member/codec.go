@@ -8,12 +8,11 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// maxElements bounds lists in what is decoded; it is the most of any of them.
+// maxElements limits decoded lists. The deny list is the longest.
 const maxElements = MaxDenied
 
-// Everything signed or sent is CBOR in its one deterministic form, with whole
-// numbers as keys; what is not in that form is refused, so that one meaning has
-// one encoding.
+// Everything signed or sent is deterministic CBOR with integer keys. Other forms are refused, so
+// that each value has exactly one encoding.
 var (
 	encoding = must(cbor.CoreDetEncOptions().EncMode())
 	decoding = must(cbor.DecOptions{

@@ -13,9 +13,8 @@ import (
 
 // Limits of deny lists.
 const (
-	// MaxDenied bounds a deny list. Entries go when no certificate that they
-	// are about can be used any more, so that only a cluster that expels more
-	// than this in four months meets it.
+	// MaxDenied limits a deny list. An entry is dropped once none of its peer's certificates can be
+	// used or renewed, so this is a limit on expulsions within four months.
 	MaxDenied = 4096
 
 	deniedFor     = MaxTTL + LapsedGrace + 24*time.Hour
@@ -36,8 +35,8 @@ type Denied struct {
 	Since time.Time // whole seconds
 }
 
-// DenyList names the peers that are members no more, whatever certificates they
-// have. A list replaces those with a lower epoch.
+// DenyList names the expelled peers, which are refused, whatever certificates they have. A list
+// replaces those with a lower epoch.
 type DenyList struct {
 	Cluster string
 	Epoch   uint64 // 0 is the empty list that nobody signed
@@ -135,8 +134,8 @@ func (d DenyList) covers(other DenyList) bool {
 	return !slices.ContainsFunc(other.Peers, func(e Denied) bool { return !d.Has(e.Peer) })
 }
 
-// after orders lists: by epoch, and by their bytes where two holders of the key
-// used one epoch, so that all members end with the same list.
+// after reports whether d replaces other. The higher epoch wins. If two key holders used the same
+// epoch, the signature breaks the tie, so all members choose the same list.
 func (d DenyList) after(other DenyList) bool {
 	if d.Epoch != other.Epoch {
 		return d.Epoch > other.Epoch
@@ -144,8 +143,8 @@ func (d DenyList) after(other DenyList) bool {
 	return bytes.Compare(d.Sig, other.Sig) > 0
 }
 
-// Deny signs the list that follows prev and names the peers too. The zero
-// DenyList is the one before the first.
+// Deny signs a new list with the peers of prev and the given peers. For the first list, prev is the
+// zero DenyList.
 func (a *Authority) Deny(prev DenyList, now time.Time, peers ...peer.ID) (DenyList, error) {
 	add := DenyList{}
 	for _, p := range peers {
@@ -157,8 +156,8 @@ func (a *Authority) Deny(prev DenyList, now time.Time, peers ...peer.ID) (DenyLi
 	return a.merge(prev, add, now)
 }
 
-// merge signs a list that follows both and names the peers of both: what two
-// holders of the key expelled at the same time stays expelled.
+// merge signs a new list with the peers of both x and y, so that nothing is lost when two key
+// holders expel at the same time.
 func (a *Authority) merge(x, y DenyList, now time.Time) (DenyList, error) {
 	d := DenyList{Cluster: a.ClusterID(), Epoch: max(x.Epoch, y.Epoch) + 1}
 	for _, e := range slices.Concat(x.Peers, y.Peers) {

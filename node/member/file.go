@@ -33,13 +33,12 @@ func readSecret(file string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// damaged is the error of a file that has not what was written to it once.
+// damaged returns the error for a corrupt file.
 func damaged(what, file, remedy string, err error) error {
 	return fmt.Errorf("read %s: %s is damaged (%w); move it away and %s", what, file, err, remedy)
 }
 
-// createSecret writes a new file with mode 0600 and never replaces one: the
-// error is fs.ErrExist then. Nobody sees it half written.
+// createSecret atomically creates a file with mode 0600. It returns fs.ErrExist if the file exists.
 func createSecret(file string, b []byte) error {
 	tmp, err := writeTemp(file, b)
 	if err != nil {
@@ -52,8 +51,8 @@ func createSecret(file string, b []byte) error {
 	return syncDir(filepath.Dir(file))
 }
 
-// replaceSecret writes a file with mode 0600 in the place of an older one, if
-// there is one; a crash leaves either.
+// replaceSecret creates or replaces a file with mode 0600. A crash leaves the old file or the new
+// one.
 func replaceSecret(file string, b []byte) error {
 	tmp, err := writeTemp(file, b)
 	if err != nil {
@@ -65,7 +64,7 @@ func replaceSecret(file string, b []byte) error {
 	return syncDir(filepath.Dir(file))
 }
 
-// writeTemp writes a file beside the one named, down to the disk.
+// writeTemp writes and syncs a temporary file next to file.
 func writeTemp(file string, b []byte) (name string, err error) {
 	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+"-*") // mode 0600
 	if err != nil {

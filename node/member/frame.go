@@ -19,8 +19,8 @@ func writeFrame(w io.Writer, v any) error {
 	return err
 }
 
-// readFrame reads a message of at most limit bytes into v, which is a pointer.
-// No more memory is taken than what arrives.
+// readFrame reads a message of at most limit bytes into v, which is a pointer. It allocates only
+// for bytes that actually arrive.
 func readFrame(r io.Reader, limit int, v any) error {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

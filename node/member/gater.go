@@ -31,11 +31,10 @@ func (g gater) InterceptSecured(_ network.Direction, p peer.ID, _ network.ConnMu
 	return !g.m.Denied(p)
 }
 
-// InterceptUpgraded lets through only connections between members: those whose
-// handshake was Protocol's, and those on QUIC whose TLS certificate is a
-// member's. It holds for QUIC transports that are not ours too. A connection
-// through a relay does not say how it was secured; it was by one of the host's
-// security protocols, of which newcomers' never ends in a connection.
+// InterceptUpgraded allows only connections between members: those secured by Protocol, and QUIC
+// connections (of any QUIC transport) that show a member's certificate. A relayed connection does
+// not report how it was secured. It must have been by Protocol, because JoinProtocol never yields a
+// connection.
 func (g gater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
 	state := c.ConnState()
 	if state.Security == Protocol || state.Transport == throughRelay {

@@ -7,32 +7,32 @@ import (
 
 const (
 	maxRecord = 16 << 10  // what TLS puts into one record at most
-	maxGather = 288 << 10 // bytes of records that wait for each other
+	maxGather = 288 << 10 // the most bytes of records that are buffered
 )
 
-// gather is a connection below TLS. TLS writes each record by itself, a system
-// call and mostly a wake-up of the other end for every 16 KiB; while held the
-// records wait for each other and go out as one write.
+// gather is a buffering connection below TLS. TLS writes each 16 KiB record separately, which costs
+// a system call and usually wakes the other end. Between hold and send, gather collects the records
+// into one write.
 type gather struct {
-	net.Conn // of package nowait, if it is a socket
+	net.Conn // a socket is wrapped by package nowait
 
 	mu   sync.Mutex
 	held bool
 	buf  *[]byte // nil while nothing waits
-	err  error   // of a write that TLS was told had succeeded
+	err  error   // from a buffered write, which TLS believes has succeeded
 }
 
 var gatherPool = sync.Pool{New: func() any { b := make([]byte, 0, maxGather); return &b }}
 
-// hold has what is written wait for send.
+// hold buffers writes until send.
 func (g *gather) hold() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held = true
 }
 
-// send writes what waits. After an error nothing more can be written: the other
-// end would miss records.
+// send writes the buffer. After an error nothing more can be written: the other end would miss
+// records.
 func (g *gather) send() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -53,7 +53,7 @@ func (g *gather) flush() {
 	g.buf = nil
 }
 
-// Write is the connection's, in the order of the calls, or waits for send.
+// Write writes to the connection, or to the buffer while it is held. The order is kept.
 func (g *gather) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -39,8 +39,8 @@ func identityWith(key crypto.PrivKey, ext pkix.Extension, from, to time.Time) (*
 	return libp2ptls.NewIdentity(key, libp2ptls.WithCertTemplate(t))
 }
 
-// template is what libp2p fills in its own extension and key into. A template
-// serves once: libp2p changes it.
+// template makes a certificate template, to which libp2p adds its key and extension. Use it only
+// once, because libp2p changes it.
 func template(ext pkix.Extension, from, to time.Time) (*x509.Certificate, error) {
 	limit := new(big.Int).Lsh(big.NewInt(1), 62)
 	serial, err := rand.Int(rand.Reader, limit)
@@ -95,8 +95,8 @@ type verified struct {
 	peer peer.ID
 }
 
-// chain makes a handshake check what libp2p checks and then ours. It returns
-// where the other end's identity is after the handshake.
+// chain makes a handshake run check after libp2p's own verification. A successful handshake fills
+// in the result with the other end's identity.
 func chain(conf *tls.Config, keys <-chan crypto.PubKey, check func(peer.ID, *x509.Certificate) error) *verified {
 	v := &verified{}
 	libp2ps := conf.VerifyPeerCertificate

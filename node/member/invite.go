@@ -19,7 +19,7 @@ import (
 
 // Limits of invites.
 const (
-	// DefaultInviteTTL is how long an invite lasts that is made without saying.
+	// DefaultInviteTTL is the default lifetime of an invite.
 	DefaultInviteTTL = time.Hour
 	// MaxInviteTTL is the longest that any invite lasts.
 	MaxInviteTTL = 30 * 24 * time.Hour
@@ -42,7 +42,7 @@ type Invite struct {
 	ClusterPub []byte // the cluster's public key
 	Role       Role
 	Expires    time.Time // whole seconds
-	Addrs      []string  // multiaddrs with /p2p/ of peers that take it
+	Addrs      []string  // multiaddrs with /p2p/ of peers that accept it
 
 	secret []byte // seed of the key that proves possession
 }
@@ -164,7 +164,7 @@ func parseMemberAddr(s string) (ma.Multiaddr, error) {
 	return a, nil
 }
 
-// key is what the invite's secret signs with.
+// key derives the signing key from the invite's secret.
 func (i Invite) key() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(i.secret) }
 
 // joinProof is what a newcomer shows in its TLS certificate: that it has an
@@ -175,8 +175,8 @@ type joinProof struct {
 	Lapsed []byte `cbor:"3,keyasint,omitempty"` // a Certificate
 }
 
-// inviteSigned is what the secret signs: it is of no use to another peer, nor in
-// another cluster.
+// inviteSigned returns the bytes that the secret signs. They tie the proof to one peer and one
+// cluster.
 func inviteSigned(cluster string, p peer.ID) []byte {
 	return slices.Concat([]byte(inviteWords), []byte(cluster), []byte{0}, []byte(p))
 }

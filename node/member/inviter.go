@@ -20,19 +20,18 @@ import (
 const (
 	// MaxInvites bounds the invites that a peer remembers.
 	MaxInvites = 1024
-	// remembered is how long after its expiry an invite is remembered, so that
-	// who comes too late is told so.
+	// remembered is how long an expired invite is kept, so that a late newcomer learns that it
+	// expired.
 	remembered = 24 * time.Hour
 )
 
 // ErrTooManyInvites refuses an invite when MaxInvites are open.
 var ErrTooManyInvites = errors.New("this peer has as many open invites as it can")
 
-// errUnknownInvite is for the log of the member: who shows one gets no further
-// than the handshake.
+// errUnknownInvite stays at the member. The newcomer only sees its handshake fail.
 var errUnknownInvite = errors.New("it shows an invite that was not made here, or long ago")
 
-// InviterConfig says who invites.
+// InviterConfig configures an Inviter.
 type InviterConfig struct {
 	Authority  *Authority
 	Membership *Membership
@@ -42,7 +41,7 @@ type InviterConfig struct {
 	Addrs func() []string
 	// TTL is how long the certificates of newcomers last. Default: DefaultTTL.
 	TTL time.Duration
-	// Logger takes what newcomers did. Default: discard.
+	// Logger logs invites and newcomers. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -77,11 +76,11 @@ func NewInviter(cfg InviterConfig) (*Inviter, error) {
 	return i, nil
 }
 
-// New makes an invite that this peer takes once; a ttl of 0 is
-// DefaultInviteTTL. It is on disk before it is returned.
+// New makes an invite that this peer accepts once; a ttl of 0 is DefaultInviteTTL. It is on disk
+// before it is returned.
 func (i *Inviter) New(role Role, ttl time.Duration) (Invite, error) { return i.NewFor("", role, ttl) }
 
-// NewFor is New for a machine of a user, whose machines have their jobs together.
+// NewFor is like New, but the newcomer will belong to user and share that user's jobs.
 func (i *Inviter) NewFor(user string, role Role, ttl time.Duration) (Invite, error) {
 	if ttl == 0 {
 		ttl = DefaultInviteTTL
@@ -133,24 +132,22 @@ func (i *Inviter) Open() int {
 	return n
 }
 
-// forget drops what nobody needs to be told about any more; mu is held.
+// forget drops invites that expired long enough ago; mu is held.
 func (i *Inviter) forget(now time.Time) {
 	keep := remembered
 	if len(i.all) >= MaxInvites {
-		keep = 0 // room for new ones is worth more
+		keep = 0 // make room for new invites
 	}
 	maps.DeleteFunc(i.all, func(_ string, v invited) bool { return now.Sub(v.expires) >= keep })
 }
 
-// save writes all invites; mu is held, so that files are in the order of what
-// they say.
+// save writes all invites. mu is held, so an older state cannot overwrite a newer one.
 func (i *Inviter) save() error {
 	all := slices.SortedFunc(maps.Values(i.all), func(x, y invited) int { return strings.Compare(x.pub, y.pub) })
 	return i.cfg.Store.saveInvites(i.cfg.Membership.ClusterID(), all)
 }
 
-// proves reports why a newcomer has shown nothing worth an answer. It changes
-// nothing.
+// proves checks a newcomer's proof. It does not use up the invite.
 func (i *Inviter) proves(proof joinProof, p peer.ID) error {
 	if len(proof.Lapsed) > 0 {
 		_, err := i.lapsed(proof, p)
@@ -165,7 +162,7 @@ func (i *Inviter) proves(proof joinProof, p peer.ID) error {
 	return nil
 }
 
-// lapsed is the certificate of a member that comes back.
+// lapsed checks and returns the expired certificate of a returning member.
 func (i *Inviter) lapsed(proof joinProof, p peer.ID) (Certificate, error) {
 	cert, err := ParseCertificate(proof.Lapsed)
 	if err != nil {
@@ -183,8 +180,8 @@ func (i *Inviter) lapsed(proof joinProof, p peer.ID) (Certificate, error) {
 	return cert, nil
 }
 
-// admit decides about a newcomer whose proof is good, and signs its
-// certificate. That an invite is used is on disk before anybody is told.
+// admit checks a newcomer's proof and signs its certificate. The invite is marked as used on disk
+// before admit returns.
 func (i *Inviter) admit(proof joinProof, p peer.ID) (Certificate, error) {
 	grant, err := i.grant(proof, p)
 	if err == nil {
@@ -201,7 +198,8 @@ func (i *Inviter) admit(proof joinProof, p peer.ID) (Certificate, error) {
 	return Certificate{}, err
 }
 
-// grant is what a newcomer's certificate is to say of it.
+// grant uses up the newcomer's invite, if it came with one, and returns the fields for its
+// certificate.
 func (i *Inviter) grant(proof joinProof, p peer.ID) (Certificate, error) {
 	if err := i.proves(proof, p); err != nil {
 		return Certificate{}, err
@@ -237,7 +235,7 @@ func (i *Inviter) grant(proof joinProof, p peer.ID) (Certificate, error) {
 	return v.grant(), nil
 }
 
-// reachable puts addresses last that only this machine can reach.
+// reachable moves loopback addresses to the end.
 func reachable(addrs []string) []string {
 	var far, near []string
 	for _, s := range addrs {

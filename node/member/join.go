@@ -25,8 +25,8 @@ import (
 const (
 	// joinWait bounds a newcomer's exchange over one address.
 	joinWait = 10 * time.Second
-	// joinSpan is how far from now a newcomer's TLS certificate is valid in
-	// both directions: its clock need not be right to join.
+	// joinSpan is how long before and after now a newcomer's TLS certificate is valid, to allow for
+	// a wrong clock.
 	joinSpan = 48 * time.Hour
 
 	maxJoinAddrs = 64
@@ -146,7 +146,7 @@ func (j joiner) exchangeAt(ctx context.Context, at ma.Multiaddr, id peer.ID) (jo
 	return j.overTCP(ctx, at, id)
 }
 
-// checkMember checks that who answers is a peer of the cluster.
+// checkMember checks that the answering peer is a member of the cluster.
 func (j joiner) checkMember(p peer.ID, leaf *x509.Certificate) error {
 	b, ok := extension(leaf, certificateOID)
 	if !ok {
@@ -232,7 +232,7 @@ func (j joiner) overQUIC(ctx context.Context, at ma.Multiaddr, id peer.ID) (join
 	return exchangeJoin(s)
 }
 
-// exchangeJoin says the request and reads the answer.
+// exchangeJoin sends the request and reads the answer.
 func exchangeJoin(rw io.ReadWriter) (a joinAnswer, err error) {
 	if err := writeFrame(rw, joinRequest{Version: joinVersion}); err != nil {
 		return a, fmt.Errorf("ask for a certificate: %w", err)

@@ -18,8 +18,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 )
 
-// maxJoins bounds newcomers that a peer answers at once; one more is
-// disconnected and may try again.
+// maxJoins limits how many newcomers are answered at once. Others are disconnected and may try
+// again.
 const maxJoins = 16
 
 var (
@@ -29,7 +29,7 @@ var (
 	errNotDial = errors.New("this protocol is for newcomers: members do not dial with it")
 )
 
-// inviter is who decides about newcomers, if this peer does.
+// inviter returns this peer's Inviter, or errNoJoin if it has none.
 func (m *Membership) inviter() (*Inviter, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -39,8 +39,8 @@ func (m *Membership) inviter() (*Inviter, error) {
 	return m.admits, nil
 }
 
-// newcomer finds the proof in a newcomer's TLS certificate and checks that it
-// is one at all: whoever has none learns nothing.
+// newcomer extracts and checks the proof in a newcomer's TLS certificate. A peer without a valid
+// proof gets no answer.
 func (m *Membership) newcomer(p peer.ID, leaf *x509.Certificate) (joinProof, error) {
 	i, err := m.inviter()
 	if err != nil {
@@ -57,7 +57,7 @@ func (m *Membership) newcomer(p peer.ID, leaf *x509.Certificate) (joinProof, err
 	return proof, i.proves(proof, p)
 }
 
-// answer is the exchange with a newcomer who has shown a proof.
+// answer reads a newcomer's request and sends a certificate or a refusal.
 func (m *Membership) answer(rw io.ReadWriter, p peer.ID, proof joinProof) error {
 	i, err := m.inviter()
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *joinSecurity) SecureInbound(ctx context.Context, insecure net.Conn, _ p
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
-	select { // after the handshake, so that strangers do not hold places
+	select { // after the handshake, so that strangers cannot use up the slots
 	case s.m.joining <- struct{}{}:
 		defer func() { <-s.m.joining }()
 	default:
@@ -141,7 +141,7 @@ func newJoins(m *Membership) *joins {
 	return j
 }
 
-// conn answers a newcomer, or disconnects who is none.
+// conn answers a newcomer and disconnects anybody else.
 func (j *joins) conn(c transport.CapableConn, leaf *x509.Certificate) {
 	proof, err := j.m.newcomer(c.RemotePeer(), leaf)
 	if err == nil {

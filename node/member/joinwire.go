@@ -7,11 +7,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// JoinProtocol is the security protocol by which newcomers reach a member: TLS
-// 1.3 as libp2p has it, in which the newcomer shows a joinProof and the member
-// its certificate. Then one request, one answer, and the end of the connection:
-// nothing else of the member can be reached by it. On QUIC it is the same on
-// the one stream of a connection.
+// JoinProtocol is the security protocol by which newcomers reach a member. It is libp2p's TLS 1.3,
+// in which the newcomer shows a joinProof and the member its certificate. After one request and one
+// answer the connection ends, so the newcomer reaches nothing else. On QUIC the same exchange runs
+// on a single stream.
 const JoinProtocol protocol.ID = "/raygo-join/1.0.0"
 
 // joinVersion is the version of the messages below. Fields are only ever added.
@@ -19,7 +18,7 @@ const JoinProtocol protocol.ID = "/raygo-join/1.0.0"
 //	1  the first
 const joinVersion = 1
 
-// joinRequest is what the newcomer says.
+// joinRequest asks for a certificate.
 type joinRequest struct {
 	Version uint16 `cbor:"1,keyasint"`
 }
@@ -32,7 +31,7 @@ type joinAnswer struct {
 	Text        string  `cbor:"4,keyasint,omitempty"`
 }
 
-// refusal says in one number why a newcomer is refused.
+// refusal is a code for why a newcomer is refused.
 type refusal uint8
 
 const (
@@ -46,7 +45,7 @@ const (
 var (
 	ErrInviteUsed    = errors.New("the invite has been used by another peer")
 	ErrInviteExpired = errors.New("the invite has expired")
-	// ErrNotAdmitted is a newcomer that a member answered and refused.
+	// ErrNotAdmitted means that a member answered and refused the newcomer.
 	ErrNotAdmitted = errors.New("the cluster does not admit this peer")
 )
 

@@ -16,7 +16,7 @@ import (
 // Times of a Keeper.
 const (
 	sweepEvery   = time.Minute
-	lookEvery    = time.Minute // at the clock: timers stand still while a machine sleeps
+	lookEvery    = time.Minute // how often to check the clock: timers stop while a machine sleeps
 	streamWait   = 5 * time.Second
 	retryLongest = 5 * time.Minute
 )
@@ -24,15 +24,15 @@ const (
 // Bounds of a Keeper.
 const (
 	syncWorkers  = 4
-	maxSyncQueue = 4096 // peers that wait for a sync; one more is synced when it connects again
+	maxSyncQueue = 4096 // peers that wait for a sync; others are synced when they reconnect
 	maxServed    = 64   // requests answered at once
 )
 
-// ErrNoAuthority is an act that takes the cluster's key, at a peer without it.
+// ErrNoAuthority means that an operation needs the cluster's key, which this peer does not hold.
 var ErrNoAuthority = errors.New(
 	"this peer does not hold the cluster's key: ask one that was started with --cluster-key")
 
-// KeeperConfig says whose membership is kept.
+// KeeperConfig configures a Keeper.
 type KeeperConfig struct {
 	Host       host.Host
 	Membership *Membership
@@ -40,20 +40,18 @@ type KeeperConfig struct {
 	Authority *Authority
 	// Store keeps certificates and the deny list. Default: they are not kept.
 	Store *Store
-	// Addrs are addresses of members, with /p2p/ID, that are asked for a new
-	// certificate when this peer's has lapsed: nobody connects to it any more
-	// then. Default: those that the store has.
+	// Addrs returns addresses of members, with /p2p/ID, to ask for a new certificate after this
+	// peer's has expired and its connections are gone. The addresses in Store are tried too.
 	Addrs func() []string
-	// TTL is how long certificates last that this peer issues. Default:
-	// DefaultTTL.
+	// TTL is the lifetime of the certificates that this peer issues. Default: DefaultTTL.
 	TTL time.Duration
-	// Logger takes what is done. Default: discard.
+	// Logger logs renewals and expulsions. Default: discard.
 	Logger *slog.Logger
 }
 
-// Keeper keeps a running peer a member: it renews the certificate, passes on
-// the deny list, disconnects who is a member no more, and at a peer that holds
-// the cluster's key renews those of others.
+// Keeper maintains a running peer's membership. It renews the certificate, passes on the deny list
+// and disconnects former members. If it holds the cluster's key, it also renews the certificates of
+// others.
 type Keeper struct {
 	cfg  KeeperConfig
 	m    *Membership
@@ -156,9 +154,8 @@ func (k *Keeper) sweeping(ctx context.Context) {
 	}
 }
 
-// Expel takes a peer's membership: the deny list that names it is in force here
-// when Expel returns, and on its way to all connected members. It takes the
-// cluster's key.
+// Expel removes a peer from the cluster. When it returns, the new deny list is in force here and on
+// its way to all connected members. It needs the cluster's key.
 func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
 	if k.cfg.Authority == nil {
 		return DenyList{}, fmt.Errorf("expel peer %s: %w", p, ErrNoAuthority)
@@ -178,8 +175,8 @@ func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
 	return list, nil
 }
 
-// Take puts in force a deny list that came from elsewhere. A holder of the
-// cluster's key makes one list of two that do not know of each other.
+// Take applies a deny list from another peer. If that list and ours have diverged, a key holder
+// merges them.
 func (k *Keeper) Take(list DenyList) error {
 	if list.Epoch == 0 {
 		return nil
@@ -207,7 +204,7 @@ func (k *Keeper) Take(list DenyList) error {
 	return k.enforce(list)
 }
 
-// recent is a list without what a new one would leave out.
+// recent returns d without the entries that are old enough to drop.
 func (k *Keeper) recent(d DenyList) DenyList {
 	now := k.m.now()
 	var keep []Denied
@@ -220,8 +217,7 @@ func (k *Keeper) recent(d DenyList) DenyList {
 	return d
 }
 
-// enforce puts a list in force, keeps it, disconnects whom it names and passes
-// it on; mu is held.
+// enforce applies a list, disconnects the peers on it, passes it on and saves it; mu is held.
 func (k *Keeper) enforce(list DenyList) error {
 	if err := k.m.Deny(list); err != nil {
 		return err

@@ -43,7 +43,7 @@ type Membership struct {
 	admits   *Inviter
 }
 
-// shown is what a member last showed.
+// shown is the certificate that a member last presented, and when.
 type shown struct {
 	cert Certificate
 	at   time.Time
@@ -120,9 +120,9 @@ func (m *Membership) Renew(cert Certificate) error {
 	return err
 }
 
-// Deny puts a deny list in force. A list that is not the cluster's, or older
-// than the one in force, is refused; the one in force again is fine. It does not
-// close connections: the Keeper does.
+// Deny puts a deny list in force. A list that is not the cluster's, or older than the one in force,
+// is refused; repeating the current list is allowed. It does not close connections: the Keeper
+// does.
 func (m *Membership) Deny(list DenyList) error {
 	if list.Epoch == 0 && len(list.Peers) == 0 {
 		return nil
@@ -155,8 +155,7 @@ func (m *Membership) Denied(p peer.ID) bool {
 	return m.DenyList().Has(p)
 }
 
-// Check reports why a certificate does not make this peer a member; nil means
-// that it does. A good one is remembered: it is what RoleOf answers from.
+// Check checks that cert makes p a member. It remembers a valid certificate for RoleOf.
 func (m *Membership) Check(p peer.ID, cert Certificate) error {
 	now := m.now()
 	if err := cert.Verify(m.pub, now); err != nil {
@@ -175,7 +174,7 @@ func (m *Membership) Check(p peer.ID, cert Certificate) error {
 		return ErrTooManyMembers
 	}
 	if ok && before.cert.NotBefore.After(cert.NotBefore) {
-		cert = before.cert // an older one does not undo what a newer one says
+		cert = before.cert // keep the newer certificate
 	}
 	m.known[p] = shown{cert: cert, at: now}
 	return nil
@@ -200,8 +199,8 @@ func (m *Membership) CertificateOf(p peer.ID) (Certificate, bool) {
 	return s.cert, true
 }
 
-// Guard lets a stream handler see only streams of members that may do what is
-// open to need; others are reset.
+// Guard wraps a stream handler. It resets streams from peers that do not have at least the role
+// need.
 func (m *Membership) Guard(need Role, handle network.StreamHandler) network.StreamHandler {
 	return func(s network.Stream) {
 		if r, ok := m.RoleOf(s.Conn()); !ok || !r.Allows(need) {
@@ -228,8 +227,8 @@ func (m *Membership) Members() []Member {
 	return all
 }
 
-// sweep forgets members that are not connected and were not seen lately, and
-// names those connected whose certificate has lapsed.
+// sweep forgets members that are disconnected and were not seen lately. It returns the connected
+// members whose certificates have expired.
 func (m *Membership) sweep(connected func(peer.ID) bool) (lapsed []peer.ID) {
 	now := m.now()
 	m.mu.Lock()

@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// counts are of what happened at the door.
+// counts are the counters behind the metrics.
 type counts struct {
-	refused     atomic.Int64 // handshakes, with whoever was no member
+	refused     atomic.Int64 // handshakes with non-members
 	admitted    atomic.Int64 // newcomers
 	notAdmitted atomic.Int64 // newcomers with an invite or a lapsed certificate
 	notRenewed  atomic.Int64 // attempts
@@ -33,7 +33,7 @@ func (m *Membership) Collector() prometheus.Collector { return collector{m} }
 
 type collector struct{ m *Membership }
 
-// Describe names the metrics.
+// Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descRefused, descJoins, descRenewals, descExpires, descKnown, descDenied, descEpoch,
@@ -42,7 +42,7 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect reads them.
+// Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	m := c.m
 	counter := func(d *prometheus.Desc, n *atomic.Int64, labels ...string) {

@@ -20,11 +20,12 @@ import (
 type OpenConfig struct {
 	// Key is the peer's own.
 	Key crypto.PrivKey
-	// Dir keeps the membership: a directory of this peer alone.
+	// Dir stores the membership. No other peer may use it.
 	Dir string
 	// LoopbackDir keeps the key that the user's peers on this machine share.
 	LoopbackDir string
-	// KeyFile is a cluster key file: the peer admits itself. It beats Invite.
+	// KeyFile is a cluster key file, with which the peer admits itself. If it is set, Invite is
+	// ignored.
 	KeyFile string
 	// Invite is the text of an invite, redeemed unless the peer is a member of
 	// its cluster already.
@@ -32,12 +33,11 @@ type OpenConfig struct {
 	// Bootstrap are addresses of members, asked for a new certificate when the
 	// kept one has lapsed.
 	Bootstrap []string
-	// Role is that of a peer that admits itself. Default: RolePeer.
+	// Role is the role of a peer that admits itself. Default: RolePeer.
 	Role Role
-	// TTL is that of the certificate of a peer that admits itself. Default:
-	// DefaultTTL.
+	// TTL is the lifetime of the certificate of a peer that admits itself. Default: DefaultTTL.
 	TTL time.Duration
-	// Logger takes what was done. Default: discard.
+	// Logger logs joins. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -54,9 +54,9 @@ type Opened struct {
 	Addrs []string
 }
 
-// Open makes the peer a member, in this order: by the cluster's key, by an
-// invite or what was got for it before, by a membership kept from an earlier
-// run, and else among the user's own peers on this machine.
+// Open makes the peer a member. It uses the first of these that it has: the cluster's key, an
+// invite, a membership saved by an earlier run, or the key that the user's peers on this machine
+// share.
 func Open(ctx context.Context, cfg OpenConfig) (*Opened, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -107,7 +107,7 @@ func (o *Opened) open(ctx context.Context, cfg OpenConfig) error {
 	return err
 }
 
-// admitSelf is how a machine becomes a member that has the cluster's key.
+// admitSelf issues the peer its own certificate with the cluster's key.
 func (o *Opened) admitSelf(cfg OpenConfig, a *Authority) error {
 	self, err := peer.IDFromPrivateKey(cfg.Key)
 	if err != nil {
@@ -122,8 +122,8 @@ func (o *Opened) admitSelf(cfg OpenConfig, a *Authority) error {
 	return err
 }
 
-// join is how a machine becomes or stays a member that has not the key; the
-// error is fs.ErrNotExist if it is none and has no invite.
+// join loads the saved membership or redeems the invite. It returns fs.ErrNotExist if there is
+// neither.
 func (o *Opened) join(ctx context.Context, cfg OpenConfig) (Joined, error) {
 	kept, keptErr := o.kept(ctx, cfg)
 	if cfg.Invite == "" {
@@ -173,8 +173,8 @@ func (o *Opened) kept(ctx context.Context, cfg OpenConfig) (Joined, error) {
 	return j, o.Store.SaveJoined(j)
 }
 
-// CheckListen reports addresses that a peer must not listen on: among a user's
-// own peers, all that are not loopback.
+// CheckListen checks the addresses to listen on. A peer of the loopback cluster may use only
+// loopback addresses.
 func (o *Opened) CheckListen(addrs []string) error {
 	for _, s := range addrs {
 		a, err := ma.NewMultiaddr(s)

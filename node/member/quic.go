@@ -54,10 +54,9 @@ func (m *Membership) QUIC() libp2p.Option {
 	})
 }
 
-// quicTransport is libp2p's QUIC transport for members. libp2p makes the TLS
-// certificate of a transport once, so that a new certificate of membership
-// means a new transport inside, which then listens in the place of the old one;
-// connections are not touched by that.
+// quicTransport wraps libp2p's QUIC transport for members. A libp2p transport cannot change its TLS
+// certificate, so each renewal creates a new inner transport that takes over the listeners. Open
+// connections are not affected.
 type quicTransport struct {
 	m     *Membership
 	reuse *quicreuse.ConnManager
@@ -109,8 +108,7 @@ func (t *quicTransport) ListenOrder() int { return libp2pquic.ListenOrder }
 
 func (t *quicTransport) String() string { return "QUIC" }
 
-// Close ends the interest in new certificates; connections and listeners are
-// closed by the host.
+// Close stops following renewals. The host closes connections and listeners.
 func (t *quicTransport) Close() error {
 	t.m.mu.Lock()
 	delete(t.m.renewed, t)
@@ -131,8 +129,7 @@ func (t *quicTransport) Listen(addr ma.Multiaddr) (transport.Listener, error) {
 	return l, nil
 }
 
-// renew puts a transport with the membership's present certificate in the place
-// of the one inside.
+// renew replaces the inner transport with one that shows the current certificate.
 func (t *quicTransport) renew() error {
 	next, err := t.make()
 	if err != nil {
@@ -147,12 +144,11 @@ func (t *quicTransport) renew() error {
 	return err
 }
 
-// holdALPN is what the holder of a socket listens for; no handshake with it
-// succeeds.
+// holdALPN is the protocol of the listener that only keeps a socket open. Its handshakes always
+// fail.
 const holdALPN = "raygo-hold"
 
-// relistenFor bounds how long a socket is asked for that libp2p has yet to let
-// go of: it does within half a minute.
+// relistenFor is how long relisten keeps trying. Libp2p can take half a minute to release a socket.
 const relistenFor = time.Minute
 
 // quicListener accepts members on one address. Newcomers are answered here and
@@ -199,20 +195,20 @@ func (l *quicListener) replace(next transport.Transport) error {
 		return nil
 	}
 	if l.inner == nil {
-		return nil // relisten will take the next one
+		return nil // relisten will use the new transport
 	}
-	err := l.inner.Close() // once: libp2p panics at the second
+	err := l.inner.Close() // only once: a second Close panics
 	l.inner = nil
 	in, e := next.Listen(l.addr)
 	if e != nil {
-		return errors.Join(err, e) // Accept begins anew
+		return errors.Join(err, e) // Accept will call relisten
 	}
 	l.inner = in
 	return err
 }
 
-// relisten begins anew after libp2p has given up the socket, as it does when a
-// handshake ends at the very moment of a replacement.
+// relisten listens again after libp2p has given up the socket, as it does when a handshake ends at
+// the very moment of a replacement.
 func (l *quicListener) relisten() error {
 	var err error
 	tick := time.NewTicker(time.Second)
@@ -245,8 +241,7 @@ func (l *quicListener) current() (in transport.Listener, closed bool) {
 	return l.inner, l.closed
 }
 
-// broken gives up a socket on which nothing more is accepted, unless what was
-// listened with has been replaced since.
+// broken closes the socket after in failed to accept, unless in has been replaced since.
 func (l *quicListener) broken(in transport.Listener) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -302,7 +297,7 @@ func (l *quicListener) Close() error {
 	return err
 }
 
-// closeBoth gives up the socket, if it is not given up; mu is held.
+// closeBoth closes the listener and the socket's holder; mu is held.
 func (l *quicListener) closeBoth() (err error) {
 	if l.inner != nil {
 		err = l.inner.Close()

@@ -18,12 +18,12 @@ const (
 	// RenewProtocol is spoken by members that hold the cluster's key: they
 	// issue a new certificate to whoever asks, in the role it has.
 	RenewProtocol protocol.ID = "/raygo/renew/1"
-	// SyncProtocol is spoken by all: which deny list is in force, and the
-	// asker's present certificate.
+	// SyncProtocol is spoken by all members. It exchanges deny lists and shows the caller's current
+	// certificate.
 	SyncProtocol protocol.ID = "/raygo/member/1"
 )
 
-// renewRequest asks for a certificate; who asks, the connection says.
+// renewRequest asks for a certificate. The connection identifies the caller.
 type renewRequest struct {
 	Version uint16 `cbor:"1,keyasint"`
 }
@@ -33,7 +33,7 @@ type renewAnswer struct {
 	Error       string `cbor:"2,keyasint,omitempty"`
 }
 
-// syncRequest says what the asker has.
+// syncRequest carries the caller's certificate and the version of its deny list.
 type syncRequest struct {
 	Certificate []byte `cbor:"1,keyasint"`           // the asker's
 	Epoch       uint64 `cbor:"2,keyasint"`           // of its deny list
@@ -48,18 +48,18 @@ type syncAnswer struct {
 	List  []byte `cbor:"3,keyasint,omitempty"`
 }
 
-// tagLen tells two lists of one epoch apart.
+// tagLen is how many bytes of the signature are sent to tell two lists of one epoch apart.
 const tagLen = 8
 
 func (d DenyList) tag() []byte { return d.Sig[:min(len(d.Sig), tagLen)] }
 
-// lacks reports whether who has a list of this epoch and tag may lack d.
+// lacks reports whether a peer whose list has this epoch and tag may lack d.
 func (d DenyList) lacks(epoch uint64, tag []byte) bool {
 	return d.Epoch > epoch || d.Epoch == epoch && !slices.Equal(d.tag(), tag)
 }
 
-// serving is the handler of one of the protocols: bounded in number and time,
-// and waited for by Run.
+// serving makes a stream handler of answer. It limits the number and duration of requests, and Run
+// waits for them.
 func (k *Keeper) serving(ctx context.Context, answer func(network.Stream) error) network.StreamHandler {
 	return func(s network.Stream) {
 		k.waiting.Lock()
@@ -78,7 +78,7 @@ func (k *Keeper) serving(ctx context.Context, answer func(network.Stream) error)
 		case k.busy <- struct{}{}:
 			defer func() { <-k.busy }()
 		default:
-			member = false // it may ask again
+			member = false // too busy: refuse it, and it may ask again
 		}
 		stop := context.AfterFunc(ctx, func() { _ = s.Reset() })
 		defer stop()
@@ -115,7 +115,8 @@ func (k *Keeper) answerRenew(s network.Stream) error {
 	return writeFrame(s, renewAnswer{Certificate: cert.Bytes()})
 }
 
-// answerSync takes what the asker has and says what it may lack.
+// answerSync applies the caller's certificate and deny list, and sends our list if the caller may
+// lack it.
 func (k *Keeper) answerSync(s network.Stream) error {
 	var q syncRequest
 	if err := readFrame(s, maxSyncFrame, &q); err != nil {
@@ -145,7 +146,7 @@ func (k *Keeper) answerSync(s network.Stream) error {
 	return writeFrame(s, a)
 }
 
-// syncAll syncs with those that wait for it.
+// syncAll syncs with queued peers until ctx is done.
 func (k *Keeper) syncAll(ctx context.Context) {
 	for {
 		select {
@@ -209,8 +210,7 @@ func (k *Keeper) request(ctx context.Context, p peer.ID, proto protocol.ID, q an
 	return s.Close()
 }
 
-// renewing keeps the certificate fresh: at half of its life, then again and
-// again until somebody issues the next.
+// renewing renews the certificate halfway through its life, and retries until that succeeds.
 func (k *Keeper) renewing(ctx context.Context) {
 	due := k.m.Certificate().renewAt()
 	failed := 0
@@ -239,8 +239,8 @@ func (k *Keeper) renewing(ctx context.Context) {
 		}
 		failed++
 		left := cert.NotAfter.Sub(now)
-		// Between a second and five minutes, doubling, with jitter; what has no
-		// authority connected at half life has half a life to find one.
+		// Back off from a second to five minutes, with jitter. Retry more often as the expiry comes
+		// closer.
 		wait := min(time.Second<<min(failed, 9), retryLongest, max(left/10, time.Second))
 		if left < 0 {
 			wait = min(time.Second<<min(failed, 9), retryLongest)
@@ -271,9 +271,8 @@ func (k *Keeper) rejoin(ctx context.Context, lapsed Certificate) error {
 	return k.takeCertificate(cert)
 }
 
-// RenewNow takes a new certificate: of its own making at a peer that holds the
-// cluster's key, else from the first connected member that does, or by joining
-// again if the present one has lapsed.
+// RenewNow gets a new certificate. A peer with the cluster's key issues its own. Other peers ask a
+// connected key holder, or join again if their certificate has expired.
 func (k *Keeper) RenewNow(ctx context.Context) error {
 	if a := k.cfg.Authority; a != nil {
 		own := k.m.Certificate()
@@ -318,7 +317,7 @@ func (k *Keeper) RenewNow(ctx context.Context) error {
 	return fmt.Errorf("renew the certificate of membership: %w", errors.Join(errs...))
 }
 
-// takeCertificate puts a certificate in use, keeps it and shows it to others.
+// takeCertificate puts a certificate in use, saves it and shows it to others.
 func (k *Keeper) takeCertificate(cert Certificate) error {
 	if err := k.m.Renew(cert); err != nil {
 		return err

@@ -16,7 +16,7 @@ const (
 	RoleRead   Role = "read"   // looks: status, lists, metrics
 )
 
-// roles are all of them, the one that may do most first.
+// roles lists the roles, the most powerful first.
 var roles = []Role{RolePeer, RoleClient, RoleRead}
 
 // ParseRole checks a role's name.
@@ -31,7 +31,7 @@ func ParseRole(s string) (Role, error) {
 	return "", fmt.Errorf("role %q is not one of %s", s, strings.Join(names, ", "))
 }
 
-// Allows reports whether a member of role r may do what is open to role need.
+// Allows reports whether role r has at least the rights of need.
 func (r Role) Allows(need Role) bool {
 	i := slices.Index(roles, r)
 	return i >= 0 && i <= slices.Index(roles, need)

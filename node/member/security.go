@@ -18,16 +18,15 @@ import (
 	"github.com/raygo/raygo/internal/nowait"
 )
 
-// Protocol is the security protocol of members on TCP: TLS 1.3 as libp2p has
-// it, with certificates of membership. That it is not libp2p's own keeps other
-// libp2p programs out before the handshake begins.
+// Protocol is the security protocol of members on TCP: libp2p's TLS 1.3 with certificates of
+// membership. It has its own name, so other libp2p programs are turned away before the handshake.
 const Protocol protocol.ID = "/raygo-tls/1.0.0"
 
 // libp2pALPN is what libp2p negotiates in TLS when no muxer is chosen there.
 const libp2pALPN = "libp2p"
 
-// Security are the options of a libp2p host on TCP: connections of members, and
-// newcomers' handshakes. Give the host Gater too.
+// Security is the libp2p option that secures TCP connections of members and answers newcomers. The
+// host also needs Gater.
 func (m *Membership) Security() libp2p.Option {
 	return libp2p.ChainOptions(
 		libp2p.Security(string(Protocol), func(_ protocol.ID, muxers []upgrader.StreamMuxer) *security {
@@ -52,13 +51,13 @@ var _ sec.SecureTransport = (*security)(nil)
 // ID is the protocol.
 func (s *security) ID() protocol.ID { return Protocol }
 
-// SecureInbound is the handshake as the one that was dialled.
+// SecureInbound runs the server's side of the handshake.
 func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
 	conf, keys := s.m.current().ConfigForPeer(p)
 	v := chain(conf, keys, s.m.checkLeaf)
 	conf.NextProtos = append(slices.Clone(s.muxers), conf.NextProtos...)
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		// TLS would take the first of ours; libp2p takes the dialler's first.
+		// TLS would choose by our preference, but libp2p goes by the dialler's.
 		for _, proto := range hello.SupportedProtos {
 			if slices.Contains(s.muxers, proto) {
 				own := conf.Clone()
@@ -72,8 +71,8 @@ func (s *security) SecureInbound(ctx context.Context, insecure net.Conn, p peer.
 	return s.handshake(ctx, out, tls.Server(out, conf), v)
 }
 
-// SecureOutbound is the handshake as the one that dials. As in libp2p it may
-// succeed though the other end refuses us: that shows at the first read.
+// SecureOutbound runs the client's side of the handshake. As in libp2p it may succeed though the
+// other end refuses us: that shows at the first read.
 func (s *security) SecureOutbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
 	conf, keys := s.m.current().ConfigForPeer(p)
 	v := chain(conf, keys, s.m.checkLeaf)
@@ -109,7 +108,7 @@ type secured struct {
 	state network.ConnectionState
 }
 
-// Write is TLS's, but the records of a large write leave together.
+// Write sends the TLS records of a large write together.
 func (c *secured) Write(b []byte) (int, error) {
 	if len(b) <= maxRecord {
 		return c.Conn.Write(b)

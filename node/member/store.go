@@ -56,8 +56,8 @@ func HasJoined(dir string) bool {
 
 func (s *Store) path(name string) string { return filepath.Join(s.dir, name) }
 
-// Joined is what was saved last; the error is fs.ErrNotExist if nothing was. Its
-// form is checked; whether the certificate is good now is not.
+// Joined loads the saved membership, or returns fs.ErrNotExist. It checks the certificate's
+// signature but not its expiry.
 func (s *Store) Joined() (Joined, error) {
 	b, err := readSecret(s.path(joinedFile), maxJoinedFile)
 	if err != nil {
@@ -78,7 +78,7 @@ func (s *Store) Joined() (Joined, error) {
 	return Joined{ClusterPub: w.ClusterPub, Cert: cert, Addrs: w.Addrs}, nil
 }
 
-// SaveJoined replaces what was saved.
+// SaveJoined replaces the saved membership.
 func (s *Store) SaveJoined(j Joined) error {
 	addrs := append([]string{}, j.Addrs[:min(len(j.Addrs), maxInviteAddrs)]...)
 	b := encode(wireJoined{ClusterPub: j.ClusterPub, Cert: j.Cert.Bytes(), Addrs: addrs})
@@ -88,7 +88,7 @@ func (s *Store) SaveJoined(j Joined) error {
 	return nil
 }
 
-// saveCertificate replaces the certificate of what was saved.
+// saveCertificate replaces the saved certificate and keeps the addresses.
 func (s *Store) saveCertificate(clusterPub []byte, cert Certificate) error {
 	j, err := s.Joined()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -97,7 +97,7 @@ func (s *Store) saveCertificate(clusterPub []byte, cert Certificate) error {
 	return s.SaveJoined(Joined{ClusterPub: clusterPub, Cert: cert, Addrs: j.Addrs})
 }
 
-// DenyList is the cluster's list that was saved last; there may be none.
+// DenyList loads the cluster's saved deny list. It returns an empty list if there is none.
 func (s *Store) DenyList(clusterPub []byte) (DenyList, error) {
 	none := DenyList{Cluster: ClusterID(clusterPub)}
 	b, err := readSecret(s.path(deniedFile), maxDenyList)
@@ -130,17 +130,17 @@ func (s *Store) SaveDenyList(d DenyList) error {
 	return nil
 }
 
-// invited is an invite that was made here: not its secret, only what the secret
-// is checked with, so that the file admits nobody.
+// invited records an invite made here. It holds only the public half of the secret, so a stolen
+// file admits nobody.
 type invited struct {
 	pub     string // the secret's public key, 32 bytes
 	role    Role
-	user    string // whose the newcomer will be, or ""
+	user    string // the user that the newcomer will belong to, or ""
 	expires time.Time
 	usedBy  peer.ID // or ""
 }
 
-// grant is what the certificate of who took the invite says of it.
+// grant returns the certificate fields for the peer that used the invite.
 func (v invited) grant() Certificate {
 	return Certificate{Peer: v.usedBy, Role: v.role, User: v.user}
 }
@@ -159,7 +159,7 @@ type wireInvited struct {
 	User    string `cbor:"5,keyasint,omitempty"`
 }
 
-// invites are those of a cluster that were saved last.
+// invites loads the saved invites of a cluster.
 func (s *Store) invites(cluster string) (map[string]invited, error) {
 	all := map[string]invited{}
 	b, err := readSecret(s.path(invitesFile), maxInvitesFile)
@@ -189,7 +189,7 @@ func (s *Store) invites(cluster string) (map[string]invited, error) {
 	return all, nil
 }
 
-// saveInvites replaces those that were saved.
+// saveInvites replaces the saved invites.
 func (s *Store) saveInvites(cluster string, all []invited) error {
 	w := wireInvites{Cluster: cluster, Invites: []wireInvited{}}
 	for _, i := range all {
