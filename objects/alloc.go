@@ -22,7 +22,7 @@ type allocWait struct {
 	err  error
 }
 
-// TryAlloc makes room for an object if that does not take eviction.
+// TryAlloc is like Alloc, but reports false instead of waiting or evicting.
 func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,9 +56,8 @@ func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Exte
 	return e.extent(), nil
 }
 
-// Back has the memory of an object that is yet to be written taken now, by this
-// process. Control groups count a page as that of whoever touches it first, and what
-// lies in the store is not its writer's.
+// Back allocates the pages of an unwritten object from this process. A cgroup is charged for the
+// pages that it touches first, and the store's memory must not be charged to the writer.
 func (s *Store) Back(id raygo.ObjectID) error {
 	s.mu.Lock()
 	var arena *os.File
@@ -144,7 +143,7 @@ func (s *Store) giveUpAlloc(w *allocWait, why func() error) {
 	s.room.advance()
 }
 
-// whyNoRoom is called with mu held.
+// whyNoRoom builds the error for a call that waited too long. mu is held.
 func (s *Store) whyNoRoom(j *job) error {
 	spillErr := s.spiller.err
 	if s.table.dirty.first == nil {
@@ -165,8 +164,8 @@ func (s *Store) whyNoRoom(j *job) error {
 	return fmt.Errorf("%w: %s", ErrStoreFull, why)
 }
 
-// Seal declares an object complete. From then on it may be pinned, read and
-// evicted; it is hashed behind this call.
+// Seal declares an object complete. From then on it may be pinned, read and evicted; it is hashed
+// in the background.
 func (s *Store) Seal(id raygo.ObjectID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -200,8 +199,8 @@ func (s *Store) Abort(id raygo.ObjectID) {
 	}
 }
 
-// Delete forgets an object that nobody needs. What is pinned goes at the last
-// Unpin, what is being written at Seal or Abort.
+// Delete removes an object. A pinned object is removed at its last Unpin, an unsealed one at Seal
+// or Abort.
 func (s *Store) Delete(id raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -220,7 +219,7 @@ func (s *Store) PutBytes(ctx context.Context, id raygo.ObjectID, b []byte) error
 	if err != nil {
 		return fmt.Errorf("put object %s of %d bytes: %w", id, len(b), err)
 	}
-	// The memory file may be closed meanwhile, but not shrunk: a write fails or succeeds.
+	// If the job closes meanwhile, the write may fail but does no harm.
 	if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)); err != nil {
 		s.Abort(id)
 		return fmt.Errorf("put object %s: %w", id, err)

@@ -16,7 +16,7 @@ import (
 // BlockSize is the size of the blocks of an object; an object up to it is one block.
 const BlockSize = 1 << 20
 
-// SumBytes names b by content, computed by the caller alone: for small values.
+// SumBytes returns the CID of b. It uses one goroutine, so it suits small values.
 func SumBytes(b []byte) cid.Cid {
 	if len(b) <= BlockSize {
 		return digestCID(cid.Raw, sha256.Sum256(b))
@@ -30,7 +30,7 @@ func SumBytes(b []byte) cid.Cid {
 	return m.CID()
 }
 
-// CIDOf names the first size bytes of r by content, on all cores.
+// CIDOf returns the CID of the first size bytes of r. It uses all cores.
 func CIDOf(r io.ReaderAt, size int64) (cid.Cid, error) {
 	m, err := ManifestOf(r, size)
 	if err != nil {
@@ -44,8 +44,8 @@ func ManifestOf(r io.ReaderAt, size int64) (Manifest, error) {
 	return manifestOf(r, size, hashers)
 }
 
-// hashers is how many goroutines hash at a time. A process that has little to do
-// may run on fewer CPUs for a while (package node/procs), so that it is asked once.
+// hashers is how many goroutines hash at a time. GOMAXPROCS is read only once, because package
+// node/procs lowers it while the process is idle.
 var hashers = runtime.GOMAXPROCS(0)
 
 func manifestOf(r io.ReaderAt, size int64, workers int) (Manifest, error) {

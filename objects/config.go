@@ -28,29 +28,29 @@ type Config struct {
 	// PutWait is how long an Alloc may wait for room before ErrStoreFull.
 	// Default: 30 s.
 	PutWait time.Duration
-	// FuseBytes is the size from which on a spill file takes no more objects, so
-	// that many small objects do not become many small files. Default: 100 MiB.
+	// FuseBytes is the size at which a spill file takes no more objects, so that many small objects
+	// do not become many small files. Default: 100 MiB.
 	FuseBytes int64
-	// HashWorkers is how many objects are hashed at a time behind their Seal.
-	// Default: one less than GOMAXPROCS, at least one, so that hashing leaves the
-	// peer a processor to answer with. Negative: objects are hashed on demand only.
+	// HashWorkers is how many objects are hashed at a time in the background. Default: one less
+	// than GOMAXPROCS, at least one, so that hashing leaves the peer a processor to answer with.
+	// Negative: objects are hashed on demand only.
 	HashWorkers int
 	// IOWorkers is how many spills and restores go on at a time. Default: 2.
 	IOWorkers int
 	// MaxWaiting bounds the calls that wait for room, Allocs and Pins each.
 	// Default: 10,000.
 	MaxWaiting int
-	// Idle is how long retained memory is kept that nobody needed. Default: 10 s.
+	// Idle is how long unused retained memory is kept. Default: 10 s.
 	Idle time.Duration
 	// ArenaSize is the length of a job's sparse arena. Default: 1 TiB.
 	ArenaSize uint64
-	// Dropped, if set, is told which objects of SealCopy went to make room. It is
-	// called by an I/O worker and must not block for long.
+	// Dropped, if set, is told which copies (see SealCopy) were evicted. It is called by an I/O
+	// worker and must not block for long.
 	Dropped func([]raygo.ObjectID)
-	// Named, if set, is told the CID of each object that was hashed behind its
-	// Seal. It is called by a hash worker and must not block for long.
+	// Named, if set, is told the CID of each object that was hashed in the background. It is called
+	// by a hash worker and must not block for long.
 	Named func(raygo.ObjectID, cid.Cid)
-	// Logger gets what nobody else is told. Default: slog.Default().
+	// Logger gets the errors that no caller sees. Default: slog.Default().
 	Logger *slog.Logger
 
 	storage storage // tests put failing storage here

@@ -1,5 +1,5 @@
-// Package objects owns the bytes of large objects on one peer: where they are in
-// memory, which of them are on disk, and what they are called by content.
+// Package objects owns the bytes of large objects on one peer: where they are in memory, which of
+// them are on disk, and their content IDs (CIDs).
 //
 // Each job has one arena, a sparse memory file that the job's processes map. The
 // Store hands out page-aligned ranges of it. A range goes through these states:
@@ -24,41 +24,36 @@
 //
 // # Room
 //
-// The limit covers the ranges of all jobs, those that hold objects (live) and
-// those that are free but whose pages have been touched (retained). Retained
-// ranges are handed out again first, since touching a fresh page costs ten times
-// a copy, and are given back by punching holes when the limit needs them, when
-// they have not been needed for a while, and when the job closes.
+// The limit covers the ranges of all jobs: live ranges, which hold objects, and retained ranges,
+// which are free but have touched pages. Retained ranges are reused first, because touching a fresh
+// page costs ten times as much as copying it. They are returned to the system by punching holes:
+// when the limit is reached, after they have been idle, and when the job closes.
 //
-// Who has to wait for room is admitted first: a request is admitted when what
-// cannot be evicted (being written, pinned, promised to earlier requests, or
-// without a disk that could take it) leaves room for all of it. The requests of a
-// job are admitted in order and wait for no other job's; the job that has least is
-// first. Without a disk a job may have seven times what it leaves to others. From then on its bytes
-// are promised, and eviction alone can make them free, so admitted requests never wait for each
-// other. A Pin is admitted as a whole and holds nothing before it is; that is why waiting Pins
-// neither deadlock nor evict each other's objects by turns. Writers go before Pins: they come from
-// tasks that run and will give back what they pin.
+// A request that has to wait for room must first be admitted. That happens when it fits beside the
+// memory that cannot be evicted: objects being written, pinned objects, bytes promised to earlier
+// requests and, without a disk, objects that no other peer has. An admitted request is promised its
+// bytes. Eviction alone can free them, so admitted requests never deadlock. Each job has its own
+// queue, and the job that holds least goes first. Without a disk, a job may hold seven times what
+// it leaves free. A Pin is admitted as a whole and holds nothing until then, so waiting Pins do not
+// evict each other's objects. Writers go before Pins, because they are running tasks that will
+// release their own pins when they finish.
 //
-// How to fill a range: pwrite on the arena for pages that the writer has not
-// mapped and touched yet (2.8 GB/s into fresh pages, 5 GB/s into recycled ones,
-// against 1.1 and 2.5 GB/s through a new mapping, whose faults clear and map page
-// by page), and a copy through a mapping that it has kept (memcpy's speed). The
-// store maps recycled pages together before it copies there (7 GB/s both).
-// Allocating pages ahead (fallocate) gains nothing: they are cleared at the
-// first touch all the same.
+// The fastest way to fill a range depends on its pages. If the writer has already mapped and
+// touched them, it should copy through that mapping. Otherwise pwrite is faster: 2.8 GB/s into
+// fresh pages and 5 GB/s into recycled ones, against 1.1 and 2.5 GB/s through a new mapping, which
+// faults on every page. The store itself maps recycled pages with one call and then copies, at 7
+// GB/s in all. fallocate does not help, because pages are still cleared at the first touch.
 //
 // # Drafts
 //
-// An object may be written more than once at a time: by a task, by the next try of it,
-// and by a fetch. So what is written has a name of its own until it is sealed.
+// Several writers may produce the same object at once: a task, its next attempt, and a fetch. So
+// each writes a draft with a temporary ID, which gets the object's ID when it is sealed.
 //
 // # Names
 //
-// An object of up to BlockSize bytes is named by the CIDv1 of its bytes (raw,
-// sha2-256), a larger one by that of its Manifest (dag-cbor). Names are made
-// behind Seal. What was spilled becomes visible again only after every block has
-// been compared with its digest.
+// An object of up to BlockSize bytes is named by the CIDv1 of its bytes (raw, sha2-256), a larger
+// one by that of its Manifest (dag-cbor). Objects are hashed in the background after Seal. A
+// spilled object becomes visible again only after every block has been compared with its digest.
 //
 // # Views and copies
 //
@@ -67,6 +62,6 @@
 // fixed rule (package sdk) and not left to the garbage collector, which could keep the store pinned
 // for long in a program that allocates little.
 //
-// A copy of what another peer keeps is dropped instead of spilled, and the core is told afterwards.
+// A copy of another peer's object is dropped instead of spilled, and the core is told afterwards.
 // The peer that made an object keeps it, and so does any peer that the owner asks to.
 package objects

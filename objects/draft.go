@@ -6,16 +6,14 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// Draft is a name to write under that no object has. A value may be made here while it
-// is being brought here, or be made twice: each writes a draft, and the first that is
-// whole becomes the object.
+// Draft returns a new temporary ID to write an object under. If several writers produce the same
+// object, each writes its own draft, and the first one sealed becomes the object.
 func (s *Store) Draft(job raygo.JobID) raygo.ObjectID {
 	return raygo.NewTaskID(job, ^raygo.ProcID(0), s.drafts.Add(1)).Object(0)
 }
 
-// Written says that nothing more will be written to a draft. It may go to disk until
-// SealAs or Abort says what becomes of it: a task with many results has room for one of
-// them at a time, and waits for the next without one that is half there.
+// Written marks a draft as fully written, so that it can be spilled while it waits for SealAs or
+// Abort. A task with many results then needs memory for only one at a time.
 func (s *Store) Written(draft raygo.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -27,9 +25,9 @@ func (s *Store) Written(draft raygo.ObjectID) {
 	}
 }
 
-// SealAs declares a draft complete and gives it the object's name. What is here of the
-// object already stays, with its size, and the draft goes: a value does not change, and
-// there may be readers. It is no copy from then on that may be dropped.
+// SealAs seals a draft as object id and returns the object's size. If the object is already here,
+// it may have readers, so it stays and the draft is discarded. Either way the object is kept, as by
+// Keep.
 func (s *Store) SealAs(draft, id raygo.ObjectID) (size uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,8 +52,8 @@ func (s *Store) SealAs(draft, id raygo.ObjectID) (size uint64, err error) {
 	return e.size, nil
 }
 
-// Keep makes a copy of another peer's object one that is spilled, and not dropped, when
-// room is short. It reports false if the object is not here.
+// Keep turns a copy of another peer's object into one of our own: when room is short, it is spilled
+// instead of dropped. Keep reports false if the object is not here.
 func (s *Store) Keep(id raygo.ObjectID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,8 +71,8 @@ func (s *Store) keep(e *entry) {
 	s.room.advance()
 }
 
-// Has reports whether an object is here, sealed. One that was deleted and still has
-// readers is an object again: whoever asks needs it.
+// Has reports whether a sealed object is here. If it was deleted but is still in use, Has undoes
+// the deletion, because the caller needs the object.
 func (s *Store) Has(id raygo.ObjectID) (size uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

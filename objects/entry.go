@@ -51,16 +51,16 @@ type entry struct {
 	state   State
 	pins    int
 	busy    int  // uses by the store itself: hashing, spilling, reading, restoring
-	deleted bool // goes when neither pinned, busy nor being written
+	deleted bool // removed once it is not pinned, busy or being written
 	copied  bool // another peer has it too: dropped, never spilled
 	fixed   bool // counted in committed: see weigh
-	damaged bool // its bytes on disk, the only ones, are not those that were written
-	written bool // a draft that is whole: no object yet, but it may go to disk
+	damaged bool // its only copy is on disk and failed verification
+	written bool // a complete draft, which may be spilled
 	cold    bool // its range was not touched before it was handed out
 
 	manifest *Manifest     // nil until hashed
 	name     string        // the manifest's CID; empty until somebody asked for it
-	unwanted atomic.Bool   // deleted, for a hash under way: needs no mu
+	unwanted atomic.Bool   // mirrors deleted, so that a running hash can stop without mu
 	hashing  chan struct{} // closed when the hash under way has ended; nil if none is
 	disk     *location     // nil if no spill file has a copy
 	waiters  []*pinWait    // admitted Pins that wait for the restore
@@ -69,10 +69,10 @@ type entry struct {
 	prev, next *entry
 }
 
-// pages is what the object takes of the limit.
+// pages is the object's size in bytes, rounded up to whole pages.
 func (e *entry) pages() int64 { return int64(roundUp(e.size)) }
 
-// extent is what readers and writers are told.
+// extent is the object's range with its exact size.
 func (e *entry) extent() Extent { return Extent{e.ext.Offset, e.size} }
 
 // hold keeps an entry's bytes where they are while the store itself uses them.
@@ -101,7 +101,7 @@ type job struct {
 
 	committed int64 // its part of table.committed
 	allocs    []*allocWait
-	pins      []*pinWait // like allocs those that wait to be admitted, in order of arrival
+	pins      []*pinWait // allocs and pins wait to be admitted, in order of arrival
 }
 
 // entryList is a list of sealed, unpinned objects in memory, least recently used first.

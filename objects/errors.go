@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// What calls of a Store fail with. They are wrapped with the object and numbers.
+// Errors of a Store. They are wrapped with details.
 var (
 	// ErrStoreFull: no room appeared within PutWait, or too many calls wait already.
 	ErrStoreFull = errors.New("object store is full")
@@ -17,7 +17,7 @@ var (
 	ErrTooLarge = errors.New("larger than the object store")
 	// ErrNotFound: the store has no such object; it was never there, was deleted or aborted.
 	ErrNotFound = errors.New("no such object in the store")
-	// ErrExists: the ID is in use, if only by readers of an object deleted since.
+	// ErrExists: the ID is in use, possibly by a deleted object that still has readers.
 	ErrExists = errors.New("object already exists")
 	// ErrNotSealed: the object is still being written.
 	ErrNotSealed = errors.New("object is not sealed")

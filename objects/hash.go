@@ -42,8 +42,8 @@ func (h *hasher) loop(ctx context.Context) {
 	}
 }
 
-// hash gives a sealed object its name, and says it. One that was spilled before its turn
-// came was hashed on the way.
+// hash computes an object's manifest, unless spilling already did, and reports its CID to
+// Config.Named.
 func (h *hasher) hash(e *entry) {
 	h.mu.Lock()
 	todo, id, m := h.begin(e), e.id, e.manifest
@@ -65,7 +65,7 @@ func (h *hasher) hash(e *entry) {
 	}
 }
 
-// begin takes an object to hash, unless that is needless or under way.
+// begin holds an object for hashing. It reports false if that is needless or under way. mu is held.
 func (h *hasher) begin(e *entry) bool {
 	if e.deleted || e.manifest != nil || e.hashing != nil || e.state != InMemory {
 		return false
@@ -87,7 +87,7 @@ func (h *hasher) end(e *entry, m Manifest, err error) {
 	h.room.letGo(e)
 }
 
-// CID is the object's name by content. It waits for the hash, or makes it.
+// CID returns an object's CID. It hashes the object, or waits for the hash, if necessary.
 func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
 	m, err := s.Manifest(ctx, id)
 	if err != nil {
@@ -96,7 +96,8 @@ func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
 	return m.CID(), nil
 }
 
-// Manifest lists the blocks of an object. It waits for the hash, or makes it.
+// Manifest lists the blocks of an object. It hashes the object, or waits for the hash, if
+// necessary.
 func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, error) {
 	for {
 		s.mu.Lock()
@@ -131,8 +132,8 @@ func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, erro
 	}
 }
 
-// arenaReader reads a held object in memory, until it is deleted: its range is
-// wanted for others then.
+// arenaReader reads a held object in memory. It stops if the object is deleted, so that the range
+// is freed sooner.
 type arenaReader struct {
 	*io.SectionReader
 	unwanted *atomic.Bool
@@ -142,7 +143,7 @@ func (e *entry) reader() arenaReader {
 	return arenaReader{io.NewSectionReader(e.job.arena, int64(e.ext.Offset), int64(e.size)), &e.unwanted}
 }
 
-// ReadAt is the section's, but fails once the object is deleted.
+// ReadAt fails once the object is deleted.
 func (r arenaReader) ReadAt(p []byte, off int64) (int, error) {
 	if r.unwanted.Load() {
 		return 0, ErrNotFound

@@ -13,13 +13,13 @@ type pinWait struct {
 	job      *job // of the first of ids
 	ids      []raygo.ObjectID
 	admitted chan struct{}
-	pinned   []*entry // of an admitted one, in the order of ids
+	pinned   []*entry // set on admission, in the order of ids
 	left     int      // restores that have not ended
 	done     chan struct{}
 	err      error
 }
 
-// TryPin pins objects that are all in memory, or none.
+// TryPin pins all of the objects or none. It reports false if it would have to wait.
 func (s *Store) TryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,7 +92,7 @@ func (s *Store) waitPin(ctx context.Context, w *pinWait) ([]Extent, error) {
 		case <-w.done:
 			return s.pinResult(w)
 		case <-admitted:
-			// From here on only failing storage can keep it from its room.
+			// Once admitted, it gets its room unless spilling fails.
 			timer := time.NewTimer(s.cfg.PutWait)
 			defer timer.Stop()
 			admitted, timeout = nil, timer.C
@@ -119,8 +119,8 @@ func (s *Store) pinResult(w *pinWait) ([]Extent, error) {
 	return out, nil
 }
 
-// giveUpPin ends a wait, but not one whose objects all have their room when
-// that is what is lacked: they are on their way.
+// giveUpPin fails a waiting Pin. Unless always is set, it spares a Pin whose objects all have their
+// ranges and are being restored.
 func (s *Store) giveUpPin(w *pinWait, why func() error, always bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// restore reads an object back into the range it was given and shows it once
-// all of it is verified.
+// restore reads an object back into its new range, verifies it, and wakes the Pins that wait for
+// it.
 func (sp *spiller) restore(e *entry) {
 	err := sp.readBack(e)
 	sp.mu.Lock()
@@ -87,8 +87,8 @@ func (sp *spiller) readBlock(e *entry, i int, b []byte) error {
 	return last
 }
 
-// Read copies bytes of a sealed object from off on, from memory or, verified
-// block by block, from disk; it restores nothing. It returns io.EOF at the end.
+// Read copies bytes of a sealed object, starting at off. A spilled object is read from disk and
+// verified, but not restored. Read returns io.EOF at the end.
 func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte) (int, error) {
 	s.mu.Lock()
 	e := s.table.find(id)

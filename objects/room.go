@@ -40,9 +40,8 @@ func (c claim) job() *job {
 	return c.restore.job
 }
 
-// advance lets those who wait for room go on as far as they can, in order, and
-// wakes the workers if room has to be made. It is called with mu held after
-// every change that may help anybody.
+// advance admits and grants as many waiting calls as it can, and wakes the I/O workers if they have
+// work. Call it after every change that may free memory.
 func (r *room) advance() {
 	r.admit()
 	for len(r.claims) > 0 && r.grant(r.claims[0]) {
@@ -56,9 +55,8 @@ func (r *room) advance() {
 	}
 }
 
-// admit moves waiting calls to claims while what cannot be evicted leaves room for
-// them: Allocs first. The calls of a job go in order, and wait for no other job's:
-// the job that has least is first.
+// admit admits the waiting calls that fit, Allocs first. Each job's calls go in order, and the job
+// with the fewest committed bytes goes first.
 func (r *room) admit() {
 	if len(r.waiting) == 0 {
 		return
@@ -78,7 +76,7 @@ func (r *room) admit() {
 	r.waiting = slices.DeleteFunc(r.waiting, func(j *job) bool { return len(j.allocs)+len(j.pins) == 0 })
 }
 
-// least is the job with the least committed of those of which something may go on.
+// least returns the job with the fewest committed bytes among the waiting jobs that may accepts.
 func (r *room) least(may func(*job) bool) *job {
 	var found *job
 	for _, j := range r.waiting {
@@ -93,7 +91,7 @@ func (r *room) allocFits(j *job) bool {
 	return len(j.allocs) > 0 && r.table.fits(j, int64(roundUp(j.allocs[0].size)))
 }
 
-// pinFits is true, too, of one that fails now.
+// pinFits reports whether the job's first Pin can leave the queue, because it fits or must fail.
 func (r *room) pinFits(j *job) bool {
 	if len(j.pins) == 0 {
 		return false
@@ -178,8 +176,8 @@ func (r *room) queue(j *job) {
 	}
 }
 
-// mayWait reports whether a job of which so many calls wait may have one more do
-// so beside all that wait.
+// mayWait reports whether a job may queue one more call. its counts the job's waiting calls, and
+// all those of every job.
 func (r *room) mayWait(its, all int) bool {
 	left := r.cfg.MaxWaiting - all
 	return left > 0 && its < mostOfRest*left
@@ -293,8 +291,8 @@ func (r *room) failPins(err error, match func(raygo.ObjectID) bool) {
 	}
 }
 
-// dropClaim ends the claim of an object that nobody waits for any more. What it
-// committed went with its last pin.
+// dropClaim cancels a restore that nobody waits for any more. Its committed bytes were released
+// with its last pin.
 func (r *room) dropClaim(e *entry) {
 	r.removeClaims(func(c claim) bool { return c.restore == e })
 	r.promised -= e.pages()

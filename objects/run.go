@@ -51,8 +51,8 @@ func (s *Store) stop() {
 	s.work.Broadcast()
 }
 
-// unused reports whether nobody reads a job's bytes where they lie. Who does goes
-// on until the process ends.
+// unused reports whether a job's arena can be unmapped. An arena that is in use at shutdown stays
+// mapped until the process ends.
 func (s *Store) unused(j *job) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,9 +111,8 @@ func (s *Store) ioLoop() {
 	}
 }
 
-// next finds the most useful thing to do. Restores come first: they have their
-// range already and need nobody, so one worker is enough for spills and
-// restores at once. What it returns is run without the mutex.
+// next returns the most useful I/O to do, to be run without the mutex, or nil. Restores come first.
+// They have their range and never wait for a spill, so even a single worker cannot deadlock.
 func (s *Store) next() func() {
 	if len(s.room.restores) > 0 {
 		e := s.room.restores[0]
@@ -139,8 +138,8 @@ func (s *Store) next() func() {
 	return nil
 }
 
-// makeRoom prefers what costs least: retained memory, then copies of what is on
-// disk, then spilling.
+// makeRoom frees memory the cheapest way: it punches retained ranges, then evicts objects that
+// exist elsewhere, then spills.
 func (s *Store) makeRoom() func() {
 	for short := s.room.shortage(); short > 0; short = s.room.shortage() {
 		if j, ext, ok := s.retainedRange(uint64(short)); ok {
@@ -181,7 +180,7 @@ func (s *Store) punch(j *job, ext Extent) {
 	s.room.advance()
 }
 
-// freeJob gives back the memory of a closed job, whoever still maps it.
+// freeJob gives back the memory of a closed job, even if a process still maps it.
 func (s *Store) freeJob(j *job) {
 	size := j.ranges.used()
 	err := errors.Join(j.window.close(), punch(j.arena, Extent{0, s.cfg.ArenaSize}), j.arena.Close())

@@ -44,8 +44,8 @@ func (sp *spiller) next(short int64) func() {
 	return func() { sp.spill(v) }
 }
 
-// victims takes the objects to spill next, least recently used first: enough
-// for the shortage, and more while it is at it.
+// victims picks and holds objects of one job to spill, least recently used first. It aims to cover
+// the shortage, and takes more if that makes only a small batch.
 func (sp *spiller) victims(short int64) []*entry {
 	want := max(short, min(sp.cfg.FuseBytes, sp.cfg.Limit/8))
 	var found []*entry
@@ -62,8 +62,7 @@ func (sp *spiller) victims(short int64) []*entry {
 	return found
 }
 
-// spill writes objects to disk; each becomes evictable without cost as soon as
-// it is there. They were taken by victims.
+// spill writes the objects from victims to disk. Each can be evicted as soon as it is written.
 func (sp *spiller) spill(victims []*entry) {
 	err := sp.files.checkDisk()
 	for _, e := range victims {
@@ -144,7 +143,8 @@ func (sp *spiller) writeOut(e *entry) (location, *Manifest, error) {
 	return location{f, off}, m, nil
 }
 
-// spillError names the object. A draft gets its name while it is being spilled.
+// spillError adds the object's ID to err. It locks because a draft may be renamed while it is
+// spilled.
 func (sp *spiller) spillError(e *entry, err error) error {
 	sp.mu.Lock()
 	defer sp.mu.Unlock()

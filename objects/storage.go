@@ -27,11 +27,11 @@ type medium interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// discard gives the room of a part back, where the file system can.
+	// discard frees the disk space of a range, if the file system supports that.
 	discard(off, n int64)
 }
 
-// spillPrefix begins the names of the directories of processes in SpillDir.
+// spillPrefix starts the name of each process's directory in SpillDir.
 const spillPrefix = "raygo-spill-"
 
 // spillDir is a process's own directory under SpillDir. It is locked (flock)
@@ -42,9 +42,8 @@ type spillDir struct {
 	lock *os.File
 }
 
-// openSpillDir makes a directory and removes those of processes that are gone.
-// Making, locking and cleaning are done under a lock of all processes with the
-// same parent.
+// openSpillDir makes a directory and removes those of processes that are gone. It locks parent
+// meanwhile, so that no other process removes the new directory before it is locked.
 func openSpillDir(parent string) (d *spillDir, err error) {
 	all, err := os.Open(parent)
 	if err != nil {
@@ -143,7 +142,7 @@ func (d *spillDir) close() error {
 type diskFile struct{ *os.File }
 
 func (f diskFile) discard(off, n int64) {
-	// Only a saving: the room comes back with the file at the latest, and the
-	// file may have been closed meanwhile.
+	// Errors do not matter: the space is freed with the file anyway, and the file may be closed
+	// already.
 	_ = punch(f.File, Extent{uint64(off), uint64(n)})
 }

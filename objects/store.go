@@ -39,8 +39,8 @@ type shared struct {
 	done bool      // Run has ended or is about to
 }
 
-// Usage is a Store's account of itself. Byte figures are in whole pages but for
-// those of disk.
+// Usage holds a Store's statistics. Bytes in memory are rounded up to whole pages; bytes on disk
+// are exact.
 type Usage struct {
 	Limit    int64 // bytes of memory it may use
 	Used     int64 // bytes of memory in use, Retained included
@@ -64,8 +64,7 @@ type Usage struct {
 	Punched       int64 // bytes of memory given back
 }
 
-// Open makes a Store. With a spill directory it also removes what earlier
-// processes that are gone left there.
+// Open makes a Store. It also removes the spill files that dead processes left in SpillDir.
 func Open(cfg Config) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("open object store: %w", err)
@@ -133,8 +132,8 @@ func (s *Store) findJob(id raygo.JobID) (*job, error) {
 	return nil, ErrNoJob
 }
 
-// CloseJob forgets the job's objects, pinned ones too, and fails whoever waits
-// for room for them. Memory and spill files are given back behind it.
+// CloseJob forgets the job's objects, pinned ones too, and fails whoever waits for room for them.
+// Memory and spill files are freed in the background.
 func (s *Store) CloseJob(id raygo.JobID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,7 +174,7 @@ func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 	return info, true
 }
 
-// Waits reports whether something of a job waits for room.
+// Waits reports whether any call of a job waits for room.
 func (s *Store) Waits(id raygo.JobID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,7 +183,7 @@ func (s *Store) Waits(id raygo.JobID) bool {
 		slices.ContainsFunc(s.room.claims, func(c claim) bool { return c.job() == j }))
 }
 
-// Usage is the store's account of this moment.
+// Usage returns a snapshot of the store's statistics.
 func (s *Store) Usage() Usage {
 	s.mu.Lock()
 	defer s.mu.Unlock()

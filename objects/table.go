@@ -39,7 +39,7 @@ func (t *table) find(id raygo.ObjectID) *entry {
 	return nil
 }
 
-// unsealed finds what is being written, or was and is no object yet.
+// unsealed finds an entry that is being written, or a complete draft.
 func (t *table) unsealed(id raygo.ObjectID) (*entry, error) {
 	j := t.jobs[id.Job()]
 	if j == nil {
@@ -55,7 +55,7 @@ func (t *table) unsealed(id raygo.ObjectID) (*entry, error) {
 	return e, nil
 }
 
-// revive finds a sealed object, a deleted one too that is still in use.
+// revive finds a sealed object. If it was deleted but is still in use, revive undoes the deletion.
 func (t *table) revive(id raygo.ObjectID) *entry {
 	j := t.jobs[id.Job()]
 	if j == nil {
@@ -74,8 +74,8 @@ func (t *table) revive(id raygo.ObjectID) *entry {
 	return e
 }
 
-// replaced makes way for new bytes of an object that is damaged on disk. It goes when
-// those who read it have seen that.
+// replaced deletes e if it is damaged on disk and not pinned, so that the object can be stored
+// again. It reports whether it did.
 func (t *table) replaced(e *entry) bool {
 	if !e.damaged || e.state != Spilled || e.pins > 0 {
 		return false
@@ -87,7 +87,8 @@ func (t *table) replaced(e *entry) bool {
 	return true
 }
 
-// sizeOf sums up the pages of a set, and of those in it that nothing commits yet.
+// sizeOf returns the bytes that a set of objects takes in memory. fresh is the part that is not
+// committed yet.
 func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 	seen := make(map[raygo.ObjectID]bool, len(ids))
 	for _, id := range ids {
@@ -137,7 +138,7 @@ func (t *table) rename(e *entry, id raygo.ObjectID) error {
 	return nil
 }
 
-// discard ends what is being written without a trace.
+// discard deletes an unsealed entry.
 func (t *table) discard(e *entry) {
 	e.deleted = true
 	if e.state == Writing {
@@ -171,7 +172,7 @@ func (t *table) reap(e *entry) {
 	if e.ext.Size > 0 {
 		t.mem.free(e)
 	}
-	if e.job.entries[e.id] == e { // not what took its place
+	if e.job.entries[e.id] == e { // a new entry may have taken its ID
 		delete(e.job.entries, e.id)
 	}
 }
@@ -216,21 +217,20 @@ func (t *table) commit(j *job, n int64) {
 	j.committed += n
 }
 
-// mostOfRest is how much a job may have of what jobs share, as a multiple of what
-// is left then. So there is always something left for one more, however many take
-// all that they can get, and one alone has nearly all. (Choudhury and Hahne,
-// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.)
+// mostOfRest limits a job's share of a common resource to this multiple of what remains free. So
+// one job alone can use most of it, and something is always left for the next job. (Choudhury and
+// Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.)
 const mostOfRest = 7
 
-// fits reports whether a job may write n more bytes. With a disk, who writes keeps
-// nobody out for long. Without one it has the room until it deletes the object, so
-// it has to leave some to others; one object may be of any size.
+// fits reports whether a job may write n more bytes. With a disk it may use all the room, because
+// its objects can be spilled. Without one it must leave some for other jobs, except with its first
+// object.
 func (t *table) fits(j *job, n int64) bool {
 	left := t.cfg.Limit - t.committed - n
 	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= mostOfRest*left)
 }
 
-// list makes an object evictable if it is.
+// list moves an evictable object to the end of the right eviction list.
 func (t *table) list(e *entry) {
 	switch {
 	case e.state != InMemory || e.pins > 0 || e.deleted:
@@ -246,9 +246,8 @@ func (t *table) list(e *entry) {
 	}
 }
 
-// dropClean evicts an object that costs nothing to evict: a copy of what another
-// peer has, else what is on disk already, the least recently used. It reports
-// false if there is none.
+// dropClean evicts the least recently used copy of another peer's object or, failing that, an
+// object that is already on disk. It reports false if there is neither.
 func (t *table) dropClean() bool {
 	for e := t.copies.first; e != nil; e = e.next {
 		if e.busy == 0 {

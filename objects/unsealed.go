@@ -10,10 +10,8 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// WriteUnsealed writes into an object that this process allocated and has not
-// sealed, as io.WriterAt does: through a mapping where that meets pages that have
-// been touched before, and by pwrite into fresh ones, which need not be cleared
-// first then.
+// WriteUnsealed writes into an unsealed object, like io.WriterAt. It copies into recycled pages
+// through a mapping. For fresh pages it uses pwrite, which saves clearing them.
 func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error) {
 	e, err := s.holdUnsealed(id, off, len(p))
 	if err != nil {
@@ -32,8 +30,8 @@ func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, erro
 	return n, nil
 }
 
-// ReadUnsealed reads what WriteUnsealed wrote, as io.ReaderAt does. What was not
-// written yet reads as anything.
+// ReadUnsealed reads what WriteUnsealed wrote, as io.ReaderAt does. Bytes that were not written yet
+// are undefined.
 func (s *Store) ReadUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error) {
 	e, err := s.holdUnsealed(id, off, len(p))
 	if err != nil {
@@ -70,9 +68,9 @@ func (s *Store) release(e *entry) {
 	s.room.letGo(e)
 }
 
-// SealCopy declares a draft complete that is a copy of another peer's object, whose
-// bytes were compared with m, and pins it so many times before anything can evict it. It
-// is SealAs, MarkCopy and Pin at once, without a hash. It fails with ErrExists if the
+// SealCopy seals a draft as a copy of another peer's object. When room is short, copies are evicted
+// first, and dropped instead of spilled. The caller has verified the bytes against m, so they are
+// not hashed again. The object starts with the given number of pins. The error is ErrExists if the
 // object was made here meanwhile.
 func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
 	s.mu.Lock()

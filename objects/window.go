@@ -12,7 +12,7 @@ import (
 // punched out of the arena goes from it too.
 type window struct {
 	once sync.Once
-	b    []byte // nil if there is no room for it
+	b    []byte // nil if mapping failed
 }
 
 // bytes maps the arena. The job must be held.
@@ -33,16 +33,15 @@ func (w *window) bytes(j *job, size uint64) []byte {
 	return w.b
 }
 
-// mapAhead is how much is worth a system call that maps it.
+// mapAhead is the smallest write for which mapping the pages in advance pays off.
 const mapAhead = 64 << 10
 
-// write copies p into the mapped arena all at an offset whose pages have been
-// touched before. Pages that this process has not mapped yet would each cost a
-// fault, four times the copy; they are mapped together first.
+// write copies p into recycled pages of the mapped arena. It first maps them with one call, because
+// a page fault costs four times as much as copying the page.
 func write(all []byte, at uint64, p []byte) int {
 	if len(p) >= mapAhead {
 		from := at &^ (pageSize - 1)
-		_ = unix.Madvise(all[from:at+uint64(len(p))], unix.MADV_POPULATE_READ) // only a saving, and Linux 5.14
+		_ = unix.Madvise(all[from:at+uint64(len(p))], unix.MADV_POPULATE_READ) // optional; needs Linux 5.14
 	}
 	return copy(all[at:], p)
 }
@@ -58,10 +57,9 @@ func (w *window) close() error {
 	return unix.Munmap(b)
 }
 
-// View lends n bytes of a sealed object where they lie in memory, from off on,
-// until release is called; ok is false if they are on disk, or do not exist.
-// Meanwhile the object stays in memory although it is not pinned: who lends
-// should be quick.
+// View returns n bytes of a sealed object, starting at off, without copying. They are valid until
+// release is called. ok is false if they are not in memory. The object cannot be evicted meanwhile,
+// so release it soon.
 func (s *Store) View(id raygo.ObjectID, off int64, n int) (b []byte, release func(), ok bool) {
 	s.mu.Lock()
 	e := s.table.find(id)

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// readBlock reads a block into a buffer of its own and has it verified and
-// written while the next one arrives.
+// readBlock reads a block into a buffer. Another goroutine verifies and writes it while the next
+// one arrives.
 func (c *session) readBlock(ctx context.Context, in io.Reader, h head) error {
 	var index [indexLen]byte
 	n := h.len - indexLen
@@ -75,7 +75,7 @@ func (c *session) took(r *request, i, n int) {
 	}
 }
 
-// readAnswer takes an answer that is not a block.
+// readAnswer reads an answer that is not a block.
 func (c *session) readAnswer(in io.Reader, h head) error {
 	c.mu.Lock()
 	r := c.reqs[h.id]
@@ -116,7 +116,7 @@ func (c *session) readAnswer(in io.Reader, h head) error {
 	return fmt.Errorf("%w: a request of type %d instead of an answer", ErrProtocol, h.typ)
 }
 
-// manifest is judged at once: blocks that follow it are compared with it.
+// manifest checks a manifest at once, because the blocks that follow are verified against it.
 func (c *session) manifest(r *request, body []byte) error {
 	m, err := parseManifest(body)
 	if err != nil || r.typ != typeGetManifest {

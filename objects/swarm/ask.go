@@ -12,7 +12,7 @@ const (
 	leastOvertake = 400 * time.Millisecond
 	blindOvertake = 500 * time.Millisecond // when the holder's rate is not known
 	maxScan       = 256                    // blocks that are compared to find the rarest
-	manifestRate  = 100 << 20              // bytes per second at which a holder hashes at least
+	manifestRate  = 100 << 20              // the lowest hashing speed expected of a holder, in bytes per second
 )
 
 // trusted reports whether a holder's manifest would be believed.
@@ -20,7 +20,7 @@ func (f *flight) trusted(h *holder) bool {
 	return f.want.CID.Defined() || f.want.Maker == "" || f.want.Maker == h.name
 }
 
-// manifestKnown also when it follows from the CID.
+// manifestKnown reports whether the manifest has arrived or follows from the CID.
 func (f *flight) manifestKnown() bool {
 	f.part.mu.Lock()
 	defer f.part.mu.Unlock()
@@ -36,8 +36,8 @@ func (f *flight) ask(r *request, body func([]byte) []byte) bool {
 	return err == nil
 }
 
-// askManifest asks one holder, and another one if it does not answer. It asks again when
-// the object has become more urgent: blocks that overtake the manifest cannot be judged.
+// askManifest asks one holder, and another one if it does not answer. It asks again when the object
+// has become more urgent: blocks that overtake the manifest cannot be verified.
 func (f *flight) askManifest(now time.Time) {
 	if f.manifestKnown() {
 		f.asking = nil
@@ -63,10 +63,10 @@ func (f *flight) askManifest(now time.Time) {
 	}
 }
 
-// askHave asks those who can be asked which blocks they have.
+// askHave asks each connected holder, once, which blocks it has.
 func (f *flight) askHave() {
 	if f.blocks.n <= 1 {
-		for _, h := range f.order { // whoever was named has the only block or not
+		for _, h := range f.order { // with a single block, just ask for it
 			h.all = h.all || h.state == holderUp
 		}
 		return
@@ -80,8 +80,8 @@ func (f *flight) askHave() {
 	}
 }
 
-// askBlocks gives every holder that has room something to send: first to those
-// who have parts, so that the ones who have all are asked for what is rare.
+// askBlocks requests blocks from every holder that is below its limit. Partial holders go first, so
+// that complete holders are asked for the rare blocks.
 func (f *flight) askBlocks(now time.Time) {
 	if !f.opened || f.blocks.left == 0 {
 		return
@@ -93,7 +93,7 @@ func (f *flight) askBlocks(now time.Time) {
 				continue
 			}
 			if !known && f.asking != h {
-				continue // a block can only be judged after the manifest
+				continue // blocks must arrive after the manifest
 			}
 			for i, t := range h.declined {
 				if now.After(t) {
@@ -112,7 +112,7 @@ func (f *flight) askBlocks(now time.Time) {
 	}
 }
 
-// pick chooses blocks to ask a holder for: those that the fewest have.
+// pick chooses up to room blocks to ask a holder for, the rarest first.
 func (f *flight) pick(h *holder, room int) []int {
 	type candidate struct{ i, holders int }
 	var found []candidate
@@ -156,7 +156,7 @@ func (f *flight) holdersOf(i int, alone bool) (n int) {
 	return n
 }
 
-// overtake chooses blocks that others were asked for and do not send.
+// overtake chooses blocks that are overdue at other holders, to ask h for them too.
 func (f *flight) overtake(h *holder, room int, now time.Time) []int {
 	var picked []int
 	for _, other := range f.order {

@@ -46,7 +46,7 @@ func (b bits) or(from int, piece []byte) {
 // span is a run of blocks.
 type span struct{ first, n uint32 }
 
-// spansOf joins neighbours of an ordered list.
+// spansOf turns a sorted list of blocks into runs.
 func spansOf(blocks []int) []span {
 	var out []span
 	for _, i := range blocks {

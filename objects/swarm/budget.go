@@ -9,7 +9,7 @@ import (
 // that none waits for ever.
 const aging = 2 * time.Second
 
-// budget is what may be asked for and not be here yet, in bytes, of all flights.
+// budget limits the bytes that all flights together have requested and not yet received.
 type budget struct {
 	mu      sync.Mutex
 	limit   int64
@@ -29,8 +29,8 @@ func (w *waiter) rank(now time.Time) float64 {
 	return float64(w.prio()) - float64(now.Sub(w.since))/float64(aging)
 }
 
-// take gives n bytes to w unless they are used up or somebody more urgent waits
-// for them; then w is nudged when there is a chance again.
+// take reserves n bytes for w. It fails if the budget is used up or a more urgent flight is
+// waiting, and nudges w later to try again.
 func (b *budget) take(w *waiter, n int64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -52,7 +52,7 @@ func (b *budget) take(w *waiter, n int64, now time.Time) bool {
 	return false
 }
 
-// first is the most urgent of those who wait.
+// first returns the most urgent waiter.
 func (b *budget) first(now time.Time) (best *waiter) {
 	for _, w := range b.waiting {
 		if best == nil || w.rank(now) < best.rank(now) {
@@ -72,7 +72,7 @@ func (b *budget) give(n int64, now time.Time) {
 	}
 }
 
-// leave says that w needs no more than it has.
+// leave removes w from the waiters.
 func (b *budget) leave(w *waiter, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -20,33 +20,32 @@ type Config struct {
 	// Programs is the directory of files named by their CID. Empty: none are
 	// served, and fetching one needs a Sink.
 	Programs string
-	// May reports whether a peer may have what it asks for. Default: all may have all.
+	// May reports whether a peer may have what it asks for. Default: everything is allowed.
 	May func(peer string, k Key) bool
 	// InFlight bounds the bytes asked for and not here yet, of all fetches.
 	// Default: 64 MiB.
 	InFlight int64
-	// PerHolder bounds the blocks asked for of one holder for one fetch. Default: 8.
+	// PerHolder limits one fetch's outstanding blocks at one holder. Default: 8.
 	PerHolder int
 	// Flights bounds the fetches that run at a time. Default: 4,096.
 	Flights int
 	// Streams bounds the streams that are served to one peer at a time. Default: 4.
 	Streams int
-	// Stall is how long a holder may send nothing that it was asked for. Default: 5 s.
+	// Stall is how long a holder may stay silent while it owes an answer. Default: 5 s.
 	Stall time.Duration
 	// GiveUp is how long a fetch goes on without a new block. Default: 20 s.
 	GiveUp time.Duration
 	// Poll is how often a fetch asks its Holders again. Default: 200 ms.
 	Poll time.Duration
-	// Idle is how long a stream is kept that no fetch uses. Default: 30 s.
+	// Idle is how long an unused stream stays open. Default: 30 s.
 	Idle time.Duration
-	// BanFor is how long a peer is banned that sent bad blocks of several
-	// objects. Default: 1 min.
+	// BanFor is how long a peer is banned after it sent bad blocks of several objects. Default: 1
+	// min.
 	BanFor time.Duration
-	// SpreadFrom is the number of blocks from which on an object is spread: who
-	// asks for a block that another peer was sent just now is told to ask there.
-	// Default: 9.
+	// SpreadFrom is the size, in blocks, from which an object is spread: a request for a block that
+	// was just sent to another peer is referred to that peer. Default: 9.
 	SpreadFrom int
-	// Logger gets what nobody else is told. Default: slog.Default().
+	// Logger gets the errors that no caller sees. Default: slog.Default().
 	Logger *slog.Logger
 }
 

@@ -3,37 +3,33 @@
 //
 // # Fetching
 //
-// One flight per object, however many wait for it. Its blocks come from several
-// holders at once, each block is compared with its digest in the manifest before
-// it is written, and nothing shows before all are there. What was verified stays
-// when a holder goes. A peer that is still fetching serves what it has, so a
-// broadcast is a swarm: a holder that has just sent a block of a large object to
-// one peer refers others to that one.
+// A fetch is called a flight, and all callers that want the same object share one. It takes blocks
+// from several holders at once and checks each against the manifest before writing it. The object
+// becomes visible when all blocks are there. Verified blocks are kept if their holder goes away. A
+// peer that is still fetching serves the blocks it has, and a holder that has just sent a block of
+// a large object refers other peers to the receiver. So a broadcast spreads from peer to peer.
 //
 // # Trust
 //
-// A manifest is compared with the CID. An object so new that its CID is not known
-// is taken by the manifest of its maker alone, and its CID reported. Who sends a
-// block that differs from its digest is not asked again for that object, and who
-// does so for several objects is not asked for anything for a while.
+// A manifest is checked against the CID. If an object is so new that its CID is not known, only the
+// manifest of the peer that made it is accepted, and the fetch reports the CID. A peer that sends a
+// bad block is not asked for that object again. If it does so for several objects, it is banned for
+// a while.
 //
 // # Bounds
 //
-// Bytes asked for and not here yet are bounded per holder and in total; who gets
-// them is decided by priority. A holder sends what it was asked for and nothing
-// else, so what is asked for is the credit of the one who sends: a reader that is
-// slow asks for less. Who serves bounds streams, requests and blocks of each peer
-// and answers Busy above that; who goes on is cut off.
+// Outstanding bytes are limited per holder and in total, and urgent fetches get them first. A
+// holder sends only what was requested, so a slow reader slows it down. A server limits each peer's
+// streams, requests and blocks. It answers Busy above the limits, and cuts off a peer that keeps
+// asking.
 //
 // # Copies
 //
-// Whole objects are sent from where they lie in the store. What arrives is read
-// into a buffer of one block, compared with its digest there, while it is in the
-// processor's cache and the next block arrives, and copied into the object's
-// range: bytes that are wrong never get there, and two holders may send the same
-// block without minding each other. Of the processor time of a transfer over TLS
-// that copy is a twentieth and the digest a third; to read into the range itself
-// would cost a fault for each fresh page, which is more.
+// Complete objects are sent straight from the store's memory. A received block is read into a
+// buffer, verified while it is still in the CPU cache, and then copied into the object. So bad
+// bytes never reach the object, and two holders can safely send the same block. Over TLS the copy
+// takes a twentieth of the CPU time and the digest a third. Reading straight into the object would
+// cost more, in page faults.
 //
 // # Wire
 //

@@ -2,7 +2,7 @@ package swarm
 
 import "errors"
 
-// What fetching and serving fail with, wrapped with what was tried on whom.
+// Errors of fetching and serving. They are wrapped with details.
 var (
 	// ErrLost: all holders that are known answered that they do not have it.
 	ErrLost = errors.New("no peer has it any more")

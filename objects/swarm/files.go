@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// maxShelf bounds the manifests that are kept of files.
+// maxShelf limits how many manifests of files are cached.
 const maxShelf = 64
 
 // fileShelf serves a directory of files that are named by their CID. Manifests
@@ -49,7 +49,7 @@ func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
 	return f, st.Size(), nil
 }
 
-// manifest of a file whose bytes are what its name says.
+// manifest returns a file's manifest, after checking the file against its CID.
 func (s *fileShelf) manifest(c cid.Cid) (objects.Manifest, error) {
 	s.mu.Lock()
 	m, ok := s.m[c]
@@ -123,8 +123,8 @@ func (s *Swarm) manifestFor(ctx context.Context, k Key) (objects.Manifest, error
 	return s.cfg.Store.Manifest(ctx, k.Object)
 }
 
-// blockFor reads a block to serve: of a fetch that runs, of a sealed object, in
-// memory or on disk, or of a program. It fails with errNoBlock if it may come.
+// blockFor reads a block to serve: of a fetch that runs, of a sealed object, in memory or on disk,
+// or of a program. It fails with errNoBlock if the block is not here yet.
 func (s *Swarm) blockFor(ctx context.Context, k Key, i int, b []byte) (int, error) {
 	p, _ := s.partOf(k)
 	if p != nil {
@@ -163,8 +163,7 @@ func (s *Swarm) wholeBlock(ctx context.Context, k Key, i int, b []byte) (int, er
 	return n, nil
 }
 
-// blocksOf is the number of blocks of what is served, if that is known without
-// work; 0 if not.
+// blocksOf returns how many blocks an object or file has, or 0 if that is not known.
 func (s *Swarm) blocksOf(k Key) int {
 	if p, _ := s.partOf(k); p != nil {
 		if m, ok := p.manifest(); ok {

@@ -19,7 +19,7 @@ type fileSink struct {
 
 func (k *fileSink) path() string { return filepath.Join(k.dir, k.cid.String()) }
 
-// here tells before the size is known.
+// here reports whether the file exists already. Unlike Open, it does not need the size.
 func (k *fileSink) here() bool {
 	st, err := os.Stat(k.path())
 	return err == nil && st.Mode().IsRegular()

@@ -15,15 +15,15 @@ import (
 // Bounds of a flight.
 const (
 	inboxLen    = 256
-	maxHolders  = 16  // that one flight exchanges with at a time
-	maxKnown    = 256 // that one flight knows
-	maxHinted   = 64  // that it knows when others than Holders and Find name them
+	maxHolders  = 16  // holders in use at a time
+	maxKnown    = 256 // holders known
+	maxHinted   = 64  // above this many known holders, hints from peers are ignored
 	unsizedMax  = 1 << 16
 	maxCallback = 4 // callers whose Holders are asked at a time
 )
 
-// flight is one fetch. One goroutine owns it; sessions and helpers send it
-// events through its inbox and never wait for anything else of it.
+// flight is one fetch. One goroutine owns its state; sessions and helpers send it events through
+// its inbox.
 type flight struct {
 	s    *Swarm
 	key  Key
@@ -43,7 +43,7 @@ type flight struct {
 
 	// Swarm.mu guards these.
 	waiters map[*caller]struct{}
-	closing bool // the end has begun: who joins is not counted any more
+	closing bool // the flight is ending and takes no new waiters
 
 	// The goroutine owns the rest.
 	helpers sync.WaitGroup
@@ -53,15 +53,15 @@ type flight struct {
 	holders map[string]*holder
 	order   []*holder
 	blocks  plan
-	moved   time.Time // last block, or the start
+	moved   time.Time // when the last block arrived, or the flight began
 	bad     int       // holders that were banned for this object
 	starved bool      // the budget was used up
 	urgency Priority  // prio, as it was when this round of work began
-	asking  *holder   // for the manifest
+	asking  *holder   // the holder that was asked for the manifest
 	askedAt time.Time
 	askedAs Priority
 	search  search
-	gone    []*holder // that could not be reached and are not named any more
+	gone    []*holder // unreachable holders that are no longer listed; kept for the error
 }
 
 // event is something that happened to a flight.
@@ -128,7 +128,7 @@ func (f *flight) run() {
 	f.finish()
 }
 
-// lookHere ends a flight for what is here, or has come here by another way.
+// lookHere ends the flight if the object is already here.
 func (f *flight) lookHere() {
 	if k, ok := f.sink.(interface{ here() bool }); ok && !f.over && k.here() {
 		f.res.Present, f.over = true, true
@@ -196,7 +196,7 @@ func (e evOpened) apply(f *flight) {
 	}
 }
 
-// maxBlocks bounds the manifest that may come.
+// maxBlocks is the most blocks that the manifest may have.
 func (f *flight) maxBlocks() int {
 	f.part.mu.Lock()
 	defer f.part.mu.Unlock()
@@ -213,7 +213,7 @@ func (f *flight) fail(err error) {
 	}
 }
 
-// finish shows the object or forgets it, and tells all who wait.
+// finish commits or aborts the sink and wakes all callers.
 func (f *flight) finish() {
 	f.stop()
 	f.helpersEnd()
@@ -242,7 +242,7 @@ func (f *flight) finish() {
 	f.s.endFlight(f)
 }
 
-// helpersEnd waits for helpers, which post their last events meanwhile.
+// helpersEnd waits for the helpers. It drains the inbox so that they do not block.
 func (f *flight) helpersEnd() {
 	ended := make(chan struct{})
 	go func() { f.helpers.Wait(); close(ended) }()
@@ -312,7 +312,7 @@ func (f *flight) nextLook(now time.Time) time.Duration {
 			sooner(now.Add(lookAgain))
 		}
 	}
-	return max(at.Sub(now), leastLook) // what could be done at once was
+	return max(at.Sub(now), leastLook) // work has already done all that is due now
 }
 
 const (
@@ -329,8 +329,8 @@ type plan struct {
 	cursor  int
 }
 
-// newPlan begins at any block: who fetches at the same time should not begin
-// with the same ones.
+// newPlan starts at a random block, so that peers that fetch at the same time get different blocks
+// first.
 func newPlan(n int) plan {
 	p := plan{n: n, left: n, done: newBits(n), free: newBits(n), asked: make([]uint8, n), cursor: rand.IntN(n)}
 	for i := range n {
@@ -362,7 +362,7 @@ func (p *plan) finish(i int) {
 // none reports whether every block is here or asked for.
 func (p *plan) none() bool { return p.free.next(0) < 0 }
 
-// len is the length of a block; only the last one's differs.
+// blockLen is the length of block i. Only the last block can be short.
 func (f *flight) blockLen(i int) int64 {
 	f.part.mu.Lock()
 	defer f.part.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// version is that of the frames.
+// version is the version of the frame format.
 const version = 1
 
 type frameType uint8
@@ -78,7 +78,7 @@ func (h head) append(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, h.id)
 }
 
-// parseHead checks everything about a frame that its head tells.
+// parseHead decodes a head and checks its version, type and length.
 func parseHead(b []byte) (head, error) {
 	h := head{typ: frameType(b[5]), prio: Priority(b[7]), id: binary.BigEndian.Uint32(b[8:])}
 	if b[4] != version {

@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// What a holder is to a flight.
+// holderState is the state of a holder within one flight.
 type holderState uint8
 
 const (
 	holderIdle    holderState = iota // no stream; to be dialled at retry
-	holderDialing                    // on the way
+	holderDialing                    // being dialled
 	holderUp                         // may be asked
 	holderLacks                      // said that it does not have it
-	holderBanned                     // sent what was wrong
+	holderBanned                     // sent a bad block or manifest
 )
 
 // Times between tries.
 const (
 	firstRetry   = 100 * time.Millisecond
 	lastRetry    = 5 * time.Second
-	manifestTime = time.Second            // until another holder is asked for it
+	manifestTime = time.Second            // until another holder is asked for the manifest
 	declinedTime = 150 * time.Millisecond // until a block that went elsewhere is asked for again
 	missingTime  = 500 * time.Millisecond
 )
@@ -31,22 +31,22 @@ const (
 // holder is a peer that has the object or parts of it.
 type holder struct {
 	name     string
-	listed   bool // by Holders or Find; others told us of the rest
+	listed   bool // named by Holders or Find, not just by another peer
 	state    holderState
 	session  *session
 	all      bool // has every block, or so we think
 	have     bits
-	told     bool // it was asked which it has
+	told     bool // it was asked which blocks it has
 	asked    map[int]*asked
-	declined map[int]time.Time // blocks not to be asked for before
-	avoid    string            // a peer it names that cannot be reached
+	declined map[int]time.Time // refused blocks, and when to ask again
+	avoid    string            // an unusable peer that it referred us to; if set, we insist
 	retry    time.Time
 	fails    int
-	got      int   // blocks
-	err      error // the last
+	got      int   // new blocks received from it
+	err      error // its last error
 }
 
-// asked is a block on its way.
+// asked is a requested block that has not arrived.
 type asked struct {
 	req  *request
 	at   time.Time
@@ -55,7 +55,7 @@ type asked struct {
 
 func (h *holder) has(i int) bool { return h.all || h.have.has(i) }
 
-// know adds a holder that was not known yet.
+// know finds or adds a holder. It returns nil for this peer itself, or if too many are known.
 func (f *flight) know(name string, listed bool) *holder {
 	if name == "" || name == f.s.cfg.Self {
 		return nil
@@ -76,7 +76,7 @@ func (f *flight) know(name string, listed bool) *holder {
 	return h
 }
 
-// dial opens streams to those who may have something.
+// dial connects to idle holders, up to maxHolders.
 func (f *flight) dial(now time.Time) {
 	active := 0
 	for _, h := range f.order {
@@ -120,7 +120,7 @@ func (e evDialed) apply(f *flight) {
 	e.h.state, e.h.session = holderUp, e.c
 }
 
-// evDown is the end of a session. All that came on it was taken in before.
+// evDown reports the end of a session. It follows all other events of that session.
 type evDown struct {
 	h   *holder
 	c   *session
@@ -133,13 +133,13 @@ func (e evDown) apply(f *flight) {
 	}
 }
 
-// lose takes back what a holder was asked for and tries it again later.
+// lose cancels a failed holder's requests and schedules a new dial.
 func (f *flight) lose(h *holder, err error) {
 	f.letGo(h)
 	h.state, h.err = holderIdle, err
 	h.told = false
 	if !h.listed && h.name != f.want.Maker {
-		h.have = nil // it says again what it has
+		h.have = nil // it will report its blocks again
 	}
 	h.retry = time.Now().Add(backoff(h.fails))
 	if errors.Is(err, errIdle) {
@@ -150,7 +150,7 @@ func (f *flight) lose(h *holder, err error) {
 	}
 }
 
-// later has a holder asked again after a while.
+// later backs off before the holder is asked again.
 func (h *holder) later(err error) {
 	h.retry = time.Now().Add(backoff(h.fails))
 	h.fails++
@@ -163,7 +163,7 @@ func backoff(fails int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// letGo takes back all that a holder was asked for.
+// letGo cancels all requests to a holder.
 func (f *flight) letGo(h *holder) {
 	if f.asking == h {
 		f.asking = nil
@@ -178,7 +178,7 @@ func (f *flight) letGo(h *holder) {
 	}
 }
 
-// answered ends the wait for a block, whatever came.
+// answered stops waiting for block i from h and returns its bytes to the budget.
 func (f *flight) answered(h *holder, i int) {
 	a := h.asked[i]
 	if a == nil {
@@ -196,7 +196,7 @@ func (f *flight) reject(h *holder, state holderState, err error) {
 	f.search.hurry()
 }
 
-// ban gives a holder up that sent something wrong.
+// ban stops using a holder that sent bad data.
 func (f *flight) ban(h *holder, err error) {
 	if h.state == holderBanned {
 		return
@@ -207,7 +207,7 @@ func (f *flight) ban(h *holder, err error) {
 	f.s.cfg.Logger.Warn("a holder sent something wrong", "peer", h.name, "object", f.key, "err", err)
 }
 
-// evBlock is a block that came, verified and written or not.
+// evBlock reports a received block. err is set if it could not be verified or written.
 type evBlock struct {
 	h     *holder
 	i, n  int
@@ -232,7 +232,7 @@ func (e evBlock) apply(f *flight) {
 	}
 }
 
-// evManifest is a manifest that came and was believed or not.
+// evManifest reports a received manifest. err is set if it was rejected.
 type evManifest struct {
 	h   *holder
 	err error
@@ -264,7 +264,7 @@ func (e evHas) apply(f *flight) {
 		if h.all || h.have == nil {
 			h.all, h.have = false, newBits(f.blocks.n)
 		}
-		for i := range h.declined { // those that it lacked and has now
+		for i := range h.declined { // blocks that it lacked and has now
 			if k := i - int(e.has.from); k >= 0 && bits(e.has.bits).has(k) && !h.have.has(i) {
 				delete(h.declined, i)
 			}
@@ -281,7 +281,7 @@ type evMeet struct{ peer string }
 
 func (e evMeet) apply(f *flight) { f.know(e.peer, false) }
 
-// evRefused is an answer that is not what was asked for.
+// evRefused reports that a holder refused a request, or some blocks of it.
 type evRefused struct {
 	h      *holder
 	asked  frameType

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// Key names what is asked for: an object, or if that is zero, content.
+// Key names what to fetch: an object by its ID or, if that is zero, a file by its CID.
 type Key struct {
 	Object raygo.ObjectID
 	CID    cid.Cid
@@ -33,7 +33,7 @@ var errKey = errors.New("names neither an object nor content")
 // sha256Code is the multihash code of SHA-256.
 const sha256Code = 0x12
 
-// checkCID refuses names that objects do not have.
+// checkCID accepts only the kinds of CID that package objects makes.
 func checkCID(c cid.Cid) error {
 	if !c.Defined() {
 		return errKey

@@ -8,14 +8,14 @@ import (
 
 // Times and bounds of the ledger.
 const (
-	freshFor  = time.Second      // who was sent a block has it for others by then
-	askersFor = 10 * time.Second // who asked so recently may have blocks
+	freshFor  = time.Second      // how long requests for a block are referred to its last receiver
+	askersFor = 10 * time.Second // how long a peer that asked is named to others
 	maxSpread = 256              // objects that are spread at a time
 )
 
-// ledger knows which blocks of large objects went to whom just now, and who asks
-// for what: so that the holder of something that many want sends each block about
-// once, and those who want it find each other.
+// ledger records which blocks of large objects were recently sent to which peers, and which peers
+// want them. With it, the holder of a popular object sends each block about once and introduces the
+// fetching peers to each other.
 type ledger struct {
 	mu   sync.Mutex
 	keys map[Key]*spread
@@ -63,8 +63,8 @@ func (l *ledger) dropOldest() {
 	delete(l.keys, *oldest)
 }
 
-// send decides about sending a block to a peer: it is noted, unless it went to
-// somebody else just now, who is named then.
+// send records that a block goes to a peer. If it just went to another peer and insist is false,
+// send returns that peer instead.
 func (l *ledger) send(k Key, i int, to string, insist bool, now time.Time) (elsewhere string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -80,8 +80,7 @@ func (l *ledger) send(k Key, i int, to string, insist bool, now time.Time) (else
 	return ""
 }
 
-// sent notes when a block that send allowed has gone out: on a slow way that is
-// much later.
+// sent records that a block has been written. On a slow link that is long after send.
 func (l *ledger) sent(k Key, i int, to string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,7 +107,7 @@ func (l *ledger) ask(k Key, from string, now time.Time) (others []string) {
 	return others[:min(len(others), maxHints)]
 }
 
-// forget takes back what went to a peer that is gone.
+// forget removes a peer that is gone from the ledger.
 func (l *ledger) forget(peer string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

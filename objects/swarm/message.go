@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// reader takes a body apart. The first thing that is wrong is kept.
+// reader decodes a frame's body. It keeps the first error.
 type reader struct {
 	b   []byte
 	err error
@@ -60,7 +60,7 @@ func (r *reader) u64() (v uint64) {
 	return v
 }
 
-// end reports what was wrong, and bytes that nobody asked for.
+// end returns the first error. Leftover bytes are an error too.
 func (r *reader) end() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail(fmt.Sprintf("%d bytes too many in a frame", len(r.b)))

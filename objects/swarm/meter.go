@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// How a rate is learnt: over busy times of at least so long or so many bytes.
+// A sample of the rate ends after sampleTime or sampleBytes, or when the stream goes idle.
 const (
 	sampleTime  = 50 * time.Millisecond
 	sampleBytes = 8 << 20
@@ -13,13 +13,13 @@ const (
 	rateWeight  = 0.3       // of the newest sample
 )
 
-// meter measures one stream while something is asked on it.
+// meter measures a stream's rate while requests are outstanding.
 type meter struct {
 	since time.Time
 	bytes int64
 }
 
-// begin says that something is asked, after nothing was.
+// begin starts a new sample.
 func (m *meter) begin(now time.Time) { *m = meter{since: now} }
 
 // add counts bytes. ok says that rate is a sample, in bytes per second.
@@ -34,7 +34,7 @@ func (m *meter) add(n int, now time.Time, idle bool) (rate float64, ok bool) {
 	return rate, ok
 }
 
-// learn moves an average to a new sample; 0 is no average yet.
+// learn moves an average towards a new sample; 0 is no average yet.
 func learn(old, sample float64) float64 {
 	if old == 0 {
 		return sample
@@ -42,7 +42,7 @@ func learn(old, sample float64) float64 {
 	return old + rateWeight*(sample-old)
 }
 
-// slots bound how many do something at a time.
+// slots is a semaphore.
 type slots chan struct{}
 
 func (s slots) enter(ctx context.Context) error {

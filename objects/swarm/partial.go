@@ -14,16 +14,16 @@ import (
 // errBad is a block or manifest that differs from its digest or CID.
 var errBad = errors.New("bytes differ from their CID")
 
-// partial is an object on its way: what is known of its blocks and which are
-// here. The flight fills it, the server reads it.
+// partial is an object that is being fetched: its manifest and the blocks that have arrived. The
+// flight fills it, and the server reads it.
 type partial struct {
 	cid   cid.Cid // undefined: the maker's manifest is believed
-	maker string  // empty: anybody's
+	maker string  // empty: any peer's manifest is believed
 	size  uint64
 	sized bool // size is certain
 
 	mu       sync.Mutex
-	quiet    sync.Cond // a writer has ended
+	quiet    sync.Cond // signalled when a write ends
 	m        *objects.Manifest
 	sink     Sink // nil until there is room
 	have     bits
@@ -34,9 +34,9 @@ type partial struct {
 	subs     map[*subscription]struct{}
 }
 
-// subscription is a peer that wants to know which blocks come.
+// subscription is a peer's request to be told of new blocks.
 type subscription struct {
-	told bits   // what it knows
+	told bits   // the blocks it has been told of
 	wake func() // must not block
 }
 
@@ -55,7 +55,7 @@ func newPartial(w *Want) *partial {
 	return p
 }
 
-// manifest is what is known of the blocks; ok is false before that.
+// manifest returns the manifest, if it is known.
 func (p *partial) manifest() (m objects.Manifest, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,8 +65,8 @@ func (p *partial) manifest() (m objects.Manifest, ok bool) {
 	return *p.m, true
 }
 
-// loose reports whether the size of the only block is learnt with it: its CID
-// does not tell.
+// loose reports whether the object is a single block of unknown size. The size is learnt when the
+// block arrives.
 func (p *partial) loose() bool { return !p.sized && p.m != nil && len(p.m.Digests) == 1 }
 
 // offer takes a manifest that a peer sent, or says what is wrong with it.
@@ -120,8 +120,7 @@ func (p *partial) verify(i int, b []byte) error {
 	return nil
 }
 
-// accept writes a block after verifying it. Afterwards it is here; fresh is false if
-// another holder's was faster.
+// accept verifies and writes a block. fresh is false if the block was no longer needed.
 func (p *partial) accept(i int, b []byte) (fresh bool, err error) {
 	if err := p.verify(i, b); err != nil {
 		return false, err
@@ -153,12 +152,12 @@ func (p *partial) accept(i int, b []byte) (fresh bool, err error) {
 	return true, nil
 }
 
-// sinkError is one of our own: the holder did nothing wrong.
+// sinkError is a local write error. The holder is not to blame.
 type sinkError struct{ error }
 
 func (e *sinkError) Unwrap() error { return e.error }
 
-// wake tells all who want to know that there is news.
+// wake wakes all subscribers.
 func (p *partial) wake() {
 	for s := range p.subs {
 		s.wake()
@@ -181,7 +180,7 @@ func (p *partial) read(i int, b []byte) (n int, ok bool) {
 	return n, true
 }
 
-// end stops writing and waits for those who write. From then on nothing changes.
+// end refuses further writes and waits for those under way.
 func (p *partial) end(complete bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,7 +192,7 @@ func (p *partial) end(complete bool) {
 	p.wake()
 }
 
-// subscribe adds who wants to know which blocks come; ok is false after the end.
+// subscribe adds a subscriber. It fails if the fetch has ended.
 func (p *partial) subscribe(s *subscription) (ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -210,7 +209,8 @@ func (p *partial) unsubscribe(s *subscription) {
 	delete(p.subs, s)
 }
 
-// news is what a subscriber does not know yet. over says that it was the last.
+// news returns the blocks that a subscriber has not been told of. over means that the fetch has
+// ended, and lost that it failed.
 func (p *partial) news(s *subscription) (h has, changed, over, lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

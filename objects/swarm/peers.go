@@ -12,8 +12,8 @@ import (
 // Bounds on what is remembered of peers.
 const (
 	dialTime    = 5 * time.Second
-	maxPeers    = 4096 // that are remembered without being in use
-	strikesBan  = 3    // objects that a peer sent wrong bytes of, until it is banned
+	maxPeers    = 4096 // above this many, idle peers are forgotten
+	strikesBan  = 3    // strikes that get a peer banned
 	strikesTime = 10 * time.Minute
 )
 
@@ -25,8 +25,8 @@ type peer struct {
 	dialErr error
 	stats   PeerStats
 	strikes int
-	struck  time.Time // the last time
-	banned  time.Time // until then
+	struck  time.Time // time of the last strike
+	banned  time.Time // when the ban ends
 	streams map[Stream]struct{}
 }
 
@@ -78,7 +78,7 @@ func (s *Swarm) connect(ctx context.Context, name string) (*session, error) {
 	}
 }
 
-// dial opens a stream on behalf of all who want one.
+// dial opens the stream that all flights share to a peer.
 func (s *Swarm) dial(p *peer) {
 	ctx, cancel := context.WithTimeout(s.base, dialTime)
 	defer cancel()
@@ -105,7 +105,7 @@ func (s *Swarm) sessionEnded(c *session) {
 	}
 }
 
-// strike counts something wrong that a peer did. Enough of it bans the peer.
+// strike counts an offence by a peer, and bans it at strikesBan.
 func (s *Swarm) strike(name, why string) {
 	now := time.Now()
 	s.mu.Lock()
@@ -129,8 +129,7 @@ func (s *Swarm) strike(name, why string) {
 	}
 }
 
-// Forget ends all exchange with a peer that is gone: what it was asked for is
-// asked of others.
+// Forget closes all streams with a peer that is gone. Fetches turn to other holders.
 func (s *Swarm) Forget(name string) {
 	s.mu.Lock()
 	p := s.peers[name]
@@ -219,8 +218,8 @@ func (s *Swarm) learnRate(name string, rate float64) {
 	p.stats.Rate = learn(p.stats.Rate, rate)
 }
 
-// learnRTT believes in short times at once, in long ones slowly: what makes an
-// answer late is not always the way.
+// learnRTT takes a shorter round trip at once and a longer one gradually, because a late answer is
+// not always the network's fault.
 func (s *Swarm) learnRTT(name string, d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +231,7 @@ func (s *Swarm) learnRTT(name string, d time.Duration) {
 	p.stats.RTT += (d - p.stats.RTT) / 8
 }
 
-// Rate is what is known of one peer; ok is false if nothing is.
+// Rate returns a peer's statistics. ok is false if its rate has not been measured.
 func (s *Swarm) Rate(name string) (stats PeerStats, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,7 +244,7 @@ func (s *Swarm) Rate(name string) (stats PeerStats, ok bool) {
 	return stats, stats.Rate > 0
 }
 
-// Stats is the swarm's account of this moment.
+// Stats returns a snapshot of the swarm's statistics.
 func (s *Swarm) Stats() Stats {
 	now := time.Now()
 	out := Stats{InFlight: s.budget.inFlight()}

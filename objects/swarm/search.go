@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// search is a flight's quest for holders.
+// search is the state of a flight's search for holders.
 type search struct {
-	busy   bool      // a helper asks
+	busy   bool      // a search is running
 	at     time.Time // when to ask again
 	every  time.Duration
-	since  time.Time // when the helper was sent
+	since  time.Time // when the latest search began
 	needed time.Time // when a holder was lost last
-	asked  time.Time // when the last complete answer was asked for
-	found  bool      // Find was asked since then, or there is none
+	asked  time.Time // when the last finished search began
+	found  bool      // that search included Find
 }
 
 // hurry asks again at once: a holder was lost.
@@ -26,8 +26,8 @@ func (q *search) hurry() {
 	q.every = 0
 }
 
-// lookForHolders asks those who wait where the object is, and if nobody that they
-// know has it, where that takes longer.
+// lookForHolders calls the callers' Holders in the background. If the known holders are of no use,
+// it also calls the slower Find.
 func (f *flight) lookForHolders(now time.Time) {
 	q := &f.search
 	if q.busy || now.Before(q.at) {
@@ -91,11 +91,10 @@ func (f *flight) dropUnlisted(names []string) {
 	}
 }
 
-// drip times GiveUp may pass without a block while bytes still come.
+// drip times GiveUp is how long a fetch waits for a block that is trickling in.
 const drip = 3
 
-// stuckFor is how long a fetch expects nothing of the holders it has until it
-// looks for others.
+// stuckFor is how long a fetch with no outstanding blocks waits before it calls Find.
 const stuckFor = time.Second
 
 // expecting reports whether blocks are on their way.
@@ -103,7 +102,7 @@ func (f *flight) expecting() bool {
 	return slices.ContainsFunc(f.order, func(h *holder) bool { return len(h.asked) > 0 })
 }
 
-// promising reports whether anybody is asked, or about to be for the first time.
+// promising reports whether some usable holder is connected or has not failed yet.
 func (f *flight) promising() bool {
 	known := f.manifestKnown()
 	for _, h := range f.order {
@@ -125,7 +124,7 @@ func (f *flight) hopeful() bool {
 	})
 }
 
-// judge ends a flight that cannot come to a good end.
+// judge fails the flight if no holder is left or no block has arrived for too long.
 func (f *flight) judge(now time.Time) {
 	q := &f.search
 	if f.over || f.opening && !f.opened {
@@ -146,7 +145,7 @@ func (f *flight) judge(now time.Time) {
 	}
 }
 
-// lament is an error that says what was tried on whom.
+// lament builds the error of a failed flight, with what happened at each holder.
 func (f *flight) lament(kind error) error {
 	if len(f.order)+len(f.gone) == 0 {
 		return &GoneError{err: fmt.Errorf("%w: no holder is known", kind)}

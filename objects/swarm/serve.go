@@ -16,13 +16,13 @@ import (
 // Bounds of one stream that is served.
 const (
 	maxQueue    = 256                  // requests that wait for their answers
-	maxCredit   = 1024                 // blocks of them
-	maxSubs     = 1024                 // objects of which news is wanted
+	maxCredit   = 1024                 // blocks in those requests
+	maxSubs     = 1024                 // subscriptions
 	maxNotes    = 256 << 10            // bytes of answers that are not blocks
-	maxRefused  = 1024                 // requests answered Busy with nothing sent between them
-	writePiece  = 256<<10 - 12         // so that other streams of the connection get a turn; one message of yamux
-	newsEvery   = 5 * time.Millisecond // news of blocks is gathered so long
-	serveWrites = 4                    // times Stall: how long the other side may not read
+	maxRefused  = 1024                 // Busy answers since the last block; then the peer is cut off
+	writePiece  = 256<<10 - 12         // one yamux message, so that other streams get a turn
+	newsEvery   = 5 * time.Millisecond // least time between reports of new blocks
+	serveWrites = 4                    // write timeout, in multiples of Stall
 )
 
 // Serve answers what the peer asks on a stream, out of the store, the programs
@@ -67,7 +67,7 @@ func (s *Swarm) Serve(ctx context.Context, st Stream, from string) error {
 	return fmt.Errorf("serve %s: %w", from, err)
 }
 
-// admit counts a stream, within bounds.
+// admit registers a stream, unless the peer is banned or has too many.
 func (s *Swarm) admit(st Stream, from string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +100,7 @@ func (s *Swarm) dismiss(st Stream, from string) {
 	s.wg.Done()
 }
 
-// cutOff counts a peer that broke the rules of asking.
+// cutOff records that a peer flooded us or broke the protocol.
 func (s *Swarm) cutOff(from string, err error) {
 	s.mu.Lock()
 	s.count.Floods++
@@ -116,12 +116,12 @@ type served struct {
 	st   Stream
 	from string
 	wake chan struct{}
-	slow bool // the other side does not take what it asked for; the writer's
+	slow bool // the peer reads slowly; only the writer uses this
 
 	mu      sync.Mutex
 	queue   []*job
-	credit  int    // blocks of the queue
-	refused int    // since something was sent
+	credit  int    // blocks in the queue
+	refused int    // Busy answers since the last block
 	notes   []byte // answers that are not blocks, to be written next
 	subs    map[uint32]*standing
 }
@@ -134,7 +134,7 @@ type job struct {
 	insist bool
 }
 
-// standing is a standing request for news of one object.
+// standing is an open Have request for an object that is still being fetched.
 type standing struct {
 	subscription
 	part  *partial
@@ -314,7 +314,7 @@ func (v *served) write(ctx context.Context) error {
 	}
 }
 
-// send writes in pieces, each of which has its own time.
+// send writes b in pieces, each with its own deadline.
 func (v *served) send(b []byte) error {
 	for len(b) > 0 {
 		n := min(len(b), writePiece)
@@ -356,7 +356,7 @@ func (v *served) refuse(j *job, r refusal, err error) {
 		typ = typeMissing
 	case errors.Is(err, objects.ErrNotFound) || errors.Is(err, objects.ErrNoJob):
 		r.spans = nil
-	default: // a disk that fails, or the end of this peer
+	default: // the disk failed, or this peer is shutting down
 		v.s.cfg.Logger.Warn("serve", "object", j.key, "err", err)
 	}
 	v.answer(j.id, typ, r.append)

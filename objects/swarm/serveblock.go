@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// outBuffer has a block behind the head of its frame, so that both go out at once.
+// outBuffer holds a frame's head and its block, so that they are written together.
 type outBuffer [headLen + indexLen + objects.BlockSize]byte
 
 var outPool = sync.Pool{New: func() any { return new(outBuffer) }}
@@ -22,13 +22,13 @@ const leadBytes = 32 << 10
 
 var leadPool = sync.Pool{New: func() any { return new(lead) }}
 
-// quick is how long a piece may take of a block that is sent from where it lies:
-// meanwhile nothing can be evicted for others.
+// quick is the write timeout when sending straight from the store. It is short because the object
+// cannot be evicted meanwhile.
 const quick = 250 * time.Millisecond
 
-// lend sends a block from where it lies in the store. A reader that is slow gets
-// the rest of it, and all later ones, from a copy. It reports false if that cannot
-// be done, and nothing was sent.
+// lend sends a block straight from the store's memory. If the peer reads slowly, the rest of the
+// block and all later blocks are copied first. If ok is false, nothing was sent and the caller
+// should use copyOut.
 func (v *served) lend(j *job, i int) (n int, ok bool, err error) {
 	if v.slow || j.key.Object.IsZero() || v.s.cfg.Store == nil {
 		return 0, false, nil
@@ -68,8 +68,8 @@ func (v *served) lend(j *job, i int) (n int, ok bool, err error) {
 	return n, true, v.send(copied)
 }
 
-// copyOut sends a block of a fetch that runs, of what is on disk, or to a reader
-// that is slow. It returns -1 if it was refused.
+// copyOut sends a block through a buffer: from a running fetch, from disk, or to a slow peer. It
+// returns -1 if the block could not be read.
 func (v *served) copyOut(ctx context.Context, j *job, i int, one refusal) (n int, err error) {
 	b := outPool.Get().(*outBuffer)
 	defer outPool.Put(b)
@@ -124,8 +124,8 @@ func (s *Swarm) countElsewhere() {
 	s.count.Elsewhere++
 }
 
-// have answers which blocks are here, and introduces those to each other who
-// want the same. Of a fetch that runs it goes on with what is added.
+// have answers which blocks are here and which other peers want the object. If the object is still
+// being fetched, it subscribes the peer to new blocks.
 func (v *served) have(ctx context.Context, j *job) {
 	var peers []string
 	if v.s.blocksOf(j.key) >= v.s.cfg.SpreadFrom {
@@ -155,7 +155,7 @@ func (v *served) have(ctx context.Context, j *job) {
 	}
 }
 
-// here reports whether all of it can be served.
+// here reports whether the whole object or file is here.
 func (s *Swarm) here(k Key) bool {
 	if k.Object.IsZero() {
 		f, _, err := s.files.open(k.CID)
@@ -171,7 +171,7 @@ func (s *Swarm) here(k Key) bool {
 	return ok && info.State != objects.Writing
 }
 
-// stands keeps a standing request, within bounds.
+// stands registers a subscription. It fails if there are too many or the ID is in use.
 func (v *served) stands(id uint32, sub *standing) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -182,7 +182,8 @@ func (v *served) stands(id uint32, sub *standing) bool {
 	return true
 }
 
-// meet tells a fetch of a peer that wants the same; it may be busy.
+// meet tells a flight of a peer that wants the same object. The hint is dropped if the inbox is
+// full.
 func (f *flight) meet(peer string) {
 	select {
 	case f.inbox <- evMeet{peer}:
@@ -190,8 +191,8 @@ func (f *flight) meet(peer string) {
 	}
 }
 
-// news writes what subscribers do not know yet, not too often. It returns when to
-// come again, if there is something left.
+// news queues reports of new blocks, at most once per newsEvery. If some must wait, it returns a
+// channel that fires when to call again.
 func (v *served) news(toldAt *time.Time) <-chan time.Time {
 	v.mu.Lock()
 	var dirty []uint32

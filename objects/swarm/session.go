@@ -17,8 +17,8 @@ const maxPending = 256 << 10
 
 var errStuck = errors.New("it does not read what it is asked")
 
-// session is a stream to one holder, shared by all flights. Two goroutines own
-// its ends; what flights ask goes through a bounded buffer, so that they never wait.
+// session is a stream to one holder, shared by all flights. One goroutine reads it and one writes
+// it. Requests go through a bounded buffer, so flights never block.
 type session struct {
 	s    *Swarm
 	peer string
@@ -30,11 +30,11 @@ type session struct {
 	mu      sync.Mutex
 	pending []byte
 	wake    chan struct{}
-	users   map[*flight]*holder // who is told when it ends
+	users   map[*flight]*holder // told when the session ends
 	reqs    map[uint32]*request
 	waiting int // requests of reqs that are still to be answered
 	nextID  uint32
-	owed    int   // blocks of requests that were given up: they may still come
+	owed    int   // blocks of cancelled requests, which may still arrive
 	err     error // why it ended
 	rate    meter
 }
@@ -47,11 +47,11 @@ type request struct {
 	left   map[int]bool // of GetBlocks: blocks to come
 	grace  time.Duration
 	sent   time.Time
-	alone  bool // nothing else was asked when it was sent
+	alone  bool // no other request was outstanding, so it measures the round trip
 	id     uint32
 }
 
-// standing reports whether a request has no end of its own.
+// standing reports whether a request stays open after its first answer.
 func (r *request) standing() bool { return r.typ == typeHave }
 
 func newSession(s *Swarm, peer string, st Stream) *session {
@@ -75,7 +75,7 @@ func (c *session) run(ctx context.Context) {
 	cancel()
 	wg.Wait()
 	c.s.sessionEnded(c)
-	c.accepting.Wait() // or what came is asked of others again
+	c.accepting.Wait() // or blocks that have arrived would be requested again
 	c.mu.Lock()
 	users, err := c.users, c.err
 	c.users = nil
@@ -87,7 +87,7 @@ func (c *session) run(ctx context.Context) {
 	}
 }
 
-// join has a flight told when the session ends. It fails if it has ended.
+// join registers a flight to be told when the session ends. It fails if it has ended already.
 func (c *session) join(f *flight, h *holder) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -231,7 +231,7 @@ func (c *session) write(ctx context.Context) {
 	}
 }
 
-// Read is the stream's, but every piece that arrives gives the holder new time.
+// Read reads from the stream. It times out only if the holder stays silent while it owes an answer.
 func (c *session) Read(p []byte) (int, error) {
 	for {
 		c.mu.Lock()
@@ -281,7 +281,7 @@ func (c *session) read(ctx context.Context) error {
 	}
 }
 
-// idleSince reports whether no flight has it and nothing was asked since then.
+// idleSince reports whether no flight uses the session and nothing was requested since t.
 func (c *session) idleSince(t time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,10 +6,10 @@ import (
 	"github.com/raygo/raygo/objects"
 )
 
-// StoreSink writes into the range of an object that nobody sees before Commit.
+// StoreSink writes an object into the store. The object is invisible until Commit.
 func StoreSink(s *objects.Store, id raygo.ObjectID) Sink {
 	return &storeSink{store: s, id: id, draft: s.Draft(id.Job())}
 }
 
-// FileSink writes a file into dir that is named by its CID at Commit.
+// FileSink writes a temporary file in dir, and Commit renames it to its CID.
 func FileSink(dir string, c cid.Cid) Sink { return &fileSink{dir: dir, cid: c} }

@@ -4,7 +4,7 @@ import (
 	"time"
 )
 
-// Stats is a swarm's account of this moment.
+// Stats is a snapshot of a swarm's statistics.
 type Stats struct {
 	Fetching  int   // fetches that run
 	Waiting   int   // callers that wait for them
@@ -26,8 +26,8 @@ type Counters struct {
 	PeerBans            int64 // peers that were banned for a while
 	Overtaken           int64 // blocks asked of a second holder
 	Wasted              int64 // bytes that came twice
-	Refused             int64 // answers Busy
-	Elsewhere           int64 // answers Elsewhere
+	Refused             int64 // Busy answers
+	Elsewhere           int64 // Elsewhere answers
 	Floods              int64 // streams that were cut off
 }
 

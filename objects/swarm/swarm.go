@@ -35,7 +35,7 @@ type Swarm struct {
 
 const maxSending = 64
 
-// New makes a swarm. It works from then on; Run looks after it.
+// New makes a swarm that is ready for use. Run cleans up after it and shuts it down.
 func New(cfg Config) (*Swarm, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("swarm: %w", err)
@@ -50,8 +50,8 @@ func New(cfg Config) (*Swarm, error) {
 	return s, nil
 }
 
-// Run looks after the swarm until ctx is done. It returns when all goroutines of
-// the swarm have ended; what was being fetched is forgotten.
+// Run closes idle streams until ctx is done. It then aborts all fetches and waits for the swarm's
+// goroutines.
 func (s *Swarm) Run(ctx context.Context) error {
 	tick := time.NewTicker(max(s.cfg.Idle/4, 100*time.Millisecond))
 	defer tick.Stop()
@@ -71,10 +71,10 @@ func (s *Swarm) Run(ctx context.Context) error {
 	}
 }
 
-// caller is one who waits in Fetch.
+// caller is one call of Fetch.
 type caller struct {
 	want   *Want
-	missed bool // the flight's end had begun: it was not counted
+	missed bool // it joined a flight that was already ending, and got no pin
 }
 
 // Fetch brings an object or a program here. Callers that want the same share one
@@ -101,7 +101,7 @@ func (s *Swarm) Fetch(ctx context.Context, w Want) (Result, error) {
 			if s.leave(f, c) {
 				return Result{}, fmt.Errorf("fetch %s: %w", w.key(), ctx.Err())
 			}
-			<-f.done // the end has begun, and counts this caller
+			<-f.done // too late to leave: the object may be pinned for us
 		}
 		res, again, err := s.result(ctx, f, c)
 		if !again {
@@ -110,8 +110,8 @@ func (s *Swarm) Fetch(ctx context.Context, w Want) (Result, error) {
 	}
 }
 
-// result is what a flight's end means to a caller. again says that it came too
-// late to be counted, or that what is here was evicted before it could be pinned.
+// result returns a finished flight's outcome for one caller. again means that the caller must start
+// over: it joined a failing flight too late, or the object was evicted before it could be pinned.
 func (s *Swarm) result(ctx context.Context, f *flight, c *caller) (res Result, again bool, err error) {
 	w := c.want
 	switch {
@@ -178,7 +178,7 @@ func (s *Swarm) sinkFor(w *Want) (Sink, error) {
 	return nil, errors.New("there is no place for it")
 }
 
-// rank takes the priority of the most urgent caller. It is called with Swarm.mu.
+// rank gives the flight the priority of its most urgent caller. Swarm.mu is held.
 func (f *flight) rank() {
 	best := ForCopy
 	for c := range f.waiters {
@@ -187,8 +187,8 @@ func (f *flight) rank() {
 	f.prio.Store(uint32(best))
 }
 
-// leave takes a caller out, and ends a flight that nobody waits for any more. It
-// reports false if the flight's end has begun.
+// leave removes a caller, and stops the flight if that was the last. It reports false if the flight
+// is already ending and has counted the caller.
 func (s *Swarm) leave(f *flight, c *caller) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -198,7 +198,7 @@ func (s *Swarm) leave(f *flight, c *caller) bool {
 	delete(f.waiters, c)
 	if len(f.waiters) == 0 {
 		f.stop()
-		f.closing = true // whoever comes now waits for the end and begins anew
+		f.closing = true // later callers wait for the end and start a new flight
 		return true
 	}
 	f.rank()
@@ -218,7 +218,7 @@ func (s *Swarm) callsOf(f *flight) []*Want {
 	return out
 }
 
-// closeFlight counts the pins that its callers want. Who comes later is not counted.
+// closeFlight closes the flight to new callers and counts those that want a pin.
 func (s *Swarm) closeFlight(f *flight) (pins int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -231,7 +231,7 @@ func (s *Swarm) closeFlight(f *flight) (pins int) {
 	return pins
 }
 
-// endFlight takes the flight off and lets its callers go.
+// endFlight removes the flight and wakes its callers.
 func (s *Swarm) endFlight(f *flight) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,8 +19,8 @@ type Stream interface {
 	Reset() error
 }
 
-// Dialer opens a stream to the server of a peer. Names come from other peers too:
-// it dials those that it knows and nobody else.
+// Dialer opens a stream to a peer's server. Other peers can suggest names, so it must dial only
+// peers that it knows.
 type Dialer func(ctx context.Context, peer string) (Stream, error)
 
 // Priority says what a fetch is for: lower goes first.
@@ -35,22 +35,22 @@ const (
 	ForCopy
 )
 
-// Want is one wish for an object or a program.
+// Want describes an object or a program to fetch.
 type Want struct {
-	// Object is what to fetch. If it is zero, the program of CID is.
+	// Object is the object to fetch. If it is zero, CID names a program.
 	Object raygo.ObjectID
 	// CID is the name by content, undefined if an object's is not known yet.
 	CID cid.Cid
-	// Size is the object's, exactly. With a program 0 means that it is not known.
+	// Size is the exact size in bytes. For a program it may be 0: unknown.
 	Size uint64
 	// Maker is the peer whose manifest is believed when the CID is not known. If
 	// it is empty, anybody's is.
 	Maker string
-	// Holders says who has it, all or parts. It is called at the start and again
-	// and again while the fetch runs, and must not block for long.
+	// Holders lists the peers that have some or all of it. It is called repeatedly during the fetch
+	// and must not block for long.
 	Holders func() []string
-	// Find looks for holders where that takes time, such as the DHT. It is called
-	// when those of Holders do not have it. Nil: there is no such place.
+	// Find is an optional slow search for holders, for example in the DHT. It is called when the
+	// peers from Holders do not have the object.
 	Find func(ctx context.Context) []string
 	// Priority decides who is served first.
 	Priority Priority
@@ -80,15 +80,15 @@ type Result struct {
 // goroutines, but no two for the same block, and none after Commit or Abort has
 // begun except ReadAt, which may fail then.
 type Sink interface {
-	// Open makes room; the size of a program of one block may not be known and is
-	// 0 then. It fails with ErrPresent if all is there already.
+	// Open reserves space. size may be 0 for a program of one block whose size is not known. Open
+	// returns ErrPresent if the content is already there.
 	Open(ctx context.Context, size uint64) error
 	// WriteAt takes verified bytes.
 	WriteAt(p []byte, off int64) (int, error)
 	// ReadAt gives back what WriteAt took.
 	ReadAt(p []byte, off int64) (int, error)
-	// Commit shows what was written, all of it, pinned so many times. It fails with
-	// ErrPresent if all came here by another way meanwhile.
+	// Commit makes the complete content visible, with the given number of pins. It returns
+	// ErrPresent if the content arrived another way meanwhile.
 	Commit(m objects.Manifest, pins int) error
 	// Abort forgets what was written.
 	Abort()
