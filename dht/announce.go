@@ -19,12 +19,12 @@ const (
 	aloneFirst = 50 * time.Millisecond  // how soon a peer without others looks again
 	retryFirst = 200 * time.Millisecond // after a batch that nobody took
 	retryLast  = 5 * time.Second
-	soon       = time.Second      // when it is announced again that there are more peers
-	forming    = 30 * time.Second // how long after that a table is not to be relied on
+	soon       = time.Second      // delay before announcing again after new peers appear
+	forming    = 30 * time.Second // how long a routing table counts as unsettled after it grew
 )
 
-// announcer owns what this peer has announced and what it still has to say. Its
-// run is the only one that talks; everybody else leaves work in its tables.
+// announcer owns this peer's announcements, made and pending. Only run sends anything; the other
+// methods queue work for it.
 type announcer struct {
 	d    *DHT
 	wake chan struct{} // something is due earlier than run thinks
@@ -40,7 +40,7 @@ type announcer struct {
 	grownAt  time.Time // when it last grew while it was small
 }
 
-// entry is one holding.
+// entry is one thing that this peer provides.
 type entry struct {
 	key    []byte   // multihash
 	at     [32]byte // its place in the key space
@@ -51,7 +51,7 @@ type entry struct {
 	fails  int
 }
 
-// withdrawal is what is to be said to peers that keep a record of ours.
+// withdrawal is a record to withdraw, with the peers that keep it.
 type withdrawal struct {
 	key   []byte
 	peers []peer.ID
@@ -64,9 +64,9 @@ func newAnnouncer(d *DHT) *announcer {
 	return &announcer{d: d, wake: make(chan struct{}, 1), met: make(chan struct{}, 1), entries: map[string]*entry{}}
 }
 
-// Provide says that this peer holds what c names, soon and from then on, until
-// Withdraw. It does not block. ErrFull: MaxProvided or MaxQueue is reached, and
-// the holding is not announced; owners' hints find it all the same.
+// Provide announces that this peer holds c, and keeps doing so until Withdraw. It does not block.
+// At MaxProvided or MaxQueue it returns ErrFull; the object can then still be found through its
+// owner.
 func (d *DHT) Provide(c cid.Cid) error {
 	if !c.Defined() {
 		return fmt.Errorf("dht: provide an undefined CID")
@@ -96,8 +96,8 @@ func (d *DHT) Provide(c cid.Cid) error {
 	return nil
 }
 
-// Withdraw says that this peer does not hold what c names any more. It does not
-// block; the peers that keep the record are told with the next batch.
+// Withdraw ends Provide. It does not block; the peers that keep the record are told with the next
+// batch.
 func (d *DHT) Withdraw(c cid.Cid) {
 	if !c.Defined() {
 		return
@@ -146,7 +146,7 @@ func (a *announcer) len() (held, queued int) {
 	return len(a.entries), a.queued
 }
 
-// run says what is due, batch after batch, until ctx ends.
+// run sends due announcements and withdrawals in batches until ctx ends.
 func (a *announcer) run(ctx context.Context) {
 	alone := aloneFirst
 	for {
@@ -184,7 +184,7 @@ func (a *announcer) run(ctx context.Context) {
 	}
 }
 
-// next is how long nothing is due.
+// next returns the time until something is due.
 func (a *announcer) next(now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -208,8 +208,8 @@ func (a *announcer) take(now time.Time) []*entry {
 	return batch
 }
 
-// give puts an entry of a batch back, to be said again when it is due. One that
-// was withdrawn meanwhile is withdrawn where it was just placed.
+// give reschedules an entry after its batch. If it was withdrawn meanwhile, give withdraws it from
+// the peers that just received it.
 func (a *announcer) give(e *entry, placed []peer.ID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -235,10 +235,9 @@ func (a *announcer) give(e *entry, placed []peer.ID) {
 	heap.Push(&a.due, e)
 }
 
-// again is when to say again what was just said. While the cluster forms, tables
-// are small, and where a record was put may not be where others look for it: so
-// after 1 s, 5 s and 20 s since it last grew. Then with the usual interval,
-// spread, so that what was made in one burst is not said in one burst for ever.
+// again returns how long to wait before repeating an announcement. While the cluster forms, a
+// record may not be where others will look, so it is repeated about 1 s, 5 s and 20 s after the
+// table last grew. After that the usual interval applies, with jitter to break up bursts.
 func again(sinceGrown, usual time.Duration) time.Duration {
 	if sinceGrown < forming {
 		return min(3*sinceGrown+soon, usual)
@@ -246,9 +245,8 @@ func again(sinceGrown, usual time.Duration) time.Duration {
 	return time.Duration((0.8 + 0.2*rand.Float64()) * float64(usual))
 }
 
-// grown has everything said again soon when there are more peers in a table that
-// was small: what only two peers keep goes with them, and those who do not keep
-// it yet are asked for it.
+// grown repeats all announcements soon if a small routing table has grown. Too few peers keep the
+// records so far, and lookups may go to the new ones.
 func (a *announcer) grown() {
 	size := a.d.kad.RoutingTable().Size()
 	a.mu.Lock()
@@ -265,7 +263,7 @@ func (a *announcer) grown() {
 	a.lastSize = size
 }
 
-// poke leaves a mark in a channel of one.
+// poke signals on a buffered channel without blocking.
 func poke(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:

@@ -11,12 +11,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// What goes wrong here in a way that callers tell apart.
+// Errors that callers can test for.
 var (
 	ErrFull     = errors.New("dht: table is full")  // a bound of Config is reached
 	ErrClosed   = errors.New("dht: closed")         // after Close
 	ErrNotFound = errors.New("dht: no such record") // nobody asked has one
-	// a higher epoch, or the same with a smaller peer ID
+	// ErrStale: another record has a higher epoch, or the same epoch and a smaller peer ID.
 	ErrStale   = errors.New("dht: a newer record of ownership exists")
 	ErrInvalid = errors.New("dht: invalid record of ownership") // wrong signature, job, size or form
 )
@@ -32,16 +32,15 @@ type Config struct {
 	// Member reports whether a peer may be in the routing table and sign
 	// records. nil: everybody who got past the handshake.
 	Member func(peer.ID) bool
-	// Members is a snapshot of the known members, to find back from being
-	// alone. nil: others have to connect to us.
+	// Members lists known members to dial when the routing table is small. If it is nil, others
+	// have to connect to us.
 	Members func() []peer.AddrInfo
 	// Peers is the expected size of the cluster; it sets how many peers keep
 	// a record: 8 up to 200 peers, 20 above.
 	Peers int
 
-	// Superseded is told of a better record of ownership than one that this
-	// peer kept alive: the job is another's now. It must not block. nil: nobody
-	// is told.
+	// Superseded, if set, is called when another record beats one that this peer maintains: the job
+	// has a new owner. It must not block.
 	Superseded func(OwnerRecord)
 
 	// how often a holding is announced again (10 min); a record expires after three times that
@@ -59,7 +58,7 @@ type Config struct {
 	Logger     *slog.Logger          // nil: silent
 }
 
-// or is v, or its default when it is zero.
+// or sets *v to standard if it is zero.
 func or[T comparable](v *T, standard T) {
 	var zero T
 	if *v == zero {

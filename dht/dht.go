@@ -44,8 +44,7 @@ type DHT struct {
 	runMu  sync.Mutex     // orders runs.Add before runs.Wait
 }
 
-// New joins the hash table; the host answers others from here on. What is to be
-// announced is announced by Run.
+// New joins the hash table and starts answering other peers. Announcements need Run.
 func New(cfg Config) (*DHT, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -88,7 +87,7 @@ func (d *DHT) open(prefix protocol.ID) (err error) {
 		kad.BootstrapPeersFunc(c.Members),
 		kad.RoutingTableRefreshPeriod(5*time.Minute),
 		kad.RoutingTableRefreshQueryTimeout(2*time.Second),
-		// A dead peer in a query costs up to 10 s, this filter nothing.
+		// Skip dead peers: each can delay a query by 10 s.
 		kad.QueryFilter(func(_ any, ai peer.AddrInfo) bool { return c.Alive(ai.ID) }),
 		kad.RoutingTableFilter(func(_ any, p peer.ID) bool { return c.Member(p) }),
 		kad.MaxRecordAge(c.OwnerAge),
@@ -134,8 +133,8 @@ func (d *DHT) Run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// Remove takes a dead peer out of the routing table. Whoever calls it has made
-// Config.Alive false for the peer, and closes the connection.
+// Remove takes a dead peer out of the routing table. The caller must first make Config.Alive false
+// for the peer, and close its connection.
 func (d *DHT) Remove(p peer.ID) {
 	if d.kad.RoutingTable().Find(p) != "" {
 		d.metrics.removed.Inc()

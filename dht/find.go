@@ -16,11 +16,10 @@ const settle = 250 * time.Millisecond
 // maxDropped bounds what Drop remembers.
 const maxDropped = 4096
 
-// Providers finds up to limit peers that hold what c names, in no order; its
-// addresses are in the host's peerstore then. This peer itself, dead ones and
-// dropped ones are not among them. It takes no longer than LookupTimeout and
-// returns what it has found by then; an error only if that is nothing and not
-// everybody was asked. No holder and no error: nobody that was asked knows one.
+// Providers finds up to limit peers that hold c, and adds their addresses to the host's peerstore.
+// It leaves out this peer, dead peers and dropped ones. After LookupTimeout it returns what it has.
+// It fails only if it found none and was cut short; an empty result without an error means that no
+// holder is known.
 func (d *DHT) Providers(ctx context.Context, c cid.Cid, limit int) ([]peer.ID, error) {
 	if !c.Defined() || limit <= 0 {
 		return nil, nil
@@ -70,9 +69,8 @@ collect:
 	return found, err
 }
 
-// Drop says that p was asked for what c names and has not got it: its record
-// goes, and Providers does not name it for c until the record would have
-// expired.
+// Drop reports that p turned out not to hold c. Providers leaves p out for c until its record would
+// have expired.
 func (d *DHT) Drop(c cid.Cid, p peer.ID) {
 	if !c.Defined() {
 		return
@@ -81,7 +79,7 @@ func (d *DHT) Drop(c cid.Cid, p peer.ID) {
 	d.dropped.add(c, p)
 }
 
-// dropped remembers who was asked in vain.
+// dropped remembers the calls of Drop.
 type dropped struct {
 	keep time.Duration
 
@@ -105,7 +103,7 @@ func (d *dropped) add(c cid.Cid, p peer.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, ok := d.until[h]; !ok {
-		if len(d.order) == maxDropped { // the oldest may be named once more
+		if len(d.order) == maxDropped { // forget the oldest
 			delete(d.until, d.order[0])
 			d.order = d.order[1:]
 		}

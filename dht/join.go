@@ -12,17 +12,16 @@ import (
 
 const (
 	joinFirst   = 200 * time.Millisecond // how soon a peer with few others looks for more
-	joinLast    = 5 * time.Second        // and how seldom, when it has none
+	joinLast    = 5 * time.Second        // longest pause between searches when it has none
 	joinTimeout = 3 * time.Second        // for one dial
 	joinAtOnce  = 3                      // members dialled at the same time
-	settled     = 50 * time.Millisecond  // from a connection to its peer's place in the table
-	fewLast     = time.Minute            // how seldom a peer with some, but few, looks for more
+	settled     = 50 * time.Millisecond  // time for a newly connected peer to enter the table
+	fewLast     = time.Minute            // longest pause between searches when it has a few
 )
 
-// stayIn finds others, and back from being alone, and keeps the table in line
-// with who is alive. kad-dht looks around when it starts and then after two to
-// five minutes, so that two peers that joined through a third at the same time
-// would not hear of each other until then.
+// stayIn looks for more peers while the routing table is small, and removes dead ones. kad-dht
+// itself searches only at the start and then after two to five minutes. Two peers that joined
+// through a third at the same time would not find each other until then.
 func (d *DHT) stayIn(ctx context.Context) {
 	met := make(chan struct{}, 1)
 	notify := &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { poke(met) }}
@@ -54,7 +53,7 @@ func (d *DHT) stayIn(ctx context.Context) {
 			wait = min(wait, max(time.Until(look), joinFirst))
 		}
 		why := sleep(ctx, wait, nil, met)
-		if why == company { // whoever it is, is known a few messages later
+		if why == company { // give the new peer time to identify itself
 			why = sleep(ctx, settled, nil, nil)
 		}
 		if why == stopped {
@@ -69,9 +68,8 @@ func jitter(d time.Duration) time.Duration {
 	return time.Duration((0.8 + 0.4*rand.Float64()) * float64(d))
 }
 
-// tend takes the dead out of the table and puts in who is connected and speaks
-// the protocol; kad-dht looks at a peer once, when it connects, and a peer that
-// it overlooked or that was dead then would stay out.
+// tend removes dead peers from the table and adds connected peers that speak the protocol. kad-dht
+// considers a peer only when it connects, so one that was missed then would stay out.
 func (d *DHT) tend() {
 	table := d.kad.RoutingTable()
 	for _, p := range table.ListPeers() {

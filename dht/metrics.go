@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are what this package counts.
 type metrics struct {
 	placed     *prometheus.CounterVec // announcements by outcome
 	told       prometheus.Counter     // messages to peers that keep our records
@@ -52,7 +51,7 @@ func newMetrics() *metrics {
 	return m
 }
 
-// begin has every series be there from the start, with 0: a rate has no first step then.
+// begin creates every series with the value 0, so that rates include the first increment.
 func (m *metrics) begin() {
 	for vec, values := range map[*prometheus.CounterVec][]string{
 		m.placed: {"placed", "nobody"}, m.full: {"provided", "queue", "owners"}, m.refused: {"provider", "owner"},

@@ -17,14 +17,13 @@ import (
 const (
 	maxOwnerBytes = 1 << 10
 	maxFollowers  = 8
-	maxEpoch      = 1 << 48 // no job changes hands that often: a claim above it only means to win
+	maxEpoch      = 1 << 48 // no job changes owners that often; a higher epoch is forged
 )
 
 // ownerPrefix begins the DHT key of a record of ownership; the job follows.
 const ownerPrefix = "/raygo/owner/"
 
-// signContext is what a signature of a record begins with, so that it means
-// nothing anywhere else.
+// signContext prefixes the signed bytes, so that the signature is not valid for anything else.
 const signContext = "raygo-owner-v1\x00"
 
 // OwnerRecord says which peer owns a job. The owner signs it.
@@ -148,8 +147,8 @@ func (r OwnerRecord) Verify(cluster string) error {
 	return nil
 }
 
-// Beats reports whether r is to be believed rather than o: the higher epoch,
-// then the smaller peer ID, then that peer's later word.
+// Beats reports whether r wins over o: by the higher epoch, then the smaller peer ID, then the
+// higher Seq.
 func (r OwnerRecord) Beats(o OwnerRecord) bool {
 	if r.Epoch != o.Epoch {
 		return r.Epoch > o.Epoch
@@ -188,7 +187,7 @@ func (v validator) Validate(key string, value []byte) error {
 	return r.Verify(v.cluster)
 }
 
-// Select picks the record that all readers pick, whatever their order.
+// Select picks the best record. The result does not depend on the order of values.
 func (v validator) Select(_ string, values [][]byte) (int, error) {
 	best, at := OwnerRecord{}, -1
 	for i, value := range values {

@@ -27,7 +27,7 @@ type owners struct {
 	grownAt time.Time // when the table last grew while it was small
 }
 
-// stirEvery is how often new peers are a reason to look at all kept records.
+// stirEvery limits how often new peers trigger a refresh of all records.
 const stirEvery = 30 * time.Second
 
 // kept is one record that is put again and again.
@@ -42,11 +42,10 @@ func newOwners(d *DHT) *owners {
 	return &owners{d: d, wake: make(chan struct{}, 1), kept: map[raygo.JobID]*kept{}}
 }
 
-// PutOwner publishes who owns a job and keeps the record alive until DropOwner
-// or until a better one turns up. A record without a signature is made this
-// peer's and signed with the host's key. When nobody can be told within ctx or
-// LookupTimeout, the record is kept and told later, and there is no error.
-// Errors: ErrInvalid, ErrStale, ErrFull, ErrClosed.
+// PutOwner publishes who owns a job and keeps the record alive until DropOwner or until a better
+// one turns up. A record without a signature gets this peer as its owner and is signed with the
+// host's key. If it cannot be published within ctx or LookupTimeout, PutOwner returns nil and
+// retries later. Errors: ErrInvalid, ErrStale, ErrFull, ErrClosed.
 func (d *DHT) PutOwner(ctx context.Context, r OwnerRecord) error {
 	o := d.owners
 	k, err := o.admit(r)
@@ -113,7 +112,7 @@ func (o *owners) admit(r OwnerRecord) (*kept, error) {
 func (o *owners) put(ctx context.Context, k *kept) error {
 	err := o.d.kad.PutValue(ctx, ownerKey(k.record.Job), k.value)
 	if err != nil {
-		// One reason is a better record that this peer keeps for others.
+		// The cause may be a better record in this peer's own store.
 		if r, ok := o.best(ctx, k.record.Job, kad.Quorum(1)); ok && r.Beats(k.record) {
 			return o.lost(k, r)
 		}
@@ -135,8 +134,8 @@ func (o *owners) put(ctx context.Context, k *kept) error {
 	return err
 }
 
-// again puts a record that has been put before, unless peers turn out to have a
-// better one: they refuse an old record without saying so.
+// again republishes a record. It first looks for a better one, because peers drop a stale record
+// silently.
 func (o *owners) again(ctx context.Context, k *kept) error {
 	if r, ok := o.best(ctx, k.record.Job, kad.Quorum(0)); ok && r.Beats(k.record) {
 		return o.lost(k, r)
@@ -159,7 +158,7 @@ func (o *owners) lost(k *kept, better OwnerRecord) error {
 	return ErrStale
 }
 
-// best is the best record that can be had, quickly.
+// best returns the best record found within LookupTimeout.
 func (o *owners) best(ctx context.Context, job raygo.JobID, quorum routing.Option) (OwnerRecord, bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.d.cfg.LookupTimeout)
 	defer cancel()
@@ -172,9 +171,8 @@ func (o *owners) best(ctx context.Context, job raygo.JobID, quorum routing.Optio
 	return r, err == nil
 }
 
-// stir has all records looked at soon, since there are peers that were not
-// there before: the other side of a partition may have better ones, and in a
-// table that was small they may be looked for where they were not put.
+// stir refreshes all records soon, because new peers have appeared. After a partition they may have
+// better records, and in a small cluster they change where records belong.
 func (o *owners) stir(small bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -203,8 +201,7 @@ func (d *DHT) Owner(ctx context.Context, job raygo.JobID) (OwnerRecord, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.LookupTimeout)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
-	// Two answers that can be checked by themselves are usually as good as all:
-	// the epochs say which one to believe.
+	// Records are signed and ordered by epoch, so the first two answers are usually enough.
 	r, err := d.owner(ctx, job, kad.Quorum(1))
 	if err == nil && r.Peer != d.self && !d.cfg.Alive(r.Peer) {
 		// A dead owner may have a successor that those two do not know of.
@@ -260,8 +257,8 @@ func (o *owners) len() int {
 	return len(o.kept)
 }
 
-// run puts again what is due, one after another: there is no hurry, and a job's
-// record is put at once by PutOwner itself.
+// run republishes due records one at a time. There is no hurry: PutOwner makes the first attempt
+// itself.
 func (o *owners) run(ctx context.Context) {
 	for {
 		k, wait := o.next(time.Now())
@@ -282,7 +279,7 @@ func (o *owners) run(ctx context.Context) {
 	}
 }
 
-// next is the record that is most overdue, or how long none is.
+// next returns the most overdue record, or nil and the time until one is due.
 func (o *owners) next(now time.Time) (*kept, time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -22,13 +22,13 @@ const (
 func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 	d := a.d
 	for _, e := range batch {
-		// Ours too, since others ask us for it.
+		// Store it here too, because others may ask us.
 		if err := d.kad.ProviderStore().AddProvider(ctx, e.key, peer.AddrInfo{ID: d.self}); err != nil {
 			d.cfg.Logger.Debug("own record not kept", "err", err)
 		}
 	}
 	targets := a.targets(ctx, batch)
-	jobs := map[peer.ID][]int{} // the peer's records, as places in the batch
+	jobs := map[peer.ID][]int{} // each peer's records, as indexes into the batch
 	for i, list := range targets {
 		for _, p := range list {
 			jobs[p] = append(jobs[p], i)
@@ -63,8 +63,8 @@ func (d *DHT) each(jobs map[peer.ID][]int, f func(peer.ID, []int)) {
 	wg.Wait()
 }
 
-// tell sends a peer its records and returns how many it could; a peer that
-// fails once is not tried again in this batch.
+// tell sends a peer its records and returns how many were sent; a peer that fails once is not tried
+// again in this batch.
 func (d *DHT) tell(ctx context.Context, p peer.ID, batch []*entry, list []int) int {
 	self := peer.AddrInfo{ID: d.self, Addrs: d.kad.FilteredAddrs()}
 	for n, i := range list {
@@ -126,8 +126,8 @@ func (d *DHT) living(list []peer.ID) []peer.ID {
 type region struct {
 	at     [32]byte
 	peers  []peer.ID
-	prefix int // bits: all peers that share more of them with at are in peers
-	inside int // how many those are
+	prefix int // peers includes all that share more than this many bits with at
+	inside int // how many peers share more
 }
 
 // explore looks up the peers closest to a record.
@@ -144,7 +144,7 @@ func (d *DHT) explore(ctx context.Context, e *entry) region {
 	return around(e.at, found, d.living(slices.Clone(found)))
 }
 
-// around is the region of a key whose closest peers, dead ones too, are found.
+// around builds a key's region. found are its closest peers, dead ones included.
 func around(at [32]byte, found, living []peer.ID) region {
 	r := region{at: at, peers: living, prefix: 256}
 	shared := make([]int, len(found))
@@ -160,8 +160,8 @@ func around(at [32]byte, found, living []peer.ID) region {
 	return r
 }
 
-// covers reports whether a neighbouring key's closest peers are, for the better
-// half of the k that keep its record, those of the region.
+// covers reports whether the region can serve another key without a new lookup: it holds at least
+// the closer half of that key's k closest peers.
 func (r region) covers(at [32]byte, k int) bool {
 	return 2*r.inside >= k && common(at, r.at) > r.prefix
 }

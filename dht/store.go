@@ -18,17 +18,15 @@ import (
 // errFull is what a peer's record is refused with; kad-dht drops the record.
 var errFull = errors.New("table of records is full")
 
-// recordStore keeps the records of other peers, and our own, for kad-dht. It is
-// a two-level map, since kad-dht asks for all providers of one key and a plain
-// map would be searched from end to end, and it is bounded: in all, and for
-// each peer whose records they are.
+// recordStore is kad-dht's datastore. It is a two-level map, so that the providers of one key are
+// found without a scan. It limits the records in total and per peer.
 type recordStore struct {
 	max, quota int                                    // records in all, and of one peer
 	whose      func(base string, value []byte) string // names the peer that a record counts for
 	refused    prometheus.Counter
 
 	mu     sync.Mutex
-	keys   map[string]map[string]stored // all but the last part of a key; the last part
+	keys   map[string]map[string]stored // by a key's prefix, then by its last part
 	count  int
 	byPeer map[string]int
 }
@@ -46,10 +44,10 @@ func newRecordStore(limit int, whose func(base string, value []byte) string, ref
 	}
 }
 
-// provider is whose a provider record is: its key ends in it.
+// provider returns the peer of a provider record, which is the last part of its key.
 func provider(base string, _ []byte) string { return base }
 
-// signer is whose a record of ownership is. kad-dht has validated it.
+// signer returns the owner in a record of ownership, which kad-dht has validated.
 func signer(_ string, value []byte) string {
 	var rec recpb.Record
 	if proto.Unmarshal(value, &rec) != nil {
@@ -197,8 +195,8 @@ func (s *recordStore) forget(key []byte, p peer.ID) {
 		ds.RawKey("/providers/"+enc.EncodeToString(key)+"/"+enc.EncodeToString([]byte(p))))
 }
 
-// noCache keeps kad-dht from caching what recordStore finds at once, and what a
-// withdrawal could otherwise not reach.
+// noCache turns off kad-dht's cache. recordStore is as fast, and a cached record could not be
+// withdrawn.
 type noCache struct{}
 
 func (noCache) Add(_, _ any) bool                 { return false }

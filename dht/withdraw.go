@@ -13,12 +13,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// withdrawProtocol, after the cluster's prefix, is what kad-dht lacks: a peer
-// tells those that keep its provider records which of them it withdraws. The
-// sender opens a stream, writes multihashes, each with its length before it as
-// a uvarint, and closes; there is no answer, since a record that stays expires.
-// A peer can take back its own records alone: whose they are is known from the
-// connection.
+// withdrawProtocol, after the cluster's prefix, lets a peer withdraw its provider records, which
+// kad-dht cannot do. The sender opens a stream, writes multihashes, each after its length as a
+// uvarint, and closes it. There is no answer, because a missed record expires anyway. The
+// connection identifies the sender, so a peer can withdraw only its own records.
 //
 // 2026-11: version 1.
 const withdrawProtocol = "/withdraw/1"

@@ -20,8 +20,8 @@ const (
 // ErrAdvert is wrapped by errors about adverts.
 var ErrAdvert = errors.New("gossip: not a valid advert")
 
-// Advert is what a peer is, in its own words. Of two of one peer the one with the
-// higher incarnation counts, then that with the higher sequence number.
+// Advert is a peer's signed description of itself. Between two adverts of one peer, the higher
+// incarnation wins, then the higher sequence number.
 type Advert struct {
 	Peer        string                    `cbor:"1,keyasint"`
 	Incarnation uint64                    `cbor:"2,keyasint"` // of its process
@@ -35,21 +35,21 @@ type Advert struct {
 	Draining    bool                      `cbor:"10,keyasint,omitempty"`
 	Wire        [2]uint16                 `cbor:"11,keyasint"` // versions it speaks
 	HTTP        string                    `cbor:"12,keyasint,omitempty"`
-	Left        bool                      `cbor:"13,keyasint,omitempty"` // it has gone, of its own will
+	Left        bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
 	Pythons     []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
-	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // of the rest, by its key
+	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // over all other fields
 
-	later map[uint64]cbor.RawMessage // fields of a later version: the signature is of them too
+	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
 
-// fields are the advert without its own way of being encoded.
+// fields is Advert without its custom encoding methods.
 type fields Advert
 
 // lastField is the highest key that this version knows.
 const lastField = 15
 
-// MarshalCBOR writes the advert with what a later version said in it, so that
-// peers hand on what they do not understand.
+// MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
+// understand.
 func (a Advert) MarshalCBOR() ([]byte, error) {
 	b, err := encoding.Marshal(fields(a))
 	if err != nil || len(a.later) == 0 {
@@ -105,7 +105,7 @@ func mustDec(o cbor.DecOptions) cbor.DecMode {
 	return m
 }
 
-// encode is the encoding of what cannot fail to be encoded.
+// encode is for values that always encode. It panics on an error.
 func encode(v any) []byte {
 	b, err := encoding.Marshal(v)
 	if err != nil {
@@ -117,14 +117,14 @@ func encode(v any) []byte {
 // Bytes is the encoded advert.
 func (a *Advert) Bytes() []byte { return encode(a) }
 
-// signed is what the signature is of.
+// signed returns the bytes that the signature covers.
 func (a *Advert) signed() []byte {
 	c := *a
 	c.Sig = nil
 	return append([]byte("raygo-advert-1\x00"), encode(&c)...)
 }
 
-// Sign has the advert signed by its peer's key.
+// Sign sets the advert's signature. sign must use the peer's key.
 func (a *Advert) Sign(sign func(msg []byte) ([]byte, error)) error {
 	sig, err := sign(a.signed())
 	a.Sig = sig
@@ -161,7 +161,7 @@ func (a *Advert) check() error {
 	return nil
 }
 
-// newer reports whether a counts more than b.
+// newer reports whether a replaces b.
 func (a *Advert) newer(b *Advert) bool {
 	return b == nil || a.Incarnation > b.Incarnation || a.Incarnation == b.Incarnation && a.Seq > b.Seq
 }

@@ -35,11 +35,11 @@ type Event interface{ event() }
 type LinkUp struct {
 	Peer        string
 	Incarnation uint64
-	Advert      *Advert // what it said of itself, if it did
+	Advert      *Advert // its advert, if it sent one
 }
 
-// LinkDown says that the link is no more; Refused, then or later, while there is
-// no other link, that nothing listens where the peer was.
+// LinkDown says that a link has ended. Refused adds that the peer's addresses refuse connections.
+// It may come in a later LinkDown, as long as there is no new link.
 type LinkDown struct {
 	Peer    string
 	Refused bool
@@ -90,17 +90,17 @@ type Send struct {
 // News is an advert that was not known.
 type News struct{ Advert *Advert }
 
-// Judged says what is thought of a peer from now on.
+// Judged reports a change in a peer's health.
 type Judged struct {
 	Peer        string
 	Incarnation uint64
 	Health      Health
 	Reason      string
 	Broken      bool // dead, and without a link
-	Refused     bool // and nothing listens where it was
+	Refused     bool // and its addresses refuse connections
 }
 
-// Bad says that a peer sent what it may not.
+// Bad reports that a peer sent an invalid message.
 type Bad struct {
 	Peer string
 	Err  error
@@ -120,7 +120,7 @@ type Core struct {
 	links   map[string]bool
 	order   []string
 	own     Load
-	changed bool // own load, since it last went out
+	changed bool // own has changed since the last round
 	tickAt  time.Time
 	roundAt time.Time
 	compAt  time.Time
@@ -137,10 +137,10 @@ func New(cfg Config) *Core {
 	}
 }
 
-// View is what is known. The caller must not change it.
+// View returns the known adverts and loads. The caller must not change it.
 func (c *Core) View() *View { return c.view }
 
-// Health is what is thought of a peer; false if it is not watched.
+// Health returns a peer's health, or false if the peer is not monitored.
 func (c *Core) Health(peer string) (Health, bool) { return c.det.Health(peer) }
 
 // Next is when a Tick is due.
@@ -172,7 +172,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		}
 	case *Learnt:
 		c.learn(&e.Advert, "")
-	case *Tick: // only then: what has arrived is heard before anybody is judged
+	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
 		c.advance(now)
 	}
 	for _, v := range c.det.said {
@@ -203,7 +203,7 @@ func (c *Core) jitter(d time.Duration) time.Duration {
 
 func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.links[e.Peer] = true
-	c.view.unbury(e.Peer, e.Incarnation) // it speaks: what it had is void with its old link, it is not
+	c.view.unbury(e.Peer, e.Incarnation) // it was declared dead, but is alive after all
 	c.det.Up(now, e.Peer, e.Incarnation)
 	if e.Advert != nil && e.Advert.Peer == e.Peer {
 		c.learn(e.Advert, e.Peer)
@@ -215,7 +215,7 @@ func (c *Core) linkUp(now time.Time, e *LinkUp) {
 func (c *Core) learn(a *Advert, from string) {
 	news, err := c.view.Put(a)
 	switch {
-	case errors.Is(err, ErrFull): // whoever passed it on did right
+	case errors.Is(err, ErrFull): // not the sender's fault
 	case err != nil && from != "":
 		c.emit(&Bad{Peer: from, Err: err})
 	case news:
@@ -269,7 +269,7 @@ func (c *Core) round() {
 	}
 }
 
-// neighbours are n linked peers by lot.
+// neighbours picks up to n linked peers at random.
 func (c *Core) neighbours(n int) []string {
 	c.order = c.order[:0]
 	for _, p := range c.det.order {

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// Times are those of the failure detector. Zero fields are their defaults, which
-// are for machines of one network.
+// Times are the failure detector's timeouts. Zero fields take defaults that suit a local network.
 type Times struct {
-	Ping    time.Duration // a peer that was silent so long is pinged (1 s)
-	Suspect time.Duration // silence of so long makes suspicion (2.5 s)
-	Dead    time.Duration // and so long makes death (5 s)
+	Ping    time.Duration // silence before a peer is pinged (1 s)
+	Suspect time.Duration // silence before it is suspected (2.5 s)
+	Dead    time.Duration // silence before it is declared dead (5 s)
 	Broken  time.Duration // the same once the link has broken (1.5 s)
 	Late    time.Duration // a tick later than this is this machine's fault (500 ms)
 }
@@ -31,36 +30,35 @@ func (t Times) withDefaults() Times {
 	return t
 }
 
-// Bounds of the detector's cost: flat in the size of the cluster.
+// Limits that keep the detector's traffic independent of the cluster's size.
 const (
 	pingsARound = 64 // peers pinged in one period
 	askOthers   = 3  // peers asked about one that is suspected
-	vouchMost   = 2  // times its deadline that others' word saves a peer we do not hear
+	vouchMost   = 2  // after this many times Dead of silence, others can no longer vouch for a peer
 )
 
 // Health is what the detector thinks of a peer.
 type Health uint8
 
-// The healths of a peer.
+// The states of a peer's health.
 const (
 	Alive Health = iota
 	Suspected
 	Gone
 )
 
-// watched is a peer whose life is watched: one with a link, or whose link broke
-// lately.
+// watched is a monitored peer: it has a link, or had one until recently.
 type watched struct {
 	peer        string
 	incarnation uint64
 	heard       time.Time
-	asked       time.Time // since when it is silent, if it was pinged for that; zero: it was not
+	asked       time.Time // when its timeouts started; zero: they are not running
 	health      Health
 	broken      bool
-	refused     bool // nothing listens where it was
+	refused     bool // its addresses refuse connections
 }
 
-// verdict is what the detector has to say.
+// verdict is a change in a peer's health.
 type verdict struct {
 	peer        string
 	incarnation uint64
@@ -70,9 +68,8 @@ type verdict struct {
 	refused     bool
 }
 
-// Detector says which peers are dead. Silence alone is not death: a peer that is
-// silent is pinged, then others are asked whether they hear it, and what its own
-// machine was too busy for is not held against others.
+// Detector decides which peers are dead. It first pings a silent peer, then asks others whether
+// they hear it. Time during which this machine was stalled does not count as silence.
 type Detector struct {
 	times Times
 	rng   *rand.Rand
@@ -84,7 +81,7 @@ type Detector struct {
 	said  []verdict
 }
 
-// NewDetector makes one.
+// NewDetector makes a Detector that monitors no peers yet.
 func NewDetector(times Times, seed uint64) *Detector {
 	return &Detector{
 		times: times.withDefaults(), rng: rand.New(rand.NewPCG(seed, 0x676f_7373_6970)), peers: map[string]*watched{},
@@ -108,14 +105,13 @@ func (d *Detector) Up(now time.Time, peer string, incarnation uint64) {
 	*w = watched{peer: peer, incarnation: incarnation, heard: now}
 }
 
-// Down says that the link is no more; refused that nothing listens at the peer's
-// addresses.
+// Down records that a link has ended. refused means that the peer's addresses refuse connections.
 func (d *Detector) Down(now time.Time, peer string, refused bool) {
 	w := d.peers[peer]
 	if w == nil {
 		return
 	}
-	if !w.broken { // whatever it owed answers to before, it has this long to come back
+	if !w.broken { // restart the timeout, so that it has time to reconnect
 		w.asked = now
 	}
 	w.broken, w.refused = true, w.refused || refused
@@ -134,8 +130,8 @@ func (d *Detector) Heard(now time.Time, peer string) {
 	}
 }
 
-// Vouch says that another peer has heard from one lately: it lives, though not
-// for us, so its deadline is put off, for a while.
+// Vouch records that somebody else has recently heard from a suspected peer. That restarts its
+// timeout, up to the limit of vouchMost.
 func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 	w := d.peers[peer]
 	if w == nil || w.incarnation != incarnation || w.health != Suspected || now.Sub(w.heard) > vouchMost*d.times.Dead {
@@ -149,13 +145,13 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 func (d *Detector) Knows(now time.Time, peer string) (incarnation uint64, ok bool) {
 	w := d.peers[peer]
 	if w == nil || w.broken || now.Sub(w.heard) > d.times.Suspect/2 {
-		// it may have fallen silent a little later than for the asker
+		// Only half of Suspect, because it may have fallen silent later for us than for the asker.
 		return 0, false
 	}
 	return w.incarnation, true
 }
 
-// Health is what is thought of a peer; false if it is not watched.
+// Health returns a peer's health, or false if the peer is not monitored.
 func (d *Detector) Health(peer string) (Health, bool) {
 	w := d.peers[peer]
 	if w == nil {
@@ -164,7 +160,7 @@ func (d *Detector) Health(peer string) (Health, bool) {
 	return w.health, true
 }
 
-// tick looks after everybody: whom to ping, whom to ask others about.
+// tick updates every peer's health. It returns the peers to ping and those to ask others about.
 func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 	d.standAside(now)
 	pinged := 0
@@ -178,7 +174,7 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 			continue
 		}
 		if w.asked.IsZero() {
-			w.asked = now.Add(-d.times.Ping) // not heard: what this machine was too busy for does not count
+			w.asked = now.Add(-d.times.Ping) // not w.heard: this machine may have been stalled since then
 		}
 		ping = append(ping, w.peer)
 		pinged++
@@ -222,9 +218,9 @@ func (d *Detector) declare(w *watched, silent time.Duration) {
 	d.order = slices.Delete(d.order, i, i+1)
 }
 
-// standAside puts every deadline off when the tick itself is late: this machine
-// was starved or asleep, and has not been there to hear. A machine that is so
-// for long is believed in the end: nobody may wait for ever.
+// standAside extends all timeouts if the tick is late, because this machine was overloaded or
+// asleep and could not listen. It stops doing so after 20 late ticks in a row, so that dead peers
+// are still found.
 func (d *Detector) standAside(now time.Time) {
 	late := now.Sub(d.due)
 	if d.due.IsZero() || late < d.times.Late {

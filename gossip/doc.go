@@ -5,16 +5,14 @@
 // effects, Next says when a Tick is due; it has no clock, no goroutines and no
 // I/O, and its random choices come from a seed. Three things go on in it:
 //
-//   - View (view.go): adverts merged by (incarnation, sequence number) and loads
-//     by (incarnation, beat). The merge is commutative, associative and
-//     idempotent: whatever the order, however often and whatever is lost, views
-//     that have heard the same are the same.
-//   - Rounds (core.go): a bounded digest of loads to a few random neighbours, who
-//     answer with theirs, so that the cost for each peer does not grow with the
-//     cluster; and now and then, and whenever a link comes up, a comparison of
-//     hashes that finds adverts which one side lacks.
-//   - Detector (detector.go): pings, suspicion, the word of others, death.
+//   - View (view.go): adverts merged by (incarnation, sequence number) and loads by (incarnation,
+//     beat). The merge is commutative, associative and idempotent, so views that have heard the
+//     same are equal, whatever the order and the repeats.
+//   - Rounds (core.go): a peer swaps a bounded digest of loads with a few random neighbours, so its
+//     cost does not grow with the cluster. Now and then, and on every new link, two peers compare
+//     hashes to find missing adverts.
+//   - Detector (detector.go): pings silent peers, asks others about them, and declares them dead.
 //
-// An advert is believed because it is signed by whom it is about. A load is a
-// hint that anybody may have passed on; nothing is decided by it.
+// An advert is trusted because the peer that it describes has signed it. A load is only an unsigned
+// hint.
 package gossip

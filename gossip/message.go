@@ -21,13 +21,13 @@ const (
 	kindVouch                   // I have, lately, from its Incarnation
 	kindPush                    // a digest of loads; the answer is kindPull
 	kindPull                    // a digest in return, which has no answer
-	kindHashes                  // of the adverts known, by buckets; the answer is kindStamps if they differ
-	kindStamps                  // those known in the buckets Of; the answer is kindAdverts
-	kindAdverts                 // what the other lacks, and which it should send
-	kindNeed                    // send the adverts of these
+	kindHashes                  // hashes of the known adverts, by bucket; answered by kindStamps if they differ
+	kindStamps                  // stamps of the adverts in the buckets Of; answered by kindAdverts
+	kindAdverts                 // adverts that the receiver lacks, and a request for those in Need
+	kindNeed                    // a request for the adverts in Need
 )
 
-// message is all messages: fields that a kind does not use are absent.
+// message holds any kind of message. Unused fields are left out.
 type message struct {
 	Kind        kind     `cbor:"1,keyasint"`
 	About       string   `cbor:"2,keyasint,omitempty"`
@@ -126,8 +126,7 @@ func (c *Core) needed(from string, peers []string) {
 	c.bundle(from, as, nil)
 }
 
-// bundle sends adverts in messages of bounded size, and once what is needed in
-// return.
+// bundle sends adverts in messages of bounded size. The first message also asks for those in need.
 func (c *Core) bundle(to string, as []*Advert, need []string) {
 	need = need[:min(len(need), stampsMost)]
 	for len(as) > 0 || len(need) > 0 {

@@ -12,7 +12,7 @@ import (
 const (
 	MaxPeers  = 10_000
 	maxGraves = 4096
-	buckets   = 64 // of the comparison of two views
+	buckets   = 64 // hashes that two views compare
 )
 
 // View is what is known of the peers of a cluster. It is not safe for concurrent
@@ -21,15 +21,15 @@ type View struct {
 	self   string
 	verify func(peer string, msg, sig []byte) bool
 	known  map[string]*entry
-	order  []string          // of known, sorted
-	graves map[string]uint64 // peer → incarnation that is over
-	buried []string          // the order of graves, for their bound
-	turn   int               // of Digest
+	order  []string          // keys of known, sorted
+	graves map[string]uint64 // peer → its latest dead incarnation
+	buried []string          // keys of graves, oldest first
+	turn   int               // where the next Digest starts
 
 	refused uint64 // adverts for which there was no room
 }
 
-// ErrFull is wrapped when MaxPeers are known and one more is told of.
+// ErrFull means that the view already holds MaxPeers.
 var ErrFull = errors.New("gossip: no room for another peer")
 
 // Refused counts the adverts for which there was no room.
@@ -47,8 +47,8 @@ func NewView(self string, verify func(peer string, msg, sig []byte) bool) *View 
 	return &View{self: self, verify: verify, known: map[string]*entry{}, graves: map[string]uint64{}}
 }
 
-// Put merges an advert. It reports whether that is news; an advert that its peer
-// has not signed, or of an incarnation that is over, changes nothing.
+// Put merges an advert and reports whether it was new. An advert with a bad signature, or of a dead
+// incarnation, changes nothing.
 func (v *View) Put(a *Advert) (news bool, err error) {
 	if err := a.check(); err != nil {
 		return false, err
@@ -101,7 +101,7 @@ func (v *View) PutLoad(l Load) (news, wanted bool) {
 	return true, false
 }
 
-// SetLoad is this peer's own.
+// SetLoad sets this peer's own load.
 func (v *View) SetLoad(l Load) {
 	e := v.known[v.self]
 	if e == nil {
@@ -110,7 +110,7 @@ func (v *View) SetLoad(l Load) {
 	e.load, e.sent = &l, 0
 }
 
-// Bury makes an incarnation of a peer, and all before it, over for good.
+// Bury marks a peer's incarnation, and all earlier ones, as dead.
 func (v *View) Bury(peer string, incarnation uint64) {
 	if peer == v.self || incarnation <= v.graves[peer] {
 		return
@@ -130,14 +130,14 @@ func (v *View) Bury(peer string, incarnation uint64) {
 	}
 }
 
-// unbury takes back that an incarnation is over.
+// unbury undoes Bury for one incarnation.
 func (v *View) unbury(peer string, incarnation uint64) {
 	if g, ok := v.graves[peer]; ok && g == incarnation {
 		v.graves[peer] = incarnation - 1
 	}
 }
 
-// Advert is a peer's, nil if it is not known.
+// Advert returns a peer's advert, or nil.
 func (v *View) Advert(peer string) *Advert {
 	if e := v.known[peer]; e != nil {
 		return e.advert
@@ -145,7 +145,7 @@ func (v *View) Advert(peer string) *Advert {
 	return nil
 }
 
-// Load is a peer's, nil if it is not known.
+// Load returns a peer's load, or nil.
 func (v *View) Load(peer string) *Load {
 	if e := v.known[peer]; e != nil {
 		return e.load
@@ -153,7 +153,7 @@ func (v *View) Load(peer string) *Load {
 	return nil
 }
 
-// Adverts are all that are known, by peer.
+// Adverts returns all known adverts, sorted by peer.
 func (v *View) Adverts() []*Advert {
 	out := make([]*Advert, 0, len(v.order))
 	for _, p := range v.order {
@@ -164,8 +164,8 @@ func (v *View) Adverts() []*Advert {
 	return out
 }
 
-// Digest are n of the loads that went out least often, which counts as going
-// out. Among those that went out equally often they take turns.
+// Digest returns up to n loads that were sent least often, and counts them as sent. Ties take
+// turns.
 func (v *View) Digest(n int) []Load {
 	var count [maxSent + 1]int
 	for _, p := range v.order {
@@ -173,7 +173,7 @@ func (v *View) Digest(n int) []Load {
 			count[e.sent]++
 		}
 	}
-	limit, room := 0, n // all that went out less than limit times, and room of those that did so often
+	limit, room := 0, n // take all that were sent fewer than limit times, and room of those at limit
 	for limit < maxSent && count[limit] <= room {
 		room -= count[limit]
 		limit++
@@ -197,17 +197,16 @@ func (v *View) Digest(n int) []Load {
 	return out
 }
 
-// maxSent is where the count of how often a load went out stops.
+// maxSent caps entry.sent.
 const maxSent = 31
 
 func bucketOf(peer string) int {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(peer)) // a hash takes all
+	_, _ = h.Write([]byte(peer)) // never fails
 	return int(h.Sum32() % buckets)
 }
 
-// Hashes sum up the adverts by buckets of peers: where two views' hashes are the
-// same, so are their adverts.
+// Hashes returns one hash per bucket of adverts. Two views with the same hash agree on that bucket.
 func (v *View) Hashes() []uint64 {
 	out := make([]uint64, buckets)
 	for _, p := range v.order {
@@ -253,8 +252,8 @@ func (v *View) Stamps(of []int, n int) []Stamp {
 	return out
 }
 
-// Compare says which adverts of some buckets somebody with these stamps lacks,
-// and of which peers it has newer ones.
+// Compare compares some buckets with another peer's stamps. It returns the adverts that it lacks,
+// and the peers for which it has newer ones.
 func (v *View) Compare(of []int, theirs []Stamp) (lacks []*Advert, newer []string) {
 	have := map[string]Stamp{}
 	for _, s := range theirs {

@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 )
 
-// How much anybody may say.
+// Rate limits.
 const (
 	authorBurst    = 50 // messages of one author
 	authorRate     = 2  // a second, beyond the burst
@@ -20,7 +20,7 @@ const (
 	maxAuthors     = gossip.MaxPeers
 )
 
-// author is what is remembered of who says something.
+// author is one sender's token bucket and replay window.
 type author struct {
 	tokens float64
 	at     time.Time
@@ -64,7 +64,7 @@ func (a *author) fresh(number uint64) bool {
 	return true
 }
 
-// authors bounds what each of many may say.
+// authors rate-limits many senders, each separately.
 type authors struct {
 	burst, rate float64
 
@@ -76,7 +76,7 @@ func newAuthors(burst, rate float64) *authors {
 	return &authors{burst: burst, rate: rate, byID: map[peer.ID]*author{}}
 }
 
-// The outcomes of a look at an author.
+// outcome is the result of spend.
 type outcome int
 
 const (
@@ -85,8 +85,8 @@ const (
 	tooMany
 )
 
-// spend takes one message from what p may say. number is the message's, nil if
-// it has none.
+// spend counts a message against p's rate limit and checks for a replay. number is its sequence
+// number, or nil.
 func (s *authors) spend(now time.Time, p peer.ID, number []byte) outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,25 +12,23 @@ import (
 	"github.com/raygo/raygo/gossip"
 )
 
-// Config says whom to tell and who is told. The zero value of a field is its
-// default.
+// Config configures a Topic. A zero field takes its default.
 type Config struct {
 	Host    host.Host // required; whoever it lets in hears everything
 	Cluster string    // required: the cluster's ID
 
-	// Advert is given the adverts of other peers; their own signature is still to
-	// be checked, though nobody else can have sent them. Notice is given what
-	// other peers tell. Each is called by one goroutine. While one blocks, up to
-	// 1,024 messages wait, more are lost and counted.
+	// Advert receives the adverts of other peers. Their sender is verified, but the advert's own
+	// signature is not. Notice receives other peers' events. Each is called from one goroutine.
+	// While it blocks, up to 1,024 messages wait; further ones are dropped and counted.
 	Advert func(gossip.Advert)
 	Notice func(from string, n Notice)
 
-	// Admit says whose messages are heard and passed on, beyond what the handshake
-	// let in: peers, not clients, say what they are. nil: everybody's.
+	// Admit reports whether to accept and pass on a member's messages. Peers may broadcast, clients
+	// may not. Nil admits everybody.
 	Admit func(p peer.ID) bool
 
 	Gap     time.Duration // between one advert of ours and the next (1 s)
-	Refresh time.Duration // after which an advert is told again though it is the same (10 min)
+	Refresh time.Duration // how often an unchanged advert is repeated (10 min)
 
 	Registerer prometheus.Registerer // nil: not counted anywhere
 	Logger     *slog.Logger          // nil: silent

@@ -1,18 +1,17 @@
-// Package topic owns what a peer tells the whole cluster at once, over
-// go-libp2p-pubsub: its advert, when it changes and rarely otherwise, and events:
-// it joined, it leaves, it drains, it passes on a deny list.
+// Package topic owns a peer's broadcasts to the whole cluster, over go-libp2p-pubsub. A peer
+// broadcasts its advert when that changes, and announces when it joins, leaves, drains or has a new
+// deny list.
 //
-// Pubsub is for what is rare: a message costs each peer about 0.3 ms, however few
-// it concerns. It loses messages without a word, at full queues and to peers that
-// are not there, so nothing may depend on one: adverts are also compared between
-// neighbours (package gossip), and lists are asked for.
+// Pubsub suits only rare messages, because each costs every peer about 0.3 ms. It also drops
+// messages silently when a queue is full or a peer is away, so nothing may depend on one.
+// Neighbours also compare their adverts (package gossip) and deny lists directly.
 //
-// # What is believed
+// # Trust
 //
-// Each message is signed by its author, whoever passes it on. An advert or an
-// event is believed only about its author; a deny list has a signature of its own,
-// which is checked by whoever takes it. What is malformed, too large, of another
-// cluster, in another's name, said before or said too often is not passed on.
+// Each message is signed by its author. An advert or event is accepted only if it is about its
+// author. A deny list has its own signature, which the receiver checks. A message is not passed on
+// if it is malformed, too large, for another cluster, about another peer, replayed or over the rate
+// limit.
 //
 // # Wire
 //

@@ -10,8 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// What can happen to a message. All are counted; those from lost on are lost, or
-// were not wanted.
+// Outcomes of a message. Those from lost onwards are losses or rejections.
 const (
 	sent          = "sent"          // RPCs put into the queue of a neighbour
 	published     = "published"     // by us
@@ -105,16 +104,16 @@ func (m *metrics) UndeliverableMessage(*pubsub.Message) { m.count(undeliverable)
 // Graft counts a neighbour to which messages of a topic are passed on.
 func (m *metrics) Graft(_ peer.ID, topic string) { m.mesh.WithLabelValues(topic).Inc() }
 
-// Prune counts one less.
+// Prune undoes Graft.
 func (m *metrics) Prune(_ peer.ID, topic string) { m.mesh.WithLabelValues(topic).Dec() }
 
-// OnNewOutboundStream is not counted, nor is what follows.
+// OnNewOutboundStream is not counted.
 func (m *metrics) OnNewOutboundStream(peer.ID, protocol.ID) {}
 
 // OnClosedOutboundStream is not counted.
 func (m *metrics) OnClosedOutboundStream(peer.ID) {}
 
-// Join has a topic be there from the start.
+// Join creates the topic's series, so that it starts at 0.
 func (m *metrics) Join(topic string) { m.mesh.WithLabelValues(topic) }
 
 // Leave is not counted.

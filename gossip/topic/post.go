@@ -25,20 +25,20 @@ type Kind uint8
 // The kinds of events.
 const (
 	Joined  Kind = iota + 1 // the author is in the cluster
-	Leaving                 // it goes, of its own will: it is not to be waited for
+	Leaving                 // it is leaving on purpose; do not wait for it
 	Draining
 	Denied // Body is a deny list, signed by the cluster
 )
 
-// Notice is an event that its author tells the cluster. But for Denied it is
-// about the author itself.
+// Notice is an event that its author tells the cluster. Except for Denied it is about the author
+// itself.
 type Notice struct {
 	Kind        Kind   `cbor:"1,keyasint"`
 	Incarnation uint64 `cbor:"2,keyasint,omitempty"` // of the author
 	Body        []byte `cbor:"3,keyasint,omitempty"`
 }
 
-// post is a message: one of the two.
+// post is a message with either an advert or a notice.
 type post struct {
 	Cluster string  `cbor:"1,keyasint"`
 	Advert  []byte  `cbor:"2,keyasint,omitempty"` // gossip.Advert, encoded
@@ -69,8 +69,7 @@ func (p *post) bytes() ([]byte, error) {
 	return append([]byte{wireVersion}, b...), nil
 }
 
-// parsed is a message that can be believed, once its author is known to be whom
-// it is about.
+// parsed is a decoded and checked post.
 type parsed struct {
 	advert *gossip.Advert
 	notice *Notice

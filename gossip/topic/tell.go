@@ -39,7 +39,8 @@ func (t *Topic) tell(ctx context.Context) {
 	}
 }
 
-// refresh is when to say the same again: not all peers at once.
+// refresh returns Config.Refresh with jitter, so that peers do not all repeat their adverts at
+// once.
 func (t *Topic) refresh() time.Duration {
 	return t.cfg.Refresh*3/4 + rand.N(t.cfg.Refresh/2+1)
 }

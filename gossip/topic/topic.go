@@ -20,22 +20,22 @@ const (
 	queueOut      = 256
 	queueValidate = 256
 	queueIn       = 1024
-	// pubsub's 2 min would keep each ID twice for that long; what comes later is caught by its number
+	// How long pubsub remembers message IDs. Its default of 2 min wastes memory: later replays are
+	// caught by their sequence number.
 	seenFor = 15 * time.Second
 )
 
-// ErrClosed is returned for what is told after the end.
+// ErrClosed is returned when publishing after Close.
 var ErrClosed = errors.New("topic: closed")
 
-// Topic tells the cluster what this peer has to say, and this peer what others
-// have. It is safe for concurrent use.
+// Topic sends and receives the cluster's broadcasts. It is safe for concurrent use.
 type Topic struct {
 	cfg        Config
 	self       peer.ID
 	metrics    *metrics
 	authors    *authors
 	neighbours *authors
-	kick       chan struct{} // has one when there is a new advert
+	kick       chan struct{} // signals a new advert
 
 	life  context.Context // of the pubsub
 	stop  context.CancelFunc
@@ -62,7 +62,7 @@ func names(cluster string) [2]string {
 	return [2]string{"/raygo/" + cluster + "/adverts/1", "/raygo/" + cluster + "/events/1"}
 }
 
-// New joins the topics of a cluster. Run or Close ends what it began.
+// New joins the topics of a cluster. The caller must call Run or Close.
 func New(cfg Config) (*Topic, error) {
 	if err := cfg.defaults(); err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func (t *Topic) join() error {
 	return nil
 }
 
-// options are what differs from pubsub's defaults, which lose the first messages
-// and those of a burst, and send each too often.
+// options overrides pubsub's defaults, which lose early messages and bursts, and send too many
+// duplicates.
 func (t *Topic) options(names [2]string) []pubsub.Option {
 	params := pubsub.DefaultGossipSubParams()
 	params.D, params.Dlo, params.Dhi, params.Dout = 4, 3, 6, 1
@@ -129,7 +129,7 @@ func (t *Topic) options(names [2]string) []pubsub.Option {
 	}
 }
 
-// Run tells this peer's adverts and hands on what others tell, until ctx ends.
+// Run publishes this peer's adverts and delivers others' messages until ctx ends.
 func (t *Topic) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for i := range t.posts {
@@ -152,7 +152,7 @@ func (t *Topic) Close() {
 	t.metrics.unregister()
 }
 
-// read hands on what others say on one topic.
+// read delivers other peers' messages of one topic.
 func (t *Topic) read(ctx context.Context, sub *pubsub.Subscription) {
 	for {
 		msg, err := sub.Next(ctx)
@@ -172,7 +172,7 @@ func (t *Topic) read(ctx context.Context, sub *pubsub.Subscription) {
 	}
 }
 
-// Neighbours is how many peers are connected that take part.
+// Neighbours counts the connected peers that have joined the topics.
 func (t *Topic) Neighbours() int {
 	if t.life.Err() != nil {
 		return 0
@@ -180,8 +180,8 @@ func (t *Topic) Neighbours() int {
 	return len(t.posts[events].topic.ListPeers())
 }
 
-// SetAdvert tells the cluster what this peer is from now on. a has been signed,
-// and its Seq rises. Of several within Config.Gap the last is told.
+// SetAdvert publishes a new advert, which must be signed and have a higher Seq. Of several within
+// Config.Gap, only the last is sent.
 func (t *Topic) SetAdvert(a *gossip.Advert) error {
 	if a.Peer != t.self.String() {
 		return fmt.Errorf("%w: an advert of %s, this is %s", ErrPost, a.Peer, t.self)
@@ -200,8 +200,8 @@ func (t *Topic) SetAdvert(a *gossip.Advert) error {
 	return nil
 }
 
-// Tell tells the cluster of an event. It returns when the message is on its way,
-// or refused: more than authorBurst at once are.
+// Tell publishes an event without waiting for its delivery. It fails above the rate limit
+// (authorBurst).
 func (t *Topic) Tell(ctx context.Context, n Notice) error {
 	b, err := (&post{Cluster: t.cfg.Cluster, Notice: &n}).bytes()
 	if err != nil {

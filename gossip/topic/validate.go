@@ -20,8 +20,8 @@ func (t *Topic) validator(adverts bool) pubsub.ValidatorEx {
 		}
 		p, err := parse(msg.GetData(), t.cfg.Cluster, from.String(), adverts)
 		if err != nil {
-			// Its neighbour should not have passed it on, but may be of a newer
-			// version, so it keeps its connection.
+			// The neighbour should not have passed it on. It may run a newer version, so it stays
+			// connected.
 			t.metrics.count(refusedKind)
 			t.cfg.Logger.Debug("a message of the cluster is refused", "peer", from, "via", via, "err", err)
 			return pubsub.ValidationReject
@@ -39,8 +39,7 @@ func (t *Topic) validator(adverts bool) pubsub.ValidatorEx {
 	}
 }
 
-// inspect bounds what one neighbour can make this peer verify: it comes before
-// the signatures.
+// inspect rate-limits each neighbour before any signature is verified.
 func (t *Topic) inspect(from peer.ID, rpc *pubsub.RPC) error {
 	now := time.Now()
 	for range rpc.GetPublish() {
