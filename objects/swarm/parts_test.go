@@ -210,9 +210,27 @@ func TestAnotherCIDThanWanted(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	b.gone(want.Object)
+}
+
+func TestAFetchWhoseContextIsOverStartsNothing(t *testing.T) {
+	w := newWorld(t)
+	a, b := w.join("a", nil, 64<<20), w.join("b", nil, 64<<20)
+	want := a.put(object(1), content(1, 1000))
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := b.Fetch(late, want); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+	b.mu.Lock() // no transfer can start without this lock
+	defer b.mu.Unlock()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := b.Fetch(late, want)
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+	case <-testContext(t).Done():
+		t.Error("the fetch tried to start a transfer")
 	}
 }

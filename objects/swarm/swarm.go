@@ -91,6 +91,9 @@ func (s *Swarm) Fetch(ctx context.Context, w Want) (Result, error) {
 		}
 	}
 	for {
+		if err := ctx.Err(); err != nil { // otherwise a quick transfer would race with the context
+			return Result{}, fmt.Errorf("fetch %s: %w", w.key(), err)
+		}
 		f, c, err := s.join(&w)
 		if err != nil {
 			return Result{}, fmt.Errorf("fetch %s: %w", w.key(), err)
