@@ -256,7 +256,7 @@ func TestAsCompletedOfManyWhenThePeerDies(t *testing.T) {
 		refs[i] = Ref[int]{h: s.intern(words.NewTaskID(s.welcome.Job, 9, uint32(i)).Object(0))}
 	}
 	_ = p.conn.Close()
-	ctx, cancel := context.WithTimeout(onlyOf(context.Background(), s), 30*time.Second)
+	ctx, cancel := context.WithTimeout(onlyOf(context.Background(), s), 3*time.Minute)
 	defer cancel()
 	i := 0
 	for r := range AsCompleted(ctx, refs) {

@@ -78,14 +78,14 @@ func TestMainEndsOnASignal(t *testing.T) {
 		if _, err := out.ReadString('\n'); err != nil {
 			t.Fatal(err, stderr)
 		}
-		begun := time.Now()
+		defer context.AfterFunc(soon(t), func() { _ = cmd.Process.Kill() })()
 		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
 		err := cmd.Wait()
 		var exit *exec.ExitError
-		if took := time.Since(begun); !errors.As(err, &exit) || exit.ExitCode() != 130 || took > 5*time.Second {
-			t.Fatalf("%s: %v after %s, %q", what, err, took, stderr)
+		if !errors.As(err, &exit) || exit.ExitCode() != 130 {
+			t.Fatalf("%s: %v, %q", what, err, stderr)
 		}
 	}
 }

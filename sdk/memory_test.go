@@ -47,12 +47,12 @@ func TestIdleWorkersGiveMemoryBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for begun := time.Now(); ; {
+	for {
 		n := privateMemory(t, pid)
 		if n < 64<<20 {
 			return
 		}
-		if time.Since(begun) > 5*time.Second {
+		if c.Err() != nil {
 			t.Fatalf("the worker holds %d MiB", n>>20)
 		}
 		time.Sleep(10 * time.Millisecond)

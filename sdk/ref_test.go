@@ -312,10 +312,9 @@ func TestGetAllKeepsTheOrder(t *testing.T) {
 	if err != nil || ds[0] != ds[2] || ds[1] != time.Millisecond {
 		t.Fatal(ds, err)
 	}
-	begun := time.Now()
-	_, err = raygo.GetAll(c, []raygo.Ref[time.Duration]{slow.Remote(c, 15*time.Second), slowFails.Remote(c)})
-	if err == nil || time.Since(begun) > 5*time.Second {
-		t.Fatalf("a failure is said after %s: %v", time.Since(begun), err)
+	_, err = raygo.GetAll(c, []raygo.Ref[time.Duration]{slow.Remote(c, time.Hour), slowFails.Remote(c)})
+	if err == nil || c.Err() != nil {
+		t.Fatalf("a failure waits for the refs before it: %v", err)
 	}
 }
 

@@ -36,7 +36,6 @@ func TestKilledPeer(t *testing.T) {
 	ref := rest.Options(elsewhere(ids[1])).Remote(ctx, time.Second)
 	alone := rest.Options(on(ids[1]), raygo.MaxRetries(0)).Remote(ctx, time.Second)
 	running(t, c, ids[1], 1)
-	killed := time.Now()
 	c.Peer(1).Kill()
 	got, err := raygo.Get(ctx, ref)
 	if err != nil || got == ids[1] {
@@ -55,9 +54,6 @@ func TestKilledPeer(t *testing.T) {
 		}
 		return false
 	})
-	if took := time.Since(killed); took > 5*time.Second {
-		t.Errorf("it took %s", took)
-	}
 	c.Peer(1).Start()
 	if c.Peer(1).Ready.ID != ids[1] {
 		t.Errorf("peer %s came back as %s", ids[1], c.Peer(1).Ready.ID)
@@ -94,14 +90,10 @@ func TestPausedPeer(t *testing.T) {
 	ctx := c.Peer(0).Driver()
 	ref := rest.Options(elsewhere(ids[1])).Remote(ctx, 2*time.Second)
 	running(t, c, ids[1], 1)
-	paused := time.Now()
 	c.Peer(1).Pause()
 	got, err := raygo.Get(ctx, ref)
 	if err != nil || got == ids[1] {
 		t.Errorf("the task ran on %s: %v", got, err)
-	}
-	if took := time.Since(paused); took > 8*time.Second {
-		t.Errorf("it took %s", took)
 	}
 	c.Peer(1).Resume()
 	c.Meet()

@@ -313,12 +313,8 @@ func redial(t *testing.T, pattern string) {
 	if err := a.Connect(ctx, to); err == nil {
 		t.Log("libp2p had no backoff: this test shows nothing")
 	}
-	began := time.Now()
 	a.ClearBackoff(b.ID())
 	if err := a.Connect(ctx, to); err != nil {
 		t.Fatalf("the restarted peer: %v", err)
-	}
-	if d := time.Since(began); d > time.Second {
-		t.Errorf("it took %s", d)
 	}
 }

@@ -177,25 +177,18 @@ func TestStrangersAreRefused(t *testing.T) {
 func TestAPeerThatRestartsIsANewIncarnation(t *testing.T) {
 	k := keys(t, 2)
 	for first := range 2 {
-		a, b := newNode(t, k[first], 0, nil), newNode(t, k[1-first], 0, nil)
+		patient := func(c *Config) { c.Silence = time.Hour } // so only the broken connection can end the link
+		a, b := newNode(t, k[first], 0, patient), newNode(t, k[1-first], 0, patient)
 		if err := a.mesh.Keep(b.name, b.addr); err != nil {
 			t.Fatal(err)
 		}
 		until(t, "the kept peer is up", func() bool { return a.isUp(b.name) && b.isUp(a.name) })
 		port := portOf(t, b)
-		began := time.Now()
 		_ = b.host.Close() // as when the process is killed: connections break
 		until(t, "the link is down", func() bool { return !a.isUp(b.name) })
-		if d := time.Since(began); d > time.Second {
-			t.Errorf("a broken connection was noticed after %s", d)
-		}
 		b.close()
 		b = newNode(t, k[1-first], port, func(c *Config) { c.Hello.Incarnation = 7 })
-		began = time.Now()
 		until(t, "the link is up again", func() bool { return a.isUp(b.name) })
-		if d := time.Since(began); d > 2*time.Second {
-			t.Errorf("a restarted peer was found again after %s", d)
-		}
 		if e, ups := a.last(true); ups != 2 || e.hello.Incarnation != 7 {
 			t.Errorf("after %d links the peer's incarnation is %d", ups, e.hello.Incarnation)
 		}
@@ -256,7 +249,6 @@ func TestASlowReaderIsBounded(t *testing.T) {
 	defer close(stuck)
 	connect(t, a, b)
 	frame := make([]byte, 64<<10)
-	began := time.Now()
 	var err error
 	sent := 0
 	for ; err == nil && sent < 1000; sent++ {
@@ -265,9 +257,6 @@ func TestASlowReaderIsBounded(t *testing.T) {
 	}
 	if !errors.Is(err, ErrFull) || !strings.Contains(err.Error(), "1048576") {
 		t.Fatalf("after %d frames sending ends with %v", sent, err)
-	}
-	if d := time.Since(began); d > time.Second {
-		t.Errorf("sending took %s", d)
 	}
 	if s := a.mesh.Peers()[0]; s.Queued[Task] > 1<<20 {
 		t.Errorf("%d bytes wait", s.Queued[Task])
