@@ -109,6 +109,7 @@ type owner struct {
 	formBy   time.Time // set while a new job waits for its first followers
 	batchAt  time.Time
 	tickAt   time.Time
+	news     news
 }
 
 // flight is a batch that is proposed and not yet committed.
@@ -205,7 +206,7 @@ func (l *Log) Next() (next time.Time) {
 	if l.err != nil || l.writing != nil {
 		return next
 	}
-	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.standAt, l.reviewAt} {
+	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.standAt, l.reviewAt} {
 		if t.After(l.now) && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
@@ -223,6 +224,9 @@ func (l *Log) Run(now time.Time) {
 		for l.drain() {
 			if l.review || l.due(l.reviewAt) || l.due(l.standAt) || l.due(l.tickAt) {
 				l.reviewGroup()
+			}
+			for len(l.news.messages) > 0 && l.due(l.news.due) {
+				l.sendRaft(l.news.messages[0]) // which drops it
 			}
 			l.propose()
 			l.snapshot()
@@ -299,7 +303,11 @@ func (l *Log) drain() bool {
 		rd := l.writing
 		l.writing = nil
 		for _, m := range rd.Messages {
-			l.sendRaft(m)
+			// A change of members is told at once, and so is all that a new member needs.
+			steady := l.term != 0 && l.applied >= l.changeAt && m.GetCommit() > l.changeAt && l.isVoter(m.GetTo())
+			if !steady || !l.news.keep(m, l.now) {
+				l.sendRaft(m)
+			}
 		}
 		for _, e := range rd.CommittedEntries {
 			l.commit(e)

@@ -41,8 +41,35 @@ func (l *Log) broadcast(kind Kind) {
 	}
 }
 
+// news holds back a leader's messages without entries, which mostly tell a follower of a commit.
+// Nobody waits for that, and the next batch says it too. This halves the messages of a single call.
+// Raft allows any message to be late or lost.
+type news struct {
+	messages []*pb.Message // the latest for each follower
+	due      time.Time
+}
+
+// keep reports whether m is such a message, and keeps it if so.
+func (n *news) keep(m *pb.Message, now time.Time) bool {
+	if m.GetType() != pb.MsgApp || len(m.GetEntries()) > 0 {
+		return false
+	}
+	if n.drop(m.GetTo()); len(n.messages) == 0 {
+		n.due = now.Add(batchDelay)
+	}
+	n.messages = append(n.messages, m)
+	return true
+}
+
+func (n *news) drop(to uint64) {
+	n.messages = slices.DeleteFunc(n.messages, func(m *pb.Message) bool { return m.GetTo() == to })
+}
+
 func (l *Log) sendRaft(m *pb.Message) {
 	to := m.GetTo()
+	if m.GetType() == pb.MsgApp {
+		l.news.drop(to)
+	}
 	switch c := l.contacts[to]; {
 	case c == nil:
 	case c.givenUp:
