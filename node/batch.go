@@ -28,12 +28,50 @@ func (b *batch) result(n int) *msg.Result {
 	return &b.results[len(b.results)-1]
 }
 
+// joined turns each run of results, and each run of calls of one class, into a single event. Calls of
+// different classes stay apart, so the earlier one gets the first chance to start. It reuses b.events.
+func (b *batch) joined() []msg.Event {
+	out, submits, results := b.events[:0], b.submits, b.results
+	for rest := b.events; len(rest) > 0; {
+		ev, n := rest[0], 1
+		for n < len(rest) && alike(ev, rest[n]) {
+			n++
+		}
+		switch ev.(type) {
+		case *msg.Submit:
+			if n > 1 {
+				ev = &msg.Submits{List: submits[:n]}
+			}
+			submits = submits[n:]
+		case *msg.Result:
+			if n > 1 {
+				ev = &msg.Results{List: results[:n]}
+			}
+			results = results[n:]
+		}
+		out, rest = append(out, ev), rest[n:]
+	}
+	return out
+}
+
+func alike(a, b msg.Event) bool {
+	switch a := a.(type) {
+	case *msg.Submit:
+		b, ok := b.(*msg.Submit)
+		return ok && a.Class == b.Class
+	case *msg.Result:
+		_, ok := b.(*msg.Result)
+		return ok
+	}
+	return false
+}
+
 // do lets the events happen and forgets them.
 func (b *batch) do(n *Node) {
 	if len(b.events) == 0 {
 		return
 	}
-	n.do(b.events...)
+	n.do(b.joined()...)
 	clear(b.events)
 	clear(b.submits)
 	clear(b.results)

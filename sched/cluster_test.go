@@ -69,6 +69,7 @@ type site struct {
 	alarm   time.Time
 	ran     int
 	gen     int
+	unread  map[msg.WorkerID][]msg.Result // if not nil, results reach the core in batches
 }
 
 type occasion struct {
@@ -335,7 +336,7 @@ func (s *site) over(r *msg.Result) {
 	if len(q) > 1 {
 		next = q[1]
 	}
-	s.step(r)
+	s.report(r)
 	if left := s.queues[r.Worker]; next != nil && len(left) > 0 && left[0] == next {
 		s.begin(next)
 	}

@@ -58,6 +58,7 @@ type Core struct {
 	peerOrder []*peer // by ID
 
 	reports    []msg.TaskResult // of this peer's executor, for owners here
+	unsaid     unsaid           // for the owner of a detached job elsewhere
 	dirtyPeers []*peer          // are told something at the end of the step
 
 	nextClass msg.ClassID
@@ -162,6 +163,18 @@ func (c *Core) route(ev msg.Event) {
 		}
 	case msg.Request:
 		c.request(e)
+	case *msg.Submits:
+		for i := range e.List {
+			c.request(&e.List[i])
+		}
+	case *msg.Results:
+		c.unsaid.open = true
+		for i := range e.List {
+			c.exec.Handle(&e.List[i])
+			c.deliver()
+		}
+		c.unsaid.open = false
+		c.unsaid.flush()
 	default:
 		if !c.exec.Handle(ev) && !c.routeObject(ev) && !c.routeJob(ev) && !c.routePeer(ev) {
 			panic(fmt.Sprintf("sched: event of unknown type %T", ev))

@@ -32,10 +32,43 @@ func (j *jobHere) say(message msg.Message) {
 		message, options = new(*m), &j.c.classes[m.Class].spec.Options
 	case *msg.Release:
 		message = &msg.Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
-	case *msg.Done:
-		m.Results[0].Outcomes = slices.Clone(m.Results[0].Outcomes)
 	}
+	j.c.unsaid.flush()
 	j.session.Say(message, options)
+}
+
+// maxUnsaid keeps a batch of results far below one frame. The wire would split a longer one, and the
+// second half would have no number.
+const maxUnsaid = 256 << 10
+
+// unsaid collects the reports of one Results event, so that they take one number of their session.
+type unsaid struct {
+	open    bool // more may follow
+	session *failover.Session
+	results []msg.TaskResult
+	bytes   int
+}
+
+func (u *unsaid) add(s *failover.Session, r msg.TaskResult) {
+	size := 128
+	for i := range r.Outcomes {
+		size += 128 + len(r.Outcomes[i].Value.Bytes) + 32*len(r.Outcomes[i].Nested)
+	}
+	if s != u.session || u.bytes+size > maxUnsaid {
+		u.flush()
+	}
+	r.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
+	u.session, u.results, u.bytes = s, append(u.results, r), u.bytes+size
+	if !u.open {
+		u.flush()
+	}
+}
+
+func (u *unsaid) flush() {
+	if len(u.results) > 0 {
+		u.session.Say(&msg.Done{Results: u.results}, nil)
+		*u = unsaid{open: u.open}
+	}
 }
 
 // failoverHost is the core as package failover sees it.

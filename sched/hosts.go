@@ -15,7 +15,7 @@ func (h executorHost) Report(r msg.TaskResult) {
 	case j.owner == nil:
 		h.c.reports = append(h.c.reports, r)
 	case j.session != nil:
-		j.say(&msg.Done{Results: []msg.TaskResult{r}})
+		h.c.unsaid.add(j.session, r)
 	default:
 		j.owner.report(r)
 	}

@@ -59,7 +59,7 @@ func (s *Session) giveUp(reason string) {
 }
 
 // Say tells the owner something, now or when there is one. The message is the session's from now on.
-// A Done has one result. For a Submit, options are those of its class.
+// It must be one that the wire does not split. For a Submit, options are those of its class.
 func (s *Session) Say(m msg.Message, options *raygo.Options) {
 	s.said++
 	if s.outbox.Add(m, s.note(m)); s.outbox.Bytes() > maxOutbox {
@@ -103,9 +103,12 @@ func (s *Session) note(message msg.Message) int {
 	case *msg.Yielded:
 		made(m.Task.Object(m.Outcome.Index), &m.Outcome.Value)
 	case *msg.Done:
-		r := &m.Results[0]
-		for i := range r.Outcomes {
-			made(r.Task.Object(r.Outcomes[i].Index), &r.Outcomes[i].Value)
+		size *= len(m.Results)
+		for k := range m.Results {
+			r := &m.Results[k]
+			for i := range r.Outcomes {
+				made(r.Task.Object(r.Outcomes[i].Index), &r.Outcomes[i].Value)
+			}
 		}
 	case *msg.Holds:
 		for _, id := range m.Objects {

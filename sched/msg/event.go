@@ -118,6 +118,13 @@ type Result struct {
 	Outcomes []Outcome
 }
 
+// Results are results that one worker sent in a row. The core schedules once for all of them, and an
+// owner at another peer gets them in one message.
+type Results struct{ List []Result }
+
+// Submits are calls of one class that one process sent in a row. The core schedules once for all.
+type Submits struct{ List []Submit }
+
 // Yield is an item of a generator.
 type Yield struct {
 	Worker  WorkerID
@@ -370,6 +377,8 @@ func (*Want) event()          {}
 func (*Borrow) event()        {}
 func (*Release) event()       {}
 func (*Result) event()        {}
+func (*Results) event()       {}
+func (*Submits) event()       {}
 func (*Yield) event()         {}
 func (*Started) event()       {}
 func (*Blocked) event()       {}
