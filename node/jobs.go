@@ -50,6 +50,7 @@ type job struct {
 	platforms []string               // of the builds that there are
 	binaries  map[string]string      // paths of builds for other platforms
 	kept      chan struct{}          // closed when cid is known, or known not to be had
+	keepNow   context.CancelFunc     // ends the wait of keepProgram; nil if there is none
 	cid       atomic.Pointer[string] // of the program, once it is kept
 	builds    map[string]string      // CIDs of binaries; complete when kept is closed
 	unusable  string                 // why another peer's job cannot run here; likewise
@@ -171,7 +172,9 @@ func (n *Node) jobDone(e *msg.JobDone) {
 		n.book.JobEnded(row)
 		n.book.JobChanged(id, row)
 	}
-	j.ended = true
+	if j.ended = true; j.keepNow != nil {
+		j.keepNow() // the file can be overwritten once nothing runs it
+	}
 	delete(n.jobs, id)
 	n.book.Left(id)
 	for _, cl := range j.interned {

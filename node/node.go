@@ -76,6 +76,7 @@ type Node struct {
 	record       recording // of what happens to it
 	procs        map[raygo.ProcID]*proc
 	jobs         map[raygo.JobID]*job
+	keeping      map[raygo.JobID]*job // running or ended, whose programs are still being copied
 	classes      map[msg.ClassID]*history.Class
 	workers      map[msg.WorkerID]*worker
 	memos        *memo.Table
@@ -115,6 +116,7 @@ func New(cfg Config) (*Node, error) {
 		paging: make(chan struct{}, pageLists), book: history.NewBook(cfg.MaxEvents),
 		cfg: cfg, log: cfg.Logger, born: time.Now(),
 		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[msg.ClassID]*history.Class{},
+		keeping: map[raygo.JobID]*job{},
 		remotes: map[string]*remote{}, dead: map[string]*msg.PeerDead{},
 		workers: map[msg.WorkerID]*worker{}, memos: memo.New(),
 		late: map[*proc]struct{}{}, commands: map[uint32]chan msg.CancelOutcome{}, idle: make(chan struct{}),

@@ -1,17 +1,23 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
 )
+
+// keepAfter is how long the copy of a program waits if nobody needs it. Hashing a binary costs more CPU
+// than starting a worker, and the job's first result should not wait behind that.
+const keepAfter = 200 * time.Millisecond
 
 // keepProgram copies a program into the data directory in the background, under its CID. Replays
 // and other peers need it there.
@@ -22,8 +28,16 @@ func (j *job) keepProgram() {
 		return
 	}
 	held := j.program.Hold()
+	wait, now := context.WithTimeout(n.ctx, keepAfter)
+	if j.keepNow = now; j.detached || len(j.binaries) > 0 { // other builds are known only by their paths
+		now()
+	}
+	n.mu.Lock()
+	n.keeping[j.id] = j
+	n.mu.Unlock()
 	n.wg.Go(func() {
-		defer close(j.kept)
+		defer j.keepingEnded()
+		<-wait.Done()
 		id, _, err := held.Keep(n.ctx, n.dir.programs(), programID)
 		switch {
 		case err == nil:
@@ -40,7 +54,19 @@ func (j *job) keepProgram() {
 	})
 }
 
-// keepBuilds does the same for the builds that peers of other platforms run.
+// keepingEnded wakes those who wait for the program. A short job has ended by now, so its record
+// still lacks the CID.
+func (j *job) keepingEnded() {
+	j.n.mu.Lock()
+	defer j.n.mu.Unlock()
+	if id := j.cid.Load(); id != nil && j.ended {
+		j.n.book.SetProgram(j.id, *id)
+	}
+	delete(j.n.keeping, j.id)
+	close(j.kept)
+}
+
+// keepBuilds keeps the builds that peers of other platforms run.
 func (j *job) keepBuilds() {
 	n := j.n
 	for platform, path := range j.binaries {
@@ -61,6 +87,9 @@ func (j *job) keepBuilds() {
 // programName is the CID of a running job's program, for which it waits; ""
 // when it cannot be had.
 func (j *job) programName(ctx context.Context) string {
+	if j.keepNow != nil {
+		j.keepNow()
+	}
 	select {
 	case <-j.kept:
 	case <-ctx.Done():
@@ -71,12 +100,12 @@ func (j *job) programName(ctx context.Context) string {
 	return ""
 }
 
-// programOf finds the kept program of a job, running or ended. The copy of a
-// running job's is waited for.
+// programOf finds the kept program of a job, running or ended. It waits for a copy that is
+// still being made.
 func (c commands) programOf(ctx context.Context, id raygo.JobID) (path, cid string) {
 	n := c.n
 	n.mu.Lock()
-	j := n.jobs[id]
+	j := cmp.Or(n.jobs[id], n.keeping[id])
 	n.mu.Unlock()
 	if j != nil {
 		cid = j.programName(ctx)

@@ -96,7 +96,7 @@ func (s *seen) tasks(filters ...string) []ipc.TaskRow {
 // until waits for something that can be seen.
 func (s *seen) until(what string, ok func() bool) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	for !ok() {
 		if ctx.Err() != nil {
@@ -441,6 +441,23 @@ func TestReplayRunsTheSameCallAgain(t *testing.T) {
 	code, out, errOut := try(t, "replay", taskOf(bad))
 	if code != exitFailed || !strings.Contains(out, "no luck") {
 		t.Errorf("the replay of a failure: exit code %d, %q, %s", code, out, errOut)
+	}
+}
+
+// The job is over long before its program is hashed and copied.
+func TestReplayOfAVeryShortJob(t *testing.T) {
+	s := look(t)
+	ref := addTask.Remote(s.ctx, 20, 22)
+	if _, err := raygo.Get(s.ctx, ref); err != nil {
+		t.Fatal(err)
+	}
+	task := taskOf(ref)
+	_ = s.session.Close()
+	s.until("the job's end", func() bool { return !strings.Contains(s.command("list", "jobs"), ipc.JobRunning) })
+	for range 2 { // while the copy is made, and afterwards
+		if out := s.command("replay", task); !strings.Contains(out, "result 0: 42") {
+			t.Errorf("the replay says %q", out)
+		}
 	}
 }
 

@@ -68,6 +68,18 @@ func (b *Book) JobEnded(row ipc.JobRow) {
 	b.jobs.add(row)
 }
 
+// SetProgram adds the CID of its program to a job that has ended.
+func (b *Book) SetProgram(id raygo.JobID, cid string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	name := id.String()
+	b.jobs.each(func(r *ipc.JobRow) {
+		if r.JobID == name {
+			r.CID = cid
+		}
+	})
+}
+
 // Job is the last state of a job that has ended here, nil if there is none.
 func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
 	b.mu.Lock()

@@ -113,7 +113,8 @@ func (p *Program) Keep(
 ) (id, path string, err error) {
 	p.Hold()
 	defer p.Close()
-	if id, err = p.ID(sum); err != nil {
+	id, err = p.ID(func(r io.ReaderAt, size int64) (string, error) { return sum(untilDone{ctx.Err, r}, size) })
+	if err != nil {
 		return "", "", err
 	}
 	path = filepath.Join(dir, id)
@@ -124,6 +125,19 @@ func (p *Program) Keep(
 		return "", "", fmt.Errorf("keep program %s: %w", p.name, err)
 	}
 	return id, path, nil
+}
+
+// untilDone reads until a context ends, so that a peer that stops does not wait for a hash.
+type untilDone struct {
+	err func() error
+	r   io.ReaderAt
+}
+
+func (u untilDone) ReadAt(b []byte, at int64) (int, error) {
+	if err := u.err(); err != nil {
+		return 0, err
+	}
+	return u.r.ReadAt(b, at)
 }
 
 func (p *Program) copyTo(ctx context.Context, dir, path string) (err error) {
