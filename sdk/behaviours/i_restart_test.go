@@ -2,7 +2,10 @@ package behaviours
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/raygo/raygo/internal/peertest"
@@ -78,5 +81,25 @@ func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
 	ctx, _ := session(t, c.Peer(1), raygo.Attach(job))
 	if v, err := raygo.Get(ctx, square.Remote(ctx, 3)); err != nil || v != 9 {
 		t.Fatalf("%d, %v", v, err)
+	}
+}
+
+// behaviour 144: the job goes on in memory. The file must go, or a restart would find an old log.
+func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
+	c := peertest.Cluster(t, 1)
+	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	await(ctx, t, square.Remote(ctx, 1))
+	log, full := filepath.Join(c.Dir(), "0", "detached", s.JobID()+".log"), filepath.Join(c.Dir(), "full")
+	_, err := os.Stat(log)
+	if err := errors.Join(err, os.Symlink("/dev/full", full), os.Rename(full, log)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 3 {
+		if v, err := raygo.Get(ctx, square.Remote(ctx, i)); err != nil || v != i*i {
+			t.Fatalf("call %d with a full disk: %d, %v", i, v, err)
+		}
+	}
+	if _, err := os.Lstat(log); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the log that lacks entries is still there: %v", err)
 	}
 }
