@@ -97,25 +97,33 @@ def wait(
     if items is None or items != ray_waitables:
         items = ray_waitables.copy()
         sound = _prepare(session, items, num_returns)
-    arrivals = session.arrivals
-    fetch = fetch_local and not session.alone
-    found = _find_ready(items, num_returns, fetch)
-    if len(found) < num_returns:
-        _await_ready(session, items, num_returns, arrivals + num_returns - len(found), timeout, fetch)
-        found = _find_ready(items, num_returns, fetch)
-        if fetch and len(found) < num_returns and _find_ready(items, num_returns, False) != found:
-            session.catch_up()  # bytes that are here already count, however short the timeout
-            found = _find_ready(items, num_returns, fetch)
-    if len(found) == 1:
-        ready = [items.pop(found[0])]
+    first = items[0]
+    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and not _wire.is_away(value):
+        ready = [items.pop(0)]
     else:
-        ready, taken = [items[i] for i in found], set(found)
-        items = [item for i, item in enumerate(items) if i not in taken]
+        ready = _take_ready(session, items, num_returns, timeout, fetch_local)
     rest = items.copy()
     if sound and items:
         session.checked = items
         session.tick_soon()  # the tick forgets them, so that they can be released
     return ready, rest
+
+
+def _take_ready(session: Session, items: list[Any], count: int, timeout: float | None, fetch: bool) -> list[Any]:
+    """Wait for `count` ready items, and take them out of the list."""
+    arrivals = session.arrivals
+    found = _find_ready(items, count, fetch)
+    if len(found) < count:
+        _await_ready(session, items, count, arrivals + count - len(found), timeout, fetch)
+        found = _find_ready(items, count, fetch)
+        if fetch and len(found) < count and _find_ready(items, count, False) != found:
+            session.catch_up()  # bytes that a task has brought here meanwhile count, however short the timeout
+            found = _find_ready(items, count, fetch)
+    if len(found) == 1:
+        return [items.pop(found[0])]
+    ready, taken = [items[i] for i in found], set(found)
+    items[:] = [item for i, item in enumerate(items) if i not in taken]
+    return ready
 
 
 def _prepare(session: Session, items: list[Any], count: int) -> bool:
@@ -143,20 +151,13 @@ def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
     found = []
     for i, item in enumerate(items):
         if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:
-            if fetch and type(item) is not ObjectRefGenerator and not _is_here(item._entry):
+            if fetch and type(item) is not ObjectRefGenerator and _wire.is_away(item._entry.value):
+                item._entry.session.bring(item._entry)
                 continue
             found.append(i)
             if len(found) == count:
                 break
     return found
-
-
-def _is_here(entry: Any) -> bool:
-    if entry.value[0] != _wire.ELSEWHERE:
-        return True
-    if entry.local is None:
-        entry.session.bring(entry)
-    return bool(entry.local)
 
 
 def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None, fetch: bool) -> None:

@@ -48,7 +48,7 @@ class Driver(Session):
         _runtime_env.begin_job(settings.runtime_env)
         sock, self.private = _connect(settings)
         try:
-            alone = self.alone = self.private is not None and settings.address in (None, "local")
+            alone = self.private is not None and settings.address in (None, "local")
             with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
                 # Packing may have taken longer than the peer waits for a Hello.
                 with sock as first:

@@ -21,17 +21,18 @@ _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is
 def put(session: Session, encoded: Encoded) -> ObjectRef[Any]:
     """Make an object of an encoded value."""
     id = session.new_task_id() + _wire.FIRST
-    placed = place(session, id, encoded)
-    ref = put_placed(session, id, placed)
-    if placed[0] == STORED:
-        ref._entry.value = (ELSEWHERE, encoded[0], encoded[2])
-    return ref
+    try:
+        return put_placed(session, id, place(session, id, encoded))
+    except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
+        session.send(_wire.id_frames(_wire.ABANDON, [id]))
+        raise
 
 
 def put_placed(session: Session, id: bytes, placed: bytes) -> ObjectRef[Any]:
     """Make an object of what `place` returned."""
     ref: ObjectRef[Any] = ObjectRef(session.own(id))
-    ref._entry.value, _ = _wire.read_value(placed, 0)
+    (kind, form, payload), _ = _wire.read_value(placed, 0)
+    ref._entry.value = (ELSEWHERE, form, payload.size) if kind == STORED else (kind, form, payload)
     session.send_soon(_wire.frame(_wire.PUT, id + placed))
     drain(session)
     return ref

@@ -24,14 +24,14 @@ ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, wha
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "callbacks", "id", "local", "refs", "session", "value")
+    __slots__ = ("asked", "callbacks", "coming", "id", "refs", "session", "value")
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
         self.id = id
         self.asked = asked  # the peer will say when it is ready
         self.refs = 1
-        self.local: bool | None = None  # its bytes have come to this machine; None if not asked for
+        self.coming = False  # the peer was asked to bring its bytes to this machine
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
 
@@ -61,7 +61,6 @@ class Session(Connection):
     """The connection of a driver or a worker, with the state that both have."""
 
     is_worker = False
-    alone = False  # its peer is known to be the only one
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
         welcome, arena = handshake(sock, hello)
@@ -155,8 +154,10 @@ class Session(Connection):
 
     def bring(self, entry: Entry) -> None:
         """Have the peer bring the bytes of a ready object to this machine, and say when it has."""
-        entry.local = False
-        self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_VALUE))  # the pin is dropped at once
+        with self.lock:
+            if not entry.coming and entry.id not in self._fetches:
+                self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_LOCAL))
+                entry.coming = True
 
     def catch_up(self) -> None:
         """Wait until the peer has said which of the objects asked for are ready now."""
@@ -223,8 +224,8 @@ class Session(Connection):
                 self.failures += 1
             if entry.callbacks:
                 _call_back(entry)
-        elif entry.local is False:
-            entry.local = True
+        elif _wire.is_away(entry.value) and not _wire.is_away(value):
+            entry.value = (ELSEWHERE, 0, entry.value[2])  # after a failure too: `get` asks again
             self.arrivals += 1
 
     def _on_alloced(self, payload: bytes) -> None:

@@ -40,10 +40,27 @@ class NotIn(In):
         return "!" + super().__str__()
 
 
+class Exists:
+    """The label is there, with any value."""
+
+    def __str__(self) -> str:
+        return "*"
+
+
+class DoesNotExist:
+    """The label is missing."""
+
+    def __str__(self) -> str:
+        return "!*"
+
+
+Conditions = Mapping[str, In | Exists | DoesNotExist]
+
+
 class NodeLabelSchedulingStrategy:
     """Run on a peer whose labels meet `hard`, and `soft` too if the cluster has such a peer."""
 
-    def __init__(self, hard: Mapping[str, In], *, soft: Mapping[str, In] | None = None) -> None:
+    def __init__(self, hard: Conditions, *, soft: Conditions | None = None) -> None:
         if not hard and not soft:
             raise ValueError("NodeLabelSchedulingStrategy needs a condition in hard or in soft")
         self.hard = hard
@@ -94,7 +111,7 @@ def encode(options: Mapping[str, Any]) -> dict[int, Any]:
 def _terms(selector: Mapping[str, object]) -> list[str]:
     terms = []
     for key, condition in selector.items():
-        match = re.fullmatch(r"(!?)(?:in\(([\w./:, -]+)\)|([\w./:-]*))", str(condition))
+        match = re.fullmatch(r"(!?)(?:in\(([\w./:, -]+)\)|([\w./:-]*|\*))", str(condition))
         if not match or not re.fullmatch(r"[\w./-]+", key):
             raise ValueError(f"label {key!r}: {condition!r} is none of 'a', '!a', 'in(a,b)' and '!in(a,b)'")
         negation, several, one = match.groups()

@@ -22,7 +22,8 @@ INLINE, STORED, FAILED, COMPOSITE, ELSEWHERE = range(1, 6)  # kinds of value
 ARG_INLINE, ARG_REF, ARG_GATHER, ARG_STREAM, ARG_SPAN = range(5)
 STATUS_OK, STATUS_FAILED, STATUS_RETRY, STATUS_NOT_STARTED, STATUS_CANCELLED = range(5)
 IN_GET, IN_WAIT, IN_ROOM, IN_CALL = range(4)  # what a task is blocked in
-WANT_VALUE, WANT_EXISTS = b"\0", b"\2"
+WANT_VALUE, WANT_LOCAL, WANT_EXISTS = b"\0", b"\1", b"\2"
+AWAY = 0x80  # in the format of a value that is ELSEWHERE: only other machines have its bytes
 
 # Fields of a Class, and of its options.
 CLASS_FUNCTION, CLASS_SIGNATURE, CLASS_OPTIONS, CLASS_CALLER, CLASS_CODE = range(1, 6)
@@ -55,6 +56,11 @@ class Extent:
         self.offset = offset
         self.size = size
         self.pin: object = None
+
+
+def is_away(value: Value) -> bool:
+    """Say whether only other machines have the bytes of a value."""
+    return value[0] == ELSEWHERE and value[1] >= AWAY
 
 
 def frame(kind: int, payload: bytes) -> bytes:

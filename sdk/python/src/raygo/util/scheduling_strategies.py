@@ -6,6 +6,8 @@
 """
 
 from .._strategies import (
+    DoesNotExist,
+    Exists,
     In,
     NodeAffinitySchedulingStrategy,
     NodeLabelSchedulingStrategy,
@@ -14,6 +16,8 @@ from .._strategies import (
 )
 
 __all__ = [
+    "DoesNotExist",
+    "Exists",
     "In",
     "NodeAffinitySchedulingStrategy",
     "NodeLabelSchedulingStrategy",
