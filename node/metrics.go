@@ -94,6 +94,7 @@ func (m *metrics) core(s scrape.Sink) {
 		s.Gauge("held_answers", "Answers that wait for a peer that does not read.", float64(held))
 	}
 	s.Gauge("programs", "Attached processes.", float64(programs))
+	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.", float64(n.packages.Bytes()))
 	jobTasks(s, jobs, named)
 }
 

@@ -34,7 +34,14 @@ func (n *Node) findPythons() (err error) {
 	if n.pythons, err = python.Find(n.cfg.Pythons, n.launcher.CanShow); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
+	n.wg.Go(n.prunePackages) // it also measures what an earlier run left
 	return nil
+}
+
+func (n *Node) prunePackages() {
+	if err := n.packages.Prune(); err != nil {
+		n.log.Warn("remove unused Python packages", "err", err)
+	}
 }
 
 // openProgram opens a driver's executable, or its bundle.
@@ -80,6 +87,7 @@ func (j *job) endPython() {
 	j.n.wg.Go(func() {
 		py.starting.Wait()
 		j.n.packages.Release(&py.Job)
+		j.n.prunePackages()
 	})
 }
 

@@ -11,11 +11,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// maxUnused is how many sets of packages stay that no job uses. Those used longest ago go first.
-const maxUnused = 8
+// Bounds on the sets of packages that no job uses. Those used longest ago go first. The last one
+// stays whatever its size, or each run of its program would install it again.
+const (
+	maxUnused      = 8
+	maxUnusedBytes = 10 << 30
+)
 
 // Cache keeps installed packages in Dir/IDENTITY/HASH. Identities share nothing, since a job
 // decides what its installer writes.
@@ -23,8 +28,10 @@ type Cache struct {
 	// Dir is made when it is first needed.
 	Dir string
 
-	mu   sync.Mutex      // guards used
-	used map[string]*use // by directory
+	mu    sync.Mutex // guards the maps, whose keys are directories
+	used  map[string]*use
+	sizes map[string]int64 // a set never changes, so it is measured once
+	bytes atomic.Int64
 }
 
 // use is a set of packages that jobs use.
@@ -75,8 +82,11 @@ func (c *Cache) Release(j *Job) {
 	}
 }
 
-// prune removes the unused sets beyond maxUnused.
-func (c *Cache) prune() error {
+// Bytes is the size of all sets, used or not, at the last Prune.
+func (c *Cache) Bytes() int64 { return c.bytes.Load() }
+
+// Prune removes the unused sets that are beyond the bounds.
+func (c *Cache) Prune() error {
 	top, err := filepath.Abs(c.Dir)
 	if err != nil {
 		return err
@@ -84,18 +94,46 @@ func (c *Cache) prune() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var unused []string
-	last := map[string]time.Time{}
+	var total, unusedBytes int64
+	last, sizes := map[string]time.Time{}, map[string]int64{}
 	for _, dir := range glob(top, "*", "*") {
-		if st, err := os.Stat(dir); err == nil && c.used[strings.TrimSuffix(dir, partial)] == nil {
+		name, unfinished := strings.CutSuffix(dir, partial)
+		st, err := os.Stat(dir)
+		if err != nil || unfinished && c.used[name] != nil {
+			continue
+		}
+		if sizes[dir] = c.sizes[dir]; sizes[dir] == 0 {
+			sizes[dir] = sizeOf(dir)
+		}
+		if total += sizes[dir]; c.used[name] == nil {
 			unused, last[dir] = append(unused, dir), st.ModTime()
 		}
 	}
 	slices.SortFunc(unused, func(a, b string) int { return last[b].Compare(last[a]) })
-	for _, dir := range unused[min(len(unused), maxUnused):] {
-		// A peer that is killed here must not leave half a set under the name of a whole one.
-		err = errors.Join(err, os.Rename(dir, dir+".old"), os.RemoveAll(dir+".old"))
+	for i, dir := range unused {
+		if unusedBytes += sizes[dir]; i >= maxUnused || i > 0 && unusedBytes > maxUnusedBytes {
+			// A peer that is killed here must not leave half a set under the name of a whole one.
+			err = errors.Join(err, os.Rename(dir, dir+".old"), os.RemoveAll(dir+".old"))
+			total -= sizes[dir]
+			delete(sizes, dir)
+		}
 	}
+	c.sizes = sizes
+	c.bytes.Store(total)
 	return err
+}
+
+// sizeOf adds up the files below dir, as far as they can be read.
+func sizeOf(dir string) (size int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			size += sizeOf(filepath.Join(dir, e.Name()))
+		} else if st, err := e.Info(); err == nil {
+			size += st.Size()
+		}
+	}
+	return size
 }
 
 // partial ends the name of a directory that is being written.

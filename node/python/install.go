@@ -133,7 +133,7 @@ func (j *Job) install(
 	if err != nil {
 		return err
 	}
-	return errors.Join(copyTree(made, dir), j.Cache.prune())
+	return errors.Join(copyTree(made, dir), j.Cache.Prune())
 }
 
 // withSetupTimeout applies the Timeout of ipc.Packages.

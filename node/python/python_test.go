@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -172,5 +173,18 @@ func TestTheCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 	}
 	if n := len(glob(cache.Dir, "*", "*")); err != nil || n != maxUnused+2 || !exists(used) {
 		t.Fatalf("%d sets are kept, the used one: %v; %v", n, exists(used), err)
+	}
+}
+
+func TestTheCacheIsBoundedInBytes(t *testing.T) {
+	cache := &Cache{Dir: t.TempDir()}
+	for i, step := range []struct{ added, kept, sets int64 }{{4, 4, 1}, {5, 9, 2}, {3, 8, 2}, {11, 11, 1}} { // GiB
+		dir := fmt.Sprint(cache.Dir, "/identity/", i)
+		err := errors.Join(os.Truncate(write(t, dir+"/lib/sparse"), step.added<<30),
+			os.Chtimes(dir, time.Time{}, time.Unix(int64(i+1), 0)), cache.Prune())
+		sets := glob(cache.Dir, "*", "*")
+		if err != nil || cache.Bytes() != step.kept<<30 || int64(len(sets)) != step.sets {
+			t.Fatalf("step %+v: %d bytes in %v; %v", step, cache.Bytes(), sets, err)
+		}
 	}
 }
