@@ -194,6 +194,7 @@ func TestStrategies(t *testing.T) {
 	for sel, runs := range map[string]bool{
 		"zone=eu": true, "zone!=us": true, "zone in (eu,us)": true, "zone !in (us)": true, "disk!=hdd": true,
 		"zone=us": false, "disk=ssd": false, "zone in (us)": false,
+		"zone=*": true, "disk!=*": true, "zone!=*": false, "disk=*": false,
 	} {
 		id := at(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: sel})
 		s.expect(sel, s.running[id] != nil, runs)

@@ -108,7 +108,7 @@ func TestBadOptionsFailTheRef(t *testing.T) {
 			t.Error("backpressure 0 is accepted")
 		}
 	}
-	for _, good := range []string{"zone=eu", "zone=eu,disk!=hdd,arch in (amd64,arm64)", "a !in (b)"} {
+	for _, good := range []string{"zone=eu", "zone=eu,disk!=hdd,arch in (amd64,arm64)", "a !in (b)", "a=*,b!=*"} {
 		bad := square.Options(raygo.Strategy(raygo.Labels(good)))
 		if _, _, err := raygo.Wait(ctx, []raygo.Ref[int]{bad.Remote(ctx, 1)}, 1, raygo.WithTimeout(0)); err != nil {
 			t.Errorf("selector %q: %v", good, err)

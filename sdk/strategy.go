@@ -57,7 +57,7 @@ func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
 
 // Labels places a task on peers whose labels match: terms joined by commas, all
 // of which must hold, of the forms key=value, key!=value, key in (a,b) and
-// key !in (a,b).
+// key !in (a,b). key=* holds where the label exists, key!=* where it does not.
 func Labels(selector string) SchedulingStrategy {
 	return SchedulingStrategy{
 		set: true, words: words.Strategy{Kind: words.StrategyLabels, Selector: selector}, err: checkSelector(selector),
@@ -80,7 +80,7 @@ func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
 }
 
 var selectorTerm = regexp.MustCompile(
-	`^[\w./-]+\s*(=\s*[\w./:-]*|!=\s*[\w./:-]*|\s!?in\s*\(\s*[\w./:-]+(\s*,\s*[\w./:-]+)*\s*\))$`)
+	`^[\w./-]+\s*(!?=\s*([\w./:-]*|\*)|\s!?in\s*\(\s*[\w./:-]+(\s*,\s*[\w./:-]+)*\s*\))$`)
 
 func checkSelector(selector string) error {
 	if strings.TrimSpace(selector) == "" {

@@ -8,7 +8,7 @@ import (
 
 // Match reports whether labels satisfy a selector: terms joined by commas, each
 // "key=value", "key!=value", "key in (a,b)" or "key !in (a,b)". A label that is
-// not there equals nothing.
+// not there equals nothing. "key=*" says that it is there, "key!=*" that it is not.
 func Match(selector string, labels map[string]string) (bool, error) {
 	terms, err := splitTerms(selector)
 	if err != nil {
@@ -70,6 +70,7 @@ func matchTerm(term string, labels map[string]string) (bool, error) {
 	}
 	not := strings.HasSuffix(key, "!")
 	have, there := labels[strings.TrimSpace(strings.TrimSuffix(key, "!"))]
-	same := there && have == strings.TrimSpace(value)
+	value = strings.TrimSpace(value)
+	same := there && (have == value || value == "*")
 	return same != not, nil
 }
