@@ -22,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
@@ -71,6 +72,9 @@ func (n *Node) open() (err error) {
 		Dropped: func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
 		Named:   func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
 	}
+	if n.cfg.alone() {
+		sc.HashWorkers = -1 // no other peer will ask for a CID, and hashing takes a CPU from the readers
+	}
 	if err = sc.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
@@ -98,6 +102,7 @@ func (n *Node) open() (err error) {
 		MaxArgs:    min(max(n.store.Usage().Limit/4, 64<<20), 256<<20),
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
+		Platform: python.Platform(platform, python.Versions(n.pythons)),
 	})
 	if err != nil {
 		return err

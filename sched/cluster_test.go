@@ -139,7 +139,7 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 	for k, v := range cfg.Resources.Custom {
 		totals[k] = v
 	}
-	return &msg.PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels}
+	return &msg.PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform}
 }
 
 func (tw *cluster) site(id string) *site {

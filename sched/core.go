@@ -22,6 +22,7 @@ type Config struct {
 	Seed      uint64
 	Resources msg.Resources
 	Labels    map[string]string
+	Platform  string // the programs of other peers that it runs, as in raygo.Runs; all if empty
 
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
 	Alone bool
@@ -86,6 +87,7 @@ func New(cfg Config) *Core {
 	}, &c.step, executorHost{c})
 	c.placer = place.New(place.Config{
 		Self: cfg.Self, Resources: cfg.Resources, Labels: cfg.Labels, Alone: cfg.Alone, NoDecisions: cfg.NoDecisions,
+		Platform:  cfg.Platform,
 		Introduce: func(peer string, class msg.ClassID) { c.peers[peer].introduce(c.classes[class]) },
 	}, &c.step)
 	c.owners = owner.NewGroup(owner.Config{

@@ -22,6 +22,7 @@ type jobHere struct {
 	run   *executor.Job
 	own   *owner.Owner // set while this peer owns it
 	owner *peer        // set if another peer does
+	began bool         // its driver started it here
 
 	// A detached job has one of these.
 	log     *failover.Copy    // if this peer owns it
@@ -87,6 +88,7 @@ func (c *Core) startJob(e *msg.JobStarted) {
 		NoLineage: c.cfg.NoLineage,
 	}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
+	j.began = true
 	if e.Detached {
 		j.log = c.detached.Start(j.id, state, detachedOwner{j})
 		j.becomeOwner(state, uint64(j.log.Term()), j.log)
@@ -99,7 +101,7 @@ func (c *Core) startJob(e *msg.JobStarted) {
 // becomeOwner makes this peer the owner of a job in any state. What runs here goes on.
 func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o := j.c.owners.Own(state, term, j.run, log)
-	j.owner = nil
+	j.owner, o.Inherited = nil, !j.began
 	j.run.SetOwner(j.c.cfg.Self)
 	for _, known := range state.Classes() {
 		cl := j.byDef[string(known.Def)]

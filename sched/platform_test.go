@@ -50,3 +50,28 @@ func TestPlatforms(t *testing.T) {
 		t.Error("a peer that has a build is not asked")
 	}
 }
+
+// A driver brings its own Python, so its peer runs the job's tasks. A peer that takes the job over
+// may not have that Python.
+func TestASuccessorRunsOnlyWhatItCan(t *testing.T) {
+	tw := newCluster(t, 0, 0)
+	for _, id := range []string{"a", "b", "c"} {
+		tw.add(id, 1, nil, func(c *Config) { c.Platform = "linux/amd64" })
+	}
+	a := tw.sites[0]
+	a.nextP++
+	a.job, a.driver = raygo.JobID{1}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Platforms: []string{"python3.12"}})
+	task := a.submit(a.define("long", &kind{run: time.Minute}, opts())).Task()
+	tw.run(time.Second)
+	tw.crash(a)
+	tw.run(10 * time.Second)
+	waits := tw.ownerOf(a.job).c.Demands()
+	if tw.where[task] != a || len(waits) != 1 || !strings.Contains(waits[0].Infeasible, "needs Python 3.12") {
+		t.Fatalf("tasks run by each peer: %v; waiting: %+v", tw.counts(), waits)
+	}
+	able := tw.add("d", 1, nil, func(c *Config) { c.Platform = "linux/amd64+python3.12" })
+	if tw.run(10 * time.Second); tw.where[task] != able {
+		t.Fatalf("tasks run by each peer: %v", tw.counts())
+	}
+}

@@ -28,7 +28,7 @@ func (o *Owner) Define(spec *msg.ClassOf, home msg.Home) *Class {
 // Bind takes up a class that the job has already.
 func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home msg.Home) *Class {
 	cl := &Class{o: o, id: spec.Class, state: state}
-	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, tickets{o}, home), cl
+	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, o.Inherited, tickets{o}, home), cl
 	return cl
 }
 

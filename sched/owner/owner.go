@@ -24,7 +24,8 @@ type Log interface {
 
 // Owner drives one job.
 type Owner struct {
-	State *job.State // to read; Apply changes it
+	State     *job.State // to read; Apply changes it
+	Inherited bool       // the job began at another peer; set before classes are made
 
 	g      *Group
 	log    Log

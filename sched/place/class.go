@@ -28,17 +28,18 @@ type Owner interface {
 
 // Class holds the ready tasks of one function with its options. It is a [msg.Caller].
 type Class struct {
-	pl       *Placer
-	index    int // in Placer.classes
-	owner    Owner
-	home     msg.Home
-	id       msg.ClassID
-	job      raygo.JobID
-	function string
-	opts     raygo.Options
-	builds   []string // platforms that the program runs on; none means all
-	queue    ready.Queue
-	closed   bool
+	pl        *Placer
+	index     int // in Placer.classes
+	owner     Owner
+	home      msg.Home
+	id        msg.ClassID
+	job       raygo.JobID
+	function  string
+	opts      raygo.Options
+	builds    []string // platforms that the program runs on; none means all
+	inherited bool     // the job began at another peer
+	queue     ready.Queue
+	closed    bool
 
 	// Where it can run.
 	selector string   // of labels, in force
@@ -71,13 +72,14 @@ type Class struct {
 }
 
 // Define makes a class known. builds are the platforms that its program runs on; none means all.
-func (pl *Placer) Define(spec *msg.ClassOf, builds []string, owner Owner, home msg.Home) *Class {
+// inherited says that the job began elsewhere, so that this peer may have none of them.
+func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, owner Owner, home msg.Home) *Class {
 	cl := &Class{
-		pl: pl, index: len(pl.classes), owner: owner, home: home, builds: builds,
+		pl: pl, index: len(pl.classes), owner: owner, home: home, builds: builds, inherited: inherited,
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
 	cl.selector, cl.others = raygo.Selectors(&cl.opts.Strategy)
-	cl.refused, cl.never = home.Refuses(cl.selector)
+	cl.refused, cl.never = cl.homeRefuses()
 	pl.classes = append(pl.classes, cl)
 	return cl
 }

@@ -13,6 +13,16 @@ func (cl *Class) Refused() bool {
 	return cl.refused != ""
 }
 
+// homeRefuses is [msg.Home.Refuses] for the selector in force. A peer that took a job over may also
+// be unable to run its program.
+func (cl *Class) homeRefuses() (why string, never bool) {
+	why, never = cl.home.Refuses(cl.selector)
+	if pl := cl.pl; why == "" && cl.inherited && !pl.self.runs(cl.builds) {
+		why = raygo.Lacks(pl.cfg.Self, pl.self.platform, cl.builds)
+	}
+	return why, never
+}
+
 // affineToNobody reports whether the class can run on one peer only, and that is not there.
 func (cl *Class) affineToNobody() bool {
 	s := &cl.opts.Strategy
@@ -74,7 +84,7 @@ func (cl *Class) chooseSelector() {
 	cl.chosenAt = pl.topology
 	for _, s := range cl.others {
 		cl.selector = s
-		if cl.refused, cl.never = cl.home.Refuses(cl.selector); cl.refused == "" {
+		if cl.refused, cl.never = cl.homeRefuses(); cl.refused == "" {
 			return
 		}
 		if slices.ContainsFunc(pl.peerOrder, cl.suits) {
@@ -82,7 +92,7 @@ func (cl *Class) chooseSelector() {
 		}
 	}
 	cl.selector = cl.others[0]
-	cl.refused, cl.never = cl.home.Refuses(cl.selector)
+	cl.refused, cl.never = cl.homeRefuses()
 }
 
 // suits reports whether a peer as a whole could run tasks of the class.

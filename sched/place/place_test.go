@@ -66,7 +66,8 @@ func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
 	for _, id := range []string{"a", "b"} {
 		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
 	}
-	r.cl = r.pl.Define(&msg.ClassOf{Class: 1, Options: raygo.Options{CPU: raygo.Unit, Strategy: s}}, nil, r, r)
+	spec := &msg.ClassOf{Class: 1, Options: raygo.Options{CPU: raygo.Unit, Strategy: s}}
+	r.cl = r.pl.Define(spec, nil, false, r, r)
 	return r
 }
 

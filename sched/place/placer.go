@@ -17,8 +17,9 @@ type Config struct {
 	Self        string // this peer's ID
 	Resources   msg.Resources
 	Labels      map[string]string
-	Alone       bool // no other peer will ever come
-	NoDecisions bool // keep nothing for Explain
+	Platform    string // see raygo.Runs
+	Alone       bool   // no other peer will ever come
+	NoDecisions bool   // keep nothing for Explain
 
 	// Introduce is called before a message about a class is sent, so that the peer can be told of
 	// the class and its job first.
@@ -83,7 +84,8 @@ func New(cfg Config, step *msg.Step) *Placer {
 	}
 	maps.Copy(totals, r.Custom)
 	return &Placer{
-		cfg: cfg, step: step, self: peer{id: cfg.Self, totals: totals, correction: 1}, peers: map[string]*peer{},
+		cfg: cfg, step: step, peers: map[string]*peer{},
+		self:     peer{id: cfg.Self, totals: totals, platform: cfg.Platform, correction: 1},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
 }
