@@ -86,10 +86,12 @@ class Cluster(contextlib.ExitStack):
 
     def add(self, *flags, cpus=1):
         """Starts a peer, and waits until all peers know each other."""
-        join = [f"--bootstrap={peer.ready['addrs'][0]}" for peer in self.peers[:1]]
+        alive = [peer for peer in self.peers if peer.process.returncode is None]
+        join = [f"--bootstrap={peer.ready['addrs'][0]}" for peer in alive[:1]]
         peer = Peer(self.dir / str(len(self.peers)), [f"--num-cpus={cpus}", "--isolation=namespaces", *join, *flags])
         self.callback(lambda: peer.process.returncode is None and peer.kill())
         peer.ready = json.loads(peer.process.stdout.readline())
         self.peers.append(peer)
-        until(lambda: all(sum(row["alive"] for row in p.rows("nodes")) == len(self.peers) for p in self.peers))
+        alive.append(peer)
+        until(lambda: all(sum(row["alive"] for row in p.rows("nodes")) == len(alive) for p in alive))
         return peer

@@ -9,7 +9,7 @@ from waiting import DEADLINE, eventually, when_exists
 
 import raygo
 from raygo.exceptions import GetTimeoutError, TaskUnschedulableError
-from raygo.util.scheduling_strategies import In, NodeLabelSchedulingStrategy
+from raygo.util.scheduling_strategies import DoesNotExist, Exists, In, NodeLabelSchedulingStrategy
 
 
 @raygo.remote
@@ -158,6 +158,10 @@ def test_resources_gpus_and_labels(no_session, monkeypatch):
     assert raygo.get(abroad.options(fallback_strategy=[{"label_selector": {}}]).remote(1)) == 1
     strategy = NodeLabelSchedulingStrategy({"zone": In("eu")}, soft={"disk": In("ssd")})
     assert raygo.get(add.options(scheduling_strategy=strategy).remote(1)) == 1
+    strategy = NodeLabelSchedulingStrategy({"zone": Exists(), "disk": DoesNotExist()})
+    assert raygo.get(add.options(scheduling_strategy=strategy).remote(1)) == 1
+    with pytest.raises(TaskUnschedulableError):
+        raygo.get(add.options(scheduling_strategy=NodeLabelSchedulingStrategy({"disk": Exists()})).remote(1))
     eventually(lambda: "given" in [event["name"] for event in raygo.timeline()])
 
 

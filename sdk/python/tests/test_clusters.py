@@ -1,10 +1,13 @@
 """Python on several peers. The driver's peer mostly has no CPU, so that tasks must travel."""
 
 import json
+import os
 import sys
 
 import pytest
-from peers import Cluster, run, until, wheel, write
+from peers import PATIENCE, Cluster, run, until, wheel, write
+
+import raygo
 
 
 @pytest.fixture
@@ -127,6 +130,48 @@ def test_a_detached_job_outlives_its_driver_and_its_peer(cluster, tmp_path):
     write(cluster.shared, {"go": ""})
     script = f"raygo.init(attach='{job}'); print(raygo.get(raygo.ObjectRef(bytes.fromhex('{kept}'))))"
     assert other.drive(tmp_path / "second", script).stdout == "42\n"
+
+
+def test_a_peer_without_the_python_takes_a_job_over_and_runs_none_of_it(cluster, tmp_path):
+    write(cluster.shared, {"bin/python3.99": "", "lib/python3.99/os.py": ""})
+    home = cluster.add(cpus=0)
+    other, _ = [cluster.add(f"--python={cluster.shared}/bin/python3.99") for _ in range(2)]
+    script = """
+        raygo.init(detached=True)
+        print(raygo.get_runtime_context().get_job_id(), raygo.keep(raygo.remote(lambda: 42).remote()))
+        raygo.get(raygo.remote(num_cpus=0)(abs).remote(0))  # answered when all before it is safe
+    """
+    job, kept = home.drive(tmp_path, script).stdout.split()
+    until(lambda: all(any((peer.home / "programs").glob("baf*")) for peer in cluster.peers))
+    home.process.terminate()
+    home.process.communicate(timeout=PATIENCE)
+    cluster.add()
+    script = f"raygo.init(attach='{job}'); print(raygo.get(raygo.ObjectRef(bytes.fromhex('{kept}'))))"
+    assert other.drive(tmp_path, script).stdout == "42\n"
+
+
+def test_a_kept_object_stays_until_it_is_released(cluster, tmp_path):
+    peer = cluster.add()
+    script = """
+        raygo.init(detached=True)
+        print(raygo.get_runtime_context().get_job_id(), raygo.keep(raygo.put(1)), raygo.keep(raygo.put(2)))
+    """
+    job, first, second = peer.drive(tmp_path, script).stdout.split()
+    until(lambda: {row["object_id"] for row in peer.rows("objects")} == {first, second})
+    peer.drive(tmp_path, f"raygo.init(attach='{job}'); raygo.release(raygo.ObjectRef(bytes.fromhex('{first}')))")
+    until(lambda: {row["object_id"] for row in peer.rows("objects")} == {second})
+
+
+def test_wait_brings_a_value_unless_it_is_told_not_to(cluster, no_session):
+    home, maker = cluster.add(cpus=0), cluster.add()
+    raygo.init(home.env["RAYGO_ADDRESS"])
+    brought, left = [raygo.remote(max_retries=0)(lambda: os.urandom(1 << 20)).remote() for _ in range(2)]
+    raygo.wait([brought, left], num_returns=2, fetch_local=False)
+    assert raygo.wait([brought], timeout=PATIENCE) == ([brought], [])
+    maker.kill()
+    assert len(raygo.get(brought)) == 1 << 20
+    with pytest.raises(raygo.exceptions.ObjectLostError):
+        raygo.get(left, timeout=PATIENCE)
 
 
 def test_the_commands_know_python(cluster, tmp_path):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from peers import PATIENCE, Cluster, run
+from peers import PATIENCE, Cluster, run, wheel
 
 import raygo
 from raygo.exceptions import RayTaskError, RuntimeEnvSetupError
@@ -57,8 +57,8 @@ def test_python_calls_go(no_session, home):
 
 
 def test_go_calls_python(home, tmp_path):
-    out = run(built(BOTH, tmp_path), cwd=BOTH, env=home.env).stdout
-    assert out.splitlines()[:5] == ["1048576 0.5", "[1.5 2.5] <nil>", "{a 3} <nil>", "x <nil>", "y <nil>"]
+    out = run(built(BOTH, tmp_path), *wheel(home.home.parent / "shared", 7), cwd=BOTH, env=home.env).stdout
+    assert out.splitlines()[:6] == ["1048576 0.5", "[1.5 2.5] <nil>", "{a 3} <nil>", "x <nil>", "y <nil>", "7 <nil>"]
     assert "int32" in out
     assert "no attribute 'absent'" in out
 

@@ -1,4 +1,5 @@
 import gc
+import itertools
 import pickle
 import random
 import sys
@@ -84,6 +85,29 @@ def test_refs_in_garbage_are_released_in_drivers_and_workers(small_store):
     assert not store_is_empty()
     del cycle
     eventually(lambda: gc.collect() >= 0 and store_is_empty())
+
+
+def test_a_put_leaks_nothing_wherever_it_is_interrupted(small_store):
+    def interrupt(frame, event, _):
+        nonlocal calls
+        if event == "call" and (calls := calls - 1) == 0:
+            raise KeyboardInterrupt
+
+    for nth in itertools.count(1):
+        calls = nth
+        gc.disable()  # the finalizer of other garbage would swallow the interrupt
+        try:
+            sys.setprofile(interrupt)
+            ref = raygo.put(bytes(17 * MIB))  # two do not fit
+            break
+        except KeyboardInterrupt:
+            pass
+        finally:
+            sys.setprofile(None)
+            gc.enable()
+    assert nth > 20
+    del ref
+    eventually(store_is_empty)
 
 
 def test_an_array_outlives_its_task_and_its_ref(small_store):

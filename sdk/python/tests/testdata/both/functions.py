@@ -14,3 +14,9 @@ def back(box):
 
 def words(text):
     yield from text.split()
+
+
+def sample_version():
+    import sample
+
+    return sample.version

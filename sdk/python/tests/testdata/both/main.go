@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -43,6 +44,8 @@ var (
 	wrong = raygo.Python1[[]float32, []int32]("functions.shift")
 	back  = raygo.Python1[Box, Box]("functions.back")
 	words = raygo.PythonGen1[string, string]("functions.words")
+
+	sample = raygo.Python0[int]("functions.sample_version")
 )
 
 func main() {
@@ -57,6 +60,7 @@ func main() {
 		for word, err := range words.Remote(ctx, "x y").Values(ctx) {
 			fmt.Println(word, err)
 		}
+		fmt.Println(raygo.Get(ctx, sample.Options(raygo.PythonPackages(os.Args[1:]...)).Remote(ctx)))
 		fmt.Println(raygo.Get(ctx, wrong.Remote(ctx, []float32{1})))
 		fmt.Println(raygo.Get(ctx, raygo.Python0[int]("functions.absent").Remote(ctx)))
 		return nil
