@@ -23,22 +23,21 @@ import (
 	"github.com/raygo/raygo/simnet/hosts"
 )
 
-// SeedVariable replays a seed that Run printed.
+// SeedVariable is the environment variable that replays a seed printed by Run.
 const SeedVariable = "RAYGO_SEED"
 
 // Config says what a simulated cluster is like. The zero value is three peers of
 // two CPUs on a fast local network.
 type Config struct {
-	// Seed decides identities, jitter, loss and the choices of the scheduler; 0
-	// draws one, which Run prints if the test fails. $RAYGO_SEED comes before
-	// both. Goroutines of one process are not scheduled by it: a seed brings back
-	// the world, not each interleaving.
+	// Seed decides identities, jitter, loss and the choices of the scheduler; 0 draws one, which
+	// Run prints if the test fails. $RAYGO_SEED overrides it. The seed does not control how
+	// goroutines interleave, so two runs with one seed can still differ.
 	Seed        uint64
 	Peers       int     // 3 if it is 0
 	CPUsPerPeer float64 // 2 if it is 0
-	// Link is between every two peers.
-	Latency   time.Duration // of each byte; 200 µs if it is 0, negative for none
-	Jitter    time.Duration // at most so much more
+	// The network between any two peers.
+	Latency   time.Duration // one way; 200 µs if it is 0, negative for none
+	Jitter    time.Duration // the most random delay added to Latency
 	Bandwidth int64         // bytes a second; 0 is no limit
 	Loss      float64       // share of writes that have to be sent again, 0 to 1
 	// Labels and Resources are those of peer i; nil for none.
@@ -46,7 +45,7 @@ type Config struct {
 	Resources func(i int) map[string]float64
 }
 
-// Link is how the network between two peers is.
+// Link describes the network between two peers. Its fields have the units of Config's.
 type Link struct {
 	Latency   time.Duration
 	Jitter    time.Duration
@@ -61,11 +60,11 @@ type Cluster struct {
 	cfg   Config
 	world *hosts.World
 	dir   string
-	key   string // the cluster's
+	key   string // path of the cluster's key file
 	peers []*machine
 }
 
-// machine is a peer's.
+// machine is the simulated machine of one peer.
 type machine struct {
 	name  string
 	home  string
@@ -75,12 +74,10 @@ type machine struct {
 	ended chan error
 }
 
-// Run makes a cluster, runs test on it in virtual time, and ends it. The
-// program's own registered functions run in workers inside this process. In the
-// test time stands still while anything is being done, and jumps when nothing
-// is: time.Sleep and deadlines are those of the simulation, and real sockets,
-// files to wait for and goroutines from outside do not belong. t must be a
-// *testing.T.
+// Run makes a cluster, runs test on it in virtual time, and ends it. The program's own registered
+// functions run in workers inside this process. The clock stands still while any goroutine runs,
+// and jumps when all are blocked. time.Sleep and deadlines use this clock, so the test must not
+// wait for real sockets, files or goroutines started outside it. t must be a *testing.T.
 func Run(t testing.TB, cfg Config, test func(c *Cluster)) {
 	t.Helper()
 	tt, ok := t.(*testing.T)
@@ -230,14 +227,14 @@ func (c *Cluster) running(i int) *node.Node {
 	return m.node
 }
 
-// ID is peer i's, as a libp2p peer ID.
+// ID returns the libp2p peer ID of peer i.
 func (c *Cluster) ID(i int) string {
 	c.running(i) // checks i
 	return c.world.Peer(c.peers[i].name).ID.String()
 }
 
-// Driver attaches a driver to peer i and gives a context with its session, which
-// ends with the test, or with the peer: then its calls give ErrPeerDied.
+// Driver attaches a driver to peer i and returns a context with its session. The session ends with
+// the test. If the peer dies first, calls return ErrPeerDied.
 func (c *Cluster) Driver(i int, opts ...raygo.InitOption) context.Context {
 	c.t.Helper()
 	n := c.running(i)
@@ -257,23 +254,22 @@ func (c *Cluster) Driver(i int, opts ...raygo.InitOption) context.Context {
 	}
 	c.world.Peer(c.peers[i].name).OnStop(func() {
 		_ = peer.Close()
-		// Virtual time goes on when all that runs has come to rest: when the session has
-		// seen it, so that its calls say that the peer died.
+		// A virtual sleep returns once all other goroutines are blocked. By then the session has
+		// seen the connection close, so its calls report that the peer died.
 		time.Sleep(time.Nanosecond)
 		_ = session.Close()
 	})
 	return ctx
 }
 
-// Kill ends peer i's process as a power cut would, but that its machine tells
-// others that nothing listens there any more.
+// Kill ends peer i's process abruptly, like kill -9. Its machine stays up and refuses connections.
 func (c *Cluster) Kill(i int) {
 	c.running(i)
 	c.world.Kill(c.peers[i].name)
 }
 
-// Restart brings peer i back with its identity and its data directory. What it
-// had in memory is gone. It returns when the others see it.
+// Restart brings peer i back with its identity and its data directory. What it had in memory is
+// gone. It returns when the peer is ready; Meet waits until the others see it.
 func (c *Cluster) Restart(i int) {
 	c.t.Helper()
 	if c.running(i) != nil {
@@ -283,8 +279,8 @@ func (c *Cluster) Restart(i int) {
 	c.start(i)
 }
 
-// Partition parts the network: peers of different groups do not hear each other,
-// and those in no group hear nobody.
+// Partition splits the network, so that peers of different groups cannot reach each other. Peers in
+// no group form one more group.
 func (c *Cluster) Partition(groups ...[]int) {
 	c.t.Helper()
 	named := make([][]string, len(groups))

@@ -1,6 +1,6 @@
-// Package simnet owns simulated clusters, for the tests of programs: Run makes
-// one, on which a program's own registered functions run in virtual time, with
-// peers that are killed and come back and a network that is slow, lossy or parted.
+// Package simnet owns simulated clusters for testing programs. Run starts one and runs the
+// program's registered functions on it in virtual time. A test can kill and restart peers, and make
+// the network slow, lossy or partitioned.
 //
 //	func TestSurvives(t *testing.T) {
 //		simnet.Run(t, simnet.Config{Peers: 5}, func(c *simnet.Cluster) {
@@ -12,11 +12,10 @@
 //		})
 //	}
 //
-// The peers are real ones: scheduler, object store, links with their handshake,
-// hash table and gossip are what raygo-peer runs. Simulated are the wires below
-// (simnet/hosts), the clock, and worker processes, which are goroutines.
+// The peers are real ones: scheduler, object store, links with their handshake, hash table and
+// gossip are what raygo-peer runs. Only the network (simnet/hosts), the clock and the worker
+// processes are simulated. Workers are goroutines.
 //
-// The package's own tests also run worlds of many cores (simnet/world) from
-// seeds, by name for each behaviour, and at the size of a thousand peers for
-// docs/placement.md.
+// The package's own tests also run simnet/world: random worlds from seeds, a named world for each
+// behaviour, and a thousand peers for docs/placement.md.
 package simnet

@@ -7,31 +7,31 @@ import (
 	"time"
 )
 
-// phase is this process's own: many peers on a machine do not look at once.
+// phase is random, so that the peers of one machine do not all wake at once.
 var phase = rand.N(time.Second)
 
-// Ticker has a value on C at moments that all tickers of its period have in common,
-// and those of multiples of it share. It ends with Stop.
+// Ticker fires on C at the same moments as all other tickers with its period. Tickers whose period
+// is a multiple fire at some of those moments.
 type Ticker struct {
 	C     <-chan time.Time
 	every time.Duration
 	timer *time.Timer
 }
 
-// New makes a ticker; every must be positive. Whoever received from C calls Next.
+// New makes a ticker; every must be positive. Call Next after each receive from C.
 func New(every time.Duration) *Ticker {
 	t := time.NewTimer(until(time.Now(), every))
 	return &Ticker{C: t.C, every: every, timer: t}
 }
 
-// Next sets the next moment.
+// Next schedules the next tick.
 func (t *Ticker) Next() { t.timer.Reset(until(time.Now(), t.every)) }
 
-// Stop ends it.
+// Stop stops the ticker.
 func (t *Ticker) Stop() { t.timer.Stop() }
 
-// until is how long it is to the next moment. One that is as good as now is over: a
-// timer may be early by less than a clock's step.
+// until returns the time to the next tick. It skips a tick that is very close, because a timer may
+// have fired slightly early.
 func until(now time.Time, every time.Duration) time.Duration {
 	d := every - time.Duration(now.UnixNano()+int64(phase))%every
 	if d < every/16 {

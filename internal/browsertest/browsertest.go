@@ -18,14 +18,14 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// patience is how long a page may take for what is waited for. It bounds tests that fail.
+// patience is the timeout of each step.
 const patience = time.Minute
 
-// names are those of the browser on PATH.
+// names are the browsers to look for on PATH.
 var names = []string{"chromium", "chromium-browser", "google-chrome"}
 
-// Page is one page in a browser of its own. What it complains of on its console, and errors
-// that nothing catches, fail the test unless Complaints takes them.
+// Page is one page in a browser of its own. Console errors, warnings and uncaught exceptions fail
+// the test, unless Complaints has taken them.
 type Page struct {
 	t   testing.TB
 	ctx context.Context
@@ -48,9 +48,9 @@ func Open(t testing.TB, url string) *Page {
 	}
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
 		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()),
-		chromedp.NoSandbox, // it shows nothing but what the test serves, and containers have no room for the sandbox
+		chromedp.NoSandbox, // it loads only the test's pages, and the sandbox fails in containers
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
-	ctx, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...) // it ends by itself, below
+	ctx, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...) // stopped below
 	t.Cleanup(cancel)
 	p := &Page{t: t}
 	p.ctx, _ = chromedp.NewContext(ctx, chromedp.WithErrorf(t.Logf))
@@ -91,7 +91,7 @@ func (p *Page) listen(messages func(func(chromedp.ConsoleMessage, error) bool)) 
 	}
 }
 
-// Complaints takes what the page complained of so far.
+// Complaints returns and clears the page's errors and warnings.
 func (p *Page) Complaints() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -120,7 +120,7 @@ func (p *Page) Go(url string) {
 	do(p, "go to "+url, chromedp.Navigate(url))
 }
 
-// Value is what an expression in JavaScript gives; of a promise, what it comes to.
+// Value evaluates a JavaScript expression. It awaits a promise.
 func Value[T any](p *Page, expression string) T {
 	p.t.Helper()
 	return do(p, expression, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
@@ -133,13 +133,14 @@ func (p *Page) Wait(expression string) {
 		`(async () => { while (!(`+expression+`)) await new Promise((next) => setTimeout(next, 30)); return true; })()`)
 }
 
-// Press is a key, as by hand.
+// Press sends key presses to the page.
 func (p *Page) Press(keys string) {
 	p.t.Helper()
 	do(p, "press "+keys, chromedp.KeyEvent(keys, raw))
 }
 
-// raw makes a key what a keyboard sends: a page that uses it up keeps its letter out of fields.
+// raw sends a key as a real keyboard does, so that a page that handles it keeps it out of input
+// fields.
 func raw(k *input.DispatchKeyEventParams) {
 	if k.Type == input.DispatchKeyEventTypeKeyDown {
 		k.Type = input.DispatchKeyEventTypeRawKeyDown
@@ -162,7 +163,7 @@ func (p *Page) Look(width, height int64, dark bool) {
 	})
 }
 
-// Picture is what is seen, as PNG.
+// Picture takes a screenshot, as PNG.
 func (p *Page) Picture() []byte {
 	p.t.Helper()
 	return do(p, "take a picture", chromedp.CaptureScreenshot())
@@ -171,7 +172,7 @@ func (p *Page) Picture() []byte {
 //go:embed axe.min.js
 var axe string
 
-// Barriers are what axe finds on the page: what keeps some people from reading or using it.
+// Barriers returns the accessibility violations that axe finds on the page.
 func (p *Page) Barriers() []string {
 	p.t.Helper()
 	Value[bool](p, axe+"; true")

@@ -18,21 +18,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// grace is how long a connection is left alone in any case: who has something to
-// show has shown it by then.
+// grace is how long a new connection is safe from being closed. That is enough to authenticate.
 const grace = 250 * time.Millisecond
 
-// shareOf is the part of the room that one address of another machine may take.
+// One remote address may take 1/shareOf of a Door's places.
 const shareOf = 4
 
-// Door is the room in front of a port. It may be used by many goroutines.
+// Door limits the unauthenticated connections of a port. It is safe for concurrent use.
 type Door struct {
 	most int
 	stay time.Duration
 
 	mu     sync.Mutex // guards all below
 	in     map[any]*list.Element
-	order  *list.List // of *stranger, the first to come first
+	order  *list.List // of *stranger, oldest first
 	from   map[netip.Addr]int
 	turned int
 }
@@ -44,16 +43,15 @@ type stranger struct {
 	came time.Time
 }
 
-// New makes a door with room for so many. Whoever was not taken out after stay is
-// taken to be gone.
+// New makes a Door for up to most connections. A connection that has not left after stay is assumed
+// to have ended.
 func New(most int, stay time.Duration) *Door {
 	return &Door{
 		most: max(most, 1), stay: stay, in: map[any]*list.Element{}, order: list.New(), from: map[netip.Addr]int{},
 	}
 }
 
-// Room is how many connections may stand in front of a port, of which there may be
-// so many: a part of the descriptors that this process may have.
+// Room returns most, or 1/part of the process's limit on file descriptors if that is less.
 func Room(most, part int) int {
 	var l unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) != nil || l.Cur/uint64(part) > uint64(most) {
@@ -62,13 +60,12 @@ func Room(most, part int) int {
 	return int(l.Cur) / part
 }
 
-// Enter takes a connection in, known by its key. It reports false if its address,
-// that of another machine, has its share. When the room is full who came first has
-// to go, after a moment that everybody gets: Enter waits for that.
+// Enter adds a connection under key. It reports false if a remote address has used up its share. If
+// the Door is full, Enter closes the oldest connection, after waiting for its grace period to end.
 func (d *Door) Enter(key any, addr netip.Addr, c io.Closer) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.leave(key) // of one that ended without a word
+	d.leave(key) // an earlier connection with this key may have ended unnoticed
 	d.forget(time.Now())
 	if !addr.IsLoopback() && d.from[addr] >= max(d.most/shareOf, 1) {
 		d.turned++
@@ -91,21 +88,21 @@ func (d *Door) Enter(key any, addr netip.Addr, c io.Closer) bool {
 	return true
 }
 
-// Leave takes a connection out that has shown whose it is, or has ended.
+// Leave removes a connection that has authenticated or ended.
 func (d *Door) Leave(key any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.leave(key)
 }
 
-// Turned is how many were turned away.
+// Turned counts the connections that were refused or closed.
 func (d *Door) Turned() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.turned
 }
 
-// forget drops those that must have ended.
+// forget drops connections that are older than stay.
 func (d *Door) forget(now time.Time) {
 	for e := d.order.Front(); e != nil && now.Sub(e.Value.(*stranger).came) > d.stay; e = d.order.Front() {
 		d.leave(e.Value.(*stranger).key)

@@ -22,25 +22,24 @@ const (
 	strangerStay = time.Hour
 	idleStay     = time.Minute
 	headerWait   = 5 * time.Second
-	requestWait  = 30 * time.Second // to be read whole
-	answerWait   = 5 * time.Minute  // for an answer to be made and read; what takes longer says so itself
+	requestWait  = 30 * time.Second // to read a whole request
+	answerWait   = 5 * time.Minute  // to write an answer; slower handlers extend it
 	maxHeader    = 16 << 10
 	maxBody      = 64 << 10
 	passStay     = time.Minute
 	maxPasses    = 16
 )
 
-// Port answers HTTP at a port on loopback. Every user of this machine can reach that, and
-// so can web pages that a browser here shows. So it answers who has the token, under a name
-// of this machine. The token is in a header, "Authorization: Bearer TOKEN", or for browsers the
-// first part of the path, /TOKEN/…: cookies they would send to every port of this machine,
-// whosever it is.
+// Port serves HTTP on loopback. Every local user can reach that, and so can web pages in a local
+// browser. So a request needs the token and a Host that names this machine. The token goes in the
+// header "Authorization: Bearer TOKEN" or, for browsers, at the start of the path: /TOKEN/…. A
+// cookie would leak, because browsers send it to every port of the machine.
 type Port struct {
 	Token string
-	Own   http.Handler // answers who has the token; its paths are without that
-	Live  bool         // at /healthz anybody is told that this lives
+	Own   http.Handler // serves authenticated requests, with the token stripped from the path
+	Live  bool         // serve /healthz without a token
 
-	known atomic.Int32 // connections
+	known atomic.Int32 // authenticated connections
 	door  *Door
 
 	mu     sync.Mutex // guards all below
@@ -49,7 +48,7 @@ type Port struct {
 	busy   sync.WaitGroup // requests; none is added once ended
 }
 
-// ThisMachine reports whether a host is this machine under a name that no other can have.
+// ThisMachine reports whether host is localhost or a loopback address.
 func ThisMachine(host string) bool {
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return host == "localhost" || err == nil && ip.IsLoopback()
@@ -90,7 +89,7 @@ func (p *Port) Serve(ctx context.Context, l net.Listener) error {
 	return err
 }
 
-// begin takes a request in, unless the port is closed.
+// begin counts a request as running, unless the port is closed.
 func (p *Port) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +105,7 @@ type guest struct {
 	known bool
 }
 
-// guestKey is of a request's guest in its context.
+// guestKey is the context key of a request's guest.
 type guestKey struct{}
 
 // listener bounds the connections that have not shown the token.
@@ -140,7 +139,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		host = r.Host
 	}
-	if !ThisMachine(host) { // a page elsewhere whose name leads here now
+	if !ThisMachine(host) { // guards against DNS rebinding
 		http.Error(w, "this port answers under the names of this machine only: localhost, 127.0.0.1",
 			http.StatusMisdirectedRequest)
 		return
@@ -173,7 +172,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.known = true
 		p.door.Leave(g)
 	}
-	if r.ContentLength == 0 { // it is read whole; an answer may take longer than that
+	if r.ContentLength == 0 { // nothing is left to read, and the answer may outlast the read timeout
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	}
 	p.Own.ServeHTTP(w, r)
@@ -186,8 +185,8 @@ func (p *Port) is(token string) bool {
 // passPath begins the path of a pass.
 const passPath = "open"
 
-// Pass is a path that leads to the page, once, within a minute, and only a process of this
-// user. It is for the command line of a browser, which all users can read.
+// Pass returns a path that redirects to the page. It works once, within a minute, and only for a
+// process of this user. So it is safe on a browser's command line, which all users can read.
 func (p *Port) Pass() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// ofThisUser reports whether a request comes from a process of the user that this one
-// runs as. The kernel lists all sockets with whose they are.
+// ofThisUser reports whether a request comes from a process of our own user. It looks up the
+// socket's owner in /proc.
 func ofThisUser(r *http.Request) bool {
 	here, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	if !ok {
@@ -36,7 +36,7 @@ func ofThisUser(r *http.Request) bool {
 	return false
 }
 
-// userOf finds whose socket is at from, connected to to.
+// userOf returns the owner of the socket that connects the two addresses.
 func userOf(path string, from, to netip.AddrPort) (uid int, ok bool) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -54,7 +54,7 @@ func userOf(path string, from, to netip.AddrPort) (uid int, ok bool) {
 	return 0, false
 }
 
-// kernelForm is an address as the kernel writes it: words as they lie in memory.
+// kernelForm formats an address as /proc/net/tcp does, in native byte order.
 func kernelForm(a netip.AddrPort) string {
 	var s strings.Builder
 	for b := a.Addr().AsSlice(); len(b) >= 4; b = b[4:] {
@@ -64,7 +64,7 @@ func kernelForm(a netip.AddrPort) string {
 	return s.String()
 }
 
-// mapped is an IPv4 address as sockets of IPv6 have it.
+// mapped returns the IPv4-mapped IPv6 form of an address.
 func mapped(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom16(a.Addr().As16()), a.Port())
 }

@@ -5,35 +5,33 @@ import (
 	"time"
 )
 
-// within is how soon the runtime's monitor looks at this process, whatever the
-// scheduler was not told of.
+// within is the longest that the runtime's monitor thread may sleep while raw calls are made.
 const within = 20 * time.Millisecond
 
-// few is how many calls in that time are told of rather than to have a timer for
-// them: messages that come now and then would have the process woken twice more.
+// few is how many ordinary calls are made within that time before raw calls begin. For occasional
+// messages the timer is not worth it: it wakes the process twice more.
 const few = 12
 
-// looksSoon is that of this process: there is one runtime.
+// looksSoon is global because a process has one runtime.
 var looksSoon = monitor{inUse: make(chan struct{}, 1)}
 
-// InUse has a value every 20 ms while the process uses sockets, for one goroutine
-// that wants to know without waking a process that does nothing.
+// InUse returns a channel that signals every 20 ms while sockets are busy. One goroutine can watch
+// it without waking an idle process.
 func InUse() <-chan struct{} { return looksSoon.inUse }
 
-// monitor keeps the runtime's monitor thread from sleeping for long. It sleeps at
-// most until the process's next timer is due: so there is one that is due soon, as
-// long as sockets are used much. The first calls after a pause find none, and are told
-// of; a process that does next to nothing is not woken.
+// monitor keeps the runtime's monitor thread from sleeping for long. That thread sleeps at most
+// until the next timer, so monitor keeps a short timer armed while sockets are busy. Without the
+// timer, calls go through the scheduler as usual, so an idle process is never woken.
 type monitor struct {
 	armed atomic.Bool // there is a timer
-	used  atomic.Bool // since it was set
+	used  atomic.Bool // there was a call since the timer was set
 	inUse chan struct{}
 
-	since atomic.Int64 // when the calls were first counted that were told of
+	since atomic.Int64 // when told was last reset
 	told  atomic.Int32
 }
 
-// seldom reports whether a call is one of few.
+// seldom counts an ordinary call and reports whether there have been only a few lately.
 func (m *monitor) seldom() bool {
 	if now := time.Now().UnixNano(); now-m.since.Load() > int64(within) {
 		m.since.Store(now)
@@ -42,7 +40,7 @@ func (m *monitor) seldom() bool {
 	return m.told.Add(1) <= few
 }
 
-// quiet reports whether a call need not be told of.
+// quiet reports whether a call may bypass the scheduler.
 func (m *monitor) quiet() bool {
 	m.used.Store(true) // before armed is read: due reads them the other way round
 	if m.armed.Load() {
@@ -54,7 +52,7 @@ func (m *monitor) quiet() bool {
 	return false
 }
 
-// due is when the timer has run out.
+// due runs when the timer fires, and rearms it if there were calls.
 func (m *monitor) due() {
 	m.armed.Store(false)
 	if m.used.Swap(false) && m.armed.CompareAndSwap(false, true) {

@@ -1,16 +1,13 @@
 // Package nowait owns cheap reads and writes of sockets: raw system calls that bypass Go's
 // scheduler, and writes that take what fits without waiting.
 //
-// Go tells its scheduler of each system call, since it may take long. The first
-// one after a process has slept also wakes the runtime's monitor thread, on
-// another CPU, and that costs more than the call where processes hand small
-// messages to each other one at a time. Sockets in Go never block: a call that has
-// nothing to do says so at once, and what waits is the network poller. So there
-// is nothing to tell, unless so many bytes are copied that it takes a while.
+// Go tells its scheduler about each system call, in case it blocks. The first call after a sleep
+// also wakes the runtime's monitor thread on another CPU. For small messages that costs more than
+// the call itself. Go's sockets never block in a call, because the network poller does the waiting.
+// So small reads and writes can skip the scheduler.
 //
-// The monitor takes a CPU away from a goroutine that has computed for 10 ms, and
-// looks at the network when all are taken. It may not sleep for good, then, when a
-// process begins to compute: see monitor.
+// The monitor thread is still needed: it preempts goroutines after 10 ms, and polls the network
+// when all CPUs are busy. Type monitor makes sure that it wakes up.
 package nowait
 
 import (
@@ -22,8 +19,8 @@ import (
 	"unsafe"
 )
 
-// most is how many bytes are read or written without a word: some microseconds'
-// worth, as long as other goroutines may be kept from that CPU.
+// most is the largest raw read or write. It keeps other goroutines off the CPU for only
+// microseconds.
 const most = 64 << 10
 
 // Socket reads and writes a connection. One goroutine at a time may read, one
@@ -34,18 +31,17 @@ type Socket struct {
 	in, out call
 }
 
-// call is one read or write under way. It is kept from one to the next, since
-// what it points to would be allocated for each.
+// call is the state of a read or write. It is reused to avoid allocations.
 type call struct {
 	trap uintptr
-	wait bool // until all of b is moved, or for a read anything
+	wait bool // for a write: block until all of b is written
 	b    []byte
 	n    int
 	err  error
 	try  func(fd uintptr) (done bool)
 }
 
-// New takes a connection over. One that is no socket is as it was.
+// New wraps a connection in a Socket. A connection that is not a socket is returned unchanged.
 func New(c net.Conn) net.Conn {
 	if s := newSocket(c); s != nil {
 		return s
@@ -53,7 +49,7 @@ func New(c net.Conn) net.Conn {
 	return c
 }
 
-// Unix takes a Unix socket over, nil if it was closed before.
+// Unix wraps a Unix socket. It returns nil if the socket is not usable.
 func Unix(c *net.UnixConn) *Socket { return newSocket(c) }
 
 func newSocket(c net.Conn) *Socket {
@@ -71,7 +67,7 @@ func newSocket(c net.Conn) *Socket {
 	return s
 }
 
-// Read is the connection's.
+// Read implements net.Conn.
 func (s *Socket) Read(b []byte) (int, error) {
 	if len(b) == 0 || len(b) > most {
 		return s.Conn.Read(b)
@@ -82,7 +78,7 @@ func (s *Socket) Read(b []byte) (int, error) {
 	return c.end("read", err)
 }
 
-// Write is the connection's.
+// Write implements net.Conn.
 func (s *Socket) Write(b []byte) (int, error) {
 	if len(b) > most {
 		return s.Conn.Write(b)
@@ -120,8 +116,7 @@ func (c *call) write(fd uintptr) (done bool) {
 	return true
 }
 
-// move does what can be done at once, with the part of b that is left. It reports
-// whether nothing could.
+// move makes one system call for the rest of b. It reports whether the call would have blocked.
 func (c *call) move(fd uintptr) (again bool) {
 	rest := c.b[c.n:]
 	if len(rest) > most {
@@ -151,7 +146,7 @@ func (c *call) move(fd uintptr) (again bool) {
 	}
 }
 
-// end tells how it went in the words of package net.
+// end returns the result, with errors in the form that package net uses.
 func (c *call) end(op string, err error) (int, error) {
 	c.b = nil
 	if err != nil {

@@ -19,7 +19,7 @@ func (p *Peer) Ask(t testing.TB, q *ipc.Query, body any) {
 	}
 }
 
-// Asked is Ask that returns the refusal.
+// Asked is like Ask, but returns the error.
 func (p *Peer) Asked(q *ipc.Query, body any) error {
 	return p.Parts(q, func(b []byte, last bool) error {
 		if !last {

@@ -56,14 +56,14 @@ type Process struct {
 
 	c      *Processes
 	i      int
-	args   []string // in place of those of a peer
+	args   []string // if set, replaces --bootstrap and the flags of Options
 	cmd    *exec.Cmd
 	ended  chan error
 	paused bool
 }
 
-// Cluster starts n peers, each found by the first one's address alone, and waits
-// until every one sees all. They end with the test.
+// Cluster starts n peers that bootstrap from the first, and waits until all see each other. They
+// end with the test.
 func Cluster(t testing.TB, n int, opts ...Options) *Processes {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "rc") // short: it is part of sockets' paths
@@ -82,8 +82,8 @@ func Cluster(t testing.TB, n int, opts ...Options) *Processes {
 	return c
 }
 
-// Add starts one more peer, which is told of the first alone. It does not wait
-// until the others see it.
+// Add starts one more peer, which bootstraps from the first. It does not wait until the others see
+// it.
 func (c *Processes) Add() *Process {
 	c.t.Helper()
 	p := &Process{c: c, i: len(c.peers)}
@@ -103,8 +103,7 @@ func (c *Processes) Join(invite string) *Process {
 	return p
 }
 
-// Refused runs a peer of its own that is expected to end by itself, and returns
-// what it said.
+// Refused runs an extra peer that is expected to exit, and returns its output.
 func (c *Processes) Refused(args ...string) (string, error) {
 	c.t.Helper()
 	c.bridges++
@@ -118,13 +117,13 @@ func (c *Processes) Refused(args ...string) (string, error) {
 	return string(out), err
 }
 
-// environ makes the peers those of a user of their own.
+// environ gives the peers their own XDG directories, as if they belonged to a separate user.
 func (c *Processes) environ() []string {
 	return append(os.Environ(), "XDG_RUNTIME_DIR="+c.dir, "XDG_DATA_HOME="+filepath.Join(c.dir, "data"))
 }
 
-// Bridge starts a process that serves programs and offers nothing, joined to the
-// first peer. It is none of the cluster's peers.
+// Bridge starts a process that serves programs and offers nothing, joined to the first peer. It is
+// not one of the cluster's peers.
 func (c *Processes) Bridge() *Process {
 	c.t.Helper()
 	c.bridges++
@@ -137,8 +136,7 @@ func (c *Processes) Bridge() *Process {
 // Peer is peer i, counted from 0.
 func (c *Processes) Peer(i int) *Process { return c.peers[i] }
 
-// Dir is the XDG_RUNTIME_DIR of the peers: who shares it is one of the user that
-// they are of.
+// Dir is the peers' XDG_RUNTIME_DIR. A process that uses it acts as the same user.
 func (c *Processes) Dir() string { return c.dir }
 
 // IDs are the IDs of the peers.
@@ -180,7 +178,7 @@ func (c *Processes) Meet() {
 	}
 }
 
-// sees are the peers that this one can reach.
+// sees returns the peers that this one knows, and whether each is alive.
 func (p *Process) sees() (map[string]bool, error) {
 	var rows ipc.Rows[ipc.NodeRow]
 	if err := p.asker().Asked(&ipc.Query{Op: ipc.QueryNodes, Limit: 1000}, &rows); err != nil {
@@ -254,7 +252,7 @@ func (p *Process) Start() {
 // PID is the process's ID.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Kill ends the process as a power cut would.
+// Kill kills the process with SIGKILL and waits for it.
 func (p *Process) Kill() {
 	p.c.t.Helper()
 	_ = p.cmd.Process.Kill()
@@ -306,7 +304,7 @@ func (p *Process) signal(s syscall.Signal) {
 // wait waits for the process to be gone.
 func (p *Process) wait() { p.log(<-p.ended) }
 
-// log notes how the process ended: a killed one says so.
+// log logs an abnormal exit.
 func (p *Process) log(err error) {
 	if err != nil {
 		p.c.t.Logf("peer %d ended: %v", p.i, err)
@@ -342,7 +340,7 @@ func (p *Process) end() {
 
 func (p *Process) asker() *Peer { return &Peer{Ready: p.Ready, t: p.c.t} }
 
-// Asked is Ask that returns the refusal.
+// Asked is like Ask, but returns the error.
 func (p *Process) Asked(q *ipc.Query, body any) error { return p.asker().Asked(q, body) }
 
 // Parts calls part with each part of an answer.
@@ -386,8 +384,7 @@ func (w *prefixed) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Build has the go command make an executable for another platform, by "build" or
-// "test -c" and a package, and returns its path.
+// Build cross-compiles pkg and returns the executable's path. how is "build" or "test -c".
 func Build(t testing.TB, platform, how, pkg string) string {
 	t.Helper()
 	goos, arch, _ := strings.Cut(platform, "/")
@@ -412,9 +409,8 @@ func command(t testing.TB) string {
 	return path
 }
 
-// build makes the command in a place of this module's own, where the go command
-// finds it again when nothing has changed. Test processes that run at the same
-// time take turns.
+// build builds raygo-peer at a fixed path for this checkout, so that an unchanged binary is reused.
+// Concurrent test processes take turns.
 func build() (string, error) {
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
 	if err != nil {

@@ -24,9 +24,9 @@ type Peer struct {
 	ended  chan error
 }
 
-// Start runs a private peer until the test ends, and checks then that it gave
-// everything back. A CPUs of 0 in cfg means 2; a negative one means none. How full the
-// machine's disk and memory are changes nothing, unless cfg says so.
+// Start runs a private peer until the test ends, and checks then that it gave everything back. A
+// CPUs of 0 in cfg means 2; a negative one means none. The limits on the machine's disk and memory
+// use are off, unless cfg sets them.
 func Start(t testing.TB, cfg node.Config) *Peer {
 	t.Helper()
 	switch {

@@ -9,7 +9,7 @@ import (
 // Func is a prometheus.Collector that is called for each scrape.
 type Func func(Sink)
 
-// Describe names none: which there are depends on the machine and on what runs.
+// Describe describes nothing, because the metrics depend on the machine and on what runs.
 func (Func) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
@@ -44,5 +44,5 @@ func (s Sink) Histogram(name, help string, count uint64, sum float64, buckets ma
 	s <- prometheus.MustNewConstHistogram(d, count, sum, buckets, values...)
 }
 
-// Other is the value of a label for everything past the bound on its values.
+// Other is the label value used once a label has too many distinct values.
 const Other = "other"

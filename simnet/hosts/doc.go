@@ -1,8 +1,6 @@
-// Package hosts owns real libp2p hosts in virtual time, for tests: everything
-// from the swarm upwards is what peers run, and only the wire below is a model
-// with latency, bandwidth, loss, partitions and crashes. A minute in which
-// nothing happens costs nothing, and a test is over as soon as its processors
-// are.
+// Package hosts owns real libp2p hosts in virtual time, for tests: everything from the swarm
+// upwards is what peers run, and only the wire below is a model with latency, bandwidth, loss,
+// partitions and crashes. Idle time costs nothing, so a test takes only as long as its computation.
 //
 //	hosts.Run(t, hosts.Config{Link: hosts.LAN}, func(w *hosts.World) {
 //		a, b := w.Add("a"), w.Add("b")
@@ -10,15 +8,12 @@
 //		w.Partition([]string{"a"}, []string{"b"})
 //	})
 //
-// Run is testing/synctest: inside it time stands still while anything runs, no
-// goroutine may outlive the test, and real sockets, files to wait for and
-// goroutines made outside do not belong. The clock starts in the year 2000, so
-// certificates are made inside.
+// Run uses testing/synctest. Time stands still while any goroutine runs, and no goroutine may
+// outlive the test. The test must not wait for real sockets, files or goroutines started outside
+// it. The clock starts in the year 2000, so make certificates inside Run.
 //
-// The wire is a connection of bytes as TCP gives: in order, complete, with a
-// window, broken by a reset. What is lost on the way arrives later, as if it had
-// been sent again. While two peers are parted their bytes wait; the connection
-// ends when one of them gives up, as it does on real machines (yamux pings every
-// 30 s). Runs are not repeatable to the bit: libp2p uses the scheduler, maps and
-// crypto/rand. Identities are.
+// A connection behaves like TCP: ordered, reliable, with a window and resets. Lost bytes arrive
+// late, as if retransmitted. During a partition, bytes wait until one end gives up (yamux pings
+// every 30 s). The seed fixes the peers' identities, but runs are not exactly repeatable: libp2p
+// depends on the Go scheduler, map order and crypto/rand.
 package hosts

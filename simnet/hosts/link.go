@@ -10,17 +10,17 @@ type Link struct {
 	Latency   time.Duration // of a byte on an idle link
 	Jitter    time.Duration // at most this much more, drawn for each write
 	Bandwidth int64         // bytes per second; 0: no limit
-	Loss      float64       // of writes: they come after a retransmission time-out
+	Loss      float64       // share of writes that are delayed by a retransmission
 }
 
-// Links as they are found.
+// Typical links.
 var (
 	Loopback = Link{Latency: 30 * time.Microsecond}
 	LAN      = Link{Latency: 200 * time.Microsecond, Jitter: 100 * time.Microsecond, Bandwidth: 1 << 30 / 8}
 	WAN      = Link{Latency: 25 * time.Millisecond, Jitter: 5 * time.Millisecond, Bandwidth: 100 << 20 / 8}
 )
 
-// retransmit is when what was lost, or held back by a partition, is sent again.
+// retransmit is the delay before lost or partitioned bytes are sent again.
 const retransmit = 200 * time.Millisecond
 
 // window is how many bytes may be under way or unread in one direction of a
@@ -85,7 +85,7 @@ func (w *World) settle() {
 	}
 }
 
-// release gives what was held back a new time and wakes who waits for it.
+// release reschedules the bytes that a partition held back, and wakes their readers.
 func (w *World) release() {
 	again := time.Now().Add(retransmit)
 	for e := range w.ends {
@@ -101,7 +101,7 @@ func (w *World) release() {
 	}
 }
 
-// arrival is when n bytes that are written now are there; w.mu is held.
+// arrival returns when n bytes written now will arrive; w.mu is held.
 func (w *World) arrival(from, to *Peer, n int) time.Time {
 	l, at := w.link(from, to), time.Now()
 	if l.Bandwidth > 0 {
@@ -121,7 +121,7 @@ func (w *World) arrival(from, to *Peer, n int) time.Time {
 	return at
 }
 
-// roundTrip is twice the way; w.mu is held.
+// roundTrip is the latency there and back; w.mu is held.
 func (w *World) roundTrip(a, b *Peer) time.Duration {
 	return w.link(a, b).Latency + w.link(b, a).Latency
 }

@@ -55,7 +55,7 @@ func (t *wire) dial(
 	return t.upgrader.Upgrade(ctx, t, e, direction, p, scope)
 }
 
-// connect opens a connection: one round trip, as long as there is an answer.
+// connect opens a connection, which takes one round trip. It retries while nobody answers.
 func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end, error) {
 	for {
 		w.mu.Lock()

@@ -23,7 +23,7 @@ const (
 // chunk is one write under way to an end, or there and not read yet.
 type chunk struct {
 	kind    kind
-	at      time.Time // when it is there
+	at      time.Time // when it arrives
 	arrived bool      // it was there before a partition
 	bytes   []byte
 }
@@ -33,7 +33,7 @@ type chunk struct {
 type end struct {
 	w             *World
 	peer          *Peer
-	life          int // of the peer; in a later one this end is a memory
+	life          int // the peer's incarnation when the connection was made
 	far           *end
 	local, remote ma.Multiaddr
 	here, there   net.Addr
@@ -47,7 +47,7 @@ type end struct {
 	writeBy time.Time
 
 	readable, writable *sync.Cond
-	due                *time.Timer // when the first chunk is there
+	due                *time.Timer // fires when the first chunk arrives
 	readTimer          *time.Timer
 	writeTimer         *time.Timer
 }
@@ -96,15 +96,14 @@ func (e *end) Read(p []byte) (int, error) {
 	}
 }
 
-// first reports whether the first chunk is there, and otherwise has the
-// readers woken when it is.
+// first reports whether the first chunk has arrived. If not, it arranges to wake the readers then.
 func (e *end) first() bool {
 	c := &e.in[0]
 	if c.arrived {
 		return true
 	}
 	if parted(e.peer, e.far.peer) || e.gone() {
-		return false // release wakes
+		return false // World.release will wake the readers
 	}
 	wait := time.Until(c.at)
 	if wait <= 0 {

@@ -28,8 +28,8 @@ const port = 8000
 type Config struct {
 	Link Link  // between peers without a link of their own; zero: no latency
 	Seed int64 // of identities, jitter and loss
-	// Secure has hosts of Add use TLS. Without it they tell each other who they
-	// are and are believed, which is several times cheaper.
+	// Secure makes the hosts of Add use TLS. Otherwise they connect without security, which is
+	// several times cheaper.
 	Secure bool
 }
 
@@ -55,7 +55,7 @@ type state int
 
 const (
 	up      state = iota
-	killed        // the process is gone, the machine refuses in its place
+	killed        // the process is gone, and the machine refuses connections
 	crashed       // nothing answers
 )
 
@@ -64,7 +64,7 @@ type Peer struct {
 	Name string
 	Key  crypto.PrivKey
 	ID   peer.ID
-	Host host.Host // as Add or Restart made it; nil for a peer of Options
+	Host host.Host // made by Add or Restart; nil if the code under test builds it
 
 	w        *World
 	ip       net.IP
@@ -81,7 +81,7 @@ type Peer struct {
 // it, and goroutines that are left a minute later fail the test.
 func Run(t *testing.T, cfg Config, f func(w *World)) {
 	t.Helper()
-	if raceEnabled { // the race detector loses its place among many threads of one bubble: golang/go #78156
+	if raceEnabled { // the race detector fails with several threads in a bubble: golang/go #78156
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -94,7 +94,7 @@ func Run(t *testing.T, cfg Config, f func(w *World)) {
 			for _, p := range w.all() {
 				p.close()
 			}
-			time.Sleep(time.Minute) // virtual: what is winding down ends
+			time.Sleep(time.Minute) // in virtual time; lets goroutines wind down
 		}()
 		f(w)
 	})
@@ -115,8 +115,7 @@ func (w *World) peer(name string) *Peer {
 	return p
 }
 
-// Peer is the peer of that name, made when there is none yet: with key and
-// address, but without a host.
+// Peer finds or creates a peer. A new one has a key and an address, but no host.
 func (w *World) Peer(name string) *Peer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -158,8 +157,8 @@ func (p *Peer) Transport() libp2p.Option {
 	})
 }
 
-// Add makes a peer with a host. The options come after those of the world, whose
-// identity, address and transport they leave alone.
+// Add makes a peer with a host. opts are applied last, and must not change the identity, address or
+// transport.
 func (w *World) Add(name string, opts ...libp2p.Option) *Peer {
 	w.T.Helper()
 	p := w.Peer(name)
@@ -186,8 +185,8 @@ func (p *Peer) open(opts []libp2p.Option) {
 	p.OnStop(func() { _ = h.Close() })
 }
 
-// OnStop has f called when the peer stops, crashes or the world ends, before
-// what was given to OnStop earlier.
+// OnStop registers f to be called when the peer stops or the world ends. Calls are made in reverse
+// order.
 func (p *Peer) OnStop(f func()) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
@@ -235,9 +234,8 @@ func (w *World) end(name string, how state) {
 	p.close()
 }
 
-// Restart brings a stopped peer back with the key and address it had, and a
-// host of Add. Whoever still has a connection to its last life learns on its
-// next write that it is gone.
+// Restart gives a stopped peer a new host, as Add does, with its old key and address. Old
+// connections to it are reset at their next write.
 func (w *World) Restart(name string, opts ...libp2p.Option) *Peer {
 	w.T.Helper()
 	p := w.Revive(name)
@@ -272,8 +270,8 @@ func (w *World) SentInAll() int64 {
 	return sum
 }
 
-// Eventually waits in virtual time until something is so, looks every
-// millisecond at first and less often later, and says how long it took.
+// Eventually polls ok in virtual time and returns how long it took to become true. It fails the
+// test after within.
 func (w *World) Eventually(what string, within time.Duration, ok func() bool) time.Duration {
 	w.T.Helper()
 	start, step := time.Now(), time.Millisecond

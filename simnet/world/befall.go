@@ -2,7 +2,7 @@ package world
 
 import "time"
 
-// befall draws one fault.
+// befall schedules one random fault.
 func (d *plan) befall(w *World) {
 	at := d.time(200*time.Millisecond, maxFaults-time.Second)
 	victim := w.peers[d.n(0, len(w.peers)-1)]

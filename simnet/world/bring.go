@@ -8,15 +8,15 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Bytes come from other peers as node and package swarm bring them.
+// This file models how packages node and swarm fetch objects.
 
 // flight brings one object here, however many wait for it.
 type flight struct {
 	p       *Peer
 	id      raygo.ObjectID
 	size    uint64
-	named   bool   // its CID is known: any holder's bytes can be judged
-	maker   string // else only his are believed
+	named   bool   // its CID is known, so any holder's bytes can be verified
+	maker   string // otherwise only this peer is trusted
 	holders []string
 	lacks   []string // those that said they do not have it
 	callers []caller
@@ -27,7 +27,7 @@ type caller struct {
 	pin    bool
 	wanted func() bool // nil: always
 
-	// done is told whether it is here, and if not who says that he does not have it.
+	// done is told whether the object arrived, and which peers said that they lack it.
 	done func(ok bool, lacks []string)
 }
 
@@ -61,8 +61,7 @@ func (f *flight) join(src *msg.Source, c caller) {
 	f.callers = append(f.callers, c)
 }
 
-// wanted reports whether somebody still waits for the flight, and whether there is
-// anything left of its job here.
+// wanted reports whether the flight still has a caller and its job still exists here.
 func (f *flight) wanted() bool {
 	return f.p.flights[f.id] == f && f.p.knows(f.id.Job()) &&
 		slices.ContainsFunc(f.callers, func(c caller) bool { return c.wanted == nil || c.wanted() })
@@ -87,7 +86,7 @@ func (f *flight) look() {
 		return
 	}
 	h := could[w.rng.IntN(len(could))]
-	if w.blocked(p.index, h.index) { // it may answer yet, until it is given up
+	if w.blocked(p.index, h.index) { // wait until it answers or its link goes down
 		p.at(w.between(50*time.Millisecond, 500*time.Millisecond), f.look)
 		return
 	}
@@ -119,7 +118,7 @@ func (f *flight) ask(h *Peer) {
 	})
 }
 
-// show seals what has come, pinned for those who asked for that, and tells the core.
+// show seals the fetched object, pins it for the callers that asked, and tells the core.
 func (f *flight) show(c content) {
 	p, pins := f.p, 0
 	for _, c := range f.callers {
@@ -135,7 +134,7 @@ func (f *flight) show(c content) {
 	})
 }
 
-// land ends the flight: who comes now begins another.
+// land removes the flight, so that later callers start a new one.
 func (f *flight) land() {
 	if f.p.flights[f.id] == f {
 		delete(f.p.flights, f.id)
@@ -143,7 +142,7 @@ func (f *flight) land() {
 	}
 }
 
-// end lets those who wait go on.
+// end tells all callers the outcome.
 func (f *flight) end(ok bool) {
 	f.land()
 	lacks := f.lacks
@@ -161,7 +160,7 @@ func (p *Peer) sees(q *Peer) bool {
 	return s != nil && s.up[s.side(p)] && !s.down[s.side(p)]
 }
 
-// knows reports whether a job goes on as far as the peer has heard.
+// knows reports whether the peer believes that a job is still running.
 func (p *Peer) knows(job raygo.JobID) bool {
 	j := p.w.byJob[job]
 	return p.programs[job] != nil || j != nil && j.owner == p && !j.over
@@ -256,7 +255,7 @@ func (p *Peer) unpinArgs(e *msg.Unpin) {
 	}
 }
 
-// view is how long a process looks at a value that it got.
+// view is the longest that a process keeps a value pinned.
 const view = 100 * time.Millisecond
 
 // pinHere pins an object, bringing it if it is not here. src is nil if nobody else has it.
@@ -270,13 +269,13 @@ func (p *Peer) pinHere(id raygo.ObjectID, src *msg.Source, wanted func() bool, d
 	}
 }
 
-// A copy is tried so often, with pauses that double.
+// A copy is tried copyTries times. The pause starts at copyRetry and doubles.
 const (
 	copyTries = 6
 	copyRetry = 250 * time.Millisecond
 )
 
-// copyHere has a copy here that is not dropped when memory is short.
+// copyHere fetches a copy that is kept even when memory is short.
 func (p *Peer) copyHere(src *msg.Source, try int, wait time.Duration) {
 	if o := p.has(src.Object); o != nil {
 		o.cached = false

@@ -11,17 +11,17 @@ import (
 type replicated struct {
 	id    raygo.ObjectID
 	n     int
-	short time.Duration // there have been fewer than could be since; 0: there are enough
+	short time.Duration // since when there are too few copies; 0: there are enough
 }
 
-// copiesIn is how long copies may take that nothing hinders.
+// copiesIn is how long making copies may take without faults.
 const copiesIn = 2 * time.Second
 
 // askAgain is how long a peer that had no room for a copy is not asked for it.
 const askAgain = 30 * time.Second
 
-// spread is the promise of Replicas: as many copies as were asked for, or one on
-// each peer that there is and has room.
+// spread checks the promise of Replicas: there are as many copies as requested, or one on every
+// peer that has room.
 func (l *laws) spread() {
 	w := l.w
 	if w.hides || w.faulty && w.now-w.lastFault < 2*w.cfg.Detect {
@@ -50,8 +50,8 @@ func (l *laws) spread() {
 	}
 }
 
-// copiesOf counts the peers that keep an object and its owner can reach, and those
-// that could. It reports whether one that has it has more to send than it could yet.
+// copiesOf counts the peers within the owner's reach that keep an object, and those that could.
+// sending reports whether a holder's uplink is still busy.
 func (l *laws) copiesOf(j *Job, id raygo.ObjectID) (have, could int, sending bool) {
 	for _, p := range l.w.peers {
 		if !p.answers() || p != j.owner && !l.w.linked(p, j.owner) {

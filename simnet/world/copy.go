@@ -6,8 +6,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// copied is a message as the other side would decode it: nothing is shared with
-// what the sender keeps.
+// copied deep-copies a message, as encoding and decoding would.
 func copied(m msg.Message) msg.Message {
 	return deep(reflect.ValueOf(m)).Interface().(msg.Message)
 }

@@ -55,7 +55,7 @@ func departing(rng *rand.Rand) *Program {
 	return g
 }
 
-// leaves has the driver go at a moment, whatever is still to be done.
+// leaves makes the driver leave at the given time, even if work remains.
 func (j *Job) leaves(at time.Duration) {
 	j.w.At(at, func() {
 		if j.over || j.sent || !j.owner.up {
@@ -70,7 +70,7 @@ func (j *Job) leaves(at time.Duration) {
 	})
 }
 
-// stays is law 6 for jobs that end with their driver: nobody has anything of them.
+// stays checks law 6 for a job that ended with its driver: no peer still has it.
 func (j *Job) stays() {
 	w := j.w
 	if w.faulty && w.now-w.lastFault < 2*w.cfg.Detect {
@@ -105,7 +105,7 @@ func (w *World) took(p *Peer, e *msg.JobTook) {
 	j.owner, j.life, j.reader = p, p.inc, nil
 }
 
-// outlive has somebody read the values of detached jobs, at whoever owns them.
+// outlive starts reading the values of detached jobs at their current owners.
 func (l *laws) outlive() {
 	for _, j := range l.w.jobs {
 		if j.detached && j.gone && !j.over && j.reader == nil && l.w.now >= j.readAt && j.owner.answers() &&
@@ -115,8 +115,7 @@ func (l *laws) outlive() {
 	}
 }
 
-// reader is a program that attaches to a detached job at its owner, for the value of
-// every call: the right one is the promise.
+// reader attaches to a detached job at its owner and checks the value of every call.
 type reader struct {
 	j    *Job
 	p    *Peer

@@ -2,8 +2,7 @@ package world
 
 import "time"
 
-// stores gives the peers stores as real ones are: they take time, and most have little
-// more room than a few calls need.
+// stores gives the peers realistic stores: they take time, and most have room for only a few calls.
 func (d *plan) stores(w *World) {
 	most := uint64(1 << 20)
 	for _, j := range w.jobs {
@@ -59,13 +58,13 @@ func (d *plan) shuffle(g *Program) {
 
 // strike is a fault that comes in the middle of a transfer.
 type strike struct {
-	holder  bool // it is the one who sends that is struck
+	holder  bool // it hits the sender, not the receiver
 	restart bool // it comes back on the same disk; else it freezes
 	long    time.Duration
 }
 
-// strike draws what befalls peers that bring objects or send them, and has all peers but
-// those with drivers freeze in turn in some worlds.
+// strike draws faults that hit transfers. In some worlds it also freezes every peer without a
+// driver, one after another.
 func (d *plan) strike(w *World) {
 	rng := d.disk
 	for range rng.IntN(4) {
@@ -89,7 +88,7 @@ func (d *plan) strike(w *World) {
 	}
 }
 
-// strikeAt has the next strike come while an object is on its way from one peer to another.
+// strikeAt sometimes triggers the next strike during a transfer between two peers.
 func (w *World) strikeAt(from, to *Peer, takes time.Duration) {
 	if len(w.strikes) == 0 || w.now > maxFaults || !w.chance(0.1) {
 		return

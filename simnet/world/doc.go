@@ -1,17 +1,14 @@
-// Package world owns the simulated cluster: sched cores on peers that crash,
-// stop, lie and come back, links that lose and break, workers, stores and
-// drivers, all in virtual time from one seed, and the laws of the design checked
-// while they run.
+// Package world owns a simulated cluster of sched cores. Its peers crash, freeze, lie and restart,
+// and its links lose messages and break. Workers, stores and drivers are simulated too. Everything
+// runs in virtual time from one seed, and the laws of the design are checked throughout.
 //
-// Some worlds that nothing else befalls have a detached job, whose driver leaves in
-// the middle of it and whose owners may die: its values are read at the last owner.
+// Some worlds without other faults have a detached job. Its driver leaves midway, its owners may
+// die, and its values are read at the last owner.
 //
-// Most worlds have peers whose stores hold little more than a few calls need: copies
-// go, and are wanted again, while others are on their way. Peers freeze and restart in
-// the middle of a transfer, too.
+// In most worlds the stores have room for only a few calls, so copies are evicted and fetched
+// again. Peers also freeze and restart in the middle of transfers.
 //
-// A World is one goroutine and reads no clock: the same Config gives the same
-// run. What a core sees is the contract of sched: links are reliable ordered
-// sessions, loss shows as delay, and a session that breaks is PeerDown at both
-// ends before there is another.
+// A World is one goroutine and reads no clock: the same Config gives the same run. A core sees the
+// links that sched expects: reliable, ordered sessions in which loss shows as delay. When a session
+// breaks, both ends get PeerDown before a new one starts.
 package world

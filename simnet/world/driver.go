@@ -7,8 +7,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// value is what a process makes of a Notify: bytes that are elsewhere are
-// brought. When they cannot be had the core is told, and tells again.
+// value resolves a Notify as a process would, fetching the bytes if necessary. If that fails it
+// tells the core, which notifies again.
 func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed bool)) {
 	switch n.Value.Kind {
 	case msg.Inline:
@@ -100,7 +100,7 @@ func (j *Job) notify(n *msg.Notify) {
 	}
 }
 
-// fails notes a failure, which must be one that can be.
+// fails records a failed call, and fails the world if the call should have succeeded.
 func (j *Job) fails(i int, v *msg.Value) {
 	code := v.Code
 	j.nodes[i].failed = code
@@ -115,8 +115,8 @@ func (j *Job) fails(i int, v *msg.Value) {
 	j.settle(i)
 }
 
-// tookReleased reports whether a call takes, at whatever remove, what the driver had put
-// and has released since: its value cannot be made again when it is lost.
+// tookReleased reports whether a call depends, directly or not, on a value that the driver put and
+// has released. Such a call cannot be run again if its result is lost.
 func (j *Job) tookReleased(i int) bool {
 	return slices.ContainsFunc(j.Program.Tasks[i].Deps, func(d int) bool {
 		return j.Program.Tasks[d].Put && !j.nodes[d].held || j.tookReleased(d)
@@ -147,8 +147,8 @@ func (j *Job) part(i int, n *msg.Notify) {
 	})
 }
 
-// inner is told of an object that a task had put and returned a ref to. It goes
-// with the peer that has it: then an honest failure is all there can be.
+// inner checks an object that a task put and returned a ref to. It cannot be rebuilt, so it may
+// fail in a world with faults.
 func (j *Job) inner(n *msg.Notify) {
 	if n.Mode != 1 || !n.Wanted {
 		return
@@ -169,8 +169,7 @@ func (j *Job) inner(n *msg.Notify) {
 	})
 }
 
-// item takes an item of a generator: held first, so that it is there when the
-// stream lets it go.
+// item checks an item of a generator and tells the stream how many were taken.
 func (j *Job) item(i int, n *msg.Notify) {
 	k := &j.nodes[i]
 	index := n.Object.Index()
@@ -218,7 +217,7 @@ func (j *Job) stream(s *msg.StreamState) {
 	} else if want := j.Program.Tasks[i].Items; int(s.Produced) != want {
 		j.w.Fail("generator %d ended with %d items, want %d", i, s.Produced, want)
 	}
-	k.parts = int(s.Produced) + 1 // known from now on
+	k.parts = int(s.Produced) + 1 // plus one, because 0 means not ended
 	j.streamOver(i)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Failover makes a world about one detached job. Its owner dies three times, freezes and is cut off,
-// links break, and once all peers lose power. Peers come back on the same disk. Meanwhile a client
-// at each peer makes calls whose values are drawn by lot, and reads those of the others.
+// Failover makes a world about one detached job. Its owner dies three times, freezes and is cut
+// off, links break, and once all peers lose power. Peers come back on the same disk. Meanwhile a
+// client at each peer makes calls whose values are random, and reads those of the others.
 func Failover(seed uint64, o Options) *World {
 	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x6661696c))}
 	d.cfg = Config{Seed: seed, CheckEvery: 50, MaxSteps: 500_000, KeepTrace: o.Trace, Record: o.Record}
@@ -37,8 +37,8 @@ func Failover(seed uint64, o Options) *World {
 	return w
 }
 
-// unseat plans the faults from a moment on, and returns when the last one begins. They may overlap.
-// Clients are busy around each, so that it finds messages on their way.
+// unseat schedules faults, which may overlap, starting at the given time. It returns when the last
+// one begins. Clients are busy around each fault, so that it hits messages in flight.
 func (d *plan) unseat(j *Job, at time.Duration) time.Duration {
 	w := j.w
 	some := func() *Peer { return w.peers[d.rng.IntN(len(w.peers))] }
@@ -183,8 +183,8 @@ func (p *Peer) writeLog(e *msg.WriteLog) {
 	})
 }
 
-// judge has a peer take another for dead if their link does not come back. It is certain if the
-// other's machine is there to say that the process is not.
+// judge makes p declare other dead if their link does not come back. The death is certain if
+// other's machine is reachable and refuses connections.
 func (p *Peer) judge(other *Peer) {
 	w := p.w
 	p.at(w.cfg.Detect, func() {

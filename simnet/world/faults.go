@@ -17,8 +17,8 @@ func (w *World) of(p *Peer) func(pair) bool {
 	return func(x pair) bool { return x.a == p.index || x.b == p.index }
 }
 
-// Crash ends a peer with all its processes. Of a process's end the others learn
-// at once, of a machine's from their detectors.
+// Crash ends a peer and its processes. Other peers notice at once, unless the machine crashed too:
+// then they wait for their failure detectors.
 func (w *World) Crash(p *Peer, machine bool) {
 	if !p.up {
 		return
@@ -138,7 +138,7 @@ func (w *World) Reset(a, b *Peer) {
 	}
 }
 
-// Lossy has links lose a share of what they carry for a while.
+// Lossy makes all links lose a share of their messages for a while.
 func (w *World) Lossy(share float64, d time.Duration) {
 	w.fault("links lose %.0f %% for %s", 100*share, d)
 	w.loss = share
@@ -148,7 +148,7 @@ func (w *World) Lossy(share float64, d time.Duration) {
 	})
 }
 
-// Drain has a peer take nothing new.
+// Drain stops a peer from taking new work.
 func (w *World) Drain(p *Peer) {
 	if !p.answers() || p.draining {
 		return
@@ -168,8 +168,7 @@ func (w *World) Drain(p *Peer) {
 	}
 }
 
-// KillWorker ends one of a peer's worker processes, one that works if there is
-// one.
+// KillWorker ends one of a peer's worker processes, preferring busy ones.
 func (w *World) KillWorker(p *Peer) {
 	if !p.answers() {
 		return
@@ -186,7 +185,7 @@ func (w *World) KillWorker(p *Peer) {
 	}
 }
 
-// ShortOfMemory has a peer's memory guard ask for a worker.
+// ShortOfMemory triggers a peer's memory guard, which kills a worker.
 func (w *World) ShortOfMemory(p *Peer) {
 	if p.answers() {
 		w.fault("%s is short of memory", p.Name)

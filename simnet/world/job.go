@@ -12,7 +12,7 @@ import (
 type Job struct {
 	ID      raygo.JobID
 	Program *Program
-	Void    bool // its owner's peer went down: what becomes of it is not judged
+	Void    bool // its owner went down, so its outcome is not checked
 
 	w        *World
 	n        int
@@ -32,8 +32,8 @@ type Job struct {
 	requests uint32
 	gone     bool          // its driver has left in the middle of it
 	detached bool          // it outlives its driver and its owner
-	life     uint32        // of its owner
-	readAt   time.Duration // a detached job's values, not before that
+	life     uint32        // its owner's incarnation
+	readAt   time.Duration // earliest time to read a detached job's values
 	reader   *reader
 	wasRead  bool
 	term     uint32 // of its owner, once that has changed
@@ -82,7 +82,7 @@ func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
 	return j
 }
 
-// always runs f at the peer, or no if it is down by then.
+// always runs f at the peer, or calls no if the peer is down.
 func (p *Peer) always(f, no func()) {
 	if !p.up {
 		no()
@@ -128,7 +128,7 @@ func (j *Job) begin() {
 // id names the driver's call number i.
 func (j *Job) id(i int) raygo.TaskID { return raygo.NewTaskID(j.ID, j.proc, uint32(i+1)) }
 
-// function names a class in a way that only this job's has.
+// function returns a name for a class that is unique across jobs.
 func (j *Job) function(class int) string { return fmt.Sprintf("j%d.c%d", j.n, class) }
 
 func (j *Job) submit(i int) {
@@ -209,7 +209,7 @@ func (j *Job) letGo(i int) {
 	j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
 }
 
-// settle notes that a call has come to what it will come to.
+// settle marks a call as finished.
 func (j *Job) settle(i int) {
 	n := &j.nodes[i]
 	if n.done {
@@ -222,7 +222,7 @@ func (j *Job) settle(i int) {
 	}
 }
 
-// end is the driver's.
+// end makes the driver exit, once all its cancels are answered.
 func (j *Job) end() {
 	if len(j.asked) > 0 || j.sent || j.gone {
 		return

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	lawEvery  = 250 * time.Millisecond // laws that are about time are looked at so often
+	lawEvery  = 250 * time.Millisecond // how often the time-based laws are checked
 	goneAfter = 5 * time.Second        // law 6
 )
 
-// laws is what was seen of a world, to hold it against the laws of the design.
+// laws records what happens in a world and checks it against the laws of the design.
 type laws struct {
 	w        *World
 	told     map[raygo.ObjectID]told
@@ -23,7 +23,7 @@ type laws struct {
 	dead     map[raygo.TaskID]bool // a cancel said that it runs nowhere
 	gifts    map[gift]bool         // what was assigned to liars
 	fits     map[chance]*waiting
-	known    map[raygo.TaskID]bool // settled with a result that was known
+	known    map[raygo.TaskID]bool // settled from a memoized result
 	copies   []*replicated
 	inMemos  map[raygo.ObjectID][]parting // what memoized calls have put
 	progress map[string]int               // starts by class and by peer
@@ -62,7 +62,7 @@ func (l *laws) init(w *World) {
 func (l *laws) given(p *Peer, t raygo.TaskID)         { l.gifts[gift{p, t}] = true }
 func (l *laws) wasGiven(p *Peer, t raygo.TaskID) bool { return l.gifts[gift{p, t}] }
 
-// see looks at an effect.
+// see checks an effect against the laws.
 func (l *laws) see(p *Peer, e msg.Effect) {
 	switch e := e.(type) {
 	case *msg.Notify:
@@ -74,7 +74,7 @@ func (l *laws) see(p *Peer, e msg.Effect) {
 	}
 }
 
-// ended is one half of law 2: the owner accepts one completion of a task.
+// ended checks one half of law 2: the owner accepts one completion of a task.
 func (l *laws) ended(p *Peer, e *msg.Ended) {
 	j := l.w.byJob[e.Job]
 	if !e.Final || j == nil || j.owner != p || l.off {
@@ -89,7 +89,7 @@ func (l *laws) ended(p *Peer, e *msg.Ended) {
 // bytes that it had made were lost.
 func (l *laws) remade(raygo.TaskID) bool { return l.w.faulty || l.w.hides }
 
-// resolved is law 1: every getter on every peer is told the same.
+// resolved checks law 1: every getter on every peer is told the same.
 func (l *laws) resolved(p *Peer, e *msg.Notify) {
 	v := &e.Value
 	if v.Kind == msg.Failed && v.Code == raygo.CodeObjectFreed {
@@ -143,14 +143,14 @@ func (l *laws) ran(r *run) {
 	l.running[t] = rest
 }
 
-// counts reports whether the owner of a run's task could know of it: who is cut
-// off ends what he runs for others when he learns that he is.
+// counts reports whether a run is within its owner's reach. A peer that is cut off stops its runs
+// only when it notices.
 func (l *laws) counts(r *run) bool {
 	p, owner := r.k.p, r.k.job.owner
 	return p.up && (p == owner || l.w.linked(p, owner) && !l.w.blocked(p.index, owner.index))
 }
 
-// cancelled is law 8 at the moment of the answer.
+// cancelled checks law 8 when a cancel is answered.
 func (l *laws) cancelled(j *Job, i int, o msg.CancelOutcome) {
 	if o != msg.NeverStarted && o != msg.Stopped || l.off {
 		return
@@ -164,7 +164,7 @@ func (l *laws) cancelled(j *Job, i int, o msg.CancelOutcome) {
 	}
 }
 
-// notFound is half of law 6: what nothing took away can be found.
+// notFound checks half of law 6: without faults, a needed object exists somewhere.
 func (l *laws) notFound(p *Peer, ids []raygo.ObjectID) {
 	if l.off || l.w.faulty || l.w.hides {
 		return
@@ -181,7 +181,7 @@ func (l *laws) notFound(p *Peer, ids []raygo.ObjectID) {
 	}
 }
 
-// sweep looks at the laws that are about time, and again after a while.
+// sweep checks the time-based laws and schedules itself again.
 func (l *laws) sweep() {
 	if l.off || l.w.err != nil {
 		return
@@ -194,7 +194,7 @@ func (l *laws) sweep() {
 	l.w.after(lawEvery, l.sweep)
 }
 
-// leftovers is the other half of law 6: what nobody needs goes from every store.
+// leftovers checks the other half of law 6: unneeded objects leave every store.
 func (l *laws) leftovers() {
 	for _, p := range l.w.peers {
 		if !p.up {
@@ -217,8 +217,7 @@ func (l *laws) leftovers() {
 	}
 }
 
-// unneeded reports whether an object is kept for nothing although its owner
-// could say so.
+// unneeded reports whether nobody needs an object and the peer could have been told so.
 func (l *laws) unneeded(p *Peer, j *Job, id raygo.ObjectID) bool {
 	if !p.answers() || l.w.now-l.w.lastFault < 2*l.w.cfg.Detect {
 		return false

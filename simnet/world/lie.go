@@ -7,13 +7,13 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Lie says in which ways a peer is not honest. What it says of tasks that it was
-// given has to be believed: it could as well have run them wrongly.
+// Lie describes how a peer is dishonest. It forges nothing about tasks assigned to it, since an
+// owner has to trust it with those anyway.
 type Lie struct {
-	Refuse  float64 // this share of the tasks it bid for it hands back
-	Lose    float64 // and of these nothing is ever heard again
-	Hide    float64 // it says so often that it has no bytes that it has
-	Garbage float64 // chance of a message about what is not its own, for each that comes
+	Refuse  float64 // share of assignments that it hands back
+	Lose    float64 // share of assignments that it silently drops
+	Hide    float64 // chance that it denies having an object
+	Garbage float64 // chance that it forges a message, for each one it receives
 }
 
 func (l *Lie) any() bool { return *l != Lie{} }
@@ -59,7 +59,7 @@ func (p *Peer) say(to *Peer, m msg.Message) {
 	}
 }
 
-// slander sends somebody something that is not the peer's to say.
+// slander sends a random peer a forged message.
 func (l *Lie) slander(p *Peer) {
 	w := p.w
 	to := w.peers[w.rng.IntN(len(w.peers))]
@@ -78,11 +78,11 @@ func (l *Lie) slander(p *Peer) {
 	switch m := m.(type) {
 	case *msg.JobOver:
 		if j.owner == to {
-			return // that is for it to say: it does not have the job
+			return // no lie: a peer may tell the owner that it does not have the job
 		}
 	case *msg.ClassOf:
 		if p.drives {
-			m.Class |= 1 << 20 // a number of no class of its drivers' calls, which it could as well get wrong
+			m.Class |= 1 << 20 // avoid its own drivers' classes, about which it is trusted
 		}
 	}
 	p.say(to, m)

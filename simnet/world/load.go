@@ -10,8 +10,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Load is a world that is measured: many peers, several owners, ordinary tasks in
-// bursts.
+// Load describes a world for measurements: many peers, several owners, ordinary tasks in bursts.
 type Load struct {
 	Seed     uint64
 	Peers    int
@@ -20,17 +19,17 @@ type Load struct {
 	Tasks    int
 	Shortest time.Duration // run times are drawn evenly between these
 	Longest  time.Duration
-	Share    float64 // of all CPUs that the tasks ask for while they come
+	Share    float64 // offered load, as a share of all CPUs
 	Burst    int     // tasks that come at once; 0: all at the beginning
 	Latency  time.Duration
-	Start    time.Duration // of a worker; 0: 40 ms
+	Start    time.Duration // a worker's start-up time; 0: 40 ms
 }
 
-// Measured is what came of a Load.
+// Measured is the result of a Load.
 type Measured struct {
 	Tasks     int
 	Makespan  time.Duration // from the first task's submission to the last one's end
-	Best      time.Duration // the same of a scheduler that sees everything at no cost
+	Best      time.Duration // makespan of a scheduler that sees everything at no cost
 	Waits     []time.Duration
 	BestWaits []time.Duration
 	Messages  map[string]int
@@ -48,7 +47,7 @@ func Percentile(ds []time.Duration, share float64) time.Duration {
 	return ds[min(len(ds)-1, int(share*float64(len(ds))))]
 }
 
-// arrival is a task that comes to be.
+// arrival is the submission of one task.
 type arrival struct {
 	at, run time.Duration
 	owner   int
@@ -83,10 +82,10 @@ func (h freeAt) Len() int           { return len(h) }
 func (h freeAt) Less(i, k int) bool { return h[i] < h[k] }
 func (h freeAt) Swap(i, k int)      { h[i], h[k] = h[k], h[i] }
 
-// Push and Pop are what container/heap asks for.
+// Push implements heap.Interface.
 func (h *freeAt) Push(x any) { *h = append(*h, x.(time.Duration)) }
 
-// Pop takes the last one.
+// Pop implements heap.Interface.
 func (h *freeAt) Pop() any {
 	old := *h
 	x := old[len(old)-1]
@@ -94,8 +93,8 @@ func (h *freeAt) Pop() any {
 	return x
 }
 
-// omniscient is list scheduling by one that sees every CPU and every task at no
-// cost: each task begins, in the order of coming, on the CPU that is free first.
+// omniscient is the baseline: list scheduling with no overhead. Each task starts, in order of
+// arrival, on the CPU that is free first.
 func (l *Load) omniscient(as []arrival) (makespan time.Duration, waits []time.Duration) {
 	cpus := make(freeAt, l.Peers*l.CPUs)
 	for _, a := range as {
@@ -111,7 +110,7 @@ func (l *Load) omniscient(as []arrival) (makespan time.Duration, waits []time.Du
 // warmUp is how long the cluster has to meet before the tasks come.
 const warmUp = 2 * time.Second
 
-// Measure runs the load and reports what came of it.
+// Measure runs the load and returns the results.
 func (l *Load) Measure() (*Measured, error) {
 	if l.Start == 0 {
 		l.Start = 40 * time.Millisecond

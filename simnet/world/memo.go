@@ -8,15 +8,15 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// memo is a result that a peer keeps for calls to come.
+// memo is a memoized result.
 type memo struct {
 	value  msg.Value
 	task   raygo.TaskID     // that made it
-	nested []raygo.ObjectID // what it names: who gets the result must find them
+	nested []raygo.ObjectID // objects that it refers to, which must stay available
 }
 
-// memoKey is what the result of a call is known by: its job, its function, and the
-// contents of its arguments. There is none while those are not all here.
+// memoKey identifies a call by its job, function and argument contents. It is "" if some argument
+// is not here.
 func (p *Peer) memoKey(e *msg.Memo) string {
 	key := fmt.Sprintf("%s %d %x", e.Task.Job(), p.classes[e.Class].class, e.Args)
 	for i := range e.Values {
@@ -62,7 +62,7 @@ func (p *Peer) memoLookup(e *msg.Memo) {
 	})
 }
 
-// memoKeep keeps a result for calls to come.
+// memoKeep memoizes a result.
 func (p *Peer) memoKeep(e *msg.MemoKeep) {
 	if key, ok := p.asked[e.Task]; ok && (e.Value.Kind == msg.Inline || e.Value.Kind == msg.Stored) {
 		m := &memo{value: e.Value, task: e.Task}
@@ -78,7 +78,7 @@ func (p *Peer) memoKeep(e *msg.MemoKeep) {
 	delete(p.asked, e.Task)
 }
 
-// good reports whether a result can still be given to calls: it has its bytes.
+// good reports whether a memoized result still has its bytes.
 func (p *Peer) good(m *memo) bool {
 	if m.value.Kind != msg.Stored {
 		return true
@@ -87,14 +87,14 @@ func (p *Peer) good(m *memo) bool {
 	return ok && o.Value.Kind == msg.Stored
 }
 
-// parting is who let a value go that a memoized call had put, and when.
+// parting records the release of a value that a memoized call put.
 type parting struct {
 	peer *Peer
 	proc raygo.ProcID
 	at   time.Duration
 }
 
-// letGo notes who lets values go that memoized calls have put.
+// letGo records releases of values that memoized calls put, for error messages.
 func (l *laws) letGo(p *Peer, e *msg.Release) {
 	for _, id := range e.Objects {
 		if old, ok := l.inMemos[id]; ok {
@@ -103,8 +103,7 @@ func (l *laws) letGo(p *Peer, e *msg.Release) {
 	}
 }
 
-// memos is what a known result promises: what is nested in it is there as long as
-// calls are given it.
+// memos checks that the objects nested in a memoized result exist as long as the result is served.
 func (l *laws) memos() {
 	for _, p := range l.w.peers {
 		if !p.answers() {
@@ -118,7 +117,7 @@ func (l *laws) memos() {
 	}
 }
 
-// lacks fails if what is nested in a known result is not there any more.
+// lacks fails the world if an object nested in a memoized result is gone.
 func (l *laws) lacks(p *Peer, m *memo) {
 	for _, id := range m.nested {
 		if _, ok := p.core.Object(id); ok {

@@ -6,14 +6,14 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// aside draws from the dice of what came to the worlds later.
+// aside runs f with d.more as the source of randomness, so that d.rng's sequence does not change.
 func (d *plan) aside(f func()) {
 	d.rng, d.more = d.more, d.rng
 	f()
 	d.rng, d.more = d.more, d.rng
 }
 
-// enrich adds to a program what programs did not have at first.
+// enrich randomly adds puts and memoized calls to a program.
 func (d *plan) enrich(g *Program) {
 	d.aside(func() {
 		if d.one(2) {
@@ -25,14 +25,14 @@ func (d *plan) enrich(g *Program) {
 	})
 }
 
-// nestKnown has some of the memoized calls put a value and return a ref to it: what
-// names other values is not kept for calls to come.
+// nestKnown makes some memoized calls put a value and return a ref to it. Such results should not
+// be memoized.
 func (d *plan) nestKnown(g *Program) {
 	for i := range g.Tasks {
 		t := &g.Tasks[i]
 		switch {
 		case !g.Classes[t.Class].Options.Memoize:
-		case t.Same > 0: // it is the same call word for word
+		case t.Same > 0: // a repeat must match the first call
 			t.Puts = g.Tasks[t.Same-1].Puts
 		case d.latest.IntN(4) == 0:
 			t.Puts = uint64(10 + d.latest.IntN(1<<20))
@@ -49,8 +49,8 @@ func (g *Program) span() time.Duration {
 	return last
 }
 
-// puts has the driver store values that calls take, and some of all that is stored
-// copied.
+// puts adds values that the driver stores and calls that take them. It asks for copies of some
+// stored values.
 func (d *plan) puts(g *Program) {
 	span := g.span()
 	for i := range g.Tasks {
@@ -101,7 +101,7 @@ func (d *plan) memoized(g *Program) {
 			again := t
 			again.Same, again.At, again.Get = first+1, t.At+d.time(0, 3*time.Second), d.one(2)
 			g.Tasks = append(g.Tasks, again)
-			if d.one(2) { // others take what may be known
+			if d.one(2) { // a dependent of a call that may be served from the memo
 				g.Tasks = append(g.Tasks,
 					Task{Class: cPlain, At: again.At, Run: time.Millisecond, Deps: []int{len(g.Tasks) - 1}, Get: true})
 			}

@@ -7,12 +7,12 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Net is what links are like. Loss is what is under the sessions: a message
-// that is lost comes later, and all behind it.
+// Net describes the links. Sessions are reliable, so a lost message arrives late and delays all
+// that follow it.
 type Net struct {
 	Latency   time.Duration // one way; 0: 500 µs
 	Jitter    time.Duration // at most, on top
-	Bandwidth float64       // bytes a second of one link and of one peer's way out; 0: 100 MB/s
+	Bandwidth float64       // bytes a second, per link and per peer's uplink; 0: 100 MB/s
 	Loss      float64       // share of messages that have to be sent again
 }
 
@@ -27,7 +27,7 @@ func (n *Net) fill() {
 
 const (
 	resend     = 200 * time.Millisecond // first delay of a message that was lost; doubles
-	stuckEvery = 20 * time.Millisecond  // what cannot pass is tried again so often
+	stuckEvery = 20 * time.Millisecond  // how often a blocked message is retried
 	redialLow  = 50 * time.Millisecond
 	redialHigh = 500 * time.Millisecond
 )
@@ -37,13 +37,13 @@ type pair struct{ a, b int }
 
 func pairOf(a, b int) pair { return pair{min(a, b), max(a, b)} }
 
-// session is a reliable ordered connection between two peers. Its ends learn
-// apart from each other that it is there and that it is no more.
+// session is a reliable ordered connection between two peers. Each end learns separately that it is
+// up, and that it has broken.
 type session struct {
 	of     pair
 	up     [2]bool // this end knows that it is there
 	down   [2]bool // and that it is gone
-	told   [2]bool // or is no more
+	told   [2]bool // this end knows that it is gone, or has crashed
 	broken bool
 	why    string
 	lines  [2]line // towards a, towards b
@@ -74,8 +74,8 @@ func (w *World) blocked(a, b int) bool {
 	return w.group[a] != w.group[b] || w.cuts[pairOf(a, b)] > 0 || !w.peers[a].answers() || !w.peers[b].answers()
 }
 
-// dial brings a session about between two peers, when that is possible and as
-// long as both live.
+// dial opens a session between two peers. It retries while they are cut off from each other and
+// both are up.
 func (w *World) dial(a, b *Peer) {
 	of := pairOf(a.index, b.index)
 	if w.sessions[of] != nil || !a.up || !b.up || a == b || w.cfg.Sparse && !a.drives && !b.drives {
@@ -139,7 +139,7 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	for wait := resend; w.chance(w.loss); wait *= 2 {
 		arrives += wait
 	}
-	if l.last = max(l.last, arrives); l.last-w.now > 2*w.cfg.Detect { // it would be given up before
+	if l.last = max(l.last, arrives); l.last-w.now > 2*w.cfg.Detect { // the failure detector would fire first
 		w.breakSession(s, "nothing came through", w.between(0, w.cfg.Detect), w.between(0, w.cfg.Detect))
 		return
 	}
@@ -147,7 +147,7 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	w.pump(s, from, dst)
 }
 
-// pump has the next message of a line arrive.
+// pump schedules the arrival of a line's next message.
 func (w *World) pump(s *session, from, dst *Peer) {
 	l := &s.lines[s.side(dst)]
 	if l.pumping || len(l.waiting) == 0 {
@@ -179,8 +179,8 @@ func (w *World) arrive(s *session, from, dst *Peer) {
 	w.pump(s, from, dst)
 }
 
-// breakSession ends a session: what is on its way is void, and its ends learn of
-// it after a while each.
+// breakSession ends a session and drops its messages in flight. The two ends find out after first
+// and second.
 func (w *World) breakSession(s *session, why string, first, second time.Duration) {
 	if s.broken {
 		return
@@ -191,7 +191,7 @@ func (w *World) breakSession(s *session, why string, first, second time.Duration
 	}
 }
 
-// learn has one end of a broken session know that it is.
+// learn tells one end that its session has broken.
 func (w *World) learn(s *session, side int) {
 	if s.down[side] {
 		return
@@ -210,16 +210,16 @@ func (w *World) learn(s *session, side int) {
 	w.endKnows(s, side)
 }
 
-// replace ends what is left of the session that a peer's last life had with another: who
-// is greeted by a new one knows that the old one is over.
+// replace tells q that its session with p's previous incarnation is over, as the new one's hello
+// would.
 func (w *World) replace(p, q *Peer) {
 	if s := w.sessions[pairOf(p.index, q.index)]; s != nil && s.broken && q.up {
 		q.at(w.between(redialLow, redialHigh), func() { w.learn(s, s.side(q)) })
 	}
 }
 
-// endKnows notes that one end of a broken session knows, or is no more. When
-// both do there may be another.
+// endKnows records that one end of a broken session has noticed or crashed. When both have, they
+// dial again.
 func (w *World) endKnows(s *session, side int) {
 	s.told[side] = true
 	if s.told[0] && s.told[1] && w.sessions[s.of] == s {
@@ -228,8 +228,8 @@ func (w *World) endKnows(s *session, side int) {
 	}
 }
 
-// detect lets the failure detectors of everybody who cannot reach a peer look
-// again after their time.
+// detect breaks the matching sessions if they are still blocked after the failure detector's
+// timeout.
 func (w *World) detect(of func(pair) bool) {
 	for _, s := range w.sorted() {
 		if !of(s.of) || s.broken || !w.blocked(s.of.a, s.of.b) {
@@ -243,7 +243,7 @@ func (w *World) detect(of func(pair) bool) {
 	}
 }
 
-// sorted are the sessions in an order that does not depend on the map's.
+// sorted returns the sessions in a deterministic order.
 func (w *World) sorted() []*session {
 	var all []*session
 	for a := range w.peers {
@@ -270,7 +270,7 @@ type Stats struct {
 	Fetched  int // bytes of objects moved
 	Dropped  int // copies that went to make room
 	Taken    int // jobs taken over
-	Known    int // calls settled with a result that was known
+	Known    int // calls settled from a memoized result
 }
 
 func (s *Stats) sent(m msg.Message, n int) {

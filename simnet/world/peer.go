@@ -22,27 +22,27 @@ type Peer struct {
 	core   *sched.Core
 	record *transcript.Recorder // nil: none is kept
 	up     bool
-	asleep int // reasons why it does not go on: it was stopped
+	asleep int // how many Pauses are in effect
 	late   []func()
-	inc    uint32 // counts its lives
+	inc    uint32 // incarnation
 	procs  uint32
 	drives bool // a driver is attached to it, or will be
 
 	workers   map[msg.WorkerID]*worker
 	attached  map[raygo.ProcID]process
 	store     map[raygo.ObjectID]*stored
-	dropped   map[raygo.ObjectID]time.Duration // when it said that it has one no more, or gets none
+	dropped   map[raygo.ObjectID]time.Duration // when each object was evicted or could not be copied
 	fetches   map[execution]*fetching
 	flights   map[raygo.ObjectID]*flight
 	drafts    uint64        // bytes of the store that are being written
-	turn      uint64        // counts uses of what is in it
+	turn      uint64        // counts uses of objects, for the order of eviction
 	uplink    time.Duration // busy until
 	classes   map[msg.ClassID]classKey
 	classIDs  map[classKey]msg.ClassID
 	programs  map[raygo.JobID]*program
 	memos     map[string]*memo        // results by what they were computed from
-	nesting   []*memo                 // those that name other values
-	asked     map[raygo.TaskID]string // calls that none was known of
+	nesting   []*memo                 // memos that contain refs
+	asked     map[raygo.TaskID]string // keys of the calls that missed the memo
 	nextClass msg.ClassID
 	next      time.Duration // when its core is to be ticked
 	steps     int
@@ -83,7 +83,7 @@ func newPeer(w *World, i int, m *Machine) *Peer {
 	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{}}
 }
 
-// Tag is the upper half of the IDs of the peer's processes.
+// tag is the upper half of the IDs of the peer's processes.
 func (p *Peer) tag() uint32 { return uint32(p.index)<<1 | 1 }
 
 // Alive reports whether the peer's process runs.
@@ -146,8 +146,8 @@ func (p *Peer) answers() bool { return p.up && p.asleep == 0 }
 // clock is the time that the peer's core is told.
 func (p *Peer) clock() time.Time { return epoch.Add(p.w.now + p.m.Skew) }
 
-// at has something happen to this life of the peer: never if it is over by then,
-// later if the peer is stopped.
+// at runs f at the peer after d. f is dropped if the peer crashes first, and delayed while it is
+// paused.
 func (p *Peer) at(d time.Duration, f func()) {
 	inc := p.inc
 	p.w.after(d, func() {

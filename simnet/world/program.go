@@ -7,7 +7,7 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Program is what a simulated driver has done: classes and a graph of calls.
+// Program is what a simulated driver runs: classes and a graph of calls.
 type Program struct {
 	Classes []Class
 	Tasks   []Task
@@ -30,18 +30,18 @@ type Task struct {
 	Child    bool          // called by another task, not by the driver
 	Get      bool          // the driver gets a stored value, rather than only hearing of it
 	Put      bool          // the driver stores the value itself, of Size bytes
-	Hold     time.Duration // so long the driver holds on to what it stored itself
-	Copies   int           // that are to be had of what Put or Puts stores; 0: none is asked for
-	Same     int           // 1 + the number of the call that it repeats word for word; 0: it is the first of its kind
+	Hold     time.Duration // how long the driver holds a value that it put
+	Copies   int           // copies to request of what Put or Puts stores; 0: none
+	Same     int           // 1 + the index of the call that it repeats exactly; 0: none
 
 	Lot        bool    // each execution draws another value
-	CrashFirst int     // so many attempts take their worker with them
-	FailFirst  int     // so many attempts return an error that is retried
-	Crash      float64 // an attempt's chance to take its worker with it
+	CrashFirst int     // this many attempts crash their worker
+	FailFirst  int     // this many attempts return an error that is retried
+	Crash      float64 // an attempt's chance to crash its worker
 	Deaf       bool    // it ignores its context
 	CancelAt   time.Duration
 	Force      bool
-	MayFail    bool // whatever it comes to is right
+	MayFail    bool // a failure is acceptable
 }
 
 // Ordinary is a class with the default options, changed by set.
@@ -110,7 +110,7 @@ func (g *Program) parts(i int) int {
 	return 0
 }
 
-// seen is what a dependent makes of a call's value: of its parts, if it has any.
+// seen is a call's value as a dependent sees it: its parts combined, if it has any.
 func (g *Program) seen(i int, sum uint64) uint64 {
 	n := g.parts(i)
 	if n == 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// openJob has the program of another peer's job brought here.
+// openJob simulates fetching the program of another peer's job.
 func (p *Peer) openJob(e *msg.JobOpened) {
 	if p.programs[e.Job] != nil {
 		return

@@ -5,7 +5,7 @@ import "time"
 // happening is something that is to be done at a moment of virtual time.
 type happening struct {
 	at  time.Duration
-	seq uint64 // those of one moment come in the order in which they were asked for
+	seq uint64 // breaks ties, in order of scheduling
 	do  func()
 }
 

@@ -11,13 +11,13 @@ import (
 	"github.com/raygo/raygo/sched/transcript"
 )
 
-// plan draws a world from a seed. Its dice are not the world's, so that what a
-// world does never changes what it is made of.
+// plan draws a world from a seed. It has its own sources of randomness, so what happens in a world
+// never changes its setup. Each Age adds a source, so that old seeds keep their worlds.
 type plan struct {
 	rng    *rand.Rand
-	more   *rand.Rand // of what came to the worlds later: older seeds draw what they always did
-	latest *rand.Rand // of what came after that
-	disk   *rand.Rand // of stores, which came last
+	more   *rand.Rand // for the features of Second
+	latest *rand.Rand // for those of Third
+	disk   *rand.Rand // for stores
 	cfg    Config
 	plain  bool // nothing asks for what only some peers have
 	lies   bool
@@ -27,14 +27,14 @@ type plan struct {
 
 // Options change what Random draws; zero values change nothing.
 type Options struct {
-	Peers int // so many
+	Peers int // the number of peers
 	Trace int // steps that a transcript shows
-	Made  Age // only what worlds had by then, for seeds that were kept then
+	Made  Age // leaves out later features, to replay a saved seed
 
 	Record func(peer string, made sched.Config) *transcript.Recorder // as in Config
 }
 
-// Age is how much worlds have, by when it came to them.
+// Age is a version of the world generator. Each adds features to the one before.
 type Age int
 
 // The ages of worlds.
@@ -45,10 +45,10 @@ const (
 	Third      // and jobs that their driver leaves, whose owners may die
 )
 
-// had reports whether worlds had by then what came to them with an age.
+// had reports whether o.Made includes the features of age a.
 func (o *Options) had(a Age) bool { return o.Made == Newest || a != Newest && o.Made >= a }
 
-// Random makes the world of a seed, with its jobs and what will befall it.
+// Random makes the world of a seed, with its jobs and faults.
 func Random(seed uint64, o Options) *World {
 	dice := func(of uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, of)) }
 	d := &plan{
@@ -186,7 +186,7 @@ const (
 	cParts
 	cGenerator
 	cNone
-	cTwo // from here on: what not every peer has
+	cTwo // from here on, classes need what only some peers have
 	cCustom
 	cGPU
 	cLabels
@@ -314,7 +314,7 @@ func (d *plan) call(g *Program, longest time.Duration) Task {
 func (d *plan) nest(g *Program, t *Task, longest time.Duration, depth int) {
 	for range d.n(1, 4) {
 		k := d.call(g, longest)
-		switch k.Class { // parents that wait hold all but CPU: children must not want it
+		switch k.Class { // a waiting parent keeps all resources but CPU, so children must not need them
 		case cGenerator, cParts, cNone, cCustom, cGPU:
 			k.Class, k.Items = cPlain, 0
 		}

@@ -10,8 +10,8 @@ import (
 // defaultAhead is how many items a generator that sets no bound may be ahead.
 const defaultAhead = raygo.DefaultBackpressureItems
 
-// sum computes the task's value from what came with it: not from what is known
-// of the program, so that a wrong argument shows.
+// sum computes the task's value from the arguments that it actually received, so that a wrong one
+// shows.
 func (r *run) sum() uint64 {
 	w := r.k.p.w
 	if r.task.Lot {
@@ -125,9 +125,8 @@ type draft struct {
 // writeRate is how fast a process makes and writes a large value, in bytes a second.
 const writeRate = 100e6
 
-// write gives the objects of a task their values, from one on: large ones are written
-// into the store. then is called with the outcomes when all have been, as is said in the
-// same breath.
+// write gives values to a task's objects, starting at index from. Large ones go to the store. It
+// calls then with the outcomes in the step that seals them.
 func (r *run) write(from uint32, values []content, then func([]msg.Outcome)) {
 	p, size := r.k.p, r.task.Size
 	outs := make([]msg.Outcome, len(values))
@@ -156,7 +155,7 @@ func (r *run) write(from uint32, values []content, then func([]msg.Outcome)) {
 	r.later(time.Duration(float64(size)*float64(len(values))/writeRate*float64(time.Second)), end)
 }
 
-// forget gives back what the run was writing.
+// forget frees the room of the run's drafts.
 func (r *run) forget() {
 	for _, d := range r.drafts {
 		r.k.p.room(-int64(d.size))

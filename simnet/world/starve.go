@@ -15,17 +15,16 @@ type chance struct {
 	peer  *Peer
 }
 
-// waiting is since when, and how many tasks had begun of the class and on the
-// peer by then: whoever moves is not starved.
+// waiting records since when a chance has existed, and the start counts of its class and peer at
+// that time. If either count moves, the wait starts over.
 type waiting struct {
 	since         time.Duration
 	class, onPeer int
 	seen          time.Duration
 }
 
-// starving is law 4: what waits at its owner and fits a live peer starts within
-// 2 s. Only classes that stand alone are judged: two that compete for the same
-// room may wait for each other on purpose.
+// starving checks law 4: a waiting task that fits a live peer starts within 2 s. It skips classes
+// that may be waiting for another class on purpose.
 func (l *laws) starving() {
 	w := l.w
 	if w.now-w.lastFault < 3*w.cfg.Detect && w.faulty {
@@ -55,9 +54,8 @@ func (l *laws) starving() {
 	}
 }
 
-// setAside reports whether a peer's room may be kept from a class on purpose: for
-// one that waits, could run there, and wants more than what tasks of the class
-// would leave.
+// setAside reports whether p may be keeping its free resources for a larger waiting class, which
+// does not fit there yet.
 func (l *laws) setAside(p *Peer, o *raygo.Options) bool {
 	total, free := p.core.Capacity()
 	mine := sched.Shape(o)
@@ -98,7 +96,7 @@ func (l *laws) waits1(k chance) {
 	}
 }
 
-// demands is what waits at the owners, for people.
+// demands describes the waiting tasks, for an error message.
 func (l *laws) demands() string {
 	text := ""
 	for _, j := range l.w.jobs {
@@ -152,7 +150,7 @@ func (j *Job) classNamed(function string) int {
 	return -1
 }
 
-// rest is what must be so when every job is over: laws 3, 5 and 6.
+// rest checks laws 3, 5 and 6 after all jobs have ended.
 func (l *laws) rest() {
 	w := l.w
 	for _, p := range w.peers {
@@ -186,8 +184,7 @@ func (l *laws) rest() {
 	}
 }
 
-// once is law 5: without faults each task runs exactly once, or as often as it
-// asks for by failing.
+// once checks law 5: without faults, each task runs exactly once, plus once per planned failure.
 func (l *laws) once() {
 	for _, j := range l.w.jobs {
 		for i := range j.nodes {

@@ -9,13 +9,12 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A store behaves as package objects does where cores can notice: what is written is
-// seen when it is whole, and the first that is whole becomes the object; copies of what
-// others have go when memory is short, and the core hears of that later. Nobody waits for
-// room: what is pinned or being written may be more than the limit.
+// This file models package objects as far as a core can tell. An object is visible once it is
+// complete, and the first complete draft wins. Copies are evicted when memory is short, and the
+// core hears of that later. Unlike in the real store, nobody waits for room: pinned objects and
+// drafts may exceed the limit.
 
-// content is what an object's bytes say: a number that follows from what made
-// it, and refs.
+// content stands in for an object's bytes: a checksum of how it was made, and its refs.
 type content struct {
 	sum    uint64
 	nested []raygo.ObjectID
@@ -47,22 +46,21 @@ type stored struct {
 	size    uint64
 	content content
 	disk    bool // it is on disk only, and read back for whoever needs it
-	cached  bool // another peer has it: it is dropped where others go to disk
+	cached  bool // a copy of another peer's object: dropped instead of spilled
 	pins    int
 	deleted bool          // it goes with the last pin
-	used    uint64        // the turn in which somebody was done with it last
-	idle    time.Duration // it has been needed by nobody since; 0: it is needed
+	used    uint64        // Peer.turn at its last use
+	idle    time.Duration // since when nobody needs it; 0: it is needed
 }
 
-// room takes so many bytes for what is being written and nobody can see yet, or gives
-// them back.
+// room reserves n bytes for a draft. A negative n frees them.
 func (p *Peer) room(n int64) {
 	p.drafts += uint64(n)
 	p.makeRoom()
 }
 
-// seal shows an object that has been written, pinned so many times. What is here of it
-// stays: it does not change, and there may be readers.
+// seal makes a written object visible and adds pins. If the object is already here, it keeps its
+// content.
 func (p *Peer) seal(id raygo.ObjectID, size uint64, c content, cached bool, pins int) {
 	o := p.store[id]
 	if o == nil {
@@ -100,7 +98,7 @@ func (p *Peer) name(id raygo.ObjectID) {
 	})
 }
 
-// has is an object that can be read here.
+// has returns an object if it is here and not deleted.
 func (p *Peer) has(id raygo.ObjectID) *stored {
 	if o := p.store[id]; o != nil && !o.deleted {
 		return o
@@ -119,7 +117,7 @@ func (p *Peer) deleteObject(id raygo.ObjectID) {
 // diskRate is how fast objects come back from disk, in bytes a second.
 const diskRate = 200e6
 
-// pin keeps an object in memory, if it is here. It says how long it takes to get there.
+// pin pins an object if it is here, and returns how long restoring it takes.
 func (p *Peer) pin(id raygo.ObjectID) (time.Duration, bool) {
 	o := p.has(id)
 	if o == nil {
@@ -142,8 +140,8 @@ func (p *Peer) unpin(ids ...raygo.ObjectID) {
 	}
 }
 
-// makeRoom lets objects go that nobody uses until the rest fits: copies first, and
-// of each kind those that were used last go last.
+// makeRoom evicts unpinned objects until the rest fits: copies first, then least recently used
+// first.
 func (p *Peer) makeRoom() {
 	if p.m.Store == 0 {
 		return
@@ -175,8 +173,7 @@ func (p *Peer) makeRoom() {
 	}
 }
 
-// drop forgets a copy. The core hears of it when the store has done what is more
-// urgent.
+// drop evicts a copy. The core hears of it after a delay.
 func (p *Peer) drop(id raygo.ObjectID) {
 	delete(p.store, id)
 	p.w.Stats.Dropped++
@@ -184,8 +181,7 @@ func (p *Peer) drop(id raygo.ObjectID) {
 	p.at(p.lag(), func() { p.tell(id) })
 }
 
-// tell has the core hear whether a copy is here: as it is now, not as it was when there
-// was something to tell.
+// tell tells the core whether the object is here at this moment.
 func (p *Peer) tell(id raygo.ObjectID) {
 	if p.has(id) != nil {
 		p.step(&msg.Copied{Object: id})

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/sched/transcript"
 )
 
-// trace keeps the last steps for a transcript, and a sum of all for the test
-// that a seed is one run.
+// trace keeps the last steps for a transcript. It also hashes all steps, to test that runs are
+// deterministic.
 type trace struct {
 	ring []entry
 	n    int

@@ -16,8 +16,8 @@ type worker struct {
 	proc    raygo.ProcID
 	alive   bool
 	leaving bool // it ends when it is idle
-	over    bool // its job is over, and its process not yet
-	waiting bool // it said Blocked and was not resumed: what is sent meanwhile it drops
+	over    bool // its job has ended, but the process is still there
+	waiting bool // it is blocked, and drops tasks sent to it until it is resumed
 	queue   []*run
 	seq     uint32 // of its calls and puts
 }
@@ -41,7 +41,7 @@ type run struct {
 	drafts   []draft
 }
 
-// end is the end of an execution, whatever it came to.
+// end marks an execution as over, whatever its outcome.
 func (r *run) end() {
 	r.k.p.w.laws.ran(r)
 	r.over = true
@@ -90,7 +90,7 @@ func (p *Peer) stopWorker(e *msg.StopWorker) {
 	}
 }
 
-// hush is the end of what the process runs, as far as others are concerned.
+// hush detaches the worker and ends its runs without reporting them.
 func (k *worker) hush() {
 	delete(k.p.attached, k.proc)
 	k.over, k.alive = k.alive, false
@@ -100,8 +100,7 @@ func (k *worker) hush() {
 	k.queue = nil
 }
 
-// end is the end of the process: at once for what it runs, a little later for
-// its peer.
+// end ends the process. Its peer notices a little later.
 func (k *worker) end(reason string) {
 	if k.p.workers[k.id] != k {
 		return

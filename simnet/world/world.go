@@ -17,14 +17,14 @@ type Config struct {
 	Peers []Machine
 	Net   Net
 
-	Detect     time.Duration // a peer that is silent so long is dead; 0: 1.5 s
+	Detect     time.Duration // silence after which a peer counts as dead; 0: 1.5 s
 	CheckEvery int           // steps of a core between two calls of Check; 0: each
-	MaxSteps   int           // a world that takes more does not come to an end; 0: 20 million
+	MaxSteps   int           // the world fails after this many steps; 0: 20 million
 	Share      bool          // hand messages over as they are instead of as copies
 	Sparse     bool          // only peers with drivers have links
 	KeepTrace  int           // steps that a transcript shows; 0: 400
 
-	// Record gives each life of a peer a recorder, if it is set.
+	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
 
 	StarveAfter time.Duration // law 4: how long a task that fits may wait; 0: 2 s
@@ -36,12 +36,12 @@ type Machine struct {
 	Labels     map[string]string
 	MaxWorkers int
 	MaxTasks   int           // unfinished ones; 0: the core's own bound
-	Slow       float64       // its tasks run so many times as long; 0: 1
+	Slow       float64       // multiplies the run time of its tasks; 0: 1
 	Skew       time.Duration // of its clock
-	Start      time.Duration // of a worker; 0: 50 ms
-	Far        time.Duration // each message to and from it takes so much longer
+	Start      time.Duration // a worker's start-up time; 0: 50 ms
+	Far        time.Duration // extra latency of its messages, both ways
 	Late       time.Duration // when it joins; 0: from the beginning
-	Store      uint64        // bytes that fetches may fill; 0: no end
+	Store      uint64        // size of its store in bytes; 0: unlimited
 	Lie        Lie
 }
 
@@ -68,7 +68,7 @@ type World struct {
 	strikes []strike // that are still to come
 
 	faulty    bool // something has failed on purpose
-	outlives  bool // some job outlives its owner: peers say which of their lives it is
+	outlives  bool // some job outlives its owner, so cores get PeerDead
 	hides     bool // a peer denies having bytes that it has: they may be lost for good
 	lastFault time.Duration
 	laws      laws
@@ -123,7 +123,7 @@ func (w *World) Peer(i int) *Peer { return w.peers[i] }
 // Now is the virtual time since the world began.
 func (w *World) Now() time.Duration { return w.now }
 
-// At has f called at a moment of virtual time, which may be now.
+// At runs f at virtual time t, or at the current time if t has passed.
 func (w *World) At(t time.Duration, f func()) { w.queue.push(max(t, w.now), f) }
 
 func (w *World) after(d time.Duration, f func()) { w.queue.push(w.now+max(d, 0), f) }
@@ -138,11 +138,10 @@ func (w *World) Fail(format string, args ...any) {
 // Err is the first law that was broken.
 func (w *World) Err() error { return w.err }
 
-// Transcript is the last steps, those that name any of the words if there are
-// words.
+// Transcript returns the last steps. If words are given, it keeps only steps that mention one.
 func (w *World) Transcript(words ...string) string { return w.trace.text(words) }
 
-// Run lets time pass until the given moment, a breach, or until ok.
+// Run advances time to until. It stops early if a law is broken or ok returns true.
 func (w *World) Run(until time.Duration, ok func() bool) error {
 	for w.err == nil && len(w.queue.heap) > 0 && w.queue.heap[0].at <= until {
 		if ok != nil && ok() {
@@ -230,5 +229,5 @@ func (w *World) between(low, high time.Duration) time.Duration {
 	return low + time.Duration(w.rng.Int64N(int64(high-low)))
 }
 
-// Sum is a number that two runs have in common only if they are the same.
+// Sum is a hash of the run so far. Identical runs have the same.
 func (w *World) Sum() uint64 { return w.trace.sum }
