@@ -1,13 +1,11 @@
-// Package archive keeps what the tasks of a peer's jobs did, so that it can be looked at
-// when the peers that ran them are gone, and after a restart.
+// Package archive keeps the history of a peer's jobs on disk. The history outlives the peers that
+// ran the tasks, and a restart of this one.
 //
-// A job has files of its own, its segments, named by a number that only grows and the
-// job. A segment is a list of records, each with its length before and after it and a
-// checksum. What is half written, or damaged, is cut off when the archive is opened. When
-// all segments together are larger than they may be the oldest go.
+// Each job has its own files, called segments, named by a rising number and the job's ID. A segment
+// is a list of records. Each has a checksum, and its length at both ends. Open cuts off a damaged
+// or half-written end. When the archive exceeds its limit, the oldest segments are removed.
 //
-// Nothing is forced onto the disk: what was added survives the end of the process, but a
-// power cut may take the last of it.
+// Writes are not synced. They survive the end of the process, but a power cut may lose the latest.
 package archive
 
 import (
@@ -15,25 +13,23 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Archive is where what ran is kept. A peer needs three things of it: what was added is
-// there in that order after a restart; if it does not keep all, it is the oldest that goes,
-// and Read says how much; and it may be read while something is added. One goroutine adds.
+// Archive stores ended attempts and keeps them, in order, across restarts. When it is full it drops
+// the oldest, and Read reports how many are missing. One goroutine may write while others read.
 type Archive interface {
-	// Job notes what became of a job. The first time is before its attempts, the last
-	// one when it is over: then it has an end.
-	// Counts are of one that is over, if there are any.
+	// Job records a job's state. Call it before adding the job's attempts, and again when the job
+	// has ended, then with its counts.
 	Job(row *ipc.JobRow, counts ...Count) error
-	// Add notes attempts of a job that ended, and that as many others were lost before them.
+	// Add records ended attempts of a job. lost counts earlier attempts that could not be recorded.
 	Add(job raygo.JobID, ended []Attempt, lost int) error
-	// Jobs are the last states of the jobs that are kept, the oldest first. One that was
-	// not over when its peer ended has no end.
+	// Jobs returns the last state of each job, oldest first. A job that was still running when its
+	// peer stopped has no end time.
 	Jobs() []ipc.JobRow
 	// Read calls f with the attempts of a job, in the order in which they ended, and says
 	// how many are missing. f may not keep the Attempt.
 	Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
-	// Counts are those that Job was given last.
+	// Counts returns the counts from the last call of Job.
 	Counts(job raygo.JobID) ([]Count, error)
-	// Runs notes what has not ended, in place of what it was told before, and Ran is that.
+	// Runs replaces the record of unfinished tasks. Ran reads it back.
 	Runs(*Running) error
 	Ran() Running
 }
@@ -42,7 +38,7 @@ type Archive interface {
 type Attempt struct {
 	Task, Parent raygo.TaskID
 	Class        *Class
-	Peer         string // that had it; "" for the one that keeps this
+	Peer         string // that ran it; "" for this peer
 	PID          int    // of its worker
 	Number       uint32 // of the attempt
 	Depth        int

@@ -12,32 +12,32 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// A batch is a list of items, each with a byte that says what it is. What many attempts
-// have in common comes once, before the first that has it, and is named by its number from
-// then on. Numbers are varints, times are differences: an attempt takes about 20 bytes.
+// A batch is a list of items, each starting with a byte for its kind. Classes, peers and failures
+// are written once, before their first use, and then referred to by number. Numbers are varints and
+// times are deltas, so an attempt takes about 20 bytes.
 const (
 	itemClass   = 1 // function, count of resources, their names and values
 	itemPeer    = 2
 	itemFailure = 3 // code, message, stack
 	itemAttempt = 4
-	itemPassed  = 5 // a failure that was passed on: as itemFailure, and the task that failed first and its function
+	itemPassed  = 5 // an inherited failure: as itemFailure, then the causing task and its function
 )
 
 // Flags of an attempt.
 const (
-	sameSubmitter = 1 << iota // the process that submitted the one before
+	sameSubmitter = 1 << iota // submitted by the same process as the previous attempt
 	sameParent
 	noParent
 	started
 )
 
-// errBatch is wrapped by errors about bytes that are no batch.
+// errBatch is wrapped by errors about a malformed batch.
 var errBatch = errors.New("bad batch")
 
-// maxShared bounds what attempts of one batch share, of a kind.
+// maxShared limits the classes, the peers and the failures of one batch, each separately.
 const maxShared = 1 << 16
 
-// last is what the next attempt is written as a difference to.
+// last holds the values that the next attempt's deltas refer to.
 type last struct {
 	proc   raygo.ProcID
 	seq    uint32
@@ -92,7 +92,7 @@ func (w *writer) peer(p string) uint64 {
 	return n
 }
 
-// failure is 0 for none.
+// failure returns the number of f, or 0 for nil. It writes f at its first use.
 func (w *writer) failure(f *Failure) uint64 {
 	if f == nil {
 		return 0
@@ -165,7 +165,7 @@ func (w *writer) attempt(a *Attempt) {
 	l.proc, l.seq, l.ended = a.Task.Proc(), a.Task.Seq(), a.Ended
 }
 
-// reader reads a batch. The first thing that is wrong ends it.
+// reader decodes a batch. It stops at the first error.
 type reader struct {
 	b        []byte
 	bad      bool
@@ -259,7 +259,7 @@ func (r *reader) class() {
 	r.classes = append(r.classes, c)
 }
 
-// pick finds something by its number.
+// pick reads a number and returns that element of all.
 func pick[T any](r *reader, all []T) (v T) {
 	i := r.uint()
 	if i >= uint64(len(all)) {

@@ -13,15 +13,15 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds beside the bytes of an archive.
+// Fixed limits of an archive.
 const (
 	MaxJobs     = 1_000
 	maxSegment  = 8 << 20
-	leastOnDisk = 4 << 10   // that a file takes, however small it is
+	leastOnDisk = 4 << 10   // bytes that even the smallest file takes
 	fullBatch   = 128 << 10 // bytes after which a batch is written
 )
 
-// ErrFull is wrapped when an archive may have fewer bytes than one segment takes.
+// ErrFull means that the limit given to Open is too small to be usable.
 var ErrFull = errors.New("the history may have too few bytes")
 
 // Files is an Archive in a directory of its own.
@@ -37,7 +37,7 @@ type Files struct {
 	spare []byte     // room for the next batch
 }
 
-// kept is what is known of a job without a look at its attempts.
+// kept is what the archive holds in memory about a job.
 type kept struct {
 	id       raygo.JobID
 	row      ipc.JobRow
@@ -51,10 +51,10 @@ type segment struct {
 	size   int64
 }
 
-// state is the content of a record that tells of a job.
+// state is the content of a kindState record.
 type state struct {
 	Row    ipc.JobRow `cbor:"1,keyasint"`
-	Before int        `cbor:"2,keyasint"` // attempts of it that there were before this record
+	Before int        `cbor:"2,keyasint"` // the job's attempts before this record
 	Counts []Count    `cbor:"3,keyasint,omitempty"`
 }
 
@@ -64,8 +64,8 @@ func (a *Files) path(s *segment) string {
 	return filepath.Join(a.dir, fmt.Sprintf("%016x-%s", s.number, s.job.id))
 }
 
-// Open opens the archive in dir, which may have so many bytes. What is damaged there is
-// cut off; what cannot be read at all is removed.
+// Open opens the archive in dir, limited to limit bytes. It cuts off damaged ends and removes
+// segments with no readable state.
 func Open(dir string, limit int64) (*Files, error) {
 	if limit < 2*leastOnDisk {
 		return nil, fmt.Errorf("%w: %d", ErrFull, limit)
@@ -96,7 +96,7 @@ func Open(dir string, limit int64) (*Files, error) {
 	return a, a.makeRoom(nil)
 }
 
-// enter takes a segment in that is there.
+// enter loads an existing segment.
 func (a *Files) enter(id raygo.JobID, number uint64) error {
 	k := a.jobs[id]
 	if k == nil {
@@ -130,8 +130,8 @@ func (a *Files) add(s *segment) {
 	a.size += s.onDisk()
 }
 
-// lastState finds what a segment says last of its job, and cuts off what is no record. A
-// size of 0 says that nothing is left.
+// lastState returns the job's state from a segment, and cuts off a damaged end. A size of 0 means
+// that nothing usable is left.
 func lastState(f *os.File) (st state, size int64, err error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -151,7 +151,7 @@ func lastState(f *os.File) (st state, size int64, err error) {
 			break
 		}
 		found = last(kind, body) || found
-		if at = next; found && whole { // attempts follow, and the first record tells of the job
+		if at = next; found && whole { // the file ends in an intact batch, so its first state will do
 			return st, size, nil
 		}
 	}
@@ -201,7 +201,7 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 		}
 		a.spare = end(w.b, 0)
 		err := a.write(k, a.spare)
-		k.told += n + lost // what could not be written is missed by the next state
+		k.told += n + lost // even on an error, so that Read counts them as missing
 		if err != nil {
 			return err
 		}
@@ -210,7 +210,7 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 	return nil
 }
 
-// write appends a record to the last segment of a job, or to a new one. The archive is held.
+// write appends a record to the last segment of a job, or to a new one. mu is held.
 func (a *Files) write(k *kept, record []byte) error {
 	var s *segment
 	if n := len(k.segments); n > 0 && k.segments[n-1].size < min(maxSegment, a.limit/4) {
@@ -242,8 +242,8 @@ func (a *Files) write(k *kept, record []byte) error {
 	return a.makeRoom(s)
 }
 
-// makeRoom removes the oldest segments, but not the one that is written. The archive is
-// held, or nobody else has it.
+// makeRoom removes the oldest segments until the archive is within its limits. It stops at the
+// segment but. mu is held, except in Open.
 func (a *Files) makeRoom(but *segment) error {
 	for len(a.order) > 0 && a.order[0] != but && (a.size > a.limit || len(a.jobs) > MaxJobs) {
 		s := a.order[0]
@@ -315,7 +315,7 @@ type reading struct {
 	missing int
 }
 
-// upTo notes that there were so many attempts.
+// upTo records that n attempts came before this point. Those not read count as missing.
 func (r *reading) upTo(n int) {
 	if n > r.seen {
 		r.missing += n - r.seen
@@ -323,11 +323,11 @@ func (r *reading) upTo(n int) {
 	}
 }
 
-// segment reads one file. What is damaged in it ends it: what was there is missing by what
-// the next state says.
+// segment reads one file, up to the first damage. The next state record tells how many attempts
+// were lost.
 func (r *reading) segment(path string, size int64) error {
 	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) { // it had to make room meanwhile
+	if errors.Is(err, fs.ErrNotExist) { // it was removed meanwhile to make room
 		return nil
 	}
 	if err != nil {

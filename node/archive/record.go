@@ -20,7 +20,7 @@ const (
 	maxRecord  = 4 << 20
 )
 
-// errRecord is wrapped by errors about bytes that are no record.
+// errRecord is wrapped by errors about a malformed record.
 var errRecord = errors.New("bad record")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -35,8 +35,8 @@ func end(b []byte, at int) []byte {
 	return binary.LittleEndian.AppendUint32(b, uint32(len(body)))
 }
 
-// readRecord reads the record at a place of a file of that size, and where the next one
-// begins.
+// readRecord reads the record at offset at, and returns where the next begins. size is the file's
+// size.
 func readRecord(f io.ReaderAt, at, size int64) (kind byte, body []byte, next int64, err error) {
 	var head [recordHead]byte
 	if _, err := f.ReadAt(head[:], at); err != nil {

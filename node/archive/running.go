@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Running is what jobs had not ended at some moment. It is written over and over: the last
-// one is the last sign of life of a peer that was killed.
+// Running is a snapshot of unfinished tasks. It is rewritten regularly, so the last one shows what
+// a killed peer was doing.
 type Running struct {
 	Time  time.Time
 	Jobs  map[string]Unfinished // by ID
@@ -23,13 +23,13 @@ type Running struct {
 // Unfinished are the tasks of a job that have not ended.
 type Unfinished struct {
 	Tasks map[string]int // by function, without those in Begun
-	Begun []Attempt      // the oldest ones that run; they have no end
+	Begun []Attempt      // the oldest running attempts
 }
 
 // Count is what became of the tasks of one function that one peer ran.
 type Count struct {
-	Peer string // "" for the one that keeps this
-	Run  uint64 // the incarnation in which that peer did
+	Peer string // "" for this peer
+	Run  uint64 // that peer's incarnation at the time
 	Row  ipc.FunctionRow
 }
 

@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// Dirs are the directories of this process's control groups, own and every parent,
-// for a controller: version 2 and version 1 where both are mounted. They are given
-// as seen from root, the root of a file system.
+// Dirs returns the directories of this process's control group and all its parents, for version 2
+// and for a controller of version 1. The paths are relative to root, the root of the file system.
 func Dirs(root, controller string) (v2, v1 []string) {
 	own := map[string]string{}
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {

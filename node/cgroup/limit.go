@@ -14,19 +14,19 @@ import (
 // Limit is the group of one worker.
 type Limit struct{ dir string }
 
-// Limit moves a process into a group of its own, with what it starts from then on,
-// which may use so many bytes of memory. What is beyond that ends all of them.
+// Limit moves a process into its own group with a memory limit, which its future children share. If
+// they exceed it, the kernel kills them all.
 func (t *Tree) Limit(pid int, bytes int64) (*Limit, error) {
 	mine := filepath.Join(t.dir, fmt.Sprintf("raygo-%d-", os.Getpid()))
 	l := &Limit{mine + strconv.Itoa(pid)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	old, _ := filepath.Glob(mine + "*") // the pattern is right
+	old, _ := filepath.Glob(mine + "*") // the pattern is valid
 	for _, dir := range old {
-		_ = unix.Rmdir(dir) // those whose last process has ended meanwhile
+		_ = unix.Rmdir(dir) // succeeds only for groups that are empty by now
 	}
 	err := os.Mkdir(l.dir, 0o755)
-	if errors.Is(err, os.ErrExist) { // of an earlier process of that number
+	if errors.Is(err, os.ErrExist) { // left by an earlier process with this PID
 		err = nil
 	}
 	if err == nil {
@@ -49,8 +49,7 @@ func (t *Tree) Limit(pid int, bytes int64) (*Limit, error) {
 	return l, nil
 }
 
-// Exceeded reports whether the kernel has ended processes of the group for want of
-// memory.
+// Exceeded reports whether the kernel has killed processes of the group for lack of memory.
 func (l *Limit) Exceeded() bool {
 	for line := range strings.Lines(read(l.dir, "memory.events")) {
 		if n, ok := strings.CutPrefix(strings.TrimSpace(line), "oom_kill "); ok {
@@ -61,8 +60,8 @@ func (l *Limit) Exceeded() bool {
 	return false
 }
 
-// Remove gives the group up. One that still has processes, which the worker has left
-// behind, goes when another one is made after their end.
+// Remove removes the group. If the worker left processes behind, a later call of Limit removes it
+// once they are gone.
 func (l *Limit) Remove() error {
 	if err := unix.Rmdir(l.dir); err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EBUSY) {
 		return fmt.Errorf("remove the control group %s: %w", l.dir, err)

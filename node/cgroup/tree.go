@@ -15,7 +15,7 @@ import (
 // leaf is the group that the peer moves into.
 const leaf = "raygo-peer"
 
-// Errors of Find and Take: why there is no part of the tree for this peer.
+// Errors of Find and Take.
 var (
 	ErrNone     = errors.New("cgroup v2 is not mounted")
 	ErrNoMemory = errors.New("cgroup v2 has no memory controller here")
@@ -47,9 +47,9 @@ func Find(root string) (dir string, err error) {
 	return dir, nil
 }
 
-// given reports whether a group below the topmost one was made for this process: by
-// systemd's mark, which root alone can read in older versions, or because an ordinary
-// user may write to it and nobody else is in it.
+// given reports whether a group was delegated to this process. Either it has systemd's mark (which
+// only root can read in older versions), or we are an ordinary user and alone in it. The caller has
+// checked that it is writable.
 func given(dir string) bool {
 	for _, mark := range []string{"user.delegate", "trusted.delegate"} {
 		b := make([]byte, 1)
@@ -67,11 +67,12 @@ type Tree struct {
 	mu  sync.Mutex // held while groups are made
 }
 
-// moveTries is how often processes are moved that were forked while others were.
+// moveTries limits the rounds of moving processes. One may not be enough, because they can fork
+// meanwhile.
 const moveTries = 10
 
-// Take divides the group that this process was started in. It is for a process that
-// is a peer and nothing else.
+// Take divides the group that this process was started in. Call it only in a dedicated peer
+// process.
 func Take(root string) (*Tree, error) {
 	dir, err := Find(root)
 	if err != nil {
@@ -98,7 +99,7 @@ func Take(root string) (*Tree, error) {
 	}
 }
 
-// move has all processes of a group go to its leaf, if there is one.
+// move moves all processes of a group to its leaf, if there is one.
 func move(dir string) error {
 	to := filepath.Join(dir, leaf)
 	if _, err := os.Stat(to); err != nil {
@@ -112,7 +113,8 @@ func move(dir string) error {
 	return nil
 }
 
-// write writes to a file of a group. The kernel has made it, or lets nobody make it.
+// write writes to a control file. If the kernel does not provide that file, the result is a
+// permission error.
 func write(dir, file, text string) error {
 	f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	maxRows    = 10_000           // in one answer
 )
 
-// routes are the questions of the page.
+// routes registers the page's API.
 func (s *server) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/self", s.self)
 	mux.HandleFunc("GET /api/live", s.serveLive)
@@ -42,7 +42,7 @@ func (s *server) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/holds", answer[ipc.Summary](s, ipc.QuerySummary))
 }
 
-// asked is the question in a request.
+// asked builds the query for a request.
 func asked(r *http.Request, op string) (*ipc.Query, error) {
 	q := &ipc.Query{Op: op, ID: r.PathValue("id")}
 	v := r.URL.Query()
@@ -77,7 +77,7 @@ func asked(r *http.Request, op string) (*ipc.Query, error) {
 	return q, nil
 }
 
-// number reads a count that a request may have: 0 if it has none, at most most.
+// number parses an optional parameter from 1 to most. It returns 0 if it is absent.
 func number(v url.Values, name string, most int) (int, error) {
 	s := v.Get(name)
 	if s == "" {
@@ -154,7 +154,7 @@ func rows[R any](ctx context.Context, src Source, q *ipc.Query) (*ipc.Rows[R], e
 	return all, err
 }
 
-// series asks for figures, of which each part of the answer has some peers.
+// series asks for time series and joins the parts of the answer.
 func series(ctx context.Context, src Source, q *ipc.Query) (*ipc.Series, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
@@ -180,11 +180,11 @@ func (s *server) serveSeries(w http.ResponseWriter, r *http.Request) {
 	reply(w, v, err)
 }
 
-// about is what serves a page.
+// about describes the server to the page.
 type about struct {
 	Version   string `json:"version"`
 	Peer      string `json:"peer"`
-	Report    bool   `json:"report"` // nothing does: the page is a file
+	Report    bool   `json:"report"` // there is no server: the page is a saved report
 	CanCancel bool   `json:"can_cancel"`
 }
 
@@ -227,7 +227,7 @@ func refuse(w http.ResponseWriter, status int, err error) {
 	_, _ = w.Write(b)
 }
 
-// statusOf tells what the peer refuses from one that does not answer.
+// statusOf maps an error to an HTTP status. A peer's refusal gets a different one than no answer.
 func statusOf(err error) int {
 	var f *raygo.Failure
 	switch {

@@ -29,7 +29,7 @@ type Source interface {
 	Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error) error
 }
 
-// Options are what a page says of itself, and where its files are.
+// Options configure the page.
 type Options struct {
 	Version   string // of raygo
 	Peer      string // the ID of the peer that answers
@@ -37,8 +37,8 @@ type Options struct {
 	Files     fs.FS  // index.html and what it needs; nil for those in this package
 }
 
-// policy lets the page run and load what is served with it, and nothing else: text of
-// tasks that came to be part of it would do nothing.
+// policy lets the page load and run only its own files. So text from a task cannot run, even if it
+// gets into the HTML.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; " +
 	"connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -53,7 +53,7 @@ type server struct {
 	options Options
 	files   fs.FS
 	live    *live
-	streams chan struct{} // has one for each that is open
+	streams chan struct{} // semaphore for open streams
 }
 
 // New makes the handler of a page. All addresses in the page are relative, so that it can
@@ -76,14 +76,14 @@ func New(src Source, o Options) http.Handler {
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// a timeline is handed to the window that it opens in
+		// The page hands a timeline to a window that it opens.
 		h.Set("Cross-Origin-Opener-Policy", "same-origin-allow-popups")
 		h.Set("Cache-Control", "no-cache")
 		mux.ServeHTTP(w, r)
 	})
 }
 
-// file serves one of the page's own.
+// file serves one of the page's static files.
 func (s *server) file(w http.ResponseWriter, r *http.Request, name string) {
 	b, err := fs.ReadFile(s.files, name)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrInvalid) {

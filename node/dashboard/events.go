@@ -10,13 +10,13 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of what goes on until the page is closed.
+// Limits of event streams.
 const (
 	maxStreams = 64               // at once, of all pages
 	readWait   = 30 * time.Second // for a browser to read what was sent
 )
 
-// events are server-sent events: answers that go on.
+// events writes server-sent events.
 type events struct {
 	w http.ResponseWriter
 	c *http.ResponseController
@@ -28,7 +28,7 @@ func begin(w http.ResponseWriter) *events {
 	return &events{w, http.NewResponseController(w)}
 }
 
-// send sends one event; v is JSON if it is []byte.
+// send sends v as a JSON event. A []byte must be JSON already.
 func (e *events) send(name string, v any) error {
 	b, ok := v.([]byte)
 	if !ok {
@@ -40,7 +40,7 @@ func (e *events) send(name string, v any) error {
 	return e.write("event: %s\ndata: %s\n\n", name, b)
 }
 
-// beat shows that the stream lives.
+// beat sends a keep-alive.
 func (e *events) beat() error { return e.write(":\n\n") }
 
 func (e *events) write(format string, args ...any) error {
@@ -53,7 +53,7 @@ func (e *events) write(format string, args ...any) error {
 	return e.c.Flush()
 }
 
-// enter takes one of the places for streams, and reports false if there is none.
+// enter reserves a slot for a stream. If none is free, it refuses the request and reports false.
 func (s *server) enter(w http.ResponseWriter) (leave func(), ok bool) {
 	select {
 	case s.streams <- struct{}{}:
@@ -96,7 +96,7 @@ func (s *server) serveLogs(w http.ResponseWriter, r *http.Request) {
 	_ = e.send("end", map[string]any{"missing": missing})
 }
 
-// serveTimeline sends when tasks ran as a Chrome trace, part by part: it may be long.
+// serveTimeline streams the timeline as a Chrome trace, which may be large.
 func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 	q, err := asked(r, ipc.QueryTimeline)
 	if err != nil {

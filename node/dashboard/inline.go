@@ -12,9 +12,8 @@ import (
 	"strings"
 )
 
-// A report is the page in one file that opens from a disk. Its modules are data: URLs, which
-// an import map gives names, since they have no place that others could be relative to.
-// Only what has the nonce runs: text of tasks that came to be part of the page would not.
+// A report is the page as one file. Its modules are data: URLs, which cannot use relative imports,
+// so an import map names them. Only scripts with the nonce run, so text from a task cannot.
 
 const reportPolicy = "default-src 'none'; script-src 'nonce-%[1]s'; style-src 'nonce-%[1]s'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'"
@@ -25,13 +24,13 @@ var (
 	iconTag   = regexp.MustCompile(`(<link rel="icon" href=")page/([^"]+)(" type="([^"]+)">)`)
 	charset   = `<meta charset="utf-8">`
 
-	// imported is what a module says of another one.
+	// imported matches a relative import.
 	imported = regexp.MustCompile(`\b(from|import)(\s*)(?:"(\.[^"]+)"|'(\.[^']+)')`)
 )
 
 // inline makes one file of the page, with the answers that it would ask for.
 func inline(files fs.FS, recorded map[string]any) ([]byte, error) {
-	answers, err := json.Marshal(recorded) // it has no "<"
+	answers, err := json.Marshal(recorded) // escapes "<", so it is safe inside a script tag
 	if err != nil {
 		return nil, fmt.Errorf("record the answers: %w", err)
 	}
@@ -78,7 +77,8 @@ func inline(files fs.FS, recorded map[string]any) ([]byte, error) {
 // named is the name of a module in the import map.
 func named(file string) string { return "raygo/" + file }
 
-// bare has a module name others as the import map does, and says which.
+// bare rewrites a module's relative imports to names of the import map, and returns the imported
+// files.
 func bare(file, text string) (string, []string) {
 	var others []string
 	text = imported.ReplaceAllStringFunc(text, func(s string) string {

@@ -12,18 +12,17 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// How often pages are told how things are. Asking takes the peers at most a share of their
-// time: what is slow to find out is asked for less often.
+// How often open pages are updated. Slow queries are made less often, to limit their share of the
+// peers' time.
 const (
 	liveEvery = time.Second
-	liveShare = 50 // of which each question is one part
+	liveShare = 50 // a query is repeated after this many times its duration
 	liveMost  = 10 * time.Second
 	liveRows  = 200 // jobs
 )
 
-// live has what all open pages are told. Nobody asks for them: whichever page wants to
-// know next, and finds that the answer is old, asks, and the others are told the same. So
-// without a page no question is put.
+// live caches answers for all open pages. The first page that finds an answer stale refreshes it,
+// so no queries are made while no page is open.
 type live struct {
 	src Source
 
@@ -31,11 +30,11 @@ type live struct {
 	answers map[string]*shared
 }
 
-// shared is the answer to one question of all pages.
+// shared is the cached answer to one query.
 type shared struct {
-	turn chan struct{} // has one while somebody uses what is below
+	turn chan struct{} // a lock for the fields below
 	last time.Time     // when it was asked for
-	next time.Time     // when it is old
+	next time.Time     // when it becomes stale
 	told *told
 }
 
@@ -47,7 +46,7 @@ type told struct {
 
 func newLive(src Source) *live { return &live{src: src, answers: map[string]*shared{}} }
 
-// get answers a question with what is less than about a second old.
+// get returns the cached answer for key, after calling ask if it is stale.
 func (l *live) get(ctx context.Context, key string, ask func(context.Context) (any, error)) (*told, error) {
 	l.mu.Lock()
 	a := l.answers[key]
@@ -92,7 +91,7 @@ func (l *live) forget() {
 	}
 }
 
-// serveLive tells a page how things are, about once a second, until it is closed.
+// serveLive sends updates to a page about once a second, until it is closed.
 func (s *server) serveLive(w http.ResponseWriter, r *http.Request) {
 	leave, ok := s.enter(w)
 	if !ok {
@@ -116,7 +115,8 @@ func (s *server) serveLive(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// tell sends what the page has not had. Its error is that of the page, not of the peer.
+// tell sends the answers that the page has not seen. It fails only if the page is gone; a peer's
+// errors are sent as events.
 func (s *server) tell(ctx context.Context, e *events, job string, had map[string]*told) error {
 	for _, about := range []struct {
 		event, key string
@@ -147,7 +147,7 @@ func (s *server) tell(ctx context.Context, e *events, job string, had map[string
 		if had[about.event] = now; err != nil {
 			return err
 		}
-		if now.err != nil && !errors.As(now.err, &refused) { // the peer does not answer: why ask it more
+		if now.err != nil && !errors.As(now.err, &refused) { // the peer does not answer, so skip the rest
 			return nil
 		}
 	}

@@ -18,25 +18,26 @@ import (
 // Bounds of a report.
 const (
 	reportTasks   = 10_000
-	reportFailed  = 2_000 // of them, looked for apart
+	reportFailed  = 2_000 // of those, reserved for failed tasks
 	reportDetails = 200   // tasks with all that is known of them
 	reportLines   = 5_000 // of output, as many as the page shows
 	reportAnswer  = 12 << 20
 	reportWait    = time.Minute // for one answer: there is a lot to look through
 )
 
-// reportWidths are columns for the stream: as many as fit.
+// reportWidths are the stream's widths to try, in columns. The first whose answer is small enough
+// is used.
 var reportWidths = []int{10_000, 3_000, 1_000}
 
 // recorder gathers the answers of a report, by the paths at which the page asks for them.
 type recorder struct {
 	src     Source
 	answers map[string]any
-	left    []string // what is not in it
+	left    []string // what was left out
 }
 
-// WriteReport writes the page about one job, whose whole ID is given, as a file that opens
-// without a peer. It returns what was left out, a sentence each, which the page says, too.
+// WriteReport writes the page for one job as a file that opens without a peer. job must be the full
+// ID. It returns a sentence for each thing that was left out; the page shows these too.
 func WriteReport(ctx context.Context, w io.Writer, src Source, job string, o Options) (left []string, err error) {
 	r := &recorder{src: src, answers: map[string]any{}}
 	if err := r.record(ctx, job); err != nil {
@@ -60,7 +61,7 @@ func (r *recorder) lack(format string, args ...any) {
 	r.left = append(r.left, fmt.Sprintf(format, args...))
 }
 
-// add records an answer. Without it, or if it is too long, the report goes on.
+// add records an answer. If it failed or is too large, add notes that it was left out.
 func (r *recorder) add(path, what string, v any, err error) bool {
 	if err != nil {
 		r.lack("%s: no answer (%v)", what, err)
@@ -107,8 +108,7 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	return ctx.Err()
 }
 
-// stream records what workers did from the job's beginning to its end, as fine as there is
-// room for.
+// stream records what workers did from the job's beginning to its end, in as much detail as fits.
 func (r *recorder) stream(ctx context.Context, j *ipc.JobRow) {
 	to := j.Ended
 	if to.IsZero() {
@@ -163,7 +163,7 @@ func (r *recorder) logs(ctx context.Context, job string) {
 	}
 }
 
-// tasks records rows of tasks, those that failed first, and details of a few.
+// tasks records the newest tasks, some older failed ones, and the details of a few.
 func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functions) {
 	all, err := rows[ipc.TaskRow](ctx, r.src,
 		&ipc.Query{Op: ipc.QueryTasks, Filters: of, Limit: reportTasks - reportFailed})
@@ -192,7 +192,7 @@ func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functi
 	}
 }
 
-// others are the rows that are not among those that are there.
+// others returns the rows of more that are not in there.
 func others(more, there []ipc.TaskRow) []ipc.TaskRow {
 	type key struct {
 		task    string
@@ -205,8 +205,8 @@ func others(more, there []ipc.TaskRow) []ipc.TaskRow {
 	return slices.DeleteFunc(more, func(r ipc.TaskRow) bool { return known[key{r.TaskID, r.Attempt}] })
 }
 
-// telling are the tasks that say most: the first of each failure, then in turn of each
-// function those that failed and those that ran longest.
+// telling picks the tasks whose details are recorded. It takes the first of each kind of failure,
+// then from each function in turn its failed and its slowest tasks.
 func telling(tasks []ipc.TaskRow, functions *ipc.Functions) []string {
 	var ids []string
 	had := map[string]bool{}

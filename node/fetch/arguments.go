@@ -80,7 +80,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 		return xs, nil, err
 	}
 	size := f.sizeOf(e)
-	if limit := f.Store.Usage().Limit; size > limit { // the first would keep the last waiting for room
+	if limit := f.Store.Usage().Limit; size > limit { // they can never all fit
 		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", objects.ErrTooLarge, size, limit)
 	}
 	size = min(size, f.gatherMost)
@@ -165,7 +165,7 @@ func sourceOf(all []msg.Source, id raygo.ObjectID) *msg.Source {
 	return nil
 }
 
-// arguments is the bytes of a task's arguments on their way or here.
+// arguments tracks a task's stored arguments while they are fetched and pinned.
 type arguments struct {
 	award   uint32
 	extents map[raygo.ObjectID]objects.Extent

@@ -17,14 +17,14 @@ import (
 // errNoHolder is what bringing an object fails with when nobody has it.
 var errNoHolder = errors.New("no peer that can be reached has it")
 
-// bring fetches an object of which others have the bytes, unless it is here.
+// bring fetches an object from other peers, unless it is here.
 func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, pin bool) error {
 	if f.Mesh == nil {
 		return errNoHolder
 	}
 	name := cid.Undef
 	if src.CID != "" {
-		name, _ = cid.Decode(src.CID) // what is no CID is none
+		name, _ = cid.Decode(src.CID) // a malformed CID counts as unknown
 	}
 	want := swarm.Want{
 		Object: src.Object, CID: name, Size: src.Size, Priority: p, Pin: pin,
@@ -139,7 +139,7 @@ func (f *Fetcher) CopyHere(e *msg.CopyHere) {
 			f.Logger.Warn("keep a copy of an object",
 				"object", src.Object, "holders", src.Holders, "try", try, "err", err)
 			if try == copyTries {
-				f.tellWhether(src.Object) // whoever wants it here asks another peer
+				f.tellWhether(src.Object) // so that the owner asks another peer
 				return
 			}
 			select {

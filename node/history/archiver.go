@@ -42,12 +42,12 @@ type Archiver struct {
 	missed  prometheus.Counter
 	written int // attempts of the book that were looked at
 	jobs    map[raygo.JobID]*keeping
-	records []Attempt         // room for those that are copied
-	ended   []archive.Attempt // and for what the archive is given
-	failed  bool              // the last write did, which is said once
+	records []Attempt         // scratch space for attempts copied from the book
+	ended   []archive.Attempt // and for their archived form
+	failed  bool              // the last write failed
 }
 
-// keeping is a job that runs.
+// keeping is the archiver's state for a running job.
 type keeping struct {
 	told    int // attempts that the archive has
 	classes map[*Class]*archive.Class
@@ -125,7 +125,7 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 	return b, nil
 }
 
-// fill reads what a job did into a book, and calls f with it.
+// fill reads a job's archived attempts into a book, and calls f with each.
 func (p *Archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
 	classes := map[*archive.Class]*Class{}
 	return p.archive.Read(id, func(a *archive.Attempt) {
@@ -282,11 +282,11 @@ func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
 	return e
 }
 
-// jobNews is what became of a job of this peer.
+// jobNews is the start or end of a job of this peer.
 type jobNews struct {
 	id       raygo.JobID
 	row      ipc.JobRow
-	attempts int // that ended, of one that is over
+	attempts int // the job's ended attempts, once it is over
 	counts   []archive.Count
 }
 

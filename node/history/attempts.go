@@ -91,19 +91,19 @@ func (h *attempts) slot() *Attempt {
 
 func (h *attempts) len() int { return min(h.ever, h.limit) }
 
-// dropped is how many were kept once and are no more.
+// dropped counts the attempts that are no longer kept.
 func (h *attempts) dropped() int { return h.ever - h.len() }
 
-// first is when the oldest attempt began that is kept; zero if there is none.
+// first is when the oldest kept attempt began; zero if there is none.
 func (h *attempts) first() time.Time {
 	if h.ever == 0 {
 		return time.Time{}
 	}
 	r := h.at(h.dropped())
-	return FromNanos(cmp.Or(r.Started, r.Ended)) // one that never ran only ended
+	return FromNanos(cmp.Or(r.Started, r.Ended)) // an attempt that never ran has no start
 }
 
-// copy is what is kept, oldest first.
+// copy returns all kept attempts, oldest first.
 func (h *attempts) copy() []Attempt {
 	all := make([]Attempt, 0, h.len())
 	for i := h.dropped(); i < h.ever; i++ {
@@ -112,7 +112,7 @@ func (h *attempts) copy() []Attempt {
 	return all
 }
 
-// before appends to part what came before the attempt of that number, newest first.
+// before fills part with the attempts before number at, newest first.
 func (h *attempts) before(at int, part []Attempt) []Attempt {
 	for i := at - 1; i >= h.dropped() && len(part) < cap(part); i-- {
 		part = append(part, *h.at(i))
@@ -129,7 +129,7 @@ func (h *attempts) peersOf(job raygo.JobID, task raygo.TaskID, peers map[string]
 	})
 }
 
-// of are the attempts of one task, oldest first.
+// of returns the attempts of one task, oldest first.
 func (h *attempts) of(task raygo.TaskID) (all []Attempt) {
 	if !task.IsZero() {
 		h.each(task, func(r *Attempt) { all = append(all, *r) })

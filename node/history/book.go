@@ -37,15 +37,15 @@ type Book struct {
 	transfers ring[Transfer]
 	jobs      ring[ipc.JobRow]
 	progress  map[raygo.TaskID]ipc.Note
-	peers     map[string]*string // names in records, kept once
+	peers     map[string]*string // interned peer names
 	runs      map[string]uint64  // incarnations of peers
 	replays   ring[*msg.Ended]
 	kept      int                        // bytes of replays
-	whose     map[raygo.JobID]*belonging // the identities that jobs belong to, of those that ended lately too
-	over      ring[raygo.JobID]          // the latter
+	whose     map[raygo.JobID]*belonging // identities of running and recently ended jobs
+	over      ring[raygo.JobID]          // the recently ended jobs
 
-	wake    chan struct{} // has the archive written before the book forgets; nil without one
-	wakeAt  int           // when so many attempts have ended
+	wake    chan struct{} // wakes the archiver before attempts are dropped; nil without one
+	wakeAt  int           // the value of attempts.ever at which to wake it
 	jobNews []jobNews     // that the archive was not told of
 	missing int           // attempts that the archive did not have
 }
@@ -56,7 +56,7 @@ type Span struct {
 	PID  int
 }
 
-// NewBook returns an empty book that keeps so many ended attempts.
+// NewBook returns an empty book that keeps the given number of ended attempts.
 func NewBook(attempts int) *Book {
 	return &Book{
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},

@@ -42,7 +42,7 @@ type groupKey struct {
 	code       raygo.Code
 }
 
-// Interval has both of its ends, in Unix nanoseconds.
+// Interval is a closed interval, in Unix nanoseconds.
 type Interval struct{ First, Last int64 }
 
 func (i *Interval) add(t int64) { i.First, i.Last = min(i.First, t), max(i.Last, t) }

@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of the failures that are kept apart for one function.
+// Limits of one function's failure groups.
 const (
 	maxFailureGroups = 20
 	maxFailureText   = 300 // bytes
@@ -62,7 +62,7 @@ func (fs Failures) List() []ipc.FailureGroup {
 	return all
 }
 
-// shorten cuts a text where a letter ends.
+// shorten cuts a long text without splitting a character.
 func shorten(text string) string {
 	if len(text) <= maxFailureText {
 		return text

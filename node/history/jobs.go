@@ -6,7 +6,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// belonging is whose a job is.
+// belonging records whom a job belongs to.
 type belonging struct {
 	identity string
 	live     bool

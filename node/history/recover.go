@@ -28,7 +28,7 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	if ran.Time.After(end) {
 		end = ran.Time
 	}
-	ended := map[raygo.TaskID]bool{} // since then
+	ended := map[raygo.TaskID]bool{} // tasks that ended after the snapshot
 	b := NewBook(1)
 	maps.Copy(b.runs, ran.Peers)
 	missing, err := p.fill(b, id, func(a *archive.Attempt) {
@@ -45,7 +45,7 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	}
 	for _, a := range left.Begun {
 		if ended[a.Task] {
-			left.Tasks[a.Class.Function]++ // it was not counted there
+			left.Tasks[a.Class.Function]++ // undo the decrement: Tasks never included it
 		}
 	}
 	left.Begun = slices.DeleteFunc(left.Begun, func(a archive.Attempt) bool { return ended[a.Task] })
@@ -73,8 +73,7 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	return p.archive.Job(row, b.countsOf(id)...)
 }
 
-// countsOf is what the book counted of a job, for the archive. The book is held, or nobody
-// else has it.
+// countsOf returns a job's tallies in the archive's form. The book is locked, or not shared.
 func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 	var all []archive.Count
 	for _, t := range b.tallies.all {

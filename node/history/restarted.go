@@ -19,7 +19,7 @@ func (b *Book) PeerUp(peer string, run uint64) {
 	b.runsAs(peer, run)
 }
 
-// runsAs is peerUp with the book held.
+// runsAs is PeerUp with the book held.
 func (b *Book) runsAs(peer string, run uint64) {
 	last, known := b.runs[peer]
 	if !known && len(b.runs) >= maxPeerNames {
@@ -48,7 +48,7 @@ func (b *Book) forgets(peer string) {
 	b.tallies.rename(peer, *gone)
 }
 
-// rename counts what a peer ran under another name.
+// rename moves a peer's tallies to another name.
 func (ts *tallies) rename(peer, name string) {
 	kept := ts.old[:0]
 	for _, t := range ts.old {

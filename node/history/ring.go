@@ -4,14 +4,14 @@ import (
 	"iter"
 )
 
-// ring keeps the last so many values.
+// ring keeps the last limit values.
 type ring[T any] struct {
 	limit int
 	all   []T
 	next  int
 }
 
-// add returns the value that went, if one did.
+// add appends v. If the ring was full, it returns the value that was dropped.
 func (r *ring[T]) add(v T) (old T, gone bool) {
 	if len(r.all) < r.limit {
 		r.all = append(r.all, v)
@@ -29,7 +29,7 @@ func (r *ring[T]) each(f func(*T)) {
 	}
 }
 
-// backward has the values from the newest to the oldest.
+// backward yields the values from the newest to the oldest.
 func (r *ring[T]) backward() iter.Seq2[int, *T] {
 	return func(yield func(int, *T) bool) {
 		for i := range r.all {

@@ -13,17 +13,17 @@ const maxTallies = 2_000
 
 // tallyKey is what attempts are counted by.
 type tallyKey struct {
-	Job      raygo.JobID // zero: several that are over, or too many
+	Job      raygo.JobID // zero in a tally that merges several jobs
 	Function string
-	Peer     string // that ran them, and tells of them as long as it is there; "" for this one
+	Peer     string // that ran them; "" for this one
 }
 
 // Tally counts attempts that ended.
 type Tally struct {
 	tallyKey
 	Finished, Failed int
-	retries          int // of both, those that were not a task's first attempt
-	stopped          int // of those that failed: their job ended
+	retries          int // attempts that were not a task's first
+	stopped          int // attempts that failed because their job ended
 	Run, Wait        ipc.Histogram
 	lately           pace
 	failures         Failures
@@ -117,7 +117,7 @@ const paceOver = 10
 
 // pace counts what happened in each of the last seconds.
 type pace struct {
-	first, last int64 // Unix seconds, of the first one ever and the last one
+	first, last int64 // of the first and the latest event, in Unix seconds
 	counts      [paceOver + 1]int
 }
 

@@ -41,7 +41,7 @@ func (b *Book) Brought(id raygo.ObjectID, bytes uint64, since time.Time) {
 		if t.End < start {
 			break
 		}
-		if t.Object == id { // others waited for it, too
+		if t.Object == id { // another caller has recorded the same transfer
 			return
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // A job needs its program as well as its log. A symbolic link beside the log says which file it is.
 const (
 	programSuffix = ".program"
-	linkKept      = time.Hour // without a log: the program may come first, or others may ask for it
+	linkKept      = time.Hour // how long a link without a log stays: the log may follow, or others need the program
 )
 
 func (d *Dir) link(job raygo.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }

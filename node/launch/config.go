@@ -47,10 +47,10 @@ type Config struct {
 	// HasGPUs says that the machine has GPUs: workers that asked for none then
 	// get an empty CUDA_VISIBLE_DEVICES.
 	HasGPUs bool
-	// Groups are the control groups in which workers are held to Spec.Memory. Default:
-	// none, and they are not.
+	// Groups is the control group tree that enforces Spec.Memory. Without it, memory is not
+	// limited.
 	Groups *cgroup.Tree
-	// Logger takes what the launcher has to say. Default: discard.
+	// Logger gets the launcher's warnings. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -79,22 +79,22 @@ type Spec struct {
 	Program *Program
 	// Job is the job the worker belongs to; it names the log files.
 	Job raygo.JobID
-	// Trusted has the job's workers be who the peer is, and see what it sees. All
-	// workers of a job have the same.
+	// Trusted runs the workers as the peer's user and hides nothing from them. It must be the same
+	// for all workers of a job.
 	Trusted bool
 	// Cleanup is how long the job's workers may outlive a peer that is killed.
 	Cleanup time.Duration
-	// Driver is the environment of the program's driver, as KEY=value; without one
-	// the worker has what it needs of the peer's own. Away says that the driver is
-	// on another machine: what describes a machine is then not taken from there.
+	// Driver is the driver's environment, as KEY=value. If it is empty, the worker gets a few basic
+	// variables from the peer. Away means that the driver is on another machine, so its
+	// machine-specific variables are left out.
 	Driver []string
 	Away   bool
 	// Env is set on top of that.
 	Env map[string]string
 	// Adjust, if set, changes the environment after that.
 	Adjust func(vars map[string]string)
-	// Show lists directories that workers may read although they lie in hidden or closed ones.
-	// All workers of a job have the same. With Show, Program is not shown under its name.
+	// Show lists directories that workers may read although they lie in hidden or closed ones. It
+	// must be the same for all workers of a job. With Show, Program is not shown under its name.
 	Show []string
 	// Memory is what the worker and all that it starts may use together, in bytes,
 	// besides what any worker needs to run; 0 does not bound it.
@@ -107,8 +107,8 @@ type Spec struct {
 	Args []string
 	// Name is the worker's argv[0]. Default: the program's path.
 	Name string
-	// Output is called for each line that the worker writes, without its end,
-	// one call at a time per stream. It must not keep line.
+	// Output is called for each line that the worker writes, without the newline, one call at a
+	// time per stream. It must not keep line.
 	Output func(stderr bool, line []byte)
 }
 

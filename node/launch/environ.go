@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// ofMachine are the variables that say how a machine is set up. Workers have them
-// as their peer does, unless the driver is on the same machine.
+// ofMachine are machine-specific variables. Workers get the peer's values, unless the driver is on
+// the same machine.
 var ofMachine = []string{
 	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LD_LIBRARY_PATH", "GOROOT", "GOPATH", "GOCACHE", "GOMODCACHE",
 	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR",
 }
 
-// ofProgram are those that workers of a driver that sends no environment have from
-// their peer as well. The peer's others may hold its secrets.
+// ofProgram are also taken from the peer if the driver sends no environment. The peer's other
+// variables may hold secrets.
 var ofProgram = []string{"LANG", "LANGUAGE", "TZ", "GODEBUG", "GOTRACEBACK", "GORACE"}
 
-// ofSession are variables of a driver that mean nothing on another machine, and that
-// workers there do not have at all. Those that end in _ stand for all that begin so.
+// ofSession are variables of a driver that are dropped on other machines. A name that ends in _ is
+// a prefix.
 var ofSession = []string{
 	"PWD", "OLDPWD", "HOSTNAME", "TMP", "TEMP", "TEMPDIR", "LD_PRELOAD", "MAIL",
 	"DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "XDG_", "SSH_", "DBUS_",
@@ -30,8 +30,8 @@ var ofSession = []string{
 // workerFD is the descriptor that workers find their connection at.
 const workerFD = "3"
 
-// withLimit has Go's collector know of the memory that the worker may use, so that it
-// works harder before the kernel ends the process.
+// withLimit sets GOMEMLIMIT, so that Go's collector works harder before the kernel kills the
+// worker.
 func (s *Spec) withLimit() *Spec {
 	own := *s
 	own.Env = map[string]string{"GOMEMLIMIT": strconv.FormatInt(s.Memory, 10)}

@@ -19,7 +19,7 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// Launcher starts workers and knows all that live.
+// Launcher starts workers and tracks them until they end.
 type Launcher struct {
 	cfg    Config
 	log    *slog.Logger
@@ -29,17 +29,17 @@ type Launcher struct {
 	mu       sync.Mutex // guards the fields below
 	running  bool
 	stopping bool
-	starting sync.WaitGroup // Starts on their way
+	starting sync.WaitGroup // calls of Start and Visit under way
 	watchers sync.WaitGroup // one for each process and each room
 	rooms    map[raygo.JobID]*room
 	serial   uint64
 	spare    *cell.Blank // for the next job
 
-	taken chan struct{} // the spare was; has room for one
+	taken chan struct{} // signals that the spare was taken
 }
 
-// New finds out what the machine allows and makes the launcher's directory. Run
-// gives it back.
+// New finds out what the machine allows and makes the launcher's directory. Run removes it at the
+// end.
 func New(cfg Config) (*Launcher, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
@@ -78,8 +78,8 @@ func (l *Launcher) Tier() Tier { return l.report.Tier }
 // Report says what the machine allows, up to Config.MaxTier.
 func (l *Launcher) Report() Report { return l.report }
 
-// Run keeps workers until ctx ends. When it returns, every process that came of them
-// is dead and the temporary directories are gone.
+// Run serves until ctx ends. When it returns, all workers and their descendants are dead, and the
+// temporary directories are gone.
 func (l *Launcher) Run(ctx context.Context) error {
 	l.mu.Lock()
 	if l.running {
@@ -107,8 +107,8 @@ func (l *Launcher) Run(ctx context.Context) error {
 	return nil
 }
 
-// Start starts a worker. It returns when the program has been executed, before
-// it did anything; an error names the program and the cause.
+// Start starts a worker. It returns as soon as the exec has succeeded. An error names the program
+// and the cause.
 func (l *Launcher) Start(ctx context.Context, s Spec) (*Process, error) {
 	l.mu.Lock()
 	if l.stopping {
@@ -122,7 +122,7 @@ func (l *Launcher) Start(ctx context.Context, s Spec) (*Process, error) {
 	defer s.Program.Close()
 	p, err := l.start(ctx, &s)
 	if errors.Is(err, cell.ErrOver) && ctx.Err() == nil {
-		p, err = l.start(ctx, &s) // it was killed: there is a new one now
+		p, err = l.start(ctx, &s) // the job's cell was killed; this makes a new one
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", s.Program.Name(), err)
@@ -161,7 +161,7 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(tmp))
 	}
-	if r.user != cell.Same { // the driver's home is closed to it
+	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
 		strange.Env = map[string]string{"HOME": tmp, "USER": "raygo", "LOGNAME": "raygo"}
 		maps.Copy(strange.Env, s.Env)
@@ -193,8 +193,8 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	return p, nil
 }
 
-// busyWait and busyTries bound how long Start waits for a program's file that a
-// process forked at the wrong moment still holds for writing.
+// busyWait and busyTries limit retries after ETXTBSY. That happens when a process was forked while
+// the program's file was open for writing.
 const (
 	busyWait  = 5 * time.Millisecond
 	busyTries = 40

@@ -24,7 +24,7 @@ type output struct {
 	tail   tail
 	done   chan struct{}
 
-	mu  sync.Mutex // guards buf, and keeps what is read and its passing on together
+	mu  sync.Mutex // guards buf; held from a read until its lines are passed on
 	buf []byte
 }
 
@@ -75,7 +75,7 @@ func (o *output) drain() {
 	})
 }
 
-// unread is how much is in the pipe when all that was read is passed on.
+// unread returns how many bytes are in the pipe. It waits for a readOnce that is under way.
 func (o *output) unread(fd int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -86,9 +86,8 @@ func (o *output) unread(fd int) int {
 	return n
 }
 
-// readOnce reads what is there and passes its lines on, as one action: who
-// drains may rely on it that nothing is read and not yet passed on. again says
-// that nothing is there yet, end that nothing will be.
+// readOnce reads once and passes the lines on, under one lock, so that drain never misses lines
+// that were already read. again means that the pipe was empty, and end that it is closed.
 func (o *output) readOnce(fd int) (n int, again, end bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// drainWait is how long the output of an ended process is read on when a
-// process that it left behind still holds the pipe.
+// drainWait is how long to keep reading a dead worker's output if one of its children still holds
+// the pipe.
 const drainWait = 2 * time.Second
 
 // Process is one worker.
@@ -42,11 +42,11 @@ func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires, 
 	return p
 }
 
-// workerNeeds is what a worker may use besides the memory that its tasks asked for: the
-// program itself, and the tables by which it sees the store.
+// workerNeeds is what a worker may use besides the memory that its tasks asked for: the program
+// itself, and its page tables for the store.
 const workerNeeds = 64 << 20
 
-// hold bounds the memory of the process, which does nothing yet but wait for its peer.
+// hold limits the memory of a worker that has just started and has no task yet.
 func (p *Process) hold(bytes int64) {
 	if bytes <= 0 || p.l.cfg.Groups == nil {
 		return
@@ -57,8 +57,8 @@ func (p *Process) hold(bytes int64) {
 	}
 }
 
-// letGo gives the process's control group up, and reports whether it was ended for its
-// memory.
+// letGo removes the process's control group, and reports whether it was killed for exceeding its
+// limit.
 func (p *Process) letGo() (exceeded bool) {
 	if p.limit == nil {
 		return false
@@ -77,8 +77,7 @@ func (p *Process) begin() {
 	go p.watch()
 }
 
-// PID is the process's ID as this machine counts, whatever the process itself
-// sees.
+// PID is the process's ID as the peer sees it. It may have another in its own namespace.
 func (p *Process) PID() int { return p.started.PID }
 
 // Conn is the peer's end of the worker's connection. The caller closes it; what
@@ -95,8 +94,8 @@ func (p *Process) Exit() Exit {
 	return p.exit
 }
 
-// Kill ends the process and its process group, at once. It does not wait. What has
-// left the group ends with the job.
+// Kill ends the process and its process group, at once. It does not wait. Processes that have left
+// the group end with the job.
 func (p *Process) Kill() { p.room.cell.Kill(p.started) }
 
 // DrainOutput passes on, to Spec.Output, what the worker has written so far. When

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 )
 
-// Program is an executable held open, so that it can be run although its file
-// was replaced or deleted. It is counted: the last Close closes it.
+// Program is an executable held open, so that it can be run although its file was replaced or
+// deleted. It is reference-counted: the last Close closes it.
 type Program struct {
 	file *os.File
-	name string // the path as it was, for people
+	name string // the original path, for messages
 	refs atomic.Int64
 }
 
@@ -51,8 +51,7 @@ func newProgram(f *os.File, name string) *Program {
 // Name is the path that the program had when it was opened.
 func (p *Program) Name() string { return p.name }
 
-// Path names the held file within this process, whatever became of the path it
-// was opened by.
+// Path is a path to the open file, valid in this process even if the original is gone.
 func (p *Program) Path() string { return fmt.Sprintf("/proc/self/fd/%d", p.file.Fd()) }
 
 // Hold counts one more user and returns p.
@@ -104,10 +103,9 @@ func (p *Program) ID(sum func(r io.ReaderAt, size int64) (string, error)) (strin
 	return id, nil
 }
 
-// Keep puts a copy of the program into dir, named by its content ID, and returns
-// ID and path. A copy that is there already stays. It takes tens of
-// milliseconds: callers run it beside the job. It is a copy and not a hard link,
-// since a compiler may write into the old file.
+// Keep puts a copy of the program into dir, named by its content ID, and returns ID and path. A
+// copy that is there already stays. It takes tens of milliseconds: callers run it in the
+// background. It is a copy and not a hard link, since a compiler may write into the old file.
 func (p *Program) Keep(
 	ctx context.Context, dir string, sum func(r io.ReaderAt, size int64) (string, error),
 ) (id, path string, err error) {

@@ -16,8 +16,7 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// room is where the workers of one job are: its cell, and a directory with those of
-// the workers.
+// room holds the workers of one job: its cell, and the parent of their temporary directories.
 type room struct {
 	job   raygo.JobID
 	dir   string
@@ -27,7 +26,7 @@ type room struct {
 	err   error
 
 	// Launcher.mu guards the rest.
-	workers int  // that live or are about to
+	workers int  // running or starting
 	over    bool // the job has ended
 }
 
@@ -89,8 +88,8 @@ func (l *Launcher) userFor(job raygo.JobID) int {
 
 // furnish makes the room's directory and its cell.
 func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, error) {
-	// The workers' directories in it are theirs; this one is not, or they could put
-	// something else in the place of the next.
+	// The workers must not own this directory, or they could replace the next worker's directory in
+	// it.
 	if err := os.Mkdir(r.dir, 0o711); err != nil {
 		return nil, err
 	}
@@ -114,7 +113,7 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	if b := l.takeSpare(namespaces); b != nil {
 		if c, err := b.Open(ctx, p); err == nil || ctx.Err() != nil {
 			return c, err
-		} // it may have been killed meanwhile
+		} // otherwise the spare may have been killed: start a new one
 	}
 	b, err := cell.Begin(namespaces)
 	if err != nil {
@@ -123,11 +122,11 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	return b.Open(ctx, p)
 }
 
-// spareWait is how long after a job's start the cell for the next one is begun: the
-// first workers need the CPUs more.
+// spareWait delays the next spare cell after a job starts, because the job's first workers need the
+// CPUs more.
 const spareWait = 100 * time.Millisecond
 
-// takeSpare gives the cell that was begun ahead of need, if there is one of that kind.
+// takeSpare takes the spare cell if it is of the right kind. Otherwise it returns nil.
 func (l *Launcher) takeSpare(namespaces bool) *cell.Blank {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -143,10 +142,10 @@ func (l *Launcher) takeSpare(namespaces bool) *cell.Blank {
 	return b
 }
 
-// keepSpare has a cell begun ahead of need, until ctx ends.
+// keepSpare keeps one cell started in advance, until ctx ends.
 func (l *Launcher) keepSpare(ctx context.Context) {
 	for ctx.Err() == nil {
-		// Private peers have no other jobs than those that they trust.
+		// The spare has namespaces if they are available. Trusted jobs then start their own cell.
 		b, err := cell.Begin(l.report.Namespaces)
 		if err != nil {
 			l.log.Warn("no cell is begun ahead of need any more", "err", err)
@@ -179,14 +178,14 @@ func (l *Launcher) hidden() []string {
 	if os.Getuid() == 0 && l.report.Tier == TierUser {
 		return hide
 	}
-	// These serve whoever comes as this user, and would do for a worker what it may
-	// not: start a program outside of its cell.
+	// These sockets trust any process of this user. A worker could use them to start a program
+	// outside its cell.
 	id := fmt.Sprint(os.Getuid())
 	hide = append(hide, "/run/user/"+id, "/tmp/tmux-"+id, "/run/screen/S-"+os.Getenv("USER"),
 		"/run/docker.sock", "/run/podman/podman.sock", "/run/containerd/containerd.sock")
 	dir := os.Getenv("XDG_RUNTIME_DIR")
 	if st, err := os.Stat(dir); err == nil && filepath.IsAbs(dir) && st.Mode().Perm()&0o077 == 0 {
-		hide = append(hide, dir) // in some containers it is /tmp
+		hide = append(hide, dir) // only if it is private: in some containers it is /tmp
 	}
 	return hide
 }
@@ -220,8 +219,8 @@ func (l *Launcher) leave(r *room) {
 	}
 }
 
-// EndJob ends what the workers of a job have left behind, as soon as they are gone
-// themselves. It does not wait.
+// EndJob kills the processes that a job's workers left behind, once the workers have ended. It does
+// not wait.
 func (l *Launcher) EndJob(job raygo.JobID) {
 	l.mu.Lock()
 	r := l.rooms[job]
@@ -235,7 +234,7 @@ func (l *Launcher) EndJob(job raygo.JobID) {
 	}
 }
 
-// end ends all processes of the room, once it is there.
+// end waits until the room is set up, then kills all its processes.
 func (r *room) end() {
 	<-r.ready
 	if r.cell != nil {
@@ -243,7 +242,7 @@ func (r *room) end() {
 	}
 }
 
-// clear removes what is left of a room when its cell has ended, however it did.
+// clear waits for a room's cell to end, then removes the room.
 func (l *Launcher) clear(r *room) {
 	defer l.watchers.Done()
 	if r.cell != nil {
@@ -255,10 +254,10 @@ func (l *Launcher) clear(r *room) {
 	}
 }
 
-// IsWorker reports whether a process is a worker of any peer, or came of one.
+// IsWorker reports whether a process is a worker of any peer, or a descendant of one.
 func IsWorker(pid int) (bool, error) { return cell.Holds(pid) }
 
-// forget has the next worker of the job get another room.
+// forget unregisters a room, so that the job's next worker gets a new one.
 func (l *Launcher) forget(r *room) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -267,8 +266,7 @@ func (l *Launcher) forget(r *room) {
 	}
 }
 
-// open finds a directory that other users can reach, for the temporary ones of
-// workers: the first of dirs in which all can enter every directory on the way.
+// open returns the first of dirs that every user can enter, along with all its parents.
 func open(dirs ...string) (string, error) {
 	for _, dir := range dirs {
 		if passable(dir) {

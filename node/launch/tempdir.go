@@ -23,13 +23,14 @@ type ownDir struct {
 }
 
 func makeDir(parent string, mode fs.FileMode) (*ownDir, error) {
-	sweep(parent) // it need not be that of the last run
+	sweep(parent) // it may differ from Config.TempDir, which New has swept
 	path, err := os.MkdirTemp(parent, dirPrefix)
 	if err != nil {
 		return nil, err
 	}
 	d := &ownDir{path: path}
-	// The lock gets its name when it is locked, or a sweep could come between.
+	// Lock the file before giving it its name, or another launcher's sweep could remove the
+	// directory.
 	early := filepath.Join(path, ".locking")
 	if d.lock, err = os.OpenFile(early, os.O_CREATE|os.O_RDWR, 0o600); err == nil {
 		if err = unix.Flock(int(d.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
@@ -61,7 +62,7 @@ func sweep(parent string) {
 		return
 	}
 	for _, dir := range dirs {
-		// it may be anybody's
+		// Anybody may have made this file, so do not follow links or block.
 		f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 		if err != nil {
 			continue

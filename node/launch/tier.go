@@ -21,7 +21,7 @@ const (
 	TierUser Tier = "user"
 	// TierNamespaces gives each job processes, mounts and shared memory of its own.
 	TierNamespaces Tier = "namespaces"
-	// TierLandlock closes secrets and the processes of others with Landlock.
+	// TierLandlock uses Landlock to deny access to secrets and to other processes.
 	TierLandlock Tier = "landlock"
 	// TierProcessGroup isolates nothing.
 	TierProcessGroup Tier = "process-group"
@@ -44,7 +44,7 @@ func (t Tier) rank() int {
 // know is weaker than all.
 func (t Tier) AtLeast(o Tier) bool { return t.rank() >= o.rank() }
 
-// Means is what a task can do in the tier, for people.
+// Means describes, for users, what a task can do in this tier.
 func (t Tier) Means() string {
 	switch t {
 	case TierUser:
@@ -111,7 +111,7 @@ func probe(ctx context.Context, best Tier) Report {
 	return r
 }
 
-// tryNamespaces makes a cell that has them.
+// tryNamespaces tests namespaces by starting a cell with them.
 func tryNamespaces(ctx context.Context, abi int) error {
 	b, err := cell.Begin(true)
 	if err != nil {
@@ -126,7 +126,7 @@ func tryNamespaces(ctx context.Context, abi int) error {
 	return nil
 }
 
-// canSwitch says why this process cannot have workers of other users.
+// canSwitch checks that this process can run workers as other users.
 func canSwitch() error {
 	if os.Getuid() != 0 {
 		return errors.New("the peer does not run as root")
@@ -147,9 +147,9 @@ type users struct{ first, count int }
 
 func (u users) last() int { return u.first + u.count - 1 }
 
-// jobUsers are the users that jobs have, the ones to prefer first: so many that none
-// is ever used twice, or, in a container that has no such numbers, those that systemd
-// has for the like.
+// jobUsers are the ranges of user IDs for jobs, the preferred one first. That one is so large that
+// an ID is rarely reused. The second is systemd's range for dynamic users, for containers that lack
+// the first.
 var jobUsers = []users{{0x70000000, 1 << 27}, {61184, 4336}}
 
 // mapped reports whether this process's user namespace has all of u, by its map.

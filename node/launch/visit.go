@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// Visit is a stay in the room of a job, to put files there that its workers need.
+// Visit keeps a job's room open, so that the caller can put files there for the workers.
 type Visit struct {
 	l    *Launcher
 	room *room
@@ -41,7 +41,7 @@ func (v *Visit) Leave() { v.l.leave(v.room) }
 // Dir is a directory that the job's workers see. It is removed with the job.
 func (v *Visit) Dir() string { return v.room.dir }
 
-// User is who the workers are, as user and as group: -1 for the peer's own, as os.Chown has it.
+// User is the workers' user and group ID. As for os.Chown, -1 means no change from the peer's.
 func (v *Visit) User() int { return v.room.user }
 
 // Sees reports whether the job's workers can enter a directory.
@@ -58,14 +58,14 @@ func (v *Visit) Sees(dir string) bool {
 	return !within(dir, v.l.hidden()) && (v.room.user == cell.Same || passable(dir))
 }
 
-// CanShow reports whether Spec.Show makes a directory readable for workers. It does not when they
-// are other users, the way to it is closed to them, and they cannot have mounts of their own.
+// CanShow reports whether Spec.Show makes a directory readable for workers. That fails if they run
+// as other users, cannot enter its parents, and have no mount namespace.
 func (l *Launcher) CanShow(dir string) bool {
 	return l.report.Tier != TierUser || l.report.Namespaces || passable(dir)
 }
 
-// shown are the directories that workers may be shown of those asked for, by the name given and
-// by their real one. A directory that holds something hidden is never shown.
+// shown returns those of dirs that workers may see, each as given and with links resolved. A
+// directory that contains something hidden is left out.
 func (l *Launcher) shown(dirs []string) []string {
 	var out []string
 	for _, dir := range dirs {

@@ -15,7 +15,7 @@ import (
 // groups are the directories of this process's control groups; see cgroup.Dirs.
 func (r root) groups(controller string) (v2, v1 []string) { return cgroup.Dirs(string(r), controller) }
 
-// cpus is the affinity's count, or less when a control group has a quota.
+// cpus counts the CPUs that this process may use, within its control groups' quotas.
 func (r root) cpus() float64 {
 	n := r.affinity()
 	v2, v1 := r.groups("cpu")

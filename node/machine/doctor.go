@@ -23,8 +23,8 @@ type Finding struct {
 	Advice string `json:"advice,omitempty"` // what to do when it is not OK
 }
 
-// enoughFiles is the number of descriptors that a peer with many workers and
-// drivers comes by with: each worker takes three.
+// enoughFiles is enough file descriptors for a peer with many workers and drivers. Each worker
+// takes three.
 const enoughFiles = 4096
 
 // Doctor looks at everything that decides what a peer can do here.

@@ -25,7 +25,7 @@ func ReadGPUs(ctx context.Context, smi string, timeout time.Duration) ([]ipc.GPU
 	return parseGPUs(string(out)), nil
 }
 
-// parseGPUs reads a line for each GPU. What a GPU does not tell is words, and 0 here.
+// parseGPUs parses one line per GPU. A value that the GPU does not report becomes 0.
 func parseGPUs(out string) []ipc.GPUUse {
 	var all []ipc.GPUUse
 	for line := range strings.Lines(out) {

@@ -13,8 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// earliest is before any true time of day that this program can see: a clock
-// below it is not set.
+// earliest is the earliest plausible date. A clock that is before it has not been set.
 var earliest = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Options change what Detect finds. The zero value finds everything but
@@ -25,8 +24,8 @@ type Options struct {
 	Root string
 	// CPUs overrides the number found when it is above 0.
 	CPUs float64
-	// GPUs is how many to offer: of those found, then made-up numbers. Negative:
-	// as many as found. The zero value offers none.
+	// GPUs is how many to offer. If fewer are found, the rest get numbers as IDs. Negative: as many
+	// as found. The zero value offers none.
 	GPUs int
 	// SMI is the program that lists NVIDIA's GPUs. Default: nvidia-smi from
 	// PATH when Root is "/", otherwise none.
@@ -53,8 +52,7 @@ type Machine struct {
 	ClockOK bool
 }
 
-// Detect looks at the machine. What cannot be found out is an error only when a
-// peer cannot do without it.
+// Detect inspects the machine. It fails only if something essential cannot be found out.
 func Detect(ctx context.Context, o Options) (Machine, error) {
 	o.complete()
 	r := root(o.Root)

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Memory is the memory that this process's machine and control groups have in
-// all and can still give, in bytes.
+// Memory returns the total and the available memory in bytes, within the limits of this process's
+// control groups.
 func Memory() (total, available int64, err error) { return root("/").memory() }
 
 func (r root) memory() (total, available int64, err error) {
@@ -83,8 +83,8 @@ func pages(pid int) (resident, shared int64, err error) {
 	return resident, shared, nil
 }
 
-// OwnMemory is what each of the given processes and all that it started have for
-// themselves, in bytes: without shared memory, in which objects lie, and files.
+// OwnMemory returns the private memory of each process together with its descendants, in bytes.
+// Mapped files and shared memory, which holds the objects, are not counted.
 func OwnMemory(pids []int) map[int]int64 {
 	own := make(map[int]int64, len(pids))
 	for _, pid := range pids {
@@ -92,7 +92,7 @@ func OwnMemory(pids []int) map[int]int64 {
 	}
 	parent := parents()
 	for pid := range parent {
-		// Processes that come and go meanwhile could make a ring of this.
+		// Limit the steps: reused PIDs could form a cycle.
 		for at, steps := pid, 0; at > 0 && steps < len(parent); at, steps = parent[at], steps+1 {
 			if _, ok := own[at]; ok {
 				resident, shared, _ := pages(pid) // one that has ended has none
@@ -104,13 +104,13 @@ func OwnMemory(pids []int) map[int]int64 {
 	return own
 }
 
-// parents are the parents of all processes that can be seen.
+// parents maps every visible process to its parent.
 func parents() map[int]int {
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is right
+	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
 	parent := make(map[int]int, len(files))
 	for _, f := range files {
 		b, _ := os.ReadFile(f)
-		// names may have anything in them
+		// Skip the process's name, which may contain any character.
 		_, rest, _ := strings.Cut(string(b[max(0, strings.LastIndexByte(string(b), ')')):]), " ")
 		var state string
 		var up int

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Times are the times that the machine's processors and this process have worked so
-// far. Two readings make a share.
+// Times is the CPU time used so far by the machine and by this process. Since compares two
+// readings.
 type Times struct {
 	At   time.Time
 	CPUs int           // of the machine, whether this process may use them or not
@@ -19,7 +19,7 @@ type Times struct {
 	own  time.Duration // of this process
 }
 
-// ReadTimes reads them.
+// ReadTimes reads the current Times.
 func ReadTimes() Times { return root("/").times() }
 
 func (r root) times() Times {
@@ -39,7 +39,7 @@ func (r root) times() Times {
 				break
 			}
 			t.all += n
-			if i != 3 && i != 4 { // idle, and idle until the disk answers
+			if i != 3 && i != 4 { // idle and iowait
 				t.busy += n
 			}
 		}

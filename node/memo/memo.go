@@ -116,7 +116,7 @@ func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool)
 		_, _ = h.Write(size[:])
 		_, _ = h.Write(b)
 	}
-	text([]byte(c.Identity)) // what others computed is theirs
+	text([]byte(c.Identity)) // identities do not share results
 	text([]byte(c.Program))
 	text([]byte(c.Class.Function))
 	text([]byte(c.Class.Signature))

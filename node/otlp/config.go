@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// Config says where spans go. The zero value is nowhere.
+// Config says where spans go. The zero value turns the export off.
 type Config struct {
 	URL     string // spans are posted to it; "" turns the export off
 	Headers map[string]string
 	Timeout time.Duration // of one request; default 10 s
 	// Resource describes the sender: service.name and others.
 	Resource []Attribute
-	// Sampled is the share of the traces that begin here which are reported, 0 to 1. What
-	// another span began is reported if that is.
+	// Sampled is the share of new traces that are reported, 0 to 1. A span with a parent follows
+	// its parent's decision.
 	Sampled float64
 }
 
@@ -84,7 +84,7 @@ func (c *Config) Describe(key, text string) {
 	}
 }
 
-// pairs reads "key=value,key=value", with what is special in them as %XX.
+// pairs reads "key=value,key=value", with special characters escaped as %XX.
 func pairs(list string) (all []Attribute, err error) {
 	for entry := range strings.SplitSeq(list, ",") {
 		if entry = strings.TrimSpace(entry); entry == "" {

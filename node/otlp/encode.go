@@ -11,7 +11,7 @@ type Span struct {
 	Trace  [16]byte
 	ID     [8]byte
 	Parent [8]byte // zero: it is the first of its trace
-	Link   [8]byte // another one of the trace that it has to do with, zero for none
+	Link   [8]byte // a related span of the same trace; zero for none
 	Name   string
 	Kind   Kind
 	Start  time.Time
@@ -21,7 +21,7 @@ type Span struct {
 	Attributes []Attribute
 }
 
-// Kind is what a span has to do with its parent.
+// Kind is a span's relation to its parent.
 type Kind uint8
 
 // The kinds of spans that peers report.

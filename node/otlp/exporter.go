@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Bounds of what waits for the collector.
+// Limits of the queue.
 const (
 	maxWaiting = 16_384
 	maxBatch   = 2_048 // spans of one request
@@ -24,10 +24,10 @@ const (
 
 // When spans are sent, and how often one request is tried.
 const (
-	gather     = time.Second // after the first of a batch, unless it is full before
+	gather     = time.Second // the longest wait for a batch to fill
 	tries      = 5
 	firstPause = 500 * time.Millisecond
-	farewell   = 2 * time.Second // for what waits when the peer ends
+	farewell   = 2 * time.Second // time to flush the queue at shutdown
 )
 
 // Exporter sends spans to a collector.
@@ -37,7 +37,7 @@ type Exporter struct {
 	log     *slog.Logger
 	client  *http.Client
 	queue   chan func() Span
-	failing bool // Run's: the log has it
+	failing bool // a failure has been logged; only Run uses this
 
 	sent, noRoom, refused atomic.Uint64
 }
@@ -56,7 +56,7 @@ func New(cfg Config, version string, log *slog.Logger) *Exporter {
 	}
 }
 
-// Clip is the beginning of a text that a span can have. It does not keep the rest in memory.
+// Clip shortens a text for a span. It copies, so that the original can be freed.
 func Clip(text string) string {
 	if len(text) <= maxText {
 		return strings.Clone(text)
@@ -67,8 +67,8 @@ func Clip(text string) string {
 // Sampled is Config.Sampled.
 func (e *Exporter) Sampled() float64 { return e.cfg.Sampled }
 
-// Add has a span sent that Run will ask for. It never waits: where too many do, the span is
-// dropped and counted.
+// Add queues a span, which Run builds later by calling span. It never blocks: if the queue is full,
+// the span is dropped and counted.
 func (e *Exporter) Add(span func() Span) {
 	select {
 	case e.queue <- span:
@@ -83,7 +83,7 @@ func (e *Exporter) Counts() (sent, noRoom, refused uint64) {
 	return e.sent.Load(), e.noRoom.Load(), e.refused.Load()
 }
 
-// Run sends until ctx ends, and then what still waits.
+// Run sends spans until ctx ends, then flushes the queue.
 func (e *Exporter) Run(ctx context.Context) error {
 	defer e.client.CloseIdleConnections()
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -106,7 +106,7 @@ func (e *Exporter) Run(ctx context.Context) error {
 	}
 }
 
-// batch takes what comes within a moment, or what is there if ctx has ended.
+// batch collects spans for up to gather. After ctx has ended, it takes only those already queued.
 func (e *Exporter) batch(ctx context.Context, first func() Span) []Span {
 	spans := []Span{first()}
 	timer := time.NewTimer(gather)
@@ -130,7 +130,7 @@ func (e *Exporter) batch(ctx context.Context, first func() Span) []Span {
 	return spans
 }
 
-// send posts spans, again if the collector may take them later.
+// send posts spans, and retries after temporary failures.
 func (e *Exporter) send(ctx context.Context, spans []Span) {
 	body := encode(e.cfg.Resource, e.version, spans)
 	var err error
@@ -157,7 +157,7 @@ func (e *Exporter) send(ctx context.Context, spans []Span) {
 	}
 }
 
-// post sends one request, and reports whether a failure may pass.
+// post sends one request, and reports whether a failure is temporary.
 func (e *Exporter) post(ctx context.Context, body []byte) (later bool, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.cfg.URL, bytes.NewReader(body))
 	if err != nil {

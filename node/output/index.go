@@ -21,10 +21,10 @@ import (
 const (
 	marksSuffix = ".tasks"
 	markSize    = len(raygo.TaskID{}) + 8
-	maxMarks    = 100_000 // of one file; what is written past them is the job's alone
+	maxMarks    = 100_000 // per file; later output is attributed only to the job
 )
 
-// openMarks begins the file beside a log.
+// openMarks creates a log's index file.
 func (f *logFile) openMarks(identity string) (err error) {
 	f.marks, err = os.OpenFile(f.path+marksSuffix, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err == nil {
@@ -100,7 +100,7 @@ func (f *logFile) eachMark(each func(task raygo.TaskID, from int64) bool, identi
 	for {
 		var b [markSize]byte
 		if _, err := io.ReadFull(r, b[:]); err != nil {
-			return nil // half a mark was written last
+			return nil // the end, possibly in a half-written mark
 		}
 		if !each(raygo.TaskID(b[:len(raygo.TaskID{})]), int64(binary.LittleEndian.Uint64(b[len(raygo.TaskID{}):]))) {
 			return nil
@@ -122,7 +122,7 @@ func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
 			}
 			begun = -1
 		}
-		_ = f.eachMark(func(t raygo.TaskID, from int64) bool { // a log without them is the job's alone
+		_ = f.eachMark(func(t raygo.TaskID, from int64) bool { // without an index, nothing is found
 			end(from)
 			if t == task {
 				begun = from

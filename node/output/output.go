@@ -43,7 +43,7 @@ type Files struct {
 	order    []*logFile
 	segments map[raygo.TaskID][]segment
 	tasks    []raygo.TaskID         // in order of their first segment
-	whose    map[raygo.JobID]string // identities of jobs of which there are logs of earlier runs
+	whose    map[raygo.JobID]string // identities of the jobs that have logs from earlier runs
 	bursts   int                    // of all files
 }
 
@@ -59,8 +59,8 @@ type logFile struct {
 	pid    int
 	bursts []burst      // by which the output of a job is put in order
 	marks  *os.File     // says which task wrote what
-	marked int          // how often it was written to
-	writes raygo.TaskID // that wrote last
+	marked int          // marks written
+	writes raygo.TaskID // the task that wrote last
 	old    bool         // an earlier run of this peer wrote it
 }
 
@@ -134,7 +134,7 @@ func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte)
 	}
 	n, err := f.f.WriteAt(append(bytes.Clone(line), '\n'), f.size)
 	if err != nil {
-		return err // what is written of the line is written over by the next
+		return err // the next line overwrites a partial write
 	}
 	from := f.size
 	f.size += int64(n)

@@ -27,10 +27,10 @@ type Reader struct {
 	job  raygo.JobID // when the task is zero
 	old  []segment   // of the task, before this peer was started
 	done map[*logFile]int64
-	left []logPart // that are still to be read, before it is looked for more
+	left []logPart // unread parts; refilled when empty
 	by   *burst    // who wrote the piece that was read last, of a job
 	pid  int
-	gone bool // said that something is missing
+	gone bool // logGone has been returned
 }
 
 // logPart is a segment and, when a whole job is read, its burst.

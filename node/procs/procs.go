@@ -1,12 +1,10 @@
 // Package procs owns how many CPUs a peer's process runs its own goroutines on:
 // one as long as that is enough, all of them when it is not.
 //
-// A call that is made alone passes through a peer as a chain of goroutines that
-// wake each other, one at a time. With several CPUs to use, Go's scheduler has
-// most of those wake-ups wake a thread on another CPU as well, to see whether
-// there is more to do. There never is, and to wake an idle CPU takes longer than
-// the work: on one CPU such a call takes a quarter to a third less time. Tasks are
-// not concerned, since they run in processes of their own.
+// A single call passes through a peer as a chain of goroutines that wake each other. With several
+// CPUs, most of these wake-ups also wake a thread on another CPU, which finds nothing to do. That
+// takes longer than the work itself: on one CPU, such a call takes a quarter to a third less time.
+// Tasks are not affected, because they run in their own processes.
 package procs
 
 import (
@@ -20,23 +18,19 @@ import (
 )
 
 const (
-	// look is how often the process looks at what it has used: a burst that begins
-	// on one CPU has all of them after two looks.
+	// look is how often CPU use is sampled. A burst gets all CPUs within two samples.
 	look = 20 * time.Millisecond
-	// rest is how often it does while next to nothing is used, unless sockets are: to
-	// look would be most of what an idle peer does.
+	// rest is the interval while the process and its sockets are idle. Sampling would otherwise be
+	// most of an idle peer's work.
 	rest = time.Second
-	// widen is the share of one CPU in use from which one is not enough, narrow the
-	// share up to which one would be.
+	// The process takes all CPUs when it uses widen of one. At narrow or below, one is enough.
 	widen, narrow = 0.75, 0.6
-	// calm is how many looks in a row must find little in use before all CPUs but
-	// one are given up.
+	// calm is how many samples in a row must be at or below narrow before it goes back to one CPU.
 	calm = 25
 )
 
-// Adapt governs the process until ctx ends, and leaves it with all CPUs. It is for
-// a process that is a peer and nothing else, once in each. Where there is one CPU
-// only, or the user has set GOMAXPROCS, it does nothing.
+// Adapt adjusts GOMAXPROCS until ctx ends, then restores the default. Call it once, and only in a
+// dedicated peer process. It does nothing if there is one CPU or the user has set GOMAXPROCS.
 func Adapt(ctx context.Context) {
 	if runtime.GOMAXPROCS(0) == 1 || os.Getenv("GOMAXPROCS") != "" {
 		return
@@ -46,7 +40,7 @@ func Adapt(ctx context.Context) {
 	at, used := time.Now(), cpuTime()
 	next := time.NewTimer(look)
 	defer next.Stop()
-	var inUse <-chan struct{} // nil but while it rests
+	var inUse <-chan struct{} // set only while resting
 	for {
 		select {
 		case <-ctx.Done():
@@ -57,7 +51,7 @@ func Adapt(ctx context.Context) {
 		now, u := time.Now(), cpuTime()
 		little := u-used < look/10
 		switch was := g.wide; {
-		case inUse != nil: // what was used may all be of the last moment
+		case inUse != nil: // an average over a long rest says little about the present
 		case g.look(u-used, now.Sub(at)) == was:
 		case was:
 			runtime.GOMAXPROCS(1)
@@ -74,7 +68,7 @@ func Adapt(ctx context.Context) {
 	}
 }
 
-// governor decides from what was used of CPUs from one look to the next.
+// governor chooses between one CPU and all, from samples of CPU use.
 type governor struct {
 	wide  bool // on all CPUs
 	quiet int  // looks in a row that found little in use

@@ -19,8 +19,8 @@ import (
 
 const (
 	installSeconds = 600
-	// failureKept is how long a job does not try a failed installation again. All its workers that
-	// waited would try one after another, and each of them several times.
+	// failureKept is how long a failed installation is not retried. Otherwise every waiting worker
+	// would repeat it.
 	failureKept = 30 * time.Second
 	// workVariable lets a requirement name a file of the working directory. The name is Ray's.
 	workVariable = "RAY_RUNTIME_ENV_CREATE_WORKING_DIR"
@@ -129,7 +129,7 @@ func (j *Job) install(
 	if err := room.Run(ctx, &c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	made, err := fs.Sub(root.FS(), target) // a link in there leads nowhere outside of the room
+	made, err := fs.Sub(root.FS(), target) // keeps symbolic links from leading out of the room
 	if err != nil {
 		return err
 	}

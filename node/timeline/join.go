@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Share turns q into the question for each of so many peers: the same window, a share of the bars.
+// Share turns q into the query for each peer: the same window, and an equal share of the bars.
 func (s *Scene) Share(q ipc.Query, peers int) *ipc.Query {
 	q.From, q.To, q.Limit = s.stream.From, s.stream.To, max(s.most/peers, 100)
 	return &q

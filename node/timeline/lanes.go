@@ -22,7 +22,7 @@ type mark struct {
 	stretch
 	count  int
 	busy   int64 // nanoseconds that they fill
-	weight int64 // by how much the function has more of that than the others
+	weight int64 // the leading function's margin in a majority vote by time
 	narrow bool  // each was narrower than a column
 }
 
@@ -59,7 +59,7 @@ func (d *drawing) coarsen(column int64) {
 	}
 }
 
-// smooth joins neighbours where nobody would see that they are several.
+// smooth merges neighbouring marks that would look like one anyway.
 func (d *drawing) smooth() {
 	kept := d.marks[:0]
 	for _, m := range d.marks {

@@ -17,10 +17,10 @@ import (
 
 // Bounds of a stream.
 const (
-	streamSpan  = time.Minute // up to now, if the question does not say
-	streamWidth = 1_000       // columns, likewise
+	streamSpan  = time.Minute // default window, up to now
+	streamWidth = 1_000       // default number of columns
 	maxWidth    = 10_000
-	maxLanes    = 500 // of one peer; those that did nothing for longest are left out
+	maxLanes    = 500 // per peer; the least recently active are left out
 	maxBars     = 60_000
 )
 
@@ -30,7 +30,7 @@ type Scene struct {
 	most                  int   // bars
 	job                   raygo.JobID
 	lanes                 map[laneKey]*lane
-	order                 []*lane // those that did something last come first
+	order                 []*lane // most recently active first
 	functions             map[string]int
 	stream                *ipc.Stream
 
@@ -49,7 +49,7 @@ type laneKey struct {
 // lane is what one worker did.
 type lane struct {
 	laneKey
-	next int64 // when what it did after that began
+	next int64 // start of the earliest run drawn so far; drawing goes backwards
 
 	ran, waits, spans drawing
 }
@@ -66,7 +66,8 @@ func (s *Scene) Book(b *history.Book, away map[string]bool, sees func(job string
 		s.within(int(w.PID), stretch{start: w.Start, end: w.End, function: -1, kind: ipc.BarWaited, task: w.Task})
 	}
 	for i := range spans {
-		if note := &spans[i].Note; sees(note.Task.Job().String()) { // its name is in the words of the program
+		if note := &spans[i].Note; sees(note.Task.Job().String()) {
+			// a span's name comes from the program, so it is private
 			s.within(spans[i].PID, stretch{
 				start: note.Start.UnixNano(), end: note.End.UnixNano(), function: s.function(note.Span),
 				kind: ipc.BarSpan, task: note.Task, attempt: note.Attempt,
@@ -192,7 +193,7 @@ func (s *Scene) ended(r *history.Attempt) {
 	})
 }
 
-// lost finds a worker of a lost peer that could have run something up to that moment.
+// lost picks a stand-in lane of a lost peer that is free until end.
 func (s *Scene) lost(k *laneKey, end int64) bool {
 	for k.pid = -1; k.pid >= -maxLanes; k.pid-- {
 		if l := s.lanes[*k]; l == nil || l.next >= end {
@@ -202,7 +203,7 @@ func (s *Scene) lost(k *laneKey, end int64) bool {
 	return false
 }
 
-// within draws what a task did in its run.
+// within draws a span or a wait inside a task's run.
 func (s *Scene) within(pid int, what stretch) {
 	if l := s.lanes[laneKey{pid: pid}]; l != nil && s.shows(what.task.Job(), what.start, what.end) {
 		if what.kind == ipc.BarSpan {
@@ -235,7 +236,7 @@ func (s *Scene) Stream(peer string) *ipc.Stream {
 	return s.stream
 }
 
-// smooth says how many bars there are now.
+// smooth smooths all lanes and returns the number of bars.
 func (s *Scene) smooth() (bars int) {
 	for _, l := range s.order {
 		for _, d := range l.drawings() {

@@ -20,7 +20,7 @@ type sketch struct {
 	lanes     []*lane // nil if they have more than maxSketch marks
 }
 
-// attempts draws the attempts that have ended, but for those of the peers that draw their own.
+// attempts draws the attempts that have ended, except those of the peers that draw their own.
 func (s *Scene) attempts(b *history.Book, away map[string]bool) {
 	shown := func(r *history.Attempt) bool {
 		return (r.Peer == nil || !away[*r.Peer]) && (s.job.IsZero() || r.Task.Job() == s.job)
@@ -93,7 +93,7 @@ func newSketch(records []history.Attempt, column int64, job raygo.JobID) *sketch
 	k, marks := &sketch{column: column, job: job, functions: s.stream.Functions}, 0
 	for _, l := range s.order {
 		marks += len(l.ran.marks)
-		l.ran.marks = slices.Clone(l.ran.marks) // without the room to grow
+		l.ran.marks = slices.Clone(l.ran.marks) // drops spare capacity
 	}
 	if marks <= maxSketch {
 		k.lanes = s.order

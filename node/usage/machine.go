@@ -37,7 +37,7 @@ func (m *Meter) Now() *ipc.MachineUse {
 	return u
 }
 
-// readGPUs has NVIDIA's program tell what the GPUs do.
+// readGPUs reads the GPUs' load with nvidia-smi.
 func (m *Meter) readGPUs(ctx context.Context) {
 	gpus, err := machine.ReadGPUs(ctx, m.smi, gpusWait)
 	if err != nil && ctx.Err() == nil {

@@ -1,5 +1,5 @@
-// Package usage owns the measuring of a peer's machine: what is used of it now, and the last hour
-// of that beside the peer's own counters.
+// Package usage owns the measurements of a peer's machine: its current load, and an hour's history
+// of that and of the peer's own counters.
 package usage
 
 import (
@@ -19,9 +19,9 @@ import (
 const (
 	seriesEvery  = 5 * time.Second
 	seriesPoints = int(time.Hour / seriesEvery)
-	gpusEvery    = 3 * seriesEvery // asking what they do starts a program
+	gpusEvery    = 3 * seriesEvery // less often, because it starts a program
 	gpusWait     = 3 * time.Second // for its answer
-	shareOver    = time.Second     // the shortest time over which a share of it says something
+	shareOver    = time.Second     // the shortest interval for a meaningful CPU share
 )
 
 // figures are the names in ipc.Figures, in the order in which points have them. Those
@@ -43,7 +43,7 @@ type point struct {
 type Meter struct {
 	disk string // a path on the disk that objects are written to
 	log  *slog.Logger
-	smi  string // the program that tells what GPUs do; "" for none
+	smi  string // path of nvidia-smi; "" for none
 
 	mu     sync.Mutex       // guards all below
 	points []point          // oldest first
@@ -55,7 +55,7 @@ type Meter struct {
 func New(disk string, gpus bool, log *slog.Logger) *Meter {
 	m := &Meter{disk: disk, log: log}
 	if gpus {
-		m.smi, _ = exec.LookPath("nvidia-smi") // without it nobody knows what they do
+		m.smi, _ = exec.LookPath("nvidia-smi") // without it, GPUs are not measured
 	}
 	return m
 }

@@ -18,15 +18,14 @@ type Op uint8
 const (
 	OpQuery    Op = iota + 1 // Body is an ipc.Query; answered by what a command would be told
 	OpProgram                // Body is a ProgramAsk; answered by a ProgramAnswer
-	OpSole                   // Body is empty; answered by a SoleAnswer: what of the peer's jobs only the asker has
+	OpSole                   // Body is empty; answered by a SoleAnswer
 	OpClock                  // Body is empty; answered by a ClockAnswer
 	OpQueryAll               // as OpQuery, but the peer that is asked asks all others too
 	OpShow                   // Body is a ShowAsk; answered by a ShowAnswer: a job is made known to the asker
-	OpLook                   // as OpQuery, for somebody who may not see into any job
+	OpLook                   // as OpQuery, for a caller with no access to any job
 )
 
-// Ask is a question. The answer comes within Wait milliseconds, or nobody wants
-// it any more.
+// Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
 type Ask struct {
 	ID   uint32 `cbor:"1,keyasint"`
 	Op   Op     `cbor:"2,keyasint"`
@@ -60,8 +59,8 @@ type ShowAsk struct {
 	Job raygo.JobID `cbor:"1,keyasint"`
 }
 
-// ShowAnswer says whether that was done, or whether the peer has heard of the job,
-// which another one owns or takes over.
+// ShowAnswer answers a ShowAsk. Shown means success. Heard means that the peer knows the job, but
+// another peer owns it or is taking it over.
 type ShowAnswer struct {
 	Shown bool `cbor:"1,keyasint,omitempty"`
 	Heard bool `cbor:"2,keyasint,omitempty"`
@@ -84,17 +83,16 @@ type Log struct {
 	Body []byte      `cbor:"2,keyasint"`
 }
 
-// ReadsLogs tells the owner of a job whether the sender has drivers of it, who read
-// its output.
+// ReadsLogs tells the owner of a job whether the sender has drivers that read its output.
 type ReadsLogs struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
 	Reads bool        `cbor:"2,keyasint,omitempty"`
 }
 
-// JobInfo is what executors are told of a job: the Info of sched.JobOpen.
+// JobInfo is what executors are told of a job: the Info of msg.JobOpen.
 type JobInfo struct {
 	Name      string            `cbor:"1,keyasint,omitempty"`
-	Program   string            `cbor:"2,keyasint,omitempty"` // what to show
+	Program   string            `cbor:"2,keyasint,omitempty"` // its name, for display
 	Functions map[string]string `cbor:"3,keyasint,omitempty"`
 	Dir       string            `cbor:"4,keyasint,omitempty"`
 	Logs      bool              `cbor:"5,keyasint,omitempty"`
@@ -122,7 +120,7 @@ func Encoded(v any) []byte {
 // Decoded reads what Encoded wrote.
 func Decoded(body []byte, into any) error { return decode(body, into) }
 
-// Frame is a frame of a kind that is no core's message: Log, Ask, Answer.
+// Frame encodes a frame that is not a core's message, such as Log, Ask or Answer.
 func Frame(k Kind, v any) ([]byte, error) {
 	b, err := frame(k, v)
 	if err == nil && len(b) > MaxFrame {

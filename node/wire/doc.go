@@ -1,11 +1,10 @@
 // Package wire owns the bytes of what peers say to each other on their task and
 // control streams.
 //
-// A frame of these streams is a head of two bytes, the version and the kind, and
-// a body. Bodies are core-deterministic CBOR with integer keys, but for Gossip,
-// whose body is the gossip package's own, and Part. Kinds and keys are only ever
-// added; a kind that a peer does not know is passed over, so that a newer peer
-// may say more.
+// A frame of these streams is a head of two bytes, the version and the kind, and a body. Bodies are
+// core-deterministic CBOR with integer keys, except for Gossip, whose body is the gossip package's
+// own, and Part. Kinds and keys are only ever added; a kind that a peer does not know is skipped,
+// so that a newer peer may say more.
 //
 // A frame has at most MaxFrame bytes. Batches that are longer are sent as several
 // messages of their kind. A single message that is longer is cut into frames of
@@ -39,7 +38,7 @@ const (
 	maxElements = 1 << 20 // of a list
 )
 
-// ErrFrame is wrapped by errors about bytes that are no frame of this protocol.
+// ErrFrame is wrapped by errors about malformed frames.
 var ErrFrame = errors.New("bad frame")
 
 // ErrTooLarge is wrapped when a message does not fit MaxMessage.

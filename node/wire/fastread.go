@@ -31,8 +31,8 @@ func fastBody(k Kind, body []byte) msg.Message {
 	return m
 }
 
-// fastReader takes items off b. After the first that is not as it should be
-// nothing is left, so that all that follows ends soon.
+// fastReader decodes items from b. After an error it empties b, so that all further reads fail
+// quickly.
 type fastReader struct {
 	b   []byte
 	bad bool
@@ -40,11 +40,11 @@ type fastReader struct {
 
 func (r *fastReader) fail() { r.b, r.bad = nil, true }
 
-// fields are where a map is being read: how many are left, and the key of this one.
+// fields is the position in a map: how many fields are left, and the current key.
 type fields struct{ left, key byte }
 
-// open takes the head of a map. No map has 24 keys: the count of one that claims
-// more only has to be too large.
+// open reads a map's head. No valid map has 24 keys, so larger counts are capped there and fail
+// later.
 func (r *fastReader) open() fields { return fields{left: byte(min(r.head(majorMap), 24))} }
 
 // next takes the key of the next field; false at the map's end.
@@ -90,7 +90,7 @@ func (r *fastReader) item() (major byte, v uint64) {
 // head is the number of an item that must be of a major type; 0 if it is not.
 func (r *fastReader) head(want byte) uint64 {
 	if len(r.b) > 0 {
-		if v := r.b[0] ^ want<<5; v < 24 { // most are
+		if v := r.b[0] ^ want<<5; v < 24 { // the common case: a one-byte head
 			r.b = r.b[1:]
 			return uint64(v)
 		}
@@ -137,7 +137,7 @@ func (r *fastReader) bool() bool {
 	return v
 }
 
-// string takes a string of a major type, which lies in the frame.
+// string reads a byte or text string. The result points into the frame.
 func (r *fastReader) string(major byte) []byte {
 	n := r.head(major)
 	if n > uint64(len(r.b)) {
@@ -159,7 +159,7 @@ func (r *fastReader) text() string {
 	return string(s)
 }
 
-// fill takes a string of exactly as many bytes as there is room for.
+// fill reads a byte string of exactly len(id) bytes into id.
 func (r *fastReader) fill(id []byte) {
 	s := r.string(majorBytes)
 	if len(s) != len(id) {
@@ -169,7 +169,8 @@ func (r *fastReader) fill(id []byte) {
 	copy(id, s)
 }
 
-// count takes the head of an array whose elements have at least so many bytes.
+// count reads an array's length, and checks that there are enough bytes left. least is the smallest
+// size of an element.
 func (r *fastReader) count(least int) int {
 	n := r.head(majorArray)
 	if n > maxElements || n > uint64(len(r.b)/least) {

@@ -75,8 +75,8 @@ func fresh(k Kind) msg.Message {
 	return messages[k]()
 }
 
-// Encode calls each with the frames of a message, in order. What each is given is
-// its own. ErrTooLarge says that a single task or result does not fit.
+// Encode calls each with the frames of a message, in order. each may keep them. ErrTooLarge says
+// that a single task or result does not fit.
 func Encode(m msg.Message, each func(frame []byte) error) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
@@ -98,7 +98,7 @@ func Encode(m msg.Message, each func(frame []byte) error) error {
 	return cut(b, each)
 }
 
-// halves splits a batch in two; nil if the message is none, or has one element.
+// halves splits a batch in two. It returns nil if m is not a batch or has only one element.
 func halves(m msg.Message) (left, right msg.Message) {
 	switch m := m.(type) {
 	case *msg.Assign:
@@ -108,7 +108,7 @@ func halves(m msg.Message) (left, right msg.Message) {
 			}
 		}
 	case *msg.Done:
-		if n := len(m.Results) / 2; n > 0 { // how the owner stands is said last, when all results are told
+		if n := len(m.Results) / 2; n > 0 { // Stands must arrive with the last results
 			return &msg.Done{Results: m.Results[:n]}, &msg.Done{Results: m.Results[n:], Stands: m.Stands}
 		}
 	case *msg.Holds:
@@ -127,8 +127,7 @@ func halves(m msg.Message) (left, right msg.Message) {
 	return nil, nil
 }
 
-// Decode reads a core's message from a frame. It is nil, without an error, for a
-// kind that is another's business or unknown.
+// Decode reads a core's message from a frame. For any other kind it returns nil and no error.
 func Decode(frame []byte) (msg.Message, error) {
 	k, body, err := KindOf(frame)
 	if err != nil {

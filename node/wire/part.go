@@ -28,7 +28,7 @@ func cut(b []byte, each func([]byte) error) error {
 	return nil
 }
 
-// Joiner puts messages together that were cut. One belongs to each stream.
+// Joiner reassembles messages from their Parts. Each stream needs its own.
 type Joiner struct {
 	have  []byte
 	parts int

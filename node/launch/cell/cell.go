@@ -18,28 +18,28 @@ import (
 type Cell struct {
 	conn  *net.UnixConn
 	proc  *os.Process
-	alone bool          // its process takes all others along
+	alone bool          // it is process 1 of a namespace, so killing it kills all
 	done  chan struct{} // closed when every process of it is dead
 
 	sending sync.Mutex // one message at a time
 
 	mu      sync.Mutex // guards the fields below
 	serial  uint64
-	asked   map[uint64]chan *answer         // who waits for the start of a worker
-	workers map[uint64]chan unix.WaitStatus // who waits for its end; there is room for it
-	over    bool                            // no more of either will come
+	asked   map[uint64]chan *answer         // for each worker's start
+	workers map[uint64]chan unix.WaitStatus // for each worker's end; buffered
+	over    bool                            // the cell has ended
 }
 
-// answer is a report with what came with it.
+// answer is a Report with the descriptors that came with it.
 type answer struct {
 	Report
 	fds []int
 }
 
-// Worker is what a worker is to be.
+// Worker describes a worker to start.
 type Worker struct {
 	Dir  string
-	Args []string // from the name on
+	Args []string // including argv[0]
 	Env  []string
 	// Program and Files are the worker's executable, and its descriptors from 0 on.
 	Program *os.File
@@ -48,9 +48,9 @@ type Worker struct {
 
 // Started is a worker that runs.
 type Started struct {
-	// PID is its process as this machine counts.
+	// PID is the process's ID in the peer's namespace.
 	PID int
-	// Ended has one value when the process has ended and its group is dead.
+	// Ended receives the status once the process has ended and its group was killed.
 	Ended <-chan unix.WaitStatus
 
 	id uint64
@@ -59,8 +59,8 @@ type Started struct {
 // ErrOver is wrapped by errors of a cell that has ended.
 var ErrOver = errors.New("the cell has ended")
 
-// Blank is the process of a cell that has no plan yet. Most of what a cell costs is the
-// start of its program, which can so be over when the cell is wanted.
+// Blank is a cell's process that has no plan yet. Starting the process is the slow part, so it can
+// be done in advance.
 type Blank struct {
 	proc       *os.Process
 	conn       *net.UnixConn
@@ -76,17 +76,17 @@ func Begin(namespaces bool) (*Blank, error) {
 	return b, nil
 }
 
-// Namespaces says whether the cell can be one with Plan.Namespaces.
+// Namespaces reports whether the process was started with its own namespaces.
 func (b *Blank) Namespaces() bool { return b.namespaces }
 
-// End ends a process that never came to be a cell, or not as planned, and waits for it.
+// End kills an unused process and waits for it.
 func (b *Blank) End() {
 	_ = b.proc.Kill()
 	_, _ = b.proc.Wait()
 	_ = b.conn.Close()
 }
 
-// Open makes a cell and waits until it is as planned. An error leaves nothing.
+// Open sends the plan and waits until the cell is set up. On an error the process is killed.
 func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
 	stop := context.AfterFunc(ctx, func() { _ = b.proc.Kill() })
 	var r Report
@@ -109,7 +109,7 @@ func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
 		conn: b.conn, proc: b.proc, alone: b.namespaces, done: make(chan struct{}),
 		asked: map[uint64]chan *answer{}, workers: map[uint64]chan unix.WaitStatus{},
 	}
-	go c.listen() // ends with the process; Done tells
+	go c.listen() // ends with the process, and closes done
 	return c, nil
 }
 
@@ -129,9 +129,9 @@ func (b *Blank) begin() error {
 		return errors.Join(err, b.conn.Close())
 	}
 	defer null.Close()
-	// Started by the link and not by a path: the program may have been replaced. Some of
-	// its packages come before this one, and do what they do in the peer, unheard. They
-	// find the peer's environment, which workers cannot look up.
+	// Use /proc/self/exe, because the program's file may have been replaced. Some packages are
+	// initialised before this one, so they get the peer's environment and their output is
+	// discarded. Workers cannot read that environment.
 	b.proc, err = os.StartProcess("/proc/self/exe", []string{Name}, &os.ProcAttr{
 		Env: append([]string{"GOMAXPROCS=2"}, os.Environ()...), Files: []*os.File{null, null, null, theirs, stderr},
 		Sys: b.process(),
@@ -142,9 +142,9 @@ func (b *Blank) begin() error {
 	return nil
 }
 
-// process is how the process of a cell is forked. It stays in the peer's session: Linux
-// shares the CPUs out among sessions first, and switches more between processes of
-// several. Calls took a tenth to a fifth more CPU time when workers had one of their own.
+// process returns the attributes of a cell's process. It stays in the peer's session, because Linux
+// shares CPUs among sessions first and switches more often between them. With their own session,
+// workers took 10 to 20 % more CPU time per call.
 func (b *Blank) process() *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Setpgid: true}
 	if !b.namespaces {
@@ -161,9 +161,9 @@ func (b *Blank) process() *syscall.SysProcAttr {
 	return a
 }
 
-// listen passes on what the cell says, to its end.
+// listen dispatches the cell's reports, and cleans up when the cell ends.
 func (c *Cell) listen() {
-	groups := map[uint64]int{} // of workers whose end was not told
+	groups := map[uint64]int{} // process groups of the running workers
 	for {
 		a := &answer{}
 		var err error
@@ -192,7 +192,7 @@ func (c *Cell) listen() {
 	c.End()
 	_, _ = c.proc.Wait() // how it ended tells nothing about the workers
 	for _, pid := range groups {
-		if !c.alone && pid > 1 { // a cell that was killed has ended nobody
+		if !c.alone && pid > 1 { // a killed cell could not kill its workers
 			_ = unix.Kill(-pid, unix.SIGKILL)
 		}
 	}
@@ -209,8 +209,8 @@ func (c *Cell) listen() {
 	close(c.done)
 }
 
-// Start starts a worker. It returns when the program has been executed, before it did
-// anything. An error of the execution wraps its errno.
+// Start starts a worker, and returns as soon as the exec has succeeded. If the exec fails, the
+// error wraps its errno.
 func (c *Cell) Start(w *Worker) (*Started, error) {
 	asked, ended := make(chan *answer, 1), make(chan unix.WaitStatus, 1)
 	c.mu.Lock()
@@ -230,7 +230,7 @@ func (c *Cell) Start(w *Worker) (*Started, error) {
 	err := send(c.conn, &Order{ID: id, Dir: w.Dir, Args: joined(w.Args), Env: joined(w.Env)}, fds...)
 	c.sending.Unlock()
 	if err != nil {
-		c.End() // it may have half an order
+		c.End() // the order may have been sent in part
 	}
 	a := <-asked // closed when the cell ends
 	if a != nil && a.Started {
@@ -248,8 +248,7 @@ func (c *Cell) Start(w *Worker) (*Started, error) {
 	return nil, errors.New(a.Error)
 }
 
-// pid is the process of a worker as this machine counts, which the kernel tells by
-// the descriptor of the process.
+// pid returns a worker's process ID in our namespace, which it reads from the pidfd.
 func (a *answer) pid() int {
 	defer closeAll(a.fds)
 	if len(a.fds) == 0 {
@@ -275,7 +274,7 @@ func (c *Cell) Kill(s *Started) {
 	_ = send(c.conn, &Order{ID: s.id, Kill: true}) // a cell that has ended has no workers
 }
 
-// End ends all that is in the cell. It does not wait: Done tells.
+// End kills every process in the cell. It does not wait; see Done.
 func (c *Cell) End() {
 	if c.alone {
 		_ = c.proc.Kill()
@@ -283,7 +282,7 @@ func (c *Cell) End() {
 	}
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	_ = send(c.conn, &Order{End: true}) // without it the end of the connection is the peer's
+	_ = send(c.conn, &Order{End: true}) // or the cell would assume that the peer died, and wait
 	_ = c.conn.CloseWrite()
 }
 

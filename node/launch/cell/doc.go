@@ -1,27 +1,23 @@
 // Package cell owns the process that the workers of one job live under, and what
 // they may reach.
 //
-// A cell is one process: a copy of the program that the peer is in, which the
-// peer starts under the name of raygo-cell and which never comes to that
-// program's main. It makes itself a place as its Plan says, starts workers there
-// when it is asked to, and says how each ended. Whatever a worker leaves behind,
-// daemons included, becomes a child of the cell, and ends with it. The cell ends
-// when its connection does, so nothing outlives a peer that was killed by more than
-// Plan.Patience, in which tasks clean up.
+// A cell is one process. The peer starts its own program again under the name raygo-cell, and this
+// package takes over before main. The cell sets up isolation as its Plan says, starts workers on
+// request, and reports how each ended. It adopts every process that a worker leaves behind, and
+// kills them when it ends. It ends when its connection does. So if the peer is killed, tasks have
+// at most Plan.Patience to clean up.
 //
 // # Why a process
 //
-// Only one that has a single thread can make a user namespace, and only process 1
-// of a process namespace takes all others along. A worker is neither: programs
-// do not expect to be process 1, and what is done to a thread of the peer stays
-// on it.
+// Only a single-threaded process can make a user namespace, and only process 1 of a PID namespace
+// takes all others with it when it dies. A worker cannot play that part, because programs do not
+// expect to be process 1. Nor can a thread of the peer, because restrictions on a thread are
+// permanent.
 //
-// # What holds workers
+// # How workers are confined
 //
-// The thread that starts them gives them what they cannot take off again: no new
-// privileges, no capabilities, a Landlock domain, a filter of system calls. With
-// Plan.Namespaces they see no process, no shared memory and no semaphore but those
-// of their job, and what Plan.Hide names is empty. The mounts that do this belong to
-// the cell. A worker has no right to undo them, and in a user namespace that it
-// makes for itself the kernel keeps them locked.
+// Workers inherit permanent restrictions from the thread that starts them: no new privileges, no
+// capabilities, a Landlock domain and a system call filter. With Plan.Namespaces they see only
+// their own job's processes, shared memory and semaphores, and the paths in Plan.Hide are empty. A
+// worker cannot undo these mounts, not even from a user namespace of its own.
 package cell

@@ -33,7 +33,7 @@ func (p *Plan) furnish() error {
 	for dir, m := range map[string]struct{ kind, options string }{
 		"/dev/shm":    {"tmpfs", "mode=1777"},
 		"/dev/mqueue": {"mqueue", ""},
-		"/dev/pts":    {"devpts", "newinstance,ptmxmode=0666,mode=0620"}, // nor can they read what is typed elsewhere
+		"/dev/pts":    {"devpts", "newinstance,ptmxmode=0666,mode=0620"}, // hides other terminals
 	} {
 		if _, err := os.Stat(dir); err != nil {
 			continue
@@ -47,13 +47,13 @@ func (p *Plan) furnish() error {
 		!errors.Is(err, unix.EINVAL) {
 		return fmt.Errorf("close control groups: %w", err)
 	}
-	// In a container that hides parts of /proc an ordinary user cannot have another
-	// one. Workers then see the machine's, where they can open nothing but their own.
+	// This fails for an ordinary user in a container that masks parts of /proc. Workers then see
+	// the machine's /proc, but can open only their own entries.
 	_ = unix.Mount("proc", "/proc", "proc", harmless, "")
 	return nil
 }
 
-// kept is something below a hidden directory that is to be there again.
+// kept is a path inside a hidden directory that stays visible.
 type kept struct {
 	path     string
 	fd       int
@@ -61,9 +61,9 @@ type kept struct {
 	writable bool
 }
 
-// hide makes what is hidden empty, but for what is kept.
+// hide empties the paths in Hide, except for those in Keep and Show.
 func (p *Plan) hide() error {
-	defer unix.Umask(unix.Umask(0o022)) // other users pass the directories that are made here
+	defer unix.Umask(unix.Umask(0o022)) // other users must be able to enter the new directories
 	hidden := outermost(p.Hide)
 	var again []kept
 	defer func() {
@@ -106,8 +106,8 @@ func (p *Plan) hide() error {
 	return nil
 }
 
-// cover mounts nothing over a file or an empty directory over a directory. What is
-// not there, or closed to this user anyway, needs neither.
+// cover mounts /dev/null over a file, or an empty tmpfs over a directory. It skips paths that are
+// missing or inaccessible.
 func cover(path string) (dir bool, err error) {
 	st, err := os.Stat(path)
 	switch {
@@ -121,7 +121,7 @@ func cover(path string) (dir bool, err error) {
 	return false, unix.Mount(os.DevNull, path, "", unix.MS_BIND, "")
 }
 
-// restore puts something back to where it was.
+// restore mounts a kept path back in its place.
 func (k *kept) restore() error {
 	if err := os.MkdirAll(filepath.Dir(k.path), 0o755); err != nil {
 		return err
@@ -142,8 +142,7 @@ func (k *kept) restore() error {
 	return readOnly(k.path, 0)
 }
 
-// readOnly keeps whoever sees a mount from changing what is there. Kernels before 5.12
-// cannot.
+// readOnly makes a mount read-only. It does nothing on kernels before 5.12.
 func readOnly(path string, flags uint) error {
 	err := unix.MountSetattr(unix.AT_FDCWD, path, flags, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY})
 	if errors.Is(err, unix.ENOSYS) {
@@ -152,9 +151,8 @@ func readOnly(path string, flags uint) error {
 	return err
 }
 
-// program is the path to execute a program by, of which a descriptor is given. One that
-// the peer keeps is executed where it is read-only: jobs that run the same program
-// share the file, and its user could change it by the link that each process has.
+// program returns the path by which to execute the program at fd. It prefers the read-only mount
+// from Keep. Jobs share the file, and a worker could otherwise change it through /proc/self/exe.
 func (p *Plan) program(fd int) string {
 	link := fmt.Sprintf("/proc/self/fd/%d", fd)
 	if !p.Namespaces {

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A program that was started to be a cell is one before its own code runs.
+// A process started under Name becomes a cell here, before main runs.
 func init() {
 	if len(os.Args) == 1 && os.Args[0] == Name {
 		os.Exit(run())
@@ -28,7 +28,7 @@ type inside struct {
 	plan   Plan
 	starts chan *started
 
-	mu      sync.Mutex     // guards workers; forks, ends and what is said of them happen one at a time
+	mu      sync.Mutex     // guards workers, and keeps forks, exits and their reports in order
 	workers map[int]uint64 // IDs by process
 
 	fewer chan struct{} // told when a worker has ended
@@ -46,7 +46,7 @@ const (
 	stderrFD = 4
 )
 
-// run is the life of a cell.
+// run is a cell's main function. It returns the exit code.
 func run() int {
 	if err := errors.Join(unix.Dup3(stderrFD, 2, 0), unix.Close(stderrFD), os.Chdir("/")); err != nil {
 		return 2
@@ -71,11 +71,11 @@ func run() int {
 	return 0
 }
 
-// settle makes the place in which workers are to live.
+// settle sets up the cell as its plan says.
 func (c *inside) settle() error {
 	name := append([]byte(Name), 0)
 	if err := unix.Prctl(unix.PR_SET_NAME, uintptr(unsafe.Pointer(&name[0])), 0, 0, 0); err != nil {
-		return fmt.Errorf("take a name: %w", err) // this is the process's first thread, so it is the process's name
+		return fmt.Errorf("take a name: %w", err) // on the main thread, this names the process
 	}
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("adopt what workers leave behind: %w", err)
@@ -83,7 +83,8 @@ func (c *inside) settle() error {
 	if err := leaveTerminal(); err != nil {
 		return err
 	}
-	// What the cell has a handler for does not end it, and workers start without.
+	// Catch all signals, so that they do not end the cell. Workers would inherit ignored signals,
+	// but not handlers.
 	signal.Notify(make(chan os.Signal, 1))
 	ends := make(chan os.Signal, 1)
 	signal.Notify(ends, unix.SIGCHLD)
@@ -96,7 +97,7 @@ func (c *inside) settle() error {
 		}
 	}
 	ready := make(chan error)
-	go c.fork(ready) // ends with the process, as the next
+	go c.fork(ready) // this goroutine and the next end with the process
 	if err := <-ready; err != nil {
 		return err
 	}
@@ -135,8 +136,7 @@ func (p *Plan) limit() error {
 	return nil
 }
 
-// bide leaves workers time to end by themselves: their connections to the peer have
-// ended like this one.
+// bide gives workers Plan.Patience to exit by themselves after the peer has died.
 func (c *inside) bide() {
 	limit := time.After(c.plan.Patience)
 	for {
@@ -196,7 +196,7 @@ func (c *inside) start(s *started) {
 		c.workers[pid] = s.ID
 		r.Started, r.PID = true, pid
 		if fd, err := unix.PidfdOpen(pid, 0); err == nil {
-			_ = send(c.conn, &r, fd) // the end of the connection is obey's to notice, here as below
+			_ = send(c.conn, &r, fd) // errors are ignored: obey notices a broken connection
 			_ = unix.Close(fd)
 			return
 		}
@@ -213,8 +213,8 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	}
 	attr := &syscall.ProcAttr{Dir: s.Dir, Env: split(s.Env), Sys: &syscall.SysProcAttr{Setpgid: true}}
 	if os.Getpid() != 1 {
-		// If this process is killed there is nobody to end the rest. A worker ends its
-		// group on this signal, and when its connection closes.
+		// Without a PID namespace, workers would survive if the cell were killed. A worker kills
+		// its own group on this signal, and when its connection closes.
 		attr.Sys.Pdeathsig = syscall.SIGTERM
 	}
 	if p.User != Same {
@@ -228,7 +228,7 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	for _, fd := range s.fds[1:] {
 		attr.Files = append(attr.Files, uintptr(fd))
 	}
-	// The child renumbers its descriptors just above the highest of these.
+	// Move the program's descriptor out of the way: the child shuffles its own just above top.
 	program, err := unix.FcntlInt(uintptr(s.fds[0]), unix.F_DUPFD_CLOEXEC, top+32)
 	if err != nil {
 		return 0, errors.New("move a descriptor: " + err.Error())
@@ -243,7 +243,7 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	return pid, err
 }
 
-// credential is who the workers are.
+// credential returns the workers' user and groups.
 func (p *Plan) credential() *syscall.Credential {
 	c := &syscall.Credential{Uid: uint32(p.User), Gid: uint32(p.User)}
 	for _, g := range p.Groups {
@@ -252,8 +252,7 @@ func (p *Plan) credential() *syscall.Credential {
 	return c
 }
 
-// own gives workers the pipes that they write to, or they could not open them as
-// /dev/stdout.
+// own makes the workers' user the owner of their pipes, so that they can open /dev/stdout.
 func (p *Plan) own(fds []int) {
 	for _, fd := range fds {
 		var st unix.Stat_t
@@ -275,7 +274,7 @@ func (c *inside) kill(id uint64) {
 	}
 }
 
-// reap takes in whatever has ended, and reports whether there are children left.
+// reap collects the children that have ended, and reports whether any are left.
 func (c *inside) reap() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -295,7 +294,7 @@ func (c *inside) reap() bool {
 			continue
 		}
 		delete(c.workers, pid)
-		_ = unix.Kill(-pid, unix.SIGKILL) // the number is the group's while that has members
+		_ = unix.Kill(-pid, unix.SIGKILL) // the ID is not reused while the group has members
 		_ = send(c.conn, &Report{ID: id, Ended: true, Status: status})
 		select {
 		case c.fewer <- struct{}{}:
@@ -304,14 +303,13 @@ func (c *inside) reap() bool {
 	}
 }
 
-// endAll ends whatever came of the workers. Process 1 need not: the kernel does it.
+// endAll kills all descendants. For process 1 of a namespace, the kernel does that.
 func (c *inside) endAll() {
 	if os.Getpid() == 1 {
 		return
 	}
 	for {
-		// What is started behind the back of this look has a parent that it finds, whose
-		// end makes for the next one.
+		// A process forked after this scan is found in the next round, once its parent has died.
 		for _, pid := range descendants(os.Getpid()) {
 			_ = unix.Kill(pid, unix.SIGKILL)
 		}

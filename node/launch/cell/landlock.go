@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ScopeABI is the version of Landlock that knows scopes: a process in one reaches no
-// process outside of it by a signal or an abstract socket.
+// ScopeABI is the first Landlock version with scopes, which stop signals and abstract sockets from
+// leaving a domain.
 const ScopeABI = 6
 
-// Rights that Landlock takes away under hidden directories, all but listing them: the
-// parents of hidden directories could not be listed either.
+// Rights that Landlock denies under hidden directories. Listing stays allowed, or their parents
+// could not be listed either.
 const (
 	fileRights = unix.LANDLOCK_ACCESS_FS_READ_FILE | unix.LANDLOCK_ACCESS_FS_WRITE_FILE
 	dirRights  = unix.LANDLOCK_ACCESS_FS_REMOVE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE |
@@ -33,8 +33,8 @@ func LandlockABI() (int, error) {
 	return int(n), nil
 }
 
-// landlock gives the calling thread a domain of its own, as far as the kernel knows
-// that. Processes of one domain cannot trace those of another, nor look into them.
+// landlock gives the calling thread a domain of its own, with the features that the kernel has.
+// Processes of one domain cannot trace those of another, nor look into them.
 func (p *Plan) landlock() error {
 	attr := unix.LandlockRulesetAttr{}
 	size := unsafe.Sizeof(attr.Handled_access_fs)

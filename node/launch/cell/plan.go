@@ -10,31 +10,30 @@ import (
 // it was started to be one.
 const Name = "raygo-cell"
 
-// Same is the User of a Plan whose workers are who the peer is.
+// Same, as Plan.User, runs workers as the peer's user.
 const Same = -1
 
 // Plan says what the workers of a cell may reach.
 type Plan struct {
-	// Confined is false for a job that is trusted like the peer itself. Its workers
-	// cannot signal processes outside of the cell, by mistake or otherwise, but
-	// nothing else below is kept from them.
+	// Confined is false for a trusted job. Nothing is hidden from its workers, but Landlock still
+	// keeps them from signalling processes outside the cell.
 	Confined bool
-	// Namespaces gives the cell processes, mounts and shared memory of its own. Open sets
-	// it as the cell was begun.
+	// Namespaces gives the cell processes, mounts and shared memory of its own. Open sets it to
+	// what Begin was given.
 	Namespaces bool
-	// User is who the workers are, as user and as group, or Same.
+	// User is the workers' user and group ID, or Same.
 	User int
-	// Groups are the other groups of such a user.
+	// Groups are that user's supplementary groups.
 	Groups []int
-	// Hide lists the files and directories that are empty for workers. Without
-	// namespaces Landlock closes them. It only knows what is allowed: what comes into
-	// being later, beside a hidden file or one of its parents, is closed as well.
+	// Hide lists files and directories that look empty to workers. Without namespaces, Landlock
+	// denies access to them instead. Landlock has only allow rules, so it also denies anything
+	// created later next to a hidden path or one of its parents.
 	Hide []string
-	// Keep lists what stays although it lies in a directory of Hide.
+	// Keep lists paths inside hidden directories that stay visible.
 	Keep []string
-	// Show lists directories that stay likewise, but only to be read. They are absolute.
+	// Show is like Keep, for read-only directories. The paths are absolute.
 	Show []string
-	// Landlock is the kernel's version of it, 0 to do without.
+	// Landlock is the kernel's Landlock version; 0 turns it off.
 	Landlock int
 	// DataLimit bounds the private memory of each worker (RLIMIT_DATA), in bytes; 0
 	// does not.
@@ -43,25 +42,23 @@ type Plan struct {
 	Patience time.Duration
 }
 
-// Order is one thing that a peer asks of a cell: to start a worker or to kill it.
-// With the first come descriptors: the program, and those that the worker has
-// from 0 on.
+// Order asks a cell to start or kill a worker. An order to start comes with descriptors: the
+// program's, then the worker's own from 0 on.
 type Order struct {
 	ID   uint64
 	Kill bool   `json:",omitempty"`
-	End  bool   `json:",omitempty"` // all of the cell, at once
+	End  bool   `json:",omitempty"` // end the whole cell at once
 	Dir  string `json:",omitempty"`
 	Args []byte `json:",omitempty"` // each ends with a zero byte, as Env
 	Env  []byte `json:",omitempty"`
 }
 
-// Report is what a cell says: of itself with ID 0, of a worker with the ID of its
-// Order. With the start of a worker comes a descriptor of the process, which the
-// peer knows by another number.
+// Report is a message from a cell: about itself if ID is 0, otherwise about the worker of that
+// Order. A worker's start comes with a pidfd, because its PID may differ in the peer's namespace.
 type Report struct {
 	ID      uint64
 	Started bool            `json:",omitempty"`
-	PID     int             `json:",omitempty"` // as the cell counts
+	PID     int             `json:",omitempty"` // in the cell's namespace
 	Errno   unix.Errno      `json:",omitempty"` // why a program could not be executed
 	Error   string          `json:",omitempty"` // why anything else could not be done
 	Ended   bool            `json:",omitempty"`

@@ -11,11 +11,11 @@ import (
 // Bits of a thread's credentials (PR_SET_SECUREBITS), each with its lock.
 const (
 	rootIsNobody  = 1<<0 | 1<<1 // executing a program as user 0 gives no capabilities
-	capsUntilExec = 1<<2 | 1<<3 // becoming another user does not take them; executing a program does
+	capsUntilExec = 1<<2 | 1<<3 // capabilities survive a change of user, until exec
 )
 
-// restrict puts on the calling thread what its children shall inherit. The calling
-// goroutine is locked to the thread for good.
+// restrict applies to the calling thread the restrictions that workers inherit. The goroutine must
+// stay locked to it.
 func (p *Plan) restrict() error {
 	if p.Confined {
 		if err := dropCapabilities(); err != nil {
@@ -33,9 +33,9 @@ func (p *Plan) restrict() error {
 	return p.landlock()
 }
 
-// dropCapabilities has programs that the thread executes begin without capabilities,
-// whoever the user is. The thread keeps its own until then: a program that only root
-// may execute can so become a worker of another user.
+// dropCapabilities makes programs that the thread executes start without capabilities, even as
+// root. The thread keeps its own until the exec, so a program that only root may execute can still
+// run as another user.
 func dropCapabilities() error {
 	if Can(unix.CAP_SETPCAP) {
 		if err := unix.Prctl(unix.PR_SET_SECUREBITS, rootIsNobody|capsUntilExec, 0, 0, 0); err != nil {
@@ -60,9 +60,8 @@ func Can(capabilities ...int) bool {
 	return true
 }
 
-// calls are the numbers of prlimit64, the one system call that reaches other
-// processes of the same user although neither Landlock nor the rules for tracing
-// allow it. 32-bit programs have numbers of their own.
+// calls are the numbers of prlimit64, by architecture. It can change other processes of the same
+// user, and neither Landlock nor the ptrace rules stop it. 32-bit programs use different numbers.
 var calls = map[string][]struct{ arch, number uint32 }{
 	"amd64": {{unix.AUDIT_ARCH_X86_64, 302}, {unix.AUDIT_ARCH_X86_64, 302 | 1<<30}, {unix.AUDIT_ARCH_I386, 340}},
 	"arm64": {{unix.AUDIT_ARCH_AARCH64, 261}, {unix.AUDIT_ARCH_ARM, 369}},
@@ -76,7 +75,7 @@ const (
 	atArgs   = 16
 )
 
-// filter lets prlimit64 set limits of nobody but the caller.
+// filter lets prlimit64 set only the caller's own limits.
 func filter() error {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}
@@ -93,14 +92,14 @@ func filter() error {
 		code = append(code,
 			load(atArch), unless(c.arch, 9),
 			load(atNumber), unless(c.number, 7),
-			load(atArgs), when(0, 5), // of the caller itself
-			load(atArgs+16), unless(0, 2), // new limits
+			load(atArgs), when(0, 5), // allow pid 0, the caller
+			load(atArgs+16), unless(0, 2), // allow if the new limits are NULL
 			load(atArgs+20), when(0, 1),
 			end(unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM)),
 		)
 	}
 	if len(code) == 0 {
-		return nil // other machines do without
+		return nil // no filter on other architectures
 	}
 	code = append(code, end(unix.SECCOMP_RET_ALLOW))
 	prog := unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]}

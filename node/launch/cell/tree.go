@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// process is what /proc says of one.
+// process is a process as /proc describes it.
 type process struct {
 	name   string
 	parent int
@@ -32,7 +32,7 @@ func look(pid int) (process, error) {
 	return process{name: s[from+1 : to], parent: parent}, err
 }
 
-// descendants are the processes that come from one, as far as their parents live.
+// descendants lists a process's children, their children, and so on.
 func descendants(of int) []int {
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
@@ -55,7 +55,7 @@ func descendants(of int) []int {
 	return all
 }
 
-// line are a process and those that it comes from, by number, with their names.
+// line returns the names of a process and its ancestors, by PID.
 func line(pid int) (map[int]string, error) {
 	all := map[int]string{}
 	for at := pid; at > 1; {
@@ -65,7 +65,7 @@ func line(pid int) (map[int]string, error) {
 			all[at] = p.name
 			at = p.parent
 		case errors.Is(err, fs.ErrNotExist) && at != pid:
-			at = pid // a parent ended on the way: there is another now
+			at = pid // an ancestor has just ended: start over
 		default:
 			return nil, fmt.Errorf("look at process %d: %w", at, err)
 		}
@@ -73,10 +73,9 @@ func line(pid int) (map[int]string, error) {
 	return all, nil
 }
 
-// Holds reports whether a process is of a cell, of this peer or another: a worker, or
-// something that one started. Nothing gets out of a cell, since what loses its
-// parent is adopted by it. Cells that this process is in itself do not count: a task
-// may start a peer of its own, and use it.
+// Holds reports whether a process is in a cell of any peer. No process can leave a cell, because
+// the cell adopts those whose parent dies. Cells that also contain the caller do not count: a task
+// may start and use its own peer.
 func Holds(pid int) (bool, error) {
 	theirs, err := line(pid)
 	if err != nil {

@@ -111,8 +111,8 @@ func connOf(fd int) (*net.UnixConn, error) {
 	return u, nil
 }
 
-// joined and split are how lists of strings travel: they may have any byte but
-// zero, as the kernel takes them.
+// joined encodes strings with a zero byte after each, and split decodes them. Unlike JSON strings,
+// they need not be UTF-8.
 func joined(list []string) []byte {
 	if len(list) == 0 {
 		return nil
