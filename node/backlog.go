@@ -11,8 +11,8 @@ import (
 // Limits on what is queued for a slow peer. The link's own limit is far higher, and reaching it
 // drops the link.
 const (
-	linkBacklog = 16 << 20 // bytes queued for it after which others wait
-	maxHeld     = 1 << 20  // answers to its processes that wait
+	linkBacklog = 16 << 20 // queued bytes above which the peer counts as slow
+	maxHeld     = 1 << 20  // answers held back for its processes
 	backlogLook = time.Millisecond
 	haltLook    = 20 * time.Millisecond
 )

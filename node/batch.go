@@ -15,7 +15,7 @@ type batch struct {
 
 func (b *batch) submit() *msg.Submit {
 	b.submits = append(b.submits, msg.Submit{})
-	return &b.submits[len(b.submits)-1] // one in a slab that is outgrown stays valid
+	return &b.submits[len(b.submits)-1] // earlier pointers stay valid when the slab grows
 }
 
 // result gives a result with room for n outcomes.
@@ -66,7 +66,7 @@ func alike(a, b msg.Event) bool {
 	return false
 }
 
-// do lets the events happen and forgets them.
+// do steps the core through the events and empties the batch.
 func (b *batch) do(n *Node) {
 	if len(b.events) == 0 {
 		return

@@ -50,8 +50,8 @@ func (h meshHandler) MayFetch(id string, k swarm.Key) bool {
 	return false
 }
 
-// heed is what a client's message comes to. About a job that is not theirs it says
-// nothing, but that it has no part in it, for which a new owner of the job waits.
+// heed filters a client's message. About another identity's job, a client may only say that it has
+// no part in it, which a new owner waits to hear.
 func (r *remote) heed(m msg.Message) msg.Message {
 	if h, ok := m.(*msg.Holds); ok {
 		for _, id := range h.Objects {
@@ -78,8 +78,8 @@ func (r *remote) heeds(id raygo.JobID) bool {
 	return j == nil || n.mesh.CallerAt(r.id).MayUse(j.identity)
 }
 
-// aboutJob is the job that a message has to do with by which a member comes to have a
-// part in it; zero for others, which change nothing for who has none.
+// aboutJob returns the job that a message would give its sender a part in. It returns zero for
+// other messages, which have no effect without such a part.
 func aboutJob(m msg.Message) raygo.JobID {
 	switch m := m.(type) {
 	case *msg.ProcJoined:

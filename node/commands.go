@@ -80,7 +80,8 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 	return report, nil
 }
 
-// recoverJob lists the detached jobs that wait here for a majority. It has the one in q.ID go on.
+// recoverJob lists the detached jobs that wait here for a majority. It lets the job in q.ID go on
+// without one.
 func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
 	if !a.Governs {
 		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")

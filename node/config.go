@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/node/launch"
 )
 
-// Config says what a peer is and may use. The zero value, completed by New, is
-// a peer of this machine alone that uses all of it.
+// Config says what a peer is and may use. The zero value, completed by New, is a peer that only
+// this machine can reach, and that offers no CPUs or GPUs.
 type Config struct {
 	// DataDir holds the peer's key, kept programs, logs and spill files; one
 	// peer at a time may use it. Default: $XDG_DATA_HOME/raygo, else
@@ -55,8 +55,8 @@ type Config struct {
 	// Isolation is the strongest of launch.Tiers to use for tasks. Default: the
 	// strongest that the machine allows.
 	Isolation string
-	// RequireIsolation is the weakest of them that a peer must have to run tasks of
-	// this one's jobs. Default: any.
+	// RequireIsolation is the weakest tier that a peer needs to run tasks of this peer's jobs.
+	// Default: any.
 	RequireIsolation string
 
 	// PutWait is how long a value may wait for room in the store. Default 30 s.
@@ -88,8 +88,8 @@ type Config struct {
 	// Record is a file for the scheduler's events, which 'raygo debug replay' reads. Recording
 	// stops at 1 GiB. Default: none.
 	Record string
-	// HistorySize bounds the bytes on disk of what tasks of this peer's jobs did; the
-	// oldest goes first. Default 256 MiB; negative keeps none. A private peer has none.
+	// HistorySize bounds the on-disk history of this peer's jobs, in bytes; the oldest goes first.
+	// Default 256 MiB; negative keeps none. A private peer has none.
 	HistorySize int64
 	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or
 	// JobLogOff. A private peer stores none.
@@ -133,11 +133,11 @@ type Config struct {
 	// GiveUp fails calls at once if this peer can never run them and no other peer can join.
 	// Default: they wait.
 	GiveUp bool
-	// QUIC, Relay, HolePunch, PortMap and MDNS turn on what they say.
+	// QUIC, Relay, HolePunch, PortMap and MDNS turn on the features of the same names in
+	// host.Config.
 	QUIC, Relay, HolePunch, PortMap, MDNS bool
-	// Reach says whether others can dial this peer, "public" or "private", in
-	// place of finding it out. Default: public, unless Relay, HolePunch or PortMap
-	// is on, with which it is found out.
+	// Reach says whether others can dial this peer: "public" or "private". Default: detected if
+	// Relay, HolePunch or PortMap is on, otherwise public.
 	Reach string
 
 	// Simulation makes a peer of a simulated machine, without sockets and
@@ -160,7 +160,7 @@ type Ready struct {
 // Version is the version of this build.
 const Version = "0.1.0"
 
-// defaultHistory is how many bytes of history a peer keeps if nobody says.
+// defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20
 
 // complete fills in defaults and checks the rest.

@@ -54,7 +54,7 @@ func openDataDir(c *Config) (*dataDir, error) {
 		d.path, err = os.MkdirTemp("", privatePrefix)
 	case c.DataDir == "":
 		d.path, err = defaultDataDir()
-	default: // workers run elsewhere, and their directories are in it
+	default: // absolute, because workers have other working directories
 		d.path, err = filepath.Abs(c.DataDir)
 	}
 	if err != nil {
@@ -71,7 +71,7 @@ func openDataDir(c *Config) (*dataDir, error) {
 	name := lockName
 	if private := c.Private && c.DataDir == ""; private {
 		sweepPrivate(d.path)
-		name = ".locking" // it gets its name when it is locked, or a sweep could come between
+		name = ".locking" // renamed once it is locked, or a sweep could remove the directory
 	}
 	d.lock, err = os.OpenFile(filepath.Join(d.path, name), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o600)
 	if err != nil {
@@ -153,7 +153,7 @@ func (d *dataDir) key() (crypto.PrivKey, error) {
 	if b, err = crypto.MarshalPrivateKey(key); err != nil {
 		return nil, err
 	}
-	return key, atomicfile.Write(path, b) // half a key would be a damaged one
+	return key, atomicfile.Write(path, b) // a half-written key would be unusable
 }
 
 func (d *dataDir) close() {

@@ -56,7 +56,7 @@ func (d *detachedJobs) jobMoved(e *msg.JobMoved) {
 	}
 }
 
-// jobFollowed has it published where a job is to be found. The loop is held.
+// jobFollowed publishes a job's owner and followers in the background. The loop is held.
 func (d *detachedJobs) jobFollowed(e *msg.JobFollowed) {
 	n := d.n
 	j := n.jobs[e.Job]
@@ -214,13 +214,13 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 		case errors.As(err, &f) && (f.Code == raygo.CodeRefused || f.Code == raygo.CodeNotYours):
 			return false, f
 		case errors.As(err, &f) && f.Code == raygo.CodeJobEnded:
-			none = f // unless another one has it: it may have changed hands
+			none = f // unless another peer has taken the job over
 		}
 	}
 	return again, none
 }
 
-// jobShown waits until the core knows a job that its owner makes known.
+// jobShown waits until a job that its owner has introduced is known here.
 func (d *detachedJobs) jobShown(ctx context.Context, id raygo.JobID) (*job, error) {
 	ctx, cancel := context.WithTimeout(ctx, mesh.AskWait)
 	defer cancel()

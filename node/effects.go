@@ -190,8 +190,8 @@ func (n *Node) ended(e *msg.Ended) {
 	}
 }
 
-// memoLookup answers whether the result of a call is known. Hashing stored
-// arguments can take its time and is done aside. The loop is held.
+// memoLookup answers whether the result of a call is known. Hashing stored arguments can be slow,
+// so it runs in the background. The loop is held.
 func (n *Node) memoLookup(e *msg.Memo) {
 	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
 	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}

@@ -64,7 +64,7 @@ func (n *Node) jobOpened(e *msg.JobOpened) {
 		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
 	}
 	j.of.Store(&e.Owner)
-	if j.identity = info.BelongsTo; e.Owner != n.id { // else it comes from this peer's own log
+	if j.identity = info.BelongsTo; e.Owner != n.id { // not for a job from this peer's own log
 		j.identity = n.mesh.Submitter(e.Owner, info.BelongsTo)
 	}
 	n.jobs[e.Job] = j
@@ -134,8 +134,7 @@ func (j *job) bringProgram(ctx context.Context) {
 	}
 }
 
-// programFrom asks the owner for the program's name, or others if it is gone, and
-// brings it.
+// programFrom asks for the program's CID and fetches the program.
 func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) {
 	n := j.n
 	if n.cfg.Simulation != nil {

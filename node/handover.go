@@ -56,8 +56,8 @@ func (d *detachedJobs) handOver(ctx context.Context) error {
 	}
 }
 
-// leaveWait is how long a peer that drains waits for what it cannot bring about: a majority for its
-// own jobs, and its replacement as a follower.
+// leaveWait is how long a draining peer waits for others: for a majority for its own jobs, and to
+// be replaced as a follower.
 const leaveWait = 5 * time.Second
 
 // leaveJobs hands this peer's detached jobs over, and waits until no log counts on its vote.

@@ -20,7 +20,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Of the HTTP port's token.
+// The HTTP port's token.
 const (
 	tokenFile = "http.token" // among the peer's keys
 	minToken  = 20           // characters

@@ -13,7 +13,7 @@ import (
 // user's peers.
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.path, n.cfg.Socket, filepath.Dir(ipc.DefaultSocket())}
-	// The spill directory may be one that tasks have their data in, too.
+	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
 	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.LoopbackDir, n.store.SpillPath()} {
 		if path != "" {
 			hide = append(hide, path)
@@ -28,7 +28,7 @@ func (n *Node) secrets() []string {
 // maxTier is the strongest tier that jobs here need.
 func (c *Config) maxTier() launch.Tier {
 	if c.Private && c.alone() && c.Isolation == "" {
-		return launch.TierLandlock // nobody but its own program comes here
+		return launch.TierLandlock // it serves only its own program
 	}
 	return launch.Tier(c.Isolation)
 }

@@ -14,7 +14,7 @@ func (j *job) endsAs(state, reason string) {
 	}
 }
 
-// farewell takes what a driver says last.
+// farewell handles a driver's Goodbye.
 func (p *proc) farewell(b []byte) error {
 	var g ipc.Goodbye
 	if err := ipc.Unmarshal(b, &g); err != nil {

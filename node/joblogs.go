@@ -15,7 +15,7 @@ import (
 // The values of Config.JobLog.
 const (
 	JobLogWrite = "write" // a job outlives the processes of all its peers
-	JobLogSync  = "sync"  // and the power of all their machines: each batch waits for fsync
+	JobLogSync  = "sync"  // and a power cut on all of them: each batch waits for fsync
 	JobLogOff   = "off"   // the log is in memory only
 )
 
@@ -87,8 +87,8 @@ func (l *jobLogs) run(ctx context.Context) error {
 }
 
 // store carries out a write, and reports whether the log may go on. If the disk fails, the log goes
-// on in memory until its next snapshot. Its file must go first: after a restart no log is safe, and
-// an old one is not.
+// on in memory until its next snapshot. Its file must be removed first: restarting without a log is
+// safe, but restarting with a stale one is not.
 func (l *jobLogs) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 	var err error
 	switch {

@@ -23,12 +23,12 @@ import (
 type job struct {
 	n         *Node
 	id        raygo.JobID
-	of        atomic.Pointer[string] // the peer that it is of; nil for this one
+	of        atomic.Pointer[string] // its owner; nil for this peer
 	guest     bool                   // it was another peer's when it came here
 	identity  string                 // that it belongs to
 	name      string
 	program   *launch.Program
-	binary    string // what to show
+	binary    string // the program's name, for display
 	functions map[string]string
 	arena     *os.File
 	arenaSize uint64
@@ -37,7 +37,7 @@ type job struct {
 	cleanup   time.Duration // as in its driver's Hello
 	pid       int
 	started   time.Time
-	followed  *msg.JobFollowed // what was last to be published of it; nil: nothing
+	followed  *msg.JobFollowed // what to publish in the DHT; nil: nothing
 	detached  bool             // it outlives its driver, and its owner if there are others
 	logs      bool
 	drivers   []*proc
@@ -49,12 +49,12 @@ type job struct {
 	end       *ipc.Goodbye           // how it ends, once that is known
 	platforms []string               // of the builds that there are
 	binaries  map[string]string      // paths of builds for other platforms
-	kept      chan struct{}          // closed when cid is known, or known not to be had
+	kept      chan struct{}          // closed once cid is set, or cannot be
 	keepNow   context.CancelFunc     // ends the wait of keepProgram; nil if there is none
 	cid       atomic.Pointer[string] // of the program, once it is kept
 	builds    map[string]string      // CIDs of binaries; complete when kept is closed
 	unusable  string                 // why another peer's job cannot run here; likewise
-	cancel    context.CancelFunc     // of what goes on for another peer's job
+	cancel    context.CancelFunc     // stops background work for another peer's job
 
 	python     *ipc.Python // if set, program is a bundle
 	pythonHere *pythonJob
@@ -68,7 +68,7 @@ func (j *job) owner() string {
 	return ""
 }
 
-// discard gives back what jobFor took.
+// discard releases the job's resources.
 func (j *job) discard() {
 	n := j.n
 	n.store.CloseJob(j.id)

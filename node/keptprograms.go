@@ -16,8 +16,8 @@ const maxPrograms = 64
 // fetchLeft is the age at which a half-fetched program counts as abandoned.
 const fetchLeft = time.Hour
 
-// prunePrograms leaves the programs that were used last. One that goes while a job
-// still runs it is held open by the peer, and fetched again by others.
+// prunePrograms removes the least recently used programs. A running job is not harmed: this peer
+// holds its program open, and others can fetch it again.
 func prunePrograms(dir string, now time.Time, needed ...string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -27,7 +27,7 @@ func prunePrograms(dir string, now time.Time, needed ...string) error {
 	for _, e := range entries {
 		info, err := e.Info()
 		switch {
-		case err != nil || !info.Mode().IsRegular(): // it went meanwhile, or is none
+		case err != nil || !info.Mode().IsRegular(): // removed meanwhile, or not a program
 		case slices.Contains(needed, e.Name()): // by a detached job, after a restart too
 		case !strings.HasPrefix(e.Name(), "."):
 			kept = append(kept, info)

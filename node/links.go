@@ -69,11 +69,11 @@ func (h meshHandler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 		n.remotes[peer] = &remote{n: n, id: peer, client: role != member.RolePeer}
 		delete(n.dead, peer)
 		n.step(up)
-		n.book.PeerUp(peer, up.Incarnation) // after what that ended of its last run
+		n.book.PeerUp(peer, up.Incarnation) // after the step, which may end attempts of its last incarnation
 	})
 }
 
-// PeerChanged makes known what a linked peer offers now.
+// PeerChanged tells the core what a linked peer offers now.
 func (h meshHandler) PeerChanged(up *msg.PeerUp) {
 	h.n.turn(func() {
 		if h.n.remotes[up.Peer] != nil {
@@ -82,7 +82,7 @@ func (h meshHandler) PeerChanged(up *msg.PeerUp) {
 	})
 }
 
-// LinkDown makes its end known.
+// LinkDown tells the core that a link has ended.
 func (h meshHandler) LinkDown(peer, reason string) {
 	n := h.n
 	n.turn(func() {

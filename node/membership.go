@@ -51,7 +51,7 @@ func (c *Config) Met(addr string) bool {
 // memberDir keeps the peer's membership, among its keys.
 const memberDir = "cluster"
 
-// joinWait bounds how long a newcomer's invite may take to be swapped.
+// joinWait is the timeout for redeeming an invite.
 const joinWait = 30 * time.Second
 
 // joinCluster makes the peer a member unless it works alone. A client's or reader's certificate

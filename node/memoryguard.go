@@ -13,15 +13,14 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// topUsers is how many of the workers with most memory a kill names.
+// topUsers is how many of the largest workers are named when one is killed.
 const topUsers = 5
 
 // memoryGuard keeps the machine from running out of memory.
 type memoryGuard struct{ n *Node }
 
-// run kills a worker when the machine is about to run out of memory,
-// rather than to let the kernel choose. One kill a cycle; the next one waits
-// until the victim is gone and memory was read again.
+// run kills a worker when the machine is about to run out of memory, rather than let the kernel
+// choose. One kill a cycle; the next one waits until the victim is gone and memory was read again.
 func (g memoryGuard) run(ctx context.Context) error {
 	n := g.n
 	if n.cfg.MemoryHigh > 1 {
@@ -47,7 +46,7 @@ func (g memoryGuard) run(ctx context.Context) error {
 		case <-tick.C:
 			tick.Next()
 		}
-		if !g.busy() { // and it takes a dozen files to know how much memory there is
+		if !g.busy() { // skip the probe, which reads a dozen files
 			continue
 		}
 		total, available := probe()
@@ -85,7 +84,7 @@ func (g memoryGuard) victimDying() bool {
 	return false
 }
 
-// memoryUsers says what each worker has for itself, and names those with most.
+// memoryUsers returns each worker's private memory, and a text that names the largest.
 func (g memoryGuard) memoryUsers() (own map[msg.WorkerID]int64, top string) {
 	g.n.mu.Lock()
 	workers := g.n.core.Workers()

@@ -12,9 +12,9 @@ import (
 	"github.com/raygo/raygo/sched"
 )
 
-// Names follow Prometheus: base units at the end, _total for what only grows, one thing
-// a metric, so that sums over its labels mean something. Labels have few values: functions
-// and jobs past a bound are counted together.
+// Names follow Prometheus: they end in the base unit, and counters in _total. Each metric measures
+// one thing, so sums over its labels make sense. Functions and jobs beyond a limit share one label
+// value.
 
 // metrics are what the peer counts, in a registry of its own.
 type metrics struct {
@@ -98,10 +98,10 @@ func (m *metrics) core(s scrape.Sink) {
 	jobTasks(s, jobs, named)
 }
 
-// maxJobNames bounds the values of that label; jobs past it have the value scrape.Other.
+// maxJobNames limits the job names used as label values. Further jobs get scrape.Other.
 const maxJobNames = 50
 
-// jobTasks counts the tasks of jobs by their names: IDs would be new ones with each run.
+// jobTasks counts the tasks of jobs by their names: IDs would make new series on each run.
 func jobTasks(s scrape.Sink, jobs []sched.JobView, names []string) {
 	halted := 0
 	byName := map[string]*sched.JobView{}

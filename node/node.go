@@ -63,7 +63,7 @@ type Node struct {
 	logs      *output.Files
 	meter     *usage.Meter
 	spans     *tracing.Tracer // nil if nobody wants them
-	paging    chan struct{}   // has one for each long answer to the HTTP port's page
+	paging    chan struct{}   // semaphore for long answers to the dashboard
 	reads     bool            // this peer is a member that may only look
 
 	ctx    context.Context // ends when the peer stops at once
@@ -73,7 +73,7 @@ type Node struct {
 	mu sync.Mutex // the loop: guards core and all fields below
 
 	core         *sched.Core
-	record       recording // of what happens to it
+	record       recording // of the core's events
 	procs        map[raygo.ProcID]*proc
 	jobs         map[raygo.JobID]*job
 	keeping      map[raygo.JobID]*job // running or ended, whose programs are still being copied
@@ -83,19 +83,19 @@ type Node struct {
 	pending      []msg.Event              // what effects gave rise to; stepped in the same turn
 	dirty        []*proc                  // connections with unflushed frames
 	remotes      map[string]*remote       // peers to which there is a link
-	dead         map[string]*msg.PeerDead // of them, those that are known to be dead, and why
+	dead         map[string]*msg.PeerDead // linked peers that have been declared dead
 	dirtyRemotes []*remote                // those with unflushed frames
 	late         map[*proc]struct{}
 	commands     map[uint32]chan msg.CancelOutcome // cancels asked for by commands
 	timer        *time.Timer
 	armed        time.Time
-	lateTimer    *time.Timer // what waits is looked at
-	lookAt       time.Time   // when; zero: nothing waits
+	lateTimer    *time.Timer // triggers pushLate
+	lookAt       time.Time   // when it fires; zero: nothing waits
 	nextProc     uint32
 	nextClass    msg.ClassID
 	nextAsk      uint32
-	endedHere    uint64 // attempts, without those that other peers had
-	failedHere   uint64 // of them
+	endedHere    uint64 // attempts that ended at this peer
+	failedHere   uint64 // those that failed
 	draining     bool
 	stopped      bool
 	idle         chan struct{} // closed when draining and nothing runs
@@ -151,7 +151,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	if n.mesh != nil {
 		parts = append(parts, n.mesh.Run, n.measure)
 	}
-	if !n.cfg.Client && n.cfg.Simulation == nil { // the one is no node, the other has no machine
+	if !n.cfg.Client && n.cfg.Simulation == nil { // a client is not listed, and a simulation has no machine
 		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, state{n}.counts) })
 	}
 	if n.spans != nil {
@@ -176,7 +176,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 			ended++
 		}
 	}
-	n.do(&msg.Stopping{}) // first, since others take the goodbye for proof that this peer commits no more
+	n.do(&msg.Stopping{}) // before Leave, which others take as proof that this peer commits no more
 	n.mesh.Leave()
 	n.cancel()
 	n.endAll()
@@ -190,8 +190,8 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	return first
 }
 
-// Drain stops new tasks and waits for the running ones, at most
-// Config.DrainTimeout. The second call waits for the same.
+// Drain stops new tasks and waits for the running ones, at most Config.DrainTimeout. It may be
+// called more than once.
 func (n *Node) Drain(ctx context.Context) error {
 	n.turn(func() {
 		if !n.draining {
@@ -224,11 +224,11 @@ func (n *Node) endAll() {
 			}
 		}
 		for id, r := range n.remotes { // what runs here for others ends too
-			r.full = true // it hears nothing more but what was said already
+			r.full = true // send it nothing more
 			n.step(&msg.PeerDown{Peer: id, Reason: "this peer stopped"})
 			delete(n.remotes, id)
 		}
-		for id := range n.jobs { // and what goes on without this peer: nobody is told that it is over
+		for id := range n.jobs { // the remaining jobs go on elsewhere, so they end only here
 			n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
 		}
 		procs = slices.Collect(maps.Values(n.procs))

@@ -101,7 +101,7 @@ func (p *proc) miss(e *msg.Notify) {
 		})
 	default:
 		m := missed{id: e.Object, wanted: e.Wanted, mode: e.Mode}
-		if p.job != nil && p.job.owner() != "" { // the core here will not know it then
+		if p.job != nil && p.job.owner() != "" { // the local core cannot look it up later
 			note := *e
 			m.note = &note
 		}

@@ -160,7 +160,8 @@ func (n *Node) identify() (crypto.PrivKey, error) {
 		return nil, fmt.Errorf("derive the peer's ID: %w", err)
 	}
 	n.id, n.tag = id.String(), mesh.TagOf([]byte(id))
-	// a restarted peer must not give its processes the IDs of those before: other peers' jobs go on
+	// Start at a random number. Other peers' jobs outlive a restart, so process IDs must not
+	// repeat.
 	n.nextProc = mathrand.Uint32()
 	return key, nil
 }

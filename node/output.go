@@ -160,7 +160,7 @@ func (r *remote) readsLogs(body []byte) {
 	case !m.Reads:
 		delete(j.readers, r.id)
 	case !n.mesh.CallerAt(r.id).MayUse(j.identity):
-	case n.remotes[r.id] != nil: // not the word of a link that has ended
+	case n.remotes[r.id] != nil: // ignore it if the link has ended
 		if j.readers == nil {
 			j.readers = map[string]bool{}
 		}
@@ -168,8 +168,8 @@ func (r *remote) readsLogs(body []byte) {
 	}
 }
 
-// output takes a line that a worker wrote: to its log file, as part of the task
-// that it runs now, and to the job's drivers.
+// output writes a worker's line to its log file, under its current task, and sends it to the job's
+// drivers.
 func (w *worker) output(stderr bool, line []byte) {
 	n := w.n
 	w.talks.Store(true)

@@ -34,24 +34,24 @@ type proc struct {
 	self   *worker // the worker it is
 	hello  ipc.Hello
 
-	classes map[uint32]msg.ClassID // its own numbers; the reader's
-	batch   batch                  // the reader's, too
+	classes map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
+	batch   batch                  // likewise
 
 	halted   atomic.Bool // it was told to make no calls
-	heedless int         // bytes of those that it made since; its reader's
+	heedless int         // bytes of calls made while halted; only the reader uses it
 
 	asking  atomic.Int32  // questions under way
-	listing chan struct{} // has one while a long one is
+	listing chan struct{} // semaphore: one long answer at a time
 	hungUp  atomic.Bool   // the connection has ended
 
-	goodbye *ipc.Goodbye // what it said last, or nil; its reader's
+	goodbye *ipc.Goodbye // its Goodbye, or nil; only the reader uses it
 
 	// The loop guards the rest.
 	dirty   bool
 	sent    map[msg.ClassID]bool
 	pins    map[raygo.ObjectID]int
 	allocs  map[raygo.ObjectID]room               // given, not sealed yet
-	part    raygo.ObjectID                        // that it asked for room for last
+	part    raygo.ObjectID                        // the object of its last alloc
 	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
 	missed  []missed                              // notices and answers that wait until it reads
 	deaf    bool                                  // it missed too many and is being cut off
@@ -63,12 +63,12 @@ type missed struct {
 	id     raygo.ObjectID
 	wanted bool
 	mode   uint8
-	note   *msg.Notify // of another peer's job, whose core tells it once
+	note   *msg.Notify // kept whole for another peer's job, which sends it only once
 }
 
 // send appends a frame and marks the connection for flushing. The loop is held.
 func (p *proc) send(fn func([]byte) []byte) {
-	_ = p.conn.Append(fn) // a broken connection is its reader's to notice
+	_ = p.conn.Append(fn) // the reader will notice a broken connection
 	if !p.dirty {
 		p.dirty = true
 		p.n.dirty = append(p.n.dirty, p)
@@ -419,7 +419,7 @@ func (p *proc) note(b []byte) error {
 	return nil
 }
 
-// contextOver has the core cancel calls whose context has ended.
+// contextOver makes the event that cancels calls whose context has ended.
 func (p *proc) contextOver(b []byte) (msg.Event, error) {
 	var m ipc.ContextOver
 	if err := ipc.Unmarshal(b, &m); err != nil {

@@ -49,7 +49,7 @@ func profileCPU(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the port's would end the request
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the port's timeout would end the request
 	if err := pprof.StartCPUProfile(w); err != nil {
 		http.Error(w, err.Error()+": one profile of the CPU is taken at a time", http.StatusConflict)
 		return

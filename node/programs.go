@@ -84,8 +84,7 @@ func (j *job) keepBuilds() {
 	}
 }
 
-// programName is the CID of a running job's program, for which it waits; ""
-// when it cannot be had.
+// programName waits for the CID of a running job's program. It returns "" if there is none.
 func (j *job) programName(ctx context.Context) string {
 	if j.keepNow != nil {
 		j.keepNow()

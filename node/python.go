@@ -56,7 +56,7 @@ func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
 	return launch.OpenFile(path)
 }
 
-// holdPython counts the start of a worker in, and holds the bundle. It is nil if the job has ended.
+// holdPython registers a starting worker and holds the bundle. It returns nil if the job has ended.
 func (j *job) holdPython() *pythonJob {
 	n := j.n
 	n.mu.Lock()

@@ -18,12 +18,12 @@ const (
 	pageLists  = 4                // long answers under way for the HTTP port
 	answerRoom = 4 << 20          // unread bytes after which the next part of an answer waits
 	unreadMost = 4 * softBacklog  // unread bytes after which the peer stops reading a program
-	unreadLook = 64               // that is checked once in so many reads
+	unreadLook = 64               // reads between checks of unreadMost
 	readWait   = 10 * time.Minute // for the program to read; somebody may page through a log
 )
 
-// query answers a question in a goroutine of its own: it may take its time, the
-// process's other frames go on.
+// query answers a question in its own goroutine, so that a slow one does not hold up the process's
+// other frames.
 func (p *proc) query(b []byte) error {
 	var q ipc.Query
 	id, err := ipc.ParseNumbered(b, &q)
@@ -94,7 +94,8 @@ func (p *proc) answer(id uint32, a *ipc.Answer) {
 	_ = p.conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeAnswer, id, a) })
 }
 
-// reads waits until at most but bytes are unread. It disconnects a process that takes too long.
+// reads waits until the unread bytes are within the given limit. It disconnects a process that
+// takes too long.
 func (p *proc) reads(but int) bool {
 	if p.conn.Room(but, readWait) {
 		return true
@@ -107,7 +108,7 @@ func (p *proc) reads(but int) bool {
 	return false
 }
 
-// asFailure is an error as a program is told it.
+// asFailure converts an error to the Failure that a program receives.
 func asFailure(err error) *raygo.Failure {
 	if f, ok := errors.AsType[*raygo.Failure](err); ok {
 		return f

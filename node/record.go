@@ -23,7 +23,7 @@ func (n *Node) newCore(cfg sched.Config) error {
 	if n.cfg.Record == "" {
 		return nil
 	}
-	// it names functions and their settings
+	// The file is private, because it names functions and their settings.
 	f, err := os.OpenFile(n.cfg.Record, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return fmt.Errorf("make the recording: %w", err)

@@ -17,7 +17,7 @@ type remote struct {
 	id     string
 	client bool // it has jobs, and runs no tasks
 	reader wire.Reader
-	full   bool // its queue was: the link is being dropped, nothing more is sent
+	full   bool // its queue overflowed: the link is being dropped, and nothing more is sent
 	dirty  bool // it has unflushed frames
 	logs   []jobLog
 	logged int           // bytes of logs
@@ -29,7 +29,7 @@ type remote struct {
 func (n *Node) sendTo(e *msg.Send) {
 	r := n.remotes[e.To]
 	if r == nil || r.full {
-		return // its end is on its way to the core
+		return // the core is about to learn that the link is down
 	}
 	if !r.hold(e.Msg) {
 		r.say(e.Msg)
@@ -54,7 +54,7 @@ func (r *remote) say(m msg.Message) {
 	r.touch()
 }
 
-// touch has what was sent to a peer flushed at the end of the turn.
+// touch marks the link to be flushed at the end of the turn.
 func (r *remote) touch() {
 	if !r.dirty {
 		r.dirty = true

@@ -53,8 +53,8 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 	return p, ours, nil
 }
 
-// simulated is a worker in this process. It cannot be killed: Kill cuts it off,
-// and what it computes is of no use to anybody.
+// simulated is a worker in this process. It cannot be killed: Kill only disconnects it, so that its
+// results are lost.
 type simulated struct {
 	cancel context.CancelFunc
 	conn   *ipc.Conn
@@ -91,7 +91,7 @@ func (p *simulated) Done() <-chan struct{} { return p.done }
 // Exit is how it ended.
 func (p *simulated) Exit() launch.Exit { return p.exit }
 
-// DrainOutput does nothing: the worker's output is its host's.
+// DrainOutput does nothing: the worker writes to this process's own output.
 func (p *simulated) DrainOutput() {}
 
 // Attach serves a program over a connection inside this process, to its end.

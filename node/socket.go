@@ -43,7 +43,7 @@ func (s *socket) listen() error {
 	if err != nil {
 		return fmt.Errorf("listen on socket %s: %w", path, err)
 	}
-	l.SetUnlinkOnClose(false) // what is at that path by then may be another's
+	l.SetUnlinkOnClose(false) // by then the path may belong to another peer
 	if s.file, err = os.Lstat(path); err == nil {
 		err = os.Chmod(path, 0o600)
 	}

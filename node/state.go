@@ -138,7 +138,7 @@ type Account struct {
 	Store    objects.Usage
 }
 
-// Account takes the peer's account.
+// Account returns a snapshot of what the peer holds.
 func (n *Node) Account() Account {
 	a := Account{PIDs: map[int]raygo.JobID{}, Store: n.store.Usage()}
 	n.mu.Lock()

@@ -23,7 +23,7 @@ type worker struct {
 	id      msg.WorkerID
 	job     *job
 	gpus    []string
-	memory  int64 // that it is held to; 0: to none
+	memory  int64 // its limit in bytes; 0: none
 	started time.Time
 	talks   atomic.Bool // it has written to its output
 	quiet   atomic.Bool // what it runs leaves no events
@@ -33,7 +33,7 @@ type worker struct {
 	// The loop guards the rest.
 	process process
 	proc    *proc // once it registered
-	asked   bool  // to end
+	asked   bool  // it was asked to end
 	doomed  bool  // to be killed as soon as it is there
 	leaves  bool  // its job is over, and its task has a moment to clean up
 }

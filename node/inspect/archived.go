@@ -21,7 +21,7 @@ import (
 // keptBook is how long a loaded job stays in memory for the next question.
 const keptBook = time.Minute
 
-// lookback is the last job that was looked at.
+// lookback caches the archived job that was loaded last.
 type lookback struct {
 	mu   sync.Mutex // guards all below; held while a book is filled
 	job  raygo.JobID
@@ -35,7 +35,7 @@ func askedOf(q *ipc.Query) raygo.JobID {
 	switch q.Op {
 	case ipc.QueryTask, ipc.QueryExplain, ipc.QueryFunctions, ipc.QueryStream:
 		if len(q.ID) >= 2*len(raygo.JobID{}) { // the beginning of a task's ID is its job's
-			id, _ := raygo.ParseJobID(q.ID[:2*len(raygo.JobID{})]) // what is none has no archive either
+			id, _ := raygo.ParseJobID(q.ID[:2*len(raygo.JobID{})]) // zero if it is malformed
 			return id
 		}
 	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline:

@@ -107,7 +107,7 @@ func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
 	return d
 }
 
-// joinObjects keeps one row of each object: the owner's, who knows where its copies are.
+// joinObjects keeps one row per object. It prefers the owner's, which lists the holders.
 func joinObjects(rows, more []ipc.ObjectRow) []ipc.ObjectRow {
 	for _, r := range more {
 		i := slices.IndexFunc(rows, func(have ipc.ObjectRow) bool { return have.ObjectID == r.ObjectID })

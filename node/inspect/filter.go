@@ -32,7 +32,7 @@ type condition struct {
 type filter[R any] struct {
 	conditions []condition
 	limit      int
-	redact     func(*R) // takes out what who asks may not see
+	redact     func(*R) // removes what the asker may not see
 	rows       ipc.Rows[R]
 }
 

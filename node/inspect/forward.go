@@ -29,7 +29,8 @@ func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (ans
 		op = wire.OpLook
 	}
 	last, err := in.forward(ctx, a, keeper, op, q)
-	if x := new(ipc.Explanation); err == nil && q.Op == ipc.QueryExplain { // who was asked first puts it in words
+	if x := new(ipc.Explanation); err == nil && q.Op == ipc.QueryExplain {
+		// the peer that the user asked writes the text
 		if err = ipc.Unmarshal(last, x); err == nil && x.Detail != nil {
 			inWords(x, q.Detail)
 		}
@@ -52,7 +53,7 @@ func (in *Inspector) keeperOf(ctx context.Context, id raygo.JobID) (keeper strin
 			}
 		}
 	})
-	if runs { // another one went on with it
+	if runs { // another peer has taken it over
 		return ""
 	}
 	return keeper

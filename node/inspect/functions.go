@@ -42,7 +42,7 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 			continue
 		}
 		for i := range r.Failures {
-			r.Failures[i].Message = "" // in the words of the program
+			r.Failures[i].Message = "" // it may contain the job's data
 		}
 	}
 	if a.Wide { // nobody else is asked
@@ -126,7 +126,7 @@ func (f joined) add(r *ipc.FunctionRow) {
 	}
 }
 
-// answer has the functions with most tasks first, as many as the question wants.
+// answer returns the functions with the most tasks, up to the query's limit.
 func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
 	all := &ipc.Functions{
 		Time: now, Rows: make([]ipc.FunctionRow, 0, len(f)), Total: len(f), Peers: ipc.Asked{Asked: 1, Answered: 1},

@@ -41,13 +41,13 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	}
 	self := 1
 	if in.cfg.Client {
-		self = 0 // a bridge is no peer to those who ask through it
+		self = 0 // a bridge does not count as a peer
 	}
 	g := &gathering{
 		in: in, peers: peers, q: q, op: wire.OpQuery, asked: ipc.Asked{Asked: self + len(peers), Answered: self},
 	}
 	if a.Caller == (member.Caller{}) {
-		g.op = wire.OpLook // others would take it for this peer's question
+		g.op = wire.OpLook // or the others would answer with this peer's rights
 	}
 	switch q.Op {
 	case ipc.QueryStatus:
@@ -139,7 +139,7 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 				g.asked.Answered++
 			case errors.As(err, &f):
 				g.asked.Answered++
-				if g.err == nil || f.Code == raygo.CodeNotYours { // that one knows what is asked for
+				if g.err == nil || f.Code == raygo.CodeNotYours { // prefer the error of a peer that knows the job
 					g.err = f
 				}
 			default:
@@ -166,7 +166,7 @@ func (g *gathering) answered() ipc.Asked {
 	return a
 }
 
-// alone says that this peer answers for itself, or from what it keeps of a job that is over.
+// alone is the ipc.Asked of an answer that comes from this peer only.
 func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived} }
 
 // gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
@@ -180,7 +180,7 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 	if !known {
 		all = &ipc.Rows[R]{Rows: []R{}}
 	}
-	totals, forgotten := map[string]int{}, map[string]int{} // every part of an answer says it
+	totals, forgotten := map[string]int{}, map[string]int{} // by peer, since every part repeats them
 	each(ctx, g, gatherWait, func(peer string, part *ipc.Rows[R]) {
 		all.Rows = append(all.Rows, part.Rows...)
 		totals[peer] = part.Total
@@ -268,7 +268,7 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	return kept
 }
 
-// nodes are all peers: those that answer, and those that are known and do not.
+// nodes lists all known peers, including those that do not answer.
 func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow], error) {
 	limited := *g.q
 	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows} // filters are for all rows, those of the dead too

@@ -25,7 +25,7 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 	log, running := in.logSource(job, task)
 	tick := time.NewTicker(followEvery)
 	defer tick.Stop()
-	last := &ipc.LogChunk{} // the answer that has no successor is the last one
+	last := &ipc.LogChunk{} // held back, since it may be the final part
 	size := 0
 	for {
 		more := q.Follow && running() && !a.Gone()
@@ -57,7 +57,7 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 	}
 }
 
-// logAnswer is how many bytes of lines are sent in one piece, unless they were read in one.
+// logAnswer is the size at which a part of a log is sent. A single read may make it larger.
 const logAnswer = 256 << 10
 
 func (a *Asker) logs(c *ipc.LogChunk) {

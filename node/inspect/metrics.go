@@ -15,7 +15,7 @@ import (
 // series while the peer lives.
 const maxFunctionNames = 50
 
-// functionNames are those that have.
+// functionNames are the functions that have their own series.
 type functionNames struct {
 	mu    sync.Mutex
 	known map[string]bool
@@ -35,7 +35,7 @@ func (f *functionNames) label(name string) string {
 	return name
 }
 
-// functionCount is what is said of one function.
+// functionCount holds the metrics of one function.
 type functionCount struct {
 	waiting, running int
 	ended            history.Tally
@@ -104,8 +104,8 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	}
 }
 
-// The bounds of histograms are powers of two nanoseconds, from a quarter of a millisecond
-// to an hour: those of ipc.Histogram are among them, so that nothing is guessed.
+// The bounds of histograms are powers of two nanoseconds, from a quarter of a millisecond to an
+// hour. They line up with the buckets of ipc.Histogram, so the counts are exact.
 const (
 	firstBound = 18
 	lastBound  = 42

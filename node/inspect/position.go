@@ -32,7 +32,7 @@ func positionOf(r *history.Attempt) position {
 }
 
 func positionOfRow(r *ipc.TaskRow) position {
-	task, _ := raygo.ParseTaskID(r.TaskID) // what is none stands at the end of its moment
+	task, _ := raygo.ParseTaskID(r.TaskID) // a malformed ID counts as zero
 	k := history.Attempt{
 		Task: task, Number: uint32(r.Attempt), Created: history.Nanos(r.Created), Started: history.Nanos(r.Started),
 		Ended: history.Nanos(r.Ended),
@@ -74,7 +74,7 @@ func (p position) compare(q position) int {
 	return cmp.Or(bytes.Compare(p.task[:], q.task[:]), cmp.Compare(q.attempt, p.attempt))
 }
 
-// page is a position as the Next of a list.
+// page encodes a position for the Next field of a list.
 func (p position) page() string {
 	mark := ""
 	if p.waits {
@@ -105,7 +105,7 @@ type pick struct {
 	after *position
 	most  int
 	kept  []picked
-	last  *position // no later one is wanted any more
+	last  *position // the page's last position, once it is full
 	more  bool
 }
 
@@ -130,7 +130,7 @@ func (p *pick) add(r *history.Attempt) (full bool) {
 	return false
 }
 
-// cut leaves a page, in order.
+// cut sorts the attempts and keeps one page of them.
 func (p *pick) cut() {
 	slices.SortFunc(p.kept, func(a, b picked) int { return a.at.compare(b.at) })
 	if len(p.kept) > p.most {

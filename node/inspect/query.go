@@ -34,7 +34,7 @@ func (a *Asker) rows(body any) any {
 	case *ipc.Rows[ipc.ObjectRow]:
 		sendRows(a, b)
 	case *ipc.Functions:
-		for !a.Wide && len(b.Rows) > functionsSent { // who asks all peers puts them together
+		for !a.Wide && len(b.Rows) > functionsSent { // the gathering peer joins the parts
 			a.Part(ipc.Marshal(&ipc.Functions{Rows: b.Rows[:functionsSent]}))
 			b.Rows = b.Rows[functionsSent:]
 		}

@@ -21,7 +21,7 @@ func (in *Inspector) objectRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow
 		return nil, err
 	}
 	f.redact = in.redactObjects(a)
-	var job raygo.JobID // is told without a row, which takes a hundred times as long
+	var job raygo.JobID // tested without building a row, which takes a hundred times as long
 	f.conditions = slices.DeleteFunc(f.conditions, func(c condition) bool {
 		id, err := raygo.ParseJobID(c.value)
 		if c.column != "job_id" || c.not || err != nil || id.IsZero() || !job.IsZero() {
@@ -100,8 +100,7 @@ func (in *Inspector) objectRow(v *sched.ObjectView) ipc.ObjectRow {
 	return r
 }
 
-// valueState is where an object's value is, and its size. The store's own record is there
-// if it has the bytes.
+// valueState returns where a value is and its size. info is set if the local store has it.
 func (in *Inspector) valueState(v *msg.Value) (state string, size int64, info objects.Info) {
 	switch v.Kind {
 	case msg.Inline:

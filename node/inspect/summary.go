@@ -49,7 +49,7 @@ func (s *summing) add(g ipc.SummaryGroup) {
 	s.Bytes += g.Bytes
 }
 
-// answer has the groups by the names of their functions.
+// answer returns the summary, sorted by function and job.
 func (s *summing) answer() *ipc.Summary {
 	slices.SortFunc(s.Groups, func(a, b ipc.SummaryGroup) int {
 		return cmp.Or(strings.Compare(a.FuncName, b.FuncName), strings.Compare(a.JobID, b.JobID))
@@ -108,7 +108,7 @@ func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
 	}
 }
 
-// summary joins those of all peers.
+// summary joins the summaries of all peers.
 func (g *gathering) summary(ctx context.Context, a *Asker) (*ipc.Summary, error) {
 	own := here[ipc.Summary](ctx, g, a)
 	if own == nil {

@@ -54,14 +54,14 @@ type taskList struct {
 	tests   []func(*history.Attempt) bool
 	byClass bool            // the conditions are met by all tasks of a class and state, or by none
 	byGroup bool            // likewise by all attempts of a digest's group
-	away    map[string]bool // peers that tell of what they have
+	away    map[string]bool // peers that report their own tasks
 
-	task   raygo.TaskID // that is asked for, if it is one
-	parent raygo.TaskID // whose children are asked for, likewise
-	job    raygo.JobID  // that is asked for, if it is one
-	listed int          // attempts of it that ended and are kept
+	task   raygo.TaskID // from a task_id filter, if any
+	parent raygo.TaskID // from a parent_task_id filter
+	job    raygo.JobID  // from a job_id filter
+	listed int          // the job's ended attempts that the book still has
 
-	waits bool // some that have no place meet them
+	waits bool // some unplaced tasks may match
 	class *history.Class
 }
 
@@ -99,7 +99,7 @@ func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, to
 	return totals.Ever, told
 }
 
-// forgotten counts the attempts that this peer would tell of, had it kept them.
+// forgotten counts the attempts that this peer would report, but has dropped.
 func (in *Inspector) forgotten(job raygo.JobID, away map[string]bool) int {
 	ever, told := in.countEnded(job, away)
 	none := func(*history.Attempt) bool { return false }
@@ -161,7 +161,7 @@ func (l *taskList) waiting() {
 		}
 		full = false
 		in.core.Unplaced(parts[i], func(v *sched.TaskView) {
-			full = full || !l.parent.IsZero() && v.Parent.IsZero() // a driver's: so are all others of that process
+			full = full || !l.parent.IsZero() && v.Parent.IsZero() // a driver's tasks never have a parent
 			if v.NoEvents || full {
 				return
 			}
@@ -195,7 +195,7 @@ func (l *taskList) ended(b *history.Book, end int) {
 	})
 }
 
-// lists reports whether an attempt is of the job asked for, and no other peer tells of it.
+// lists reports whether an attempt is of the job asked for, and no other peer reports it.
 func (l *taskList) lists(r *history.Attempt) bool {
 	return (r.Peer == nil || !l.away[*r.Peer]) && (l.job.IsZero() || r.Task.Job() == l.job)
 }
@@ -276,7 +276,7 @@ func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 	}
 }
 
-// reasonsAtOnce is for how many tasks the loop is held.
+// reasonsAtOnce is how many tasks addReasons handles in one hold of the loop.
 const reasonsAtOnce = 100
 
 // plan turns conditions into tests on attempts where it can, because building a row takes a hundred
@@ -292,7 +292,7 @@ func (l *taskList) plan(self string) {
 		default:
 			l.byClass, l.byGroup = false, false
 		}
-		switch { // the test of a wrong ID admits nothing
+		switch { // a malformed ID is harmless: its test matches nothing
 		case c.not:
 		case c.column == "job_id":
 			l.job, _ = raygo.ParseJobID(c.value)

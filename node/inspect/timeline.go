@@ -73,7 +73,7 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	return stream, nil
 }
 
-// stream joins those of all peers, by this one's clock.
+// stream joins the streams of all peers. This peer's clock sets the window.
 func (g *gathering) stream(ctx context.Context, a *Asker) (*ipc.Stream, error) {
 	s := timeline.NewScene(g.q, raygo.JobID{})
 	g.q = s.Share(*g.q, 1+len(g.peers))

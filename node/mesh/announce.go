@@ -36,7 +36,7 @@ func (m *Mesh) mayAnnounce(p peer.ID) bool {
 	return !known || cert.Role == member.RolePeer
 }
 
-// noticed takes an event of the cluster.
+// noticed handles a broadcast notice.
 func (m *Mesh) noticed(from string, e topic.Notice) {
 	switch e.Kind {
 	case topic.Denied:

@@ -9,7 +9,7 @@ import (
 
 // Limits of the clock comparison.
 const (
-	skewTold = 2 * time.Second // certificates and timelines are off by it
+	skewTold = 2 * time.Second // a larger difference is logged
 	skewWait = 2 * time.Second // for a peer to say what time it is
 )
 

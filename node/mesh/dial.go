@@ -17,10 +17,10 @@ import (
 
 // How other peers are sought.
 const (
-	seekEvery = 250 * time.Millisecond // how often it is looked who is there
-	saveEvery = 2 * time.Second        // the known peers
-	seekKnown = 2 * time.Minute        // how long peers of an earlier run are dialled in vain
-	goneFor   = time.Minute            // how long one that died is dialled on
+	seekEvery = 250 * time.Millisecond // how often to look for new peers
+	saveEvery = 2 * time.Second        // how often to save the known peers
+	seekKnown = 2 * time.Minute        // how long to keep dialling peers of an earlier run
+	goneFor   = time.Minute            // how long to keep dialling a dead peer
 	maxKept   = 2048                   // peers that are dialled
 )
 
@@ -28,7 +28,7 @@ const (
 type target struct {
 	configured bool // by the user: never given up
 	addrs      []string
-	until      time.Time // given up then, unless it is there
+	until      time.Time // when to give up, unless it is linked
 }
 
 // dialer decides which peers to keep links to: the configured ones, those of earlier runs, and
@@ -74,7 +74,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	}
 }
 
-// configured has an address dialled for as long as this peer runs.
+// configured dials an address for as long as this peer runs.
 func (s *dialer) configured(addr string) {
 	info, err := ParseAddr(addr)
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *dialer) configured(addr string) {
 	}
 }
 
-// want has a peer dialled for a while.
+// want keeps dialling a peer until the given time.
 func (s *dialer) want(id string, addrs []string, until time.Time) {
 	if id == s.m.id || len(addrs) == 0 {
 		return
@@ -139,9 +139,9 @@ func (s *dialer) look(now time.Time) {
 // How long a client looks for its cluster before it serves.
 const (
 	meetWait  = 10 * time.Second // for the first peer
-	meetOther = time.Second      // for those that it tells of
+	meetOther = time.Second      // for the other peers that it names
 	meetLook  = 5 * time.Millisecond
-	meetAgain = 2 * time.Second // to learn why there is none
+	meetAgain = 2 * time.Second // for a last dial, to report why it fails
 )
 
 // Meet waits until a client has links to its cluster, and fails if no peer answers in ten seconds.

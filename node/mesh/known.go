@@ -24,7 +24,7 @@ const (
 type knownPeer struct {
 	Peer  string    `json:"peer"`
 	Addrs []string  `json:"addrs"`
-	Seen  time.Time `json:"seen"` // alive
+	Seen  time.Time `json:"seen"` // when it was last seen alive
 }
 
 // Known remembers the peers that this one has met. With them a restarted peer finds its cluster
@@ -66,14 +66,14 @@ func OpenKnown(path string, now time.Time) (*Known, error) {
 	return k, nil
 }
 
-// Has reports whether a peer is among them.
+// Has reports whether a peer is known.
 func (k *Known) Has(peer string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.byID[peer] != nil
 }
 
-// Addrs are those of all of them.
+// Addrs returns the addresses of all known peers.
 func (k *Known) Addrs() (all []string) {
 	for _, p := range k.all() {
 		all = append(all, p.Addrs...)
@@ -112,7 +112,7 @@ func (k *Known) forgetOldest() {
 	delete(k.byID, oldest.Peer)
 }
 
-// all are the known peers, those seen last first.
+// all returns the known peers, most recently seen first.
 func (k *Known) all() []knownPeer {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -124,7 +124,7 @@ func (k *Known) all() []knownPeer {
 	return all
 }
 
-// save writes them if something changed since the last time.
+// save writes the list if it has changed.
 func (k *Known) save() error {
 	k.mu.Lock()
 	changed := k.changed

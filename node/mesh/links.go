@@ -38,15 +38,15 @@ func (m *Mesh) admit(c network.Conn) error {
 	return nil
 }
 
-// linkHandler is the mesh as its links see it.
+// linkHandler implements link.Handler.
 type linkHandler Mesh
 
-// Up takes a new link: its peer is made known with what it offers.
+// Up registers a newly linked peer and what it offers.
 func (h *linkHandler) Up(peer string, hello link.Hello) {
 	m := (*Mesh)(h)
 	role := m.RoleOf(peer)
 	if !role.Allows(member.RoleClient) {
-		return // it asks, and there is nothing else between us
+		return // a reader only asks questions
 	}
 	up, err := m.roster.up(peer, role, &hello)
 	if err != nil {
@@ -61,7 +61,7 @@ func (h *linkHandler) Up(peer string, hello link.Hello) {
 	m.work.Go(func() { m.compareClocks(peer) })
 }
 
-// Down takes the end of a link.
+// Down handles the end of a link.
 func (h *linkHandler) Down(peer, reason string) {
 	m := (*Mesh)(h)
 	left := m.roster.down(peer)
@@ -73,7 +73,7 @@ func (h *linkHandler) Down(peer, reason string) {
 	}
 }
 
-// Frames takes what a peer said.
+// Frames dispatches a peer's frames.
 func (h *linkHandler) Frames(peer string, c link.Class, frames [][]byte) {
 	m := (*Mesh)(h)
 	var err error
@@ -93,7 +93,7 @@ func (h *linkHandler) Frames(peer string, c link.Class, frames [][]byte) {
 	}
 }
 
-// controlFrame takes one frame of a control stream.
+// controlFrame handles one frame of a control stream.
 func (m *Mesh) controlFrame(peer string, frame []byte) error {
 	k, body, err := wire.KindOf(frame)
 	if err != nil {

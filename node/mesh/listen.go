@@ -41,8 +41,8 @@ func (m *Mesh) openHost() error {
 	return nil
 }
 
-// foundNear takes a peer that was found on the local network. When too many come
-// at once some are left for the next time.
+// foundNear queues a peer that mDNS found. If the queue is full, the peer is skipped until it is
+// found again.
 func (m *Mesh) foundNear(p peer.AddrInfo) {
 	select {
 	case m.near <- p:

@@ -51,7 +51,7 @@ type Config struct {
 	RequireIsolation string
 
 	Store    *objects.Store // that objects are fetched into and served from
-	Programs string         // the directory that does the same for programs
+	Programs string         // the directory that programs are fetched into and served from
 
 	Handler    Handler
 	Registerer prometheus.Registerer
@@ -209,7 +209,7 @@ func (m *Mesh) Close() {
 		if m.topic != nil {
 			m.topic.Close()
 		}
-		_ = m.host.Close() // once more after run, which does nothing
+		_ = m.host.Close() // harmless if Run has closed it already
 	}
 }
 

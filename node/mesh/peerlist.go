@@ -14,7 +14,7 @@ import (
 // settled is how long gossip needs after the first link to name all other peers.
 const settled = 250 * time.Millisecond
 
-// alivePeer says whom the hash table may ask.
+// alivePeer reports whether the DHT may query a peer.
 func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.isLinked(p.String()) }
 
 // members are the peers that the hash table may start from.
@@ -102,7 +102,7 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 	return rows
 }
 
-// rows are those of all peers that are known, by their adverts.
+// rows describes all known peers from their adverts.
 func (w *roster) rows() []ipc.NodeRow {
 	expelled := map[string]bool{}
 	for _, d := range w.m.membership.DenyList().Peers {

@@ -20,11 +20,11 @@ import (
 
 // Timing and limits of probes.
 const (
-	knockFirst = 100 * time.Millisecond // a peer that only lost its link dials too: it goes first
+	knockFirst = 100 * time.Millisecond // lets a peer that only lost its link redial first
 	knockEvery = 200 * time.Millisecond
-	knockFor   = 2 * time.Second // it has been judged by then
-	maxKnocks  = 64              // at once: who loses more links has lost its own network
-	tryWithin  = time.Second     // of the link: many come up at once
+	knockFor   = 2 * time.Second // the failure detector has decided by then
+	maxKnocks  = 64              // at once; losing more links suggests that our own network is down
+	tryWithin  = time.Second     // random delay after a link comes up, since many do at once
 	tryFor     = time.Second
 	maxTries   = 8 // at once
 )
@@ -32,7 +32,7 @@ const (
 // absence is the time between the end of a link and the next one to that peer.
 type absence struct {
 	cancel context.CancelFunc
-	mu     sync.Mutex // held while the core is told, so that nothing is told of an absence that is over
+	mu     sync.Mutex // held while the gossip core is told, so that no report follows end
 	over   bool
 }
 

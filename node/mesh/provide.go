@@ -72,7 +72,7 @@ func (m *Mesh) Withdraw(id raygo.ObjectID) {
 	}
 }
 
-// WithdrawJob says so of all objects of a job.
+// WithdrawJob stops announcing all objects of a job.
 func (m *Mesh) WithdrawJob(job raygo.JobID) {
 	if m == nil {
 		return

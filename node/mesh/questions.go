@@ -17,9 +17,9 @@ const (
 	maxOpenAsks  = 1024             // of this peer, not answered yet
 	maxPeerAsks  = 32               // of one other peer, under way here
 	AskWait      = 5 * time.Second  // for an answer, unless the context ends earlier
-	MaxAskWait   = 10 * time.Minute // that another peer may ask for: somebody follows a log
-	peerLists    = 4                // long answers to one peer, which asks for all of its programs
-	answerParts  = 64               // of one answer, not looked at yet
+	MaxAskWait   = 10 * time.Minute // the longest that a peer may request, to follow a log
+	peerLists    = 4                // concurrent long answers to one peer, for all its programs
+	answerParts  = 64               // buffered parts of one answer
 	sendPatience = 5 * time.Second  // for room in a link's queue, for an answer
 )
 
@@ -41,14 +41,14 @@ type asks struct {
 	next   uint32
 	open   map[uint32]*askState
 	serves map[string]int           // questions of each peer under way
-	lists  map[string]chan struct{} // likewise, has one for each that is long
+	lists  map[string]chan struct{} // each peer's semaphore for long answers
 }
 
 // askState is one question under way.
 type askState struct {
 	peer  string
 	parts chan *wire.Answer
-	gone  chan struct{} // closed when the peer is
+	gone  chan struct{} // closed when the peer is gone
 }
 
 func newAsks() *asks {

@@ -43,7 +43,7 @@ func (m *Mesh) mayStore(p peer.ID) bool {
 // closedToReaders wraps the host for services that readers must not use.
 func (m *Mesh) closedToReaders() host.Host { return &guardedHost{m.host.Host, m.membership.Membership} }
 
-// guardedHost lets streams of clients and peers alone reach its handlers.
+// guardedHost lets only clients and peers reach its stream handlers.
 type guardedHost struct {
 	host.Host
 	membership *member.Membership

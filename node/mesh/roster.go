@@ -22,7 +22,7 @@ import (
 
 // Bounds of what is known of others.
 const (
-	gossipInbox = 1024             // events that wait for their turn; who brings more waits
+	gossipInbox = 1024             // queued events; senders block beyond that
 	deadShown   = 10 * time.Minute // how long a peer that died is listed
 	maxDead     = 4096
 )
@@ -34,15 +34,15 @@ type roster struct {
 	core   *gossip.Core
 	events chan gossip.Event
 	ended  chan struct{}
-	knocks chan struct{} // has one for each knock that is under way
-	tries  chan struct{} // and one for each look at which addresses peers listen
+	knocks chan struct{} // semaphore for knock
+	tries  chan struct{} // semaphore for tryDoors
 	count  atomic.Int32  // of linked
 	dead   atomic.Uint64 // peers that refused connections and were named dead
 
 	mu      sync.Mutex // guards all below
 	own     gossip.Advert
 	linked  map[string]*linkedPeer
-	absent  map[string]*absence // that were linked, while it is found out what became of them
+	absent  map[string]*absence // peers that lost their link and are being probed
 	others  map[string]*otherPeer
 	firstUp time.Time
 }
@@ -50,17 +50,17 @@ type roster struct {
 // linkedPeer is a peer to which there is a link.
 type linkedPeer struct {
 	heard atomic.Bool    // something came from it since the last look
-	doors []ma.Multiaddr // where it listens, as was seen from here; the mutex guards it
+	doors []ma.Multiaddr // addresses at which it accepted connections; the mutex guards it
 }
 
 // otherPeer is a peer of the cluster.
 type otherPeer struct {
 	advert  *gossip.Advert
-	learnt  time.Time // its advert
+	learnt  time.Time // when its advert arrived
 	host    string    // its machine's name, from its last answer
 	suspect bool
-	leaves  bool      // of its own will
-	died    time.Time // zero: it lives, or it is not known better
+	leaves  bool      // it said that it leaves
+	died    time.Time // zero: not known to be dead
 }
 
 func newRoster(m *Mesh) (*roster, error) {
@@ -73,7 +73,7 @@ func newRoster(m *Mesh) (*roster, error) {
 	return w, w.describe(false)
 }
 
-// verified checks what a peer signed; its ID is its key.
+// verified checks a peer's signature. Its ID contains its public key.
 func verified(id string, message, sig []byte) bool {
 	p, err := peer.Decode(id)
 	if err != nil {
@@ -102,14 +102,14 @@ func (w *roster) describe(draining bool) error {
 	return nil
 }
 
-// ownAdvert is this peer's.
+// ownAdvert returns this peer's advert.
 func (w *roster) ownAdvert() gossip.Advert {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.own
 }
 
-// tell gives the core an event.
+// tell gives the gossip core an event.
 func (w *roster) tell(ev gossip.Event) {
 	select {
 	case w.events <- ev:
@@ -117,7 +117,7 @@ func (w *roster) tell(ev gossip.Event) {
 	}
 }
 
-// run lets the core live until ctx ends.
+// run drives the gossip core until ctx ends.
 func (w *roster) run(ctx context.Context) error {
 	defer close(w.ended)
 	own := w.ownAdvert()
@@ -185,7 +185,7 @@ func (w *roster) mark(id string) {
 	}
 }
 
-// news takes an advert that was not known.
+// news handles a new advert.
 func (w *roster) news(a *gossip.Advert) {
 	if a.Peer == w.m.id {
 		return
@@ -198,7 +198,7 @@ func (w *roster) news(a *gossip.Advert) {
 		o = &otherPeer{}
 		w.others[a.Peer] = o
 	}
-	if !o.leaves || a.Incarnation != o.advert.Incarnation { // the last adverts of one that left come late
+	if !o.leaves || a.Incarnation != o.advert.Incarnation { // a late advert must not revive a peer that left
 		o.leaves, o.died = false, time.Time{}
 	}
 	o.advert, o.learnt = a, now
@@ -210,11 +210,11 @@ func (w *roster) news(a *gossip.Advert) {
 	}
 }
 
-// judged takes what the detector thinks of a peer.
+// judged handles a verdict of the failure detector.
 func (w *roster) judged(e *gossip.Judged) {
 	now := time.Now()
 	w.mu.Lock()
-	if e.Broken && w.linked[e.Peer] != nil { // its link is newer, and the core is about to hear of it
+	if e.Broken && w.linked[e.Peer] != nil { // it has a new link, which the gossip core has not seen yet
 		w.mu.Unlock()
 		return
 	}
@@ -260,7 +260,7 @@ func (w *roster) forgetDead(now time.Time) {
 	}
 }
 
-// up takes a new link.
+// up records a new link.
 func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
 	a, err := gossip.ParseAdvert(h.Advert)
 	switch {
@@ -294,7 +294,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if len(sure) == 0 && len(others) > 0 && !w.m.reads && w.m.cfg.Host.Transport == nil {
 		w.m.work.Go(func() { w.tryDoors(l, others) })
 	}
-	if !w.m.reads { // who reads is no one's neighbour
+	if !w.m.reads { // a reader takes no part in gossip
 		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})
 	}
 	return upOf(offer), nil
@@ -313,7 +313,7 @@ func upOf(a *gossip.Advert) *msg.PeerUp {
 	return up
 }
 
-// down takes the end of a link. It reports whether the peer had said that it goes.
+// down records the end of a link. It reports whether the peer had said that it leaves.
 func (w *roster) down(id string) (left bool) {
 	w.mu.Lock()
 	var doors []ma.Multiaddr
@@ -364,7 +364,7 @@ func (w *roster) left(id string, incarnation uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
-		if o.leaves = true; w.linked[id] == nil { // its word went round longer than its link lasted
+		if o.leaves = true; w.linked[id] == nil { // the notice arrived after its link ended
 			o.died = time.Now()
 		}
 	}
