@@ -17,6 +17,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 TESTS = [line for line in (HERE / "tests.txt").read_text().splitlines() if not line.startswith("#")]
+ALONE = "test_ray_shutdown.py"  # it wants no worker to be left on the whole machine
 
 
 def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
@@ -73,6 +74,8 @@ def main() -> int:
     for test in failures(results) if args.failed else TESTS:
         if re.search(args.pattern, test):
             files.setdefault(test.partition("::")[0], []).append(test)
+    if ALONE in files:
+        run_file(ALONE, files.pop(ALONE), results, args.timeout)
     with ThreadPoolExecutor(args.jobs) as threads:
         list(threads.map(lambda file: run_file(file, files[file], results, args.timeout), files))
 

@@ -44,3 +44,16 @@ def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
         raygo.shutdown()
         cluster.connect()
         assert eventually(lambda: state.get_task(waits).error_message).startswith("Job finishes before this task")
+
+
+def test_small_results_can_be_made_to_stay_at_their_peer(no_session):
+    head = {"num_cpus": 0, "_system_config": {"max_direct_call_object_size": 0}}
+    with Cluster(initialize_head=True, connect=True, head_node_args=head) as cluster:
+        node = cluster.add_node()
+        echo, values = raygo.remote(max_retries=0)(lambda value: value), [None, b"", b"x", 1, [2]]
+        assert raygo.get([echo.remote(raygo.put(value)) for value in values]) == values
+        raygo.wait([ref := echo.remote(1)], fetch_local=False)
+        cluster.remove_node(node)
+        with pytest.raises(raygo.exceptions.ObjectLostError):
+            raygo.get(ref, timeout=DEADLINE)
+    assert "RAY_max_direct_call_object_size" not in os.environ

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ._task import Task
 
 ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, whatever a timeout says
+STORE_ABOVE = "RAY_max_direct_call_object_size"
 
 
 class Entry:
@@ -97,7 +98,7 @@ class Session(Connection):
         self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
         self.failures = 0
         self.halted = False
-        self.inline = self.inline_limit  # larger values should go to the store
+        self.inline = _lowered(self.inline_limit)  # larger values should go to the store
 
         self.handlers |= {
             _wire.READY: self._on_ready,
@@ -247,7 +248,7 @@ class Session(Connection):
 
     def _on_limits(self, payload: bytes) -> None:
         self.halted = bool(payload[0] & 1)
-        self.inline = U32.unpack_from(payload, 1)[0] or self.inline_limit
+        self.inline = _lowered(U32.unpack_from(payload, 1)[0] or self.inline_limit)
 
     def _on_answer(self, payload: bytes) -> None:
         self._answers.pop(payload[:4], []).append(payload[4:])
@@ -295,3 +296,9 @@ def _after_fork() -> None:
 
 
 os.register_at_fork(after_in_child=_after_fork)
+
+
+def _lowered(limit: int) -> int:
+    """Apply the user's own limit for the bytes of a value that travels in a frame."""
+    text = os.environ.get(STORE_ABOVE, "")
+    return min(int(text), limit) if text.isdecimal() else limit

@@ -59,7 +59,8 @@ class Cluster:
     ) -> None:
         self._nodes: list[Node] = []
         self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", ignore_cleanup_errors=True)
-        self._outer_address = os.environ.get("RAYGO_ADDRESS")
+        self._variables: dict[str, str] = {}  # that drivers get while the cluster has a peer
+        self._outer = dict(os.environ)
         if initialize_head:
             self.add_node(**(head_node_args or {}))
         if connect:
@@ -97,7 +98,12 @@ class Cluster:
         Settings are flags of raygo-peer: num_cpus (1), num_gpus (0), object_store_memory (1 GiB),
         memory, resources, labels and so on. Sizes are bytes. Raises ConnectionError with the
         peer's own words if it refuses one.
+
+        _system_config={"max_direct_call_object_size": 0} keeps even small results of later jobs at
+        the peer that made them. So a test can lose them without making large values.
         """
+        if (size := (settings.get("_system_config") or {}).get("max_direct_call_object_size")) is not None:
+            self._variables[_session.STORE_ABOVE] = str(int(size))
         home = tempfile.mkdtemp(dir=self._folder.name)
         defaults = {
             "num_cpus": 1,
@@ -161,10 +167,14 @@ class Cluster:
         self.shutdown()
 
     def _announce(self) -> None:
-        if address := self.address if self._nodes else self._outer_address:
-            os.environ["RAYGO_ADDRESS"] = address
-        else:
-            os.environ.pop("RAYGO_ADDRESS", None)
+        if self._nodes:
+            os.environ.update(self._variables, RAYGO_ADDRESS=self.address)
+            return
+        for name in ("RAYGO_ADDRESS", *self._variables):
+            if name in self._outer:
+                os.environ[name] = self._outer[name]
+            else:
+                os.environ.pop(name, None)
 
 
 def _without_rays_own(settings: dict[str, Any]) -> dict[str, Any]:
