@@ -197,6 +197,7 @@ func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		r, err := ipc.ParseCancel(b)
 		return &msg.Cancel{Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive}, err
 	case ipc.TypeAlloc:
+		p.batch.do(p.n) // a release before it frees memory that is quicker to fill than fresh pages
 		return nil, p.alloc(b)
 	case ipc.TypeClass:
 		return nil, p.defineClass(b)
