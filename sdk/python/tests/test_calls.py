@@ -121,6 +121,17 @@ def test_wait_notices_a_list_that_was_changed(session):
         raygo.wait(rest)
 
 
+def test_what_wait_leaves_is_a_list_like_any_other(session):
+    a, b, c, d = refs = [raygo.put(i) for i in range(4)]
+    _, rest = raygo.wait(refs)
+    assert raygo.wait(rest) == raygo.wait(rest) == ([b], [c, d])
+    assert raygo.get(raygo.put(rest)) == rest == [b, c, d]
+    for change in (lambda x: x.reverse(), lambda x: x.pop(0), lambda x: x.insert(0, a), lambda x: x.sort(key=hash)):
+        _, rest = raygo.wait(refs)
+        change(rest)
+        assert raygo.wait(rest) == (rest[:1], rest[1:])
+
+
 def test_the_callback_of_a_future_may_call_get(session, tmp_path):
     seen = []
     when_exists.remote(tmp_path / "go").future().add_done_callback(lambda _: seen.append(raygo.get(add.remote(4))))

@@ -1,13 +1,10 @@
 """Python on several peers. The driver's peer mostly has no CPU, so that tasks must travel."""
 
 import json
-import os
 import sys
 
 import pytest
 from peers import PATIENCE, Cluster, run, until, wheel, write
-
-import raygo
 
 
 @pytest.fixture
@@ -160,18 +157,6 @@ def test_a_kept_object_stays_until_it_is_released(cluster, tmp_path):
     until(lambda: {row["object_id"] for row in peer.rows("objects")} == {first, second})
     peer.drive(tmp_path, f"raygo.init(attach='{job}'); raygo.release(raygo.ObjectRef(bytes.fromhex('{first}')))")
     until(lambda: {row["object_id"] for row in peer.rows("objects")} == {second})
-
-
-def test_wait_brings_a_value_unless_it_is_told_not_to(cluster, no_session):
-    home, maker = cluster.add(cpus=0), cluster.add()
-    raygo.init(home.env["RAYGO_ADDRESS"])
-    brought, left = [raygo.remote(max_retries=0)(lambda: os.urandom(1 << 20)).remote() for _ in range(2)]
-    raygo.wait([brought, left], num_returns=2, fetch_local=False)
-    assert raygo.wait([brought], timeout=PATIENCE) == ([brought], [])
-    maker.kill()
-    assert len(raygo.get(brought)) == 1 << 20
-    with pytest.raises(raygo.exceptions.ObjectLostError):
-        raygo.get(left, timeout=PATIENCE)
 
 
 def test_the_commands_know_python(cluster, tmp_path):

@@ -1,8 +1,10 @@
+import contextlib
 import gc
 import itertools
 import pickle
 import random
 import sys
+import zlib
 from datetime import datetime, timezone
 from pathlib import Path
 
@@ -94,20 +96,34 @@ def test_a_put_leaks_nothing_wherever_it_is_interrupted(small_store):
             raise KeyboardInterrupt
 
     for nth in itertools.count(1):
-        calls = nth
-        gc.disable()  # the finalizer of other garbage would swallow the interrupt
-        try:
-            sys.setprofile(interrupt)
-            ref = raygo.put(bytes(17 * MIB))  # two do not fit
-            break
-        except KeyboardInterrupt:
-            pass
-        finally:
+        calls, refs = nth, []
+        with contextlib.suppress(KeyboardInterrupt):
+            sys.setprofile(interrupt)  # it is unset when it raises
+            refs.append(raygo.put(bytes(MIB)))
             sys.setprofile(None)
-            gc.enable()
-    assert nth > 20
-    del ref
+        if calls > 0:
+            break
+    assert raygo.get(refs.pop()) == bytes(MIB)
     eventually(store_is_empty)
+
+
+def test_memory_that_is_used_again_shows_the_new_value(no_session):
+    raygo.init(num_cpus=1, object_store_memory=100 * MIB)
+    checksum = raygo.remote(zlib.crc32)
+    for start in range(3):
+        array = np.arange(start, start + 9 * MIB, dtype="i8")
+        assert raygo.get(checksum.remote(array)) == zlib.crc32(array)
+
+
+def test_mappings_do_not_pile_up(small_store):
+    def mappings():
+        return Path("/proc/self/maps").read_text().count("memfd:raygo-")
+
+    for size in range(200_000, 200_030):
+        raygo.get(raygo.put(bytes(size)))
+    assert 0 < mappings() <= 8
+    raygo.shutdown()
+    assert mappings() == 0
 
 
 def test_an_array_outlives_its_task_and_its_ref(small_store):

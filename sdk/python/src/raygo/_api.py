@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, TypeVar, overload
 
 from . import _objects, _session, _values, _wire
@@ -67,6 +67,29 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
     return values[0] if single else values
 
 
+class _Rest(list[Any]):
+    """What `wait` left over. A loop passes it back, and it needs no new check unless it was changed."""
+
+    __slots__ = ("items", "session")
+    session: Session  # that the items were checked for
+    items: list[Any] | None  # the same in a plain list, which is much faster to copy; the next `wait` takes it
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return list, (self.copy(),)
+
+
+def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
+    def method(self: _Rest, *args: Any, **kwargs: Any) -> Any:
+        self.items = None
+        return change(self, *args, **kwargs)
+
+    return method
+
+
+for _name in "append extend insert pop remove clear sort reverse __setitem__ __delitem__ __iadd__ __imul__".split():
+    setattr(_Rest, _name, _forgetting(getattr(list, _name)))
+
+
 def wait(
     ray_waitables: list[Waitable], *, num_returns: int = 1, timeout: float | None = None, fetch_local: bool = True
 ) -> tuple[list[Waitable], list[Waitable]]:
@@ -82,30 +105,30 @@ def wait(
     >>> raygo.get(ready), len(rest)
     ([0, 1], 1)
     """
-    if not isinstance(ray_waitables, list):
+    session = _session.active() or _session.current()
+    items = None
+    if type(ray_waitables) is _Rest and getattr(ray_waitables, "session", None) is session:
+        items, ray_waitables.items = ray_waitables.items, None
+    elif not isinstance(ray_waitables, list):
         raise TypeError(f"wait() expected a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
     if timeout is not None:
         _check_timeout(timeout)
-    session = _session.active() or _session.current()
     if not ray_waitables:
         return [], []
-    if not 0 < num_returns <= len(ray_waitables):
+    if num_returns != 1 and not 0 < num_returns <= len(ray_waitables):
         raise ValueError(f"num_returns must be from 1 to the number of refs, {len(ray_waitables)}; got {num_returns}")
-    # A loop passes what the last call left over. Comparing with that costs far less than checking.
-    items, session.checked = session.checked, None
     sound = True
-    if items is None or items != ray_waitables:
+    if items is None:
         items = ray_waitables.copy()
         sound = _prepare(session, items, num_returns)
     first = items[0]
-    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and not _wire.is_away(value):
+    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
         ready = [items.pop(0)]
     else:
         ready = _take_ready(session, items, num_returns, timeout, fetch_local)
-    rest = items.copy()
-    if sound and items:
-        session.checked = items
-        session.tick_soon()  # the tick forgets them, so that they can be released
+    rest = _Rest(items)
+    if sound:
+        rest.session, rest.items = session, items
     return ready, rest
 
 

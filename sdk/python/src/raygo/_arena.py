@@ -1,6 +1,8 @@
 """The job's arena: the shared memory in which large values lie.
 
 Values are mapped with the C library's mmap. Python's own would use up a descriptor for each.
+Mapping the pages of a value takes longer than reading them, so the last mappings are kept for the
+next task. They pin nothing: a mapping shows whatever the peer has at its place in the file.
 """
 
 from __future__ import annotations
@@ -18,6 +20,9 @@ ALIGNMENT = 64
 _MAP_FAILED = ctypes.c_void_p(-1).value
 _MREMAP_TO = 3  # MREMAP_MAYMOVE | MREMAP_FIXED
 _MAX_VIEWS = 20_000  # Linux allows a process 65,530 mappings
+_MAX_SPARE = 8  # mappings without a view; their page tables take 2 MiB for each GiB
+_STEP = 64 << 20  # bytes of one copy, during which no other thread runs
+_WRITABLE = mmap.PROT_READ | mmap.PROT_WRITE
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_int64]
@@ -58,26 +63,53 @@ class Arena:
         self._viewed = 0  # bytes of _views
         self._views: dict[int, weakref.ref[_Memory]] = {}  # by offset
         self._sizes: dict[int, int] = {}  # by address
+        # Addresses by offset, size and protection. Finalizers change it, so each step is atomic.
+        self._spare: dict[tuple[int, int, int], int] = {}
 
-    def write(self, offset: int, parts: Iterable[bytes | memoryview]) -> None:
-        """Write parts one after another. Through the file, new pages need no fault and no clearing."""
+    def write(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
+        """Fill an extent with parts, one after another."""
+        if extent.size >= _STEP and self._has_pages(extent):
+            self._copy(extent, parts)
+            return
+        offset = extent.offset
         for part in parts:
             rest = memoryview(part)
             while rest:
-                written = os.pwrite(self._fd, rest, offset)
+                written = os.pwrite(self._fd, rest, offset)  # new pages need no fault and no clearing this way
                 rest, offset = rest[written:], offset + written
+
+    def _has_pages(self, extent: Extent) -> bool:
+        """Guess by its middle whether an extent is memory that an earlier value has used."""
+        middle = extent.offset + extent.size // 2
+        try:
+            return os.lseek(self._fd, middle, os.SEEK_DATA) == middle
+        except OSError:  # there is no data from there on
+            return False
+
+    def _copy(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
+        """Write through a mapping, which is twice as fast as pwrite once its pages are mapped."""
+        address = self._take(extent, _WRITABLE, mmap.MAP_POPULATE)
+        try:
+            room = memoryview(_Memory.from_address(address)).cast("B")[: extent.size]
+            for part in parts:
+                for start in range(0, len(part), _STEP):
+                    piece = memoryview(part)[start : start + _STEP]
+                    room[: len(piece)] = piece
+                    room = room[len(piece) :]
+        finally:
+            self._put_back(extent, _WRITABLE, address)
 
     def view(self, extent: Extent, holder: object = None) -> memoryview:
         """Map a value read-only. `extent` and `holder` live until the last view of it is gone."""
         with self._mapping:
             memory = self._mapped(extent)
             if memory is None:
-                address = _map(extent.size, mmap.PROT_READ, mmap.MAP_SHARED, self._fd, extent.offset)
+                address = self._take(extent, mmap.PROT_READ)
                 memory = _Memory.from_address(address)
                 self._views[extent.offset] = weakref.ref(memory)
                 self._sizes[address] = extent.size
                 self._viewed += extent.size
-                weakref.finalize(memory, self._unmap, address, extent, holder).atexit = False
+                weakref.finalize(memory, self._end_view, address, extent, holder).atexit = False
         return memoryview(memory).cast("B")[: extent.size].toreadonly()
 
     def may_keep(self, extent: Extent) -> bool:
@@ -88,10 +120,11 @@ class Arena:
 
     def detach(self) -> None:
         """Put a private copy in the place of each view, so that arrays outlive the job's memory."""
+        self.close()  # or a copy might become a spare mapping
         for weak in self._views.copy().values():
             if (memory := weak()) is not None:
                 size = self._sizes[ctypes.addressof(memory)]
-                copy = _map(size, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
+                copy = _map(size, _WRITABLE, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
                 ctypes.memmove(copy, memory, size)
                 _libc.mremap(ctypes.c_void_p(copy), ctypes.c_size_t(size), ctypes.c_size_t(size), _MREMAP_TO, memory)
 
@@ -100,14 +133,30 @@ class Arena:
         fd, self._fd = self._fd, -1
         if fd >= 0:
             os.close(fd)
+        self._trim()
 
     def _mapped(self, extent: Extent) -> _Memory | None:
         weak = self._views.get(extent.offset)
         return weak() if weak else None
 
-    def _unmap(self, address: int, extent: Extent, _holder: object) -> None:
+    def _end_view(self, address: int, extent: Extent, _holder: object) -> None:
         if self._mapped(extent) is None:
             self._views.pop(extent.offset, None)
         del self._sizes[address]
         self._viewed -= extent.size
-        _libc.munmap(address, extent.size)
+        self._put_back(extent, mmap.PROT_READ, address)
+
+    def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
+        spare = self._spare.pop((extent.offset, extent.size, protection), None)
+        return spare or _map(extent.size, protection, mmap.MAP_SHARED | flags, self._fd, extent.offset)
+
+    def _put_back(self, extent: Extent, protection: int, address: int) -> None:
+        if self._spare.setdefault((extent.offset, extent.size, protection), address) != address:
+            _libc.munmap(address, extent.size)
+        self._trim()
+
+    def _trim(self) -> None:
+        keys = list(self._spare)
+        for key in keys[:-_MAX_SPARE] if self._fd >= 0 else keys:
+            if address := self._spare.pop(key, None):
+                _libc.munmap(address, key[1])

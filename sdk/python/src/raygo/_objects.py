@@ -72,7 +72,7 @@ def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: i
         kind, _, payload = answer[0]
         if kind == FAILED:
             raise _failures.decode(payload)
-        session.arena.write(payload.offset, parts)
+        session.arena.write(payload, parts)
         return int(payload.offset)
     except BaseException:
         with session.lock:

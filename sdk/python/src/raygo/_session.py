@@ -85,7 +85,6 @@ class Session(Connection):
         self.epoch = object()  # replaced when functions are to be pickled anew
         self.task: Task | None = None  # what a worker runs
         self.dropped: deque[Entry] = deque()  # one for each ref that was collected
-        self.checked: list[Any] | None = None  # what `wait` left over a moment ago
 
         # Guarded by the lock.
         self.entries: dict[bytes, Entry] = {}
@@ -132,7 +131,6 @@ class Session(Connection):
 
     def tidy(self) -> None:
         """Release the objects whose last ref was collected."""
-        self.checked = None
         if self.dropped:
             with self.lock:
                 self._release_dropped()
