@@ -32,12 +32,12 @@ func newMetrics() *metrics {
 		m.collectors = append(m.collectors, c)
 		return c
 	}
-	m.placed = counts("announced_total", "Announcements of holdings made, by outcome (placed, nobody).", "outcome")
+	m.placed = counts("announced_total", "Objects announced in the DHT, by outcome (placed, nobody).", "outcome")
 	m.told = count("records_sent_total", "Provider records sent to peers that keep them.")
-	m.full = counts("full_total", "Calls refused at a bound of this peer's own tables, by table.", "table")
+	m.full = counts("full_total", "Calls refused because a local table was full, by table.", "table")
 	m.refused = counts("refused_total", "Records not kept because a table was full, by kind.", "kind")
-	m.withdrawn = count("withdrawn_total", "Holdings withdrawn.")
-	m.unsaid = count("withdrawals_unsaid_total", "Withdrawals that no peer could be told; their records expire.")
+	m.withdrawn = count("withdrawn_total", "Announcements withdrawn.")
+	m.unsaid = count("withdrawals_unsaid_total", "Withdrawals that reached no peer; their records expire.")
 	m.lookups = counts("lookups_total", "Lookups by kind (providers, owner) and outcome (found, none, late).",
 		"kind", "outcome")
 	m.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -78,8 +78,8 @@ func (m *metrics) register(reg prometheus.Registerer, d *DHT) error {
 	}
 	m.collectors = append(m.collectors,
 		gauge("peers", "Peers in the routing table.", func(s Stats) int { return s.Peers }),
-		gauge("provided", "Holdings this peer announces.", func(s Stats) int { return s.Provided }),
-		gauge("queued", "Holdings not announced yet.", func(s Stats) int { return s.Queued }),
+		gauge("provided", "Objects this peer announces.", func(s Stats) int { return s.Provided }),
+		gauge("queued", "Objects not announced yet.", func(s Stats) int { return s.Queued }),
 		gauge("records", "Provider records kept for the cluster.", func(s Stats) int { return s.Records }),
 		gauge("owners", "Jobs whose record of ownership this peer keeps alive.", func(s Stats) int { return s.Owners }),
 	)

@@ -68,7 +68,7 @@ func (m *metrics) core(s scrape.Sink) {
 		}
 	}
 	n.mu.Unlock()
-	s.Gauge("build_info", "1, with the version of this peer.", 1, "version", Version, "go_version", runtime.Version(),
+	s.Gauge("build_info", "Always 1; labels give the version.", 1, "version", Version, "go_version", runtime.Version(),
 		"platform", runtime.GOOS+"/"+runtime.GOARCH)
 	states := map[string]int{}
 	for _, state := range sched.WorkerStates() {
@@ -82,7 +82,7 @@ func (m *metrics) core(s scrape.Sink) {
 	}
 	for name, v := range total {
 		s.Gauge("resource_capacity", "What this peer offers of a resource; memory in bytes.", v, "resource", name)
-		s.Gauge("resource_free", "What no task holds of a resource; memory in bytes.", free[name], "resource", name)
+		s.Gauge("resource_free", "Unused amount of a resource; memory in bytes.", free[name], "resource", name)
 	}
 	s.Counter("memory_kills_total", "Workers killed by the memory guard.", float64(counts.OOMKills))
 	const refused = "Requests of other peers that were not met, by reason: not_owner, of a peer that does not own " +
@@ -120,24 +120,24 @@ func jobTasks(s scrape.Sink, jobs []sched.JobView, names []string) {
 	}
 	for name, j := range byName {
 		for state, k := range map[string]int{"unfinished": j.Pending, "finished": j.Finished, "failed": j.Failed} {
-			s.Gauge("job_tasks", "Tasks of jobs that run, by the job's name. They go with the job.", float64(k),
+			s.Gauge("job_tasks", "Tasks of running jobs, by job name. Removed when the job ends.", float64(k),
 				"job_name", name, "state", state)
 		}
 	}
-	s.Gauge("jobs", "Jobs that have not ended, of this peer and those that it runs tasks of.", float64(len(jobs)))
-	s.Gauge("programs_held_back", "Processes that wait to make calls, as their job has as many as it may.",
+	s.Gauge("jobs", "Unfinished jobs that this peer owns or runs tasks for.", float64(len(jobs)))
+	s.Gauge("programs_held_back", "Processes blocked because their job is at its limit of unfinished calls.",
 		float64(halted))
 }
 
 func (m *metrics) store(s scrape.Sink) {
 	u := m.n.store.Usage()
 	s.Gauge("object_store_limit_bytes", "Memory that objects may take.", float64(u.Limit))
-	s.Gauge("object_store_used_bytes", "Memory that objects take, with what is kept for the next ones.",
+	s.Gauge("object_store_used_bytes", "Memory used by objects, including free memory kept for reuse.",
 		float64(u.Used))
 	s.Gauge("object_store_pinned_bytes", "Memory of objects that a process reads or a task needs.", float64(u.Pinned))
 	s.Gauge("object_store_disk_bytes", "Objects that are on disk only.", float64(u.Spilled))
 	s.Gauge("object_store_objects", "Objects, in memory and on disk.", float64(u.Objects))
 	s.Gauge("object_store_waiting", "Values and arguments that wait for room in the object store.", float64(u.Waiting))
-	s.Counter("object_store_spilled_bytes_total", "Bytes written to disk for want of room.", float64(u.SpilledEver))
+	s.Counter("object_store_spilled_bytes_total", "Bytes spilled to disk.", float64(u.SpilledEver))
 	s.Counter("object_store_restored_bytes_total", "Bytes read back from disk.", float64(u.Restored))
 }

@@ -229,7 +229,7 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 
 func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
 	if c.raw == 0 || len(b)%int(c.raw) != 0 {
-		return fmt.Errorf("decode %s: the value is %d bytes of memory", c.typ, len(b))
+		return fmt.Errorf("decode %s: a raw slice of %d bytes does not fit that type", c.typ, len(b))
 	}
 	n := len(b) / int(c.raw)
 	if view && n > 0 && uintptr(unsafe.Pointer(&b[0]))%8 == 0 {

@@ -141,7 +141,7 @@ const unusedFor = 7 * 24 * time.Hour
 func ExpireAfter(d time.Duration) InitOption {
 	return func(c *config) error {
 		if d < 0 {
-			return fmt.Errorf("ExpireAfter(%s): want a time, or 0 for never", d)
+			return fmt.Errorf("ExpireAfter(%s): want a positive duration, or 0 for never", d)
 		}
 		c.expire = d
 		return nil

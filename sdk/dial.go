@@ -214,7 +214,7 @@ func readReady(ctx context.Context, stdout interface {
 	case err != nil:
 		return "", errors.New("it ended before it was ready")
 	case json.Unmarshal(line, &ready) != nil || !ready.Ready || ready.Socket == "":
-		return "", fmt.Errorf("it said %q instead of where it serves", bytes.TrimSpace(line))
+		return "", fmt.Errorf("it printed %q instead of its ready line", bytes.TrimSpace(line))
 	}
 	return ready.Socket, nil
 }

@@ -132,8 +132,8 @@ func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tell("many", "%d values of %d MiB together are got at once, and most of them copied: "+
-		"take them in batches, or AsCompleted", n, size>>20)
+	h.tell("many", "%d values (%d MiB in total) are fetched at once, and most of them are copied: "+
+		"get them in batches, or use AsCompleted", n, size>>20)
 }
 
 // hidden looks for fields that values of a function's types lose on their way.
@@ -142,8 +142,8 @@ func (h *hints) hidden(f *function) {
 	for _, c := range append([]*codec{f.result}, f.params...) {
 		if name := hiddenField(c.typ, seen); name != "" {
 			h.mu.Lock()
-			h.tell("hidden "+name, "%s takes or returns values with a field that does not travel, since it is not "+
-				"exported: %s arrives empty; export it, or tag it `cbor:\"-\"` if that is meant", f.name, name)
+			h.tell("hidden "+name, "%s takes or returns a struct with a field that is not "+
+				"exported: %s arrives empty; export it, or tag it `cbor:\"-\"` if that is intended", f.name, name)
 			h.mu.Unlock()
 		}
 	}

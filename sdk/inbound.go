@@ -106,7 +106,7 @@ func (in *inbound) stored(v *ipc.Value, c *codec, p unsafe.Pointer) error {
 // gather decodes the values of many objects into one slice.
 func (in *inbound) gather(ids []words.ObjectID, c *codec, p unsafe.Pointer) error {
 	if c.typ.Kind() != reflect.Slice {
-		return fmt.Errorf("many values for a %s", c.typ)
+		return fmt.Errorf("All(refs) needs a slice parameter, not a %s", c.typ)
 	}
 	elem := codecFor(c.typ.Elem())
 	reflect.NewAt(c.typ, p).Elem().Set(reflect.MakeSlice(c.typ, len(ids), len(ids)))
@@ -134,7 +134,7 @@ func (c *codec) eachPart(n int, p unsafe.Pointer, visit func(i int, c *codec, p 
 		return nil
 	}
 	if c.typ.Kind() != reflect.Slice {
-		return fmt.Errorf("a value of %d parts for a %s", n, c.typ)
+		return fmt.Errorf("cannot decode a value of %d parts into a %s", n, c.typ)
 	}
 	elem := codecFor(c.typ.Elem())
 	reflect.NewAt(c.typ, p).Elem().Set(reflect.MakeSlice(c.typ, n, n))

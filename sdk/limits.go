@@ -39,7 +39,7 @@ func (sc *scope) mayCall(ctx context.Context) error {
 		s.callers = append(s.callers, w)
 		s.mu.Unlock()
 		if err := sc.wait(ctx, ipc.BlockCall, w, pollGrace); err != nil {
-			return waitError(ctx, "wait to make a call: the job has as many unfinished ones as its peer takes", err)
+			return waitError(ctx, "wait to make a call: the job has reached its peer's limit of unfinished calls", err)
 		}
 	}
 	return nil

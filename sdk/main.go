@@ -152,7 +152,7 @@ func attachWorker(fd string, conf config) (*attachment, error) {
 	}
 	u, ok := c.(*net.UnixConn)
 	if !ok {
-		return nil, fmt.Errorf("descriptor %d of $%s is no unix socket", n, WorkerEnv)
+		return nil, fmt.Errorf("descriptor %d of $%s is not a unix socket", n, WorkerEnv)
 	}
 	return attach(context.Background(), ipc.NewConn(u, connLimit), ipc.RoleWorker, conf, nil)
 }

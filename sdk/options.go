@@ -125,7 +125,7 @@ func Resource(name string, qty float64) Option {
 func MaxRetries(n int) Option {
 	return func(s *settings) error {
 		if n < -1 {
-			return fmt.Errorf("MaxRetries: %d: want -1 (without end), 0 or more", n)
+			return fmt.Errorf("MaxRetries: %d: want -1 (no limit), 0 or more", n)
 		}
 		s.words.MaxRetries = n
 		return nil
@@ -145,7 +145,7 @@ func RetryExceptions(on bool) Option {
 func RetryOn(errs ...error) Option {
 	return func(s *settings) error {
 		if slices.Contains(errs, nil) {
-			return errors.New("RetryOn: a nil error is none to try again on")
+			return errors.New("RetryOn: cannot retry on a nil error")
 		}
 		s.words.RetryExceptions, s.retry = false, errs
 		return nil
@@ -250,7 +250,7 @@ func Env(vars map[string]string) Option {
 		env := make(map[string]string, len(vars))
 		for k, v := range vars {
 			if k == "" || strings.ContainsAny(k, "=\x00") || strings.ContainsRune(v, 0) {
-				return fmt.Errorf("Env: %q=%q is no environment variable", k, v)
+				return fmt.Errorf("Env: %q=%q is not a valid environment variable", k, v)
 			}
 			env[k] = v
 		}

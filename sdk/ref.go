@@ -63,7 +63,7 @@ func linkOf(r AnyRef) link {
 // for the zero Ref.
 func (l link) travel() (*handle, words.ObjectID, error) {
 	if l.st != nil {
-		return nil, words.ObjectID{}, errors.New("a stream can be an argument of its own, not a part of another value")
+		return nil, words.ObjectID{}, errors.New("a stream must be an argument of its own, not a part of another value")
 	}
 	if l.h == nil {
 		return nil, words.ObjectID{}, nil

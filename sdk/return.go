@@ -99,7 +99,7 @@ func (s *Session) comeBack(a *attachment) (*attachment, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.conf.reconnect)
 	defer cancel()
 	var refused time.Time
-	err := errors.New("the session does not look for it")
+	err := errors.New("the session did not try to reconnect")
 	for pause := returnFirst; ; pause = min(2*pause, returnMost) {
 		select {
 		case <-ctx.Done():

@@ -95,7 +95,7 @@ func checkSelector(selector string) error {
 			depth--
 		case r == ',' && depth == 0:
 			if term := strings.TrimSpace(selector[start:i]); !selectorTerm.MatchString(term) {
-				return fmt.Errorf("Labels: %q is no term: want key=value, key!=value, key in (a,b) or key !in (a,b)",
+				return fmt.Errorf("Labels: cannot parse %q: want key=value, key!=value, key in (a,b) or key !in (a,b)",
 					term)
 			}
 			start = i + 1

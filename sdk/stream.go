@@ -140,7 +140,7 @@ func (in *inbound) stream(task words.TaskID, c *codec, p unsafe.Pointer) error {
 	_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, task, 0))
 	in.r.streams = append(in.r.streams, st)
 	if !c.stream {
-		return fmt.Errorf("a stream for a %s", c.typ)
+		return fmt.Errorf("cannot pass a stream as a %s", c.typ)
 	}
 	v := reflect.New(c.typ.Elem())
 	v.Interface().(streamLike).setCore(st)

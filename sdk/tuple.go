@@ -117,7 +117,7 @@ func partsOf(h *handle, n int) []*handle {
 func (sc *scope) gather(ctx context.Context, e *entry, o *outcome, c *codec, p unsafe.Pointer) error {
 	s, task, n := sc.s, e.id.Task(), int(o.parts)
 	if len(c.parts) == 0 && c.raw == 0 && c.typ.Kind() != reflect.Slice {
-		return fmt.Errorf("object %s has %d parts, which are no %s", e.id, n, c.typ)
+		return fmt.Errorf("object %s has %d parts, which do not fit a %s", e.id, n, c.typ)
 	}
 	es := make([]*entry, n)
 	s.mu.Lock()

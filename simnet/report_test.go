@@ -81,11 +81,19 @@ func TestReport(t *testing.T) {
 
 const reportHead = `# Placement in simulation
 
-Cores of package sched in virtual time, links of 0.5 to 0.75 ms one way, workers that start in 40 ms
-unless it says otherwise, none of them there in the beginning; written by
-` + "`go test ./simnet -run Report -report`" + `. The omniscient scheduler sees every CPU and every task at no cost and
-begins each task, in the order of coming, on the CPU that is free first. A wait is from a task's submission to its
-beginning in a worker, the worker's start included. Bytes are those of the messages as CBOR with frame heads.
+This page compares raygo's task placement with an omniscient scheduler. That one sees every CPU and task at no
+cost, and starts tasks in order of arrival, each on the CPU that is free first.
+
+The real scheduler (package sched) runs in virtual time. Links take 0.5 to 0.75 ms one way. No worker exists at the
+start, and one takes 40 ms to start unless a section says otherwise.
+
+- The *makespan* is the time until the last task ends.
+- A *wait* lasts from a task's submission until it starts in a worker. It includes the worker's start.
+- *Bytes* are the size of the messages as CBOR, with frame headers.
+
+To regenerate this page:
+
+    go test ./simnet -run Report -report
 `
 
 // Messages that settle where tasks go, and those that take them there and bring
@@ -122,11 +130,11 @@ func section(name string, l *world.Load, m *world.Measured) string {
 		fmt.Fprintf(&b, "| wait, p%.0f | %.1f ms | %.1f ms |\n",
 			100*p, world.Percentile(m.Waits, p).Seconds()*1e3, world.Percentile(m.BestWaits, p).Seconds()*1e3)
 	}
-	fmt.Fprintf(&b, "\nMessages a task: %.2f about places, %.2f with tasks and results, %.2f in all; %d bytes.\n",
+	fmt.Fprintf(&b, "\nMessages per task: %.2f for placement, %.2f for tasks and results, %.2f in all; %d bytes.\n",
 		messages(m, aboutPlace), messages(m, carrying), messages(m, nil), total/m.Tasks)
-	fmt.Fprintf(&b, "A step of a core takes %.1f µs, simulation included; %.1f steps a task.\n\n",
+	fmt.Fprintf(&b, "A scheduler step takes %.1f µs, simulation included; %.1f steps per task.\n\n",
 		m.Took.Seconds()*1e6/float64(m.Steps), float64(m.Steps)/float64(m.Tasks))
-	fmt.Fprintf(&b, "| message | a task | bytes a task |\n|---|---|---|\n")
+	fmt.Fprintf(&b, "| message | per task | bytes per task |\n|---|---|---|\n")
 	for _, k := range slices.SortedFunc(maps.Keys(m.Messages), func(a, b string) int {
 		return m.Bytes[b] - m.Bytes[a]
 	}) {

@@ -30,14 +30,14 @@ The log goes to stderr. SIGTERM or Ctrl-C lets running tasks end (--drain-timeou
 and stops; a second signal stops at once.
 
 Every flag has a variable (RAYGO_NUM_CPUS for --num-cpus) and a key in the YAML
-file of --config (num-cpus). A flag beats a variable, a variable beats the file.
+file of --config (num-cpus). Flags override variables, which override the file.
 
-With OTEL_EXPORTER_OTLP_ENDPOINT the peer reports tasks as spans of OpenTelemetry.`
+With OTEL_EXPORTER_OTLP_ENDPOINT the peer reports tasks as OpenTelemetry spans.`
 
 const helpExamples = `  # a peer for this user, until Ctrl-C
   raygo-peer
 
-  # two CPUs, 2 GiB of objects, a custom resource that bounds a kind of task
+  # two CPUs, 2 GiB of objects, and a custom resource that tasks can ask for
   raygo-peer --num-cpus 2 --object-store-memory 2GiB --resources licence=1
 
   # the same from a file
@@ -50,9 +50,9 @@ const helpExamples = `  # a peer for this user, until Ctrl-C
   # a cluster of several machines: the first, and each of the others
   raygo cluster create ~/cluster.key
   raygo-peer --cluster-key ~/cluster.key --listen /ip4/0.0.0.0/tcp/4001
-  raygo-peer --join INVITE --listen /ip4/0.0.0.0/tcp/4001   # INVITE: 'raygo cluster invite', run beside the first
+  raygo-peer --join INVITE --listen /ip4/0.0.0.0/tcp/4001   # run 'raygo cluster invite' on the first
 
-  # what this machine offers and lacks
+  # check this machine's setup
   raygo-peer doctor`
 
 // newCommand makes the command; started tells whether its usage was accepted.

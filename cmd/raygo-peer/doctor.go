@@ -19,11 +19,11 @@ func newDoctor() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Print what this machine offers and lacks, and what to do about it",
-		Long: `Print what this machine offers and lacks for running tasks: cores, GPUs, shared
-memory, control groups, Landlock, user namespaces, ports, the clock, and the
-isolation of workers that follows; how the peer that runs here is reached from
-other machines, if one does; and what to do about each gap.`,
+		Short: "Check this machine's setup, and say how to fix what is missing",
+		Long: `Check this machine's cores, GPUs, shared memory, control groups, Landlock, user
+namespaces, ports and clock, and print which isolation tier tasks get. If a peer
+runs here, also check whether other machines can reach it. Each problem comes with
+advice on how to fix it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p := show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: format}
@@ -31,7 +31,7 @@ other machines, if one does; and what to do about each gap.`,
 			return p.Value(findings, func(w io.Writer) { printFindings(w, findings) })
 		},
 	}
-	cmd.Flags().Var(oneOf{&format, show.Formats}, "format", "form of the output")
+	cmd.Flags().Var(oneOf{&format, show.Formats}, "format", "output format")
 	cmd.Flags().StringVar(&socket, "socket", socket, "`PATH` of the socket of the peer to ask")
 	return cmd
 }
@@ -57,7 +57,7 @@ func printFindings(w io.Writer, findings []machine.Finding) {
 		fmt.Fprintln(w, "\nNothing is lacking.")
 		return
 	}
-	fmt.Fprintf(w, "\nWhat to do (raygo runs without; it is slower or less strict):\n")
+	fmt.Fprintf(w, "\nWhat to do (optional: without it raygo is slower or less strict):\n")
 	for _, f := range findings {
 		if !f.OK && f.Advice != "" {
 			fmt.Fprintf(w, "  %s: %s\n", f.Name, f.Advice)

@@ -77,7 +77,7 @@ func interfaces() machine.Finding {
 	f := machine.Finding{Name: "addresses", OK: true, Value: "none but loopback"}
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return machine.Finding{Name: f.Name, Value: err.Error(), Advice: "let this user see the network's interfaces"}
+		return machine.Finding{Name: f.Name, Value: err.Error(), Advice: "allow this user to list network interfaces"}
 	}
 	var have []string
 	for _, a := range all {
@@ -85,9 +85,9 @@ func interfaces() machine.Finding {
 		if !ok || !n.IP.IsGlobalUnicast() {
 			continue
 		}
-		kind := "not of a private network"
+		kind := "public"
 		if n.IP.IsPrivate() {
-			kind = "of a private network"
+			kind = "private"
 		}
 		have = append(have, n.IP.String()+" ("+kind+")")
 	}
@@ -102,7 +102,7 @@ func listens(r *ipc.NodeRow) machine.Finding {
 	if f.OK {
 		f.Value = strings.Join(r.Addrs, " ")
 	} else {
-		f.Advice = "others work with this peer only while it is connected to them: --listen, as /ip4/0.0.0.0/tcp/4001"
+		f.Advice = "other peers cannot connect to this one; pass --listen, for example /ip4/0.0.0.0/tcp/4001"
 	}
 	return f
 }
@@ -113,12 +113,12 @@ func reached(r *ipc.NodeRow) machine.Finding {
 	relay := slices.ContainsFunc(r.Addrs, func(a string) bool { return strings.Contains(a, "/p2p-circuit") })
 	switch {
 	case r.Reach == "public" && len(r.Ways) == 0:
-		f.OK, f.Value = true, "taken for granted: on one network nobody finds out (--reach, --relay, "+
-			"--hole-punch or --port-map say otherwise)"
+		f.OK, f.Value = true, "assumed, not tested (set it with --reach, or test it with --relay, "+
+			"--hole-punch or --port-map)"
 	case r.Reach == "public":
 		f.OK, f.Value = true, "directly"
 	case r.Reach == "local":
-		f.OK, f.Value = true, "from this machine only, which is what a peer without --listen is for"
+		f.OK, f.Value = true, "from this machine only; use --listen to accept others"
 	case r.Reach == "private" && relay:
 		f.OK, f.Value = true, "by relay only"
 	case r.Reach == "private":
@@ -142,14 +142,14 @@ func reached(r *ipc.NodeRow) machine.Finding {
 func crossings(r *ipc.NodeRow) (all []machine.Finding) {
 	needed := r.Reach == "private" || r.Reach == "unknown"
 	for _, w := range []struct{ name, way, advice string }{
-		{"relay", "relay", "behind a router: --relay, here and at a peer that others can dial"},
+		{"relay", "relay", "behind a router: pass --relay here and to a peer that others can dial"},
 		{
 			"hole punching", "hole-punch",
-			"behind a router: --hole-punch, at both peers, makes relayed links direct where routers let it",
+			"behind a router: pass --hole-punch to both peers to make relayed links direct, if the routers allow it",
 		},
 		{
 			"port mapping", "port-map",
-			"behind a router of one's own: --port-map has it forward the port, if it speaks UPnP or NAT-PMP",
+			"behind your own router: --port-map asks it to forward the port (needs UPnP or NAT-PMP)",
 		},
 	} {
 		on := slices.Contains(r.Ways, w.way)

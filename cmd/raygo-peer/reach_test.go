@@ -29,7 +29,7 @@ func TestDoctorSaysHowThePeerIsReached(t *testing.T) {
 		},
 		"one network": {
 			[]string{"--cluster-key", key, "--announce", "/ip4/10.1.2.3/tcp/4001"},
-			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "taken for granted"},
+			map[string]string{"listens at": "/ip4/10.1.2.3/tcp/4001", "reachable": "assumed, not tested"},
 			map[string]bool{"reachable": true}, "",
 		},
 		"behind a router": {

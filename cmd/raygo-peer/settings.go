@@ -42,30 +42,30 @@ func newSettings() *settings {
 func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.SortFlags = false
 	n := &s.node
-	fs.StringVar(&n.DataDir, "data-dir", n.DataDir, "`DIR` of the peer's key, kept programs, "+
+	fs.StringVar(&n.DataDir, "data-dir", n.DataDir, "`DIR` for the peer's key, cached programs, "+
 		"logs and spill files (default $XDG_DATA_HOME/raygo, else ~/.local/share/raygo)")
 	fs.StringVar(&n.Socket, "socket", n.Socket, "`PATH` that programs of this machine connect to (default "+
 		"$XDG_RUNTIME_DIR/raygo/peer.sock, else /tmp/raygo-UID/peer.sock)")
 	fs.BoolVar(&n.Private, "private", false,
-		"serve one program: temporary data directory and socket, end when stdin reaches its end")
+		"serve one program: use a temporary data directory and socket, and exit when stdin closes")
 
 	fs.Var(countValue{&s.cpus, false, "all"}, "num-cpus",
 		"CPUs that tasks may use; 0 runs only tasks that ask for none")
 	fs.Var(countValue{&s.gpus, true, "found"}, "num-gpus", "GPUs that tasks may use")
 	fs.Var(sizeValue{&n.Memory, "70% of the machine's"}, "memory", "memory that tasks may ask for with Memory(...)")
-	fs.Var(resourcesValue(n.Resources), "resources", "custom resources, as disk=2,licence=1")
-	fs.Var(labelsValue(n.Labels), "labels", "labels for placement, as zone=eu,disk=ssd")
+	fs.Var(resourcesValue(n.Resources), "resources", "custom resources, such as disk=2,licence=1")
+	fs.Var(labelsValue(n.Labels), "labels", "labels for placement, such as zone=eu,disk=ssd")
 
 	fs.Var(sizeValue{&n.ObjectStoreMemory, "30% of the machine's"}, "object-store-memory", "shared memory for objects")
 	fs.StringVar(&n.SpillDir, "spill-dir", n.SpillDir,
-		"`DIR` for objects that memory has no room for, or off (default DATA-DIR/spill)")
+		"`DIR` for objects that do not fit in memory, or off (default DATA-DIR/spill)")
 	fs.Var(shareValue{&n.DiskHigh, 1}, "disk-high",
-		"share of the spill disk in use above which nothing more is spilled")
+		"stop spilling when the disk is this full")
 	fs.Var(shareValue{&n.MemoryHigh, 100}, "memory-high",
-		"share of the machine's memory in use above which a worker is ended; above 1 turns the guard off")
+		"kill a worker when the machine's memory is this full; above 1 turns this off")
 	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often memory use is checked")
 
-	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "worker processes at most (default 64 + 16 per CPU)")
+	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "limit of worker processes (default 64 + 16 per CPU)")
 	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
 	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart,
 		"how long a worker process may take to start")
@@ -75,37 +75,37 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, "+
 		"its machine and each other (default the first of these that works here)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
-		"weakest isolation of peers that may run this peer's tasks (default any)")
+		"send this peer's tasks only to peers with at least this isolation (default any)")
 	fs.BoolVar(&n.NoLineage, "no-lineage", false,
-		"jobs that begin here do not make lost objects again, and keep no arguments for that")
+		"do not rebuild lost objects of jobs started here; saves keeping their tasks' arguments")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
-		"unfinished tasks of all jobs; one alone may have three quarters, then its calls wait")
-	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "task events kept for the commands")
+		"limit of unfinished tasks; one job may use three quarters of it, then its calls wait")
+	fs.IntVar(&n.MaxEvents, "max-events", n.MaxEvents, "how many task events to keep in memory")
 	fs.Var(offValue{sizeValue{&n.HistorySize, ""}}, "history-size",
 		"disk space for the history of tasks, or off")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
-		"how detached jobs are kept on disk: write outlives a kill of all peers, sync a power cut too")
+		"how detached jobs are stored: write survives a kill of all peers, sync also a power cut")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,
-		"how long running tasks get when the peer is asked to stop")
+		"how long running tasks may take to finish when the peer is asked to stop")
 
-	fs.StringVar(&n.HTTP, "http", n.HTTP, "loopback `ADDR` of the page and the metrics, "+
+	fs.StringVar(&n.HTTP, "http", n.HTTP, "loopback `ADDR` of the dashboard and metrics, "+
 		"protected by a token, or off (default a free port of 127.0.0.1)")
 	fs.StringVar(&n.Record, "record", n.Record,
-		"`FILE` to record the scheduler's events in, for 'raygo debug replay'; it slows the peer, and ends at 1 GiB")
+		"record the scheduler's events in `FILE` (up to 1 GiB) for 'raygo debug replay'; slows the peer")
 	fs.Var(oneOf{&s.logLevel, []string{"debug", "info", "warn", "error"}}, "log-level",
-		"least level of the log on stderr")
-	fs.Var(oneOf{&s.logFormat, []string{"text", "json"}}, "log-format", "form of the log on stderr")
+		"lowest level to log on stderr")
+	fs.Var(oneOf{&s.logFormat, []string{"text", "json"}}, "log-format", "format of the log on stderr")
 	fs.StringVar(&s.config, "config", "", "YAML `FILE` with any of these flags as keys")
 
 	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` to listen on; "+
 		"only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
-		"`MULTIADDR` to tell other peers instead, for example behind a router (repeatable)")
-	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil, "`MULTIADDR` of a peer to find the cluster by (repeatable)")
+		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
+	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil, "`MULTIADDR` of a peer to connect to first (repeatable)")
 	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` of the cluster's key, made by 'raygo cluster create'")
 	fs.StringVar(&n.Join, "join", "", "`INVITE` to a cluster, made by 'raygo cluster invite'")
 	fs.BoolVar(&n.QUIC, "quic", false, "listen and dial by QUIC too")
-	fs.BoolVar(&n.Relay, "relay", false, "be reached through other peers, and relay for them")
+	fs.BoolVar(&n.Relay, "relay", false, "accept connections relayed by other peers, and relay for them")
 	fs.BoolVar(&n.HolePunch, "hole-punch", false, "make direct connections between peers behind NAT")
 	fs.BoolVar(&n.PortMap, "port-map", false, "ask the router to forward the port (UPnP, NAT-PMP)")
 	fs.Var(oneOf{&n.Reach, []string{"public", "private"}}, "reach",
@@ -130,7 +130,7 @@ func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 		value time.Duration
 	}{{"memory-check", cfg.MemoryCheck}, {"worker-idle", cfg.WorkerIdle}, {"worker-start", cfg.WorkerStart}} {
 		if d.value <= 0 {
-			return cfg, usagef("--%s %v: a positive duration is needed, as 30s", d.flag, d.value)
+			return cfg, usagef("--%s %v: a positive duration is needed, such as 30s", d.flag, d.value)
 		}
 	}
 	if cfg.DrainTimeout < 0 {
@@ -165,7 +165,7 @@ func (s *settings) network(cfg *node.Config) error {
 			return usageError{err}
 		}
 		if !loopback && !cfg.InCluster() {
-			return usagef("--listen %s: without membership of a cluster a peer serves this machine alone and listens "+
+			return usagef("--listen %s: a peer that is not in a cluster listens "+
 				"on loopback only; "+
 				"'raygo cluster create' makes the key of a cluster, --cluster-key FILE uses it, "+
 				"and --join INVITE joins one", a)
@@ -183,7 +183,7 @@ func (s *settings) network(cfg *node.Config) error {
 func isLoopback(flag, multiaddr string) (bool, error) {
 	parts := strings.Split(multiaddr, "/")
 	if len(parts) < 3 || parts[0] != "" {
-		return false, usagef("--%s %q is not a multiaddr, as /ip4/127.0.0.1/tcp/4001", flag, multiaddr)
+		return false, usagef("--%s %q is not a multiaddr, such as /ip4/127.0.0.1/tcp/4001", flag, multiaddr)
 	}
 	switch parts[1] {
 	case "ip4", "ip6":

@@ -15,15 +15,15 @@ func newBench(s *shared) *cobra.Command {
 	var o bench.Options
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure raygo on this machine, each figure beside the least the machine can do",
-		Long: `Measure calls, objects, queues and starts, each beside its floor: the same work
-done by the least that could do it, on this machine, in turns with raygo. Ratios
-are what to compare; a figure alone depends on what else the machine does. The
-peer that is measured is a private one in a process of its own.
+		Short: "Measure raygo on this machine, and compare it with bare sockets and memory",
+		Long: `Measure calls, objects, queues and start-up times on a private peer, which runs in
+its own process. Each workload takes turns with its "floor": the same work done
+without raygo, such as an echo over a bare socket. Compare the ratios, because
+absolute figures depend on what else the machine is doing.
 
-With --peers N what peers do with each other is measured instead: calls, rates,
-transfers, broadcasts to up to N, and joining, over loopback; the floors are bare
-libp2p streams between two processes over the same transport.`,
+--peers N measures work between N peers over loopback instead: calls, transfers,
+broadcasts and joining. The floors then use bare libp2p streams between two
+processes, over the same transport.`,
 		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n" +
 			"  raygo bench --format json > before.json",
 		Args: cobra.NoArgs,
@@ -51,10 +51,10 @@ libp2p streams between two processes over the same transport.`,
 		},
 	}
 	cmd.Flags().StringVar(&o.Only, "only", "", "measure only workloads whose name matches `REGEXP`")
-	cmd.Flags().IntVar(&o.Runs, "runs", 0, "`N` pairs of workload and floor each (default 7, with --quick 1)")
-	cmd.Flags().BoolVar(&o.Quick, "quick", false, "measure little, to see that everything works")
+	cmd.Flags().IntVar(&o.Runs, "runs", 0, "run each workload and its floor `N` times (default 7, with --quick 1)")
+	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do a short run, only to check that everything works")
 	cmd.Flags().IntVar(&o.Peers, "peers", 0, "measure between `N` peers of this machine")
-	cmd.Flags().BoolVar(&o.Full, "full", false, "with --peers: broadcasts of 1 GiB in place of 256 MiB")
+	cmd.Flags().BoolVar(&o.Full, "full", false, "with --peers: broadcast 1 GiB instead of 256 MiB")
 	cmd.Flags().StringVar(&o.Profile, "profile", "", "write CPU profiles of driver and peer into `FOLDER`")
 	return cmd
 }

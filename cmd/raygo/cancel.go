@@ -37,7 +37,7 @@ is cancelled; --force ends its process. A cancelled task is never retried.`,
 				fmt.Fprintf(w, "%s never started, %s stopped, %s already done",
 					show.Count(r.NeverStarted), show.Count(r.Stopped), show.Count(r.AlreadyDone))
 				if r.Unreachable > 0 {
-					fmt.Fprintf(w, ", %s go on in spite of it (their results are dropped; "+
+					fmt.Fprintf(w, ", %s still running (their results are dropped; "+
 						"--force ends their processes)", show.Count(r.Unreachable))
 				}
 				fmt.Fprintln(w)

@@ -65,13 +65,13 @@ func newClusterInvite(s *shared) *cobra.Command {
 	role, ttl, user := "peer", time.Hour, ""
 	cmd := &cobra.Command{
 		Use:   "invite",
-		Short: "Make an invite, with which one machine joins the cluster",
-		Long: `Make an invite, with which one machine joins the cluster. Run this beside a peer
-started with --cluster-key, and keep that peer running until the invite is used.
+		Short: "Make an invite that lets one machine join the cluster",
+		Long: `Make an invite that lets one machine join the cluster. Run this on a machine whose
+peer has --cluster-key, and keep that peer running until the invite is used.
 An invite works once and contains a secret: treat it like a password.
 
 Roles: a peer runs tasks. A client runs programs on the cluster and offers no
-resources. The role read may look and change nothing.
+resources. The role read may look, but cannot change anything.
 
 A job belongs to the machine that submitted it. Others see it in lists, but cannot
 read its values or output, cancel it or attach to it. Machines invited with the
@@ -106,6 +106,6 @@ same --user share their jobs.`,
 	cmd.Flags().StringVar(&role, "role", role, "what the newcomer may do: peer, client or read")
 	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the invite can be used")
 	cmd.Flags().StringVar(&user, "user", user,
-		"`NAME` of the person whose machine it is (default: its jobs are its own)")
+		"`NAME` of the machine's user; machines with the same name share jobs (default none)")
 	return cmd
 }

@@ -98,7 +98,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		"`FILE` of the cluster's key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
 	root.PersistentFlags().StringVar(&s.join, "join", "",
 		"join a cluster with `INVITE`; the membership is kept (default $RAYGO_JOIN)")
-	root.PersistentFlags().StringVar(&s.format, "format", s.format, "`FORM` of the output: table, json or yaml")
+	root.PersistentFlags().StringVar(&s.format, "format", s.format, "output `FORMAT`: table, json or yaml")
 	_ = root.RegisterFlagCompletionFunc("format",
 		cobra.FixedCompletions(show.Formats, cobra.ShellCompDirectiveNoFileComp))
 	root.AddGroup(&cobra.Group{ID: "work", Title: "Work:"}, &cobra.Group{ID: "look", Title: "Look:"},

@@ -37,7 +37,7 @@ goes away, the page waits for it.
 			return s.dashboard(cmd, args, port, browse)
 		},
 	}
-	cmd.Flags().IntVar(&port, "port", port, "`N` to serve at on 127.0.0.1 (default one that is free)")
+	cmd.Flags().IntVar(&port, "port", port, "serve on port `N` of 127.0.0.1 (default any free port)")
 	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
 	cmd.PreRun = func(*cobra.Command, []string) { browse = !*noBrowser }
 	return cmd
@@ -91,14 +91,14 @@ func openBrowser(notes io.Writer, url string) {
 		fmt.Fprintln(notes, "There is no screen here: open it in a browser. From another machine, first: "+
 			"ssh -L PORT:127.0.0.1:PORT, with the port of the address.")
 	case err != nil:
-		fmt.Fprintln(notes, "There is no xdg-open here to open it: do so in a browser.")
+		fmt.Fprintln(notes, "There is no xdg-open here: open the address in a browser.")
 	default:
 		c := exec.Command(open, url)
 		c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is not for the browser
 		go func() {
 			// ends with xdg-open, which may be as late as the browser; nobody waits
 			if c.Run() != nil {
-				fmt.Fprintln(notes, "The browser could not be opened: do so yourself.")
+				fmt.Fprintln(notes, "The browser did not start: open the address yourself.")
 			}
 		}()
 	}

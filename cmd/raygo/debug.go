@@ -16,7 +16,7 @@ import (
 func newDebug(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "debug",
-		Short: "Look into a peer and its scheduler",
+		Short: "Inspect a peer and its scheduler",
 		Args:  cobra.NoArgs,
 	}
 	cmd.AddCommand(newDebugReplay(), newProfile(s))

@@ -40,7 +40,7 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 			case peers < 1 || peers > fleet.MaxPeers:
 				return usagef("--peers %d is not from 1 to %d", peers, fleet.MaxPeers)
 			case own && s.address != "":
-				return usagef("--peers and --address: the demo runs peers of its own, or on those that serve")
+				return usagef("--peers and --address conflict: either start new peers or use running ones")
 			}
 			o := demo.Options{Top: top, Notes: cmd.ErrOrStderr(), Bars: isTerminal(cmd.ErrOrStderr())}
 			if len(args) > 0 {
@@ -74,7 +74,7 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 	}
 	cmd.Flags().IntVar(&top, "top", top, "identifiers to show")
 	cmd.Flags().BoolVar(&watch, "dashboard", false,
-		"serve the page of the peers, print its address, and work again and again until Ctrl-C")
+		"serve the dashboard, print its address, and repeat the work until Ctrl-C")
 	cmd.Flags().IntVar(&peers, "peers", peers, "`N` peers to run on this machine, from 1 to 16")
 	return cmd
 }
@@ -105,10 +105,10 @@ func watchDemo(ctx context.Context, h *hosted, notes io.Writer, work func() erro
 	if err := work(); err != nil {
 		return errors.Join(err, p.close())
 	}
-	fmt.Fprintln(notes, "\nThe work begins again until Ctrl-C, to be watched:", p.url)
+	fmt.Fprintln(notes, "\nThe work repeats until Ctrl-C. Watch it at:", p.url)
 	if h.fleet != nil {
 		peers := h.fleet.Peers()
-		fmt.Fprintf(notes, "  kill -9 %-24d one of the peers: what it ran runs elsewhere\n", peers[len(peers)-1].PID())
+		fmt.Fprintf(notes, "  kill -9 %-24d kills one peer; its tasks move to the others\n", peers[len(peers)-1].PID())
 	}
 	fmt.Fprintf(notes, "  export RAYGO_ADDRESS=%s   for commands in another shell\n", h.address)
 	for failed := 0; ctx.Err() == nil && failed < 3; { // in a row: one may fail with a peer that was killed
@@ -177,11 +177,11 @@ func printNext(w io.Writer, own, watched bool) {
 		fmt.Fprintln(w, "  raygo demo --dashboard           the same, to watch in a browser")
 	}
 	if own {
-		fmt.Fprintln(w, "  raygo-peer &                     a peer that stays, so that you can look at what ran")
+		fmt.Fprintln(w, "  raygo-peer &                     a peer that keeps running, so you can inspect what ran")
 		fmt.Fprintln(w, "  raygo demo --peers 8             the same on more peers")
 	}
 	fmt.Fprintln(w, "  raygo demo FOLDER                the same over your own source")
-	fmt.Fprintln(w, "  raygo summary tasks              what ran, by function and state (while a peer serves)")
+	fmt.Fprintln(w, "  raygo summary tasks              what ran, by function and state (needs a running peer)")
 	fmt.Fprintln(w, "  raygo timeline -o trace.json     when each task ran, for https://ui.perfetto.dev")
 	fmt.Fprintln(w, "  raygo run ./sdk/examples/basics  a program to start from")
 }

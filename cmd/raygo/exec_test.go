@@ -67,7 +67,7 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 		"its errors": {args: []string{"--", "echo {} >&2", ":::", "oh"}, err: "oh\n"},
 		"too much output": {
 			args: []string{"--max-output", "5", "--", "echo 123456789 {}", ":::", "x"}, out: "12345",
-			err: "more than is kept",
+			err: "output was cut off",
 		},
 		"time is up": {
 			args: []string{"--timeout", "200ms", "--", "sleep 3600 & sleep {}", ":::", "3600"}, code: exitFailed,
@@ -75,7 +75,7 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 		},
 		"halt": {
 			args: []string{"--halt", "--jobs", "3", "--", "sleep {}; exit 1", ":::", "0", "3600", "3600"},
-			code: exitFailed, err: "1 of 3 commands failed; 2 were not run",
+			code: exitFailed, err: "1 of 3 commands failed; 2 were cancelled",
 		},
 		"nothing to do": {args: []string{"--", "echo"}},
 	} {
@@ -177,7 +177,7 @@ func TestExecInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _ = c.Wait(); c.ProcessState.ExitCode() != exitFailed ||
-		errOut.String() != "raygo: interrupted; what ran was ended\n" {
+		errOut.String() != "raygo: interrupted; running commands were stopped\n" {
 		t.Errorf("it ended with %v: %s", c.ProcessState, &errOut)
 	}
 	until("nothing of it is left", 0)

@@ -66,14 +66,14 @@ whose peer dies always runs again elsewhere.`,
 		},
 	}
 	cmd.Flags().SetInterspersed(false) // what follows is the command's
-	cmd.Flags().StringVar(&f.as, "as", f.as, "what inputs are: `KIND` auto, file or text")
-	cmd.Flags().Float64Var(&f.cpus, "num-cpus", f.cpus, "`N` CPUs that each command takes")
+	cmd.Flags().StringVar(&f.as, "as", f.as, "treat inputs as `KIND`: auto, file or text")
+	cmd.Flags().Float64Var(&f.cpus, "num-cpus", f.cpus, "reserve `N` CPUs for each command")
 	cmd.Flags().StringVar(&f.labels, "labels", "",
-		"run only on peers whose labels `SELECTOR` fits, as zone=eu,disk!=hdd")
-	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "have `N` commands under way; 0 means four for each CPU of the cluster")
-	cmd.Flags().IntVar(&f.retries, "retries", 0, "run a command that failed `N` times more")
+		"run only on peers whose labels match `SELECTOR`, such as zone=eu,disk!=hdd")
+	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "submit `N` commands at a time; 0 means four per CPU of the cluster")
+	cmd.Flags().IntVar(&f.retries, "retries", 0, "retry a failed command up to `N` times")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 0, "end a command after `TIME`; 0 means never")
-	cmd.Flags().Int64Var(&f.keep, "max-output", f.keep, "keep at most `BYTES` of each of a command's outputs")
+	cmd.Flags().Int64Var(&f.keep, "max-output", f.keep, "keep at most `BYTES` each of a command's stdout and stderr")
 	cmd.Flags().BoolVar(&f.halt, "halt", false, "end all commands when one fails")
 	_ = cmd.RegisterFlagCompletionFunc("as", cobra.FixedCompletions(shell.Forms, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
@@ -122,9 +122,9 @@ func (f *execFlags) options(words []string) (*shell.Options, error) {
 	case !slices.Contains(shell.Forms, f.as):
 		return nil, usagef("--as %q is not one of %s", f.as, strings.Join(shell.Forms, ", "))
 	case f.cpus < 0 || math.IsNaN(f.cpus) || math.IsInf(f.cpus, 0):
-		return nil, usagef("--num-cpus %v is no number of CPUs", f.cpus)
+		return nil, usagef("--num-cpus %v is not a valid number of CPUs", f.cpus)
 	case f.jobs < 0, f.retries < 0, f.timeout < 0:
-		return nil, usagef("--jobs, --retries and --timeout are not negative")
+		return nil, usagef("--jobs, --retries and --timeout cannot be negative")
 	case f.keep < 1 || f.keep > 1<<30:
 		return nil, usagef("--max-output %d is not from 1 to %d", f.keep, 1<<30)
 	}
@@ -196,7 +196,7 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 		return errors.Join(err, errOut)
 	})
 	if cmd.Context().Err() != nil {
-		return errors.New("interrupted; what ran was ended")
+		return errors.New("interrupted; running commands were stopped")
 	}
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 	}
 	switch {
 	case halted > 0:
-		return fmt.Errorf("%s of %s failed; %s were not run to their end for it",
+		return fmt.Errorf("%s of %s failed; %s were cancelled as a result",
 			show.Count(failed), show.Many(all.Total, "commands"), show.Count(halted))
 	case failed > 0:
 		return fmt.Errorf("%s of %s failed", show.Count(failed), show.Many(all.Total, "commands"))
@@ -230,7 +230,7 @@ func reason(r *shell.Result) string {
 		}
 	}
 	if r.Cutoff {
-		parts = append(parts, "it wrote more than is kept (--max-output)")
+		parts = append(parts, "its output was cut off (--max-output)")
 	}
 	return strings.Join(parts, ": ")
 }

@@ -49,8 +49,8 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 	if e.Detail == nil || len(e.Detail.Bids) < 2 {
 		return
 	}
-	fmt.Fprintln(w, "\nWhat each was expected to need. The quickest with room is taken, by lot among near equals, "+
-		"unless the call says where:")
+	fmt.Fprintln(w, "\nExpected time at each peer. Unless the call has a strategy, the fastest with room wins; "+
+		"near ties are broken at random:")
 	columns := []show.Column[ipc.Bid]{
 		{Head: "peer_id", Cell: func(b ipc.Bid) string { return b.PeerID }},
 		{Head: "in_all", Cell: func(b ipc.Bid) string { return show.Duration(b.Total) }},

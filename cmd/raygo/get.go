@@ -16,7 +16,7 @@ func newGet(s *shared) *cobra.Command {
 		Use:   "get task|object|node|job ID",
 		Short: "Show everything about one task, object, node or job",
 		Long: "Show everything about one task (each of its attempts), object, node or job.\n" +
-			"An ID may be shortened to its first characters as long as they fit only one.",
+			"A unique prefix of an ID is enough.",
 		Example: "  raygo get task 4f1b…\n  raygo get job 4f1b… --format json",
 		RunE:    subcommandNeeded,
 	}

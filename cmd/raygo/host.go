@@ -53,7 +53,7 @@ func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, err
 		return h, err
 	}
 	if !errors.Is(err, ask.ErrNoPeer) {
-		fmt.Fprintf(notes, "raygo: cannot use the default socket (%s); hosting a peer of our own\n", err)
+		fmt.Fprintf(notes, "raygo: cannot use the default socket (%s); starting a private peer\n", err)
 	}
 	return nil, nil
 }

@@ -32,8 +32,8 @@ func newList(s *shared) *cobra.Command {
 		RunE: subcommandNeeded,
 	}
 	fs := cmd.PersistentFlags()
-	fs.StringArrayVar(&f.filters, "filter", nil, "keep rows with `KEY=VALUE`, or without it by KEY!=VALUE; "+
-		"repeated, all must hold. Keys are those of the JSON output")
+	fs.StringArrayVar(&f.filters, "filter", nil, "show only rows that match `KEY=VALUE` or KEY!=VALUE; "+
+		"if repeated, all must match. Keys are those of the JSON output")
 	fs.IntVar(&f.limit, "limit", 100, "rows at most")
 	fs.BoolVar(&f.detail, "detail", false, "show every column")
 	tasks := listOf(s, f, "tasks", ipc.QueryTasks, taskColumns)

@@ -17,7 +17,7 @@ func newClusterRevoke(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke PEER",
 		Short: "Expel a peer from the cluster",
-		Long: `Expel a peer from the cluster. Run this beside a peer started with --cluster-key.
+		Long: `Expel a peer from the cluster. Run this on a machine whose peer has --cluster-key.
 PEER is a peer ID or a unique prefix of one. All members disconnect the peer and
 never admit it again. Its tasks run elsewhere.
 

@@ -39,7 +39,7 @@ func newMemory(s *shared) *cobra.Command {
 			return s.printer(cmd).Value(m, func(w io.Writer) { printMemory(w, &m) })
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", 100, "objects at most, the largest first")
+	cmd.Flags().IntVar(&limit, "limit", 100, "show at most this many objects, largest first")
 	return cmd
 }
 
@@ -52,7 +52,7 @@ func printMemory(w io.Writer, m *ipc.MemoryReport) {
 	}
 	fmt.Fprintf(w, "Spilled: %s now, %s ever, %s read back; %s waiting for room\n",
 		show.Bytes(st.Spilled), show.Bytes(st.SpilledEver), show.Bytes(st.Restored), show.Many(st.Waiting, "puts"))
-	fmt.Fprintf(w, "Machine: %s free of %s; %s ended for want of memory\n",
+	fmt.Fprintf(w, "Machine: %s free of %s; %s killed for lack of memory\n",
 		show.Bytes(m.Host.Available), show.Bytes(m.Host.Total), show.Many(m.Host.OOMKills, "workers"))
 	if len(m.Workers) > 0 {
 		fmt.Fprintln(w, "\nWorkers")

@@ -21,7 +21,7 @@ func newMetrics(s *shared) *cobra.Command {
 	access := false
 	cmd := &cobra.Command{
 		Use:   "metrics",
-		Short: "Print the metrics of this machine's peer, or what Prometheus needs to read them",
+		Short: "Print the metrics of this machine's peer, or a scrape configuration for Prometheus",
 		Long: `Print the metrics of this machine's peer in the Prometheus text format.
 
 The peer serves them on its HTTP port (raygo-peer --http), which needs a token.
@@ -48,7 +48,7 @@ The user that runs Prometheus must be able to read the token file, or a copy.`,
 			return readHTTP(ctx, cmd.OutOrStdout(), &at, "/metrics")
 		},
 	}
-	cmd.Flags().BoolVar(&access, "access", false, "print where the port is, with its token, in place of the metrics")
+	cmd.Flags().BoolVar(&access, "access", false, "print the address, token and scrape configuration instead")
 	return cmd
 }
 

@@ -32,7 +32,7 @@ func servePage(ctx context.Context, address string, port int) (*page, error) {
 	defer c.Close()
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	if err != nil {
-		return nil, fmt.Errorf("serve the page: %w; --port N takes another, 0 any that is free", err)
+		return nil, fmt.Errorf("serve the page: %w; choose another port with --port N, or 0 for any free one", err)
 	}
 	pool := ask.NewPool(address)
 	at := &door.Port{

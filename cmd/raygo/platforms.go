@@ -24,7 +24,7 @@ func parsePlatforms(list []string) ([]string, error) {
 	for _, p := range list {
 		goos, arch, ok := strings.Cut(p, "/")
 		if !ok || goos == "" || arch == "" || strings.ContainsAny(arch, "/=:") {
-			return nil, usagef("--platform %q is not of the form os/arch, as linux/arm64", p)
+			return nil, usagef("--platform %q is not of the form os/arch, such as linux/arm64", p)
 		}
 		if !slices.Contains(all, p) {
 			all = append(all, p)

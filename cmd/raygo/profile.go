@@ -22,8 +22,8 @@ func newProfile(s *shared) *cobra.Command {
 		Long: `Write a profile of this machine's peer to a file, for 'go tool pprof'.
 
 NAME is cpu (the default), heap, allocs, goroutine, mutex, block or threadcreate. It
-comes from the peer's HTTP port (raygo-peer --http), where programs that know the token
-find the same at /debug/pprof/.`,
+comes from the peer's HTTP port (raygo-peer --http). With the token, other programs
+can fetch the same profiles at /debug/pprof/.`,
 		Example: `  raygo debug profile --seconds 30 -o cpu.pprof && go tool pprof -http : cpu.pprof`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -56,7 +56,7 @@ find the same at /debug/pprof/.`,
 		},
 	}
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write (default NAME.pprof)")
-	cmd.Flags().IntVar(&seconds, "seconds", seconds, "how long to watch the CPU")
+	cmd.Flags().IntVar(&seconds, "seconds", seconds, "length of a CPU profile")
 	return cmd
 }
 

@@ -15,12 +15,13 @@ func newRecover(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recover [JOB]",
 		Short: "Let a detached job go on without peers that are gone for good",
-		Long: `A detached job waits while most of the peers that keep its log are out of reach.
-Without JOB, list the jobs that wait at this machine's peer, and for whom.
+		Long: `A detached job waits while it cannot reach a majority of the peers that keep its log.
+Without JOB, list the waiting jobs at this machine's peer, and the peers they miss.
 
-With JOB, by its whole ID, go on from this peer's copy. Do that at one peer only,
-and only if the others will never come back with their data directories: otherwise
-the job can have two owners. What only the others knew is lost.`,
+With JOB (the full ID), continue the job from this peer's copy of the log. Entries
+that only the missing peers had are lost. Do this at one peer only, and only if the
+others will never come back with their data directories. Otherwise the job can end
+up with two owners.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)

@@ -31,8 +31,8 @@ stays until Ctrl-C, so you can also inspect a program that fails at once.
 
 --address MULTIADDR runs the job on the cluster of a remote peer.
 
-The program is built for this platform, and without cgo for every other that
-peers of the cluster have, or that --platform names for peers still to come.
+The program is built for this platform and, without cgo, for the platforms of all
+other peers. Use --platform to add one for peers that will join later.
 
 A file that ends in .py is run by the python3 on PATH, which needs the package
 raygo. The script may say "import ray".`,
@@ -67,9 +67,9 @@ raygo. The script may say "import ray".`,
 	cmd.Flags().SetInterspersed(false) // what follows PACKAGE is the program's
 	cmd.Flags().StringVar(&tags, "tags", "", "build `TAGS`, as for go build")
 	cmd.Flags().StringSliceVar(&platforms, "platform", nil,
-		"build for peers of `OS/ARCH` too, as linux/arm64,darwin/arm64 (default those of the cluster's peers)")
+		"also build for `OS/ARCH`, such as linux/arm64 (default the platforms of the cluster's peers)")
 	cmd.Flags().BoolVar(&show, "dashboard", false,
-		"serve the page of the cluster and print its address; on a terminal the page stays until Ctrl-C")
+		"serve the dashboard and print its address; on a terminal it stays until Ctrl-C")
 	cmd.Flags().BoolVar(&race, "race", false, "build with the race detector")
 	return cmd
 }
@@ -78,7 +78,7 @@ raygo. The script may say "import ray".`,
 func (b *building) run(ctx context.Context, s *shared, args, platforms []string, show bool) (err error) {
 	dir, err := os.MkdirTemp("", "raygo-run-")
 	if err != nil {
-		return fmt.Errorf("make a place for the program: %w", err)
+		return fmt.Errorf("create a directory for the program: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	binary := filepath.Join(dir, programName(args[0]))

@@ -16,8 +16,9 @@ func newTimeline(s *shared) *cobra.Command {
 	path := ""
 	cmd := &cobra.Command{
 		Use:   "timeline [JOB]",
-		Short: "Write when tasks ran where, as a Chrome trace",
-		Long: `Write when tasks ran where, all or those of one job, as a Chrome trace: JSON whatever --format says.
+		Short: "Write a Chrome trace of when and where tasks ran",
+		Long: `Write a Chrome trace of when and where tasks ran. With a JOB, include only its tasks.
+The output is always JSON, whatever --format says.
 Open it in chrome://tracing or https://ui.perfetto.dev.`,
 		Example: "  raygo timeline -o trace.json",
 		Args:    cobra.MaximumNArgs(1),

@@ -47,7 +47,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		m.messages.WithLabelValues(o)
 	}
 	m.mesh = prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "raygo_topic_mesh", Help: "Neighbours to which what others say is passed on, by topic.",
+		Name: "raygo_topic_mesh", Help: "Neighbours that gossip is forwarded to, by topic.",
 	}, []string{"topic"})
 	if reg == nil {
 		return m, nil

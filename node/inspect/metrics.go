@@ -84,18 +84,18 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	s.Counter("task_events_dropped_total", "Ended attempts that are no longer kept.", float64(totals.Dropped))
 
 	for state, k := range states {
-		s.Gauge("tasks", "Unfinished tasks by state, where they are.", float64(k),
+		s.Gauge("tasks", "Unfinished tasks at this peer, by state.", float64(k),
 			"state", raygo.TaskState(state).String())
 	}
 	for name, f := range all {
-		const unfinished = "Unfinished tasks by function, where they are."
+		const unfinished = "Unfinished tasks at this peer, by function."
 		s.Gauge("function_tasks", unfinished, float64(f.waiting), "function", name, "state", "waiting")
 		s.Gauge("function_tasks", unfinished, float64(f.running), "function", name, "state", "running")
 		const ended = "Attempts that ended here, by function."
 		s.Counter("task_attempts_total", ended, float64(f.ended.Finished), "function", name, "outcome", "finished")
 		s.Counter("task_attempts_total", ended, float64(f.ended.Failed), "function", name, "outcome", "failed")
 		histogram(s, "task_run_seconds", "How long attempts ran here.", &f.ended.Run, "function", name)
-		histogram(s, "task_wait_seconds", "How long tasks waited that began here, from their call on.", &f.ended.Wait,
+		histogram(s, "task_wait_seconds", "Time from call to start, for tasks that started here.", &f.ended.Wait,
 			"function", name)
 	}
 	for code := raygo.CodeApp; code.Known(); code++ {

@@ -37,9 +37,9 @@ var (
 	descDials = prometheus.NewDesc("raygo_link_dials_total",
 		"Attempts to reach a peer to which there is no link.", nil, nil)
 	descFailed  = prometheus.NewDesc("raygo_link_failures_total", "Attempts to make a link that failed.", nil, nil)
-	descRefused = prometheus.NewDesc("raygo_links_refused_total", "Links that others wanted and did not get.", nil, nil)
+	descRefused = prometheus.NewDesc("raygo_links_refused_total", "Incoming links that were refused.", nil, nil)
 	descBans    = prometheus.NewDesc("raygo_peers_banned_total",
-		"Peers whose links were cut for what they sent, for a while.", nil, nil)
+		"Peers temporarily banned for sending bad messages.", nil, nil)
 	descFrames = prometheus.NewDesc("raygo_link_frames_total",
 		"Frames to and from peers, by class.", []string{"class", "direction"}, nil)
 	descBytes = prometheus.NewDesc("raygo_link_bytes_total",

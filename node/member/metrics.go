@@ -16,7 +16,7 @@ type counts struct {
 
 var (
 	descRefused = prometheus.NewDesc("raygo_member_handshakes_refused_total",
-		"Handshakes with peers that are no members.", nil, nil)
+		"Handshakes refused to non-members.", nil, nil)
 	descJoins = prometheus.NewDesc("raygo_member_newcomers_total",
 		"Newcomers with an invite or a lapsed certificate.", []string{"outcome"}, nil)
 	descRenewals = prometheus.NewDesc("raygo_member_renewals_failed_total",

@@ -23,7 +23,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	const fetched = "Objects and programs brought from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
-	s.Counter("peers_refused_dead_total", "Peers named dead early, since nothing listened where they were.",
+	s.Counter("peers_refused_dead_total", "Peers declared dead early because their port refused connections.",
 		float64(m.roster.dead.Load()))
 }
 

@@ -56,12 +56,12 @@ func (m *Meter) Metrics(to scrape.Sink) {
 	to.Gauge("machine_memory_used_bytes", "Memory in use on the machine.", float64(u.Memory))
 	to.Gauge("machine_memory_size_bytes", "Memory of the machine, or of the control group that the peer is in.",
 		float64(u.MemoryTotal))
-	to.Gauge("machine_disk_used_bytes", "What is used of the disk that objects are written to.", float64(u.Disk))
-	to.Gauge("machine_disk_size_bytes", "Size of that disk.", float64(u.DiskTotal))
+	to.Gauge("machine_disk_used_bytes", "Space in use on the spill disk.", float64(u.Disk))
+	to.Gauge("machine_disk_size_bytes", "Size of the spill disk.", float64(u.DiskTotal))
 	for _, g := range u.GPUs {
 		to.Gauge("gpu_busy_ratio", "Share of the time that a GPU is busy, 0 to 1.", g.Busy, "gpu", g.ID,
 			"model", g.Name)
-		to.Gauge("gpu_memory_used_bytes", "Memory in use of a GPU.", float64(g.Memory), "gpu", g.ID, "model", g.Name)
+		to.Gauge("gpu_memory_used_bytes", "GPU memory in use.", float64(g.Memory), "gpu", g.ID, "model", g.Name)
 		to.Gauge("gpu_memory_size_bytes", "Memory of a GPU.", float64(g.MemoryTotal), "gpu", g.ID, "model", g.Name)
 	}
 }

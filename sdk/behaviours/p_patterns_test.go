@@ -320,7 +320,7 @@ func TestHints(t *testing.T) {
 			"bad", "bad", "", []string{
 				"behaviours.lossy.weight arrives empty", "make all calls, then Get",
 				"10 calls of lengthFn carried the same 262144 bytes", "outside of raygo's calls",
-				"take them in batches",
+				"get them in batches",
 			},
 		},
 		{"bad but silent", "bad", "off", nil},

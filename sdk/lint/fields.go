@@ -21,7 +21,7 @@ func hiddenFields(pass *analysis.Pass, fn ast.Expr) {
 		for v := range vars.Variables() {
 			if owner, field := hidden(v.Type(), seen); field != "" {
 				pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it "+
-					"`cbor:\"-\"` if that is meant", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
+					"`cbor:\"-\"` if that is intended", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func serialGets(pass *analysis.Pass, body *ast.BlockStmt) {
 			}
 			id, _ := ast.Unparen(n.Args[1]).(*ast.Ident)
 			if isRemote(pass, n.Args[1]) || id != nil && made[objectOf(pass, id)] {
-				pass.Reportf(n.Pos(), "Get of a call that the same turn of the loop made: "+
+				pass.Reportf(n.Pos(), "Get of a call made in the same loop iteration: "+
 					"the calls run one after the other; make them all, then get their results")
 			}
 		}
@@ -93,7 +93,7 @@ func orderedGets(pass *analysis.Pass, loop *ast.RangeStmt) {
 			return
 		}
 		if id, ok := ast.Unparen(call.Args[1]).(*ast.Ident); ok && objectOf(pass, id) == objectOf(pass, v) {
-			pass.Reportf(call.Pos(), "results are got in the order of submission, so a slow one holds up what is "+
+			pass.Reportf(call.Pos(), "results are read in the order of submission, so a slow one holds up what is "+
 				"ready; AsCompleted gives them as they come, GetAll all at once")
 		}
 	})
@@ -130,7 +130,7 @@ func strayGoroutines(pass *analysis.Pass, body *ast.BlockStmt) {
 	})
 	if first != nil && !waits {
 		pass.Reportf(first.Pos(),
-			"this goroutine is not waited for: it runs on in the worker when the task has returned")
+			"this goroutine is not waited for: it keeps running in the worker after the task returns")
 	}
 }
 

@@ -49,7 +49,7 @@ func advice(c node.Config, err error) string {
 			"one cluster"
 	}
 	return "; check that the peer runs and that this machine reaches its address; " +
-		"a peer on another machine also wants membership of its cluster: its key (--cluster-key, $RAYGO_CLUSTER_KEY, " +
+		"a peer on another machine also requires membership: the cluster's key (--cluster-key, $RAYGO_CLUSTER_KEY, " +
 		"ClusterKeyFile) or an invite (--join, $RAYGO_JOIN, Join)"
 }
 
@@ -80,7 +80,7 @@ func errNotServed(err error) error {
 	if err != nil {
 		return nil
 	}
-	return errors.New("it ended before it served")
+	return errors.New("it stopped before it was ready")
 }
 
 // Address is where programs connect to the peer.

@@ -70,7 +70,7 @@ func (r *Result) printFetched(w io.Writer, number map[string]int) {
 		}
 	}
 	if all > 0 {
-		fmt.Fprintf(w, "\nFetched from each other (%s, the program for workers among it)\n%s\n",
+		fmt.Fprintf(w, "\nFetched from each other (%s, including the program itself)\n%s\n",
 			humanize.Bytes(uint64(all)), strings.Join(lines, "\n"))
 	}
 }

@@ -77,7 +77,7 @@ func findGoroot(ctx context.Context) (string, error) {
 		out, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 		root = strings.TrimSpace(string(out))
 		if err != nil || root == "" {
-			return "", fmt.Errorf("Go's own source is not to be found: "+
+			return "", fmt.Errorf("cannot find Go's own source: "+
 				"$GOROOT is not set and 'go env GOROOT' gives nothing; %w", ErrNoSource)
 		}
 	}

@@ -84,7 +84,7 @@ func startPeer(ctx context.Context, s settings) (*Peer, error) {
 	var r ready
 	switch {
 	case err != nil:
-		err = errors.Join(ctx.Err(), errors.New("it ended before it served"))
+		err = errors.Join(ctx.Err(), errors.New("it exited before it was ready"))
 	default:
 		err = json.Unmarshal(line, &r)
 	}

@@ -46,7 +46,7 @@ type Result struct {
 func (r *Result) OK() bool { return r.Fault == nil && r.Code == 0 }
 
 // ErrHalted is the end of commands that were not run any more.
-var ErrHalted = errors.New("not run to the end, since another command failed")
+var ErrHalted = errors.New("cancelled because another command failed")
 
 // maxWindow bounds commands under way.
 const maxWindow = 10_000
@@ -184,7 +184,7 @@ func isFile(input, as string) (bool, error) {
 	case as == AsAuto:
 		return false, nil
 	case err == nil:
-		return false, fmt.Errorf("%s is no regular file", input)
+		return false, fmt.Errorf("%s is not a regular file", input)
 	}
 	return false, err
 }

@@ -63,11 +63,11 @@ func local(x int) { go println(x) }
 
 func serial(ctx context.Context) {
 	for i := range 10 {
-		_, _ = raygo.Get(ctx, Square.Remote(ctx, i)) // want `Get of a call that the same turn of the loop made`
+		_, _ = raygo.Get(ctx, Square.Remote(ctx, i)) // want `Get of a call made in the same loop iteration`
 	}
 	for i := 0; i < 10; i++ {
 		r := Square.Remote(ctx, i)
-		_, _ = raygo.Get(ctx, r) // want `Get of a call that the same turn of the loop made`
+		_, _ = raygo.Get(ctx, r) // want `Get of a call made in the same loop iteration`
 	}
 }
 
@@ -78,7 +78,7 @@ func together(ctx context.Context) {
 	}
 	_, _ = raygo.GetAll(ctx, refs)
 	for _, r := range refs {
-		_, _ = raygo.Get(ctx, r) // want `results are got in the order of submission`
+		_, _ = raygo.Get(ctx, r) // want `results are read in the order of submission`
 	}
 	for _, r := range refs {
 		go func() { _, _ = raygo.Get(ctx, r) }()
