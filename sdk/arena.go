@@ -10,10 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// arena is the memory that the job's processes share with their peer: a sparse
-// file in which every large value lies. It is written through windows that stay
-// mapped, so that memory which was touched before costs no page fault, and read
-// through maps of just the value that are read-only.
+// arena is a sparse memory file that a job's processes share with their peer. It holds every large
+// value. Writes go through windows that stay mapped, so reused memory costs no page faults. Reads
+// map just one value, read-only.
 type arena struct {
 	open sync.RWMutex // held while file is used, so that close waits; guards over
 	over error        // why it is closed
@@ -38,7 +37,7 @@ const (
 	maxWindows = 64
 )
 
-// stored is where a value lies in the arena.
+// stored is the location of a value in the arena.
 type stored struct {
 	offset, size uint64
 	// Guarded by the session's mutex.
@@ -119,9 +118,8 @@ func (a *arena) write(offset uint64, src []byte) error {
 	return nil
 }
 
-// window maps the window of a range that is to be written, and unmaps the one
-// that was used longest ago when there are too many. warm says that all of the
-// range was written before.
+// window maps the window that contains a range, for writing. If there are too many windows, it
+// unmaps the least recently used one. warm reports whether the whole range was written before.
 func (a *arena) window(offset, size uint64) (_ *window, warm bool, err error) {
 	n := offset / windowSize
 	a.mu.Lock()
@@ -167,8 +165,8 @@ func (a *arena) trim() {
 	}
 }
 
-// close gives the arena back, and has why as the error of later uses. Views that were given out stay mapped until the
-// process ends: reading one late shows old bytes or faults, as it was said.
+// close releases the arena. Later uses fail with why. Views that were handed out stay mapped until
+// the process ends; reading one afterwards shows stale bytes or faults.
 func (a *arena) close(why error) {
 	a.open.Lock()
 	defer a.open.Unlock()

@@ -8,17 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Pages of the arena as the kernel counts them, and how many of them a window
-// has.
+// The size of a kernel page, and the number of pages in a window.
 const (
 	pageSize    = 4 << 10
 	windowPages = windowSize / pageSize
 )
 
-// pages says which pages of a window this process has written. A first write
-// goes through the file: the kernel then makes each page as it copies, without a
-// fault and without clearing it first, which is twice as fast. Later ones go
-// through the map, whose speed is that of memory.
+// pages records which pages of a window this process has written. The first write goes through the
+// file. That is twice as fast, because the kernel fills each new page without a fault and without
+// clearing it. Later writes go through the mapping, at memory speed.
 type pages [windowPages / 64]uint64
 
 // wrote marks the pages of a range and reports whether all were marked before.
@@ -32,8 +30,7 @@ func (p *pages) wrote(offset, size uint64) bool {
 	return known
 }
 
-// Large first writes are done by several goroutines, since making pages is what
-// takes the time.
+// Large first writes are split among goroutines, because allocating pages takes most of the time.
 const (
 	splitWrite = 8 << 20 // bytes for each of them
 	mostSplits = 4

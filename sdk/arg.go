@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// Arg is an argument of type T of RemoteArgs: a Ref[T], whose value the function
-// gets; Val(v); All(refs) for a slice; or a *Stream.
+// Arg is an argument of type T for RemoteArgs. It can be a Ref[T], Val(v), All(refs) or a *Stream.
+// For a ref, the function receives its value.
 type Arg[T any] interface {
 	argOf(T) // makes the compiler match the types
 	add(c *call)
@@ -21,7 +21,7 @@ type valArg[T any] struct{ v *T }
 func (a valArg[T]) argOf(T)     {}
 func (a valArg[T]) add(c *call) { c.value(unsafe.Pointer(a.v)) }
 
-// Val makes an argument of a plain value.
+// Val wraps a plain value as an argument for RemoteArgs.
 func Val[T any](v T) Arg[T] { return valArg[T]{&v} }
 
 type allArg[T any] struct{ refs []Ref[T] }
@@ -31,8 +31,8 @@ func (a allArg[T]) add(c *call) {
 	c.gather(len(a.refs), func(i int) *handle { return a.refs[i].h })
 }
 
-// All makes an argument that is the slice of the values of refs. The task runs
-// when all of them are ready.
+// All passes the values of refs as one slice, in the same order. The task starts when all of them
+// are ready.
 func All[T any](refs []Ref[T]) Arg[[]T] { return allArg[T]{refs} }
 
 func addArg[T any](c *call, a Arg[T]) {
@@ -47,7 +47,7 @@ func addArg[T any](c *call, a Arg[T]) {
 
 func addValue[T any](c *call, v T) { c.value(unsafe.Pointer(&v)) }
 
-// Map calls t once for each input and gives the refs in the order of inputs.
+// Map calls t once for each input, and returns the refs in the order of inputs.
 func Map[A, R any](ctx context.Context, t *Task1[A, R], inputs []A) []Ref[R] {
 	refs := make([]Ref[R], len(inputs))
 	for i := range inputs {

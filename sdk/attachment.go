@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// attachment is a process's connection to a peer and what it has of its job there. A
-// session has one at a time: its refs, classes and arena go with the peer.
+// attachment is a process's connection to a peer, with the job state that depends on it. A session
+// has one at a time. Its refs, classes and arena are lost with the peer.
 type attachment struct {
 	*lasting
 	conn    *ipc.Conn
@@ -47,26 +47,25 @@ type attachment struct {
 	touched bool // refs were made since the last nudge of the collector
 	allocs  map[words.ObjectID]*allocWait
 	asks    map[uint32]*ask
-	callers []*waiter  // that wait to make a call
-	waits   []*waitSet // of recent calls of Wait, to go on with
+	callers []*waiter  // goroutines that wait to make a call
+	waits   []*waitSet // kept from recent calls of Wait, for reuse
 	dead    error
-	deaths  map[*waiter]struct{} // waiters that park
+	deaths  map[*waiter]struct{} // parked waiters, woken if the attachment fails
 }
 
-// lasting is what a session has whichever peer it is attached to.
+// lasting is the state that a session keeps when it reconnects.
 type lasting struct {
 	hints   hints
 	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
 	ballast []byte
 }
 
-// ballastSize is how much of the heap is there for the garbage collector only:
-// it makes its cycles as rare as they are in a process of that size. Nobody
-// touches it, so it takes no memory.
+// ballastSize is the size of an unused allocation that makes garbage collections rarer. It is never
+// touched, so it takes no physical memory.
 const ballastSize = 16 << 20
 
-// attach attaches this process over a connection to a peer. kept is what the session
-// has from before, nil at first.
+// attach does the handshake with a peer over conn. kept is the session's state from an earlier
+// attachment, or nil.
 func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kept *lasting) (*attachment, error) {
 	hello, err := conf.hello(role)
 	if err != nil {
@@ -117,7 +116,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 		if s.conf.detached {
 			s.releaseUnnamed()
 		}
-		_, _ = s.out.append(ipc.AppendBody(nil, ipc.TypeGoodbye, g)) // a peer that is gone knows better
+		_, _ = s.out.append(ipc.AppendBody(nil, ipc.TypeGoodbye, g)) // fails only if the peer is gone
 		_ = s.out.flush()
 		_ = s.conn.Drain(ctx)
 		s.fail(ErrSessionClosed)
@@ -131,8 +130,8 @@ func (s *attachment) end(g *ipc.Goodbye) {
 	})
 }
 
-// fail ends the attachment with a reason: that is the error of everything which has no
-// value here yet, and whoever waits is woken.
+// fail ends the attachment and wakes all waiters. Every ref whose value has not arrived fails with
+// err.
 func (s *attachment) fail(err error) {
 	s.mu.Lock()
 	if s.dead == nil {
@@ -147,7 +146,7 @@ func (s *attachment) fail(err error) {
 	s.cancel(err)
 }
 
-// loseAll fails what only the peer had. s.mu is held.
+// loseAll fails the objects and streams whose values only the peer had. s.mu is held.
 func (s *attachment) loseAll() {
 	lost := s.lostOutcome()
 	for e := range s.table.all() {
@@ -164,7 +163,7 @@ func (s *attachment) loseAll() {
 	}
 }
 
-// lostOutcome is that of an object which the attachment's end took. s.mu is held.
+// lostOutcome is the outcome of an object that was lost with the attachment. s.mu is held.
 func (s *attachment) lostOutcome() *outcome { return &outcome{kind: ipc.ValueFailed, err: s.dead} }
 
 // failure is why the attachment ended, nil while it has not.
@@ -174,7 +173,7 @@ func (s *attachment) failure() error {
 	return s.dead
 }
 
-// apart is why a ref or stream of s is of no use to another attachment.
+// apart returns the error for using a ref or stream of s in another attachment.
 func (s *attachment) apart() error {
 	if err := s.failure(); err != nil {
 		return err

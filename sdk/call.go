@@ -17,8 +17,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// callInline is how many bytes of arguments travel inside a call; what is above
-// is put into the store first.
+// callInline limits the bytes of arguments inside one call. The rest go through the store.
 const callInline = 1 << 20
 
 // call is one call of a remote function while its frame is written.
@@ -87,12 +86,12 @@ func (c *call) begin() error {
 	return nil
 }
 
-// classKey encodes a class so that equal ones are equal bytes: a program that
-// calls Options for each of a million calls has one class, not a million.
+// classKey encodes classes canonically. So a million calls of Options with equal options make only
+// one class.
 var classKey = must(cbor.CanonicalEncOptions().EncMode())
 
-// classIn gives the number by which s's peer knows these options, and tells the
-// peer first if it does not.
+// classIn returns the class number of these options in s. On first use it sends the class to the
+// peer.
 func (co *callOptions) classIn(s *attachment) (uint32, error) {
 	if cl := co.class.Load(); cl != nil && cl.s == s {
 		return cl.id, nil
@@ -131,7 +130,7 @@ func (co *callOptions) classIn(s *attachment) (uint32, error) {
 
 // sendError is the error of a frame that could not be sent.
 func (s *attachment) sendError(err error) error {
-	if errors.Is(err, net.ErrClosed) { // this process closed it, and says why in a moment
+	if errors.Is(err, net.ErrClosed) { // this process closed it; wait for the reason
 		<-s.ctx.Done()
 	}
 	if dead := s.failure(); dead != nil {
@@ -183,8 +182,8 @@ func (c *call) value(p unsafe.Pointer) {
 	binary.LittleEndian.PutUint32(e.buf[at+2:], uint32(n))
 }
 
-// object adds an argument that travels through the store. It reports false if that
-// has no room and the argument can travel in the frame.
+// object adds an argument that travels through the store. It returns false if the store is full and
+// the argument fits in the frame instead.
 func (c *call) object(f ipc.Format, b []byte, nested []words.ObjectID) bool {
 	h, err := c.sc.putBytes(c.ctx, f, b, nested)
 	switch {
@@ -215,7 +214,7 @@ func (c *call) ref(h *handle) {
 	}
 }
 
-// object24 gives the ID of a ref that is an argument, and holds the ref until
+// object24 returns the ID of a ref that is an argument, and holds the ref until
 // the call is on its way.
 func (c *call) object24(h *handle) (words.ObjectID, bool) {
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Outcome is what a Cancel came to.
+// Outcome is the result of Cancel.
 type Outcome int
 
 // The outcomes of Cancel.
@@ -16,7 +16,7 @@ const (
 	NeverStarted Outcome = iota // the task had not begun and never will
 	Stopped                     // the task ran and has ended
 	AlreadyDone                 // the task had ended before
-	Unreachable                 // the task goes on without listening; its result will be discarded
+	Unreachable                 // the task did not stop; its result will be discarded
 )
 
 // String is the outcome's name.
@@ -37,8 +37,8 @@ func Force() CancelOption { return func(r *ipc.CancelRequest) { r.Force = true }
 // true.
 func Recursive(on bool) CancelOption { return func(r *ipc.CancelRequest) { r.Recursive = on } }
 
-// Cancel cancels the task behind ref and returns the outcome. Get then returns ErrTaskCancelled.
-// The task is not retried.
+// Cancel cancels the task behind ref and returns the outcome. Unless the task was already done, Get
+// then returns ErrTaskCancelled. A cancelled task is not retried.
 func Cancel(ctx context.Context, ref AnyRef, opts ...CancelOption) (Outcome, error) {
 	sc, err := scopeOf(ctx)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// Types that carry themselves: how they look inside is their own affair.
+// Types that encode themselves, so their fields are not checked.
 var (
 	typeCBORMarshaler   = reflect.TypeFor[cbor.Marshaler]()
 	typeCBORUnmarshaler = reflect.TypeFor[cbor.Unmarshaler]()
@@ -41,7 +41,8 @@ func carriesItself(t reflect.Type) bool {
 		p.Implements(typeBinMarshaler) && p.Implements(typeBinUnmarshaler)
 }
 
-// checkType says whether every value of t can be carried, as far as t tells.
+// checkType returns an error if values of t cannot be encoded. It cannot check what an interface
+// will hold.
 func checkType(t reflect.Type) error {
 	return checkTypeAt(t, t.String(), map[reflect.Type]bool{})
 }
@@ -90,8 +91,8 @@ func checkStruct(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 	return nil
 }
 
-// hiddenField names a field somewhere in t that is not carried since it is not exported,
-// "" if there is none. One that its tag excludes is left out on purpose.
+// hiddenField returns the name of an unexported field anywhere in t, or "". It ignores fields that
+// a tag excludes on purpose.
 func hiddenField(t reflect.Type, seen map[reflect.Type]bool) string {
 	if seen[t] || isLinked(t) || carriesItself(t) {
 		return ""
@@ -137,7 +138,7 @@ func fieldsOf(t reflect.Type) func(yield func(reflect.StructField) bool) {
 // traits are what a walk over values of a type has to look for.
 type traits struct {
 	links bool // may hold a Ref or a Stream
-	deep  bool // may nest without bound, or in a circle
+	deep  bool // may nest without limit, or contain itself
 }
 
 var traitTable sync.Map // reflect.Type to traits
@@ -182,8 +183,7 @@ func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	return tr
 }
 
-// maxDepth bounds the nesting of a value, so that one which contains itself is
-// an error and not the end of the process.
+// maxDepth limits the nesting of a value, so that a cycle is an error and not a stack overflow.
 const maxDepth = 10_000
 
 // walkLinks visits the refs and streams inside v.

@@ -49,18 +49,20 @@ func init() {
 	RegisterError[*CountMismatchError]()
 }
 
-// RegisterSentinel makes err keep its identity across processes: errors.Is on
-// the error that Get returns finds it when the function's error wrapped it. The
-// name must be unique; call it from a package-level variable or init. Common
-// sentinels of io, io/fs and context are registered already.
+// RegisterSentinel makes err keep its identity across processes, and returns it. If a task's error
+// wraps err, errors.Is finds it in the error from Get.
+//
+// Call it from a package-level variable or init. It panics if another error has the same name.
+// Common sentinels of io, io/fs and context are already registered.
 func RegisterSentinel(name string, err error) error {
 	registerCause(&causeKind{name: name, sentinel: err})
 	return err
 }
 
-// RegisterError makes errors of type E keep their type and exported fields
-// across processes: errors.As on the error that Get returns finds one when the
-// function's error wrapped it.
+// RegisterError makes errors of type E keep their type and exported fields across processes. If a
+// task's error wraps an E, errors.As finds it in the error from Get.
+//
+// Call it from init. It panics if E is an interface or cannot be encoded.
 func RegisterError[E error]() {
 	t := reflect.TypeFor[E]()
 	if t.Kind() == reflect.Interface {
@@ -92,7 +94,7 @@ func typeName(t reflect.Type) string {
 	return t.PkgPath() + "." + t.Name()
 }
 
-// causeNames gives the registered names of errs, for RetryOn.
+// causeNames returns the registered names of errs, for RetryOn.
 func causeNames(errs []error) ([]string, error) {
 	causes.RLock()
 	defer causes.RUnlock()
@@ -164,7 +166,7 @@ func walkErrors(err error, depth int, visit func(error)) {
 	}
 }
 
-// causesOf makes errors of what causesIn encoded.
+// causesOf decodes the errors that causesIn encoded.
 func causesOf(cs []words.Cause) []error {
 	causes.RLock()
 	defer causes.RUnlock()

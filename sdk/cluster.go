@@ -9,7 +9,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// NodeInfo is one peer of the cluster.
+// NodeInfo describes one peer of the cluster. Total and Free are its resources, as in
+// ClusterResources.
 type NodeInfo struct {
 	ID       string
 	Alive    bool
@@ -24,7 +25,7 @@ type NodeInfo struct {
 	Started  time.Time
 }
 
-// Nodes lists the peers of the cluster.
+// Nodes lists up to 10,000 peers of the cluster, including recently dead ones.
 func Nodes(ctx context.Context) ([]NodeInfo, error) {
 	var rows ipc.Rows[ipc.NodeRow]
 	if err := query(ctx, &ipc.Query{Op: ipc.QueryNodes, Limit: 10_000}, &rows); err != nil {
@@ -40,12 +41,13 @@ func Nodes(ctx context.Context) ([]NodeInfo, error) {
 	return nodes, nil
 }
 
-// ClusterResources is what all living peers offer together.
+// ClusterResources returns the total resources of all live peers. The keys are "CPU", "GPU",
+// "memory" (in bytes) and the names of custom resources.
 func ClusterResources(ctx context.Context) (map[string]float64, error) {
 	return sumNodes(ctx, func(n *NodeInfo) map[string]float64 { return n.Total })
 }
 
-// AvailableResources is what of ClusterResources is free now.
+// AvailableResources returns the part of ClusterResources that is free now.
 func AvailableResources(ctx context.Context) (map[string]float64, error) {
 	return sumNodes(ctx, func(n *NodeInfo) map[string]float64 { return n.Free })
 }

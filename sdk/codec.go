@@ -15,8 +15,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// encMode and the decoding modes are the CBOR of values: nanosecond times that
-// stay times, no limit below that of the bytes that are there.
+// The CBOR modes for values. Times keep their type and nanoseconds. Only the size of the input
+// limits decoding.
 var (
 	encMode = must(cbor.EncOptions{
 		Time: cbor.TimeRFC3339Nano, TimeTag: cbor.EncTagRequired, NilContainers: cbor.NilContainerAsNull,
@@ -40,7 +40,7 @@ func must[M any](m M, err error) M {
 	return m
 }
 
-// codec carries the values of one type.
+// codec encodes and decodes the values of one type.
 type codec struct {
 	typ    reflect.Type
 	fast   reflect.Kind // a kind that is written by hand; Invalid: by the CBOR library
@@ -50,7 +50,7 @@ type codec struct {
 	parts  []part // of a tuple
 	stream bool   // a *Stream
 
-	came atomic.Bool // the last value that was waited for is one that comes unasked, so the next may
+	came atomic.Bool // the last awaited value was small enough to be pushed, so the next may be too
 }
 
 // part is one field of a tuple.
@@ -86,8 +86,7 @@ func codecFor(t reflect.Type) *codec {
 	return got.(*codec)
 }
 
-// rawSize is the size of an element of a slice that travels as memory, 0 for
-// others.
+// rawSize returns the size of t if slices of t travel as raw memory, else 0.
 func rawSize(t reflect.Type) uintptr {
 	if carriesItself(t) {
 		return 0
@@ -101,7 +100,7 @@ func rawSize(t reflect.Type) uintptr {
 	return 0
 }
 
-// sliceHeader is how a slice lies in memory.
+// sliceHeader is the memory layout of a slice.
 type sliceHeader struct {
 	data unsafe.Pointer
 	len  int
@@ -178,8 +177,8 @@ func (e *encoder) appendSlow(c *codec, p unsafe.Pointer) error {
 	return nil
 }
 
-// collect notes a ref that is about to be encoded. While it is noted its
-// encoding is ours; at other times it leaves by a way that nobody counts.
+// collect records a ref that is about to be encoded. This lets MarshalCBOR tell raygo's encoding
+// from the user's, which is not reference counted.
 func (e *encoder) collect(r AnyRef) error {
 	h, id, err := r.link().travel()
 	if err != nil || h == nil {
@@ -219,7 +218,7 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 	err := decMode.Unmarshal(b, v.Interface())
 	if err != nil && c.traits.deep {
 		v.Elem().SetZero()
-		err = decModeAny.Unmarshal(b, v.Interface()) // an any that holds a map whose keys are no strings
+		err = decModeAny.Unmarshal(b, v.Interface()) // an any may hold a map with non-string keys
 	}
 	if err != nil {
 		return fmt.Errorf("decode %s: %w", c.typ, err)

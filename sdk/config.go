@@ -14,17 +14,17 @@ import (
 // InitOption is an option of Main and Init.
 type InitOption func(*config) error
 
-// Dialer finds a peer by other means than the SDK's own. It returns the path of
-// the peer's socket and what to do when the session is over; stop may be nil.
+// Dialer is a custom way to find or start a peer. It returns the path of the peer's socket, and a
+// function to call when the session is over. stop may be nil.
 type Dialer func(ctx context.Context) (socket string, stop func() error, err error)
 
 type config struct {
 	address     string
 	conn        func(context.Context) (*ipc.Conn, error)
-	inside      bool // a simulation: the collector's goroutines are not of its time
+	inside      bool // in a simulation, where GC cleanups would run outside virtual time
 	dialer      Dialer
-	own         Dialer // of the program's own peer, for when no address is given
-	place       string // where the program runs, to tell the user; "" if it chose itself
+	own         Dialer // starts the embedded peer, if no address is given
+	place       string // where the program runs, for the user; "" if it named its peer
 	jobName     string
 	logToDriver bool
 	binaries    map[string]string
@@ -36,7 +36,7 @@ type config struct {
 	cleanup     time.Duration // as in ipc.Hello
 	reconnect   time.Duration // as in Reconnect
 	expire      time.Duration // as in ExpireAfter
-	spans       Spans         // nil: calls belong to none of the program's
+	spans       Spans         // nil if the program has no tracing
 }
 
 func newConfig(opts []InitOption) (config, error) {
@@ -61,16 +61,14 @@ func Address(address string) InitOption {
 	return func(c *config) error { c.address = address; return nil }
 }
 
-// WithDialer attaches through d instead of an address. sdk/p2p uses it to dial
-// multiaddrs itself: d starts what is needed, returns the path of a socket that
-// speaks the protocol of sdk/ipc, and a function that ends it, which the session
-// calls last.
+// WithDialer attaches through d instead of an address. The socket that d returns must speak the
+// protocol of sdk/ipc. p2p.Connect uses this option.
 func WithDialer(d Dialer) InitOption {
 	return func(c *config) error { c.dialer = d; return nil }
 }
 
-// WithOwnPeer attaches through d unless an address is given, by Address or in
-// $RAYGO_ADDRESS: sdk/p2p carries a peer inside the program by it.
+// WithOwnPeer is like WithDialer, but Address and $RAYGO_ADDRESS override it. p2p.Embedded uses
+// this option.
 func WithOwnPeer(d Dialer) InitOption {
 	return func(c *config) error { c.own = d; return nil }
 }
@@ -90,13 +88,13 @@ func CleanupTime(d time.Duration) InitOption {
 	}
 }
 
-// JobName is what lists show for the job; the program's name unless set.
+// JobName sets the job's name in lists. The default is the program's name.
 func JobName(name string) InitOption {
 	return func(c *config) error { c.jobName = name; return nil }
 }
 
-// LogToDriver says whether the output of tasks reaches this process's stderr;
-// it does unless set to false.
+// LogToDriver sets whether the output of tasks is printed on this process's stderr. The default is
+// true.
 func LogToDriver(on bool) InitOption {
 	return func(c *config) error { c.logToDriver = on; return nil }
 }
@@ -124,10 +122,11 @@ func Binary(goos, goarch, path string) InitOption {
 	}
 }
 
-// Detached has the job outlive this process, and the peer that it attaches to:
-// when that one dies or drains, another peer takes the job over and it goes on,
-// as long as there are others. A value of Put that only a dead peer had is lost,
-// see Replicas. Its programs' calls do not end with their contexts: Cancel ends one.
+// Detached lets the job outlive this process and its peer. If that peer dies or drains, another
+// peer of the cluster takes over. Use Attach to return to the job.
+//
+// A large value from Put is lost if only a dead peer had it; see Replicas. The driver's calls are
+// not cancelled when their contexts end; use Cancel.
 func Detached() InitOption {
 	return func(c *config) error { c.detached = true; return nil }
 }

@@ -28,10 +28,10 @@ const AddressEnv = "RAYGO_ADDRESS"
 // suppresses the line.
 const PlaceEnv = "RAYGO_PLACE"
 
-// connect finds the peer and opens a connection: the dialer or address given,
-// $RAYGO_ADDRESS, the program's own peer if it has one, the default socket if a peer
-// answers there, a private peer. Where the program did not choose, c.place says which,
-// and c has the choice from then on: a session that comes back does so at the same place.
+// connect finds a peer and connects to it. It uses the first of: the given dialer or address,
+// $RAYGO_ADDRESS, the embedded peer, a peer at the default socket, a private peer. It stores the
+// choice in c, so that the session reconnects to the same place. If the program named no peer,
+// c.place describes the choice.
 func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 	if c.conn != nil {
 		conn, err := c.conn(ctx)
@@ -74,10 +74,10 @@ func dialBy(ctx context.Context, d Dialer) (*ipc.Conn, func() error, error) {
 	return dialOr(ctx, socket, stop)
 }
 
-// places are what this process has been told already by sayPlace.
+// places holds the places that sayPlace has already printed.
 var places sync.Map
 
-// sayPlace tells the user, once, where a program runs that left it open, and what shows it.
+// sayPlace prints, once, which peer the program uses and how to open its dashboard.
 func sayPlace(place, address string) {
 	if _, told := places.LoadOrStore(place, true); told || place == "" || place == "told" ||
 		os.Getenv(HintsEnv) == "off" {
@@ -137,15 +137,15 @@ func dialSocket(ctx context.Context, path string) (*ipc.Conn, error) {
 // peerCommand is the program that serves as a private peer or a bridge.
 const peerCommand = "raygo-peer"
 
-// How long a peer that we start may take to serve, and to end beside what tasks have
-// to clean up.
+// How long a peer that we start may take to become ready, and to stop. The cleanup time of tasks is
+// added to the latter.
 const (
 	peerStart = 30 * time.Second
 	stopWait  = 2500 * time.Millisecond
 )
 
-// startPeer starts a peer for this process alone. It ends when its stdin does,
-// and so with this process whatever happens to it.
+// startPeer starts a peer for this process alone. The peer exits when its stdin closes, so it ends
+// even if this process is killed.
 func startPeer(ctx context.Context, cleanup time.Duration, args ...string) (string, func() error, error) {
 	path, err := exec.LookPath(peerCommand)
 	if err != nil {
@@ -165,7 +165,7 @@ func startPeer(ctx context.Context, cleanup time.Duration, args ...string) (stri
 	if err != nil {
 		return "", nil, fmt.Errorf("start %s: %w", path, err)
 	}
-	// Signals of the terminal are for the program, which ends its peer itself.
+	// Keep the terminal's signals from the peer. The program stops it itself.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		return "", nil, fmt.Errorf("start %s: %w", path, err)
@@ -182,7 +182,7 @@ func startPeer(ctx context.Context, cleanup time.Duration, args ...string) (stri
 		return nil
 	})
 	socket, err := readReady(ctx, stdout)
-	go func() { // ends with the process, which stop sees to
+	go func() { // ends with the process; stop waits for it
 		_ = cmd.Wait() // how it ended is in its log
 		close(exited)
 	}()

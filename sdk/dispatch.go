@@ -77,7 +77,7 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 	return nil
 }
 
-// ready takes what the peer says of an object.
+// ready handles a Ready frame.
 func (s *attachment) ready(r *ipc.Resolved) {
 	v := &r.Value
 	s.mu.Lock()
@@ -96,8 +96,8 @@ func (s *attachment) ready(r *ipc.Resolved) {
 	s.resolve(e, outcomeOf(v))
 }
 
-// readyUnknown takes what the peer says of an object that is not in the table:
-// an item of a stream, or something dropped meanwhile. s.mu is held.
+// readyUnknown handles a Ready frame for an object that is not in the table: a stream's item, or an
+// object that was dropped meanwhile. s.mu is held.
 func (s *attachment) readyUnknown(r *ipc.Resolved) {
 	if st := s.streams[r.ID.Task()]; st != nil && r.Value.Kind != ipc.ValueStored {
 		st.stash(r.ID.Index(), outcomeOf(&r.Value))
@@ -108,7 +108,7 @@ func (s *attachment) readyUnknown(r *ipc.Resolved) {
 	}
 }
 
-// resolve sets what is known of e and wakes who waits for it. s.mu is held.
+// resolve sets the outcome of e and wakes its waiters. s.mu is held.
 func (s *attachment) resolve(e *entry, o *outcome) {
 	e.out.Store(o)
 	e.asked = askedNothing
@@ -128,7 +128,7 @@ func (s *attachment) resolve(e *entry, o *outcome) {
 	s.out.later()
 }
 
-// outcomeOf copies what a frame says.
+// outcomeOf copies a value out of its frame.
 func outcomeOf(v *ipc.Value) *outcome {
 	o := &outcome{kind: v.Kind, format: v.Format, away: v.Away, size: v.Size, parts: v.Parts}
 	switch v.Kind {
@@ -141,7 +141,7 @@ func outcomeOf(v *ipc.Value) *outcome {
 	return o
 }
 
-// unpin gives back the bytes of a stored value.
+// unpin tells the peer that this process no longer reads a stored value.
 func (s *attachment) unpin(id words.ObjectID) {
 	_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeUnpin, []words.ObjectID{id}))
 	s.out.later()

@@ -1,5 +1,5 @@
-// Package raygo owns what a program that uses raygo imports: remote functions,
-// refs to results that do not exist yet, and the waiting for them.
+// Package raygo runs Go functions as tasks in other processes, on one machine or a cluster. A call
+// returns a [Ref] at once. Pass the ref to other calls, or wait for its value with [Get].
 //
 // A program registers functions in package-level variables, hands its main
 // function to Main, and calls:
@@ -16,20 +16,21 @@
 //		})
 //	}
 //
-// Started by hand the process is the driver: Main finds a peer (the Address
-// option, $RAYGO_ADDRESS, the local peer, or a private one started for this
-// process) and runs the function. Started by a peer the same binary is a worker:
-// Main serves tasks and never returns.
+// The process that you start is the driver. [Main] finds a peer and runs the function. It tries the
+// [Address] option, $RAYGO_ADDRESS, an embedded peer (sdk/p2p) and the default socket, and
+// otherwise starts a private peer. The peer starts the same binary as workers. There, Main serves
+// tasks and never returns.
 //
 // # Values
 //
-// Arguments and results travel as CBOR: numbers, strings, structs with exported
-// fields, slices, maps, pointers, time.Time, and any, in which numbers arrive as
-// int64 or float64. []byte and slices of fixed-size numbers travel as they lie
-// in memory. A large one is a read-only view of shared memory on the other side:
-// writing to it faults, and it is valid in a worker until the task that got it
-// returns, in a driver until Release of its ref or the end of the session. Copy
-// what must live longer or change.
+// Arguments and results are encoded as CBOR. You can pass numbers, strings, slices, maps, pointers,
+// time.Time, any, and the exported fields of structs. Numbers inside an any arrive as int64 or
+// float64.
+//
+// []byte and slices of fixed-size numbers are sent as raw memory. A large one arrives as a
+// read-only view of shared memory, and writing to it faults. In a worker, the view is valid until
+// the task returns. In a driver, it is valid until its ref is released or the session ends. Copy it
+// to keep or change it.
 //
 // # Refs
 //
@@ -37,15 +38,15 @@
 // while an unfinished task or another object needs it. The garbage collector notices dropped refs;
 // Release frees them at once.
 //
-// # Lints
+// # Common mistakes
 //
-// What costs most, so look here first: a Get inside the loop that submits runs
-// everything serially; results handled in submission order wait for the slowest
-// (use AsCompleted); the same large value passed by value to every call is
-// copied for each (Put it once); a task that returns a ref it put itself keeps
-// its value from being pushed; tasks much shorter than a millisecond cost more
-// to send than to run; a goroutine that outlives its task outlives it in a
-// worker that has moved on; package variables are not shared between tasks.
+//   - A Get inside the loop that submits makes tasks run one at a time. Submit all, then get.
+//   - Reading results in submission order waits for the slowest. Use [AsCompleted].
+//   - A large value that is passed to many calls is copied for each. [Put] it once.
+//   - A task that returns a ref from its own Put costs the caller a second Get. Return the value.
+//   - Very short tasks cost more to send than to run. Give each about a millisecond or more.
+//   - A goroutine that outlives its task keeps running during the worker's next tasks.
+//   - Package variables are not shared: each worker has its own.
 //
 // # How calls travel
 //

@@ -9,13 +9,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// handle is what Refs point to: two Refs are equal when their handles are the
-// same. Nothing but Refs points to it, so that its end tells that of the last
-// Ref; everything else is in the entry.
+// handle is what a Ref points to. Two Refs are equal if they have the same handle. Only Refs point
+// to it, so its cleanup runs when the last Ref is gone. All other state is in the entry.
 //
-// The room at its end keeps handles apart: the runtime finds the place of a
-// cleanup by going through those of the same 8 KiB, of which there would be a
-// thousand.
+// The padding makes runtime.AddCleanup faster. It scans all cleanups in the same 8 KiB span, which
+// would otherwise be a thousand.
 type handle struct {
 	e *entry
 	_ [56]byte
@@ -35,9 +33,9 @@ type entry struct {
 	claims  int32                // Releases that are owed to the peer
 	parts   uint32               // of a composite, when known at submission
 	asked   ipc.WantMode         // what was asked for; askedNothing if nothing
-	pushed  bool                 // the peer tells of it unasked
+	pushed  bool                 // the peer sends Ready without being asked
 	leaked  bool                 // left the process uncounted: never released on its own
-	kept    bool                 // the job itself holds it, since its ID was given away
+	kept    bool                 // the job holds it, because its ID was handed out
 }
 
 const askedNothing ipc.WantMode = 255
@@ -77,7 +75,7 @@ func (e *entry) level() level {
 	}
 }
 
-// waitNode hangs a waiter on an entry or a stream.
+// waitNode links a waiter into the list of an entry or a stream.
 type waitNode struct {
 	next  *waitNode
 	w     *waiter
@@ -113,8 +111,8 @@ func remove(list **waitNode, n *waitNode) {
 	}
 }
 
-// table finds entries by ID. Results of this process's own calls have IDs in
-// sequence, so they lie in chunks; all others are in a map.
+// table finds entries by ID. Results of this process's own calls have consecutive IDs, so they are
+// stored in chunks. All others are in a map.
 type table struct {
 	job    words.JobID
 	proc   words.ProcID

@@ -16,7 +16,8 @@ const PrivateEnv = "RAYGO_PRIVATE_ENV"
 // more names.
 //
 // On other machines PATH, HOME and similar variables keep their local values. Variables that begin
-// with RAYGO_ are never passed on. To set a variable for some tasks only, use Env.
+// with RAYGO_ are not passed on, except RAYGO_HINTS. To set a variable for some tasks only, use
+// Env.
 func KeepPrivate(names ...string) InitOption {
 	return func(c *config) error { return c.keepPrivate(names) }
 }
@@ -31,7 +32,7 @@ func (c *config) keepPrivate(names []string) error {
 	return nil
 }
 
-// environment is what tasks get of env.
+// environment returns env without the variables that are hidden from tasks.
 func (c *config) environment(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")

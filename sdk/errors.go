@@ -9,42 +9,44 @@ import (
 	words "github.com/raygo/raygo"
 )
 
-// The errors that are not the program's own. An error from Get wraps one of
-// them and says more in its text.
+// Errors that come from raygo itself. They are wrapped with details, so test for them with
+// errors.Is. A function's own error is a *TaskError.
 var (
 	// ErrNoSession is the error of a call whose context carries no session.
 	ErrNoSession = errors.New("the context carries no raygo session: " +
 		"pass the ctx that Main, Init or the running task gave you (or one derived from it), not context.Background()")
 	// ErrTaskCancelled is the outcome of a task that was cancelled.
 	ErrTaskCancelled = errors.New("task cancelled")
-	// ErrGetTimeout is a Get, Wait or stream whose context's deadline passed; it
-	// is context.DeadlineExceeded too. The object stays gettable.
+	// ErrGetTimeout means that the context's deadline passed during a Get, a Wait or a read from a
+	// stream. The error also matches context.DeadlineExceeded. The value can still be fetched
+	// later.
 	ErrGetTimeout = errors.New("get timed out")
 	// ErrTaskTimeout is the outcome of a task that ran longer than Timeout, or
 	// waited longer than PendingTimeout.
 	ErrTaskTimeout = errors.New("task timed out")
 	// ErrUnschedulable is the outcome of a task that can never run as asked.
 	ErrUnschedulable = errors.New("task cannot be placed")
-	// ErrWorkerCrashed is the outcome of a task whose process ended under it.
+	// ErrWorkerCrashed means that the worker process exited while it ran the task.
 	ErrWorkerCrashed = errors.New("worker crashed")
-	// ErrPeerDied is the outcome of a task or a call whose peer ended.
+	// ErrPeerDied means that the task's peer, or the program's own, was lost.
 	ErrPeerDied = errors.New("peer died")
-	// ErrOwnerDied is the outcome of an object whose owner ended.
+	// ErrOwnerDied means that the peer that owned the job was lost.
 	ErrOwnerDied = errors.New("owner died")
-	// ErrObjectLost is an object of which no copy is left.
+	// ErrObjectLost means that no copy of an object is left, and it cannot be rebuilt.
 	ErrObjectLost = errors.New("object lost")
-	// ErrObjectFreed is an object that was released.
+	// ErrObjectFreed means that the object was released.
 	ErrObjectFreed = errors.New("object freed")
-	// ErrOutOfMemory is the outcome of a task that was ended to save memory.
+	// ErrOutOfMemory means that the task was killed because it exceeded its Memory limit, or the
+	// machine ran out of memory.
 	ErrOutOfMemory = errors.New("out of memory")
-	// ErrStoreFull is a value for which the object store has no room.
+	// ErrStoreFull means that the object store has no room for a value.
 	ErrStoreFull = errors.New("object store full")
-	// ErrOutOfDisk is a value for which the spill disk has no room.
+	// ErrOutOfDisk means that the spill disk has no room for a value.
 	ErrOutOfDisk = errors.New("out of disk")
 	// ErrSetup is the outcome of a task whose worker could not be started or
 	// lacks the function.
 	ErrSetup = errors.New("worker setup failed")
-	// ErrRefused is a request that the peer does not accept.
+	// ErrRefused means that the peer did not accept a request.
 	ErrRefused = errors.New("refused")
 	// ErrSessionClosed is the error of calls on a session that has ended.
 	ErrSessionClosed = errors.New("session closed")
@@ -68,7 +70,7 @@ type TaskError struct {
 // Error is the function's name and its message.
 func (e *TaskError) Error() string { return fmt.Sprintf("task %s: %s", e.Function, e.Message) }
 
-// Unwrap gives the registered errors in the function's error, so that errors.Is
+// Unwrap returns the registered errors in the function's error, so that errors.Is
 // and errors.As reach them.
 func (e *TaskError) Unwrap() []error { return e.causes }
 
@@ -81,7 +83,7 @@ func (e *CountMismatchError) Error() string {
 	return fmt.Sprintf("the task declared %d values and returned %d", e.Want, e.Got)
 }
 
-// systemError is a sentinel with what was said about this case of it.
+// systemError wraps sentinels with a message about the specific case.
 type systemError struct {
 	kinds []error
 	text  string
@@ -90,7 +92,7 @@ type systemError struct {
 func (e *systemError) Error() string   { return e.text }
 func (e *systemError) Unwrap() []error { return e.kinds }
 
-// timeoutError is a wait that a deadline ended.
+// timeoutError returns the error of a wait whose deadline passed.
 func timeoutError(what string) error {
 	return &systemError{kinds: []error{ErrGetTimeout, contextDeadline}, text: what + ": " + ErrGetTimeout.Error()}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Calls end with the context that they were made with. Contexts that end together have
-// one channel that tells of it, and so one follower, however many calls are made.
+// A call is cancelled when its context ends. Contexts that share a Done channel share one follower,
+// however many calls are made.
 
 // follower knows the calls that are to be cancelled when a context ends.
 type follower struct {
@@ -25,25 +25,24 @@ type follower struct {
 	over  *words.Failure
 }
 
-// followers are those of a session.
+// followers holds the followers of a session.
 type followers struct {
-	last atomic.Pointer[follower] // that of the last call: mostly that of the next, too
+	last atomic.Pointer[follower] // cache: the next call usually has the same context
 
 	mu  sync.Mutex // guards all
 	all map[<-chan struct{}]*follower
 }
 
-// maxSpans is how many ranges of calls a follower keeps before it forgets those that are
-// finished, and those without a ref. Ranges are many when calls with several contexts
-// alternate.
+// maxSpans is how many ranges of calls a follower keeps before it prunes those that are finished or
+// have no ref. There are many ranges when calls alternate between contexts.
 const maxSpans = 4096
 
-// errReturned is why the context of a task has ended that returned.
+// errReturned is the cause that cancels a task's context when the task returns.
 var errReturned = errors.New("the task has returned")
 
-// follow has a call that is on its way end with its context. The end of what the scope
-// itself is about, a task that returns, ends nothing: its calls may be its result. Nor
-// does the end of a context of a program end calls of a detached job, which outlives it.
+// follow arranges for a submitted call to be cancelled when ctx ends. There are two exceptions. A
+// task's calls survive its return, because they may be its result. A driver's calls in a detached
+// job survive the driver.
 func (sc *scope) follow(ctx context.Context, task words.TaskID) {
 	done := ctx.Done()
 	if done == nil || sc.task != nil && done == sc.base.Done() || sc.task == nil && sc.s.welcome.Detached {
@@ -110,7 +109,7 @@ func (f *follower) end() {
 }
 
 func (s *attachment) contextOver(calls []uint32, why *words.Failure) {
-	// else the job ends
+	// Sending fails only if the connection is lost, which ends the job anyway.
 	_ = s.out.now(ipc.AppendBody(nil, ipc.TypeContextOver, &ipc.ContextOver{Calls: calls, Why: why}))
 }
 
@@ -125,7 +124,7 @@ func whyOver(ctx context.Context) *words.Failure {
 	return f
 }
 
-// overError is the error of a call whose context has ended before.
+// overError returns the error of a call whose context had already ended.
 func overError(ctx context.Context, function string) error {
 	cause := context.Cause(ctx)
 	return &systemError{
@@ -134,15 +133,15 @@ func overError(ctx context.Context, function string) error {
 	}
 }
 
-// unfinished are the calls of which no result is known here. Those to which this process
-// has no ref any more may run all the same; they are among them unless forget is set.
+// unfinished returns the calls whose results are not known here. Calls whose refs were dropped may
+// still be running, so they are included unless forget is set.
 func (s *attachment) unfinished(calls []uint32, forget bool) (left []uint32) {
 	all := uint32(0)
 	for i := 0; i < len(calls); i += 2 {
 		all += calls[i+1] - calls[i]
 	}
 	if all > 4*maxSpans && !forget {
-		return calls // their peer knows as well, and sooner
+		return calls // the peer can filter this many faster
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

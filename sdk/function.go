@@ -52,8 +52,8 @@ func functionHashes() map[string]string {
 	return m
 }
 
-// register names fn, checks its types and options, and enters it. It panics on
-// misuse, which is found the first time that the program starts.
+// register checks the name, types and options of fn, and adds it to the registry. It panics on
+// misuse, so mistakes show when the program starts.
 func register(
 	fn any, yields bool, result reflect.Type, params []reflect.Type, opts []Option,
 ) (*function, *callOptions) {
@@ -107,8 +107,8 @@ func (f *function) enter() {
 	registry.byName[f.name] = f
 }
 
-// shortName turns the linker's name of a function into package.function, and
-// refuses what is no function of its own.
+// shortName turns the linker's name of a function into package.function. It rejects closures,
+// method values and instances of generic functions.
 func shortName(full string) (string, error) {
 	path, last := "", full
 	if i := strings.LastIndexByte(full, '/'); i >= 0 {
@@ -157,7 +157,7 @@ type callOptions struct {
 	packages *ipc.Packages // of PythonPackages
 }
 
-// class is what a session's peer knows the options by.
+// class is the number of a set of options in one attachment.
 type class struct {
 	s  *attachment
 	id uint32

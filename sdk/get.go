@@ -14,18 +14,21 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// pollGrace is how long a Get or Wait whose time is already up still looks for
-// what has arrived but was not read; fetchGrace, for bytes that are known to be
-// there.
+// A Get or Wait whose deadline has already passed still takes pollGrace to read frames that have
+// arrived. It takes fetchGrace to fetch a value that is known to exist.
 const (
 	pollGrace  = time.Millisecond
 	fetchGrace = time.Second
 	fetchWarn  = time.Minute
 )
 
-// Get waits for the value of ref. If the deadline of ctx passes, the error matches both
-// ErrGetTimeout and context.DeadlineExceeded, and the value can still be fetched later. With a
+// Get waits for the value of ref. If the function failed, the error is a *TaskError.
+//
+// If the deadline of ctx passes, the error matches both ErrGetTimeout and context.DeadlineExceeded.
+// The value can still be fetched later, unless that deadline also cancelled the call. With a
 // deadline that has already passed, Get only polls.
+//
+// A large slice of bytes or numbers may be a read-only view; see "Values" in the package comment.
 func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 	var v T
 	err := getInto(ctx, ref.h, codecOf[T](), unsafe.Pointer(&v))
@@ -64,8 +67,8 @@ func (sc *scope) get(ctx context.Context, e *entry, c *codec, p unsafe.Pointer) 
 	}
 }
 
-// foreign is the error of getting an object of another session, or of a job that ended
-// with its peer, unless its value or failure is known here.
+// foreign returns an error if e belongs to another session, or to a job that was lost with its
+// peer. Values and failures that already arrived stay readable.
 func (s *attachment) foreign(e *entry) error {
 	if e.s == nil || e.s == s {
 		return nil
@@ -87,7 +90,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 		return nil
 	}
 	n.next, e.waiters = e.waiters, &n
-	// What is not said now is said when it turns out that only the value exists.
+	// Skip the Want if the value will probably be pushed. If it is not, resolve asks for it.
 	unasked := l == levelNothing && e.pushed && (c.small() || c.came.Load())
 	want := e.asked != ipc.WantValue && !unasked
 	if want {
@@ -120,8 +123,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	return nil
 }
 
-// wait waits for w. A ctx that has ended already leaves a moment for what has
-// arrived.
+// wait waits for w. If the deadline of ctx has already passed, it still waits for grace.
 func (sc *scope) wait(ctx context.Context, kind ipc.BlockKind, w *waiter, grace time.Duration) error {
 	if ctx.Err() != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		moment, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
@@ -137,7 +139,7 @@ func (sc *scope) wait(ctx context.Context, kind ipc.BlockKind, w *waiter, grace 
 	return sc.task.blocked(ctx, kind, w)
 }
 
-// waitError is what a wait that ctx ended returns.
+// waitError returns the error of a failed wait, with context if ctx ended it.
 func waitError(ctx context.Context, what string, err error) error {
 	if ctx.Err() == nil {
 		return err
@@ -149,8 +151,8 @@ func waitError(ctx context.Context, what string, err error) error {
 	return &systemError{kinds: []error{err, ctx.Err()}, text: fmt.Sprintf("%s: %v", what, err)}
 }
 
-// small reports whether no value of the type can be above ipc.PushLimit, so
-// that it comes unasked.
+// small reports whether all values of the type fit in ipc.PushLimit, so the peer always pushes
+// them.
 func (c *codec) small() bool { return c.fast != reflect.Invalid && c.fast != reflect.String }
 
 // fromEntry stores the value of e at p if it is at hand.
@@ -187,8 +189,8 @@ func (o *outcome) failure(id words.ObjectID) error {
 	return errorOf(&f)
 }
 
-// fromStore stores at p the value of e that lies in the arena: as a view if it
-// is plain memory and the budget allows, otherwise as a copy.
+// fromStore reads the value of e from the arena into p. Raw memory becomes a view if the budget
+// allows. Anything else is copied.
 func (sc *scope) fromStore(e *entry, o *outcome, c *codec, p unsafe.Pointer) (bool, error) {
 	s, st := sc.s, o.stored
 	s.mu.Lock()

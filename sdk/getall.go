@@ -46,7 +46,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 	if c.small() {
 		mode = ipc.WantValue
 	}
-	for i := range n { // what no peer is asked about does not wait for what is
+	for i := range n { // report local errors before waiting for anything
 		h := at(i)
 		if h == nil {
 			return errZeroRef
@@ -105,8 +105,8 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 	return nil
 }
 
-// wantAhead asks for the values from i on that are not at hand, as many as may
-// be pinned at a time, and gives where it stopped.
+// wantAhead prefetches missing values from index i on, as many as may be pinned at once. It returns
+// the index where it stopped.
 func (sc *scope) wantAhead(i, n int, at func(int) *handle) int {
 	s := sc.s
 	var want []words.ObjectID

@@ -25,8 +25,7 @@ func (s *attachment) found(id words.ObjectID) *entry {
 	return e
 }
 
-// handleOf makes a handle whose end is noticed. The caller counts it in
-// e.handles.
+// handleOf makes a handle with a GC cleanup. The caller counts it in e.handles.
 func handleOf(e *entry) *handle {
 	h := &handle{e: e}
 	if s := e.s; s == nil || !s.conf.inside {
@@ -43,15 +42,14 @@ func (e *entry) handleGone() {
 	s.mu.Unlock()
 }
 
-// letGo takes back one handle or internal use of e, and forgets it after the
-// last. s.mu is held.
+// letGo drops one handle or internal use of e, and forgets e after the last. s.mu is held.
 func (s *attachment) letGo(e *entry) {
 	if e.handles--; e.handles > 0 || e.leaked {
 		return
 	}
 	s.table.drop(e)
 	if o := e.out.Load(); o != nil && o.kind == ipc.ValueStored && o.stored.view == nil && o.stored.users == 0 {
-		// It was brought, and nobody read it.
+		// The value was fetched but never read, so it is still pinned.
 		e.out.Store(&outcome{kind: ipc.ValueElsewhere, format: o.format, size: o.size})
 		s.unpin(e.id)
 	}
@@ -71,8 +69,8 @@ func (s *attachment) made(e *entry) *handle {
 	return handleOf(e)
 }
 
-// intern gives the handle for an ID that came from elsewhere: the one that is
-// alive, or a new one, with a Borrow if the process did not hold the object.
+// intern returns the handle for an ID that came from elsewhere, and creates one if none is alive.
+// It sends a Borrow if this process did not hold the object yet.
 func (s *attachment) intern(id words.ObjectID) *handle {
 	s.mu.Lock()
 	h, fresh := s.internLocked(id)
@@ -103,8 +101,8 @@ func (s *attachment) internLocked(id words.ObjectID) (h *handle, fresh bool) {
 	return h, true
 }
 
-// useLocked finds or makes the entry of id for this process's own purposes: it
-// is in the table until unuse, and the peer is not told. s.mu is held.
+// useLocked finds or creates the entry of id for internal use, without telling the peer. The entry
+// stays in the table until unuse. s.mu is held.
 func (s *attachment) useLocked(id words.ObjectID) *entry {
 	e := s.table.get(id)
 	if e == nil {
@@ -135,8 +133,8 @@ func (h *handle) escape() {
 	e.s.mu.Unlock()
 }
 
-// keep has a detached job itself hold the object, whose ID is given away: whoever
-// goes on with the job asks for it by that.
+// keep makes a detached job hold an object whose ID is handed out, so that a later program can ask
+// for it.
 func (h *handle) keep() {
 	s := h.e.s
 	if s == nil || !s.welcome.Detached || h.e.out.Load() == freed {
@@ -149,11 +147,11 @@ func (h *handle) keep() {
 	if !kept {
 		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeKeep, []words.ObjectID{h.e.id}))
 	}
-	runtime.KeepAlive(h) // until then its own hold counts
+	runtime.KeepAlive(h) // the handle must hold the object until Keep is queued
 }
 
-// releaseUnnamed gives up, as a detached job's first driver ends, what it has never
-// given the ID of: nobody can ask for it.
+// releaseUnnamed releases this process's refs when a detached job's first driver ends. Objects
+// whose IDs were handed out stay, because the job holds them.
 func (s *attachment) releaseUnnamed() {
 	s.mu.Lock()
 	var ids []words.ObjectID

@@ -17,16 +17,15 @@ import (
 // HintsEnv names the environment variable that silences hints when it is "off".
 const HintsEnv = "RAYGO_HINTS"
 
-// When a habit is one.
+// Thresholds for hints.
 const (
 	hintWaits = 50                   // calls waited for one by one
-	hintRun   = 5 * time.Millisecond // that took at least so long each
+	hintRun   = 5 * time.Millisecond // minimum time of each such call
 	hintSame  = 10                   // calls with one large value
 )
 
-// hints watch for habits that cost a program most of what raygo could give it.
-// Each is told once a session, on stderr, and watched for only where the work
-// that it costs is being done anyway.
+// hints detects common performance mistakes. Each hint is printed once per session, on stderr. The
+// checks run only on paths that are slow anyway.
 type hints struct {
 	mu   sync.Mutex
 	told map[string]bool
@@ -35,9 +34,9 @@ type hints struct {
 	waits int    // how many were, one by one, without another call between
 	since time.Time
 
-	data  uintptr // of the last large argument; never followed
+	data  uintptr // address of the last large argument; never dereferenced
 	size  int
-	sum   uint64 // of samples of it: a buffer that is filled anew is another value
+	sum   uint64 // hash of samples, to notice a refilled buffer
 	times int
 }
 
@@ -68,8 +67,7 @@ func (h *hints) tell(about, format string, args ...any) {
 	fmt.Fprintf(os.Stderr, "(raygo hint) "+strings.TrimSpace(format)+"\n", args...)
 }
 
-// waiting notes that a Get begins to wait for id, when next is the sequence
-// number of the call to come.
+// waiting records that a Get starts to wait for id. next is the sequence number of the next call.
 func (h *hints) waiting(id words.ObjectID, own words.ProcID, next uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -116,8 +114,8 @@ func (h *hints) leaked(id words.ObjectID) {
 		"so its object stays until Release or the end of the job; pass refs as arguments and results", id)
 }
 
-// manyAtOnce notes that values are about to be got together, of which those
-// beyond the budget are copied into this program's heap.
+// manyAtOnce warns if a GetAll exceeds the budget for views, because the rest is copied to the
+// heap.
 func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
 	var size uint64
 	for i := range n {
@@ -136,7 +134,7 @@ func (h *hints) manyAtOnce(n int, at func(int) *handle, budget uint64) {
 		"get them in batches, or use AsCompleted", n, size>>20)
 }
 
-// hidden looks for fields that values of a function's types lose on their way.
+// hidden warns about unexported fields in a function's parameters and result.
 func (h *hints) hidden(f *function) {
 	seen := map[reflect.Type]bool{}
 	for _, c := range append([]*codec{f.result}, f.params...) {

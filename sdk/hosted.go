@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// hosted is what a worker has that is no process of its own.
+// hosted is the state of a worker that runs inside another process.
 type hosted struct {
 	once sync.Once
 	over chan struct{}
@@ -15,10 +15,9 @@ type hosted struct {
 
 func (h *hosted) end() { h.once.Do(func() { close(h.over) }) }
 
-// ServeOn serves tasks of this program inside this process, as a worker of the
-// peer at the other end of conn, until that ends it or ctx ends. Nothing
-// separates such a worker from its host: package simnet uses it to run a
-// program's own functions on simulated machines.
+// ServeOn runs a worker inside this process, for the peer at the other end of conn. It returns when
+// the peer stops the worker or ctx ends. The worker is not isolated. Package simnet uses it to run
+// a program's functions on simulated machines.
 func ServeOn(ctx context.Context, conn *ipc.Conn) error {
 	s, err := attach(ctx, conn, ipc.RoleWorker, config{inside: true}, nil)
 	if err != nil {
@@ -35,9 +34,9 @@ func ServeOn(ctx context.Context, conn *ipc.Conn) error {
 	return nil
 }
 
-// WithConn attaches over a connection inside this process that the caller made,
-// in place of dialing. The session ends with the connection. Refs that are dropped without Release are held until the
-// session's end: the garbage collector has no part in a simulation.
+// WithConn attaches over the in-process connection that dial returns. It is meant for simulations.
+// The session does not reconnect, and the garbage collector releases no refs: they are held until
+// Release or the end of the session.
 func WithConn(dial func(ctx context.Context) (*ipc.Conn, error)) InitOption {
 	return func(c *config) error { c.conn, c.inside = dial, true; return nil }
 }

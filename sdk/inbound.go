@@ -87,8 +87,7 @@ func (in *inbound) object(id words.ObjectID, c *codec, p unsafe.Pointer) error {
 	}
 }
 
-// stored reads a value that lies in the arena; plain memory is mapped, and is
-// valid until the task ends.
+// stored reads a value from the arena. Raw memory is mapped, and stays valid until the task ends.
 func (in *inbound) stored(v *ipc.Value, c *codec, p unsafe.Pointer) error {
 	s := in.r.w.s
 	st := &stored{offset: v.Offset, size: v.Size}

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// TaskInfo is what a task knows of itself.
+// TaskInfo describes the running task.
 type TaskInfo struct {
 	JobID     string
 	TaskID    string // "" in a driver
@@ -20,8 +20,8 @@ type TaskInfo struct {
 	Resources map[string]float64
 }
 
-// Info tells a task about itself. Outside of a task it has the job and the peer
-// only; without a session it is empty.
+// Info describes the task that ctx belongs to. In a driver, only JobID, Peer and PID are set.
+// Without a session it returns the zero value.
 func Info(ctx context.Context) TaskInfo {
 	sc, err := scopeOf(ctx)
 	if err != nil {
@@ -56,7 +56,8 @@ func resourcesOf(o *words.Options) map[string]float64 {
 	return m
 }
 
-// Span names a part of a task in the timeline, from now until end is called.
+// Span names a part of a task in the timeline, from now until end is called. Outside a task it does
+// nothing.
 func Span(ctx context.Context, name string) (end func()) {
 	sc, err := scopeOf(ctx)
 	if err != nil || sc.task == nil {
@@ -66,7 +67,8 @@ func Span(ctx context.Context, name string) (end func()) {
 	return func() { sc.note(&ipc.Note{Span: name, Start: start, End: time.Now()}) }
 }
 
-// Progress reports that done of total parts of the task's work are done.
+// Progress reports that the task has finished done out of total units of work. It sends at most one
+// update every 50 ms, but always the final one. Outside a task it does nothing.
 func Progress(ctx context.Context, done, total int64) {
 	sc, err := scopeOf(ctx)
 	if err != nil || sc.task == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// limit takes the peer's word of what this process may send.
+// limit applies a Limits frame from the peer.
 func (s *attachment) limit(l ipc.Limits) {
 	if l.Inline == 0 {
 		l.Inline = words.InlineLimit
@@ -26,7 +26,7 @@ func (s *attachment) limit(l ipc.Limits) {
 	s.callers = nil
 }
 
-// mayCall waits while the job has as many unfinished calls as its peer takes.
+// mayCall waits while the job is at its limit of unfinished calls.
 func (sc *scope) mayCall(ctx context.Context) error {
 	s := sc.s
 	for s.halted.Load() {
@@ -45,9 +45,8 @@ func (sc *scope) mayCall(ctx context.Context) error {
 	return nil
 }
 
-// travels reports whether a value that could not be stored is to go in a frame after
-// all: it is small enough, and the store has no room. The peer keeps what it can then,
-// and says when it is enough.
+// travels reports whether a value that could not be stored should go in a frame instead. That is so
+// if it is small enough and the store is full. The peer then applies its own memory limit.
 func (s *attachment) travels(size int, err error) bool {
 	if size > words.InlineLimit || !errors.Is(err, ErrStoreFull) && !errors.Is(err, ErrOutOfDisk) {
 		return false

@@ -15,24 +15,24 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// WorkerEnv names the environment variable by which a peer tells a program that
-// it is a worker: the number of the descriptor that leads to the peer.
+// WorkerEnv names the environment variable that tells a program that it is a worker. Its value is
+// the file descriptor of the connection to the peer.
 const WorkerEnv = "RAYGO_WORKER_FD"
 
-// How long a driver that was told to end may take until its session is closed, and
-// the process until it is gone, beside what tasks have to clean up.
+// After a signal, the driver has driverLimit to return before its session is closed. The process
+// exits after processLimit plus the cleanup time of tasks.
 const (
 	driverLimit  = 2500 * time.Millisecond
 	processLimit = 3 * time.Second
 )
 
-// Main is what a program's main function calls. In the process that was started
-// by hand it attaches to a peer, runs driver, and exits: with 0, or with 1 and
-// the error on stderr. SIGINT and SIGTERM end the contexts of the driver and of the
-// job's tasks, which have a moment to clean up (see CleanupTime); the process is gone
-// within 5 seconds, with code 130, and a second signal ends it at once. The driver's
-// context also ends when the session is over, see Session. In a worker Main serves tasks
-// and never returns.
+// Main runs a raygo program; call it from main. It attaches to a peer, runs driver, and exits with
+// code 0. If driver fails, it prints the error on stderr and exits with 1. In a worker process,
+// Main serves tasks instead and never returns.
+//
+// SIGINT and SIGTERM cancel the contexts of the driver and its tasks. The process then exits with
+// code 130, within 3 seconds plus CleanupTime. A second signal ends it at once. The driver's
+// context is also cancelled when the session is over; see Session.Done.
 func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
 		serveWorker(fd, opts)
@@ -88,8 +88,8 @@ func runDriver(ctx context.Context, driver func(ctx context.Context) error, opts
 	}
 }
 
-// goodbye says how a driver ended: by a signal, which cancelled ctx, with an
-// error, or well.
+// goodbye describes how a driver ended: by a signal (which cancels ctx), with an error, or
+// successfully.
 func goodbye(ctx context.Context, err error) *ipc.Goodbye {
 	switch {
 	case ctx.Err() != nil:
@@ -100,7 +100,7 @@ func goodbye(ctx context.Context, err error) *ipc.Goodbye {
 	return &ipc.Goodbye{State: ipc.JobFinished}
 }
 
-// clip is the beginning of a text, in at most so many bytes.
+// clip truncates text to the given number of bytes.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
@@ -108,10 +108,11 @@ func clip(text string, most int) string {
 	return strings.ToValidUTF8(text[:most], "")
 }
 
-// Init is Main for programs that keep their own main function, and for tests: it
-// attaches to a peer and gives a context that carries the session. In a worker
-// it serves tasks and never returns, so call it before anything that a worker
-// should not do.
+// Init attaches to a peer and returns a context that carries the session. Use it instead of Main in
+// tests, and in programs that handle signals and exit themselves. Close the session when done.
+//
+// In a worker process, Init serves tasks and never returns. So call it before anything that a
+// worker should not do.
 func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, error) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
 		serveWorker(fd, opts)
@@ -127,7 +128,7 @@ func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, e
 	return WithSession(ctx, s), s, nil
 }
 
-// serveWorker is a worker's life. It does not return.
+// serveWorker runs this process as a worker. It does not return.
 func serveWorker(fd string, opts []InitOption) {
 	_ = os.Unsetenv(WorkerEnv)
 	s, err := attachWorker(fd, workerConfig(opts))

@@ -37,7 +37,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 	return (&callOptions{f: f, words: base}).with(opts)
 }
 
-// with gives a copy with opts applied.
+// with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
 	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages}
 	out := &callOptions{f: co.f, err: co.err}
@@ -62,12 +62,14 @@ func quantity(name string, v float64, into *words.Quantity) error {
 	return nil
 }
 
-// NumCPUs is how many CPUs the task takes; 1 unless set. 0 is allowed.
+// NumCPUs sets how many CPUs the task reserves, in steps of 0.0001. The default is 1, and 0 is
+// allowed.
 func NumCPUs(n float64) Option {
 	return func(s *settings) error { return quantity("NumCPUs", n, &s.words.CPU) }
 }
 
-// NumGPUs is how many GPUs the task takes: a fraction of one, or whole ones.
+// NumGPUs sets how many GPUs the task reserves: a fraction of one, or a whole number. The default
+// is 0.
 func NumGPUs(n float64) Option {
 	return func(s *settings) error {
 		if n > 1 && n != math.Trunc(n) {
@@ -89,7 +91,8 @@ func Memory(bytes int64) Option {
 	}
 }
 
-// Resource is how much of a custom resource the task takes.
+// Resource reserves qty of a custom resource for the task, in steps of 0.0001. A qty of 0 removes
+// an earlier request. A task can ask for up to 32 custom resources.
 func Resource(name string, qty float64) Option {
 	return func(s *settings) error {
 		switch {
@@ -120,8 +123,9 @@ func Resource(name string, qty float64) Option {
 	}
 }
 
-// MaxRetries is how often a task is retried after a system failure. With RetryExceptions or RetryOn
-// it also covers the task's own errors. The default is 3; -1 means no limit.
+// MaxRetries sets how often a task is retried after a system failure, such as a crash or a lost
+// peer. With RetryExceptions or RetryOn, the task's own errors get the same number of retries,
+// counted separately. The default is 3; -1 means no limit.
 func MaxRetries(n int) Option {
 	return func(s *settings) error {
 		if n < -1 {
@@ -132,7 +136,8 @@ func MaxRetries(n int) Option {
 	}
 }
 
-// RetryExceptions has the task tried again after its own failures too.
+// RetryExceptions sets whether the task is also retried after its own errors and panics, up to
+// MaxRetries times. The default is false. It replaces an earlier RetryOn.
 func RetryExceptions(on bool) Option {
 	return func(s *settings) error {
 		s.words.RetryExceptions, s.retry = on, nil
@@ -152,8 +157,8 @@ func RetryOn(errs ...error) Option {
 	}
 }
 
-// RetryBackoff is the pause before a retry: base at first, doubled each time up
-// to most.
+// RetryBackoff sets the pause before a retry. It starts at base and doubles each time, up to most.
+// By default there is no pause.
 func RetryBackoff(base, most time.Duration) Option {
 	return func(s *settings) error {
 		if base < 0 || most < base {
@@ -164,7 +169,8 @@ func RetryBackoff(base, most time.Duration) Option {
 	}
 }
 
-// Timeout is how long one attempt may run.
+// Timeout limits how long one attempt may run. Then its context is cancelled, and it fails with
+// ErrTaskTimeout. The default, 0, means no limit.
 func Timeout(d time.Duration) Option {
 	return func(s *settings) error {
 		if d < 0 {
@@ -175,7 +181,8 @@ func Timeout(d time.Duration) Option {
 	}
 }
 
-// PendingTimeout is how long the task may wait for a place.
+// PendingTimeout limits how long the task may wait to be placed. Then it fails with ErrTaskTimeout.
+// The default, 0, means no limit.
 func PendingTimeout(d time.Duration) Option {
 	return func(s *settings) error {
 		if d < 0 {
@@ -186,14 +193,16 @@ func PendingTimeout(d time.Duration) Option {
 	}
 }
 
-// Priority orders the waiting tasks of a job; higher goes first.
+// Priority orders the waiting tasks of a job; higher goes first. The default is 0.
 func Priority(n int) Option {
 	return func(s *settings) error { s.words.Priority = n; return nil }
 }
 
-// NumReturns declares how many values the task returns, in a slice; each is an
-// object of its own (see Unpack), also a single one. 0 keeps no result. On a
-// generator it fixes the number of items, which become ready together at the end.
+// NumReturns declares that the task returns a slice of exactly n values, at most 100,000. Each
+// becomes its own object, even if n is 1; see Unpack. Any other length fails with a
+// *CountMismatchError. With 0, no result is kept.
+//
+// For a generator, it fixes the number of items. They become ready together at the end.
 func NumReturns(n int) Option {
 	return func(s *settings) error {
 		switch {
@@ -232,8 +241,8 @@ func Backpressure(items int, bytes int64) Option {
 	}
 }
 
-// EnableTaskEvents says whether the task leaves events; true unless set. Tasks
-// that it submits do not inherit it.
+// EnableTaskEvents sets whether the task is recorded for lists and the timeline. The default is
+// true. Tasks that it submits do not inherit the setting.
 func EnableTaskEvents(on bool) Option {
 	return func(s *settings) error { s.words.NoEvents = !on; return nil }
 }

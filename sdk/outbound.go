@@ -28,11 +28,11 @@ type outbound struct {
 	counted uint32 // items that are not in sizes any more
 }
 
-// frameInline is how many inline bytes one frame may have; what is above goes
-// through the store whatever its size.
+// frameInline limits the inline bytes of one frame. Further values go through the store, however
+// small.
 const frameInline = 8 << 20
 
-// span is what of the encoder's buffers belongs to one outcome.
+// span locates one outcome in the encoder's buffers.
 type span struct{ from, to, nestedFrom, nestedTo int }
 
 // result takes the function's value.
@@ -197,8 +197,7 @@ func (out *outbound) fail(f *words.Failure) {
 	})
 }
 
-// send hands the result over; the executor sends it when there is no more work
-// at hand, or soon.
+// send queues the result. It is flushed when the worker runs out of tasks, or after a short delay.
 func (out *outbound) send() {
 	s := out.r.w.s
 	out.fill()
@@ -211,7 +210,7 @@ func (out *outbound) send() {
 	out.enc.free()
 }
 
-// tuple is met by the Tuple types.
+// tuple is implemented by the Tuple types.
 type tuple interface{ tuple() }
 
 func isTuple(t reflect.Type) bool {

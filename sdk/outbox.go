@@ -9,35 +9,34 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// How long a submitted call may wait for company before it is sent, and how
-// much of it may gather.
+// Limits on how long calls are batched before they are sent, and on the size of a batch.
 const (
 	flushDelay = 200 * time.Microsecond
 	flushIdle  = 200 * time.Microsecond
 	flushBytes = 32 << 10
 )
 
-// outbox is the way out of a session. A frame that comes after a pause goes at
-// once, from the caller's own goroutine; a burst is gathered.
+// outbox batches a session's outgoing frames. After a pause, a frame is sent at once, from the
+// caller's goroutine. A burst is sent in batches.
 type outbox struct {
 	conn    *ipc.Conn
 	start   time.Time
 	last    atomic.Int64 // when the last flush was, since start
-	pending atomic.Bool  // the flusher will come
+	pending atomic.Bool  // a flush is scheduled
 	kick    chan struct{}
 
 	hasBorrows atomic.Bool
 	mu         sync.Mutex // guards borrows, and their order before what is appended
 	borrows    []words.ObjectID
-	marks      []*streamCore // streams of which something was taken and not said
+	marks      []*streamCore // streams with consumed items that are not reported yet
 }
 
 func (o *outbox) init(conn *ipc.Conn) {
 	o.conn, o.start, o.kick = conn, time.Now(), make(chan struct{}, 1)
 }
 
-// append adds frames without sending them. Borrows that were noted go first, so
-// that nothing which frees their container overtakes them.
+// append adds frames without sending them. Pending borrows go first. Otherwise the release of a
+// containing object could overtake them.
 func (o *outbox) append(b []byte) (int, error) {
 	if o.hasBorrows.Load() {
 		o.mu.Lock()
@@ -74,7 +73,7 @@ func (o *outbox) nudge(n int) {
 	o.later()
 }
 
-// later has what was appended sent within flushDelay.
+// later schedules a flush within flushDelay.
 func (o *outbox) later() {
 	if !o.pending.Load() && o.pending.CompareAndSwap(false, true) {
 		select {
@@ -100,7 +99,7 @@ func (o *outbox) flush() error {
 	return o.conn.Flush()
 }
 
-// mark has the flusher say what was taken of st.
+// mark makes the flusher report the consumed items of st.
 func (o *outbox) mark(st *streamCore) {
 	o.mu.Lock()
 	if len(o.marks) == 0 || o.marks[len(o.marks)-1] != st {

@@ -20,8 +20,8 @@ type panicError struct {
 // stackDepth bounds the frames of a stack: a deep recursion has thousands.
 const stackDepth = 100
 
-// newPanicError is made by the deferred function that recovered value, while the
-// stack is still that of the panic.
+// newPanicError records a panic. Call it from the deferred function that recovered value, while the
+// panic's stack is still there.
 func newPanicError(value any) *panicError {
 	e := &panicError{value: value}
 	var pcs [stackDepth]uintptr
@@ -31,11 +31,11 @@ func newPanicError(value any) *panicError {
 	for {
 		f, more := frames.Next()
 		switch {
-		case f.Function == "runtime.gopanic": // what is above the last panic recovers it
+		case f.Function == "runtime.gopanic": // frames above this belong to the recovery
 			panicked = true
 		case !panicked || strings.HasPrefix(f.Function, "runtime."):
 		case strings.HasPrefix(f.Function, sdkPackage+"."):
-			more = false // below it is how a task is run
+			more = false // frames below this belong to the SDK
 		default:
 			if e.place == "" && !standard(f.Function) {
 				e.place = fmt.Sprintf("%s:%d", f.File, f.Line)
@@ -62,7 +62,7 @@ func (e *panicError) Error() string {
 	return text
 }
 
-// Unwrap gives the panic's value when it is an error.
+// Unwrap returns the panic's value when it is an error.
 func (e *panicError) Unwrap() error {
 	err, _ := e.value.(error)
 	return err
@@ -77,8 +77,8 @@ func complain(err error) {
 	}
 }
 
-// standard reports whether a function is of Go's own library: the first part of its
-// package's path has no dot, and is not that of the program's module.
+// standard reports whether a function is in Go's standard library. The first element of its import
+// path then has no dot, and differs from the main module's.
 func standard(function string) bool {
 	first, _, deeper := strings.Cut(function, "/")
 	if !deeper { // package.function

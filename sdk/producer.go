@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// resumed is what a worker is told before a generator's second attempt.
+// resume says where a retried generator continues.
 type resume struct {
 	from   uint32 // items that earlier attempts yielded
 	credit uint32
@@ -71,7 +71,7 @@ func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 	return out.await(ctx, size)
 }
 
-// await waits while more is unconsumed than the generator's options allow.
+// await applies backpressure: it waits while too many items or bytes are unread.
 func (out *outbound) await(ctx context.Context, size int64) error {
 	r, opts := out.r, &out.r.class.class.Options
 	if opts.FixedYields {
@@ -101,7 +101,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 	}
 }
 
-// credit is the peer's word of how many items of a stream were taken.
+// credit handles a Credit frame, which says how many items were consumed.
 func (w *worker) credit(task words.TaskID, n uint32) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()

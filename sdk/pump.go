@@ -14,10 +14,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// pump decides who reads the connection. Whoever waits for something reads it
-// himself if nobody else does, since a hand-off between goroutines costs more
-// than all the rest of a small call. When nobody waits, or several do, a
-// goroutine of the session's own, the watch, reads.
+// pump decides which goroutine reads the connection. A waiting goroutine reads it directly if no
+// other does, because a hand-off costs more than the rest of a small call. If none or several are
+// waiting, a background goroutine reads: the watch.
 type pump struct {
 	reading sync.Mutex    // held by the reader
 	turns   atomic.Uint64 // how often the reader changed
@@ -63,7 +62,7 @@ func (p *pump) wake() {
 	}
 }
 
-// watchTick is how long frames may lie unread when nobody waits for them.
+// watchTick is how long frames may stay unread when nobody waits for them.
 const watchTick = time.Millisecond
 
 // watch reads when nobody else has for a tick.
@@ -113,8 +112,8 @@ func (s *attachment) watch() {
 	}
 }
 
-// watchRead reads until those that parked are served and some goroutine could
-// read for itself again. It reports false when the connection has ended.
+// watchRead reads until the parked goroutines are served and one of them can take over. It returns
+// false when the connection has ended.
 func (s *attachment) watchRead() bool {
 	p := &s.pump
 	p.served.Store(false)
@@ -158,7 +157,7 @@ func (s *attachment) interrupted(err error) bool {
 	return true
 }
 
-// poke has the reader look whether what it waits for was done by others.
+// poke interrupts the reader, so that it checks whether its wait is over.
 func (s *attachment) poke() { _ = s.conn.SetReadDeadline(time.Unix(1, 0)) }
 
 // lost ends the attachment after its connection broke.
@@ -167,7 +166,7 @@ func (s *attachment) lost(err error) {
 	switch {
 	case s.failure() != nil:
 		return
-	case errors.As(err, &e) && !errors.Is(err, ErrPeerDied): // it said why
+	case errors.As(err, &e) && !errors.Is(err, ErrPeerDied): // the peer gave a reason
 	case e != nil:
 		err = s.peerDied(e.text, e)
 	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), errors.Is(err, ipc.ErrClosed):
@@ -175,15 +174,15 @@ func (s *attachment) lost(err error) {
 	default:
 		err = s.peerDied(fmt.Sprintf("%v: connection to peer %s: %v", ErrPeerDied, s.welcome.Peer, err), err)
 	}
-	_ = s.conn.Close() // first: whoever is told of the end finds that nothing more can be sent
+	_ = s.conn.Close() // close first, so that woken goroutines cannot send any more
 	s.fail(err)
 	if s.worker != nil {
 		s.worker.orphaned()
 	}
 }
 
-// peerDied is the error of what was under way at a peer that is gone, and of its refs.
-// It owned the job, unless that outlives it.
+// peerDied returns the error for the calls and refs of a lost peer. Unless the job is detached, it
+// also matches ErrOwnerDied.
 func (s *attachment) peerDied(text string, err error) error {
 	kinds := []error{ErrPeerDied, err}
 	if !s.welcome.Detached {
@@ -274,7 +273,7 @@ func (s *attachment) lead(ctx context.Context, w *waiter) error {
 		}
 		if err != nil && !s.interrupted(err) {
 			s.lost(err)
-			if w.done.Load() { // by that: what it waited for has failed
+			if w.done.Load() { // losing the connection failed what w waited for
 				return nil
 			}
 			return s.failure()
@@ -283,9 +282,9 @@ func (s *attachment) lead(ctx context.Context, w *waiter) error {
 	return nil
 }
 
-// park waits for the reader to serve w, or for the reader's turn to end, which
-// the watch takes over. The caller was counted in pump.parked; whoever wakes it
-// takes that back, so that the reader sees at once whether others still wait.
+// park waits for another reader to serve w. If that reader stops, the watch takes over. The caller
+// is counted in pump.parked. The goroutine that wakes it lowers the count, so the reader sees at
+// once whether others still wait.
 func (s *attachment) park(ctx context.Context, w *waiter) error {
 	s.mu.Lock()
 	if w.done.Load() || s.dead != nil {

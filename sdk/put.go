@@ -17,14 +17,17 @@ type PutOption func(*putSettings)
 type putSettings struct{ replicas int }
 
 // Replicas copies a large value in the background until n peers hold it, and again when one of them
-// dies. A value from Put cannot be recomputed, so it is only as durable as its copies. Values up to
-// 100 KiB stay with the job's owner.
+// dies. The default is one copy, and the limit 1024. A value from Put cannot be recomputed, so it
+// is only as durable as its copies. Values up to 100 KiB stay with the job's owner.
 func Replicas(n int) PutOption {
 	return func(s *putSettings) { s.replicas = n }
 }
 
-// Put stores v and gives a ref to it, which can be passed to any number of tasks
-// without another copy.
+// Put stores a copy of v and returns a ref to it. Pass the ref to many tasks instead of sending v
+// with each call.
+//
+// If the store is full, Put waits for room, and may fail with ErrStoreFull or ErrOutOfDisk. It also
+// fails if v cannot be encoded, or is itself a Ref or a Stream.
 func Put[T any](ctx context.Context, v T, opts ...PutOption) (Ref[T], error) {
 	var ps putSettings
 	for _, o := range opts {
@@ -110,11 +113,11 @@ type allocWait struct {
 	fail  error
 }
 
-// roomGrace is how long a task waits for room before it gives its CPU back: room
-// that comes sooner costs less than to start another task in its place.
+// roomGrace is how long a task waits for room before it gives up its CPU. A shorter wait costs less
+// than starting another task.
 const roomGrace = 10 * time.Millisecond
 
-// room waits until there is room, or none to be had.
+// room waits until the peer grants or refuses an allocation.
 func (sc *scope) room(ctx context.Context, a *allocWait) error {
 	if sc.task == nil {
 		return sc.s.await(ctx, &a.w)

@@ -21,11 +21,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// PythonDir gives the job the Python modules in dir, for Python1 and its kin. The whole folder
-// travels to the peers, and Python tasks run in a copy of it.
+// PythonDir gives the job the Python modules in dir, for Python0 to Python5 and their generators.
+// The whole folder is sent to the peers, and Python tasks run in a copy of it.
 //
-// The python3 on $PATH needs the package raygo. The job's tasks, those in Go too, then run on peers
-// that have the same version of Python.
+// The python3 on $PATH needs the package raygo. All tasks of the job, including Go tasks, then run
+// on peers with the same version of Python.
 func PythonDir(dir string) InitOption {
 	return func(c *config) (err error) {
 		c.pythonDir, err = filepath.Abs(dir)
@@ -86,8 +86,8 @@ func (co *callOptions) pythonEnv() map[string]string {
 	return map[string]string{ipc.PythonVariable: string(env)}
 }
 
-// forPython is f as Python calls it. Python does not know the type of the result, so a slice of
-// numbers is sent as a list of them, not as bare memory.
+// forPython adapts f for calls from Python. Python does not know the result's type, so a slice of
+// numbers is sent as a list, not as raw memory.
 func (f *function) forPython(o *words.Options) (*function, *words.Failure) {
 	want := fmt.Sprint(max(1, len(f.result.parts)))
 	fits := !o.Generator && o.Parts() == len(f.result.parts)

@@ -9,16 +9,17 @@ import (
 	words "github.com/raygo/raygo"
 )
 
-// Ref is the promise of a value of type T. It is small and comparable: two refs
-// of one object are equal. Its CBOR is the object's ID, so it can be part of
-// arguments and results, where it arrives as a ref. A ref inside an any arrives
-// as the bytes of its ID, since nothing says what it is.
+// Ref stands for a value of type T that may not exist yet. It is small and comparable: two refs to
+// the same object are equal.
+//
+// A ref can be part of an argument or result, and then arrives as a ref. Inside an any, it arrives
+// as the bytes of its ID, because its type is not known.
 type Ref[T any] struct {
 	_ [0]*T
 	h *handle
 }
 
-// AnyRef is met by every Ref and by *Stream.
+// AnyRef is implemented by every Ref and by *Stream.
 type AnyRef interface {
 	// ID is the object's ID in hexadecimal, "" when there is none.
 	ID() string
@@ -45,7 +46,7 @@ func (r Ref[T]) ID() string {
 	return r.h.e.id.String()
 }
 
-// String is the object's ID.
+// String returns r.ID(). So printing a ref in a detached job keeps its object.
 func (r Ref[T]) String() string { return r.ID() }
 
 func (r Ref[T]) link() link  { return link{h: r.h} }
@@ -59,7 +60,7 @@ func linkOf(r AnyRef) link {
 	return r.link()
 }
 
-// travel gives the ID under which a link leaves the process; the handle is nil
+// travel returns the ID under which a link leaves the process; the handle is nil
 // for the zero Ref.
 func (l link) travel() (*handle, words.ObjectID, error) {
 	if l.st != nil {
@@ -78,9 +79,8 @@ func (l link) travel() (*handle, words.ObjectID, error) {
 	return l.h, l.h.e.id, nil
 }
 
-// MarshalCBOR writes the object's ID as 24 bytes. A ref that is encoded outside
-// of raygo's own calls leaves uncounted, so its object lives until Release or
-// the end of the job.
+// MarshalCBOR writes the object's ID as 24 bytes. raygo cannot track a ref that you encode
+// yourself, so its object then lives until Release or the end of the job.
 func (r Ref[T]) MarshalCBOR() ([]byte, error) {
 	h, id, err := r.link().travel()
 	if err != nil {
@@ -144,8 +144,8 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 	return Ref[T]{h: h}
 }
 
-// sessions are those open in this process, for refs that are decoded without a
-// context. A process has one, except in tests.
+// sessions lists the open sessions, because refs are decoded without a context. A process usually
+// has one.
 var sessions struct {
 	sync.RWMutex
 	open []*attachment

@@ -56,7 +56,7 @@ func (r *releases) take() []words.ObjectID {
 	return ids
 }
 
-// sendReleases tells the peer of what was dropped.
+// sendReleases sends the IDs of dropped refs to the peer.
 func (s *attachment) sendReleases() {
 	ids := s.release.take()
 	for len(ids) > 0 {
@@ -66,8 +66,8 @@ func (s *attachment) sendReleases() {
 	}
 }
 
-// releaseLoop sends batches, and nudges the collector: a ref that was dropped in
-// a program which allocates little would otherwise hold its object for ever.
+// releaseLoop sends batches of releases, and triggers garbage collections. Otherwise a program that
+// allocates little would never free its dropped refs.
 func (s *attachment) releaseLoop() {
 	n := nudger{s: s, pause: nudgeLeast}
 	var due, nudge <-chan time.Time
@@ -111,7 +111,8 @@ const (
 	nudgeAgain = 4 // refs are dropped some time after they were made
 )
 
-// nudge reports whether it should come again though nothing is made.
+// nudge runs a collection if one is due. It reports whether to call it again even if no new refs
+// are made.
 func (n *nudger) nudge() bool {
 	n.s.mu.Lock()
 	need := n.s.touched && n.s.table.live+len(n.s.streams) > 0

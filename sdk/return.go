@@ -11,16 +11,16 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// How a session looks for its peer when that is gone.
+// Timing of reconnection.
 const (
 	returnWait  = 5 * time.Minute       // in all, unless Reconnect says otherwise
-	returnFirst = 50 * time.Millisecond // between two attempts: at first,
-	returnMost  = 2 * time.Second       // and at most
-	returnTry   = 30 * time.Second      // for one of them
-	refusedFor  = 20 * time.Second      // from a peer that is there; a detached job may be changing hands
+	returnFirst = 50 * time.Millisecond // first pause between attempts
+	returnMost  = 2 * time.Second       // longest pause
+	returnTry   = 30 * time.Second      // limit of one attempt
+	refusedFor  = 20 * time.Second      // retry refusals this long: a detached job may be changing owner
 )
 
-// openSession attaches a driver and has somebody look after its session.
+// openSession attaches a driver, and starts the goroutine that reconnects it.
 func openSession(ctx context.Context, conf config) (*Session, error) {
 	s := &Session{conf: conf}
 	a, err := s.attach(ctx, nil)
@@ -62,7 +62,7 @@ func (s *Session) attach(ctx context.Context, kept *lasting) (*attachment, error
 	return a, nil
 }
 
-// keep has the session go on when its peer was gone, until it is over.
+// keep reconnects whenever the peer is lost, until the session is over.
 func (s *Session) keep() {
 	for {
 		a := s.now.Load().s
@@ -86,11 +86,11 @@ func (s *Session) keep() {
 	}
 }
 
-// comeBack attaches anew where a was attached.
+// comeBack reconnects to the address that a used.
 func (s *Session) comeBack(a *attachment) (*attachment, error) {
 	a.end(&ipc.Goodbye{State: ipc.JobFailed}) // frees what it has here
 	if s.stopPeer != nil {
-		_ = s.stopPeer() // how it ended is not what the program asked for
+		_ = s.stopPeer() // the old peer's exit status no longer matters
 		s.stopPeer = nil
 	}
 	if a.welcome.Detached {

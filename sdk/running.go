@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// blockState is where a task is between running and having given its CPU back.
+// blockState says whether a task holds its CPU.
 type blockState uint8
 
 const (
@@ -28,7 +28,7 @@ type running struct {
 	class   *classHere
 	body    body
 	refused *words.Failure  // it cannot run: what to answer
-	span    ipc.SpanContext // its own, to which its calls belong; at first the caller's
+	span    ipc.SpanContext // parent of the task's calls; at first the caller's span
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 
@@ -52,9 +52,8 @@ type running struct {
 	creditor *waiter   // the generator waits for credit
 }
 
-// begin decodes an Execute and makes it the current task, so that whoever reads
-// next knows what a Stop or a Credit is about. It returns nil when the frame was
-// not one.
+// begin decodes an Execute frame and makes it the current task, so that the next reader can apply a
+// Stop or Credit to it. It returns nil if the frame is malformed.
 func (w *worker) begin(frame []byte) *running {
 	e, err := ipc.ParseExecute(frame)
 	if err != nil {
@@ -111,8 +110,7 @@ func (w *worker) run(r *running) {
 	out.conclude(ctx, err)
 }
 
-// call runs the function. A panic is its error. A goroutine that ends itself is
-// noticed by ended, since nothing after the call runs.
+// call runs the function and turns a panic into an error. runtime.Goexit is handled by ended.
 func (r *running) call(ctx context.Context, out *outbound) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -189,8 +187,8 @@ func (s *attachment) pid() int {
 	return os.Getpid()
 }
 
-// blocked waits for w with the task's CPU given back. The first goroutine of a
-// task that blocks gives it back, the last one to go on takes it again.
+// blocked gives up the task's CPU while it waits for w. If several goroutines of a task block, the
+// first gives up the CPU, and the last to wake takes it back.
 func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) error {
 	s := r.w.s
 	s.mu.Lock()
@@ -229,7 +227,7 @@ func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) er
 	return err
 }
 
-// resumed is the peer's word that the CPU is the task's again.
+// resumed handles a Resume frame: the task has its CPU again.
 func (w *worker) resumed(m ipc.Mark) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()

@@ -22,21 +22,21 @@ import (
 // again.
 type Session struct {
 	conf config
-	now  atomic.Pointer[scope] // what calls use that are made now
+	now  atomic.Pointer[scope] // the scope for new calls
 
 	base      context.Context // as in scope
 	ctx       context.Context // ends when the session is over
 	over      context.CancelCauseFunc
 	keeper    sync.WaitGroup // for keep
 	closeOnce sync.Once
-	stopPeer  func() error // ends a peer that the session started; keep's, and then end's
+	stopPeer  func() error // stops a peer that the session started; used by keep, then by end
 }
 
 // JobID returns the session's job in hexadecimal. It changes if the session starts a new job after
 // losing its peer.
 func (s *Session) JobID() string { return s.now.Load().s.welcome.Job.String() }
 
-// Peer is the peer the session is attached to, or was last, as a libp2p peer ID.
+// Peer returns the libp2p ID of the session's current or last peer.
 func (s *Session) Peer() string { return s.now.Load().s.welcome.Peer }
 
 // Done is closed when the session is over for good: it was closed, somebody ended its
@@ -44,11 +44,11 @@ func (s *Session) Peer() string { return s.now.Load().s.welcome.Peer }
 // to the driver ends with it.
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
 
-// Err is why the session is over, nil while it is not.
+// Err returns why the session is over, or nil if it is still open.
 func (s *Session) Err() error { return context.Cause(s.ctx) }
 
-// Close ends the session, and with it the job unless it is detached. What was
-// read from it without a copy must not be used any more.
+// Close ends the session, and also its job unless that is detached. Slices that Get returned as
+// views must not be used afterwards.
 func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinished}) }
 
 // end is Close, and says how the job ended.
@@ -64,8 +64,8 @@ func (s *Session) end(g *ipc.Goodbye) (err error) {
 	return err
 }
 
-// EndJob ends the session and its job, a detached one too: what still runs is cancelled,
-// and its objects go.
+// EndJob ends the session and its job, even a detached one. Unfinished tasks are cancelled, and all
+// objects are freed.
 func (s *Session) EndJob(ctx context.Context) error {
 	var report ipc.CancelReport
 	err := query(WithSession(ctx, s), &ipc.Query{Op: ipc.QueryCancel, ID: s.JobID()}, &report)
@@ -81,20 +81,20 @@ func WithSession(ctx context.Context, s *Session) context.Context {
 	return context.WithValue(ctx, scopeKey{}, s)
 }
 
-// scope is what a call goes by: the attachment, and the task that makes it. The context
-// of a task carries its scope, that of a driver its Session.
+// scope says who makes a call: the attachment and, in a worker, the task. A task's context carries
+// its scope; a driver's carries its Session.
 type scope struct {
 	s    *attachment
 	task *running // nil in a driver
 	copy bool     // values are copied out of the store, never viewed
 
-	// The context with which the scope ends, if its calls outlive it; see follow.
+	// base is the scope's own context, if calls should survive its end; see follow.
 	base context.Context
 }
 
 type scopeKey struct{}
 
-// scopeOf gives what ctx carries.
+// scopeOf returns what ctx carries.
 func scopeOf(ctx context.Context) (*scope, error) {
 	if ctx == nil {
 		return nil, ErrNoSession
@@ -127,7 +127,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	if h.Binaries, err = c.allBinaries(); err != nil {
 		return nil, err
 	}
-	if c.attach == "" { // else the job has those of the driver that began it
+	if c.attach == "" { // an existing job keeps the settings of its first driver
 		h.Args, h.Env = os.Args, c.environment(os.Environ())
 		h.Python = c.python
 		err = h.CheckInvocation()

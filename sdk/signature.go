@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// signatureOf hashes the structure of a function's parameters and results, so
-// that two builds of a program can tell whether they mean the same.
+// signatureOf hashes the structure of a function's parameters and results, to detect builds that
+// disagree about them.
 func signatureOf(kind string, types ...reflect.Type) string {
 	var b strings.Builder
 	b.WriteString(kind)

@@ -8,42 +8,40 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// SpanContext names a span of distributed tracing as W3C's traceparent does. The zero
-// value is none.
+// SpanContext identifies a tracing span, like a W3C traceparent. The zero value means no span.
 type SpanContext struct {
 	TraceID [16]byte
 	SpanID  [8]byte
 	Sampled bool
 }
 
-// Spans ties calls to the spans of a tracing library: sdk/otelraygo is that of
-// OpenTelemetry.
+// Spans connects calls to a tracing library. sdk/otelraygo implements it for OpenTelemetry.
 type Spans interface {
-	// Of is the span that ctx carries, the zero value if it carries none.
+	// Of returns the span in ctx, or the zero value.
 	Of(ctx context.Context) SpanContext
-	// With is ctx with a span that was begun in another process.
+	// With returns ctx with a span that was started in another process.
 	With(ctx context.Context, sc SpanContext) context.Context
 }
 
-// WithSpans has each call belong to the span that its context carries, and each task's
-// context carry the task's own.
+// WithSpans makes each call a child of the span in its context, and puts each task's span into the
+// task's context.
 func WithSpans(s Spans) InitOption {
 	return func(c *config) error { c.spans = s; return nil }
 }
 
-// workerConfig is what of a program's options its workers heed.
+// workerConfig returns the part of the options that applies to workers.
 func workerConfig(opts []InitOption) config {
 	var c config
 	for _, o := range opts {
 		if o != nil {
-			_ = o(&c) // the driver was told
+			_ = o(&c) // the driver has already reported any error
 		}
 	}
 	return config{spans: c.spans}
 }
 
-// spanOf is what a call made with ctx belongs to: the span that ctx carries, else the
-// task that makes it, else a trace of its own if the peer reports any.
+// spanOf returns the parent span of a call: the span in ctx, else the calling task's. Without
+// either, the call starts a new trace if the peer reports spans.
 func (sc *scope) spanOf(ctx context.Context) (in ipc.SpanContext) {
 	s := sc.s
 	if s.conf.spans != nil {
@@ -64,15 +62,15 @@ func (sc *scope) spanOf(ctx context.Context) (in ipc.SpanContext) {
 	return in
 }
 
-// traced reports whether calls are to say what they belong to.
+// traced reports whether calls carry a span context.
 func (s *attachment) traced() bool { return s.welcome.Spans || s.conf.spans != nil }
 
 func fromUser(sc SpanContext) ipc.SpanContext {
 	return ipc.SpanContext{Trace: sc.TraceID, Span: sc.SpanID, Sampled: sc.Sampled}
 }
 
-// enterSpan notes the task's own span, to which its calls belong, and has ctx carry it. If
-// the peer does not report it, it is the caller's: nothing else would be known to a reader.
+// enterSpan makes the task's span the parent of its calls, and adds it to ctx. If the peer does not
+// report that span, the caller's span is used, so that the trace has no gap.
 func (r *running) enterSpan(ctx context.Context, in ipc.SpanContext) context.Context {
 	s := r.w.s
 	if s.welcome.Spans && !r.class.class.Options.NoEvents {

@@ -9,14 +9,15 @@ import (
 	words "github.com/raygo/raygo"
 )
 
-// SchedulingStrategy says how a task's place is chosen.
+// SchedulingStrategy says how to choose the peer for a task. Pass it to Strategy. The zero value is
+// not valid.
 type SchedulingStrategy struct {
 	words words.Strategy
 	set   bool
 	err   error
 }
 
-// Strategy sets how the task's place is chosen.
+// Strategy sets how the task's peer is chosen. The default is Default().
 func Strategy(st SchedulingStrategy) Option {
 	return func(s *settings) error {
 		if st.err != nil {
@@ -30,23 +31,24 @@ func Strategy(st SchedulingStrategy) Option {
 	}
 }
 
-// Default places a task near its arguments, then where there is room.
+// Default places a task where it is expected to finish first, counting the time to move its
+// arguments.
 func Default() SchedulingStrategy {
 	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyDefault}}
 }
 
-// Spread places tasks on as many peers as there are.
+// Spread places tasks on as many peers as possible.
 func Spread() SchedulingStrategy {
 	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategySpread}}
 }
 
-// Pack places tasks on as few peers as will do.
+// Pack places tasks on as few peers as possible.
 func Pack() SchedulingStrategy {
 	return SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyPack}}
 }
 
-// NodeAffinity places a task on the peer of that ID; soft lets it run elsewhere
-// when the peer cannot.
+// NodeAffinity places a task on the peer with the given ID, as in NodeInfo. With soft, the task
+// runs elsewhere if that peer cannot run it.
 func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
 	st := SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyAffinity, Peer: peerID, Soft: soft}}
 	if peerID == "" {

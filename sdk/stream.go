@@ -13,10 +13,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Stream is the items of a generator, in order, while it produces them. One
-// goroutine at a time may consume a stream; items are consumed once. A Stream
-// can be an argument of another task, which then consumes it. Dropping it is
-// Close, once the garbage collector notices.
+// Stream delivers the items of a generator in order, while they are produced. Each item is consumed
+// once, and only one goroutine may read at a time. A Stream can be an argument of another task,
+// which then consumes it. The garbage collector closes a dropped stream.
 type Stream[T any] struct {
 	core *streamCore
 }
@@ -35,7 +34,7 @@ type streamCore struct {
 	told     uint32 // items that the peer knows to be taken
 	closed   bool
 	waiters  []*waitNode
-	items    map[uint32]*outcome // values that came with no one asking
+	items    map[uint32]*outcome // values that the peer pushed
 }
 
 func (st *Stream[T]) linkedType() {}
@@ -69,7 +68,7 @@ func (st *Stream[T]) add(c *call) {
 
 func (st *Stream[T]) coreOf() *streamCore { return st.core }
 
-// streamAt gives the stream at p, if that is what the type is.
+// streamAt returns the stream at p, if that is what the type is.
 func streamAt(c *codec, p unsafe.Pointer) (*streamCore, bool) {
 	if !c.stream {
 		return nil, false
@@ -80,7 +79,7 @@ func streamAt(c *codec, p unsafe.Pointer) (*streamCore, bool) {
 	return reflect.NewAt(c.typ, p).Elem().Interface().(streamLike).coreOf(), true
 }
 
-// streamLike is met by every *Stream.
+// streamLike is implemented by every *Stream.
 type streamLike interface {
 	coreOf() *streamCore
 	setCore(*streamCore)
@@ -151,7 +150,7 @@ func (in *inbound) stream(task words.TaskID, c *codec, p unsafe.Pointer) error {
 // setCore is how a stream of unknown type gets its core.
 func (st *Stream[T]) setCore(c *streamCore) { st.core = c }
 
-// streamState takes what the peer says of a stream.
+// streamState handles a StreamState frame.
 func (s *attachment) streamState(m *ipc.StreamState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -269,7 +268,7 @@ func (st *streamCore) taken(i uint32) {
 	}
 }
 
-// tell says what was taken and not yet said.
+// tell reports newly consumed items to the peer.
 func (st *streamCore) tell() {
 	st.s.mu.Lock()
 	n := st.next
@@ -293,9 +292,8 @@ func (st *streamCore) take(i uint32) *handle {
 	return h
 }
 
-// Refs yields the ref of each item as it is produced. An error ends it: that of
-// the producer at its position, or that of ctx, after which the stream can be
-// read on.
+// Refs yields a ref for each item as it is produced. If the producer fails, its error follows the
+// last item. If ctx ends, the loop ends with that error, and a later loop can continue the stream.
 func (st *Stream[T]) Refs(ctx context.Context) iter.Seq2[Ref[T], error] {
 	return func(yield func(Ref[T], error) bool) {
 		defer runtime.KeepAlive(st)
@@ -317,8 +315,7 @@ func (st *Stream[T]) Refs(ctx context.Context) iter.Seq2[Ref[T], error] {
 	}
 }
 
-// Values yields the value of each item as it is produced, always as a copy of
-// its own, and frees the item.
+// Values yields a copy of each item as it is produced, and frees the item. Errors are as for Refs.
 func (st *Stream[T]) Values(ctx context.Context) iter.Seq2[T, error] {
 	c := codecOf[T]()
 	return func(yield func(T, error) bool) {
@@ -368,8 +365,8 @@ func (st *streamCore) value(ctx context.Context, i uint32, c *codec, p unsafe.Po
 	return own.get(ctx, e, c, p)
 }
 
-// Take gives the refs of the first n items at once, before they exist. They
-// count as taken: the iterators go on after them.
+// Take returns the refs of the first n items at once, before they exist. Refs and Values continue
+// after them.
 func (st *Stream[T]) Take(n int) []Ref[T] {
 	refs := make([]Ref[T], max(n, 0))
 	core := st.core
@@ -387,8 +384,8 @@ func (st *Stream[T]) Take(n int) []Ref[T] {
 	return refs
 }
 
-// Completed gives the ref of the list of all item refs. It is ready when the
-// producer has ended, and has its error if there was one.
+// Completed returns a ref to the list of all item refs. It is ready when the producer has ended,
+// and fails if the producer did.
 func (st *Stream[T]) Completed() Ref[[]Ref[T]] {
 	if st.core.err != nil {
 		return Ref[[]Ref[T]]{h: failedHandle(st.core.s, st.core.err)}

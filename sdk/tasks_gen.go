@@ -14,7 +14,9 @@ type Task0[R any] struct {
 	fn      func(context.Context) (R, error)
 }
 
-// Func0 registers fn, a named package-level function, as a remote function.
+// Func0 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func0[R any](
 	fn func(context.Context) (R, error), opts ...Option,
 ) *Task0[R] {
@@ -41,10 +43,13 @@ func Python0[R any](name string, opts ...Option) *Task0[R] {
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task0[R]) Remote(ctx context.Context) Ref[R] {
 	x := t.options.call(ctx)
 
@@ -61,7 +66,7 @@ func (t *Task0[R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task0[R]) Options(opts ...Option) *Task0[R] {
 	return &Task0[R]{options: t.options.with(opts), fn: t.fn}
@@ -78,7 +83,9 @@ type Task1[A, R any] struct {
 	fn      func(context.Context, A) (R, error)
 }
 
-// Func1 registers fn, a named package-level function, as a remote function.
+// Func1 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func1[A, R any](
 	fn func(context.Context, A) (R, error), opts ...Option,
 ) *Task1[A, R] {
@@ -112,10 +119,13 @@ func Python1[A, R any](name string, opts ...Option) *Task1[A, R] {
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task1[A, R]) Remote(ctx context.Context, a A) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -132,7 +142,7 @@ func (t *Task1[A, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task1[A, R]) Options(opts ...Option) *Task1[A, R] {
 	return &Task1[A, R]{options: t.options.with(opts), fn: t.fn}
@@ -149,7 +159,9 @@ type Task2[A, B, R any] struct {
 	fn      func(context.Context, A, B) (R, error)
 }
 
-// Func2 registers fn, a named package-level function, as a remote function.
+// Func2 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func2[A, B, R any](
 	fn func(context.Context, A, B) (R, error), opts ...Option,
 ) *Task2[A, B, R] {
@@ -189,10 +201,13 @@ func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task2[A, B, R]) Remote(ctx context.Context, a A, b B) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -211,7 +226,7 @@ func (t *Task2[A, B, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task2[A, B, R]) Options(opts ...Option) *Task2[A, B, R] {
 	return &Task2[A, B, R]{options: t.options.with(opts), fn: t.fn}
@@ -228,7 +243,9 @@ type Task3[A, B, C, R any] struct {
 	fn      func(context.Context, A, B, C) (R, error)
 }
 
-// Func3 registers fn, a named package-level function, as a remote function.
+// Func3 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func3[A, B, C, R any](
 	fn func(context.Context, A, B, C) (R, error), opts ...Option,
 ) *Task3[A, B, C, R] {
@@ -274,10 +291,13 @@ func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -298,7 +318,7 @@ func (t *Task3[A, B, C, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task3[A, B, C, R]) Options(opts ...Option) *Task3[A, B, C, R] {
 	return &Task3[A, B, C, R]{options: t.options.with(opts), fn: t.fn}
@@ -315,7 +335,9 @@ type Task4[A, B, C, D, R any] struct {
 	fn      func(context.Context, A, B, C, D) (R, error)
 }
 
-// Func4 registers fn, a named package-level function, as a remote function.
+// Func4 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func4[A, B, C, D, R any](
 	fn func(context.Context, A, B, C, D) (R, error), opts ...Option,
 ) *Task4[A, B, C, D, R] {
@@ -367,10 +389,13 @@ func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, 
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -393,7 +418,7 @@ func (t *Task4[A, B, C, D, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task4[A, B, C, D, R]) Options(opts ...Option) *Task4[A, B, C, D, R] {
 	return &Task4[A, B, C, D, R]{options: t.options.with(opts), fn: t.fn}
@@ -410,7 +435,9 @@ type Task5[A, B, C, D, E, R any] struct {
 	fn      func(context.Context, A, B, C, D, E) (R, error)
 }
 
-// Func5 registers fn, a named package-level function, as a remote function.
+// Func5 registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func5[A, B, C, D, E, R any](
 	fn func(context.Context, A, B, C, D, E) (R, error), opts ...Option,
 ) *Task5[A, B, C, D, E, R] {
@@ -468,10 +495,13 @@ func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, 
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -496,7 +526,7 @@ func (t *Task5[A, B, C, D, E, R]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task5[A, B, C, D, E, R]) Options(opts ...Option) *Task5[A, B, C, D, E, R] {
 	return &Task5[A, B, C, D, E, R]{options: t.options.with(opts), fn: t.fn}
@@ -513,7 +543,8 @@ type Generator0[R any] struct {
 	fn      func(context.Context) iter.Seq2[R, error]
 }
 
-// Gen0 registers fn, a named package-level function, as a remote generator.
+// Gen0 registers fn, a named package-level function, as a remote generator. The rules of
+// Func0 apply.
 func Gen0[R any](
 	fn func(context.Context) iter.Seq2[R, error], opts ...Option,
 ) *Generator0[R] {
@@ -537,8 +568,8 @@ func PythonGen0[R any](name string, opts ...Option) *Generator0[R] {
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator0[R]) Remote(ctx context.Context) *Stream[R] {
 	x := t.options.call(ctx)
 
@@ -555,7 +586,7 @@ func (t *Generator0[R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator0[R]) Options(opts ...Option) *Generator0[R] {
 	return &Generator0[R]{options: t.options.with(opts), fn: t.fn}
@@ -572,7 +603,8 @@ type Generator1[A, R any] struct {
 	fn      func(context.Context, A) iter.Seq2[R, error]
 }
 
-// Gen1 registers fn, a named package-level function, as a remote generator.
+// Gen1 registers fn, a named package-level function, as a remote generator. The rules of
+// Func1 apply.
 func Gen1[A, R any](
 	fn func(context.Context, A) iter.Seq2[R, error], opts ...Option,
 ) *Generator1[A, R] {
@@ -603,8 +635,8 @@ func PythonGen1[A, R any](name string, opts ...Option) *Generator1[A, R] {
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator1[A, R]) Remote(ctx context.Context, a A) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -621,7 +653,7 @@ func (t *Generator1[A, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator1[A, R]) Options(opts ...Option) *Generator1[A, R] {
 	return &Generator1[A, R]{options: t.options.with(opts), fn: t.fn}
@@ -638,7 +670,8 @@ type Generator2[A, B, R any] struct {
 	fn      func(context.Context, A, B) iter.Seq2[R, error]
 }
 
-// Gen2 registers fn, a named package-level function, as a remote generator.
+// Gen2 registers fn, a named package-level function, as a remote generator. The rules of
+// Func2 apply.
 func Gen2[A, B, R any](
 	fn func(context.Context, A, B) iter.Seq2[R, error], opts ...Option,
 ) *Generator2[A, B, R] {
@@ -675,8 +708,8 @@ func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator2[A, B, R]) Remote(ctx context.Context, a A, b B) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -695,7 +728,7 @@ func (t *Generator2[A, B, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator2[A, B, R]) Options(opts ...Option) *Generator2[A, B, R] {
 	return &Generator2[A, B, R]{options: t.options.with(opts), fn: t.fn}
@@ -712,7 +745,8 @@ type Generator3[A, B, C, R any] struct {
 	fn      func(context.Context, A, B, C) iter.Seq2[R, error]
 }
 
-// Gen3 registers fn, a named package-level function, as a remote generator.
+// Gen3 registers fn, a named package-level function, as a remote generator. The rules of
+// Func3 apply.
 func Gen3[A, B, C, R any](
 	fn func(context.Context, A, B, C) iter.Seq2[R, error], opts ...Option,
 ) *Generator3[A, B, C, R] {
@@ -755,8 +789,8 @@ func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -777,7 +811,7 @@ func (t *Generator3[A, B, C, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator3[A, B, C, R]) Options(opts ...Option) *Generator3[A, B, C, R] {
 	return &Generator3[A, B, C, R]{options: t.options.with(opts), fn: t.fn}
@@ -794,7 +828,8 @@ type Generator4[A, B, C, D, R any] struct {
 	fn      func(context.Context, A, B, C, D) iter.Seq2[R, error]
 }
 
-// Gen4 registers fn, a named package-level function, as a remote generator.
+// Gen4 registers fn, a named package-level function, as a remote generator. The rules of
+// Func4 apply.
 func Gen4[A, B, C, D, R any](
 	fn func(context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option,
 ) *Generator4[A, B, C, D, R] {
@@ -843,8 +878,8 @@ func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -867,7 +902,7 @@ func (t *Generator4[A, B, C, D, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator4[A, B, C, D, R]) Options(opts ...Option) *Generator4[A, B, C, D, R] {
 	return &Generator4[A, B, C, D, R]{options: t.options.with(opts), fn: t.fn}
@@ -884,7 +919,8 @@ type Generator5[A, B, C, D, E, R any] struct {
 	fn      func(context.Context, A, B, C, D, E) iter.Seq2[R, error]
 }
 
-// Gen5 registers fn, a named package-level function, as a remote generator.
+// Gen5 registers fn, a named package-level function, as a remote generator. The rules of
+// Func5 apply.
 func Gen5[A, B, C, D, E, R any](
 	fn func(context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option,
 ) *Generator5[A, B, C, D, E, R] {
@@ -939,8 +975,8 @@ func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -965,7 +1001,7 @@ func (t *Generator5[A, B, C, D, E, R]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator5[A, B, C, D, E, R]) Options(opts ...Option) *Generator5[A, B, C, D, E, R] {
 	return &Generator5[A, B, C, D, E, R]{options: t.options.with(opts), fn: t.fn}

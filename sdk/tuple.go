@@ -37,19 +37,19 @@ func (Tuple2[A, B]) tuple()       {}
 func (Tuple3[A, B, C]) tuple()    {}
 func (Tuple4[A, B, C, D]) tuple() {}
 
-// Unpack2 gives the refs of the two parts of a result, before it exists.
+// Unpack2 returns the refs of the two parts of a result, before it exists.
 func Unpack2[A, B any](r Ref[Tuple2[A, B]]) (Ref[A], Ref[B]) {
 	h := partsOf(r.h, 2)
 	return Ref[A]{h: h[0]}, Ref[B]{h: h[1]}
 }
 
-// Unpack3 gives the refs of the three parts of a result.
+// Unpack3 returns the refs of the three parts of a result.
 func Unpack3[A, B, C any](r Ref[Tuple3[A, B, C]]) (Ref[A], Ref[B], Ref[C]) {
 	h := partsOf(r.h, 3)
 	return Ref[A]{h: h[0]}, Ref[B]{h: h[1]}, Ref[C]{h: h[2]}
 }
 
-// Unpack4 gives the refs of the four parts of a result.
+// Unpack4 returns the refs of the four parts of a result.
 func Unpack4[A, B, C, D any](r Ref[Tuple4[A, B, C, D]]) (Ref[A], Ref[B], Ref[C], Ref[D]) {
 	h := partsOf(r.h, 4)
 	return Ref[A]{h: h[0]}, Ref[B]{h: h[1]}, Ref[C]{h: h[2]}, Ref[D]{h: h[3]}
@@ -92,7 +92,7 @@ func (e *entry) partCount() int {
 	return 0
 }
 
-// partsOf gives the handles of the n parts of h's object.
+// partsOf returns the handles of the n parts of h's object.
 func partsOf(h *handle, n int) []*handle {
 	hs := make([]*handle, n)
 	switch {

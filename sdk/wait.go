@@ -25,9 +25,9 @@ func WithTimeout(d time.Duration) WaitOption {
 	return func(s *waitSettings) { s.timeout, s.bounded = max(d, 0), true }
 }
 
-// FetchLocal says whether ready means that the bytes are on this machine, which
-// is the default, or somewhere. With the default, Wait brings the values of all its refs here:
-// pass false for large results that only other tasks read.
+// FetchLocal sets whether a ref counts as ready only once its value is on this machine. The default
+// is true, so Wait fetches the values of all its refs. Pass false for large results that only other
+// tasks read.
 func FetchLocal(local bool) WaitOption {
 	return func(s *waitSettings) { s.elsewhere = !local }
 }
@@ -36,8 +36,10 @@ func FetchLocal(local bool) WaitOption {
 // order. A failed object counts as ready. A stream is ready when its next item or its end has
 // arrived. If ctx ends first, Wait returns an error together with valid lists.
 //
-// To consume many refs one by one, pass pending as it was returned to the next
-// call: the cost of the loop is then linear. pending may share memory with refs.
+// The refs must be distinct, and n must be from 1 to len(refs). With no refs, Wait returns at once.
+//
+// To consume many refs one by one, pass pending as it was returned to the next call: the cost of
+// the loop is then linear. pending may share memory with refs.
 func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (ready, pending []R, err error) {
 	sc, err := scopeOf(ctx)
 	switch {
@@ -78,8 +80,8 @@ func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (r
 	return ready, pending, err
 }
 
-// split takes the elements at the given ascending indices out of refs. What is
-// taken from the front leaves the rest where it is.
+// split removes the elements at the given ascending indices from refs. If they are all at the
+// front, the rest is not copied.
 func split[R any](refs []R, at []int) (ready, pending []R) {
 	if len(at) == 0 {
 		return nil, refs
@@ -100,13 +102,13 @@ func split[R any](refs []R, at []int) (ready, pending []R) {
 	return ready, append(pending, refs[from:]...)
 }
 
-// AsCompleted yields refs in the order in which they become ready, on any machine. It ends early
-// when ctx does. When the session or its peer ends it yields what is left: Get
-// says of each why it has no value.
+// AsCompleted yields refs in the order in which they become ready, without fetching their values.
+// It stops early if ctx ends, so check ctx.Err() afterwards. If the session or its peer ends, it
+// yields the remaining refs, and Get returns their errors.
 func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 	return func(yield func(R) bool) {
 		sc, err := scopeOf(ctx)
-		if err != nil { // Get will say it of each
+		if err != nil { // Get returns this error for each ref
 			for _, r := range refs {
 				if !yield(r) {
 					return

@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// waitSet is a set of refs that somebody waits for. It outlives one call of
-// Wait, so that the next one, on the refs that were left, costs no look at each.
+// waitSet is a set of awaited refs. It is kept between calls of Wait, so that a call on the
+// remaining refs need not visit each one again.
 type waitSet struct {
 	s       *attachment
 	links   []waitLink
@@ -131,7 +131,8 @@ func (sc *scope) newRaw(n int, linkAt func(int) link, elsewhere bool) *waitSet {
 	return set
 }
 
-// mustAsk reports whether the peer would not say by itself that e is ready. s.mu is held.
+// mustAsk reports whether e needs a Want, because the peer would not report it otherwise. s.mu is
+// held.
 func (set *waitSet) mustAsk(e *entry) bool {
 	l := e.level()
 	return l < set.level && e.asked == askedNothing && (l > levelNothing || !e.pushed)
@@ -154,8 +155,8 @@ func (set *waitSet) enroll(i int32) {
 	n.next, m.e.waiters = m.e.waiters, n
 }
 
-// isReady says whether a member is ready; a member that nothing will ever tell
-// of is. s.mu is held.
+// isReady reports whether a member is ready. One without a session counts as ready, because no news
+// of it will come. s.mu is held.
 func (m *waitLink) isReady(at level) bool {
 	if m.st != nil {
 		return m.st.readyLocked()
@@ -186,8 +187,8 @@ func (set *waitSet) pop() (int32, bool) {
 	return 0, false
 }
 
-// waitFor waits for n members and gives where they are in the caller's slice,
-// ascending. Fewer come with an error, or when the timeout has passed.
+// waitFor waits for n members and returns their indices in the caller's slice, ascending. After an
+// error or a timeout it returns fewer.
 func (sc *scope) waitFor(
 	ctx context.Context, set *waitSet, n int, linkAt func(int) link, conf *waitSettings,
 ) ([]int, error) {
@@ -234,7 +235,7 @@ func (sc *scope) waitFor(
 
 var errTimeUp = errors.New("time is up")
 
-// give turns members into places in the caller's slice and takes them out.
+// give removes members from the set and returns their indices in the caller's slice.
 func (set *waitSet) give(got []int32, linkAt func(int) link, err error) ([]int, error) {
 	slices.Sort(got)
 	at := make([]int, len(got))
@@ -316,7 +317,7 @@ func (s *attachment) recallWait(k waitKey) *waitSet {
 	return nil
 }
 
-// keepWait keeps a set for the next call, or dissolves it when little is left.
+// keepWait keeps a set for the next call, or drops it if it is empty.
 func (s *attachment) keepWait(set *waitSet, k waitKey) {
 	if k.len == 0 {
 		set.leave()

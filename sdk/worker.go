@@ -16,8 +16,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// worker is what a session adds in a process that a peer started: it runs the
-// tasks that the peer sends, one at a time.
+// worker runs the tasks that the peer sends, one at a time.
 type worker struct {
 	s     *attachment
 	calls int
@@ -31,13 +30,13 @@ type worker struct {
 	wakeup   *waiter // the executor waits for the queue
 
 	ran    atomic.Bool // a task ran since the last time the worker was idle
-	hosted *hosted     // it is part of this process instead of being one
+	hosted *hosted     // set if the worker runs inside another process
 
 	leaving atomic.Bool   // the session is over, and soon the process
-	cleaned chan struct{} // told then of the end of the task that runs
+	cleaned chan struct{} // signalled when the running task ends after that
 }
 
-// queued is an Execute that another goroutine than the executor read.
+// queued is an Execute frame that was read by a goroutine other than the executor.
 type queued struct {
 	frame []byte
 	mark  ipc.Mark
@@ -59,7 +58,7 @@ func newWorker(s *attachment) *worker {
 // serve runs tasks until the peer ends the worker. It does not return.
 func (w *worker) serve() {
 	if runtime.GOMAXPROCS(0) < 2 {
-		runtime.GOMAXPROCS(2) // or the socket is deaf while a task computes
+		runtime.GOMAXPROCS(2) // so that the socket is read while a task computes
 	}
 	// The kernel sends this when the peer is gone, however it went.
 	term := make(chan os.Signal, 1)
@@ -70,8 +69,8 @@ func (w *worker) serve() {
 	select {} // until leave ends the process
 }
 
-// execute is the executor. A task that ends its goroutine ends this one, and a
-// new one takes over.
+// execute is the executor: the goroutine that runs tasks. If a task calls runtime.Goexit, a new
+// goroutine takes over.
 func (w *worker) execute() {
 	clean := false
 	defer func() {
@@ -94,7 +93,7 @@ func (w *worker) execute() {
 	}
 }
 
-// next gives the next task.
+// next returns the next task.
 func (w *worker) next() *running {
 	s := w.s
 	waited := false
@@ -125,7 +124,7 @@ func (w *worker) next() *running {
 		if !s.pump.take() {
 			_ = s.out.flush()
 			waited = true
-			s.poke() // if it is the watch that reads, it need not any more
+			s.poke() // if the watch is reading, let it stop
 			if err := s.park(context.Background(), wake); err != nil {
 				return nil // the session is over, and leave ends the process
 			}
@@ -141,8 +140,8 @@ func (w *worker) next() *running {
 	}
 }
 
-// read reads frames until one is a task, which it decodes where it lies, or
-// until wake is done: another reader queued one.
+// read reads frames until it finds a task, and decodes that in place. It also returns when wake is
+// done, which means that another reader queued a task.
 func (w *worker) read(wake *waiter, waited *bool) (*running, bool) {
 	s := w.s
 	defer s.pump.give()
@@ -315,8 +314,8 @@ func (w *worker) exit() {
 	os.Exit(0)
 }
 
-// orphaned has a worker end whose peer is gone, or whose job is over. The context of
-// the task that runs has ended by then.
+// orphaned ends a worker whose peer is gone or whose job is over. The running task's context is
+// already cancelled.
 func (w *worker) orphaned() {
 	if w.hosted != nil {
 		w.hosted.end()
@@ -327,10 +326,10 @@ func (w *worker) orphaned() {
 	}
 }
 
-// leave ends the process, and every process that it started, when the task that runs
-// has returned, or has had its time to clean up.
+// leave kills this process and its children, once the running task has returned or its cleanup time
+// is up.
 func (w *worker) leave() {
-	// Nobody may read what the task writes now; that should not end it.
+	// The task's output may have no reader now. SIGPIPE must not cut its cleanup short.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	w.s.mu.Lock()
 	busy := w.current != nil
@@ -347,8 +346,7 @@ func (w *worker) leave() {
 	os.Exit(1)
 }
 
-// Memory that a task left is given back when the worker is idle and there is
-// more of it than this.
+// idleGarbage is the heap size above which an idle worker returns memory to the system.
 const idleGarbage = 64 << 20
 
 // idle is called when nothing was read or run for a few milliseconds.

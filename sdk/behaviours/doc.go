@@ -1,5 +1,4 @@
-// Package behaviours owns the tests of what a user sees: numbered behaviours,
-// each shown with real worker processes. The test binary is the program: its
-// functions are in funcs_test.go and run in workers that a peer in the test's
-// process starts from it. docs/behaviours.md lists number and test.
+// Package behaviours tests what a user sees, with real worker processes. The test binary is the
+// program: a peer inside the test starts workers from it, which run the functions in funcs_test.go.
+// docs/behaviours.md lists each numbered behaviour with its test.
 package behaviours

@@ -71,7 +71,9 @@ type Task{{.N}}[{{.Types}} any] struct {
 	fn      func(context.Context{{.FuncTypes}}) (R, error)
 }
 
-// Func{{.N}} registers fn, a named package-level function, as a remote function.
+// Func{{.N}} registers fn, a named package-level function, as a remote function. Call it from a
+// package-level variable or init. opts are the defaults for its calls. It panics if fn is a closure
+// or already registered, if one of its types cannot be encoded, or if an option is invalid.
 func Func{{.N}}[{{.Types}} any](
 	fn func(context.Context{{.FuncTypes}}) (R, error), opts ...Option,
 ) *Task{{.N}}[{{.Types}}] {
@@ -98,10 +100,13 @@ func Python{{.N}}[{{.Types}} any](name string, opts ...Option) *Task{{.N}}[{{.Ty
 	}
 }
 
-// Remote calls the function on the cluster and gives the ref of its result at once.
-// The call ends with ctx: when that ends, as by a deferred cancel, a task that is not
-// finished is cancelled, and its error says why. context.WithoutCancel(ctx) lets it go
-// on. The end of a task ends no calls that it made with its own context.
+// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
+// does not wait for the task, but may block while the job has too many unfinished calls, or the
+// store has no room for a large argument.
+//
+// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
+// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
+// its return, and a driver's calls in a Detached job survive their context.
 func (t *Task{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) Ref[R] {
 	x := t.options.call(ctx)
 	{{.AddValues}}
@@ -118,7 +123,7 @@ func (t *Task{{.N}}[{{.Types}}]) RemoteArgs(
 	return Ref[R]{h: x.submit()}
 }
 
-// Options gives a copy of the task with options overridden. A bad option is the
+// Options returns a copy of the task with options overridden. A bad option is the
 // error of the refs that the copy's calls return.
 func (t *Task{{.N}}[{{.Types}}]) Options(opts ...Option) *Task{{.N}}[{{.Types}}] {
 	return &Task{{.N}}[{{.Types}}]{options: t.options.with(opts), fn: t.fn}
@@ -137,7 +142,8 @@ type Generator{{.N}}[{{.Types}} any] struct {
 	fn      func(context.Context{{.FuncTypes}}) iter.Seq2[R, error]
 }
 
-// Gen{{.N}} registers fn, a named package-level function, as a remote generator.
+// Gen{{.N}} registers fn, a named package-level function, as a remote generator. The rules of
+// Func{{.N}} apply.
 func Gen{{.N}}[{{.Types}} any](
 	fn func(context.Context{{.FuncTypes}}) iter.Seq2[R, error], opts ...Option,
 ) *Generator{{.N}}[{{.Types}}] {
@@ -161,8 +167,8 @@ func PythonGen{{.N}}[{{.Types}} any](name string, opts ...Option) *Generator{{.N
 	}
 }
 
-// Remote starts the generator on the cluster and gives its stream at once. The generator
-// ends with ctx, as a task does; context.WithoutCancel(ctx) lets it go on.
+// Remote starts the generator on the cluster and returns its stream at once. The generator
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
 func (t *Generator{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) *Stream[R] {
 	x := t.options.call(ctx)
 	{{.AddValues}}
@@ -179,7 +185,7 @@ func (t *Generator{{.N}}[{{.Types}}]) RemoteArgs(
 	return startStream[R](x)
 }
 
-// Options gives a copy of the generator with options overridden. A bad option
+// Options returns a copy of the generator with options overridden. A bad option
 // is the error of the streams that the copy's calls return.
 func (t *Generator{{.N}}[{{.Types}}]) Options(opts ...Option) *Generator{{.N}}[{{.Types}}] {
 	return &Generator{{.N}}[{{.Types}}]{options: t.options.with(opts), fn: t.fn}

@@ -39,8 +39,8 @@ type Hello struct {
 	Args        []string          `cbor:"12,keyasint,omitempty"` // the driver's command line, which its workers get
 	Dir         string            `cbor:"13,keyasint,omitempty"` // working directory for workers
 	Env         []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
-	Cleanup     time.Duration     `cbor:"15,keyasint,omitempty"` // what CleanupOf makes of it
-	// how long a detached job is kept that nobody uses; 0: for ever
+	Cleanup     time.Duration     `cbor:"15,keyasint,omitempty"` // see CleanupOf
+	// Expire is how long an unused detached job is kept; 0 means for ever.
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
 	Python *Python       `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
 }
@@ -66,15 +66,14 @@ func (h *Hello) CheckInvocation() error {
 	return nil
 }
 
-// How long tasks that run when their job ends have to clean up, unless its driver says
-// otherwise, and at most.
+// The default and maximum time that running tasks get to clean up when their job ends.
 const (
 	DefaultCleanup = 1500 * time.Millisecond
 	MaxCleanup     = time.Minute
 )
 
-// CleanupOf is how long the tasks of a job have to clean up when it ends, given what its
-// driver says: 0 stands for DefaultCleanup, less for no time.
+// CleanupOf returns the cleanup time that Hello.Cleanup stands for: 0 means DefaultCleanup, and a
+// negative value means none.
 func CleanupOf(said time.Duration) time.Duration {
 	if said == 0 {
 		return DefaultCleanup
@@ -98,11 +97,10 @@ type Welcome struct {
 
 	Cleanup  time.Duration `cbor:"13,keyasint,omitempty"` // worker: as in its driver's Hello
 	Detached bool          `cbor:"12,keyasint,omitempty"` // the job outlives its driver: see Keep
-	Reads    bool          `cbor:"14,keyasint,omitempty"` // the peer's membership lets it look, and change nothing
+	Reads    bool          `cbor:"14,keyasint,omitempty"` // the peer has the read-only role
 
-	// Spans says that the peer reports spans of tasks: calls are to carry a SpanContext.
-	// Sampled is the share of the traces that begin with this process's calls which are
-	// to be reported, 0 to 1.
+	// Spans is set if the peer reports spans, so calls should carry a SpanContext. Sampled is the
+	// share of new traces to report, from 0 to 1.
 	Spans   bool    `cbor:"16,keyasint,omitempty"`
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
 }
@@ -116,7 +114,7 @@ type Class struct {
 	Code      []byte        `cbor:"5,keyasint,omitempty"` // a pickled Python function; peers do not read it
 }
 
-// Note reports what a running task says of itself.
+// Note carries a running task's span or progress.
 type Note struct {
 	Task    raygo.TaskID `cbor:"1,keyasint"`
 	Attempt uint32       `cbor:"2,keyasint,omitempty"`
@@ -125,23 +123,22 @@ type Note struct {
 	End     time.Time    `cbor:"5,keyasint,omitempty"`
 	Done    int64        `cbor:"6,keyasint,omitempty"` // progress
 	Total   int64        `cbor:"7,keyasint,omitempty"`
-	In      *SpanContext `cbor:"8,keyasint,omitempty"` // the attempt's, of a Span that is to be reported
+	In      *SpanContext `cbor:"8,keyasint,omitempty"` // the attempt's span, if Span should be exported
 }
 
-// ContextOver says that a context has ended with which the process made calls. Those that
-// are unfinished are cancelled, and fail with Why. There is no answer.
+// ContextOver says that the context of some calls has ended. The unfinished ones are cancelled, and
+// fail with Why. There is no answer.
 type ContextOver struct {
-	// Calls are the sequence numbers of the calls: pairs of the first of some that follow
-	// one another, and the one after the last.
+	// Calls lists ranges of sequence numbers, as pairs: the first, and one past the last.
 	Calls []uint32       `cbor:"1,keyasint"`
 	Why   *raygo.Failure `cbor:"2,keyasint"`
 }
 
-// MaxWhy bounds the failure of a ContextOver, in bytes: each call may come to have it.
+// MaxWhy limits the bytes of ContextOver.Why, because each call may keep a copy.
 const MaxWhy = 4 << 10
 
-// Goodbye is the last that a driver says: how its job ended. The job of one whose
-// connection ends without it was not ended by its program.
+// Goodbye is a driver's last frame, and says how its job ended. A connection that ends without it
+// counts as lost.
 type Goodbye struct {
 	State  string `cbor:"1,keyasint"` // JobFinished, JobFailed or JobStopped
 	Reason string `cbor:"2,keyasint,omitempty"`
@@ -171,10 +168,10 @@ type Query struct {
 	Follow  bool     `cbor:"6,keyasint,omitempty"`
 	Force   bool     `cbor:"7,keyasint,omitempty"`
 
-	// Page is the Next of the page before, of a list of tasks.
+	// Page continues a list of tasks. It is Rows.Next of the previous answer.
 	Page string `cbor:"8,keyasint,omitempty"`
-	// From and To bound the time that is asked for, and Width the columns that it is
-	// drawn in, of a stream or a series.
+	// From and To are the time range of a stream or a series. Width is the number of columns to
+	// draw it in.
 	From  time.Time `cbor:"9,keyasint,omitempty"`
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
@@ -215,8 +212,7 @@ type WaitingJob struct {
 	Peers []string `cbor:"2,keyasint" json:"peers"`
 }
 
-// Answer is the reply to a Query; a query that follows has many, the last one
-// with More false.
+// Answer is the reply to a Query. A query can have several; the last has More set to false.
 type Answer struct {
 	Failure *raygo.Failure  `cbor:"1,keyasint,omitempty"`
 	Body    cbor.RawMessage `cbor:"2,keyasint,omitempty"`

@@ -33,7 +33,7 @@ type Conn struct {
 	out    []byte     // frames not yet given to the kernel
 	spare  []byte
 	away   int  // bytes that the connection's goroutine is giving to the kernel
-	flush  bool // some goroutine is writing; it takes what is appended meanwhile
+	flush  bool // a goroutine is writing, and will also send new frames
 	err    error
 	limit  int
 	closed chan struct{}
@@ -57,8 +57,8 @@ type wire interface {
 	ReadMsgUnix(b, oob []byte) (n, oobn, flags int, addr *net.UnixAddr, err error)
 }
 
-// NewConn takes over c. A writer that finds more than limit bytes unsent waits;
-// limit 0 means that it never waits and the caller watches Backlog.
+// NewConn takes ownership of c. Writers wait while more than limit bytes are unsent. With limit 0
+// they never wait, and the caller must watch Backlog.
 func NewConn(c *net.UnixConn, limit int) *Conn {
 	n := newConn(c, limit)
 	n.sock = nowait.Unix(c)
@@ -121,8 +121,8 @@ func (n *Conn) fill() error {
 		n.start = 0
 	}
 	if n.end >= 4 {
-		// The length was checked by next. Grow by doubling, so that a sender
-		// pays for the memory that it makes us take.
+		// next has checked the length. Grow by doubling, so that a sender cannot make us allocate
+		// much more than it has sent.
 		need := 4 + int(binary.LittleEndian.Uint32(n.in))
 		if need > len(n.in) && n.end == len(n.in) {
 			grown := make([]byte, min(2*len(n.in), need))
@@ -178,9 +178,8 @@ func (n *Conn) Backlog() int {
 	return len(n.out) + n.away
 }
 
-// Room waits until at most so many bytes are not yet given to the kernel. It
-// reports false if the connection has ended, or the other side did not read for so
-// long.
+// Room waits until Backlog is no larger than most. It returns false if the connection ends or the
+// wait times out.
 func (n *Conn) Room(most int, wait time.Duration) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -222,8 +221,8 @@ func (n *Conn) Flush() error {
 		case err != nil:
 			n.fail(err)
 		case sent < len(batch):
-			// The kernel's buffer is full. Put the rest in front of what came
-			// meanwhile; order is the protocol's.
+			// The kernel's buffer is full. To keep the order, put the rest before the frames that
+			// were appended meanwhile.
 			rest := append(batch[:copy(batch, batch[sent:])], n.out...)
 			n.spare, n.out = n.out[:0], rest
 			n.wake()
@@ -305,8 +304,7 @@ func (n *Conn) Close() error {
 	return err
 }
 
-// HungUp reports whether the other end has closed, also while what it sent before is
-// not read.
+// HungUp reports whether the other end has closed, even if some of its data is still unread.
 func (n *Conn) HungUp() bool {
 	if p, ok := n.c.(*pipeEnd); ok {
 		return p.hungUp()

@@ -18,8 +18,7 @@
 //
 // A frame above MaxFrame, of length 0, or whose payload does not parse ends the
 // connection with a Refused frame that says why; nobody else is affected.
-// Frames of unknown type are skipped, which is how a newer side speaks to an
-// older one within a version.
+// Frames of unknown type are skipped, so new types can be added within a version.
 //
 // # Handshake
 //
@@ -52,10 +51,9 @@
 //
 // Values above raygo.InlineLimit never travel in frames: the process asks for
 // room (Alloc), writes into the arena, and sends the value as ValueStored; a
-// reader maps the range read-only. Several results of one task are written one after
-// another: who asks for room for the next has written the one before, which may go to
-// disk then. A value that was put can be held on several peers: Replicate (object ID 24,
-// copies uint32).
+// reader maps the range read-only. A task writes its results one after another.
+// Each Alloc means that the previous result is complete and may be spilled.
+// Replicate (object ID 24, copies uint32) asks for copies of a Put value on several peers.
 //
 // # Life of a task
 //
@@ -69,40 +67,42 @@
 // ValueElsewhere otherwise.
 //
 // A worker may be sent several tasks of one class ahead; it runs them one at a
-// time in order. When its function blocks in Get, Wait, on a stream, or for room
-// that an Alloc is not given within some milliseconds, it sends Blocked, drops
-// every Execute it has not begun, and drops those that arrive before Resume; the
-// peer places them anew. After Unblocked it waits for Resume before it goes on.
-// Before its arguments a call can carry what trace it belongs to (SpanContext), which goes
-// with it wherever it runs. A worker gives it on to the calls that its task makes, with the
-// task's own span (AttemptSpan) if the Welcome says that the peer reports those.
+// time in order. Recall asks it to give back those that it has not begun, and it
+// answers Returned. Every Execute has an award number. A Result, Yield or Returned
+// whose award is not the current one is ignored.
 //
-// Recall asks it to give back what it has not begun, which it answers with
-// Returned. Every Execute has an award number; a Result, Yield or Returned with
-// another award than the current one is ignored.
+// A worker sends Blocked when its function waits in Get, in Wait, on a stream, or
+// more than a few milliseconds for an Alloc. It then drops every Execute that it has
+// not begun, and any that arrive before Resume. The peer places those again. When
+// the wait is over, the worker sends Unblocked and waits for Resume.
 //
-// A driver that ends its session says so last: Goodbye, with how its job ended. A
+// A call can carry a SpanContext before its arguments. The worker passes it on to
+// the task's own calls. If Welcome.Spans is set, it replaces the span ID with the
+// task's (AttemptSpan).
+//
+// A driver's last frame is Goodbye, which says how its job ended. A
 // connection that ends without it was lost: the process was killed or crashed.
 //
-// A call follows the context that it was made with. When that ends the process says
-// ContextOver, with the numbers of the calls that it does not know to be finished.
+// When the context of some calls ends, the process sends ContextOver. It lists the
+// calls that may be unfinished, and the peer cancels them.
 //
 // # Limits
 //
-// What a job has its peer keep is bounded. The peer says so with Limits: a process
-// that is to halt sends no Submit until Limits come that allow it, and all else as
-// before; a task that waits for them says Blocked. Values above Limits.Inline are to
-// go to the store although they would fit in a frame; where that has no room they may
-// be sent in frames still. A driver that goes on with Submits is not read any more
-// once twice MaxUnread bytes of them have come, until its job has room; calls beyond
-// the bounds fail.
+// The peer limits the memory that it spends on a job, and tells processes with a
+// Limits frame. While Halt is set, a process must send no Submit; other frames are
+// allowed. A task that waits for this reason sends Blocked. Values above
+// Limits.Inline should go to the store. If the store is full, those that fit in a
+// frame may still be sent inline.
+//
+// If a driver ignores Halt and sends twice MaxUnread bytes of Submits, the peer stops
+// reading from it until the job has room. Calls beyond the limits fail.
 //
 // # Counting refs
 //
 // A process holds each object that it submitted or put until it sends Release.
 // Refs that reach it inside a value are reported with Borrow before the object
 // that contained them is released, and count until Release. Counts add up: two
-// Borrows want two Releases. A process that ends releases everything.
+// Borrows need two Releases. A process that ends releases everything.
 // ValueStored in a Ready pins the bytes for the process until Unpin; in an
 // Execute, until that task's Result.
 //
@@ -114,19 +114,21 @@
 //
 // # Streams
 //
-// A generator's item i is the object with index i. Submitting a generator gives
-// the submitter one hold on the object raygo.StreamIndex, which stands for the
-// stream; when nobody holds it (Release, or StreamClose by the last holder) the
-// producer is stopped and what nobody took is freed. A consumer sends StreamOpen
-// once (the submitter need not: it is told unasked) and then gets StreamState
-// whenever the stream grew or ended, and Ready for items up to PushLimit. It
-// reports Borrow for an item's ref before the StreamTaken that covers it. A
-// failure ends the stream at its position: StreamState has it, and the object
-// with that index fails with it. The object raygo.CompletedIndex is the CBOR
-// array of the items' refs; hold it with Borrow, ask for it with Want. Before the
-// Execute of a generator's second or later attempt the worker gets a
-// StreamState that says how many items exist already: it yields those again
-// without sending them. Credit says how many items were taken.
+// A generator's item i is the object with index i. The object raygo.StreamIndex
+// stands for the stream, and the submitter holds it. When the last holder sends
+// Release or StreamClose, the producer is stopped and unread items are freed.
+//
+// A consumer other than the submitter first sends StreamOpen. Consumers get
+// StreamState whenever the stream grows or ends, and Ready for items up to PushLimit.
+// To keep an item, a consumer sends Borrow before the StreamTaken that covers it.
+// Credit tells the producer how many items were taken.
+//
+// A failure ends the stream at its position. StreamState carries it, and the object
+// with that index fails with it. The object raygo.CompletedIndex is the CBOR array of
+// the items' refs; hold it with Borrow and ask for it with Want.
+//
+// Before the Execute of a retry, the worker gets a StreamState with the number of
+// items that exist already. It generates those again, but does not send them.
 //
 // # Versions
 //

@@ -166,8 +166,8 @@ func (c *cursor) objects() []raygo.ObjectID {
 	return ids
 }
 
-// end is the parser's verdict; bytes left over are an append of a newer
-// version and are ignored.
+// end returns the first parse error. Leftover bytes are ignored, because a newer version may append
+// fields.
 func (c *cursor) end(what string) error {
 	if c.err != nil {
 		return fmt.Errorf("parse %s: %w", what, c.err)

@@ -67,7 +67,7 @@ type BlockKind uint8
 const (
 	BlockGet  BlockKind = 0 // Get, GetAll, a stream
 	BlockWait BlockKind = 1 // Wait, AsCompleted
-	BlockRoom BlockKind = 2 // a value that it puts or returns, until there is room for it
+	BlockRoom BlockKind = 2 // a put or a result, until the store has room
 	BlockCall BlockKind = 3 // a call, until Limits allow it
 )
 
@@ -111,7 +111,7 @@ func ParseCancel(p []byte) (CancelRequest, error) {
 	return r, c.end("cancel")
 }
 
-// CancelOutcome is what a Cancel came to.
+// CancelOutcome is the result of a Cancel.
 type CancelOutcome uint8
 
 // The outcomes of Cancel.
@@ -137,7 +137,7 @@ func ParseCancelled(p []byte) (request uint32, o CancelOutcome, err error) {
 	return request, o, c.end("cancelled")
 }
 
-// Limits say what a process may send until others come.
+// Limits says what a process may send, until the next Limits frame.
 //
 //	flags uint8 (1 halt) · inline uint32
 type Limits struct {

@@ -15,7 +15,8 @@ const (
 	ArgRef    ArgKind = 1 // object ID: its value is delivered
 	ArgGather ArgKind = 2 // count uint32, object IDs: their values are delivered as one slice
 	ArgStream ArgKind = 3 // task ID: the function receives the stream itself
-	// trace (16), span (8), flags uint8 (1 sampled): no argument, see SpanContext; the first one only
+	// ArgSpan is a SpanContext, not a real argument, and must come first: trace (16), span (8),
+	// flags uint8 (1 sampled).
 	ArgSpan ArgKind = 4
 )
 
@@ -41,8 +42,8 @@ type Submit struct {
 	Args   Args
 }
 
-// Args is the argument section of a call. Raw is the section as it travels; the
-// peer keeps it and passes it on word for word. SpanOf reads what it has beside List.
+// Args is the argument section of a call. Raw is its encoded form, which the peer passes on
+// unchanged. List leaves out the span context; read that with SpanOf.
 type Args struct {
 	Raw    []byte
 	List   []Arg

@@ -40,8 +40,8 @@ func ParsePut(p []byte) (r Resolved, nested []raygo.ObjectID, err error) {
 	return r, nested, c.end("put")
 }
 
-// AppendReplicate writes a Replicate frame: copies of the object on so many peers
-// in all.
+// AppendReplicate writes a Replicate frame. copies is the total number of peers that should hold
+// the object.
 func AppendReplicate(b []byte, id raygo.ObjectID, copies uint32) []byte {
 	b, at := Begin(b, TypeReplicate)
 	b = append(b, id[:]...)

@@ -14,9 +14,8 @@ import (
 // buffer.
 const pipeRoom = 256 << 10
 
-// Pipe is a connection inside this process, without the kernel: for simulations
-// in virtual time, where nobody may wait in the network poller. The limit is
-// that of NewConn.
+// Pipe returns both ends of an in-process connection. It is for simulations in virtual time, where
+// goroutines must not block in the network poller. limit is as for NewConn.
 func Pipe(limit int) (*Conn, *Conn) {
 	p := &pipe{}
 	p.changed.L = &p.mu
@@ -120,8 +119,7 @@ func (e *pipeEnd) Write(b []byte) (sent int, err error) {
 	return sent, nil
 }
 
-// WriteMsgUnix is Write with a descriptor, of which the reader gets a copy of its
-// own.
+// WriteMsgUnix is Write with a descriptor. The reader gets a duplicate.
 func (e *pipeEnd) WriteMsgUnix(b, oob []byte, _ *net.UnixAddr) (n, oobn int, err error) {
 	if own := descriptorOf(oob); own >= 0 {
 		fd, err := unix.FcntlInt(uintptr(own), unix.F_DUPFD_CLOEXEC, 0)

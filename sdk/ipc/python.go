@@ -18,7 +18,7 @@ type Python struct {
 	Executable string   `cbor:"2,keyasint" json:"executable"`
 	Path       []string `cbor:"3,keyasint,omitempty" json:"path"`
 	SDK        string   `cbor:"4,keyasint" json:"sdk"`
-	// Bundle is the descriptor under which the driver has the bundle open until it is welcomed.
+	// Bundle is the driver's file descriptor for the bundle. It stays open until the Welcome.
 	Bundle int `cbor:"5,keyasint" json:"bundle"`
 	// Go lists the os/arch of the Go executables in the bundle.
 	Go []string `cbor:"6,keyasint,omitempty" json:"go"`

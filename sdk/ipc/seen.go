@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Functions is the answer to QueryFunctions: what became of the tasks of each function.
+// Functions is the answer to QueryFunctions: task statistics for each function.
 type Functions struct {
 	Time  time.Time     `cbor:"1,keyasint" json:"time"`
 	Rows  []FunctionRow `cbor:"2,keyasint" json:"functions"`
@@ -14,36 +14,36 @@ type Functions struct {
 	Peers Asked         `cbor:"4,keyasint" json:"peers"`
 }
 
-// What is counted together where there is no room to keep it apart.
+// Names of the groups that collect whatever exceeds the limits.
 const (
 	OtherFunctions = "(other functions)"
 	OtherFailures  = "OTHERS"
 )
 
-// FunctionRow counts the tasks of one function in one job. An attempt that failed and was
-// followed by another counts as FAILED, as it has a row in lists.
+// FunctionRow counts the tasks of one function in one job. As in lists, an attempt that was retried
+// counts as FAILED.
 type FunctionRow struct {
 	// "" for jobs that ended so long ago that they are counted together
 	JobID    string         `cbor:"1,keyasint" json:"job_id"`
 	FuncName string         `cbor:"2,keyasint" json:"func_name"`
 	States   map[string]int `cbor:"3,keyasint" json:"state_counts"`
-	Rate     float64        `cbor:"4,keyasint,omitempty" json:"per_second"` // that ended, over the last ten seconds
+	Rate     float64        `cbor:"4,keyasint,omitempty" json:"per_second"` // ended per second, over the last 10 s
 	Run      Histogram      `cbor:"5,keyasint" json:"run"`                  // how long attempts ran
 	Wait     Histogram      `cbor:"6,keyasint" json:"wait"`                 // from submission to start
 	Failures []FailureGroup `cbor:"7,keyasint,omitempty" json:"failures,omitempty"`
-	// how long those that run have run so far, added up
+	// Ran is the total run time so far of the running attempts.
 	Ran time.Duration `cbor:"8,keyasint,omitempty" json:"running_ns"`
-	// attempts that ended and were not the first: as many of those that FAILED were followed by another
+	// Retries counts ended attempts other than first ones. Each replaced a FAILED attempt.
 	Retries int `cbor:"9,keyasint,omitempty" json:"retries"`
-	// of those that FAILED: they had not ended when their job did
+	// Stopped counts the FAILED tasks that were unfinished when their job ended.
 	Stopped int `cbor:"10,keyasint,omitempty" json:"stopped"`
 }
 
-// FailureGroup is failures that say the same, but for numbers in them.
+// FailureGroup is a set of failures whose messages differ only in numbers.
 type FailureGroup struct {
 	// OtherFailures for those beyond the groups that are kept
 	Type    string    `cbor:"1,keyasint" json:"error_type"`
-	Message string    `cbor:"2,keyasint" json:"error_message"` // of the first one; "" if who asks may not see it
+	Message string    `cbor:"2,keyasint" json:"error_message"` // of the first one; "" if the asker may not see it
 	Count   int       `cbor:"3,keyasint" json:"count"`
 	TaskID  string    `cbor:"4,keyasint" json:"task_id"` // the first one
 	First   time.Time `cbor:"5,keyasint" json:"first"`
@@ -103,7 +103,7 @@ func (h *Histogram) Add(d time.Duration) {
 	h.Sum += max(d, 0)
 }
 
-// within notes the shortest and the longest duration of those that are about to be counted.
+// within extends Min and Max. Call it before raising Count.
 func (h *Histogram) within(shortest, longest time.Duration) {
 	if h.Count == 0 {
 		h.Min = shortest
@@ -111,7 +111,7 @@ func (h *Histogram) within(shortest, longest time.Duration) {
 	h.Min, h.Max = min(h.Min, shortest), max(h.Max, longest)
 }
 
-// Below is how many durations were shorter than two to a power, in nanoseconds.
+// Below returns how many durations were shorter than 2^power nanoseconds.
 func (h *Histogram) Below(power int) (n uint64) {
 	for _, k := range h.Counts[:min(max(4*power-4, 0), len(h.Counts))] {
 		n += k
@@ -134,8 +134,8 @@ func (h *Histogram) Merge(o *Histogram) {
 	h.Sum += o.Sum
 }
 
-// Quantile is the duration that a share q of all are at most, as if those of a bucket were
-// evenly spread over it. It is never shorter than the shortest one, nor longer than the longest.
+// Quantile estimates the q-quantile, for q from 0 to 1. It interpolates within a bucket, and stays
+// between Min and Max.
 func (h *Histogram) Quantile(q float64) time.Duration {
 	if h.Count == 0 {
 		return 0
@@ -154,12 +154,12 @@ func (h *Histogram) Quantile(q float64) time.Duration {
 // Close fills in the quantiles.
 func (h *Histogram) Close() { h.P50, h.P99 = h.Quantile(0.5), h.Quantile(0.99) }
 
-// Stream is the answer to QueryStream: what each worker did over a stretch of time. What
-// is narrower than a column, of the Width that was asked for, is drawn as one.
+// Stream is the answer to QueryStream: what each worker did over a period. Attempts narrower than
+// one of the Query.Width columns are merged.
 type Stream struct {
 	From      time.Time `cbor:"1,keyasint" json:"from"`
 	To        time.Time `cbor:"2,keyasint" json:"to"`
-	Functions []string  `cbor:"3,keyasint" json:"functions"` // that Bars name by number
+	Functions []string  `cbor:"3,keyasint" json:"functions"` // indexed by Bar.Function
 	Lanes     []Lane    `cbor:"4,keyasint" json:"lanes"`
 	Total     int       `cbor:"5,keyasint" json:"total"`          // lanes; Lanes may have fewer
 	First     time.Time `cbor:"6,keyasint" json:"first,omitzero"` // the end of the oldest attempt that is known
@@ -168,7 +168,7 @@ type Stream struct {
 	Peers   Asked `cbor:"8,keyasint" json:"peers"`
 }
 
-// Lane is one worker, or what was brought to one peer.
+// Lane has the bars of one worker, or the transfers to one peer.
 type Lane struct {
 	PeerID string `cbor:"1,keyasint" json:"peer_id"`
 	// 0 for transfers; below 0 for a worker of a lost peer, whose process is not known
@@ -179,7 +179,7 @@ type Lane struct {
 // The kinds of a Bar.
 const (
 	BarRan      = "ran"      // ended with a value
-	BarFailed   = "failed"   // or some of those drawn as one did
+	BarFailed   = "failed"   // failed; if merged, at least one did
 	BarRunning  = "running"  // at the time of the answer
 	BarWaited   = "waited"   // the task waited in a Get, or for a CPU after that, inside the bar of its run
 	BarTransfer = "transfer" // an object on its way here
@@ -193,9 +193,9 @@ type Bar struct {
 	Kind     string `cbor:"3,keyasint" json:"k"`
 	Function int    `cbor:"4,keyasint" json:"f"` // index in Functions; -1 for none
 	Count    int    `cbor:"5,keyasint,omitempty" json:"n,omitempty"`
-	// of several: the share of the time that they fill
+	// Busy is the share of a merged bar that its attempts fill.
 	Busy    float64 `cbor:"6,keyasint,omitempty" json:"b,omitempty"`
-	TaskID  string  `cbor:"7,keyasint,omitempty" json:"t,omitempty"` // of one
+	TaskID  string  `cbor:"7,keyasint,omitempty" json:"t,omitempty"` // if not merged
 	Attempt int     `cbor:"8,keyasint,omitempty" json:"a,omitempty"`
 	Bytes   int64   `cbor:"9,keyasint,omitempty" json:"bytes,omitempty"` // of a transfer
 }
@@ -254,7 +254,7 @@ type GPUUse struct {
 	MemoryTotal int64   `cbor:"5,keyasint" json:"memory_total"`
 }
 
-// TaskDetail is what an Explanation has beside its text, if the Query asks for detail.
+// TaskDetail is the part of an Explanation that Query.Detail asks for.
 type TaskDetail struct {
 	Attempts  []TaskRow   `cbor:"1,keyasint" json:"attempts"` // oldest first
 	Bids      []Bid       `cbor:"2,keyasint,omitempty" json:"bids,omitempty"`
@@ -265,7 +265,7 @@ type TaskDetail struct {
 	Replay    string      `cbor:"7,keyasint,omitempty" json:"replay,omitempty"` // the command that runs it again
 }
 
-// Bid is what a peer would have needed to run a task, when it was placed.
+// Bid is a peer's estimated time for a task, as of its placement.
 type Bid struct {
 	PeerID  string        `cbor:"1,keyasint" json:"peer_id"`
 	Won     bool          `cbor:"2,keyasint,omitempty" json:"won"`

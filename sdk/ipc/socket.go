@@ -22,8 +22,8 @@ func DefaultSocket() string {
 // MaxSocketPath is the longest path, in bytes, that a socket may have.
 const MaxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// CheckSocketPath says of a path that is too long what the system calls an
-// invalid argument.
+// CheckSocketPath returns a clear error if path is too long for a socket. The system would only say
+// "invalid argument".
 func CheckSocketPath(path string) error {
 	if len(path) > MaxSocketPath {
 		return fmt.Errorf("the path has %d bytes, a socket's may have %d", len(path), MaxSocketPath)
@@ -31,9 +31,9 @@ func CheckSocketPath(path string) error {
 	return nil
 }
 
-// CheckSocketDir verifies that nobody but this user can have put the socket at
-// path there: its directory is a directory, is ours, and is closed to others. A
-// directory that does not exist is fs.ErrNotExist.
+// CheckSocketDir checks that only this user can have created the socket at path. Its parent must be
+// a real directory that this user owns and others cannot access. If that is missing, the error is
+// fs.ErrNotExist.
 func CheckSocketDir(path string) error {
 	dir := filepath.Dir(path)
 	info, err := os.Lstat(dir)

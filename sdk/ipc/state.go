@@ -2,28 +2,28 @@ package ipc
 
 import "time"
 
-// Rows is an answer that lists. It says how many rows there are in all, whether
-// some were cut, and how many peers were asked and answered.
+// Rows is the answer to a list query. It also has the total number of rows, whether some were left
+// out, and which peers answered.
 type Rows[R any] struct {
 	Rows      []R   `cbor:"1,keyasint" json:"rows"`
 	Total     int   `cbor:"2,keyasint" json:"total"`
 	Truncated bool  `cbor:"3,keyasint" json:"truncated"`
 	Peers     Asked `cbor:"4,keyasint" json:"peers"`
-	// Next is the Query's Page for the rows that follow, of tasks; "" after the last.
+	// Next is the Query.Page for the next page of tasks, or "" after the last.
 	Next string `cbor:"5,keyasint,omitempty" json:"next,omitempty"`
-	// Forgotten are attempts of tasks that ended so long ago that they have no row any
-	// more: of all jobs, or of the one that a filter names. Summaries count them.
+	// Forgotten counts attempts that are too old to have a row, in the filtered job or in all jobs.
+	// Summaries still include them.
 	Forgotten int `cbor:"6,keyasint,omitempty" json:"forgotten,omitempty"`
 }
 
 // Asked counts the peers behind an answer.
 type Asked struct {
-	Asked    int `cbor:"1,keyasint" json:"asked"` // those that are known, also if they are dead; not those that left
+	Asked    int `cbor:"1,keyasint" json:"asked"` // known peers, including dead ones, but not those that left
 	Answered int `cbor:"2,keyasint" json:"answered"`
 	// Missing are the IDs of those that did not answer, the first MaxMissing.
 	Missing []string `cbor:"3,keyasint,omitempty" json:"missing,omitempty"`
-	// Kept says that the answer is whole though one peer alone gave it: it is of a job that
-	// is over, from the history that its peer keeps.
+	// Kept is set if the answer came from the stored history of an ended job. It is then complete,
+	// although only one peer gave it.
 	Kept bool `cbor:"4,keyasint,omitempty" json:"kept,omitempty"`
 }
 
@@ -50,7 +50,7 @@ type TaskRow struct {
 	Progress     string             `cbor:"16,keyasint,omitempty" json:"progress,omitempty"`
 	Reason       string             `cbor:"17,keyasint,omitempty" json:"reason,omitempty"` // why it waits
 	Depth        int                `cbor:"18,keyasint,omitempty" json:"depth"`
-	// of a panic, for one task
+	// ErrorStack is the stack of a panic. It is set only when one task is queried.
 	ErrorStack string `cbor:"19,keyasint,omitempty" json:"error_stack,omitempty"`
 	// The task that failed first, if this one only failed because an argument of it did.
 	CauseTaskID   string `cbor:"20,keyasint,omitempty" json:"cause_task_id,omitempty"`
@@ -74,7 +74,7 @@ type ObjectRow struct {
 	Contains int    `cbor:"10,keyasint" json:"contained_in"` // live objects it is nested in
 	Mapped   int    `cbor:"11,keyasint" json:"mapped"`       // processes that map it now
 	FuncName string `cbor:"12,keyasint,omitempty" json:"func_name"`
-	// Holders are the peers that have a copy, of an object asked for by name.
+	// Holders lists the peers with a copy. It is set only when one object is queried.
 	Holders []string `cbor:"13,keyasint,omitempty" json:"holders,omitempty"`
 }
 
@@ -99,17 +99,15 @@ type NodeRow struct {
 	Hostname string             `cbor:"16,keyasint,omitempty" json:"hostname"`
 	PID      int                `cbor:"17,keyasint,omitempty" json:"pid"`
 
-	// Reach is whether others can dial it: public, private or unknown; local
-	// when it listens on this machine alone, none when nowhere; with what to
-	// change in Advice. Empty for a peer that does not answer.
+	// Reach says whether others can dial the peer: public, private, unknown, local (loopback only)
+	// or none (not listening). It is empty if the peer does not answer. Advice says what to change.
 	Reach  string   `cbor:"18,keyasint,omitempty" json:"reachability"`
 	Advice []string `cbor:"19,keyasint,omitempty" json:"reachability_advice,omitempty"`
 	// Links are its links to other peers.
 	Links []LinkRow `cbor:"20,keyasint,omitempty" json:"links,omitempty"`
-	// Ways are the means against a router between peers that are on: relay,
-	// hole-punch, port-map.
+	// Ways lists the enabled kinds of NAT traversal: relay, hole-punch, port-map.
 	Ways []string `cbor:"21,keyasint,omitempty" json:"reachability_by,omitempty"`
-	// Pythons are the versions of Python that it runs tasks of other peers with.
+	// Pythons lists the Python versions that it offers to other peers.
 	Pythons []string `cbor:"30,keyasint,omitempty" json:"pythons,omitempty"`
 	// Use is what its machine and the peer itself use; nil if it does not answer.
 	Use *MachineUse `cbor:"22,keyasint,omitempty" json:"use,omitempty"`
@@ -139,7 +137,8 @@ type StoreUsage struct {
 	Restored    int64 `cbor:"7,keyasint" json:"restored_total"`
 	Waiting     int   `cbor:"8,keyasint" json:"waiting_puts"`
 
-	// The job that has the most of what cannot be evicted now, if anything waits.
+	// MostJob is the job with the most bytes that cannot be evicted. It is set only while something
+	// waits for room.
 	MostJob   string `cbor:"9,keyasint,omitempty" json:"most_job,omitempty"`
 	MostBytes int64  `cbor:"10,keyasint,omitempty" json:"most_bytes,omitempty"`
 
@@ -173,8 +172,8 @@ type WorkerRow struct {
 // only for the filter state=DEAD.
 const WorkerDead = "DEAD"
 
-// The states of a job. The last three are those of one that is over: its driver
-// ended well; it failed, or was lost; somebody ended it.
+// The states of a job. The last three are final. FINISHED means that the driver succeeded, FAILED
+// that it failed or was lost, and STOPPED that somebody ended the job.
 const (
 	JobRunning  = "RUNNING"
 	JobDetached = "DETACHED"
@@ -197,15 +196,15 @@ type JobRow struct {
 	Finished int       `cbor:"10,keyasint" json:"finished"` // ended with a value
 	Failed   int       `cbor:"11,keyasint" json:"failed"`
 	PeerID   string    `cbor:"12,keyasint" json:"peer_id"` // the owner
-	// with copies of its records: they go on with it if the owner dies
+	// Followers have copies of the job's log. One takes over if the owner dies.
 	Followers []string `cbor:"13,keyasint,omitempty" json:"followers,omitempty"`
 	// why it failed, was stopped, or is held back
 	Reason string `cbor:"14,keyasint,omitempty" json:"reason,omitempty"`
 	// who submitted it: a peer, or "user NAME"
 	BelongsTo string `cbor:"15,keyasint,omitempty" json:"belongs_to"`
-	// of those that failed: they had not ended when it did
+	// Stopped counts the failed tasks that were unfinished when the job ended.
 	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
-	// it ended before its peer was started: what it did is read from disk
+	// Past is set if the job ended before its peer last started. Its history is read from disk.
 	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
 }
 
@@ -223,7 +222,7 @@ type Demand struct {
 	FuncName   string             `cbor:"2,keyasint" json:"func_name"`
 	Count      int                `cbor:"3,keyasint" json:"count"`
 	Infeasible string             `cbor:"4,keyasint,omitempty" json:"infeasible,omitempty"`
-	Waits      string             `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"` // if that is not a resource
+	Waits      string             `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"` // a wait not for resources
 }
 
 // Summary is the answer to QuerySummary.
@@ -253,19 +252,19 @@ type Explanation struct {
 	Detail *TaskDetail `cbor:"3,keyasint,omitempty" json:"detail,omitempty"`
 }
 
-// LogChunk is a piece of a task's or a job's output. The last one also says who
-// has more of it.
+// LogChunk is a piece of a task's or a job's output. The last chunk also names the peers that have
+// more.
 type LogChunk struct {
 	Lines []string `cbor:"1,keyasint" json:"lines"`
-	// Ran are other peers that ran attempts of it, of one peer's answer.
+	// Ran lists the other peers that ran attempts. It is set in a single peer's answer.
 	Ran []string `cbor:"2,keyasint,omitempty" json:"-"`
-	// Missing are those of them whose lines are not here: they did not answer.
+	// Missing lists the peers whose lines are missing because they did not answer.
 	Missing []string `cbor:"3,keyasint,omitempty" json:"missing,omitempty"`
-	// By says who wrote the lines of a job, one stretch after the other.
+	// By has the source of each run of lines in a job's output, in order.
 	By []LogSource `cbor:"4,keyasint,omitempty" json:"by,omitempty"`
 }
 
-// LogSource is who wrote some lines that follow one another, and when it began to.
+// LogSource says who wrote a run of consecutive lines, and when the run began.
 type LogSource struct {
 	Lines int `cbor:"1,keyasint" json:"lines"`
 	// "" between tasks, or before the peer was started
@@ -341,8 +340,8 @@ type Invite struct {
 	Expires time.Time `cbor:"4,keyasint" json:"expires"`
 }
 
-// HTTPAccess is the answer to QueryHTTP: where the peer's HTTP port is, and the token
-// that it wants, which is in a file of the peer's user.
+// HTTPAccess is the answer to QueryHTTP: the peer's HTTP address, its token, and the file that
+// holds the token.
 type HTTPAccess struct {
 	Addr  string `cbor:"1,keyasint" json:"addr"`
 	Token string `cbor:"2,keyasint" json:"token"`

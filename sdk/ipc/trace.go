@@ -2,8 +2,7 @@ package ipc
 
 import raygo "github.com/raygo/raygo"
 
-// SpanContext says to which trace a call belongs and which span made it, as a
-// traceparent of W3C does. Tracing systems say it in turn to whoever does the work.
+// SpanContext identifies a call's trace and parent span, like a W3C traceparent.
 type SpanContext struct {
 	Trace   [16]byte `cbor:"1,keyasint"` // zero: none
 	Span    [8]byte  `cbor:"2,keyasint"` // zero: the trace begins with the call
@@ -16,8 +15,8 @@ func (c SpanContext) IsZero() bool { return c.Trace == [16]byte{} }
 // spanLen is the length of an ArgSpan after its kind.
 const spanLen = 16 + 8 + 1
 
-// AppendSpan writes the argument that says what a call belongs to. It is the first of its
-// section, and counts as one.
+// AppendSpan writes a call's span context. It must come first in the argument section, and counts
+// as one argument.
 func AppendSpan(b []byte, c *SpanContext) []byte {
 	b = append(b, byte(ArgSpan))
 	b = append(append(b, c.Trace[:]...), c.Span[:]...)
@@ -31,7 +30,7 @@ func hasSpan(raw []byte) bool {
 	return len(raw) >= 2+spanLen && raw[0] > 0 && ArgKind(raw[1]) == ArgSpan
 }
 
-// SpanOf reads what a call belongs to off its argument section, without the rest of it.
+// SpanOf reads the span context from an argument section, without parsing the rest.
 func SpanOf(raw []byte) (c SpanContext) {
 	if !hasSpan(raw) {
 		return c
@@ -43,8 +42,8 @@ func SpanOf(raw []byte) (c SpanContext) {
 	return c
 }
 
-// AttemptSpan is the ID of the span of an attempt: the peer that reports it and the
-// process that runs it need not tell each other.
+// AttemptSpan derives the span ID of an attempt. Peer and worker both compute it, so they need not
+// exchange it.
 func AttemptSpan(task raygo.TaskID, attempt uint32) (id [8]byte) {
 	h := uint64(14695981039346656037) // FNV-1a
 	mix := func(b byte) { h = (h ^ uint64(b)) * 1099511628211 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/tools/go/analysis"
 )
 
-// hiddenFields reports fields of a remote function's parameters and results that are not
-// exported: they arrive empty. One that a tag excludes is left out on purpose.
+// hiddenFields reports unexported fields in a remote function's parameters and results, because
+// they arrive empty. It ignores fields that a tag excludes.
 func hiddenFields(pass *analysis.Pass, fn ast.Expr) {
 	sig, ok := pass.TypesInfo.TypeOf(fn).(*types.Signature)
 	if !ok {

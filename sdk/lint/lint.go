@@ -1,6 +1,5 @@
-// Package lint owns the static checks of programs that use raygo: habits that
-// compile, give right results, and cost most of what running tasks elsewhere
-// could give. `raygo vet` runs them.
+// Package lint has the static checks that `raygo vet` runs. They find code that compiles, but loses
+// parallelism or data.
 package lint
 
 import (
@@ -15,9 +14,12 @@ import (
 // sdkPath is the package whose use is checked.
 const sdkPath = "github.com/raygo/raygo/sdk"
 
-// Analyzer reports three habits: Get of a call made in the same turn of a loop,
-// Get of refs in the order of their submission, and goroutines that a remote
-// function starts and does not wait for; and one loss: fields that do not travel.
+// Analyzer reports four mistakes:
+//
+//   - Get of a call made in the same loop iteration
+//   - Get of refs one by one, in the order of submission
+//   - a goroutine that a remote function starts and does not wait for
+//   - unexported fields in arguments and results
 var Analyzer = &analysis.Analyzer{
 	Name: "raygo",
 	Doc: "report uses of raygo that make tasks run one after the other, outlive themselves, " +
@@ -51,8 +53,7 @@ func run(pass *analysis.Pass) (any, error) {
 	return nil, nil
 }
 
-// serialGets reports a Get of a ref that the same turn of a loop has made by
-// Remote: the next call is made when this one has ended.
+// serialGets reports a Get of a call made in the same loop iteration. Such calls run one at a time.
 func serialGets(pass *analysis.Pass, body *ast.BlockStmt) {
 	made := map[types.Object]bool{}
 	inTurn(body, func(n ast.Node) {
@@ -134,8 +135,7 @@ func strayGoroutines(pass *analysis.Pass, body *ast.BlockStmt) {
 	}
 }
 
-// inTurn calls f for the nodes of a loop's body that run in the turn itself, not
-// in function literals.
+// inTurn calls f for each node of a loop's body, except inside function literals.
 func inTurn(body *ast.BlockStmt, f func(ast.Node)) {
 	ast.Inspect(body, func(n ast.Node) bool {
 		if _, ok := n.(*ast.FuncLit); ok {

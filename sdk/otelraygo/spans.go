@@ -1,11 +1,12 @@
-// Package otelraygo owns what ties a program's OpenTelemetry spans to its tasks.
+// Package otelraygo connects a program's OpenTelemetry spans to its tasks.
 //
 //	raygo.Main(run, otelraygo.Spans())
 //
-// A call whose context carries a span has its task as a child of that, wherever it runs, and
-// spans that the task begins with its own context are children of the task. The peers report
-// the tasks' spans themselves, if $OTEL_EXPORTER_OTLP_ENDPOINT is set for them; this package
-// exports nothing, and links OpenTelemetry's API alone.
+// A task becomes a child of the span in its call's context, wherever it runs. Spans started from
+// the task's context become children of the task.
+//
+// Peers export the spans of tasks, if they have $OTEL_EXPORTER_OTLP_ENDPOINT. This package exports
+// no spans, and links only OpenTelemetry's API.
 package otelraygo
 
 import (
@@ -16,8 +17,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// Spans is the option of raygo.Main and raygo.Init that does it. Workers take it from the
-// same call.
+// Spans returns the option for raygo.Main or raygo.Init. It applies to the driver and its workers.
 func Spans() raygo.InitOption { return raygo.WithSpans(spans{}) }
 
 type spans struct{}

@@ -1,9 +1,9 @@
-// Package p2p owns the peer inside a program. Import it to run or reach a cluster without
-// installing raygo's commands.
+// Package p2p runs a peer inside a program. Import it to run or reach a cluster without installing
+// raygo's commands.
 //
 //	raygo.Main(run, p2p.Embedded(p2p.Config{NumCPUs: 4}))
 //
-// It makes the program larger: it holds all of a peer.
+// It makes the binary larger, because it links a whole peer.
 package p2p
 
 import (
@@ -13,9 +13,8 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
-// Config says what a peer inside a program offers. The zero value is a private
-// peer that uses all of the machine and is gone without a trace when the
-// program ends.
+// Config configures a peer inside a program. The zero value is a private peer that uses the whole
+// machine, and removes its files when it stops.
 type Config struct {
 	// NumCPUs is how many CPUs tasks may use; 0 means all of the machine's, a
 	// negative number none.
@@ -33,19 +32,20 @@ type Config struct {
 	// ObjectStoreMemory bounds shared memory for objects, in bytes; 0 means
 	// 30 % of the machine's memory.
 	ObjectStoreMemory int64
-	// SpillDir takes objects that memory has no room for; "off" turns spilling
-	// off. Default: a folder of the peer's data directory.
+	// SpillDir is the directory for objects that do not fit in memory; "off" turns spilling off.
+	// Default: a folder in DataDir.
 	SpillDir string
-	// DataDir holds the peer's key, kept programs, logs and spill files.
-	// Default: a temporary directory that goes with the peer.
+	// DataDir holds the peer's key, cached programs, logs and spill files. Default: a temporary
+	// directory that is removed when the peer stops.
 	DataDir string
 	// Socket is the path that other programs and the raygo command can connect
 	// to. Default: a file in the data directory.
 	Socket string
 	// HTTP is the loopback address of the metrics endpoint. Default: "off".
 	HTTP string
-	// Isolation and RequireIsolation are as the flags of raygo-peer. Tasks of the
-	// program itself are not isolated from it.
+	// Isolation and RequireIsolation take the same tiers as the flags of raygo-peer: "user",
+	// "namespaces", "landlock" or "process-group". The program's own tasks are not isolated from
+	// it.
 	Isolation, RequireIsolation string
 	// MaxWorkers bounds worker processes. Default: 64 + 16 per CPU.
 	MaxWorkers int
@@ -54,27 +54,27 @@ type Config struct {
 	// DrainTimeout is how long running tasks get when the peer is drained.
 	// Default: 30 s.
 	DrainTimeout time.Duration
-	// Listen are multiaddrs that other peers reach this one at. Default: none; it
-	// can still find others by Bootstrap.
+	// Listen lists the multiaddrs to listen on. Default: none; the peer can still dial others
+	// through Bootstrap.
 	Listen []string
-	// Announce are the addresses to tell others in place of those listened on.
+	// Announce lists the multiaddrs to advertise instead of Listen.
 	Announce []string
-	// Bootstrap are multiaddrs with /p2p/ID of peers whose cluster to be part of.
+	// Bootstrap lists peers to connect to first, as multiaddrs that end in /p2p/ID.
 	Bootstrap []string
-	// ClusterKeyFile is the key of the cluster to be a member of. Without one, and
-	// without Join, the cluster is that of this user's peers on this machine.
+	// ClusterKeyFile is the path of the cluster's key. Without it or Join, the peer can only join
+	// this user's peers on this machine.
 	ClusterKeyFile string
-	// Join is an invite to a cluster, kept in DataDir as a membership.
+	// Join is an invite to a cluster. The membership is saved in DataDir.
 	Join string
-	// QUIC listens and dials by QUIC, too. Relay has the peer be reached through
-	// others and relay for them; HolePunch makes direct connections between peers
-	// behind NAT; MDNS finds peers of the cluster on the local network.
+	// QUIC adds the QUIC transport. Relay accepts relayed connections, and relays for other peers.
+	// HolePunch makes direct connections between peers behind NAT. MDNS finds peers of the cluster
+	// on the local network.
 	QUIC, Relay, HolePunch, MDNS bool
 	// Logger takes the peer's log. Default: discard.
 	Logger *slog.Logger
 }
 
-// node is the same in package node's words.
+// node converts c to a node.Config.
 func (c Config) node() node.Config {
 	n := node.Config{
 		Listen: c.Listen, Announce: c.Announce, Bootstrap: c.Bootstrap, ClusterKeyFile: c.ClusterKeyFile, Join: c.Join,
@@ -92,8 +92,8 @@ func (c Config) node() node.Config {
 	return n
 }
 
-// offered turns this package's 0 for all and negative for none into package
-// node's negative for all and 0 for none.
+// offered converts a count for package node. Here 0 means all and negative means none; there it is
+// the reverse.
 func offered[N int | float64](n N) N {
 	switch {
 	case n == 0:

@@ -21,9 +21,9 @@ func Embedded(cfg Config) raygo.InitOption {
 	})
 }
 
-// Connect attaches to the peer at addr without the help of the installed
-// commands: unix:///path of a peer's socket, or a libp2p multiaddr with /p2p/ID.
-// For the latter the program carries a Bridge.
+// Connect attaches to the peer at addr, and needs no installed commands. addr is unix:///path of a
+// socket, or a libp2p multiaddr that ends in /p2p/ID. For a multiaddr, Connect starts a Bridge with
+// cfg.
 func Connect(addr string, cfg Config) raygo.InitOption {
 	return raygo.WithDialer(func(ctx context.Context) (string, func() error, error) {
 		if path, ok := strings.CutPrefix(addr, "unix://"); ok && path != "" {

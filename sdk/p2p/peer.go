@@ -19,15 +19,15 @@ type Peer struct {
 	once  sync.Once
 }
 
-// Start runs a peer inside this process and returns when programs can connect
-// to it. It goes on when ctx ends; Stop ends it.
+// Start runs a peer inside this process, and returns when programs can connect to it. ctx limits
+// only the start; call Stop to end the peer.
 func Start(ctx context.Context, cfg Config) (*Peer, error) {
 	return start(ctx, cfg.node())
 }
 
-// Bridge runs a peer inside this process that offers nothing and hands the tasks
-// of its programs on to the cluster of the peer at addr, a multiaddr with
-// /p2p/ID. It returns when that cluster has been found.
+// Bridge runs a peer inside this process that offers no resources. It sends its programs' tasks to
+// the cluster of the peer at addr, a multiaddr that ends in /p2p/ID. It returns once it has reached
+// that cluster.
 func Bridge(ctx context.Context, addr string, cfg Config) (*Peer, error) {
 	c := cfg.node()
 	c.Client = true

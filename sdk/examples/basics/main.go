@@ -1,5 +1,5 @@
-// Command basics owns the first tour: calling functions in other processes,
-// passing refs on, errors that keep what they are, options, deadlines.
+// Command basics is a first tour: remote calls, refs as arguments, errors across processes, options
+// and deadlines.
 //
 //	go run ./sdk/examples/basics
 package main
@@ -73,7 +73,7 @@ func run(ctx context.Context) error {
 	return nil
 }
 
-// calls shows the simplest things: call, get, call for each of many.
+// calls shows a single call, and one call for each of many inputs.
 func calls(ctx context.Context) error {
 	seven, err := raygo.Get(ctx, Square.Remote(ctx, 7))
 	if err != nil {
@@ -130,7 +130,7 @@ func refs(ctx context.Context) error {
 	return nil
 }
 
-// failures shows what is left of an error on its way.
+// failures shows how a task's error reaches the caller.
 func failures(ctx context.Context) error {
 	bad := Divide.Remote(ctx, 1, 0)
 	_, err := raygo.Get(ctx, bad)
@@ -140,7 +140,7 @@ func failures(ctx context.Context) error {
 	}
 	fmt.Println("the task failed:", te.Message, "(and errors.Is knows it)")
 
-	// What depends on a failed task is not run and fails alike.
+	// A task that depends on a failed one does not run. It fails with the same error.
 	_, err = raygo.Get(ctx, Add.RemoteArgs(ctx, bad, raygo.Val(1)))
 	fmt.Println("so does what needs its result:", errors.Is(err, ErrZero))
 	return nil

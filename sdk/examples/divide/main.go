@@ -1,5 +1,5 @@
-// Command divide owns divide and conquer: a merge sort whose halves are tasks
-// that split themselves again, down to a size at which it is cheaper to sort.
+// Command divide shows divide and conquer with a merge sort. Each half is a task that splits itself
+// again, until it is small enough to sort directly.
 //
 //	go run ./sdk/examples/divide
 package main
@@ -25,15 +25,15 @@ func init() { Sort = raygo.Func1(mergeSort) }
 // much as sorting a thousand numbers; this is a hundred times that.
 const cutOff = 100_000
 
-// mergeSort sorts a copy: what a task is given is read-only, shared memory.
+// mergeSort sorts a copy, because a large argument is read-only shared memory.
 func mergeSort(ctx context.Context, xs []int64) ([]int64, error) {
 	if len(xs) <= cutOff {
 		sorted := slices.Clone(xs)
 		slices.Sort(sorted)
 		return sorted, nil
 	}
-	// The halves run in other processes. While this task waits for them its
-	// CPU is theirs, so that any depth works on any number of cores.
+	// The halves run in other processes. This task gives up its CPU while it waits for them, so the
+	// recursion works on any number of cores.
 	mid := len(xs) / 2
 	halves, err := raygo.GetAll(ctx, []raygo.Ref[[]int64]{
 		Sort.Remote(ctx, xs[:mid]),

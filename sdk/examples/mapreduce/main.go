@@ -1,8 +1,8 @@
-// Command mapreduce owns a word count of real text: files are put once as
-// objects, tasks count their words, tasks merge the counts in a tree.
+// Command mapreduce counts the words of real text. Files are stored once as objects, tasks count
+// their words, and more tasks merge the counts in a tree.
 //
 //	go run ./sdk/examples/mapreduce            # Go's own documentation
-//	go run ./sdk/examples/mapreduce FOLDER     # text files of yours
+//	go run ./sdk/examples/mapreduce FOLDER     # your own text files
 package main
 
 import (

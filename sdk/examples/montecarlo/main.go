@@ -1,6 +1,5 @@
-// Command montecarlo owns an estimate of π by random points: tasks that share a
-// scarce resource, that fail now and then and are tried again, and an answer
-// that is the same every time nonetheless.
+// Command montecarlo estimates π from random points. Its tasks share a scarce resource, and some
+// fail and are retried. The answer is still the same every time.
 //
 //	go run ./sdk/examples/montecarlo
 package main
@@ -18,10 +17,9 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// Sample takes one of two licences, a resource that this program made up; so no
-// more than two of its tasks run at a time, whatever the number of cores. An
-// errBusy is tried again, up to five times, with growing pauses; a crash of the
-// worker too, on a budget of its own.
+// Sample needs one of two licences, a custom resource. So at most two of its tasks run at a time,
+// however many cores there are. It is retried up to five times after errBusy, with growing pauses.
+// Worker crashes are retried too, and counted separately.
 var Sample = raygo.Func2(sample,
 	raygo.NumCPUs(0.1),
 	raygo.Resource("licence", 1),
@@ -40,8 +38,8 @@ type Count struct {
 	Attempt        int // the one that succeeded; 0 is the first
 }
 
-// sample counts which of n random points lie in the circle. The seed is an
-// argument, so that an attempt more or less does not change the answer.
+// sample counts how many of n random points fall inside the circle. The seed is an argument, so a
+// retry returns the same answer.
 func sample(ctx context.Context, seed uint64, n int64) (Count, error) {
 	attempt := raygo.Info(ctx).Attempt
 	switch {
@@ -65,8 +63,8 @@ func sample(ctx context.Context, seed uint64, n int64) (Count, error) {
 }
 
 func main() {
-	// A peer of the program's own says what it has; a shared one is started as
-	// raygo-peer --resources licence=2.
+	// An embedded peer declares its resources here. For a shared one, run raygo-peer --resources
+	// licence=2.
 	raygo.Main(run, p2p.Embedded(p2p.Config{Resources: map[string]float64{"licence": 2}}))
 }
 

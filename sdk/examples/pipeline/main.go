@@ -1,7 +1,6 @@
-// Command pipeline owns a chain of generators: a source yields batches, a
-// filter consumes them while they are made, a sink adds up. Each stage is a task
-// in a process of its own, and a slow one holds the others back instead of
-// filling memory.
+// Command pipeline chains generators. A source yields batches, a filter reads them as they come,
+// and a sink adds them up. Each stage is a task in its own process. A slow stage holds the others
+// back, so memory does not fill up.
 //
 //	go run ./sdk/examples/pipeline
 package main
@@ -15,15 +14,15 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// The stages. Backpressure(4, 0) lets a stage be at most four items ahead of
-// whoever consumes it; NumCPUs(0.2) lets all stages run at once on few cores.
+// The stages. Backpressure lets a stage run at most four items or 8 MiB ahead of its consumer.
+// NumCPUs(0.2) lets all stages run at once on few cores.
 var (
 	Numbers = raygo.Gen2(numbers, raygo.Backpressure(4, 8<<20), raygo.NumCPUs(0.2))
 	Primes  = raygo.Gen1(primes, raygo.Backpressure(4, 8<<20), raygo.NumCPUs(0.2))
 	Total   = raygo.Func1(total, raygo.NumCPUs(0.2))
 )
 
-// Batch is some consecutive numbers, and which of the batches it is.
+// Batch is a numbered batch of consecutive integers.
 type Batch struct {
 	Number  int
 	Numbers []int64
@@ -111,7 +110,7 @@ func run(ctx context.Context) error {
 	}
 	fmt.Printf("%d primes up to 200000 in %d batches, their sum is %d\n", s.Primes, s.Batches, s.Sum)
 
-	// A stream can be read here, too, and left: closing it stops the stages.
+	// The driver can read a stream too. Closing it early stops the stages.
 	first := Primes.RemoteArgs(ctx, Numbers.Remote(ctx, 1_000_000, 1000))
 	defer first.Close()
 	for b, err := range first.Values(ctx) {

@@ -1,6 +1,5 @@
-// Command sweep owns a parameter sweep: the same model with many settings, the
-// results in the order in which they are ready, progress while they run, and the
-// rest called off when one is good enough.
+// Command sweep trains one model with many settings. It reads results as they finish, reports
+// progress, and cancels the rest when one is good enough.
 //
 //	go run ./sdk/examples/sweep
 package main
@@ -24,7 +23,7 @@ type Setting struct {
 	Decay float64 // by how much it shrinks at each step
 }
 
-// Score is what a setting came to.
+// Score is the result of one setting.
 type Score struct {
 	Setting Setting
 	Loss    float64
@@ -57,7 +56,7 @@ func train(ctx context.Context, s Setting, points []float64) (Score, error) {
 		}
 		raygo.Progress(ctx, int64(step+1), steps) // raygo list tasks --detail shows it
 		if err := ctx.Err(); err != nil {
-			return Score{}, err // called off
+			return Score{}, err // cancelled
 		}
 	}
 	return Score{Setting: s, Loss: loss(a, b, points), Steps: steps}, nil
@@ -108,8 +107,8 @@ func run(ctx context.Context) error {
 	return callOff(ctx, data)
 }
 
-// callOff stops at the first setting that is good enough: what has not started
-// never does, what runs sees its context end.
+// callOff stops at the first setting that is good enough. Waiting tasks never start, and running
+// ones have their contexts cancelled.
 func callOff(ctx context.Context, data raygo.Ref[[]float64]) error {
 	var refs []raygo.Ref[Score]
 	for range 20 {

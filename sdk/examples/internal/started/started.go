@@ -1,5 +1,5 @@
-// Package started owns how the tests of the examples start them: as a user
-// would, in a process of their own, with no peer about but the one inside.
+// Package started runs an example for its test as a user would: in its own process, with only its
+// embedded peer.
 package started
 
 import (
@@ -43,7 +43,7 @@ func Output(t *testing.T, args ...string) string {
 	cmd.Env = append(without(os.Environ(), "RAYGO_"), "TMPDIR="+tmp, "XDG_RUNTIME_DIR="+tmp, "XDG_DATA_HOME="+tmp)
 	var out, logs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &logs
-	cmd.WaitDelay = 5 * time.Second // whoever keeps the pipes open outlived the program
+	cmd.WaitDelay = 5 * time.Second // a process that still holds the pipes has outlived the program
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("run %s: %v\nstdout:\n%s\nstderr:\n%s", filepath.Base(t.Name()), err, &out, &logs)
 	}
