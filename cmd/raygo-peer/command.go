@@ -55,7 +55,8 @@ const helpExamples = `  # a peer for this user, until Ctrl-C
   # check this machine's setup
   raygo-peer doctor`
 
-// newCommand makes the command; started tells whether its usage was accepted.
+// newCommand returns the root command. started reports whether its flags and arguments were
+// accepted.
 func newCommand(in io.Reader, out, errOut io.Writer) (cmd *cobra.Command, started func() bool) {
 	s := newSettings()
 	ran := false

@@ -1,5 +1,5 @@
-// Command raygo-peer owns the flags, the signals and the exit codes of a peer:
-// the process that runs tasks on this machine. Everything else is package node.
+// Command raygo-peer runs a peer: the process that runs tasks on this machine. It handles flags,
+// signals and exit codes. Package node does the rest.
 package main
 
 import (
@@ -26,7 +26,7 @@ func main() {
 // errUsage is wrapped by errors about flags, variables and the config file.
 var errUsage = errors.New("bad usage")
 
-// run is main with its surroundings passed in.
+// run is main with its arguments and streams passed in. It returns the exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
 	cmd, started := newCommand(in, out, errOut)
 	cmd.SetArgs(args)
@@ -55,7 +55,7 @@ func (e usageError) Unwrap() []error { return []error{errUsage, e.cause} }
 // usagef makes a usageError.
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// text is what an error says to a person.
+// text returns the message of err, with advice if there is any.
 func text(err error) string {
 	if errors.Is(err, node.ErrInUse) {
 		return err.Error() + "\n  Stop that peer, or give this one a socket and a data directory of its own: " +

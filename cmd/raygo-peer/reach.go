@@ -16,8 +16,8 @@ import (
 // askLimit bounds how long the running peer may take to answer the doctor.
 const askLimit = 10 * time.Second
 
-// reachability is what the doctor finds of how peers of other machines reach the
-// one that serves socket; of none, what this machine's addresses are.
+// reachability checks how other machines reach the peer at socket. If no peer runs there, it lists
+// this machine's addresses.
 func reachability(ctx context.Context, socket string) []machine.Finding {
 	row, err := ownRow(ctx, socket)
 	if err != nil {
@@ -107,7 +107,7 @@ func listens(r *ipc.NodeRow) machine.Finding {
 	return f
 }
 
-// reached is how others come to the peer.
+// reached reports whether others reach the peer directly, by relay, or not at all.
 func reached(r *ipc.NodeRow) machine.Finding {
 	f := machine.Finding{Name: "reachable", Value: "not known yet", Advice: strings.Join(r.Advice, "; ")}
 	relay := slices.ContainsFunc(r.Addrs, func(a string) bool { return strings.Contains(a, "/p2p-circuit") })
@@ -138,7 +138,7 @@ func reached(r *ipc.NodeRow) machine.Finding {
 	return f
 }
 
-// crossings are the means against a router in between, and which are on.
+// crossings reports which kinds of NAT traversal are on.
 func crossings(r *ipc.NodeRow) (all []machine.Finding) {
 	needed := r.Reach == "private" || r.Reach == "unknown"
 	for _, w := range []struct{ name, way, advice string }{

@@ -21,14 +21,13 @@ import (
 // serve runs a peer until it is told to stop and everything it started has
 // ended.
 func serve(ctx context.Context, cfg node.Config, in io.Reader, out io.Writer) error {
-	// Signals are caught before anything is started, so that none can leave
-	// something behind.
+	// Catch signals before starting anything, so that an early signal leaves nothing behind.
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer signal.Stop(signals)
 
 	cfg.GiveUp = cfg.Private
-	if !cfg.Private && !cfg.Client { // a private peer is where its program is
+	if !cfg.Private && !cfg.Client { // a private peer stays in its program's cgroup
 		var err error
 		if cfg.Groups, err = cgroup.Take("/"); err != nil {
 			cfg.Logger.Debug("tasks are not held to the memory that they ask for; see raygo-peer doctor", "err", err)
@@ -44,8 +43,7 @@ func serve(ctx context.Context, cfg node.Config, in io.Reader, out io.Writer) er
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	if cfg.Private {
-		// The reader ends with the process: a read of stdin cannot be called
-		// off, and nothing else waits for it.
+		// Nothing waits for this goroutine, because a read of stdin cannot be cancelled.
 		go endWithInput(in, stop)
 	}
 	var beside sync.WaitGroup

@@ -115,8 +115,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"`MULTIADDR` of a cluster's peer; run local programs there and offer no resources")
 }
 
-// configuration is the node's configuration, or what is wrong with the
-// settings.
+// configuration validates the settings and returns the node's configuration.
 func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	cfg := s.node
 	cfg.CPUs, cfg.GPUs = s.cpus, int(s.gpus)
@@ -149,7 +148,7 @@ func (s *settings) logger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, opts))
 }
 
-// network checks what the peer is to be reached at and finds others by.
+// network validates the network flags and applies --bridge.
 func (s *settings) network(cfg *node.Config) error {
 	if s.bridge != "" {
 		cfg.Bootstrap = append(cfg.Bootstrap, s.bridge)
@@ -179,7 +178,7 @@ func (s *settings) network(cfg *node.Config) error {
 	return nil
 }
 
-// isLoopback reports whether a multiaddr is of this machine alone.
+// isLoopback reports whether a multiaddr is a loopback address.
 func isLoopback(flag, multiaddr string) (bool, error) {
 	parts := strings.Split(multiaddr, "/")
 	if len(parts) < 3 || parts[0] != "" {

@@ -45,8 +45,7 @@ func fromEnvironment(fs *pflag.FlagSet, lookup func(string) (string, bool)) erro
 	return errors.Join(errs...)
 }
 
-// fromFile sets the flags that are not set yet from a YAML mapping. A key that
-// is no flag is an error that names it.
+// fromFile sets the remaining flags from a YAML file. An unknown key is an error.
 func fromFile(fs *pflag.FlagSet, path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -137,8 +136,7 @@ func setFromNode(fs *pflag.FlagSet, name string, value *yaml.Node) error {
 	}
 }
 
-// cause is the reason inside pflag's error, without its mention of a flag that
-// was not on the command line.
+// cause unwraps pflag's error, which would name a flag that was not on the command line.
 func cause(err error) error {
 	var bad *pflag.InvalidValueError
 	if errors.As(err, &bad) {

@@ -12,13 +12,13 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// Variables that say what cluster a command is a member of, as for raygo-peer.
+// Environment variables for cluster membership. raygo-peer reads the same ones.
 const (
 	clusterKeyVariable = "RAYGO_CLUSTER_KEY"
 	joinVariable       = "RAYGO_JOIN"
 )
 
-// place is where a command looks for its peer, and as whom.
+// place holds a peer's address and the credentials to reach it.
 type place struct {
 	address    string
 	clusterKey string
@@ -34,10 +34,9 @@ func (p *place) bridge(ctx context.Context, addr string) (*p2p.Peer, error) {
 	return b, nil
 }
 
-// membership is who a bridge is: the holder of a cluster's key, one that joins
-// with an invite, one that did so before, or else one of this user's peers on
-// this machine. Peers of both kinds listen on loopback; those of the cluster that
-// was joined are known by their IDs since then.
+// membership chooses a bridge's credentials: a cluster key, an invite, a saved membership, or else
+// the key of this user's local peers. A loopback address may belong to either of the last two. The
+// saved peer IDs of the joined cluster tell them apart.
 func (p *place) membership(addr string) p2p.Config {
 	if key := or(p.clusterKey, os.Getenv(clusterKeyVariable)); key != "" {
 		return p2p.Config{ClusterKeyFile: key}
@@ -53,8 +52,8 @@ func (p *place) membership(addr string) p2p.Config {
 	return p2p.Config{Join: invite, DataDir: dir, Socket: filepath.Join(dir, "bridge.sock")}
 }
 
-// clientDir keeps what an invite was swapped for, apart from a peer of this
-// machine, which is a member of its own.
+// clientDir returns the directory for the command's saved membership. A peer on this machine is a
+// separate member, with its own directory.
 func clientDir() string {
 	data := os.Getenv("XDG_DATA_HOME")
 	if data == "" {
@@ -67,7 +66,7 @@ func clientDir() string {
 	return filepath.Join(data, "raygo-client")
 }
 
-// local reports whether an address is of this machine alone.
+// local reports whether addr is a loopback multiaddr.
 func local(addr string) bool {
 	return strings.HasPrefix(addr, "/ip4/127.") || strings.HasPrefix(addr, "/ip6/::1/")
 }

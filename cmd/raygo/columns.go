@@ -122,7 +122,7 @@ var (
 	}
 )
 
-// linksText is a peer's links in a cell: to whom, how far, what was moved.
+// linksText formats a peer's links for one cell: peer, round trip and bytes moved.
 func linksText(links []ipc.LinkRow) string {
 	parts := make([]string, len(links))
 	for i, l := range links {

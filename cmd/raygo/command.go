@@ -48,8 +48,8 @@ func (s *shared) printer(cmd *cobra.Command) show.Printer {
 	return show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: s.format}
 }
 
-// dial finds the peer: one of this machine by its socket, one elsewhere through a
-// bridge for as long as the client is open.
+// dial connects to the peer. For a remote peer it starts a bridge, which stops when the client is
+// closed.
 func (s *shared) dial(cmd *cobra.Command) (*ask.Client, error) {
 	addr := ask.Elsewhere(s.address)
 	if addr == "" {
@@ -67,7 +67,7 @@ func (s *shared) dial(cmd *cobra.Command) (*ask.Client, error) {
 	return c, nil
 }
 
-// newCommand makes the root command; started tells whether its usage was
+// newCommand returns the root command. started reports whether its flags and arguments were
 // accepted.
 func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool) {
 	s := &shared{format: show.Table}

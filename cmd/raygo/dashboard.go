@@ -69,7 +69,7 @@ func (s *shared) dashboard(cmd *cobra.Command, args []string, port int, browse b
 	return nil
 }
 
-// firstView is where in the page to begin: with a job, if one is given.
+// firstView returns the view that the page opens on: the job in args, if any.
 func firstView(ctx context.Context, address string, args []string) (string, error) {
 	if len(args) == 0 {
 		return "", nil
@@ -83,7 +83,7 @@ func firstView(ctx context.Context, address string, args []string) (string, erro
 	return "#/overview?job=" + id, err
 }
 
-// openBrowser opens an address in this user's browser, which goes on without us.
+// openBrowser opens url in the user's browser, which may outlive this command.
 func openBrowser(notes io.Writer, url string) {
 	open, err := exec.LookPath("xdg-open")
 	switch {
@@ -96,7 +96,7 @@ func openBrowser(notes io.Writer, url string) {
 		c := exec.Command(open, url)
 		c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is not for the browser
 		go func() {
-			// ends with xdg-open, which may be as late as the browser; nobody waits
+			// Nothing waits for this goroutine: xdg-open may run as long as the browser.
 			if c.Run() != nil {
 				fmt.Fprintln(notes, "The browser did not start: open the address yourself.")
 			}

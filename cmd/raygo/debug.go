@@ -91,7 +91,7 @@ func replayTask(w io.Writer, f io.Reader, name string) error {
 	return errors.Join(err, out.Flush())
 }
 
-// names reports whether a line is about a task, and not about one whose ID begins with its.
+// names reports whether line contains the task's ID, other than as a prefix of a longer ID.
 func names(line, task string) bool {
 	for {
 		i := strings.Index(line, task)

@@ -13,8 +13,7 @@ import (
 // pair is two peers between which bytes went.
 type pair struct{ to, from string }
 
-// moved is what each peer has fetched from each other so far, and which there
-// are.
+// moved returns the bytes fetched between each pair of peers so far, and the list of peers.
 func moved(ctx context.Context, address string) (got map[pair]int64, peers []string, err error) {
 	c, err := ask.Dial(ctx, address)
 	if err != nil {
@@ -31,7 +30,7 @@ func moved(ctx context.Context, address string) (got map[pair]int64, peers []str
 			peers = append(peers, nodes.Rows[i].PeerID)
 		}
 		for _, l := range nodes.Rows[i].Links {
-			// Each end counts; a bridge, which is no row, is seen by the other.
+			// Use the counts of both ends, because a bridge has no row of its own.
 			to, from := pair{nodes.Rows[i].PeerID, l.PeerID}, pair{l.PeerID, nodes.Rows[i].PeerID}
 			got[to] = max(got[to], l.Fetched)
 			got[from] = max(got[from], l.Served)

@@ -82,7 +82,7 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 // defaultPeers is how many peers the demo runs.
 const defaultPeers = 3
 
-// demo does the work and prints what came of it.
+// demo runs the job and prints its result.
 func (s *shared) demo(cmd *cobra.Command, h *hosted, job *demo.Job, watched bool) error {
 	res, err := runDemo(cmd.Context(), h.address, job)
 	if err != nil {
@@ -94,8 +94,7 @@ func (s *shared) demo(cmd *cobra.Command, h *hosted, job *demo.Job, watched bool
 	})
 }
 
-// watchDemo serves the page while work goes on, and lets the work begin again until it is
-// interrupted, so that there is something to watch.
+// watchDemo serves the dashboard, and repeats the work until it is interrupted.
 func watchDemo(ctx context.Context, h *hosted, notes io.Writer, work func() error, more *demo.Job) error {
 	p, err := servePage(ctx, h.address, 0)
 	if err != nil {
@@ -121,7 +120,7 @@ func watchDemo(ctx context.Context, h *hosted, notes io.Writer, work func() erro
 	return errors.Join(err, p.close())
 }
 
-// interrupted says so in place of what follows from it.
+// interrupted replaces an error caused by Ctrl-C with a plain message.
 func interrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted; nothing is left behind")
@@ -129,7 +128,7 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// demoPeers are the peers to work on: those that serve, or our own.
+// demoPeers returns the running peers, or starts new ones.
 func demoPeers(ctx context.Context, at *place, peers int, own bool, notes io.Writer) (*hosted, error) {
 	if !own {
 		h, err := servingPeers(ctx, at, notes)
@@ -151,8 +150,7 @@ func demoPeers(ctx context.Context, at *place, peers int, own bool, notes io.Wri
 	return &hosted{address: all[0].Address, fleet: f}, nil
 }
 
-// runDemo does the work in a session with a peer, and asks the cluster what
-// became of it.
+// runDemo runs the job in a new session, and then asks the cluster where its tasks ran.
 func runDemo(ctx context.Context, address string, job *demo.Job) (res *demo.Result, err error) {
 	sctx, session, err := raygo.Init(ctx, raygo.Address(address), raygo.JobName("raygo demo"))
 	if err != nil {

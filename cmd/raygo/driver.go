@@ -51,8 +51,7 @@ func runDriver(ctx context.Context, binary string, args, env []string) error {
 	return driverResult(err)
 }
 
-// driverResult is a program's end as an error of ours: its exit code, as a
-// shell would give it.
+// driverResult turns a program's exit status into an exitCode, as a shell would report it.
 func driverResult(err error) error {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
@@ -64,8 +63,7 @@ func driverResult(err error) error {
 	return exitCode(exit.ExitCode())
 }
 
-// fromTerminal reports whether a signal is one that a terminal sends to all of
-// its foreground processes, and we are one of them.
+// fromTerminal reports whether the terminal probably sent s to the whole foreground process group.
 func fromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false

@@ -79,7 +79,7 @@ whose peer dies always runs again elsewhere.`,
 	return cmd
 }
 
-// splitInputs parts the command from its inputs.
+// splitInputs separates the command from its inputs.
 func splitInputs(args []string, in io.Reader) (words []string, inputs iter.Seq2[string, error], err error) {
 	words, inputs = args, lines(in)
 	if i := slices.Index(args, ":::"); i >= 0 {
@@ -116,7 +116,7 @@ func lines(in io.Reader) iter.Seq2[string, error] {
 	}
 }
 
-// options checks what was asked for before a peer is looked for.
+// options validates the flags. It runs before any peer is contacted.
 func (f *execFlags) options(words []string) (*shell.Options, error) {
 	switch {
 	case !slices.Contains(shell.Forms, f.as):
@@ -171,7 +171,7 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 	failed, halted := 0, 0
 	err = shell.Run(ctx, *o, inputs, func(r *shell.Result) error {
 		if err := cmd.Context().Err(); err != nil {
-			return err // what did not run to its end for that needs no word each
+			return err // do not report each cancelled command
 		}
 		all.Total++
 		why := reason(r)
@@ -217,7 +217,7 @@ func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[s
 	return nil
 }
 
-// reason is what to say of a command beside what it wrote.
+// reason describes what went wrong with a command, if anything.
 func reason(r *shell.Result) string {
 	var parts []string
 	switch {

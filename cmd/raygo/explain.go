@@ -65,7 +65,7 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 		{"fetch_arguments", func(b *ipc.Bid) time.Duration { return b.Move }},
 		{"work_before_it", func(b *ipc.Bid) time.Duration { return b.Load }},
 	} {
-		for i := range e.Detail.Bids { // a column that says nothing is left out
+		for i := range e.Detail.Bids { // leave out empty columns
 			if part.of(&e.Detail.Bids[i]) > 0 {
 				columns = append(columns, show.Column[ipc.Bid]{
 					Head: part.head, Cell: func(b ipc.Bid) string { return show.Duration(part.of(&b)) },

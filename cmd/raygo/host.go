@@ -13,13 +13,13 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// hosted is a peer for a program that raygo starts: one that serves already, or
-// one of our own.
+// hosted is the peer for a program that raygo starts. It was either running already or started by
+// this command.
 type hosted struct {
 	address string
-	own     *p2p.Peer    // nil when another serves
-	adapt   func()       // ends what governs this process for it
-	fleet   *fleet.Fleet // several of our own, in its place
+	own     *p2p.Peer    // nil if the peer was running already
+	adapt   func()       // stops procs.Adapt
+	fleet   *fleet.Fleet // set instead of own if we started several peers
 }
 
 // hostPeer finds a peer as servingPeers does; where none answers it starts one
@@ -36,7 +36,7 @@ func hostPeer(ctx context.Context, at *place, notes io.Writer) (*hosted, error) 
 	return ownPeer(p), nil
 }
 
-// ownPeer is a peer of this process, which does little else from now on.
+// ownPeer wraps a peer that runs in this process, and adapts the process's CPU use to it.
 func ownPeer(p *p2p.Peer) *hosted {
 	ctx, stop := context.WithCancel(context.Background())
 	var adapting sync.WaitGroup
@@ -44,8 +44,8 @@ func ownPeer(p *p2p.Peer) *hosted {
 	return &hosted{address: p.Address(), own: p, adapt: func() { stop(); adapting.Wait() }}
 }
 
-// servingPeers is findPeer, but nil when none answers at the default socket. An address
-// that was given on purpose must answer.
+// servingPeers is like findPeer, but returns nil if no peer answers at the default socket. An
+// explicit address must answer.
 func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, error) {
 	_, explicit, _ := ask.Socket(at.address)
 	h, err := findPeer(ctx, at)
@@ -58,8 +58,7 @@ func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, err
 	return nil, nil
 }
 
-// findPeer finds the peer at an address, as ask.Socket reads it, through a bridge if it is
-// elsewhere.
+// findPeer finds the peer at an address (see ask.Socket). For a remote peer it starts a bridge.
 func findPeer(ctx context.Context, at *place) (*hosted, error) {
 	if addr := ask.Elsewhere(at.address); addr != "" {
 		b, err := at.bridge(ctx, addr)
@@ -76,7 +75,7 @@ func findPeer(ctx context.Context, at *place) (*hosted, error) {
 	return &hosted{address: "unix://" + c.Socket}, nil
 }
 
-// stop ends peers of our own.
+// stop stops the peers that this command started.
 func (h *hosted) stop() error {
 	if h.fleet != nil {
 		return h.fleet.Stop()

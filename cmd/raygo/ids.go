@@ -19,7 +19,7 @@ type idKind struct {
 	list  func(ctx context.Context, c *ask.Client) ([]string, error)
 }
 
-// prefixRows bounds the rows among which a shortened ID is looked for.
+// prefixRows limits how many rows are searched for an ID prefix.
 const prefixRows = 10_000
 
 var (
@@ -46,8 +46,7 @@ func idsOf[R any](op string, id func(R) string) func(context.Context, *ask.Clien
 	}
 }
 
-// resolve makes a whole ID of the beginning of one. The kinds are tried in
-// order; an ID that is whole already is taken as it is.
+// resolve expands a prefix to a full ID, trying the kinds in order. A full ID is not looked up.
 func resolve(ctx context.Context, c *ask.Client, id string, kinds ...idKind) (string, error) {
 	for _, k := range kinds {
 		if k.whole > 0 && len(id) == k.whole {
@@ -71,7 +70,7 @@ func resolve(ctx context.Context, c *ask.Client, id string, kinds ...idKind) (st
 	return "", fmt.Errorf("no %s whose ID begins with %q is known here", strings.Join(names, " or "), id)
 }
 
-// ofJob is the filter for the job that args name, none if they name none.
+// ofJob returns a filter for the job in args, or nil if args is empty.
 func ofJob(ctx context.Context, c *ask.Client, args []string) ([]string, error) {
 	if len(args) == 0 {
 		return nil, nil
@@ -91,7 +90,7 @@ func fits(ids []string, prefix string) []string {
 	return found
 }
 
-// ambiguous is the error about a beginning that fits several IDs.
+// ambiguous returns the error for a prefix that matches several IDs.
 func ambiguous(what, prefix string, found []string) error {
 	shown := found[:min(len(found), 5)]
 	return fmt.Errorf("%s %q could be any of %d: %s", what, prefix, len(found), strings.Join(shown, ", "))

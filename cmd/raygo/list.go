@@ -75,8 +75,7 @@ func listOf[R any](s *shared, f *listFlags, what, op string, columns []show.Colu
 	}
 }
 
-// checkFilters refuses a filter that is not of the form, or whose key no row
-// has.
+// checkFilters rejects malformed filters and unknown keys.
 func checkFilters[R any](filters []string) error {
 	keys := jsonKeys(reflect.TypeFor[R]())
 	for _, filter := range filters {

@@ -70,7 +70,7 @@ without the function. -f prints new lines as they are written.`,
 // maxSorted is how many bytes of lines are put in order together.
 const maxSorted = 64 << 20
 
-// logLines puts what several peers tell in order of time, unless it is wanted at once.
+// logLines sorts the lines of several peers by time, unless atOnce is set.
 type logLines struct {
 	out         io.Writer
 	raw, atOnce bool
@@ -119,7 +119,7 @@ func (l *logLines) print() error {
 	return err
 }
 
-// writtenBy is what the driver's stderr has before a line of a task.
+// writtenBy returns a line's prefix, as on the driver's stderr.
 func writtenBy(by *ipc.LogSource) string {
 	words := []string{}
 	if by.Function != "" {

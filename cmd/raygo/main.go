@@ -1,5 +1,5 @@
-// Command raygo owns the flags and the text of the commands that ask a peer,
-// run programs and show what raygo does.
+// Command raygo runs programs on a cluster and shows what their tasks do. Run 'raygo --help' for
+// its commands.
 package main
 
 import (
@@ -45,12 +45,12 @@ func (e usageError) Unwrap() []error { return []error{errUsage, e.cause} }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// exitCode is an error that has been reported by whoever ended with it.
+// exitCode is an error that only sets the exit code. Its cause has already been printed.
 type exitCode int
 
 func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
 
-// run is main with its surroundings passed in.
+// run is main with its arguments and streams passed in. It returns the exit code.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	cmd, started := newCommand(out, errOut)
 	cmd.SetArgs(args)

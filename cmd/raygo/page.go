@@ -14,10 +14,10 @@ import (
 	"github.com/raygo/raygo/node/dashboard"
 )
 
-// page is the page of a cluster, served on loopback by this process for as long as it runs.
+// page is a cluster's dashboard, which this process serves on loopback.
 type page struct {
 	url  string // with the token
-	pass string // the same for the command line of a browser, once
+	pass string // a single-use URL for the browser's command line
 	pool *ask.Pool
 	stop context.CancelFunc
 	done chan error
@@ -48,7 +48,7 @@ func servePage(ctx context.Context, address string, port int) (*page, error) {
 	return p, nil
 }
 
-// wait waits until who looks at the page has seen enough, or its port is gone.
+// wait waits until ctx ends or the server fails.
 func (p *page) wait(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -57,7 +57,7 @@ func (p *page) wait(ctx context.Context) {
 	}
 }
 
-// close ends the page and what it asks.
+// close stops the server and closes its connections to the peer.
 func (p *page) close() error {
 	p.stop()
 	return errors.Join(<-p.done, p.pool.Close())

@@ -54,12 +54,12 @@ func clusterPlatforms(ctx context.Context, address string) ([]string, error) {
 	return all, nil
 }
 
-// everyNode is more peers than there are.
+// everyNode is a row limit high enough to list all peers.
 const everyNode = 100_000
 
-// builds makes the program for other platforms than this one, in files beside
-// binary, and gives what their variable is to be. A platform that was not asked
-// for by name and does not build is left out, with a note.
+// builds cross-compiles the program into files next to binary, and returns the value for
+// $RAYGO_BINARIES. If a platform does not build, it is skipped with a note, unless the user asked
+// for it by name.
 func (b *building) builds(ctx context.Context, pkg, binary string, platforms []string, byName bool) (string, error) {
 	var made []string
 	for _, p := range platforms {
@@ -69,7 +69,7 @@ func (b *building) builds(ctx context.Context, pkg, binary string, platforms []s
 		goos, arch, _ := strings.Cut(p, "/")
 		path := binary + "-" + goos + "-" + arch
 		fmt.Fprintf(b.notes, "raygo: building %s for %s\n", filepath.Base(binary), p)
-		// No C compiler for another platform is at hand, as a rule.
+		// There is usually no C cross-compiler.
 		err := b.build(ctx, pkg, path, "GOOS="+goos, "GOARCH="+arch, "CGO_ENABLED=0")
 		switch {
 		case err == nil:

@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 )
 
-// pythonCommand is the command that runs a script. By "-m raygo" it may say "import ray" too.
+// pythonCommand returns the command that runs a script. "-m raygo" lets the script say "import
+// ray".
 func pythonCommand(ctx context.Context, args []string) ([]string, error) {
 	if _, err := os.Stat(args[0]); err != nil {
 		return nil, err

@@ -120,7 +120,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 	defer func() { err = errors.Join(err, p.close()) }()
 	fmt.Fprintln(b.notes, "raygo: see the program run:", p.url)
 	err = runDriver(ctx, command[0], command[1:], env)
-	if ctx.Err() == nil && isTerminal(b.notes) { // a script goes on
+	if ctx.Err() == nil && isTerminal(b.notes) { // do not block a script
 		fmt.Fprintf(b.notes, "raygo: the program ended%s; the page stays until Ctrl-C: %s\n", endedHow(err), p.url)
 		p.wait(ctx)
 	}
@@ -131,7 +131,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 func placeOf(s *shared, h *hosted, show bool) string {
 	switch elsewhere := ask.Elsewhere(s.address); {
 	case show:
-		return "told" // by the address of the page
+		return "told" // the dashboard's address was already printed
 	case elsewhere != "":
 		return "in the cluster of " + elsewhere
 	case h.own != nil:
@@ -140,7 +140,7 @@ func placeOf(s *shared, h *hosted, show bool) string {
 	return "at the peer " + h.address
 }
 
-// endedHow is the exit code of a program that has one to tell of.
+// endedHow describes a non-zero exit code, or returns "".
 func endedHow(err error) string {
 	var code exitCode
 	if errors.As(err, &code) {

@@ -79,7 +79,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 	}
 }
 
-// inUse is how much of a resource of a peer is in use, of how much.
+// inUse formats a peer's resource as used/total.
 func inUse(r *ipc.NodeRow, name string) string {
 	if !r.Alive || r.Total[name] == 0 && r.Free[name] == 0 {
 		return ""

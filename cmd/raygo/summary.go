@@ -61,8 +61,8 @@ func summaryOf(s *shared, what string, print func(io.Writer, *ipc.Summary)) *cob
 
 const summaryRule = "------------------------------------"
 
-// printTaskSummary prints the layout of Ray's command, which scripts know. No
-// task here is an actor's.
+// printTaskSummary uses the layout of Ray's command, so that existing scripts can read it. The
+// actor counts are always 0.
 func printTaskSummary(w io.Writer, sum *ipc.Summary) {
 	summaryHeader(w, "Tasks", sum.Time)
 	fmt.Fprintf(w, "total_actor_scheduled: 0\ntotal_actor_tasks: 0\ntotal_tasks: %d\n", sum.Total)
@@ -99,9 +99,9 @@ func stateCounts(m map[string]int) string {
 	return strings.Join(lines, "\n")
 }
 
-// plainTable is the table of Ray's command: numbered rows, two spaces between
-// columns, each as wide as its widest cell or two more than its head. A cell of
-// several lines makes a row of as many.
+// plainTable prints a table as Ray's command does, with numbered rows and two spaces between
+// columns. A column is as wide as its widest cell, and at least two wider than its header. Cells
+// may have several lines.
 func plainTable(w io.Writer, head []string, rows [][]string) {
 	head = append([]string{""}, head...)
 	widths := make([]int, len(head))

@@ -88,7 +88,7 @@ func (w *watch) close() {
 	}
 }
 
-// askFor bounds one question: a peer that does not answer is looked for again.
+// askFor limits one query. After that, the view reconnects.
 const askFor = 15 * time.Second
 
 func (w *watch) ask(ctx context.Context) (*top.Snapshot, error) {

@@ -8,8 +8,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// serveTasks makes this process a worker when a peer started it as one; then it
-// does not return. The demo's functions are in this very binary.
+// serveTasks runs this process as a worker if a peer started it as one, and then never returns.
+// This binary has the functions of demo, bench and exec.
 func serveTasks() {
 	if os.Getenv(raygo.WorkerEnv) == "" {
 		return

@@ -1,4 +1,4 @@
-// Package completion owns the completion command of raygo's commands.
+// Package completion provides the shell completion command of raygo and raygo-peer.
 package completion
 
 import (

@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// encodeJSON is v as JSON, with empty lists and maps where it has none: whoever
-// reads an answer need not tell null from empty.
+// encodeJSON encodes v as JSON. Nil slices and maps become empty ones, so readers need not handle
+// null.
 func encodeJSON(v any) ([]byte, error) {
 	whole := reflect.New(reflect.TypeOf(v))
 	whole.Elem().Set(reflect.ValueOf(v))
@@ -19,7 +19,7 @@ func encodeJSON(v any) ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// fill makes lists and maps where v has none.
+// fill replaces the nil slices and maps in v with empty ones.
 func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -30,7 +30,7 @@ func fill(v reflect.Value) {
 		}
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Uint8 {
-			return // bytes, which are no list
+			return // bytes are not encoded as a list
 		}
 		if v.IsNil() {
 			v.Set(reflect.MakeSlice(v.Type(), 0, 0))
@@ -55,9 +55,8 @@ func fill(v reflect.Value) {
 	}
 }
 
-// encodeYAML is v as YAML with the keys, the order and the values that it has
-// as JSON. The YAML package's own way with Go values has others: a duration
-// becomes text, a large number an exponent.
+// encodeYAML encodes v as YAML with the same keys, order and values as its JSON. Encoding v
+// directly would turn durations into text, and large numbers into exponents.
 func encodeYAML(v any) ([]byte, error) {
 	b, err := encodeJSON(v)
 	if err != nil {
@@ -99,7 +98,7 @@ func yamlNode(d *json.Decoder) (*yaml.Node, error) {
 			}
 			n.Content = append(n.Content, in)
 		}
-		_, err = d.Token() // the end of it
+		_, err = d.Token() // the closing bracket
 		return n, err
 	}
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(t)}, nil // a number, true or false

@@ -1,5 +1,5 @@
-// Package show owns how the commands print: tables for people, JSON and
-// YAML for programs, numbers and times as people read them.
+// Package show formats the output of commands: tables for people, JSON and YAML for programs, and
+// readable numbers and times.
 package show
 
 import (
@@ -15,13 +15,13 @@ const (
 	YAML  = "yaml"
 )
 
-// Formats are all of them.
+// Formats lists the valid formats.
 var Formats = []string{Table, JSON, YAML}
 
 // Printer writes answers in the format that was asked for.
 type Printer struct {
 	Out    io.Writer
-	Notes  io.Writer // what is said about an answer, beside it
+	Notes  io.Writer // for remarks that are not part of the answer
 	Format string
 }
 

@@ -19,7 +19,7 @@ type Column[R any] struct {
 	Cell   func(R) string
 }
 
-// List prints rows as a table with what is said about them underneath.
+// List prints rows as a table with a footer.
 func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], detail bool) error {
 	return p.Value(rows, func(w io.Writer) {
 		Rows(w, rows.Rows, columns, detail)
@@ -63,7 +63,7 @@ func Rows[R any](w io.Writer, rows []R, columns []Column[R], detail bool) {
 	t.Render()
 }
 
-// Fields prints the columns of one row under each other, each whole.
+// Fields prints one row with a line for each column, without truncating.
 func Fields[R any](w io.Writer, r R, columns []Column[R]) {
 	t := newTable(w)
 	for _, c := range columns {
@@ -74,7 +74,7 @@ func Fields[R any](w io.Writer, r R, columns []Column[R]) {
 	t.Render()
 }
 
-// newTable is a table without lines, which a person reads and awk splits.
+// newTable returns a table without borders, so that awk can split it.
 func newTable(w io.Writer) table.Writer {
 	t := table.NewWriter()
 	t.SetOutputMirror(w)
@@ -87,7 +87,7 @@ func newTable(w io.Writer) table.Writer {
 	return t
 }
 
-// Footer says how much of what there is was shown and who answered.
+// Footer says how many rows were shown, and which peers answered.
 func Footer(what string, shown, total int, truncated bool, peers ipc.Asked) string {
 	s := Many(total, what)
 	if truncated || shown < total {

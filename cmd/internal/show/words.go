@@ -23,7 +23,7 @@ func Bytes(n int64) string {
 // Count is a number with thousands marked.
 func Count[N int | int64](n N) string { return humanize.Comma(int64(n)) }
 
-// Many is a number of things with their name, which is given as for several: 1 task, 2,000 tasks.
+// Many formats a count with a noun, given in the plural: 1 task, 2,000 tasks.
 func Many[N int | int64](n N, things string) string {
 	if n == 1 {
 		things = strings.TrimSuffix(things, "s")
@@ -31,7 +31,7 @@ func Many[N int | int64](n N, things string) string {
 	return Count(n) + " " + things
 }
 
-// Time is a moment in the reader's zone; "" for none.
+// Time formats t in the local zone. The zero time gives "".
 func Time(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -39,7 +39,7 @@ func Time(t time.Time) string {
 	return t.Local().Format("2006-01-02 15:04:05.000")
 }
 
-// Took is how long something took; what has not ended is measured to now.
+// Took formats the time from start to end, or until now if end is zero.
 func Took(start, end time.Time) string {
 	if start.IsZero() {
 		return ""
@@ -50,7 +50,7 @@ func Took(start, end time.Time) string {
 	return Duration(end.Sub(start))
 }
 
-// Duration is d with three digits that matter.
+// Duration formats d with about three significant digits.
 func Duration(d time.Duration) string {
 	switch {
 	case d >= time.Hour:
@@ -65,7 +65,7 @@ func Duration(d time.Duration) string {
 	return d.Round(time.Microsecond).String()
 }
 
-// Quantities are amounts of resources, as CPU=1, disk=2.
+// Quantities formats amounts of resources, such as CPU=1 disk=2.
 func Quantities(m map[string]float64) string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(m)) {
@@ -82,7 +82,7 @@ func Quantity(name string, v float64) string {
 	return strconv.FormatFloat(v, 'f', -1, 64)
 }
 
-// Labels are labels, as zone=eu disk=ssd.
+// Labels formats labels, such as disk=ssd zone=eu.
 func Labels(m map[string]string) string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(m)) {
@@ -107,5 +107,5 @@ func Int(n int) string {
 	return fmt.Sprint(n)
 }
 
-// Cut is as much of a line as fits into so many columns.
+// Cut truncates line to width columns.
 func Cut(line string, width int) string { return text.Trim(line, width) }

@@ -23,8 +23,8 @@ var ErrNoPeer = errors.New("no peer answers")
 // ErrAddress is wrapped by errors about an address that cannot be used.
 var ErrAddress = errors.New("bad address")
 
-// Socket is the path of the socket that an address means: the one given, else
-// $RAYGO_ADDRESS, else the default socket. explicit is false for the last.
+// Socket returns the socket path of address, else of $RAYGO_ADDRESS, else the default socket.
+// explicit is false for the default.
 func Socket(address string) (path string, explicit bool, err error) {
 	if address == "" {
 		address = os.Getenv(Variable)
@@ -47,8 +47,8 @@ func Socket(address string) (path string, explicit bool, err error) {
 		ErrAddress, address)
 }
 
-// Elsewhere is the multiaddr that an address, or $RAYGO_ADDRESS in place of none,
-// is; "" if it is none.
+// Elsewhere returns address if it is a multiaddr, else "". An empty address stands for
+// $RAYGO_ADDRESS.
 func Elsewhere(address string) string {
 	if address == "" {
 		address = os.Getenv(Variable)

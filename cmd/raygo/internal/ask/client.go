@@ -1,5 +1,5 @@
-// Package ask owns the conversation of the raygo command with a peer: it finds
-// the peer, asks a question and reads the answer.
+// Package ask is the raygo command's client for a peer. It finds the peer, sends queries and reads
+// the answers.
 package ask
 
 import (
@@ -18,12 +18,12 @@ type Client struct {
 	conn    *ipc.Conn
 	Peer    string // the peer's ID
 	Socket  string // the path it was reached at
-	Reads   bool   // the peer may look and change nothing
+	Reads   bool   // the peer has the read-only role
 	request uint32
 	after   func() error
 }
 
-// Close ends the connection, and what was made for it.
+// Close closes the connection, then calls the function given to After.
 func (c *Client) Close() error {
 	err := c.conn.Close()
 	if c.after != nil {
@@ -32,7 +32,7 @@ func (c *Client) Close() error {
 	return err
 }
 
-// After has something ended after the connection.
+// After sets a function for Close to call.
 func (c *Client) After(end func() error) { c.after = end }
 
 // Each asks q and gives the body of each answer to fn, in order.
@@ -112,7 +112,7 @@ func handshakeError(path string, err error) error {
 	return fmt.Errorf("%w at unix://%s: %w", ErrNoPeer, path, err)
 }
 
-// rootCause is the system's own word, without the path that is said already.
+// rootCause returns the underlying system error, so that a message does not repeat the path.
 func rootCause(err error) error {
 	var sys *os.SyscallError
 	if errors.As(err, &sys) {

@@ -16,8 +16,8 @@ const (
 	maxIdle   = 4  // connections kept that nobody uses
 )
 
-// Pool asks a peer many questions at once, each on a connection of its own: one that is not
-// wanted any more ends with its connection. It finds a peer again that was away.
+// Pool sends concurrent queries to a peer. Each has its own connection, so closing that cancels the
+// query. The pool reconnects after the peer restarts.
 type Pool struct {
 	address string
 	slots   chan struct{} // has one for each question under way
@@ -46,7 +46,7 @@ func (p *Pool) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error
 		if told || ctx.Err() != nil || !errors.Is(err, ErrNoPeer) {
 			return err
 		}
-		p.drop() // the peer went since, and with it those that are left
+		p.drop() // the peer went away, so the other idle connections are dead too
 	}
 	c, err := Dial(ctx, p.address)
 	if err != nil {

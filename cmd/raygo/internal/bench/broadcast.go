@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// broadcast has a value of the driver's read by a task on each of n peers at
-// once. The second row is what the driver's peer sent for it.
+// broadcast measures n peers reading one of the driver's values at once. The second workload
+// reports how many copies the driver's peer sent.
 func broadcast(n int, o *Options) []workload {
 	size := 256 << 20
 	switch {
@@ -56,7 +56,7 @@ func mib(size int) string {
 	return strconv.Itoa(size>>20) + "MiB"
 }
 
-// broadcast measures one, and how many copies left the driver's peer.
+// broadcast runs one broadcast. It returns the rate, and how many copies the driver's peer sent.
 func (w *world) broadcast(ctx context.Context, size int) (gbs, copies float64, err error) {
 	value := make([]byte, size)
 	for i := 0; i < size; i += 512 {
@@ -102,12 +102,12 @@ func (w *world) broadcast(ctx context.Context, size int) (gbs, copies float64, e
 	return gbs, float64(after-before) / float64(size), err
 }
 
-// nameTime bounds how long an object may take to get its name.
+// nameTime limits the wait for an object's CID.
 const nameTime = 30 * time.Second
 
-// named waits until an object has its CID, which is made behind the put: what is
-// measured is the way of the bytes. The question may be there before the put is,
-// since it goes by a connection of its own: no object yet is not a failure.
+// named waits until an object has its CID. The peer computes that after the Put, and the time
+// should not count as transfer. The query uses its own connection and may overtake the Put, so a
+// missing object is not an error.
 func (w *world) named(ctx context.Context, object string) error {
 	ctx, cancel := context.WithTimeout(ctx, nameTime)
 	defer cancel()
@@ -135,7 +135,8 @@ func (w *world) named(ctx context.Context, object string) error {
 	}
 }
 
-// joinWorkload starts one more peer, for whose custom resource a task waits.
+// joinWorkload times a new peer from its start until it has run a task that needs its custom
+// resource.
 func joinWorkload() workload {
 	made := 0
 	return workload{

@@ -56,7 +56,7 @@ func asyncWorkload(name string, window int) workload {
 	}
 }
 
-// eventCalls takes long runs: what events cost is less than short ones differ by.
+// eventCalls uses long runs, because the cost of events is smaller than the noise of short ones.
 func eventCalls(f *raygo.Task1[Message, Message]) sample {
 	return func(ctx context.Context, st *stage) (float64, error) {
 		ctx, err := st.driver(ctx)
@@ -70,20 +70,20 @@ func eventCalls(f *raygo.Task1[Message, Message]) sample {
 
 func asyncCalls(st *stage) int { return st.size(60_000, 12_000) }
 
-// rate is how often a second something was done that was done n times.
+// rate times do, which does n operations, and returns operations per second.
 func rate(n int, do func() error) (float64, error) {
 	start := time.Now()
 	err := do()
 	return float64(n) / time.Since(start).Seconds(), err
 }
 
-// micros is how many microseconds one of n took.
+// micros is like rate, but returns microseconds per operation.
 func micros(n int, do func() error) (float64, error) {
 	r, err := rate(n, do)
 	return 1e6 / r, err
 }
 
-// taskCalls makes n calls with as many under way as the window says.
+// taskCalls makes n calls, with up to window in flight.
 func taskCalls(ctx context.Context, n, window int) error { return callsOf(ctx, returnFunc, n, window) }
 
 func callsOf(ctx context.Context, f *raygo.Task1[Message, Message], n, window int) error {

@@ -12,11 +12,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// LeastPeers is how few peers tell something of several.
+// LeastPeers is the smallest cluster that can be measured.
 const LeastPeers = 2
 
-// world is a set of peers with a driver: one peer that owns its job and offers
-// nothing, and so many beside it that run the tasks, all on loopback.
+// world is a cluster on loopback with a driver. One peer owns the job and offers no CPUs. The
+// others run the tasks.
 type world struct {
 	fleet   *fleet.Fleet
 	ctx     context.Context
@@ -24,7 +24,8 @@ type world struct {
 	peers   []*fleet.Peer // those that run tasks
 }
 
-// world starts so many peers, or takes those that run already.
+// world returns a cluster with n peers that run tasks. It reuses the current one if the size
+// matches.
 func (st *stage) world(ctx context.Context, n int) (*world, error) {
 	if st.at != nil && len(st.at.peers) == n {
 		return st.at, nil
@@ -53,7 +54,7 @@ func (st *stage) world(ctx context.Context, n int) (*world, error) {
 	return w, nil
 }
 
-// warm has a worker started on each peer, which has the program by then.
+// warm makes each peer fetch the program and start a worker.
 func (w *world) warm() error {
 	var refs []raygo.Ref[int]
 	for _, p := range w.peers {

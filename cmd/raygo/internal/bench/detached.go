@@ -24,7 +24,7 @@ func detachedWorkloads() []workload {
 	}
 }
 
-// jobCalls times calls in a new job, with so many under way.
+// jobCalls times calls in a new job, with up to window in flight.
 func jobCalls(timed func(int, func() error) (float64, error), window int, opts ...raygo.InitOption) sample {
 	return func(ctx context.Context, st *stage) (_ float64, err error) {
 		w, err := st.world(ctx, 2)

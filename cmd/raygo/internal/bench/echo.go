@@ -14,9 +14,9 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// The echo: drivers send frames through a peer to workers, which send them back.
-// A frame's header is a driver's number, the number of the call and as many
-// bytes more as those of a call of raygo; then comes the body.
+// In the echo, drivers send frames through a peer to workers, which send them back. A header has
+// the driver's number and the call's number, padded to the size of raygo's header. The body
+// follows.
 const (
 	echoHead    = 4 + 4 + 17
 	echoMost    = 64 // processes of a kind
@@ -31,8 +31,7 @@ type echoPeer struct {
 	drivers, workers [echoMost]atomic.Pointer[ipc.Conn]
 }
 
-// serveEcho is the life of the peer of an echo: it listens at socket until its
-// standard input ends.
+// serveEcho runs the echo's peer. It listens at socket until stdin closes.
 func serveEcho(socket string) error {
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
@@ -47,13 +46,13 @@ func serveEcho(socket string) error {
 	for {
 		c, err := l.AcceptUnix()
 		if err != nil {
-			os.Exit(0) // with all connections: there is nothing to give back
+			os.Exit(0) // exiting closes all connections
 		}
 		conns.Go(func() { p.pass(ipc.NewConn(c, 0)) })
 	}
 }
 
-// pass passes on what comes from one process. The first frame says which it is.
+// pass forwards the frames of one process. The first frame identifies the process.
 func (p *echoPeer) pass(c *ipc.Conn) {
 	_, hello, err := c.Read()
 	if err != nil || len(hello) != 5 {
@@ -120,8 +119,8 @@ func dialEcho(socket string, role byte, number uint32) (*ipc.Conn, error) {
 	return conn, nil
 }
 
-// workEcho is the life of a worker of an echo: it decodes, encodes, and sends
-// back, until the peer is gone.
+// workEcho runs a worker of the echo. It decodes, encodes and returns each message, until the peer
+// is gone.
 func workEcho(socket string, number uint32) error {
 	conn, err := dialEcho(socket, echoWorker, number)
 	if err != nil {
@@ -222,8 +221,7 @@ func (e *echoClient) ask(size int) error {
 	return err
 }
 
-// put sends n messages that the peer keeps to itself, and returns when it has
-// read them.
+// put sends n one-way messages, and returns when the peer has read them.
 func (e *echoClient) put(n int, m *Message) error {
 	for range n {
 		b, at := e.head(ipc.TypePut, 0)
@@ -246,7 +244,7 @@ func (e *echoClient) put(n int, m *Message) error {
 // putBatch is how many bytes of one-way messages gather.
 const putBatch = 32 << 10
 
-// calls makes n calls with as many under way as the window says.
+// calls makes n calls, with up to window in flight.
 func (e *echoClient) calls(n, window int) error {
 	m := newMessage(0)
 	for sent, got := 0, 0; got < n; got++ {

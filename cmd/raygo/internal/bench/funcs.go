@@ -48,7 +48,7 @@ func makeRefs(ctx context.Context, n int) ([]raygo.Ref[int], error) {
 	return refs, nil
 }
 
-// hold occupies a CPU's place until it is cancelled; it yields when it has begun.
+// hold reserves a CPU until it is cancelled. It yields once to show that it has started.
 func hold(ctx context.Context) iter.Seq2[int, error] {
 	return func(yield func(int, error) bool) {
 		if yield(0, nil) {

@@ -31,7 +31,8 @@ func spin(_ context.Context, rounds int) (int, error) {
 	return int(x & 1), nil // or the compiler would drop the work
 }
 
-// grainWorkload measures on so many other peers, or with 0 on the driver's own.
+// grainWorkload measures METG on the given number of remote peers. With 0 it uses the driver's
+// peer.
 func grainWorkload(name string, peers int, aim float64) workload {
 	return workload{
 		name: name, what: "the shortest task that uses the CPUs at half efficiency, overhead included", unit: "µs",
@@ -54,7 +55,8 @@ func grainWorkload(name string, peers int, aim float64) workload {
 	}
 }
 
-// efficiency runs tasks of so many microseconds, and returns the share of the CPUs that they got.
+// efficiency runs tasks of work microseconds each, and returns the share of CPU time spent on that
+// work.
 type efficiency func(work float64) (float64, error)
 
 func efficiencyOf(ctx context.Context, cpus int, each time.Duration) efficiency {

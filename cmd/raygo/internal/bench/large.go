@@ -11,8 +11,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// largeBytes is the size of one large value; a copy of it finds nothing in a
-// cache.
+// largeBytes is the size of a large value, chosen so that copies miss the CPU's caches.
 const largeBytes = 64 << 20
 
 func largeWorkloads() []workload {
@@ -68,7 +67,7 @@ func (st *stage) buffers() {
 	}
 }
 
-// gigabytes is the rate of n times the large value.
+// gigabytes times do, which moves n large values, and returns GB/s.
 func gigabytes(n int, do func() error) (float64, error) {
 	r, err := rate(n, do)
 	return r * largeBytes / 1e9, err

@@ -22,13 +22,12 @@ import (
 // The floors of what peers do with each other are bare libp2p streams between
 // two processes, over the transport that peers use: TCP, TLS 1.3, yamux.
 const (
-	echoProtocol protocol.ID = "/raygo-bench/echo/1" // frames of a length and so many bytes come back
-	copyProtocol protocol.ID = "/raygo-bench/copy/1" // a length is asked for, so many bytes come
+	echoProtocol protocol.ID = "/raygo-bench/echo/1" // echoes length-prefixed frames
+	copyProtocol protocol.ID = "/raygo-bench/copy/1" // sends the requested number of bytes
 	copyChunk                = 256 << 10
 
-	// echoAhead bounds the bytes under way of an echo. The other end answers what it
-	// has read before it reads on: with more under way than a stream takes without a
-	// reader, 256 KiB at first, both ends could wait to be read.
+	// echoAhead limits an echo's bytes in flight. The other end answers before it reads more. So
+	// both ends could block if this exceeded the stream's initial window of 256 KiB.
 	echoAhead = 192 << 10
 )
 
@@ -47,7 +46,7 @@ func bareHost(listen ...string) (host.Host, error) {
 	return libp2p.New(opts...)
 }
 
-// serveStreams is the process at the other end of the floors.
+// serveStreams runs the server side of the libp2p floors.
 func serveStreams() error {
 	h, err := bareHost("/ip4/127.0.0.1/tcp/0")
 	if err != nil {
@@ -131,7 +130,7 @@ func sendCopy(s network.Stream) error {
 	return nil
 }
 
-// streams are the floors as seen from here.
+// streams is the client side of the libp2p floors.
 type streams struct {
 	other *process
 	host  host.Host
@@ -167,8 +166,7 @@ func (s *streams) close() {
 	s.other.stop()
 }
 
-// echo sends n messages with as many under way as the window says, encoded and
-// decoded as a task's would be.
+// echo sends n messages, with up to window in flight. They are encoded and decoded like a task's.
 func (s *streams) echo(ctx context.Context, n, window int) error {
 	st, err := s.host.NewStream(ctx, s.to, echoProtocol)
 	if err != nil {
@@ -208,7 +206,7 @@ func (s *streams) echo(ctx context.Context, n, window int) error {
 	return nil
 }
 
-// fetch reads so many bytes into memory, over a stream of its own.
+// fetch fills into with bytes read over a new stream.
 func (s *streams) fetch(ctx context.Context, into []byte) error {
 	st, err := s.host.NewStream(ctx, s.to, copyProtocol)
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// Message is what a measured call takes and gives: about 190 bytes in CBOR, of
-// the kinds of field that programs have.
+// Message is the argument and result of a measured call: typical fields, about 190 bytes of CBOR.
 type Message struct {
 	Name   string
 	Count  int64
@@ -24,7 +23,7 @@ func newMessage(i int) Message {
 	}
 }
 
-// body is the CBOR of the echo's ends, with buffers that are used again.
+// body encodes and decodes the echo's messages, reusing its buffer.
 type body struct {
 	enc cbor.UserBufferEncMode
 	dec cbor.DecMode

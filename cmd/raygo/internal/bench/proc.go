@@ -43,7 +43,7 @@ func fieldOf(path, field string) (int64, error) {
 func privateOfWorker(peer int) (int64, error) {
 	for _, child := range below(peer) {
 		if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", child)); err != nil || string(name) == "raygo-cell\n" {
-			continue // what workers live under, or one that is kept ready for them
+			continue // an isolation process, not a worker
 		}
 		rollup := fmt.Sprintf("/proc/%d/smaps_rollup", child)
 		clean, err := fieldOf(rollup, "Private_Clean:")
@@ -56,7 +56,7 @@ func privateOfWorker(peer int) (int64, error) {
 	return 0, errors.New("the peer has no worker")
 }
 
-// below are the processes that come from one.
+// below returns the descendants of a process.
 func below(pid int) []int {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	if err != nil {
@@ -97,15 +97,15 @@ func (st *stage) cpuTime() int64 {
 // ticksPerSecond is the unit of times in /proc, the same on all of Linux.
 const ticksPerSecond = 100
 
-// How the peer is found to be at rest.
+// How settle decides that the peer is idle.
 const (
 	settleStep  = 30 * time.Millisecond
 	settleSteps = 3 // without CPU time
 	settleMost  = 10 * time.Second
 )
 
-// settle waits until the peer uses no CPU, so that what it does behind a call is
-// not measured with the next one.
+// settle waits until the peer is idle, so that its background work does not affect the next
+// measurement.
 func (st *stage) settle() error {
 	last, quiet := int64(-1), 0
 	for end := time.Now().Add(settleMost); quiet < settleSteps && time.Now().Before(end); {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// process is this binary in one of its roles. It ends when its standard input
-// does, and so with us.
+// process is this binary running in one of its roles. It exits when its stdin closes, so it cannot
+// outlive us.
 type process struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser

@@ -22,8 +22,8 @@ var (
 	workerProfile bytes.Buffer // of this process, when it is a worker
 )
 
-// everyWorker is how long a task takes so that as many at once as there are
-// CPUs run in as many workers.
+// everyWorker is long enough for one task per CPU to overlap, so that each runs in a different
+// worker.
 const everyWorker = 50 * time.Millisecond
 
 func beginProfile(context.Context) (int, error) {
@@ -59,7 +59,7 @@ func profileAll(ctx context.Context, dir string) (stop func(), err error) {
 	}, err
 }
 
-// onEach calls a function at once as often as there are CPUs.
+// onEach calls f once per CPU, concurrently.
 func onEach[T any](ctx context.Context, f *raygo.Task0[T]) ([]T, error) {
 	refs := make([]raygo.Ref[T], runtime.NumCPU())
 	for i := range refs {

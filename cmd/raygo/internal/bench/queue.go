@@ -10,7 +10,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// queueTimes is what queueing many tasks came to.
+// queueTimes is the result of queueMany.
 type queueTimes struct {
 	submit, drain time.Duration
 	perTask       float64 // bytes of the peer's memory
@@ -19,7 +19,7 @@ type queueTimes struct {
 func queueWorkloads() []workload {
 	fresh := func(ctx context.Context, st *stage) error {
 		n := st.size(1_000_000, 20_000)
-		// A peer of its own, which has no memory from before to use again.
+		// Use a new peer, which has no freed memory to reuse.
 		own := &stage{}
 		defer own.close()
 		var err error
@@ -142,7 +142,7 @@ func (h *holders) barrier(ctx context.Context) error {
 	return err
 }
 
-// all lets the CPUs go.
+// all releases the CPUs.
 func (h *holders) all() {
 	for _, st := range h.streams {
 		st.Close()

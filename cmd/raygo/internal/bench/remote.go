@@ -7,8 +7,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// clusterWorkloads are those of several peers, at most so many; those of few
-// come first, so that peers are started once.
+// clusterWorkloads returns the workloads for up to the given number of peers. They are ordered by
+// size, so that each cluster is started once.
 func clusterWorkloads(peers int, o *Options) []workload {
 	two := []workload{
 		{
@@ -62,8 +62,7 @@ func streamSync(ctx context.Context, st *stage) (float64, error) {
 	return micros(n, func() error { return s.echo(ctx, n, 1) })
 }
 
-// remoteRate is how many tasks a second one driver gets done on n peers, none of
-// them its own.
+// remoteRate measures one driver's tasks per second on n remote peers.
 func remoteRate(n int) workload {
 	const window = 2000
 	return workload{
@@ -89,7 +88,7 @@ func remoteRate(n int) workload {
 	}
 }
 
-// transfer has a task on one peer take what lies on another one, the driver's.
+// transfer measures moving an argument from the driver's peer to a task on another peer.
 func transfer(size, most int) workload {
 	return workload{
 		name: "transfer_" + mib(size), what: "an argument that lies on one peer, brought to a task on another",
@@ -125,7 +124,7 @@ var sizeFunc = raygo.Func1(sizeOf)
 
 func sizeOf(_ context.Context, b []byte) (int, error) { return len(b), nil }
 
-// bareCopy copies so many bytes into memory that was used before.
+// bareCopy copies size bytes over a bare stream, into memory that is already touched.
 func (st *stage) bareCopy(ctx context.Context, size int) (float64, error) {
 	s, err := st.bare(ctx)
 	if err != nil {
@@ -140,7 +139,7 @@ func (st *stage) bareCopy(ctx context.Context, size int) (float64, error) {
 	return gbPerSecond(size, func() error { return s.fetch(ctx, st.landing[:size]) })
 }
 
-// gbPerSecond is how many of them a second something moves.
+// gbPerSecond times do, which moves size bytes, and returns GB/s.
 func gbPerSecond(size int, do func() error) (float64, error) {
 	r, err := rate(size, do)
 	return r / 1e9, err

@@ -33,7 +33,7 @@ type Row struct {
 	Floor          string   `json:"floor,omitempty"`
 	FloorValue     *Figures `json:"floor_value,omitempty"`
 	Ratio          *Figures `json:"ratio,omitempty"`
-	// CPU is what driver, peer and workers used together, in µs an operation.
+	// CPU is the CPU time of driver, peer and workers together, in µs per operation.
 	CPU    *Figures `json:"cpu_us,omitempty"`
 	Target string   `json:"target,omitempty"`
 	OK     bool     `json:"ok"`
@@ -63,7 +63,7 @@ func (r *Report) Print(w io.Writer) {
 		len(r.Rows), below, r.CPUs, r.Go, r.Kernel)
 }
 
-// line is a row while the measurement goes on.
+// line formats a row as a progress line.
 func (r *Row) line() string {
 	s := fmt.Sprintf("%-32s %s %s", r.Name, figure(r.Value.Median), r.Unit)
 	if x := r.ratio(); x != "" {
@@ -104,7 +104,7 @@ func median(f *Figures) string {
 
 func span(f *Figures) string { return figure(f.P10) + "–" + figure(f.P90) }
 
-// figure is a number with three digits that matter.
+// figure formats v with at least three significant digits.
 func figure(v float64) string {
 	switch a := math.Abs(v); {
 	case a >= 1000:

@@ -22,7 +22,8 @@ import (
 // processes of a measurement: a role and its arguments, separated by spaces.
 const RoleVariable = "RAYGO_BENCH_ROLE"
 
-// ServeRole makes this process what RoleVariable says, and then does not return.
+// ServeRole runs the role in RoleVariable and exits. If the variable is not set, it returns at
+// once.
 func ServeRole() {
 	words := strings.Fields(os.Getenv(RoleVariable))
 	if len(words) == 0 {
@@ -38,7 +39,7 @@ func ServeRole() {
 
 func serve(role string, args []string) error {
 	arg := func(i int) string { return append(args, "", "")[i] }
-	number, _ := strconv.Atoi(arg(1)) // 0 when it is not a number's place
+	number, _ := strconv.Atoi(arg(1)) // 0 if the role takes no number
 	switch role {
 	case "peer":
 		return servePeer(arg(0))
@@ -59,8 +60,7 @@ func serve(role string, args []string) error {
 	return errors.New("there is no such role")
 }
 
-// untilStdinEnds gives a context that ends with the process at the other end of
-// standard input.
+// untilStdinEnds returns a context that is cancelled when stdin closes.
 func untilStdinEnds() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { // ends with standard input, or with the process

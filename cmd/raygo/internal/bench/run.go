@@ -18,7 +18,7 @@ type Options struct {
 	Only  string // a regular expression that names match; "" for all
 	Runs  int    // pairs of workload and floor; 0 for the default
 	Quick bool   // small and few, to see that everything works
-	Full  bool   // with what takes long
+	Full  bool   // include the slow, large sizes
 	Peers int    // measure between so many peers, instead of on one; 0 for one
 	Notes io.Writer
 	// Profile is a directory for CPU profiles of this process and of the peer;
@@ -35,7 +35,7 @@ const (
 // ErrNothing says that Options.Only names no workload.
 var ErrNothing = errors.New("no workload matches")
 
-// Run measures.
+// Run measures the workloads that o selects.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	only, err := regexp.Compile(o.Only)
 	if err != nil {
@@ -47,7 +47,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 			o.Runs = quickRuns
 		}
 	}
-	// What is measured is what hints advise against.
+	// Some workloads do on purpose what hints warn about.
 	if err := os.Setenv(raygo.HintsEnv, "off"); err != nil {
 		return nil, err
 	}

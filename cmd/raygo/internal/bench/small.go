@@ -47,8 +47,8 @@ func smallWorkloads() []workload {
 	}
 }
 
-// putCalls puts small values. The last one is asked for by a task, so that the
-// peer has all of them.
+// putCalls puts small values. A task then reads the last one, which shows that the peer has
+// received all.
 func putCalls(ctx context.Context, st *stage) (float64, error) {
 	ctx, err := st.driver(ctx)
 	if err != nil {
@@ -113,7 +113,7 @@ func getAtHand(ctx context.Context, st *stage) (float64, error) {
 	})
 }
 
-// wrong is err, or that a result was wrong where there is none.
+// wrong returns err, or errWrong if err is nil.
 func wrong(err error) error {
 	if err == nil {
 		return errWrong

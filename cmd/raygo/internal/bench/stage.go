@@ -10,7 +10,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// stage is what workloads run on; its parts come into being when first used.
+// stage holds the peers and buffers that workloads share. Each is created on first use.
 type stage struct {
 	quick   bool
 	dir     string
@@ -36,7 +36,7 @@ type stage struct {
 	landing []byte   // where copies of the floor go
 }
 
-// size gives full, or the smaller number in a quick run.
+// size returns full, or the smaller number in a quick run.
 func (st *stage) size(full, quick int) int {
 	if st.quick {
 		return quick
@@ -57,7 +57,7 @@ func (st *stage) startPeer() error {
 	return nil
 }
 
-// driver gives a context in the session that most workloads share.
+// driver returns a context in the session that most workloads share.
 func (st *stage) driver(ctx context.Context) (context.Context, error) {
 	if st.sctx != nil {
 		return st.sctx, nil
@@ -84,7 +84,7 @@ func (st *stage) attach(ctx context.Context) (context.Context, *raygo.Session, e
 	return raygo.Init(ctx, raygo.Address(st.address), raygo.JobName("raygo bench"))
 }
 
-// warm has workers started and known functions defined.
+// warm makes some calls to start workers and define classes.
 func warm(ctx context.Context) error {
 	if err := taskCalls(ctx, 2000, 200); err != nil {
 		return fmt.Errorf("first calls: %w", err)

@@ -50,7 +50,7 @@ func processWorkloads() []workload {
 	}
 }
 
-// execFloor is this binary's start.
+// execFloor times the start of this binary.
 func execFloor(context.Context, *stage) (float64, error) {
 	return millis(func() error {
 		p, _, err := startProcess("first")
@@ -78,10 +78,10 @@ func coldStart(ctx context.Context, st *stage) (ms float64, err error) {
 	if err := s.Close(); err != nil {
 		return 0, err
 	}
-	return ms, st.settle() // workers end behind it
+	return ms, st.settle() // wait for the job's workers to exit
 }
 
-// one is a call and its result.
+// one makes one call and checks its result.
 func one(ctx context.Context) error {
 	if v, err := raygo.Get(ctx, smallFunc.Remote(ctx, 3)); err != nil || v != 3 {
 		return wrong(err)
@@ -114,8 +114,7 @@ func peerToResult(ctx context.Context, _ *stage) (float64, error) {
 	return float64(time.Since(start)) / 1e6, err
 }
 
-// idleMemory starts a peer, has it run a task, waits until it is at rest, and
-// looks at it.
+// idleMemory starts a peer, runs a task, and measures memory once the peer is idle.
 func idleMemory(ctx context.Context, look func(peer int) (int64, error)) (float64, error) {
 	own := &stage{}
 	defer own.close()

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Figures are samples of one quantity, and what they say.
+// Figures holds the samples of one quantity, and their quantiles.
 type Figures struct {
 	Median  float64   `json:"median"`
 	P10     float64   `json:"p10"`

@@ -36,7 +36,7 @@ func (t target) met(value, ratio float64, higher bool) bool {
 	return (t.value == 0 || value >= t.value) && (t.ratio == 0 || ratio >= t.ratio)
 }
 
-// text is the target in words of the table.
+// text formats the target for the table.
 func (t target) text(unit string, higher bool) string {
 	sign := "≤"
 	if higher {
@@ -53,7 +53,7 @@ func (t target) text(unit string, higher bool) string {
 	return ""
 }
 
-// workloads are all of them, in the order in which they run.
+// workloads returns the single-peer workloads, in the order in which they run.
 func workloads() []workload {
 	var all []workload
 	for _, part := range [][]workload{

@@ -1,9 +1,8 @@
-// Package demo owns the work that raygo demo shows: an index of the identifiers
-// of a source tree, made as a map-reduce of tasks.
+// Package demo is the job that raygo demo runs: a map-reduce that indexes the identifiers of a
+// source tree.
 //
-// Files are read in batches and put as objects; a task per batch counts its
-// identifiers; tasks merge the counts in a tree; a generator streams the most
-// frequent ones.
+// Files are read in batches and stored as objects. One task counts each batch, more tasks merge the
+// counts in a tree, and a generator streams the most frequent identifiers.
 package demo
 
 import (
@@ -196,8 +195,8 @@ func (j *Job) stream(ctx context.Context, root raygo.Ref[Index], res *Result) er
 	return nil
 }
 
-// check counts the most frequent word everywhere in the text, comments and all,
-// which grep can do, too. The text is in shared memory already.
+// check counts the most frequent word in all text, including comments, so that grep can confirm the
+// number. The text is already in shared memory.
 func check(ctx context.Context, texts []raygo.Ref[[]byte], res *Result, p *progress) error {
 	if len(res.Top) == 0 {
 		return nil

@@ -19,7 +19,7 @@ type Index struct {
 	Where  map[string]int // tasks that made it, by worker
 }
 
-// Totals are what can be added up.
+// Totals are the counts that are summed when indexes merge.
 type Totals struct {
 	Files       int64 `json:"files"`
 	Lines       int64 `json:"lines"`
@@ -42,8 +42,7 @@ type entry struct {
 	count int64
 }
 
-// indexText counts the identifiers of the files that lie behind each other in
-// text.
+// indexText counts the identifiers of the files that are concatenated in text.
 func indexText(text []byte, ends []int, golang bool) Index {
 	counts := map[string]*int64{}
 	totals := Totals{Files: int64(len(ends)), Lines: int64(bytes.Count(text, []byte{'\n'})), Bytes: int64(len(text))}
@@ -73,8 +72,7 @@ func indexText(text []byte, ends []int, golang bool) Index {
 	return ix
 }
 
-// goIdentifiers finds what Go's scanner takes for an identifier; words in
-// comments and strings are none.
+// goIdentifiers finds identifiers with Go's scanner, which skips comments and strings.
 func goIdentifiers(text []byte, add func([]byte)) {
 	file := token.NewFileSet().AddFile("", -1, len(text))
 	var s scanner.Scanner

@@ -8,8 +8,7 @@ import (
 	"github.com/vbauerster/mpb/v8/decor"
 )
 
-// progress shows how far the work is: bars on a terminal, now and then a line
-// elsewhere.
+// progress shows bars on a terminal, and occasional lines otherwise.
 type progress struct {
 	w    io.Writer
 	bars *mpb.Progress // nil: lines

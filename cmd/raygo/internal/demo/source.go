@@ -108,7 +108,7 @@ func (s *source) list(keep func(path string) bool) error {
 	return nil
 }
 
-// isText looks at the beginning of a file.
+// isText guesses from its first 4 KiB whether a file is text.
 func isText(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *source) batches() [][]file {
 	return append(all, s.files[start:])
 }
 
-// batch is the text of some files behind each other.
+// batch is the concatenated text of several files.
 type batch struct {
 	text []byte
 	ends []int // where each file ends in text

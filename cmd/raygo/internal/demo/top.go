@@ -28,7 +28,7 @@ func mostFrequent(ix *Index, n int) (best []Entry, distinct int64, err error) {
 		}
 		distinct++
 		if len(best) == n && e.count <= best[n-1].Count {
-			continue // words come in order, so that the earlier of equals stays
+			continue // words are sorted, so the earlier one wins a tie
 		}
 		x := Entry{string(e.word), e.count}
 		at, _ := slices.BinarySearchFunc(best, x, byCount)

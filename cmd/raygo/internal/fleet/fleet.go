@@ -1,5 +1,5 @@
-// Package fleet owns temporary local clusters. Their peers are processes of this binary on
-// loopback. They are removed, with their files, when the caller is done.
+// Package fleet runs temporary local clusters. Their peers are processes of this binary on
+// loopback. Stop removes them and their files.
 package fleet
 
 import (
@@ -34,8 +34,7 @@ type Options struct {
 	// Store is each peer's memory for objects; 0 means an equal share of 30 % of
 	// the machine's.
 	Store int64
-	// FirstIdle is set for a first peer that offers no CPUs, for a driver all of
-	// whose tasks are to run elsewhere.
+	// FirstIdle gives the first peer no CPUs, so that all tasks of its drivers run on other peers.
 	FirstIdle bool
 	// Profile is a directory for CPU profiles of the peers; "" for none.
 	Profile string
@@ -129,15 +128,15 @@ func (f *Fleet) Remove(p *Peer) {
 	p.stop()
 }
 
-// Peers are those that run, the first one first.
+// Peers returns the running peers, starting with the first.
 func (f *Fleet) Peers() []*Peer {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return append([]*Peer{}, f.peers...)
 }
 
-// Dir is the XDG_RUNTIME_DIR of the peers: who shares it is the user that they
-// are of.
+// Dir returns the peers' XDG_RUNTIME_DIR. A process that uses the same one shares their loopback
+// key.
 func (f *Fleet) Dir() string { return f.dir }
 
 // Meet waits until every peer sees all.
@@ -166,7 +165,7 @@ func (f *Fleet) Stop() error {
 	return nil
 }
 
-// sees waits until the peer has so many peers in its list that answer.
+// sees waits until the peer lists n live peers.
 func (p *Peer) sees(ctx context.Context, n int) error {
 	c, err := ask.Dial(ctx, p.Address)
 	if err != nil {
@@ -195,7 +194,7 @@ func (p *Peer) sees(ctx context.Context, n int) error {
 	}
 }
 
-// share is what part i of n gets of a number of CPUs: at least 1.
+// share splits cpus among n peers, and returns the part of peer i: at least 1.
 func share(cpus, n, i int) int {
 	s := cpus / n
 	if i < cpus%n {
@@ -204,7 +203,7 @@ func share(cpus, n, i int) int {
 	return max(1, s)
 }
 
-// leastStore is what a peer gets for objects however many there are.
+// leastStore is the minimum size of a peer's object store.
 const leastStore = 128 << 20
 
 // storeShare is an equal share of 30 % of the machine's memory.

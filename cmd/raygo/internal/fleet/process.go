@@ -32,7 +32,7 @@ type settings struct {
 	Profile   string
 }
 
-// ready is the line that a process says when it serves.
+// ready is the line that a peer prints when it is ready.
 type ready struct {
 	ID      string
 	Address string
@@ -52,8 +52,8 @@ type Peer struct {
 // PID is its process ID.
 func (p *Peer) PID() int { return p.cmd.Process.Pid }
 
-// startPeer starts a process and returns when it serves. It ends when its
-// standard input does, and so with us, whatever happens to us.
+// startPeer starts a peer process and waits until it is ready. The peer exits when its stdin
+// closes, so it cannot outlive us.
 func startPeer(ctx context.Context, s settings) (*Peer, error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -64,7 +64,7 @@ func startPeer(ctx context.Context, s settings) (*Peer, error) {
 		return nil, err
 	}
 	p := &Peer{cmd: exec.Command(path)}
-	// The key that the peers of one user share is of this fleet alone.
+	// A separate XDG_RUNTIME_DIR gives this fleet its own loopback key.
 	p.cmd.Env = append(os.Environ(), Variable+"="+string(told), "XDG_RUNTIME_DIR="+s.Dir)
 	p.cmd.Stderr = os.Stderr
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the terminal's signals are for us

@@ -66,8 +66,8 @@ func startProcess(cmd *exec.Cmd, out, errOut io.Writer) (*process, error) {
 	return p, nil
 }
 
-// serial lets the process's output and ours go to one writer. A file needs no
-// such care, and the process can have it itself.
+// serial makes w safe for concurrent writes by us and the process. A file is returned as it is, so
+// that the process can inherit it.
 func serial(w io.Writer) io.Writer {
 	if _, ok := w.(*os.File); ok {
 		return w
@@ -86,8 +86,8 @@ func (s *serialWriter) Write(b []byte) (int, error) {
 	return s.w.Write(b)
 }
 
-// environment is ours with the task's own, and nothing that leads the process
-// to a real peer.
+// environment returns our environment plus the task's. It drops our RAYGO_ variables, which could
+// lead to a real peer.
 func environment(task map[string]string) []string {
 	var env []string
 	for _, kv := range os.Environ() {

@@ -13,8 +13,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// pythonWorker is the command of a worker of a program with Python code. It runs the modules that
-// the bundle has, not what has become of them since. Its files go to dir.
+// pythonWorker returns the worker command for a program with Python code. It runs the modules as
+// they are in the bundle, not as they are now. Its files go to dir.
 func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut io.Writer) (*exec.Cmd, error) {
 	f, err := os.Open(spec.Program)
 	if err != nil {
@@ -43,7 +43,7 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 	return r.command(ctx, c), nil
 }
 
-// room is a python.Room without walls: a replay has the rights of who asks for it.
+// room is a python.Room without isolation. A replay runs with the user's own rights.
 type room struct {
 	dir    string
 	env    []string

@@ -1,10 +1,8 @@
-// Package replay owns running one attempt of a task again: it starts a worker of
-// the same program, speaks the peer's side of the protocol to it, hands it the
-// one call with the same arguments, and prints what comes of it.
+// Package replay runs one attempt of a task again. It starts a worker of the same program, acts as
+// its peer, sends it the call with the same arguments, and prints the result.
 //
-// The worker takes the path that it takes under a real peer, so that what
-// happened there happens here. It is alone: tasks that the call submits are
-// refused.
+// The worker runs the same code as under a real peer. But there is no cluster, so any tasks that
+// the call submits are refused.
 package replay
 
 import (
@@ -210,8 +208,8 @@ func (s *session) handle(t ipc.Type, payload []byte) (done bool, err error) {
 	return false, nil
 }
 
-// appendReady answers for objects: what the call put, and for all else that a
-// replay has nothing else.
+// appendReady answers a request for objects. Only those that the call put are available; the others
+// fail.
 func (s *session) appendReady(b []byte, ids []raygo.ObjectID) []byte {
 	for _, id := range ids {
 		v, ok := s.values[id]

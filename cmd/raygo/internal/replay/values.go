@@ -50,8 +50,7 @@ func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, e
 	return v, nil
 }
 
-// value makes the value of an object of what a ReplaySpec holds: a format byte
-// and bytes.
+// value converts a value of a ReplaySpec: a format byte, followed by the bytes.
 func (a *arena) value(id raygo.ObjectID, b []byte) (ipc.Value, error) {
 	if len(b) == 0 {
 		return ipc.Value{}, fmt.Errorf("the value of %s is not kept any more", id)

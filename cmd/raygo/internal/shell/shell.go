@@ -1,5 +1,5 @@
-// Package shell owns commands that run over a cluster: one for each input, at most so
-// many under way, and what they wrote in the order of the inputs.
+// Package shell runs a command on a cluster once for each input. It limits how many run at a time,
+// and returns their output in the order of the inputs.
 package shell
 
 import (
@@ -20,7 +20,7 @@ const (
 	AsText = "text"
 )
 
-// Forms are all of them.
+// Forms lists the valid values of Options.As.
 var Forms = []string{AsAuto, AsFile, AsText}
 
 // Options say what is run, and how.
@@ -45,7 +45,7 @@ type Result struct {
 // OK reports whether the command ran and succeeded.
 func (r *Result) OK() bool { return r.Fault == nil && r.Code == 0 }
 
-// ErrHalted is the end of commands that were not run any more.
+// ErrHalted is the fault of commands that Options.Halt cancelled.
 var ErrHalted = errors.New("cancelled because another command failed")
 
 // maxWindow bounds commands under way.
@@ -72,8 +72,8 @@ type pending struct {
 	fault error
 }
 
-// Run runs a command for each input and gives each result to done, in order. ctx is
-// that of a session. An error is one of done, or of reading the inputs.
+// Run runs a command for each input, and passes each result to done, in order. ctx must carry a
+// session. An error from done or inputs ends the run; a failed command is only a Result.
 func Run(ctx context.Context, o Options, inputs iter.Seq2[string, error], done func(*Result) error) error {
 	window, err := windowFor(ctx, &o)
 	if err != nil {
@@ -148,7 +148,7 @@ func (p *pending) submit(ctx context.Context, task *raygo.Task2[Call, []byte, En
 	p.ref = task.RemoteArgs(ctx, raygo.Val(p.call), body)
 }
 
-// end waits for the command, and runs it again if it failed and may be.
+// end waits for the command, and retries it after a failure, up to retries times.
 func (p *pending) end(ctx context.Context, task *raygo.Task2[Call, []byte, Ended], retries int, halted bool) *Result {
 	r := &Result{Input: p.input, Fault: p.fault}
 	if p.fault != nil {

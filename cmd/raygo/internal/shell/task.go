@@ -32,7 +32,7 @@ type Call struct {
 // Ended is how a command ended.
 type Ended struct {
 	Code   int    // exit code; 128 and the signal's number if a signal ended it
-	Why    string // what else there is to say
+	Why    string // details of an abnormal end
 	Out    []byte
 	Err    []byte
 	Peer   string
@@ -43,8 +43,8 @@ type Ended struct {
 // finish is how long a command gets to end after SIGTERM.
 const finish = 2 * time.Second
 
-// runCommand is what a worker does. That a command fails is no failure of the task:
-// it ran, and is not run again for it.
+// runCommand runs one command in a worker. A failed command is a normal result, so raygo does not
+// retry the task.
 func runCommand(ctx context.Context, c Call, body []byte) (Ended, error) {
 	began := time.Now()
 	e := Ended{Peer: raygo.Info(ctx).Peer}
@@ -66,7 +66,7 @@ func runCommand(ctx context.Context, c Call, body []byte) (Ended, error) {
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = dir, out, errOut, environ(os.Environ())
 	cmd.Cancel = func() error {
 		endRest(syscall.SIGTERM)
-		return os.ErrProcessDone // what became of it is told by its end
+		return os.ErrProcessDone // let Wait report the exit status
 	}
 	cmd.WaitDelay = finish
 	// A parent-death signal is sent when the thread that started the process ends.
@@ -97,8 +97,8 @@ func runCommand(ctx context.Context, c Call, body []byte) (Ended, error) {
 	return e, nil
 }
 
-// fill puts the input in the place of each {}, or at the end where there is none. A
-// single word is a line for the shell, in which the input is one word.
+// fill replaces each {} with the input, or appends the input if there is no {}. A single word is a
+// shell line, so the input is quoted there.
 func fill(words []string, input string) []string {
 	line := len(words) == 1
 	if line {
@@ -121,7 +121,7 @@ func fill(words []string, input string) []string {
 	return out
 }
 
-// quote makes one word of the shell of s, which is left as it is if it is one.
+// quote quotes s for the shell, if necessary.
 func quote(s string) string {
 	special := func(r rune) bool {
 		return !strings.ContainsRune("%+,-./:=@_", r) && (r > 'z' || !unicode.IsDigit(r) && !unicode.IsLetter(r))
@@ -132,7 +132,7 @@ func quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// environ is the worker's environment without what makes it a worker.
+// environ removes the RAYGO_ variables, so that a command does not act as a worker.
 func environ(all []string) []string {
 	var out []string
 	for _, kv := range all {
@@ -143,12 +143,12 @@ func environ(all []string) []string {
 	return out
 }
 
-// endRest signals what the command started. A worker's process group has nobody but
-// it and what its one task started.
+// endRest signals the processes that the command started. A worker's process group contains only
+// the worker and its task's processes.
 func endRest(sig syscall.Signal) {
 	self, group := os.Getpid(), syscall.Getpgrp()
 	if group != self {
-		return // not a worker's process: nothing of this group is ours to end
+		return // not a worker, so the group is not ours to signal
 	}
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range dirs {

@@ -20,17 +20,17 @@ type Snapshot struct {
 	Tasks  ipc.Summary       `json:"tasks"`
 }
 
-// size is the room for a frame; 0 is as much as it takes.
+// size is the space for a frame; 0 means unlimited.
 type size struct{ width, height int }
 
-// count is what tasks of one function, or of all, do.
+// count counts tasks by state, for one function or for all.
 type count struct {
 	name                            string
 	running, waiting, ended, failed int
 	rate                            float64 // ended and failed in a second, since the snapshot before
 }
 
-// running are the states of tasks that have begun.
+// running reports whether state is one of the running states.
 func running(state string) bool { return strings.HasPrefix(state, raygo.Running.String()) }
 
 func countOf(name string, states map[string]int) count {
@@ -50,7 +50,7 @@ func countOf(name string, states map[string]int) count {
 	return c
 }
 
-// counts are those of each function, the busiest first, and of all together.
+// counts returns the counts of each function, busiest first, and their sum.
 func counts(now, before *Snapshot) (each []count, all count) {
 	was := map[string]count{}
 	var over time.Duration
@@ -63,7 +63,7 @@ func counts(now, before *Snapshot) (each []count, all count) {
 	for _, g := range now.Tasks.Groups {
 		c := countOf(g.FuncName, g.States)
 		if w := was[c.name]; over > 0 {
-			// What is kept of tasks that ended is bounded: the count may fall.
+			// The count can fall, because peers forget old tasks.
 			c.rate = max(0, float64(c.ended+c.failed-w.ended-w.failed)/over.Seconds())
 		}
 		all.running, all.waiting, all.ended, all.failed, all.rate = all.running+c.running, all.waiting+c.waiting,
@@ -77,7 +77,7 @@ func counts(now, before *Snapshot) (each []count, all count) {
 	return each, all
 }
 
-// frame is what is shown of a snapshot, in lines that fit.
+// frame renders a snapshot as lines that fit room.
 func frame(now, before *Snapshot, room size) []string {
 	peers := slices.Clone(now.Status.Nodes.Rows)
 	slices.SortFunc(peers, func(a, b ipc.NodeRow) int {
@@ -88,7 +88,7 @@ func frame(now, before *Snapshot, room size) []string {
 
 	peersMost, functionsMost := len(peers), len(functions)
 	if room.height > 0 {
-		// Two tables, each with a head, a line for what was left out, and one before it.
+		// Each of the two tables needs a blank line, a header, and a line for omitted rows.
 		peersMost, functionsMost = split(max(2, room.height-len(lines)-6), peersMost, functionsMost)
 	}
 	lines = append(lines, table("peers", peers, peersMost, peerColumns)...)
@@ -104,8 +104,8 @@ func frame(now, before *Snapshot, room size) []string {
 	return lines
 }
 
-// split shares so many lines between two tables: each gets what it wants if the
-// other one does not want it, else half.
+// split divides lines between two tables that want a and b. Each gets half, plus what the other
+// does not need.
 func split(lines, a, b int) (int, int) {
 	half := lines / 2
 	switch {
@@ -220,7 +220,7 @@ func table[R any](what string, rows []R, most int, columns []show.Column[R]) []s
 	return lines
 }
 
-// plain writes a frame for whoever reads no escape sequences.
+// plain writes a frame without escape sequences.
 func plain(w io.Writer, lines []string) error {
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err

@@ -1,5 +1,4 @@
-// Package top owns the live view of a cluster: what it shows, when it asks for it,
-// and the terminal while it is on.
+// Package top shows a live view of a cluster in the terminal.
 package top
 
 import (
@@ -22,14 +21,12 @@ const LeastInterval = 100 * time.Millisecond
 
 // Options say what is asked, and how it is shown.
 type Options struct {
-	// Ask is one question to the cluster. Again tries to find a peer anew after it
-	// failed.
+	// Ask fetches one snapshot. Again reconnects after Ask has failed.
 	Ask   func(ctx context.Context) (*Snapshot, error)
 	Again func(ctx context.Context) error
 	// Interval is the time from one frame to the next, if answers take less.
 	Interval time.Duration
-	// Frames is how many there are; 0 means as many as come until ctx ends or the
-	// user quits.
+	// Frames is the number of frames to show; 0 means until ctx ends or the user quits.
 	Frames int
 	// Value, if set, writes a snapshot in place of a frame.
 	Value func(s *Snapshot) error
@@ -54,8 +51,8 @@ func Run(ctx context.Context, in *os.File, out io.Writer, o Options) error {
 	return loop(ctx, o, nil, show, func(error) error { return nil })
 }
 
-// loop asks and shows. redraw shows the last snapshot again; failed tells of an
-// answer that did not come, after which it goes on trying.
+// loop fetches and shows snapshots. A signal on redraw shows the last one again. If a query fails,
+// it calls failed and keeps trying.
 func loop(
 	ctx context.Context, o Options, redraw <-chan os.Signal, show func(now, before *Snapshot) error,
 	failed func(error) error,
@@ -101,16 +98,16 @@ func loop(
 	}
 }
 
-// What a terminal is told.
+// Terminal escape sequences.
 const (
 	enter   = "\x1b[?1049h\x1b[?25l" // another screen, no cursor
 	leave   = "\x1b[?25h\x1b[?1049l"
 	home    = "\x1b[H"
-	endLine = "\x1b[K\r\n" // and the rest of the line is empty
-	rest    = "\x1b[J"     // of the screen is
+	endLine = "\x1b[K\r\n" // clear the rest of the line
+	rest    = "\x1b[J"     // clear the rest of the screen
 )
 
-// onScreen shows frames on a terminal, which is as it was afterwards.
+// onScreen shows frames on a terminal, and restores it afterwards.
 func onScreen(ctx context.Context, in, out *os.File, o Options) (err error) {
 	ctx, quit := context.WithCancel(ctx)
 	defer quit()
