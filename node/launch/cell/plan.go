@@ -10,7 +10,7 @@ import (
 // it was started to be one.
 const Name = "raygo-cell"
 
-// Same, as Plan.User, runs workers as the peer's user.
+// Same is the Plan.User that runs workers as the peer's user.
 const Same = -1
 
 // Plan says what the workers of a cell may reach.
