@@ -2,6 +2,7 @@ package raygo
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"reflect"
@@ -88,7 +89,7 @@ func codecFor(t reflect.Type) *codec {
 
 // rawSize returns the size of t if slices of t travel as raw memory, else 0.
 func rawSize(t reflect.Type) uintptr {
-	if carriesItself(t) {
+	if carriesItself(t) || narrow(t) {
 		return 0
 	}
 	switch t.Kind() {
@@ -98,6 +99,28 @@ func rawSize(t reflect.Type) uintptr {
 		return t.Size()
 	}
 	return 0
+}
+
+// narrow reports whether t is an int or uint of 32 bits. As memory those always have 64 bits, so a
+// 32-bit program sends slices of them in CBOR, and converts those that it receives.
+func narrow(t reflect.Type) bool {
+	return (t.Kind() == reflect.Int || t.Kind() == reflect.Uint) && t.Size() < 8
+}
+
+func (c *codec) decodeNarrow(p unsafe.Pointer, b []byte) error {
+	s, kind := reflect.MakeSlice(c.typ, len(b)/8, len(b)/8), c.typ.Elem().Kind()
+	for i := range s.Len() {
+		v := binary.NativeEndian.Uint64(b[8*i:])
+		negative := kind == reflect.Int && int64(v) < 0
+		if negative {
+			v = ^v
+		}
+		if !storeInt(kind, s.Index(i).Addr().UnsafePointer(), negative, v) {
+			return fmt.Errorf("decode %s: element %d overflows this machine's 32 bits; use %s64", c.typ, i, kind)
+		}
+	}
+	reflect.NewAt(c.typ, p).Elem().Set(s)
+	return nil
 }
 
 // sliceHeader is the memory layout of a slice.
@@ -227,6 +250,9 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 }
 
 func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
+	if c.raw == 0 && c.typ.Kind() == reflect.Slice && narrow(c.typ.Elem()) && len(b)%8 == 0 {
+		return c.decodeNarrow(p, b)
+	}
 	if c.raw == 0 || len(b)%int(c.raw) != 0 {
 		return fmt.Errorf("decode %s: a raw slice of %d bytes does not fit that type", c.typ, len(b))
 	}

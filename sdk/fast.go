@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 	"unsafe"
 )
@@ -153,7 +154,7 @@ func readFast(b []byte, k reflect.Kind, p unsafe.Pointer) bool {
 // storeInt stores arg, or ^arg when negative, if kind k can hold it.
 func storeInt(k reflect.Kind, p unsafe.Pointer, negative bool, arg uint64) bool {
 	if k >= reflect.Uint {
-		bits := [...]uint{64, 8, 16, 32, 64}[k-reflect.Uint]
+		bits := [...]uint{strconv.IntSize, 8, 16, 32, 64}[k-reflect.Uint]
 		if negative || bits < 64 && arg>>bits != 0 {
 			return false
 		}
@@ -169,7 +170,7 @@ func storeInt(k reflect.Kind, p unsafe.Pointer, negative bool, arg uint64) bool 
 		}
 		return true
 	}
-	bits := [...]uint{64, 8, 16, 32, 64}[k-reflect.Int]
+	bits := [...]uint{strconv.IntSize, 8, 16, 32, 64}[k-reflect.Int]
 	if arg>>(bits-1) != 0 {
 		return false
 	}

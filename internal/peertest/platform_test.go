@@ -2,6 +2,7 @@ package peertest_test
 
 import (
 	"context"
+	"math"
 	"os"
 	"os/exec"
 	"runtime"
@@ -17,6 +18,32 @@ import (
 var archOf = raygo.Func0(arch)
 
 func arch(context.Context) (string, error) { return runtime.GOOS + "/" + runtime.GOARCH, nil }
+
+var addToEach = raygo.Func2(addToEachFn)
+
+func addToEachFn(_ context.Context, all []int, n int) (sums []int, _ error) {
+	for _, v := range all {
+		sums = append(sums, v+n)
+	}
+	return sums, nil
+}
+
+// intsTravel sends ints to a 32-bit peer and back. One that does not fit is an error.
+func intsTravel(ctx context.Context, t *testing.T, peer string) {
+	t.Helper()
+	add := addToEach.Options(on(peer))
+	for _, n := range []int{1, 100_000} { // in a frame, and through the store
+		got, err := raygo.Get(ctx, add.Remote(ctx, slices.Repeat([]int{-5, 7, 1 << 30}, n), 1))
+		if err != nil || !slices.Equal(got, slices.Repeat([]int{-4, 8, 1<<30 + 1}, n)) {
+			t.Errorf("%d ints come back as %v: %v", 3*n, got[:min(3, len(got))], err)
+		}
+	}
+	for _, ref := range []raygo.Ref[[]int]{add.Remote(ctx, []int{math.MaxInt}, 0), add.Remote(ctx, nil, math.MaxInt)} {
+		if got, err := raygo.Get(ctx, ref); err == nil || !strings.Contains(err.Error(), "overflows") {
+			t.Errorf("an int of 64 bits gives %v, %v", got, err)
+		}
+	}
+}
 
 // A cluster of two platforms, of which this machine runs both: with a build for
 // each, tasks run on both peers, each from its own; with one, the other peer
@@ -72,6 +99,7 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 		if fetched < size {
 			t.Errorf("it fetched %d bytes, the program has %d", fetched, size)
 		}
+		intsTravel(ctx, t, ids[1])
 		// Values that are memory of the store go both ways.
 		b, err := raygo.Get(ctx, makeBytes.Options(on(ids[1])).Remote(ctx, 3<<20))
 		if err != nil || len(b) != 3<<20 {
