@@ -29,12 +29,13 @@ type Files struct {
 	dir   string
 	limit int64
 
-	mu    sync.Mutex // guards all below
-	jobs  map[raygo.JobID]*kept
-	order []*segment // the oldest first
-	size  int64      // on disk
-	next  uint64     // number of the next segment
-	spare []byte     // room for the next batch
+	mu      sync.Mutex // guards all below
+	jobs    map[raygo.JobID]*kept
+	emptied map[raygo.JobID]*kept // running jobs whose segments were all removed
+	order   []*segment            // the oldest first
+	size    int64                 // on disk
+	next    uint64                // number of the next segment
+	spare   []byte                // room for the next batch
 }
 
 // kept is what the archive holds in memory about a job.
@@ -43,6 +44,7 @@ type kept struct {
 	row      ipc.JobRow
 	told     int // attempts that were added or lost so far
 	segments []*segment
+	running  bool // more is to come
 }
 
 type segment struct {
@@ -77,7 +79,7 @@ func Open(dir string, limit int64) (*Files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the history: %w", err)
 	}
-	a := &Files{dir: dir, limit: limit, jobs: map[raygo.JobID]*kept{}}
+	a := &Files{dir: dir, limit: limit, jobs: map[raygo.JobID]*kept{}, emptied: map[raygo.JobID]*kept{}}
 	for _, name := range names {
 		var number uint64
 		var text string
@@ -169,13 +171,22 @@ func (a *Files) Job(row *ipc.JobRow, counts ...Count) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	k := a.jobs[id]
+	k := a.toWrite(id)
 	if k == nil {
 		k = &kept{id: id}
 		a.jobs[id] = k
 	}
-	k.row = *row
+	k.row, k.running = *row, row.Ended.IsZero()
 	return a.write(k, k.state(nil, counts))
+}
+
+// toWrite finds a job that is about to get a segment. mu is held.
+func (a *Files) toWrite(id raygo.JobID) *kept {
+	if k := a.emptied[id]; k != nil {
+		delete(a.emptied, id)
+		a.jobs[id] = k
+	}
+	return a.jobs[id]
 }
 
 func (k *kept) state(b []byte, counts []Count) []byte {
@@ -187,7 +198,7 @@ func (k *kept) state(b []byte, counts []Count) []byte {
 func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	k := a.jobs[job]
+	k := a.toWrite(job)
 	if k == nil {
 		return fmt.Errorf("keep what job %s did: the archive does not know the job", job)
 	}
@@ -255,7 +266,9 @@ func (a *Files) makeRoom(but *segment) error {
 		k := s.job
 		k.segments = slices.DeleteFunc(k.segments, func(o *segment) bool { return o == s })
 		if len(k.segments) == 0 && (but == nil || but.job != k) {
-			delete(a.jobs, k.id)
+			if delete(a.jobs, k.id); k.running && len(a.emptied) < MaxJobs {
+				a.emptied[k.id] = k
+			}
 		}
 	}
 	return nil

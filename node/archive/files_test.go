@@ -184,6 +184,20 @@ func TestTheOldestGoes(t *testing.T) {
 	}
 }
 
+func TestAQuietJobGoesOnAfterABusyOnePushedItOut(t *testing.T) {
+	a, quiet, busy := open(t, t.TempDir(), 256<<10), raygo.NewJobID(), raygo.NewJobID()
+	must(t, a.Job(begun(quiet)))
+	must(t, a.Add(quiet, attempts(quiet, 0, 3), 0))
+	must(t, a.Job(begun(busy)))
+	for i := range 50 {
+		must(t, a.Add(busy, attempts(busy, 2000*i, 2000), 0))
+	}
+	must(t, a.Add(quiet, attempts(quiet, 3, 2), 0))
+	if got, missing := read(t, a, quiet); len(got) != 2 || missing != 3 {
+		t.Errorf("%d attempts and %d that are missing, want 2 and 3", len(got), missing)
+	}
+}
+
 func TestManySmallJobsAreBounded(t *testing.T) {
 	a := open(t, t.TempDir(), 1<<30)
 	for range MaxJobs + 5 {
