@@ -53,8 +53,9 @@ func (t *Tracer) Attempt(e *msg.Ended, cl *history.Class) {
 	r.Failure = nil // it can be large
 	why, kind := "", ""
 	if e.State == raygo.Failed {
-		if kind = e.Failure.Code.String(); e.Failure.Failure != nil || e.Failure.Bytes != nil {
-			why = otlp.Clip(history.FailureOf(&e.Failure).Error())
+		kind = e.Failure.Code.String()
+		if f := history.FailureOf(&e.Failure); f != nil { // a worker may send bytes that do not decode
+			why = otlp.Clip(f.Error())
 		}
 	}
 	peer := cmp.Or(e.Peer, t.id)
