@@ -59,7 +59,7 @@ func (w *worker) run(env map[string]string) {
 	}
 	spec := launch.Spec{
 		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.dir,
-		Driver: w.job.env, Away: w.job.guest,
+		Driver: w.job.env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0,
 		Name: fmt.Sprintf("worker-%d", w.id), Trusted: w.job.trusted(),
 		Cleanup: ipc.CleanupOf(w.job.cleanup),
 		Output:  func(stderr bool, line []byte) { w.output(stderr, line) },

@@ -101,6 +101,8 @@ type Spec struct {
 	Memory int64
 	// GPUIDs become CUDA_VISIBLE_DEVICES.
 	GPUIDs []string
+	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
+	PeerHasGPUs bool
 	// Dir is the working directory. Default: the worker's temporary directory.
 	Dir string
 	// Args follow the program's name.

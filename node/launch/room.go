@@ -105,7 +105,7 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 		} else if _, err := os.Stat(s.Program.Name()); err == nil {
 			p.Keep = append(p.Keep, s.Program.Name()) // programs that start themselves do so by name
 		}
-		if len(s.GPUIDs) > 0 {
+		if s.PeerHasGPUs { // the cell also serves the job's later workers, which may be given one
 			p.Groups = deviceGroups()
 		}
 	}
