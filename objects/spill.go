@@ -102,7 +102,11 @@ func (sp *spiller) pause() {
 	d := min(firstBackoff<<min(sp.retries, 10), lastBackoff)
 	sp.retries++
 	sp.notBefore = time.Now().Add(d)
-	sp.wake = time.AfterFunc(d, sp.work.Broadcast)
+	sp.wake = time.AfterFunc(d, func() {
+		sp.work.L.Lock() // or a worker that has just read the clock would miss this
+		defer sp.work.L.Unlock()
+		sp.work.Broadcast()
+	})
 }
 
 // spilled notes that a copy is on disk.

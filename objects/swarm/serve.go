@@ -183,10 +183,7 @@ func (v *served) take(h head, body []byte) (err error) {
 			return err
 		}
 	}
-	if may := v.s.cfg.May; may != nil && !may(v.from, j.key) {
-		v.answer(h.id, typeNotFound, refusal{}.append)
-		return nil
-	}
+	may := v.s.cfg.May == nil || v.s.cfg.May(v.from, j.key)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.queue) >= maxQueue || v.credit+blocks > maxCredit || len(v.notes) > maxNotes {
@@ -195,6 +192,10 @@ func (v *served) take(h head, body []byte) (err error) {
 		}
 		v.s.refuse()
 		v.note(h.id, typeBusy, refusal{}.append)
+		return nil
+	}
+	if !may {
+		v.note(h.id, typeNotFound, refusal{}.append)
 		return nil
 	}
 	v.credit += blocks

@@ -64,3 +64,5 @@ func (k *storeSink) pin(ctx context.Context) error {
 	_, err := k.store.Pin(ctx, []raygo.ObjectID{k.id})
 	return err
 }
+
+func (k *storeSink) unpin() { k.store.Unpin(k.id) }

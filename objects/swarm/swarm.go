@@ -123,6 +123,9 @@ func (s *Swarm) result(ctx context.Context, f *flight, c *caller) (res Result, a
 	case f.err != nil:
 		return Result{}, false, f.err
 	case w.CID.Defined() && f.res.CID.Defined() && !w.CID.Equals(f.res.CID):
+		if p, ok := f.sink.(pinner); ok && w.Pin && !f.res.Present && !c.missed {
+			p.unpin() // the commit has pinned it for this caller
+		}
 		return Result{}, false, fmt.Errorf("fetch %s: it was fetched as %s, not %s: %w",
 			w.key(), f.res.CID, w.CID, ErrCorrupt)
 	case w.Pin && (f.res.Present || c.missed):

@@ -97,4 +97,5 @@ type Sink interface {
 // pinner is a Sink whose object can be pinned later.
 type pinner interface {
 	pin(ctx context.Context) error
+	unpin()
 }
