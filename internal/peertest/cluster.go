@@ -320,7 +320,7 @@ func (p *Process) end() {
 		p.Resume()
 	}
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // the second one stops at once
+	_ = p.cmd.Process.Signal(syscall.SIGINT) // a second signal stops it at once; two equal ones can merge
 	select {
 	case err := <-p.ended:
 		p.log(err)
