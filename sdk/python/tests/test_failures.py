@@ -1,8 +1,10 @@
+import ctypes
 import dataclasses
 import io
 import linecache
 import os
 import pickle
+import resource
 import signal
 import sys
 import threading
@@ -77,6 +79,17 @@ def test_a_crash_is_retried(leave):
     crash = raygo.remote(lambda: attempt() or leave(1))
     assert raygo.get(crash.remote()) == 1
     assert isinstance(error_of(crash.options(max_retries=0).remote()), exceptions.WorkerCrashedError)
+
+
+def test_a_crash_in_native_code_shows_where_it_was_called(monkeypatch):
+    @raygo.remote(max_retries=0)
+    def culprit():
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        ctypes.string_at(0)
+
+    monkeypatch.setattr(sys, "stderr", io.StringIO())
+    assert "segmentation fault" in str(error_of(culprit.remote()))
+    eventually(lambda: " in culprit" in sys.stderr.getvalue())
 
 
 @pytest.mark.parametrize("force", [False, True])

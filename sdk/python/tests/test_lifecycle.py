@@ -65,6 +65,14 @@ def test_a_worker_shows_its_task_in_ps(no_session):
     eventually(lambda: title(pid) == "ray::IDLE")
 
 
+def test_an_uncaught_error_shows_only_the_program_and_says_what_raygo_lacks(tmp_path):
+    with program(tmp_path, "import ray.data") as process:
+        _, err = process.communicate(timeout=DEADLINE)
+    assert process.returncode == 1
+    assert re.findall('File "(.*)"', err) == [str(tmp_path / "main.py")]
+    assert "Ray's tasks only" in err
+
+
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 @pytest.mark.parametrize("standing", [False, True])
 def test_no_process_outlives_a_driver(tmp_path, monkeypatch, request, how, standing):

@@ -7,19 +7,12 @@ import threading
 import time
 
 import pytest
+from waiting import eventually
 
 import raygo
 from raygo.util import state
 
 pytestmark = pytest.mark.usefixtures("session")
-
-
-def eventually(answer):
-    deadline = time.monotonic() + 60
-    while not (found := answer()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return found
 
 
 def test_as_completed_does_not_wait_for_the_first_ref():

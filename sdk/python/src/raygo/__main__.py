@@ -7,15 +7,29 @@ usage: python -m raygo SCRIPT [ARGUMENT...]
 from __future__ import annotations
 
 import os
+import re
 import runpy
 import sys
+from types import TracebackType
 
 from . import _alias
+
+_earlier_hook = sys.excepthook
+
+
+def _report(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+    """Show an uncaught error without the frames that started the program."""
+    while trace and (trace.tb_frame.f_globals is vars(runpy) or trace.tb_frame.f_globals is globals()):
+        trace = trace.tb_next
+    _earlier_hook(kind, error.with_traceback(trace), trace)
+    if isinstance(error, (ImportError, AttributeError)) and re.search(r"(module|named|from) 'ray(go)?[.']", str(error)):
+        print("raygo has Ray's tasks only: no actors, placement groups, Data, Train, Tune or Serve.", file=sys.stderr)
 
 
 def main() -> None:
     """Run the program that the command line names."""
     _alias.install()
+    sys.excepthook = _report
     match sys.argv[1:]:
         case ["-h" | "--help"]:
             print(__doc__)

@@ -7,6 +7,7 @@ one that runs with SIGINT, which also ends a sleep or a system call.
 from __future__ import annotations
 
 import contextlib
+import faulthandler
 import gc
 import io
 import os
@@ -217,6 +218,7 @@ def main() -> NoReturn:
         sys.exit("a raygo peer starts its workers itself")
     sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
     sock.set_inheritable(False)
+    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)
     if os.environ.get(_alias.VARIABLE):
