@@ -31,13 +31,16 @@ const (
 
 // Adapt adjusts GOMAXPROCS until ctx ends, then restores the default. Call it once, and only in a
 // dedicated peer process. It does nothing if there is one CPU or the user has set GOMAXPROCS.
-func Adapt(ctx context.Context) {
+func Adapt(ctx context.Context) { adapt(ctx, cpuTime) }
+
+// adapt is Adapt with a given meter of CPU time.
+func adapt(ctx context.Context, meter func() time.Duration) {
 	if runtime.GOMAXPROCS(0) == 1 || os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
 	defer runtime.SetDefaultGOMAXPROCS()
 	g := governor{wide: true}
-	at, used := time.Now(), cpuTime()
+	at, used := time.Now(), meter()
 	next := time.NewTimer(look)
 	defer next.Stop()
 	var inUse <-chan struct{} // set only while resting
@@ -48,7 +51,7 @@ func Adapt(ctx context.Context) {
 		case <-inUse:
 		case <-next.C:
 		}
-		now, u := time.Now(), cpuTime()
+		now, u := time.Now(), meter()
 		little := u-used < look/10
 		switch was := g.wide; {
 		case inUse != nil: // an average over a long rest says little about the present

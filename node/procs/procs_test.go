@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -62,6 +63,11 @@ func TestLookForgets(t *testing.T) {
 	}
 }
 
+func TestWorkCountsAsCPUTime(t *testing.T) {
+	before := cpuTime()
+	until(t, "this loop has used CPU time", func() bool { return cpuTime()-before >= look })
+}
+
 // The process itself: little to do, much, and the end.
 func TestAdapt(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "") // the environment of the tests is not the user's word
@@ -72,14 +78,16 @@ func TestAdapt(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var adapting sync.WaitGroup
-	adapting.Go(func() { Adapt(ctx) })
+	// A busy machine never gives this process most of a CPU, so the test adds to what is measured.
+	var load atomic.Int64
+	adapting.Go(func() { adapt(ctx, func() time.Duration { return cpuTime() + time.Duration(load.Load()) }) })
 	defer adapting.Wait()
 	defer stop()
 	until(t, "it runs on one CPU", func() bool { time.Sleep(look); return runtime.GOMAXPROCS(0) == 1 })
 	if all > 1 {
 		until(t, "it runs on all CPUs while there is much to do", func() bool {
-			for end := time.Now().Add(look); time.Now().Before(end); { // this is the load
-			}
+			load.Add(int64(time.Second))
+			time.Sleep(look)
 			return runtime.GOMAXPROCS(0) == all
 		})
 	}
