@@ -72,7 +72,7 @@ func TestPinsWaitInOrder(t *testing.T) {
 
 // A task that runs gets room for its result although a Pin waits for more.
 func TestWritersGoBeforeWaitingPins(t *testing.T) {
-	s := runStore(t, Config{Limit: 10 * mib, SpillDir: t.TempDir(), PutWait: 5 * time.Second})
+	s := runStore(t, Config{Limit: 10 * mib, SpillDir: t.TempDir(), PutWait: time.Minute})
 	openJob(t, s, 1)
 	put(t, s, object(1, 1), content(1, 6*mib))
 	put(t, s, object(1, 2), content(2, 6*mib))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raygo/raygo"
@@ -192,18 +193,20 @@ func TestSpillFilesAreRemoved(t *testing.T) {
 
 // behaviour 155: a full disk is an error in bounded time.
 func TestOutOfDisk(t *testing.T) {
-	disk := newFaulty(t)
-	disk.share = func() float64 { return 0.96 }
-	s := runStore(t, Config{Limit: 2 * mib, DiskHigh: 0.95, PutWait: 100 * time.Millisecond, storage: disk})
-	openJob(t, s, 1)
-	put(t, s, object(1, 1), content(1, 2*mib))
-	if err := s.PutBytes(t.Context(), object(1, 2), content(2, mib)); !errors.Is(err, ErrOutOfDisk) {
-		t.Errorf("put with a full disk: %v", err)
-	}
-	if !bytes.Equal(readAll(t, s, object(1, 1)), content(1, 2*mib)) {
-		t.Error("the first object changed")
-	}
-	checkBooks(t, s)
+	synctest.Test(t, func(t *testing.T) { // in virtual time, the spill fails before PutWait is over
+		disk := newFaulty(t)
+		disk.share = func() float64 { return 0.96 }
+		s := runStore(t, Config{Limit: 2 * mib, DiskHigh: 0.95, PutWait: 100 * time.Millisecond, storage: disk})
+		openJob(t, s, 1)
+		put(t, s, object(1, 1), content(1, 2*mib))
+		if err := s.PutBytes(t.Context(), object(1, 2), content(2, mib)); !errors.Is(err, ErrOutOfDisk) {
+			t.Errorf("put with a full disk: %v", err)
+		}
+		if !bytes.Equal(readAll(t, s, object(1, 1)), content(1, 2*mib)) {
+			t.Error("the first object changed")
+		}
+		checkBooks(t, s)
+	})
 }
 
 // behaviour 158: an object is there while it is being spilled.

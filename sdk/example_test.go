@@ -180,7 +180,7 @@ func ExampleTask1_Options() {
 
 // A deadline of the context bounds Get; the task goes on.
 func ExampleGet_timeout() {
-	ref := Patient.Remote(ctx, 50*time.Millisecond)
+	ref := Patient.Remote(ctx, time.Second)
 	short, cancel := context.WithTimeout(ctx, time.Millisecond)
 	defer cancel()
 	_, err := raygo.Get(short, ref)

@@ -93,7 +93,7 @@ func TestMainEndsOnASignal(t *testing.T) {
 // behaviour 35
 func TestGetCanBeGivenUpAnyTime(t *testing.T) {
 	c := soon(t)
-	ref := slow.Remote(c, 30*time.Second)
+	ref := slow.Remote(c, time.Hour)
 	var wg sync.WaitGroup
 	for g := range 4 {
 		wg.Go(func() {

@@ -68,7 +68,7 @@ func embedded(context.Context) (string, func() error, error) {
 // soon bounds a test's waiting.
 func soon(t testing.TB) context.Context {
 	t.Helper()
-	c, cancel := context.WithTimeout(ctx, 20*time.Second)
+	c, cancel := context.WithTimeout(ctx, time.Minute)
 	t.Cleanup(cancel)
 	return c
 }

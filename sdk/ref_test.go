@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -23,6 +25,7 @@ var (
 	sumAll   = raygo.Func1(sumAllFn)
 	passRef  = raygo.Func1(passRefFn)
 	fibTask  *raygo.Task1[int, int]
+	gated    = raygo.Func1(gatedFn, raygo.NumCPUs(0))
 	slow     = raygo.Func1(slowFn, raygo.NumCPUs(0))
 	pair     = raygo.Func1(pairFn)
 	triple   = raygo.Func1(tripleFn, raygo.NumReturns(3))
@@ -76,6 +79,16 @@ func fibFn(ctx context.Context, n int) (int, error) {
 		return 0, err
 	}
 	return ns[0] + ns[1], nil
+}
+
+// gatedFn runs until a file exists.
+func gatedFn(ctx context.Context, path string) (bool, error) {
+	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+		if _, err := os.Stat(path); err == nil {
+			return true, nil
+		}
+	}
+	return false, context.Cause(ctx)
 }
 
 func slowFn(ctx context.Context, d time.Duration) (time.Duration, error) {
@@ -189,12 +202,16 @@ func TestSeveralResults(t *testing.T) {
 // behaviour 29, behaviour 30
 func TestGetTimeout(t *testing.T) {
 	c := soon(t)
-	ref := slow.Remote(c, 300*time.Millisecond)
+	gate := filepath.Join(t.TempDir(), "gate")
+	ref := gated.Remote(c, gate)
 	short, cancel := context.WithTimeout(c, 20*time.Millisecond)
 	defer cancel()
 	if _, err := raygo.Get(short, ref); !errors.Is(err, raygo.ErrGetTimeout) ||
 		!errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("early: %v", err)
+	}
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
 	}
 	if _, err := raygo.Get(c, ref); err != nil {
 		t.Fatalf("later: %v", err)
@@ -204,7 +221,7 @@ func TestGetTimeout(t *testing.T) {
 	if _, err := raygo.Get(poll, ref); err != nil {
 		t.Fatalf("poll of what is ready: %v", err)
 	}
-	if _, err := raygo.Get(poll, slow.Remote(c, time.Second)); !errors.Is(err, raygo.ErrGetTimeout) {
+	if _, err := raygo.Get(poll, slow.Remote(c, time.Hour)); !errors.Is(err, raygo.ErrGetTimeout) {
 		t.Fatalf("poll of what is not: %v", err)
 	}
 }

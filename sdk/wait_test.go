@@ -14,8 +14,8 @@ import (
 func TestWait(t *testing.T) {
 	c := soon(t)
 	var refs []raygo.Ref[time.Duration]
-	for _, d := range []time.Duration{600, 10, 10, 10} {
-		refs = append(refs, slow.Remote(c, d*time.Millisecond))
+	for _, d := range []time.Duration{time.Hour, 0, 0, 0} {
+		refs = append(refs, slow.Remote(c, d))
 	}
 	ready, pending, err := raygo.Wait(c, refs, 3)
 	if err != nil || !slices.Equal(ready, refs[1:]) || !slices.Equal(pending, refs[:1]) {
@@ -127,7 +127,7 @@ func TestWaitLoopAndAsCompleted(t *testing.T) {
 
 func TestWaitSeesWhatTheCallerChanged(t *testing.T) {
 	c := soon(t)
-	refs := []raygo.Ref[time.Duration]{slow.Remote(c, 0), slow.Remote(c, 5*time.Second), slow.Remote(c, 5*time.Second)}
+	refs := []raygo.Ref[time.Duration]{slow.Remote(c, 0), slow.Remote(c, time.Hour), slow.Remote(c, time.Hour)}
 	_, pending, err := raygo.Wait(c, refs, 1)
 	if err != nil || len(pending) != 2 {
 		t.Fatal(pending, err)

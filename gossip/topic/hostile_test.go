@@ -60,7 +60,8 @@ func liar(t *testing.T, victims ...*member) *member {
 	for _, v := range victims {
 		connect(t, m, v)
 		eventually(t, "the liar is connected", func() bool {
-			return len(m.t.posts[adverts].topic.ListPeers()) > 0 && v.t.Neighbours() > 0
+			return len(m.t.posts[adverts].topic.ListPeers()) > 0 && len(m.t.posts[events].topic.ListPeers()) > 0 &&
+				v.t.Neighbours() > 0
 		})
 	}
 	return m
@@ -98,11 +99,10 @@ func TestWhatMayNotBeSaidIsNotPassedOn(t *testing.T) {
 	l.publishRaw(t, events, raw(t, &post{Cluster: "test", Notice: &Notice{Kind: Joined, Incarnation: 5}}))
 	l.publishRaw(t, adverts, raw(t, &post{Cluster: "test", Advert: l.advert(7).Bytes()}))
 	eventually(t, "what is right is passed on", func() bool { return b.hears(l, 7) && len(b.told()) == 1 })
+	// Messages are checked in parallel, so a good one can overtake the bad ones.
+	eventually(t, "what is wrong is refused", func() bool { return a.counted(t, refusedKind) >= float64(len(bad)) })
 	if a.hears(b, 666) {
 		t.Error("an advert in another's name was believed")
-	}
-	if got := a.counted(t, refusedKind); got < float64(len(bad)) {
-		t.Errorf("%v refused of %d", got, len(bad)+1)
 	}
 	if got := b.counted(t, refusedKind); got != 0 {
 		t.Errorf("%v of them passed on", got)

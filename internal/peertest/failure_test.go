@@ -1,6 +1,7 @@
 package peertest_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -13,14 +14,24 @@ import (
 // elsewhere prefers a peer and takes another when that is gone.
 func elsewhere(peer string) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(peer, true)) }
 
-// running waits until so many tasks of restFor run on a peer.
+var stuck = raygo.Func1(stuckOn)
+
+// stuckOn does not end on the given peer, and ends at once on any other.
+func stuckOn(ctx context.Context, peer string) (string, error) {
+	if raygo.Info(ctx).Peer == peer {
+		<-ctx.Done()
+	}
+	return raygo.Info(ctx).Peer, ctx.Err()
+}
+
+// running waits until so many tasks run on a peer.
 func running(t *testing.T, c *peertest.Processes, peer string, n int) {
 	t.Helper()
 	waitFor(t, "the tasks run", func() bool {
 		var rows ipc.Rows[ipc.TaskRow]
 		c.Peer(0).Ask(&ipc.Query{
 			Op:      ipc.QueryTasks,
-			Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING", "peer_id=" + peer},
+			Filters: []string{"state=RUNNING", "peer_id=" + peer},
 		}, &rows)
 		return rows.Total == n
 	})
@@ -33,8 +44,8 @@ func TestKilledPeer(t *testing.T) {
 	c := peertest.Cluster(t, clusterSize)
 	ids := c.IDs()
 	ctx := c.Peer(0).Driver()
-	ref := rest.Options(elsewhere(ids[1])).Remote(ctx, time.Second)
-	alone := rest.Options(on(ids[1]), raygo.MaxRetries(0)).Remote(ctx, time.Second)
+	ref := stuck.Options(elsewhere(ids[1])).Remote(ctx, ids[1])
+	alone := stuck.Options(on(ids[1]), raygo.MaxRetries(0)).Remote(ctx, ids[1])
 	running(t, c, ids[1], 1)
 	c.Peer(1).Kill()
 	got, err := raygo.Get(ctx, ref)

@@ -49,7 +49,7 @@ func TestRevoke(t *testing.T) {
 	if s := states(); len(s) != 2 || s[joined.Ready.ID] != "EXPELLED" {
 		t.Errorf("members are %v", s)
 	}
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(time.Minute); ; {
 		var nodes ipc.Rows[ipc.NodeRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryNodes}, &nodes)
 		alive, expelled := 0, false

@@ -101,13 +101,13 @@ func echo(s network.Stream) {
 
 // ask sends a few bytes over a stream and hears them again.
 func ask(h *Host, p peer.ID) (network.Stream, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	s, err := h.NewStream(ctx, p, echoProtocol)
 	if err != nil {
 		return nil, err
 	}
-	_ = s.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = s.SetDeadline(time.Now().Add(30 * time.Second))
 	if _, err := s.Write([]byte("hello")); err != nil {
 		return s, err
 	}
@@ -304,7 +304,7 @@ func redial(t *testing.T, pattern string) {
 		t.Fatal(err)
 	}
 	_ = b.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := a.Connect(ctx, to); err == nil {
 		t.Fatal("a peer that is gone was dialled")

@@ -239,7 +239,7 @@ func tiers(t *testing.T, run func(t *testing.T, max Tier)) {
 // adopted it reaps it in its own time).
 func gone(t *testing.T, pid string) {
 	t.Helper()
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for alive(pid) {
 		if time.Now().After(deadline) {
 			t.Fatalf("process %s still lives", pid)

@@ -76,7 +76,10 @@ func (x *liar) join(t *testing.T, b *node) {
 	if err := say64(x.ctl, noteConfirm, 42); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the link is up", func() bool { return b.isUp(x.ID().String()) })
+	until(t, "the link has come up", func() bool { // it may be down again by now
+		e, _ := b.last(true)
+		return e.peer == x.ID().String()
+	})
 }
 
 // length is a frame's length alone.
@@ -87,7 +90,6 @@ func length(n uint32) []byte { return binary.BigEndian.AppendUint32(nil, n) }
 func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 	a, b := pair(t, func(c *Config) {
 		c.MaxRate = [2]int{1000, 1000}
-		c.Silence = 300 * time.Millisecond
 		c.Ping = 50 * time.Millisecond
 	})
 	if a.name > b.name {
@@ -156,8 +158,9 @@ func TestAPeerThatBreaksTheProtocolIsBanned(t *testing.T) {
 
 // A frame that is begun and never ends costs the link, not a buffer for ever.
 func TestAFrameThatDoesNotGoOnEndsTheLink(t *testing.T) {
+	t.Parallel()
 	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) {
-		c.Silence = 300 * time.Millisecond
+		c.Silence = time.Second // the pings below must come within it on a busy machine too
 		c.Ping = 50 * time.Millisecond
 	})
 	x := newLiar(t, b)
@@ -191,7 +194,8 @@ func TestASilentPeerLosesItsLink(t *testing.T) {
 // What a handshake may not be: another peer's name, nonsense, a stream too few,
 // or too many of them.
 func TestHandshakesThatLieAreRefused(t *testing.T) {
-	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) { c.Handshake = 300 * time.Millisecond })
+	t.Parallel()
+	b := newNode(t, keys(t, 9)[8], 0, func(c *Config) { c.Handshake = 2 * time.Second })
 	x := newLiar(t, b)
 	kind, body, err := x.hello(t, b, func(h *Hello) { h.Peer = b.name })
 	if err == nil && (kind != noteRefuse || !strings.Contains(decodeRefusal(body).Error(), "it says that it is peer")) {

@@ -238,6 +238,7 @@ func TestADroppedPeerKnowsWhyAndComesBack(t *testing.T) {
 // A peer that does not read costs a bounded buffer here: Send says when it is
 // full, blocks nobody, and in the end the link goes.
 func TestASlowReaderIsBounded(t *testing.T) {
+	t.Parallel()
 	stuck := make(chan struct{})
 	registry := prometheus.NewRegistry()
 	k := keys(t, 2)
@@ -359,11 +360,13 @@ func TestBulkStreamsAreBoundedAndEndWithTheLink(t *testing.T) {
 
 // A handler that takes its time does not cost the link, however long.
 func TestASlowHandlerDoesNotCostTheLink(t *testing.T) {
+	t.Parallel()
 	k := keys(t, 2)
 	a := newNode(t, k[0], 0, func(c *Config) { c.Ping = 20 * time.Millisecond })
-	b := newNode(t, k[1], 0, func(c *Config) { c.Silence, c.Ping = 300*time.Millisecond, 20*time.Millisecond })
+	b := newNode(t, k[1], 0, func(c *Config) { c.Silence, c.Ping = time.Second, 20*time.Millisecond })
 	stuck := make(chan struct{})
 	b.onFrame = func(string, Class, [][]byte) { <-stuck }
+	defer close(stuck)
 	connect(t, a, b)
 	if err := a.mesh.Send(b.name, Control, []byte("think")); err != nil {
 		t.Fatal(err)
@@ -375,9 +378,8 @@ func TestASlowHandlerDoesNotCostTheLink(t *testing.T) {
 		if handling && busy.IsZero() {
 			busy = time.Now()
 		}
-		return !busy.IsZero() && time.Since(busy) > 800*time.Millisecond
+		return !busy.IsZero() && time.Since(busy) > 2*time.Second
 	})
-	close(stuck)
 	if _, downs := b.last(false); downs != 0 {
 		t.Error("the link went down")
 	}

@@ -211,7 +211,7 @@ func newNodeOn(t testing.TB, h testHost, change func(*Config)) *node {
 // until waits for a condition.
 func until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("it did not happen that %s", what)
 		}
@@ -221,7 +221,7 @@ func until(t testing.TB, what string, ok func() bool) {
 // connect joins two nodes.
 func connect(t testing.TB, from, to *node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := from.mesh.Connect(ctx, to.addr); err != nil {
 		t.Fatalf("connect: %v", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,7 +71,7 @@ func TestALiarIsNotAskedAgain(t *testing.T) {
 			want := honest.put(object(1), data)
 			liar.put(object(1), data)
 			liar.meddle(lie)
-			honest.delay = 100 * time.Millisecond // the liar is asked first
+			honest.opens = func() bool { return c.Stats().Totals.Bans > 0 } // the liar is asked first
 			want.Holders = from("liar", "honest")
 			res := c.mustFetch(want, data)
 			if fmt.Sprint(res.From) != "[honest]" {
@@ -126,8 +127,11 @@ func TestAHolderStalls(t *testing.T) {
 	data := content(1, someBlocks)
 	want := fast.put(object(1), data)
 	slow.put(object(1), data)
+	var stalled atomic.Bool
+	fast.opens = stalled.Load // or it could send everything before the slow one is asked
 	slow.meddle(onBlocks(func(n int, _ []byte) verdict {
 		if n == 1 {
+			stalled.Store(true)
 			return hang
 		}
 		return pass
@@ -158,9 +162,7 @@ func TestTheOnlyHolderStalls(t *testing.T) {
 func TestFramesThatAreNone(t *testing.T) {
 	for _, v := range []verdict{oversize, cut, babble} {
 		w := newWorld(t)
-		a, b, c := w.join("a", nil, 128<<20), w.join("b", nil, 128<<20), w.join("c", func(c *Config) {
-			c.Stall = 100 * time.Millisecond
-		}, 128<<20)
+		a, b, c := w.join("a", nil, 128<<20), w.join("b", nil, 128<<20), w.join("c", nil, 128<<20)
 		data := content(1, someBlocks)
 		want := b.put(object(1), data)
 		a.put(object(1), data)

@@ -58,7 +58,7 @@ type member struct {
 	// dialed counts the streams that others opened to it.
 	dialed int
 	down   bool
-	delay  time.Duration // until a stream to it is open
+	opens  func() bool // if set, a dial to it waits until this holds
 }
 
 func newWorld(t testing.TB) *world {
@@ -139,9 +139,13 @@ func (w *world) dial(ctx context.Context, from, to string) (Stream, error) {
 		return nil, fmt.Errorf("%s does not answer", to)
 	}
 	m.dialed++
-	serve, delay := m.serve, m.delay
+	serve, opens := m.serve, m.opens
 	w.mu.Unlock()
-	time.Sleep(delay)
+	for ; opens != nil && !opens(); time.Sleep(time.Millisecond) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+	}
 	if serve == nil {
 		serve = m.Serve
 	}

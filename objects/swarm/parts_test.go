@@ -129,17 +129,13 @@ func TestTheBudgetGoesToTheMostUrgent(t *testing.T) {
 func TestAPeerThatLiesOftenIsBannedForAWhile(t *testing.T) {
 	w := newWorld(t)
 	a, b, c := w.join("a", nil, 64<<20), w.join("b", nil, 64<<20), w.join("c", func(c *Config) {
-		c.BanFor = 300 * time.Millisecond
+		c.BanFor = time.Hour
 	}, 64<<20)
 	a.meddle(onBlocks(func(n int, block []byte) verdict { block[0]++; return pass }))
-	b.delay = 20 * time.Millisecond
 	for n := range uint32(strikesBan) {
-		data := content(n, 1000)
-		want := a.put(object(n), data)
-		b.put(object(n), data)
-		want.Holders = from("a", "b")
-		c.mustFetch(want, data)
-		c.Forget("b")
+		if _, err := c.Fetch(testContext(t), a.put(object(n), content(n, 1000))); !errors.Is(err, ErrCorrupt) {
+			t.Fatalf("lie %d: %v", n, err)
+		}
 	}
 	st := c.Stats()
 	if st.Totals.PeerBans != 1 || !slices.Equal(st.BannedNow, []string{"a"}) {
@@ -153,6 +149,9 @@ func TestAPeerThatLiesOftenIsBannedForAWhile(t *testing.T) {
 	if a.dialed != dialed {
 		t.Error("it was dialled although it is banned")
 	}
+	c.mu.Lock()
+	c.peer("a").banned = c.peer("a").banned.Add(-time.Hour) // the hour passes
+	c.mu.Unlock()
 	eventually(t, "the end of the ban", func() bool { return len(c.Stats().BannedNow) == 0 })
 	a.serve = nil
 	data = content(10, 1000)

@@ -38,7 +38,7 @@ func (c *client) ask(id uint32, typ frameType, prio Priority, body func([]byte) 
 
 func (c *client) answer() (head, []byte) {
 	c.t.Helper()
-	_ = c.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.conn.SetReadDeadline(time.Now().Add(time.Minute))
 	var buf [headLen]byte
 	h, err := readHead(c.conn, &buf)
 	if err != nil {

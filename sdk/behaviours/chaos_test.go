@@ -223,6 +223,7 @@ func TestWorkerWritesRubbish(t *testing.T) {
 				}
 			}
 			if name == "no task" { // believed to be late, and ignored
+				eventually(t, "it runs", func() bool { return states(t, p, "rubbishFn")["RUNNING"] == 1 })
 				if out, err := raygo.Cancel(ctx, bad, raygo.Force()); err != nil || out != raygo.Stopped {
 					t.Fatalf("cancel: %v, %v", out, err)
 				}

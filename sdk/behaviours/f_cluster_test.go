@@ -160,10 +160,10 @@ func TestPlacement(t *testing.T) {
 			t.Fatal(err)
 		}
 		busy := []raygo.Ref[string]{
-			whereAfter.Options(at).Remote(ctx, 20*time.Second), whereAfter.Options(at).Remote(ctx, 20*time.Second),
+			whereAfter.Options(at).Remote(ctx, time.Hour), whereAfter.Options(at).Remote(ctx, time.Hour),
 		}
 		runAt(t, c, ids[1], 2)
-		got, err := raygo.Get(soon(ctx, t, 10*time.Second), whereBlob.RemoteArgs(ctx, blob))
+		got, err := raygo.Get(soon(ctx, t, 30*time.Second), whereBlob.RemoteArgs(ctx, blob))
 		if err != nil || strings.HasPrefix(got, ids[1]) {
 			t.Fatalf("ran on %s: %v", got, err)
 		}

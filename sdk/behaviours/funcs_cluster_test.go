@@ -95,7 +95,7 @@ func treeFn(ctx context.Context, depth, width int) (map[string]int, error) {
 	return n, nil
 }
 
-// logRunFn notes in a file that it ran, and takes a while.
+// logRunFn notes in a file that it ran. Its first attempt takes a while.
 func logRunFn(ctx context.Context, path string, d time.Duration) (string, error) {
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 	if err != nil {
@@ -104,6 +104,9 @@ func logRunFn(ctx context.Context, path string, d time.Duration) (string, error)
 	fmt.Fprintln(f, raygo.Info(ctx).Peer)
 	if err := f.Close(); err != nil {
 		return "", err
+	}
+	if raygo.Info(ctx).Attempt > 0 {
+		d = 0
 	}
 	return whereAfterFn(ctx, d)
 }

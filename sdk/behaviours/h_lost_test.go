@@ -108,7 +108,7 @@ func TestAPausedPeerComesBack(t *testing.T) {
 	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
 	ids := c.IDs()
 	log := filepath.Join(t.TempDir(), "runs")
-	ref := logRun.Options(on(ids[1])).Remote(ctx, log, 500*time.Millisecond)
+	ref := logRun.Options(on(ids[1])).Remote(ctx, log, 3*time.Second)
 	for !strings.Contains(read(t, log), ids[1]) {
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -84,6 +84,7 @@ func TestADetachedJobOutlivesItsOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	job := s.JobID()
+	followedOwner(t, c.Peer(0), job, 2)
 	never := square.Options(raygo.Resource("nowhere", 1)).Remote(ctx, 1)
 	c.Peer(0).Kill()
 	if _, err := raygo.Get(ctx, never); !errors.Is(err, raygo.ErrPeerDied) {

@@ -13,13 +13,12 @@ import (
 	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (
 	hold     = raygo.Func1(holdFn)
 	deaf     = raygo.Func1(deafFn)
-	compute  = raygo.Func1(computeFn)
+	compute  = raygo.Func2(computeFn)
 	after    = raygo.Func2(afterFn)
 	parentOf = raygo.Func2(parentOfFn)
 	cancelIt = raygo.Func1(cancelItFn)
@@ -48,7 +47,10 @@ func deafFn(_ context.Context, dir string) (int, error) {
 
 // computeFn takes all CPUs of its process, without a system call, until its context
 // ends. It fails if it does not hear of that in time.
-func computeFn(ctx context.Context, most time.Duration) (int, error) {
+func computeFn(ctx context.Context, dir string, most time.Duration) (int, error) {
+	if err := os.WriteFile(filepath.Join(dir, "began"), nil, 0o600); err != nil {
+		return 0, err
+	}
 	end := time.Now().Add(most)
 	var all sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
@@ -158,13 +160,9 @@ func TestCancel(t *testing.T) {
 				t.Fatalf("%d, %v", v, err)
 			}
 		}
-		ref := compute.Remote(ctx, time.Minute)
-		eventually(t, "the task runs", func() bool {
-			var rows ipc.Rows[ipc.TaskRow]
-			p.Ask(t, &ipc.Query{Op: ipc.QueryTasks, Filters: []string{"task_id=" + ref.ID()[:40], "state=RUNNING"}},
-				&rows)
-			return rows.Total == 1
-		})
+		dir := t.TempDir()
+		ref := compute.Remote(ctx, dir, time.Minute)
+		began(t, dir)
 		if out, err := raygo.Cancel(ctx, ref); err != nil || out != raygo.Stopped {
 			t.Fatalf("cancel: %v, %v", out, err)
 		}

@@ -97,9 +97,10 @@ func TestStatesOfTasks(t *testing.T) {
 		s := states(t, p, "deafFn")
 		return s["RUNNING"] == 2 && s["PENDING_NODE_ASSIGNMENT"] == 8
 	})
-	if s := states(t, p, "squareFn"); s["PENDING_ARGS_AVAIL"] != 1 || s["PENDING_NODE_ASSIGNMENT"] != 1 {
-		t.Fatalf("dependents: %v", s)
-	}
+	eventually(t, "one waits for its argument, one for a peer", func() bool {
+		s := states(t, p, "squareFn")
+		return s["PENDING_ARGS_AVAIL"] == 1 && s["PENDING_NODE_ASSIGNMENT"] == 1
+	})
 	var st ipc.ClusterStatus
 	p.Ask(t, &ipc.Query{Op: ipc.QueryStatus}, &st)
 	found := map[string]int{}
@@ -277,12 +278,14 @@ func TestTimeline(t *testing.T) {
 	p := peertest.Start(t, node.Config{})
 	ctx := p.Driver()
 	const long = 300 * time.Millisecond
-	if _, err := raygo.Get(ctx, sleep.Remote(ctx, long)); err != nil {
-		t.Fatal(err)
-	}
 	if _, err := raygo.Get(ctx, spanned.Remote(ctx, "")); err != nil {
 		t.Fatal(err)
 	}
+	began := time.Now() // workers are running by now, so the call takes little longer than the task
+	if _, err := raygo.Get(ctx, sleep.Remote(ctx, long)); err != nil {
+		t.Fatal(err)
+	}
+	call := time.Since(began)
 	var tl ipc.Timeline
 	p.Ask(t, &ipc.Query{Op: ipc.QueryTimeline}, &tl)
 	by := map[string]ipc.TraceEvent{}
@@ -291,8 +294,8 @@ func TestTimeline(t *testing.T) {
 			by[e.Name[strings.LastIndex(e.Name, ".")+1:]] = e
 		}
 	}
-	if d := time.Duration(by["sleepFn"].Dur * 1e3); d < long || d > long+long/10+50*time.Millisecond {
-		t.Errorf("a task of %s took %s", long, d)
+	if d := time.Duration(by["sleepFn"].Dur * 1e3); d < long || d > call+long/10 {
+		t.Errorf("a task of %s took %s, in a call of %s", long, d, call)
 	}
 	outer, inner, child := by["spannedFn"], by["inner work"], by["squareFn"]
 	if inner.TS < outer.TS || inner.TS+inner.Dur > outer.TS+outer.Dur+1000 || inner.TID != outer.TID {

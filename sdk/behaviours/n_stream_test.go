@@ -50,6 +50,7 @@ func TestStreamOfWorkers(t *testing.T) {
 	dir := t.TempDir()
 	waits := waitsIn.Remote(ctx, dir, "get")
 	eventually(t, "it waits", func() bool { return states(t, p, "waitsInFn")["RUNNING_IN_GET"] == 1 })
+	eventually(t, "its child runs", func() bool { return fileExists(filepath.Join(dir, "began")) })
 	s, bars := drawn(t, p, ipc.Query{From: began, Width: 10_000})
 	if !s.From.Equal(began) || s.Missing != 0 || s.Total != len(s.Lanes) {
 		t.Errorf("it is %+v", s)

@@ -122,9 +122,11 @@ func TestPeerKilled(t *testing.T) {
 	}
 	runtime.KeepAlive(refs)
 	gone(t, pids)
-	if now := entries(t, "/dev/shm"); !slices.Equal(now, shm) {
-		t.Errorf("/dev/shm has %v, before it had %v", now, shm)
-	}
+	// Other processes have files there for a while. A file of the dead peer would stay.
+	added := slices.DeleteFunc(entries(t, "/dev/shm"), func(f string) bool { return slices.Contains(shm, f) })
+	eventually(t, "these files go: "+strings.Join(added, " "), func() bool {
+		return !slices.ContainsFunc(added, fileExists)
+	})
 	// What a killed peer leaves on disk goes when the next one starts.
 	next := start(t, "peer", "TMPDIR="+tmp)
 	if left := entries(t, filepath.Dir(peer.line)); len(left) != 0 {
@@ -202,7 +204,7 @@ func TestJobsAtOnce(t *testing.T) {
 	}
 	// Neither starves while the other has much to do.
 	var refs []raygo.Ref[time.Duration]
-	for range 200 {
+	for range 2000 {
 		refs = append(refs, sleep.Remote(a, 10*time.Millisecond))
 	}
 	if v, err := raygo.Get(b, square.Remote(b, 5)); err != nil || v != 25 {
