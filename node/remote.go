@@ -42,9 +42,11 @@ func (r *remote) say(m msg.Message) {
 		r.flushLogs()
 	}
 	err := wire.Encode(m, func(frame []byte) error { return r.n.mesh.Links.Send(r.id, link.Task, frame) })
-	switch {
-	case errors.Is(err, wire.ErrTooLarge):
-		r.tooLarge(m, err)
+	switch large, ok := errors.AsType[*wire.TooLarge](err); {
+	case ok:
+		for _, part := range large.Unsent {
+			r.tooLarge(part, err)
+		}
 	case err != nil:
 		r.full = true
 		r.n.log.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)

@@ -75,9 +75,25 @@ func fresh(k Kind) msg.Message {
 	return messages[k]()
 }
 
-// Encode calls each with the frames of a message, in order. each may keep them. ErrTooLarge says
-// that a single task or result does not fit.
+// Encode calls each with the frames of a message, in order, and each may keep them. It splits a long
+// batch. If a single task or result does not fit, it goes on with the rest and returns a *TooLarge.
 func Encode(m msg.Message, each func(frame []byte) error) error {
+	var left []msg.Message
+	if err := encode(m, each, &left); err != nil || left == nil {
+		return err
+	}
+	return &TooLarge{Unsent: left}
+}
+
+// TooLarge names the parts of a message that were not sent. It matches ErrTooLarge.
+type TooLarge struct{ Unsent []msg.Message }
+
+func (*TooLarge) Error() string {
+	return fmt.Sprintf("%v: the limit is %d bytes", ErrTooLarge, MaxMessage)
+}
+func (*TooLarge) Unwrap() error { return ErrTooLarge }
+
+func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
 		return fmt.Errorf("encode %T: %w", m, ErrFrame)
@@ -90,10 +106,14 @@ func Encode(m msg.Message, each func(frame []byte) error) error {
 		return each(b)
 	}
 	if left, right := halves(m); left != nil {
-		if err := Encode(left, each); err != nil {
+		if err := encode(left, each, unsent); err != nil {
 			return err
 		}
-		return Encode(right, each)
+		return encode(right, each, unsent)
+	}
+	if len(b) > MaxMessage {
+		*unsent = append(*unsent, m)
+		return nil
 	}
 	return cut(b, each)
 }

@@ -11,9 +11,6 @@ const (
 
 // cut sends a message that is too long for a frame in pieces.
 func cut(b []byte, each func([]byte) error) error {
-	if len(b) > MaxMessage {
-		return fmt.Errorf("%w: %d bytes, the limit is %d", ErrTooLarge, len(b), MaxMessage)
-	}
 	for len(b) > 0 {
 		piece := b[:min(len(b), maxBatch)]
 		b = b[len(piece):]

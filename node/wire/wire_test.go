@@ -236,6 +236,25 @@ func TestLongMessagesAreCut(t *testing.T) {
 	}
 }
 
+func TestOneTaskThatIsTooLargeLeavesItsBatchAlone(t *testing.T) {
+	batch := &msg.Assign{Tasks: []msg.Assigned{{Award: 1}, {Award: 2, Args: make([]byte, MaxMessage)}, {Award: 3}}}
+	var sent []uint32
+	err := Encode(batch, func(frame []byte) error {
+		m, err := Decode(frame)
+		for _, task := range m.(*msg.Assign).Tasks {
+			sent = append(sent, task.Award)
+		}
+		return err
+	})
+	large, ok := errors.AsType[*TooLarge](err)
+	if !ok || len(large.Unsent) != 1 || !reflect.DeepEqual(sent, []uint32{1, 3}) {
+		t.Fatalf("sent %v: %v", sent, err)
+	}
+	if left := large.Unsent[0].(*msg.Assign).Tasks; len(left) != 1 || left[0].Award != 2 {
+		t.Errorf("%d tasks were not sent, the first with award %d", len(left), left[0].Award)
+	}
+}
+
 func TestPartsWithoutEndAreRefused(t *testing.T) {
 	var r Reader
 	part := append([]byte{Version, byte(KindPart), partMore}, make([]byte, maxBatch)...)
