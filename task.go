@@ -152,3 +152,14 @@ func EnvKey(env map[string]string) string {
 	}
 	return b.String()
 }
+
+// InRange reports whether the amounts and counts are ones that a peer can work with. The SDKs check
+// each option with a better message; a peer checks this, because it trusts no sender.
+func (o *Options) InRange() bool {
+	for _, amount := range o.Custom {
+		if amount < 0 {
+			return false
+		}
+	}
+	return o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0 && o.NumReturns >= 0 && o.NumReturns <= MaxReturns
+}

@@ -35,6 +35,7 @@ type proc struct {
 	hello  ipc.Hello
 
 	classes map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
+	defined int                    // classes so far, also under one number; the reader's
 	batch   batch                  // likewise
 
 	halted   atomic.Bool // it was told to make no calls
@@ -393,11 +394,14 @@ func (p *proc) defineClass(b []byte) error {
 	if err != nil {
 		return err
 	}
-	if len(p.classes) >= maxClasses {
+	if !def.Options.InRange() {
+		return p.bad("%.100s asks for a negative amount, or for a number of results outside 0 to %d",
+			def.Function, raygo.MaxReturns)
+	}
+	if p.defined++; p.defined > maxClasses {
 		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
 	}
-	n := p.n
-	n.turn(func() { p.classes[local] = p.job.internClass(&def) })
+	p.n.turn(func() { p.classes[local] = p.job.internClass(&def) })
 	return nil
 }
 

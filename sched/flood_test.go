@@ -140,3 +140,29 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	s.want(last)
 	s.failed(last, raygo.CodeStoreFull)
 }
+
+// law 9: the items of a fixed stream count while they wait for its end.
+func TestHeldItemsAreBoundedInBytes(t *testing.T) {
+	const items = 600
+	s := newSim(t, 4, func(c *Config) { c.MaxValues = 1 << 20 })
+	task := s.submit(s.define(opts(func(o *raygo.Options) {
+		o.Generator, o.FixedYields, o.NumReturns = true, true, items
+	})))
+	e, item := s.exec(task), msg.Value{Kind: msg.Inline, Bytes: make([]byte, 100<<10)}
+	for i := range uint32(items) {
+		s.one(&msg.Yield{Worker: e.Worker, Task: task, Award: e.Award, Outcome: msg.Outcome{Index: i, Value: item}})
+	}
+	s.result(task, msg.StatusOK)
+	s.failed(task.Object(items-1), raygo.CodeStoreFull)
+}
+
+func TestAnotherPeersOptionsAreChecked(t *testing.T) {
+	s, job := newSim(t, 1), raygo.JobID{9}
+	s.one(&msg.PeerUp{Peer: "other", Tag: 9})
+	s.one(&msg.Received{From: "other", Msg: &msg.JobOpen{Job: job}})
+	for i, o := range []raygo.Options{opts(), {CPU: q(-50)}, {NumReturns: 1 << 30}, {Memory: -1}} {
+		class := &msg.ClassOf{Class: msg.ClassID(i + 1), Job: job, Options: o}
+		effects := s.one(&msg.Received{From: "other", Msg: class})
+		s.expect("the class is taken", len(find[*msg.ClassKnown](effects)) == 1, i == 0)
+	}
+}

@@ -225,6 +225,8 @@ func (p *peer) jobOver(m *msg.JobOver) {
 func (p *peer) classOf(m *msg.ClassOf) {
 	switch j := p.c.liveJob(m.Job); {
 	case j == nil || j.owner != p && !p.opened[m.Job] || p.theirs[m.Class] != nil || len(p.theirs) >= maxTheirs:
+	case !m.Options.InRange():
+		p.c.impostors++
 	case j.own != nil && j.byDef[string(m.Def)] != nil:
 		p.theirs[m.Class] = j.byDef[string(m.Def)]
 	default:

@@ -167,7 +167,7 @@ func (t *Task) deliver(outs []msg.Outcome) {
 				nested = append(nested, t.ID.Object(k+1))
 			}
 		} else {
-			v = msg.Sound(v)
+			v = msg.Sound(id, v)
 		}
 		s.resolve(id, v, nested)
 	}
@@ -225,7 +225,7 @@ func (t *Task) raised(r *msg.TaskResult) {
 		t.fail(raygo.Fail(raygo.CodeWorkerCrashed, "its worker reported a failure without saying which"))
 		return
 	}
-	v := msg.Sound(r.Outcomes[0].Value)
+	v := msg.Sound(t.ID.Object(0), r.Outcomes[0].Value)
 	if v.Kind != msg.Failed {
 		t.job.discard(t.ID, r.Outcomes...)
 		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")

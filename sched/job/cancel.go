@@ -29,14 +29,17 @@ func (c *Cancellation) ask(e *Cancel) {
 	}
 }
 
+// A rebuilt task has finished once, and somebody may have seen that. It cannot be cancelled (law 1).
 func (e *Cancel) apply(s *State) {
 	if e.Why != nil {
 		for _, t := range e.calls(s) {
-			t.cancel(e.Why, false, true)
+			if !t.Rebuilt {
+				t.cancel(e.Why, false, true)
+			}
 		}
 		return
 	}
-	if t := s.Task(e.Task); t != nil {
+	if t := s.Task(e.Task); t != nil && !t.Rebuilt {
 		c := t.cancellation()
 		c.Alone, c.Closed = !e.Recursive, false
 		c.ask(e)

@@ -28,6 +28,9 @@ func (s *State) Check() error {
 			return fmt.Errorf("object %s is needed by nothing and still there", o.ID)
 		}
 	}
+	for _, st := range s.streams {
+		load.Values += st.heldBytes()
+	}
 	switch {
 	case load != s.Load:
 		return fmt.Errorf("job %s counts a load of %+v, it is %+v", s.ID, s.Load, load)

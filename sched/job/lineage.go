@@ -163,7 +163,7 @@ func (o *Object) rebuild() {
 			"object %s was lost, and an argument of the task that made it is gone", o.ID))
 		return
 	}
-	t.awaitArgs()
+	s.rebuilt = append(s.rebuilt, t)
 }
 
 // whyLost says why the object cannot be made again; nil if it can.

@@ -63,7 +63,7 @@ func (s *State) refer(id raygo.ObjectID) *Object {
 	if o := s.Object(id); o != nil {
 		return o
 	}
-	if t := s.Task(id.Task()); t != nil {
+	if t := s.Task(id.Task()); t != nil && !t.Regen {
 		if !t.makes(id.Index()) {
 			return nil
 		}

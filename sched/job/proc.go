@@ -70,7 +70,7 @@ func (e *Put) apply(s *State) {
 	s.from = cmp.Or(p.Peer, s.Owner)
 	o := s.newObject(e.Object, 0)
 	o.Put = true
-	o.fill(msg.Sound(e.Value), e.Nested)
+	o.fill(msg.Sound(o.ID, e.Value), e.Nested)
 	p.hold(o, 1)
 }
 

@@ -116,6 +116,7 @@ func (st *stream) apply(s *State) {
 	own := *st
 	own.job = s
 	s.streams[st.ID] = &own
+	s.Load.Values += st.heldBytes()
 	if t := s.Task(st.ID); t != nil && !st.Ended {
 		own.task, t.stream = t, &own
 	}

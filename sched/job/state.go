@@ -36,6 +36,7 @@ type State struct {
 	from     string // the peer that has the bytes which the entry speaks of
 	unneeded []*Object
 	doomed   []doom
+	rebuilt  []*Task // whose arguments may be lost too
 
 	overs slab.Of[Over]
 	notes slab.Of[msg.Notify]
@@ -102,10 +103,14 @@ type doom struct {
 	why  msg.Value
 }
 
-// sweep fails the tasks whose arguments failed, and frees what nothing needs.
+// sweep follows lost arguments, fails the tasks whose arguments failed, and frees what nothing needs.
 func (s *State) sweep() {
 	for {
 		switch {
+		case len(s.rebuilt) > 0:
+			if t := pop(&s.rebuilt); !t.Settled {
+				t.awaitArgs()
+			}
 		case len(s.doomed) > 0:
 			d := pop(&s.doomed)
 			d.task.failWith(d.why)

@@ -102,7 +102,7 @@ func (e *Yield) apply(s *State) {
 		return
 	}
 	t.Reached = out.Index + 1
-	out.Value = msg.Sound(out.Value)
+	out.Value = msg.Sound(t.ID.Object(out.Index), out.Value)
 	switch st := t.stream; {
 	case t.Regen, t.Redo && st != nil && out.Index < st.Produced:
 		t.yieldedAgain(out)
@@ -116,6 +116,7 @@ func (e *Yield) apply(s *State) {
 	case st.Fixed:
 		st.Produced++
 		st.Held, st.HeldAt = append(st.Held, out), e.Peer
+		s.Load.Values += InlineBytes(&out.Value)
 	default:
 		st.Produced++
 		st.publish(out)
@@ -272,6 +273,7 @@ func (st *stream) publishHeld(v msg.Value) msg.Value {
 	for _, out := range st.Held {
 		st.publish(out)
 	}
+	st.job.Load.Values -= st.heldBytes()
 	st.Held = nil
 	return v
 }
@@ -282,7 +284,15 @@ func (st *stream) dropHeld() {
 			st.job.emit(Free{st.HeldAt, st.ID.Object(out.Index)})
 		}
 	}
+	st.job.Load.Values -= st.heldBytes()
 	st.Held, st.Produced = nil, 0
+}
+
+func (st *stream) heldBytes() (n int64) {
+	for i := range st.Held {
+		n += InlineBytes(&st.Held[i].Value)
+	}
+	return n
 }
 
 // late makes a record after the stream has ended: of its list, or of an item that never came.

@@ -29,8 +29,11 @@ type Value struct {
 // Fail is the value of an object that failed.
 func Fail(f *raygo.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
 
-// Sound is v, or a failure if v is nothing that a process may send as a value.
-func Sound(v Value) Value {
+// Sound is v, or a failure if v is nothing that a process may send as the value of object id.
+func Sound(id raygo.ObjectID, v Value) Value {
+	if v.Kind == Stored && v.Store != id {
+		return Fail(raygo.Fail(raygo.CodeRefused, "a process sent the bytes of object %s as those of %s", v.Store, id))
+	}
 	if v.Kind == Inline || v.Kind == Stored || v.Kind == Failed && (v.Failure != nil || v.Bytes != nil) {
 		return v
 	}
