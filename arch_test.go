@@ -210,8 +210,9 @@ var allowed = map[string]struct {
 	// Tests and what helps them.
 	"internal/peertest": {own: []string{".", "node", "sdk", "sdk/ipc"}},
 	// A browser, for the page. It speaks Chromium's own protocol, and needs no driver beside it.
-	"internal/browsertest": {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
-	"sdk/behaviours":       {},
+	"internal/browsertest":   {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
+	"sdk/behaviours":         {},
+	"sdk/behaviours/shuffle": {},
 	// only _test files import it
 	"simnet/hosts": {other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}},
 	"simnet": {

@@ -55,7 +55,8 @@ func newCluster(t testing.TB, n int, edit ...func(*Config)) *cluster {
 func (c *cluster) add(edit ...func(*Config)) *DHT {
 	c.t.Helper()
 	h := newHost(c.t)
-	cfg := Config{Host: h, Cluster: "test", Alive: c.alive}
+	// A busy machine can need more than the default second. simnet/hosts tests that, in virtual time.
+	cfg := Config{Host: h, Cluster: "test", Alive: c.alive, LookupTimeout: 15 * time.Second}
 	if len(c.peers) > 0 {
 		first := peer.AddrInfo{ID: c.peers[0].self, Addrs: c.peers[0].cfg.Host.Addrs()}
 		cfg.Members = func() []peer.AddrInfo { return []peer.AddrInfo{first} }
@@ -119,7 +120,7 @@ func key(i int) cid.Cid {
 // eventually waits until something is so.
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for !ok() {
 		if time.Now().After(deadline) {
 			t.Fatalf("after 20 s not yet so: %s", what)

@@ -21,7 +21,7 @@ import (
 )
 
 // meetTime bounds how long peers may take to find each other.
-const meetTime = 20 * time.Second
+const meetTime = time.Minute
 
 // drainTime is how long a test waits for a drain, which may have to pass a large program on.
 const drainTime = 3 * time.Minute

@@ -1,9 +1,10 @@
-package behaviours
+package shuffle
 
 import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"os"
 	"runtime"
 	"testing"
 	"time"
@@ -12,6 +13,14 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
+
+func TestMain(m *testing.M) {
+	if os.Getenv("RAYGO_WORKER_FD") != "" {
+		_, _, err := raygo.Init(context.Background())
+		panic(err) // a worker's Init does not return
+	}
+	os.Exit(m.Run())
+}
 
 var (
 	split = raygo.Func3(splitFn, raygo.MaxRetries(0))
@@ -53,7 +62,8 @@ func TestShuffleOfTenTimesTheStores(t *testing.T) {
 			mappers := 10 * n * store / (reducers * part)
 			c := peertest.Cluster(t, n,
 				peertest.Options{CPUs: 2, Args: []string{"--object-store-memory", fmt.Sprint(store)}})
-			ctx := soon(c.Peer(0).Driver(), t, 5*time.Minute)
+			ctx, cancel := context.WithTimeout(c.Peer(0).Driver(), 5*time.Minute)
+			defer cancel()
 			shares := make([][]raygo.Ref[[]byte], reducers)
 			for m := range mappers {
 				for i, r := range raygo.Unpack(split.Options(raygo.NumReturns(reducers)).Remote(ctx, m,
