@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -105,6 +108,27 @@ func TestExecUsage(t *testing.T) {
 	}
 }
 
+// opensWhenRunning names a file that appears once n tasks run at the same time. Tasks of any user can
+// see it.
+func opensWhenRunning(t *testing.T, n int) (gate string) {
+	t.Helper()
+	gate = fmt.Sprint("/tmp/raygo-gate-", os.Getpid()) // this test's TMPDIR is private
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var watcher sync.WaitGroup
+	t.Cleanup(func() { cancel(); watcher.Wait(); _ = os.Remove(gate) })
+	watcher.Go(func() {
+		for ; ctx.Err() == nil; pause(ctx) {
+			if _, out, _ := try(t, "list", "tasks"); strings.Count(out, "RUNNING") >= n {
+				break
+			}
+		}
+		if err := errors.Join(ctx.Err(), os.WriteFile(gate, nil, 0o600)); err != nil {
+			t.Errorf("wait until %d tasks run: %v", n, err)
+		}
+	})
+	return gate
+}
+
 // Over a cluster: commands run on all peers, files come along, and a failing one is
 // run again as often as wanted.
 func TestExecOverACluster(t *testing.T) {
@@ -118,8 +142,9 @@ func TestExecOverACluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	code, out, errOut := raygoExec(t,
-		"", append([]string{"--format", "json", "--", "sleep 0.2; wc -c < {}", ":::"}, files...)...)
+	// No command ends before three have begun, which takes the one CPU of each peer.
+	command := fmt.Sprintf("until [ -e %s ]; do sleep 0.1; done; wc -c < {}", opensWhenRunning(t, 3))
+	code, out, errOut := raygoExec(t, "", append([]string{"--format", "json", "--", command, ":::"}, files...)...)
 	var rows ipc.Rows[struct {
 		Input  string `json:"input"`
 		PeerID string `json:"peer_id"`
