@@ -16,6 +16,7 @@ PROGRAMS = {
     "tasks": "Object reference was cancelled.",
     "nested-tasks": "",
     "generator": "blocks of size 1000 each",
+    "pattern_generators": "Success!",
     "task_exceptions": "a *final* user exception",
     "tasks_fault_tolerance": "FAILED AS EXPECTED",
     "tqdm": "100/100",

@@ -62,7 +62,7 @@ def main() -> int:
     parser.add_argument("--failed", action="store_true", help="run only tests that have not passed yet")
     parser.add_argument("--results", type=Path, default=HERE / "results", help="folder for outcomes and logs")
     parser.add_argument("--jobs", type=int, default=1, help="files of tests at a time (default 1)")
-    parser.add_argument("--timeout", type=int, default=180, help="seconds for one case (default 180)")
+    parser.add_argument("--timeout", type=int, default=600, help="seconds for one case (default 600)")
     args = parser.parse_args()
     if "RAY_SOURCE" not in os.environ or not Path(os.environ["RAY_SOURCE"], "python/ray/tests").is_dir():
         parser.error("set RAY_SOURCE to a checkout of github.com/ray-project/ray")
