@@ -42,7 +42,7 @@ func (r *remote) say(m msg.Message) {
 		r.flushLogs()
 	}
 	err := wire.Encode(m, func(frame []byte) error { return r.n.mesh.Links.Send(r.id, link.Task, frame) })
-	switch large, ok := errors.AsType[*wire.TooLarge](err); {
+	switch large, ok := errors.AsType[*wire.TooLargeError](err); {
 	case ok:
 		for _, part := range large.Unsent {
 			r.tooLarge(part, err)

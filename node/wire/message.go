@@ -76,22 +76,22 @@ func fresh(k Kind) msg.Message {
 }
 
 // Encode calls each with the frames of a message, in order, and each may keep them. It splits a long
-// batch. If a single task or result does not fit, it goes on with the rest and returns a *TooLarge.
+// batch. If a single task or result does not fit, it goes on with the rest and returns a *TooLargeError.
 func Encode(m msg.Message, each func(frame []byte) error) error {
 	var left []msg.Message
 	if err := encode(m, each, &left); err != nil || left == nil {
 		return err
 	}
-	return &TooLarge{Unsent: left}
+	return &TooLargeError{Unsent: left}
 }
 
-// TooLarge names the parts of a message that were not sent. It matches ErrTooLarge.
-type TooLarge struct{ Unsent []msg.Message }
+// TooLargeError names the parts of a message that were not sent. It matches ErrTooLarge.
+type TooLargeError struct{ Unsent []msg.Message }
 
-func (*TooLarge) Error() string {
+func (*TooLargeError) Error() string {
 	return fmt.Sprintf("%v: the limit is %d bytes", ErrTooLarge, MaxMessage)
 }
-func (*TooLarge) Unwrap() error { return ErrTooLarge }
+func (*TooLargeError) Unwrap() error { return ErrTooLarge }
 
 func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message) error {
 	k := kinds[reflect.TypeOf(m)]

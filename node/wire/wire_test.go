@@ -246,7 +246,7 @@ func TestOneTaskThatIsTooLargeLeavesItsBatchAlone(t *testing.T) {
 		}
 		return err
 	})
-	large, ok := errors.AsType[*TooLarge](err)
+	large, ok := errors.AsType[*TooLargeError](err)
 	if !ok || len(large.Unsent) != 1 || !reflect.DeepEqual(sent, []uint32{1, 3}) {
 		t.Fatalf("sent %v: %v", sent, err)
 	}
