@@ -126,3 +126,21 @@ func TestACallOfADetachedJobTakesOneRoundTrip(t *testing.T) {
 		t.Errorf("%d calls took %d messages of the log, want one to each follower and one back", calls, got)
 	}
 }
+
+func TestCallsThatArriveTogetherAreStillSpread(t *testing.T) {
+	tw := newCluster(t, 3, 2)
+	s, calls := tw.sites[0].start(), &msg.Submits{}
+	class := s.define("f", &kind{run: 50 * time.Millisecond},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+	for seq := range uint32(30) {
+		id := raygo.NewTaskID(s.job, s.driver, seq+1)
+		calls.List = append(calls.List, msg.Submit{Task: id, Class: class, Proc: s.driver})
+	}
+	s.step(calls)
+	tw.run(20 * time.Second)
+	for _, n := range tw.counts() {
+		if n < 9 || n > 11 {
+			t.Fatalf("30 tasks landed %v", tw.counts())
+		}
+	}
+}

@@ -75,14 +75,13 @@ func TestPlacement(t *testing.T) {
 	t.Run("Spread", func(t *testing.T) {
 		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
 		spread := whereAfter.Options(raygo.Strategy(raygo.Spread()))
-		var refs []raygo.Ref[string]
-		for range 30 {
-			refs = append(refs, spread.Remote(ctx, 50*time.Millisecond))
-		}
-		n := where(ctx, t, refs)
-		for _, id := range ids {
-			if n[id] < 9 || n[id] > 11 {
-				t.Fatalf("SPREAD of 30 tasks landed %v", n)
+		// Without Spread all of these would stay here. How evenly they land depends on how fast each
+		// peer answers, so package sched checks that in virtual time.
+		n := map[string]int{}
+		for min(n[ids[0]], n[ids[1]], n[ids[2]]) < 10 {
+			peer, err := raygo.Get(ctx, spread.Remote(ctx, 10*time.Millisecond))
+			if n[peer]++; err != nil {
+				t.Fatalf("tasks that spread landed %v: %v", n, err)
 			}
 		}
 	})
@@ -91,7 +90,7 @@ func TestPlacement(t *testing.T) {
 		pack := whereAfter.Options(raygo.Strategy(raygo.Pack()))
 		var refs []raygo.Ref[string]
 		for range 4 {
-			refs = append(refs, pack.Remote(ctx, 500*time.Millisecond))
+			refs = append(refs, pack.Remote(ctx, 2*time.Second))
 		}
 		if n := where(ctx, t, refs); len(n) != 2 {
 			t.Fatalf("4 tasks were packed onto %v", n)
