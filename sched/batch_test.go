@@ -144,3 +144,19 @@ func TestCallsThatArriveTogetherAreStillSpread(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsThatArriveApartAreStillPacked(t *testing.T) {
+	for _, gap := range []time.Duration{0, 1, 3, 5, 10, 30, 100, 300, 1000} {
+		tw := newCluster(t, 3, 2)
+		s := tw.sites[0].start()
+		class := s.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyPack})))
+		for range 4 {
+			s.submit(class)
+			tw.run(gap * 100 * time.Microsecond)
+		}
+		tw.run(5 * time.Second)
+		if n := tw.counts(); min(n[0], n[1], n[2]) != 0 {
+			t.Errorf("4 tasks, %s apart, were packed onto %v", gap*100*time.Microsecond, n)
+		}
+	}
+}

@@ -76,7 +76,7 @@ func speak(c *net.UnixConn, answer func(q ipc.Query) (any, *raygo.Failure)) {
 // try runs the command as main does.
 func try(t *testing.T, args ...string) (code int, out, errOut string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // only a guard against a hang
 	defer cancel()
 	var o, e bytes.Buffer
 	code = run(ctx, args, &o, &e)

@@ -81,6 +81,12 @@ func TestAJobBelongsToWhoSubmittedIt(t *testing.T) {
 	defer raygo.Release(made)
 
 	for who, p := range strangers {
+		// Each peer counts the tasks that it ran, and a newcomer may not have met that peer yet.
+		waitFor(t, who+" hears from the peer that ran the tasks", func() bool {
+			var f ipc.Functions
+			p.Ask(t, &ipc.Query{Op: ipc.QueryFunctions}, &f)
+			return len(f.Rows) > 0
+		})
 		var jobs ipc.Rows[ipc.JobRow]
 		waitFor(t, who+" sees the job", func() bool {
 			p.Ask(t, &ipc.Query{Op: ipc.QueryJobs}, &jobs)

@@ -185,6 +185,10 @@ func TestThePageOutlivesItsPeer(t *testing.T) {
 		return s
 	}
 	s := start(l)
+	t.Cleanup(func() { // runs after the browser has ended, which would complain of the cut
+		s.CloseClientConnections()
+		s.Close()
+	})
 	p := browsertest.Open(t, s.URL+"/")
 	p.Wait(shown)
 	s.CloseClientConnections()
@@ -195,10 +199,6 @@ func TestThePageOutlivesItsPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start(l)
-	defer func() {
-		s.CloseClientConnections()
-		s.Close()
-	}()
 	p.Wait(`!document.querySelector(".problem")`)
 	for _, text := range p.Complaints() {
 		if !strings.Contains(text, "Failed to load resource") { // the browser says so of each try

@@ -42,6 +42,10 @@ func TestWhoseAMemberIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	keep(t, h, m, a, nil)
+	eventually(t, "the member has heard who renews", func() bool {
+		known, _ := g.Peerstore().SupportsProtocols(h.ID(), RenewProtocol)
+		return len(known) > 0
+	})
 	if err := keep(t, g, joined, nil, nil).RenewNow(t.Context()); err != nil {
 		t.Fatal(err)
 	}

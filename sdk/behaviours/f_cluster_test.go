@@ -34,6 +34,12 @@ func soon(ctx context.Context, t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
+var packedAfter = raygo.Func1(packedAfterFn, raygo.Strategy(raygo.Pack()))
+
+func packedAfterFn(ctx context.Context, _ string) (string, error) {
+	return whereAfterFn(ctx, 2*time.Second)
+}
+
 // Placement over three peers, seen from a program.
 func TestPlacement(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2, Each: func(i int) []string {
@@ -41,6 +47,25 @@ func TestPlacement(t *testing.T) {
 	}})
 	ids := c.IDs()
 
+	// Pack chooses among the bids that it has. So it goes first, when no earlier job holds a slot, and
+	// its tasks become ready together, so that one round of bids serves them all.
+	t.Run("Pack", func(t *testing.T) {
+		ctx, d := soon(c.Peer(0).DriverFor(t), t, time.Minute), newDesk(t)
+		gate := visit.Options(on(ids[0])).Remote(ctx, d.path, "gate")
+		var refs []raygo.Ref[string]
+		for range 4 {
+			refs = append(refs, packedAfter.RemoteArgs(ctx, gate))
+		}
+		eventually(t, "the peer has all calls", func() bool {
+			var rows ipc.Rows[ipc.TaskRow]
+			c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks}, &rows)
+			return rows.Total == 5
+		})
+		d.several(t, 1)[0].leave(t, "")
+		if n := where(ctx, t, refs); len(n) != 2 {
+			t.Fatalf("4 tasks were packed onto %v", n)
+		}
+	})
 	// behaviours 74, 12
 	t.Run("EachHasItsShare", func(t *testing.T) {
 		ctx := c.Peer(0).DriverFor(t)
@@ -83,17 +108,6 @@ func TestPlacement(t *testing.T) {
 			if n[peer]++; err != nil {
 				t.Fatalf("tasks that spread landed %v: %v", n, err)
 			}
-		}
-	})
-	t.Run("Pack", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
-		pack := whereAfter.Options(raygo.Strategy(raygo.Pack()))
-		var refs []raygo.Ref[string]
-		for range 4 {
-			refs = append(refs, pack.Remote(ctx, 2*time.Second))
-		}
-		if n := where(ctx, t, refs); len(n) != 2 {
-			t.Fatalf("4 tasks were packed onto %v", n)
 		}
 	})
 	// behaviours 84, 85
