@@ -51,6 +51,7 @@ func liveFn(context.Context) (failed []string, err error) {
 	}
 	// A program with a peer of its own, as tests are.
 	nested := exec.Command("/proc/self/exe")
+	nested.Dir = os.TempDir() // the checkout may lie where only root can go
 	nested.Env = append(os.Environ(), "RAYGO_WORKER_FD=", "RAYGO_ADDRESS=", roleEnv+"=nested")
 	if out, err := nested.CombinedOutput(); err != nil || !strings.Contains(string(out), "another process\n") {
 		try("run a program with a peer inside", fmt.Errorf("%q, %w", out, err))

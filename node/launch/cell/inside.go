@@ -237,7 +237,8 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	pid, err = syscall.ForkExec(p.program(program), split(s.Args), attr)
 	if err != nil && s.Dir != "" {
 		if _, missing := os.Stat(s.Dir); missing != nil {
-			return 0, errors.New("working directory: " + missing.Error())
+			return 0, errors.New("working directory: " + missing.Error() +
+				"; start the program in a directory that the peer's user can reach")
 		}
 	}
 	return pid, err
