@@ -61,16 +61,6 @@ type Strategy struct {
 	Selector string `cbor:"4,keyasint,omitempty"`
 }
 
-// Selectors are the label selectors of a strategy: the first one, and all in their
-// order if there are several.
-func Selectors(s *Strategy) (first string, all []string) {
-	first, _, several := strings.Cut(s.Selector, ";")
-	if several {
-		all = strings.Split(s.Selector, ";")
-	}
-	return first, all
-}
-
 // Limits on what a task may ask for.
 const (
 	MaxReturns  = 100_000   // parts of one task

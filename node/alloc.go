@@ -97,5 +97,5 @@ func (p *proc) seal(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	if err != nil {
 		return msg.Value{}, p.bad("object %s: %v", id, err)
 	}
-	return msg.Value{Kind: msg.Stored, Format: uint8(v.Format), Size: size, Store: id}, nil
+	return msg.Value{Kind: msg.Stored, Format: v.Format, Size: size, Store: id}, nil
 }

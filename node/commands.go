@@ -120,7 +120,7 @@ func (c commands) cancelTasks(ctx context.Context, ids []raygo.TaskID, force boo
 	ctx, cancel := context.WithTimeout(ctx, inspect.CancelWait)
 	defer cancel()
 	for _, id := range ids {
-		answer := make(chan msg.CancelOutcome, 1)
+		answer := make(chan raygo.CancelOutcome, 1)
 		var ask uint32
 		n.turn(func() {
 			n.nextAsk++
@@ -136,11 +136,11 @@ func (c commands) cancelTasks(ctx context.Context, ids []raygo.TaskID, force boo
 			report.Unreachable++
 		case outcome := <-answer:
 			switch outcome {
-			case msg.NeverStarted:
+			case raygo.CancelNeverStarted:
 				report.NeverStarted++
-			case msg.Stopped:
+			case raygo.CancelStopped:
 				report.Stopped++
-			case msg.AlreadyDone:
+			case raygo.CancelAlreadyDone:
 				report.AlreadyDone++
 			default:
 				report.Unreachable++
@@ -184,14 +184,14 @@ func (c commands) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 func (c commands) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, error) {
 	switch r.Value.Kind {
 	case msg.Inline:
-		return append([]byte{r.Value.Format}, r.Value.Bytes...), nil
+		return append([]byte{byte(r.Value.Format)}, r.Value.Bytes...), nil
 	case msg.Stored:
 		if r.Value.Size > ipc.MaxFrame/2 {
 			return nil, raygo.Fail(raygo.CodeRefused, "argument %s has %d bytes, too many to replay",
 				r.ID, r.Value.Size)
 		}
 		b := make([]byte, r.Value.Size+1)
-		b[0] = r.Value.Format
+		b[0] = byte(r.Value.Format)
 		if _, err := c.n.store.Read(ctx, r.Value.Store, 0, b[1:]); err != nil {
 			return nil, raygo.Fail(raygo.CodeObjectFreed, "argument %s is not there any more: %v", r.ID, err)
 		}

@@ -112,7 +112,7 @@ func (n *Node) cancelled(e *msg.Cancelled) {
 		return
 	}
 	if p := n.procs[e.Proc]; p != nil {
-		p.send(func(b []byte) []byte { return ipc.AppendCancelled(b, e.Request, ipc.CancelOutcome(e.Outcome)) })
+		p.send(func(b []byte) []byte { return ipc.AppendCancelled(b, e.Request, e.Outcome) })
 	}
 }
 
@@ -159,7 +159,7 @@ func (n *Node) execute(e *msg.Execute) {
 func valueOf(v *msg.Value) ipc.Value {
 	switch v.Kind {
 	case msg.Inline:
-		return ipc.Value{Kind: ipc.ValueInline, Format: ipc.Format(v.Format), Bytes: v.Bytes}
+		return ipc.Value{Kind: ipc.ValueInline, Format: v.Format, Bytes: v.Bytes}
 	case msg.Failed:
 		if v.Bytes == nil && v.Failure != nil {
 			v.Bytes = ipc.Marshal(v.Failure)
@@ -168,12 +168,12 @@ func valueOf(v *msg.Value) ipc.Value {
 	case msg.Composite:
 		return ipc.Value{Kind: ipc.ValueComposite, Parts: v.Parts}
 	default:
-		return ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(v.Format), Size: v.Size}
+		return ipc.Value{Kind: ipc.ValueElsewhere, Format: v.Format, Size: v.Size}
 	}
 }
 
 func storedAt(v *msg.Value, x objects.Extent) ipc.Value {
-	return ipc.Value{Kind: ipc.ValueStored, Format: ipc.Format(v.Format), ID: v.Store, Offset: x.Offset, Size: v.Size}
+	return ipc.Value{Kind: ipc.ValueStored, Format: v.Format, ID: v.Store, Offset: x.Offset, Size: v.Size}
 }
 
 func (n *Node) ended(e *msg.Ended) {

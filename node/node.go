@@ -86,7 +86,7 @@ type Node struct {
 	dead         map[string]*msg.PeerDead // linked peers that have been declared dead
 	dirtyRemotes []*remote                // those with unflushed frames
 	late         map[*proc]struct{}
-	commands     map[uint32]chan msg.CancelOutcome // cancels asked for by commands
+	commands     map[uint32]chan raygo.CancelOutcome // cancels asked for by commands
 	timer        *time.Timer
 	armed        time.Time
 	lateTimer    *time.Timer // triggers pushLate
@@ -119,7 +119,7 @@ func New(cfg Config) (*Node, error) {
 		keeping: map[raygo.JobID]*job{},
 		remotes: map[string]*remote{}, dead: map[string]*msg.PeerDead{},
 		workers: map[msg.WorkerID]*worker{}, memos: memo.New(),
-		late: map[*proc]struct{}{}, commands: map[uint32]chan msg.CancelOutcome{}, idle: make(chan struct{}),
+		late: map[*proc]struct{}{}, commands: map[uint32]chan raygo.CancelOutcome{}, idle: make(chan struct{}),
 		ballast: make([]byte, ballastSize),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())

@@ -17,18 +17,18 @@ func (n *Node) notify(e *msg.Notify) {
 	if p == nil {
 		return
 	}
-	wantsValue := e.Wanted && ipc.WantMode(e.Mode) == ipc.WantValue
+	wantsValue := e.Wanted && e.Mode == ipc.WantValue
 	if p.conn.Backlog() > softBacklog {
 		p.miss(e)
 		return
 	}
 	away := e.Value.Kind == msg.Stored && e.Source != nil && !slices.Contains(e.Source.Holders, n.id)
 	switch {
-	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && ipc.WantMode(e.Mode) == ipc.WantLocal:
+	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && e.Mode == ipc.WantLocal:
 		p.deliver(e)
 		return
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
-		v := ipc.Value{Kind: ipc.ValueElsewhere, Format: ipc.Format(e.Value.Format), Size: uint64(len(e.Value.Bytes))}
+		v := ipc.Value{Kind: ipc.ValueElsewhere, Format: e.Value.Format, Size: uint64(len(e.Value.Bytes))}
 		p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
 		return
 	}
@@ -56,7 +56,7 @@ func (p *proc) deliver(e *msg.Notify) {
 				}
 			case err == nil:
 				p.brought(&note, x)
-			case fetch.NoRoom(err) && ipc.WantMode(note.Mode) == ipc.WantLocal:
+			case fetch.NoRoom(err) && note.Mode == ipc.WantLocal:
 				p.sayReady(&note) // a Wait must not fail the ref: a later Get may find room
 			case fetch.NoRoom(err) || n.ctx.Err() != nil:
 				p.refuse(note.Object, fetch.Failure("bring", note.Object, err))
@@ -75,7 +75,7 @@ func (p *proc) deliver(e *msg.Notify) {
 
 // brought answers a Want whose bytes are here and pinned. Only a process that reads them keeps the pin.
 func (p *proc) brought(e *msg.Notify, x objects.Extent) {
-	if ipc.WantMode(e.Mode) == ipc.WantValue {
+	if e.Mode == ipc.WantValue {
 		p.giveView(e.Object, &e.Value, x)
 		return
 	}

@@ -63,7 +63,7 @@ type proc struct {
 type missed struct {
 	id     raygo.ObjectID
 	wanted bool
-	mode   uint8
+	mode   raygo.WantMode
 	note   *msg.Notify // kept whole for another peer's job, which sends it only once
 }
 
@@ -184,7 +184,7 @@ func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return p.decodeIDs(t, b)
 	case ipc.TypeWant:
 		mode, ids, err := ipc.ParseWant(b)
-		return &msg.Want{Proc: p.id, Mode: uint8(mode), Objects: ids}, err
+		return &msg.Want{Proc: p.id, Mode: mode, Objects: ids}, err
 	case ipc.TypeBlocked, ipc.TypeUnblocked, ipc.TypeStarted:
 		return p.decodeMark(t, b)
 	case ipc.TypeReturned:
@@ -258,7 +258,7 @@ func (p *proc) decodeResult(b []byte) (msg.Event, error) {
 		p.self.keepStack(&r)
 	}
 	ev := p.batch.result(len(r.Outcomes))
-	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, msg.Status(r.Status)
+	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, r.Status
 	ev.Run, ev.Items = time.Duration(r.RunNanos), r.Items
 	for i := range r.Outcomes {
 		if ev.Outcomes[i], err = p.outcome(r.Task, &r.Outcomes[i]); err != nil {
@@ -302,7 +302,7 @@ func (p *proc) take(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
 	switch v.Kind {
 	case ipc.ValueInline:
 		return msg.Value{
-			Kind: msg.Inline, Format: uint8(v.Format), Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
+			Kind: msg.Inline, Format: v.Format, Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
 		}, nil
 	case ipc.ValueFailed:
 		return msg.Value{Kind: msg.Failed, Code: v.Code, Bytes: bytes.Clone(v.Bytes)}, nil

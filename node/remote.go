@@ -74,14 +74,14 @@ func (r *remote) tooLarge(m msg.Message, err error) {
 		d := &msg.Done{}
 		for i := range m.Tasks {
 			d.Results = append(d.Results,
-				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusDied, Failure: f})
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusDied, Failure: f})
 		}
 		n.later(&msg.Received{From: r.id, Msg: d})
 	case *msg.Done:
 		short := &msg.Done{Stands: m.Stands}
 		for i := range m.Results {
 			short.Results = append(short.Results, msg.TaskResult{
-				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: msg.StatusDied, Failure: f,
+				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: raygo.StatusDied, Failure: f,
 			})
 		}
 		n.sendTo(&msg.Send{To: r.id, Msg: short})

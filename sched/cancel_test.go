@@ -15,11 +15,11 @@ func TestCancelQueued(t *testing.T) {
 	cl := s.define(opts())
 	a, b := s.submit(cl), s.submit(cl)
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
 	s.failed(b.Object(0), raygo.CodeCancelled)
 	s.ok(a, "v")
 	s.cancel(2, a, true, true)
-	s.expect("outcome", s.outcome[2], msg.AlreadyDone)
+	s.expect("outcome", s.outcome[2], raygo.CancelAlreadyDone)
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -32,7 +32,7 @@ func TestCancelWaitingForArgument(t *testing.T) {
 	a := s.submit(cl)
 	b := s.submit(cl, deps(a))
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
@@ -40,7 +40,9 @@ func TestCancelWaitingForArgument(t *testing.T) {
 
 // behaviours 174, 183: a running task is asked to stop; not retried
 func TestCancelRunning(t *testing.T) {
-	for _, status := range []msg.Status{msg.StatusCancelled, msg.StatusFailed, msg.StatusRetry, msg.StatusOK} {
+	for _, status := range []raygo.Status{
+		raygo.StatusCancelled, raygo.StatusFailed, raygo.StatusRetry, raygo.StatusOK,
+	} {
 		s := newSim(t, 1)
 		a := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = -1; o.RetryExceptions = true })))
 		s.cancel(1, a, false, true)
@@ -48,7 +50,7 @@ func TestCancelRunning(t *testing.T) {
 			t.Fatal("not asked to stop, or answered too early")
 		}
 		s.result(a, status, failure("context canceled"))
-		s.expect("outcome", s.outcome[1], msg.Stopped)
+		s.expect("outcome", s.outcome[1], raygo.CancelStopped)
 		s.failed(a.Object(0), raygo.CodeCancelled)
 		s.free()
 	}
@@ -62,23 +64,23 @@ func TestCancelIgnored(t *testing.T) {
 	a := s.submit(cl)
 	s.cancel(1, a, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.expect("outcome", s.outcome[1], msg.Unreachable)
+	s.expect("outcome", s.outcome[1], raygo.CancelUnreachable)
 	s.failed(a.Object(0), raygo.CodeCancelled)
 	s.expect("its CPU is not free", s.freeOf(raygo.CPU), 0.0)
 	s.cancel(2, a, false, true)
-	s.expect("still there", s.outcome[2], msg.Unreachable)
+	s.expect("still there", s.outcome[2], raygo.CancelUnreachable)
 	b := s.submit(cl)
 	s.cancel(3, a, true, true)
-	s.expect("ended", s.outcome[3], msg.Stopped)
+	s.expect("ended", s.outcome[3], raygo.CancelStopped)
 	s.ok(b, "v")
 	c := s.submit(cl)
 	s.cancel(4, c, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.result(c, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: c.Object(0), Size: 9})
+	s.result(c, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: c.Object(0), Size: 9})
 	s.expect("late bytes go", s.deleted[c.Object(0)], 1)
 	s.failed(c.Object(0), raygo.CodeCancelled)
 	s.cancel(5, c, true, true)
-	s.expect("over", s.outcome[5], msg.AlreadyDone)
+	s.expect("over", s.outcome[5], raygo.CancelAlreadyDone)
 	s.free()
 }
 
@@ -90,7 +92,7 @@ func TestCancelForce(t *testing.T) {
 	s.block(a)
 	s.unblock(a)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], msg.Stopped)
+	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
 	s.failed(a.Object(0), raygo.CodeCancelled)
 	s.expect("runs", len(s.order), 1)
 	s.ok(s.submit(cl), "v")
@@ -108,11 +110,11 @@ func TestCancelRecursive(t *testing.T) {
 		late := s.submit(cl, deps(g), s.child(p))
 		s.cancel(1, p, false, recursive)
 		s.expect("stops", len(find[*msg.Stop](s.all)), map[bool]int{true: 3, false: 1}[recursive])
-		s.result(p, msg.StatusCancelled)
-		s.expect("outcome", s.outcome[1], msg.Stopped)
+		s.result(p, raygo.StatusCancelled)
+		s.expect("outcome", s.outcome[1], raygo.CancelStopped)
 		if recursive {
-			s.result(k, msg.StatusCancelled)
-			s.result(g, msg.StatusCancelled)
+			s.result(k, raygo.StatusCancelled)
+			s.result(g, raygo.StatusCancelled)
 			s.exec(s.submit(s.define(opts(func(o *raygo.Options) { o.CPU = q(4) })))) // all 4 CPUs are back
 			s.expect("late", s.state(late), raygo.Finished)
 			continue
@@ -132,11 +134,11 @@ func TestCancelSentAhead(t *testing.T) {
 	if len(s.outcome) != 0 || len(find[*msg.Stop](s.last)) != 1 {
 		t.Fatal("answered before the worker did")
 	}
-	s.result(ts[3], msg.StatusNotStarted)
-	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.result(ts[3], raygo.StatusNotStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
 	s.cancel(2, ts[4], true, true)
 	s.block(ts[0]) // the worker drops what it has not begun
-	s.expect("outcome", s.outcome[2], msg.NeverStarted)
+	s.expect("outcome", s.outcome[2], raygo.CancelNeverStarted)
 	s.unblock(ts[0])
 	for _, id := range []raygo.TaskID{ts[0], ts[1], ts[2], ts[5]} {
 		if s.running[id] == nil {
@@ -154,7 +156,7 @@ func TestCancelDuringFetch(t *testing.T) {
 	id := s.put(stored)
 	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
 	s.cancel(1, a, false, true)
-	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
 	s.expect("unpinned", len(find[*msg.Unpin](s.all)), 1)
 	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.ok(s.submit(cl), "v")
@@ -169,7 +171,7 @@ func TestCancelUnplaced(t *testing.T) {
 	cl := s.define(opts(func(o *raygo.Options) { o.RetryBase = time.Minute }))
 	a := s.submit(cl)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], msg.NeverStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
 	s.free()
 	s.held = false
 	for _, e := range find[*msg.StartWorker](s.take()) {
@@ -179,7 +181,7 @@ func TestCancelUnplaced(t *testing.T) {
 	s.crash(s.exec(b).Worker, "signal 9")
 	s.expect("backs off", s.state(b), raygo.PendingNodeAssignment)
 	s.cancel(2, b, false, true)
-	s.expect("an earlier attempt ran", s.outcome[2], msg.Stopped)
+	s.expect("an earlier attempt ran", s.outcome[2], raygo.CancelStopped)
 	s.tick(2 * time.Minute)
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -192,7 +194,7 @@ func TestCancelOfAnotherJobsTask(t *testing.T) {
 	s.one(&msg.JobStarted{Job: raygo.JobID{9}, Driver: 99})
 	for request, task := range []raygo.TaskID{a, s.submit(s.define(opts()))} {
 		s.step(&msg.Cancel{Request: uint32(request + 1), Proc: 99, Task: task, Force: true, Recursive: true})
-		s.expect("outcome", s.outcome[uint32(request+1)], msg.AlreadyDone)
+		s.expect("outcome", s.outcome[uint32(request+1)], raygo.CancelAlreadyDone)
 	}
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
@@ -212,7 +214,7 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 		spans := []msg.Span{{From: runs.Seq(), To: waits.Seq() + 1}, {From: other.Seq() + 1, To: other.Seq() + most}}
 		s.one(&msg.Cancel{Proc: s.driver, Calls: spans, Why: why})
 		s.expect("asked to stop", len(find[*msg.Stop](s.last)), 1)
-		s.result(runs, msg.StatusCancelled)
+		s.result(runs, raygo.StatusCancelled)
 		for _, id := range []raygo.TaskID{runs, waits} {
 			if v := s.failed(id.Object(0), raygo.CodeCancelled); v.Failure.Message != why.Message {
 				t.Errorf("the reason is %q", v.Failure.Message)

@@ -160,7 +160,7 @@ func (w *chaos) stopped(e *msg.Stop) {
 	for i, x := range k.queue {
 		if i > 0 && x.Task == e.Task && x.Award == e.Award {
 			w.drop(k, i)
-			w.later(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: msg.StatusNotStarted})
+			w.later(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: raygo.StatusNotStarted})
 			return
 		}
 	}
@@ -184,7 +184,7 @@ func (w *chaos) cancelled(e *msg.Cancelled) {
 	if w.answers[e.Request]++; !ok || w.answers[e.Request] > 1 {
 		w.fatal("cancel %d was answered %d times", e.Request, w.answers[e.Request])
 	}
-	if e.Outcome != msg.NeverStarted && e.Outcome != msg.Stopped {
+	if e.Outcome != raygo.CancelNeverStarted && e.Outcome != raygo.CancelStopped {
 		return
 	}
 	w.dead[task] = true
@@ -256,7 +256,7 @@ func (w *chaos) start(id msg.WorkerID, ok bool) {
 	w.do(&msg.WorkerStarted{Worker: id, Proc: w.proc, PID: int(w.proc)})
 }
 
-func (w *chaos) result(k *chaosWorker, status msg.Status, outs []msg.Outcome, run time.Duration) {
+func (w *chaos) result(k *chaosWorker, status raygo.Status, outs []msg.Outcome, run time.Duration) {
 	x := k.queue[0]
 	w.drop(k, 0)
 	k.blocked = false

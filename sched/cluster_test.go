@@ -53,7 +53,7 @@ type site struct {
 	values  map[raygo.ObjectID]msg.Value
 	execs   map[raygo.TaskID]*msg.Execute
 	waits   map[raygo.ObjectID]func(msg.Value) // of workers
-	outcome map[uint32]msg.CancelOutcome
+	outcome map[uint32]raygo.CancelOutcome
 	streams map[raygo.TaskID]*msg.StreamState
 	credits map[raygo.TaskID]uint32
 	resumes map[raygo.TaskID]func()
@@ -115,7 +115,7 @@ func (tw *cluster) add(id string, cpus float64, labels map[string]string, more .
 		tw: tw, id: id, tag: uint32(len(tw.sites) + 1), c: New(cfg), names: map[msg.ClassID]string{},
 		procs: map[msg.WorkerID]raygo.ProcID{}, store: map[raygo.ObjectID]bool{},
 		values: map[raygo.ObjectID]msg.Value{}, execs: map[raygo.TaskID]*msg.Execute{},
-		waits: map[raygo.ObjectID]func(msg.Value){}, outcome: map[uint32]msg.CancelOutcome{},
+		waits: map[raygo.ObjectID]func(msg.Value){}, outcome: map[uint32]raygo.CancelOutcome{},
 		streams: map[raygo.TaskID]*msg.StreamState{}, credits: map[raygo.TaskID]uint32{},
 		resumes: map[raygo.TaskID]func(){},
 		queues:  map[msg.WorkerID][]*msg.Execute{},
@@ -280,7 +280,7 @@ func (s *site) carry(e msg.Effect) {
 	case *msg.Stop:
 		if x := s.execs[e.Task]; x != nil {
 			tw.after(time.Millisecond, func() {
-				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: msg.StatusCancelled})
+				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusCancelled})
 			})
 		}
 	case *msg.Cancelled:

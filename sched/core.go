@@ -22,7 +22,7 @@ type Config struct {
 	Seed      uint64
 	Resources msg.Resources
 	Labels    map[string]string
-	Platform  string // the programs of other peers that it runs, as in raygo.Runs; all if empty
+	Platform  string // the programs of other peers that it runs, as in msg.Runs; all if empty
 
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
 	Alone bool

@@ -152,7 +152,7 @@ func TestHeldItemsAreBoundedInBytes(t *testing.T) {
 	for i := range uint32(items) {
 		s.one(&msg.Yield{Worker: e.Worker, Task: task, Award: e.Award, Outcome: msg.Outcome{Index: i, Value: item}})
 	}
-	s.result(task, msg.StatusOK)
+	s.result(task, raygo.StatusOK)
 	s.failed(task.Object(items-1), raygo.CodeStoreFull)
 }
 

@@ -203,7 +203,7 @@ func TestChildOutlivesParent(t *testing.T) {
 	proc := s.procs[s.exec(p).Worker]
 	s.one(&msg.Release{Proc: proc, Objects: []raygo.ObjectID{k.Object(0)}})
 	s.ok(p, "v")
-	s.result(k, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: k.Object(0), Size: 1 << 20})
+	s.result(k, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: k.Object(0), Size: 1 << 20})
 	s.expect("its result is freed", s.deleted[k.Object(0)], 1)
 	s.expect("parent in the record", s.ended[len(s.ended)-1].Parent, p)
 	s.release(p.Object(0))
@@ -222,8 +222,8 @@ func TestParentFails(t *testing.T) {
 	s.failed(p.Object(0), raygo.CodeWorkerCrashed)
 	s.expect("queued grandchild", s.state(queued), raygo.Finished)
 	s.expect("stops", len(find[*msg.Stop](s.all)), 2)
-	s.result(k, msg.StatusCancelled)
-	s.result(g, msg.StatusCancelled)
+	s.result(k, raygo.StatusCancelled)
+	s.result(g, raygo.StatusCancelled)
 	n := 0
 	for _, e := range s.ended {
 		if e.Final && e.State == raygo.Failed {

@@ -124,7 +124,7 @@ func TestReleaseWhileWaiting(t *testing.T) {
 	s.want(a.Object(0))
 	s.release(a.Object(0))
 	s.failed(a.Object(0), raygo.CodeObjectFreed)
-	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 9})
+	s.result(a, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 9})
 	s.expect("its bytes go", s.deleted[a.Object(0)], 1)
 	s.expect("objects", s.objects(), 0)
 }

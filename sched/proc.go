@@ -92,9 +92,9 @@ func (c *Core) cancelForPerson(e *msg.Cancel) {
 		o.Request(e)
 		return
 	}
-	outcome := msg.AlreadyDone
+	outcome := raygo.CancelAlreadyDone
 	if _, runs := c.Task(e.Task); runs { // only its owner can cancel it
-		outcome = msg.Unreachable
+		outcome = raygo.CancelUnreachable
 	}
 	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
@@ -202,7 +202,7 @@ func (p *peer) refuse(request msg.Request) {
 		answer(r.Task.Job(), &msg.StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
 	case *msg.Cancel:
 		if r.Why == nil {
-			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: msg.Unreachable})
+			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: raygo.CancelUnreachable})
 		}
 	}
 }

@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
-	"pgregory.net/rapid"
 )
 
 // dice draws evenly; rapid draws its seeds, one an action, so that a failure
@@ -263,12 +264,14 @@ func (w *chaos) complete(k *chaosWorker, v msg.Value, nested []raygo.ObjectID) {
 	} else if !o.Generator && o.NumReturns == 1 {
 		outs = []msg.Outcome{{Value: v, Nested: nested}}
 	}
-	w.result(k, msg.StatusOK, outs, 100*time.Microsecond)
+	w.result(k, raygo.StatusOK, outs, 100*time.Microsecond)
 }
 
 func (w *chaos) failTask(t *dice) {
 	if k := w.busy(t); k != nil {
-		status := one(t, []msg.Status{msg.StatusFailed, msg.StatusRetry, msg.StatusCancelled, msg.StatusNotStarted})
+		status := one(t, []raygo.Status{
+			raygo.StatusFailed, raygo.StatusRetry, raygo.StatusCancelled, raygo.StatusNotStarted,
+		})
 		w.result(k, status, []msg.Outcome{{Value: failure("boom")}}, time.Millisecond)
 	}
 }

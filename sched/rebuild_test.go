@@ -29,16 +29,16 @@ func (s *sim) rebuild(task raygo.TaskID) {
 func TestCancelLeavesARebuildAlone(t *testing.T) {
 	s := simWithLineage(t)
 	task := s.submit(s.define(opts()))
-	s.result(task, msg.StatusOK, bytesOf(task))
+	s.result(task, raygo.StatusOK, bytesOf(task))
 	s.rebuild(task)
 	why := raygo.Fail(raygo.CodeCancelled, "over")
 	over := &msg.Cancel{Proc: s.driver, Calls: []msg.Span{{From: 1, To: 2}}, Why: why}
 	s.expect("tasks that the context stops", len(find[*msg.Stop](s.one(over))), 0)
 	answers := find[*msg.Cancelled](s.one(&msg.Cancel{Proc: s.driver, Request: 1, Task: task, Force: true}))
-	if len(answers) != 1 || answers[0].Outcome != msg.AlreadyDone {
+	if len(answers) != 1 || answers[0].Outcome != raygo.CancelAlreadyDone {
 		t.Fatalf("Cancel answers %+v", answers)
 	}
-	s.result(task, msg.StatusOK, bytesOf(task))
+	s.result(task, raygo.StatusOK, bytesOf(task))
 	s.expect("the result", s.values[task.Object(0)].Kind, msg.Stored)
 }
 
@@ -47,12 +47,12 @@ func TestALongChainIsRebuiltWithoutRecursion(t *testing.T) {
 	s.nocheck = true // it would take quadratic time
 	class := s.define(opts())
 	first := s.submit(class)
-	s.result(first, msg.StatusOK, bytesOf(first))
+	s.result(first, raygo.StatusOK, bytesOf(first))
 	last := first
 	for range 10_000 {
 		next := s.submit(class, deps(last))
 		s.one(&msg.ArgsReady{Task: next, Award: 1})
-		s.result(next, msg.StatusOK, bytesOf(next))
+		s.result(next, raygo.StatusOK, bytesOf(next))
 		s.release(last.Object(0))
 		last = next
 	}
@@ -66,7 +66,7 @@ func TestAStreamStaysCompleteWhileAnItemIsRebuilt(t *testing.T) {
 	task := s.submit(s.define(opts(func(o *raygo.Options) { o.Generator = true })))
 	e := s.exec(task)
 	s.one(&msg.Yield{Worker: e.Worker, Task: task, Award: e.Award, Outcome: msg.Outcome{Value: bytesOf(task)}})
-	s.result(task, msg.StatusOK)
+	s.result(task, raygo.StatusOK)
 	s.rebuild(task)
 	completed := task.Object(raygo.CompletedIndex)
 	s.borrow(completed)
@@ -79,6 +79,6 @@ func TestAResultCannotNameAnothersBytes(t *testing.T) {
 	s := newSim(t, 4)
 	class := s.define(opts())
 	other, forged := s.submit(class), s.submit(class)
-	s.result(forged, msg.StatusOK, bytesOf(other))
+	s.result(forged, raygo.StatusOK, bytesOf(other))
 	s.failed(forged.Object(0), raygo.CodeRefused)
 }

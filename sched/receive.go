@@ -98,7 +98,7 @@ func (p *peer) assign(m *msg.Assign) {
 		return
 	}
 	for i := range m.Tasks {
-		p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusNotStarted})
+		p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
 	}
 }
 

@@ -46,10 +46,10 @@ func TestAttempts(t *testing.T) {
 			1, raygo.CodeApp,
 		},
 		"fails, retry": {3, func(s *sim) func(*msg.Execute) {
-			return func(e *msg.Execute) { s.result(e.Task, msg.StatusRetry, failure("boom")) }
+			return func(e *msg.Execute) { s.result(e.Task, raygo.StatusRetry, failure("boom")) }
 		}, 4, raygo.CodeApp},
 		"fails, retry 0": {0, func(s *sim) func(*msg.Execute) {
-			return func(e *msg.Execute) { s.result(e.Task, msg.StatusRetry, failure("boom")) }
+			return func(e *msg.Execute) { s.result(e.Task, raygo.StatusRetry, failure("boom")) }
 		}, 1, raygo.CodeApp},
 		"crashes": {
 			2, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } }, 3,
@@ -64,13 +64,13 @@ func TestAttempts(t *testing.T) {
 			50, raygo.CodeNone,
 		},
 		"says nothing": {
-			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.result(e.Task, msg.StatusFailed) } },
+			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.result(e.Task, raygo.StatusFailed) } },
 			1,
 			raygo.CodeWorkerCrashed,
 		},
 		"fails with a value": {
 			3, func(s *sim) func(*msg.Execute) {
-				return func(e *msg.Execute) { s.result(e.Task, msg.StatusFailed, inline("v")) }
+				return func(e *msg.Execute) { s.result(e.Task, raygo.StatusFailed, inline("v")) }
 			},
 			1, raygo.CodeRefused,
 		},

@@ -86,10 +86,10 @@ func TestCancelElsewhere(t *testing.T) {
 	a.step(&msg.Cancel{Request: 1, Proc: a.driver, Task: x.Task(), Recursive: true})
 	a.step(&msg.Cancel{Request: 2, Proc: a.driver, Task: y.Task(), Recursive: true})
 	tw.run(time.Second)
-	if o, ok := a.outcome[1]; !ok || o != msg.Stopped {
+	if o, ok := a.outcome[1]; !ok || o != raygo.CancelStopped {
 		t.Fatalf("cancel of the running one: %v %v", o, ok)
 	}
-	if o, ok := a.outcome[2]; !ok || o != msg.NeverStarted {
+	if o, ok := a.outcome[2]; !ok || o != raygo.CancelNeverStarted {
 		t.Fatalf("cancel of the waiting one: %v %v", o, ok)
 	}
 	for _, id := range []raygo.ObjectID{x, y} {

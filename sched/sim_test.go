@@ -33,7 +33,7 @@ type sim struct {
 	order   []raygo.TaskID // of Execute
 	values  map[raygo.ObjectID]msg.Value
 	told    map[raygo.ObjectID]int
-	outcome map[uint32]msg.CancelOutcome
+	outcome map[uint32]raygo.CancelOutcome
 	deleted map[raygo.ObjectID]int
 	ended   []*msg.Ended
 	warns   []string
@@ -50,7 +50,8 @@ func newSim(t testing.TB, cpus float64, more ...func(*Config)) *sim {
 	s := &sim{
 		t: t, c: New(cfg), now: time.Unix(1000, 0), job: raygo.JobID{1}, driver: 1, proc: 100,
 		procs: map[msg.WorkerID]raygo.ProcID{}, running: map[raygo.TaskID]*msg.Execute{},
-		values: map[raygo.ObjectID]msg.Value{}, told: map[raygo.ObjectID]int{}, outcome: map[uint32]msg.CancelOutcome{},
+		values: map[raygo.ObjectID]msg.Value{}, told: map[raygo.ObjectID]int{},
+		outcome: map[uint32]raygo.CancelOutcome{},
 		deleted: map[raygo.ObjectID]int{},
 		streams: map[raygo.TaskID]*msg.StreamState{},
 	}
@@ -216,7 +217,7 @@ func (s *sim) exec(t raygo.TaskID) *msg.Execute {
 	return e
 }
 
-func (s *sim) result(t raygo.TaskID, status msg.Status, vs ...msg.Value) {
+func (s *sim) result(t raygo.TaskID, status raygo.Status, vs ...msg.Value) {
 	s.t.Helper()
 	e := s.exec(t)
 	delete(s.running, t)
@@ -227,10 +228,13 @@ func (s *sim) result(t raygo.TaskID, status msg.Status, vs ...msg.Value) {
 	s.one(r)
 }
 
-func (s *sim) ok(t raygo.TaskID, text string) { s.t.Helper(); s.result(t, msg.StatusOK, inline(text)) }
+func (s *sim) ok(t raygo.TaskID, text string) {
+	s.t.Helper()
+	s.result(t, raygo.StatusOK, inline(text))
+}
 func (s *sim) fail(t raygo.TaskID, text string) {
 	s.t.Helper()
-	s.result(t, msg.StatusFailed, failure(text))
+	s.result(t, raygo.StatusFailed, failure(text))
 }
 
 func (s *sim) block(t raygo.TaskID) {

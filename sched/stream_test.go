@@ -54,12 +54,12 @@ func TestStream(t *testing.T) {
 	s.expect("held by a ref stays", s.deleted[g.Object(0)], 0)
 	s.release(g.Object(0))
 	s.expect("goes with its ref", s.deleted[g.Object(0)], 1)
-	s.result(g, msg.StatusOK)
+	s.result(g, raygo.StatusOK)
 	s.expect("ended", s.streams[g].Ended, true)
 	s.taken(g, 3)
 	s.one(&msg.StreamClose{Proc: s.driver, Task: g})
 	empty := s.submit(cl)
-	s.result(empty, msg.StatusOK)
+	s.result(empty, raygo.StatusOK)
 	s.expect("empty", [2]any{s.streams[empty].Ended, s.streams[empty].Failure.Kind}, [2]any{true, msg.None})
 	s.one(&msg.StreamClose{Proc: s.driver, Task: empty})
 	s.expect("objects", s.objects(), 0)
@@ -87,7 +87,7 @@ func TestBackpressure(t *testing.T) {
 	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
 	s.yield(g, 3, stored)
 	s.expect("late items go", s.deleted[g.Object(3)], 1)
-	s.result(g, msg.StatusCancelled)
+	s.result(g, raygo.StatusCancelled)
 	s.expect("objects", s.objects(), 0)
 	s.expect("streams", s.c.jobs[s.job].records().Streams, 0)
 	s.free()
@@ -134,11 +134,11 @@ func TestStreamRetries(t *testing.T) {
 	s.expect("from", [2]uint32{s.exec(g).From, s.exec(g).Taken}, [2]uint32{2, 1})
 	s.yield(g, 1, inline("other")) // a worker that yields again what is there
 	s.yield(g, 2, inline("2"))
-	s.result(g, msg.StatusRetry, failure("boom"))
+	s.result(g, raygo.StatusRetry, failure("boom"))
 	s.expect("from", s.exec(g).From, uint32(3))
 	s.expect("consumers", s.streams[g].Ended, false)
 	s.yield(g, 3, inline("3"))
-	s.result(g, msg.StatusOK)
+	s.result(g, raygo.StatusOK)
 	for i, want := range []string{"0", "1", "2", "3"} {
 		s.value(g.Object(uint32(i)), want)
 		s.expect("told once", s.told[g.Object(uint32(i))], 1)
@@ -157,8 +157,8 @@ func TestStreamCancel(t *testing.T) {
 	s.borrow(g.Object(raygo.CompletedIndex))
 	s.yield(g, 0, inline("0"))
 	s.cancel(1, g, false, true)
-	s.result(g, msg.StatusCancelled)
-	s.expect("outcome", s.outcome[1], msg.Stopped)
+	s.result(g, raygo.StatusCancelled)
+	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
 	s.expect("failure", s.streams[g].Failure.Code, raygo.CodeCancelled)
 	s.want(g.Object(0), g.Object(raygo.CompletedIndex))
 	s.value(g.Object(0), "0")
@@ -181,7 +181,7 @@ func TestCompleted(t *testing.T) {
 				s.yield(g, uint32(i), stored)
 			}
 		}
-		s.result(g, msg.StatusOK)
+		s.result(g, raygo.StatusOK)
 		s.want(all)
 		b := s.values[all].Bytes
 		s.expect("list", len(b), 5+2*26)
@@ -206,7 +206,7 @@ func TestFixedYields(t *testing.T) {
 	s.expect("from the start", s.exec(g).From, uint32(0))
 	s.yield(g, 0, inline("a"))
 	s.yield(g, 1, inline("b"))
-	s.result(g, msg.StatusOK)
+	s.result(g, raygo.StatusOK)
 	s.value(g.Object(0), "a")
 	s.value(g.Object(1), "b")
 	for _, n := range []uint32{1, 3} {
@@ -215,7 +215,7 @@ func TestFixedYields(t *testing.T) {
 		for i := range n {
 			s.yield(h, i, stored)
 		}
-		s.result(h, msg.StatusOK)
+		s.result(h, raygo.StatusOK)
 		for i := range uint32(2) {
 			v := s.failed(h.Object(i), raygo.CodeCountMismatch)
 			s.expect("counts", [2]int{v.Failure.Want, v.Failure.Got}, [2]int{2, int(n)})
@@ -226,7 +226,7 @@ func TestFixedYields(t *testing.T) {
 	skip := s.submit(s.define(gen()))
 	s.yield(skip, 7, inline("v"))
 	s.expect("a gap", s.streams[skip].Failure.Code, raygo.CodeApp)
-	s.result(skip, msg.StatusCancelled)
+	s.result(skip, raygo.StatusCancelled)
 	s.free()
 }
 
@@ -245,7 +245,7 @@ func TestStreamPassedOn(t *testing.T) {
 	s.expect("credit", s.credit(), uint32(1))
 	s.ok(c, "v")
 	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
-	s.result(g, msg.StatusCancelled)
+	s.result(g, raygo.StatusCancelled)
 	s.one(&msg.StreamOpen{Proc: s.driver, Task: g})
 	s.expect("closed", s.streams[g].Failure.Code, raygo.CodeObjectFreed)
 	s.free()

@@ -78,7 +78,7 @@ func TestParts(t *testing.T) {
 
 	a := s.submit(cl)
 	s.borrow(a.Object(1), a.Object(2), a.Object(3))
-	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 3}, inline("1"), inline("2"), inline("3"))
+	s.result(a, raygo.StatusOK, msg.Value{Kind: msg.Composite, Parts: 3}, inline("1"), inline("2"), inline("3"))
 	s.value(a.Object(1), "1")
 	s.value(a.Object(3), "3")
 	s.expect("composite", s.values[a.Object(0)].Kind, msg.Composite)
@@ -113,20 +113,20 @@ func TestParts(t *testing.T) {
 	} {
 		d := s.submit(cl)
 		s.borrow(d.Object(2))
-		s.result(d, msg.StatusOK, vs...)
+		s.result(d, raygo.StatusOK, vs...)
 		v := s.failed(d.Object(2), raygo.CodeCountMismatch)
 		s.expect("want", v.Failure.Want, 3)
 		s.failed(d.Object(0), raygo.CodeCountMismatch)
 		s.release(d.Object(0), d.Object(2))
 	}
 	n := s.submit(none)
-	s.result(n, msg.StatusOK)
+	s.result(n, raygo.StatusOK)
 	s.expect("objects", s.objects(), 0)
 
 	single := s.define(opts(func(o *raygo.Options) { o.OnePart = true })) // behaviour 7: one part is a part
 	o := s.submit(single)
 	s.borrow(o.Object(1))
-	s.result(o, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 1}, inline("1"))
+	s.result(o, raygo.StatusOK, msg.Value{Kind: msg.Composite, Parts: 1}, inline("1"))
 	s.expect("composite", s.values[o.Object(0)].Kind, msg.Composite)
 	s.value(o.Object(1), "1")
 	s.release(o.Object(0))
@@ -135,7 +135,7 @@ func TestParts(t *testing.T) {
 	for _, vs := range [][]msg.Value{{inline("1")}, {{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2")}} {
 		o := s.submit(single)
 		s.borrow(o.Object(1))
-		s.result(o, msg.StatusOK, vs...)
+		s.result(o, raygo.StatusOK, vs...)
 		s.failed(o.Object(1), raygo.CodeCountMismatch)
 		s.release(o.Object(0), o.Object(1))
 	}
@@ -149,7 +149,7 @@ func TestPartsAsArgument(t *testing.T) {
 	a := s.submit(many)
 	b := s.submit(one, deps(a))
 	s.release(a.Object(0))
-	s.result(a, msg.StatusOK, msg.Value{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2"))
+	s.result(a, raygo.StatusOK, msg.Value{Kind: msg.Composite, Parts: 2}, inline("1"), inline("2"))
 	s.expect("values", len(s.exec(b).Values), 3)
 	s.ok(b, "")
 	s.release(b.Object(0))

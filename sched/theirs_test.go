@@ -95,7 +95,7 @@ func TestProcsPastTheBound(t *testing.T) {
 			t.Errorf("stream of %s: %+v", id, st)
 		}
 	}
-	if b.outcome[5] != msg.Unreachable {
+	if b.outcome[5] != raygo.CancelUnreachable {
 		t.Errorf("cancel: %v", b.outcome[5])
 	}
 	a.step(&msg.Received{From: b.id, Msg: &msg.ProcLeft{Proc: proc(0)}})

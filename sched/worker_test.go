@@ -236,7 +236,7 @@ func TestJobEnds(t *testing.T) {
 			s.one(&msg.WorkerGone{Worker: w, Reason: "killed"})
 		}
 	}
-	s.expect("stopped", s.outcome[1], msg.Stopped)
+	s.expect("stopped", s.outcome[1], raygo.CancelStopped)
 	s.expect("done", len(find[*msg.JobDone](s.all)), 1)
 	s.free()
 	s.expect("left", len(s.c.jobs)+len(s.c.classes)+len(s.c.procs)+len(s.c.Workers()), 0)

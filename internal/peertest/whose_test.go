@@ -237,7 +237,7 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 	proc := root.ProcID(uint64(tag)<<32 | 1)
 	l.say(p, &msg.ProcJoined{Proc: proc, Job: job})
 	l.say(p, &msg.Rejoin{Job: job, Term: term, Session: 1})
-	l.say(p, &msg.Want{Proc: proc, Mode: uint8(ipc.WantValue), Objects: []root.ObjectID{object}})
+	l.say(p, &msg.Want{Proc: proc, Mode: ipc.WantValue, Objects: []root.ObjectID{object}})
 	waitFor(l.t, "an answer to its process", l.hears(func(m msg.Message) bool {
 		_, ok := m.(msg.Answer)
 		return ok

@@ -141,14 +141,14 @@ func (c *Call) Key(ctx context.Context, store *objects.Store) (key Key, ok bool)
 			case v == nil:
 				return key, false
 			case v.Kind == msg.Inline:
-				text([]byte{v.Format})
+				text([]byte{byte(v.Format)})
 				text([]byte(objects.SumBytes(v.Bytes).KeyString()))
 			case v.Kind == msg.Stored:
 				name, err := store.CID(ctx, v.Store)
 				if err != nil {
 					return key, false
 				}
-				text([]byte{v.Format})
+				text([]byte{byte(v.Format)})
 				text([]byte(name.KeyString()))
 			default:
 				return key, false

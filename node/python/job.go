@@ -68,12 +68,12 @@ type Job struct {
 	failed map[string]failed // installations, by their directory in the cache
 }
 
-// Platform is what a peer tells the scheduler that it has: see raygo.Runs.
+// Platform is what a peer tells the scheduler that it has: see msg.Runs.
 func Platform(machine string, versions []string) string {
 	return strings.Join(append([]string{machine}, versions...), "+python")
 }
 
-// Builds is what a program tells the scheduler that it needs: see raygo.Runs.
+// Builds is what a program tells the scheduler that it needs: see msg.Runs.
 func Builds(p *ipc.Python) []string {
 	if len(p.Go) == 0 {
 		return []string{"python" + p.Version}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -79,7 +79,7 @@ func TestPeersRunWhatTheyHaveAllOf(t *testing.T) {
 		"needs Python 3.13,":     {Version: "3.13"},
 		"--platform linux/amd64": {Version: "3.10", Go: []string{"linux/arm64"}},
 	} {
-		runs, why := raygo.Runs(peer, Builds(p)[0]), raygo.Lacks("p", peer, Builds(p))
+		runs, why := msg.Runs(peer, Builds(p)[0]), msg.Lacks("p", peer, Builds(p))
 		if runs != (lacks == "") || !strings.Contains(why, lacks) {
 			t.Errorf("%v on %s: %v, %s", Builds(p), peer, runs, why)
 		}

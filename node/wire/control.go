@@ -5,11 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/msg"
 )
-
-// Message is a core's message.
-type Message = msg.Message
 
 // Op is what an Ask wants to know.
 type Op uint8

@@ -228,7 +228,7 @@ func (r *fastReader) taskResult(m *msg.TaskResult) {
 		case 2:
 			m.Award = unsigned[uint32](r)
 		case 3:
-			m.Status = unsigned[msg.Status](r)
+			m.Status = unsigned[raygo.Status](r)
 		case 4:
 			m.Run = signed[time.Duration](r)
 		case 5:
@@ -239,7 +239,7 @@ func (r *fastReader) taskResult(m *msg.TaskResult) {
 				r.outcome(&m.Outcomes[i])
 			}
 		case 8:
-			m.Cancel = unsigned[msg.CancelOutcome](r)
+			m.Cancel = unsigned[raygo.CancelOutcome](r)
 		case 9:
 			m.Missing = make([]raygo.ObjectID, r.count(25))
 			for i := range m.Missing {
@@ -345,7 +345,7 @@ func (r *fastReader) source(m *msg.Source) {
 		case 2:
 			m.Size = unsigned[uint64](r)
 		case 3:
-			m.Format = unsigned[uint8](r)
+			m.Format = unsigned[raygo.Format](r)
 		case 4:
 			m.CID = r.text()
 		case 5:
@@ -431,7 +431,7 @@ func (r *fastReader) value(m *msg.Value) {
 		case 1:
 			m.Kind = unsigned[msg.ValueKind](r)
 		case 2:
-			m.Format = unsigned[uint8](r)
+			m.Format = unsigned[raygo.Format](r)
 		case 3:
 			m.Code = unsigned[raygo.Code](r)
 		case 4:

@@ -132,7 +132,7 @@ func (d *dice) object() (o raygo.ObjectID) { d.id(o[:]); return o }
 func (d *dice) value() (v msg.Value) {
 	if d.maybe() {
 		v = msg.Value{
-			Kind: msg.ValueKind(d.number()), Format: uint8(d.number()), Code: raygo.Code(d.number()),
+			Kind: msg.ValueKind(d.number()), Format: raygo.Format(d.number()), Code: raygo.Code(d.number()),
 			Bytes: d.bytes(), Failure: d.failure(), Size: d.number(), Parts: uint32(d.number()), Store: d.object(),
 		}
 	}
@@ -148,7 +148,7 @@ func (d *dice) assigned() (a msg.Assigned) {
 		Values: list(d, func() msg.Resolved { return msg.Resolved{ID: d.object(), Value: d.value()} }),
 		Sources: list(d, func() msg.Source {
 			return msg.Source{
-				Object: d.object(), Size: d.number(), Format: uint8(d.number()), CID: d.text(),
+				Object: d.object(), Size: d.number(), Format: raygo.Format(d.number()), CID: d.text(),
 				Holders: list(d, d.text),
 			}
 		}),
@@ -164,12 +164,12 @@ func (d *dice) result() (r msg.TaskResult) {
 		return r
 	}
 	r = msg.TaskResult{
-		Award: uint32(d.number()), Status: msg.Status(d.number()), Run: time.Duration(d.signed()),
+		Award: uint32(d.number()), Status: raygo.Status(d.number()), Run: time.Duration(d.signed()),
 		Items: uint32(d.number()),
 		Outcomes: list(d, func() msg.Outcome {
 			return msg.Outcome{Index: uint32(d.number()), Value: d.value(), Nested: list(d, d.object)}
 		}),
-		Failure: d.failure(), Cancel: msg.CancelOutcome(d.number()), Missing: list(d, d.object),
+		Failure: d.failure(), Cancel: raygo.CancelOutcome(d.number()), Missing: list(d, d.object),
 		Denied: list(d, d.text), PID: int(d.signed()),
 	}
 	d.id(r.Task[:])

@@ -1,6 +1,10 @@
 package wire
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/raygo/raygo/sched/msg"
+)
 
 // A Part's body is a byte that says whether it is the last, and a piece of the
 // message's frame.
@@ -58,7 +62,7 @@ type Reader struct{ joiner Joiner }
 
 // Read takes one frame. k is 0 while a message is not whole; m is set for a
 // core's message, body for any other.
-func (r *Reader) Read(frame []byte) (k Kind, m Message, body []byte, err error) {
+func (r *Reader) Read(frame []byte) (k Kind, m msg.Message, body []byte, err error) {
 	k, body, err = KindOf(frame)
 	if err != nil {
 		return 0, nil, nil, err

@@ -51,9 +51,9 @@ func samples() map[Kind]any {
 		KindFree: &msg.Free{Class: 3},
 		KindDone: &msg.Done{
 			Results: []msg.TaskResult{{
-				Task: task, Award: 2, Status: msg.StatusDied, Run: time.Millisecond, Items: 3,
+				Task: task, Award: 2, Status: raygo.StatusDied, Run: time.Millisecond, Items: 3,
 				Outcomes: []msg.Outcome{{Index: 1, Value: stored, Nested: []raygo.ObjectID{obj}}},
-				Failure:  failure, Cancel: msg.Stopped, Missing: []raygo.ObjectID{obj}, Denied: []string{"p1"},
+				Failure:  failure, Cancel: raygo.CancelStopped, Missing: []raygo.ObjectID{obj}, Denied: []string{"p1"},
 			}},
 			Stands: []msg.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 100}},
 		},
@@ -85,7 +85,7 @@ func samples() map[Kind]any {
 		},
 		KindReplicate:   &msg.Replicate{Proc: task.Proc(), Object: obj, Copies: 3},
 		KindStreamState: &msg.StreamState{Proc: task.Proc(), Task: task, Produced: 5, Ended: true, Failure: value},
-		KindCancelled:   &msg.Cancelled{Proc: task.Proc(), Request: 1, Outcome: msg.Stopped},
+		KindCancelled:   &msg.Cancelled{Proc: task.Proc(), Request: 1, Outcome: raygo.CancelStopped},
 		KindLimits:      &msg.Limits{Proc: task.Proc(), Halt: true, Inline: 1000},
 		KindHolds:       &msg.Holds{Objects: []raygo.ObjectID{obj}},
 		KindDrops:       &msg.Drops{Objects: []raygo.ObjectID{obj}},

@@ -191,7 +191,7 @@ func (x *Executor) argsFailed(e *msg.ArgsFailed) {
 	w.detach(a)
 	a.worker = nil
 	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be brought"))
-	a.end(msg.TaskResult{Status: msg.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied})
+	a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied})
 	w.next()
 }
 
@@ -217,21 +217,21 @@ func (x *Executor) result(e *msg.Result) {
 		return
 	}
 	w, ran := a.worker, e.Run
-	if e.Status != msg.StatusNotStarted && w.queue[0] == a {
+	if e.Status != raygo.StatusNotStarted && w.queue[0] == a {
 		ran = a.ran(e.Run)
 		a.class.measure(ran)
 	}
 	w.detach(a)
 	switch {
-	case e.Status == msg.StatusNotStarted:
+	case e.Status == raygo.StatusNotStarted:
 		a.giveBack()
 	case a.over || a.cancelled:
 		x.host.Discard(e.Task, e.Outcomes)
-		a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.Stopped})
+		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 	default:
 		r := msg.TaskResult{Status: e.Status, Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
-		if r.Status > msg.StatusRetry { // only an executor says that a task was cancelled or died
-			r.Status = msg.StatusFailed
+		if r.Status > raygo.StatusRetry { // only an executor says that a task was cancelled or died
+			r.Status = raygo.StatusFailed
 		}
 		if a.end(r); len(x.spare) < spareMost { // nothing points to it any more
 			*a = attempt{}
@@ -299,12 +299,12 @@ func (a *attempt) giveBack() {
 	a.worker, a.started = nil, 0
 	switch {
 	case a.cancelled:
-		a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.NeverStarted})
+		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
 	case a.guest:
 		a.mark++
 		a.class.enqueue(a, true)
 	default:
-		a.end(msg.TaskResult{Status: msg.StatusNotStarted})
+		a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
 	}
 }
 
@@ -322,8 +322,8 @@ func (a *attempt) end(r msg.TaskResult) {
 	if a.guest {
 		a.class.oweStand()
 		switch r.Status {
-		case msg.StatusNotStarted:
-		case msg.StatusOK:
+		case raygo.StatusNotStarted:
+		case raygo.StatusOK:
 			a.record(raygo.Finished, msg.Value{}, true)
 		default:
 			a.record(raygo.Failed, failureOf(&r), false)
@@ -339,7 +339,7 @@ func failureOf(r *msg.TaskResult) msg.Value {
 		return msg.Fail(r.Failure)
 	case len(r.Outcomes) > 0:
 		return r.Outcomes[0].Value
-	case r.Status == msg.StatusCancelled:
+	case r.Status == raygo.StatusCancelled:
 		return msg.Fail(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
 	}
 	return msg.Value{}

@@ -63,7 +63,7 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 		x: j.x, job: j, id: spec.Class, function: spec.Function, opts: spec.Options,
 		env: raygo.EnvKey(spec.Options.Env), demand: j.x.led.demandOf(&spec.Options),
 	}
-	first, all := raygo.Selectors(&cl.opts.Strategy)
+	first, all := msg.Selectors(&cl.opts.Strategy)
 	cl.refusal, _ = cl.Refuses(first)
 	for _, s := range all { // any will do, since the owner chooses among them
 		if why, _ := cl.Refuses(s); why == "" {

@@ -47,9 +47,9 @@ func TestTasksWithoutRoomGoBack(t *testing.T) {
 		r.assign(cl, 0)
 		id := r.assign(cl, 0)
 		cause(r, cl)
-		r.expect(name, r.results, []msg.TaskResult{{Task: id, Award: award, Status: msg.StatusNotStarted}})
+		r.expect(name, r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
 		r.finish(r.last(), time.Second)
-		r.expect(name+": what ran", r.results[1].Status, msg.StatusOK)
+		r.expect(name+": what ran", r.results[1].Status, raygo.StatusOK)
 	}
 }
 
@@ -147,8 +147,8 @@ func TestAStopIsReportedWhenItIsCertain(t *testing.T) {
 	stop(waits, award)
 	r.event(&msg.WorkerGone{Worker: 1})
 	r.expect("reports", r.results, []msg.TaskResult{
-		{Task: waits, Award: award, Status: msg.StatusCancelled, Cancel: msg.NeverStarted},
-		{Task: runs, Award: award, Status: msg.StatusCancelled, Cancel: msg.Stopped, PID: 1},
+		{Task: waits, Award: award, Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted},
+		{Task: runs, Award: award, Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped, PID: 1},
 	})
 }
 
@@ -235,5 +235,5 @@ func TestADrainingExecutorHandsTasksBack(t *testing.T) {
 	cl := r.class()
 	r.do(r.x.Drain)
 	id := r.assign(cl, 0)
-	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: msg.StatusNotStarted}})
+	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
 }

@@ -135,7 +135,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 		}
 		cl.seen++
 		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
-			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: msg.StatusNotStarted})
+			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
 			cl.oweStand()
 			continue
 		}
@@ -171,7 +171,7 @@ func (cl *Class) returnDue() {
 			cl.x.after(limit-waited, cl.returnDue)
 			return
 		}
-		attemptOf(t).end(msg.TaskResult{Status: msg.StatusNotStarted})
+		attemptOf(t).end(msg.TaskResult{Status: raygo.StatusNotStarted})
 	}
 	cl.returnTimed = false
 }
@@ -184,7 +184,7 @@ func (cl *Class) Recall(n int) {
 
 func (cl *Class) handBack(n int) {
 	for range min(n, cl.queue.Len()) {
-		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: msg.StatusNotStarted})
+		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: raygo.StatusNotStarted})
 	}
 }
 

@@ -265,13 +265,13 @@ func (j *Job) failPool(key poolKey, reason string) {
 			cl.caller.FailAll(why)
 		}
 		for cl.queue.Len() > 0 {
-			attemptOf(cl.queue.Pop()).end(msg.TaskResult{Status: msg.StatusDied, Failure: why})
+			attemptOf(cl.queue.Pop()).end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
 		}
 	}
 	for _, w := range j.x.order {
 		if a := w.bound; a != nil && w.key == key {
 			a.unbind()
-			a.end(msg.TaskResult{Status: msg.StatusDied, Failure: why})
+			a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
 		}
 	}
 }
@@ -291,11 +291,11 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 		case i > 0:
 			a.giveBack()
 		case a.over || a.cancelled:
-			a.end(msg.TaskResult{Status: msg.StatusCancelled, Cancel: msg.Stopped})
+			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 		default:
 			f := w.causeOfDeath(a, e)
 			f.PID = w.pid
-			a.end(msg.TaskResult{Status: msg.StatusDied, Failure: f})
+			a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: f})
 		}
 	}
 	x.host.Detach(w.proc)

@@ -19,7 +19,7 @@ type waits struct {
 // question is what an answer is matched by: a value in some mode, a stream, or a cancel.
 type question struct {
 	object raygo.ObjectID
-	mode   uint8
+	mode   raygo.WantMode
 	stream raygo.TaskID
 	cancel uint32
 }
@@ -43,7 +43,7 @@ func newWaits() *waits {
 // asked notes the request with number n.
 func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 	proc := request.Asker()
-	want := func(id raygo.ObjectID, mode uint8) {
+	want := func(id raygo.ObjectID, mode raygo.WantMode) {
 		w.questions[question{object: id, mode: mode}] = asked{
 			n, &msg.Want{Proc: proc, Mode: mode, Objects: []raygo.ObjectID{id}},
 		}

@@ -112,11 +112,11 @@ func (t *Task) ended(e *End) {
 	case t.Settled || t.Cancel != nil:
 		t.job.discard(t.ID, e.Outcomes...)
 		t.stopped(&e.TaskResult)
-	case e.Status == msg.StatusOK:
+	case e.Status == raygo.StatusOK:
 		t.succeed(e.Outcomes)
-	case e.Status == msg.StatusNotStarted, e.Status == msg.StatusCancelled:
+	case e.Status == raygo.StatusNotStarted, e.Status == raygo.StatusCancelled:
 		t.job.emit(Retry{Task: t})
-	case e.Status == msg.StatusDied:
+	case e.Status == raygo.StatusDied:
 		t.died(e)
 	default:
 		t.raised(&e.TaskResult)
@@ -230,7 +230,7 @@ func (t *Task) raised(r *msg.TaskResult) {
 		t.job.discard(t.ID, r.Outcomes...)
 		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")
 	}
-	if o := t.options(); r.Status == msg.StatusRetry && within(t.Errors, o.MaxRetries) {
+	if o := t.options(); r.Status == raygo.StatusRetry && within(t.Errors, o.MaxRetries) {
 		t.retry(v, &t.Errors, o.RetryBase, o.RetryMax)
 		return
 	}

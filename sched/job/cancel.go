@@ -48,12 +48,12 @@ func (e *Cancel) apply(s *State) {
 	}
 	switch i := slices.IndexFunc(s.lingering, func(t *Task) bool { return t.ID == e.Task }); {
 	case i < 0:
-		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: msg.AlreadyDone})
+		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelAlreadyDone})
 	case e.Force: // it has ignored an earlier cancel
 		s.lingering[i].cancellation().ask(e)
 		s.lingering[i].stop(true)
 	default:
-		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: msg.Unreachable})
+		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelUnreachable})
 	}
 }
 
@@ -93,7 +93,7 @@ func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 	}
 	if t.At == "" {
 		t.fail(why)
-		t.answerCancels(msg.NeverStarted)
+		t.answerCancels(raygo.CancelNeverStarted)
 		return
 	}
 	if c := t.cancellation(); len(why.Causes) > 0 {
@@ -118,38 +118,38 @@ func (t *Task) stop(force bool) {
 // stopped handles the end of an attempt whose result nobody wants.
 func (t *Task) stopped(r *msg.TaskResult) {
 	switch {
-	case r.Status == msg.StatusNotStarted, r.Status == msg.StatusCancelled && r.Cancel == msg.NeverStarted:
-		t.cancelled("cancelled before it ran", msg.NeverStarted)
+	case r.Status == raygo.StatusNotStarted, r.Status == raygo.StatusCancelled && r.Cancel == raygo.CancelNeverStarted:
+		t.cancelled("cancelled before it ran", raygo.CancelNeverStarted)
 	case r.Failure != nil && r.Failure.Code == raygo.CodeCancelled:
-		t.cancelled(r.Failure.Message, msg.Stopped)
+		t.cancelled(r.Failure.Message, raygo.CancelStopped)
 	case r.Failure != nil:
-		t.cancelled("cancelled; "+r.Failure.Message, msg.Stopped)
+		t.cancelled("cancelled; "+r.Failure.Message, raygo.CancelStopped)
 	default:
-		t.cancelled("cancelled while it ran", msg.Stopped)
+		t.cancelled("cancelled while it ran", raygo.CancelStopped)
 	}
 }
 
 func (e *Overdue) apply(s *State) {
 	if t := s.Awarded(e.Task, e.Award); t != nil && t.Cancel != nil {
 		t.cancelled("it was cancelled; it ignores its context and still runs, "+
-			"its result will be discarded (Force ends its process)", msg.Unreachable)
+			"its result will be discarded (Force ends its process)", raygo.CancelUnreachable)
 	}
 }
 
 // cancelled settles a cancelled task with the program's reason, or else with how it ended.
-func (t *Task) cancelled(how string, outcome msg.CancelOutcome) {
+func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
 	if !t.Settled {
 		t.fail(cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how)))
 	}
 	t.answerCancels(outcome)
 }
 
-func (t *Task) answerCancels(outcome msg.CancelOutcome) {
+func (t *Task) answerCancels(outcome raygo.CancelOutcome) {
 	if t.Cancel == nil {
 		return
 	}
-	if outcome == msg.NeverStarted && t.Attempt > 0 {
-		outcome = msg.Stopped // an earlier attempt did start
+	if outcome == raygo.CancelNeverStarted && t.Attempt > 0 {
+		outcome = raygo.CancelStopped // an earlier attempt did start
 	}
 	for _, a := range t.Cancel.Asked {
 		a.Outcome = outcome

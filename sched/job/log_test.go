@@ -84,7 +84,7 @@ func (a *author) advance(t *Task, peer string) Entry {
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch {
 	case a.IntN(4) == 0:
-		e.Status = oneOf(a, msg.StatusDied, msg.StatusNotStarted, msg.StatusRetry)
+		e.Status = oneOf(a, raygo.StatusDied, raygo.StatusNotStarted, raygo.StatusRetry)
 		e.Missing, e.Denied = t.Deps, []string{peer}
 		e.Outcomes = []msg.Outcome{{Value: failure(raygo.CodeApp, "no")}}
 	case t.Number == plain:

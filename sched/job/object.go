@@ -34,7 +34,7 @@ type Object struct {
 // Waiter is a process that has asked for an object.
 type Waiter struct {
 	Proc raygo.ProcID
-	Mode uint8
+	Mode raygo.WantMode
 }
 
 // Needed reports whether anything but lineage keeps the object.

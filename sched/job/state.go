@@ -162,7 +162,7 @@ func (e *PeerLost) apply(s *State) {
 	for _, t := range s.GivenTo(e.Peer) {
 		if t.At == e.Peer { // else it has ended with one before it
 			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{
-				Status:  msg.StatusDied,
+				Status:  raygo.StatusDied,
 				Failure: raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason),
 			}})
 		}

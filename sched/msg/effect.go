@@ -97,7 +97,7 @@ type Notify struct {
 	Object raygo.ObjectID `cbor:"2,keyasint"`
 	Value  Value          `cbor:"3,keyasint,omitempty"`
 	Wanted bool           `cbor:"4,keyasint,omitempty"`
-	Mode   uint8          `cbor:"5,keyasint,omitempty"`
+	Mode   raygo.WantMode `cbor:"5,keyasint,omitempty"`
 	Source *Source        `cbor:"6,keyasint,omitempty"` // set if the value is stored, and not surely here
 }
 
@@ -119,9 +119,9 @@ type Credit struct {
 
 // Cancelled answers a Cancel.
 type Cancelled struct {
-	Proc    raygo.ProcID  `cbor:"1,keyasint"`
-	Request uint32        `cbor:"2,keyasint,omitempty"`
-	Outcome CancelOutcome `cbor:"3,keyasint,omitempty"`
+	Proc    raygo.ProcID        `cbor:"1,keyasint"`
+	Request uint32              `cbor:"2,keyasint,omitempty"`
+	Outcome raygo.CancelOutcome `cbor:"3,keyasint,omitempty"`
 }
 
 // Limits tells a process what it may send until it is told otherwise.
@@ -130,17 +130,6 @@ type Limits struct {
 	Halt   bool         `cbor:"2,keyasint,omitempty"` // no calls
 	Inline uint32       `cbor:"3,keyasint,omitempty"` // larger values go to the object store; 0: raygo.InlineLimit
 }
-
-// CancelOutcome is what a Cancel came to.
-type CancelOutcome uint8
-
-// The outcomes of Cancel, as in the protocol.
-const (
-	NeverStarted CancelOutcome = iota
-	Stopped
-	AlreadyDone
-	Unreachable
-)
 
 // Delete frees the bytes of a stored object.
 type Delete struct{ Object raygo.ObjectID }

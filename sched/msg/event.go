@@ -76,7 +76,7 @@ type Put struct {
 // Want asks to be told when objects are ready.
 type Want struct {
 	Proc    raygo.ProcID     `cbor:"1,keyasint"`
-	Mode    uint8            `cbor:"2,keyasint,omitempty"` // passed on in Notify
+	Mode    raygo.WantMode   `cbor:"2,keyasint,omitempty"` // passed on in Notify
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
@@ -94,25 +94,12 @@ type Release struct {
 	ForJob  bool             `cbor:"3,keyasint,omitempty"` // the job's own hold
 }
 
-// Status is how an attempt ended.
-type Status uint8
-
-// The statuses of an attempt, as in the protocol.
-const (
-	StatusOK Status = iota
-	StatusFailed
-	StatusRetry
-	StatusNotStarted
-	StatusCancelled
-	StatusDied // between peers only: its worker died, or could not run it
-)
-
 // Result ends an attempt.
 type Result struct {
 	Worker   WorkerID
 	Task     raygo.TaskID
 	Award    uint32
-	Status   Status
+	Status   raygo.Status
 	Run      time.Duration
 	Items    uint32
 	Outcomes []Outcome
@@ -344,7 +331,7 @@ type Named struct {
 type FetchLost struct {
 	Proc   raygo.ProcID   `cbor:"1,keyasint"`
 	Object raygo.ObjectID `cbor:"2,keyasint"`
-	Mode   uint8          `cbor:"3,keyasint,omitempty"`
+	Mode   raygo.WantMode `cbor:"3,keyasint,omitempty"`
 	Denied []string       `cbor:"4,keyasint,omitempty"`
 	// Failure is what the process is told if that goes on.
 	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`

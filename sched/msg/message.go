@@ -90,7 +90,7 @@ type Assigned struct {
 type Source struct {
 	Object  raygo.ObjectID `cbor:"1,keyasint"`
 	Size    uint64         `cbor:"2,keyasint"`
-	Format  uint8          `cbor:"3,keyasint,omitempty"`
+	Format  raygo.Format   `cbor:"3,keyasint,omitempty"`
 	CID     string         `cbor:"4,keyasint,omitempty"` // once it is known
 	Holders []string       `cbor:"5,keyasint,omitempty"`
 }
@@ -116,17 +116,17 @@ type Stand struct {
 
 // TaskResult is the end of one execution.
 type TaskResult struct {
-	Task     raygo.TaskID     `cbor:"1,keyasint"`
-	Award    uint32           `cbor:"2,keyasint"`
-	Status   Status           `cbor:"3,keyasint,omitempty"`
-	Run      time.Duration    `cbor:"4,keyasint,omitempty"`
-	Items    uint32           `cbor:"5,keyasint,omitempty"`
-	Outcomes []Outcome        `cbor:"6,keyasint,omitempty"`
-	Failure  *raygo.Failure   `cbor:"7,keyasint,omitempty"`  // StatusDied
-	Cancel   CancelOutcome    `cbor:"8,keyasint,omitempty"`  // StatusCancelled
-	Missing  []raygo.ObjectID `cbor:"9,keyasint,omitempty"`  // as in ArgsFailed
-	Denied   []string         `cbor:"10,keyasint,omitempty"` // holders that said so
-	PID      int              `cbor:"11,keyasint,omitempty"` // of the worker that had it
+	Task     raygo.TaskID        `cbor:"1,keyasint"`
+	Award    uint32              `cbor:"2,keyasint"`
+	Status   raygo.Status        `cbor:"3,keyasint,omitempty"`
+	Run      time.Duration       `cbor:"4,keyasint,omitempty"`
+	Items    uint32              `cbor:"5,keyasint,omitempty"`
+	Outcomes []Outcome           `cbor:"6,keyasint,omitempty"`
+	Failure  *raygo.Failure      `cbor:"7,keyasint,omitempty"`  // StatusDied
+	Cancel   raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`  // StatusCancelled
+	Missing  []raygo.ObjectID    `cbor:"9,keyasint,omitempty"`  // as in ArgsFailed
+	Denied   []string            `cbor:"10,keyasint,omitempty"` // holders that said so
+	PID      int                 `cbor:"11,keyasint,omitempty"` // of the worker that had it
 
 	// Only an owner on the executor's own machine is told these.
 	Worker  WorkerID `cbor:"-"`

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // Match reports whether labels satisfy a selector: terms joined by commas, each
@@ -73,4 +75,14 @@ func matchTerm(term string, labels map[string]string) (bool, error) {
 	value = strings.TrimSpace(value)
 	same := there && (have == value || value == "*")
 	return same != not, nil
+}
+
+// Selectors are the label selectors of a strategy: the first one, and all in their
+// order if there are several.
+func Selectors(s *raygo.Strategy) (first string, all []string) {
+	first, _, several := strings.Cut(s.Selector, ";")
+	if several {
+		all = strings.Split(s.Selector, ";")
+	}
+	return first, all
 }

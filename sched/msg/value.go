@@ -17,7 +17,7 @@ const (
 // Value is an outcome. Bytes are opaque: only the two ends decode them.
 type Value struct {
 	Kind    ValueKind      `cbor:"1,keyasint,omitempty"`
-	Format  uint8          `cbor:"2,keyasint,omitempty"`
+	Format  raygo.Format   `cbor:"2,keyasint,omitempty"`
 	Code    raygo.Code     `cbor:"3,keyasint,omitempty"`
 	Bytes   []byte         `cbor:"4,keyasint,omitempty"`
 	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`

@@ -298,8 +298,8 @@ func (o *Owner) openCancels() (answers []msg.Cancelled) {
 			continue
 		}
 		for _, a := range t.Cancel.Asked {
-			if a.Outcome = msg.Unreachable; t.At == o.g.cfg.Self {
-				a.Outcome = msg.Stopped
+			if a.Outcome = raygo.CancelUnreachable; t.At == o.g.cfg.Self {
+				a.Outcome = raygo.CancelStopped
 			}
 			if o.peerOf(a.Proc) == o.g.cfg.Self {
 				answers = append(answers, a)

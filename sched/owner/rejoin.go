@@ -1,6 +1,7 @@
 package owner
 
 import (
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -40,7 +41,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	for _, t := range o.State.GivenTo(peer) {
 		switch credit, streams := t.Credit(); {
 		case !has[msg.HeldTask{Task: t.ID, Award: t.Award}]:
-			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: msg.StatusNotStarted})
+			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusNotStarted})
 		case t.Cancel != nil || t.Settled:
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
 		case streams:

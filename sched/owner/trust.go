@@ -75,7 +75,7 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 		for _, t := range o.State.GivenTo(p.id) {
 			if t.At == p.id && !has[t.ID] && o.task(t).Sent < p.rollAt.UnixNano() {
 				o.distrust(p.id, why)
-				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: msg.StatusDied, Failure: lost})
+				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: lost})
 			}
 		}
 	}

@@ -78,7 +78,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 		pl: pl, index: len(pl.classes), owner: owner, home: home, builds: builds, inherited: inherited,
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
-	cl.selector, cl.others = raygo.Selectors(&cl.opts.Strategy)
+	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
 	cl.refused, cl.never = cl.homeRefuses()
 	pl.classes = append(pl.classes, cl)
 	return cl
@@ -155,7 +155,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		s.inflight--
 		cl.away--
 	}
-	if r == nil || r.Status != msg.StatusOK {
+	if r == nil || r.Status != raygo.StatusOK {
 		return
 	}
 	var size uint64

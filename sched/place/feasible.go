@@ -18,7 +18,7 @@ func (cl *Class) Refused() bool {
 func (cl *Class) homeRefuses() (why string, never bool) {
 	why, never = cl.home.Refuses(cl.selector)
 	if pl := cl.pl; why == "" && cl.inherited && !pl.self.runs(cl.builds) {
-		why = raygo.Lacks(pl.cfg.Self, pl.self.platform, cl.builds)
+		why = msg.Lacks(pl.cfg.Self, pl.self.platform, cl.builds)
 	}
 	return why, never
 }
@@ -32,7 +32,7 @@ func (cl *Class) affineToNobody() bool {
 // runs reports whether the peer can run one of the builds of a program.
 func (p *peer) runs(builds []string) bool {
 	return len(builds) == 0 || p.platform == "" ||
-		slices.ContainsFunc(builds, func(b string) bool { return raygo.Runs(p.platform, b) })
+		slices.ContainsFunc(builds, func(b string) bool { return msg.Runs(p.platform, b) })
 }
 
 // Within reports whether another class could use every place that this one could.

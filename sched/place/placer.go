@@ -17,7 +17,7 @@ type Config struct {
 	Self        string // this peer's ID
 	Resources   msg.Resources
 	Labels      map[string]string
-	Platform    string // see raygo.Runs
+	Platform    string // see msg.Runs
 	Alone       bool   // no other peer will ever come
 	NoDecisions bool   // keep nothing for Explain
 

@@ -40,7 +40,7 @@ func (cl *Class) unbuilt() string {
 			continue
 		}
 		if !p.draining && !p.runs(cl.builds) && cl.hasFor(p) {
-			return raygo.Lacks(p.id, p.platform, cl.builds)
+			return msg.Lacks(p.id, p.platform, cl.builds)
 		}
 	}
 	return ""

@@ -124,10 +124,10 @@ func scalar(v reflect.Value) (string, bool) {
 
 // enums are the names of numbers that have some.
 var enums = map[reflect.Type][]string{
-	reflect.TypeFor[msg.Status]():         {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
-	reflect.TypeFor[msg.ValueKind]():      {"none", "inline", "stored", "failed", "composite"},
-	reflect.TypeFor[msg.CancelOutcome]():  {"neverStarted", "stopped", "alreadyDone", "unreachable"},
-	reflect.TypeFor[raygo.StrategyKind](): {"default", "spread", "pack", "affinity", "labels"},
+	reflect.TypeFor[raygo.Status]():        {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
+	reflect.TypeFor[msg.ValueKind]():       {"none", "inline", "stored", "failed", "composite"},
+	reflect.TypeFor[raygo.CancelOutcome](): {"neverStarted", "stopped", "alreadyDone", "unreachable"},
+	reflect.TypeFor[raygo.StrategyKind]():  {"default", "spread", "pack", "affinity", "labels"},
 }
 
 // word is a string, in quotes if it has more than letters, digits and a few signs.

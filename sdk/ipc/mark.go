@@ -112,14 +112,14 @@ func ParseCancel(p []byte) (CancelRequest, error) {
 }
 
 // CancelOutcome is the result of a Cancel.
-type CancelOutcome uint8
+type CancelOutcome = raygo.CancelOutcome
 
 // The outcomes of Cancel.
 const (
-	CancelNeverStarted CancelOutcome = 0
-	CancelStopped      CancelOutcome = 1
-	CancelAlreadyDone  CancelOutcome = 2
-	CancelUnreachable  CancelOutcome = 3 // it ignores its context; its result will be discarded
+	CancelNeverStarted = raygo.CancelNeverStarted
+	CancelStopped      = raygo.CancelStopped
+	CancelAlreadyDone  = raygo.CancelAlreadyDone
+	CancelUnreachable  = raygo.CancelUnreachable
 )
 
 // AppendCancelled writes a Cancelled frame: request uint32, outcome uint8.

@@ -207,15 +207,15 @@ func ParseExecute(p []byte) (e Execute, err error) {
 }
 
 // Status is how an attempt ended.
-type Status uint8
+type Status = raygo.Status
 
 // The statuses of a Result.
 const (
-	StatusOK         Status = 0
-	StatusFailed     Status = 1 // Outcomes[0] is the failure
-	StatusRetry      Status = 2 // a failure that the task's options want retried
-	StatusNotStarted Status = 3 // stopped before it began
-	StatusCancelled  Status = 4 // ended after its context was cancelled
+	StatusOK         = raygo.StatusOK
+	StatusFailed     = raygo.StatusFailed
+	StatusRetry      = raygo.StatusRetry
+	StatusNotStarted = raygo.StatusNotStarted
+	StatusCancelled  = raygo.StatusCancelled
 )
 
 // Result ends an attempt.

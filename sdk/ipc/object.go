@@ -89,13 +89,13 @@ func ParseAlloced(p []byte) (Resolved, error) {
 }
 
 // WantMode says how much of an object is wanted.
-type WantMode uint8
+type WantMode = raygo.WantMode
 
 // The modes of Want.
 const (
-	WantValue  WantMode = 0 // the value itself; stored bytes are pinned for the process
-	WantLocal  WantMode = 1 // to know that it is ready and its bytes are on this machine
-	WantExists WantMode = 2 // to know that it is ready somewhere
+	WantValue  = raygo.WantValue
+	WantLocal  = raygo.WantLocal
+	WantExists = raygo.WantExists
 )
 
 // AppendWant writes a Want frame: mode uint8, counted IDs.

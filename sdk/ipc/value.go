@@ -20,12 +20,12 @@ const (
 )
 
 // Format says how a value's bytes are to be read.
-type Format uint8
+type Format = raygo.Format
 
 // The formats of a value.
 const (
-	FormatCBOR Format = 0
-	FormatRaw  Format = 1
+	FormatCBOR = raygo.FormatCBOR
+	FormatRaw  = raygo.FormatRaw
 )
 
 // Value is an outcome or an argument as it travels.

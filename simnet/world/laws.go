@@ -151,8 +151,8 @@ func (l *laws) counts(r *run) bool {
 }
 
 // cancelled checks law 8 when a cancel is answered.
-func (l *laws) cancelled(j *Job, i int, o msg.CancelOutcome) {
-	if o != msg.NeverStarted && o != msg.Stopped || l.off {
+func (l *laws) cancelled(j *Job, i int, o raygo.CancelOutcome) {
+	if o != raygo.CancelNeverStarted && o != raygo.CancelStopped || l.off {
 		return
 	}
 	t := j.id(i)

@@ -41,7 +41,7 @@ func (l *Lie) receive(p, from *Peer, message msg.Message) bool {
 		d := &msg.Done{}
 		for i := range m.Tasks {
 			d.Results = append(d.Results,
-				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: msg.StatusNotStarted})
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
 		}
 		p.say(from, d)
 	case p.w.chance(l.Lose):
@@ -104,7 +104,7 @@ func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	case 1:
 		return &msg.Done{
 			Results: []msg.TaskResult{
-				{Task: task, Award: n(4), Status: msg.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}},
+				{Task: task, Award: n(4), Status: raygo.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}},
 			},
 		}
 	case 2:

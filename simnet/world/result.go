@@ -67,13 +67,13 @@ func (r *run) finish() {
 	switch {
 	case r.unlucky:
 		f := raygo.Fail(raygo.CodeApp, "a child failed")
-		r.report(msg.StatusFailed, []msg.Outcome{
+		r.report(raygo.StatusFailed, []msg.Outcome{
 			{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}},
 		})
 		return
 	case int(r.x.Attempt) < r.task.FailFirst:
 		f := raygo.Fail(raygo.CodeApp, "attempt %d fails", r.x.Attempt)
-		r.report(msg.StatusRetry, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
+		r.report(raygo.StatusRetry, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
 		return
 	}
 	sum := r.sum()
@@ -95,7 +95,7 @@ func (r *run) finish() {
 		}
 		values = append(values, c)
 	}
-	r.write(from, values, func(written []msg.Outcome) { r.report(msg.StatusOK, append(outs, written...)) })
+	r.write(from, values, func(written []msg.Outcome) { r.report(raygo.StatusOK, append(outs, written...)) })
 }
 
 // put stores an object of the task's own.
@@ -164,7 +164,7 @@ func (r *run) forget() {
 }
 
 // report ends the run.
-func (r *run) report(status msg.Status, outs []msg.Outcome) {
+func (r *run) report(status raygo.Status, outs []msg.Outcome) {
 	k := r.k
 	r.end()
 	k.queue = k.queue[1:]
@@ -195,7 +195,7 @@ func (r *run) produce() {
 	}
 	switch {
 	case int(r.items) >= r.task.Items:
-		r.report(msg.StatusOK, nil)
+		r.report(raygo.StatusOK, nil)
 	case int64(r.items)-int64(r.taken) >= int64(limit):
 		r.stalled = true
 	default:

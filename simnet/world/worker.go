@@ -236,12 +236,12 @@ func (k *worker) stop(e *msg.Stop) {
 	case i < 0:
 	case i > 0:
 		k.queue = slices.Delete(k.queue, i, i+1)
-		k.p.step(&msg.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: msg.StatusNotStarted})
+		k.p.step(&msg.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted})
 	case !k.queue[0].task.Deaf:
 		r := k.queue[0]
 		r.later(time.Millisecond, func() {
 			f := raygo.Fail(raygo.CodeCancelled, "its context was cancelled")
-			r.report(msg.StatusCancelled, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
+			r.report(raygo.StatusCancelled, []msg.Outcome{{Value: msg.Fail(f)}})
 		})
 	}
 }

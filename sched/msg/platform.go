@@ -1,4 +1,4 @@
-package raygo
+package msg
 
 import (
 	"fmt"

@@ -1,0 +1,46 @@
+package raygo
+
+// The numbers in this file travel between programs and peers, and among peers. They never change.
+
+// Status is how an attempt ended.
+type Status uint8
+
+// The statuses of an attempt.
+const (
+	StatusOK         Status = 0
+	StatusFailed     Status = 1 // the first outcome is the failure
+	StatusRetry      Status = 2 // a failure that the task's options want retried
+	StatusNotStarted Status = 3 // stopped before it began
+	StatusCancelled  Status = 4 // ended after its context was cancelled
+	StatusDied       Status = 5 // between peers only: its worker died, or could not run it
+)
+
+// CancelOutcome is the result of a Cancel.
+type CancelOutcome uint8
+
+// The outcomes of Cancel.
+const (
+	CancelNeverStarted CancelOutcome = 0
+	CancelStopped      CancelOutcome = 1
+	CancelAlreadyDone  CancelOutcome = 2
+	CancelUnreachable  CancelOutcome = 3 // it ignores its context; its result will be discarded
+)
+
+// Format says how a value's bytes are to be read.
+type Format uint8
+
+// The formats of a value.
+const (
+	FormatCBOR Format = 0
+	FormatRaw  Format = 1
+)
+
+// WantMode says how much of an object is wanted.
+type WantMode uint8
+
+// The modes of Want.
+const (
+	WantValue  WantMode = 0 // the value itself; stored bytes are pinned for the process
+	WantLocal  WantMode = 1 // to know that it is ready and its bytes are on this machine
+	WantExists WantMode = 2 // to know that it is ready somewhere
+)
