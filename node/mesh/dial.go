@@ -45,6 +45,9 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	for _, addr := range append(m.cfg.Bootstrap, m.membership.Addrs...) {
 		s.configured(addr)
 	}
+	for id := range s.kept {
+		m.Links.Alive(id) // dial at once: it has not heard of this peer, so it will not dial first
+	}
 	for _, p := range m.known.all() {
 		s.want(p.Peer, p.Addrs, now.Add(seekKnown))
 	}
