@@ -50,6 +50,7 @@ type codec struct {
 	traits traits
 	parts  []part // of a tuple
 	stream bool   // a *Stream
+	refs   bool   // a slice of Refs
 
 	came atomic.Bool // the last awaited value was small enough to be pushed, so the next may be too
 }
@@ -77,6 +78,7 @@ func codecFor(t reflect.Type) *codec {
 		c.fast = k
 	case k == reflect.Slice:
 		c.raw = rawSize(t.Elem())
+		c.refs = isRef(t.Elem())
 	case isTuple(t):
 		for i := range t.NumField() {
 			f := t.Field(i)
@@ -85,6 +87,12 @@ func codecFor(t reflect.Type) *codec {
 	}
 	got, _ := codecs.LoadOrStore(t, c)
 	return got.(*codec)
+}
+
+// isRef reports whether t is a Ref, and not a type that embeds one.
+func isRef(t reflect.Type) bool {
+	return isLinked(t) && t.Kind() == reflect.Struct && t.NumField() == 2 &&
+		t.Field(1).Type == reflect.TypeFor[*handle]()
 }
 
 // rawSize returns the size of t if slices of t travel as raw memory, else 0.
@@ -234,7 +242,7 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 	case f != ipc.FormatCBOR:
 		return fmt.Errorf("decode %s: the value has unknown format %d (Go cannot read what Python has pickled)",
 			c.typ, f)
-	case c.fast != reflect.Invalid && readFast(b, c.fast, p):
+	case c.fast != reflect.Invalid && readFast(b, c.fast, p), c.refs && readRefs(b, (*[]Ref[any])(p)):
 		return nil
 	}
 	v := reflect.NewAt(c.typ, p)
@@ -248,6 +256,26 @@ func (c *codec) decode(p unsafe.Pointer, f ipc.Format, b []byte, view bool) erro
 	}
 	return nil
 }
+
+// readRefs reads an array of refs without reflection. Refs of all types have one layout. It reports
+// false for anything unusual, which the CBOR library then reads or refuses.
+func readRefs(b []byte, to *[]Ref[any]) bool {
+	major, n, at := readHead(b)
+	if b = b[at:]; at == 0 || major != cborArray || len(b)%refSize != 0 || n != uint64(len(b)/refSize) {
+		return false
+	}
+	refs := make([]Ref[any], n)
+	for i := range refs {
+		if refs[i].UnmarshalCBOR(b[i*refSize:][:refSize]) != nil {
+			return false
+		}
+	}
+	*to = refs
+	return true
+}
+
+// refSize is the length of a ref in CBOR: a head of two bytes, and the ID.
+const refSize = 2 + len(words.ObjectID{})
 
 func (c *codec) decodeRaw(p unsafe.Pointer, b []byte, view bool) error {
 	if c.raw == 0 && c.typ.Kind() == reflect.Slice && narrow(c.typ.Elem()) && len(b)%8 == 0 {

@@ -117,6 +117,22 @@ func TestFastCodecRefusesWhatDoesNotFit(t *testing.T) {
 }
 
 // A type without refs pays nothing for those that have some.
+func TestOnlySlicesOfRefsAreReadAsSuch(t *testing.T) {
+	type tagged struct {
+		Ref[int]
+		Tag *int
+	}
+	if !codecOf[[]Ref[string]]().refs || codecOf[[]tagged]().refs || codecOf[[]*Ref[int]]().refs {
+		t.Error("a slice is taken for what it is not")
+	}
+	if refs, err := decodeAs[[]Ref[int]]([]byte{cborArray + 2, cborNull, cborNull}, 0); err != nil || len(refs) != 2 {
+		t.Errorf("two zero refs: %v, %v", refs, err)
+	}
+	if refs, err := decodeAs[[]Ref[int]]([]byte{cborArray + 1}, 0); err == nil {
+		t.Errorf("an array that is cut short: %v", refs)
+	}
+}
+
 func TestTraits(t *testing.T) {
 	type plain struct {
 		A []map[string]int
