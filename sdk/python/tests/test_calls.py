@@ -1,6 +1,7 @@
 import asyncio
 import multiprocessing
 import os
+import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -130,6 +131,29 @@ def test_what_wait_leaves_is_a_list_like_any_other(session):
         _, rest = raygo.wait(refs)
         change(rest)
         assert raygo.wait(rest) == (rest[:1], rest[1:])
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_loop_of_waits_never_changes_a_list_that_is_kept(session, tmp_path, seed):
+    rand, kept = random.Random(seed), []
+    late = [when_exists.remote(tmp_path / "go") for _ in range(seed % 2)]
+    rest = late + [raygo.put(i) for i in range(400)]
+    model = rest.copy()
+    while len(rest) > 3:
+        count, given = rand.choice([1] * 9 + [2]), rest
+        ready, rest = raygo.wait(given, num_returns=count)
+        assert given == model
+        assert (ready, rest) == ([model.pop(len(late)) for _ in range(count)], model)
+        match rand.randrange(10):
+            case 0:
+                kept.append((iter(given), given.copy()))
+            case 1:
+                given.reverse()
+            case 2:
+                assert rest.pop() == model.pop()
+    assert all(list(items) == then for items, then in kept)
+    (tmp_path / "go").touch()
+    raygo.get(late)
 
 
 def test_the_callback_of_a_future_may_call_get(session, tmp_path):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from sys import getrefcount
 from typing import Any, TypeVar, overload
 
 from . import _objects, _session, _values, _wire
@@ -68,11 +69,16 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
 
 
 class _Rest(list[Any]):
-    """What `wait` left over. A loop passes it back, and it needs no new check unless it was changed."""
+    """What `wait` left over. A loop passes it back, and it needs no new check unless it was changed.
 
-    __slots__ = ("items", "session")
-    session: Session  # that the items were checked for
-    items: list[Any] | None  # the same in a plain list, which is much faster to copy; the next `wait` takes it
+    Copying the list in every round would be most of such a loop's work. So a long list remembers the one that it
+    was made from. If the caller has dropped that by the next round, `wait` fills it again, as `zip` does its tuple.
+    """
+
+    __slots__ = ("before", "session", "taken")
+    session: Session | None  # that the items were checked for; None once the list is changed
+    before: _Rest | None  # this list, with one more item at index `taken`
+    taken: int
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (self.copy(),)
@@ -80,7 +86,7 @@ class _Rest(list[Any]):
 
 def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
     def method(self: _Rest, *args: Any, **kwargs: Any) -> Any:
-        self.items = None
+        self.session = self.before = None
         return change(self, *args, **kwargs)
 
     return method
@@ -88,6 +94,16 @@ def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
 
 for _name in "append extend insert pop remove clear sort reverse __setitem__ __delitem__ __iadd__ __imul__".split():
     setattr(_Rest, _name, _forgetting(getattr(list, _name)))
+
+
+def _references_of_a_local() -> int:
+    local = _Rest()
+    return getrefcount(local)
+
+
+_UNSHARED = _references_of_a_local()  # it differs between Pythons
+_LONG = 64  # items from which a list is worth using again
+_pop = list.pop  # does not count as a change
 
 
 def wait(
@@ -106,34 +122,46 @@ def wait(
     ([0, 1], 1)
     """
     session = _session.active() or _session.current()
-    items = None
+    given = rest = None
     if type(ray_waitables) is _Rest and getattr(ray_waitables, "session", None) is session:
-        items, ray_waitables.items = ray_waitables.items, None
+        given = ray_waitables
+        rest, given.before = given.before, None
     elif not isinstance(ray_waitables, list):
         raise TypeError(f"wait() expected a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
     if timeout is not None:
         _check_timeout(timeout)
-    if not ray_waitables:
+    if not (size := len(ray_waitables)):
         return [], []
-    if num_returns != 1 and not 0 < num_returns <= len(ray_waitables):
-        raise ValueError(f"num_returns must be from 1 to the number of refs, {len(ray_waitables)}; got {num_returns}")
-    sound = True
-    if items is None:
-        items = ray_waitables.copy()
-        sound = _prepare(session, items, num_returns)
-    first = items[0]
-    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
-        ready = [items.pop(0)]
+    if num_returns != 1 and not 0 < num_returns <= size:
+        raise ValueError(f"num_returns must be from 1 to the number of refs, {size}; got {num_returns}")
+    if given is not None and rest is not None and rest.session is session and getrefcount(rest) == _UNSHARED:
+        _pop(rest, given.taken)
     else:
-        ready = _take_ready(session, items, num_returns, timeout, fetch_local)
-    rest = _Rest(items)
-    if sound:
-        rest.session, rest.items = session, items
-    return ready, rest
+        rest = _Rest(ray_waitables.copy())  # a plain list is much faster to read
+        rest.session = session if given or _prepare(session, rest, num_returns) else None
+        rest.before = None
+    first = rest[0]
+    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
+        at = 0
+    elif len(found := _wait_for(session, rest, num_returns, timeout, fetch_local)) == 1:
+        first = rest[at := found[0]]
+        value = first._entry.value if type(first) is ObjectRef else None
+    else:
+        return _take(rest, found), rest
+    if value and value[0] == _wire.INLINE and size > _LONG:  # `before` holds this ref for one more round
+        rest.before, rest.taken = given, at
+    return [_pop(rest, at)], rest
 
 
-def _take_ready(session: Session, items: list[Any], count: int, timeout: float | None, fetch: bool) -> list[Any]:
-    """Wait for `count` ready items, and take them out of the list."""
+def _take(items: _Rest, found: list[int]) -> list[Any]:
+    """Take the items at these indexes out of the list."""
+    ready, taken = [items[i] for i in found], set(found)
+    list.__setitem__(items, slice(None), [item for i, item in enumerate(items) if i not in taken])
+    return ready
+
+
+def _wait_for(session: Session, items: list[Any], count: int, timeout: float | None, fetch: bool) -> list[int]:
+    """Wait for `count` ready items, and return their indexes."""
     arrivals = session.arrivals
     found = _find_ready(items, count, fetch)
     if len(found) < count:
@@ -142,11 +170,7 @@ def _take_ready(session: Session, items: list[Any], count: int, timeout: float |
         if fetch and len(found) < count and _find_ready(items, count, False) != found:
             session.catch_up()  # bytes that a task has brought here meanwhile count, however short the timeout
             found = _find_ready(items, count, fetch)
-    if len(found) == 1:
-        return [items.pop(found[0])]
-    ready, taken = [items[i] for i in found], set(found)
-    items[:] = [item for i, item in enumerate(items) if i not in taken]
-    return ready
+    return found
 
 
 def _prepare(session: Session, items: list[Any], count: int) -> bool:
