@@ -2,11 +2,11 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -48,15 +48,22 @@ func (n *Node) open() (err error) {
 				ErrConfig, n.cfg.Socket, err)
 		}
 	}
-	key, err := n.identify()
+	var key crypto.PrivKey
+	var keyErr error
+	var identifying sync.WaitGroup // side by side: each takes a millisecond or two
+	identifying.Go(func() { key, keyErr = n.identify() })
+	m, err := machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs})
+	if identifying.Wait(); keyErr != nil {
+		return keyErr
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	known, err := n.joinCluster(key)
 	if err != nil {
 		return err
 	}
-	if n.res, err = n.cfg.resources(); err != nil {
+	if n.res, err = n.cfg.resources(&m); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if n.cfg.MaxWorkers == 0 {
@@ -167,12 +174,7 @@ func (n *Node) identify() (crypto.PrivKey, error) {
 }
 
 // resources are what the peer offers.
-func (c *Config) resources() (msg.Resources, error) {
-	var r msg.Resources
-	m, err := machine.Detect(context.Background(), machine.Options{GPUs: c.GPUs})
-	if err != nil {
-		return r, err
-	}
+func (c *Config) resources(m *machine.Machine) (r msg.Resources, err error) {
 	cpus := c.CPUs
 	switch {
 	case c.Client:

@@ -28,7 +28,7 @@ func (j *job) keepProgram() {
 		return
 	}
 	held := j.program.Hold()
-	wait, now := context.WithTimeout(n.ctx, keepAfter)
+	wait, now := n.keepWait()
 	if j.keepNow = now; j.detached || len(j.binaries) > 0 { // other builds are known only by their paths
 		now()
 	}
@@ -38,7 +38,11 @@ func (j *job) keepProgram() {
 	n.wg.Go(func() {
 		defer j.keepingEnded()
 		<-wait.Done()
-		id, _, err := held.Keep(n.ctx, n.dir.programs(), programID)
+		ctx := n.ctx
+		if !n.dir.private { // the job can be replayed after a restart, so a stop waits for the copy
+			ctx = context.WithoutCancel(ctx)
+		}
+		id, _, err := held.Keep(ctx, n.dir.programs(), programID)
 		switch {
 		case err == nil:
 			if j.detached {
@@ -46,12 +50,21 @@ func (j *job) keepProgram() {
 			}
 			j.cid.Store(&id)
 			n.usedProgram(id)
-		case n.ctx.Err() == nil:
+		case ctx.Err() == nil:
 			n.log.Warn("keep the program for replay", "err", err)
 		}
 		_ = held.Close()
 		j.keepBuilds()
 	})
+}
+
+// keepWait ends when a program should be copied although nobody has asked for it. A private peer
+// that works alone has neither other peers nor a later run to prepare for.
+func (n *Node) keepWait() (context.Context, context.CancelFunc) {
+	if n.dir.private && n.cfg.alone() {
+		return context.WithCancel(n.ctx)
+	}
+	return context.WithTimeout(n.ctx, keepAfter)
 }
 
 // keepingEnded wakes those who wait for the program. A short job has ended by now, so its record

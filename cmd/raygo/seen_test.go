@@ -461,6 +461,22 @@ func TestReplayOfAVeryShortJob(t *testing.T) {
 	}
 }
 
+func TestAPeerThatStopsAtOnceKeepsTheProgram(t *testing.T) {
+	home(t)
+	dir := t.TempDir()
+	p, err := p2p.Start(t.Context(), p2p.Config{NumCPUs: 1, DataDir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = attachTo(t, p).session.Close()
+	if err := p.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if kept, _ := filepath.Glob(filepath.Join(dir, "programs", "baf*")); len(kept) != 1 {
+		t.Errorf("kept programs: %v, want one", kept)
+	}
+}
+
 // An address may be relative to where the command is run, as a shell completes it. A job
 // is named for its program unless that says otherwise.
 func TestARelativeAddress(t *testing.T) {

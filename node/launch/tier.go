@@ -94,9 +94,9 @@ func probe(ctx context.Context, best Tier) Report {
 		nsErr = tryNamespaces(ctx, abi)
 	}
 	r.Namespaces = nsErr == nil
+	lacks := map[Tier]error{TierUser: canSwitch(), TierNamespaces: nsErr, TierLandlock: abiErr}
 	for _, t := range Tiers {
-		why := map[Tier]error{TierUser: canSwitch(), TierNamespaces: nsErr, TierLandlock: abiErr}[t]
-		switch {
+		switch why := lacks[t]; {
 		case !best.AtLeast(t):
 		case why == nil:
 			r.Tier = t
