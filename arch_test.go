@@ -106,7 +106,7 @@ var allowed = map[string]struct {
 	},
 	"node/inspect": {
 		own: []string{
-			".", "sched", "sched/msg", "objects", "sdk/ipc", "internal/scrape", "node/archive",
+			".", "sched", "sched/msg", "objects", "sdk/ipc", "internal/beat", "internal/scrape", "node/archive",
 			"node/history", "node/machine", "node/member", "node/timeline", "node/output", "node/usage", "node/wire",
 		},
 		other: []string{"github.com/fxamacker/cbor/v2", "github.com/prometheus/client_golang"},

@@ -76,8 +76,7 @@ func (p *proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error)
 	}
 	v := ipc.Value{Kind: ipc.ValueStored, ID: id, Offset: x.Offset, Size: r.size}
 	if err != nil {
-		f := fetch.Failure("store", id, err)
-		v = valueOf(&msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f})
+		v = failedValue(fetch.Failure("store", id, err))
 	} else {
 		p.allocs[id] = r
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -48,10 +49,8 @@ func (p *proc) waitForJob() {
 // pause blocks while wait is true and the process is still connected.
 func (p *proc) pause(look time.Duration, wait func() bool) {
 	for wait() && !p.conn.HungUp() {
-		select {
-		case <-p.n.ctx.Done():
+		if !beat.Sleep(p.n.ctx, look) {
 			return
-		case <-time.After(look):
 		}
 	}
 }
@@ -63,8 +62,7 @@ func (r *remote) hold(m msg.Message) bool {
 		return false
 	}
 	if len(r.held) >= maxHeld {
-		r.full = true
-		r.n.mesh.Drop(r.id, "it does not read: too many answers wait for its processes")
+		r.drop("it does not read: too many answers wait for its processes")
 		return true
 	}
 	r.held = append(r.held, m)

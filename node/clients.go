@@ -21,7 +21,7 @@ func (n *Node) self() member.Caller {
 // caller returns the identity that a local process asks as. A task has none, so it can read no
 // job's data.
 func (p *proc) caller() member.Caller {
-	if p.role == ipc.RoleWorker {
+	if p.hello.Role == ipc.RoleWorker {
 		return member.Caller{}
 	}
 	return p.n.self()
@@ -43,7 +43,7 @@ func (h meshHandler) MayFetch(id string, k swarm.Key) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, j := range n.jobs {
-		if name := j.cid.Load(); name != nil && *name == k.CID.String() && w.MayUse(j.identity) {
+		if name := j.cid.Load(); name != nil && *name == k.CID.String() && w.MayUse(j.BelongsTo) {
 			return true
 		}
 	}
@@ -71,11 +71,8 @@ func (r *remote) heed(m msg.Message) msg.Message {
 }
 
 func (r *remote) heeds(id raygo.JobID) bool {
-	n := r.n
-	n.mu.Lock()
-	j := n.jobs[id]
-	n.mu.Unlock()
-	return j == nil || n.mesh.CallerAt(r.id).MayUse(j.identity)
+	j := r.n.job(id)
+	return j == nil || r.n.mesh.CallerAt(r.id).MayUse(j.BelongsTo)
 }
 
 // aboutJob returns the job that a message would give its sender a part in. It returns zero for

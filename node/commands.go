@@ -45,7 +45,7 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 		if err := n.book.MayUse(a.Caller, id.Job()); err != nil {
 			return nil, err
 		}
-		return report, c.cancelTasks(ctx, []raygo.TaskID{id}, q.Force, report)
+		return c.cancelTask(ctx, id, q.Force), nil
 	}
 	if !c.owns(job) {
 		return nil, raygo.Fail(raygo.CodeRefused, "job %s is another peer's", q.ID)
@@ -105,49 +105,38 @@ func (c commands) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, 
 
 // owns reports whether this peer owns a job, or owned it when it ended.
 func (c commands) owns(id raygo.JobID) bool {
-	n := c.n
-	n.mu.Lock()
-	j := n.jobs[id]
-	n.mu.Unlock()
-	if j != nil {
+	if j := c.n.job(id); j != nil {
 		return j.owner() == ""
 	}
-	return n.book.Job(id) != nil
+	return c.n.book.Job(id) != nil
 }
 
-func (c commands) cancelTasks(ctx context.Context, ids []raygo.TaskID, force bool, report *ipc.CancelReport) error {
+func (c commands) cancelTask(ctx context.Context, id raygo.TaskID, force bool) *ipc.CancelReport {
 	n := c.n
 	ctx, cancel := context.WithTimeout(ctx, inspect.CancelWait)
 	defer cancel()
-	for _, id := range ids {
-		answer := make(chan raygo.CancelOutcome, 1)
-		var ask uint32
-		n.turn(func() {
-			n.nextAsk++
-			ask = n.nextAsk
-			n.commands[ask] = answer
-			n.step(&msg.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
-		})
-		select {
-		case <-ctx.Done():
-			n.mu.Lock()
-			delete(n.commands, ask)
-			n.mu.Unlock()
-			report.Unreachable++
-		case outcome := <-answer:
-			switch outcome {
-			case raygo.CancelNeverStarted:
-				report.NeverStarted++
-			case raygo.CancelStopped:
-				report.Stopped++
-			case raygo.CancelAlreadyDone:
-				report.AlreadyDone++
-			default:
-				report.Unreachable++
-			}
+	answer := make(chan raygo.CancelOutcome, 1)
+	var ask uint32
+	n.turn(func() {
+		n.nextAsk++
+		ask = n.nextAsk
+		n.commands[ask] = answer
+		n.step(&msg.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
+	})
+	select {
+	case <-ctx.Done():
+		n.turn(func() { delete(n.commands, ask) })
+	case outcome := <-answer:
+		switch outcome {
+		case raygo.CancelNeverStarted:
+			return &ipc.CancelReport{NeverStarted: 1}
+		case raygo.CancelStopped:
+			return &ipc.CancelReport{Stopped: 1}
+		case raygo.CancelAlreadyDone:
+			return &ipc.CancelReport{AlreadyDone: 1}
 		}
 	}
-	return nil
+	return &ipc.CancelReport{Unreachable: 1}
 }
 
 // replay gathers what it takes to run an attempt again.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -182,24 +183,16 @@ func (c *Config) complete() error {
 		if *field < 0 {
 			return fmt.Errorf("a time of %s is negative", *field)
 		}
-		if *field == 0 {
-			*field = d
-		}
+		*field = cmp.Or(*field, d)
 	}
 	for field, d := range map[*int]int{&c.MaxTasks: 4_000_000, &c.MaxEvents: 500_000} {
 		if *field < 0 {
 			return fmt.Errorf("a limit of %d is negative", *field)
 		}
-		if *field == 0 {
-			*field = d
-		}
+		*field = cmp.Or(*field, d)
 	}
-	if c.HistorySize == 0 {
-		c.HistorySize = defaultHistory
-	}
-	if c.MemoryHigh == 0 {
-		c.MemoryHigh = 0.95
-	}
+	c.HistorySize = cmp.Or(c.HistorySize, defaultHistory)
+	c.MemoryHigh = cmp.Or(c.MemoryHigh, 0.95)
 	if c.MemoryHigh < 0 {
 		return fmt.Errorf("memory share %v is negative", c.MemoryHigh)
 	}

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -115,10 +115,10 @@ func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, erro
 			}
 		case j.owner() != "":
 			a.Heard = true
-		case !j.detached:
+		case !j.Detached:
 			err = notDetached(id)
-		case !n.mesh.CallerAt(peer).MayUse(j.identity):
-			err = history.NotYours(id, j.identity)
+		case !n.mesh.CallerAt(peer).MayUse(j.BelongsTo):
+			err = history.NotYours(id, j.BelongsTo)
 		default:
 			a.Shown = true
 			n.step(&msg.JobShown{Job: id, Peer: peer})
@@ -143,7 +143,7 @@ func (d *detachedJobs) jobToAttach(h *ipc.Hello) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if diff := registryDiff(j.functions, h.Functions); diff != "" {
+	if diff := registryDiff(j.Functions, h.Functions); diff != "" {
 		return nil, raygo.Fail(raygo.CodeRefused, "this program is not the job's: %s", diff)
 	}
 	return j, nil
@@ -153,11 +153,9 @@ func (d *detachedJobs) jobToAttach(h *ipc.Hello) (*job, error) {
 func (d *detachedJobs) jobHere(ctx context.Context, id raygo.JobID) (*job, error) {
 	n := d.n
 	for {
-		n.mu.Lock()
-		j := n.jobs[id]
-		n.mu.Unlock()
+		j := n.job(id)
 		if j != nil && j.owner() == "" {
-			if !j.detached {
+			if !j.Detached {
 				return nil, notDetached(id)
 			}
 			return j, n.book.MayUse(n.self(), id)
@@ -168,13 +166,8 @@ func (d *detachedJobs) jobHere(ctx context.Context, id raygo.JobID) (*job, error
 				return j, nil
 			}
 		}
-		if !again {
+		if !again || !beat.Sleep(ctx, attachRetry) {
 			return nil, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, err
-		case <-time.After(attachRetry):
 		}
 	}
 }
@@ -205,16 +198,15 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 			continue
 		}
 		var a wire.ShowAnswer
-		var f *raygo.Failure
 		err := n.mesh.Ask(ctx, p, wire.OpShow, &wire.ShowAsk{Job: id}, &a)
 		again = again || a.Heard
 		switch {
 		case a.Shown:
 			return true, nil
-		case errors.As(err, &f) && (f.Code == raygo.CodeRefused || f.Code == raygo.CodeNotYours):
-			return false, f
-		case errors.As(err, &f) && f.Code == raygo.CodeJobEnded:
-			none = f // unless another peer has taken the job over
+		case failedWith(err, raygo.CodeRefused, raygo.CodeNotYours):
+			return false, err
+		case failedWith(err, raygo.CodeJobEnded):
+			none = asFailure(err) // unless another peer has taken the job over
 		}
 	}
 	return again, none
@@ -225,16 +217,11 @@ func (d *detachedJobs) jobShown(ctx context.Context, id raygo.JobID) (*job, erro
 	ctx, cancel := context.WithTimeout(ctx, mesh.AskWait)
 	defer cancel()
 	for {
-		d.n.mu.Lock()
-		j := d.n.jobs[id]
-		d.n.mu.Unlock()
-		if j != nil && !j.ended {
+		if j := d.n.job(id); j != nil {
 			return j, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, shownLook) {
 			return nil, fmt.Errorf("job %s was not made known here: %w", id, ctx.Err())
-		case <-time.After(shownLook):
 		}
 	}
 }

@@ -32,9 +32,7 @@ func (n *Node) carry(e msg.Effect) {
 	case *msg.StreamState:
 		n.streamState(e)
 	case *msg.Credit:
-		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
-			w.proc.send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
-		}
+		n.procOf(e.Worker).send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
 	case *msg.Fetch:
 		n.fetcher.Arguments(e)
 	case *msg.Unpin:
@@ -45,13 +43,11 @@ func (n *Node) carry(e msg.Effect) {
 				n.book.Waited(e.Task, w.proc.pid, since)
 			}
 		}
-		n.workers[e.Worker].mark(ipc.TypeResume, ipc.Mark{Task: e.Task, Award: e.Award})
+		n.procOf(e.Worker).mark(ipc.TypeResume, ipc.Mark{Task: e.Task, Award: e.Award})
 	case *msg.Stop:
-		n.workers[e.Worker].mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
+		n.procOf(e.Worker).mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
 	case *msg.Recall:
-		if w := n.workers[e.Worker]; w != nil && w.proc != nil {
-			w.proc.send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeRecall); return ipc.End(b, at) })
-		}
+		n.procOf(e.Worker).signal(ipc.TypeRecall)
 	default:
 		n.carryRare(e)
 	}
@@ -96,23 +92,25 @@ func (n *Node) carryRare(e msg.Effect) {
 	}
 }
 
-// mark tells a worker about one of its tasks, unless the worker is gone (nil).
-func (w *worker) mark(t ipc.Type, m ipc.Mark) {
-	if w != nil && w.proc != nil {
-		w.proc.send(func(b []byte) []byte { return ipc.AppendMark(b, t, m) })
+// procOf returns a worker's process, or nil if it has gone or not registered yet.
+func (n *Node) procOf(id msg.WorkerID) *proc {
+	if w := n.workers[id]; w != nil {
+		return w.proc
 	}
+	return nil
+}
+
+// mark tells a worker about one of its tasks.
+func (p *proc) mark(t ipc.Type, m ipc.Mark) {
+	p.send(func(b []byte) []byte { return ipc.AppendMark(b, t, m) })
 }
 
 func (n *Node) cancelled(e *msg.Cancelled) {
-	if e.Proc == 0 {
-		if ch := n.commands[e.Request]; ch != nil {
-			delete(n.commands, e.Request)
-			ch <- e.Outcome // buffered by its maker
-		}
-		return
-	}
-	if p := n.procs[e.Proc]; p != nil {
-		p.send(func(b []byte) []byte { return ipc.AppendCancelled(b, e.Request, e.Outcome) })
+	if e.Proc != 0 {
+		n.procs[e.Proc].send(func(b []byte) []byte { return ipc.AppendCancelled(b, e.Request, e.Outcome) })
+	} else if ch := n.commands[e.Request]; ch != nil {
+		delete(n.commands, e.Request)
+		ch <- e.Outcome // buffered by its maker
 	}
 }
 
@@ -172,6 +170,10 @@ func valueOf(v *msg.Value) ipc.Value {
 	}
 }
 
+func failedValue(f *raygo.Failure) ipc.Value {
+	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
+}
+
 func storedAt(v *msg.Value, x objects.Extent) ipc.Value {
 	return ipc.Value{Kind: ipc.ValueStored, Format: v.Format, ID: v.Store, Offset: x.Offset, Size: v.Size}
 }
@@ -195,17 +197,13 @@ func (n *Node) ended(e *msg.Ended) {
 func (n *Node) memoLookup(e *msg.Memo) {
 	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
 	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
-	if cl == nil || j == nil {
-		n.later(answer)
-		return
-	}
 	args, err := ipc.ParseArgs(e.Args)
-	if err != nil || len(args.Nested) > 0 {
+	if cl == nil || j == nil || err != nil || len(args.Nested) > 0 {
 		n.later(answer) // a ref inside has no content yet
 		return
 	}
 	n.wg.Go(func() {
-		call := memo.Call{Identity: j.identity, Class: &cl.Def, Args: args.List, Values: e.Values}
+		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
 		call.Program = cmp.Or(j.programName(n.ctx), j.id.String()) // without a CID no other job shares results
 		key, ok := call.Key(n.ctx, n.store)
 		exists := func(id raygo.ObjectID) bool { _, ok := n.core.Object(id); return ok }

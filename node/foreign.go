@@ -14,12 +14,11 @@ import (
 	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -30,45 +29,25 @@ const platform = runtime.GOOS + "/" + runtime.GOARCH
 // programRetry is the pause before another try to bring a program.
 const programRetry = 500 * time.Millisecond
 
-// info encodes what executors need to know about the job.
-func (j *job) info() []byte {
-	var py []byte
-	if j.python != nil {
-		py = ipc.Marshal(j.python)
-	}
-	return wire.Encoded(&wire.JobInfo{
-		Name: j.name, Program: j.binary, Functions: j.functions, Dir: j.dir, Logs: j.logs, Platforms: j.platforms,
-		Started: j.started.UnixNano(), PID: j.pid, Detached: j.detached,
-		Args: j.args, Env: j.env, BelongsTo: j.identity, Cleanup: j.cleanup, Python: py,
-	})
-}
-
 // jobOpened prepares to run tasks of another peer's job. The loop is held.
 func (n *Node) jobOpened(e *msg.JobOpened) {
 	if n.jobs[e.Job] != nil || n.stopped {
 		return
 	}
-	var info wire.JobInfo
-	var py *ipc.Python
-	err := wire.Decoded(e.Info, &info)
-	if err == nil && info.Python != nil {
-		err = ipc.Unmarshal(info.Python, &py)
+	j := &job{n: n, id: e.Job, guest: true, interned: map[string]msg.ClassID{}, kept: make(chan struct{})}
+	err := wire.Decoded(e.Info, &j.JobInfo)
+	if err == nil && j.Python != nil {
+		err = ipc.Unmarshal(j.Python, &j.python)
 	}
 	if err != nil {
 		n.log.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
-	j := &job{
-		n: n, id: e.Job, guest: true, name: info.Name, binary: info.Program, functions: info.Functions,
-		dir: info.Dir, pid: info.PID, args: info.Args, env: info.Env, cleanup: info.Cleanup, python: py,
-		started: time.Unix(0, info.Started), logs: info.Logs, platforms: info.Platforms, detached: info.Detached,
-		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
-	}
 	j.of.Store(&e.Owner)
-	if j.identity = info.BelongsTo; e.Owner != n.id { // not for a job from this peer's own log
-		j.identity = n.mesh.Submitter(e.Owner, info.BelongsTo)
+	if e.Owner != n.id { // not for a job from this peer's own log
+		j.BelongsTo = n.mesh.Submitter(e.Owner, j.BelongsTo)
 	}
 	n.jobs[e.Job] = j
-	n.book.Belongs(e.Job, j.identity)
+	n.book.Belongs(e.Job, j.BelongsTo)
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(n.ctx)
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
@@ -81,16 +60,11 @@ func (n *Node) jobOpened(e *msg.JobOpened) {
 
 // classKnown notes a class that another peer defined. The loop is held.
 func (n *Node) classKnown(e *msg.ClassKnown) {
-	cl := &history.Class{ID: e.Class, Job: e.Job}
-	if err := ipc.Unmarshal(e.Def, &cl.Def); err != nil {
+	var def ipc.Class
+	if err := ipc.Unmarshal(e.Def, &def); err != nil {
 		n.log.Warn("a peer's description of a function", "job", e.Job, "err", err)
-		return
-	}
-	cl.Demand = sched.Shape(&cl.Def.Options)
-	n.classes[cl.ID] = cl
-	if j := n.jobs[e.Job]; j != nil {
-		cl.Command, cl.Python = j.args, j.python
-		j.known = append(j.known, cl.ID)
+	} else if j := n.jobs[e.Job]; j != nil {
+		j.addClass(e.Class, &def)
 	}
 }
 
@@ -104,13 +78,11 @@ func (j *job) bringProgram(ctx context.Context) {
 		prog, name, err := j.programFrom(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
 			j.n.log.Warn("bring a program", "job", j.id, "owner", j.owner(), "err", err)
-			select {
-			case <-ctx.Done():
-			case <-time.After(programRetry):
+			if beat.Sleep(ctx, programRetry) {
 				continue
 			}
 		}
-		if err == nil && j.detached {
+		if err == nil && j.Detached {
 			j.n.jobLogs.noteProgram(j.id, name)
 		}
 		j.n.turn(func() {
@@ -121,8 +93,8 @@ func (j *job) bringProgram(ctx context.Context) {
 				_ = prog.Close()
 				j.unusable = "the job has ended"
 			default:
-				if st, err := os.Stat(j.dir); err != nil || !st.IsDir() {
-					j.dir = "" // the driver's directory is on its own machine
+				if st, err := os.Stat(j.Dir); err != nil || !st.IsDir() {
+					j.Dir = "" // the driver's directory is on its own machine
 				}
 				j.program = prog
 				j.cid.Store(&name)
@@ -141,10 +113,10 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 		prog, err := launch.OpenProgram(os.Getpid())
 		return prog, "", err
 	}
-	if j.python == nil && len(j.platforms) > 0 && !slices.Contains(j.platforms, platform) {
+	if j.python == nil && len(j.Platforms) > 0 && !slices.Contains(j.Platforms, platform) {
 		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; "+
 			"add one with: raygo run --platform %s",
-			j.binary, j.id, errForGood, platform, j.platforms, platform)
+			j.Binary, j.id, errForGood, platform, j.Platforms, platform)
 	}
 	if name := n.jobLogs.dir.Program(j.id); name != "" {
 		if prog, err := keptProgram(filepath.Join(n.dir.programs(), name), name); err == nil {
@@ -153,8 +125,7 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 	}
 	a, from, err := j.askForProgram(ctx)
 	if err != nil {
-		var f *raygo.Failure
-		if errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
+		if failedWith(err, raygo.CodeUnschedulable) {
 			err = fmt.Errorf("%w: %w", errForGood, err)
 		}
 		return nil, "", fmt.Errorf("ask for the program of job %s: %w", j.id, err)
@@ -197,9 +168,8 @@ func (j *job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from str
 	from = j.owner()
 	err = mesh.ErrPeerGone
 	if from != "" && from != n.id && n.mesh.IsLinked(from) {
-		var f *raygo.Failure
 		err = n.mesh.Ask(ctx, from, wire.OpProgram, q, &a)
-		if err == nil || errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
+		if err == nil || failedWith(err, raygo.CodeUnschedulable) {
 			return a, from, err
 		}
 	}
@@ -241,9 +211,9 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	}
 	switch {
 	case name != "":
-	case j.python == nil && !slices.Contains(j.platforms, q.Platform):
+	case j.python == nil && !slices.Contains(j.Platforms, q.Platform):
 		return nil, raygo.Fail(raygo.CodeUnschedulable,
-			"there is no build of %s for %s; add one with: raygo run --platform %s", j.binary, q.Platform, q.Platform)
+			"there is no build of %s for %s; add one with: raygo run --platform %s", j.Binary, q.Platform, q.Platform)
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
 	}
@@ -259,11 +229,9 @@ func (j *job) launchable(ctx context.Context) (*launch.Program, error) {
 	if !j.guest {
 		return j.program, nil
 	}
-	t := time.NewTimer(j.n.cfg.WorkerStart)
-	defer t.Stop()
 	select {
 	case <-j.kept:
-	case <-t.C:
+	case <-time.After(j.n.cfg.WorkerStart):
 		return nil, fmt.Errorf("the program of job %s did not arrive within %s", j.id, j.n.cfg.WorkerStart)
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -103,9 +103,8 @@ func (d *detachedJobs) leaveJobs(ctx context.Context) error {
 func (d *detachedJobs) offer(ctx context.Context, id raygo.JobID, followers []string) {
 	unable := 0
 	for _, peer := range followers {
-		var f *raygo.Failure
 		err := d.n.mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: id}, &wire.ProgramAnswer{})
-		if errors.As(err, &f) && f.Code == raygo.CodeUnschedulable {
+		if failedWith(err, raygo.CodeUnschedulable) {
 			unable++
 		}
 		if err == nil || unable == len(followers) || d.n.cfg.Simulation != nil {

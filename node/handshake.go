@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -27,24 +28,26 @@ func (n *Node) newProc(c *ipc.Conn) *proc {
 }
 
 // greet reads the Hello.
-func (p *proc) greet() (uint16, error) {
+func (p *proc) greet() error {
 	_ = p.conn.SetReadDeadline(time.Now().Add(helloTimeout))
 	defer func() { _ = p.conn.SetReadDeadline(time.Time{}) }()
 	t, b, err := p.conn.Read()
 	if err != nil {
-		return 0, fmt.Errorf("read hello: %w", err)
+		return fmt.Errorf("read hello: %w", err)
 	}
+	return p.parseHello(t, b)
+}
+
+func (p *proc) parseHello(t ipc.Type, b []byte) (err error) {
 	if t != ipc.TypeHello {
-		return 0, fmt.Errorf("%w: the first frame is of type %d, not hello", ipc.ErrFrame, t)
+		return fmt.Errorf("%w: the first frame is of type %d, not hello", ipc.ErrFrame, t)
 	}
-	var version uint16
-	p.hello, version, err = ipc.ParseHello(b)
-	p.role = p.hello.Role
-	return version, err
+	p.hello, p.version, err = ipc.ParseHello(b)
+	return err
 }
 
 // admit checks who has connected, and welcomes a driver or a command.
-func (p *proc) admit(version uint16) error {
+func (p *proc) admit() error {
 	n := p.n
 	pid, uid, err := p.conn.PeerCred()
 	if err != nil {
@@ -54,13 +57,9 @@ func (p *proc) admit(version uint16) error {
 		return raygo.Fail(raygo.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
 	}
 	p.pid = pid
-	w := &ipc.Welcome{
-		Version: version, Peer: n.id, Socket: n.cfg.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1, Reads: n.reads,
-	}
-	n.sampled(w)
-	switch p.role {
+	switch p.hello.Role {
 	case ipc.RoleCommand:
-		n.turn(func() { err = p.enter(w, nil) })
+		n.turn(func() { err = p.enter(nil) })
 		return err
 	case ipc.RoleDriver:
 		if n.reads {
@@ -72,16 +71,14 @@ func (p *proc) admit(version uint16) error {
 		if err != nil {
 			return err
 		}
-		w.Job, w.ArenaSize, w.ViewBudget = j.id, j.arenaSize, uint64(n.store.Usage().Limit)/4
-		w.Detached = p.hello.Detached || p.hello.Attach != "" // only a detached job can be attached to
-		n.turn(func() { err = p.enter(w, j) })
+		n.turn(func() { err = p.enter(j) })
 		return err
 	}
-	return raygo.Fail(raygo.CodeRefused, "a process of role %q may not connect here", p.role)
+	return raygo.Fail(raygo.CodeRefused, "a process of role %q may not connect here", p.hello.Role)
 }
 
 // enter registers the process and welcomes it. The loop is held.
-func (p *proc) enter(w *ipc.Welcome, j *job) error {
+func (p *proc) enter(j *job) error {
 	n := p.n
 	f := p.barred(j)
 	if f == nil && p.hello.Attach != "" && n.jobs[j.id] != j {
@@ -95,31 +92,24 @@ func (p *proc) enter(w *ipc.Welcome, j *job) error {
 	}
 	p.job = j
 	p.register()
-	w.Proc = p.id
 	if j != nil {
 		fresh := n.jobs[j.id] == nil
 		n.jobs[j.id] = j
 		j.drivers = append(j.drivers, p)
 		if fresh {
-			n.book.Belongs(j.id, j.identity)
+			n.book.Belongs(j.id, j.BelongsTo)
 			n.book.JobChanged(j.id, j.row(&sched.JobView{}))
 			n.step(&msg.JobStarted{
-				Job: j.id, Driver: p.id, Detached: j.detached, Expire: max(p.hello.Expire, 0), Info: j.info(),
-				Platforms: j.platforms,
+				Job: j.id, Driver: p.id, Detached: j.Detached, Expire: max(p.hello.Expire, 0),
+				Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
 			})
 		} else {
 			n.step(&msg.JobAttached{Job: j.id, Driver: p.id})
 			j.tellReads()
 		}
 	}
-	// Nothing may be written before the Welcome: it is sent under the loop.
-	var arena *os.File
-	if j != nil {
-		arena = j.arena
-	}
-	err := p.conn.SendWelcome(w, arena)
+	err := p.welcome()
 	if err != nil {
-		p.forget()
 		n.step(&msg.ProcGone{Proc: p.id})
 	}
 	return err
@@ -144,9 +134,28 @@ func (p *proc) barred(j *job) *raygo.Failure {
 	return nil
 }
 
-// sampled tells a process in its Welcome whether its calls should carry a trace context.
-func (n *Node) sampled(w *ipc.Welcome) {
+// welcome answers the Hello of a registered process. The loop is held, so that nothing is written
+// before it.
+func (p *proc) welcome() error {
+	n := p.n
+	w := &ipc.Welcome{
+		Version: p.version, Proc: p.id, Peer: n.id, Socket: n.cfg.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
+		Reads: n.reads,
+	}
 	if n.spans != nil {
 		w.Spans, w.Sampled = true, n.spans.Sampled()
 	}
+	var arena *os.File
+	if j := p.job; j != nil {
+		arena, w.ArenaSize, w.ViewBudget = j.arena, j.arenaSize, uint64(n.store.Usage().Limit)/4
+		w.Job, w.Detached = j.id, j.Detached
+	}
+	if p.self != nil {
+		w.GPUIDs, w.PID, w.Cleanup = p.self.gpus, p.pid, p.job.Cleanup
+	}
+	err := p.conn.SendWelcome(w, arena)
+	if err != nil {
+		p.forget()
+	}
+	return err
 }

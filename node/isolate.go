@@ -53,5 +53,5 @@ func (n *Node) checkIsolation() error {
 // trusted reports whether the job's driver is the program that this peer belongs to. Isolating its
 // tasks would protect nothing.
 func (j *job) trusted() bool {
-	return !j.guest && (j.n.cfg.Private || j.pid == os.Getpid())
+	return !j.guest && (j.n.cfg.Private || j.PID == os.Getpid())
 }

@@ -38,7 +38,7 @@ func (p *proc) driverEnded() {
 	defer p.n.mu.Unlock()
 	j := p.job
 	switch g := p.goodbye; {
-	case j == nil || j.detached || p.n.stopped:
+	case j == nil || j.Detached || p.n.stopped:
 	case g != nil:
 		j.endsAs(g.State, g.Reason)
 	default:

@@ -97,9 +97,7 @@ func (l *jobLogs) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 	case e.Record.Snapshot != nil:
 		delete(failed, e.Job)
 		err = l.dir.Replace(e.Job, wire.Encoded(e.Record))
-		l.n.mu.Lock()
-		j := l.n.jobs[e.Job]
-		l.n.mu.Unlock()
+		j := l.n.job(e.Job)
 		if j != nil && j.cid.Load() != nil {
 			l.noteProgram(e.Job, *j.cid.Load())
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -21,33 +22,23 @@ import (
 
 // job is one run of a driver, as the peer keeps it.
 type job struct {
+	wire.JobInfo // what other peers are told of it
+
 	n         *Node
 	id        raygo.JobID
 	of        atomic.Pointer[string] // its owner; nil for this peer
 	guest     bool                   // it was another peer's when it came here
-	identity  string                 // that it belongs to
-	name      string
 	program   *launch.Program
-	binary    string // the program's name, for display
-	functions map[string]string
 	arena     *os.File
 	arenaSize uint64
-	dir       string
-	args, env []string      // the driver's, for workers
-	cleanup   time.Duration // as in its driver's Hello
-	pid       int
-	started   time.Time
 	followed  *msg.JobFollowed // what to publish in the DHT; nil: nothing
-	detached  bool             // it outlives its driver, and its owner if there are others
-	logs      bool
 	drivers   []*proc
 	readers   map[string]bool // peers with drivers of this peer's job
 	reads     string          // the owner that was told of drivers here
 	interned  map[string]msg.ClassID
-	known     []msg.ClassID // classes that other peers defined
+	classes   []msg.ClassID // those in interned, and those that other peers defined
 	ended     bool
 	end       *ipc.Goodbye           // how it ends, once that is known
-	platforms []string               // of the builds that there are
 	binaries  map[string]string      // paths of builds for other platforms
 	kept      chan struct{}          // closed once cid is set, or cannot be
 	keepNow   context.CancelFunc     // ends the wait of keepProgram; nil if there is none
@@ -56,8 +47,15 @@ type job struct {
 	unusable  string                 // why another peer's job cannot run here; likewise
 	cancel    context.CancelFunc     // stops background work for another peer's job
 
-	python     *ipc.Python // if set, program is a bundle
+	python     *ipc.Python // JobInfo.Python, decoded; if set, program is a bundle
 	pythonHere *pythonJob
+}
+
+// job returns a running job, or nil. The loop must not be held.
+func (n *Node) job(id raygo.JobID) *job {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.jobs[id]
 }
 
 // owner returns the peer that owns the job, or "" for this one.
@@ -100,15 +98,17 @@ func (p *proc) findJob() (*job, error) {
 		return nil, fmt.Errorf("open the program of process %d: %w", p.pid, err)
 	}
 	j := &job{
-		n: n, id: raygo.NewJobID(), name: h.JobName, program: prog, binary: h.Program, functions: h.Functions,
-		dir: h.Dir, pid: p.pid, args: h.Args, env: h.Env, cleanup: h.Cleanup,
-		started: time.Now(), detached: h.Detached, logs: h.LogToDriver, interned: map[string]msg.ClassID{},
-		kept: make(chan struct{}), platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform),
-		binaries: h.Binaries, builds: map[string]string{},
-		identity: n.self().Identity,
+		n: n, id: raygo.NewJobID(), program: prog, binaries: h.Binaries, builds: map[string]string{},
+		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
+		JobInfo: wire.JobInfo{
+			Name: h.JobName, Binary: h.Program, Functions: h.Functions, Dir: h.Dir, Args: h.Args, Env: h.Env,
+			PID: p.pid, Cleanup: h.Cleanup, Started: time.Now().UnixNano(), Detached: h.Detached, Logs: h.LogToDriver,
+			Platforms: append(slices.Sorted(maps.Keys(h.Binaries)), platform), BelongsTo: n.self().Identity,
+		},
 	}
 	if h.Python != nil {
-		j.python, j.platforms, j.binaries = h.Python, python.Builds(h.Python), nil
+		j.python, j.Platforms, j.binaries = h.Python, python.Builds(h.Python), nil
+		j.Python = ipc.Marshal(h.Python)
 	}
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
 		_ = prog.Close()
@@ -145,13 +145,19 @@ func (j *job) internClass(def *ipc.Class) msg.ClassID {
 		return id
 	}
 	n.nextClass++
-	cl := &history.Class{
-		ID: n.nextClass, Job: j.id, Command: j.args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options),
+	id := n.nextClass
+	j.addClass(id, def)
+	j.interned[key] = id
+	n.step(&msg.ClassDefined{Class: id, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})
+	return id
+}
+
+// addClass keeps a class until its job ends. The loop is held.
+func (j *job) addClass(id msg.ClassID, def *ipc.Class) {
+	j.classes = append(j.classes, id)
+	j.n.classes[id] = &history.Class{
+		ID: id, Job: j.id, Command: j.Args, Python: j.python, Def: *def, Demand: sched.Shape(&def.Options),
 	}
-	n.classes[cl.ID] = cl
-	j.interned[key] = cl.ID
-	n.step(&msg.ClassDefined{Class: cl.ID, Job: j.id, Function: def.Function, Options: def.Options, Def: []byte(key)})
-	return cl.ID
 }
 
 // jobDone forgets a job after its last task has stopped. The loop is held.
@@ -177,10 +183,7 @@ func (n *Node) jobDone(e *msg.JobDone) {
 	}
 	delete(n.jobs, id)
 	n.book.Left(id)
-	for _, cl := range j.interned {
-		delete(n.classes, cl)
-	}
-	for _, cl := range j.known {
+	for _, cl := range j.classes {
 		delete(n.classes, cl)
 	}
 	n.fetcher.EndJob(id)
@@ -194,7 +197,7 @@ func (n *Node) jobDone(e *msg.JobDone) {
 	j.dismiss(why)
 	j.discard()
 	n.memos.EndJob(id)
-	if n.mesh != nil && j.detached {
+	if n.mesh != nil && j.Detached {
 		n.mesh.DHT.DropOwner(id)
 	}
 }
@@ -212,7 +215,7 @@ func (n *Node) warn(id raygo.JobID, text string, hint bool) {
 		n.log.Warn(text, "job", id)
 	}
 	j := n.jobs[id]
-	if j == nil || !j.logs {
+	if j == nil || !j.Logs {
 		return
 	}
 	j.logToDrivers(&ipc.Log{Peer: n.id, Warning: !hint, Hint: hint, Lines: []string{text}})

@@ -169,20 +169,14 @@ func (h meshHandler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error
 			}
 		}
 		a, err := h.programAnswer(ctx, &ask)
-		if err != nil {
-			return nil, err
-		}
-		return wire.Encoded(a), nil
+		return wire.Encoded(a), err
 	case wire.OpShow:
 		var ask wire.ShowAsk
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
 		a, err := n.detached.show(peer, ask.Job)
-		if err != nil {
-			return nil, err
-		}
-		return wire.Encoded(a), nil
+		return wire.Encoded(a), err
 	case wire.OpClock:
 		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
 	case wire.OpSole:

@@ -32,24 +32,18 @@ func (n *Node) turn(f func()) {
 }
 
 // do steps the core through events, in one turn.
-func (n *Node) do(evs ...msg.Event) {
-	n.turn(func() {
-		now := time.Now()
-		for _, ev := range evs {
-			n.stepAt(now, ev)
+func (n *Node) do(evs ...msg.Event) { n.turn(func() { n.step(evs...) }) }
+
+// step gives the core events and carries out the effects. It must be called inside a turn.
+func (n *Node) step(evs ...msg.Event) {
+	now := time.Now()
+	for _, ev := range evs {
+		n.stepOnce(now, ev)
+		for len(n.pending) > 0 {
+			next := n.pending[0]
+			n.pending = n.pending[1:]
+			n.stepOnce(now, next)
 		}
-	})
-}
-
-// step gives the core one event and carries out the effects. It must be called inside a turn.
-func (n *Node) step(ev msg.Event) { n.stepAt(time.Now(), ev) }
-
-func (n *Node) stepAt(now time.Time, ev msg.Event) {
-	n.stepOnce(now, ev)
-	for len(n.pending) > 0 {
-		next := n.pending[0]
-		n.pending = n.pending[1:]
-		n.stepOnce(now, next)
 	}
 }
 
@@ -81,18 +75,20 @@ func (n *Node) afterTurn() {
 	}
 }
 
-// keepTime gives the core a Tick when it asked for one.
+// keepTime gives the core a Tick when it asked for one, and runs pushLate when that is due.
 func (n *Node) keepTime(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.timer.C:
+			n.turn(func() {
+				n.armed = time.Time{}
+				n.step(&msg.Tick{})
+			})
+		case <-n.lateTimer.C:
+			n.turn(n.pushLate)
 		}
-		n.turn(func() {
-			n.armed = time.Time{}
-			n.step(&msg.Tick{})
-		})
 	}
 }
 
@@ -112,22 +108,13 @@ func (n *Node) lookLate(in time.Duration) {
 }
 
 // pushLate sends what was queued for slow processes and peers, once they read again.
-func (n *Node) pushLate(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-n.lateTimer.C:
-		}
-		n.turn(func() {
-			n.lookAt = time.Time{}
-			for p := range n.late {
-				p.catchUp()
-			}
-			if n.letGo() || len(n.late) > 0 {
-				n.lookLate(latePeriod)
-			}
-		})
+func (n *Node) pushLate() {
+	n.lookAt = time.Time{}
+	for p := range n.late {
+		p.catchUp()
+	}
+	if n.letGo() || len(n.late) > 0 {
+		n.lookLate(latePeriod)
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -28,13 +29,7 @@ func (n *Node) measure(ctx context.Context) error {
 	used := 0.0
 	tick := beat.New(measureEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			tick.Next()
-		}
+	for tick.Wait(ctx) {
 		var evs []msg.Event
 		for _, s := range n.mesh.Links.Peers() {
 			if ev := remeasured(n.mesh, told, &s); ev != nil {
@@ -55,6 +50,7 @@ func (n *Node) measure(ctx context.Context) error {
 			n.do(evs...)
 		}
 	}
+	return nil
 }
 
 // remeasured returns new figures for a peer, or nil if they changed by less than a fifth.
@@ -63,10 +59,7 @@ func remeasured(m *mesh.Mesh, told map[string]measured, s *link.Status) msg.Even
 		delete(told, s.Peer)
 		return nil
 	}
-	now := measured{rtt: s.RTTMin}
-	if now.rtt == 0 {
-		now.rtt = s.RTT
-	}
+	now := measured{rtt: cmp.Or(s.RTTMin, s.RTT)}
 	if r, ok := m.Swarm.Rate(s.Peer); ok {
 		now.rate = r.Rate
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
@@ -40,7 +41,7 @@ func (c *Config) InCluster() bool {
 // Met reports whether the peer at an address, a multiaddr with /p2p/ID, is one that
 // an earlier run with this data directory met.
 func (c *Config) Met(addr string) bool {
-	info, err := mesh.ParseAddr(addr)
+	info, err := peer.AddrInfoFromString(addr)
 	if err != nil {
 		return false
 	}
@@ -117,7 +118,7 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 // checkBootstrap rejects malformed bootstrap addresses.
 func checkBootstrap(addrs []string) error {
 	for _, s := range addrs {
-		if _, err := mesh.ParseAddr(s); err != nil {
+		if _, err := peer.AddrInfoFromString(s); err != nil {
 			return fmt.Errorf("%w: find other peers at %q: want a multiaddr with the peer's ID, "+
 				"as /ip4/10.0.0.1/tcp/4001/p2p/12D3…: %w", ErrConfig, s, err)
 		}

@@ -39,13 +39,7 @@ func (g memoryGuard) run(ctx context.Context) error {
 	}
 	tick := beat.New(n.cfg.MemoryCheck)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			tick.Next()
-		}
+	for tick.Wait(ctx) {
 		if !g.busy() { // skip the probe, which reads a dozen files
 			continue
 		}
@@ -63,6 +57,7 @@ func (g memoryGuard) run(ctx context.Context) error {
 				100*used, total>>20, 100*n.cfg.MemoryHigh, top),
 		})
 	}
+	return nil
 }
 
 // busy reports whether any task runs. Idle workers are never killed.

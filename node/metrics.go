@@ -64,12 +64,12 @@ func (m *metrics) core(s scrape.Sink) {
 	named := make([]string, len(jobs))
 	for i := range jobs {
 		if j := n.jobs[jobs[i].ID]; j != nil {
-			named[i] = j.name
+			named[i] = j.Name
 		}
 	}
 	n.mu.Unlock()
 	s.Gauge("build_info", "Always 1; labels give the version.", 1, "version", Version, "go_version", runtime.Version(),
-		"platform", runtime.GOOS+"/"+runtime.GOARCH)
+		"platform", platform)
 	states := map[string]int{}
 	for _, state := range sched.WorkerStates() {
 		states[state] = 0

@@ -143,7 +143,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	stop := context.AfterFunc(ctx, n.cancel)
 	defer stop()
 	parts := []func(context.Context) error{
-		n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime, n.pushLate,
+		n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime,
 	}
 	if n.jobLogs.dir != nil {
 		parts = append(parts, n.jobLogs.run)
@@ -219,7 +219,7 @@ func (n *Node) endAll() {
 	n.turn(func() {
 		n.stopped = true
 		for id, j := range n.jobs {
-			if j.owner() == "" && !j.detached {
+			if j.owner() == "" && !j.Detached {
 				n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
 			}
 		}

@@ -26,15 +26,13 @@ func (n *Node) notify(e *msg.Notify) {
 	switch {
 	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && e.Mode == ipc.WantLocal:
 		p.deliver(e)
-		return
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
-		v := ipc.Value{Kind: ipc.ValueElsewhere, Format: e.Value.Format, Size: uint64(len(e.Value.Bytes))}
-		p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
-		return
+		p.ready(e.Object, ipc.Value{Kind: ipc.ValueElsewhere, Format: e.Value.Format, Size: uint64(len(e.Value.Bytes))})
+	default:
+		v := valueOf(&e.Value)
+		v.Away = away
+		p.ready(e.Object, v)
 	}
-	v := valueOf(&e.Value)
-	v.Away = away
-	p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
 }
 
 // deliver pins a stored object for a process and tells it where the bytes are.
@@ -57,9 +55,9 @@ func (p *proc) deliver(e *msg.Notify) {
 			case err == nil:
 				p.brought(&note, x)
 			case fetch.NoRoom(err) && note.Mode == ipc.WantLocal:
-				p.sayReady(&note) // a Wait must not fail the ref: a later Get may find room
+				p.ready(note.Object, valueOf(&note.Value)) // a Wait must not fail the ref: a later Get may find room
 			case fetch.NoRoom(err) || n.ctx.Err() != nil:
-				p.refuse(note.Object, fetch.Failure("bring", note.Object, err))
+				p.ready(note.Object, failedValue(fetch.Failure("bring", note.Object, err)))
 			default:
 				denied := n.fetcher.DeniedBy(v.Store, note.Source, err)
 				n.log.Info("an object could not be brought", "object", note.Object, "denied", denied, "err", err)
@@ -76,16 +74,16 @@ func (p *proc) deliver(e *msg.Notify) {
 // brought answers a Want whose bytes are here and pinned. Only a process that reads them keeps the pin.
 func (p *proc) brought(e *msg.Notify, x objects.Extent) {
 	if e.Mode == ipc.WantValue {
-		p.giveView(e.Object, &e.Value, x)
+		p.pins[e.Value.Store]++
+		p.ready(e.Object, storedAt(&e.Value, x))
 		return
 	}
 	p.n.store.Unpin(e.Value.Store)
-	p.sayReady(e)
+	p.ready(e.Object, valueOf(&e.Value))
 }
 
-func (p *proc) sayReady(e *msg.Notify) {
-	v := valueOf(&e.Value)
-	p.send(func(b []byte) []byte { return ipc.AppendReady(b, e.Object, &v) })
+func (p *proc) ready(id raygo.ObjectID, v ipc.Value) {
+	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &v) })
 }
 
 // miss keeps a notice for later. A process that misses too many is cut off.
@@ -122,11 +120,7 @@ func (p *proc) catchUp() {
 		} else if o, ok := n.core.Object(m.id); ok && o.Value.Kind != msg.None {
 			n.notify(&msg.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
 		} else if m.wanted {
-			f := raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)
-			n.notify(&msg.Notify{
-				Proc: p.id, Object: m.id, Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f},
-				Wanted: true, Mode: m.mode,
-			})
+			p.ready(m.id, failedValue(raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)))
 		}
 	}
 	if len(p.missed) == 0 {
@@ -135,26 +129,10 @@ func (p *proc) catchUp() {
 	}
 }
 
-func (p *proc) giveView(id raygo.ObjectID, v *msg.Value, x objects.Extent) {
-	p.pins[v.Store]++
-	out := storedAt(v, x)
-	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
-}
-
-// refuse answers that an object cannot be had. The loop is held.
-func (p *proc) refuse(id raygo.ObjectID, f *raygo.Failure) {
-	out := valueOf(&msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f})
-	p.send(func(b []byte) []byte { return ipc.AppendReady(b, id, &out) })
-}
-
 func (n *Node) streamState(e *msg.StreamState) {
-	p := n.procs[e.Proc]
-	if p == nil {
-		return
-	}
 	s := ipc.StreamState{Task: e.Task, Produced: e.Produced, Ended: e.Ended}
 	if e.Failure.Kind == msg.Failed {
 		s.Failure = valueOf(&e.Failure)
 	}
-	p.send(func(b []byte) []byte { return ipc.AppendStreamState(b, &s) })
+	n.procs[e.Proc].send(func(b []byte) []byte { return ipc.AppendStreamState(b, &s) })
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -29,14 +28,9 @@ func (n *Node) logTo(peer string, id raygo.JobID, l *ipc.Log) {
 	if r == nil {
 		return
 	}
-	merged := false
-	if k := len(r.logs); k > 0 {
-		last := &r.logs[k-1]
-		if merged = last.job == id && sameSource(&last.log, l); merged {
-			last.log.Lines = append(last.log.Lines, l.Lines...)
-		}
-	}
-	if !merged {
+	if k := len(r.logs) - 1; k >= 0 && r.logs[k].job == id && sameSource(&r.logs[k].log, l) {
+		r.logs[k].log.Lines = append(r.logs[k].log.Lines, l.Lines...)
+	} else {
 		own := *l
 		own.Lines = slices.Clone(l.Lines) // more may be appended
 		r.logs = append(r.logs, jobLog{id, own})
@@ -68,15 +62,10 @@ func (r *remote) flushLogs() {
 		return
 	}
 	for i := range logs {
-		frame, err := wire.Frame(wire.KindLog, &wire.Log{Job: logs[i].job, Body: ipc.Marshal(&logs[i].log)})
-		if err == nil {
-			err = n.mesh.Links.Send(r.id, link.Task, frame)
-		}
-		if err != nil {
+		if r.send(wire.KindLog, &wire.Log{Job: logs[i].job, Body: ipc.Marshal(&logs[i].log)}) != nil {
 			n.metrics.logsDropped.Add(float64(len(logs[i].log.Lines)))
 		}
 	}
-	r.touch()
 }
 
 // foreignLog passes output from another peer to the job's drivers. The owner accepts it from
@@ -89,7 +78,7 @@ func (r *remote) foreignLog(body []byte) {
 	}
 	r.n.turn(func() {
 		switch j := r.n.jobs[m.Job]; {
-		case j == nil || !j.logs:
+		case j == nil || !j.Logs:
 		case j.owner() == "":
 			l.Peer = r.id
 			j.logToDrivers(&l)
@@ -126,23 +115,18 @@ func (j *job) tellReads() {
 	if slices.ContainsFunc(j.drivers, func(p *proc) bool { return p.hello.LogToDriver }) {
 		reads = owner
 	}
-	if owner == "" || j.ended || !j.logs || reads == j.reads {
+	if owner == "" || j.ended || !j.Logs || reads == j.reads {
 		return
 	}
 	r := j.n.remotes[owner]
 	if r == nil || r.full {
 		return
 	}
-	frame, err := wire.Frame(wire.KindReadsLogs, &wire.ReadsLogs{Job: j.id, Reads: reads != ""})
-	if err == nil {
-		err = j.n.mesh.Links.Send(owner, link.Task, frame)
-	}
-	if err != nil {
+	if err := r.send(wire.KindReadsLogs, &wire.ReadsLogs{Job: j.id, Reads: reads != ""}); err != nil {
 		j.n.log.Warn("ask for a job's output", "job", j.id, "owner", owner, "err", err)
 		return
 	}
 	j.reads = reads
-	r.touch()
 }
 
 // readsLogs notes who is to be sent a job's output.
@@ -156,10 +140,10 @@ func (r *remote) readsLogs(body []byte) {
 	defer n.mu.Unlock()
 	j := n.jobs[m.Job]
 	switch {
-	case j == nil || j.owner() != "" || !j.detached:
+	case j == nil || j.owner() != "" || !j.Detached:
 	case !m.Reads:
 		delete(j.readers, r.id)
-	case !n.mesh.CallerAt(r.id).MayUse(j.identity):
+	case !n.mesh.CallerAt(r.id).MayUse(j.BelongsTo):
 	case n.remotes[r.id] != nil: // ignore it if the link has ended
 		if j.readers == nil {
 			j.readers = map[string]bool{}
@@ -181,7 +165,7 @@ func (w *worker) output(stderr bool, line []byte) {
 		source = w.source()
 		l := ipc.Log{Function: function, Peer: n.id, PID: source.PID, Stderr: stderr, Lines: []string{string(line)}}
 		switch {
-		case !w.job.logs:
+		case !w.job.Logs:
 		case w.job.owner() != "":
 			n.logTo(w.job.owner(), w.job.id, &l)
 		default:
@@ -210,17 +194,9 @@ func (w *worker) keepStack(r *ipc.Result) {
 	}
 }
 
-// boundary drains a worker's pipes before its result is handled, so that output is attributed to
-// the right task.
-func (p *proc) boundary() {
-	if w := p.self; w != nil && (w.talks.Load() || !p.conn.Buffered()) && w.process != nil {
-		w.process.DrainOutput()
-	}
-}
-
 // source names the worker as a writer of output. The loop is held, or the process has started.
 func (w *worker) source() output.Worker {
-	s := output.Worker{ID: w.id, Job: w.job.id, Identity: w.job.identity}
+	s := output.Worker{ID: w.id, Job: w.job.id, Identity: w.job.BelongsTo}
 	if w.process != nil {
 		s.PID = w.process.PID()
 	}

@@ -24,15 +24,15 @@ const (
 
 // proc is an attached process: a driver, a worker, or a command.
 type proc struct {
-	n      *Node
-	id     raygo.ProcID
-	conn   *ipc.Conn
-	role   ipc.Role
-	pid    int
-	job    *job
-	worker msg.WorkerID
-	self   *worker // the worker it is
-	hello  ipc.Hello
+	n       *Node
+	id      raygo.ProcID
+	conn    *ipc.Conn
+	pid     int
+	job     *job
+	worker  msg.WorkerID
+	self    *worker // the worker it is
+	hello   ipc.Hello
+	version uint16 // of the protocol, as agreed
 
 	classes map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
 	defined int                    // classes so far, also under one number; the reader's
@@ -67,13 +67,22 @@ type missed struct {
 	note   *msg.Notify // kept whole for another peer's job, which sends it only once
 }
 
-// send appends a frame and marks the connection for flushing. The loop is held.
+// send appends a frame and marks the connection for flushing. A nil process is one that has
+// gone or not registered yet, and gets nothing. The loop is held.
 func (p *proc) send(fn func([]byte) []byte) {
+	if p == nil {
+		return
+	}
 	_ = p.conn.Append(fn) // the reader will notice a broken connection
 	if !p.dirty {
 		p.dirty = true
 		p.n.dirty = append(p.n.dirty, p)
 	}
+}
+
+// signal sends a frame without a payload.
+func (p *proc) signal(t ipc.Type) {
+	p.send(func(b []byte) []byte { return ipc.End(ipc.Begin(b, t)) })
 }
 
 // read handles frames until the connection ends. Frames are decoded outside the
@@ -109,16 +118,19 @@ func (p *proc) read() error {
 	}
 }
 
-// beforeResult steps the pending events first if the worker writes output. Otherwise its lines
-// could be attributed to the wrong task.
+// beforeResult drains a worker's pipes before its result is handled. If the worker writes output,
+// it steps the pending events first. Otherwise lines could be attributed to the wrong task.
 func (p *proc) beforeResult() {
-	if p.self == nil {
+	w := p.self
+	if w == nil {
 		return
 	}
-	if p.self.talks.Load() {
+	if w.talks.Load() {
 		p.batch.do(p.n)
 	}
-	p.boundary()
+	if w.talks.Load() || !p.conn.Buffered() {
+		w.process.DrainOutput()
+	}
 }
 
 // serve reads to the end and says why it ended if that was the process's fault.
@@ -168,7 +180,7 @@ func (p *proc) bad(format string, args ...any) error {
 // decode turns a frame into an event, copying what outlives the frame. Frames
 // that are not the core's business are handled here and give none.
 func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
-	if p.role == ipc.RoleCommand && t != ipc.TypeQuery {
+	if p.hello.Role == ipc.RoleCommand && t != ipc.TypeQuery {
 		return nil, p.bad("a command may only ask questions, this is a frame of type %d", t)
 	}
 	switch t {
@@ -354,7 +366,7 @@ func (p *proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
 	}
 	switch t {
 	case ipc.TypeBlocked:
-		p.self.waits()
+		p.self.waitsSince.Store(time.Now().UnixNano())
 		kind := ipc.BlockKind(m.Arg)
 		return &msg.Blocked{
 			Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait,

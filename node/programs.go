@@ -29,7 +29,7 @@ func (j *job) keepProgram() {
 	}
 	held := j.program.Hold()
 	wait, now := n.keepWait()
-	if j.keepNow = now; j.detached || len(j.binaries) > 0 { // other builds are known only by their paths
+	if j.keepNow = now; j.Detached || len(j.binaries) > 0 { // other builds are known only by their paths
 		now()
 	}
 	n.mu.Lock()
@@ -45,7 +45,7 @@ func (j *job) keepProgram() {
 		id, _, err := held.Keep(ctx, n.dir.programs(), programID)
 		switch {
 		case err == nil:
-			if j.detached {
+			if j.Detached {
 				n.jobLogs.noteProgram(j.id, id)
 			}
 			j.cid.Store(&id)

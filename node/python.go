@@ -66,8 +66,8 @@ func (j *job) holdPython() *pythonJob {
 	}
 	if j.pythonHere == nil {
 		py := &pythonJob{Job: python.Job{
-			Program: j.python, Args: j.args, Away: j.guest,
-			Have: n.pythons, Only: len(n.cfg.Pythons) > 0, Cache: n.packages, Identity: j.identity,
+			Program: j.python, Args: j.Args, Away: j.guest,
+			Have: n.pythons, Only: len(n.cfg.Pythons) > 0, Cache: n.packages, Identity: j.BelongsTo,
 		}}
 		py.over, py.end = context.WithCancel(n.ctx)
 		j.pythonHere = py
@@ -152,7 +152,7 @@ func (r pythonRoom) Run(ctx context.Context, c *python.Command) error {
 	defer p.Conn().Close()
 	defer context.AfterFunc(ctx, p.Kill)()
 	if exit := p.Exit(); exit.Code != 0 {
-		return errors.New(exitText(exit))
+		return errors.New(exit.Report())
 	}
 	return nil
 }

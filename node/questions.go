@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -44,7 +45,7 @@ func (p *proc) query(b []byte) error {
 		ctx, cancel := context.WithCancel(n.ctx)
 		defer cancel()
 		asks := &inspect.Asker{
-			Wide: true, Governs: p.role == ipc.RoleCommand, Gone: p.hungUp.Load,
+			Wide: true, Governs: p.hello.Role == ipc.RoleCommand, Gone: p.hungUp.Load,
 			Caller: p.caller(), Lists: p.listing,
 			Part: func(b []byte) { p.answer(id, &ipc.Answer{Body: b, More: true}) },
 		}
@@ -114,4 +115,10 @@ func asFailure(err error) *raygo.Failure {
 		return f
 	}
 	return raygo.Fail(raygo.CodeRefused, "%v", err)
+}
+
+// failedWith reports whether another peer refused with one of these codes.
+func failedWith(err error, codes ...raygo.Code) bool {
+	f, ok := errors.AsType[*raygo.Failure](err)
+	return ok && slices.Contains(codes, f.Code)
 }

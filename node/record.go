@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 
@@ -36,11 +37,7 @@ func (n *Node) endRecord() {
 	if n.record.Recorder == nil {
 		return
 	}
-	err := n.record.Err()
-	if e := n.record.file.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
+	if err := cmp.Or(n.record.Err(), n.record.file.Close()); err != nil {
 		n.log.Warn("the recording has ended early", "file", n.cfg.Record, "err", err)
 	}
 }

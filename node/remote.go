@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/link"
@@ -48,12 +47,27 @@ func (r *remote) say(m msg.Message) {
 			r.tooLarge(part, err)
 		}
 	case err != nil:
-		r.full = true
 		r.n.log.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
-		r.n.mesh.Drop(r.id, "messages to it were not sent: "+err.Error())
+		r.drop("messages to it were not sent: " + err.Error())
 		return
 	}
 	r.touch()
+}
+
+// drop ends the link, and sends nothing more on it. The loop is held.
+func (r *remote) drop(reason string) {
+	r.full = true
+	r.n.mesh.Drop(r.id, reason)
+}
+
+// send sends a frame that is not the core's, in order with the core's messages. The loop is held.
+func (r *remote) send(k wire.Kind, body any) error {
+	frame, err := wire.Frame(k, body)
+	if err != nil {
+		return err
+	}
+	r.touch()
+	return r.n.mesh.Links.Send(r.id, link.Task, frame)
 }
 
 // touch marks the link to be flushed at the end of the turn.
@@ -87,8 +101,7 @@ func (r *remote) tooLarge(m msg.Message, err error) {
 		n.sendTo(&msg.Send{To: r.id, Msg: short})
 	default:
 		n.log.Error("a message is too large to be sent", "peer", r.id, "err", err)
-		r.full = true
-		n.mesh.Drop(r.id, err.Error())
+		r.drop(err.Error())
 	}
 }
 
@@ -96,10 +109,7 @@ func (r *remote) tooLarge(m msg.Message, err error) {
 func (r *remote) do(evs []msg.Event) {
 	r.n.turn(func() {
 		if r.n.remotes[r.id] == r {
-			now := time.Now()
-			for _, ev := range evs {
-				r.n.stepAt(now, ev)
-			}
+			r.n.step(evs...)
 		}
 	})
 }

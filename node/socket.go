@@ -132,9 +132,9 @@ func (s *socket) serve(c *ipc.Conn) {
 	n := s.n
 	p := n.newProc(c)
 	defer func() { _ = p.conn.Close() }()
-	version, err := p.greet()
+	err := p.greet()
 	if err == nil {
-		err = p.admit(version)
+		err = p.admit()
 	}
 	if err != nil {
 		if !errors.Is(err, io.EOF) {

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -31,7 +30,7 @@ func (s state) Worker(id msg.WorkerID) (inspect.Worker, bool) {
 		return inspect.Worker{}, false
 	}
 	return inspect.Worker{
-		Program: w.job.binary, GPUs: w.gpus, Started: w.started,
+		Program: w.job.Binary, GPUs: w.gpus, Started: w.started,
 		Quiet: w.quiet.Load(), WaitsSince: w.waitsSince.Load(),
 	}, true
 }
@@ -93,7 +92,7 @@ func (s state) ownRow() ipc.NodeRow {
 	c := n.core.Counts()
 	r := ipc.NodeRow{
 		PeerID: n.id, Alive: true, State: "ALIVE", Addrs: n.mesh.Addrs(), Labels: n.cfg.Labels,
-		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Platform: platform,
 		Pythons:  python.Versions(n.pythons),
 		Version:  Version, Tier: n.tier(), Workers: len(n.workers), Pending: c.Ready, Running: c.Running,
 		Store: inspect.StoreUsage(n.store), Started: n.born, Hostname: host, PID: os.Getpid(),
@@ -107,16 +106,16 @@ func (s state) ownRow() ipc.NodeRow {
 
 func (j *job) row(v *sched.JobView) ipc.JobRow {
 	r := ipc.JobRow{
-		JobID: j.id.String(), Name: j.name, State: ipc.JobRunning, Program: j.binary, PID: j.pid,
-		Started: j.started, PeerID: j.n.id, Tasks: v.Pending + v.Finished + v.Failed, Finished: v.Finished,
-		Failed: v.Failed, Followers: v.Followers,
-		BelongsTo: j.identity,
+		JobID: j.id.String(), Name: j.Name, State: ipc.JobRunning, Program: j.Binary, PID: j.PID,
+		Started: time.Unix(0, j.Started), PeerID: j.n.id, Tasks: v.Pending + v.Finished + v.Failed,
+		Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
+		BelongsTo: j.BelongsTo,
 	}
 	if v.Halted > 0 {
 		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, "+
 			"or bytes of arguments, as it may", v.Halted)
 	}
-	if j.detached {
+	if j.Detached {
 		r.State = ipc.JobDetached
 	}
 	if id := j.cid.Load(); id != nil {

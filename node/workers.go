@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -58,14 +57,14 @@ func (w *worker) run(env map[string]string) {
 		return
 	}
 	spec := launch.Spec{
-		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.dir,
-		Driver: w.job.env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0,
+		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
+		Driver: w.job.Env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0,
 		Name: fmt.Sprintf("worker-%d", w.id), Trusted: w.job.trusted(),
-		Cleanup: ipc.CleanupOf(w.job.cleanup),
-		Output:  func(stderr bool, line []byte) { w.output(stderr, line) },
+		Cleanup: ipc.CleanupOf(w.job.Cleanup),
+		Output:  w.output,
 	}
-	if len(w.job.args) > 0 {
-		spec.Name, spec.Args = w.job.args[0], w.job.args[1:]
+	if len(w.job.Args) > 0 {
+		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]
 	}
 	process, conn, err := w.startProcess(spec)
 	if err != nil {
@@ -86,7 +85,7 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 		<-process.Done()
 		_ = p.conn.Close()
-		w.failed(fmt.Sprintf("%v (%s)", err, exitText(process.Exit())))
+		w.failed(fmt.Sprintf("%v (%s)", err, process.Exit().Report()))
 		return
 	}
 	p.serve()
@@ -103,7 +102,7 @@ func (w *worker) run(env map[string]string) {
 	delete(n.workers, w.id)
 	n.inspector.WorkerEnded(w.id, w.lastRow())
 	n.mu.Unlock()
-	gone := &msg.WorkerGone{Worker: w.id, Reason: exitText(process.Exit())}
+	gone := &msg.WorkerGone{Worker: w.id, Reason: process.Exit().Report()}
 	if process.Exit().OutOfMemory {
 		gone.OOM = fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
 	}
@@ -114,10 +113,9 @@ func (w *worker) run(env map[string]string) {
 func (w *worker) lastRow() *ipc.WorkerRow {
 	exit := w.process.Exit()
 	tail := exit.StderrTail
-	exit.StderrTail = nil
 	r := &ipc.WorkerRow{
-		PID: w.process.PID(), JobID: w.job.id.String(), Program: w.job.binary, GPUIDs: w.gpus,
-		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exitText(exit),
+		PID: w.process.PID(), JobID: w.job.id.String(), Program: w.job.Binary, GPUIDs: w.gpus,
+		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exit.String(),
 	}
 	if r.Crashed && len(tail) > 0 {
 		r.Exit += "; the last it wrote on stderr: " + tail[len(tail)-1]
@@ -132,7 +130,7 @@ func (w *worker) failed(reason string) {
 	wanted := !w.doomed && !n.stopped
 	n.mu.Unlock()
 	if wanted {
-		n.log.Warn("worker did not start", "worker", w.id, "program", w.job.binary, "err", reason)
+		n.log.Warn("worker did not start", "worker", w.id, "program", w.job.Binary, "err", reason)
 	}
 	n.do(&msg.WorkerFailed{Worker: w.id, Reason: reason})
 }
@@ -152,40 +150,21 @@ func (w *worker) welcome(p *proc) error {
 			err)
 	}
 	_ = p.conn.SetReadDeadline(time.Time{})
-	if t != ipc.TypeHello {
-		return fmt.Errorf("%w: the worker's first frame is of type %d, not hello", ipc.ErrFrame, t)
-	}
-	h, version, err := ipc.ParseHello(b)
-	if err != nil {
+	if err := p.parseHello(t, b); err != nil {
 		return err
 	}
-	if h.Role != ipc.RoleWorker {
-		return fmt.Errorf("the process says it is a %s", h.Role)
+	if p.hello.Role != ipc.RoleWorker {
+		return fmt.Errorf("the process says it is a %s", p.hello.Role)
 	}
-	p.hello, p.role, p.worker, p.self, p.job = h, h.Role, w.id, w, w.job
-	w.n.turn(func() { err = w.enter(p, version) })
+	p.worker, p.self, p.job = w.id, w, w.job
+	w.n.turn(func() {
+		p.register()
+		w.proc = p
+		if err = p.welcome(); err == nil {
+			w.n.step(&msg.WorkerStarted{Worker: w.id, Proc: p.id, PID: p.pid})
+		}
+	})
 	return err
-}
-
-// enter registers the worker's process and welcomes it. The loop is held.
-func (w *worker) enter(p *proc, version uint16) error {
-	n := w.n
-	p.register()
-	w.proc = p
-	welcome := &ipc.Welcome{
-		Version: version, Job: w.job.id, Proc: p.id, Peer: n.id, Socket: n.cfg.Socket, ArenaSize: w.job.arenaSize,
-		InlineLimit: raygo.InlineLimit, GPUIDs: w.gpus, PID: p.pid,
-		ViewBudget: uint64(n.store.Usage().Limit) / 4, FirstSeq: 1,
-		Cleanup:  w.job.cleanup,
-		Detached: w.job.detached,
-	}
-	n.sampled(welcome)
-	if err := p.conn.SendWelcome(welcome, w.job.arena); err != nil {
-		p.forget()
-		return err
-	}
-	n.step(&msg.WorkerStarted{Worker: w.id, Proc: p.id, PID: p.pid})
-	return nil
 }
 
 // stopWorker asks a worker to end, or ends it. The loop is held.
@@ -202,12 +181,12 @@ func (n *Node) stopWorker(e *msg.StopWorker) {
 		w.leaves = true
 		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
 		w.proc.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
-		w.killAfter(ipc.CleanupOf(w.job.cleanup))
+		w.killAfter(ipc.CleanupOf(w.job.Cleanup))
 	case e.Kill || w.proc == nil:
 		w.doomed = true
 		w.process.Kill()
 	default:
-		w.proc.send(func(b []byte) []byte { b, at := ipc.Begin(b, ipc.TypeShutdown); return ipc.End(b, at) })
+		w.proc.signal(ipc.TypeShutdown)
 		w.killAfter(stopGrace)
 	}
 }
@@ -216,27 +195,10 @@ func (n *Node) stopWorker(e *msg.StopWorker) {
 func (w *worker) killAfter(d time.Duration) {
 	p := w.process
 	w.n.wg.Go(func() {
-		t := time.NewTimer(d)
-		defer t.Stop()
 		select {
 		case <-p.Done():
-		case <-t.C:
+		case <-time.After(d):
 			p.Kill()
 		}
 	})
 }
-
-// exitText says how a process ended, for people.
-func exitText(x launch.Exit) string {
-	text := fmt.Sprintf("exit code %d", x.Code)
-	if x.Signal != "" {
-		text = "killed by signal " + x.Signal
-	}
-	if len(x.StderrTail) > 0 {
-		text += "; the last it wrote on stderr:\n" + strings.Join(x.StderrTail, "\n")
-	}
-	return text
-}
-
-// waits notes that the worker's task begins to wait.
-func (w *worker) waits() { w.waitsSince.Store(time.Now().UnixNano()) }

@@ -3,6 +3,7 @@
 package beat
 
 import (
+	"context"
 	"math/rand/v2"
 	"time"
 )
@@ -38,4 +39,25 @@ func until(now time.Time, every time.Duration) time.Duration {
 		d += every
 	}
 	return d
+}
+
+// Wait waits for the next tick and schedules the one after it. It reports false if ctx ends first.
+func (t *Ticker) Wait(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-t.C:
+		t.Next()
+		return true
+	}
+}
+
+// Sleep pauses between two checks. It reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
 }

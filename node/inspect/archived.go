@@ -55,12 +55,12 @@ func (in *Inspector) isArchived(id raygo.JobID) bool {
 	return r != nil && r.Past
 }
 
-// knowsJob reports whether a job runs here, or ended here lately.
-func (in *Inspector) knowsJob(id raygo.JobID) bool {
+// runs reports whether a job runs here.
+func (in *Inspector) runs(id raygo.JobID) bool {
 	in.state.Lock()
 	defer in.state.Unlock()
 	_, runs := in.state.Jobs()[id]
-	return runs || in.book.Job(id) != nil
+	return runs
 }
 
 // lookBack chooses who answers: this Inspector, or one for an archived job. The stream of an

@@ -24,18 +24,18 @@ func (in *Inspector) WorkerEnded(id msg.WorkerID, r *ipc.WorkerRow) {
 	in.dead = append(in.dead, *r)
 }
 
-// asksForDead reports whether a condition is state=DEAD. Other lists leave dead workers out, since
+// asksForDead reports whether a filter is state=DEAD. Other lists leave dead workers out, since
 // they would crowd out the living.
-func asksForDead(c condition) bool { return c.column == "state" && c.value == ipc.WorkerDead && !c.not }
+func asksForDead(filter string) bool {
+	c, _ := parseCondition(filter) // newFilter reports a malformed one
+	return c == condition{column: "state", value: ipc.WorkerDead}
+}
 
 // deadWorkers lists the workers that have ended, the latest first.
-func (in *Inspector) deadWorkers(a *Asker, f *filter[ipc.WorkerRow]) *ipc.Rows[ipc.WorkerRow] {
-	f.redact = in.redactWorkers(a)
+func (in *Inspector) deadWorkers() []ipc.WorkerRow {
 	in.state.Lock()
 	rows := slices.Clone(in.dead)
 	in.state.Unlock()
-	for i := range slices.Backward(rows) {
-		f.add(&rows[i])
-	}
-	return &f.rows
+	slices.Reverse(rows)
+	return rows
 }

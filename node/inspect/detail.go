@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -13,7 +12,7 @@ import (
 // detailMost is how many arguments, results and children of a task are shown.
 const detailMost = 100
 
-// detail collects a task's children, bids, arguments and results.
+// detail collects a task's children, arguments and results.
 func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
 	d := &ipc.TaskDetail{Attempts: attempts}
 	children, err := in.taskRows(a, &ipc.Query{Filters: []string{"parent_task_id=" + id.String()}, Limit: detailMost})
@@ -23,9 +22,6 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 	d.Children, d.ChildrenN = children.Rows, children.Total
 	kept, _, _ := in.book.Replay(id)
 	in.state.Lock()
-	if decision, ok := in.core.Explain(id); ok {
-		d.Bids = in.bids(&decision)
-	}
 	arguments := in.core.ArgumentsOf(id)
 	if kept != nil && len(arguments) == 0 {
 		for i := range kept.Values {
@@ -72,7 +68,14 @@ func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectR
 	return r
 }
 
-func (in *Inspector) bids(d *sched.Decision) []ipc.Bid {
+// bids lists the offers that were compared for a task.
+func (in *Inspector) bids(id raygo.TaskID) []ipc.Bid {
+	in.state.Lock()
+	defer in.state.Unlock()
+	d, ok := in.core.Explain(id)
+	if !ok {
+		return nil
+	}
 	var all []ipc.Bid
 	for i := range d.Bids {
 		b := &d.Bids[i]

@@ -27,13 +27,8 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 		if x.Detail, err = in.detail(a, id, rows.Rows); err != nil {
 			return nil, err
 		}
-	} else {
-		in.state.Lock()
-		if decision, ok := in.core.Explain(id); ok {
-			x.Detail.Bids = in.bids(&decision)
-		}
-		in.state.Unlock()
 	}
+	x.Detail.Bids = in.bids(id)
 	if a.Wide { // nobody else is asked
 		inWords(x, q.Detail)
 	}

@@ -60,6 +60,19 @@ func newFilter[R any](q *ipc.Query) (*filter[R], error) {
 	return f, nil
 }
 
+// filtered returns those of the rows that a question asks for. redact may be nil.
+func filtered[R any](q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], error) {
+	f, err := newFilter[R](q)
+	if err != nil {
+		return nil, err
+	}
+	f.redact = redact
+	for i := range rows {
+		f.add(&rows[i])
+	}
+	return &f.rows, nil
+}
+
 // fixedWords maps the columns with a fixed vocabulary to their letter case, so that filters ignore
 // case.
 var fixedWords = map[string]func(string) string{

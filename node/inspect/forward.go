@@ -8,7 +8,6 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -17,18 +16,14 @@ import (
 // nil, nil if there is no such peer.
 func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (answer any, err error) {
 	id := askedOf(q)
-	if id.IsZero() || in.knowsJob(id) {
+	if id.IsZero() || in.runs(id) || in.book.Job(id) != nil {
 		return nil, nil
 	}
 	keeper := in.keeperOf(ctx, id)
 	if keeper == "" {
 		return nil, nil
 	}
-	op := wire.OpQuery
-	if a.Caller == (member.Caller{}) {
-		op = wire.OpLook
-	}
-	last, err := in.forward(ctx, a, keeper, op, q)
+	last, err := in.forward(ctx, a, keeper, a.op(), q)
 	if x := new(ipc.Explanation); err == nil && q.Op == ipc.QueryExplain {
 		// the peer that the user asked writes the text
 		if err = ipc.Unmarshal(last, x); err == nil && x.Detail != nil {

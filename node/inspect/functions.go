@@ -151,19 +151,13 @@ func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
 
 // functions joins the counts of all peers.
 func (g *gathering) functions(ctx context.Context, a *Asker) (*ipc.Functions, error) {
-	all := here[ipc.Functions](ctx, g, a)
-	if all == nil {
-		return nil, g.err
-	}
-	f := joined{}
-	add := func(_ string, part *ipc.Functions) {
+	now, f := time.Now(), joined{}
+	peers, err := join(ctx, g, a, func(part *ipc.Functions) {
 		for i := range part.Rows {
 			f.add(&part.Rows[i])
 		}
-	}
-	add("", all)
-	each(ctx, g, gatherWait, add)
-	all = f.answer(all.Time, g.q)
-	all.Peers = g.answered()
-	return all, nil
+	})
+	all := f.answer(now, g.q)
+	all.Peers = peers
+	return all, err
 }

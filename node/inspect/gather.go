@@ -11,7 +11,6 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/timeline"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -44,10 +43,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 		self = 0 // a bridge does not count as a peer
 	}
 	g := &gathering{
-		in: in, peers: peers, q: q, op: wire.OpQuery, asked: ipc.Asked{Asked: self + len(peers), Answered: self},
-	}
-	if a.Caller == (member.Caller{}) {
-		g.op = wire.OpLook // or the others would answer with this peer's rights
+		in: in, peers: peers, q: q, op: a.op(), asked: ipc.Asked{Asked: self + len(peers), Answered: self},
 	}
 	switch q.Op {
 	case ipc.QueryStatus:
@@ -151,6 +147,17 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 	wg.Wait()
 }
 
+// join calls add with this peer's answer, and then with each part of the others'.
+func join[T any](ctx context.Context, g *gathering, a *Asker, add func(*T)) (ipc.Asked, error) {
+	own := here[T](ctx, g, a)
+	if own == nil {
+		return ipc.Asked{}, g.err
+	}
+	add(own)
+	each(ctx, g, gatherWait, func(_ string, part *T) { add(part) })
+	return g.answered(), nil
+}
+
 // answered counts the peers that answered and names the missing ones: silent, dead or unreachable.
 // A peer that left in good order is not missing.
 func (g *gathering) answered() ipc.Asked {
@@ -171,10 +178,7 @@ func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1,
 
 // gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
 func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {
-	limit := g.q.Limit
-	if limit == 0 {
-		limit = defaultRows
-	}
+	limit := cmp.Or(g.q.Limit, defaultRows)
 	all := here[ipc.Rows[R]](ctx, g, a)
 	known := all != nil
 	if !known {
@@ -215,55 +219,42 @@ func mergeTasks(rows []ipc.TaskRow) []ipc.TaskRow {
 		task    string
 		attempt int
 	}
-	at := make(map[key]int, len(rows))
+	return inOrder(unique(rows, func(r *ipc.TaskRow) key { return key{r.TaskID, r.Attempt} }, saysMore))
+}
+
+// unique keeps one row for each key: the first, unless a later one is better. It reuses rows.
+func unique[R any, K comparable](rows []R, key func(*R) K, better func(a, b *R) bool) []R {
+	at := make(map[K]int, len(rows))
 	kept := rows[:0]
 	for i := range rows {
-		k := key{rows[i].TaskID, rows[i].Attempt}
-		j, twice := at[k]
-		switch {
-		case !twice:
+		k := key(&rows[i])
+		if j, twice := at[k]; !twice {
 			at[k] = len(kept)
 			kept = append(kept, rows[i])
-		case saysMore(&rows[i], &kept[j]):
+		} else if better(&rows[i], &kept[j]) {
 			kept[j] = rows[i]
 		}
 	}
-	return inOrder(kept)
+	return kept
 }
 
 // saysMore reports whether row a of an attempt is more complete than row b. Only the executor knows
 // the process.
 func saysMore(a, b *ipc.TaskRow) bool {
-	rank := func(r *ipc.TaskRow) int {
-		k := 0
-		if r.WorkerPID != 0 {
-			k += 4
-		}
-		if !r.Ended.IsZero() {
-			k += 2
-		}
-		if !r.Started.IsZero() {
-			k++
-		}
-		return k
+	switch {
+	case (a.WorkerPID == 0) != (b.WorkerPID == 0):
+		return b.WorkerPID == 0
+	case a.Ended.IsZero() != b.Ended.IsZero():
+		return b.Ended.IsZero()
 	}
-	return cmp.Compare(rank(a), rank(b)) > 0
+	return b.Started.IsZero() && !a.Started.IsZero()
 }
 
 // mergeJobs lists each job once. If a job changed owners, the last owner's row wins.
 func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
-	at := make(map[string]int, len(rows))
-	kept := rows[:0]
-	for _, r := range rows {
-		i, twice := at[r.JobID]
-		switch {
-		case !twice:
-			at[r.JobID] = len(kept)
-			kept = append(kept, r)
-		case r.Ended.IsZero() || !kept[i].Ended.IsZero() && r.Ended.After(kept[i].Ended):
-			kept[i] = r
-		}
-	}
+	kept := unique(rows, func(r *ipc.JobRow) string { return r.JobID }, func(a, b *ipc.JobRow) bool {
+		return a.Ended.IsZero() || !b.Ended.IsZero() && a.Ended.After(b.Ended)
+	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
 	return kept
 }
@@ -276,16 +267,11 @@ func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow]
 	if err != nil {
 		return nil, err
 	}
-	f, err := newFilter[ipc.NodeRow](&limited)
-	if err != nil {
-		return nil, err
+	rows, err = filtered(&limited, append(rows.Rows, g.in.cfg.Peers.Silent(rows.Rows)...), nil)
+	if err == nil {
+		rows.Peers = g.answered()
 	}
-	all := append(rows.Rows, g.in.cfg.Peers.Silent(rows.Rows)...)
-	for i := range all {
-		f.add(&all[i])
-	}
-	f.rows.Peers = g.answered()
-	return &f.rows, nil
+	return rows, err
 }
 
 func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, error) {
@@ -357,10 +343,7 @@ func (g *gathering) memory(ctx context.Context, a *Asker) (*ipc.MemoryReport, er
 		addUsage(&m.Store, &part.Store)
 	})
 	slices.SortStableFunc(m.Objects.Rows, func(a, b ipc.ObjectRow) int { return cmp.Compare(b.Size, a.Size) })
-	limit := g.q.Limit
-	if limit == 0 {
-		limit = defaultRows
-	}
+	limit := cmp.Or(g.q.Limit, defaultRows)
 	if len(m.Objects.Rows) > limit {
 		m.Objects.Rows = m.Objects.Rows[:limit]
 	}
@@ -390,8 +373,9 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 	}
 	known := false
 	ran := map[string]bool{}
-	var others sync.WaitGroup
-	others.Go(func() {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
 		each(ctx, g, wait, func(_ string, part *ipc.LogChunk) {
 			known = true
 			for _, peer := range part.Ran {
@@ -401,17 +385,13 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 				a.Part(ipc.Marshal(part))
 			}
 		})
-	})
+	}()
 	last, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
-	done := make(chan struct{})
-	go func() { others.Wait(); close(done) }()
-	tick := time.NewTicker(followEvery)
-	defer tick.Stop()
 	for waiting := true; waiting; {
 		select {
 		case <-done:
 			waiting = false
-		case <-tick.C:
+		case <-time.After(followEvery):
 			if a.Gone() {
 				cancel() // ends the questions to the others
 			}

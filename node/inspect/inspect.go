@@ -179,3 +179,11 @@ type Asker struct {
 	// Gone reports that the answer is no longer wanted.
 	Gone func() bool
 }
+
+// op is how other peers are asked on its behalf.
+func (a *Asker) op() wire.Op {
+	if a.Caller == (member.Caller{}) {
+		return wire.OpLook // or they would answer with this peer's rights
+	}
+	return wire.OpQuery
+}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -23,8 +23,6 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		return nil, err
 	}
 	log, running := in.logSource(job, task)
-	tick := time.NewTicker(followEvery)
-	defer tick.Stop()
 	last := &ipc.LogChunk{} // held back, since it may be the final part
 	size := 0
 	for {
@@ -49,10 +47,8 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		}
 		a.logs(last)
 		last, size = &ipc.LogChunk{}, 0
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, followEvery) {
 			return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
-		case <-tick.C:
 		}
 	}
 }
@@ -87,12 +83,7 @@ func (in *Inspector) whoseLog(id string) (raygo.JobID, raygo.TaskID, error) {
 // whether more may come.
 func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.Reader, running func() bool) {
 	if task.IsZero() {
-		return in.cfg.Output.OfJob(job), func() bool {
-			in.state.Lock()
-			defer in.state.Unlock()
-			_, runs := in.state.Jobs()[job]
-			return runs
-		}
+		return in.cfg.Output.OfJob(job), func() bool { return in.runs(job) }
 	}
 	return in.cfg.Output.OfTask(task), func() bool {
 		in.state.Lock()

@@ -69,14 +69,7 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryObjects:
 		return in.objectRows(a, q)
 	case ipc.QueryNodes:
-		f, err := newFilter[ipc.NodeRow](q)
-		if err != nil {
-			return nil, err
-		}
-		if row := in.cfg.Row(); !in.cfg.Client {
-			f.add(&row)
-		}
-		return &f.rows, nil
+		return filtered(q, in.nodeRows(), nil)
 	case ipc.QueryWorkers:
 		return in.workerRows(a, q)
 	case ipc.QueryJobs:
@@ -179,15 +172,12 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	}
 	in.state.Lock()
 	v, ok := in.core.Object(id)
+	row := in.objectKnown(id, nil)
 	in.state.Unlock()
 	if !ok {
 		return nil, raygo.Fail(raygo.CodeObjectFreed,
 			"there is no object %s here: it was released, or is of a job that ended", q.ID)
 	}
-	row := in.objectRow(&v)
-	in.state.Lock()
-	row.Holders = in.core.HoldersOf(id)
-	in.state.Unlock()
 	switch v.Value.Kind {
 	case msg.Inline:
 		row.CID = objects.SumBytes(v.Value.Bytes).String()
@@ -203,8 +193,7 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 }
 
 func (in *Inspector) memory(a *Asker, q *ipc.Query) (*ipc.MemoryReport, error) {
-	all := *q
-	rows, err := in.objectRows(a, &all)
+	rows, err := in.objectRows(a, q)
 	if err != nil {
 		return nil, err
 	}

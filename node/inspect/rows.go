@@ -123,25 +123,20 @@ func (in *Inspector) valueState(v *msg.Value) (state string, size int64, info ob
 }
 
 func (in *Inspector) workerRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.WorkerRow], error) {
-	f, err := newFilter[ipc.WorkerRow](q)
-	if err != nil {
-		return nil, err
+	if slices.ContainsFunc(q.Filters, asksForDead) {
+		return filtered(q, in.deadWorkers(), in.redactWorkers(a))
 	}
-	if slices.ContainsFunc(f.conditions, asksForDead) {
-		return in.deadWorkers(a, f), nil
-	}
-	in.state.Lock()
 	rows := in.workersNow()
-	in.state.Unlock()
 	for i := range rows {
 		rows[i].RSS, _ = machine.ProcessRSS(rows[i].PID)
-		f.add(&rows[i])
 	}
-	return &f.rows, nil
+	return filtered(q, rows, nil)
 }
 
-// workersNow are the rows of the workers. The loop is held.
+// workersNow are the rows of the living workers.
 func (in *Inspector) workersNow() []ipc.WorkerRow {
+	in.state.Lock()
+	defer in.state.Unlock()
 	var rows []ipc.WorkerRow
 	for _, v := range in.core.Workers() {
 		r := ipc.WorkerRow{
@@ -160,11 +155,6 @@ func (in *Inspector) workersNow() []ipc.WorkerRow {
 }
 
 func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], error) {
-	f, err := newFilter[ipc.JobRow](q)
-	if err != nil {
-		return nil, err
-	}
-	f.redact = in.redactJobs(a)
 	in.state.Lock()
 	var rows []ipc.JobRow
 	for _, v := range in.core.Jobs() {
@@ -175,10 +165,7 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 	in.state.Unlock()
 	rows = append(rows, in.book.Jobs()...)
 	slices.SortStableFunc(rows, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
-	for i := range rows {
-		f.add(&rows[i])
-	}
-	return &f.rows, nil
+	return filtered(q, rows, in.redactJobs(a))
 }
 
 // StoreUsage is how full a store is, as answers show it.
@@ -194,12 +181,18 @@ func StoreUsage(store *objects.Store) ipc.StoreUsage {
 	return s
 }
 
+// nodeRows lists this peer, unless it is a client.
+func (in *Inspector) nodeRows() []ipc.NodeRow {
+	if in.cfg.Client {
+		return []ipc.NodeRow{}
+	}
+	return []ipc.NodeRow{in.cfg.Row()}
+}
+
 func (in *Inspector) status() *ipc.ClusterStatus {
 	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}}
-	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: []ipc.NodeRow{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
-	if !in.cfg.Client {
-		s.Nodes.Rows, s.Nodes.Total = append(s.Nodes.Rows, in.cfg.Row()), 1
-	}
+	rows := in.nodeRows()
+	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: rows, Total: len(rows), Peers: in.alone()}
 	in.state.Lock()
 	defer in.state.Unlock()
 	for _, d := range in.core.Demands() {

@@ -110,18 +110,12 @@ func (in *Inspector) sumObjects(s *summing, job raygo.JobID) {
 
 // summary joins the summaries of all peers.
 func (g *gathering) summary(ctx context.Context, a *Asker) (*ipc.Summary, error) {
-	own := here[ipc.Summary](ctx, g, a)
-	if own == nil {
-		return nil, g.err
-	}
 	s := newSumming(g.q)
-	add := func(_ string, part *ipc.Summary) {
+	peers, err := join(ctx, g, a, func(part *ipc.Summary) {
 		for _, group := range part.Groups {
 			s.add(group)
 		}
-	}
-	add("", own)
-	each(ctx, g, gatherWait, add)
-	s.Peers = g.answered()
-	return s.answer(), nil
+	})
+	s.Peers = peers
+	return s.answer(), err
 }

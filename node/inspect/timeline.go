@@ -77,14 +77,12 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 func (g *gathering) stream(ctx context.Context, a *Asker) (*ipc.Stream, error) {
 	s := timeline.NewScene(g.q, raygo.JobID{})
 	g.q = s.Share(*g.q, 1+len(g.peers))
-	own := here[ipc.Stream](ctx, g, a)
-	if own == nil {
-		return nil, g.err
+	peers, err := join(ctx, g, a, s.Add)
+	if err != nil {
+		return nil, err
 	}
-	s.Add(own)
-	each(ctx, g, gatherWait, func(_ string, part *ipc.Stream) { s.Add(part) })
 	all := s.Joined()
-	all.Peers = g.answered()
+	all.Peers = peers
 	return all, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -126,10 +127,18 @@ type Exit struct {
 	StderrTail []string
 }
 
-// String is "exit code 3" or "signal killed".
+// String is "exit code 3" or "killed by signal terminated".
 func (e Exit) String() string {
 	if e.Signal != "" {
-		return "signal " + e.Signal
+		return "killed by signal " + e.Signal
 	}
 	return fmt.Sprintf("exit code %d", e.Code)
+}
+
+// Report is String with the end of standard error.
+func (e Exit) Report() string {
+	if len(e.StderrTail) == 0 {
+		return e.String()
+	}
+	return e.String() + "; the last it wrote on stderr:\n" + strings.Join(e.StderrTail, "\n")
 }

@@ -73,13 +73,6 @@ func (p *Program) Close() error {
 	return nil
 }
 
-// SameFile reports whether both hold the same file.
-func (p *Program) SameFile(o *Program) bool {
-	a, errA := p.file.Stat()
-	b, errB := o.file.Stat()
-	return errA == nil && errB == nil && os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
-}
-
 // Size is the program's length in bytes.
 func (p *Program) Size() int64 {
 	st, err := p.file.Stat()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/sec"
 	"golang.org/x/sys/unix"
 
@@ -79,7 +80,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 
 // configured dials an address for as long as this peer runs.
 func (s *dialer) configured(addr string) {
-	info, err := ParseAddr(addr)
+	info, err := peer.AddrInfoFromString(addr)
 	if err != nil {
 		s.m.log.Warn("ignoring a bad bootstrap address", "addr", addr, "err", err)
 		return
@@ -132,7 +133,7 @@ func (s *dialer) look(now time.Time) {
 		}
 	}
 	for id, p := range s.kept {
-		if !p.configured && now.After(p.until) && !s.m.roster.isLinked(id) {
+		if !p.configured && now.After(p.until) && !s.m.IsLinked(id) {
 			delete(s.kept, id)
 			s.m.Links.Forget(id)
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -95,32 +96,22 @@ func (k *Known) saw(peer string, addrs []string, now time.Time) {
 		return
 	}
 	if len(k.byID) >= maxKnown {
-		k.forgetOldest()
+		delete(k.byID, slices.MaxFunc(slices.Collect(maps.Values(k.byID)), byAge).Peer)
 	}
 	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now}
 	k.changed = true
 }
 
-// forgetOldest makes room. The mutex is held.
-func (k *Known) forgetOldest() {
-	var oldest *knownPeer
-	for _, p := range k.byID {
-		if oldest == nil || p.Seen.Before(oldest.Seen) {
-			oldest = p
-		}
-	}
-	delete(k.byID, oldest.Peer)
-}
+func byAge(a, b *knownPeer) int { return b.Seen.Compare(a.Seen) }
 
 // all returns the known peers, most recently seen first.
 func (k *Known) all() []knownPeer {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var all []knownPeer
-	for _, p := range k.byID {
+	for _, p := range slices.SortedFunc(maps.Values(k.byID), byAge) {
 		all = append(all, knownPeer{p.Peer, slices.Clone(p.Addrs), p.Seen})
 	}
-	slices.SortFunc(all, func(a, b knownPeer) int { return b.Seen.Compare(a.Seen) })
 	return all
 }
 

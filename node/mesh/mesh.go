@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
@@ -168,31 +168,21 @@ func (m *Mesh) serveBulk(peer string, s network.Stream) {
 
 // Run runs all parts until ctx ends. Then it closes the DHT and the host.
 func (m *Mesh) Run(ctx context.Context) error {
+	parts := []func(context.Context) error{
+		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.dropLinks,
+	}
+	errs := make([]error, len(parts))
 	var wg sync.WaitGroup
-	errs := make(chan error, 8)
-	part := func(run func(context.Context) error) {
+	for i, run := range parts {
 		wg.Go(func() {
-			if err := run(ctx); err != nil && ctx.Err() == nil {
-				errs <- err
+			if err := run(ctx); ctx.Err() == nil {
+				errs[i] = err
 			}
 		})
 	}
-	part(m.keeper.Run)
-	part(m.Links.Run)
-	part(m.Swarm.Run)
-	part(m.DHT.Run)
-	part(m.roster.run)
-	part(m.topic.Run)
-	part(m.keepLinks)
-	part(m.dropLinks)
-	var err error
-	select {
-	case <-ctx.Done():
-	case err = <-errs:
-	}
 	wg.Wait()
 	m.work.Wait() // nothing begins any more: the links have ended
-	err = errors.Join(err, m.known.save())
+	err := errors.Join(append(errs, m.known.save())...)
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(m.DHT.Close(), m.host.Close()) }()
 	select {
@@ -237,36 +227,7 @@ func (m *Mesh) dropLinks(ctx context.Context) error {
 	}
 }
 
-// Joined reports whether there is any other peer.
-func (m *Mesh) Joined() bool { return m.roster.count.Load() > 0 }
-
-// Linked lists the peers that there is a link to, sorted.
-func (m *Mesh) Linked() []string {
-	if m == nil {
-		return nil
-	}
-	return m.roster.linkedPeers()
-}
-
 // Alive returns those of the given peers that are linked now.
 func (m *Mesh) Alive(peers []string) []string {
-	var out []string
-	for _, p := range peers {
-		if m.roster.isLinked(p) {
-			out = append(out, p)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return !m.IsLinked(p) })
 }
-
-// ParseAddr splits an address with /p2p/ID.
-func ParseAddr(addr string) (*peer.AddrInfo, error) {
-	a, err := ma.NewMultiaddr(addr)
-	if err != nil {
-		return nil, err
-	}
-	return peer.AddrInfoFromP2pAddr(a)
-}
-
-// IsLinked reports whether there is a link to a peer.
-func (m *Mesh) IsLinked(peer string) bool { return m.roster.isLinked(peer) }

@@ -7,14 +7,11 @@ import (
 // metrics reports the states of other peers and the transfers with them.
 func (m *Mesh) metrics(s scrape.Sink) {
 	states := map[string]int{}
-	for _, state := range []string{"ALIVE", "SUSPECTED", "UNREACHABLE", "DEAD", "LEFT", "EXPELLED"} {
-		states[state] = 0
-	}
 	for _, r := range m.roster.rows() {
 		states[r.State]++
 	}
-	for state, k := range states {
-		s.Gauge("peers", "Other peers of the cluster, by state.", float64(k), "state", state)
+	for _, state := range []string{"ALIVE", "SUSPECTED", "UNREACHABLE", "DEAD", "LEFT", "EXPELLED"} {
+		s.Gauge("peers", "Other peers of the cluster, by state.", float64(states[state]), "state", state)
 	}
 	t := m.Swarm.Stats().Totals
 	const moved = "Bytes of objects and programs between peers."

@@ -15,7 +15,7 @@ import (
 const settled = 250 * time.Millisecond
 
 // alivePeer reports whether the DHT may query a peer.
-func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.isLinked(p.String()) }
+func (w *roster) alivePeer(p peer.ID) bool { return !w.m.reads && w.m.IsLinked(p.String()) }
 
 // members are the peers that the hash table may start from.
 func (w *roster) members() []peer.AddrInfo {
@@ -30,7 +30,7 @@ func (w *roster) members() []peer.AddrInfo {
 		info := peer.AddrInfo{ID: p}
 		if o := w.others[id]; o != nil {
 			for _, s := range o.advert.Addrs {
-				if x, err := ParseAddr(s); err == nil {
+				if x, err := peer.AddrInfoFromString(s); err == nil {
 					info.Addrs = append(info.Addrs, x.Addrs...)
 				}
 			}
@@ -93,13 +93,7 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 	for i := range answered {
 		told[answered[i].PeerID] = true
 	}
-	var rows []ipc.NodeRow
-	for _, r := range m.roster.rows() {
-		if !told[r.PeerID] {
-			rows = append(rows, r)
-		}
-	}
-	return rows
+	return slices.DeleteFunc(m.roster.rows(), func(r ipc.NodeRow) bool { return told[r.PeerID] })
 }
 
 // rows describes all known peers from their adverts.

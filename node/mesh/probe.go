@@ -16,6 +16,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // Timing and limits of probes.
@@ -57,7 +58,7 @@ func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 			continue // what is at the other end is a relay
 		}
 		for _, s := range addrs[:min(len(addrs), maxAddrs)] {
-			info, err := ParseAddr(s)
+			info, err := peer.AddrInfoFromString(s)
 			if err != nil || len(info.Addrs) == 0 {
 				continue
 			}
@@ -80,10 +81,8 @@ func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 // that the other end opened.
 func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	ctx := w.m.ctx
-	select {
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, rand.N(tryWithin)) {
 		return
-	case <-time.After(rand.N(tryWithin)):
 	}
 	select {
 	case <-ctx.Done():

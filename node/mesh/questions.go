@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/wire"
 )
@@ -68,14 +69,6 @@ func (a *asks) begin(peer string) (uint32, *askState, error) {
 	return a.next, s, nil
 }
 
-// listing returns the channel that bounds a peer's long answers. It exists while that peer has a
-// question open.
-func (a *asks) listing(peer string) chan struct{} {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.lists[peer]
-}
-
 func (a *asks) end(id uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -130,8 +123,6 @@ func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byt
 	if err != nil {
 		return fmt.Errorf("ask peer %s: %w", peer, err)
 	}
-	t := time.NewTimer(wait)
-	defer t.Stop()
 	for {
 		select {
 		case part := <-s.parts:
@@ -141,10 +132,9 @@ func (m *Mesh) AskParts(ctx context.Context, peer string, op wire.Op, body []byt
 			if err := each(part.Body); err != nil || !part.More {
 				return err
 			}
-			t.Reset(wait)
 		case <-s.gone:
 			return fmt.Errorf("ask peer %s: %w", peer, ErrPeerGone)
-		case <-t.C:
+		case <-time.After(wait):
 			return fmt.Errorf("ask peer %s: no answer within %s: %w",
 				peer, wait.Round(time.Millisecond), context.DeadlineExceeded)
 		case <-ctx.Done():
@@ -174,10 +164,8 @@ func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error
 		if !errors.Is(err, link.ErrFull) || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, pause) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
 	}
 }
@@ -192,6 +180,7 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 			a.lists[peer] = make(chan struct{}, peerLists)
 		}
 	}
+	lists := a.lists[peer]
 	a.mu.Unlock()
 	m.work.Go(func() {
 		if busy {
@@ -215,14 +204,16 @@ func (m *Mesh) asked(peer string, q *wire.Ask) {
 		err := m.mayAsk(peer, q.Op)
 		if err == nil {
 			part := func(b []byte) { m.answer(ctx, peer, &wire.Answer{ID: q.ID, Body: b, More: true}) }
-			body, err = m.cfg.Handler.Reply(ctx, &Question{Ask: q, From: peer, Lists: a.listing(peer), Part: part})
+			body, err = m.cfg.Handler.Reply(ctx, &Question{Ask: q, From: peer, Lists: lists, Part: part})
 		}
-		last := &wire.Answer{ID: q.ID, Body: body}
+		last := &wire.Answer{ID: q.ID}
 		var f *raygo.Failure
 		switch {
+		case err == nil:
+			last.Body = body
 		case errors.As(err, &f):
 			last.Failure = f
-		case err != nil:
+		default:
 			last.Failure = raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)
 		}
 		m.answer(ctx, peer, last)

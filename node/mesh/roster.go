@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,7 +37,6 @@ type roster struct {
 	ended  chan struct{}
 	knocks chan struct{} // semaphore for knock
 	tries  chan struct{} // semaphore for tryDoors
-	count  atomic.Int32  // of linked
 	dead   atomic.Uint64 // peers that refused connections and were named dead
 
 	mu      sync.Mutex // guards all below
@@ -47,10 +47,10 @@ type roster struct {
 	firstUp time.Time
 }
 
-// linkedPeer is a peer to which there is a link.
+// linkedPeer is a peer to which there is a link. The roster's mutex guards it.
 type linkedPeer struct {
-	heard atomic.Bool    // something came from it since the last look
-	doors []ma.Multiaddr // addresses at which it accepted connections; the mutex guards it
+	heard bool           // something came from it since the last look
+	doors []ma.Multiaddr // addresses at which it accepted connections
 }
 
 // otherPeer is a peer of the cluster.
@@ -168,7 +168,8 @@ func (w *roster) heardOf() []string {
 	defer w.mu.Unlock()
 	var out []string
 	for id, p := range w.linked {
-		if p.heard.Swap(false) {
+		if p.heard {
+			p.heard = false
 			out = append(out, id)
 		}
 	}
@@ -178,10 +179,9 @@ func (w *roster) heardOf() []string {
 // mark notes that something came from a peer.
 func (w *roster) mark(id string) {
 	w.mu.Lock()
-	p := w.linked[id]
-	w.mu.Unlock()
-	if p != nil && !p.heard.Load() {
-		p.heard.Store(true)
+	defer w.mu.Unlock()
+	if p := w.linked[id]; p != nil {
+		p.heard = true
 	}
 }
 
@@ -281,7 +281,6 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	gone := w.absent[id]
 	delete(w.absent, id)
 	w.linked[id] = l
-	w.count.Store(int32(len(w.linked)))
 	if w.firstUp.IsZero() {
 		w.firstUp = now
 	}
@@ -321,7 +320,6 @@ func (w *roster) down(id string) (left bool) {
 		doors = l.doors
 	}
 	delete(w.linked, id)
-	w.count.Store(int32(len(w.linked)))
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true
 	}
@@ -370,23 +368,33 @@ func (w *roster) left(id string, incarnation uint64) {
 	}
 }
 
-func (w *roster) isLinked(id string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.linked[id] != nil
-}
-
-func (w *roster) linkedPeers() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.Sorted(maps.Keys(w.linked))
-}
-
 // TagOf is the tag of a peer's processes.
 func TagOf(raw []byte) uint32 {
 	if len(raw) < 4 {
 		return 1
 	}
-	b := raw[len(raw)-4:]
-	return (uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])) | 1
+	return binary.BigEndian.Uint32(raw[len(raw)-4:]) | 1
+}
+
+// Joined reports whether there is any other peer.
+func (m *Mesh) Joined() bool {
+	linked, _ := m.roster.met()
+	return linked > 0
+}
+
+// IsLinked reports whether there is a link to a peer.
+func (m *Mesh) IsLinked(peer string) bool {
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return m.roster.linked[peer] != nil
+}
+
+// Linked lists the peers that there is a link to, sorted.
+func (m *Mesh) Linked() []string {
+	if m == nil {
+		return nil
+	}
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.roster.linked))
 }

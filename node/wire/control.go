@@ -88,7 +88,7 @@ type ReadsLogs struct {
 // JobInfo is what executors are told of a job: the Info of msg.JobOpen.
 type JobInfo struct {
 	Name      string            `cbor:"1,keyasint,omitempty"`
-	Program   string            `cbor:"2,keyasint,omitempty"` // its name, for display
+	Binary    string            `cbor:"2,keyasint,omitempty"` // the program's name, for display
 	Functions map[string]string `cbor:"3,keyasint,omitempty"`
 	Dir       string            `cbor:"4,keyasint,omitempty"`
 	Logs      bool              `cbor:"5,keyasint,omitempty"`
