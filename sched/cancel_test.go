@@ -224,3 +224,26 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 		s.free()
 	}
 }
+
+// A task ends just as its worker is killed to cancel it. The task behind it has not crashed.
+func TestAForcedCancelCostsTheNextTaskNoRetry(t *testing.T) {
+	s := newSim(t, 1)
+	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	finish := func(id raygo.TaskID) {
+		e := s.exec(id)
+		s.one(&msg.Result{
+			Worker: e.Worker, Task: id, Award: e.Award, Run: time.Microsecond,
+			Outcomes: []msg.Outcome{{Value: inline("v")}},
+		})
+	}
+	finish(s.submit(cl))
+	first, next := s.submit(cl), s.submit(cl)
+	w := s.exec(next).Worker
+	s.c.Step(s.now, &msg.Cancel{Proc: s.driver, Request: 1, Task: first, Force: true}) // the kill takes a while
+	finish(first)
+	s.crash(w, "killed")
+	finish(next)
+	if v := s.values[next.Object(0)]; v.Kind != msg.Inline {
+		t.Fatalf("%+v", v.Failure)
+	}
+}

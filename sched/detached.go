@@ -114,8 +114,14 @@ func (h failoverHost) Close(id raygo.JobID, reason string) {
 
 func (h failoverHost) Move(id raygo.JobID, owner string) {
 	j := h.c.jobs[id]
-	j.owner = h.c.peers[owner]
+	j.owner.forgetClasses(j)
+	j.owner, j.unbound = h.c.peers[owner], map[string][]*class{}
 	j.owner.undefine(j)
+	for _, cl := range j.classes {
+		if def := string(cl.spec.Def); def != "" && cl.spec.Class&ownClass != 0 {
+			j.unbound[def] = append(j.unbound[def], cl)
+		}
+	}
 	j.run.SetOwner(owner)
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }

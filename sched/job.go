@@ -30,7 +30,8 @@ type jobHere struct {
 
 	classes []*class
 	byDef   map[string]*class
-	full    map[string]bool // peers that had no room for it, of which its driver was told
+	unbound map[string][]*class // by Def: learnt from an earlier owner, or over an earlier link
+	full    map[string]bool     // peers that had no room for it, of which its driver was told
 
 	ended bool // it only waits for its workers to go
 	done  msg.JobDone

@@ -117,7 +117,11 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 func (p *peer) asExecutor(message msg.Message) {
 	switch c := p.c; m := message.(type) {
 	case *msg.Bid:
-		if cl := c.classes[m.Class]; cl != nil && cl.own != nil && p.defined[m.Class] {
+		switch cl := c.classes[m.Class]; {
+		case cl == nil || cl.own == nil || !p.defined[m.Class] || p.down:
+		case cl.job.log.Admitting(p.id):
+			cl.job.log.Later(func() { p.asExecutor(m) })
+		default:
 			cl.own.Place.Bid(p.id, m)
 		}
 	case *msg.Present:
@@ -221,7 +225,8 @@ func (p *peer) jobOver(m *msg.JobOver) {
 	}
 }
 
-// classOf learns the peer's number for a class. An owner keeps one record of equal classes.
+// classOf learns the peer's number for a class. An owner keeps one record of equal classes. An
+// executor needs one for each number, and uses those again that an earlier link has left.
 func (p *peer) classOf(m *msg.ClassOf) {
 	switch j := p.c.liveJob(m.Job); {
 	case j == nil || j.owner != p && !p.opened[m.Job] || p.theirs[m.Class] != nil || len(p.theirs) >= maxTheirs:
@@ -229,6 +234,9 @@ func (p *peer) classOf(m *msg.ClassOf) {
 		p.c.impostors++
 	case j.own != nil && j.byDef[string(m.Def)] != nil:
 		p.theirs[m.Class] = j.byDef[string(m.Def)]
+	case len(j.unbound[string(m.Def)]) > 0:
+		equal := j.unbound[string(m.Def)]
+		p.theirs[m.Class], j.unbound[string(m.Def)] = equal[0], equal[1:]
 	default:
 		p.theirs[m.Class] = j.learn(*m)
 	}

@@ -47,7 +47,7 @@ func (j *Job) SetOwner(owner string) {
 	j.local = owner == j.x.cfg.Self
 	for _, cl := range j.classes {
 		cl.dropOffers()
-		if cl.number = 0; j.local {
+		if cl.number, cl.seen = 0, 0; j.local {
 			cl.handBack(cl.queue.Len())
 		} else {
 			cl.caller = nil
@@ -116,6 +116,7 @@ func (a *attempt) stop(force bool) {
 		a.giveBack()
 		w.next()
 	case force && w.queue[0] == a:
+		w.cancelled = true
 		w.stop(true)
 	default:
 		w.x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})

@@ -56,6 +56,7 @@ type worker struct {
 	noAhead   bool // its task turned out to be long
 	recalled  bool
 	roomless  bool // it is blocked for want of room in the object store
+	cancelled bool // it is killed to cancel a task
 	killedFor *raygo.Failure
 
 	recallTimed, idleTimed bool // a timer is set
@@ -292,6 +293,8 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 			a.giveBack()
 		case a.over || a.cancelled:
 			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+		case w.cancelled: // the task that was meant has ended just in time
+			a.giveBack()
 		default:
 			f := w.causeOfDeath(a, e)
 			f.PID = w.pid

@@ -36,12 +36,15 @@ type Copy struct {
 	owner     Owner
 	executors map[string]*executor
 	announced msg.Owns
+	unlisted  []string  // peers that have not said which tasks they have from earlier owners
+	closedBy  time.Time // those that have closed the job instead run none from then on
 }
 
 // executor is a peer that has the job open, or may have.
 type executor struct {
-	joined bool
-	until  time.Time // it must have joined by then
+	joined    bool
+	committed bool      // the log has its session
+	until     time.Time // it must have joined by then
 }
 
 func (f *Jobs) newCopy(id raygo.JobID) *Copy {
@@ -182,7 +185,7 @@ func (c *Copy) takeOver() {
 	if c.owner = f.core.Own(c, c.state); c.owner == nil {
 		return
 	}
-	c.elected, c.recheck = false, true
+	c.elected, c.recheck, c.unlisted = false, true, c.log.Senders()
 	delete(f.sessions, c.id)
 	if s == nil || s.id != mark.Session && mark.Session != 0 {
 		c.owner.Lose(f.self, "it has opened the job anew")
@@ -190,6 +193,7 @@ func (c *Copy) takeOver() {
 	if s != nil {
 		s.repeat(mark, func(_ uint64, m msg.Message) { c.owner.Hear(f.self, m) })
 	}
+	c.listed(f.self)
 	c.touch().SetHeard(f.self, ownMark)
 }
 
@@ -268,6 +272,10 @@ func (c *Copy) rejoin(peer string, session uint64) {
 	mark := c.log.Heard(peer)
 	switch {
 	case session == 0:
+		if c.Repeats(peer) {
+			c.listed(peer)
+			c.closedBy = c.f.step.Now.Add(closeWait)
+		}
 		c.lose(peer, "it no longer has the job")
 		c.owner.Joined(peer, false)
 		return
@@ -281,7 +289,10 @@ func (c *Copy) rejoin(peer string, session uint64) {
 		}
 		c.touch().SetHeard(peer, replica.Mark{Session: session})
 	}
-	c.executors[peer] = &executor{joined: true}
+	x := &executor{joined: true}
+	c.executors[peer] = x
+	c.Hold(func() { x.committed = true })
+	c.expectList(peer)
 	c.owner.Joined(peer, true)
 }
 
@@ -296,6 +307,9 @@ func (c *Copy) Serves(peer string) bool { return c.Joined(peer) && !c.Stalled() 
 func (c *Copy) hear(peer string, m msg.Message) {
 	if c.Joined(peer) {
 		c.owner.Hear(peer, m)
+		if list, ok := m.(*msg.Inventory); ok && list.Last {
+			c.listed(peer)
+		}
 	}
 }
 

@@ -153,7 +153,7 @@ func (t *Task) answerCancels(outcome raygo.CancelOutcome) {
 	}
 	for _, a := range t.Cancel.Asked {
 		a.Outcome = outcome
-		t.job.emit(&a)
+		t.job.emit(&Cancelled{t, a})
 	}
 	t.Cancel.Asked = nil
 }

@@ -42,6 +42,12 @@ type (
 		Grace bool
 	}
 
+	// Cancelled is the answer to a cancel, as far as the log knows where the task ran.
+	Cancelled struct {
+		Task   *Task
+		Answer msg.Cancelled
+	}
+
 	// Credit is for the executor of a generator.
 	Credit struct {
 		Peer string

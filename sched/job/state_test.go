@@ -67,7 +67,9 @@ func describe(results []Result) string {
 		case *msg.StreamState:
 			say("%d produced", r.Produced)
 		case *msg.Cancelled:
-			say("%s", [...]string{"never started", "stopped", "already done", "unreachable"}[r.Outcome])
+			say("%s", outcomes[r.Outcome])
+		case *Cancelled:
+			say("%s", outcomes[r.Answer.Outcome])
 		}
 	}
 	return strings.Join(words, ", ")
@@ -283,3 +285,5 @@ func TestARetriedGeneratorGoesOnAfterItsLastItem(t *testing.T) {
 		t.Errorf("the second attempt goes on at item %d", a.From)
 	}
 }
+
+var outcomes = [...]string{"never started", "stopped", "already done", "unreachable"}

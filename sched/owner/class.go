@@ -53,6 +53,9 @@ func (cl *Class) Submit(r *msg.Submit) {
 	if o.Apply(e); e.Refused == nil && o.tooMany(haltAt) {
 		o.halt(r)
 	}
+	if o.State.Term > 1 && o.State.Task(r.Task) != nil && o.log.Repeats(o.peerOf(r.Proc)) {
+		o.task(o.State.Task(r.Task)).inherited = true
+	}
 }
 
 // refusal is why a call fails at once; nil if it is taken.

@@ -20,6 +20,10 @@ type Log interface {
 	Hold(f func())
 	// Serves reports whether a peer surely takes this one for the job's owner.
 	Serves(peer string) bool
+	// Repeats reports whether an earlier owner may have heard what a peer says now.
+	Repeats(peer string) bool
+	// MayHaveStrays reports whether some peer has yet to say what it runs for earlier owners.
+	MayHaveStrays() bool
 }
 
 // Owner drives one job.
@@ -68,6 +72,7 @@ func (o *Owner) Resume() {
 		classOf(t).Place.Seat(t.At)
 	}
 	for _, t := range slices.Collect(o.State.Tasks) {
+		o.task(t).inherited = true
 		o.task(t).enqueue(false)
 	}
 	for _, peer := range o.State.Peers() {
@@ -120,6 +125,11 @@ func (o *Owner) act(result job.Result) {
 		o.task(r.Task).over(&r.Record)
 	case *job.Stop:
 		o.stop(r)
+	case *job.Cancelled:
+		if t := o.task(r.Task); t.stray != 0 || t.inherited && o.log.MayHaveStrays() {
+			r.Answer.Outcome = raygo.CancelUnreachable // law 8
+		}
+		o.tell(&r.Answer)
 	case *job.Credit:
 		if r.Peer == o.g.cfg.Self {
 			o.here.Credit(&r.CreditTask)

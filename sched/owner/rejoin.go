@@ -1,6 +1,8 @@
 package owner
 
 import (
+	"math"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -35,6 +37,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	for _, held := range m.Tasks {
 		has[held] = true
 		if t := o.State.Awarded(held.Task, held.Award); t == nil || t.At != peer {
+			o.noteStray(held)
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: held.Task, Award: held.Award, Force: true}})
 		}
 	}
@@ -52,5 +55,17 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 		if p.Peer == peer {
 			o.TellLimits(p.ID)
 		}
+	}
+}
+
+// noteStray remembers an attempt of which the log does not know, until its end is reported. A task
+// with several stays in doubt.
+func (o *Owner) noteStray(held msg.HeldTask) {
+	switch t := o.State.Task(held.Task); {
+	case t == nil || !o.task(t).inherited:
+	case o.task(t).stray == 0:
+		o.task(t).stray = held.Award
+	case o.task(t).stray != held.Award:
+		o.task(t).stray = math.MaxUint32
 	}
 }

@@ -21,6 +21,8 @@ type task struct {
 	peer       string // that has the current attempt, or had it until now
 	memo       memo
 	backingOff bool
+	inherited  bool   // an earlier owner may have started it without a trace in the log
+	stray      uint32 // the award of such an attempt, while it is being stopped
 }
 
 // memo says how far the question for a known result is.
@@ -134,6 +136,11 @@ func (t *task) sent() {
 
 // Report takes a peer's report that an attempt has ended.
 func (o *Owner) Report(peer string, r *msg.TaskResult) {
+	if o.State.Term > 1 {
+		if t := o.State.Task(r.Task); t != nil && o.task(t).stray == r.Award {
+			o.task(t).stray = 0
+		}
+	}
 	e := &o.end
 	e.Peer, e.TaskResult = peer, *r
 	e.Outcomes = o.admit(r.Outcomes)

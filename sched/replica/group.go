@@ -277,10 +277,11 @@ func (l *Log) changeMembers(e *pb.Entry) {
 //
 // This is safe because two voters decide nothing without each other: the survivor has every
 // committed entry. That holds only up to the next change of members, so standIn commits that change
-// first and then looks again.
+// first and then looks again. If the change removes this peer, the other may have gone on alone, or
+// may come back and need this vote. Then this peer keeps its log and waits.
 func (l *Log) standIn() bool {
 	var gone []uint64
-	pair := l.voters() == 2 && l.isVoter(l.id)
+	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
 		if m.Voter && (pair && c.agreed && l.health(m.ID) == Exited || l.forced && c.givenUp) {
@@ -298,6 +299,15 @@ func (l *Log) standIn() bool {
 	}
 	for _, id := range gone {
 		switch {
+		case l.removal(l.id) != 0: // forced: the change gives way to an empty entry of a later term
+			before, err := l.store.Term(upTo - 1)
+			must(err)
+			m := Message{Type: int32(pb.MsgApp), Term: s.GetTerm() + 1, Index: upTo - 1, LogTerm: before}
+			m.Entries = append([]Entry{{Index: upTo}}, plainEntries(open[change+1:])...)
+			for i := range m.Entries {
+				m.Entries[i].Term = m.Term
+			}
+			l.stepAs(id, m)
 		case s.RaftState == raft.StateLeader:
 			l.stepAs(id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm(), Index: upTo})
 		case change >= 0:
@@ -311,6 +321,19 @@ func (l *Log) standIn() bool {
 		}
 	}
 	return true
+}
+
+// removal is the index of the next change of members, if that removes a given one; else 0.
+func (l *Log) removal(id uint64) uint64 {
+	open := l.store.between(l.applied, l.store.last())
+	if i := slices.IndexFunc(open, isChange); i >= 0 {
+		var cc pb.ConfChange
+		must(proto.Unmarshal(open[i].GetData(), &cc))
+		if cc.GetType() == pb.ConfChangeRemoveNode && cc.GetNodeId() == id {
+			return open[i].GetIndex()
+		}
+	}
+	return 0
 }
 
 // stepAs gives raft a message in the name of a member.

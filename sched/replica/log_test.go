@@ -248,3 +248,45 @@ func FuzzReceive(f *testing.F) {
 		}
 	})
 }
+
+// crashDuringDrain kills the owner of two peers some time after the other has begun to drain.
+func crashDuringDrain(t *testing.T, seed uint64) (owner, other *peer) {
+	c := newCluster(t, 2, seed)
+	owner, other = c.mustWork(), c.peers[1]
+	owner.sees(other, Leaving)
+	c.run(time.Duration(seed%20) * time.Millisecond)
+	owner.write("more")
+	c.run(2 * time.Millisecond)
+	owner.kill()
+	c.run(time.Minute)
+	return owner, other
+}
+
+func TestTheOwnerCrashesWhileTheOtherDrains(t *testing.T) {
+	for seed := range uint64(400) {
+		a, b := crashDuringDrain(t, seed)
+		a.restart()
+		// The other may be elected only to find itself removed. Just then the owner crashes again.
+		for i := 0; i < 3000 && b.log != nil; i++ {
+			a.run(time.Millisecond)
+		}
+		a.kill()
+		a.restart()
+		a.mustWork()
+	}
+}
+
+func TestForceAtAPeerThatWasBeingRemoved(t *testing.T) {
+	waited := 0
+	for seed := range uint64(40) {
+		if _, b := crashDuringDrain(t, seed); b.log != nil && !b.owns() {
+			waited++
+			b.log.Force()
+			b.turn()
+			b.mustWork()
+		}
+	}
+	if waited == 0 {
+		t.Fatal("it never kept its log")
+	}
+}

@@ -1,5 +1,10 @@
 package replica
 
+import (
+	"maps"
+	"slices"
+)
+
 // Mark says how far the owner has heard one sender: N messages of a session. A peer begins a new
 // session each time that it opens the job.
 type Mark struct {
@@ -9,6 +14,15 @@ type Mark struct {
 
 // Heard returns the mark of a peer.
 func (l *Log) Heard(peer string) Mark { return l.heard[peer] }
+
+// Senders names the peers that have a mark or keep the log.
+func (l *Log) Senders() []string {
+	peers := slices.Sorted(maps.Keys(l.heard))
+	for _, m := range l.members { // one may have led, and not committed its mark
+		peers = append(peers, m.Peer)
+	}
+	return peers
+}
 
 // SetHeard moves the mark of a peer, as part of the current batch.
 func (l *Log) SetHeard(peer string, m Mark) { l.heard[peer], l.marks[peer] = m, m }

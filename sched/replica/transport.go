@@ -169,7 +169,15 @@ func (l *Log) receiveRaft(m *Message) {
 	default:
 		return
 	}
-	l.step(m.raft())
+	in := m.raft()
+	// A leader that commits its own removal deletes its log, and may never get to say so. What both of
+	// two voters have is as good as committed, so the one that stays does not wait to be told.
+	if in.GetType() == pb.MsgApp && l.voters() == 2 && l.isVoter(l.id) {
+		if at := l.removal(m.From); at <= m.Index {
+			*in.Commit = max(m.Commit, at)
+		}
+	}
+	l.step(in)
 }
 
 // PeerChanged says that a peer's health has changed, or whether it is a candidate.

@@ -1,0 +1,45 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// An owner sends tasks off without waiting for its log. So an earlier owner may have started tasks
+// of which this one does not know: strays. The log does name every peer that can have one, because
+// a peer's bids count only once its session is committed.
+
+// closeWait is how long the workers of a job may outlast its closing, to clean up.
+const closeWait = 2 * time.Second
+
+// Admitting reports whether a peer's session is not committed yet. Its bids have to wait, by Later.
+func (c *Copy) Admitting(peer string) bool { return c.Joined(peer) && !c.executors[peer].committed }
+
+// Later is Hold for something that may let tasks start.
+func (c *Copy) Later(do func()) {
+	c.Hold(func() {
+		c.recheck = true
+		do()
+	})
+}
+
+// Repeats reports whether an earlier owner may have heard what a peer says now.
+func (c *Copy) Repeats(peer string) bool { return slices.Contains(c.unlisted, peer) }
+
+// MayHaveStrays reports whether some peer may run tasks of which it has not told this owner.
+func (c *Copy) MayHaveStrays() bool {
+	return c.f.step.Now.Before(c.closedBy) ||
+		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.verdicts[peer] != replica.Exited })
+}
+
+func (c *Copy) expectList(peer string) {
+	if c.Term() > 1 && !c.Repeats(peer) {
+		c.unlisted = append(c.unlisted, peer)
+	}
+}
+
+func (c *Copy) listed(peer string) {
+	c.unlisted = slices.DeleteFunc(c.unlisted, func(p string) bool { return p == peer })
+}

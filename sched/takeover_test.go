@@ -1,0 +1,93 @@
+package sched
+
+import (
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Law 8: an owner sends a task off and dies before its followers hear of that.
+func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
+	for _, tc := range []struct {
+		name  string
+		after time.Duration // the owner's death; the executor is back in reach after 8 s
+		want  raygo.CancelOutcome
+	}{
+		{"executor out of reach", 3 * time.Second, raygo.CancelUnreachable},
+		{"executor has stopped it", 20 * time.Second, raygo.CancelStopped},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			tw := newCluster(t, 2, 1)
+			o := tw.add("o", 0, nil).startDetached()
+			large := opts(func(o *raygo.Options) { o.CPU = q(2) })
+			id := o.submit(o.define("f", &kind{run: time.Hour}, large))
+			tw.run(time.Second)
+			x := tw.add("x", 2, nil)
+			for i := 0; i < 1000 && x.ran == 0; i++ {
+				tw.run(100 * time.Microsecond)
+			}
+			tw.crash(o)
+			for _, s := range tw.sites[:2] {
+				tw.cut(s, x, 8*time.Second)
+			}
+			tw.run(tc.after)
+			n := tw.ownerOf(o.job)
+			n.attach(o.job)
+			n.mustCancel(id, tc.want)
+			if runs := x.c.Counts().Running > 0; runs != (tc.want == raygo.CancelUnreachable) {
+				t.Errorf("the task runs: %t", runs)
+			}
+			// No earlier owner has known this one.
+			never := opts(func(o *raygo.Options) { o.CPU = q(9) })
+			n.mustCancel(n.submit(n.define("g", &kind{}, never)), raygo.CancelNeverStarted)
+		})
+	}
+}
+
+// Law 8: an owner that is cut off goes on starting tasks.
+func TestCancelWhileTheLastOwnerIsCutOff(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	o := tw.add("o", 2, nil).startDetached()
+	cl := o.define("f", &kind{run: time.Minute}, opts(func(o *raygo.Options) { o.CPU = q(2) }))
+	o.submit(cl)
+	id := o.submit(cl)
+	tw.run(time.Second)
+	for _, s := range tw.sites[:2] {
+		tw.cut(s, o, time.Hour)
+	}
+	if tw.run(time.Minute); tw.where[id.Task()] != o {
+		t.Fatal("the task does not run at the last owner")
+	}
+	o.dead = true // only so that the test finds the other owner
+	n := tw.ownerOf(o.job)
+	n.attach(o.job)
+	n.mustCancel(id, raygo.CancelUnreachable)
+}
+
+func (s *site) mustCancel(id raygo.ObjectID, want raygo.CancelOutcome) {
+	s.tw.t.Helper()
+	clear(s.outcome)
+	s.step(&msg.Cancel{Proc: s.driver, Request: 1, Task: id.Task()})
+	s.tw.run(time.Second)
+	if got, ok := s.outcome[1]; !ok || got != want {
+		s.tw.t.Errorf("Cancel says %d (answered: %t), want %d", got, ok, want)
+	}
+}
+
+// Law 9: broken links leave nothing behind at an executor.
+func TestAnExecutorKeepsAClassOnce(t *testing.T) {
+	tw := newCluster(t, 3, 1)
+	o, x := tw.add("o", 0, nil).startDetached(), tw.sites[0]
+	cl := o.define("f", &kind{run: time.Millisecond}, onPeer(x))
+	for range 5 {
+		tw.run(time.Second)
+		o.submit(cl)
+		tw.run(time.Second)
+		tw.cut(o, x, 10*time.Millisecond)
+	}
+	if n := len(x.c.classes); n != 1 || x.ran != 5 {
+		t.Errorf("it keeps %d classes and ran %d tasks, want 1 and 5", n, x.ran)
+	}
+}
