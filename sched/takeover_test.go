@@ -91,3 +91,33 @@ func TestAnExecutorKeepsAClassOnce(t *testing.T) {
 		t.Errorf("it keeps %d classes and ran %d tasks, want 1 and 5", n, x.ran)
 	}
 }
+
+// Law 5: an executor rejoins an owner that resigns before it hears of that.
+func TestRejoinAsTheOwnerResigns(t *testing.T) {
+	for i := range 20 {
+		tw := newCluster(t, 3, 1)
+		var answer msg.Replica // a follower's last
+		tw.onSend = func(to string, m msg.Message) {
+			if r, ok := m.(*msg.Replica); ok && to == "p0" {
+				answer = *r
+			}
+		}
+		o := tw.sites[0].startDetached()
+		id := o.submit(o.define("f", &kind{run: time.Millisecond}, opts()))
+		x := tw.add("x", 0, nil)
+		x.attach(o.job)
+		tw.run(time.Second)
+		tw.cut(o, x, time.Duration(i)*tw.lag/2)
+		tw.run(5 * tw.lag)
+		answer.Log.Term++
+		for _, from := range []string{"p1", "p2"} { // only the one that it came from is believed
+			o.step(&msg.Received{From: from, Msg: &answer})
+		}
+		tw.cut(o, tw.sites[1], time.Hour)
+		tw.cut(o, tw.sites[2], time.Hour)
+		tw.run(5 * time.Second)
+		x.take(id)
+		tw.run(time.Second)
+		x.all([]raygo.ObjectID{id})
+	}
+}

@@ -370,11 +370,11 @@ func (h host) Snapshot() (b []byte) {
 
 // Resign closes the job here. The owner's own processes go with it: their requests had no numbers.
 func (h host) Resign() {
-	last := h.announced
-	last.Stalled = true
-	for _, peer := range slices.Sorted(maps.Keys(h.executors)) {
-		if h.Joined(peer) {
-			h.f.send(peer, &last)
+	if last := h.announced; h.owner != nil {
+		for _, peer := range slices.Sorted(maps.Keys(h.f.links)) { // any may be about to rejoin
+			mark := h.log.Heard(peer)
+			last.Stalled, last.Session, last.Heard = true, mark.Session, mark.N
+			h.f.send(peer, new(last))
 		}
 	}
 	clear(h.executors)

@@ -102,8 +102,8 @@ func (l *Log) health(id uint64) Health {
 }
 
 // count counts the members that f is true of.
-func (l *Log) count(f func(Member) bool) (n int) {
-	for _, m := range l.members {
+func (g *group) count(f func(Member) bool) (n int) {
+	for _, m := range g.members {
 		if f(m) {
 			n++
 		}
@@ -111,10 +111,10 @@ func (l *Log) count(f func(Member) bool) (n int) {
 	return n
 }
 
-func (l *Log) voters() int { return l.count(func(m Member) bool { return m.Voter }) }
+func (g *group) voters() int { return g.count(func(m Member) bool { return m.Voter }) }
 
-func (l *Log) isVoter(id uint64) bool {
-	return l.count(func(m Member) bool { return m.Voter && m.ID == id }) > 0
+func (g *group) isVoter(id uint64) bool {
+	return g.count(func(m Member) bool { return m.Voter && m.ID == id }) > 0
 }
 
 func (l *Log) reachesMajority() bool {
@@ -285,7 +285,7 @@ func (l *Log) standIn() bool {
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
 		if m.Voter && (pair && c.agreed && l.health(m.ID) == Exited || l.forced && c.givenUp) {
-			c.givenUp, gone = true, append(gone, m.ID)
+			gone = append(gone, m.ID)
 		}
 	}
 	if len(gone) == 0 {
@@ -297,7 +297,11 @@ func (l *Log) standIn() bool {
 	if change >= 0 {
 		upTo = open[change].GetIndex()
 	}
+	// A change that the other proposed as this term's leader is on both disks. Committing it says nothing
+	// false in its name, and the members that follow from it may need the other's vote.
+	theirs := change >= 0 && open[change].GetTerm() == s.GetTerm() && s.GetVote() != l.id
 	for _, id := range gone {
+		l.contacts[id].givenUp = l.contacts[id].givenUp || !theirs
 		switch {
 		case l.removal(l.id) != 0: // forced: the change gives way to an empty entry of a later term
 			before, err := l.store.Term(upTo - 1)
