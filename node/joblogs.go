@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/joblog"
@@ -24,6 +25,7 @@ type jobLogs struct {
 	n    *Node
 	dir  *joblog.Dir // nil if logs are in memory only
 	wake chan struct{}
+	buf  []byte // run's, for the record that it writes
 
 	queue []*msg.WriteLog // guarded by the loop; a log has one write under way at most
 }
@@ -96,13 +98,13 @@ func (l *jobLogs) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 		delete(failed, e.Job)
 	case e.Record.Snapshot != nil:
 		delete(failed, e.Job)
-		err = l.dir.Replace(e.Job, wire.Encoded(e.Record))
+		err = l.dir.Replace(e.Job, l.encode(e.Record))
 		j := l.n.job(e.Job)
 		if j != nil && j.cid.Load() != nil {
 			l.noteProgram(e.Job, *j.cid.Load())
 		}
 	case !failed[e.Job]:
-		err = l.dir.Append(e.Job, wire.Encoded(e.Record))
+		err = l.dir.Append(e.Job, l.encode(e.Record))
 	}
 	if err != nil {
 		failed[e.Job] = true
@@ -115,6 +117,23 @@ func (l *jobLogs) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 		return false
 	}
 	return e.Record != nil
+}
+
+// encode returns a record's bytes, which are valid until the next call.
+func (l *jobLogs) encode(r *replica.Record) []byte {
+	const perEntry, keepAtMost = 64, 1 << 20
+	size := 1 << 10 // a buffer that has to grow copies all that it holds
+	if r.Snapshot != nil {
+		size += len(r.Snapshot.State)
+	}
+	for i := range r.Entries {
+		size += perEntry + len(r.Entries[i].Data)
+	}
+	b := wire.AppendEncoded(slices.Grow(l.buf[:0], size), r)
+	if cap(b) <= keepAtMost {
+		l.buf = b
+	}
+	return b
 }
 
 // noteProgram remembers which kept program is a detached job's.

@@ -10,6 +10,7 @@
 package joblog
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -69,7 +70,7 @@ func (d *Dir) file(job raygo.JobID) string { return filepath.Join(d.path, job.St
 // Replace makes record the whole log of a job. After a crash there is the old log or the new one.
 func (d *Dir) Replace(job raygo.JobID, record []byte) error {
 	name := d.file(job)
-	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, frame([]byte(magic), record)); err != nil {
+	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, head([]byte(magic), record), record); err != nil {
 		_ = os.Remove(name + draft) // or the next Open does
 		return err
 	}
@@ -81,7 +82,7 @@ func (d *Dir) Replace(job raygo.JobID, record []byte) error {
 
 // Append adds a record to a log that Replace has begun. After an error, Remove the log.
 func (d *Dir) Append(job raygo.JobID, record []byte) error {
-	return d.write(d.file(job), os.O_APPEND, frame(make([]byte, 0, headSize+len(record)), record))
+	return d.write(d.file(job), os.O_APPEND, head(nil, record), record)
 }
 
 // Remove deletes the log of a job, if there is one.
@@ -120,23 +121,26 @@ func (d *Dir) Sync(path string) error {
 }
 
 // write opens the file each time, so that a thousand jobs at rest hold no descriptors.
-func (d *Dir) write(name string, flag int, b []byte) error {
+func (d *Dir) write(name string, flag int, head, record []byte) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(b); err == nil && d.sync {
+	w := bufio.NewWriter(f) // a small record takes one write, and a large one is not copied
+	_, _ = w.Write(head)    // Flush reports errors
+	_, _ = w.Write(record)
+	if err = w.Flush(); err == nil && d.sync {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
 }
 
-func frame(b, record []byte) []byte {
+// head appends what goes before a record.
+func head(b, record []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, uint64(len(record)))
 	b = le.AppendUint32(b, crc32.Checksum(b[len(b)-8:], castagnoli))
-	b = le.AppendUint32(b, crc32.Checksum(record, castagnoli))
-	return append(b, record...)
+	return le.AppendUint32(b, crc32.Checksum(record, castagnoli))
 }
 
 // parse returns the whole records of a file and where they end. It reports false if what follows is

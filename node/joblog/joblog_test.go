@@ -102,3 +102,5 @@ func TestAProgramIsRememberedWhileItsJobHasALog(t *testing.T) {
 		t.Fatal(names, d.Program(over))
 	}
 }
+
+func frame(b, record []byte) []byte { return append(head(b, record), record...) }

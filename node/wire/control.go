@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -105,12 +106,15 @@ type JobInfo struct {
 
 // Encoded is a body of this file in CBOR. It panics on a type that cannot be
 // encoded: bodies are our own types.
-func Encoded(v any) []byte {
-	b, err := enc.Marshal(v)
-	if err != nil {
+func Encoded(v any) []byte { return AppendEncoded(nil, v) }
+
+// AppendEncoded is Encoded into the caller's buffer.
+func AppendEncoded(b []byte, v any) []byte {
+	buf := bytes.NewBuffer(b)
+	if err := enc.MarshalToBuffer(v, buf); err != nil {
 		panic(fmt.Sprintf("wire: encode %T: %v", v, err))
 	}
-	return b
+	return buf.Bytes()
 }
 
 // Decoded reads what Encoded wrote.

@@ -18,6 +18,7 @@
 package wire
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -103,7 +104,7 @@ const (
 )
 
 var (
-	enc = must(cbor.CoreDetEncOptions().EncMode())
+	enc = must(cbor.CoreDetEncOptions().UserBufferEncMode())
 	dec = must(cbor.DecOptions{MaxArrayElements: maxElements, MaxMapPairs: 1 << 16, MaxNestedLevels: 16}.DecMode())
 )
 
@@ -131,11 +132,11 @@ func frame(k Kind, body any) ([]byte, error) {
 	if b, ok := fastFrame(k, body); ok {
 		return b, nil
 	}
-	b, err := enc.Marshal(body)
-	if err != nil {
+	b := bytes.NewBuffer(append(make([]byte, 0, 128), Version, byte(k)))
+	if err := enc.MarshalToBuffer(body, b); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", body, err)
 	}
-	return append([]byte{Version, byte(k)}, b...), nil
+	return b.Bytes(), nil
 }
 
 func decode(body []byte, into any) error {

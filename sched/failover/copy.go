@@ -363,7 +363,9 @@ func (h host) Write(r *replica.Record) bool {
 
 func (h host) Snapshot() (b []byte) {
 	for e := range h.state.Snapshot() {
-		b = job.Append(b, e)
+		if b = job.Append(b, e); cap(b)-len(b) < len(b)/16 {
+			b = slices.Grow(b, len(b)) // append grows by a quarter, and would copy everything five times
+		}
 	}
 	return b
 }

@@ -16,7 +16,7 @@ const (
 	batchBytes   = 256 << 10              // a batch of this size does not wait for the one before
 	pieceBytes   = 512 << 10              // in one message, about
 	flightBytes  = 4 << 20                // on the way to one follower
-	compactBytes = 4 << 20                // a shorter log is not worth a snapshot
+	compactBytes = 16 << 20               // a shorter log is not worth a snapshot
 	maxPending   = 1 << 30                // bytes not committed; an owner with more resigns
 	heldBytes    = 256                    // what a held answer counts toward that
 	maxSnapshot  = 4 << 30                // a follower refuses a larger one
