@@ -9,6 +9,7 @@ from waiting import DEADLINE, eventually
 import raygo
 from raygo.cluster_utils import Cluster
 from raygo.util import state
+from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 
 def test_a_result_is_made_again_after_its_peer_was_removed(no_session):
@@ -44,6 +45,20 @@ def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
         raygo.shutdown()
         cluster.connect()
         assert eventually(lambda: state.get_task(waits).error_message).startswith("Job finishes before this task")
+
+
+def test_an_affinity_to_a_peer_that_is_gone_is_explained(no_session):
+    with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
+        node = cluster.add_node(num_cpus=1)
+        there = raygo.remote(scheduling_strategy=NodeAffinitySchedulingStrategy(node.node_id, False))(lambda: 1)
+        assert raygo.get(there.remote(), timeout=DEADLINE) == 1
+        waits = there.options(num_cpus=2).remote()
+        eventually(lambda: state.get_task(waits))
+        cluster.remove_node(node)
+        with pytest.raises(raygo.exceptions.TaskUnschedulableError, match=r"is gone.*Use soft=True"):
+            raygo.get(waits, timeout=DEADLINE)
+        with pytest.raises(raygo.exceptions.TaskUnschedulableError, match=r"is not there.*Use soft=True"):
+            raygo.get(there.remote(), timeout=DEADLINE)
 
 
 def test_small_results_can_be_made_to_stay_at_their_peer(no_session):

@@ -113,7 +113,11 @@ def of_object(id: bytes, data: bytes) -> RayError:
 
 
 def explained(cls: type[RayError] | None, message: str) -> str:
-    """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it."""
+    """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it.
+
+    Two cases have no code of their own, so they go by the peer's words. test_failures.py and test_cluster_utils.py
+    check those against real peers.
+    """
     if cls is exceptions.NodeDiedError:
         return f"Task failed because the node it was running on is dead or unavailable: {message}"
     if cls is exceptions.TaskUnschedulableError and "its affinity is to peer" in message:
