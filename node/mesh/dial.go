@@ -191,6 +191,8 @@ func (m *Mesh) whyNot() string {
 func dialFailure(err error) string {
 	var other sec.ErrPeerIDMismatch
 	switch {
+	case err == nil:
+		return "it answered only after that: try again"
 	case errors.As(err, &other):
 		return fmt.Sprintf("the peer there has another ID, %s", other.Actual)
 	case errors.Is(err, unix.ECONNREFUSED):
