@@ -84,7 +84,7 @@ var allowed = map[string]struct {
 			".", "sched", "sched/msg", "sched/transcript", "objects", "objects/swarm", "gossip", "dht", "sdk/ipc",
 			"internal/beat", "internal/door", "node/cgroup", "node/host", "node/launch", "node/link", "node/machine",
 			"node/member", "node/memo", "node/python", "node/wire",
-			"node/joblog", "sched/replica",
+			"node/joblog", "node/programs", "sched/replica", "internal/lockdir",
 			"node/fetch", "node/history", "node/tracing", "node/inspect", "node/mesh", "node/output", "node/usage",
 			"internal/atomicfile", "internal/scrape",
 		},
@@ -152,10 +152,13 @@ var allowed = map[string]struct {
 	// Files of what ran, and nothing of how.
 	"node/archive": {own: []string{".", "sdk/ipc"}},
 	"node/cgroup":  {other: []string{"golang.org/x/sys"}},
-	"node/launch":  {own: []string{".", "node/cgroup", "node/launch/cell"}, other: []string{"golang.org/x/sys"}},
+	"node/launch": {
+		own: []string{".", "internal/lockdir", "node/cgroup", "node/launch/cell"}, other: []string{"golang.org/x/sys"},
+	},
 	// It runs before a program's main, in a process of its own.
 	"node/launch/cell": {other: []string{"golang.org/x/sys"}},
-	"node/python":      {own: []string{"sdk/ipc"}},
+	"node/python":      {own: []string{"sdk/ipc", "node/launch"}},
+	"node/programs":    {own: []string{"objects", "node/launch"}},
 	"node/procs":       {own: []string{"internal/nowait"}},
 	// The page of a cluster: it asks whoever answers, a peer inside or one outside.
 	"node/dashboard": {own: []string{".", "sdk/ipc"}},
@@ -201,6 +204,7 @@ var allowed = map[string]struct {
 	},
 
 	"internal/atomicfile": {},
+	"internal/lockdir":    {other: []string{"golang.org/x/sys"}},
 	"internal/scrape":     {other: []string{"github.com/prometheus/client_golang"}},
 
 	"internal/nowait": {},

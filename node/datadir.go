@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,36 +23,16 @@ type dataDir struct {
 	private bool
 }
 
-const (
-	lockName      = "lock"
-	privatePrefix = "raygo-private-"
-)
+const lockName = "lock"
 
-// sweepPrivate removes the directories of private peers that were killed. It skips locked ones and
-// those of other users.
-func sweepPrivate(own string) {
-	dirs, err := filepath.Glob(filepath.Join(filepath.Dir(own), privatePrefix+"*"))
-	if err != nil {
-		return
-	}
-	for _, dir := range dirs {
-		f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0)
-		if err != nil {
-			continue
-		}
-		if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-			_ = os.RemoveAll(dir) // what cannot be removed is tried again by the next peer
-		}
-		_ = f.Close()
-	}
-}
+var privateDirs = lockdir.Kind{Prefix: "raygo-private-", Lock: lockName}
 
 func openDataDir(c *Config) (*dataDir, error) {
 	d := &dataDir{path: c.DataDir, private: c.Private}
 	var err error
 	switch {
 	case c.Private && c.DataDir == "":
-		d.path, err = os.MkdirTemp("", privatePrefix)
+		d.path, d.lock, err = privateDirs.Make(os.TempDir())
 	case c.DataDir == "":
 		d.path, err = defaultDataDir()
 	default: // absolute, because workers have other working directories
@@ -68,12 +49,9 @@ func openDataDir(c *Config) (*dataDir, error) {
 			c.Socket = filepath.Join(d.path, "peer.sock")
 		}
 	}
-	name := lockName
-	if private := c.Private && c.DataDir == ""; private {
-		sweepPrivate(d.path)
-		name = ".locking" // renamed once it is locked, or a sweep could remove the directory
+	if d.lock == nil {
+		d.lock, err = os.OpenFile(filepath.Join(d.path, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	}
-	d.lock, err = os.OpenFile(filepath.Join(d.path, name), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("%w: the data directory is not ours to write: %w", ErrConfig, err)
 	}
@@ -85,12 +63,6 @@ func openDataDir(c *Config) (*dataDir, error) {
 	}
 	_ = d.lock.Truncate(0)
 	_, _ = d.lock.WriteAt([]byte(fmt.Sprint(os.Getpid())), 0)
-	if name != lockName {
-		if err := os.Rename(d.lock.Name(), filepath.Join(d.path, lockName)); err != nil {
-			d.close()
-			return nil, fmt.Errorf("name the data directory's lock: %w", err)
-		}
-	}
 	for _, sub := range []string{"keys", "tmp", "logs", "programs"} {
 		if err := os.MkdirAll(filepath.Join(d.path, sub), 0o700); err != nil {
 			d.close()
@@ -115,8 +87,6 @@ func defaultDataDir() (string, error) {
 const keysDir = "keys"
 
 func (d *dataDir) keys() string { return filepath.Join(d.path, keysDir) }
-
-func (d *dataDir) programs() string { return filepath.Join(d.path, "programs") }
 
 func (d *dataDir) spill(configured string) (string, error) {
 	switch configured {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -119,7 +117,7 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 			j.Binary, j.id, errForGood, platform, j.Platforms, platform)
 	}
 	if name := n.jobLogs.dir.Program(j.id); name != "" {
-		if prog, err := keptProgram(filepath.Join(n.dir.programs(), name), name); err == nil {
+		if prog, err := n.programs.Open(name); err == nil {
 			return prog, name, nil
 		}
 	}
@@ -135,27 +133,18 @@ func (j *job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 		return nil, "", fmt.Errorf("the program of job %s is called %q: %w", j.id, a.CID, err)
 	}
 	name := c.String()
-	path := filepath.Join(n.dir.programs(), name)
-	if prog, err := keptProgram(path, name); err == nil {
-		n.usedProgram(name)
+	if prog, err := n.programs.Open(name); err == nil {
+		n.programs.Used(name)
 		return prog, name, nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		n.log.Warn("a kept program is fetched anew", "job", j.id, "err", err)
 	}
-	_, err = n.mesh.Swarm.Fetch(ctx, swarm.Want{
-		CID: c, Size: a.Size, Maker: from, Priority: swarm.ForArguments,
-		Holders: func() []string { return []string{from} },
-		Find:    func(ctx context.Context) []string { return n.mesh.Providers(ctx, c) },
-	})
-	if err != nil {
+	if err := n.fetcher.Program(ctx, c, a.Size, from); err != nil {
 		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.id, err)
 	}
-	prog, err := launch.OpenFile(path)
+	prog, err := launch.OpenFile(n.programs.File(name))
 	if err == nil {
-		n.usedProgram(name)
-		if err := n.mesh.DHT.Provide(c); err != nil {
-			n.log.Debug("announce a program", "cid", c, "err", err)
-		}
+		n.programs.Used(name)
 	}
 	return prog, name, err
 }
@@ -195,7 +184,7 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	}
 	if j == nil || j.guest && j.cid.Load() == nil {
 		name := n.jobLogs.dir.Program(q.Job)
-		if st, err := os.Stat(filepath.Join(n.dir.programs(), name)); err == nil && name != "" &&
+		if st, err := os.Stat(n.programs.File(name)); err == nil && name != "" &&
 			q.Platform == platform {
 			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 		}
@@ -217,7 +206,7 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
 	}
-	st, err := os.Stat(filepath.Join(n.dir.programs(), name))
+	st, err := os.Stat(n.programs.File(name))
 	if err != nil {
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is not kept any more: %v", q.Job, err)
 	}

@@ -141,7 +141,7 @@ func (l *jobLogs) noteProgram(id raygo.JobID, name string) {
 	if l.dir == nil || name == "" {
 		return
 	}
-	if err := l.dir.SetProgram(id, filepath.Join(l.n.dir.programs(), name)); err != nil {
+	if err := l.dir.SetProgram(id, l.n.programs.File(name)); err != nil {
 		l.n.log.Warn("note the program of a detached job", "job", id, "err", err)
 	}
 }

@@ -33,7 +33,7 @@ func (n *Node) openMesh(key crypto.PrivKey, known *mesh.Known) (err error) {
 	cfg := mesh.Config{
 		Dir: n.dir.path, Membership: n.membership, Known: known, Bootstrap: c.Bootstrap,
 		Client: c.Client, KeepPort: len(c.Listen) == 0 && !c.Private && !c.Client,
-		RequireIsolation: c.RequireIsolation, Store: n.store, Programs: n.dir.programs(),
+		RequireIsolation: c.RequireIsolation, Store: n.store, Programs: n.programs.Path,
 		Handler: meshHandler{n}, Registerer: n.metrics.registry, Logger: n.log,
 		Host: host.Config{
 			Key: key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,

@@ -19,6 +19,7 @@ import (
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/programs"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
@@ -45,6 +46,7 @@ type Node struct {
 	res      msg.Resources
 	store    *objects.Store
 	launcher *launch.Launcher
+	programs programs.Dir
 	pythons  []python.Interpreter
 	packages *python.Cache
 	socket   socket

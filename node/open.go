@@ -22,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/programs"
 	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
@@ -113,6 +114,10 @@ func (n *Node) open() (err error) {
 	})
 	if err != nil {
 		return err
+	}
+	n.programs = programs.Dir{
+		Path: filepath.Join(n.dir.path, "programs"), Logger: n.log,
+		Needed: func(now time.Time) ([]string, error) { return n.jobLogs.dir.Programs(now) }, // Run opens them
 	}
 	n.timer, n.lateTimer = time.NewTimer(time.Hour), time.NewTimer(time.Hour)
 	n.metrics = newMetrics(n)

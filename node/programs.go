@@ -3,16 +3,11 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/objects"
 )
 
 // keepAfter is how long the copy of a program waits if nobody needs it. Hashing a binary costs more CPU
@@ -42,14 +37,14 @@ func (j *job) keepProgram() {
 		if !n.dir.private { // the job can be replayed after a restart, so a stop waits for the copy
 			ctx = context.WithoutCancel(ctx)
 		}
-		id, _, err := held.Keep(ctx, n.dir.programs(), programID)
+		id, err := n.programs.Keep(ctx, held)
 		switch {
 		case err == nil:
 			if j.Detached {
 				n.jobLogs.noteProgram(j.id, id)
 			}
 			j.cid.Store(&id)
-			n.usedProgram(id)
+			n.programs.Used(id)
 		case ctx.Err() == nil:
 			n.log.Warn("keep the program for replay", "err", err)
 		}
@@ -88,7 +83,7 @@ func (j *job) keepBuilds() {
 			n.log.Warn("open a build of the program", "platform", platform, "err", err)
 			continue
 		}
-		id, _, err := prog.Keep(n.ctx, n.dir.programs(), programID)
+		id, err := n.programs.Keep(n.ctx, prog)
 		if err != nil && n.ctx.Err() == nil {
 			n.log.Warn("keep a build of the program", "platform", platform, "err", err)
 		}
@@ -128,36 +123,9 @@ func (c commands) programOf(ctx context.Context, id raygo.JobID) (path, cid stri
 	if cid == "" {
 		return "", ""
 	}
-	path = filepath.Join(n.dir.programs(), cid)
+	path = n.programs.File(cid)
 	if _, err := os.Stat(path); err != nil {
 		return "", ""
 	}
 	return path, cid
-}
-
-// keptProgram opens a kept program and checks it against its CID. It removes a damaged one.
-func keptProgram(path, name string) (*launch.Program, error) {
-	prog, err := launch.OpenFile(path)
-	if err != nil {
-		return nil, err
-	}
-	id, err := prog.ID(programID)
-	if err == nil && id == name {
-		return prog, nil
-	}
-	_ = prog.Close()
-	if err != nil {
-		return nil, err
-	}
-	return nil, errors.Join(fmt.Errorf("kept program %s has other bytes than its name says: %w",
-		path, objects.ErrCorrupt), os.Remove(path))
-}
-
-// programID is a program's CID in text.
-func programID(r io.ReaderAt, size int64) (string, error) {
-	id, err := objects.CIDOf(r, size)
-	if err != nil {
-		return "", fmt.Errorf("hash a program: %w", err)
-	}
-	return id.String(), nil
 }

@@ -13,10 +13,6 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// envProgram starts the processes of a Python job. It finds a command with the worker's own $PATH
-// and rights, and runs scripts too.
-const envProgram = "/usr/bin/env"
-
 // pythonJob is what a peer keeps of a job with Python code, once the job needs a worker.
 type pythonJob struct {
 	python.Job
@@ -92,7 +88,7 @@ func (j *job) endPython() {
 }
 
 // launchWorker starts the process of a worker. For a job with Python code spec.Program is the
-// bundle, and what to execute is found here.
+// bundle.
 func (j *job) launchWorker(spec launch.Spec) (*launch.Process, error) {
 	n := j.n
 	if j.python == nil {
@@ -107,55 +103,5 @@ func (j *job) launchWorker(spec launch.Spec) (*launch.Process, error) {
 	}
 	defer py.starting.Done()
 	defer spec.Program.Close()
-	var err error
-	if spec.Show, err = py.Needs(); err != nil {
-		return nil, err
-	}
-	visit, err := n.launcher.Visit(py.over, spec)
-	if err != nil {
-		return nil, err
-	}
-	defer visit.Leave()
-	room := pythonRoom{visit, n, spec}
-	c, err := py.Worker(py.over, room, spec.Program, spec.Dir, spec.Env)
-	if err != nil {
-		return nil, err
-	}
-	return room.start(py.over, c)
+	return py.Start(py.over, n.launcher, spec)
 }
-
-// pythonRoom is a job's room as package python uses it.
-type pythonRoom struct {
-	*launch.Visit
-	n    *Node
-	spec launch.Spec
-}
-
-func (r pythonRoom) start(ctx context.Context, c *python.Command) (*launch.Process, error) {
-	env, err := launch.OpenFile(envProgram)
-	if err != nil {
-		return nil, err
-	}
-	defer env.Close()
-	s := r.spec
-	s.Program, s.Name, s.Args, s.Dir, s.Adjust = env, "env", c.Args, c.Dir, c.Adjust
-	return r.n.launcher.Start(ctx, s)
-}
-
-// Run implements python.Room.
-func (r pythonRoom) Run(ctx context.Context, c *python.Command) error {
-	r.spec.Memory, r.spec.Output = 0, func(bool, []byte) {} // both are meant for tasks
-	p, err := r.start(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer p.Conn().Close()
-	defer context.AfterFunc(ctx, p.Kill)()
-	if exit := p.Exit(); exit.Code != 0 {
-		return errors.New(exit.Report())
-	}
-	return nil
-}
-
-// Say implements python.Room.
-func (r pythonRoom) Say(text string) { r.spec.Output(true, []byte(text)) }

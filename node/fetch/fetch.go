@@ -1,6 +1,6 @@
 // Package fetch owns getting stored objects into this peer's memory: a task's arguments, a value
 // that a program asked for, a copy that the owner wants here. It reads them back from disk or brings
-// them from their holders, and tells the core how that ended.
+// them from their holders, and tells the core how that ended. It also brings other peers' programs.
 //
 // A task's arguments are pinned all together or not at all, so no two tasks evict each other's by
 // turns. The core, not this package, decides what happens when no holder has an object.
@@ -13,9 +13,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/ipfs/go-cid"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -63,3 +66,20 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 }
 
 func (f *Fetcher) do(ev msg.Event) { f.Loop.Turn(func() { f.Loop.Step(ev) }) }
+
+// Program brings a program into the directory of programs, from a peer or from other holders. Then
+// it announces that the program is here.
+func (f *Fetcher) Program(ctx context.Context, c cid.Cid, size uint64, from string) error {
+	_, err := f.Mesh.Swarm.Fetch(ctx, swarm.Want{
+		CID: c, Size: size, Maker: from, Priority: swarm.ForArguments,
+		Holders: func() []string { return []string{from} },
+		Find:    func(ctx context.Context) []string { return f.Mesh.Providers(ctx, c) },
+	})
+	if err != nil {
+		return err
+	}
+	if err := f.Mesh.DHT.Provide(c); err != nil {
+		f.Logger.Debug("announce a program", "cid", c, "err", err)
+	}
+	return nil
+}

@@ -56,7 +56,7 @@ func New(cfg Config) (*Launcher, error) {
 		cfg: cfg, log: cfg.Logger, report: probe(context.Background(), cfg.MaxTier), rooms: map[raygo.JobID]*room{},
 		taken: make(chan struct{}, 1),
 	}
-	sweep(cfg.TempDir)
+	workerDirs.Sweep(cfg.TempDir)
 	parent, mode := cfg.TempDir, fs.FileMode(0o700)
 	if l.report.Tier == TierUser {
 		var err error

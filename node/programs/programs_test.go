@@ -1,4 +1,4 @@
-package node
+package programs
 
 import (
 	"bytes"
@@ -35,7 +35,7 @@ func TestKeptProgramsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := prunePrograms(dir, now); err != nil {
+	if err := prune(dir, now); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(dir)
@@ -51,14 +51,15 @@ func TestASpoiltProgramIsNotRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), name)
-	if _, err := keptProgram(path, name); !errors.Is(err, fs.ErrNotExist) {
+	d := &Dir{Path: t.TempDir()}
+	path := d.File(name)
+	if _, err := d.Open(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("there is none: %v", err)
 	}
 	if err := os.WriteFile(path, good, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	prog, err := keptProgram(path, name)
+	prog, err := d.Open(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func TestASpoiltProgramIsNotRun(t *testing.T) {
 	if err := os.WriteFile(path, good, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := keptProgram(path, name); !errors.Is(err, objects.ErrCorrupt) {
+	if _, err := d.Open(name); !errors.Is(err, objects.ErrCorrupt) {
 		t.Fatalf("spoilt: %v", err)
 	}
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {

@@ -1,0 +1,58 @@
+// Package lockdir owns temporary directories that do not pile up when their process is killed. A
+// lock shows that a directory is in use, and the next process removes those without one.
+package lockdir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// Kind names the directories of one use.
+type Kind struct {
+	Prefix string // of a directory's name
+	Lock   string // the name of the lock file in it
+}
+
+// Make sweeps parent and makes a directory there, with mode 0700. It is in use until lock is closed.
+func (k Kind) Make(parent string) (path string, lock *os.File, err error) {
+	k.Sweep(parent)
+	if path, err = os.MkdirTemp(parent, k.Prefix); err != nil {
+		return "", nil, err
+	}
+	// Lock the file before giving it its name, or another's sweep could remove the directory.
+	early := filepath.Join(path, ".locking")
+	if lock, err = os.OpenFile(early, os.O_CREATE|os.O_RDWR, 0o600); err == nil {
+		if err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
+			err = os.Rename(early, filepath.Join(path, k.Lock))
+		}
+	}
+	if err != nil {
+		_ = lock.Close()
+		return "", nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), os.RemoveAll(path))
+	}
+	return path, lock, nil
+}
+
+// Sweep removes directories of processes that are gone. Those of other users and
+// those in use stay.
+func (k Kind) Sweep(parent string) {
+	dirs, err := filepath.Glob(filepath.Join(parent, k.Prefix+"*"))
+	if err != nil {
+		return
+	}
+	for _, dir := range dirs {
+		// Anybody may have made this file, so do not follow links or block.
+		f, err := os.OpenFile(filepath.Join(dir, k.Lock), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+		if err != nil {
+			continue
+		}
+		if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+			_ = os.RemoveAll(dir) // what cannot be removed is tried again by the next sweep
+		}
+		_ = f.Close()
+	}
+}

@@ -1,0 +1,117 @@
+// Package programs owns the directory of programs that a peer keeps for replays, for other peers and
+// for detached jobs. Each file is named by the CID of its bytes.
+package programs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/objects"
+)
+
+// maxPrograms bounds the programs kept for replay and for other peers. The oldest go first.
+const maxPrograms = 64
+
+// fetchLeft is the age at which a half-fetched program counts as abandoned.
+const fetchLeft = time.Hour
+
+// Dir is the directory. It is safe for concurrent use.
+type Dir struct {
+	Path string
+	// Needed names the programs that must stay, however old they are.
+	Needed func(now time.Time) ([]string, error)
+	Logger *slog.Logger
+}
+
+// File is where a program is, if it is kept.
+func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
+
+// Keep copies a program into the directory, unless it is there, and returns its name.
+func (d *Dir) Keep(ctx context.Context, p *launch.Program) (string, error) {
+	name, _, err := p.Keep(ctx, d.Path, programID)
+	return name, err
+}
+
+// Open opens a kept program and checks it against its CID. It removes a damaged one.
+func (d *Dir) Open(name string) (*launch.Program, error) {
+	path := d.File(name)
+	prog, err := launch.OpenFile(path)
+	if err != nil {
+		return nil, err
+	}
+	id, err := prog.ID(programID)
+	if err == nil && id == name {
+		return prog, nil
+	}
+	_ = prog.Close()
+	if err != nil {
+		return nil, err
+	}
+	return nil, errors.Join(fmt.Errorf("kept program %s has other bytes than its name says: %w",
+		path, objects.ErrCorrupt), os.Remove(path))
+}
+
+// programID is a program's CID in text.
+func programID(r io.ReaderAt, size int64) (string, error) {
+	id, err := objects.CIDOf(r, size)
+	if err != nil {
+		return "", fmt.Errorf("hash a program: %w", err)
+	}
+	return id.String(), nil
+}
+
+// prune removes the least recently used programs. A running job is not harmed: this peer
+// holds its program open, and others can fetch it again.
+func prune(dir string, now time.Time, needed ...string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var kept []fs.FileInfo
+	for _, e := range entries {
+		info, err := e.Info()
+		switch {
+		case err != nil || !info.Mode().IsRegular(): // removed meanwhile, or not a program
+		case slices.Contains(needed, e.Name()): // by a detached job, after a restart too
+		case !strings.HasPrefix(e.Name(), "."):
+			kept = append(kept, info)
+		case now.Sub(info.ModTime()) > fetchLeft:
+			_ = os.Remove(filepath.Join(dir, e.Name())) // tried again by the next peer
+		}
+	}
+	slices.SortFunc(kept, func(a, b fs.FileInfo) int {
+		return cmp.Compare(b.ModTime().UnixNano(), a.ModTime().UnixNano())
+	})
+	for _, old := range kept[min(len(kept), maxPrograms):] {
+		if err := os.Remove(filepath.Join(dir, old.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Used notes that a kept program is used now, and makes room.
+func (d *Dir) Used(name string) {
+	now := time.Now()
+	if err := os.Chtimes(d.File(name), now, now); err != nil {
+		d.Logger.Debug("note that a program is used", "program", name, "err", err)
+	}
+	needed, err := d.Needed(now)
+	if err == nil {
+		err = prune(d.Path, now, needed...)
+	}
+	if err != nil {
+		d.Logger.Warn("remove old programs", "err", err)
+	}
+}

@@ -1,0 +1,68 @@
+package python
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raygo/raygo/node/launch"
+)
+
+// envProgram starts the processes of a Python job. It finds a command with the worker's own $PATH
+// and rights, and runs scripts too.
+const envProgram = "/usr/bin/env"
+
+// Start starts a worker of the job. spec.Program is the bundle. It waits while packages are
+// installed.
+func (j *Job) Start(ctx context.Context, l *launch.Launcher, spec launch.Spec) (*launch.Process, error) {
+	var err error
+	if spec.Show, err = j.Needs(); err != nil {
+		return nil, err
+	}
+	visit, err := l.Visit(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	defer visit.Leave()
+	room := launchRoom{visit, l, spec}
+	c, err := j.Worker(ctx, room, spec.Program, spec.Dir, spec.Env)
+	if err != nil {
+		return nil, err
+	}
+	return room.start(ctx, c)
+}
+
+// launchRoom is the Room that a launcher gives a job.
+type launchRoom struct {
+	*launch.Visit
+	l    *launch.Launcher
+	spec launch.Spec
+}
+
+func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, error) {
+	env, err := launch.OpenFile(envProgram)
+	if err != nil {
+		return nil, err
+	}
+	defer env.Close()
+	s := r.spec
+	s.Program, s.Name, s.Args, s.Dir, s.Adjust = env, "env", c.Args, c.Dir, c.Adjust
+	return r.l.Start(ctx, s)
+}
+
+// Run implements Room.
+func (r launchRoom) Run(ctx context.Context, c *Command) error {
+	r.spec.Memory, r.spec.Output = 0, func(bool, []byte) {} // both are meant for tasks
+	p, err := r.start(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer p.Conn().Close()
+	defer context.AfterFunc(ctx, p.Kill)()
+	if exit := p.Exit(); exit.Code != 0 {
+		return errors.New(exit.Report())
+	}
+	return nil
+}
+
+// Say implements Room.
+func (r launchRoom) Say(text string) { r.spec.Output(true, []byte(text)) }
