@@ -103,8 +103,11 @@ func (cl *Class) Close() {
 func (cl *Class) Unschedulable() *raygo.Failure {
 	switch {
 	case !cl.Refused():
-	case cl.never || cl.affineToNobody():
+	case cl.never:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)
+	case cl.affineToNobody():
+		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is not there",
+			cl.opts.Strategy.Peer)
 	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
 		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, and %s", cl.pl.cfg.Self, cl.refused)
 	case cl.pl.cfg.Alone:
