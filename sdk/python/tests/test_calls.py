@@ -2,6 +2,7 @@ import asyncio
 import multiprocessing
 import os
 import random
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -154,6 +155,17 @@ def test_a_loop_of_waits_never_changes_a_list_that_is_kept(session, tmp_path, se
     assert all(list(items) == then for items, then in kept)
     (tmp_path / "go").touch()
     raygo.get(late)
+
+
+@pytest.mark.parametrize("wrap", [lambda large: large, lambda large: [raygo.put(large)]], ids=["large", "nested"])
+def test_what_wait_leaves_does_not_hold_a_ready_ref_that_takes_room(session, wrap):
+    ref = raygo.put(wrap(bytes(1 << 20)))
+    raygo.get(ref)
+    holders = sys.getrefcount(ref)
+    _, rest = raygo.wait([raygo.put(0), ref, *map(raygo.put, range(100))])
+    rest = raygo.wait(rest)[1]
+    now = sys.getrefcount(ref)
+    assert (now, len(rest)) == (holders, 100)
 
 
 def test_the_callback_of_a_future_may_call_get(session, tmp_path):

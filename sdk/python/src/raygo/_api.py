@@ -101,7 +101,7 @@ def _references_of_a_local() -> int:
     return getrefcount(local)
 
 
-_UNSHARED = _references_of_a_local()  # it differs between Pythons
+_UNSHARED = min(_references_of_a_local(), 2)  # 1 from Python 3.14 on; a debugger may add one
 _LONG = 64  # items from which a list is worth using again
 _pop = list.pop  # does not count as a change
 
@@ -148,7 +148,8 @@ def wait(
         value = first._entry.value if type(first) is ObjectRef else None
     else:
         return _take(rest, found), rest
-    if value and value[0] == _wire.INLINE and size > _LONG:  # `before` holds this ref for one more round
+    # `before` holds this ref for one more round, so its value must be small and without IDs of other objects.
+    if size > _LONG and value and value[0] == _wire.INLINE and value[2].find(session.job_id) < 0:
         rest.before, rest.taken = given, at
     return [_pop(rest, at)], rest
 
