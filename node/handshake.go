@@ -147,7 +147,7 @@ func (p *proc) welcome() error {
 	}
 	var arena *os.File
 	if j := p.job; j != nil {
-		arena, w.ArenaSize, w.ViewBudget = j.arena, j.arenaSize, uint64(n.store.Usage().Limit)/4
+		arena, w.ArenaSize, w.ViewBudget = j.arena, j.arenaSize, uint64(n.cfg.ObjectStoreMemory)/4
 		w.Job, w.Detached = j.id, j.Detached
 	}
 	if p.self != nil {

@@ -69,6 +69,7 @@ func (j *job) owner() string {
 // discard releases the job's resources.
 func (j *job) discard() {
 	n := j.n
+	j.wantProgram() // the file can be overwritten once nothing runs it
 	n.store.CloseJob(j.id)
 	j.endPython()
 	if n.launcher != nil {
@@ -178,9 +179,7 @@ func (n *Node) jobDone(e *msg.JobDone) {
 		n.book.JobEnded(row)
 		n.book.JobChanged(id, row)
 	}
-	if j.ended = true; j.keepNow != nil {
-		j.keepNow() // the file can be overwritten once nothing runs it
-	}
+	j.ended = true
 	delete(n.jobs, id)
 	n.book.Left(id)
 	for _, cl := range j.classes {

@@ -89,6 +89,7 @@ func (n *Node) open() (err error) {
 	if n.store, err = objects.Open(sc); err != nil {
 		return fmt.Errorf("open the object store: %w", err)
 	}
+	n.cfg.ObjectStoreMemory = n.store.Usage().Limit // the store chooses the default
 	if n.cfg.Simulation == nil {
 		n.launcher, err = launch.New(launch.Config{
 			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(),
@@ -107,7 +108,7 @@ func (n *Node) open() (err error) {
 	err = n.newCore(sched.Config{
 		Self: n.id, Seed: uint64(n.tag), Resources: n.res, Labels: n.cfg.Labels, Alone: n.cfg.GiveUp && n.cfg.alone(),
 		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks, NoLineage: n.cfg.NoLineage,
-		MaxArgs:    min(max(n.store.Usage().Limit/4, 64<<20), 256<<20),
+		MaxArgs:    min(max(n.cfg.ObjectStoreMemory/4, 64<<20), 256<<20),
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
 		Platform: python.Platform(platform, python.Versions(n.pythons)),

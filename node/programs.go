@@ -62,6 +62,13 @@ func (n *Node) keepWait() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(n.ctx, keepAfter)
 }
 
+// wantProgram has the program copied now, if that has not begun.
+func (j *job) wantProgram() {
+	if j.keepNow != nil {
+		j.keepNow()
+	}
+}
+
 // keepingEnded wakes those who wait for the program. A short job has ended by now, so its record
 // still lacks the CID.
 func (j *job) keepingEnded() {
@@ -94,9 +101,7 @@ func (j *job) keepBuilds() {
 
 // programName waits for the CID of a running job's program. It returns "" if there is none.
 func (j *job) programName(ctx context.Context) string {
-	if j.keepNow != nil {
-		j.keepNow()
-	}
+	j.wantProgram()
 	select {
 	case <-j.kept:
 	case <-ctx.Done():

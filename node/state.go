@@ -45,6 +45,7 @@ func (s state) Jobs() map[raygo.JobID]bool {
 
 func (s state) JobRow(v *sched.JobView) (ipc.JobRow, bool) {
 	if j := s.n.jobs[v.ID]; j != nil && j.owner() == "" {
+		j.wantProgram() // a later list has its CID
 		return j.row(v), true
 	}
 	return ipc.JobRow{}, false

@@ -116,7 +116,6 @@ func TestFastCodecRefusesWhatDoesNotFit(t *testing.T) {
 	}
 }
 
-// A type without refs pays nothing for those that have some.
 func TestOnlySlicesOfRefsAreReadAsSuch(t *testing.T) {
 	type tagged struct {
 		Ref[int]
@@ -133,6 +132,7 @@ func TestOnlySlicesOfRefsAreReadAsSuch(t *testing.T) {
 	}
 }
 
+// A type without refs pays nothing for those that have some.
 func TestTraits(t *testing.T) {
 	type plain struct {
 		A []map[string]int
