@@ -178,21 +178,21 @@ func (c *Core) route(ev msg.Event) {
 		c.unsaid.open = false
 		c.unsaid.flush()
 	default:
-		if !c.exec.Handle(ev) && !c.routeObject(ev) && !c.routeJob(ev) && !c.routePeer(ev) {
-			panic(fmt.Sprintf("sched: event of unknown type %T", ev))
+		if !c.exec.Handle(ev) && !c.detached.Handle(ev) {
+			c.routeNews(ev)
 		}
 	}
 }
 
-// routeObject handles the news of this peer's object store.
-func (c *Core) routeObject(ev msg.Event) bool {
+// routeNews handles news of this peer's object store, of jobs, and of peers.
+func (c *Core) routeNews(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Copied:
 		c.toOwner(e.Object.Job(), &msg.Holds{Objects: []raygo.ObjectID{e.Object}})
 	case *msg.Evicted:
 		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []raygo.ObjectID{e.Object}})
 	case *msg.Named:
-		c.toOwner(e.Object.Job(), &msg.NamedAs{Object: e.Object, CID: e.CID})
+		c.toOwner(e.Object.Job(), new(msg.NamedAs(*e)))
 	case *msg.ObjectLost:
 		if o := c.ownerOf(e.Object.Job()); o != nil {
 			o.Apply((*job.Damage)(e))
@@ -201,14 +201,7 @@ func (c *Core) routeObject(ev msg.Event) bool {
 		if o := c.ownerOf(e.Task.Job()); o != nil {
 			o.MemoAnswer(e)
 		}
-	default:
-		return false
-	}
-	return true
-}
 
-func (c *Core) routeJob(ev msg.Event) bool {
-	switch e := ev.(type) {
 	case *msg.JobStarted:
 		c.startJob(e)
 	case *msg.JobAttached:
@@ -227,16 +220,9 @@ func (c *Core) routeJob(ev msg.Event) bool {
 		c.detach(e.Proc)
 	case *msg.ClassDefined:
 		if j := c.liveJob(e.Job); j != nil && c.classes[e.Class] == nil {
-			j.define(msg.ClassOf{Class: e.Class, Job: e.Job, Function: e.Function, Options: e.Options, Def: e.Def})
+			j.define(msg.ClassOf(*e))
 		}
-	default:
-		return false
-	}
-	return true
-}
 
-func (c *Core) routePeer(ev msg.Event) bool {
-	switch e := ev.(type) {
 	case *msg.PeerUp:
 		c.peerUp(e)
 	case *msg.PeerDown:
@@ -246,9 +232,8 @@ func (c *Core) routePeer(ev msg.Event) bool {
 	case *msg.Drain:
 		c.drain()
 	default:
-		return c.detached.Handle(ev)
+		panic(fmt.Sprintf("sched: event of unknown type %T", ev))
 	}
-	return true
 }
 
 func (c *Core) emit(e msg.Effect) { c.step.Emit(e) }

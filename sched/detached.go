@@ -96,7 +96,8 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 		p.forget(j)
 	}
 	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
-	j.warn("this peer goes on with the job, which peer %s owned until now (term %d)", state.Owner, log.Term())
+	c.step.Warn(j.id, "this peer goes on with the job, which peer %s owned until now (term %d)",
+		state.Owner, log.Term())
 	j.session, j.log = nil, log
 	log.Proclaim()
 	j.becomeOwner(state, uint64(log.Term()), log)
@@ -126,12 +127,7 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 
-func (h failoverHost) Attempts(id raygo.JobID) (held []msg.HeldTask) {
-	for _, a := range h.c.jobs[id].run.Attempts() {
-		held = append(held, msg.HeldTask{Task: a.Task, Award: a.Award})
-	}
-	return held
-}
+func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].run.Attempts() }
 
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }
@@ -161,7 +157,7 @@ func (j detachedOwner) Lose(peer, reason string) {
 		}
 	}
 	if len(j.own.State.GivenTo(peer)) > 0 {
-		j.warn("peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere", peer, reason)
+		j.c.step.Warn(j.id, peerGone, peer, reason)
 	}
 	j.own.Lose(peer, reason)
 }

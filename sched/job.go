@@ -3,7 +3,6 @@ package sched
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -68,6 +67,10 @@ func (c *Core) ownerOf(id raygo.JobID) *owner.Owner {
 
 func (c *Core) sortedJobs() []*jobHere {
 	return slices.SortedFunc(maps.Values(c.jobs), func(a, b *jobHere) int { return bytes.Compare(a.id[:], b.id[:]) })
+}
+
+func (c *Core) ownJobs() []*jobHere {
+	return slices.DeleteFunc(c.sortedJobs(), func(j *jobHere) bool { return j.own == nil })
 }
 
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
@@ -153,10 +156,6 @@ func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	default:
 		j.owner.send(m)
 	}
-}
-
-func (j *jobHere) warn(format string, args ...any) {
-	j.c.emit(&msg.Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
 }
 
 // end ends the job here, and at its executors if this peer owns it. Tasks have a moment to clean up,

@@ -60,6 +60,8 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 }
 
+const peerGone = "peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere"
+
 // peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it.
 func (c *Core) peerDown(e *msg.PeerDown) {
 	p := c.peers[e.Peer]
@@ -85,8 +87,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 			j.end(fmt.Sprintf("its owner, peer %s, is gone: %s", p.id, e.Reason), false)
 		case j.own != nil && j.log == nil:
 			if p.opened[j.id] && !p.draining {
-				j.warn("peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere",
-					p.id, e.Reason)
+				c.step.Warn(j.id, peerGone, p.id, e.Reason)
 			}
 			j.own.Lose(p.id, e.Reason)
 		}

@@ -26,9 +26,7 @@ func (p *peer) receive(message msg.Message) {
 		p.c.placer.Leaving(p.id)
 		p.c.owners.Leaving(p.id)
 	default:
-		if !p.asOwner(m) {
-			p.asExecutor(m)
-		}
+		p.asOwner(m)
 	}
 }
 
@@ -48,8 +46,8 @@ func (p *peer) itsClass(id msg.ClassID) *executor.Class {
 	return nil
 }
 
-// asOwner takes what the peer says as the owner of a job, and reports whether the message is such.
-func (p *peer) asOwner(message msg.Message) bool {
+// asOwner takes what the peer says as the owner of a job, and passes the rest on.
+func (p *peer) asOwner(message msg.Message) {
 	switch m := message.(type) {
 	case *msg.JobOpen:
 		p.jobOpen(m)
@@ -87,9 +85,8 @@ func (p *peer) asOwner(message msg.Message) bool {
 			p.c.impostors++
 		}
 	default:
-		return false
+		p.asExecutor(m)
 	}
-	return true
 }
 
 func (p *peer) assign(m *msg.Assign) {
@@ -216,7 +213,7 @@ func (p *peer) jobOver(m *msg.JobOver) {
 	case j.own != nil && p.opened[j.id]:
 		if m.Full && !j.full[p.id] {
 			j.full[p.id] = true
-			j.warn("peer %s has as many jobs of this one open as it may: "+
+			j.c.step.Warn(j.id, "peer %s has as many jobs of this one open as it may: "+
 				"nothing of this job runs there until others of them end", p.id)
 		}
 		p.opened[j.id] = false // it is still told of the end, since it may have the job after all

@@ -29,8 +29,8 @@ func (c *Core) Jobs() (all []JobView) {
 }
 
 func (j *jobHere) view() JobView {
-	n := j.run.Counts()
-	v := JobView{ID: j.id, Pending: n.Pending, Finished: n.Finished, Failed: n.Failed, Running: n.Running}
+	v := JobView{ID: j.id}
+	v.Pending, v.Running, v.Finished, v.Failed = j.run.Counts()
 	if j.ended {
 		v.Finished, v.Failed = j.done.Finished, j.done.Failed
 	}
@@ -60,24 +60,14 @@ func WorkerStates() []string { return executor.WorkerStates() }
 // Capacity is the machine's total and free resources.
 func (c *Core) Capacity() (total, free map[string]float64) { return c.exec.Capacity() }
 
-// DemandView counts the tasks of one class that wait for a place.
-type DemandView struct {
-	Shape      map[string]float64
-	Function   string
-	Count      int
-	Infeasible string
-	Waits      string // for what, if that is not a resource
-}
-
 // Demands lists what waits for a place.
-func (c *Core) Demands() (all []DemandView) {
+func (c *Core) Demands() (all []executor.Demand) {
 	for _, d := range c.exec.Demands() {
 		cl := c.classes[d.Class]
-		v := DemandView{Shape: Shape(&cl.spec.Options), Function: cl.spec.Function, Count: d.Count, Waits: d.Waits}
-		if cl.own != nil {
-			v.Infeasible = cl.own.Place.Infeasible()
+		if d.Shape = Shape(&cl.spec.Options); cl.own != nil {
+			d.Infeasible = cl.own.Place.Infeasible()
 		}
-		all = append(all, v)
+		all = append(all, d)
 	}
 	return all
 }
@@ -109,20 +99,14 @@ type Counts struct {
 
 // Counts returns the totals.
 func (c *Core) Counts() Counts {
-	x := c.exec.Counts()
-	n := Counts{
-		Unfinished: x.Guests, Running: x.Running, OOMKills: x.OOMKills,
-		Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(),
-	}
+	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound()}
+	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, d := range c.exec.Demands() {
 		if n.Ready += d.Count; c.classes[d.Class].job.outlivesPeer() {
 			n.Yields += d.Count
 		}
 	}
-	for _, j := range c.sortedJobs() {
-		if j.own == nil {
-			continue
-		}
+	for _, j := range c.ownJobs() {
 		away := 0
 		for _, t := range j.own.State.Given() {
 			if t.At != c.cfg.Self {

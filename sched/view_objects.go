@@ -33,10 +33,7 @@ func (v *ObjectView) show(o *job.Object) {
 // during the call.
 func (c *Core) Objects(f func(*ObjectView) bool) {
 	var v ObjectView
-	for _, j := range c.sortedJobs() {
-		if j.own == nil {
-			continue
-		}
+	for _, j := range c.ownJobs() {
 		for o := range j.own.State.Objects {
 			if v.show(o); o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
 				return
@@ -90,10 +87,8 @@ func (c *Core) HoldersOf(id raygo.ObjectID) []string {
 // SoleAt counts the needed objects that would be lost with another peer, as long as somebody could
 // take them.
 func (c *Core) SoleAt(peer string) (n int) {
-	for _, j := range c.sortedJobs() {
-		if j.own != nil {
-			n += j.own.SoleAt(peer)
-		}
+	for _, j := range c.ownJobs() {
+		n += j.own.SoleAt(peer)
 	}
 	return n
 }

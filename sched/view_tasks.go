@@ -8,13 +8,12 @@ import (
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
 	"github.com/raygo/raygo/sched/place"
 )
 
 type (
 	// TaskView is an unfinished task as lists show it.
-	TaskView = owner.TaskView
+	TaskView = executor.TaskView
 	// Decision is why a task is where it is.
 	Decision = place.Decision
 	// Terms are what an estimate was made of.
@@ -23,21 +22,12 @@ type (
 	WorkerView = executor.WorkerView
 )
 
-// guestView describes an attempt that runs here for another peer.
-func (c *Core) guestView(a *executor.View) TaskView {
-	return TaskView{
-		ID: a.Task, Parent: a.Parent, Job: a.Task.Job(), Function: a.Function, Class: a.Class, Attempt: a.Attempt,
-		Depth: int(a.Depth), State: a.State, PID: a.PID, Worker: a.Worker, Foreign: true,
-		Created: a.Created, Started: a.Started, Given: a.Started, NoEvents: c.classes[a.Class].spec.Options.NoEvents,
-	}
-}
-
 // given yields the job's unfinished tasks that an executor has. They are few.
 func (j *jobHere) given(yield func(*TaskView) bool) {
 	var v TaskView
 	if j.own == nil {
 		for _, a := range j.run.Attempts() {
-			if v = j.c.guestView(&a); !yield(&v) {
+			if v, _ = j.run.Attempt(a.Task); !yield(&v) {
 				return
 			}
 		}
@@ -134,18 +124,18 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 	if j == nil {
 		return v, false
 	}
-	a, here := j.run.Attempt(id)
+	v, here := j.run.Attempt(id)
 	switch o := j.own; {
 	case o == nil && here:
-		v = c.guestView(&a)
 		v.Reason = j.run.Why(id)
 	case o != nil && o.State.Task(id) != nil:
 		v = o.View(o.State.Task(id))
 		v.Reason = o.Why(o.State.Task(id))
 	default:
-		return v, false
+		return TaskView{}, false
 	}
-	if p := c.procs[a.Proc]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
+	worker, _ := j.run.Process(id)
+	if p := c.procs[worker]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
 		v.Reason = fmt.Sprintf("it runs in process %d, and waits to make calls: "+
 			"its job has as many unfinished ones, or bytes of arguments, as it may", v.PID)
 	}

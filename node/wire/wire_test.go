@@ -112,7 +112,7 @@ func samples() map[Kind]any {
 		KindAwaits:    &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
 		KindRejoin:    &msg.Rejoin{Job: job, Term: 2, Session: 3},
 		KindInventory: &msg.Inventory{
-			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.HeldTask{{Task: task, Award: 3}}, Last: true,
+			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
 		},
 	}
 }

@@ -67,7 +67,7 @@ func (a *attempt) admit() {
 		j.x.after(0, old.abandon)
 	}
 	j.attempts[a.Task] = a
-	a.setGuest(!j.local)
+	setCounted(&a.guest, &a.class.x.guests, !j.local)
 }
 
 // abandon stops an attempt that a later one has replaced, if nobody has. It runs from a timer,
@@ -76,16 +76,6 @@ func (a *attempt) abandon() {
 	if !a.cancelled && (a.worker == nil || slices.Contains(a.worker.queue, a)) {
 		a.stop(false)
 	}
-}
-
-func (a *attempt) setGuest(guest bool) {
-	switch {
-	case guest && !a.guest:
-		a.class.x.guests++
-	case !guest && a.guest:
-		a.class.x.guests--
-	}
-	a.guest = guest
 }
 
 // give puts an attempt at the end of the worker's queue.
@@ -263,7 +253,7 @@ func (w *worker) detach(a *attempt) {
 	} else {
 		if i == 0 {
 			w.leaveClass()
-			w.setRoomless(false)
+			setCounted(&w.roomless, &w.x.roomless, false)
 		}
 		w.queue = slices.Delete(w.queue, i, i+1)
 	}
@@ -347,7 +337,7 @@ func failureOf(r *msg.TaskResult) msg.Value {
 
 func (a *attempt) forget() {
 	a.over = true
-	a.setGuest(false)
+	setCounted(&a.guest, &a.class.x.guests, false)
 	a.class.queue.Remove(&a.ticket)
 	delete(a.class.job.attempts, a.Task)
 }

@@ -42,19 +42,9 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 
 func (w *worker) block(roomless bool) {
 	w.leaveClass()
-	w.x.led.lend(&w.queue[0].grant)
+	w.x.led.lend(&w.queue[0].class.demand, &w.queue[0].grant)
 	w.state = blocked
-	w.setRoomless(roomless)
-}
-
-func (w *worker) setRoomless(roomless bool) {
-	switch {
-	case roomless && !w.roomless:
-		w.x.roomless++
-	case !roomless && w.roomless:
-		w.x.roomless--
-	}
-	w.roomless = roomless
+	setCounted(&w.roomless, &w.x.roomless, roomless)
 }
 
 func (x *Executor) unblocked(e *msg.Unblocked) {
@@ -76,7 +66,7 @@ func (x *Executor) resumeBlocked() {
 			return
 		}
 		w.state, w.noAhead = busy, true
-		w.setRoomless(false)
+		setCounted(&w.roomless, &w.x.roomless, false)
 		a.class.workers = append(a.class.workers, w)
 		if a.state == raygo.PendingArgsFetch {
 			w.execute(a)

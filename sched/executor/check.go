@@ -15,9 +15,9 @@ func (x *Executor) Check() error { return cmp.Or(x.checkLedger(), x.checkWorkers
 // checkLedger is law 3: what is free and what is held add up to the totals.
 func (x *Executor) checkLedger() error {
 	l := *x.led
-	l.gpuFree, l.customFree = slices.Clone(l.gpuFree), slices.Clone(l.customFree)
+	l.gpuFree, l.free = slices.Clone(l.gpuFree), slices.Clone(l.free)
 	negative := func(q raygo.Quantity) bool { return q < 0 }
-	if l.free.cpu < 0 || l.free.memory < 0 || slices.ContainsFunc(slices.Concat(l.gpuFree, l.customFree), negative) {
+	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), negative) {
 		return fmt.Errorf("more is held than there is: %+v", l)
 	}
 	back := func(cl *Class, slots ...grant) {
@@ -40,7 +40,7 @@ func (x *Executor) checkLedger() error {
 		}
 	}
 	partial := func(q raygo.Quantity) bool { return q != raygo.Unit }
-	if l.free != l.total || !slices.Equal(l.customFree, l.customTotal) || slices.ContainsFunc(l.gpuFree, partial) {
+	if !slices.Equal(l.free, l.total) || slices.ContainsFunc(l.gpuFree, partial) {
 		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", l)
 	}
 	return nil

@@ -164,3 +164,14 @@ func without[T comparable](s []T, v T) []T {
 	}
 	return s
 }
+
+// setCounted sets or clears one of the flags that n counts.
+func setCounted(flag *bool, n *int, on bool) {
+	switch {
+	case on && !*flag:
+		*n++
+	case !on && *flag:
+		*n--
+	}
+	*flag = on
+}

@@ -54,7 +54,7 @@ func (j *Job) SetOwner(owner string) {
 		}
 	}
 	for _, a := range j.sorted() {
-		a.setGuest(!j.local)
+		setCounted(&a.guest, &a.class.x.guests, !j.local)
 	}
 }
 
@@ -136,10 +136,6 @@ func (j *Job) Credit(m *msg.CreditTask) {
 func (j *Job) sorted() []*attempt {
 	byID := func(a, b *attempt) int { return slices.Compare(a.Task[:], b.Task[:]) }
 	return slices.SortedFunc(maps.Values(j.attempts), byID)
-}
-
-func (j *Job) warn(format string, args ...any) {
-	j.x.step.Emit(&msg.Warn{Job: j.id, Text: fmt.Sprintf(format, args...)})
 }
 
 func (j *Job) hint(format string, args ...any) {

@@ -102,12 +102,12 @@ func (cl *Class) Bid() msg.Bid {
 			b.Warm++
 		}
 	}
-	used := x.led.total.cpu - x.led.free.cpu
+	used := x.led.total[cpu] - x.led.free[cpu]
 	for _, o := range x.leased {
 		used -= o.demand.cpu * raygo.Quantity(len(o.lease))
 	}
 	if used > 0 {
-		b.Used = float64(used) / float64(x.led.total.cpu)
+		b.Used = float64(used) / float64(x.led.total[cpu])
 	}
 	return b
 }
@@ -237,7 +237,7 @@ func (cl *Class) mayLease() bool {
 // freeSlot makes a lease of a slot whose task ended, or gives it back to the ledger.
 func (cl *Class) freeSlot(g *grant) {
 	x := cl.x
-	if !g.held || g.cpu != cl.demand.cpu || !cl.mayLease() {
+	if !g.held || g.lent > 0 || !cl.mayLease() {
 		x.led.give(&cl.demand, g)
 		return
 	}

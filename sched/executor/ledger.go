@@ -10,13 +10,19 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// demand is what a class asks for, with custom resources as indices of the
-// ledger so that admission touches no map.
+// The ledger numbers its resources, so that admission touches no map. Custom ones follow these, by
+// name. GPUs are apart, because it matters which ones a task has.
+const (
+	cpu    = iota
+	memory // in bytes
+	custom
+)
+
+// demand is what a class asks for.
 type demand struct {
 	cpu, gpu raygo.Quantity
-	memory   int64
-	custom   []amount
-	missing  string // a custom resource that this machine does not have
+	amounts  []amount // all but GPUs, and none that is zero
+	missing  string   // a custom resource that this machine does not have
 }
 
 type amount struct {
@@ -27,53 +33,41 @@ type amount struct {
 // grant is what a task holds. CPU can be given back while the task blocks.
 type grant struct {
 	held bool
-	cpu  raygo.Quantity // 0 while given back
+	lent raygo.Quantity // CPU that is given back
 	gpus []int          // indices of the GPUs held, each by min(gpu, 1)
 }
 
 // ledger counts what is free. Law 3: free + held = total, exactly, for every
 // resource at every moment.
 type ledger struct {
-	total, free struct {
-		cpu    raygo.Quantity
-		memory int64
-	}
+	names       []string
+	total, free []raygo.Quantity
 	gpuIDs      []string
 	gpuFree     []raygo.Quantity
-	names       []string
-	customTotal []raygo.Quantity
-	customFree  []raygo.Quantity
 }
 
 func newLedger(r msg.Resources) *ledger {
-	l := &ledger{gpuIDs: r.GPUIDs}
-	l.total.cpu, l.total.memory = r.CPU, r.Memory
-	l.free = l.total
-	for range r.GPUIDs {
-		l.gpuFree = append(l.gpuFree, raygo.Unit)
+	l := &ledger{
+		names: []string{raygo.CPU, raygo.Memory}, total: []raygo.Quantity{r.CPU, raygo.Quantity(r.Memory)},
+		gpuIDs: r.GPUIDs, gpuFree: slices.Repeat([]raygo.Quantity{raygo.Unit}, len(r.GPUIDs)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Custom)) {
-		l.names = append(l.names, name)
-		l.customTotal = append(l.customTotal, r.Custom[name])
+		l.names, l.total = append(l.names, name), append(l.total, r.Custom[name])
 	}
-	l.customFree = slices.Clone(l.customTotal)
+	l.free = slices.Clone(l.total)
 	return l
 }
 
 func (l *ledger) demandOf(o *raygo.Options) demand {
-	d := demand{cpu: o.CPU, gpu: o.GPU, memory: o.Memory}
+	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, raygo.Quantity(o.Memory)}}}
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
-		q := o.Custom[name]
-		if q == 0 {
-			continue
+		if i, ok := slices.BinarySearch(l.names[custom:], name); ok {
+			d.amounts = append(d.amounts, amount{custom + i, o.Custom[name]})
+		} else if o.Custom[name] != 0 {
+			d.missing = fmt.Sprintf("resource %q %s of 0", name, o.Custom[name])
 		}
-		i, ok := slices.BinarySearch(l.names, name)
-		if !ok {
-			d.missing = fmt.Sprintf("resource %q %s of 0", name, q)
-			continue
-		}
-		d.custom = append(d.custom, amount{i, q})
 	}
+	d.amounts = slices.DeleteFunc(d.amounts, func(a amount) bool { return a.q == 0 })
 	return d
 }
 
@@ -83,19 +77,13 @@ func (l *ledger) impossible(d *demand) string {
 	if d.missing != "" {
 		why = append(why, d.missing)
 	}
-	if d.cpu > l.total.cpu {
-		why = append(why, fmt.Sprintf("CPU %s of %s", d.cpu, l.total.cpu))
+	for _, a := range d.amounts {
+		if name, has := l.names[a.index], l.total[a.index]; a.q > has {
+			why = append(why, fmt.Sprintf("%s %s of %s", name, msg.Amount(name, a.q), msg.Amount(name, has)))
+		}
 	}
 	if d.gpu > raygo.Unit*raygo.Quantity(len(l.gpuIDs)) {
 		why = append(why, fmt.Sprintf("GPU %s of %d", d.gpu, len(l.gpuIDs)))
-	}
-	if d.memory > l.total.memory {
-		why = append(why, fmt.Sprintf("memory %s of %s", raygo.SizeText(d.memory), raygo.SizeText(l.total.memory)))
-	}
-	for _, a := range d.custom {
-		if a.q > l.customTotal[a.index] {
-			why = append(why, fmt.Sprintf("%s %s of %s", l.names[a.index], a.q, l.customTotal[a.index]))
-		}
 	}
 	return strings.Join(why, ", ")
 }
@@ -103,14 +91,8 @@ func (l *ledger) impossible(d *demand) string {
 // fits reports whether d could be taken now, and which resource is short if
 // not. It is the one test behind admission and bids.
 func (l *ledger) fits(d *demand) (bool, string) {
-	if d.cpu > l.free.cpu {
-		return false, raygo.CPU
-	}
-	if d.memory > l.free.memory {
-		return false, raygo.Memory
-	}
-	for _, a := range d.custom {
-		if a.q > l.customFree[a.index] {
+	for _, a := range d.amounts {
+		if a.q > l.free[a.index] {
 			return false, l.names[a.index]
 		}
 	}
@@ -148,11 +130,9 @@ func (l *ledger) chooseGPUs(q raygo.Quantity) []int {
 
 // take gives d out; the caller has asked fits.
 func (l *ledger) take(d *demand) grant {
-	g := grant{held: true, cpu: d.cpu}
-	l.free.cpu -= d.cpu
-	l.free.memory -= d.memory
-	for _, a := range d.custom {
-		l.customFree[a.index] -= a.q
+	g := grant{held: true}
+	for _, a := range d.amounts {
+		l.free[a.index] -= a.q
 	}
 	if d.gpu > 0 {
 		g.gpus = l.chooseGPUs(d.gpu)
@@ -168,10 +148,9 @@ func (l *ledger) give(d *demand, g *grant) {
 	if !g.held {
 		return
 	}
-	l.free.cpu += g.cpu
-	l.free.memory += d.memory
-	for _, a := range d.custom {
-		l.customFree[a.index] += a.q
+	l.free[cpu] -= g.lent
+	for _, a := range d.amounts {
+		l.free[a.index] += a.q
 	}
 	for _, i := range g.gpus {
 		l.gpuFree[i] += min(d.gpu, raygo.Unit)
@@ -180,17 +159,17 @@ func (l *ledger) give(d *demand, g *grant) {
 }
 
 // lend gives the CPU back while its task blocks; reclaim takes it again.
-func (l *ledger) lend(g *grant) {
-	l.free.cpu += g.cpu
-	g.cpu = 0
+func (l *ledger) lend(d *demand, g *grant) {
+	l.free[cpu] += d.cpu
+	g.lent = d.cpu
 }
 
 func (l *ledger) reclaim(d *demand, g *grant) bool {
-	if d.cpu > l.free.cpu {
+	if d.cpu > l.free[cpu] {
 		return false
 	}
-	l.free.cpu -= d.cpu
-	g.cpu = d.cpu
+	l.free[cpu] -= d.cpu
+	g.lent = 0
 	return true
 }
 
@@ -205,28 +184,24 @@ func (l *ledger) gpuNames(g *grant) []string {
 // exceeds reports whether a wants more of something than b: what falls free after
 // b is then not enough, and has to be set aside.
 func exceeds(a, b *demand) bool {
-	if a.cpu > b.cpu || a.gpu > b.gpu || a.memory > b.memory {
-		return true
-	}
-	for _, x := range a.custom {
-		if !slices.ContainsFunc(b.custom, func(y amount) bool { return y.index == x.index && y.q >= x.q }) {
+	for _, x := range a.amounts {
+		if x.q > b.of(x.index) {
 			return true
 		}
 	}
-	return false
+	return a.gpu > b.gpu
 }
 
 // overlap reports whether two demands want some of the same resource.
 func overlap(a, b *demand) bool {
-	if a.cpu > 0 && b.cpu > 0 || a.gpu > 0 && b.gpu > 0 || a.memory > 0 && b.memory > 0 {
-		return true
-	}
-	for _, x := range a.custom {
-		for _, y := range b.custom {
-			if x.index == y.index {
-				return true
-			}
+	return a.gpu > 0 && b.gpu > 0 || slices.ContainsFunc(a.amounts, func(x amount) bool { return b.of(x.index) > 0 })
+}
+
+func (d *demand) of(index int) raygo.Quantity {
+	for _, a := range d.amounts {
+		if a.index == index {
+			return a.q
 		}
 	}
-	return false
+	return 0
 }

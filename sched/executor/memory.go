@@ -46,7 +46,7 @@ func (x *Executor) killForMemory(e *msg.KillForMemory) {
 func (w *worker) killedForMemory(a *attempt, why string) {
 	w.x.oomKills++
 	w.x.step.Emit(&msg.OOMKill{Worker: w.id, Task: a.Task, Function: a.class.function, Reason: why})
-	w.job.warn("killed worker %d, which ran %s: %s", w.pid, a.class.function, why)
+	w.x.step.Warn(w.job.id, "killed worker %d, which ran %s: %s", w.pid, a.class.function, why)
 }
 
 // excess is what a worker uses beyond what its task asked for.

@@ -117,7 +117,7 @@ func (r *rig) block(e *msg.Execute) {
 	r.event(&msg.Blocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
 }
 
-func (r *rig) freeCPUs() int { return int(r.x.led.free.cpu / raygo.Unit) }
+func (r *rig) freeCPUs() int { return int(r.x.led.free[cpu] / raygo.Unit) }
 
 func (r *rig) expect(what string, got, want any) {
 	r.t.Helper()

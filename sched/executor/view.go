@@ -9,49 +9,66 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// View is an attempt as lists show it.
-type View struct {
-	Task, Parent raygo.TaskID
-	Class        msg.ClassID
-	Function     string
-	Attempt      uint32
-	Award        uint32
-	Depth        int32
-	State        raygo.TaskState // PendingNodeAssignment until it has a worker
-	Created      time.Time
-	Started      time.Time // zero until it runs
-	Worker       msg.WorkerID
-	Proc         raygo.ProcID
-	PID          int
-	Stopping     bool // its worker is being ended
+// TaskView is an unfinished task as lists show it.
+type TaskView struct {
+	ID       raygo.TaskID
+	Parent   raygo.TaskID
+	Job      raygo.JobID
+	Function string
+	Class    msg.ClassID
+	Attempt  uint32
+	Depth    int
+	State    raygo.TaskState
+	PID      int
+	Worker   msg.WorkerID
+	Created  time.Time
+	Started  time.Time
+	Given    time.Time // when it began here, or went to Peer; zero: neither
+	NoEvents bool
+	Demand   map[string]float64
+	Reason   string
+	Peer     string // the peer that has it, "" for this one or none
+	Foreign  bool   // another peer's task
 }
 
-func (a *attempt) view() View {
-	v := View{
-		Task: a.Task, Parent: a.Parent, Class: a.class.id, Function: a.class.function, Attempt: a.Attempt,
-		Award: a.Award, Depth: a.Depth, State: a.state, Created: msg.When(a.Created), Started: msg.When(a.started),
+// Placed reports whether a worker or another peer has the task.
+func (v TaskView) Placed() bool { return v.State > raygo.PendingNodeAssignment }
+
+func (a *attempt) view() TaskView {
+	cl := a.class
+	v := TaskView{
+		ID: a.Task, Parent: a.Parent, Job: cl.job.id, Function: cl.function, Class: cl.id, Attempt: a.Attempt,
+		Depth: int(a.Depth), State: a.state, Foreign: a.guest, NoEvents: cl.opts.NoEvents,
+		Created: msg.When(a.Created), Started: msg.When(a.started), Given: msg.When(a.started),
 	}
 	if w := a.worker; w != nil {
-		v.Worker, v.Proc, v.PID, v.Stopping = w.id, w.proc, w.pid, w.state == stopping
+		v.Worker, v.PID = w.id, w.pid
 	}
 	return v
 }
 
 // Attempt is the attempt of a task that is here and not yet reported.
-func (j *Job) Attempt(id raygo.TaskID) (View, bool) {
+func (j *Job) Attempt(id raygo.TaskID) (TaskView, bool) {
 	if a := j.attempts[id]; a != nil {
 		return a.view(), true
 	}
-	return View{}, false
+	return TaskView{}, false
 }
 
-// Attempts lists all such attempts, in the order of their IDs.
-func (j *Job) Attempts() []View {
-	all := make([]View, 0, len(j.attempts))
+// Attempts names all such attempts, in the order of their IDs.
+func (j *Job) Attempts() (all []msg.Mark) {
 	for _, a := range j.sorted() {
-		all = append(all, a.view())
+		all = append(all, msg.Mark{Task: a.Task, Award: a.Award})
 	}
 	return all
+}
+
+// Process is the worker that has a task, if any, and whether it is being ended.
+func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
+	if a := j.attempts[id]; a != nil && a.worker != nil {
+		return a.worker.proc, a.worker.state == stopping
+	}
+	return 0, false
 }
 
 // Why says in a sentence why an attempt is where it is; "" if it is not here.
@@ -93,15 +110,18 @@ func (cl *Class) Why() string {
 
 // Demand counts the tasks of a class that wait for a slot.
 type Demand struct {
-	Class msg.ClassID
-	Count int
-	Waits string // for what, if that is not a resource
+	Class      msg.ClassID
+	Function   string
+	Shape      map[string]float64
+	Count      int
+	Infeasible string // only its owner can tell
+	Waits      string // for what, if that is not a resource
 }
 
 // Demands lists what waits for a slot, at owners on this machine too.
 func (x *Executor) Demands() (all []Demand) {
 	for _, cl := range x.ready {
-		if d := (Demand{Class: cl.id, Count: cl.waiting()}); d.Count > 0 {
+		if d := (Demand{Class: cl.id, Function: cl.function, Count: cl.waiting()}); d.Count > 0 {
 			if cl.crowded() {
 				d.Waits = whyCrowded
 			}
@@ -111,25 +131,15 @@ func (x *Executor) Demands() (all []Demand) {
 	return all
 }
 
-// JobCounts are the attempts of one job.
-type JobCounts struct {
-	Pending          int // not reported yet
-	Running          int // have a slot, or were sent ahead
-	Finished, Failed int // for other peers
+// Counts counts the job's attempts: not reported yet, with a slot or sent ahead, and ended for others.
+func (j *Job) Counts() (pending, running, finished, failed int) {
+	return len(j.attempts), j.running, j.finished, j.failed
 }
 
-// Counts counts the job's attempts.
-func (j *Job) Counts() JobCounts { return JobCounts{len(j.attempts), j.running, j.finished, j.failed} }
-
-// Counts are an executor's totals.
-type Counts struct {
-	Guests   int // attempts of other peers that are not reported yet
-	Running  int // workers that execute a task
-	OOMKills int
+// Counts counts unreported attempts of other peers, workers that execute a task, and kills for memory.
+func (x *Executor) Counts() (guests, running, oomKills int) {
+	return x.guests, x.count((*worker).executes), x.oomKills
 }
-
-// Counts returns the totals.
-func (x *Executor) Counts() Counts { return Counts{x.guests, x.count((*worker).executes), x.oomKills} }
 
 // IsWorker reports whether a process is one of the workers.
 func (x *Executor) IsWorker(id raygo.ProcID) bool {
@@ -184,8 +194,7 @@ func (x *Executor) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string,
 // Capacity is the machine's total and free resources.
 func (x *Executor) Capacity() (total, free map[string]float64) {
 	l := x.led
-	total = map[string]float64{raygo.CPU: l.total.cpu.Float(), raygo.Memory: float64(l.total.memory)}
-	free = map[string]float64{raygo.CPU: l.free.cpu.Float(), raygo.Memory: float64(l.free.memory)}
+	total, free = map[string]float64{}, map[string]float64{}
 	if len(l.gpuIDs) > 0 {
 		total[raygo.GPU] = float64(len(l.gpuIDs))
 		var q raygo.Quantity
@@ -195,7 +204,8 @@ func (x *Executor) Capacity() (total, free map[string]float64) {
 		free[raygo.GPU] = q.Float()
 	}
 	for i, name := range l.names {
-		total[name], free[name] = l.customTotal[i].Float(), l.customFree[i].Float()
+		total[name], free[name] = l.total[i].Float(), l.free[i].Float()
 	}
+	total[raygo.Memory], free[raygo.Memory] = float64(l.total[memory]), float64(l.free[memory])
 	return total, free
 }

@@ -74,7 +74,7 @@ func (x *Executor) count(is func(*worker) bool) (n int) {
 }
 
 // cpus is how many workers one pool keeps warm, and keptWarm how many all pools do.
-func (x *Executor) cpus() int     { return max(1, int(x.led.total.cpu/raygo.Unit)) }
+func (x *Executor) cpus() int     { return max(1, int(x.led.total[cpu]/raygo.Unit)) }
 func (x *Executor) keptWarm() int { return max(x.cpus(), x.cfg.MaxWorkers/warmShare) }
 
 func (cl *Class) pool(gpus []string) poolKey {
@@ -244,7 +244,7 @@ func (x *Executor) workerFailed(e *msg.WorkerFailed) {
 		if j.startFails[w.key] >= startTries {
 			j.failPool(w.key, e.Reason)
 		} else {
-			j.warn("a worker did not start, trying again: %s", e.Reason)
+			x.step.Warn(j.id, "a worker did not start, trying again: %s", e.Reason)
 		}
 	}
 	if a := w.bound; a != nil {
@@ -317,7 +317,7 @@ func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 }
 
 func (w *worker) forget() {
-	w.setRoomless(false)
+	setCounted(&w.roomless, &w.x.roomless, false)
 	delete(w.x.workers, w.id)
 	w.x.order = without(w.x.order, w)
 	w.job.workers--

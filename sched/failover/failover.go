@@ -38,7 +38,7 @@ type Core interface {
 	// Introduce tells a peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
 	// Attempts lists the tasks of a job that this peer's executor has.
-	Attempts(id raygo.JobID) []msg.HeldTask
+	Attempts(id raygo.JobID) []msg.Mark
 }
 
 // Owner is a job that this peer owns. Peers may be this one.
@@ -91,9 +91,6 @@ func (f *Jobs) send(peer string, m msg.Message) {
 		f.step.Emit(&msg.Send{To: peer, Msg: m})
 	}
 }
-
-// Copy returns this peer's copy of a job's log, or nil.
-func (f *Jobs) Copy(id raygo.JobID) *Copy { return f.copies[id] }
 
 // Copies returns all of them, in order.
 func (f *Jobs) Copies() []*Copy { return inOrder(f.copies) }

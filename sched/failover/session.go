@@ -1,12 +1,12 @@
 package failover
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -227,10 +227,8 @@ func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
 	for i, m := range rest {
 		say(heard+1+uint64(i), m)
 	}
-	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(s.objects), byObject), partSize) {
+	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(s.objects), job.ByObjectID), partSize) {
 		say(0, &msg.Inventory{Job: s.job, Objects: part})
 	}
 	say(0, &msg.Inventory{Job: s.job, Tasks: tasks, Last: true})
 }
-
-func byObject(a, b raygo.ObjectID) int { return bytes.Compare(a[:], b[:]) }

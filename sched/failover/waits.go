@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -107,14 +108,14 @@ func (w *waits) answered(answer msg.Answer) bool {
 }
 
 // again asks once more what messages up to number heard had asked. Later ones are repeated anyway.
-func (w *waits) again(job raygo.JobID, proc raygo.ProcID, heard uint64) (out []msg.Message) {
-	results := slices.SortedFunc(maps.Keys(w.results), byObject)
+func (w *waits) again(jobID raygo.JobID, proc raygo.ProcID, heard uint64) (out []msg.Message) {
+	results := slices.SortedFunc(maps.Keys(w.results), job.ByObjectID)
 	results = slices.DeleteFunc(results, func(id raygo.ObjectID) bool { return w.results[id].n > heard })
 	for part := range slices.Chunk(results, partSize) {
-		out = append(out, &msg.Awaits{Job: job, Proc: proc, Objects: part})
+		out = append(out, &msg.Awaits{Job: jobID, Proc: proc, Objects: part})
 	}
 	for _, q := range slices.SortedFunc(maps.Keys(w.questions), func(a, b question) int {
-		return cmp.Or(cmp.Compare(w.questions[a].n, w.questions[b].n), byObject(a.object, b.object))
+		return cmp.Or(cmp.Compare(w.questions[a].n, w.questions[b].n), job.ByObjectID(a.object, b.object))
 	}) {
 		if a := w.questions[q]; a.n <= heard {
 			out = append(out, a.again)

@@ -258,9 +258,7 @@ func (t *Task) died(e *End) {
 		t.retry(msg.Fail(f), &t.Errors, o.RetryBase, o.RetryMax)
 	case f.Code.Retriable():
 		last := *f
-		if last.Message = fmt.Sprintf("after %d attempts: %s", t.Attempt+1, f.Message); t.Attempt == 0 {
-			last.Message = "after 1 attempt: " + f.Message
-		}
+		last.Message = fmt.Sprintf("after %s: %s", msg.Many(int(t.Attempt)+1, "attempt"), f.Message)
 		t.fail(&last)
 	default:
 		t.fail(f)

@@ -119,12 +119,6 @@ func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 	}
 }
 
-// drop removes what is kept for id.
-func (x *index[V]) drop(id raygo.ObjectID) {
-	var zero V
-	x.set(id, zero)
-}
-
 // all yields everything, in no order.
 func (x *index[V]) all() iter.Seq2[raygo.ObjectID, V] {
 	var zero V
@@ -146,14 +140,9 @@ func (x *index[V]) all() iter.Seq2[raygo.ObjectID, V] {
 
 // parts are the chunks in the order in which processes made their tasks.
 func (x *index[V]) parts() []chunkKey {
-	keys := make([]chunkKey, 0, len(x.chunks))
-	for k := range x.chunks {
-		keys = append(keys, k)
-	}
-	slices.SortFunc(keys, func(a, b chunkKey) int {
+	return slices.SortedFunc(maps.Keys(x.chunks), func(a, b chunkKey) int {
 		return cmp.Or(cmp.Compare(a.proc, b.proc), cmp.Compare(a.high, b.high))
 	})
-	return keys
 }
 
 // sorted yields everything in an order that depends only on the IDs. The index must not change

@@ -216,7 +216,7 @@ func (o *Object) collect() {
 	if o.LineagePins > 0 && o.Value.Kind != msg.None {
 		return
 	}
-	s.objects.drop(o.ID)
+	s.objects.set(o.ID, nil)
 	s.Load.Values -= InlineBytes(&o.Value)
 	if ln := s.lineage[o.ID.Task()]; ln != nil {
 		if ln.Live--; ln.Live <= 0 {

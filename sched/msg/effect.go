@@ -75,21 +75,13 @@ type MemoKeep struct {
 }
 
 // Resume gives a blocked task its CPU back.
-type Resume struct {
-	Worker WorkerID
-	Task   raygo.TaskID
-	Award  uint32
-}
+type Resume OnWorker
 
 // Recall asks a worker for the tasks it has not begun.
 type Recall struct{ Worker WorkerID }
 
 // Stop cancels the context of an attempt, or keeps it from starting.
-type Stop struct {
-	Worker WorkerID
-	Task   raygo.TaskID
-	Award  uint32
-}
+type Stop OnWorker
 
 // Notify tells a process that an object is ready.
 type Notify struct {
@@ -188,12 +180,6 @@ type ClassKnown struct {
 // CopyHere asks for a copy of an object on this peer; the answer is Copied.
 type CopyHere struct{ Source Source }
 
-// Decided tells how a task was given its place.
-type Decided struct {
-	Task raygo.TaskID
-	Peer string // "" for this one
-}
-
 // Warn is for the job's driver and the log.
 type Warn struct {
 	Job  raygo.JobID
@@ -234,4 +220,3 @@ func (*Send) effect()        {}
 func (*JobOpened) effect()   {}
 func (*ClassKnown) effect()  {}
 func (*CopyHere) effect()    {}
-func (*Decided) effect()     {}

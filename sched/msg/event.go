@@ -45,13 +45,7 @@ type JobEnded struct {
 type ProcGone struct{ Proc raygo.ProcID }
 
 // ClassDefined makes a class known.
-type ClassDefined struct {
-	Class    ClassID
-	Job      raygo.JobID
-	Function string
-	Options  raygo.Options
-	Def      []byte // the caller's own description, passed on to other peers
-}
+type ClassDefined ClassOf
 
 // Submit asks for a call.
 type Submit struct {
@@ -121,7 +115,10 @@ type Yield struct {
 }
 
 // Started says that a task sent ahead begins.
-type Started struct {
+type Started OnWorker
+
+// OnWorker names an execution at a worker.
+type OnWorker struct {
 	Worker WorkerID
 	Task   raygo.TaskID
 	Award  uint32
@@ -137,11 +134,7 @@ type Blocked struct {
 }
 
 // Unblocked says that what a blocked task waited for is there.
-type Unblocked struct {
-	Worker WorkerID
-	Task   raygo.TaskID
-	Award  uint32
-}
+type Unblocked OnWorker
 
 // Returned gives back tasks that a worker had not begun.
 type Returned struct {
@@ -151,8 +144,8 @@ type Returned struct {
 
 // Mark names one execution.
 type Mark struct {
-	Task  raygo.TaskID
-	Award uint32
+	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Award uint32       `cbor:"2,keyasint"`
 }
 
 // Cancel asks for a task to be cancelled. Request and Proc come back in
@@ -224,16 +217,10 @@ type KillForMemory struct {
 
 // ArgsReady says that the bytes of a task's stored arguments are here and
 // pinned.
-type ArgsReady struct {
-	Task  raygo.TaskID
-	Award uint32
-}
+type ArgsReady Mark
 
 // ArgsWait says that there is no room for a task's arguments yet.
-type ArgsWait struct {
-	Task  raygo.TaskID
-	Award uint32
-}
+type ArgsWait Mark
 
 // ArgsFailed says that they cannot be had now. An object that was not found is in Missing
 // as often as there are peers that say they do not have it, each in Denied at the same
@@ -320,10 +307,7 @@ type Copied struct{ Object raygo.ObjectID }
 type Evicted struct{ Object raygo.ObjectID }
 
 // Named tells an object's CID.
-type Named struct {
-	Object raygo.ObjectID
-	CID    string
-}
+type Named NamedAs
 
 // FetchLost says that an object that a process was told of could not be brought;
 // Denied are the peers that say they do not have it, this one too if its store has

@@ -41,14 +41,8 @@ type Awaits struct {
 type Inventory struct {
 	Job     raygo.JobID      `cbor:"1,keyasint"`
 	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"` // whose bytes it has
-	Tasks   []HeldTask       `cbor:"3,keyasint,omitempty"`
+	Tasks   []Mark           `cbor:"3,keyasint,omitempty"`
 	Last    bool             `cbor:"4,keyasint,omitempty"`
-}
-
-// HeldTask is a task that an executor has, and its award.
-type HeldTask struct {
-	Task  raygo.TaskID `cbor:"1,keyasint"`
-	Award uint32       `cbor:"2,keyasint"`
 }
 
 // Numbered gives the number of the sender's next message.

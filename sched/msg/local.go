@@ -95,3 +95,11 @@ func When(ns int64) time.Time {
 	}
 	return time.Unix(0, ns)
 }
+
+// Amount is so much of a resource, for people.
+func Amount(resource string, q raygo.Quantity) string {
+	if resource == raygo.Memory {
+		return raygo.SizeText(int64(q))
+	}
+	return q.String()
+}

@@ -33,7 +33,7 @@ type ClassOf struct {
 	Job      raygo.JobID   `cbor:"2,keyasint"`
 	Function string        `cbor:"3,keyasint"`
 	Options  raygo.Options `cbor:"4,keyasint"`
-	Def      []byte        `cbor:"5,keyasint,omitempty"`
+	Def      []byte        `cbor:"5,keyasint,omitempty"` // the caller's own description
 }
 
 // Call asks for bids: room for Want tasks of a class. It stands at the executor

@@ -1,8 +1,11 @@
 package msg
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"time"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // Step is all that the parts of one core share: the time of the event that is being handled, the
@@ -15,3 +18,8 @@ type Step struct {
 
 // Emit adds an effect.
 func (s *Step) Emit(e Effect) { s.Out = append(s.Out, e) }
+
+// Warn tells a job's driver of a fault.
+func (s *Step) Warn(job raygo.JobID, format string, args ...any) {
+	s.Emit(&Warn{Job: job, Text: fmt.Sprintf(format, args...)})
+}

@@ -15,7 +15,7 @@ type Class struct {
 	o          *Owner
 	id         msg.ClassID // this peer's number for it
 	state      *job.Class
-	backingOff int // tasks that wait for their next try
+	backingOff map[*task]bool // tasks that wait for their next try
 }
 
 // Define adds a class to the job.
@@ -27,7 +27,7 @@ func (o *Owner) Define(spec *msg.ClassOf, home msg.Home) *Class {
 
 // Bind takes up a class that the job has already.
 func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home msg.Home) *Class {
-	cl := &Class{o: o, id: spec.Class, state: state}
+	cl := &Class{o: o, id: spec.Class, state: state, backingOff: map[*task]bool{}}
 	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, o.Inherited, tickets{o}, home), cl
 	return cl
 }

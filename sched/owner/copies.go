@@ -31,37 +31,25 @@ type copies struct {
 
 // asks are the requests for copies of one object.
 type asks struct {
-	peers     []ask
+	peers     map[*peer]ask
 	here      bool // this peer is making one
 	hereUntil time.Time
 }
 
 type ask struct {
-	peer    *peer
 	until   time.Time
 	refused bool
 }
 
-func (a *asks) find(p *peer) *ask {
-	for i := range a.peers {
-		if a.peers[i].peer == p {
-			return &a.peers[i]
-		}
-	}
-	return nil
-}
+func (a *asks) has(p *peer) bool { return !a.peers[p].until.IsZero() }
 
-func (a *asks) forget(p *peer) {
-	a.peers = slices.DeleteFunc(a.peers, func(k ask) bool { return k.peer == p })
-}
-
-func (k *ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
+func (k ask) open(now time.Time) bool { return !k.refused && now.Before(k.until) }
 
 func (p *peer) takesCopies() bool { return p != nil && p.offers && !p.draining }
 
 func (c *copies) of(obj *job.Object) *asks {
 	if c.asks[obj.ID] == nil {
-		c.asks[obj.ID] = &asks{}
+		c.asks[obj.ID] = &asks{peers: map[*peer]ask{}}
 	}
 	return c.asks[obj.ID]
 }
@@ -73,9 +61,9 @@ func (o *Owner) Copied(peer string, id raygo.ObjectID) {
 	case a == nil:
 	case peer == o.g.cfg.Self:
 		e.Keeps, a.here = a.here, false
-	case a.find(p) != nil:
-		e.Keeps = !a.find(p).refused
-		a.forget(p)
+	case a.has(p):
+		e.Keeps = !a.peers[p].refused
+		delete(a.peers, p)
 	}
 	o.Apply(e)
 }
@@ -100,7 +88,7 @@ func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
 // Refused says that a peer could not open the job, and so makes none of the copies it was asked for.
 func (o *Owner) Refused(peer string) {
 	for _, obj := range o.copies.lacking() {
-		if o.copies.of(obj).find(o.g.peers[peer]) != nil {
+		if o.copies.of(obj).has(o.g.peers[peer]) {
 			o.copies.refusedBy(obj, peer)
 		}
 	}
@@ -108,9 +96,7 @@ func (o *Owner) Refused(peer string) {
 
 func (c *copies) refusedBy(obj *job.Object, peer string) {
 	if p := c.g.peers[peer]; p != nil && obj.Copies.Wanted > 0 {
-		a := c.of(obj)
-		a.forget(p)
-		a.peers = append(a.peers, ask{p, c.g.step.Now.Add(CopyWait), true})
+		c.of(obj).peers[p] = ask{c.g.step.Now.Add(CopyWait), true}
 	}
 	c.look(obj)
 }
@@ -185,12 +171,12 @@ func (c *copies) look(obj *job.Object) {
 func (c *copies) askHolder(obj *job.Object) bool {
 	for _, peer := range obj.Holders() {
 		p := c.g.peers[peer]
-		switch k := c.of(obj).find(p); {
+		switch a := c.of(obj); {
 		case !p.takesCopies():
-		case k == nil:
+		case !a.has(p):
 			c.ask(obj, p)
 			return true
-		case k.open(c.g.step.Now):
+		case a.peers[p].open(c.g.step.Now):
 			return true
 		}
 	}
@@ -207,7 +193,7 @@ func (c *copies) spread(obj *job.Object) {
 		return
 	}
 	g, a, now := c.g, c.of(obj), c.g.step.Now
-	a.peers = slices.DeleteFunc(a.peers, func(k ask) bool { return g.peers[k.peer.id] != k.peer || k.peer.draining })
+	maps.DeleteFunc(a.peers, func(p *peer, _ ask) bool { return g.peers[p.id] != p || p.draining })
 	lacks := obj.Copies.Wanted - c.safe(obj, "")
 	for _, k := range a.peers {
 		if k.open(now) {
@@ -242,11 +228,11 @@ func (c *copies) choose(obj *job.Object) (best *peer) {
 	first := c.g.step.Rand.IntN(max(len(all), 1))
 	for i := range all {
 		p := all[(first+i)%len(all)]
-		k, rank := a.find(p), 2
+		rank := 2
 		switch {
-		case !p.takesCopies(), slices.Contains(obj.Copies.Keepers, p.id), k != nil && c.g.step.Now.Before(k.until):
+		case !p.takesCopies(), slices.Contains(obj.Copies.Keepers, p.id), c.g.step.Now.Before(a.peers[p].until):
 			continue
-		case k != nil:
+		case a.has(p):
 			rank = 4
 		case obj.IsAt(p.id):
 			rank = 0
@@ -267,9 +253,7 @@ func (c *copies) deadline(obj *job.Object) time.Time {
 }
 
 func (c *copies) ask(obj *job.Object, p *peer) {
-	a := c.of(obj)
-	a.forget(p)
-	a.peers = append(a.peers, ask{peer: p, until: c.deadline(obj)})
+	c.of(obj).peers[p] = ask{until: c.deadline(obj)}
 	c.g.host.Open(c.o.State.ID, p.id)
 	c.g.send(p.id, &msg.CopyObject{Source: obj.Source()})
 }

@@ -190,14 +190,10 @@ func (o *Owner) free(f job.Free) {
 
 func (o *Owner) after(d time.Duration, do func()) { o.g.after(d, timer{owner: o, do: do}) }
 
-func (o *Owner) warn(format string, args ...any) {
-	o.g.step.Emit(&msg.Warn{Job: o.State.ID, Text: fmt.Sprintf(format, args...)})
-}
-
 func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 	if !*warned {
 		*warned = true
-		o.warn(format, args...)
+		o.g.step.Warn(o.State.ID, format, args...)
 	}
 }
 

@@ -33,7 +33,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	if !m.Last {
 		return
 	}
-	has := make(map[msg.HeldTask]bool, len(m.Tasks))
+	has := make(map[msg.Mark]bool, len(m.Tasks))
 	for _, held := range m.Tasks {
 		has[held] = true
 		if t := o.State.Awarded(held.Task, held.Award); t == nil || t.At != peer {
@@ -43,7 +43,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	}
 	for _, t := range o.State.GivenTo(peer) {
 		switch credit, streams := t.Credit(); {
-		case !has[msg.HeldTask{Task: t.ID, Award: t.Award}]:
+		case !has[msg.Mark{Task: t.ID, Award: t.Award}]:
 			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusNotStarted})
 		case t.Cancel != nil || t.Settled:
 			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
@@ -60,7 +60,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 
 // noteStray remembers an attempt of which the log does not know, until its end is reported. A task
 // with several stays in doubt.
-func (o *Owner) noteStray(held msg.HeldTask) {
+func (o *Owner) noteStray(held msg.Mark) {
 	switch t := o.State.Task(held.Task); {
 	case t == nil || !o.task(t).inherited:
 	case o.task(t).stray == 0:

@@ -16,13 +16,12 @@ const CancelGrace = 2 * time.Second
 // task is what an owner notes about a task beside the state. The next owner does without it.
 type task struct {
 	ready.Ticket
-	state      *job.Task
-	class      *Class
-	peer       string // that has the current attempt, or had it until now
-	memo       memo
-	backingOff bool
-	inherited  bool   // an earlier owner may have started it without a trace in the log
-	stray      uint32 // the award of such an attempt, while it is being stopped
+	state     *job.Task
+	class     *Class
+	peer      string // that has the current attempt, or had it until now
+	memo      memo
+	inherited bool   // an earlier owner may have started it without a trace in the log
+	stray     uint32 // the award of such an attempt, while it is being stopped
 }
 
 // memo says how far the question for a known result is.
@@ -108,21 +107,11 @@ func (t *task) retry(wait time.Duration) {
 		return
 	}
 	t.peer, t.Sent = "", 0
-	t.backOff(true)
+	t.class.backingOff[t] = true
 	t.later(wait, func() {
-		t.backOff(false)
+		delete(t.class.backingOff, t)
 		t.enqueue(false)
 	})
-}
-
-func (t *task) backOff(on bool) {
-	switch {
-	case on && !t.backingOff:
-		t.class.backingOff++
-	case !on && t.backingOff:
-		t.class.backingOff--
-	}
-	t.backingOff = on
 }
 
 // sent notes that an executor has the task from now on.
@@ -193,7 +182,7 @@ func (t *task) over(e *msg.Ended) {
 		e.PID, e.Worker, e.Started = a.PID, a.Worker, a.Started
 	}
 	t.Since = 0
-	t.backOff(false)
+	delete(t.class.backingOff, t)
 	t.class.Place.Remove(&t.Ticket)
 	o.g.step.Emit(e)
 }
@@ -211,7 +200,7 @@ func (o *Owner) stop(r *job.Stop) {
 	}
 	o.after(grace, func() {
 		// A worker that is being killed will be gone soon, and then the outcome is certain.
-		if a, _ := o.here.Attempt(r.Task); !a.Stopping && o.State.Awarded(r.Task, r.Award) != nil {
+		if _, ending := o.here.Process(r.Task); !ending && o.State.Awarded(r.Task, r.Award) != nil {
 			o.Apply(&job.Overdue{Task: r.Task, Award: r.Award})
 		}
 	})

@@ -94,6 +94,6 @@ func (o *Owner) denied(peer string) {
 }
 func (o *Owner) distrust(peer, why string) {
 	if o.g.placer.Distrust(peer) {
-		o.warn("%s: it gets no more tasks until it has been started anew", why)
+		o.g.step.Warn(o.State.ID, "%s: it gets no more tasks until it has been started anew", why)
 	}
 }

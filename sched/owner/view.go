@@ -3,42 +3,17 @@ package owner
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// TaskView is an unfinished task as lists show it.
-type TaskView struct {
-	ID       raygo.TaskID
-	Parent   raygo.TaskID
-	Job      raygo.JobID
-	Function string
-	Class    msg.ClassID
-	Attempt  uint32
-	Depth    int
-	State    raygo.TaskState
-	PID      int
-	Worker   msg.WorkerID
-	Created  time.Time
-	Started  time.Time
-	Given    time.Time // when it began here, or went to Peer; zero: neither
-	NoEvents bool
-	Demand   map[string]float64
-	Reason   string
-	Peer     string // the peer that has it, "" for this one or none
-	Foreign  bool   // another peer's task
-}
-
-// Placed reports whether a worker or another peer has the task.
-func (v TaskView) Placed() bool { return v.State > raygo.PendingNodeAssignment }
-
 // View describes a task, but for its Demand and Reason.
-func (o *Owner) View(t *job.Task) TaskView {
+func (o *Owner) View(t *job.Task) executor.TaskView {
 	cl := classOf(t)
-	v := TaskView{
+	v := executor.TaskView{
 		ID: t.ID, Parent: t.Parent, Job: o.State.ID, Function: cl.state.Function, Class: cl.id, Attempt: t.Attempt,
 		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents,
 	}
@@ -49,7 +24,7 @@ func (o *Owner) View(t *job.Task) TaskView {
 		v.State, v.PID, v.Worker, v.Started, v.Given = a.State, a.PID, a.Worker, a.Started, a.Started
 	case t.At != "":
 		v.State, v.Peer, v.Given = raygo.SubmittedToWorker, t.At, msg.When(notes.Sent)
-	case notes.Queued() || notes.backingOff:
+	case notes.Queued() || cl.backingOff[notes]:
 		v.State = raygo.PendingNodeAssignment
 	}
 	return v
@@ -66,7 +41,7 @@ func (o *Owner) Why(t *job.Task) string {
 		return "it waits for " + msg.Many(t.Awaits(), "argument") + " without a value yet"
 	case o.task(t).memo == asked:
 		return "its result is being looked up among those of equal calls"
-	case !o.task(t).backingOff:
+	case !classOf(t).backingOff[o.task(t)]:
 		return classOf(t).Place.Why()
 	case t.Attempt == 0:
 		return "its arguments could not be brought; the next try waits for its backoff"
@@ -76,7 +51,7 @@ func (o *Owner) Why(t *job.Task) string {
 
 // Counts says how many tasks of the class are unfinished, and how many of them wait for a place.
 func (cl *Class) Counts() (pending, ready int) {
-	return cl.state.Pending, cl.Place.Len() + cl.backingOff
+	return cl.state.Pending, cl.Place.Len() + len(cl.backingOff)
 }
 
 // PastBound counts the holds that jobs had no room for.
@@ -104,7 +79,7 @@ func (o *Owner) check() error {
 	pending, ready := o.State.Load.Calls, 0
 	for state := range o.State.Tasks {
 		t := o.task(state)
-		waits := t.Queued() || t.backingOff
+		waits := t.Queued() || t.class.backingOff[t]
 		if waits {
 			ready++
 		}

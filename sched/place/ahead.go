@@ -64,9 +64,7 @@ func (cl *Class) aheadDepth(t *ready.Ticket, p *peer) int {
 		return 0
 	case cl.mean < aheadRemoteIn:
 		return min(aheadMax, max(1, int((aheadRemote+2*p.rtt)/cl.mean)))
-	case p.rtt > cl.mean/10:
-		return 1
-	case cl.inputs(t).missingAt(p) > elsewhere:
+	case p.rtt > cl.mean/10, cl.inputs(t).missingAt(p) > elsewhere:
 		return 1
 	}
 	return 0

@@ -26,14 +26,13 @@ const (
 
 // round is a call for bids that is being answered.
 type round struct {
-	id       uint64
-	want     int
-	asked    int
-	answered int
-	offered  int
-	began    time.Time
-	from     map[*peer]bool // who has yet to answer
-	holders  []*peer        // of the head's arguments, among those asked
+	id      uint64
+	want    int
+	asked   int
+	offered int
+	began   time.Time
+	from    map[*peer]bool // who has yet to answer
+	holders []*peer        // of the head's arguments, among those asked
 }
 
 // seek calls for bids, unless a round is open or nobody is left to ask.
@@ -83,7 +82,7 @@ func (cl *Class) seek() {
 	}
 	wait := max(2*pl.answerTime, answerLeast)
 	if b := cl.inputs(h).missingAt(&pl.self); b > elsewhere { // its holders are worth waiting for
-		wait = max(wait, time.Duration(float64(b)/guessRate*float64(time.Second)))
+		wait = max(wait, took(float64(b), guessRate))
 	}
 	wait = min(wait, answerMost)
 	pl.after(wait, func() {
@@ -154,21 +153,17 @@ func (cl *Class) sample(ask []*peer) []*peer {
 		picked = append(picked, best)
 	}
 	// Peers where the class ran lately have workers for it. They are up to three quarters of the sample.
-	chosen := make(map[*peer]bool, limit)
-	for _, p := range picked {
-		chosen[p] = true
-	}
 	for i := range ask {
 		k := i + pl.step.Rand.IntN(len(ask)-i)
 		ask[i], ask[k] = ask[k], ask[i]
 		p := ask[i]
 		s := cl.seats[p]
-		if len(picked) < limit*3/4 && !chosen[p] && s != nil && pl.step.Now.Sub(s.used) < warmFor {
-			picked, chosen[p] = append(picked, p), true
+		if len(picked) < limit*3/4 && s != nil && pl.step.Now.Sub(s.used) < warmFor && !slices.Contains(picked, p) {
+			picked = append(picked, p)
 		}
 	}
 	for _, p := range ask {
-		if len(picked) < limit && !chosen[p] {
+		if len(picked) < limit && !slices.Contains(picked, p) {
 			picked = append(picked, p)
 		}
 	}
@@ -191,7 +186,6 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
 		delete(r.from, from)
-		r.answered++
 		r.offered += m.Slots
 		if from.rtt <= cl.near().limit {
 			pl.answerTime += (pl.step.Now.Sub(r.began) - pl.answerTime) / 8
@@ -213,17 +207,11 @@ func (s *seat) listOpen() {
 // or everybody has answered.
 func (cl *Class) roundMayEnd() {
 	r := cl.asking
-	if r.answered < r.asked {
-		if cl.patient() || r.answered < askCompare || r.offered < min(r.want, cl.Len()) {
-			return
-		}
-		for _, p := range r.holders {
-			if r.from[p] {
-				return // what it offers may save bringing the arguments
-			}
-		}
+	enough := !cl.patient() && r.asked-len(r.from) >= askCompare && r.offered >= min(r.want, cl.Len())
+	// What a holder offers may save bringing the arguments.
+	if len(r.from) == 0 || enough && !slices.ContainsFunc(r.holders, func(p *peer) bool { return r.from[p] }) {
+		cl.endRound()
 	}
-	cl.endRound()
 }
 
 // endRound ends a round. If it brought too little, the next one waits: the calls still stand, and

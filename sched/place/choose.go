@@ -1,6 +1,7 @@
 package place
 
 import (
+	"math"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -42,11 +43,11 @@ type Terms struct {
 	Placed  int
 }
 
-// estimate is the expected time until a task is done at a seat; nil is this machine.
+// estimate is the expected time until a task is done at a seat.
 func (cl *Class) estimate(t *ready.Ticket, s *seat) Terms {
 	pl := cl.pl
-	if s == nil {
-		s = &seat{peer: &pl.self, bid: cl.home.Bid(), placed: cl.placedHere}
+	if s == &cl.here {
+		s.bid = cl.home.Bid()
 		s.bid.Program = true
 	}
 	p := s.peer
@@ -79,9 +80,8 @@ func crowded(used float64) time.Duration {
 	return time.Duration((used - storeCrowded) / (1 - storeCrowded) * float64(storeWeight))
 }
 
-// choose picks the best place for a task among those that have room now: a seat,
-// or here.
-func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat, here bool) {
+// choose picks the best place for a task among those that have room now; nil if none has.
+func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
 	pl := cl.pl
 	switch cl.opts.Strategy.Kind {
 	case raygo.StrategySpread:
@@ -89,94 +89,79 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat, here bool) {
 	case raygo.StrategyPack:
 		return cl.choosePack(fits)
 	}
-	var least Terms
+	var least time.Duration
 	ties := 0
-	consider := func(e Terms, s *seat) {
-		switch {
-		case ties > 0 && float64(e.Total) > float64(least.Total)*tieShare && e.Total > least.Total+tieAtLeast:
-			return
-		case ties == 0 || float64(e.Total)*tieShare < float64(least.Total) && e.Total+tieAtLeast < least.Total:
-			least, ties, best = e, 1, s
-			return
-		}
-		if e.Total < least.Total {
-			least.Total = e.Total
-		}
-		if ties++; pl.step.Rand.IntN(ties) == 0 { // a lot among equals
-			best = s
-			least.Peer = e.Peer
+	worse := func(a, b time.Duration) bool { return float64(a) > float64(b)*tieShare && a > b+tieAtLeast }
+	consider := func(s *seat) {
+		switch total := cl.estimate(t, s).Total; {
+		case ties == 0 || worse(least, total):
+			least, ties, best = total, 1, s
+		case !worse(total, least):
+			least = min(least, total)
+			if ties++; pl.step.Rand.IntN(ties) == 0 { // a lot among equals
+				best = s
+			}
 		}
 	}
 	far, room := cl.near().limit, fits
 	for _, s := range cl.open {
 		if s.free(pl.step.Now) > 0 && !pl.kept(s.peer) {
-			consider(cl.estimate(t, s), s)
+			consider(s)
 			room = room || s.peer.rtt <= far
 		}
 	}
 	if fits {
-		consider(cl.estimate(t, nil), nil)
+		consider(&cl.here)
 	}
 	if ties == 0 || !room { // a far peer has to be better than a place that is yet to fall free
-		return nil, false
+		return nil
 	}
-	t.Estimate = least.Total
-	cl.decide(t, best)
-	return best, best == nil
+	t.Estimate = least
+	return best
 }
 
 // chooseSpread takes the peer with the fewest tasks of the class so far. While
 // one with room has two more than one without, it waits a while for that one.
-func (cl *Class) chooseSpread(fits bool) (best *seat, here bool) {
+func (cl *Class) chooseSpread(fits bool) (best *seat) {
 	pl := cl.pl
-	fewest, room := -1, -1
-	ties := 0
-	see := func(placed int, free bool, s *seat) {
-		if fewest < 0 || placed < fewest {
-			fewest = placed
-		}
-		if !free {
-			return
-		}
-		switch {
-		case room < 0 || placed < room:
-			room, best, here, ties = placed, s, s == nil, 1
-		case placed == room:
+	fewest, ties := math.MaxInt, 0
+	see := func(s *seat, free bool) {
+		switch fewest = min(fewest, s.placed); {
+		case !free:
+		case best == nil || s.placed < best.placed:
+			best, ties = s, 1
+		case s.placed == best.placed:
 			if ties++; pl.step.Rand.IntN(ties) == 0 {
-				best, here = s, s == nil
+				best = s
 			}
 		}
 	}
 	for _, p := range cl.feasible() {
 		if s := cl.seats[p]; s != nil {
-			see(s.placed, s.free(pl.step.Now) > 0 && !pl.kept(p), s)
+			see(s, s.free(pl.step.Now) > 0 && !pl.kept(p))
 		}
 	}
 	if cl.atHome() && !pl.kept(nil) {
-		see(cl.placedHere, fits, nil)
+		see(&cl.here, fits)
 	}
-	if room < 0 {
-		return nil, false
-	}
-	if room > fewest+1 {
+	if best != nil && best.placed > fewest+1 {
 		patience := min(spreadPatient, max(2*cl.mean, spreadLeast))
 		if since := pl.turn.Stuck; since.IsZero() || pl.step.Now.Sub(since) < patience {
 			if !pl.step.Now.Before(cl.patientUntil) { // one timer at a time
 				cl.patientUntil = pl.step.Now.Add(patience)
 				pl.wake(patience)
 			}
-			return nil, false
+			return nil
 		}
 	}
-	cl.decide(cl.queue.Head(), best)
-	return best, here
+	return best
 }
 
 // choosePack takes the fullest peer that has room.
-func (cl *Class) choosePack(fits bool) (best *seat, here bool) {
+func (cl *Class) choosePack(fits bool) (best *seat) {
 	most := -1.0
 	if fits {
-		most, here = cl.home.Bid().Used+0.001, true
+		most, best = cl.home.Bid().Used+0.001, &cl.here
 	}
 	for _, p := range cl.feasible() {
 		s := cl.seats[p]
@@ -188,11 +173,8 @@ func (cl *Class) choosePack(fits bool) (best *seat, here bool) {
 			used = max(used, float64(cl.opts.CPU)*float64(s.inflight)/float64(total))
 		}
 		if used > most {
-			most, best, here = used, s, false
+			most, best = used, s
 		}
 	}
-	if best != nil || here {
-		cl.decide(cl.queue.Head(), best)
-	}
-	return best, here
+	return best
 }

@@ -1,7 +1,6 @@
 package place
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -56,7 +55,7 @@ type Class struct {
 	seats       map[*peer]*seat
 	open        []*seat // with room
 	away        int     // tasks at all seats
-	placedHere  int
+	here        seat    // this machine; it has no offers or leases
 	asking      *round
 	nextSeek    time.Time
 	seekWait    time.Duration
@@ -80,6 +79,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	}
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
 	cl.refused, cl.never = cl.homeRefuses()
+	cl.here = seat{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)
 	return cl
 }
@@ -123,7 +123,7 @@ func (cl *Class) Push(t *ready.Ticket, front bool) {
 	if !cl.warned && cl.Refused() && !cl.Shared() {
 		cl.warned = true
 		const text = "%s cannot run as the cluster stands: %s; it waits until a peer joins that can"
-		cl.pl.step.Emit(&msg.Warn{Job: cl.job, Text: fmt.Sprintf(text, cl.function, cl.Infeasible())})
+		cl.pl.step.Warn(cl.job, text, cl.function, cl.Infeasible())
 	}
 }
 

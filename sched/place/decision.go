@@ -27,11 +27,9 @@ func (cl *Class) decide(t *ready.Ticket, best *seat) {
 	}
 	id := cl.owner.ID(t)
 	d := &Decision{At: pl.step.Now, Asked: len(cl.seats)}
-	if best != nil {
-		d.Winner = best.peer.id
-	}
 	const shown = 8
-	if best != nil {
+	if best != &cl.here {
+		d.Winner = best.peer.id
 		d.Bids = append(d.Bids, cl.estimate(t, best))
 	}
 	for _, s := range cl.open {
@@ -40,15 +38,12 @@ func (cl *Class) decide(t *ready.Ticket, best *seat) {
 		}
 	}
 	if cl.atHome() {
-		d.Bids = append(d.Bids, cl.estimate(t, nil))
+		d.Bids = append(d.Bids, cl.estimate(t, &cl.here))
 	}
 	if pl.decisions[id] == nil {
-		if len(pl.decided) < maxDecisions {
-			pl.decided = append(pl.decided, id)
-		} else {
-			delete(pl.decisions, pl.decided[pl.nextDecided])
-			pl.decided[pl.nextDecided] = id
-			pl.nextDecided = (pl.nextDecided + 1) % maxDecisions
+		if pl.decided = append(pl.decided, id); len(pl.decided) > maxDecisions {
+			delete(pl.decisions, pl.decided[0])
+			pl.decided = pl.decided[1:]
 		}
 	}
 	pl.decisions[id] = d

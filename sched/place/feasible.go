@@ -84,10 +84,7 @@ func (cl *Class) chooseSelector() {
 	cl.chosenAt = pl.topology
 	for _, s := range cl.others {
 		cl.selector = s
-		if cl.refused, cl.never = cl.homeRefuses(); cl.refused == "" {
-			return
-		}
-		if slices.ContainsFunc(pl.peerOrder, cl.suits) {
+		if cl.refused, cl.never = cl.homeRefuses(); cl.refused == "" || slices.ContainsFunc(pl.peerOrder, cl.suits) {
 			return
 		}
 	}

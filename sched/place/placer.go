@@ -53,9 +53,8 @@ type Placer struct {
 	answerTime time.Duration // that bids usually take
 	slowestRTT time.Duration // of any peer so far
 
-	decisions   map[raygo.TaskID]*Decision
-	decided     []raygo.TaskID // their ring
-	nextDecided int
+	decisions map[raygo.TaskID]*Decision
+	decided   []raygo.TaskID // the oldest first
 }
 
 // peer is a machine on which tasks may run.
@@ -85,7 +84,7 @@ func New(cfg Config, step *msg.Step) *Placer {
 	maps.Copy(totals, r.Custom)
 	return &Placer{
 		cfg: cfg, step: step, peers: map[string]*peer{},
-		self:     peer{id: cfg.Self, totals: totals, platform: cfg.Platform, correction: 1},
+		self:     peer{id: cfg.Self, totals: totals, labels: cfg.Labels, platform: cfg.Platform, correction: 1},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
 }

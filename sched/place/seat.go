@@ -50,7 +50,7 @@ func (cl *Class) seatAt(p *peer) *seat {
 	if s == nil {
 		s = &seat{peer: p, class: cl}
 		if len(cl.seats) > 0 { // a late comer is not owed what others had
-			s.placed = cl.placedHere
+			s.placed = cl.here.placed
 			for _, o := range cl.seats {
 				s.placed = min(s.placed, o.placed)
 			}
@@ -72,7 +72,6 @@ func (cl *Class) leaveSeat(p *peer) {
 	delete(cl.seats, p)
 	cl.away -= s.inflight
 	cl.open = slices.DeleteFunc(cl.open, func(o *seat) bool { return o == s })
-	s.open = false
 	if cl.asking != nil && cl.asking.from[p] {
 		delete(cl.asking.from, p)
 		cl.asking.asked--
@@ -113,7 +112,6 @@ func (s *seat) assign(t *ready.Ticket) {
 		s.running++
 	}
 	cl.away++
-	t.Sent = pl.step.Now.UnixNano()
 	s.sent++
 	s.used = pl.step.Now
 	s.inflight++

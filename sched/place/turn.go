@@ -1,6 +1,8 @@
 package place
 
 import (
+	"cmp"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -71,36 +73,40 @@ func (cl *Class) placeShared(t *ready.Ticket) (ok bool, lacks string) {
 	if cl.atHome() && !pl.kept(nil) {
 		fits, lacks = cl.home.Room()
 	}
-	if fits && cl.startsHere(t) {
-		cl.nearAt = pl.step.Now
-		return cl.placeHere()
+	s := &cl.here
+	if !fits || !cl.startsHere(t) {
+		s = cl.nearSeat(t, fits)
 	}
+	switch {
+	case s == &cl.here:
+		cl.nearAt = pl.step.Now
+		if ok, lacks = cl.home.Start(); ok {
+			s.placed++
+		}
+		return ok, lacks
+	case s != nil:
+		cl.nearAt = pl.step.Now
+		s.assign(t)
+	case cl.asking != nil || !cl.placeFar():
+		cl.seek()
+		return false, cmp.Or(lacks, "room on any of the peers that were asked")
+	}
+	return true, ""
+}
+
+// nearSeat is the best place near by; nil if there is none, or bids are still awaited.
+func (cl *Class) nearSeat(t *ready.Ticket, fits bool) *seat {
 	if cl.asking == nil && cl.shouldAsk(t) {
 		cl.seek()
 	}
-	if cl.asking == nil {
-		if s, here := cl.choose(t, fits); s != nil {
-			cl.nearAt = pl.step.Now
-			s.assign(t)
-			return true, ""
-		} else if here {
-			cl.nearAt = pl.step.Now
-			return cl.placeHere()
-		}
-		if s := cl.aheadSeat(t); s != nil {
-			cl.nearAt = pl.step.Now
-			s.assign(t)
-			return true, ""
-		}
-		if cl.placeFar() {
-			return true, ""
-		}
-		cl.seek()
+	if cl.asking != nil {
+		return nil
 	}
-	if lacks == "" {
-		lacks = "room on any of the peers that were asked"
+	if s := cl.choose(t, fits); s != nil {
+		cl.decide(t, s)
+		return s
 	}
-	return false, lacks
+	return cl.aheadSeat(t)
 }
 
 // shouldAsk reports whether peers are to be asked before a task gets its place:
@@ -116,13 +122,6 @@ func (cl *Class) shouldAsk(t *ready.Ticket) bool {
 		}
 	}
 	return len(cl.unasked()) > 0
-}
-
-func (cl *Class) placeHere() (ok bool, lacks string) {
-	if ok, lacks = cl.home.Start(); ok {
-		cl.placedHere++
-	}
-	return ok, lacks
 }
 
 // startsHere reports whether a task starts here without a call for bids. It must have no special

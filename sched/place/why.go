@@ -64,25 +64,26 @@ func (cl *Class) tooLarge() string {
 	if len(among) == 0 {
 		return ""
 	}
-	o, home := &cl.opts, meets(cl, pl.cfg.Labels)
+	if meets(cl, pl.self.labels) {
+		among = append(among, &pl.self)
+	}
+	o := &cl.opts
 	var why []string
-	look := func(name string, want raygo.Quantity, text func(raygo.Quantity) string) {
+	look := func(name string, want raygo.Quantity) {
 		var most raygo.Quantity
-		if home {
-			most = pl.self.totals[name]
-		}
 		for _, p := range among {
 			most = max(most, p.totals[name])
 		}
 		if want > most {
-			why = append(why, fmt.Sprintf("%s %s, of which no peer has more than %s", name, text(want), text(most)))
+			why = append(why, fmt.Sprintf("%s %s, of which no peer has more than %s",
+				name, msg.Amount(name, want), msg.Amount(name, most)))
 		}
 	}
-	look(raygo.CPU, o.CPU, raygo.Quantity.String)
-	look(raygo.GPU, o.GPU, raygo.Quantity.String)
-	look(raygo.Memory, raygo.Quantity(o.Memory), func(q raygo.Quantity) string { return raygo.SizeText(int64(q)) })
+	look(raygo.CPU, o.CPU)
+	look(raygo.GPU, o.GPU)
+	look(raygo.Memory, raygo.Quantity(o.Memory))
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
-		look(name, o.Custom[name], raygo.Quantity.String)
+		look(name, o.Custom[name])
 	}
 	return "it asks for " + cmp.Or(strings.Join(why, ", "), "resources that no single peer has together")
 }
