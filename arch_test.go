@@ -28,7 +28,7 @@ var allowed = map[string]struct {
 	// Five siblings: none imports another. (gossip and dht come with clusters.)
 	"sched": {own: []string{".", "sched/..."}},
 	// The parts of the core share a vocabulary and a few containers. None imports another.
-	"sched/msg":      {own: []string{".", "sched/replica"}},
+	"sched/msg":      {own: []string{".", "sched/replica", "sched/internal/timers"}},
 	"sched/failover": {own: []string{".", "sched/msg", "sched/internal/...", "sched/job", "sched/replica"}},
 	"sched/job":      {own: []string{".", "sched/msg", "sched/internal/..."}},
 	"sched/owner": {

@@ -16,28 +16,8 @@ import (
 	"github.com/raygo/raygo/sched/place"
 )
 
-// Config is what a Core is made from. All of it is fixed for the core's life.
-type Config struct {
-	Self      string // this peer's ID; "self" if empty
-	Seed      uint64
-	Resources msg.Resources
-	Labels    map[string]string
-	Platform  string // the programs of other peers that it runs, as in msg.Runs; all if empty
-
-	// Alone says that no other peer will ever come: what cannot run here fails at once.
-	Alone bool
-
-	Disk        bool // the logs of detached jobs are stored: see WriteLog
-	NoLineage   bool // jobs that begin here do not make lost objects again
-	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
-
-	MaxWorkers int           // processes, blocked ones included; default 64
-	MaxTasks   int           // unfinished tasks, of all jobs; default 4 million
-	MaxArgs    int64         // bytes of their arguments; default 256 MiB
-	MaxValues  int64         // bytes of values that are not in the object store; default 1 GiB
-	HoldMemory bool          // workers are held to the Memory of what they run: each amount has its own
-	WorkerIdle time.Duration // an idle worker up to the CPU count is kept so long; default a minute
-}
+// Config is what a Core is made from.
+type Config = msg.Config
 
 // maxKept bounds the room for effects that is kept from step to step.
 const maxKept = 1 << 16
@@ -81,19 +61,9 @@ func New(cfg Config) *Core {
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
-	c.exec = executor.New(executor.Config{
-		Self: cfg.Self, Resources: cfg.Resources, Labels: cfg.Labels,
-		MaxWorkers: cfg.MaxWorkers, MaxTasks: cfg.MaxTasks, HoldMemory: cfg.HoldMemory, WorkerIdle: cfg.WorkerIdle,
-	}, &c.step, executorHost{c})
-	c.placer = place.New(place.Config{
-		Self: cfg.Self, Resources: cfg.Resources, Labels: cfg.Labels, Alone: cfg.Alone, NoDecisions: cfg.NoDecisions,
-		Platform:  cfg.Platform,
-		Introduce: func(peer string, class msg.ClassID) { c.peers[peer].introduce(c.classes[class]) },
-	}, &c.step)
-	c.owners = owner.NewGroup(owner.Config{
-		Self: cfg.Self, HasCPU: cfg.Resources.CPU > 0,
-		MaxTasks: cfg.MaxTasks, MaxArgs: cfg.MaxArgs, MaxValues: cfg.MaxValues,
-	}, &c.step, ownerHost{c}, c.placer, c.exec)
+	c.exec = executor.New(cfg, &c.step, executorHost{c})
+	c.placer = place.New(cfg, &c.step, failoverHost{c}.Introduce)
+	c.owners = owner.NewGroup(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
 	c.detached = failover.New(&c.step, failoverHost{c}, cfg.Self, cfg.Disk)
 	return c
 }
@@ -108,9 +78,7 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 	if c.step.Out = c.step.Out[:0]; cap(c.step.Out) > maxKept {
 		c.step.Out = nil
 	}
-	c.exec.Fire()
-	c.placer.Fire()
-	c.owners.Fire()
+	c.step.Fire()
 	c.deliver()
 	c.route(ev)
 	c.schedule()
@@ -122,10 +90,7 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 }
 
 // Next is when a Tick is due; zero means never.
-func (c *Core) Next() time.Time {
-	next := timers.Earlier(c.exec.Next(), c.placer.Next())
-	return timers.Earlier(next, timers.Earlier(c.owners.Next(), c.detached.Next()))
-}
+func (c *Core) Next() time.Time { return timers.Earlier(c.step.Next(), c.detached.Next()) }
 
 // schedule starts all that can start.
 func (c *Core) schedule() {

@@ -22,7 +22,7 @@
 //
 // # A step
 //
-//  1. Each part handles its timers that are due.
+//  1. The timers that are due fire, the earliest first.
 //  2. The event goes to its part (core.go). A request of a process goes to the owner of its job,
 //     here or at another peer (proc.go). A message is first checked against what its sender may
 //     speak of (receive.go).

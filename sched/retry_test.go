@@ -265,3 +265,20 @@ func TestWorkersAreHeldToOneAmount(t *testing.T) {
 		s.expect("workers", len(workers), want)
 	}
 }
+
+// A worker's earlier task, with a longer Timeout or a shorter one, does not move the next one's.
+func TestTimeoutsOnOneWorker(t *testing.T) {
+	for _, earlier := range []time.Duration{time.Second, time.Hour} {
+		tw := newCluster(t, 1, 1)
+		s := tw.sites[0].start()
+		s.submit(s.define("f", &kind{run: time.Millisecond}, opts(func(o *raygo.Options) { o.Timeout = earlier })))
+		tw.run(time.Second)
+		id := s.submit(s.define("g", &kind{run: time.Hour}, opts(func(o *raygo.Options) { o.Timeout = time.Minute })))
+		if tw.run(time.Minute); s.values[id].Kind != msg.None {
+			t.Fatalf("after one of %s it ended early", earlier)
+		}
+		if tw.run(2 * time.Second); s.values[id].Code != raygo.CodeTaskTimeout {
+			t.Fatalf("after one of %s: %+v", earlier, s.values[id])
+		}
+	}
+}

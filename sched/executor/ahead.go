@@ -44,7 +44,7 @@ func (x *Executor) sendAhead(starved *Class) (sent bool) {
 			}
 			if len(w.queue) > 1 && !w.recallTimed {
 				w.recallTimed = true
-				x.after(recallAfter, w.recallDue)
+				x.step.After(recallAfter, w.recallDue)
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func (w *worker) recallDue() {
 	}
 	if ran := time.Duration(w.x.step.Now.UnixNano() - w.queue[0].started); ran < recallAfter {
 		w.recallTimed = true
-		w.x.after(recallAfter-ran, w.recallDue)
+		w.x.step.After(recallAfter-ran, w.recallDue)
 		return
 	}
 	w.noAhead = true

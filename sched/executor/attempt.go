@@ -64,7 +64,7 @@ func (a *attempt) admit() {
 	}
 	if old := j.attempts[a.Task]; old != nil { // its owner has given up on that one
 		old.forget()
-		j.x.after(0, old.abandon)
+		j.x.step.After(0, old.abandon)
 	}
 	j.attempts[a.Task] = a
 	setCounted(&a.guest, &a.class.x.guests, !j.local)
@@ -113,31 +113,25 @@ func (w *worker) begin() {
 	x, a := w.x, w.queue[0]
 	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
 	w.noAhead, w.recalled = false, false
-	w.begun++
-	if d := a.class.opts.Timeout; d > 0 {
-		if x.deadlines.Len() >= x.compactAt {
-			x.deadlines.Keep(deadline.matters)
-			x.compactAt = max(2*x.deadlines.Len(), 1024)
-		}
-		x.deadlines.Push(x.step.Now.Add(d+timeoutGrace), deadline{w, w.begun})
+	if w.deadline = (time.Time{}); a.class.opts.Timeout > 0 {
+		w.deadline = x.step.Now.Add(a.class.opts.Timeout + timeoutGrace)
+		w.watchDeadline()
 	}
 }
 
-// deadline is the Timeout of the nth attempt that a worker began.
-type deadline struct {
-	worker *worker
-	nth    uint64
-}
-
-func (d deadline) matters() bool {
-	w := d.worker
-	return w.begun == d.nth && len(w.queue) > 0 && w.queue[0].state >= raygo.Running && !w.job.ended
-}
-
-func (w *worker) timedOut() {
-	limit := w.queue[0].class.opts.Timeout
-	w.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
-	w.stop(true)
+// watchDeadline kills a worker whose attempt runs past its deadline. One timer serves many attempts.
+func (w *worker) watchDeadline() {
+	switch x, at := w.x, w.deadline; {
+	case at.IsZero() || len(w.queue) == 0 || w.queue[0].state < raygo.Running || w.job.ended:
+	case !x.step.Now.Before(at):
+		limit := w.queue[0].class.opts.Timeout
+		w.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
+		w.stop(true)
+	case !w.alarm.After(x.step.Now) || at.Before(w.alarm):
+		w.alarm = at
+		matters := func() bool { return w.alarm.Equal(at) && x.workers[w.id] == w }
+		x.step.AfterIf(at.Sub(x.step.Now), matters, w.watchDeadline)
+	}
 }
 
 // onWorker finds the attempt that a worker speaks of; nil if the news is stale (law 2).

@@ -3,7 +3,7 @@
 // retries or other machines.
 //
 // An [Executor] has a [Job] for each job that may run here, and a [Class] for each function with
-// its options. A step is [Executor.Fire], then an event or a message, then [Executor.Schedule] and
+// its options. A step is [msg.Step.Fire], then an event or a message, then [Executor.Schedule] and
 // [Executor.Flush]. Effects go to the shared [msg.Step], and what is for owners goes to the [Host].
 //
 // # Whose turn it is

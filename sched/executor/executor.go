@@ -3,24 +3,11 @@ package executor
 import (
 	"maps"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/slab"
-	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/msg"
 )
-
-// Config is fixed for an executor's life.
-type Config struct {
-	Self       string // this peer's ID
-	Resources  msg.Resources
-	Labels     map[string]string
-	MaxWorkers int           // processes, blocked ones included; deeper tasks may exceed it
-	MaxTasks   int           // attempts; other peers get further ones back
-	HoldMemory bool          // workers are held to the Memory of their tasks
-	WorkerIdle time.Duration // an idle worker is kept so long
-}
 
 // Host connects an executor to the owners of its jobs.
 type Host interface {
@@ -44,7 +31,7 @@ type Host interface {
 
 // Executor is the state machine. It is not safe for concurrent use.
 type Executor struct {
-	cfg  Config
+	cfg  msg.Config
 	step *msg.Step
 	host Host
 	led  *ledger
@@ -58,10 +45,6 @@ type Executor struct {
 	leased   []*Class // have leases
 	bidding  []*Class // owe a Bid at the end of the step
 	standing []*Class // owe a Stand
-
-	timers    timers.Heap[func()]
-	deadlines timers.Heap[deadline]
-	compactAt int // deadlines that no longer matter are dropped at this count
 
 	spare    []*attempt // records to be used again
 	executes slab.Of[msg.Execute]
@@ -79,7 +62,7 @@ type Executor struct {
 }
 
 // New makes an executor without jobs or workers.
-func New(cfg Config, step *msg.Step, host Host) *Executor {
+func New(cfg msg.Config, step *msg.Step, host Host) *Executor {
 	return &Executor{
 		cfg: cfg, step: step, host: host, led: newLedger(cfg.Resources),
 		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{},
@@ -127,23 +110,6 @@ func (x *Executor) Handle(ev msg.Event) bool {
 	}
 	return true
 }
-
-// Next is when Fire has something to do; zero means never.
-func (x *Executor) Next() time.Time { return timers.Earlier(x.timers.Next(), x.deadlines.Next()) }
-
-// Fire handles the timers that are due.
-func (x *Executor) Fire() {
-	for x.timers.Due(x.step.Now) {
-		x.timers.Pop()()
-	}
-	for x.deadlines.Due(x.step.Now) {
-		if d := x.deadlines.Pop(); d.matters() {
-			d.worker.timedOut()
-		}
-	}
-}
-
-func (x *Executor) after(d time.Duration, f func()) { x.timers.Push(x.step.Now.Add(d), f) }
 
 // Drain ends all offers, hands back what has not begun, and takes no more from other peers.
 func (x *Executor) Drain() {

@@ -81,7 +81,7 @@ func TestRank(t *testing.T) {
 }
 
 func TestAFractionGoesToTheFullestGPU(t *testing.T) {
-	r := newRig(t, 4, func(c *Config) { c.Resources.GPUIDs = []string{"a", "b"} })
+	r := newRig(t, 4, func(c *msg.Config) { c.Resources.GPUIDs = []string{"a", "b"} })
 	cl := r.class(func(o *raygo.Options) { o.GPU = raygo.Unit / 2 })
 	for i, want := range []string{"a", "a", "b"} {
 		r.assign(cl, 0)
@@ -90,7 +90,7 @@ func TestAFractionGoesToTheFullestGPU(t *testing.T) {
 }
 
 func TestOnlyADeeperTaskPassesTheBoundOfWorkers(t *testing.T) {
-	r := newRig(t, 8, func(c *Config) { c.MaxWorkers = 2 })
+	r := newRig(t, 8, func(c *msg.Config) { c.MaxWorkers = 2 })
 	cl := r.class()
 	for range 4 {
 		r.assign(cl, 0)
@@ -188,8 +188,8 @@ func TestTimersDoNotPileUp(t *testing.T) {
 	for range 100 {
 		r.wait(time.Second)
 	}
-	if a, b := r.x.deadlines.Len(), r.x.timers.Len(); a > 1024 || b > 1 {
-		t.Fatalf("%d deadlines and %d timers are kept", a, b)
+	if n := r.step.Timers(); n > 10 {
+		t.Fatalf("%d timers are set", n)
 	}
 	r.assign(cl, 0)
 	r.wait(time.Hour)

@@ -48,7 +48,7 @@ func (cl *Class) reserve() {
 		return
 	}
 	cl.reservedUntil = x.step.Now.Add(reserveFor)
-	x.after(reserveFor, func() {
+	x.step.After(reserveFor, func() {
 		if len(cl.reserved) > 0 && !x.step.Now.Before(cl.reservedUntil) {
 			cl.unreserve()
 			cl.oweStand()
@@ -70,7 +70,7 @@ func (x *Executor) Flush() {
 		}
 		b := cl.Bid()
 		if b.Round, b.Class, b.Slots = cl.call.Round, cl.number, cl.offer; b.Slots == 0 {
-			b.Delay, b.Reason = x.delay(), cl.whyNoBid()
+			b.Reason = cl.whyNoBid()
 		}
 		cl.mustBid, cl.offer = false, 0
 		x.host.Send(cl.job.id, &b)
@@ -112,18 +112,6 @@ func (cl *Class) Bid() msg.Bid {
 	return b
 }
 
-// delay guesses when a slot will be free: the shortest mean of what runs.
-func (x *Executor) delay() (least time.Duration) {
-	for _, w := range x.order {
-		if w.state == busy {
-			if m := w.queue[0].class.mean; m > 0 && (least == 0 || m < least) {
-				least = m
-			}
-		}
-	}
-	return least
-}
-
 // Assign takes tasks from another peer. Those that cannot be taken are reported as not started.
 func (cl *Class) Assign(m *msg.Assign) {
 	x, j := cl.x, cl.job
@@ -159,7 +147,7 @@ func (cl *Class) enqueue(a *attempt, front bool) {
 	cl.list()
 	if !cl.returnTimed {
 		cl.returnTimed = true
-		cl.x.after(msg.ReturnAfter, cl.returnDue)
+		cl.x.step.After(msg.ReturnAfter, cl.returnDue)
 	}
 }
 
@@ -168,7 +156,7 @@ func (cl *Class) returnDue() {
 	limit := max(msg.ReturnAfter, 2*cl.mean)
 	for t := cl.queue.Head(); t != nil; t = cl.queue.Head() {
 		if waited := time.Duration(cl.x.step.Now.UnixNano() - t.Since); waited < limit {
-			cl.x.after(limit-waited, cl.returnDue)
+			cl.x.step.After(limit-waited, cl.returnDue)
 			return
 		}
 		attemptOf(t).end(msg.TaskResult{Status: raygo.StatusNotStarted})
@@ -248,13 +236,13 @@ func (cl *Class) freeSlot(g *grant) {
 	cl.leaseUntil = x.step.Now.Add(msg.LeaseIdle)
 	if !cl.leaseTimed {
 		cl.leaseTimed = true
-		x.after(msg.LeaseIdle, cl.leaseDue)
+		x.step.After(msg.LeaseIdle, cl.leaseDue)
 	}
 }
 
 func (cl *Class) leaseDue() {
 	if rest := cl.leaseUntil.Sub(cl.x.step.Now); rest > 0 && len(cl.lease) > 0 {
-		cl.x.after(rest, cl.leaseDue)
+		cl.x.step.After(rest, cl.leaseDue)
 		return
 	}
 	cl.leaseTimed = false

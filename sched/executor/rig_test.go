@@ -28,8 +28,8 @@ type rig struct {
 	holdsRefs bool
 }
 
-func newRig(t *testing.T, cpus raygo.Quantity, more ...func(*Config)) *rig {
-	cfg := Config{Self: "self", MaxWorkers: 64, MaxTasks: 1000, WorkerIdle: time.Minute}
+func newRig(t *testing.T, cpus raygo.Quantity, more ...func(*msg.Config)) *rig {
+	cfg := msg.Config{Self: "self", MaxWorkers: 64, MaxTasks: 1000, WorkerIdle: time.Minute}
 	cfg.Resources.CPU = cpus * raygo.Unit
 	for _, f := range more {
 		f(&cfg)
@@ -57,7 +57,7 @@ func (r *rig) Send(_ raygo.JobID, m msg.Message) {
 func (r *rig) do(f func()) {
 	r.t.Helper()
 	from := len(r.step.Out)
-	r.x.Fire()
+	r.step.Fire()
 	f()
 	r.x.Schedule()
 	r.x.Flush()

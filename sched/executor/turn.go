@@ -64,7 +64,7 @@ func (x *Executor) wakeForStarved() {
 		}
 	}
 	if x.starveTimed = !first.IsZero(); x.starveTimed {
-		x.timers.Push(first, func() {
+		x.step.After(first.Sub(x.step.Now), func() {
 			x.starveTimed = false
 			x.wakeForStarved()
 		})

@@ -49,15 +49,17 @@ type worker struct {
 	queue []*attempt // it executes the first; the rest were sent ahead
 
 	calls    int
-	maxCalls int    // the smallest MaxCalls of the classes that it has served; 0: no limit
-	begun    uint64 // counts attempts
-	tries    int    // starts of its pool that had failed before its own
+	maxCalls int // the smallest MaxCalls of the classes that it has served; 0: no limit
+	tries    int // starts of its pool that had failed before its own
 
 	noAhead   bool // its task turned out to be long
 	recalled  bool
 	roomless  bool // it is blocked for want of room in the object store
 	cancelled bool // it is killed to cancel a task
 	killedFor *raygo.Failure
+
+	deadline time.Time // of the attempt that began last; zero: it has no Timeout
+	alarm    time.Time // a timer is set for then, to look at the deadline
 
 	recallTimed, idleTimed bool // a timer is set
 }
@@ -193,7 +195,7 @@ func (w *worker) next() {
 	w.state, w.since = idle, x.step.Now
 	if !w.idleTimed {
 		w.idleTimed = true
-		x.after(min(idleOverLimit, x.cfg.WorkerIdle), w.idleDue)
+		x.step.After(min(idleOverLimit, x.cfg.WorkerIdle), w.idleDue)
 	}
 }
 
@@ -210,9 +212,9 @@ func (w *worker) idleDue() {
 	}
 	switch rest := w.since.Add(limit).Sub(x.step.Now); {
 	case rest > 0:
-		x.after(min(rest, idleOverLimit), w.idleDue) // more may become idle meanwhile
+		x.step.After(min(rest, idleOverLimit), w.idleDue) // more may become idle meanwhile
 	case x.host.HoldsRefs(w.proc):
-		x.after(idleOverLimit, w.idleDue)
+		x.step.After(idleOverLimit, w.idleDue)
 	default:
 		w.stop(false)
 	}

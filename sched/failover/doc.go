@@ -16,6 +16,7 @@
 //
 // The owner waits for nobody: it places ready tasks from the moment of its election. It gives up an
 // executor that is dead or has not rejoined within ten seconds. That closes the session for good.
+// Until all have rejoined, it cannot be sure that a cancelled task runs nowhere (strays.go).
 //
 // # Whom an executor believes
 //

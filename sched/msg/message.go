@@ -54,7 +54,7 @@ type Bid struct {
 	Round   uint64        `cbor:"1,keyasint"`
 	Class   ClassID       `cbor:"2,keyasint"` // the caller's number
 	Slots   int           `cbor:"3,keyasint,omitempty"`
-	Delay   time.Duration `cbor:"4,keyasint,omitempty"` // until the next ones, guessed
+	Delay   time.Duration `cbor:"4,keyasint,omitempty"` // no longer set, and never read
 	Program bool          `cbor:"5,keyasint,omitempty"` // the job's program is here
 	Warm    int           `cbor:"6,keyasint,omitempty"` // idle workers of the job
 	Used    float64       `cbor:"7,keyasint,omitempty"` // CPUs in use, 0 to 1

@@ -6,14 +6,41 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/timers"
 )
 
+// Config is what a core and its parts are made from. All of it is fixed for the core's life.
+type Config struct {
+	Self      string // this peer's ID; "self" if empty
+	Seed      uint64
+	Resources Resources
+	Labels    map[string]string
+	Platform  string // the programs of other peers that it runs, as in Runs; all if empty
+
+	// Alone says that no other peer will ever come: what cannot run here fails at once.
+	Alone bool
+
+	Disk        bool // the logs of detached jobs are stored: see WriteLog
+	NoLineage   bool // jobs that begin here do not make lost objects again
+	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
+
+	MaxWorkers int           // processes, blocked ones included; deeper tasks may exceed it; default 64
+	MaxTasks   int           // unfinished tasks, of all jobs; default 4 million
+	MaxArgs    int64         // bytes of their arguments; default 256 MiB
+	MaxValues  int64         // bytes of values that are not in the object store; default 1 GiB
+	HoldMemory bool          // workers are held to the Memory of what they run: each amount has its own
+	WorkerIdle time.Duration // an idle worker up to the CPU count is kept so long; default a minute
+}
+
 // Step is all that the parts of one core share: the time of the event that is being handled, the
-// seeded source of their random numbers, and the effects so far.
+// seeded source of their random numbers, the effects so far, and the timers.
 type Step struct {
 	Now  time.Time
 	Rand *rand.Rand
 	Out  []Effect
+
+	timers  timers.Heap[timer]
+	sweepAt int // timers that no longer matter are dropped at this count
 }
 
 // Emit adds an effect.
@@ -23,3 +50,43 @@ func (s *Step) Emit(e Effect) { s.Out = append(s.Out, e) }
 func (s *Step) Warn(job raygo.JobID, format string, args ...any) {
 	s.Emit(&Warn{Job: job, Text: fmt.Sprintf(format, args...)})
 }
+
+type timer struct {
+	while func() bool // nil: always
+	do    func()
+}
+
+func (t timer) matters() bool { return t.while == nil || t.while() }
+
+// After does something in a later step.
+func (s *Step) After(d time.Duration, do func()) { s.AfterIf(d, nil, do) }
+
+// AfterIf is After for something that may cease to matter, for good. Such timers are dropped early,
+// so that a long timeout does not keep millions of finished tasks.
+func (s *Step) AfterIf(d time.Duration, matters func() bool, do func()) {
+	if s.timers.Len() >= s.sweepAt {
+		s.Sweep()
+	}
+	s.timers.Push(s.Now.Add(d), timer{matters, do})
+}
+
+// Sweep drops the timers that no longer matter.
+func (s *Step) Sweep() {
+	s.timers.Keep(timer.matters)
+	s.sweepAt = max(2*s.timers.Len(), 1024)
+}
+
+// Fire handles the timers that are due.
+func (s *Step) Fire() {
+	for s.timers.Due(s.Now) {
+		if t := s.timers.Pop(); t.matters() {
+			t.do()
+		}
+	}
+}
+
+// Next is when Fire has something to do; zero means never.
+func (s *Step) Next() time.Time { return s.timers.Next() }
+
+// Timers counts the timers that are set.
+func (s *Step) Timers() int { return s.timers.Len() }

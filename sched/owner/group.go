@@ -7,20 +7,10 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/place"
 )
-
-// Config is fixed for a group's life. The bounds are for all its jobs together.
-type Config struct {
-	Self      string // this peer's ID
-	HasCPU    bool
-	MaxTasks  int   // unfinished tasks
-	MaxArgs   int64 // bytes of their arguments
-	MaxValues int64 // bytes of values that are not in the object store
-}
 
 // Host connects owners to processes and peers. In Tell and Free the peer may be this one.
 type Host interface {
@@ -36,7 +26,7 @@ type Host interface {
 
 // Group is the owners at one peer, with what they share. It is not safe for concurrent use.
 type Group struct {
-	cfg    Config
+	cfg    msg.Config
 	step   *msg.Step
 	host   Host
 	placer *place.Placer
@@ -52,8 +42,6 @@ type Group struct {
 	halts     []halt
 	pastBound int
 
-	timers    timers.Heap[timer]
-	compactAt int
 	rolls     uint64
 	rollTimed bool
 }
@@ -72,7 +60,7 @@ type peer struct {
 }
 
 // NewGroup makes a group without jobs or peers.
-func NewGroup(cfg Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Group {
+func NewGroup(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Group {
 	return &Group{cfg: cfg, step: step, host: host, placer: placer, exec: exec, peers: map[string]*peer{}}
 }
 
@@ -135,37 +123,6 @@ func (g *Group) send(peer string, m msg.Message) {
 		g.step.Emit(&msg.Send{To: peer, Msg: m})
 	}
 }
-
-// timer is something to do later, unless its job or its task has ended by then.
-type timer struct {
-	owner *Owner    // may be nil
-	task  *job.Task // may be nil
-	do    func()
-}
-
-func (t timer) matters() bool {
-	return (t.owner == nil || !t.owner.ended) && (t.task == nil || !t.task.Settled)
-}
-
-func (g *Group) after(d time.Duration, t timer) {
-	if g.timers.Len() >= g.compactAt { // a long PendingTimeout must not keep millions of finished tasks
-		g.timers.Keep(timer.matters)
-		g.compactAt = max(2*g.timers.Len(), 1024)
-	}
-	g.timers.Push(g.step.Now.Add(d), t)
-}
-
-// Fire handles the timers that are due.
-func (g *Group) Fire() {
-	for g.timers.Due(g.step.Now) {
-		if t := g.timers.Pop(); t.matters() {
-			t.do()
-		}
-	}
-}
-
-// Next is when Fire has something to do; zero means never.
-func (g *Group) Next() time.Time { return g.timers.Next() }
 
 // backoff doubles from base up to limit, with jitter over the upper half.
 func (g *Group) backoff(base, limit time.Duration, tries uint32) time.Duration {

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The bounds of Config are for all jobs together, and each job may have so many times what is left.
+// The bounds of msg.Config are for all jobs together, and each job may have so many times what is left.
 // So there is always room for one more job, and a flood harms only its own.
 const (
 	storeAt = 0.5 // its processes put all but the smallest values into the object store

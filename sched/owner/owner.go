@@ -188,7 +188,9 @@ func (o *Owner) free(f job.Free) {
 	})
 }
 
-func (o *Owner) after(d time.Duration, do func()) { o.g.after(d, timer{owner: o, do: do}) }
+func (o *Owner) after(d time.Duration, do func()) {
+	o.g.step.AfterIf(d, func() bool { return !o.ended }, do)
+}
 
 func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 	if !*warned {
@@ -293,7 +295,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	}
 	o.ended, o.State = true, job.New(s.ID)
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
-	g.timers.Keep(timer.matters)
+	g.step.Sweep()
 	o.weigh()
 	return stopping
 }

@@ -50,9 +50,9 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	if err := state.Replay(log); err != nil {
 		t.Fatal(err)
 	}
-	exec := executor.New(executor.Config{Self: "a"}, &b.step, b)
-	cfg := Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
-	g := NewGroup(cfg, &b.step, b, place.New(place.Config{Self: "a"}, &b.step), exec)
+	exec := executor.New(msg.Config{Self: "a"}, &b.step, b)
+	cfg := msg.Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
+	g := NewGroup(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, nil), exec)
 	g.PeerUp(&msg.PeerUp{Peer: "b"})
 	here, spec := exec.Open(jobID, "a"), &msg.ClassOf{Class: 1, Job: jobID, Options: opts}
 	if b.o = g.Own(state, state.Term+1, here, b); log == nil {
@@ -133,7 +133,27 @@ func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
 	for seq := range uint32(3000) {
 		b.o.Report("b", b.give(b.submit(seq)))
 	}
-	if n := b.o.g.timers.Len(); n > 1024 {
+	if n := b.step.Timers(); n > 1024 {
 		t.Errorf("%d timers are set", n)
+	}
+}
+
+// Law 8: an attempt that the log does not know runs until its executor reports its end.
+func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
+	for ended, want := range map[bool]raygo.CancelOutcome{
+		false: raygo.CancelUnreachable, true: raygo.CancelNeverStarted,
+	} {
+		first := newBench(t, nil, raygo.Options{})
+		id := first.submit(1)
+		b := newBench(t, first.log, raygo.Options{})
+		b.o.Inventory("b", &msg.Inventory{Tasks: []msg.Mark{{Task: id, Award: 7}}, Last: true})
+		if ended {
+			b.o.Report("b", &msg.TaskResult{Task: id, Award: 7, Status: raygo.StatusCancelled})
+		}
+		b.o.Request(&msg.Cancel{Proc: 1, Task: id})
+		b.commit()
+		if got := b.told[len(b.told)-1].(*msg.Cancelled).Outcome; got != want {
+			t.Errorf("ended: %t; Cancel says %d, want %d", ended, got, want)
+		}
 	}
 }

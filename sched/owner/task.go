@@ -46,11 +46,7 @@ func (o *Owner) task(state *job.Task) *task {
 // later does something after a while, if the task is still at the same attempt.
 func (t *task) later(d time.Duration, do func()) {
 	o, attempt := t.class.o, t.state.Attempt
-	o.g.after(d, timer{o, t.state, func() {
-		if t.state.Attempt == attempt {
-			do()
-		}
-	}})
+	o.g.step.AfterIf(d, func() bool { return !o.ended && !t.state.Settled && t.state.Attempt == attempt }, do)
 }
 
 // enqueue has a task placed, if it still needs that.

@@ -26,7 +26,7 @@ const (
 func (g *Group) rollLater() {
 	if !g.rollTimed {
 		g.rollTimed = true
-		g.after(RollEvery, timer{do: g.callRoll})
+		g.step.After(RollEvery, g.callRoll)
 	}
 }
 func (g *Group) callRoll() {

@@ -69,7 +69,7 @@ func (cl *Class) seek() {
 				r.holders = append(r.holders, p)
 			}
 		}
-		pl.cfg.Introduce(p.id, cl.id)
+		pl.introduce(p.id, cl.id)
 		pl.send(p, &msg.Call{
 			Round: r.id, Class: cl.id, Want: r.want, Depth: h.Depth,
 			Quiet: len(pl.peers) >= askAll, Brief: brief, Reads: cl.Reads(),
@@ -85,7 +85,7 @@ func (cl *Class) seek() {
 		wait = max(wait, took(float64(b), guessRate))
 	}
 	wait = min(wait, answerMost)
-	pl.after(wait, func() {
+	pl.step.After(wait, func() {
 		if cl.asking == r {
 			cl.endRound()
 		}
@@ -101,7 +101,7 @@ func (cl *Class) seekLater() {
 		if d := cl.nextSeek.Sub(cl.pl.step.Now); d > 0 {
 			wait = min(wait, d)
 		}
-		cl.pl.after(wait, func() { cl.seekTimed = false })
+		cl.pl.step.After(wait, func() { cl.seekTimed = false })
 	}
 }
 

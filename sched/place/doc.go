@@ -4,7 +4,7 @@
 // A [Placer] knows the peers, and has a [Class] for each function with its options in the jobs that
 // this peer owns. Ready tasks wait in their class and not in the queues of peers, so they are bound
 // to a machine late. The executor of this machine ranks the classes, and gives each its
-// [Class.Turn]. A step begins with [Placer.Fire] and ends with [Placer.Flush].
+// [Class.Turn]. A step begins with [msg.Step.Fire] and ends with [Placer.Flush].
 //
 // # The way of a task
 //

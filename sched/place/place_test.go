@@ -61,8 +61,8 @@ func (r *rig) Start() (bool, string) {
 // newRig has the peers a and b, and so many CPUs in use here.
 func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
 	r := &rig{t: t, used: used, step: msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}}
-	cfg := Config{Self: "self", Resources: msg.Resources{CPU: 4 * raygo.Unit}, Introduce: func(string, msg.ClassID) {}}
-	r.pl = New(cfg, &r.step)
+	cfg := msg.Config{Self: "self", Resources: msg.Resources{CPU: 4 * raygo.Unit}}
+	r.pl = New(cfg, &r.step, func(string, msg.ClassID) {})
 	for _, id := range []string{"a", "b"} {
 		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
 	}
@@ -87,7 +87,7 @@ func (r *rig) bid(peer string, slots int, used float64) {
 // expect ends a step, and compares where the tasks are and what was sent.
 func (r *rig) expect(fates, sent string) {
 	r.t.Helper()
-	r.pl.Fire()
+	r.step.Fire()
 	for ok := true; ok && r.cl.Len() > 0; {
 		ok, _ = r.cl.Turn(msg.Turn{})
 	}

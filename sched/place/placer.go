@@ -8,29 +8,14 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
-	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Config is fixed for a placer's life.
-type Config struct {
-	Self        string // this peer's ID
-	Resources   msg.Resources
-	Labels      map[string]string
-	Platform    string // see msg.Runs
-	Alone       bool   // no other peer will ever come
-	NoDecisions bool   // keep nothing for Explain
-
-	// Introduce is called before a message about a class is sent, so that the peer can be told of
-	// the class and its job first.
-	Introduce func(peer string, class msg.ClassID)
-}
-
 // Placer is the state machine. It is not safe for concurrent use.
 type Placer struct {
-	cfg    Config
-	step   *msg.Step
-	timers timers.Heap[func()]
+	cfg       msg.Config
+	step      *msg.Step
+	introduce func(peer string, class msg.ClassID)
 
 	self      peer
 	peers     map[string]*peer
@@ -75,15 +60,16 @@ func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted }
 
 func byID(a, b *peer) int { return cmp.Compare(a.id, b.id) }
 
-// New makes a placer that knows no other peer.
-func New(cfg Config, step *msg.Step) *Placer {
+// New makes a placer that knows no other peer. It calls introduce before it sends a message about a
+// class, so that the peer can be told of the class and its job first.
+func New(cfg msg.Config, step *msg.Step, introduce func(peer string, class msg.ClassID)) *Placer {
 	r := &cfg.Resources
 	totals := map[string]raygo.Quantity{
 		raygo.CPU: r.CPU, raygo.GPU: raygo.Unit * raygo.Quantity(len(r.GPUIDs)), raygo.Memory: raygo.Quantity(r.Memory),
 	}
 	maps.Copy(totals, r.Custom)
 	return &Placer{
-		cfg: cfg, step: step, peers: map[string]*peer{},
+		cfg: cfg, step: step, introduce: introduce, peers: map[string]*peer{},
 		self:     peer{id: cfg.Self, totals: totals, labels: cfg.Labels, platform: cfg.Platform, correction: 1},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
@@ -168,16 +154,6 @@ func (pl *Placer) topologyChanged() {
 	}
 }
 
-// Next is when Fire has something to do; zero means never.
-func (pl *Placer) Next() time.Time { return pl.timers.Next() }
-
-// Fire handles the timers that are due.
-func (pl *Placer) Fire() {
-	for pl.timers.Due(pl.step.Now) {
-		pl.timers.Pop()()
-	}
-}
-
 // Flush ends a step. It recalls tasks for which there is room elsewhere, sends one Assign for each
 // seat, and gives back offers that are of no use. It comes before the executor's Flush.
 func (pl *Placer) Flush() {
@@ -194,9 +170,7 @@ func (pl *Placer) Flush() {
 	pl.flushSeats()
 }
 
-func (pl *Placer) after(d time.Duration, f func()) { pl.timers.Push(pl.step.Now.Add(d), f) }
-
 // wake asks for a step after d, in which classes that wait have another turn.
-func (pl *Placer) wake(d time.Duration) { pl.after(d, func() {}) }
+func (pl *Placer) wake(d time.Duration) { pl.step.After(d, func() {}) }
 
 func (pl *Placer) send(p *peer, m msg.Message) { pl.step.Emit(&msg.Send{To: p.id, Msg: m}) }

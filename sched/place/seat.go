@@ -116,7 +116,7 @@ func (s *seat) assign(t *ready.Ticket) {
 	s.used = pl.step.Now
 	s.inflight++
 	s.placed++
-	pl.cfg.Introduce(s.peer.id, cl.id)
+	pl.introduce(s.peer.id, cl.id)
 	if len(s.batch) == 0 {
 		pl.assigning = append(pl.assigning, s)
 	}
