@@ -63,7 +63,20 @@ type part struct {
 
 var codecs sync.Map // reflect.Type to *codec
 
-func codecOf[T any]() *codec { return codecFor(reflect.TypeFor[T]()) }
+// recent has codecs by the address of their type. A look into codecs was a third of a Get whose
+// value is at hand.
+var recent [251]atomic.Pointer[codec]
+
+func codecOf[T any]() *codec {
+	t := reflect.TypeFor[T]()
+	slot := &recent[reflect.ValueOf(t).Pointer()%uintptr(len(recent))]
+	c := slot.Load()
+	if c == nil || c.typ != t {
+		c = codecFor(t)
+		slot.Store(c)
+	}
+	return c
+}
 
 func codecFor(t reflect.Type) *codec {
 	if c, ok := codecs.Load(t); ok {
