@@ -67,7 +67,7 @@ class Session(Connection):
         welcome, arena = handshake(sock, hello)
         super().__init__(sock)
         self.job_id: bytes = welcome[2]  # begins the ID of each task and object
-        self.job = self.job_id.hex()
+        self.job: str = self.job_id.hex()
         self.process: bytes = welcome[2] + welcome[3].to_bytes(8, "big")  # how its task IDs begin
         self.peer: str = welcome[4]
         self.address: str = "unix://" + welcome.get(5, "")
