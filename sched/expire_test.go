@@ -8,6 +8,22 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
+// ExpireAfter(10), with the unit forgotten, must not make a timer that is due again at once.
+func TestAnExpiryOfNanoseconds(t *testing.T) {
+	tw := newCluster(t, 3, 2)
+	a := tw.sites[0]
+	a.nextP++
+	a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: 10})
+	tw.run(time.Second)
+	tw.ownerOf(a.job)
+	a.step(&msg.ProcGone{Proc: a.driver})
+	tw.run(2 * time.Second)
+	if j := a.c.jobs[a.job]; j != nil && !j.ended {
+		t.Error("the job is still there")
+	}
+}
+
 // A detached job ends by itself when nobody has used it for as long as it said: at its
 // first owner, and at a later one. What runs, and a program that is attached, keep it.
 func TestDetachedJobsExpire(t *testing.T) {

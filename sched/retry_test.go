@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -263,6 +264,22 @@ func TestWorkersAreHeldToOneAmount(t *testing.T) {
 			want = 3
 		}
 		s.expect("workers", len(workers), want)
+	}
+}
+
+// The longest duration is how many programs say "for ever".
+func TestTheLongestTimeouts(t *testing.T) {
+	tw := newCluster(t, 1, 1)
+	s := tw.sites[0].start()
+	class := s.define("f", &kind{run: time.Minute}, opts(func(o *raygo.Options) {
+		o.Timeout, o.PendingTimeout = math.MaxInt64, math.MaxInt64
+	}))
+	runs, waits := s.submit(class), s.submit(class)
+	tw.run(time.Hour)
+	for _, id := range []raygo.ObjectID{runs, waits} {
+		if v := s.values[id]; v.Kind != msg.Inline {
+			t.Errorf("a task with no real limit ended as %+v", v)
+		}
 	}
 }
 

@@ -135,8 +135,8 @@ func Detached() InitOption {
 const unusedFor = 7 * 24 * time.Hour
 
 // ExpireAfter ends a detached job, and frees its objects, when no task has run and no program has
-// been attached for this long. The default is a week; 0 means never. Session.EndJob ends the job at
-// once.
+// been attached for this long. The default is a week; 0 means never, and less than a second counts as
+// a second. Session.EndJob ends the job at once.
 func ExpireAfter(d time.Duration) InitOption {
 	return func(c *config) error {
 		if d < 0 {

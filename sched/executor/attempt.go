@@ -114,7 +114,7 @@ func (w *worker) begin() {
 	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
 	w.noAhead, w.recalled = false, false
 	if w.deadline = (time.Time{}); a.class.opts.Timeout > 0 {
-		w.deadline = x.step.Now.Add(a.class.opts.Timeout + timeoutGrace)
+		w.deadline = x.step.Now.Add(a.class.opts.Timeout).Add(timeoutGrace) // their sum could overflow
 		w.watchDeadline()
 	}
 }

@@ -58,7 +58,7 @@ type timer struct {
 
 func (t timer) matters() bool { return t.while == nil || t.while() }
 
-// After does something in a later step.
+// After does something once d has passed. A timer that sets itself again needs a d above zero.
 func (s *Step) After(d time.Duration, do func()) { s.AfterIf(d, nil, do) }
 
 // AfterIf is After for something that may cease to matter, for good. Such timers are dropped early,

@@ -254,7 +254,7 @@ func (o *Owner) watchUse(unused int) {
 	s := o.State
 	// A worker at another peer passes for a program until it has been idle long enough to end.
 	program := func(p *job.Proc) bool { return p.ID != s.Driver && !o.g.exec.IsWorker(p.ID) }
-	o.after(s.Expire/expiryLooks, func() {
+	o.after(max(s.Expire, time.Second)/expiryLooks, func() {
 		switch {
 		case !s.DriverLeft || s.Load.Calls > 0 || slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
