@@ -153,7 +153,8 @@ var allowed = map[string]struct {
 	"node/archive": {own: []string{".", "sdk/ipc"}},
 	"node/cgroup":  {other: []string{"golang.org/x/sys"}},
 	"node/launch": {
-		own: []string{".", "internal/lockdir", "node/cgroup", "node/launch/cell"}, other: []string{"golang.org/x/sys"},
+		own:   []string{".", "internal/lockdir", "internal/nowait", "node/cgroup", "node/launch/cell"},
+		other: []string{"golang.org/x/sys"},
 	},
 	// It runs before a program's main, in a process of its own.
 	"node/launch/cell": {other: []string{"golang.org/x/sys"}},

@@ -29,6 +29,7 @@ type Socket struct {
 	net.Conn
 	raw     syscall.RawConn
 	in, out call
+	bulk    bool // the last read was large, so the next one probably is too
 }
 
 // call is the state of a read or write. It is reused to avoid allocations.
@@ -67,15 +68,25 @@ func newSocket(c net.Conn) *Socket {
 	return s
 }
 
-// Read implements net.Conn.
-func (s *Socket) Read(b []byte) (int, error) {
-	if len(b) == 0 || len(b) > most {
-		return s.Conn.Read(b)
+// Read implements net.Conn. The size of b says little about what will come: a buffer that grew for
+// one large message also takes all the small ones after it.
+func (s *Socket) Read(b []byte) (n int, err error) {
+	if len(b) == 0 || s.bulk && len(b) > most {
+		n, err = s.Conn.Read(b)
+	} else {
+		c := &s.in
+		c.b, c.n, c.err = b, 0, nil
+		n, err = c.end("read", s.raw.Read(c.try))
 	}
-	c := &s.in
-	c.b, c.n, c.err = b, 0, nil
-	err := s.raw.Read(c.try)
-	return c.end("read", err)
+	s.bulk = n >= most
+	return n, err
+}
+
+// Unread returns how many bytes wait in a pipe or socket, or 0 if fd is neither.
+func Unread(fd uintptr) int {
+	var n int32
+	_, _, _ = syscall.RawSyscall(syscall.SYS_IOCTL, fd, syscall.TIOCINQ, uintptr(unsafe.Pointer(&n)))
+	return int(n)
 }
 
 // Write implements net.Conn.

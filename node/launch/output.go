@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/nowait"
 )
 
 // output reads one stream of a worker and passes its lines on: to the caller, to
@@ -65,7 +67,7 @@ func (o *output) run() {
 // without following a writer that never stops.
 func (o *output) drain() {
 	_ = o.raw.Control(func(fd uintptr) {
-		for left := o.unread(int(fd)); left > 0; {
+		for left := o.unread(fd); left > 0; {
 			n, again, end := o.readOnce(int(fd))
 			if again || end {
 				return
@@ -76,14 +78,10 @@ func (o *output) drain() {
 }
 
 // unread returns how many bytes are in the pipe. It waits for a readOnce that is under way.
-func (o *output) unread(fd int) int {
+func (o *output) unread(fd uintptr) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	n, err := unix.IoctlGetInt(fd, unix.TIOCINQ)
-	if err != nil {
-		return 0
-	}
-	return n
+	return nowait.Unread(fd) // this runs before every result
 }
 
 // readOnce reads once and passes the lines on, under one lock, so that drain never misses lines
