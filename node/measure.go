@@ -42,7 +42,7 @@ func (n *Node) measure(ctx context.Context) error {
 		n.mu.Unlock()
 		n.mesh.SetLoad(free[raygo.CPU], queued)
 		u := n.store.Usage()
-		if now := float64(u.Used) / float64(max(u.Limit, 1)); now-used > 0.02 || used-now > 0.02 {
+		if now := min(float64(u.Used)/float64(max(u.Limit, 1)), 1); now-used > 0.02 || used-now > 0.02 {
 			used = now
 			evs = append(evs, &msg.StoreUsed{Used: now})
 		}

@@ -16,7 +16,8 @@ import (
 // Config says how much a Store may hold and where it puts what does not fit.
 // The zero value is usable: 30 % of memory, no spilling.
 type Config struct {
-	// Limit is how many bytes of memory the arenas of all jobs may hold.
+	// Limit is how many bytes of memory the arenas of all jobs may hold. While one job
+	// pins more than seven eighths of it, the others may exceed it by as much.
 	// Default: 30 % of this machine's memory.
 	Limit int64
 	// SpillDir is an existing directory that takes objects for which memory has

@@ -30,7 +30,7 @@ func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 	out := make([]Extent, len(ids))
 	for i, id := range ids {
 		e := s.table.find(id)
-		if e == nil || e.state != InMemory || (!e.fixed && s.table.committed+e.pages() > s.cfg.Limit) {
+		if e == nil || e.state != InMemory || (!e.fixed && e.pages() > s.table.left(e.job)) {
 			for _, done := range ids[:i] {
 				s.room.unpin(s.table.find(done))
 			}

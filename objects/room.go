@@ -97,7 +97,7 @@ func (r *room) pinFits(j *job) bool {
 		return false
 	}
 	fresh, _, err := r.table.sizeOf(j.pins[0].ids)
-	return err != nil || r.table.committed+fresh <= r.cfg.Limit
+	return err != nil || fresh == 0 || fresh <= r.table.left(j)
 }
 
 func (r *room) admitAlloc(j *job) {
@@ -150,7 +150,7 @@ func (r *room) grant(c claim) bool {
 	}
 	ext, ok := r.mem.takeWarm(j, n)
 	cold := !ok
-	if cold && r.mem.used+int64(n) <= r.cfg.Limit {
+	if cold && r.mem.used+int64(n) <= r.table.ceiling() {
 		ext, ok = r.mem.takeCold(j, n)
 	}
 	if !ok {
@@ -198,7 +198,7 @@ func (r *room) shortage() int64 {
 	if len(r.claims) == 0 {
 		return 0
 	}
-	return r.mem.used + r.promised - r.cfg.Limit - r.mem.punching
+	return r.mem.used + r.promised - r.table.ceiling() - r.mem.punching
 }
 
 // evict evicts one object that needs no spilling, and reports whether there was one.

@@ -65,3 +65,36 @@ func TestJobsDoNotWaitForEachOther(t *testing.T) {
 	}
 	checkBooks(t, s)
 }
+
+// Pinned objects cannot be spilled. A job that pins the whole store still leaves an eighth to others.
+func TestOneJobCannotPinOthersOut(t *testing.T) {
+	s := runStore(t, Config{Limit: 16 * mib, SpillDir: t.TempDir(), PutWait: 20 * time.Second})
+	openJob(t, s, 0)
+	openJob(t, s, 1)
+	for i := range uint32(4) {
+		put(t, s, object(0, i), make([]byte, 4*mib))
+		pinOne(t, s, object(0, i))
+	}
+	waiting := make(chan error, 2)
+	go func() { waiting <- s.PutBytes(t.Context(), object(0, 4), make([]byte, mib)) }()
+	eventually(t, "the job that has all waits", func() bool { return s.Usage().Waiting == 1 })
+
+	for i := range uint32(5) {
+		put(t, s, object(1, i), make([]byte, mib))
+	}
+	pinOne(t, s, object(1, 0))
+	pinOne(t, s, object(1, 1))
+	go func() { waiting <- s.PutBytes(t.Context(), object(1, 5), make([]byte, mib)) }()
+	eventually(t, "the other job waits beyond an eighth", func() bool { return s.Usage().Waiting == 2 })
+	if u := s.Usage(); u.Used != 18*mib {
+		t.Errorf("want the limit and an eighth in use: %+v", u)
+	}
+
+	s.Unpin(object(0, 0), object(0, 1))
+	if err := errors.Join(<-waiting, <-waiting); err != nil {
+		t.Fatal(err)
+	}
+	put(t, s, object(0, 5), make([]byte, 5*mib))
+	eventually(t, "the store is within its limit again", func() bool { return s.Usage().Used <= 16*mib })
+	checkBooks(t, s)
+}

@@ -16,7 +16,7 @@ type table struct {
 	jobs map[raygo.JobID]*job
 
 	// Bytes, in whole pages.
-	committed int64 // cannot be evicted (see weigh) or is promised; at most Config.Limit
+	committed int64 // cannot be evicted (see weigh) or is promised; see left for its bound
 	pinned    int64
 	writing   int64
 
@@ -222,11 +222,27 @@ func (t *table) commit(j *job, n int64) {
 // Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.)
 const mostOfRest = 7
 
+// left is how many more bytes a job may commit. One task's arguments may take the whole store, and
+// pins cannot be taken back. So what another job holds beyond seven eighths does not count here:
+// the store rather exceeds its limit by up to an eighth than let one job shut out the others.
+func (t *table) left(j *job) int64 {
+	left, share := t.cfg.Limit-t.committed, t.cfg.Limit-t.cfg.Limit/(mostOfRest+1)
+	if t.committed-j.committed > share {
+		for _, other := range t.jobs {
+			left += max(other.committed-share, 0)
+		}
+	}
+	return left
+}
+
+// ceiling is how much memory may be in use: the limit, unless left allowed more.
+func (t *table) ceiling() int64 { return max(t.cfg.Limit, t.committed) }
+
 // fits reports whether a job may write n more bytes. With a disk it may use all the room, because
 // its objects can be spilled. Without one it must leave some for other jobs, except with its first
 // object.
 func (t *table) fits(j *job, n int64) bool {
-	left := t.cfg.Limit - t.committed - n
+	left := t.left(j) - n
 	return left >= 0 && (t.disk != nil || j.committed == 0 || j.committed+n <= mostOfRest*left)
 }
 
