@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +20,7 @@ import (
 // at a time reads; any number write.
 type Conn struct {
 	c    wire
-	sock *nowait.Socket // c, nil for a pipe
+	sock socket // c, nil for a pipe
 
 	// The reader's own: no lock, because there is one reader at a time.
 	in    []byte // bytes read and not yet returned are in[start:end]
@@ -57,11 +56,33 @@ type wire interface {
 	ReadMsgUnix(b, oob []byte) (n, oobn, flags int, addr *net.UnixAddr, err error)
 }
 
+// socket is the cheap way to use a wire that is a socket.
+type socket interface {
+	Read(p []byte) (int, error)
+	WriteSome(p []byte) (int, error)
+	Control(f func(fd uintptr)) error
+}
+
 // NewConn takes ownership of c. Writers wait while more than limit bytes are unsent. With limit 0
 // they never wait, and the caller must watch Backlog.
 func NewConn(c *net.UnixConn, limit int) *Conn {
 	n := newConn(c, limit)
-	n.sock = nowait.Unix(c)
+	if s := nowait.Unix(c); s != nil {
+		n.sock = s
+	}
+	n.writer.Go(n.writeLoop)
+	return n
+}
+
+// NewBusyConn is NewConn for a connection that carries many calls. It wakes its process half as
+// often, and costs two more descriptors. c cannot be used afterwards, not even to close it.
+func NewBusyConn(c *net.UnixConn, limit int) *Conn {
+	l, err := nowait.TakeOver(c)
+	if err != nil {
+		return NewConn(c, limit)
+	}
+	n := newConn(l, limit)
+	n.sock = l
 	n.writer.Go(n.writeLoop)
 	return n
 }
@@ -309,16 +330,11 @@ func (n *Conn) HungUp() bool {
 	if p, ok := n.c.(*pipeEnd); ok {
 		return p.hungUp()
 	}
-	socket, ok := n.c.(syscall.Conn)
-	if !ok {
-		return false
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
+	if n.sock == nil {
 		return true // it is closed here
 	}
 	gone := false
-	err = raw.Control(func(fd uintptr) {
+	err := n.sock.Control(func(fd uintptr) {
 		ps := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 		k, err := unix.Poll(ps, 0)
 		gone = err == nil && k > 0
@@ -348,16 +364,14 @@ func (n *Conn) Drain(ctx context.Context) error {
 
 // PeerCred is the process at the other end, as the kernel knows it.
 func (n *Conn) PeerCred() (pid, uid int, err error) {
-	socket, ok := n.c.(*net.UnixConn)
-	if !ok {
+	if _, ok := n.c.(*pipeEnd); ok {
 		return os.Getpid(), os.Getuid(), nil // a pipe: it is this process
 	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return 0, 0, fmt.Errorf("read the credentials of the process at the socket: %w", err)
+	if n.sock == nil {
+		return 0, 0, fmt.Errorf("read the credentials of the process at the socket: %w", ErrClosed)
 	}
 	var cred *unix.Ucred
-	cerr := raw.Control(func(fd uintptr) {
+	cerr := n.sock.Control(func(fd uintptr) {
 		cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 	})
 	if err = errors.Join(cerr, err); err != nil {
