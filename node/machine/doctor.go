@@ -152,6 +152,12 @@ func namespaces(r launch.Report) Finding {
 			}
 		}
 	}
+	if !r.Namespaces { // the tier user does without them
+		return Finding{
+			name, false, "none: jobs share process IDs and /dev/shm",
+			"give the peer CAP_SYS_ADMIN; in a container also allow it to mount",
+		}
+	}
 	return Finding{name, true, "processes, mounts and shared memory of each job's own", ""}
 }
 
