@@ -60,6 +60,7 @@ type Process struct {
 	cmd    *exec.Cmd
 	ended  chan error
 	paused bool
+	stderr *prefixed
 }
 
 // Cluster starts n peers that bootstrap from the first, and waits until all see each other. They
@@ -230,7 +231,8 @@ func (p *Process) Start() {
 	cmd := exec.Command(name, args...)
 	cmd.Env = c.environ()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	cmd.Stderr = &prefixed{t: t, prefix: fmt.Sprintf("peer %d: ", p.i)}
+	p.stderr = &prefixed{t: t, prefix: fmt.Sprintf("peer %d: ", p.i)}
+	cmd.Stderr = p.stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -371,13 +373,26 @@ func (p *Process) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Cont
 	return p.asker().DriverFor(t, opts...)
 }
 
+// Said reports whether text is in the first 64 KiB that the process has logged since its start.
+func (p *Process) Said(text string) bool {
+	p.stderr.mu.Lock()
+	defer p.stderr.mu.Unlock()
+	return strings.Contains(string(p.stderr.head), text)
+}
+
 // prefixed passes a process's log on to the test's.
 type prefixed struct {
 	t      testing.TB
 	prefix string
+
+	mu   sync.Mutex
+	head []byte // for Said
 }
 
 func (w *prefixed) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	w.head = append(w.head, b[:min(len(b), 64<<10-len(w.head))]...)
+	w.mu.Unlock()
 	for line := range strings.Lines(string(b)) {
 		_, _ = fmt.Fprint(w.t.Output(), w.prefix+line)
 	}

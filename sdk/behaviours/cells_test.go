@@ -95,6 +95,11 @@ func TestPeersThatIsolateLessGetNoTasks(t *testing.T) {
 		}
 		return []string{"--isolation", string(launch.TierProcessGroup)}
 	}})
+	const warning = "tasks are not isolated from this user"
+	eventually(t, "the one that isolates nothing says so", func() bool { return c.Peer(1).Said(warning) })
+	if best.Tier.AtLeast(launch.TierNamespaces) && c.Peer(0).Said(warning) {
+		t.Errorf("a peer of tier %s says that %s", best.Tier, warning)
+	}
 	ids := c.IDs()
 	there := c.Peer(1).Driver()
 	if at, err := raygo.Get(there, whereAfter.Options(on(ids[0])).Remote(there, 0)); err != nil || at != ids[0] {
