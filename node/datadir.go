@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
-	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -21,18 +20,21 @@ type dataDir struct {
 	path    string
 	lock    *os.File
 	private bool
+	user    userDirs
 }
 
 const lockName = "lock"
 
-var privateDirs = lockdir.Kind{Prefix: "raygo-private-", Lock: lockName}
-
-func openDataDir(c *Config) (*dataDir, error) {
+func openDataDir(c *Config) (_ *dataDir, err error) {
 	d := &dataDir{path: c.DataDir, private: c.Private}
-	var err error
+	defer func() {
+		if err != nil {
+			d.user.close()
+		}
+	}()
 	switch {
 	case c.Private && c.DataDir == "":
-		d.path, d.lock, err = privateDirs.Make(os.TempDir())
+		d.path, d.lock, err = d.user.makePrivate()
 	case c.DataDir == "":
 		d.path, err = defaultDataDir()
 	default: // absolute, because workers have other working directories
@@ -70,17 +72,6 @@ func openDataDir(c *Config) (*dataDir, error) {
 		}
 	}
 	return d, nil
-}
-
-func defaultDataDir() (string, error) {
-	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) {
-		return filepath.Join(dir, "raygo"), nil
-	}
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return "", fmt.Errorf("%w; set --data-dir", err)
-	}
-	return filepath.Join(home, ".local", "share", "raygo"), nil
 }
 
 // keysDir is the directory of the peer's keys in its data directory.
@@ -134,4 +125,5 @@ func (d *dataDir) close() {
 		_ = os.RemoveAll(d.path)
 	}
 	_ = d.lock.Close()
+	d.user.close()
 }

@@ -3,24 +3,19 @@ package node
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// secrets lists the paths to hide from tasks: keys, the data of jobs, and the sockets of this
-// user's peers.
+// secrets lists this peer's own paths to hide from tasks: keys, the data of jobs, and the socket.
+// userDirs has those of the user's other peers.
 func (n *Node) secrets() []string {
-	hide := []string{n.dir.path, n.cfg.Socket, filepath.Dir(ipc.DefaultSocket())}
+	hide := []string{n.dir.path, n.cfg.Socket}
 	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
 	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.LoopbackDir, n.store.SpillPath()} {
 		if path != "" {
 			hide = append(hide, path)
 		}
-	}
-	if usual, err := defaultDataDir(); err == nil {
-		hide = append(hide, usual) // it may be another peer's
 	}
 	return hide
 }

@@ -94,6 +94,7 @@ func (n *Node) open() (err error) {
 		n.launcher, err = launch.New(launch.Config{
 			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(),
 			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
+			HideAlso: func() []string { return n.dir.user.prepare(n.log) },
 		})
 	}
 	if err != nil {

@@ -41,7 +41,7 @@ func (p *place) membership(addr string) p2p.Config {
 	if key := or(p.clusterKey, os.Getenv(clusterKeyVariable)); key != "" {
 		return p2p.Config{ClusterKeyFile: key}
 	}
-	invite, dir := or(p.join, os.Getenv(joinVariable)), clientDir()
+	invite, dir := or(p.join, os.Getenv(joinVariable)), node.ClientDir()
 	if dir == "" {
 		return p2p.Config{Join: invite}
 	}
@@ -50,20 +50,6 @@ func (p *place) membership(addr string) p2p.Config {
 		return p2p.Config{}
 	}
 	return p2p.Config{Join: invite, DataDir: dir, Socket: filepath.Join(dir, "bridge.sock")}
-}
-
-// clientDir returns the directory for the command's saved membership. A peer on this machine is a
-// separate member, with its own directory.
-func clientDir() string {
-	data := os.Getenv("XDG_DATA_HOME")
-	if data == "" {
-		home, err := os.UserHomeDir()
-		if err != nil {
-			return ""
-		}
-		data = filepath.Join(home, ".local", "share")
-	}
-	return filepath.Join(data, "raygo-client")
 }
 
 // local reports whether addr is a loopback multiaddr.

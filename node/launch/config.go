@@ -40,6 +40,9 @@ type Config struct {
 	// Hide lists the files and directories that workers must not see, such as keys.
 	// Those that are trusted see them.
 	Hide []string
+	// HideAlso, if set, adds to Hide. It is called anew for each job that is not trusted, so it can
+	// make directories first: namespaces hide only what is there when the job begins.
+	HideAlso func() []string
 	// MaxTier is the strongest tier to use. Default: TierUser.
 	MaxTier Tier
 	// DataLimit bounds a worker's private memory (RLIMIT_DATA) in bytes; 0 does

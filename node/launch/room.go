@@ -175,6 +175,9 @@ func (l *Launcher) keepSpare(ctx context.Context) {
 // hidden is what workers do not see.
 func (l *Launcher) hidden() []string {
 	hide := append([]string{l.dir.path}, l.cfg.Hide...)
+	if l.cfg.HideAlso != nil {
+		hide = append(hide, l.cfg.HideAlso()...)
+	}
 	if os.Getuid() == 0 && l.report.Tier == TierUser {
 		return hide
 	}

@@ -68,13 +68,14 @@ func (l *Launcher) CanShow(dir string) bool {
 // directory that contains something hidden is left out.
 func (l *Launcher) shown(dirs []string) []string {
 	var out []string
+	hidden := l.hidden()
 	for _, dir := range dirs {
 		real, err := filepath.EvalSymlinks(dir)
 		holds := func(secret string) bool {
 			target, _ := filepath.EvalSymlinks(secret) // "" if it is not there
 			return within(secret, []string{dir, real}) || target != "" && within(target, []string{real})
 		}
-		if err == nil && !slices.ContainsFunc(l.hidden(), holds) {
+		if err == nil && !slices.ContainsFunc(hidden, holds) {
 			out = append(out, dir, real)
 		}
 	}

@@ -1,0 +1,119 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/lockdir"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// userDirs are the directories where this user's peers and commands keep secrets by default. Every
+// peer hides all of them from its tasks, so a new one belongs in prepare.
+type userDirs struct {
+	warn sync.Once
+
+	mu      sync.Mutex
+	private *lockdir.Shared // held, because removing it would also remove the mounts that hide it
+}
+
+func defaultDataDir() (string, error) {
+	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "raygo"), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("%w; set --data-dir", err)
+	}
+	return filepath.Join(home, ".local", "share", "raygo"), nil
+}
+
+// ClientDir returns the directory for the raygo command's saved membership, or "" if the user has
+// no home. A peer on this machine is a separate member, with its own directory.
+func ClientDir() string {
+	dir, err := defaultDataDir()
+	if err != nil {
+		return ""
+	}
+	return dir + "-client"
+}
+
+// privateParent returns the parent of private peers' directories, which stays until close. Its
+// name is short, because it is part of their sockets' paths.
+func (u *userDirs) privateParent() (string, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !u.private.There() {
+		u.private.Release()
+		var err error
+		u.private, err = lockdir.Share(absolute(filepath.Join(os.TempDir(), fmt.Sprint("raygo-p", os.Geteuid()))))
+		if err != nil {
+			return "", err
+		}
+	}
+	return u.private.Path(), nil
+}
+
+// makePrivate makes a private peer's directory. Another user can take the usual parent's name. That
+// must not stop the peer or expose it, so it then uses the default data directory.
+func (u *userDirs) makePrivate() (path string, lock *os.File, err error) {
+	parent, unusable := u.privateParent()
+	if unusable != nil {
+		if parent, err = defaultDataDir(); err == nil {
+			parent = filepath.Join(parent, "private")
+			err = makeInHome(parent)
+		}
+		if err != nil {
+			return "", nil, fmt.Errorf("%w; set TMPDIR to another directory", unusable)
+		}
+	}
+	return lockdir.Kind{Lock: lockName}.Make(parent)
+}
+
+// prepare lists the directories, and makes the missing ones: a mount can only hide what is there,
+// and a key may arrive while a job runs. A failure, as in a read-only home, does not stop the job,
+// since the user's other processes cannot make the directory either.
+func (u *userDirs) prepare(log *slog.Logger) []string {
+	_ = ipc.MakeSocketDir(ipc.DefaultSocket())
+	dirs := []string{filepath.Dir(ipc.DefaultSocket())}
+	if data, err := defaultDataDir(); err == nil {
+		for _, dir := range []string{data, ClientDir()} {
+			_ = makeInHome(dir)
+			dirs = append(dirs, dir)
+		}
+	}
+	parent, err := u.privateParent()
+	if err != nil {
+		u.warn.Do(func() { log.Warn("the directory of private peers cannot be hidden from tasks", "err", err) })
+		return dirs
+	}
+	return append(dirs, parent)
+}
+
+// makeInHome makes a directory and its parents, unless root would make them in another user's
+// directory. That happens under sudo -E, and would lock that user out of them.
+func makeInHome(dir string) error {
+	var st unix.Stat_t
+	up := dir
+	for errors.Is(unix.Stat(up, &st), fs.ErrNotExist) && up != filepath.Dir(up) {
+		up = filepath.Dir(up)
+	}
+	if os.Geteuid() == 0 && st.Uid != 0 {
+		return fmt.Errorf("%s belongs to user %d", up, st.Uid)
+	}
+	return os.MkdirAll(dir, 0o700)
+}
+
+func (u *userDirs) close() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.private.Release()
+	u.private = nil
+}
