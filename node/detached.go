@@ -13,6 +13,7 @@ import (
 	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
@@ -110,8 +111,8 @@ func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, erro
 		j := n.jobs[id]
 		switch {
 		case j == nil || j.ended:
-			if n.book.Job(id) != nil {
-				err = raygo.Fail(raygo.CodeJobEnded, "job %s is over", id)
+			if r := n.book.Job(id); r != nil {
+				err = jobOver(r, n.mesh.CallerAt(peer))
 			}
 		case j.owner() != "":
 			a.Heard = true
@@ -125,6 +126,15 @@ func (d *detachedJobs) show(peer string, id raygo.JobID) (*wire.ShowAnswer, erro
 		}
 	})
 	return a, err
+}
+
+// jobOver says how a job ended. The reason may quote the driver's error, so strangers do not get it.
+func jobOver(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
+	how := r.State
+	if asker.MayUse(r.BelongsTo) {
+		how += ": " + cmp.Or(r.Reason, "its driver returned")
+	}
+	return raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s", r.JobID, how)
 }
 
 func notDetached(id raygo.JobID) *raygo.Failure {
@@ -179,8 +189,7 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 	none := raygo.Fail(raygo.CodeRefused,
 		"there is no job %s on this peer or on others that it knows of; list jobs shows those there are", id)
 	if r := n.book.Job(id); r != nil {
-		none = raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s: %s",
-			id, r.State, cmp.Or(r.Reason, "its driver returned"))
+		none = jobOver(r, n.self())
 	}
 	if n.mesh == nil {
 		return false, none

@@ -341,3 +341,34 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 		t.Error(heard)
 	}
 }
+
+// Attaching to a cancelled job says why it is over, also at a peer that is not its owner. A stranger
+// learns only its state, as in lists.
+func TestAttachingSaysWhyAJobIsOver(t *testing.T) {
+	_, peers := keyed(t)
+	_, s, err := raygo.Init(t.Context(), raygo.Address("unix://"+peers[0].Ready.Socket), raygo.Detached())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.Close() }()
+	job := s.JobID()
+	peers[0].Ask(t, &ipc.Query{Op: ipc.QueryCancel, ID: job}, &ipc.CancelReport{})
+	for _, c := range []struct {
+		who  string
+		at   *peertest.Peer
+		want string
+	}{
+		{"its owner", peers[0], "is over, STOPPED: it was cancelled"},
+		{"another peer", peers[1], "is over, STOPPED: it was cancelled"},
+		{"a stranger", invited(t, peers[0], "client", "bob"), "is over, STOPPED"},
+	} {
+		waitFor(t, c.who+" sees that the job has stopped", func() bool {
+			var jobs ipc.Rows[ipc.JobRow]
+			c.at.Ask(t, &ipc.Query{Op: ipc.QueryJobs}, &jobs)
+			return len(jobs.Rows) == 1 && jobs.Rows[0].State == ipc.JobStopped
+		})
+		if _, err := attach(t, c.at, job); err == nil || !strings.HasSuffix(err.Error(), c.want) {
+			t.Errorf("%s attaches: %v; want %q", c.who, err, c.want)
+		}
+	}
+}
