@@ -43,13 +43,16 @@ func Python0[R any](name string, opts ...Option) *Task0[R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task0[R]) Remote(ctx context.Context) Ref[R] {
 	x := t.options.call(ctx)
 
@@ -119,13 +122,16 @@ func Python1[A, R any](name string, opts ...Option) *Task1[A, R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task1[A, R]) Remote(ctx context.Context, a A) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -201,13 +207,16 @@ func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task2[A, B, R]) Remote(ctx context.Context, a A, b B) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -291,13 +300,16 @@ func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -389,13 +401,16 @@ func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, 
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -495,13 +510,16 @@ func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, 
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) Ref[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -569,7 +587,9 @@ func PythonGen0[R any](name string, opts ...Option) *Generator0[R] {
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task0.Remote] has the exceptions.
 func (t *Generator0[R]) Remote(ctx context.Context) *Stream[R] {
 	x := t.options.call(ctx)
 
@@ -636,7 +656,9 @@ func PythonGen1[A, R any](name string, opts ...Option) *Generator1[A, R] {
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task1.Remote] has the exceptions.
 func (t *Generator1[A, R]) Remote(ctx context.Context, a A) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -709,7 +731,9 @@ func PythonGen2[A, B, R any](name string, opts ...Option) *Generator2[A, B, R] {
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task2.Remote] has the exceptions.
 func (t *Generator2[A, B, R]) Remote(ctx context.Context, a A, b B) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -790,7 +814,9 @@ func PythonGen3[A, B, C, R any](name string, opts ...Option) *Generator3[A, B, C
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task3.Remote] has the exceptions.
 func (t *Generator3[A, B, C, R]) Remote(ctx context.Context, a A, b B, c C) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -879,7 +905,9 @@ func PythonGen4[A, B, C, D, R any](name string, opts ...Option) *Generator4[A, B
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task4.Remote] has the exceptions.
 func (t *Generator4[A, B, C, D, R]) Remote(ctx context.Context, a A, b B, c C, d D) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)
@@ -976,7 +1004,9 @@ func PythonGen5[A, B, C, D, E, R any](name string, opts ...Option) *Generator5[A
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task5.Remote] has the exceptions.
 func (t *Generator5[A, B, C, D, E, R]) Remote(ctx context.Context, a A, b B, c C, d D, e E) *Stream[R] {
 	x := t.options.call(ctx)
 	addValue(x, a)

@@ -100,13 +100,16 @@ func Python{{.N}}[{{.Types}} any](name string, opts ...Option) *Task{{.N}}[{{.Ty
 	}
 }
 
-// Remote submits a call and returns a ref to its result. Any error becomes the ref's error. Remote
-// does not wait for the task, but may block while the job has too many unfinished calls, or the
-// store has no room for a large argument.
+// Remote submits a call and returns a ref to its result. An unfinished task is cancelled when ctx
+// ends, also by a deferred cancel; pass context.WithoutCancel(ctx) to let it run on. A call whose
+// context is already over does not run. In both cases the ref's error is ErrTaskCancelled and names
+// context.Cause(ctx).
 //
-// An unfinished task is cancelled when ctx ends, also by a deferred cancel. Use
-// context.WithoutCancel(ctx) to avoid that. Calls that a task makes with its own context survive
-// its return, and a driver's calls in a Detached job survive their context.
+// There are two exceptions. Calls that a task makes with its own context survive its return. In a
+// Detached job no context cancels a call that a driver has submitted: use Cancel.
+//
+// Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
+// has too many unfinished calls, or the store has no room for a large argument.
 func (t *Task{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) Ref[R] {
 	x := t.options.call(ctx)
 	{{.AddValues}}
@@ -168,7 +171,9 @@ func PythonGen{{.N}}[{{.Types}} any](name string, opts ...Option) *Generator{{.N
 }
 
 // Remote starts the generator on the cluster and returns its stream at once. The generator
-// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that.
+// is cancelled when ctx ends, like a task. Use context.WithoutCancel(ctx) to avoid that. A call
+// whose context is already over does not run. In both cases the error names context.Cause(ctx).
+// [Task{{.N}}.Remote] has the exceptions.
 func (t *Generator{{.N}}[{{.Types}}]) Remote(ctx context.Context{{.Params}}) *Stream[R] {
 	x := t.options.call(ctx)
 	{{.AddValues}}
