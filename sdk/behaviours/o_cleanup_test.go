@@ -100,3 +100,50 @@ func TestTasksCleanUpWhenTheirJobEnds(t *testing.T) {
 		})
 	}
 }
+
+var slowTidy = raygo.Func1(slowTidyFn, raygo.MaxRetries(0))
+
+// slowTidyFn is like tidyFn, but cleaning up lasts until the file path.go is there.
+func slowTidyFn(ctx context.Context, path string) (bool, error) {
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		return false, err
+	}
+	<-ctx.Done()
+	if err := awaitPath(context.WithoutCancel(ctx), path+".go"); err != nil {
+		return false, err
+	}
+	return true, os.Rename(path, path+".tidied")
+}
+
+// A task with a long CleanupTime still cleans up after the tasks of two later jobs were killed: one
+// had no time, and one the default. Those two share a CPU, which is free only after each kill.
+func TestCleanupTimeSaysWhenTasksAreKilled(t *testing.T) {
+	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 2}).Peer(0)
+	dir := t.TempDir()
+	endJob := func(name string, opts ...raygo.InitOption) string {
+		ctx, s := session(t, p, opts...)
+		path := filepath.Join(dir, name)
+		slowTidy.Remote(context.WithoutCancel(ctx), path)
+		eventually(t, name+": its task runs", func() bool { return fileExists(path) })
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	long := endJob("long", raygo.CleanupTime(ipc.MaxCleanup))
+	endJob("none", raygo.CleanupTime(0))
+	endJob("default")
+	ctx, _ := session(t, p)
+	await(ctx, t, square.Remote(ctx, 2))
+	if err := os.WriteFile(long+".go", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the task with more time cleans up", func() bool { return fileExists(long + ".tidied") })
+
+	for _, d := range []time.Duration{-1, ipc.MaxCleanup + 1} {
+		_, _, err := raygo.Init(t.Context(), raygo.CleanupTime(d))
+		if err == nil || !strings.Contains(err.Error(), "want 0 to 1m") {
+			t.Errorf("CleanupTime(%s): %v", d, err)
+		}
+	}
+}
