@@ -477,8 +477,7 @@ func TestAPeerThatStopsAtOnceKeepsTheProgram(t *testing.T) {
 	}
 }
 
-// An address may be relative to where the command is run, as a shell completes it. A job
-// is named for its program unless that says otherwise.
+// An address may be relative to where the command is run, as a shell completes it.
 func TestARelativeAddress(t *testing.T) {
 	s := look(t)
 	t.Chdir("/")
