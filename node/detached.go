@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -188,8 +189,10 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 	n := d.n
 	none := raygo.Fail(raygo.CodeRefused,
 		"there is no job %s on this peer or on others that it knows of; list jobs shows those there are", id)
+	answered := map[string]bool{n.id: true} // true for a peer that has answered
+	over := map[string]bool{}               // and for one at which the job has ended
 	if r := n.book.Job(id); r != nil {
-		none = jobOver(r, n.self())
+		none, over[n.id] = jobOver(r, n.self()), true
 	}
 	if n.mesh == nil {
 		return false, none
@@ -198,8 +201,10 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 	if known != nil {
 		owners, again = append(owners, known.owner()), true
 	}
-	if r, err := n.mesh.DHT.Owner(ctx, id); err == nil {
-		owners, again = append(owners, r.Peer.String()), true
+	record, err := n.mesh.DHT.Owner(ctx, id)
+	recorded := err == nil
+	if recorded {
+		owners = append(owners, record.Peer.String())
 	}
 	owners = append(owners, n.mesh.Linked()...)
 	for _, p := range owners {
@@ -216,9 +221,15 @@ func (d *detachedJobs) seekJob(ctx context.Context, id raygo.JobID, known *job) 
 			return false, err
 		case failedWith(err, raygo.CodeJobEnded):
 			none = asFailure(err) // unless another peer has taken the job over
+			answered[p], over[p] = true, true
+		case err == nil:
+			answered[p] = true
 		}
 	}
-	return again, none
+	// A record outlives its job. It is stale once its owner says so and no follower can object.
+	stale := over[record.Peer.String()] &&
+		!slices.ContainsFunc(record.Followers, func(p peer.ID) bool { return !answered[p.String()] })
+	return again || recorded && !stale, none
 }
 
 // jobShown waits until a job that its owner has introduced is known here.
