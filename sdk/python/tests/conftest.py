@@ -10,6 +10,7 @@ _shared_job = None
 @pytest.fixture(autouse=True)
 def _away_from_the_users_peer(monkeypatch, tmp_path_factory):
     monkeypatch.delenv("RAYGO_ADDRESS", raising=False)
+    monkeypatch.delenv("RAYGO_HINTS", raising=False)
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.getbasetemp()))
 
 

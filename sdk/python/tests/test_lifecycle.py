@@ -50,7 +50,35 @@ def test_a_ray_program_runs_unchanged_and_its_last_lines_are_shown(tmp_path):
     """
     out, err = output(tmp_path, source)
     assert re.fullmatch(r"\(greet pid=\d+\) hello argument\n", out)
-    assert re.fullmatch(r"\(greet pid=\d+\) raygo.exceptions\n", err)
+    assert re.fullmatch(r"\(raygo\) this program runs .*\n\(greet pid=\d+\) raygo.exceptions\n", err)
+
+
+def test_a_program_that_names_no_peer_says_once_where_it_runs(monkeypatch, capsys, request):
+    def said(*address, **offer):
+        with raygo.init(*address, **offer):
+            return capsys.readouterr().err.removeprefix("(raygo) this program runs ")
+
+    monkeypatch.setattr("raygo._driver._places_said", set())
+    assert said().startswith(f"on a private peer, since none serves at {_peer.default_address()}; see it: ")
+    assert said(num_cpus=1).startswith("on a private peer; $RAYGO_ADDRESS would name another; see it: ")
+
+    peer = _peer.PrivatePeer(["--num-cpus=1"])
+    request.addfinalizer(peer.stop)
+    assert said(peer.address) == ""
+    with monkeypatch.context() as patch:
+        patch.setattr(_peer, "default_address", lambda: peer.address)
+        assert said() == f"at the peer of this machine, {peer.address}; see it: raygo dashboard\n"
+
+    monkeypatch.setenv("RAYGO_ADDRESS", peer.address)
+    monkeypatch.setenv("RAYGO_HINTS", "off")
+    assert said() == ""
+    monkeypatch.delenv("RAYGO_HINTS")
+    assert said() == f"at the peer that $RAYGO_ADDRESS names; see it: raygo dashboard --address {peer.address}\n"
+    assert said() == ""
+    monkeypatch.setenv("RAYGO_PLACE", "where its launcher says")
+    assert said().startswith("where its launcher says; see it: ")
+    monkeypatch.setenv("RAYGO_PLACE", "told")
+    assert said() == ""
 
 
 def test_a_worker_shows_its_task_in_ps(no_session):

@@ -138,6 +138,29 @@ def _connect(settings: _Settings) -> tuple[socket.socket, _peer.PrivatePeer | No
     return _peer.dial(peer.address), peer
 
 
+_places_said: set[str] = set()
+
+
+def _say_place(driver: Driver) -> None:
+    """Print, once, which peer was chosen for a program that named none. The words follow sdk/dial.go."""
+    default, named = _peer.default_address(), os.environ.get("RAYGO_ADDRESS")
+    if named:
+        place = os.environ.get("RAYGO_PLACE") or "at the peer that $RAYGO_ADDRESS names"
+    elif not driver.private:
+        place = f"at the peer of this machine, {driver.address}"
+    elif driver.settings.flags:
+        place = "on a private peer; $RAYGO_ADDRESS would name another"
+    else:
+        place = f"on a private peer, since none serves at {default}"
+    if place == "told" or place in _places_said or os.environ.get("RAYGO_HINTS") == "off":
+        return
+    _places_said.add(place)
+    address = named or driver.address
+    see = "raygo dashboard" if address == default else f"raygo dashboard --address {address}"
+    with contextlib.suppress(Exception):  # a closed stream must not end the session
+        sys.stderr.write(f"(raygo) this program runs {place}; see it: {see}\n")
+
+
 def _hello(settings: _Settings, program: dict[int, Any]) -> dict[int, Any]:
     def valid(text: str) -> str:
         return text.encode(errors="replace").decode()
@@ -219,6 +242,7 @@ def init(
         address: unix:///path of a peer's socket, or the multiaddr of a peer on another machine.
             "auto" is this user's peer. "local" is a private peer, which ends with this program.
             The default is $RAYGO_ADDRESS, else this user's peer if one runs, else a private one.
+            With the default or "auto", a line on stderr says which it is, unless RAYGO_HINTS=off.
         num_cpus, num_gpus, resources, labels: What a private peer offers; by default what the
             machine has. Giving one of these or of the next two asks for a private peer, unless
             $RAYGO_ADDRESS is set.
@@ -252,7 +276,7 @@ def init(
     if flags and address not in (None, "local"):
         name = flags[0][2:].partition("=")[0].replace("-", "_")
         raise ValueError(f"When connecting to an existing cluster, {name} must not be provided: it is a peer's setting")
-    if address in (None, "auto"):
+    if unnamed := address in (None, "auto"):
         address = os.environ.get("RAYGO_ADDRESS") or address
     if labels and address not in (None, "local"):  # tasks that select by them would wait for ever
         raise ValueError("When $RAYGO_ADDRESS names a peer, labels must not be provided: they are that peer's setting")
@@ -272,6 +296,8 @@ def init(
         settings = _Settings(address, flags, env, bool(log_to_driver), namespace or "", local_mode, detached, attach)
         session = Driver(settings)
         _session.activate(session)
+        if unnamed:
+            _say_place(session)
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)
     return RayContext(session)
