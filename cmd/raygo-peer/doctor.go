@@ -53,6 +53,8 @@ func printFindings(w io.Writer, findings []machine.Finding) {
 	for _, tier := range machine.Tiers() {
 		fmt.Fprintf(w, "  %-14s %s\n", tier, tier.Means())
 	}
+	fmt.Fprintln(w, "Below the tier user, a task can read another peer's --data-dir, and key files that its own peer\n"+
+		"was not given. Keep them inside the default data directory, which is hidden.")
 	if lacks == 0 {
 		fmt.Fprintln(w, "\nNothing is lacking.")
 		return

@@ -50,7 +50,7 @@ func (t Tier) Means() string {
 	case TierUser:
 		return "what its job can, and use files that are open to every user"
 	case TierNamespaces:
-		return "what its job can, and use the files of the peer's user, but no keys and nothing else of a peer"
+		return "what its job can, and use the files of the peer's user, but not this peer's or raygo's default ones"
 	case TierLandlock:
 		return "the same, and see that other processes are there, slow them down, and share /dev/shm with them"
 	case TierProcessGroup:
