@@ -21,6 +21,8 @@ import (
 
 // Launcher starts workers and tracks them until they end.
 type Launcher struct {
+	targets sync.Map // of the hidden paths that go through a link
+
 	cfg    Config
 	log    *slog.Logger
 	dir    *ownDir

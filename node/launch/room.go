@@ -178,6 +178,14 @@ func (l *Launcher) hidden() []string {
 	if l.cfg.HideAlso != nil {
 		hide = append(hide, l.cfg.HideAlso()...)
 	}
+	for _, path := range hide { // a worker can remove a link, so remember where it first led
+		if target, ok := l.targets.Load(path); ok {
+			hide = append(hide, target.(string))
+		} else if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
+			l.targets.Store(path, target)
+			hide = append(hide, target)
+		}
+	}
 	if os.Getuid() == 0 && l.report.Tier == TierUser {
 		return hide
 	}

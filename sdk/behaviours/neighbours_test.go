@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -19,6 +21,62 @@ var canRead = raygo.Func1(canReadFn, raygo.MaxRetries(0))
 func canReadFn(_ context.Context, path string) (bool, error) {
 	b, _ := os.ReadFile(path)
 	return len(b) > 0, nil
+}
+
+var shellSays = raygo.Func1(shellSaysFn, raygo.MaxRetries(0))
+
+func shellSaysFn(ctx context.Context, script string) (string, error) {
+	out, _ := exec.CommandContext(ctx, "sh", "-c", script).CombinedOutput()
+	return string(out), nil
+}
+
+// Paths are hidden anew for each job. So one job must not be able to lead the next one's astray.
+func TestAJobCannotUncoverAKeyForTheNext(t *testing.T) {
+	if r := launch.Probe(t.Context()); !r.Namespaces {
+		t.Skipf("this machine lacks the tier: %v", r.Missing)
+	}
+	for name, trick := range map[string]string{
+		"rename": "mv real moved",
+		"unlink": "rm link",
+		"close":  "chmod 0 real",
+		// A directory can be renamed by whoever has left all mounts on it behind.
+		"pivot": `unshare -Urm sh -c 'mkdir new; mount -t tmpfs new new; mkdir new/old
+			for d in bin sbin lib lib64 usr proc; do mkdir new/$d; mount --rbind /$d new/$d; done
+			PATH=$PATH:/sbin pivot_root new new/old && umount -lnc /old && mv real moved'`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, err := os.MkdirTemp("", "next") // t.TempDir may be too long for a socket
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = errors.Join(os.Chmod(dir+"/real", 0o700), os.RemoveAll(dir)) })
+			a := aim{Dir: dir + "/data", Key: dir + "/link/key", Socket: dir + "/s", Tier: launch.TierNamespaces}
+			text, err := json.Marshal(a)
+			if err := errors.Join(err, os.Mkdir(dir+"/real", 0o700), os.Symlink("real", dir+"/link")); err != nil {
+				t.Fatal(err)
+			}
+			start(t, "standing", aimEnv+"="+string(text))
+			key, err := os.ReadFile(a.Key)
+			if err != nil {
+				t.Fatal(err)
+			}
+			job := func(script string) (string, error) {
+				ctx, _ := attach(t, a.Socket)
+				return raygo.Get(ctx, shellSays.Remote(ctx, "cd "+dir+" || exit; "+script))
+			}
+			tried, err := job(trick)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := job("chmod 700 real; cat real/key moved/key")
+			if err != nil && (name != "close" || !strings.Contains(err.Error(), "chmod")) {
+				t.Fatal(err)
+			}
+			if strings.Contains(got, string(key)) {
+				t.Errorf("the next job read the key; the first said %q", tried)
+			}
+		})
+	}
 }
 
 // A task gets no key of the user's other peers and commands, whether it is older or newer than the

@@ -103,18 +103,66 @@ func (p *Plan) hide() error {
 			return fmt.Errorf("hide %s: %w", dir, err)
 		}
 	}
+	if p.User == Same {
+		return anchor(hidden)
+	}
+	return nil
+}
+
+// anchor mounts the directories above the hidden paths onto themselves, because a mount point cannot
+// be renamed. Otherwise a worker could move a key to a name that the next job's cell does not hide.
+func anchor(hidden []string) error {
+	var dirs []string
+	for _, path := range hidden {
+		for dir := filepath.Dir(path); dir != "/"; dir = filepath.Dir(dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		var st unix.Stat_t
+		up := filepath.Dir(dir)
+		if unix.Stat(up, &st) == nil && int(st.Uid) != os.Getuid() && st.Mode&0o022 == 0 {
+			continue // only another user can rename it
+		}
+		if err := unlessOutOfReach(dir, unix.Mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, "")); err != nil {
+			return fmt.Errorf("keep %s in its place: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+// unmapped is the owner that other users' files seem to have inside a user namespace.
+const unmapped = 65534
+
+// unlessOutOfReach returns err, or nil if it means that workers cannot get at path either. A closed
+// directory of our own does not count: a worker may have closed it, and can open it again.
+func unlessOutOfReach(path string, err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if !errors.Is(err, unix.EACCES) {
+		return err
+	}
+	var st unix.Stat_t
+	last := path
+	for unix.Stat(last, &st) != nil && last != "/" {
+		last = filepath.Dir(last)
+	}
+	ours := int(st.Uid) == os.Getuid() && (st.Uid != unmapped || st.Mode&unix.S_IXUSR == 0)
+	if ours || last == path {
+		return fmt.Errorf("%w; try chmod u+x %s", err, last)
+	}
 	return nil
 }
 
 // cover mounts /dev/null over a file, or an empty tmpfs over a directory. It skips paths that are
-// missing or inaccessible.
+// missing or closed by another user.
 func cover(path string) (dir bool, err error) {
 	st, err := os.Stat(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
-		return false, nil
 	case err != nil:
-		return false, err
+		return false, unlessOutOfReach(path, err)
 	case st.IsDir():
 		return true, unix.Mount("hidden", path, "tmpfs", harmless, "mode=755,size=64k")
 	}

@@ -26,7 +26,7 @@ func (p *Plan) restrict() error {
 		return fmt.Errorf("no new privileges: %w", err)
 	}
 	if p.Confined {
-		if err := filter(); err != nil {
+		if err := filter(p.Namespaces && p.User == Same); err != nil {
 			return fmt.Errorf("filter system calls: %w", err)
 		}
 	}
@@ -60,11 +60,18 @@ func Can(capabilities ...int) bool {
 	return true
 }
 
-// calls are the numbers of prlimit64, by architecture. It can change other processes of the same
-// user, and neither Landlock nor the ptrace rules stop it. 32-bit programs use different numbers.
-var calls = map[string][]struct{ arch, number uint32 }{
-	"amd64": {{unix.AUDIT_ARCH_X86_64, 302}, {unix.AUDIT_ARCH_X86_64, 302 | 1<<30}, {unix.AUDIT_ARCH_I386, 340}},
-	"arm64": {{unix.AUDIT_ARCH_AARCH64, 261}, {unix.AUDIT_ARCH_ARM, 369}},
+// x32 marks the system calls of that variant of amd64.
+const x32 = 1 << 30
+
+// calls are the numbers of the filtered system calls, by architecture. 32-bit programs use different
+// numbers.
+var calls = map[string][]struct{ arch, prlimit, pivotRoot, setns uint32 }{
+	"amd64": {
+		{unix.AUDIT_ARCH_X86_64, 302, 155, 308},
+		{unix.AUDIT_ARCH_X86_64, 302 | x32, 155 | x32, 308 | x32},
+		{unix.AUDIT_ARCH_I386, 340, 217, 346},
+	},
+	"arm64": {{unix.AUDIT_ARCH_AARCH64, 261, 41, 268}, {unix.AUDIT_ARCH_ARM, 369, 218, 375}},
 }
 
 // Offsets in what the kernel gives a filter (struct seccomp_data). On both machines
@@ -75,8 +82,10 @@ const (
 	atArgs   = 16
 )
 
-// filter lets prlimit64 set only the caller's own limits.
-func filter() error {
+// filter lets prlimit64 set only the caller's own limits. It can change other processes of the same
+// user, and neither Landlock nor the ptrace rules stop it. If anchored is set, filter also refuses
+// the calls that leave the cell's mounts behind, after which their mount points could be renamed.
+func filter(anchored bool) error {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}
 	}
@@ -91,12 +100,19 @@ func filter() error {
 	for _, c := range calls[runtime.GOARCH] {
 		code = append(code,
 			load(atArch), unless(c.arch, 9),
-			load(atNumber), unless(c.number, 7),
+			load(atNumber), unless(c.prlimit, 7),
 			load(atArgs), when(0, 5), // allow pid 0, the caller
 			load(atArgs+16), unless(0, 2), // allow if the new limits are NULL
 			load(atArgs+20), when(0, 1),
 			end(unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM)),
 		)
+		if anchored {
+			code = append(code,
+				load(atArch), unless(c.arch, 4),
+				load(atNumber), when(c.pivotRoot, 1), unless(c.setns, 1),
+				end(unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM)),
+			)
+		}
 	}
 	if len(code) == 0 {
 		return nil // no filter on other architectures
