@@ -88,7 +88,10 @@ func (s *Socket) Control(f func(fd uintptr)) error { return s.raw.Control(f) }
 // Unread returns how many bytes wait in a pipe or socket, or 0 if fd is neither.
 func Unread(fd uintptr) int {
 	var n int32
-	_, _, _ = syscall.RawSyscall(syscall.SYS_IOCTL, fd, syscall.TIOCINQ, uintptr(unsafe.Pointer(&n)))
+	_, _, errno := syscall.RawSyscall(syscall.SYS_IOCTL, fd, syscall.TIOCINQ, uintptr(unsafe.Pointer(&n)))
+	if errno != 0 {
+		return 0
+	}
 	return int(n)
 }
 
