@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Local is a Unix socket that wakes its process only when there is something to do.
@@ -42,9 +44,35 @@ func (w *watcher) open() error {
 	return errors.Join(err, w.file.SetReadDeadline(time.Time{}))
 }
 
+// nests reports whether an epoll descriptor passes every event on to an outer one, although nobody
+// collects its own. Linux does. A sandbox that imitates Linux, such as gVisor, may pass on only the first.
+var nests = sync.OnceValue(func() bool {
+	source, _ := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK) // a failure shows in EpollCtl
+	defer unix.Close(source)
+	inner, _ := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	defer unix.Close(inner)
+	outer, _ := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	defer unix.Close(outer)
+	add := func(ep, fd int, events uint32) bool {
+		return unix.EpollCtl(ep, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: events}) == nil
+	}
+	ok := add(inner, source, unix.EPOLLIN) && add(outer, inner, unix.EPOLLIN|unix.EPOLLET)
+	for i := 0; ok && i < 2; i++ {
+		count := [8]byte{1}
+		_, _ = unix.Write(source, count[:])
+		n, _ := unix.EpollWait(outer, make([]unix.EpollEvent, 1), 0)
+		_, _ = unix.Read(source, count[:])
+		ok = n == 1
+	}
+	return ok
+})
+
 // TakeOver moves a socket into a Local and closes c. After an error, such as too many open files,
 // c still works.
 func TakeOver(c *net.UnixConn) (*Local, error) {
+	if !nests() {
+		return nil, errors.ErrUnsupported
+	}
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return nil, err

@@ -27,6 +27,9 @@ func localPair(t *testing.T) (a, b *nowait.Local) {
 			t.Fatal(err)
 		}
 		l, err := nowait.TakeOver(c.(*net.UnixConn))
+		if errors.Is(err, errors.ErrUnsupported) {
+			t.Skip("this kernel does not nest epoll descriptors, so sockets stay with Go's poller")
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
