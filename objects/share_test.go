@@ -66,6 +66,19 @@ func TestJobsDoNotWaitForEachOther(t *testing.T) {
 	checkBooks(t, s)
 }
 
+// The eighth that others get is not taken from the job that has the rest. Both would wait for each other.
+func TestTheLargeJobKeepsItsRoom(t *testing.T) {
+	s := runStore(t, Config{Limit: 16 * mib, SpillDir: t.TempDir(), PutWait: 20 * time.Second})
+	for job, size := range []int{15 * mib, 2 * mib} {
+		openJob(t, s, job)
+		put(t, s, object(job, 0), make([]byte, size))
+		pinOne(t, s, object(job, 0))
+	}
+	if err := s.PutBytes(t.Context(), object(0, 1), make([]byte, mib)); err != nil {
+		t.Error(err)
+	}
+}
+
 // Pinned objects cannot be spilled. A job that pins the whole store still leaves an eighth to others.
 func TestOneJobCannotPinOthersOut(t *testing.T) {
 	s := runStore(t, Config{Limit: 16 * mib, SpillDir: t.TempDir(), PutWait: 20 * time.Second})

@@ -227,7 +227,10 @@ const mostOfRest = 7
 // the store rather exceeds its limit by up to an eighth than let one job shut out the others.
 func (t *table) left(j *job) int64 {
 	left, share := t.cfg.Limit-t.committed, t.cfg.Limit-t.cfg.Limit/(mostOfRest+1)
-	if t.committed-j.committed > share {
+	switch others := t.committed - j.committed; {
+	case t.disk != nil && others <= t.cfg.Limit-share: // nor may their eighth keep that job from finishing
+		left += others
+	case others > share:
 		for _, other := range t.jobs {
 			left += max(other.committed-share, 0)
 		}
