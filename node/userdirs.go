@@ -81,8 +81,8 @@ func (u *userDirs) makePrivate() (path string, lock *os.File, err error) {
 // and a key may arrive while a job runs. A failure, as in a read-only home, does not stop the job,
 // since the user's other processes cannot make the directory either.
 func (u *userDirs) prepare(log *slog.Logger) []string {
-	_ = ipc.MakeSocketDir(ipc.DefaultSocket())
 	dirs := []string{filepath.Dir(ipc.DefaultSocket())}
+	_ = makeInHome(dirs[0])
 	if data, err := defaultDataDir(); err == nil {
 		for _, dir := range []string{data, ClientDir()} {
 			_ = makeInHome(dir)

@@ -141,7 +141,7 @@ func unlessOutOfReach(path string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if !errors.Is(err, unix.EACCES) {
+	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	var st unix.Stat_t
@@ -150,7 +150,10 @@ func unlessOutOfReach(path string, err error) error {
 		last = filepath.Dir(last)
 	}
 	ours := int(st.Uid) == os.Getuid() && (st.Uid != unmapped || st.Mode&unix.S_IXUSR == 0)
-	if ours || last == path {
+	switch {
+	case last == path:
+		return err
+	case ours && !Can(unix.CAP_DAC_OVERRIDE): // no mode stops root, but NFS or FUSE may
 		return fmt.Errorf("%w; try chmod u+x %s", err, last)
 	}
 	return nil
