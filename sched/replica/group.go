@@ -264,6 +264,9 @@ func (l *Log) changeMembers(e *pb.Entry) {
 	case id == l.id:
 		l.close(ErrDismissed)
 	default:
+		if c := l.contacts[id]; c != nil {
+			c.lost = false // an invitation that crossed its refusal may have given it an empty log
+		}
 		l.send(id, &Message{Kind: Dismissed})
 		delete(l.contacts, id)
 	}

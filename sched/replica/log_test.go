@@ -200,6 +200,7 @@ func faults(t *testing.T, seed uint64) uint64 {
 
 func TestFaults(t *testing.T) {
 	faults(t, 2763) // one of two voters dies just as a third is added
+	faults(t, 7334) // a learner refuses, and then gets an invitation that was on its way
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if trace := faults(t, seed); seed < 10 && trace != faults(t, seed) {
