@@ -223,12 +223,12 @@ func (t *table) commit(j *job, n int64) {
 const mostOfRest = 7
 
 // left is how many more bytes a job may commit. One task's arguments may take the whole store, and
-// pins cannot be taken back. So what another job holds beyond seven eighths does not count here:
-// the store rather exceeds its limit by up to an eighth than let one job shut out the others.
+// pins cannot be taken back. So what another job holds beyond seven eighths does not count here.
+// The store may then exceed its limit by up to an eighth.
 func (t *table) left(j *job) int64 {
 	left, share := t.cfg.Limit-t.committed, t.cfg.Limit-t.cfg.Limit/(mostOfRest+1)
 	switch others := t.committed - j.committed; {
-	case t.disk != nil && others <= t.cfg.Limit-share: // nor may their eighth keep that job from finishing
+	case t.disk != nil && others <= t.cfg.Limit-share: // the others' eighth does not count against j
 		left += others
 	case others > share:
 		for _, other := range t.jobs {

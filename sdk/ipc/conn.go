@@ -74,8 +74,8 @@ func NewConn(c *net.UnixConn, limit int) *Conn {
 	return n
 }
 
-// NewBusyConn is NewConn for a connection that carries many calls. It wakes its process half as
-// often, and costs two more descriptors. c cannot be used afterwards, not even to close it.
+// NewBusyConn is NewConn for a connection that carries many calls. Its process is not woken when
+// the other end reads. It costs two more descriptors. c cannot be used afterwards, not even to close it.
 func NewBusyConn(c *net.UnixConn, limit int) *Conn {
 	l, err := nowait.TakeOver(c)
 	if err != nil {
