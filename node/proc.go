@@ -112,7 +112,8 @@ func (p *proc) read() error {
 		}
 		p.waitForOwner()
 		p.waitForJob()
-		if turns++; turns%unreadLook == 0 && !p.reads(unreadMost) {
+		// A process that has died has no backlog, and is read to its end.
+		if turns++; turns%unreadLook == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
 			return ipc.ErrClosed
 		}
 	}

@@ -156,6 +156,11 @@ func (w *worker) welcome(p *proc) error {
 	if p.hello.Role != ipc.RoleWorker {
 		return fmt.Errorf("the process says it is a %s", p.hello.Role)
 	}
+	if p.hello.Spool {
+		if err := p.conn.OfferSpool(); err != nil {
+			return err
+		}
+	}
 	p.worker, p.self, p.job = w.id, w, w.job
 	w.n.turn(func() {
 		p.register()

@@ -208,6 +208,7 @@ func (out *outbound) send() {
 	_, _ = s.out.append(frame.buf)
 	frame.free()
 	out.enc.free()
+	_ = s.conn.Keep() // the next task may crash the process
 }
 
 // tuple is implemented by the Tuple types.

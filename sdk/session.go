@@ -121,6 +121,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		Detached: c.detached, Attach: c.attach, Binaries: c.binaries, Dir: dir, Cleanup: c.cleanup, Expire: c.expire,
 	}
 	if role != ipc.RoleDriver {
+		h.Spool = true
 		return h, nil
 	}
 	var err error

@@ -43,6 +43,7 @@ type Hello struct {
 	// Expire is how long an unused detached job is kept; 0 means for ever.
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
 	Python *Python       `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
+	Spool  bool          `cbor:"18,keyasint,omitempty"` // a worker asks for one
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every

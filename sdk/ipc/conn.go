@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -12,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/nowait"
 )
 
@@ -23,16 +23,20 @@ type Conn struct {
 	sock socket // c, nil for a pipe
 
 	// The reader's own: no lock, because there is one reader at a time.
-	in    []byte // bytes read and not yet returned are in[start:end]
-	start int
-	end   int
+	in        []byte // bytes read and not yet returned are in[start:end]
+	start     int
+	end       int
+	received  uint64   // bytes so far
+	spoolFile *os.File // the other side's spool, or nil; set before the Welcome
 
-	mu     sync.Mutex // guards out, spare, flush, err
-	more   sync.Cond  // signalled when out drained or err set
+	mu     sync.Mutex // guards the fields from here to err
+	more   sync.Cond  // signalled when a write has ended or err is set
 	out    []byte     // frames not yet given to the kernel
 	spare  []byte
-	away   int  // bytes that the connection's goroutine is giving to the kernel
-	flush  bool // a goroutine is writing, and will also send new frames
+	sent   uint64 // bytes that the kernel has taken
+	spool  []byte // this side's, mapped; or nil
+	away   int    // bytes that the connection's goroutine is giving to the kernel
+	flush  bool   // a goroutine is writing, and will also send new frames
 	err    error
 	limit  int
 	closed chan struct{}
@@ -154,7 +158,11 @@ func (n *Conn) fill() error {
 		n.in = make([]byte, 64<<10) // a large frame went by: give its memory back
 	}
 	got, err := n.receive(n.in[n.end:])
+	if got == 0 && n.spoolFile != nil && (errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET)) {
+		got = n.readSpool(n.in[n.end:])
+	}
 	n.end += got
+	n.received += uint64(got)
 	if got > 0 {
 		return nil
 	}
@@ -229,6 +237,12 @@ func (n *Conn) Room(most int, wait time.Duration) bool {
 func (n *Conn) Flush() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.flushLocked()
+	return n.err
+}
+
+// flushLocked is Flush with mu held. It lets go of mu while it writes.
+func (n *Conn) flushLocked() {
 	for len(n.out) > 0 && !n.flush && n.err == nil {
 		n.flush = true
 		batch := n.out
@@ -238,6 +252,8 @@ func (n *Conn) Flush() error {
 		sent, err := n.tryWrite(batch)
 		n.mu.Lock()
 		n.flush = false
+		n.sent += uint64(sent)
+		n.more.Broadcast()
 		switch {
 		case err != nil:
 			n.fail(err)
@@ -247,15 +263,11 @@ func (n *Conn) Flush() error {
 			rest := append(batch[:copy(batch, batch[sent:])], n.out...)
 			n.spare, n.out = n.out[:0], rest
 			n.wake()
-			return nil
-		default:
-			if cap(batch) <= 1<<20 {
-				n.spare = batch[:0]
-			}
-			n.more.Broadcast()
+			return
+		case cap(batch) <= 1<<20:
+			n.spare = batch[:0]
 		}
 	}
-	return n.err
 }
 
 // tryWrite writes as much as the kernel takes at once.
@@ -290,8 +302,9 @@ func (n *Conn) writeLoop() {
 			batch := n.out
 			n.out, n.away = nil, len(batch)
 			n.mu.Unlock()
-			_, err := n.c.Write(batch)
+			sent, err := n.c.Write(batch)
 			n.mu.Lock()
+			n.sent += uint64(sent)
 			n.flush, n.away = false, 0
 			if err != nil {
 				n.fail(err)
@@ -319,7 +332,13 @@ func (n *Conn) Close() error {
 		err = n.c.Close()
 		n.mu.Lock()
 		n.fail(net.ErrClosed)
+		if n.spool != nil { // Keep touches it no more, now that err is set
+			_ = unix.Munmap(n.spool)
+		}
 		n.mu.Unlock()
+		if n.spoolFile != nil {
+			_ = n.spoolFile.Close()
+		}
 	})
 	n.writer.Wait()
 	return err
@@ -378,95 +397,4 @@ func (n *Conn) PeerCred() (pid, uid int, err error) {
 		return 0, 0, fmt.Errorf("read the credentials of the process at the socket: %w", err)
 	}
 	return int(cred.Pid), int(cred.Uid), nil
-}
-
-// SendWelcome writes the Welcome frame, with the arena's descriptor when there
-// is one. It must be the first thing written.
-func (n *Conn) SendWelcome(w *Welcome, arena *os.File) error {
-	b := AppendBody(nil, TypeWelcome, w)
-	if arena == nil {
-		return n.Send(func(out []byte) []byte { return append(out, b...) })
-	}
-	_, _, err := n.c.WriteMsgUnix(b, unix.UnixRights(int(arena.Fd())), nil)
-	if err != nil {
-		return fmt.Errorf("send welcome: %w", err)
-	}
-	return nil
-}
-
-// Handshake speaks the client's side: Hello, then Welcome or the refusal as a
-// *raygo.Failure. The file is the job's arena, nil for commands.
-func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, error) {
-	stop := context.AfterFunc(ctx, func() { _ = n.c.SetReadDeadline(time.Unix(1, 0)) })
-	defer stop()
-	if err := n.Send(func(b []byte) []byte { return AppendHello(b, h) }); err != nil {
-		return nil, nil, fmt.Errorf("send hello: %w", err)
-	}
-	var arena *os.File
-	for {
-		t, p, ok, err := n.next()
-		if err != nil {
-			return nil, nil, fmt.Errorf("read the answer to hello: %w", err)
-		}
-		if ok {
-			w, err := readWelcome(t, p)
-			if err != nil && arena != nil {
-				_ = arena.Close()
-				arena = nil
-			}
-			return w, arena, err
-		}
-		oob := make([]byte, unix.CmsgSpace(4))
-		got, oobn, _, _, err := n.c.ReadMsgUnix(n.in[n.end:], oob)
-		if err != nil || got == 0 {
-			return nil, nil, errors.Join(ctx.Err(), fmt.Errorf(
-				"the peer closed the connection without an answer to hello: %w", errors.Join(err, ErrClosed)))
-		}
-		n.end += got
-		if oobn > 0 {
-			arena = receiveFile(oob[:oobn])
-		}
-	}
-}
-
-func readWelcome(t Type, p []byte) (*Welcome, error) {
-	switch t {
-	case TypeWelcome:
-		var w Welcome
-		if err := Unmarshal(p, &w); err != nil {
-			return nil, err
-		}
-		return &w, nil
-	case TypeRefused:
-		var f raygo.Failure
-		if err := Unmarshal(p, &f); err != nil {
-			return nil, err
-		}
-		return nil, &f
-	default:
-		return nil, fmt.Errorf("%w: the answer to hello is a frame of type %d", ErrFrame, t)
-	}
-}
-
-func receiveFile(oob []byte) *os.File {
-	fd := descriptorOf(oob)
-	if fd < 0 {
-		return nil
-	}
-	unix.CloseOnExec(fd)
-	return os.NewFile(uintptr(fd), "arena")
-}
-
-// descriptorOf is the first descriptor of a control message, -1 if it has none.
-func descriptorOf(oob []byte) int {
-	msgs, err := unix.ParseSocketControlMessage(oob)
-	if err != nil {
-		return -1
-	}
-	for i := range msgs {
-		if fds, err := unix.ParseUnixRights(&msgs[i]); err == nil && len(fds) > 0 {
-			return fds[0]
-		}
-	}
-	return -1
 }

@@ -28,7 +28,8 @@
 // Welcome (CBOR), which carries the version it chose, or Refused (CBOR
 // raygo.Failure) and closes. The Welcome of a driver or worker carries one
 // descriptor (SCM_RIGHTS): the job's arena, a sparse memory file in which every
-// large value of the job lies. No other frame carries a descriptor.
+// large value of the job lies. A worker that sets Hello.Spool may get a second one,
+// its spool. No other frame carries a descriptor.
 //
 // # Routing by header
 //
@@ -70,6 +71,17 @@
 // time in order. Recall asks it to give back those that it has not begun, and it
 // answers Returned. Every Execute has an award number. A Result, Yield or Returned
 // whose award is not the current one is ignored.
+//
+// When a worker dies, the peer blames its first task without a Result. So a worker
+// must not begin a task while a crash could lose the last Result. It can send that
+// first. Or it can copy all that it has not sent to its spool, which saves a system
+// call for each task. A spool is a memory file of 64 KiB:
+//
+//	head   uint64 in the machine's byte order, written last and at once:
+//	       position<<16 | length
+//	bytes  length bytes of the worker's side of the connection, from that position on
+//
+// When the connection ends, the peer reads from the spool what it has not received.
 //
 // A worker sends Blocked when its function waits in Get, in Wait, on a stream, or
 // more than a few milliseconds for an Alloc. It then drops every Execute that it has

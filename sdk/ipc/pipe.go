@@ -121,8 +121,8 @@ func (e *pipeEnd) Write(b []byte) (sent int, err error) {
 
 // WriteMsgUnix is Write with a descriptor. The reader gets a duplicate.
 func (e *pipeEnd) WriteMsgUnix(b, oob []byte, _ *net.UnixAddr) (n, oobn int, err error) {
-	if own := descriptorOf(oob); own >= 0 {
-		fd, err := unix.FcntlInt(uintptr(own), unix.F_DUPFD_CLOEXEC, 0)
+	if own := descriptorsOf(oob); len(own) > 0 {
+		fd, err := unix.FcntlInt(uintptr(own[0]), unix.F_DUPFD_CLOEXEC, 0)
 		if err != nil {
 			return 0, 0, err
 		}

@@ -81,6 +81,16 @@ def test_a_crash_is_retried(leave):
     assert isinstance(error_of(crash.options(max_retries=0).remote()), exceptions.WorkerCrashedError)
 
 
+def test_a_crash_is_charged_to_its_own_task():
+    task = raygo.remote(max_retries=0)(lambda crash: os._exit(1) if crash else bytes(90_000))
+    refs = [task.remote(i % 100 == 99) for i in range(800)]  # short, so they are sent ahead
+    for i, ref in enumerate(refs):
+        if i % 100 == 99:
+            assert isinstance(error_of(ref), exceptions.WorkerCrashedError)
+        else:
+            raygo.get(ref)
+
+
 def test_a_crash_in_native_code_shows_where_it_was_called(monkeypatch):
     @raygo.remote(max_retries=0)
     def culprit():

@@ -98,6 +98,8 @@ class Worker(_session.Session):
             self._cpu = _HELD
         # Not gathered: if the next task crashed the process, the peer would blame this one.
         self.send(result)
+        if self.unsent:  # the socket is full
+            self.until(lambda: not self.unsent)
 
     @contextlib.contextmanager
     def blocked(self, why: int = _wire.IN_GET) -> Iterator[None]:

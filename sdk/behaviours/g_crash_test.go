@@ -1,0 +1,52 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+	"testing"
+
+	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+var crashIf = raygo.Func3(crashIfFn)
+
+// crashIfFn returns size bytes at once, or leaves a file in dir and ends its process.
+func crashIfFn(_ context.Context, crash bool, dir string, size int) ([]byte, error) {
+	if crash {
+		if _, err := os.CreateTemp(dir, "run-"); err != nil {
+			return nil, err
+		}
+		os.Exit(7)
+	}
+	return make([]byte, size), nil
+}
+
+// Short tasks are sent to a worker ahead, and it returns their results in batches. A crash must not
+// take the results before it along. The large ones fill the worker's socket. behaviour 103
+func TestACrashIsChargedToItsOwnTask(t *testing.T) {
+	for _, c := range []struct{ calls, size, retries int }{{8000, 1, 0}, {8000, 1, 2}, {800, 60_000, 0}} {
+		t.Run(strconv.Itoa(c.size)+" bytes, "+strconv.Itoa(c.retries)+" retries", func(t *testing.T) {
+			ctx := peertest.Run(t, node.Config{CPUs: 2})
+			const crashers = 8
+			dir, task := t.TempDir(), crashIf.Options(raygo.MaxRetries(c.retries))
+			crashes := func(i int) bool { return (i+1)%(c.calls/crashers) == 0 }
+			refs := make([]raygo.Ref[[]byte], c.calls)
+			for i := range refs {
+				refs[i] = task.Remote(ctx, crashes(i), dir, c.size)
+			}
+			for i, ref := range refs {
+				_, err := raygo.Get(ctx, ref)
+				if crashes(i) && !errors.Is(err, raygo.ErrWorkerCrashed) || !crashes(i) && err != nil {
+					t.Errorf("call %d, which crashes: %t: %v", i, crashes(i), err)
+				}
+			}
+			if got, want := runs(t, dir), crashers*(c.retries+1); got != want {
+				t.Errorf("%d calls that crash ran %d times, want %d", crashers, got, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,103 @@
+package ipc
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// A spool is a small memory file with a copy of the bytes that a worker has not sent yet. The package
+// comment has its layout, and says why there is one.
+const (
+	spoolSize  = 64 << 10
+	spoolHead  = 8
+	lengthBits = 16 // of the head; the others are the position
+	spoolMost  = spoolSize - spoolHead
+)
+
+// OfferSpool makes a spool, which SendWelcome passes on. When the connection ends, Read goes on with
+// what the other side has left there. A pipe gets none.
+func (n *Conn) OfferSpool() error {
+	if n.sock == nil {
+		return nil
+	}
+	fd, err := unix.MemfdCreate("raygo-spool", unix.MFD_CLOEXEC)
+	if err != nil {
+		return fmt.Errorf("make a spool: %w", err)
+	}
+	n.spoolFile = os.NewFile(uintptr(fd), "spool")
+	if err := n.spoolFile.Truncate(spoolSize); err != nil {
+		return fmt.Errorf("make a spool: %w", err)
+	}
+	return nil
+}
+
+// mapSpool takes the spool that came with the Welcome. Without one Keep is only slower.
+func (n *Conn) mapSpool(fd int) {
+	spool, err := unix.Mmap(fd, 0, spoolSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	_ = unix.Close(fd)
+	if err == nil {
+		n.mu.Lock()
+		n.spool = spool
+		n.mu.Unlock()
+	}
+}
+
+// Keep makes sure that the other side gets all frames so far, even if this process dies next. It
+// copies them to the spool. If there is none, or they do not fit, it waits until they are sent.
+func (n *Conn) Keep() error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for tried := false; n.err == nil; tried = true {
+		switch {
+		case n.flush: // how much of its batch will be left is not known yet
+			n.more.Wait()
+		case len(n.out) == 0:
+			return nil
+		case n.spool != nil && len(n.out) <= spoolMost:
+			n.copyToSpool()
+			return nil
+		case !tried:
+			n.flushLocked()
+		default:
+			n.wake()
+			n.more.Wait()
+		}
+	}
+	return n.err
+}
+
+// copyToSpool copies what is not there yet. The process may be killed at any point, so the head never
+// covers bytes that are being written. mu is held.
+func (n *Conn) copyToSpool() {
+	head := (*atomic.Uint64)(unsafe.Pointer(&n.spool[0]))
+	from := n.sent << lengthBits
+	have := head.Load() - from
+	if have > uint64(len(n.out)) { // the spool is of an earlier position
+		head.Store(from)
+		have = 0
+	}
+	copy(n.spool[spoolHead+have:], n.out[have:])
+	head.Store(from | uint64(len(n.out)))
+}
+
+// readSpool reads the bytes that follow those that were received, if the spool has any. The other
+// side is not trusted: at worst they are frames that it could have sent.
+func (n *Conn) readSpool(b []byte) int {
+	var raw [spoolHead]byte
+	if _, err := n.spoolFile.ReadAt(raw[:], 0); err != nil {
+		return 0
+	}
+	head := binary.NativeEndian.Uint64(raw[:])
+	length := min(head%(1<<lengthBits), spoolMost)
+	skip := (n.received<<lengthBits - head>>lengthBits<<lengthBits) >> lengthBits
+	if skip >= length {
+		return 0
+	}
+	got, _ := n.spoolFile.ReadAt(b[:min(uint64(len(b)), length-skip)], int64(spoolHead+skip))
+	return got
+}
