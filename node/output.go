@@ -7,6 +7,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -161,7 +162,10 @@ func (w *worker) output(stderr bool, line []byte) {
 	var function string
 	var source output.Worker
 	n.turn(func() {
-		task, function, _ = n.core.RunsNow(w.id)
+		if task, function, _ = n.core.RunsNow(w.id); task != w.printer {
+			w.printer = task
+			n.step(&msg.Printed{Worker: w.id})
+		}
 		source = w.source()
 		l := ipc.Log{Function: function, Peer: n.id, PID: source.PID, Stderr: stderr, Lines: []string{string(line)}}
 		switch {

@@ -31,10 +31,11 @@ type worker struct {
 
 	// The loop guards the rest.
 	process process
-	proc    *proc // once it registered
-	asked   bool  // it was asked to end
-	doomed  bool  // to be killed as soon as it is there
-	leaves  bool  // its job is over, and its task has a moment to clean up
+	printer raygo.TaskID // the last task that wrote output
+	proc    *proc        // once it registered
+	asked   bool         // it was asked to end
+	doomed  bool         // to be killed as soon as it is there
+	leaves  bool         // its job is over, and its task has a moment to clean up
 }
 
 // startWorker starts a process and serves it to its end. The loop is held.

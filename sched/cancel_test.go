@@ -247,3 +247,24 @@ func TestAForcedCancelCostsTheNextTaskNoRetry(t *testing.T) {
 		t.Fatalf("%+v", v.Failure)
 	}
 }
+
+// Results come in batches, so a task may be running while the core still has it behind another.
+// behaviour 182
+func TestForceReachesATaskSentAhead(t *testing.T) {
+	s, ts := aheadSim(t, 3)
+	worker := s.exec(ts[1]).Worker
+	s.cancel(1, ts[1], true, true)
+	s.ok(ts[0], "v")
+	s.tick(10 * time.Millisecond) // it ignores its context
+	s.expect("stopped workers", find[*msg.StopWorker](s.all), []*msg.StopWorker{{Worker: worker, Kill: true}})
+}
+
+func TestForceSparesTheWorkerOfATaskThatStopsAtOnce(t *testing.T) {
+	s, ts := aheadSim(t, 3)
+	s.cancel(1, ts[1], true, true)
+	s.ok(ts[0], "v")
+	s.result(ts[1], raygo.StatusCancelled)
+	s.tick(10 * time.Millisecond)
+	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
+	s.expect("stopped workers", len(find[*msg.StopWorker](s.all)), 0)
+}

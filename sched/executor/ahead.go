@@ -16,6 +16,7 @@ const (
 	aheadLongest = time.Millisecond      // slower classes are not sent ahead
 	aheadTurn    = 10 * time.Millisecond // a class keeps a worker so long while its equals wait
 	recallAfter  = 5 * time.Millisecond  // what waits behind a task that runs so long is recalled
+	calmRuns     = 64                    // after a task has printed, so many of its class go one by one
 )
 
 // sendAhead fills workers with more tasks of the class that they execute, if those are shorter than
@@ -28,7 +29,7 @@ func (x *Executor) sendAhead(starved *Class) (sent bool) {
 		if o := &cl.opts; cl.mean == 0 || cl.mean > aheadLongest || o.MaxCalls > 0 || o.Generator || o.Timeout > 0 {
 			continue
 		}
-		if len(cl.workers) == 0 || cl.waiting() == 0 || cl.yields(starved) {
+		if cl.runs < cl.calmFrom || len(cl.workers) == 0 || cl.waiting() == 0 || cl.yields(starved) {
 			continue
 		}
 		turn := cl.turnLength()
@@ -49,6 +50,15 @@ func (x *Executor) sendAhead(starved *Class) (sent bool) {
 		}
 	}
 	return sent
+}
+
+// printed keeps the next tasks of a class from being sent ahead. Output is filed under the task that
+// seems to run, and that is certain only while a worker has just one.
+func (x *Executor) printed(e *msg.Printed) {
+	if w := x.workers[e.Worker]; w != nil && len(w.queue) > 0 {
+		cl := w.queue[0].class
+		cl.calmFrom = cl.runs + len(w.queue) + calmRuns
+	}
 }
 
 func (w *worker) takesAhead() bool {

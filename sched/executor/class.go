@@ -40,10 +40,11 @@ type Class struct {
 	lacks   string    // for want of this
 	starves time.Time // room is set aside for it from then on, if it is still stuck
 
-	workers []*worker // execute it now and are not blocked
-	active  int       // attempts that have a slot or were sent ahead
-	mean    time.Duration
-	runs    int
+	workers  []*worker // execute it now and are not blocked
+	active   int       // attempts that have a slot or were sent ahead
+	mean     time.Duration
+	runs     int
+	calmFrom int // it is not sent ahead before so many runs: see printed
 
 	reserved      []grant // offered
 	reservedUntil time.Time

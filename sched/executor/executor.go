@@ -79,6 +79,8 @@ func (x *Executor) Handle(ev msg.Event) bool {
 		x.yield(e)
 	case *msg.Started:
 		x.started(e)
+	case *msg.Printed:
+		x.printed(e)
 	case *msg.Blocked:
 		x.blocked(e)
 	case *msg.Unblocked:

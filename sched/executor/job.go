@@ -119,6 +119,7 @@ func (a *attempt) stop(force bool) {
 		w.cancelled = true
 		w.stop(true)
 	default:
+		a.forced = a.forced || force
 		w.x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
 	}
 }

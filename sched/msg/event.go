@@ -117,6 +117,9 @@ type Yield struct {
 // Started says that a task sent ahead begins.
 type Started OnWorker
 
+// Printed says that the task which a worker runs has written output.
+type Printed struct{ Worker WorkerID }
+
 // OnWorker names an execution at a worker.
 type OnWorker struct {
 	Worker WorkerID
@@ -352,6 +355,7 @@ func (*Results) event()       {}
 func (*Submits) event()       {}
 func (*Yield) event()         {}
 func (*Started) event()       {}
+func (*Printed) event()       {}
 func (*Blocked) event()       {}
 func (*Unblocked) event()     {}
 func (*Returned) event()      {}

@@ -23,7 +23,7 @@ var (
 		&msg.HandOver{}, &msg.PeerStats{}, &msg.Received{}, &msg.ProgramHere{},
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
-		&msg.Submits{}, &msg.Results{},
+		&msg.Submits{}, &msg.Results{}, &msg.Printed{},
 	)
 	messages = named[msg.Message](
 		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},

@@ -3,7 +3,9 @@ package behaviours
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -48,5 +50,31 @@ func TestACrashIsChargedToItsOwnTask(t *testing.T) {
 				t.Errorf("%d calls that crash ran %d times, want %d", crashers, got, want)
 			}
 		})
+	}
+}
+
+var printNumber = raygo.Func1(printNumberFn)
+
+func printNumberFn(ctx context.Context, n int) (string, error) {
+	fmt.Println(n)
+	return raygo.Info(ctx).TaskID, nil
+}
+
+// The peer files a line under the task that it believes to be running. behaviour 225
+func TestLogsOfShortTasks(t *testing.T) {
+	p := peertest.Start(t, node.Config{CPUs: 1})
+	ctx := p.Driver(raygo.LogToDriver(false))
+	refs := make([]raygo.Ref[string], 500)
+	for i := range refs {
+		refs[i] = printNumber.Remote(ctx, i)
+	}
+	ids, err := raygo.GetAll(ctx, refs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, id := range ids {
+		if lines := p.Logs(t, id).Lines; !slices.Equal(lines, []string{strconv.Itoa(i)}) {
+			t.Fatalf("the log of call %d is %q", i, lines)
+		}
 	}
 }
