@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // batch collects the events of the frames that have arrived. Submits and results live in reused
@@ -11,6 +12,10 @@ type batch struct {
 	submits  []msg.Submit
 	results  []msg.Result
 	outcomes []msg.Outcome
+
+	// The last frames that were decoded. Their lists are used again.
+	submitFrame ipc.Submit
+	resultFrame ipc.Result
 }
 
 func (b *batch) submit() *msg.Submit {
@@ -76,5 +81,8 @@ func (b *batch) do(n *Node) {
 	clear(b.submits)
 	clear(b.results)
 	clear(b.outcomes)
+	clear(b.submitFrame.Args.List) // they point into a buffer that may be large
+	clear(b.resultFrame.Outcomes)
+	b.submitFrame.Args.Raw = nil
 	b.events, b.submits, b.results, b.outcomes = b.events[:0], b.submits[:0], b.results[:0], b.outcomes[:0]
 }

@@ -230,8 +230,8 @@ func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 }
 
 func (p *proc) decodeSubmit(b []byte) (msg.Event, error) {
-	s, err := ipc.ParseSubmit(b)
-	if err != nil {
+	s := &p.batch.submitFrame
+	if err := s.Parse(b); err != nil {
 		return nil, err
 	}
 	if p.halted.Load() {
@@ -260,7 +260,8 @@ func (p *proc) decodeSubmit(b []byte) (msg.Event, error) {
 }
 
 func (p *proc) decodeResult(b []byte) (msg.Event, error) {
-	r, err := ipc.ParseResult(b)
+	r := &p.batch.resultFrame
+	err := r.Parse(b)
 	if err != nil {
 		return nil, err
 	}
@@ -268,7 +269,7 @@ func (p *proc) decodeResult(b []byte) (msg.Event, error) {
 		return nil, p.bad("a result from a process that is no worker")
 	}
 	if r.Status != ipc.StatusOK {
-		p.self.keepStack(&r)
+		p.self.keepStack(r)
 	}
 	ev := p.batch.result(len(r.Outcomes))
 	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, r.Status

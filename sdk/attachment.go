@@ -142,6 +142,9 @@ func (s *attachment) fail(err error) {
 	for w := range s.deaths {
 		w.wake()
 	}
+	if w := s.worker; w != nil && w.current != nil {
+		defer w.current.cancel(err)
+	}
 	s.mu.Unlock()
 	s.cancel(err)
 }

@@ -12,8 +12,15 @@ import (
 // inbound is a task's arguments as they arrived.
 type inbound struct {
 	r     *running
-	exec  *ipc.Execute
+	exec  ipc.Execute
 	index map[words.ObjectID]*ipc.Value // of exec.Values, when there are many
+}
+
+// reset lets go of the frame, and keeps the room of its list of arguments.
+func (in *inbound) reset() {
+	list := in.exec.Args.List
+	clear(list)
+	*in = inbound{exec: ipc.Execute{Args: ipc.Args{List: list}}}
 }
 
 // argument decodes argument i.

@@ -197,17 +197,17 @@ func (out *outbound) fail(f *words.Failure) {
 	})
 }
 
-// send queues the result. It is flushed when the worker runs out of tasks, or after a short delay.
+// send queues the result, and empties out for the next one. See resultsDue for when it is flushed.
 func (out *outbound) send() {
 	s := out.r.w.s
 	out.fill()
 	out.res.Task, out.res.Award = out.r.id, out.r.award
 	out.res.RunNanos = uint64(time.Since(out.r.start))
-	frame := newEncoder(s)
-	frame.buf = ipc.AppendResult(frame.buf, &out.res)
-	_, _ = s.out.append(frame.buf)
-	frame.free()
+	s.out.appendBorrows()
+	_ = s.conn.Append(func(b []byte) []byte { return ipc.AppendResult(b, &out.res) })
 	out.enc.free()
+	clear(out.res.Outcomes)
+	*out = outbound{res: ipc.Result{Outcomes: out.res.Outcomes[:0]}, spans: out.spans[:0]}
 	_ = s.conn.Keep() // the next task may crash the process
 }
 

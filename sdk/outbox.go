@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,23 +36,25 @@ func (o *outbox) init(conn *ipc.Conn) {
 	o.conn, o.start, o.kick = conn, time.Now(), make(chan struct{}, 1)
 }
 
-// append adds frames without sending them. Pending borrows go first. Otherwise the release of a
-// containing object could overtake them.
+// append adds frames without sending them.
 func (o *outbox) append(b []byte) (int, error) {
-	if o.hasBorrows.Load() {
-		o.mu.Lock()
-		if ids := o.borrows; len(ids) > 0 {
-			o.borrows = nil
-			o.hasBorrows.Store(false)
-			for len(ids) > 0 {
-				n := min(len(ids), ipc.MaxIDs)
-				_, _ = o.conn.AppendFrames(ipc.AppendIDs(nil, ipc.TypeBorrow, ids[:n]))
-				ids = ids[n:]
-			}
-		}
-		o.mu.Unlock()
-	}
+	o.appendBorrows()
 	return o.conn.AppendFrames(b)
+}
+
+// appendBorrows comes before any other frame. Otherwise the release of a containing object could
+// overtake them.
+func (o *outbox) appendBorrows() {
+	if !o.hasBorrows.Load() {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for ids := range slices.Chunk(o.borrows, ipc.MaxIDs) {
+		_, _ = o.conn.AppendFrames(ipc.AppendIDs(nil, ipc.TypeBorrow, ids))
+	}
+	o.borrows = nil
+	o.hasBorrows.Store(false)
 }
 
 // soon appends frames and has them sent within flushDelay.
@@ -73,6 +76,10 @@ func (o *outbox) nudge(n int) {
 	o.later()
 }
 
+func (o *outbox) sinceFlush() time.Duration {
+	return time.Since(o.start) - time.Duration(o.last.Load())
+}
+
 // later schedules a flush within flushDelay.
 func (o *outbox) later() {
 	if !o.pending.Load() && o.pending.CompareAndSwap(false, true) {
@@ -92,9 +99,7 @@ func (o *outbox) now(b []byte) error {
 }
 
 func (o *outbox) flush() error {
-	if o.hasBorrows.Load() {
-		_, _ = o.append(nil)
-	}
+	o.appendBorrows()
 	o.last.Store(int64(time.Since(o.start)))
 	return o.conn.Flush()
 }

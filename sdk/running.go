@@ -40,7 +40,6 @@ type running struct {
 	maps     [][]byte // views of arguments, unmapped at the end
 	streams  []*streamCore
 	from     uint32 // items that earlier attempts yielded
-	out      outbound
 	scope    scope
 
 	// Guarded by s.mu.
@@ -55,18 +54,24 @@ type running struct {
 // begin decodes an Execute frame and makes it the current task, so that the next reader can apply a
 // Stop or Credit to it. It returns nil if the frame is malformed.
 func (w *worker) begin(frame []byte) *running {
-	e, err := ipc.ParseExecute(frame)
+	in, e := &w.in, &w.in.exec
+	defer in.reset()
+	err := e.Parse(frame)
 	if err != nil {
 		w.s.lost(err)
 		return nil
 	}
 	r := &running{w: w, id: e.Task, award: e.Award, attempt: e.Attempt, span: ipc.SpanOf(e.Args.Raw)}
-	r.ctx, r.cancel = context.WithCancelCause(w.s.ctx)
+	r.ctx, r.cancel = context.WithCancelCause(context.Background()) // attachment.fail ends it
 	w.s.mu.Lock()
-	w.current = r
+	if w.current = r; w.s.dead != nil {
+		r.cancel(w.s.dead)
+	}
 	r.class = w.classes[e.Class]
-	r.from, r.credit = w.resume[e.Task].from, w.resume[e.Task].credit
-	delete(w.resume, e.Task)
+	if at, ok := w.resume[e.Task]; ok {
+		r.from, r.credit = at.from, at.credit
+		delete(w.resume, e.Task)
+	}
 	w.s.mu.Unlock()
 	switch {
 	case r.class == nil:
@@ -77,7 +82,7 @@ func (w *worker) begin(frame []byte) *running {
 		r.refused = words.Fail(words.CodeSetup, "%s takes %d arguments and was sent %d",
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
-		in := &inbound{r: r, exec: &e}
+		in.r = r
 		if r.body, err = r.class.f.prepare(in); err != nil {
 			r.refused = words.Fail(words.CodeApp, "decode the arguments: %v", err)
 		}
@@ -88,7 +93,7 @@ func (w *worker) begin(frame []byte) *running {
 // run runs a task and sends its result.
 func (w *worker) run(r *running) {
 	s := w.s
-	out := &r.out
+	out := &w.out
 	out.r, out.enc = r, newEncoder(s)
 	defer w.ended(r, out)
 	r.start = time.Now()
@@ -134,14 +139,15 @@ func (w *worker) ended(r *running, out *outbound) {
 	for _, st := range r.streams {
 		st.close()
 	}
-	for _, e := range r.takeViews() {
+	s.mu.Lock()
+	views := r.views
+	w.current, r.views = nil, nil
+	s.mu.Unlock()
+	for _, e := range views {
 		s.dropView(e)
 	}
-	w.calls++
+	w.unsent++
 	w.ran.Store(true)
-	s.mu.Lock()
-	w.current = nil
-	s.mu.Unlock()
 	if w.leaving.Load() {
 		w.cleaned <- struct{}{}
 		return // the process ends now
@@ -150,14 +156,6 @@ func (w *worker) ended(r *running, out *outbound) {
 	for _, b := range r.maps {
 		_ = unmap(b)
 	}
-}
-
-func (r *running) takeViews() []*entry {
-	r.w.s.mu.Lock()
-	defer r.w.s.mu.Unlock()
-	vs := r.views
-	r.views = nil
-	return vs
 }
 
 // failure makes a failure of this attempt.

@@ -18,8 +18,12 @@ import (
 
 // worker runs the tasks that the peer sends, one at a time.
 type worker struct {
-	s     *attachment
-	calls int
+	s *attachment
+
+	// The executor's own. It uses them again for each task.
+	in     inbound
+	out    outbound
+	unsent int // results since it last flushed
 
 	// Guarded by s.mu.
 	queue    []queued
@@ -96,7 +100,6 @@ func (w *worker) execute() {
 // next returns the next task.
 func (w *worker) next() *running {
 	s := w.s
-	waited := false
 	for {
 		s.mu.Lock()
 		if s.dead != nil {
@@ -114,7 +117,9 @@ func (w *worker) next() *running {
 			continue
 		}
 		end := w.shutdown
-		w.wakeup = &waiter{left: 1, bad: -1}
+		if w.wakeup == nil || w.wakeup.done.Load() {
+			w.wakeup = &waiter{left: 1, bad: -1}
+		}
 		wake := w.wakeup
 		s.mu.Unlock()
 		if end {
@@ -123,14 +128,13 @@ func (w *worker) next() *running {
 		}
 		if !s.pump.take() {
 			_ = s.out.flush()
-			waited = true
 			s.poke() // if the watch is reading, let it stop
 			if err := s.park(context.Background(), wake); err != nil {
 				return nil // the session is over, and leave ends the process
 			}
 			continue
 		}
-		r, more := w.read(wake, &waited)
+		r, more := w.read(wake)
 		if r != nil {
 			return r
 		}
@@ -142,16 +146,16 @@ func (w *worker) next() *running {
 
 // read reads frames until it finds a task, and decodes that in place. It also returns when wake is
 // done, which means that another reader queued a task.
-func (w *worker) read(wake *waiter, waited *bool) (*running, bool) {
+func (w *worker) read(wake *waiter) (*running, bool) {
 	s := w.s
 	defer s.pump.give()
 	for {
 		if wake.done.Load() {
 			return nil, true
 		}
-		if !s.conn.Buffered() {
+		if !s.conn.Buffered() || w.resultsDue() {
 			_ = s.out.flush()
-			*waited = true
+			w.unsent = 0
 		}
 		t, b, err := s.conn.Read()
 		if err != nil {
@@ -162,9 +166,6 @@ func (w *worker) read(wake *waiter, waited *bool) (*running, bool) {
 			return nil, false
 		}
 		if t == ipc.TypeExecute {
-			if !*waited {
-				s.out.nudge(0) // the last result need not wait for this task's end
-			}
 			if r := w.begin(b); r != nil {
 				return r, true
 			}
@@ -175,6 +176,18 @@ func (w *worker) read(wake *waiter, waited *bool) (*running, bool) {
 			return nil, false
 		}
 	}
+}
+
+// While more tasks wait, results are sent in batches: each write wakes a chain of processes. A batch
+// is at most a quarter of what the peer sends ahead, so more comes before the worker runs dry. If a
+// task turns out to be long, the watch sends the results before it.
+const (
+	resultsMost  = 64
+	resultsDelay = time.Millisecond
+)
+
+func (w *worker) resultsDue() bool {
+	return w.unsent >= resultsMost || w.unsent > 0 && w.s.out.sinceFlush() >= resultsDelay
 }
 
 // handle acts on the frames that only workers get.

@@ -90,15 +90,14 @@ func AppendArgs(b []byte, list []Arg, nested []raygo.ObjectID) []byte {
 	return appendIDs(b, nested)
 }
 
-func (c *cursor) args() (a Args) {
+// args reads into a, and uses its list again.
+func (c *cursor) args(a *Args) {
+	*a = Args{List: a.List[:0]}
 	start := c.b
 	n := int(c.u8())
 	if hasSpan(start) {
 		c.take(1 + spanLen)
 		n--
-	}
-	if n > 0 && c.err == nil {
-		a.List = make([]Arg, 0, min(n, 8))
 	}
 	refs := 0
 	for range n {
@@ -119,7 +118,7 @@ func (c *cursor) args() (a Args) {
 			}
 		}
 		if c.err != nil {
-			return a
+			return
 		}
 		refs += len(arg.Refs)
 		a.List = append(a.List, arg)
@@ -131,25 +130,31 @@ func (c *cursor) args() (a Args) {
 	if c.err == nil {
 		a.Raw = start[:len(start)-len(c.b)]
 	}
-	return a
 }
 
 // ParseSubmit reads a Submit payload; the result points into it.
 func ParseSubmit(p []byte) (s Submit, err error) {
+	err = s.Parse(p)
+	return s, err
+}
+
+// Parse is ParseSubmit for a loop: it uses the room of s.Args.List again.
+func (s *Submit) Parse(p []byte) error {
 	c := cursor{b: p}
+	s.Parent = raygo.TaskID{}
 	s.Task = c.task()
 	s.Class = c.u32()
 	if c.u8()&submitHasParent != 0 {
 		s.Parent = c.task()
 	}
-	s.Args = c.args()
-	return s, c.end("submit")
+	c.args(&s.Args)
+	return c.end("submit")
 }
 
 // ParseArgs reads an argument section that AppendArgs wrote.
-func ParseArgs(raw []byte) (Args, error) {
+func ParseArgs(raw []byte) (a Args, err error) {
 	c := cursor{b: raw}
-	a := c.args()
+	c.args(&a)
 	return a, c.end("arguments")
 }
 
@@ -190,12 +195,19 @@ func AppendExecute(b []byte, e *Execute) []byte {
 
 // ParseExecute reads an Execute payload; the result points into it.
 func ParseExecute(p []byte) (e Execute, err error) {
+	err = e.Parse(p)
+	return e, err
+}
+
+// Parse is ParseExecute for a loop: it uses the room of e.Args.List again.
+func (e *Execute) Parse(p []byte) error {
 	c := cursor{b: p}
+	e.Values = nil
 	e.Task = c.task()
 	e.Attempt = c.u32()
 	e.Award = c.u32()
 	e.Class = c.u32()
-	e.Args = c.args()
+	c.args(&e.Args)
 	n := int(c.u32())
 	if c.err == nil && n > len(c.b)/len(raygo.ObjectID{}) {
 		c.err = fmt.Errorf("%w: %d values in %d bytes", ErrFrame, n, len(c.b))
@@ -203,7 +215,7 @@ func ParseExecute(p []byte) (e Execute, err error) {
 	for i := 0; i < n && c.err == nil; i++ {
 		e.Values = append(e.Values, Resolved{ID: c.object(), Value: c.value()})
 	}
-	return e, c.end("execute")
+	return c.end("execute")
 }
 
 // Status is how an attempt ended.
@@ -265,7 +277,14 @@ func (c *cursor) outcome() Outcome {
 
 // ParseResult reads a Result payload; the result points into it.
 func ParseResult(p []byte) (r Result, err error) {
+	err = r.Parse(p)
+	return r, err
+}
+
+// Parse is ParseResult for a loop: it uses the room of r.Outcomes again.
+func (r *Result) Parse(p []byte) error {
 	c := cursor{b: p}
+	r.Outcomes = r.Outcomes[:0]
 	r.Task = c.task()
 	r.Award = c.u32()
 	r.Status = Status(c.u8())
@@ -279,7 +298,7 @@ func ParseResult(p []byte) (r Result, err error) {
 	for i := 0; i < n && c.err == nil; i++ {
 		r.Outcomes = append(r.Outcomes, c.outcome())
 	}
-	return r, c.end("result")
+	return c.end("result")
 }
 
 // Yield is one item of a generator.
