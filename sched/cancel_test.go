@@ -239,7 +239,9 @@ func TestAForcedCancelCostsTheNextTaskNoRetry(t *testing.T) {
 	finish(s.submit(cl))
 	first, next := s.submit(cl), s.submit(cl)
 	w := s.exec(next).Worker
-	s.c.Step(s.now, &msg.Cancel{Proc: s.driver, Request: 1, Task: first, Force: true}) // the kill takes a while
+	s.cancel(1, first, true, true)
+	s.now = s.now.Add(10 * time.Millisecond)
+	s.expect("kills", len(find[*msg.StopWorker](s.c.Step(s.now, &msg.Tick{}))), 1) // the kill takes a while
 	finish(first)
 	s.crash(w, "killed")
 	finish(next)
@@ -257,6 +259,14 @@ func TestForceReachesATaskSentAhead(t *testing.T) {
 	s.ok(ts[0], "v")
 	s.tick(10 * time.Millisecond) // it ignores its context
 	s.expect("stopped workers", find[*msg.StopWorker](s.all), []*msg.StopWorker{{Worker: worker, Kill: true}})
+}
+
+func TestForceSparesTheTaskAfterOneThatHasJustEnded(t *testing.T) {
+	s, ts := aheadSim(t, 3)
+	s.cancel(1, ts[0], true, true)
+	s.ok(ts[0], "v") // was on its way
+	s.tick(10 * time.Millisecond)
+	s.expect("stopped workers", len(find[*msg.StopWorker](s.all)), 0)
 }
 
 func TestForceSparesTheWorkerOfATaskThatStopsAtOnce(t *testing.T) {

@@ -34,7 +34,7 @@ type attempt struct {
 	guest     bool // another peer owns it
 	pinned    bool // a Fetch is out
 	cancelled bool
-	forced    bool // it was cancelled by force while it was behind another
+	forced    bool // see killSoon
 	over      bool // it was reported, or its job ended; it may still be on a worker
 }
 
@@ -114,9 +114,7 @@ func (w *worker) begin() {
 	x, a := w.x, w.queue[0]
 	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
 	w.noAhead, w.recalled = false, false
-	if a.forced { // the worker began it before it heard of the cancel; its result may be next
-		x.step.AfterIf(recallAfter, func() bool { return w.executes() && w.queue[0] == a }, func() { a.stop(true) })
-	}
+	a.killSoon()
 	if w.deadline = (time.Time{}); a.class.opts.Timeout > 0 {
 		w.deadline = x.step.Now.Add(a.class.opts.Timeout).Add(timeoutGrace) // their sum could overflow
 		w.watchDeadline()

@@ -115,13 +115,26 @@ func (a *attempt) stop(force bool) {
 		w.detach(a)
 		a.giveBack()
 		w.next()
-	case force && w.queue[0] == a:
-		w.cancelled = true
-		w.stop(true)
+	case force && len(w.queue) == 1:
+		w.killToCancel()
 	default:
-		a.forced = a.forced || force
 		w.x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
+		a.forced = a.forced || force
+		a.killSoon()
 	}
+}
+
+// killSoon forces the cancel of an attempt that shares its worker with others. Their results come in
+// batches, so only one that stays first for a while surely is the one that runs.
+func (a *attempt) killSoon() {
+	if w := a.worker; a.forced && w.queue[0] == a {
+		w.x.step.AfterIf(recallAfter, func() bool { return w.executes() && w.queue[0] == a }, w.killToCancel)
+	}
+}
+
+func (w *worker) killToCancel() {
+	w.cancelled = true
+	w.stop(true)
 }
 
 // Credit tells a generator how many of its items were taken.
