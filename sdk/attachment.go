@@ -112,6 +112,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 	s.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
+		s.followers.cancelExpired()
 		s.sendReleases()
 		if s.conf.detached {
 			s.releaseUnnamed()

@@ -125,8 +125,13 @@ func Binary(goos, goarch, path string) InitOption {
 // Detached lets the job outlive this process and its peer. If that peer dies or drains, another
 // peer of the cluster takes over. Use Attach to return to the job.
 //
-// A large value from Put is lost if only a dead peer had it; see Replicas. The driver's calls are
-// not cancelled when their contexts end; use Cancel.
+// A large value from Put is lost if only a dead peer had it; see Replicas.
+//
+// A context cancels its calls as in any job, but the end of the driver cancels nothing. The driver
+// ends when its session does, or when the context of Main or Init is cancelled, as by a signal. A
+// deadline acts at once. A cancel acts after a second, and only if the driver has not ended by
+// then. So a deferred cancel on the way out leaves the tasks running. Use Cancel to stop a task
+// just before the end.
 func Detached() InitOption {
 	return func(c *config) error { c.detached = true; return nil }
 }

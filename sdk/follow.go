@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -16,9 +19,10 @@ import (
 
 // follower knows the calls that are to be cancelled when a context ends.
 type follower struct {
-	s    *attachment
-	base context.Context // of the scope that the calls were made in
-	ctx  context.Context
+	s       *attachment
+	base    context.Context // of the scope that the calls were made in; nil if it had ended before
+	session context.Context // as in scope
+	ctx     context.Context
 
 	mu    sync.Mutex // guards calls, over
 	calls []uint32   // sequence numbers: pairs of the first and the one after the last
@@ -40,12 +44,16 @@ const maxSpans = 4096
 // errReturned is the cause that cancels a task's context when the task returns.
 var errReturned = errors.New("the task has returned")
 
+// cancelDelay is how long a detached job's driver holds a cancel back. A deferred cancel on the
+// driver's way out looks like any other. Only the end of the session, which follows, tells them apart.
+const cancelDelay = time.Second
+
 // follow arranges for a submitted call to be cancelled when ctx ends. There are two exceptions. A
 // task's calls survive its return, because they may be its result. A driver's calls in a detached
-// job survive the driver.
+// job survive the driver's end.
 func (sc *scope) follow(ctx context.Context, task words.TaskID) {
 	done := ctx.Done()
-	if done == nil || sc.task != nil && done == sc.base.Done() || sc.task == nil && sc.s.welcome.Detached {
+	if done == nil || sc.task != nil && done == sc.base.Done() {
 		return
 	}
 	fs := &sc.s.followers
@@ -62,12 +70,15 @@ func (fs *followers) of(ctx context.Context, sc *scope, done <-chan struct{}) *f
 	defer fs.mu.Unlock()
 	f := fs.all[done]
 	if f == nil {
-		f = &follower{s: sc.s, base: sc.base, ctx: ctx}
+		f = &follower{s: sc.s, base: sc.base, session: sc.session, ctx: ctx}
+		if f.session != nil && f.base.Err() != nil {
+			f.base = nil // the program went on without it, so it says nothing about the driver's end
+		}
 		if fs.all == nil {
 			fs.all = map[<-chan struct{}]*follower{}
 		}
 		fs.all[done] = f
-		context.AfterFunc(ctx, f.end) // outlives the session only if ctx does, and then does nothing
+		context.AfterFunc(ctx, f.ended) // outlives the session only if ctx does, and then does nothing
 	}
 	return f
 }
@@ -89,16 +100,53 @@ func (f *follower) add(seq uint32) {
 	}
 }
 
-// end cancels the calls of a context that has ended.
+// ended is called when the context ends.
+func (f *follower) ended() {
+	if f.session != nil && !f.expired() {
+		time.AfterFunc(cancelDelay, f.end)
+		return
+	}
+	f.end()
+}
+
+func (f *follower) expired() bool { return errors.Is(f.ctx.Err(), context.DeadlineExceeded) }
+
+// end cancels the calls unless they are spared, and forgets the follower.
 func (f *follower) end() {
+	if !f.spared() {
+		f.cancel()
+	}
 	fs := &f.s.followers
 	fs.mu.Lock()
+	defer fs.mu.Unlock()
 	delete(fs.all, f.ctx.Done())
 	fs.last.CompareAndSwap(f, nil)
-	fs.mu.Unlock()
-	if f.base != nil && f.base.Err() != nil && errors.Is(context.Cause(f.ctx), context.Cause(f.base)) {
-		return // the task returned, or was stopped, which its peer knows
+}
+
+// spared reports whether the context ended only because the task or the detached job's driver did.
+func (f *follower) spared() bool {
+	if f.session != nil {
+		return !f.expired() && (f.session.Err() != nil || f.base != nil && errors.Is(f.base.Err(), context.Canceled))
 	}
+	// The task returned, or was stopped, which its peer knows.
+	return f.base != nil && f.base.Err() != nil && errors.Is(context.Cause(f.ctx), context.Cause(f.base))
+}
+
+// cancelExpired cancels the calls whose deadline has passed. A driver that leaves a detached job
+// calls it, because it may be quicker than their followers.
+func (fs *followers) cancelExpired() {
+	fs.mu.Lock()
+	all := slices.Collect(maps.Values(fs.all))
+	fs.mu.Unlock()
+	for _, f := range all {
+		if f.session != nil && f.expired() {
+			f.cancel()
+		}
+	}
+}
+
+// cancel cancels the calls of a context that has ended. A second call does nothing.
+func (f *follower) cancel() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.over = whyOver(f.ctx)
@@ -109,7 +157,7 @@ func (f *follower) end() {
 }
 
 func (s *attachment) contextOver(calls []uint32, why *words.Failure) {
-	// Sending fails only if the connection is lost, which ends the job anyway.
+	// Sending fails only if the connection is lost, which ends the job unless it is detached.
 	_ = s.out.now(ipc.AppendBody(nil, ipc.TypeContextOver, &ipc.ContextOver{Calls: calls, Why: why}))
 }
 

@@ -22,18 +22,15 @@ const (
 
 // openSession attaches a driver, and starts the goroutine that reconnects it.
 func openSession(ctx context.Context, conf config) (*Session, error) {
-	s := &Session{conf: conf}
+	s := &Session{conf: conf, base: ctx}
 	a, err := s.attach(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	// a private peer has no address but its socket
 	sayPlace(s.conf.place, cmp.Or(s.conf.address, "unix://"+a.welcome.Socket))
-	if conf.detached || conf.attach != "" {
-		s.base = ctx // the job goes on without its driver
-	}
-	s.now.Store(&scope{s: a, base: s.base})
 	s.ctx, s.over = context.WithCancelCause(context.Background())
+	s.now.Store(s.scopeOn(a))
 	s.keeper.Go(s.keep)
 	return s, nil
 }
@@ -81,7 +78,7 @@ func (s *Session) keep() {
 			s.over(fmt.Errorf("%w; %w", why, err))
 			return
 		}
-		s.now.Store(&scope{s: next, base: s.base})
+		s.now.Store(s.scopeOn(next))
 		say("peer %s is back: calls go on there, as job %s", shortPeer(s.Peer()), s.JobID())
 	}
 }

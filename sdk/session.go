@@ -24,7 +24,7 @@ type Session struct {
 	conf config
 	now  atomic.Pointer[scope] // the scope for new calls
 
-	base      context.Context // as in scope
+	base      context.Context // what Init was given
 	ctx       context.Context // ends when the session is over
 	over      context.CancelCauseFunc
 	keeper    sync.WaitGroup // for keep
@@ -90,6 +90,16 @@ type scope struct {
 
 	// base is the scope's own context, if calls should survive its end; see follow.
 	base context.Context
+	// session ends when the session is over. It is set only for a driver of a detached job.
+	session context.Context
+}
+
+// scopeOn returns the scope for the driver's calls through a.
+func (s *Session) scopeOn(a *attachment) *scope {
+	if !a.welcome.Detached {
+		return &scope{s: a}
+	}
+	return &scope{s: a, base: s.base, session: s.ctx} // the job goes on without its driver
 }
 
 type scopeKey struct{}

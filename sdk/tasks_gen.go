@@ -49,7 +49,7 @@ func Python0[R any](name string, opts ...Option) *Task0[R] {
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.
@@ -128,7 +128,7 @@ func Python1[A, R any](name string, opts ...Option) *Task1[A, R] {
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.
@@ -213,7 +213,7 @@ func Python2[A, B, R any](name string, opts ...Option) *Task2[A, B, R] {
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.
@@ -306,7 +306,7 @@ func Python3[A, B, C, R any](name string, opts ...Option) *Task3[A, B, C, R] {
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.
@@ -407,7 +407,7 @@ func Python4[A, B, C, D, R any](name string, opts ...Option) *Task4[A, B, C, D, 
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.
@@ -516,7 +516,7 @@ func Python5[A, B, C, D, E, R any](name string, opts ...Option) *Task5[A, B, C, 
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.

@@ -2,9 +2,6 @@ package behaviours
 
 import (
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -137,40 +134,4 @@ func TestTheEndOfADetachedJob(t *testing.T) {
 	eventually(t, "the job that was ended is over", func() bool {
 		return state(kept).State == ipc.JobStopped && len(objects(c.Peer(0), kept)) == 0
 	})
-}
-
-var gated = raygo.Func1(gatedFn)
-
-// gatedFn returns when the file is there, or fails when its context ends.
-func gatedFn(ctx context.Context, path string) (bool, error) { return true, awaitPath(ctx, path) }
-
-// In a detached job a driver's call survives its context, and Cancel ends it. A call whose context
-// is already over does not run there either.
-func TestNoContextCancelsADriversCallInADetachedJob(t *testing.T) {
-	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
-	ctx, _ := session(t, p, raygo.Detached())
-	plainCtx, plain := session(t, p)
-	gate := filepath.Join(t.TempDir(), "gate")
-	short, cancel := context.WithCancel(ctx)
-	survives, unwanted := gated.Remote(short, gate), gated.Remote(short, gate)
-	witness := gated.Remote(raygo.WithSession(short, plain), gate)
-	cancel()
-	if _, err := raygo.Get(plainCtx, witness); !errors.Is(err, raygo.ErrTaskCancelled) {
-		t.Fatalf("the call of an ordinary job with the same context: %v", err)
-	}
-	if _, err := raygo.Get(ctx, square.Remote(short, 2)); !errors.Is(err, raygo.ErrTaskCancelled) {
-		t.Errorf("a call whose context was over: %v", err)
-	}
-	if _, err := raygo.Cancel(ctx, unwanted); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := raygo.Get(ctx, unwanted); !errors.Is(err, raygo.ErrTaskCancelled) {
-		t.Errorf("after Cancel: %v", err)
-	}
-	if err := os.WriteFile(gate, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := raygo.Get(ctx, survives); err != nil {
-		t.Errorf("a call whose context ended later: %v", err)
-	}
 }

@@ -39,6 +39,7 @@ func init() {
 		"intruder": func() { raygo.Main(intruderRole) },
 		"digger":   diggerRole,
 		"daemon":   daemonRole,
+		"leaver":   func() { raygo.Main(leaverRole, raygo.Detached()) },
 		"nested": func() {
 			raygo.Main(nestedRole, p2p.Embedded(p2p.Config{NumCPUs: 1, ObjectStoreMemory: smallStore}))
 		},

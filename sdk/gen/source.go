@@ -106,7 +106,7 @@ func Python{{.N}}[{{.Types}} any](name string, opts ...Option) *Task{{.N}}[{{.Ty
 // context.Cause(ctx).
 //
 // There are two exceptions. Calls that a task makes with its own context survive its return. In a
-// Detached job no context cancels a call that a driver has submitted: use Cancel.
+// [Detached] job a driver's calls survive the driver's end, and a cancel in its last second.
 //
 // Any error becomes the ref's error. Remote does not wait for the task, but may block while the job
 // has too many unfinished calls, or the store has no room for a large argument.

@@ -1,0 +1,126 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/peertest"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+var gated = raygo.Func1(gatedFn, raygo.NumCPUs(0))
+
+// gatedFn returns when the file is there, or fails when its context ends.
+func gatedFn(ctx context.Context, path string) (bool, error) { return true, awaitPath(ctx, path) }
+
+// wantCancelled checks that a call was cancelled, and that its error names the cause.
+func wantCancelled(ctx context.Context, t *testing.T, ref raygo.Ref[bool], cause error) {
+	t.Helper()
+	_, err := raygo.Get(ctx, ref)
+	if !errors.Is(err, raygo.ErrTaskCancelled) || !strings.Contains(err.Error(), cause.Error()) {
+		t.Errorf("want a call that was cancelled with %q, got: %v", cause, err)
+	}
+}
+
+// wantRunning opens the gate, and checks that the call finishes.
+func wantRunning(ctx context.Context, t *testing.T, ref raygo.Ref[bool], gate string) {
+	t.Helper()
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := raygo.Get(ctx, ref); err != nil {
+		t.Errorf("a call that should have run on: %v", err)
+	}
+}
+
+// behaviour 174
+func TestAContextCancelsADriversCallInADetachedJob(t *testing.T) {
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1})
+	first, s := session(t, c.Peer(0), raygo.Detached())
+	later, _ := session(t, c.Peer(1), raygo.Attach(s.JobID()))
+	for _, ctx := range []context.Context{first, later} {
+		gate, why := filepath.Join(t.TempDir(), "gate"), errors.New("the client went away")
+		short, cancel := context.WithCancelCause(ctx)
+		unwanted, free := gated.Remote(short, gate), gated.Remote(context.WithoutCancel(short), gate)
+		cancel(why)
+		wantCancelled(ctx, t, unwanted, why)
+		wantCancelled(ctx, t, gated.Remote(short, gate), why)
+		timed, stop := context.WithTimeout(ctx, 50*time.Millisecond)
+		wantCancelled(ctx, t, gated.Remote(timed, gate), context.DeadlineExceeded)
+		stop()
+		wantRunning(ctx, t, free, gate)
+	}
+}
+
+// A deadline that has passed counts, however soon the program ends afterwards.
+func TestADeadlineCountsAtTheEndOfADetachedDriver(t *testing.T) {
+	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
+	for range 10 {
+		ctx, s := session(t, p, raygo.Detached())
+		timed, stop := context.WithTimeout(ctx, 100*time.Millisecond)
+		ref := gated.Options(raygo.Resource("that nobody has", 1)).Remote(timed, "")
+		id, submitted := ref.ID(), timed.Err() == nil
+		if _, err := raygo.ClusterResources(ctx); err != nil { // so the peer has the call before the next session asks
+			t.Fatal(err)
+		}
+		<-timed.Done()
+		stop()
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if submitted {
+			ctx, _ = session(t, p, raygo.Attach(s.JobID()))
+			wantCancelled(ctx, t, raygo.RefOf[bool](ctx, id), context.DeadlineExceeded)
+		}
+	}
+}
+
+const (
+	gateEnv = "BEHAVIOURS_GATE"
+	endEnv  = "BEHAVIOURS_END"
+)
+
+// leaverRole submits a call with a context of its own, tells the job and the ref, and ends.
+func leaverRole(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Hour)
+	defer cancel()
+	id := gated.Remote(ctx, os.Getenv(gateEnv)).ID()
+	if _, err := raygo.Get(ctx, square.Remote(ctx, 2)); err != nil { // so the peer has the call
+		return err
+	}
+	fmt.Println(raygo.Info(ctx).JobID, id)
+	switch os.Getenv(endEnv) {
+	case "failure":
+		return errors.New("the driver fails")
+	case "signal":
+		<-ctx.Done()
+		select {} // Main waits for this longer than a cancel is held back
+	}
+	return nil
+}
+
+func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
+	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
+	for _, end := range []string{"return", "failure", "signal"} {
+		t.Run(end, func(t *testing.T) {
+			gate := filepath.Join(t.TempDir(), "gate")
+			driver := start(t, "leaver", "RAYGO_ADDRESS=unix://"+p.Ready.Socket, gateEnv+"="+gate, endEnv+"="+end)
+			if end == "signal" {
+				if err := driver.Process.Signal(syscall.SIGTERM); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_ = driver.Wait()
+			job, id, _ := strings.Cut(driver.line, " ")
+			ctx, _ := session(t, p, raygo.Attach(job))
+			wantRunning(ctx, t, raygo.RefOf[bool](ctx, id), gate)
+		})
+	}
+}
