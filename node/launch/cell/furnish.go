@@ -76,7 +76,9 @@ func (p *Plan) hide() error {
 			continue
 		}
 		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // raygo run removes its program when the driver ends
+		} else if err != nil {
 			return fmt.Errorf("keep %s: %w", path, err)
 		}
 		st, err := os.Stat(path)
@@ -85,16 +87,16 @@ func (p *Plan) hide() error {
 	}
 	var dirs []string
 	for _, path := range hidden {
-		dir, err := cover(path)
-		if err != nil {
+		keeps := slices.ContainsFunc(again, func(k kept) bool { return below(k.path, path) })
+		if err := cover(path, keeps); err != nil {
 			return fmt.Errorf("hide %s: %w", path, err)
 		}
-		if dir {
+		if keeps {
 			dirs = append(dirs, path)
 		}
 	}
 	for _, k := range again {
-		if err := k.restore(); err != nil {
+		if err := k.restore(); err != nil && (k.dir || !errors.Is(err, fs.ErrNotExist)) {
 			return fmt.Errorf("keep %s: %w", k.path, err)
 		}
 	}
@@ -160,16 +162,19 @@ func unlessOutOfReach(path string, err error) error {
 }
 
 // cover mounts /dev/null over a file, or an empty tmpfs over a directory. It skips paths that are
-// missing or closed by another user.
-func cover(path string) (dir bool, err error) {
+// missing or closed by another user. Another peer's path may also vanish at any moment.
+func cover(path string, writable bool) error {
 	st, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return false, unlessOutOfReach(path, err)
-	case st.IsDir():
-		return true, unix.Mount("hidden", path, "tmpfs", harmless, "mode=755,size=64k")
+	case !st.IsDir():
+		err = unix.Mount(os.DevNull, path, "", unix.MS_BIND, "")
+	case writable:
+		err = unix.Mount("hidden", path, "tmpfs", harmless, "mode=755,size=64k")
+	default:
+		err = unix.Mount("hidden", path, "tmpfs", harmless|unix.MS_RDONLY, "mode=755,size=64k")
 	}
-	return false, unix.Mount(os.DevNull, path, "", unix.MS_BIND, "")
+	return unlessOutOfReach(path, err)
 }
 
 // restore mounts a kept path back in its place.
