@@ -180,7 +180,8 @@ var allowed = map[string]struct {
 	},
 	"cmd/raygo/internal/...": {
 		own: []string{
-			".", "cmd/internal/...", "cmd/raygo/internal/...", "node/procs", "node/python", "sdk", "sdk/ipc", "sdk/p2p",
+			".", "cmd/internal/...", "cmd/raygo/internal/...", "node", "node/procs", "node/python",
+			"sdk", "sdk/ipc", "sdk/p2p",
 		},
 		other: []string{
 			"github.com/dustin/go-humanize", "github.com/vbauerster/mpb/v8", "golang.org/x/sys", "golang.org/x/term",

@@ -77,6 +77,27 @@ func (u *userDirs) makePrivate() (path string, lock *os.File, err error) {
 	return lockdir.Kind{Lock: lockName}.Make(parent)
 }
 
+// TempDir makes a temporary directory that the peers of this user hide from their tasks. If the
+// process is killed before it calls remove, the next such directory or private peer clears it away.
+func TempDir() (path string, remove func() error, err error) {
+	var u userDirs
+	dir, lock, err := u.makePrivate()
+	if err != nil {
+		u.close()
+		return "", nil, err
+	}
+	remove = func() error {
+		defer u.close()
+		defer lock.Close()
+		return os.RemoveAll(dir)
+	}
+	path = filepath.Join(dir, "t") // so that none of the caller's files is taken for the lock
+	if err := os.Mkdir(path, 0o700); err != nil {
+		return "", nil, errors.Join(err, remove())
+	}
+	return path, remove, nil
+}
+
 // prepare lists the directories, and makes the missing ones: a mount can only hide what is there,
 // and a key may arrive while a job runs. A failure, as in a read-only home, does not stop the job,
 // since the user's other processes cannot make the directory either.

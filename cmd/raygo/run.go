@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -76,11 +77,11 @@ raygo. The script may say "import ray".`,
 
 // run builds a program and runs it as the driver; show serves the page meanwhile.
 func (b *building) run(ctx context.Context, s *shared, args, platforms []string, show bool) (err error) {
-	dir, err := os.MkdirTemp("", "raygo-run-")
+	dir, remove, err := node.TempDir()
 	if err != nil {
 		return fmt.Errorf("create a directory for the program: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	defer func() { err = errors.Join(err, remove()) }()
 	binary := filepath.Join(dir, programName(args[0]))
 	command, script := append([]string{binary}, args[1:]...), strings.HasSuffix(args[0], ".py")
 	if script {

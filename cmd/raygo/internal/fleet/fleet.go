@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"runtime"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -42,8 +42,9 @@ type Options struct {
 
 // Fleet is a set of peers that run.
 type Fleet struct {
-	o   Options
-	dir string
+	o      Options
+	dir    string
+	remove func() error // removes dir
 
 	mu    sync.Mutex
 	peers []*Peer
@@ -55,11 +56,11 @@ func Start(ctx context.Context, o Options) (*Fleet, error) {
 	if o.Peers < 1 || o.Peers > MaxPeers {
 		return nil, fmt.Errorf("start %d peers: from 1 to %d are possible", o.Peers, MaxPeers)
 	}
-	dir, err := os.MkdirTemp("", "raygo-peers-")
+	dir, remove, err := node.TempDir()
 	if err != nil {
 		return nil, fmt.Errorf("make a place for peers: %w", err)
 	}
-	f := &Fleet{o: o, dir: dir}
+	f := &Fleet{o: o, dir: dir, remove: remove}
 	if err := f.start(ctx); err != nil {
 		return nil, errors.Join(err, f.Stop())
 	}
@@ -159,7 +160,7 @@ func (f *Fleet) Stop() error {
 		wg.Go(p.stop)
 	}
 	wg.Wait()
-	if err := os.RemoveAll(f.dir); err != nil {
+	if err := f.remove(); err != nil {
 		return fmt.Errorf("remove what the peers wrote: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"os"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,11 +38,11 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, out, errOut io.Writer) error
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "raygo-replay-")
+	dir, remove, err := node.TempDir()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
+	defer func() { _ = remove() }()
 	cmd, err := workerCommand(ctx, spec, dir, errOut)
 	if err != nil {
 		return fmt.Errorf("prepare the program: %w", err)
