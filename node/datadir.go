@@ -77,6 +77,9 @@ func openDataDir(c *Config) (_ *dataDir, err error) {
 // keysDir is the directory of the peer's keys in its data directory.
 const keysDir = "keys"
 
+// keyName is the file of the peer's own key in keysDir.
+const keyName = "peer.key"
+
 func (d *dataDir) keys() string { return filepath.Join(d.path, keysDir) }
 
 func (d *dataDir) spill(configured string) (string, error) {
@@ -94,7 +97,7 @@ func (d *dataDir) spill(configured string) (string, error) {
 
 // key reads the peer's Ed25519 key, or makes one.
 func (d *dataDir) key() (crypto.PrivKey, error) {
-	path := filepath.Join(d.keys(), "peer.key")
+	path := filepath.Join(d.keys(), keyName)
 	b, err := os.ReadFile(path)
 	if err == nil {
 		key, err := crypto.UnmarshalPrivateKey(b)

@@ -3,12 +3,15 @@ package node
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // secrets lists this peer's own paths to hide from tasks: keys, the data of jobs, and the socket.
-// userDirs has those of the user's other peers.
+// othersSecrets has those of the user's other peers.
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.path, n.cfg.Socket}
 	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
@@ -18,6 +21,40 @@ func (n *Node) secrets() []string {
 		}
 	}
 	return hide
+}
+
+// othersSecrets lists the paths of this user's other peers and commands to hide from tasks.
+func (n *Node) othersSecrets() []string {
+	hide := n.dir.user.prepare(n.log)
+	notes, err := readNotes()
+	if err != nil {
+		n.log.Warn("the files of this user's other peers cannot be hidden from tasks", "err", err)
+	}
+	for _, note := range notes {
+		hide = append(hide, note.Path)
+	}
+	return hide
+}
+
+// noteSecrets tells this user's other peers what to hide of this one. The paths must be there.
+func (n *Node) noteSecrets() {
+	paths := n.secrets()
+	if !n.dir.private {
+		paths = append(paths, filepath.Dir(ipc.DefaultSocket())) // the others may have another default
+	}
+	var notes []note
+	for _, path := range paths {
+		switch {
+		case strings.HasPrefix(absolute(path), n.dir.path+"/"):
+		case path != n.dir.path:
+			notes = append(notes, note{Path: path})
+		case !n.dir.private || n.cfg.DataDir != "": // otherwise it is in one of the userDirs
+			notes = append(notes, note{Path: path, While: filepath.Join(keysDir, keyName)})
+		}
+	}
+	if err := addNotes(notes); err != nil {
+		n.log.Info("this user's other peers cannot hide this one's files from their tasks", "err", err)
+	}
 }
 
 // maxTier is the strongest tier that jobs here need.

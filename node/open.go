@@ -94,7 +94,7 @@ func (n *Node) open() (err error) {
 		n.launcher, err = launch.New(launch.Config{
 			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(),
 			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
-			HideAlso: func() []string { return n.dir.user.prepare(n.log) },
+			HideAlso: n.othersSecrets,
 		})
 	}
 	if err != nil {
@@ -135,7 +135,10 @@ func (n *Node) open() (err error) {
 	if err = n.openInspector(); err != nil || n.cfg.Simulation != nil {
 		return err
 	}
-	return n.socket.listen()
+	if err = n.socket.listen(); err == nil {
+		n.noteSecrets()
+	}
+	return err
 }
 
 // openInspector prepares everything that only looks at the peer.

@@ -55,7 +55,8 @@ func TestAJobCannotUncoverAKeyForTheNext(t *testing.T) {
 			if err := errors.Join(err, os.Mkdir(dir+"/real", 0o700), os.Symlink("real", dir+"/link")); err != nil {
 				t.Fatal(err)
 			}
-			start(t, "standing", aimEnv+"="+string(text))
+			// It keeps its notes to itself, or the closed directory would stop the jobs of other tests.
+			start(t, "standing", aimEnv+"="+string(text), "XDG_DATA_HOME="+t.TempDir())
 			key, err := os.ReadFile(a.Key)
 			if err != nil {
 				t.Fatal(err)
@@ -144,4 +145,64 @@ func testNeighbours(t *testing.T, tier launch.Tier) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// A task gets nothing of a peer that keeps its files at paths of its own choice, even after that
+// peer has stopped. A directory that no longer holds a peer is open again.
+func TestATaskReachesNothingOfAPeerWithItsOwnPaths(t *testing.T) {
+	r := launch.Probe(t.Context())
+	for tier, possible := range map[launch.Tier]bool{
+		launch.TierNamespaces: r.Namespaces, launch.TierLandlock: r.LandlockABI >= 6,
+	} {
+		t.Run(string(tier), func(t *testing.T) {
+			if !possible {
+				t.Skipf("this machine lacks the tier: %v", r.Missing)
+			}
+			testOwnPaths(t, tier)
+		})
+	}
+}
+
+func testOwnPaths(t *testing.T, tier launch.Tier) {
+	dir, err := os.MkdirTemp("", "own") // t.TempDir may be too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	peer := func(name string) (aim, *started) {
+		at := filepath.Join(dir, name)
+		a := aim{Dir: at + "/data", Key: at + "/cluster.key", Socket: at + "/s", Tier: tier}
+		text, err := json.Marshal(a)
+		if err := errors.Join(err, os.Mkdir(at, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		return a, start(t, "standing", aimEnv+"="+string(text), "HOME="+dir+"/home", "XDG_DATA_HOME=")
+	}
+	ours, _ := peer("ours")
+	theirs, neighbour := peer("theirs")
+	check := func(when string, want bool, paths ...string) {
+		t.Helper()
+		ctx, _ := attach(t, ours.Socket)
+		for _, path := range paths {
+			if got, err := raygo.Get(ctx, canRead.Remote(ctx, path)); err != nil || got != want || !fileExists(path) {
+				t.Errorf("%s, a task can read %s: %v, %v", when, path, got, err)
+			}
+		}
+	}
+	keys := []string{theirs.Key, theirs.Dir + "/keys/peer.key"}
+	check("while the peer runs", false, keys...)
+	ctx, _ := attach(t, ours.Socket)
+	said, err := raygo.Get(ctx, shellSays.Remote(ctx, "rm "+theirs.Socket))
+	if err != nil || !fileExists(theirs.Socket) {
+		t.Errorf("a task removed the peer's socket: %q, %v", said, err)
+	}
+	neighbour.kill9(t)
+	peer("third") // a peer that starts drops stale notes
+	check("after the peer's end", false, keys...)
+	plain := theirs.Dir + "/plain"
+	if err := errors.Join(os.RemoveAll(theirs.Dir+"/keys"), os.WriteFile(plain, []byte("x"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	check("when the directory is no peer's", true, plain)
+	check("when only the cluster's key is left", false, theirs.Key)
 }

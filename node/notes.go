@@ -1,0 +1,114 @@
+package node
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/atomicfile"
+)
+
+// Each peer notes its secret paths in one file, so that the user's other peers can hide them from
+// their tasks. The file is in the default data directory, which no task can reach. A note outlives
+// its peer, because the keys do.
+
+const (
+	notesName = "hidden.json"
+	// maxNotes bounds the file, and so the mounts of a job. A peer that finds it full adds nothing.
+	maxNotes = 256
+	// A peer waits this long for another one to finish writing. That one may be frozen.
+	notesWait = 5 * time.Second
+)
+
+// note is one path to hide.
+type note struct {
+	Path string `json:"path"`
+	// While names a file inside Path. Without that file the directory is no longer a peer's.
+	While string `json:"while,omitempty"`
+}
+
+// stale reports whether the secret is gone. A directory that is merely closed may be opened again.
+func (n note) stale() bool {
+	_, err := os.Lstat(filepath.Join(n.Path, n.While))
+	return !filepath.IsAbs(n.Path) || err != nil && !errors.Is(err, fs.ErrPermission)
+}
+
+// readNotes returns the notes that are not stale.
+func readNotes() ([]note, error) {
+	dir, err := defaultDataDir()
+	if err != nil {
+		return nil, nil // a user without a home has no notes
+	}
+	path := filepath.Join(dir, notesName)
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR) {
+		return nil, nil // nor could the user's other peers write any
+	}
+	var notes []note
+	if err == nil {
+		err = json.Unmarshal(b, &notes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return slices.DeleteFunc(notes[:min(len(notes), maxNotes)], note.stale), nil
+}
+
+// addNotes adds notes to the file, and drops the stale ones from it.
+func addNotes(more []note) error {
+	if len(more) == 0 {
+		return nil
+	}
+	dir, err := defaultDataDir()
+	if err == nil {
+		err = makeInHome(dir)
+	}
+	if err != nil {
+		return err
+	}
+	lock, err := lockNotes(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	notes, _ := readNotes() // a damaged file is replaced
+	for _, n := range more {
+		// Note where links lead, because a task could change them.
+		if n.Path, err = filepath.EvalSymlinks(absolute(n.Path)); err == nil && !slices.Contains(notes, n) {
+			notes = append(notes, n)
+		}
+	}
+	path := filepath.Join(dir, notesName)
+	if len(notes) > maxNotes {
+		return fmt.Errorf("%s would have more than %d paths: remove the directories of old peers", path, maxNotes)
+	}
+	b, err := json.MarshalIndent(notes, "", "\t")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(path, b)
+}
+
+// lockNotes keeps other writers out until the result is closed.
+func lockNotes(dir string) (*os.File, error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	for end := time.Now().Add(notesWait); ; time.Sleep(time.Millisecond) {
+		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		if err == nil {
+			return f, nil
+		}
+		if !errors.Is(err, unix.EWOULDBLOCK) || time.Now().After(end) {
+			return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, err), f.Close())
+		}
+	}
+}
