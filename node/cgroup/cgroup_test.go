@@ -159,3 +159,33 @@ func TestAUnitIsGivenByItsMark(t *testing.T) {
 		t.Errorf("in a unit with Delegate=yes: %q, %v", got, err)
 	}
 }
+
+// The group of a killed worker is empty, but it still has to say why the worker ended.
+func TestSweepSparesGroupsThatAreNeeded(t *testing.T) {
+	root := tree(t, "/", group("", "memory", 1))
+	tr, err := Take(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	killed, err := tr.Limit(98, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const noPID = 1 << 23 // above the kernel's highest
+	living := filepath.Join(tr.dir, fmt.Sprintf("raygo-%d-7", os.Getppid()))
+	dead := filepath.Join(tr.dir, fmt.Sprintf("raygo-%d-7", noPID))
+	// An empty directory can be removed, like a group without processes.
+	err = errors.Join(os.RemoveAll(killed.dir), os.Mkdir(killed.dir, 0o755), os.Mkdir(living, 0o755),
+		os.Mkdir(dead, 0o755))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := tr.Limit(99, 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	for dir, want := range map[string]bool{killed.dir: true, living: true, dead: false} {
+		if _, err := os.Stat(dir); (err == nil) != want {
+			t.Errorf("%s stays: %v, want %v", dir, err == nil, want)
+		}
+	}
+}

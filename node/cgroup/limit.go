@@ -12,19 +12,22 @@ import (
 )
 
 // Limit is the group of one worker.
-type Limit struct{ dir string }
+type Limit struct {
+	tree *Tree
+	dir  string
+}
+
+// limitName names a worker's group after the PIDs of its peer and itself. Peers can share a tree.
+const limitName = "raygo-%d-%d"
 
 // Limit moves a process into its own group with a memory limit, which its future children share. If
 // they exceed it, the kernel kills them all.
 func (t *Tree) Limit(pid int, bytes int64) (*Limit, error) {
-	mine := filepath.Join(t.dir, fmt.Sprintf("raygo-%d-", os.Getpid()))
-	l := &Limit{mine + strconv.Itoa(pid)}
+	t.Sweep()
+	l := &Limit{t, filepath.Join(t.dir, fmt.Sprintf(limitName, os.Getpid(), pid))}
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	old, _ := filepath.Glob(mine + "*") // the pattern is valid
-	for _, dir := range old {
-		_ = unix.Rmdir(dir) // succeeds only for groups that are empty by now
-	}
+	t.needed[l.dir] = true
+	t.mu.Unlock()
 	err := os.Mkdir(l.dir, 0o755)
 	if errors.Is(err, os.ErrExist) { // left by an earlier process with this PID
 		err = nil
@@ -60,11 +63,31 @@ func (l *Limit) Exceeded() bool {
 	return false
 }
 
-// Remove removes the group. If the worker left processes behind, a later call of Limit removes it
-// once they are gone.
+// Remove removes the group. If the worker left processes behind, Sweep removes it once they are
+// gone.
 func (l *Limit) Remove() error {
+	l.tree.mu.Lock()
+	defer l.tree.mu.Unlock()
+	delete(l.tree.needed, l.dir)
 	if err := unix.Rmdir(l.dir); err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EBUSY) {
 		return fmt.Errorf("remove the control group %s: %w", l.dir, err)
 	}
 	return nil
+}
+
+// Sweep removes the empty groups that Remove had to leave, and those of peers that were killed.
+func (t *Tree) Sweep() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	entries, _ := os.ReadDir(t.dir) // the next sweep tries again
+	for _, e := range entries {
+		var peer, worker int
+		dir := filepath.Join(t.dir, e.Name())
+		if _, err := fmt.Sscanf(e.Name(), limitName, &peer, &worker); err != nil || t.needed[dir] {
+			continue
+		}
+		if peer == os.Getpid() || errors.Is(unix.Kill(peer, 0), unix.ESRCH) {
+			_ = unix.Rmdir(dir) // succeeds only for groups that are empty by now
+		}
+	}
 }

@@ -64,7 +64,11 @@ func given(dir string) bool {
 // Tree is a group that is divided between the peer and its workers.
 type Tree struct {
 	dir string
-	mu  sync.Mutex // held while groups are made
+
+	mu sync.Mutex // guards needed, and is held while groups are removed
+	// needed has the groups between Limit and Remove. Even an empty one still tells why its worker
+	// ended.
+	needed map[string]bool
 }
 
 // moveTries limits the rounds of moving processes. One may not be enough, because they can fork
@@ -91,7 +95,9 @@ func Take(root string) (*Tree, error) {
 		}
 		err := write(dir, "cgroup.subtree_control", "+memory")
 		if err == nil {
-			return &Tree{dir: dir}, nil
+			t := &Tree{dir: dir, needed: map[string]bool{}}
+			t.Sweep()
+			return t, nil
 		}
 		if !errors.Is(err, unix.EBUSY) || try == moveTries {
 			return nil, fmt.Errorf("have control groups limit memory: %w", err)

@@ -260,6 +260,9 @@ func (l *Launcher) clear(r *room) {
 		<-r.cell.Done()
 	}
 	l.forget(r)
+	if l.cfg.Groups != nil {
+		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
+	}
 	if err := os.RemoveAll(r.dir); err != nil {
 		l.log.Warn("the temporary directory of a job stays", "job", r.job, "err", err)
 	}
