@@ -26,7 +26,7 @@ func (p *Plan) restrict() error {
 		return fmt.Errorf("no new privileges: %w", err)
 	}
 	if p.Confined {
-		if err := filter(p.Namespaces && p.User == Same); err != nil {
+		if err := p.filter(); err != nil {
 			return fmt.Errorf("filter system calls: %w", err)
 		}
 	}
@@ -65,13 +65,16 @@ const x32 = 1 << 30
 
 // calls are the numbers of the filtered system calls, by architecture. 32-bit programs use different
 // numbers.
-var calls = map[string][]struct{ arch, prlimit, pivotRoot, setns uint32 }{
+var calls = map[string][]struct{ arch, prlimit, pivotRoot, setns, clone, unshare, clone3 uint32 }{
 	"amd64": {
-		{unix.AUDIT_ARCH_X86_64, 302, 155, 308},
-		{unix.AUDIT_ARCH_X86_64, 302 | x32, 155 | x32, 308 | x32},
-		{unix.AUDIT_ARCH_I386, 340, 217, 346},
+		{unix.AUDIT_ARCH_X86_64, 302, 155, 308, 56, 272, 435},
+		{unix.AUDIT_ARCH_X86_64, 302 | x32, 155 | x32, 308 | x32, 56 | x32, 272 | x32, 435 | x32},
+		{unix.AUDIT_ARCH_I386, 340, 217, 346, 120, 310, 435},
 	},
-	"arm64": {{unix.AUDIT_ARCH_AARCH64, 261, 41, 268}, {unix.AUDIT_ARCH_ARM, 369, 218, 375}},
+	"arm64": {
+		{unix.AUDIT_ARCH_AARCH64, 261, 41, 268, 220, 97, 435},
+		{unix.AUDIT_ARCH_ARM, 369, 218, 375, 120, 337, 435},
+	},
 }
 
 // Offsets in what the kernel gives a filter (struct seccomp_data). On both machines
@@ -83,9 +86,14 @@ const (
 )
 
 // filter lets prlimit64 set only the caller's own limits. It can change other processes of the same
-// user, and neither Landlock nor the ptrace rules stop it. If anchored is set, filter also refuses
-// the calls that leave the cell's mounts behind, after which their mount points could be renamed.
-func filter(anchored bool) error {
+// user, and neither Landlock nor the ptrace rules stop it.
+//
+// Workers of the peer's own user are refused more. They cannot leave the cell's mounts behind, after
+// which the mount points could be renamed. They also own the peer's control groups, and two calls
+// get around the read-only mount of those. A new cgroup namespace allows a new, writable mount. And
+// clone3 starts a child in any group. A filter cannot read the flags of clone3, so that call seems
+// to be missing, as in Docker. C libraries then use clone.
+func (p *Plan) filter() error {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}
 	}
@@ -94,6 +102,9 @@ func filter(anchored bool) error {
 	}
 	when := func(k uint32, skip uint8) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: k, Jt: skip}
+	}
+	unlessSet := func(bit uint32, skip uint8) unix.SockFilter {
+		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: bit, Jf: skip}
 	}
 	end := func(k uint32) unix.SockFilter { return unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: k} }
 	var code []unix.SockFilter
@@ -106,7 +117,17 @@ func filter(anchored bool) error {
 			load(atArgs+20), when(0, 1),
 			end(unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM)),
 		)
-		if anchored {
+		if p.User == Same {
+			code = append(code,
+				load(atArch), unless(c.arch, 8),
+				load(atNumber), unless(c.clone3, 1),
+				end(unix.SECCOMP_RET_ERRNO|uint32(unix.ENOSYS)),
+				when(c.clone, 1), unless(c.unshare, 3),
+				load(atArgs), unlessSet(unix.CLONE_NEWCGROUP, 1),
+				end(unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM)),
+			)
+		}
+		if p.User == Same && p.Namespaces {
 			code = append(code,
 				load(atArch), unless(c.arch, 4),
 				load(atNumber), when(c.pivotRoot, 1), unless(c.setns, 1),
