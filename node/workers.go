@@ -85,6 +85,9 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 		<-process.Done()
 		_ = p.conn.Close()
+		if process.Exit().OutOfMemory {
+			err = fmt.Errorf("the program was killed while it started: %s", w.overLimit())
+		}
 		w.failed(fmt.Sprintf("%v (%s)", err, process.Exit().Report()))
 		return
 	}
@@ -104,9 +107,14 @@ func (w *worker) run(env map[string]string) {
 	n.mu.Unlock()
 	gone := &msg.WorkerGone{Worker: w.id, Reason: process.Exit().Report()}
 	if process.Exit().OutOfMemory {
-		gone.OOM = fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
+		gone.OOM = w.overLimit()
 	}
 	n.do(gone)
+}
+
+// overLimit says why the kernel killed a worker in its control group.
+func (w *worker) overLimit() string {
+	return fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
 }
 
 // lastRow describes a worker whose process has ended. The loop is held.
