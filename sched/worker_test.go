@@ -176,6 +176,28 @@ func TestSetupFails(t *testing.T) {
 	s.free()
 }
 
+// A program may be too large to start under a small memory limit. Its other tasks go on.
+func TestSetupFailsForOneAmountOfMemory(t *testing.T) {
+	s := newSim(t, 3, func(c *Config) { c.HoldMemory = true })
+	s.held = true
+	small := s.submit(s.define(opts(func(o *raygo.Options) { o.Memory = 1 << 20 })))
+	free := s.define(opts(func(o *raygo.Options) { o.CPU = 2 * raygo.Unit }))
+	runs, queued := s.submit(free), s.submit(free)
+	for range 20 {
+		for _, e := range find[*msg.StartWorker](s.take()) {
+			if e.Memory > 0 {
+				s.one(&msg.WorkerFailed{Worker: e.Worker, Reason: "too large"})
+			} else {
+				s.started(e.Worker)
+			}
+		}
+	}
+	s.failed(small.Object(0), raygo.CodeSetup)
+	s.ok(runs, "v")
+	s.ok(queued, "v")
+	s.value(queued.Object(0), "v")
+}
+
 // behaviour 24: a process that ends before it registered
 func TestEndsBeforeRegistering(t *testing.T) {
 	s := newSim(t, 1)

@@ -261,7 +261,7 @@ func (j *Job) failPool(key poolKey, reason string) {
 	delete(j.startFails, key)
 	why := raygo.Fail(raygo.CodeSetup, "its worker could not be set up: %s", reason)
 	for _, cl := range j.classes {
-		if cl.env != key.env || (cl.demand.gpu > 0) != (key.gpus != "") {
+		if cl.env != key.env || cl.pool(nil).memory != key.memory || (cl.demand.gpu > 0) != (key.gpus != "") {
 			continue
 		}
 		if cl.caller != nil {
