@@ -214,6 +214,8 @@ var allowed = map[string]struct {
 
 	// Tests and what helps them.
 	"internal/peertest": {own: []string{".", "node", "sdk", "sdk/ipc"}},
+	// It has only tests, which need cgroup v2.
+	"internal/kerneltest": {},
 	// A browser, for the page. It speaks Chromium's own protocol, and needs no driver beside it.
 	"internal/browsertest":   {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
 	"sdk/behaviours":         {},
