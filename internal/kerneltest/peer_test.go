@@ -22,7 +22,7 @@ import (
 )
 
 // patience only ends a test that hangs. It is long because the machine may be emulated.
-const patience = 3 * time.Minute
+const patience = 5 * time.Minute
 
 var peerProgram = flag.String("peer", "", "path of raygo-peer; without it, each test builds one")
 
