@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
@@ -13,7 +15,8 @@ import (
 // The minimum effective task granularity, METG(50%), is the yardstick of Task Bench (Slaughter et
 // al., SC 2020). Tasks are made shorter until only half of the CPUs' time goes into their work.
 // The figure is the time that one task then takes of a CPU, overhead included: twice its work.
-// The tasks here do not depend on each other.
+// Full efficiency is a bare loop on all CPUs, timed before each trial. The tasks here do not
+// depend on each other.
 
 var spinFunc = raygo.Func1(spin)
 
@@ -60,13 +63,8 @@ func grainWorkload(name string, peers int, aim float64) workload {
 type efficiency func(work float64) (float64, error)
 
 func efficiencyOf(ctx context.Context, cpus int, each time.Duration) efficiency {
-	const trial = 500_000
-	perMicro := 0.0 // rounds, of the fastest trial: the others were disturbed
-	for range 10 {
-		r, _ := rate(trial, func() error { _, err := spin(ctx, trial); return err })
-		perMicro = max(perMicro, r/1e6)
-	}
 	return func(work float64) (float64, error) {
+		perMicro := peak(ctx, cpus, each/2)
 		refs := make([]raygo.Ref[int], cpus*max(int(float64(each.Microseconds())/max(work, 8)), 4))
 		took, err := micros(len(refs), func() error {
 			for i := range refs {
@@ -77,6 +75,25 @@ func efficiencyOf(ctx context.Context, cpus int, each time.Duration) efficiency 
 		})
 		return work / (took * float64(cpus)), err
 	}
+}
+
+// peak is how many rounds one CPU spins in a microsecond while all of them do. That is less than for
+// one alone where CPUs share a core, and it changes by the second on a shared machine.
+func peak(ctx context.Context, cpus int, each time.Duration) float64 {
+	const step = 50_000
+	var rounds atomic.Int64
+	var spinners sync.WaitGroup
+	start := time.Now()
+	for range cpus {
+		spinners.Go(func() {
+			for time.Since(start) < each {
+				_, _ = spin(ctx, step)
+				rounds.Add(step)
+			}
+		})
+	}
+	spinners.Wait()
+	return float64(max(rounds.Load(), step)) / float64(cpus) / float64(time.Since(start).Microseconds())
 }
 
 // longestGrain is the work of a task, in microseconds, at which the search gives up.
