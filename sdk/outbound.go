@@ -197,7 +197,7 @@ func (out *outbound) fail(f *words.Failure) {
 	})
 }
 
-// send queues the result, and empties out for the next one. See resultsDue for when it is flushed.
+// send queues the result, and empties out for the next one. See sendResults for when it is flushed.
 func (out *outbound) send() {
 	s := out.r.w.s
 	out.fill()

@@ -117,9 +117,6 @@ func (s *attachment) watch() {
 func (s *attachment) watchRead() bool {
 	p := &s.pump
 	p.served.Store(false)
-	if s.worker != nil {
-		_ = s.out.flush() // results do not wait for the end of a long task
-	}
 	for {
 		t, b, err := s.conn.Read()
 		if err == nil {

@@ -23,7 +23,8 @@ type worker struct {
 	// The executor's own. It uses them again for each task.
 	in     inbound
 	out    outbound
-	unsent int // results since it last flushed
+	unsent int         // results since it last flushed
+	late   *time.Timer // has them flushed if it does not come back in time
 
 	// Guarded by s.mu.
 	queue    []queued
@@ -54,9 +55,12 @@ type classHere struct {
 }
 
 func newWorker(s *attachment) *worker {
-	return &worker{
+	w := &worker{
 		s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1),
+		late: time.AfterFunc(time.Hour, func() { _ = s.out.flush() }),
 	}
+	w.late.Stop()
+	return w
 }
 
 // serve runs tasks until the peer ends the worker. It does not return.
@@ -110,7 +114,7 @@ func (w *worker) next() *running {
 			q := w.queue[0]
 			w.queue = w.queue[1:]
 			s.mu.Unlock()
-			s.out.nudge(0)
+			w.sendResults(true)
 			if r := w.begin(q.frame); r != nil {
 				return r
 			}
@@ -127,7 +131,7 @@ func (w *worker) next() *running {
 			return nil
 		}
 		if !s.pump.take() {
-			_ = s.out.flush()
+			w.sendResults(false)
 			s.poke() // if the watch is reading, let it stop
 			if err := s.park(context.Background(), wake); err != nil {
 				return nil // the session is over, and leave ends the process
@@ -153,10 +157,7 @@ func (w *worker) read(wake *waiter) (*running, bool) {
 		if wake.done.Load() {
 			return nil, true
 		}
-		if !s.conn.Buffered() || w.resultsDue() {
-			_ = s.out.flush()
-			w.unsent = 0
-		}
+		w.sendResults(s.conn.Buffered())
 		t, b, err := s.conn.Read()
 		if err != nil {
 			if s.interrupted(err) {
@@ -179,15 +180,23 @@ func (w *worker) read(wake *waiter) (*running, bool) {
 }
 
 // While more tasks wait, results are sent in batches: each write wakes a chain of processes. A batch
-// is at most a quarter of what the peer sends ahead, so more comes before the worker runs dry. If a
-// task turns out to be long, the watch sends the results before it.
+// is about a quarter of what the peer sends ahead, so more comes before the worker runs dry.
 const (
 	resultsMost  = 64
 	resultsDelay = time.Millisecond
 )
 
-func (w *worker) resultsDue() bool {
-	return w.unsent >= resultsMost || w.unsent > 0 && w.s.out.sinceFlush() >= resultsDelay
+// sendResults flushes, unless more tasks wait and the batch is still small. Then a timer covers the
+// case that the next task is long.
+func (w *worker) sendResults(more bool) {
+	switch out := &w.s.out; {
+	case !more || w.unsent >= resultsMost || w.unsent > 0 && out.sinceFlush() >= resultsDelay:
+		w.late.Stop()
+		w.unsent = 0
+		_ = out.flush()
+	case w.unsent == 1:
+		w.late.Reset(2 * resultsDelay)
+	}
 }
 
 // handle acts on the frames that only workers get.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	aheadWork    = 2 * time.Millisecond  // work that may wait on one worker
+	aheadWork    = 4 * time.Millisecond  // work that may wait on one worker
 	aheadMax     = 256                   // tasks that may
 	aheadLongest = time.Millisecond      // slower classes are not sent ahead
 	aheadTurn    = 10 * time.Millisecond // a class keeps a worker so long while its equals wait
