@@ -107,12 +107,39 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	return s, nil
 }
 
+// How long a driver that leaves a detached job waits for its log. After a signal it must be quick.
+const (
+	confirmWait    = 10 * time.Second
+	confirmHurried = time.Second
+)
+
+// confirm waits until a detached job's log has all that was sent. Any answer of the job's owner proves
+// that, so it cancels a task that never was.
+func (s *attachment) confirm(hurried bool) error {
+	if s.failure() != nil {
+		return nil // the program has been told, by its calls and by Session.Err
+	}
+	s.followers.cancelExpired()
+	wait := confirmWait
+	if hurried {
+		wait = confirmHurried
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	_, err := s.ask(ctx, func(n uint32) []byte {
+		return ipc.AppendCancel(nil, ipc.CancelRequest{Request: n, Task: s.nextTask()})
+	})
+	if errors.Is(err, ErrGetTimeout) || errors.Is(err, ErrPeerDied) {
+		return fmt.Errorf("leave job %s: its last calls may be lost, see raygo list tasks: %w", s.welcome.Job, err)
+	}
+	return nil // or the job has ended
+}
+
 // end ends the attachment, and says how the job ended.
 func (s *attachment) end(g *ipc.Goodbye) {
 	s.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		s.followers.cancelExpired()
 		s.sendReleases()
 		if s.conf.detached {
 			s.releaseUnnamed()

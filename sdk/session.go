@@ -29,6 +29,7 @@ type Session struct {
 	over      context.CancelCauseFunc
 	keeper    sync.WaitGroup // for keep
 	closeOnce sync.Once
+	jobEnded  atomic.Bool  // by EndJob
 	stopPeer  func() error // stops a peer that the session started; used by keep, then by end
 }
 
@@ -49,6 +50,9 @@ func (s *Session) Err() error { return context.Cause(s.ctx) }
 
 // Close ends the session, and also its job unless that is detached. Slices that Get returned as
 // views must not be used afterwards.
+//
+// In a detached job it first waits until the job's log has all that the session has submitted. If
+// that takes over ten seconds, or the peer dies meanwhile, it closes the session and returns an error.
 func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinished}) }
 
 // end is Close, and says how the job ended.
@@ -56,9 +60,13 @@ func (s *Session) end(g *ipc.Goodbye) (err error) {
 	s.closeOnce.Do(func() {
 		s.over(ErrSessionClosed)
 		s.keeper.Wait()
-		s.now.Load().s.end(g)
+		a := s.now.Load().s
+		if a.welcome.Detached && !s.jobEnded.Load() {
+			err = a.confirm(g.State == ipc.JobStopped)
+		}
+		a.end(g)
 		if s.stopPeer != nil {
-			err = s.stopPeer()
+			err = errors.Join(err, s.stopPeer())
 		}
 	})
 	return err
@@ -72,6 +80,7 @@ func (s *Session) EndJob(ctx context.Context) error {
 	if err != nil && !errors.Is(err, ErrSessionClosed) { // it may be over before the peer has said so
 		return fmt.Errorf("end job %s: %w", s.JobID(), err)
 	}
+	s.jobEnded.Store(true)
 	return s.Close()
 }
 

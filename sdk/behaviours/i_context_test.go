@@ -67,9 +67,6 @@ func TestADeadlineCountsAtTheEndOfADetachedDriver(t *testing.T) {
 		timed, stop := context.WithTimeout(ctx, 100*time.Millisecond)
 		ref := gated.Options(raygo.Resource("that nobody has", 1)).Remote(timed, "")
 		id, submitted := ref.ID(), timed.Err() == nil
-		if _, err := raygo.ClusterResources(ctx); err != nil { // so the peer has the call before the next session asks
-			t.Fatal(err)
-		}
 		<-timed.Done()
 		stop()
 		if err := s.Close(); err != nil {
@@ -122,5 +119,35 @@ func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
 			ctx, _ := session(t, p, raygo.Attach(job))
 			wantRunning(ctx, t, raygo.RefOf[bool](ctx, id), gate)
 		})
+	}
+}
+
+// A program submits a detached job and leaves, and its machine is switched off at once.
+func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
+	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 1})
+	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	last := gated.Options(raygo.Resource("that nobody has", 1))
+	for range 2000 {
+		last.Remote(ctx, "")
+	}
+	id := last.Remote(ctx, "").ID()
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	c.Peer(0).Kill()
+	ctx, _ = session(t, c.Peer(1), raygo.Attach(s.JobID()))
+	if outcome, err := raygo.Cancel(ctx, raygo.RefOf[bool](ctx, id)); err != nil || outcome == raygo.AlreadyDone {
+		t.Fatalf("the last call should still wait: %v, %v", outcome, err)
+	}
+}
+
+func TestCloseSaysWhenADetachedJobIsNotConfirmed(t *testing.T) {
+	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
+	ctx, s := session(t, p, raygo.Detached())
+	p.Pause()
+	defer p.Resume()
+	gated.Remote(ctx, "")
+	if err := s.Close(); err == nil || !strings.Contains(err.Error(), s.JobID()) {
+		t.Fatalf("Close at a frozen peer: %v", err)
 	}
 }

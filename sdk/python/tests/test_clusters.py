@@ -119,7 +119,6 @@ def test_a_detached_job_outlives_its_driver_and_its_peer(cluster, tmp_path):
 
         double = raygo.remote(helper.double)
         print(raygo.get_runtime_context().get_job_id(), raygo.keep(double.remote(slow.remote())))
-        raygo.get(double.options(num_cpus=0.5).remote(0))  # answered when all before it is safe
     """
     job, kept = home.drive(tmp_path / "first", script).stdout.split()
     until(lambda: any(len(row.get("followers") or ()) == 2 for row in home.rows("jobs", "--detail")))
@@ -136,7 +135,6 @@ def test_a_peer_without_the_python_takes_a_job_over_and_runs_none_of_it(cluster,
     script = """
         raygo.init(detached=True)
         print(raygo.get_runtime_context().get_job_id(), raygo.keep(raygo.remote(lambda: 42).remote()))
-        raygo.get(raygo.remote(num_cpus=0)(abs).remote(0))  # answered when all before it is safe
     """
     job, kept = home.drive(tmp_path, script).stdout.split()
     until(lambda: all(any((peer.home / "programs").glob("baf*")) for peer in cluster.peers))

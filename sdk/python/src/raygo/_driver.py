@@ -20,6 +20,7 @@ from .exceptions import NodeDiedError, RayError, RaySystemError
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
+_CONFIRM = 10.0  # seconds that a detached job's log gets to take the last calls
 _UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
 _IGNORED = {
     "include_dashboard", "dashboard_host", "dashboard_port", "logging_format", "logging_config",
@@ -77,6 +78,8 @@ class Driver(Session):
         try:
             if not exiting:
                 self.arena.detach()
+            if self.detached and not self.error:
+                self._confirm()
             if not self.error:
                 self.send(_wire.frame(_wire.GOODBYE, _cbor.dumps(self._goodbye(exiting))))
                 with contextlib.suppress(RayError, OSError):
@@ -94,6 +97,15 @@ class Driver(Session):
                 if os.environ.get(_PARENT_ADDRESS) == self.address:
                     del os.environ[_PARENT_ADDRESS]
                 self.private.stop()
+
+    def _confirm(self) -> None:
+        """Wait until the detached job's log has all calls. Any answer of the job's owner proves that."""
+        try:
+            safe = self.catch_up(_CONFIRM)
+        except RayError as error:
+            safe = not isinstance(error, NodeDiedError)  # otherwise the job has ended
+        if not safe:
+            print(f"raygo: the last calls of job {self.job} may be lost: see raygo list tasks", file=sys.stderr)
 
     def _goodbye(self, exiting: bool) -> dict[int, str]:
         error = getattr(sys, "last_value", None)  # the exception that nobody caught

@@ -159,11 +159,11 @@ class Session(Connection):
                 self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_LOCAL))
                 entry.coming = True
 
-    def catch_up(self) -> None:
-        """Wait until the peer has said which of the objects asked for are ready now."""
+    def catch_up(self, timeout: float = ROUND_TRIP) -> bool:
+        """Wait until the job's owner has answered all that it can answer now. Return False after `timeout`."""
         # The job's owner answers in order, and answers at once for an object that does not exist.
         (answer,) = self.fetch([self.new_task_id() + _wire.FIRST])
-        self.until(answer.__len__, ROUND_TRIP)
+        return self.until(answer.__len__, timeout)
 
     def fetch(self, ids: Sequence[bytes]) -> list[list[Value]]:
         """Ask for the bytes of objects. Return a list for each, to which its value will be added."""
