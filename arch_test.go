@@ -221,6 +221,8 @@ var allowed = map[string]struct {
 	"internal/browsertest":   {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
 	"sdk/behaviours":         {},
 	"sdk/behaviours/shuffle": {},
+
+	"internal/peertest/platforms": {},
 	// only _test files import it
 	"simnet/hosts": {other: []string{"github.com/libp2p/go-libp2p", "github.com/multiformats/go-multiaddr"}},
 	"simnet": {

@@ -1,7 +1,9 @@
-package peertest_test
+package platforms
 
 import (
+	"bytes"
 	"context"
+	"iter"
 	"math"
 	"os"
 	"os/exec"
@@ -9,17 +11,49 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-var archOf = raygo.Func0(arch)
+func TestMain(m *testing.M) {
+	if os.Getenv("RAYGO_WORKER_FD") != "" {
+		_, _, err := raygo.Init(context.Background())
+		panic(err) // a worker's Init does not return
+	}
+	os.Exit(m.Run())
+}
+
+var (
+	archOf    = raygo.Func0(arch)
+	archsOf   = raygo.Func1(archs)
+	addToEach = raygo.Func2(addToEachFn)
+	repeat    = raygo.Func2(repeatFn)
+	countTo   = raygo.Gen1(countUp)
+)
+
+func on(peer string) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(peer, false)) }
 
 func arch(context.Context) (string, error) { return runtime.GOOS + "/" + runtime.GOARCH, nil }
 
-var addToEach = raygo.Func2(addToEachFn)
+func archs(ctx context.Context, peers []string) ([]string, error) {
+	var refs []raygo.Ref[string]
+	for _, p := range peers {
+		refs = append(refs, archOf.Options(on(p)).Remote(ctx))
+	}
+	return raygo.GetAll(ctx, refs)
+}
+
+func repeatFn(_ context.Context, b []byte, n int) ([]byte, error) { return bytes.Repeat(b, n), nil }
+
+func countUp(_ context.Context, n int) iter.Seq2[int, error] {
+	return func(yield func(int, error) bool) {
+		for i := 0; i < n && yield(i, nil); i++ {
+		}
+	}
+}
 
 func addToEachFn(_ context.Context, all []int, n int) (sums []int, _ error) {
 	for _, v := range all {
@@ -54,7 +88,7 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 	if own != "linux/amd64" {
 		t.Skipf("this machine is %s: a second platform that runs here too is known for linux/amd64 only", own)
 	}
-	program := peertest.Build(t, other, "test -c", "github.com/raygo/raygo/internal/peertest")
+	program := peertest.Build(t, other, "test -c", "github.com/raygo/raygo/internal/peertest/platforms")
 	if out, err := exec.Command(program, "-test.list", "^$").CombinedOutput(); err != nil {
 		t.Skipf("this machine does not run programs of 32 bits (its kernel lacks CONFIG_IA32_EMULATION, "+
 			"or is told not to): %v %s", err, out)
@@ -101,15 +135,12 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 		}
 		intsTravel(ctx, t, ids[1])
 		// Values that are memory of the store go both ways.
-		b, err := raygo.Get(ctx, makeBytes.Options(on(ids[1])).Remote(ctx, 3<<20))
-		if err != nil || len(b) != 3<<20 {
+		b, err := raygo.Get(ctx, repeat.Options(on(ids[1])).Remote(ctx, bytes.Repeat([]byte{1, 2, 3}, 1<<20), 2))
+		if err != nil || !bytes.Equal(b, bytes.Repeat([]byte{1, 2, 3}, 2<<20)) {
 			t.Fatalf("%d bytes: %v", len(b), err)
 		}
-		if sum, err := raygo.Get(ctx, sizeOf.Options(on(ids[1])).Remote(ctx, b)); err != nil || sum != 9<<20 {
-			t.Errorf("sum %d: %v", sum, err)
-		}
-		if _, err := raygo.Get(ctx, spread.Options(on(ids[1])).Remote(ctx, ids)); err != nil {
-			t.Errorf("tasks of a task there: %v", err)
+		if ran, err = raygo.Get(ctx, archsOf.Options(on(ids[1])).Remote(ctx, ids)); err != nil || ran[1] != other {
+			t.Errorf("tasks of a task there ran as %v: %v", ran, err)
 		}
 		sum := 0
 		for v, err := range countTo.Options(on(ids[1])).Remote(ctx, 100).Values(ctx) {
@@ -135,13 +166,17 @@ func TestPeersOfTwoPlatforms(t *testing.T) {
 		}
 		ref := archOf.Options(on(ids[1])).Remote(ctx)
 		id := ref.ID()[:40]
-		waitFor(t, "the command that adds the platform is named", func() bool {
+		for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 			var x ipc.Explanation
-			if c.Peer(0).Asked(&ipc.Query{Op: ipc.QueryExplain, ID: id}, &x) != nil {
-				return false
+			err := c.Peer(0).Asked(&ipc.Query{Op: ipc.QueryExplain, ID: id}, &x)
+			said := strings.Join(x.Decisions, "\n") + x.Task.Reason
+			if strings.Contains(said, "raygo run --platform "+other) {
+				break
 			}
-			return strings.Contains(strings.Join(x.Decisions, "\n")+x.Task.Reason, "raygo run --platform "+other)
-		})
+			if time.Now().After(end) {
+				t.Fatalf("explain does not name the command that adds the platform: %q, %v", said, err)
+			}
+		}
 		if _, err := raygo.Cancel(ctx, ref); err != nil {
 			t.Error(err)
 		}
