@@ -58,6 +58,19 @@ func (h *indexHeap) Pop() any {
 	return x
 }
 
+// add and takeLowest are heap.Push and heap.Pop without the allocation of an any.
+func (h *indexHeap) add(i int32) {
+	*h = append(*h, i)
+	heap.Fix(h, len(*h)-1)
+}
+
+func (h *indexHeap) takeLowest() int32 {
+	lowest, last := (*h)[0], len(*h)-1
+	(*h)[0], *h = (*h)[last], (*h)[:last]
+	heap.Fix(h, 0)
+	return lowest
+}
+
 // fenwick counts the members given out before an index.
 type fenwick []int32
 
@@ -143,7 +156,7 @@ func (set *waitSet) mustAsk(e *entry) bool {
 func (set *waitSet) enroll(i int32) {
 	m := &set.links[i]
 	if m.isReady(set.level) {
-		heap.Push(&set.ready, i)
+		set.ready.add(i)
 		return
 	}
 	n := &set.nodes[i]
@@ -167,7 +180,7 @@ func (m *waitLink) isReady(at level) bool {
 // collect moves what has become ready into the heap. s.mu is held.
 func (set *waitSet) collect() {
 	for _, i := range set.w.ready {
-		heap.Push(&set.ready, i)
+		set.ready.add(i)
 	}
 	set.w.ready = set.w.ready[:0]
 }
@@ -176,7 +189,7 @@ func (set *waitSet) collect() {
 func (set *waitSet) pop() (int32, bool) {
 	set.collect()
 	for len(set.ready) > 0 {
-		i := heap.Pop(&set.ready).(int32)
+		i := set.ready.takeLowest()
 		if m := &set.links[i]; !m.gone {
 			if m.isReady(levelExists) { // an object that was ready stays so
 				return i, true
@@ -256,7 +269,7 @@ func (set *waitSet) give(got []int32, linkAt func(int) link, err error) ([]int, 
 func (set *waitSet) restore(got []int32) {
 	set.s.mu.Lock()
 	for _, i := range got {
-		heap.Push(&set.ready, i)
+		set.ready.add(i)
 	}
 	set.s.mu.Unlock()
 }
@@ -310,7 +323,7 @@ func (s *attachment) recallWait(k waitKey) *waitSet {
 	for i, set := range s.waits {
 		if set.key == k && !set.inUse {
 			set.inUse = true
-			s.waits = append(s.waits[:i:i], s.waits[i+1:]...)
+			s.waits = slices.Delete(s.waits, i, i+1)
 			return set
 		}
 	}
@@ -328,7 +341,7 @@ func (s *attachment) keepWait(set *waitSet, k waitKey) {
 	set.inUse, set.key = false, k
 	if len(s.waits) >= keptWaits {
 		old = s.waits[0]
-		s.waits = append(s.waits[:0:0], s.waits[1:]...)
+		s.waits = slices.Delete(s.waits, 0, 1)
 	}
 	s.waits = append(s.waits, set)
 	s.mu.Unlock()
