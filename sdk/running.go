@@ -146,13 +146,13 @@ func (w *worker) ended(r *running, out *outbound) {
 	for _, e := range views {
 		s.dropView(e)
 	}
-	w.unsent++
 	w.ran.Store(true)
 	if w.leaving.Load() {
 		w.cleaned <- struct{}{}
 		return // the process ends now
 	}
 	out.send()
+	w.unsent.Add(1)
 	for _, b := range r.maps {
 		_ = unmap(b)
 	}

@@ -21,10 +21,11 @@ type worker struct {
 	s *attachment
 
 	// The executor's own. It uses them again for each task.
-	in     inbound
-	out    outbound
-	unsent int         // results since it last flushed
-	late   *time.Timer // has them flushed if it does not come back in time
+	in  inbound
+	out outbound
+
+	unsent atomic.Int32 // results since the last flushResults
+	late   *time.Timer  // calls that if the executor does not come back in time
 
 	// Guarded by s.mu.
 	queue    []queued
@@ -57,8 +58,8 @@ type classHere struct {
 func newWorker(s *attachment) *worker {
 	w := &worker{
 		s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1),
-		late: time.AfterFunc(time.Hour, func() { _ = s.out.flush() }),
 	}
+	w.late = time.AfterFunc(time.Hour, w.flushResults)
 	w.late.Stop()
 	return w
 }
@@ -189,14 +190,18 @@ const (
 // sendResults flushes, unless more tasks wait and the batch is still small. Then a timer covers the
 // case that the next task is long.
 func (w *worker) sendResults(more bool) {
-	switch out := &w.s.out; {
-	case !more || w.unsent >= resultsMost || w.unsent > 0 && out.sinceFlush() >= resultsDelay:
+	switch n := w.unsent.Load(); {
+	case !more || n >= resultsMost || n > 0 && w.s.out.sinceFlush() >= resultsDelay:
 		w.late.Stop()
-		w.unsent = 0
-		_ = out.flush()
-	case w.unsent == 1:
+		w.flushResults()
+	case n == 1:
 		w.late.Reset(2 * resultsDelay)
 	}
+}
+
+func (w *worker) flushResults() {
+	w.unsent.Store(0) // first, so that a result which misses this flush is counted
+	_ = w.s.out.flush()
 }
 
 // handle acts on the frames that only workers get.
