@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -262,8 +265,20 @@ func (p *Process) Kill() {
 	p.cmd = nil
 }
 
-// Pause stops the process in its tracks; its workers go on.
-func (p *Process) Pause() { p.signal(syscall.SIGSTOP); p.paused = true }
+// Pause stops the process in its tracks; its workers go on. It returns when every thread has stopped.
+// The signal alone is not enough: other threads run on until one of them has taken it.
+func (p *Process) Pause() {
+	p.c.t.Helper()
+	p.signal(syscall.SIGSTOP)
+	p.paused = true
+	var err error = unix.EINTR
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Waitid(unix.P_PID, p.PID(), new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)
+	}
+	if err != nil {
+		p.c.t.Fatalf("wait for peer %d to stop: %v", p.i, err)
+	}
+}
 
 // Resume lets it go on.
 func (p *Process) Resume() { p.signal(syscall.SIGCONT); p.paused = false }
