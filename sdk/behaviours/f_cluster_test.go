@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,17 +41,34 @@ func packedAfterFn(ctx context.Context, _ string) (string, error) {
 	return whereAfterFn(ctx, 2*time.Second)
 }
 
+// isIdle reports whether a peer says that all its CPUs are free.
+func isIdle(p *peertest.Process) bool {
+	var rows ipc.Rows[ipc.NodeRow]
+	p.Ask(&ipc.Query{Op: ipc.QueryNodes}, &rows)
+	return slices.ContainsFunc(rows.Rows, func(r ipc.NodeRow) bool {
+		return r.PeerID == p.Ready.ID && r.Free["CPU"] == r.Total["CPU"]
+	})
+}
+
 // Placement over three peers, seen from a program.
 func TestPlacement(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2, Each: func(i int) []string {
 		return []string{"--labels", fmt.Sprintf("slot=%d,kind=%s", i, []string{"a", "b", "b"}[i])}
 	}})
 	ids := c.IDs()
+	// The tasks and leases of a job outlast its driver for a moment, and would sway the next job's places.
+	driver := func(t *testing.T, at int) context.Context {
+		t.Helper()
+		for i := range ids {
+			eventually(t, "the last job has given back its CPUs", func() bool { return isIdle(c.Peer(i)) })
+		}
+		return soon(c.Peer(at).DriverFor(t), t, time.Minute)
+	}
 
-	// Pack chooses among the bids that it has. So it goes first, when no earlier job holds a slot, and
-	// its tasks become ready together, so that one round of bids serves them all.
+	// Pack chooses among the bids that it has. So its tasks become ready together, and one round of bids
+	// serves them all.
 	t.Run("Pack", func(t *testing.T) {
-		ctx, d := soon(c.Peer(0).DriverFor(t), t, time.Minute), newDesk(t)
+		ctx, d := driver(t, 0), newDesk(t)
 		gate := visit.Options(on(ids[0])).Remote(ctx, d.path, "gate")
 		var refs []raygo.Ref[string]
 		for range 4 {
@@ -68,7 +86,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviours 74, 12
 	t.Run("EachHasItsShare", func(t *testing.T) {
-		ctx := c.Peer(0).DriverFor(t)
+		ctx := driver(t, 0)
 		d := newDesk(t)
 		for i := range 6 {
 			visit.Remote(ctx, d.path, fmt.Sprint(i))
@@ -79,7 +97,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 75
 	t.Run("LightLoadStays", func(t *testing.T) {
-		ctx := soon(c.Peer(1).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 1)
 		for range 5 {
 			peer, err := raygo.Get(ctx, whereAfter.Remote(ctx, 0))
 			if err != nil || peer != ids[1] {
@@ -89,7 +107,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 88
 	t.Run("Fallback", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		st := raygo.Labels("kind=none").Fallback("slot in (7,8)", "slot=2", "kind=b")
 		peer, err := raygo.Get(ctx, whereAfter.Options(raygo.Strategy(st)).Remote(ctx, 0))
 		if err != nil || peer != ids[2] {
@@ -98,7 +116,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 80
 	t.Run("Spread", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		spread := whereAfter.Options(raygo.Strategy(raygo.Spread()))
 		// Without Spread all of these would stay here. How evenly they land depends on how fast each
 		// peer answers, so package sched checks that in virtual time.
@@ -112,7 +130,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviours 84, 85
 	t.Run("Affinity", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		hard := whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(ids[2], false)))
 		var refs []raygo.Ref[string]
 		for range 8 {
@@ -133,7 +151,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 87
 	t.Run("Labels", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		for selector, want := range map[string][]int{
 			"slot=1": {1}, "kind!=b": {0}, "slot in (1,2)": {1, 2}, "slot !in (0,1)": {2},
 		} {
@@ -149,7 +167,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 81
 	t.Run("ArgumentDrawsTask", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		there := bigBlob.Options(raygo.Strategy(raygo.NodeAffinity(ids[1], false)))
 		blob := there.Remote(ctx, 64<<20)
 		if _, _, err := raygo.Wait(ctx, []raygo.Ref[[]byte]{blob}, 1, raygo.FetchLocal(false)); err != nil {
@@ -166,7 +184,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 83
 	t.Run("FullHolderIsNotWaitedFor", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		at := raygo.Strategy(raygo.NodeAffinity(ids[1], false))
 		blob := bigBlob.Options(at).Remote(ctx, 8<<20)
 		if _, _, err := raygo.Wait(ctx, []raygo.Ref[[]byte]{blob}, 1, raygo.FetchLocal(false)); err != nil {
@@ -188,7 +206,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 58
 	t.Run("Tree", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		n, err := raygo.Get(ctx, tree.Remote(ctx, 3, 4))
 		total := 0
 		for _, k := range n {
@@ -200,7 +218,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviours 181, 172, 174
 	t.Run("Cancel", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		there := whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(ids[2], false)))
 		var refs []raygo.Ref[string]
 		for range 3 {
@@ -225,7 +243,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviours 188, 194
 	t.Run("Generator", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		s := farBlobs.Options(raygo.Strategy(raygo.NodeAffinity(ids[1], false)),
 			raygo.Backpressure(2, 64<<20)).Remote(ctx, 12, 0)
 		i := 0
@@ -242,7 +260,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviours 45, 98, 103
 	t.Run("FailuresAndWaits", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		at := raygo.Strategy(raygo.NodeAffinity(ids[2], false))
 		var te *raygo.TaskError
 		if _, err := raygo.Get(ctx, fail.Options(at).Remote(ctx, "known")); !errors.Is(err, errKnown) ||
@@ -266,7 +284,7 @@ func TestPlacement(t *testing.T) {
 	})
 	// behaviour 71
 	t.Run("NothingIsHeld", func(t *testing.T) {
-		ctx := soon(c.Peer(0).DriverFor(t), t, time.Minute)
+		ctx := driver(t, 0)
 		for {
 			total, err := raygo.ClusterResources(ctx)
 			if err != nil {
