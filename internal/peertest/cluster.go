@@ -16,8 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -269,14 +267,18 @@ func (p *Process) Kill() {
 // The signal alone is not enough: other threads run on until one of them has taken it.
 func (p *Process) Pause() {
 	p.c.t.Helper()
+	if p.paused {
+		return
+	}
 	p.signal(syscall.SIGSTOP)
 	p.paused = true
-	var err error = unix.EINTR
-	for errors.Is(err, unix.EINTR) {
-		err = unix.Waitid(unix.P_PID, p.PID(), new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)
+	var status syscall.WaitStatus
+	var err error = syscall.EINTR
+	for errors.Is(err, syscall.EINTR) {
+		_, err = syscall.Wait4(p.PID(), &status, syscall.WUNTRACED, nil)
 	}
-	if err != nil {
-		p.c.t.Fatalf("wait for peer %d to stop: %v", p.i, err)
+	if err != nil || !status.Stopped() {
+		p.c.t.Fatalf("peer %d ended instead of stopping: status %#x, %v", p.i, status, err)
 	}
 }
 
