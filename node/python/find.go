@@ -100,7 +100,11 @@ func candidates() []string {
 			paths = append(paths, glob(dir, "python3*")...)
 		}
 	}
-	return paths
+	// Most are older Pythons and tools like python3-config. A look at each would slow the peer's start.
+	return slices.DeleteFunc(paths, func(path string) bool {
+		name := filepath.Base(path)
+		return name != "python3" && !versioned.MatchString(name)
+	})
 }
 
 // Versions are the versions of the interpreters.
