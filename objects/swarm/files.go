@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
 	"github.com/raygo/raygo/objects"
@@ -19,13 +20,16 @@ const maxShelf = 64
 // fileShelf serves a directory of files that are named by their CID. Manifests
 // are kept, since hashing a program takes longer than sending it.
 type fileShelf struct {
-	dir string
-	mu  sync.Mutex
-	m   map[cid.Cid]objects.Manifest
+	dir     string
+	hashing slots // one file at a time, since a hash takes all cores
+	hashed  atomic.Int64
+
+	mu sync.Mutex // guards m
+	m  map[cid.Cid]objects.Manifest
 }
 
 func newFileShelf(dir string) *fileShelf {
-	return &fileShelf{dir: dir, m: map[cid.Cid]objects.Manifest{}}
+	return &fileShelf{dir: dir, hashing: make(slots, 1), m: map[cid.Cid]objects.Manifest{}}
 }
 
 func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
@@ -49,33 +53,56 @@ func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
 	return f, st.Size(), nil
 }
 
-// manifest returns a file's manifest, after checking the file against its CID.
-func (s *fileShelf) manifest(c cid.Cid) (objects.Manifest, error) {
-	s.mu.Lock()
-	m, ok := s.m[c]
-	s.mu.Unlock()
+// manifest returns a file's manifest. A file that is new to the shelf is checked against its CID
+// first, once for all who ask meanwhile.
+func (s *fileShelf) manifest(ctx context.Context, c cid.Cid) (objects.Manifest, error) {
 	f, size, err := s.open(c)
 	if err != nil {
 		return objects.Manifest{}, err
 	}
 	defer f.Close()
-	if ok && m.Size == uint64(size) {
+	if m, ok := s.known(c, size); ok {
 		return m, nil
 	}
-	if m, err = objects.ManifestOf(f, size); err != nil {
+	if err := s.hashing.enter(ctx); err != nil {
+		return objects.Manifest{}, err
+	}
+	defer s.hashing.leave()
+	if m, ok := s.known(c, size); ok {
+		return m, nil
+	}
+	s.hashed.Add(1)
+	m, err := objects.ManifestOf(f, size)
+	if err != nil {
 		return objects.Manifest{}, err
 	}
 	if !m.CID().Equals(c) {
 		return objects.Manifest{}, fmt.Errorf("file %s: %w", c, objects.ErrCorrupt)
 	}
+	s.remember(m)
+	return m, nil
+}
+
+func (s *fileShelf) known(c cid.Cid, size int64) (objects.Manifest, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m, ok := s.m[c]
+	return m, ok && m.Size == uint64(size)
+}
+
+func (s *fileShelf) remember(m objects.Manifest) {
+	c := m.CID()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.m) >= maxShelf {
 		clear(s.m)
 	}
 	s.m[c] = m
-	return m, nil
 }
+
+// HasProgram tells the swarm the manifest of a file in Config.Programs, which the caller has just
+// checked. The swarm then serves the file without hashing it again.
+func (s *Swarm) HasProgram(m objects.Manifest) { s.files.remember(m) }
 
 // block reads block i.
 func (s *fileShelf) block(c cid.Cid, i int, b []byte) (int, error) {
@@ -115,7 +142,7 @@ func (s *Swarm) manifestFor(ctx context.Context, k Key) (objects.Manifest, error
 		}
 	}
 	if k.Object.IsZero() {
-		return s.files.manifest(k.CID)
+		return s.files.manifest(ctx, k.CID)
 	}
 	if s.cfg.Store == nil {
 		return objects.Manifest{}, objects.ErrNotFound

@@ -257,6 +257,9 @@ func (f *flight) helpersEnd() {
 
 func (f *flight) commit() {
 	m, _ := f.part.manifest()
+	if _, isFile := f.sink.(*fileSink); isFile { // before the file has its name, so that nobody hashes it
+		f.s.files.remember(m)
+	}
 	err := f.sink.Commit(m, f.s.closeFlight(f))
 	if err != nil {
 		f.sink.Abort()

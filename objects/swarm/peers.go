@@ -251,6 +251,7 @@ func (s *Swarm) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out.Fetching, out.Totals, out.Serving = len(s.flights), s.count, s.serving
+	out.Totals.FilesHashed = s.files.hashed.Load()
 	for _, f := range s.flights {
 		out.Waiting += len(f.waiters)
 	}

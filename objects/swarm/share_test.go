@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -216,6 +217,51 @@ func TestProgramsTravelByCID(t *testing.T) {
 	left, err := filepath.Glob(filepath.Join(b.cfg.Programs, ".fetch-*"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left over: %v, %v", left, err)
+	}
+}
+
+// Hashing a program takes longer than sending it, and a job's first tasks wait for both.
+func TestAProgramIsHashedOnceAtMost(t *testing.T) {
+	w := newWorld(t)
+	a := w.join("a", nil, 64<<20)
+	write := func(data []byte) objects.Manifest {
+		m, err := objects.ManifestOf(bytes.NewReader(data), int64(len(data)))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(a.cfg.Programs, m.CID().String()), data, 0o500)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	fetch := func(to *member, m objects.Manifest, holder string) {
+		if _, err := to.Fetch(testContext(t), Want{CID: m.CID(), Holders: from(holder)}); err != nil {
+			t.Error(err)
+		}
+	}
+	var others []*member
+	for _, name := range []string{"b", "c", "d", "e"} {
+		others = append(others, w.join(name, nil, 64<<20))
+	}
+	found := write(content(1, 16<<20))
+	var wg sync.WaitGroup
+	for _, o := range others {
+		wg.Go(func() { fetch(o, found, "a") })
+	}
+	wg.Wait()
+	if n := a.Stats().Totals.FilesHashed; n != 1 {
+		t.Errorf("asked by four at once, the holder hashed %d times", n)
+	}
+	fetch(w.join("late", nil, 64<<20), found, "b")
+	if n := others[0].Stats().Totals.FilesHashed; n != 0 {
+		t.Errorf("a peer hashed what it had fetched, %d times", n)
+	}
+	before := a.Stats().Totals.FilesHashed
+	told := write(content(2, someBlocks))
+	a.HasProgram(told)
+	fetch(others[0], told, "a")
+	if a.Stats().Totals.FilesHashed != before {
+		t.Error("the holder hashed a program whose manifest it was told")
 	}
 }
 

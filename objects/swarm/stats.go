@@ -29,6 +29,7 @@ type Counters struct {
 	Refused             int64 // Busy answers
 	Elsewhere           int64 // Elsewhere answers
 	Floods              int64 // streams that were cut off
+	FilesHashed         int64 // programs that were read in full to learn their manifest
 }
 
 // PeerStats is what is known of the exchange with one peer.
