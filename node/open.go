@@ -120,6 +120,11 @@ func (n *Node) open() (err error) {
 	n.programs = programs.Dir{
 		Path: filepath.Join(n.dir.path, "programs"), Logger: n.log,
 		Needed: func(now time.Time) ([]string, error) { return n.jobLogs.dir.Programs(now) }, // Run opens them
+		Checked: func(m objects.Manifest) {
+			if n.mesh != nil {
+				n.mesh.Swarm.HasProgram(m)
+			}
+		},
 	}
 	n.timer, n.lateTimer = time.NewTimer(time.Hour), time.NewTimer(time.Hour)
 	n.metrics = newMetrics(n)

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +98,7 @@ func (p *Program) ID(sum func(r io.ReaderAt, size int64) (string, error)) (strin
 }
 
 // Keep puts a copy of the program into dir, named by its content ID, and returns ID and path. A
-// copy that is there already stays. It takes tens of milliseconds: callers run it in the
+// sound copy that is there already stays. It takes tens of milliseconds: callers run it in the
 // background. It is a copy and not a hard link, since a compiler may write into the old file.
 func (p *Program) Keep(
 	ctx context.Context, dir string, sum func(r io.ReaderAt, size int64) (string, error),
@@ -109,13 +110,34 @@ func (p *Program) Keep(
 		return "", "", err
 	}
 	path = filepath.Join(dir, id)
-	if st, err := os.Stat(path); err == nil && st.Size() == p.Size() {
+	if p.isAt(path) {
 		return id, path, nil
 	}
 	if err := p.copyTo(ctx, dir, path); err != nil {
 		return "", "", fmt.Errorf("keep program %s: %w", p.name, err)
 	}
 	return id, path, nil
+}
+
+// isAt reports whether a file has the program's bytes. The size is no proof: copies are not synced,
+// so a power cut can leave holes in them.
+func (p *Program) isAt(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	ours, theirs := make([]byte, 128<<10), make([]byte, 128<<10)
+	for at := int64(0); ; at += int64(len(ours)) {
+		n, ourErr := p.file.ReadAt(ours, at)
+		k, theirErr := f.ReadAt(theirs, at)
+		if !bytes.Equal(ours[:n], theirs[:k]) {
+			return false
+		}
+		if ourErr != nil || theirErr != nil {
+			return errors.Is(ourErr, io.EOF) && errors.Is(theirErr, io.EOF)
+		}
+	}
 }
 
 // untilDone reads until a context ends, so that a peer that stops does not wait for a hash.

@@ -31,7 +31,9 @@ type Dir struct {
 	Path string
 	// Needed names the programs that must stay, however old they are.
 	Needed func(now time.Time) ([]string, error)
-	Logger *slog.Logger
+	// Checked is told of each file that was found to match its name, so that nobody hashes it again.
+	Checked func(objects.Manifest)
+	Logger  *slog.Logger
 }
 
 // File is where a program is, if it is kept.
@@ -39,7 +41,11 @@ func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
 
 // Keep copies a program into the directory, unless it is there, and returns its name.
 func (d *Dir) Keep(ctx context.Context, p *launch.Program) (string, error) {
-	name, _, err := p.Keep(ctx, d.Path, programID)
+	var m objects.Manifest
+	name, _, err := p.Keep(ctx, d.Path, nameInto(&m))
+	if err == nil {
+		d.Checked(m)
+	}
 	return name, err
 }
 
@@ -50,8 +56,10 @@ func (d *Dir) Open(name string) (*launch.Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := prog.ID(programID)
+	var m objects.Manifest
+	id, err := prog.ID(nameInto(&m))
 	if err == nil && id == name {
+		d.Checked(m)
 		return prog, nil
 	}
 	_ = prog.Close()
@@ -62,13 +70,14 @@ func (d *Dir) Open(name string) (*launch.Program, error) {
 		path, objects.ErrCorrupt), os.Remove(path))
 }
 
-// programID is a program's CID in text.
-func programID(r io.ReaderAt, size int64) (string, error) {
-	id, err := objects.CIDOf(r, size)
-	if err != nil {
-		return "", fmt.Errorf("hash a program: %w", err)
+// nameInto returns a function that gives a program's CID in text, and leaves its manifest in m.
+func nameInto(m *objects.Manifest) func(r io.ReaderAt, size int64) (string, error) {
+	return func(r io.ReaderAt, size int64) (name string, err error) {
+		if *m, err = objects.ManifestOf(r, size); err != nil {
+			return "", fmt.Errorf("hash a program: %w", err)
+		}
+		return m.CID().String(), nil
 	}
-	return id.String(), nil
 }
 
 // prune removes the least recently used programs. A running job is not harmed: this peer

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -47,11 +48,8 @@ func TestKeptProgramsAreBounded(t *testing.T) {
 // Law 7: a program whose kept bytes were spoilt is not run; it is fetched anew.
 func TestASpoiltProgramIsNotRun(t *testing.T) {
 	good := []byte("#!/bin/true\n")
-	name, err := programID(bytes.NewReader(good), int64(len(good)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := &Dir{Path: t.TempDir()}
+	name := objects.SumBytes(good).String()
+	d := &Dir{Path: t.TempDir(), Checked: func(objects.Manifest) {}}
 	path := d.File(name)
 	if _, err := d.Open(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("there is none: %v", err)
@@ -73,5 +71,40 @@ func TestASpoiltProgramIsNotRun(t *testing.T) {
 	}
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("it is still there: %v", err)
+	}
+}
+
+// A power cut can leave a copy of the right size with other bytes. Other peers could never fetch it.
+func TestKeepReplacesASpoiltCopy(t *testing.T) {
+	good := bytes.Repeat([]byte("program "), 1<<18)
+	path := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(path, good, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	prog, err := launch.OpenFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer prog.Close()
+	var checked string
+	d := &Dir{Path: t.TempDir(), Checked: func(m objects.Manifest) { checked = m.CID().String() }}
+	name := objects.SumBytes(good).String()
+	spoilt := bytes.Clone(good)
+	spoilt[len(spoilt)-1] = 0
+	if err := os.WriteFile(d.File(name), spoilt, 0o500); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := d.Keep(t.Context(), prog); err != nil || got != name || checked != name {
+		t.Fatalf("kept %s and reported %s, want %s: %v", got, checked, name, err)
+	}
+	if got, err := os.ReadFile(d.File(name)); err != nil || !bytes.Equal(got, good) {
+		t.Fatalf("the spoilt copy stays: %v", err)
+	}
+	mended, _ := os.Stat(d.File(name))
+	if _, err := d.Keep(t.Context(), prog); err != nil {
+		t.Fatal(err)
+	}
+	if again, _ := os.Stat(d.File(name)); !os.SameFile(mended, again) {
+		t.Error("a sound copy was written again")
 	}
 }
