@@ -1,7 +1,9 @@
 package peertest_test
 
 import (
+	"bytes"
 	"context"
+	"debug/elf"
 	"os"
 	"path/filepath"
 	"testing"
@@ -33,19 +35,26 @@ func TestTheHashTableKnowsWhoHasAProgram(t *testing.T) {
 		})
 	})
 	c.Peer(0).Drain()
-	spoil(t, filepath.Join(c.Dir(), "0", "programs"))
+	kept := spoil(t, filepath.Join(c.Dir(), "0", "programs"))
 	c.Peer(0).Start()
 	c.Meet()
+	ctx := c.Peer(0).DriverFor(t)
+	runs(t, ctx, 0)
+	waitFor(t, "the new job has replaced the spoilt copy", func() bool {
+		b, _ := os.ReadFile(kept)
+		return bytes.HasPrefix(b, []byte(elf.ELFMAG))
+	})
+	spoil(t, filepath.Dir(kept)) // while the job runs, so nothing replaces it
 	newcomer := c.Add()
 	c.Meet()
-	t.Run("after", func(t *testing.T) { runs(t, c.Peer(0).DriverFor(t), 2) })
+	runs(t, ctx, 2)
 	if n, _ := counted(t, newcomer, `raygo_dht_lookups_total{kind="providers",outcome="found"}`); n == 0 {
 		t.Error("the program came another way than through the hash table")
 	}
 }
 
-// spoil puts other bytes in the place of the one program in a directory.
-func spoil(t *testing.T, dir string) {
+// spoil puts other bytes in the place of the one program in a directory, and returns its path.
+func spoil(t *testing.T, dir string) string {
 	t.Helper()
 	kept, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(kept) != 1 {
@@ -61,4 +70,5 @@ func spoil(t *testing.T, dir string) {
 	if err := os.WriteFile(kept[0], make([]byte, st.Size()), 0o500); err != nil {
 		t.Fatal(err)
 	}
+	return kept[0]
 }
