@@ -235,6 +235,9 @@ func (n *Node) close() {
 	n.cancel()
 	n.socket.close()
 	n.mesh.Close()
+	if n.launcher != nil {
+		n.launcher.Close()
+	}
 	if n.logs != nil {
 		n.logs.Close()
 	}

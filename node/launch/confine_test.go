@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/node/launch/cell"
+
 	raygo "github.com/raygo/raygo"
 )
 
@@ -51,7 +53,7 @@ func answers(t *testing.T, p *Process) []string {
 func TestHidden(t *testing.T) {
 	for _, tier := range []Tier{TierNamespaces, TierLandlock} {
 		t.Run(string(tier), func(t *testing.T) {
-			if got := probe(t.Context(), tier); got.Tier != tier {
+			if got := allows(t.Context(), tier); got.Tier != tier {
 				t.Skipf("this machine allows only %s: %v", got.Tier, got.Missing)
 			}
 			dir, key, open := hidden(t)
@@ -290,4 +292,26 @@ func BenchmarkColdStart(b *testing.B) {
 			}
 		}
 	})
+}
+
+// A cell is slow to start, so the one that tried the namespaces is not wasted.
+func TestTheProbesCellServesTheFirstJob(t *testing.T) {
+	l, err := New(Config{TempDir: t.TempDir(), MaxTier: TierNamespaces})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if !l.report.Namespaces {
+		t.Skipf("this machine allows only %s: %v", l.report.Tier, l.report.Missing)
+	}
+	b := l.takeSpare(true)
+	if b == nil {
+		t.Fatal("the probe left no cell")
+	}
+	c, err := b.Open(t.Context(), cell.Plan{Confined: true, User: cell.Same})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.End()
+	<-c.Done()
 }

@@ -41,8 +41,8 @@ type Launcher struct {
 }
 
 // New finds out what the machine allows and makes the launcher's directory. Run removes it at the
-// end.
-func New(cfg Config) (*Launcher, error) {
+// end. Call Close if Run is never called.
+func New(cfg Config) (_ *Launcher, err error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
 	}
@@ -54,24 +54,36 @@ func New(cfg Config) (*Launcher, error) {
 	if err := os.MkdirAll(cfg.TempDir, 0o700); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
-	l := &Launcher{
-		cfg: cfg, log: cfg.Logger, report: probe(context.Background(), cfg.MaxTier), rooms: map[raygo.JobID]*room{},
-		taken: make(chan struct{}, 1),
-	}
+	l := &Launcher{cfg: cfg, log: cfg.Logger, rooms: map[raygo.JobID]*room{}, taken: make(chan struct{}, 1)}
+	l.report, l.spare = probe(context.Background(), cfg.MaxTier)
+	defer func() {
+		if err != nil {
+			l.Close()
+		}
+	}()
 	workerDirs.Sweep(cfg.TempDir)
 	parent, mode := cfg.TempDir, fs.FileMode(0o700)
 	if l.report.Tier == TierUser {
-		var err error
 		if parent, err = open(cfg.TempDir, os.TempDir(), "/tmp"); err != nil {
 			return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 		}
 		mode = 0o711
 	}
-	var err error
 	if l.dir, err = makeDir(parent, mode); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
 	return l, nil
+}
+
+// Close ends the spare cell. Run does that by itself.
+func (l *Launcher) Close() {
+	l.mu.Lock()
+	b := l.spare
+	l.spare = nil
+	l.mu.Unlock()
+	if b != nil {
+		b.End()
+	}
 }
 
 // Tier is the tier in force.

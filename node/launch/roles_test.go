@@ -227,7 +227,7 @@ func start(t testing.TB, l *Launcher, s Spec, part ...string) *Process {
 func tiers(t *testing.T, run func(t *testing.T, max Tier)) {
 	for _, tier := range Tiers {
 		t.Run(string(tier), func(t *testing.T) {
-			if got := probe(t.Context(), tier); got.Tier != tier {
+			if got := allows(t.Context(), tier); got.Tier != tier {
 				t.Skipf("this machine allows only %s: %v", got.Tier, got.Missing)
 			}
 			run(t, tier)

@@ -144,16 +144,19 @@ func (l *Launcher) takeSpare(namespaces bool) *cell.Blank {
 
 // keepSpare keeps one cell started in advance, until ctx ends.
 func (l *Launcher) keepSpare(ctx context.Context) {
-	for ctx.Err() == nil {
-		// The spare has namespaces if they are available. Trusted jobs then start their own cell.
-		b, err := cell.Begin(l.report.Namespaces)
-		if err != nil {
-			l.log.Warn("no cell is begun ahead of need any more", "err", err)
-			return
+	defer l.Close()
+	for need := !l.report.Namespaces; ctx.Err() == nil; need = true { // the probe may have left the first
+		if need {
+			// The spare has namespaces if they are available. Trusted jobs then start their own cell.
+			b, err := cell.Begin(l.report.Namespaces)
+			if err != nil {
+				l.log.Warn("no cell is begun ahead of need any more", "err", err)
+				return
+			}
+			l.mu.Lock()
+			l.spare = b
+			l.mu.Unlock()
 		}
-		l.mu.Lock()
-		l.spare = b
-		l.mu.Unlock()
 		select {
 		case <-l.taken:
 		case <-ctx.Done():
@@ -162,13 +165,6 @@ func (l *Launcher) keepSpare(ctx context.Context) {
 		case <-time.After(spareWait):
 		case <-ctx.Done():
 		}
-	}
-	l.mu.Lock()
-	b := l.spare
-	l.spare = nil
-	l.mu.Unlock()
-	if b != nil {
-		b.End()
 	}
 }
 

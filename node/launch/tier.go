@@ -81,9 +81,18 @@ type Report struct {
 }
 
 // Probe finds out what this machine allows by trying it.
-func Probe(ctx context.Context) Report { return probe(ctx, TierUser) }
+func Probe(ctx context.Context) Report { return allows(ctx, TierUser) }
 
-func probe(ctx context.Context, best Tier) Report {
+func allows(ctx context.Context, best Tier) Report {
+	r, tried := probe(ctx, best)
+	if tried != nil {
+		tried.End()
+	}
+	return r
+}
+
+// probe also returns the cell that it tried namespaces with, if a job can use it. The caller owns it.
+func probe(ctx context.Context, best Tier) (_ Report, tried *cell.Blank) {
 	abi, abiErr := cell.LandlockABI()
 	if abiErr == nil && abi < cell.ScopeABI {
 		abiErr = fmt.Errorf("the kernel's Landlock has version %d, signals need %d (Linux 6.12)", abi, cell.ScopeABI)
@@ -91,7 +100,7 @@ func probe(ctx context.Context, best Tier) Report {
 	r := Report{LandlockABI: abi}
 	nsErr := errors.New("not tried")
 	if best.AtLeast(TierNamespaces) {
-		nsErr = tryNamespaces(ctx, abi)
+		tried, nsErr = tryNamespaces(ctx)
 	}
 	r.Namespaces = nsErr == nil
 	lacks := map[Tier]error{TierUser: canSwitch(), TierNamespaces: nsErr, TierLandlock: abiErr}
@@ -100,30 +109,29 @@ func probe(ctx context.Context, best Tier) Report {
 		case !best.AtLeast(t):
 		case why == nil:
 			r.Tier = t
-			if t == TierUser && !cell.Can(unix.CAP_SYS_ADMIN) {
+			if r.Namespaces && t == TierUser && !cell.Can(unix.CAP_SYS_ADMIN) {
 				r.Namespaces = false // they would be in a user namespace that lacks the jobs' users
+				tried.End()
+				return r, nil
 			}
-			return r
+			return r, tried
 		default:
 			r.Missing = append(r.Missing, Reason{t, why})
 		}
 	}
-	return r
+	return r, tried
 }
 
 // tryNamespaces tests namespaces by starting a cell with them.
-func tryNamespaces(ctx context.Context, abi int) error {
+func tryNamespaces(ctx context.Context) (*cell.Blank, error) {
 	b, err := cell.Begin(true)
-	if err != nil {
-		return err
+	if err == nil {
+		err = b.Ready(ctx)
 	}
-	c, err := b.Open(ctx, cell.Plan{Confined: true, User: cell.Same, Landlock: abi})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.End()
-	<-c.Done()
-	return nil
+	return b, nil
 }
 
 // canSwitch checks that this process can run workers as other users.

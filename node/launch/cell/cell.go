@@ -65,6 +65,7 @@ type Blank struct {
 	proc       *os.Process
 	conn       *net.UnixConn
 	namespaces bool
+	ready      bool
 }
 
 // Begin starts the process of a cell, with or without namespaces.
@@ -86,12 +87,23 @@ func (b *Blank) End() {
 	_ = b.conn.Close()
 }
 
-// Open sends the plan and waits until the cell is set up. On an error the process is killed.
-func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
+// Ready waits until the process can take a plan. With namespaces it has made its first mounts by then,
+// which shows that the machine allows them. On an error the process is killed.
+func (b *Blank) Ready(ctx context.Context) error {
+	if b.ready {
+		return nil
+	}
+	b.ready = true
+	return b.hear(ctx, nil)
+}
+
+// hear sends p unless it is nil, and waits for the process's report on itself.
+func (b *Blank) hear(ctx context.Context, p *Plan) (err error) {
 	stop := context.AfterFunc(ctx, func() { _ = b.proc.Kill() })
 	var r Report
-	p.Namespaces = b.namespaces
-	err := send(b.conn, &p)
+	if p != nil {
+		err = send(b.conn, p)
+	}
 	if err == nil {
 		_, err = receive(b.conn, &r)
 	}
@@ -103,7 +115,19 @@ func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
 	}
 	if err != nil {
 		b.End()
-		return nil, fmt.Errorf("confine a job's workers: %w", err)
+		return fmt.Errorf("confine a job's workers: %w", err)
+	}
+	return nil
+}
+
+// Open sends the plan and waits until the cell is set up. On an error the process is killed.
+func (b *Blank) Open(ctx context.Context, p Plan) (*Cell, error) {
+	if err := b.Ready(ctx); err != nil {
+		return nil, err
+	}
+	p.Namespaces = b.namespaces
+	if err := b.hear(ctx, &p); err != nil {
+		return nil, err
 	}
 	c := &Cell{
 		conn: b.conn, proc: b.proc, alone: b.namespaces, done: make(chan struct{}),

@@ -18,17 +18,14 @@ const harmless = unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC
 // groups is where control groups are, if there are any.
 const groups = "/sys/fs/cgroup"
 
-// furnish mounts what workers see of the machine. Later mounts of the machine still
-// reach them.
-func (p *Plan) furnish() error {
+// furnish makes the mounts that are the same for every job. Later mounts of the machine still reach
+// workers.
+func furnish() error {
 	if _, err := unix.PidfdOpen(os.Getpid(), 0); err != nil {
 		return fmt.Errorf("name processes across namespaces (Linux 5.3): %w", err)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_SLAVE|unix.MS_REC, ""); err != nil {
 		return fmt.Errorf("part from the mounts of the machine: %w", err)
-	}
-	if err := p.hide(); err != nil {
-		return err
 	}
 	for dir, m := range map[string]struct{ kind, options string }{
 		"/dev/shm":    {"tmpfs", "mode=1777"},

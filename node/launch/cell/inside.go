@@ -57,6 +57,13 @@ func run() int {
 		return 2
 	}
 	c := &inside{conn: conn, starts: make(chan *started), workers: map[int]uint64{}, fewer: make(chan struct{}, 1)}
+	if os.Getpid() == 1 { // it was begun with namespaces
+		if err := furnish(); err != nil {
+			_ = send(conn, &Report{Error: err.Error()})
+			return 1
+		}
+	}
+	_ = send(conn, &Report{}) // a failure shows in the next line
 	if _, err := receive(conn, &c.plan); err != nil {
 		return 1 // whoever started this is gone
 	}
@@ -92,7 +99,7 @@ func (c *inside) settle() error {
 		return err
 	}
 	if c.plan.Namespaces {
-		if err := c.plan.furnish(); err != nil {
+		if err := c.plan.hide(); err != nil {
 			return err
 		}
 	}

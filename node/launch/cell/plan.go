@@ -53,8 +53,9 @@ type Order struct {
 	Env  []byte `json:",omitempty"`
 }
 
-// Report is a message from a cell: about itself if ID is 0, otherwise about the worker of that
-// Order. A worker's start comes with a pidfd, because its PID may differ in the peer's namespace.
+// Report is a message from a cell. If ID is 0 it is about the cell: one comes before the Plan, and
+// one answers it. Otherwise it is about the worker of that Order. A worker's start comes with a
+// pidfd, because its PID may differ in the peer's namespace.
 type Report struct {
 	ID      uint64
 	Started bool            `json:",omitempty"`
