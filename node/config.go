@@ -59,6 +59,9 @@ type Config struct {
 	// RequireIsolation is the weakest tier that a peer needs to run tasks of this peer's jobs.
 	// Default: any.
 	RequireIsolation string
+	// Hide lists files and directories that tasks must not see, besides raygo's own. They must
+	// exist. What is put into such a directory later is hidden too.
+	Hide []string
 
 	// PutWait is how long a value may wait for room in the store. Default 30 s.
 	PutWait time.Duration
@@ -204,5 +207,5 @@ func (c *Config) complete() error {
 	if c.MaxWorkers < 0 {
 		return fmt.Errorf("%d workers", c.MaxWorkers)
 	}
-	return nil
+	return c.checkHide()
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/raygo/raygo/node/launch"
@@ -57,6 +58,21 @@ func (n *Node) noteSecrets() {
 	}
 }
 
+// checkHide makes the paths in Hide absolute. It refuses those that no mount can cover.
+func (c *Config) checkHide() error {
+	c.Hide = slices.Clone(c.Hide)
+	for i, path := range c.Hide {
+		c.Hide[i] = absolute(path)
+		switch real, err := filepath.EvalSymlinks(c.Hide[i]); {
+		case path == "" || real == "/":
+			return fmt.Errorf("hide %q from tasks: name a file, or a directory other than /", path)
+		case err != nil:
+			return fmt.Errorf("hide %s from tasks: %w; make it before the peer starts", path, err)
+		}
+	}
+	return nil
+}
+
 // maxTier is the strongest tier that jobs here need.
 func (c *Config) maxTier() launch.Tier {
 	if c.Private && c.alone() && c.Isolation == "" {
@@ -66,7 +82,7 @@ func (c *Config) maxTier() launch.Tier {
 }
 
 // checkIsolation warns if tasks are weakly isolated here. It fails if this peer does not meet its
-// own RequireIsolation.
+// own RequireIsolation, or cannot keep Hide from tasks.
 func (n *Node) checkIsolation() error {
 	if n.cfg.Simulation != nil || n.cfg.Private && n.cfg.alone() || n.res.CPU == 0 && n.res.Memory == 0 {
 		return nil
@@ -75,6 +91,10 @@ func (n *Node) checkIsolation() error {
 	if least := launch.Tier(n.cfg.RequireIsolation); !r.Tier.AtLeast(least) {
 		return fmt.Errorf("%w: isolation %q is required, but this machine allows only %q: %v",
 			ErrConfig, least, r.Tier, r.Missing)
+	}
+	if len(n.cfg.Hide) > 0 && (r.Tier == launch.TierProcessGroup || !r.Namespaces && r.LandlockABI == 0) {
+		return fmt.Errorf("%w: hide %s from tasks: that takes namespaces or Landlock, and this peer's isolation %q "+
+			"has neither; see raygo-peer doctor", ErrConfig, n.cfg.Hide[0], r.Tier)
 	}
 	if !r.Tier.AtLeast(launch.TierNamespaces) {
 		n.log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)

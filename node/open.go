@@ -92,9 +92,9 @@ func (n *Node) open() (err error) {
 	n.cfg.ObjectStoreMemory = n.store.Usage().Limit // the store chooses the default
 	if n.cfg.Simulation == nil {
 		n.launcher, err = launch.New(launch.Config{
-			TempDir: filepath.Join(n.dir.path, "tmp"), Hide: n.secrets(), MaxTier: n.cfg.maxTier(),
+			TempDir: filepath.Join(n.dir.path, "tmp"), MaxTier: n.cfg.maxTier(),
 			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
-			HideAlso: n.othersSecrets,
+			Hide: append(n.secrets(), n.cfg.Hide...), HideAlso: n.othersSecrets,
 		})
 	}
 	if err != nil {

@@ -269,6 +269,12 @@ func TestBadConfig(t *testing.T) {
 		"more isolation than here": {
 			DataDir: t.TempDir(), Alone: true, Isolation: "process-group", RequireIsolation: "landlock",
 		},
+		"nothing to hide with": {
+			DataDir: t.TempDir(), Alone: true, Isolation: "process-group", Hide: []string{file},
+		},
+		"hidden path missing":      {Hide: []string{"/no/such/dir"}},
+		"hidden path empty":        {Hide: []string{""}},
+		"everything hidden":        {Hide: []string{"/"}},
 		"http beyond this machine": {HTTP: "0.0.0.0:0"},
 	} {
 		t.Run(name, func(t *testing.T) {

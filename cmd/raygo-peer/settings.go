@@ -76,6 +76,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"its machine and each other (default the first of these that works here)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
 		"send this peer's tasks only to peers with at least this isolation (default any)")
+	fs.StringArrayVar(&n.Hide, "hide", nil,
+		"`PATH` that tasks must not see, such as your home or a directory of keys (repeatable)")
 	fs.BoolVar(&n.NoLineage, "no-lineage", false,
 		"do not rebuild lost objects of jobs started here; saves keeping their tasks' arguments")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,

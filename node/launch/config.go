@@ -107,7 +107,7 @@ type Spec struct {
 	GPUIDs []string
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
 	PeerHasGPUs bool
-	// Dir is the working directory. Default: the worker's temporary directory.
+	// Dir is the working directory. If it is "" or hidden, that is the worker's temporary directory.
 	Dir string
 	// Args follow the program's name.
 	Args []string

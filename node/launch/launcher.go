@@ -188,7 +188,7 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, tmp, l.cfg.HasGPUs),
 		Program: s.Program.file, Files: w.theirs(),
 	}
-	if s.Dir == "" {
+	if s.Dir == "" || len(s.Show) == 0 && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
 		worker.Dir = tmp
 	}
 	if s.Name == "" {

@@ -21,7 +21,8 @@ type room struct {
 	job   raygo.JobID
 	dir   string
 	user  int           // of the workers; cell.Same for the peer's
-	ready chan struct{} // closed when the two below are set
+	ready chan struct{} // closed when the three below are set
+	hide  []string      // what its workers do not see
 	cell  *cell.Cell
 	err   error
 
@@ -99,7 +100,8 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	}
 	if !s.Trusted && l.cfg.MaxTier.AtLeast(TierLandlock) {
 		p.Confined = true
-		p.Hide, p.Keep = l.hidden(), []string{r.dir}
+		r.hide = l.hidden()
+		p.Hide, p.Keep = r.hide, []string{r.dir}
 		if len(s.Show) > 0 {
 			l.show(&p, s.Show)
 		} else if _, err := os.Stat(s.Program.Name()); err == nil {
@@ -120,6 +122,12 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 		return nil, err
 	}
 	return b.Open(ctx, p)
+}
+
+// covers reports whether dir is hidden from the room's workers, and not shown to them again.
+func (r *room) covers(dir string) bool {
+	real, err := filepath.EvalSymlinks(dir)
+	return err == nil && (within(dir, r.hide) || within(real, r.hide)) && !within(dir, []string{r.dir})
 }
 
 // spareWait delays the next spare cell after a job starts, because the job's first workers need the

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node/launch"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -205,4 +206,57 @@ func testOwnPaths(t *testing.T, tier launch.Tier) {
 	}
 	check("when the directory is no peer's", true, plain)
 	check("when only the cluster's key is left", false, theirs.Key)
+}
+
+// A peer cannot know of a key that is copied by hand, or of a peer that starts later under another
+// HOME. With --hide a running job gets at neither.
+func TestATaskReachesNothingInAHiddenDirectory(t *testing.T) {
+	r := launch.Probe(t.Context())
+	for tier, possible := range map[launch.Tier]bool{
+		launch.TierNamespaces: r.Namespaces, launch.TierLandlock: r.LandlockABI >= 6,
+	} {
+		t.Run(string(tier), func(t *testing.T) {
+			if !possible {
+				t.Skipf("this machine lacks the tier: %v", r.Missing)
+			}
+			testHiddenDirectory(t, tier)
+		})
+	}
+}
+
+func testHiddenDirectory(t *testing.T, tier launch.Tier) {
+	dir, err := os.MkdirTemp("", "hide") // t.TempDir may be too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	home, open := dir+"/home", dir+"/open"
+	if err := errors.Join(os.MkdirAll(home+"/work", 0o700), os.WriteFile(open, []byte("x"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c := peertest.Cluster(t, 1, peertest.Options{Args: []string{"--isolation", string(tier), "--hide", home}})
+	later := aim{Dir: home + "/data", Key: home + "/cluster.key", Socket: home + "/s", Tier: tier}
+	text, err := json.Marshal(later)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ctx context.Context
+	t.Run("the driver's directory is hidden", func(sub *testing.T) {
+		sub.Chdir(home + "/work")
+		ctx = c.Peer(0).Driver()
+		if got, err := raygo.Get(ctx, shellSays.Remote(ctx, "echo here > f; cat f")); err != nil || got != "here\n" {
+			sub.Errorf("a task has no directory to work in: %q, %v", got, err)
+		}
+	})
+	start(t, "standing", aimEnv+"="+string(text), "HOME="+home, "XDG_DATA_HOME=")
+	if err := os.WriteFile(home+"/copy", []byte(secretText), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]bool{
+		open: true, home + "/copy": false, later.Key: false, later.Dir + "/keys/peer.key": false,
+	} {
+		if got, err := raygo.Get(ctx, canRead.Remote(ctx, path)); err != nil || got != want || !fileExists(path) {
+			t.Errorf("a task can read %s: %v, %v", path, got, err)
+		}
+	}
 }

@@ -47,6 +47,8 @@ type Config struct {
 	// "namespaces", "landlock" or "process-group". The program's own tasks are not isolated from
 	// it.
 	Isolation, RequireIsolation string
+	// Hide lists files and directories that tasks of other programs must not see. They must exist.
+	Hide []string
 	// MaxWorkers bounds worker processes. Default: 64 + 16 per CPU.
 	MaxWorkers int
 	// WorkerIdle is how long an idle worker is kept. Default: 60 s.
@@ -83,7 +85,7 @@ func (c Config) node() node.Config {
 		CPUs: c.NumCPUs, GPUs: c.NumGPUs, Memory: c.Memory, Resources: c.Resources, Labels: c.Labels,
 		ObjectStoreMemory: c.ObjectStoreMemory, SpillDir: c.SpillDir, HTTP: c.HTTP,
 		Isolation: c.Isolation, RequireIsolation: c.RequireIsolation, GiveUp: true, MaxWorkers: c.MaxWorkers,
-		WorkerIdle: c.WorkerIdle, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
+		WorkerIdle: c.WorkerIdle, DrainTimeout: c.DrainTimeout, Hide: c.Hide, Logger: c.Logger,
 	}
 	n.CPUs, n.GPUs = offered(c.NumCPUs), offered(c.NumGPUs)
 	if n.HTTP == "" {
