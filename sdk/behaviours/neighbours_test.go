@@ -81,9 +81,8 @@ func TestAJobCannotUncoverAKeyForTheNext(t *testing.T) {
 	}
 }
 
-// A task gets no key of the user's other peers and commands, whether it is older or newer than the
-// task's job.
-func TestATaskReachesNoKeyOfItsNeighbours(t *testing.T) {
+// inSharedTiers runs a test in each tier that isolates tasks but leaves them the peer's user.
+func inSharedTiers(t *testing.T, test func(*testing.T, launch.Tier)) {
 	r := launch.Probe(t.Context())
 	for tier, possible := range map[launch.Tier]bool{
 		launch.TierNamespaces: r.Namespaces, launch.TierLandlock: r.LandlockABI >= 6,
@@ -92,9 +91,15 @@ func TestATaskReachesNoKeyOfItsNeighbours(t *testing.T) {
 			if !possible {
 				t.Skipf("this machine lacks the tier: %v", r.Missing)
 			}
-			testNeighbours(t, tier)
+			test(t, tier)
 		})
 	}
+}
+
+// A task gets no key of the user's other peers and commands, whether it is older or newer than the
+// task's job.
+func TestATaskReachesNoKeyOfItsNeighbours(t *testing.T) {
+	inSharedTiers(t, testNeighbours)
 }
 
 func testNeighbours(t *testing.T, tier launch.Tier) {
@@ -151,17 +156,7 @@ func testNeighbours(t *testing.T, tier launch.Tier) {
 // A task gets nothing of a peer that keeps its files at paths of its own choice, even after that
 // peer has stopped. A directory that no longer holds a peer is open again.
 func TestATaskReachesNothingOfAPeerWithItsOwnPaths(t *testing.T) {
-	r := launch.Probe(t.Context())
-	for tier, possible := range map[launch.Tier]bool{
-		launch.TierNamespaces: r.Namespaces, launch.TierLandlock: r.LandlockABI >= 6,
-	} {
-		t.Run(string(tier), func(t *testing.T) {
-			if !possible {
-				t.Skipf("this machine lacks the tier: %v", r.Missing)
-			}
-			testOwnPaths(t, tier)
-		})
-	}
+	inSharedTiers(t, testOwnPaths)
 }
 
 func testOwnPaths(t *testing.T, tier launch.Tier) {
@@ -211,17 +206,7 @@ func testOwnPaths(t *testing.T, tier launch.Tier) {
 // A peer cannot know of a key that is copied by hand, or of a peer that starts later under another
 // HOME. With --hide a running job gets at neither.
 func TestATaskReachesNothingInAHiddenDirectory(t *testing.T) {
-	r := launch.Probe(t.Context())
-	for tier, possible := range map[launch.Tier]bool{
-		launch.TierNamespaces: r.Namespaces, launch.TierLandlock: r.LandlockABI >= 6,
-	} {
-		t.Run(string(tier), func(t *testing.T) {
-			if !possible {
-				t.Skipf("this machine lacks the tier: %v", r.Missing)
-			}
-			testHiddenDirectory(t, tier)
-		})
-	}
+	inSharedTiers(t, testHiddenDirectory)
 }
 
 func testHiddenDirectory(t *testing.T, tier launch.Tier) {
