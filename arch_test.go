@@ -209,7 +209,7 @@ var allowed = map[string]struct {
 	"internal/lockdir":    {other: []string{"golang.org/x/sys"}},
 	"internal/scrape":     {other: []string{"github.com/prometheus/client_golang"}},
 
-	"internal/nowait": {other: []string{"golang.org/x/sys"}},
+	"internal/nowait": {},
 	"internal/beat":   {},
 	"internal/door":   {other: []string{"golang.org/x/sys"}},
 

@@ -40,7 +40,7 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return p, ipc.NewBusyConn(p.Conn(), 0), nil
+		return p, ipc.NewConn(p.Conn(), 0), nil
 	}
 	ours, theirs := ipc.Pipe(0)
 	ctx, cancel := context.WithCancel(w.n.ctx)

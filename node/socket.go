@@ -117,7 +117,7 @@ func (s *socket) accept(ctx context.Context) error {
 
 // attach serves a process that connected to the socket, to its end.
 func (s *socket) attach(c *net.UnixConn) {
-	conn := ipc.NewBusyConn(c, 0)
+	conn := ipc.NewConn(c, 0)
 	if err := closedToWorkers(conn); err != nil {
 		s.n.log.Warn("refused a program", "err", err)
 		s.n.newProc(conn).hangUp(raygo.Fail(raygo.CodeRefused, "%v", err))

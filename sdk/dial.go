@@ -131,7 +131,7 @@ func dialSocket(ctx context.Context, path string) (*ipc.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ipc.NewBusyConn(c.(*net.UnixConn), connLimit), nil
+	return ipc.NewConn(c.(*net.UnixConn), connLimit), nil
 }
 
 // peerCommand is the program that serves as a private peer or a bridge.

@@ -155,5 +155,5 @@ func attachWorker(fd string, conf config) (*attachment, error) {
 	if !ok {
 		return nil, fmt.Errorf("descriptor %d of $%s is not a unix socket", n, WorkerEnv)
 	}
-	return attach(context.Background(), ipc.NewBusyConn(u, connLimit), ipc.RoleWorker, conf, nil)
+	return attach(context.Background(), ipc.NewConn(u, connLimit), ipc.RoleWorker, conf, nil)
 }

@@ -82,9 +82,6 @@ func (s *Socket) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// Control calls f with the socket's descriptor, unless it is closed.
-func (s *Socket) Control(f func(fd uintptr)) error { return s.raw.Control(f) }
-
 // Unread returns how many bytes wait in a pipe or socket, or 0 if fd is neither.
 func Unread(fd uintptr) int {
 	var n int32

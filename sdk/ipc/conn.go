@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -20,7 +21,7 @@ import (
 // at a time reads; any number write.
 type Conn struct {
 	c    wire
-	sock socket // c, nil for a pipe
+	sock *nowait.Socket // c, nil for a pipe
 
 	// The reader's own: no lock, because there is one reader at a time.
 	in        []byte // bytes read and not yet returned are in[start:end]
@@ -60,33 +61,11 @@ type wire interface {
 	ReadMsgUnix(b, oob []byte) (n, oobn, flags int, addr *net.UnixAddr, err error)
 }
 
-// socket is the cheap way to use a wire that is a socket.
-type socket interface {
-	Read(p []byte) (int, error)
-	WriteSome(p []byte) (int, error)
-	Control(f func(fd uintptr)) error
-}
-
 // NewConn takes ownership of c. Writers wait while more than limit bytes are unsent. With limit 0
 // they never wait, and the caller must watch Backlog.
 func NewConn(c *net.UnixConn, limit int) *Conn {
 	n := newConn(c, limit)
-	if s := nowait.Unix(c); s != nil {
-		n.sock = s
-	}
-	n.writer.Go(n.writeLoop)
-	return n
-}
-
-// NewBusyConn is NewConn for a connection that carries many calls. Its process is not woken when
-// the other end reads. It costs two more descriptors. c cannot be used afterwards, not even to close it.
-func NewBusyConn(c *net.UnixConn, limit int) *Conn {
-	l, err := nowait.TakeOver(c)
-	if err != nil {
-		return NewConn(c, limit)
-	}
-	n := newConn(l, limit)
-	n.sock = l
+	n.sock = nowait.Unix(c)
 	n.writer.Go(n.writeLoop)
 	return n
 }
@@ -349,11 +328,16 @@ func (n *Conn) HungUp() bool {
 	if p, ok := n.c.(*pipeEnd); ok {
 		return p.hungUp()
 	}
-	if n.sock == nil {
+	socket, ok := n.c.(syscall.Conn)
+	if !ok {
+		return false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
 		return true // it is closed here
 	}
 	gone := false
-	err := n.sock.Control(func(fd uintptr) {
+	err = raw.Control(func(fd uintptr) {
 		ps := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 		k, err := unix.Poll(ps, 0)
 		gone = err == nil && k > 0
@@ -383,14 +367,16 @@ func (n *Conn) Drain(ctx context.Context) error {
 
 // PeerCred is the process at the other end, as the kernel knows it.
 func (n *Conn) PeerCred() (pid, uid int, err error) {
-	if _, ok := n.c.(*pipeEnd); ok {
+	socket, ok := n.c.(*net.UnixConn)
+	if !ok {
 		return os.Getpid(), os.Getuid(), nil // a pipe: it is this process
 	}
-	if n.sock == nil {
-		return 0, 0, fmt.Errorf("read the credentials of the process at the socket: %w", ErrClosed)
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return 0, 0, fmt.Errorf("read the credentials of the process at the socket: %w", err)
 	}
 	var cred *unix.Ucred
-	cerr := n.sock.Control(func(fd uintptr) {
+	cerr := raw.Control(func(fd uintptr) {
 		cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 	})
 	if err = errors.Join(cerr, err); err != nil {

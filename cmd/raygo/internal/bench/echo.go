@@ -48,7 +48,7 @@ func serveEcho(socket string) error {
 		if err != nil {
 			os.Exit(0) // exiting closes all connections
 		}
-		conns.Go(func() { p.pass(ipc.NewBusyConn(c, 0)) })
+		conns.Go(func() { p.pass(ipc.NewConn(c, 0)) })
 	}
 }
 
@@ -105,7 +105,7 @@ func dialEcho(socket string, role byte, number uint32) (*ipc.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("attach to the echo: %w", err)
 	}
-	conn := ipc.NewBusyConn(c, echoLimit)
+	conn := ipc.NewConn(c, echoLimit)
 	err = conn.Send(func(b []byte) []byte {
 		b, at := ipc.Begin(b, ipc.TypeHello)
 		return ipc.End(binary.LittleEndian.AppendUint32(append(b, role), number), at)
