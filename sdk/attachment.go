@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ type attachment struct {
 	out     outbox
 	pump    pump
 	release releases
+	overdue overdue
 	worker  *worker // nil in a driver
 	conf    config
 
@@ -98,6 +100,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	s.out.init(conn)
 	s.pump.init()
 	s.release.init()
+	s.overdue.to = os.Stderr
 	sessions.Lock()
 	sessions.open = append(sessions.open, s)
 	sessions.Unlock()
@@ -150,6 +153,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 		s.fail(ErrSessionClosed)
 		_ = s.conn.Close()
 		s.pump.stop()
+		s.overdue.stop()
 		s.routines.Wait()
 		sessions.Lock()
 		sessions.open = slices.DeleteFunc(sessions.open, func(x *attachment) bool { return x == s })

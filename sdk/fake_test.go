@@ -43,9 +43,15 @@ func fakeSession(t testing.TB) (*attachment, *fakePeer) {
 		_ = f.Close()
 		ends[i] = ipc.NewConn(c.(*net.UnixConn), 0)
 	}
-	p := &fakePeer{conn: ends[1], frames: make(chan ipc.Type, 1000)}
+	return fakeSessionOver(t, ends[0], ends[1], config{})
+}
+
+// fakeSessionOver is fakeSession over the two ends of a connection.
+func fakeSessionOver(t testing.TB, driver, peer *ipc.Conn, conf config) (*attachment, *fakePeer) {
+	t.Helper()
+	p := &fakePeer{conn: peer, frames: make(chan ipc.Type, 1000)}
 	go p.serve()
-	s, err := attach(context.Background(), ends[0], ipc.RoleDriver, config{}, nil)
+	s, err := attach(context.Background(), driver, ipc.RoleDriver, conf, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"runtime"
 	"time"
@@ -19,7 +18,6 @@ import (
 const (
 	pollGrace  = time.Millisecond
 	fetchGrace = time.Second
-	fetchWarn  = time.Minute
 )
 
 // Get waits for the value of ref. If the function failed, the error is a *TaskError.
@@ -102,10 +100,8 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []words.ObjectID{e.id}))
 	}
 	if l > levelNothing || !e.pushed {
-		warn := time.AfterFunc(fetchWarn, func() {
-			fmt.Fprintf(os.Stderr, "raygo: get %s: no value after %s; it may be lost\n", e.id, fetchWarn)
-		})
-		defer warn.Stop()
+		s.overdue.begin(n.w, e.id)
+		defer s.overdue.end(n.w)
 	}
 	grace := pollGrace
 	if l > levelNothing {
