@@ -22,6 +22,7 @@ type told struct {
 	Job       ipc.JobRow
 	Tasks     []ipc.TaskRow
 	Explained map[string]ipc.TaskRow
+	Children  map[string]int // by the parent's ID
 	Summary   map[string]map[string]int
 	Functions []ipc.FunctionRow
 	Bars      map[string]int // of the timeline, by function
@@ -43,14 +44,14 @@ func tell(t *testing.T, p *peertest.Process, job string) (all told) {
 	if tasks.Total != len(tasks.Rows) {
 		t.Errorf("%d rows of %d tasks", len(tasks.Rows), tasks.Total)
 	}
-	all.Explained = map[string]ipc.TaskRow{}
+	all.Explained, all.Children = map[string]ipc.TaskRow{}, map[string]int{}
 	for _, r := range tasks.Rows {
 		var x ipc.Explanation
-		p.Ask(&ipc.Query{Op: ipc.QueryExplain, ID: r.TaskID}, &x)
+		p.Ask(&ipc.Query{Op: ipc.QueryExplain, ID: r.TaskID, Detail: true}, &x)
 		if !strings.Contains(strings.Join(x.Decisions, "\n"), r.State) {
 			t.Errorf("task %s is explained by %q", r.TaskID, x.Decisions)
 		}
-		all.Explained[r.TaskID] = x.Task
+		all.Explained[r.TaskID], all.Children[r.TaskID] = x.Task, x.Detail.ChildrenN
 	}
 	var sum ipc.Summary
 	p.Ask(&ipc.Query{Op: ipc.QuerySummary, ID: "tasks", Filters: of}, &sum)

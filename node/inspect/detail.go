@@ -15,11 +15,13 @@ const detailMost = 100
 // detail collects a task's children, arguments and results.
 func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
 	d := &ipc.TaskDetail{Attempts: attempts}
-	children, err := in.taskRows(a, &ipc.Query{Filters: []string{"parent_task_id=" + id.String()}, Limit: detailMost})
-	if err != nil {
-		return nil, err
+	if a.Wide || in.archived { // nobody else is asked; otherwise the peer that asks gathers them
+		children, err := in.taskRows(a, childrenOf(&attempts[0]))
+		if err != nil {
+			return nil, err
+		}
+		d.Children, d.ChildrenN = children.Rows, children.Total
 	}
-	d.Children, d.ChildrenN = children.Rows, children.Total
 	kept, _, _ := in.book.Replay(id)
 	in.state.Lock()
 	arguments := in.core.ArgumentsOf(id)
@@ -45,6 +47,12 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 		d.Replay = "raygo replay " + id.String()
 	}
 	return d, nil
+}
+
+// childrenOf asks for the first children of a task. It names the job, or no archive would answer.
+func childrenOf(task *ipc.TaskRow) *ipc.Query {
+	filters := []string{"job_id=" + task.JobID, "parent_task_id=" + task.TaskID}
+	return &ipc.Query{Op: ipc.QueryTasks, Filters: filters, Limit: detailMost}
 }
 
 // objectKnown returns an object's row. If the object was released, kept may still know its size.
@@ -99,11 +107,6 @@ func joinDetails(d, o *ipc.TaskDetail) *ipc.TaskDetail {
 	}
 	d.Attempts = mergeTasks(append(d.Attempts, o.Attempts...))
 	slices.SortStableFunc(d.Attempts, func(a, b ipc.TaskRow) int { return cmp.Compare(a.Attempt, b.Attempt) })
-	d.ChildrenN += o.ChildrenN
-	before := len(d.Children) + len(o.Children)
-	d.Children = mergeTasks(append(d.Children, o.Children...))
-	d.ChildrenN -= before - len(d.Children)
-	d.Children = d.Children[:min(len(d.Children), detailMost)]
 	d.Bids = append(d.Bids, o.Bids...)
 	d.Arguments = joinObjects(d.Arguments, o.Arguments)
 	d.Results = joinObjects(d.Results, o.Results)

@@ -173,6 +173,11 @@ func (g *gathering) answered() ipc.Asked {
 	return a
 }
 
+// responsive are the peers that answered in time. A second question need not wait for the others again.
+func (g *gathering) responsive() []string {
+	return slices.DeleteFunc(slices.Clone(g.peers), func(peer string) bool { return slices.Contains(g.silent, peer) })
+}
+
 // alone is the ipc.Asked of an answer that comes from this peer only.
 func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived} }
 
@@ -308,6 +313,15 @@ func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, er
 	})
 	if x == nil {
 		return nil, g.err
+	}
+	if g.q.Detail {
+		// A question of its own, because a peer may run a child and never hear of the parent.
+		all := &gathering{in: g.in, peers: g.responsive(), q: childrenOf(&x.Task), op: g.op}
+		children, err := all.tasks(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		x.Detail.Children, x.Detail.ChildrenN = children.Rows, children.Total
 	}
 	inWords(x, g.q.Detail)
 	return x, nil

@@ -1,10 +1,13 @@
 package behaviours
 
 import (
+	"context"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
+	core "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/peertest"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -66,4 +69,47 @@ func TestATaskInDetail(t *testing.T) {
 		t.Errorf("its %d children are %+v", d.ChildrenN, d.Children)
 	}
 	runtime.KeepAlive(made) // or its bytes go
+}
+
+var scatter = raygo.Func1(scatterFn)
+
+// scatterFn runs one child on each of the peers.
+func scatterFn(ctx context.Context, peers []string) (int, error) {
+	var children []raygo.Ref[int]
+	for _, id := range peers {
+		children = append(children, fib.Options(raygo.Strategy(raygo.NodeAffinity(id, false))).Remote(ctx, 1))
+	}
+	done, err := raygo.GetAll(ctx, children)
+	return len(done), err
+}
+
+// A task's children are shown wherever they ran, also on a peer that never heard of the task.
+func TestChildrenOnOtherPeersAreShown(t *testing.T) {
+	const each = 40 // on three peers, more than are listed
+	c := peertest.Cluster(t, 3)
+	ctx := c.Peer(0).Driver()
+	ids := []string{c.Peer(0).Ready.ID, c.Peer(1).Ready.ID, c.Peer(2).Ready.ID}
+	for home := range 2 { // the job's owner, and another
+		parent := scatter.Options(raygo.Strategy(raygo.NodeAffinity(ids[home], false))).
+			Remote(ctx, slices.Repeat(ids, each))
+		if _, err := raygo.Get(ctx, parent); err != nil {
+			t.Fatal(err)
+		}
+		result, err := core.ParseObjectID(parent.ID())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for asked := range ids {
+			var x ipc.Explanation
+			c.Peer(asked).Ask(&ipc.Query{Op: ipc.QueryExplain, ID: result.Task().String(), Detail: true}, &x)
+			ran := map[string]int{}
+			for _, child := range x.Detail.Children {
+				ran[child.PeerID]++
+			}
+			if d := x.Detail; d.ChildrenN != 3*each || len(d.Children) != 100 || len(ran) != 3 {
+				t.Errorf("of a task on peer %d, peer %d lists %d of %d children, by peer %v; want 100 of %d, on three",
+					home, asked, len(d.Children), d.ChildrenN, ran, 3*each)
+			}
+		}
+	}
 }
