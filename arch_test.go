@@ -220,6 +220,7 @@ var allowed = map[string]struct {
 	// A browser, for the page. It speaks Chromium's own protocol, and needs no driver beside it.
 	"internal/browsertest":   {other: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
 	"sdk/behaviours":         {},
+	"sdk/behaviours/faults":  {},
 	"sdk/behaviours/shuffle": {},
 
 	"internal/peertest/platforms": {},

@@ -390,6 +390,15 @@ func (p *Process) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Cont
 	return p.asker().DriverFor(t, opts...)
 }
 
+// Session is DriverFor with the session, for a test that needs the job's ID or closes it early.
+func (p *Process) Session(t testing.TB, opts ...raygo.InitOption) (context.Context, *raygo.Session) {
+	t.Helper()
+	return p.asker().session(t, opts...)
+}
+
+// On sends tasks to a peer while it is there, and elsewhere when it is gone.
+func On(peer string) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(peer, true)) }
+
 // Said reports whether text is in the first 64 KiB that the process has logged since its start.
 func (p *Process) Said(text string) bool {
 	p.stderr.mu.Lock()

@@ -93,6 +93,12 @@ func (p *Peer) Driver(opts ...raygo.InitOption) context.Context {
 // DriverFor is Driver for a subtest: the job ends with t.
 func (p *Peer) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Context {
 	t.Helper()
+	ctx, _ := p.session(t, opts...)
+	return ctx
+}
+
+func (p *Peer) session(t testing.TB, opts ...raygo.InitOption) (context.Context, *raygo.Session) {
+	t.Helper()
 	ctx, s, err := raygo.Init(context.Background(),
 		append([]raygo.InitOption{raygo.Address("unix://" + p.Ready.Socket)}, opts...)...)
 	if err != nil {
@@ -101,7 +107,7 @@ func (p *Peer) DriverFor(t testing.TB, opts ...raygo.InitOption) context.Context
 	t.Cleanup(func() { _ = s.Close() })
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	t.Cleanup(cancel)
-	return ctx
+	return ctx, s
 }
 
 // Run is Start and Driver in one.

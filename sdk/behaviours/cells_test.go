@@ -73,7 +73,7 @@ func TestTasksLiveInTheirCells(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{Args: []string{"--isolation", "user"}})
 	ctx := soon(c.Peer(0).Driver(), t, time.Minute)
 	for i, id := range c.IDs() {
-		failed, err := raygo.Get(ctx, live.Options(on(id)).Remote(ctx))
+		failed, err := raygo.Get(ctx, live.Options(peertest.On(id)).Remote(ctx))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,13 +102,14 @@ func TestPeersThatIsolateLessGetNoTasks(t *testing.T) {
 	}
 	ids := c.IDs()
 	there := c.Peer(1).Driver()
-	if at, err := raygo.Get(there, whereAfter.Options(on(ids[0])).Remote(there, 0)); err != nil || at != ids[0] {
+	at, err := raygo.Get(there, whereAfter.Options(peertest.On(ids[0])).Remote(there, 0))
+	if err != nil || at != ids[0] {
 		t.Errorf("the one that isolates less runs its own tasks at the other: %s, %v", at, err)
 	}
 	ctx := soon(c.Peer(0).Driver(), t, time.Minute)
 	var refs []raygo.Ref[string]
 	for range 8 {
-		refs = append(refs, whereAfter.Options(on(ids[1])).Remote(ctx, 50*time.Millisecond))
+		refs = append(refs, whereAfter.Options(peertest.On(ids[1])).Remote(ctx, 50*time.Millisecond))
 	}
 	for at := range where(ctx, t, refs) {
 		if at != ids[0] {

@@ -69,7 +69,7 @@ func TestPlacement(t *testing.T) {
 	// serves them all.
 	t.Run("Pack", func(t *testing.T) {
 		ctx, d := driver(t, 0), newDesk(t)
-		gate := visit.Options(on(ids[0])).Remote(ctx, d.path, "gate")
+		gate := visit.Options(peertest.On(ids[0])).Remote(ctx, d.path, "gate")
 		var refs []raygo.Ref[string]
 		for range 4 {
 			refs = append(refs, packedAfter.RemoteArgs(ctx, gate))

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
-	"os"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
@@ -15,11 +14,8 @@ var (
 	whereAfter = raygo.Func1(whereAfterFn)
 	seeded     = raygo.Func1(seededFn)
 	whereBlob  = raygo.Func1(whereBlobFn)
-	link       = raygo.Func1(linkFn)
 	farBlobs   = raygo.Gen2(farBlobsFn)
 	tree       *raygo.Task2[int, int, map[string]int]
-	logRun     = raygo.Func2(logRunFn)
-	addAll     = raygo.Func1(addAllFn)
 )
 
 func init() { tree = raygo.Func2(treeFn) }
@@ -44,15 +40,6 @@ func seededFn(_ context.Context, seed int) ([]byte, error) {
 
 func whereBlobFn(ctx context.Context, b []byte) (string, error) {
 	return raygo.Info(ctx).Peer + fmt.Sprint(" ", len(b)), nil
-}
-
-// linkFn is the next of a chain of large values.
-func linkFn(_ context.Context, b []byte) ([]byte, error) {
-	out := make([]byte, len(b))
-	for i := range b {
-		out[i] = b[i] + 1
-	}
-	return out, nil
 }
 
 // farBlobsFn yields n large values, a pause before each.
@@ -93,28 +80,4 @@ func treeFn(ctx context.Context, depth, width int) (map[string]int, error) {
 		raygo.Release(r)
 	}
 	return n, nil
-}
-
-// logRunFn notes in a file that it ran. Its first attempt takes a while.
-func logRunFn(ctx context.Context, path string, d time.Duration) (string, error) {
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
-	if err != nil {
-		return "", err
-	}
-	fmt.Fprintln(f, raygo.Info(ctx).Peer)
-	if err := f.Close(); err != nil {
-		return "", err
-	}
-	if raygo.Info(ctx).Attempt > 0 {
-		d = 0
-	}
-	return whereAfterFn(ctx, d)
-}
-
-func addAllFn(_ context.Context, xs []int) (int, error) {
-	sum := 1
-	for _, x := range xs {
-		sum += x
-	}
-	return sum, nil
 }

@@ -43,8 +43,8 @@ func wantRunning(ctx context.Context, t *testing.T, ref raygo.Ref[bool], gate st
 // behaviour 174
 func TestAContextCancelsADriversCallInADetachedJob(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1})
-	first, s := session(t, c.Peer(0), raygo.Detached())
-	later, _ := session(t, c.Peer(1), raygo.Attach(s.JobID()))
+	first, s := c.Peer(0).Session(t, raygo.Detached())
+	later, _ := c.Peer(1).Session(t, raygo.Attach(s.JobID()))
 	for _, ctx := range []context.Context{first, later} {
 		gate, why := filepath.Join(t.TempDir(), "gate"), errors.New("the client went away")
 		short, cancel := context.WithCancelCause(ctx)
@@ -63,7 +63,7 @@ func TestAContextCancelsADriversCallInADetachedJob(t *testing.T) {
 func TestADeadlineCountsAtTheEndOfADetachedDriver(t *testing.T) {
 	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
 	for range 10 {
-		ctx, s := session(t, p, raygo.Detached())
+		ctx, s := p.Session(t, raygo.Detached())
 		timed, stop := context.WithTimeout(ctx, 100*time.Millisecond)
 		ref := gated.Options(raygo.Resource("that nobody has", 1)).Remote(timed, "")
 		id, submitted := ref.ID(), timed.Err() == nil
@@ -73,7 +73,7 @@ func TestADeadlineCountsAtTheEndOfADetachedDriver(t *testing.T) {
 			t.Fatal(err)
 		}
 		if submitted {
-			ctx, _ = session(t, p, raygo.Attach(s.JobID()))
+			ctx, _ = p.Session(t, raygo.Attach(s.JobID()))
 			wantCancelled(ctx, t, raygo.RefOf[bool](ctx, id), context.DeadlineExceeded)
 		}
 	}
@@ -116,7 +116,7 @@ func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
 			}
 			_ = driver.Wait()
 			job, id, _ := strings.Cut(driver.line, " ")
-			ctx, _ := session(t, p, raygo.Attach(job))
+			ctx, _ := p.Session(t, raygo.Attach(job))
 			wantRunning(ctx, t, raygo.RefOf[bool](ctx, id), gate)
 		})
 	}
@@ -125,7 +125,7 @@ func TestTheEndOfADetachedDriverCancelsNothing(t *testing.T) {
 // A program submits a detached job and leaves, and its machine is switched off at once.
 func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 1})
-	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	last := gated.Options(raygo.Resource("that nobody has", 1))
 	for range 2000 {
 		last.Remote(ctx, "")
@@ -135,7 +135,7 @@ func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Peer(0).Kill()
-	ctx, _ = session(t, c.Peer(1), raygo.Attach(s.JobID()))
+	ctx, _ = c.Peer(1).Session(t, raygo.Attach(s.JobID()))
 	if outcome, err := raygo.Cancel(ctx, raygo.RefOf[bool](ctx, id)); err != nil || outcome == raygo.AlreadyDone {
 		t.Fatalf("the last call should still wait: %v, %v", outcome, err)
 	}
@@ -143,7 +143,7 @@ func TestWhatWasSubmittedBeforeCloseOutlivesThePeer(t *testing.T) {
 
 func TestCloseSaysWhenADetachedJobIsNotConfirmed(t *testing.T) {
 	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 1}).Peer(0)
-	ctx, s := session(t, p, raygo.Detached())
+	ctx, s := p.Session(t, raygo.Detached())
 	p.Pause()
 	defer p.Resume()
 	gated.Remote(ctx, "")

@@ -36,21 +36,21 @@ func objects(p *peertest.Process, job string) (ids []string) {
 // there until Release, wherever it was made; what they did not goes with them.
 func TestADetachedJobKeepsWhatWasNamed(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
-	first, s := session(t, c.Peer(0), raygo.Detached())
+	first, s := c.Peer(0).Session(t, raygo.Detached())
 	job := s.JobID()
 	var named []string
 	dropped := func(ctx context.Context, x int) string { // the ref is no one's when it returns
 		r := square.Remote(ctx, x)
-		await(ctx, t, r)
+		peertest.Await(ctx, t, r)
 		return r.ID()
 	}
 	named = append(named, dropped(first, 5))
 	func() {
 		r := square.Remote(first, 6)
-		await(first, t, r) // and nobody is told of its ID
+		peertest.Await(first, t, r) // and nobody is told of its ID
 	}()
 	for _, peer := range c.IDs() {
-		id, err := raygo.Get(first, putNamed.Options(on(peer)).Remote(first, 25))
+		id, err := raygo.Get(first, putNamed.Options(peertest.On(peer)).Remote(first, 25))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,21 +67,21 @@ func TestADetachedJobKeepsWhatWasNamed(t *testing.T) {
 	gone("the collector has run, and what was named is left", slices.Clone(named))
 
 	unnamed := square.Remote(first, 7)
-	await(first, t, unnamed)
+	peertest.Await(first, t, unnamed)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	gone("a program's end takes what it never named", slices.Clone(named))
 	runtime.KeepAlive(unnamed)
 
-	second, s2 := session(t, c.Peer(1), raygo.Attach(job))
+	second, s2 := c.Peer(1).Session(t, raygo.Attach(job))
 	named = append(named, dropped(second, 5))
 	if err := s2.Close(); err != nil {
 		t.Fatal(err)
 	}
 	gone("a program that went on with it named more", slices.Clone(named))
 
-	third, _ := session(t, c.Peer(0), raygo.Attach(job))
+	third, _ := c.Peer(0).Session(t, raygo.Attach(job))
 	for _, id := range named {
 		r := raygo.RefOf[int](third, id)
 		if v, err := raygo.Get(third, r); err != nil || v != 25 {
@@ -110,9 +110,9 @@ func TestTheEndOfADetachedJob(t *testing.T) {
 		if job == &unused {
 			opts = append(opts, raygo.ExpireAfter(300*time.Millisecond))
 		}
-		ctx, s := session(t, c.Peer(0), append(opts, raygo.Detached())...)
+		ctx, s := c.Peer(0).Session(t, append(opts, raygo.Detached())...)
 		ref := square.Remote(ctx, 5)
-		await(ctx, t, ref)
+		peertest.Await(ctx, t, ref)
 		if *job = s.JobID(); ref.ID() == "" {
 			t.Fatal("no ID")
 		}
@@ -127,7 +127,7 @@ func TestTheEndOfADetachedJob(t *testing.T) {
 	if r := state(kept); r.State != ipc.JobDetached {
 		t.Errorf("the other is %s", r.State)
 	}
-	ctx, s := session(t, c.Peer(1), raygo.Attach(kept))
+	ctx, s := c.Peer(1).Session(t, raygo.Attach(kept))
 	if err := s.EndJob(ctx); err != nil {
 		t.Error(err)
 	}

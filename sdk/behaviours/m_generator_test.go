@@ -164,18 +164,7 @@ func wantInts(t *testing.T, got []int, n int) {
 	}
 }
 
-// eventually polls a state of the outside world; it fails only as a guard
-// against hanging.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("it never came about: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
+var eventually = peertest.Eventually
 
 func fileExists(path string) bool { _, err := os.Stat(path); return err == nil }
 

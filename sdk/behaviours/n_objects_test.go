@@ -20,7 +20,7 @@ func firstHalfFn(_ context.Context, b []byte) ([]byte, error) { return slices.Cl
 // it; what is there says which function made it, when that is long done, too.
 func TestReleasedObjectsAreNotListed(t *testing.T) {
 	c := peertest.Cluster(t, 2)
-	ctx, s := session(t, c.Peer(0))
+	ctx, s := c.Peer(0).Session(t)
 	put, err := raygo.Put(ctx, 5)
 	if err != nil {
 		t.Fatal(err)
@@ -31,10 +31,10 @@ func TestReleasedObjectsAreNotListed(t *testing.T) {
 	for range 2 {
 		whole := bigBlob.Remote(ctx, 1<<20)
 		halves = append(halves, firstHalf.RemoteArgs(ctx, whole))
-		await(ctx, t, halves[len(halves)-1])
+		peertest.Await(ctx, t, halves[len(halves)-1])
 		raygo.Release(whole)
 	}
-	await(ctx, t, small)
+	peertest.Await(ctx, t, small)
 	for _, op := range []string{ipc.QueryObjects, ipc.QueryMemory} {
 		var got []string
 		eventually(t, op+" has what is needed and no more", func() bool {

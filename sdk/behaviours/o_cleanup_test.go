@@ -41,7 +41,7 @@ func tidyRole() {
 		for i, id := range append(strings.Fields(os.Getenv("BEHAVIOURS_PEERS")), "") {
 			strategy := raygo.Strategy(raygo.Default())
 			if id != "" {
-				strategy = on(id)
+				strategy = peertest.On(id)
 			}
 			path := filepath.Join(dir, string(rune('a'+i)))
 			refs = append(refs, tidy.Options(strategy).Remote(free, path))
@@ -121,7 +121,7 @@ func TestCleanupTimeSaysWhenTasksAreKilled(t *testing.T) {
 	p := peertest.Cluster(t, 1, peertest.Options{CPUs: 2}).Peer(0)
 	dir := t.TempDir()
 	endJob := func(name string, opts ...raygo.InitOption) string {
-		ctx, s := session(t, p, opts...)
+		ctx, s := p.Session(t, opts...)
 		path := filepath.Join(dir, name)
 		slowTidy.Remote(context.WithoutCancel(ctx), path)
 		eventually(t, name+": its task runs", func() bool { return fileExists(path) })
@@ -133,8 +133,8 @@ func TestCleanupTimeSaysWhenTasksAreKilled(t *testing.T) {
 	long := endJob("long", raygo.CleanupTime(ipc.MaxCleanup))
 	endJob("none", raygo.CleanupTime(0))
 	endJob("default")
-	ctx, _ := session(t, p)
-	await(ctx, t, square.Remote(ctx, 2))
+	ctx, _ := p.Session(t)
+	peertest.Await(ctx, t, square.Remote(ctx, 2))
 	if err := os.WriteFile(long+".go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

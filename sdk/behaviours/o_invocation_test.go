@@ -44,10 +44,10 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 	} {
 		t.Setenv(name, v)
 	}
-	ctx, s := session(t, c.Peer(0), raygo.Detached(), raygo.KeepPrivate("CLOUD_*"))
+	ctx, s := c.Peer(0).Session(t, raygo.Detached(), raygo.KeepPrivate("CLOUD_*"))
 	check := func(ctx context.Context, where int, home, agent string) {
 		t.Helper()
-		v, err := raygo.Get(ctx, invoked.Options(on(ids[where])).Remote(ctx))
+		v, err := raygo.Get(ctx, invoked.Options(peertest.On(ids[where])).Remote(ctx))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +89,7 @@ func TestTasksHaveWhatTheirDriverWasStartedWith(t *testing.T) {
 		})
 	})
 	c.Peer(0).Kill()
-	heir, _ := session(t, c.Peer(2), raygo.Attach(s.JobID()))
+	heir, _ := c.Peer(2).Session(t, raygo.Attach(s.JobID()))
 	check(soon(heir, t, time.Minute), 2, peers.get("HOME"), "")
 }
 

@@ -34,12 +34,12 @@ func works(ctx context.Context, t *testing.T) {
 func TestASessionOutlivesItsPeer(t *testing.T) {
 	c := peertest.Cluster(t, 1, peertest.Options{CPUs: 3})
 	p := c.Peer(0)
-	ctx, s := session(t, p)
+	ctx, s := p.Session(t)
 	own := raygo.WithSession(t.Context(), s) // as that of a request
 	for range 2 {
 		job := s.JobID()
 		known, blob, other := square.Remote(ctx, 5), bigBlob.Remote(ctx, 1<<20), bigBlob.Remote(ctx, 2<<20)
-		await(ctx, t, known)
+		peertest.Await(ctx, t, known)
 		view, err := raygo.Get(ctx, blob)
 		if err != nil {
 			t.Fatal(err)
@@ -129,7 +129,7 @@ func noRoutines(t *testing.T) {
 func TestASessionIsOver(t *testing.T) {
 	c := peertest.Cluster(t, 1)
 	p := c.Peer(0)
-	ctx, s := session(t, p)
+	ctx, s := p.Session(t)
 	var report ipc.CancelReport
 	p.Ask(&ipc.Query{Op: ipc.QueryCancel, ID: s.JobID()}, &report)
 	<-s.Done()
@@ -137,9 +137,9 @@ func TestASessionIsOver(t *testing.T) {
 		t.Errorf("after the end of its job: a call gives %v, the session says %v", err, s.Err())
 	}
 
-	ctx, s = session(t, p, raygo.Reconnect(100*time.Millisecond))
-	_, at := session(t, p, raygo.Reconnect(0))
-	_, closed := session(t, p)
+	ctx, s = p.Session(t, raygo.Reconnect(100*time.Millisecond))
+	_, at := p.Session(t, raygo.Reconnect(0))
+	_, closed := p.Session(t)
 	p.Kill()
 	<-s.Done()
 	<-at.Done()
@@ -155,13 +155,13 @@ func TestASessionIsOver(t *testing.T) {
 // with it.
 func TestADetachedSessionComesBackToItsJob(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 1})
-	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	job := s.JobID()
-	id := func() string { r := square.Remote(ctx, 9); await(ctx, t, r); return r.ID() }()
+	id := func() string { r := square.Remote(ctx, 9); peertest.Await(ctx, t, r); return r.ID() }()
 	for _, peer := range c.IDs() { // its program is there, too: whoever takes the job can run it
-		await(ctx, t, square.Options(on(peer)).Remote(ctx, 1))
+		peertest.Await(ctx, t, square.Options(peertest.On(peer)).Remote(ctx, 1))
 	}
-	followedOwner(t, c.Peer(0), job, 2)
+	c.Peer(0).FollowedOwner(job, 2)
 	c.Peer(0).Kill()
 	c.Peer(0).Start()
 	works(ctx, t)

@@ -1,4 +1,4 @@
-package behaviours
+package faults
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
 	raygo "github.com/raygo/raygo/sdk"
@@ -18,15 +17,15 @@ import (
 // them again.
 func TestTheLastCopyIsKept(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{Args: []string{"--object-store-memory", "16MiB"}})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
+	ctx := c.Peer(0).Driver()
 	ids := c.IDs()
 	var refs []raygo.Ref[[]byte]
 	for i := range 6 {
-		refs = append(refs, seeded.Options(on(ids[1+i/3]), raygo.MaxRetries(0)).Remote(ctx, i))
+		refs = append(refs, seeded.Options(peertest.On(ids[1+i/3]), raygo.MaxRetries(0)).Remote(ctx, i))
 	}
-	await(ctx, t, refs...)
+	peertest.Await(ctx, t, refs...)
 	for _, r := range refs[:3] { // these have copies at the driver's peer, which may go
-		at, err := raygo.Get(ctx, whereBlob.Options(on(ids[0])).RemoteArgs(ctx, r))
+		at, err := raygo.Get(ctx, whereBlob.Options(peertest.On(ids[0])).RemoteArgs(ctx, r))
 		if err != nil || at != ids[0]+" 1572864" {
 			t.Fatalf("%s, %v", at, err)
 		}
@@ -56,13 +55,13 @@ func TestValuesThatAreDamagedOnDisk(t *testing.T) {
 		}
 		return []string{"--object-store-memory", "4MiB", "--spill-dir", dir}
 	}})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
-	at := on(c.IDs()[1])
+	ctx := c.Peer(0).Driver()
+	at := peertest.On(c.IDs()[1])
 	var refs []raygo.Ref[[]byte]
 	for i := range 7 { // 10 MiB
 		refs = append(refs, seeded.Options(at).Remote(ctx, i))
 	}
-	await(ctx, t, refs...)
+	peertest.Await(ctx, t, refs...)
 	damaged := 0
 	if err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

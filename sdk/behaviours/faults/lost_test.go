@@ -1,11 +1,11 @@
-package behaviours
+package faults
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,21 +15,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// on are options that send tasks to a peer while it is there.
-func on(id string) raygo.Option { return raygo.Strategy(raygo.NodeAffinity(id, true)) }
-
-func await[T any](ctx context.Context, t *testing.T, refs ...raygo.Ref[T]) {
-	t.Helper()
-	if _, _, err := raygo.Wait(ctx, refs, len(refs), raygo.FetchLocal(false)); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // behaviours 116, 117, 119, 122, 118
 func TestLostObjectsAreMadeAgain(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
-	at := on(c.IDs()[1])
+	ctx := c.Peer(0).Driver()
+	at := peertest.On(c.IDs()[1])
 
 	lone := seeded.Options(at).Remote(ctx, 1)
 	chain := seeded.Options(at).Remote(ctx, 2)
@@ -39,7 +29,7 @@ func TestLostObjectsAreMadeAgain(t *testing.T) {
 	}
 	doomed := seeded.Options(at, raygo.MaxRetries(0)).Remote(ctx, 3)
 	copied := seeded.Options(at).Remote(ctx, 4)
-	await(ctx, t, lone, chain, doomed, copied)
+	peertest.Await(ctx, t, lone, chain, doomed, copied)
 	if _, err := raygo.Get(ctx, copied); err != nil { // there is a copy here now
 		t.Fatal(err)
 	}
@@ -61,7 +51,7 @@ func TestLostObjectsAreMadeAgain(t *testing.T) {
 	if _, err := raygo.Get(ctx, doomed); !errors.Is(err, raygo.ErrObjectLost) {
 		t.Fatalf("MaxRetries(0): %v", err)
 	}
-	if got, err := raygo.Get(ctx, copied); err != nil || len(got) != 3<<19 {
+	if got, err := raygo.Get(ctx, copied); err != nil || len(got) != seededSize {
 		t.Fatalf("%d bytes, %v", len(got), err)
 	}
 }
@@ -69,12 +59,12 @@ func TestLostObjectsAreMadeAgain(t *testing.T) {
 // behaviours 110, 86, 103
 func TestTasksOfADeadPeerRunElsewhere(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
+	ctx := c.Peer(0).Driver()
 	ids := c.IDs()
 	log := filepath.Join(t.TempDir(), "runs")
 	var refs []raygo.Ref[string]
 	for range 4 {
-		refs = append(refs, logRun.Options(on(ids[1])).Remote(ctx, log, 3*time.Second))
+		refs = append(refs, logRun.Options(peertest.On(ids[1])).Remote(ctx, log, 3*time.Second))
 	}
 	hard := logRun.Options(raygo.Strategy(raygo.NodeAffinity(ids[1], false))).Remote(ctx, log, 3*time.Second)
 	for n := 0; n < 2; n = strings.Count(read(t, log), ids[1]) {
@@ -82,10 +72,8 @@ func TestTasksOfADeadPeerRunElsewhere(t *testing.T) {
 	}
 	c.Peer(1).Kill()
 	died := time.Now()
-	for n := range where(ctx, t, refs) {
-		if n == ids[1] {
-			t.Fatal("a task ended on the peer that was killed")
-		}
+	if peers, err := raygo.GetAll(ctx, refs); err != nil || slices.Contains(peers, ids[1]) {
+		t.Fatalf("the tasks of %s, which was killed, ended on %v: %v", ids[1], peers, err)
 	}
 	if _, err := raygo.Get(ctx, hard); !errors.Is(err, raygo.ErrUnschedulable) && !errors.Is(err, raygo.ErrPeerDied) {
 		t.Fatalf("hard affinity to the dead: %v", err)
@@ -105,10 +93,10 @@ func read(t *testing.T, path string) string {
 // behaviours 108, 234, 236
 func TestAPausedPeerComesBack(t *testing.T) {
 	c := peertest.Cluster(t, 3, peertest.Options{CPUs: 2})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
+	ctx := c.Peer(0).Driver()
 	ids := c.IDs()
 	log := filepath.Join(t.TempDir(), "runs")
-	ref := logRun.Options(on(ids[1])).Remote(ctx, log, 3*time.Second)
+	ref := logRun.Options(peertest.On(ids[1])).Remote(ctx, log, 3*time.Second)
 	for !strings.Contains(read(t, log), ids[1]) {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -134,12 +122,12 @@ func TestSpilledObjectsOfADeadPeer(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2, Each: func(i int) []string {
 		return []string{"--object-store-memory", []string{"256MiB", "8MiB"}[i]}
 	}})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
+	ctx := c.Peer(0).Driver()
 	var refs []raygo.Ref[[]byte]
 	for i := range 12 { // 18 MiB
-		refs = append(refs, seeded.Options(on(c.IDs()[1])).Remote(ctx, i))
+		refs = append(refs, seeded.Options(peertest.On(c.IDs()[1])).Remote(ctx, i))
 	}
-	await(ctx, t, refs...)
+	peertest.Await(ctx, t, refs...)
 	var nodes ipc.Rows[ipc.NodeRow]
 	c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryNodes}, &nodes)
 	spilled := uint64(0)
@@ -163,10 +151,10 @@ func TestSpilledObjectsOfADeadPeer(t *testing.T) {
 // behaviour 203
 func TestALostItemIsYieldedAgain(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
-	s := farBlobs.Options(on(c.IDs()[1]), raygo.Backpressure(20, 1<<30)).Remote(ctx, 6, 0)
+	ctx := c.Peer(0).Driver()
+	s := farBlobs.Options(peertest.On(c.IDs()[1]), raygo.Backpressure(20, 1<<30)).Remote(ctx, 6)
 	refs := s.Take(6)
-	await(ctx, t, refs...)
+	peertest.Await(ctx, t, refs...)
 	c.Peer(1).Kill()
 	for i, r := range refs {
 		b, err := raygo.Get(ctx, r)
@@ -180,16 +168,13 @@ func TestALostItemIsYieldedAgain(t *testing.T) {
 // behaviours 231, 134
 func TestTheEndOfAJobLeavesNothingAnywhere(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
-	actx := soon(c.Peer(1).Driver(), t, 2*time.Minute)
-	ctx, session, err := raygo.Init(t.Context(), raygo.Address("unix://"+c.Peer(0).Ready.Socket))
-	if err != nil {
-		t.Fatal(err)
-	}
+	actx := c.Peer(1).Driver()
+	ctx, s := c.Peer(0).Session(t)
 	far := raygo.Strategy(raygo.NodeAffinity(c.IDs()[1], false))
 	blob := seeded.Options(far).Remote(ctx, 1)
-	await(soon(ctx, t, time.Minute), t, blob)
+	peertest.Await(ctx, t, blob)
 	_ = whereAfter.Options(far).Remote(ctx, time.Hour)
-	if err := session.Close(); err != nil {
+	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for {
@@ -211,13 +196,13 @@ func TestTheEndOfAJobLeavesNothingAnywhere(t *testing.T) {
 // have them made again there, beside the fetches, and whoever waits is answered.
 func TestMadeAgainWhereItIsBeingBrought(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
-	ctx := soon(c.Peer(0).Driver(), t, 2*time.Minute)
-	at := on(c.IDs()[1])
+	ctx := c.Peer(0).Driver()
+	at := peertest.On(c.IDs()[1])
 	refs := make([]raygo.Ref[[]byte], 24)
 	for i := range refs {
 		refs[i] = seeded.Options(at).Remote(ctx, i)
 	}
-	await(ctx, t, refs...)
+	peertest.Await(ctx, t, refs...)
 	c.Peer(1).Pause()
 	errs := make(chan error, len(refs))
 	for i, r := range refs {

@@ -1,4 +1,4 @@
-package behaviours
+package faults
 
 import (
 	"context"
@@ -22,12 +22,12 @@ func drawLotFn(context.Context, int) (int64, error) { return rand.Int64(), nil }
 func TestADetachedJobOutlivesAllItsPeers(t *testing.T) {
 	flags := []string{"--job-log", "sync"}
 	c := peertest.Cluster(t, 3, peertest.Options{Each: func(int) []string { return flags }})
-	ctx, s := session(t, c.Peer(0), raygo.Detached())
+	ctx, s := c.Peer(0).Session(t, raygo.Detached())
 	job := s.JobID()
-	followedOwner(t, c.Peer(0), job, 2)
-	await(ctx, t, square.Options(on(c.IDs()[1])).Remote(ctx, 1)) // so the program is on disk
+	c.Peer(0).FollowedOwner(job, 2)
+	peertest.Await(ctx, t, square.Options(peertest.On(c.IDs()[1])).Remote(ctx, 1)) // so the program is on disk
 	waiting := square.Options(raygo.Resource("later", 1)).Remote(ctx, 7).ID()
-	ref := drawLot.Options(on(c.IDs()[1])).Remote(ctx, 0)
+	ref := drawLot.Options(peertest.On(c.IDs()[1])).Remote(ctx, 0)
 	lot := ref.ID()
 	seen, err := raygo.Get(ctx, ref)
 	if err != nil {
@@ -41,7 +41,7 @@ func TestADetachedJobOutlivesAllItsPeers(t *testing.T) {
 	c.Meet()
 	goesOn := func() {
 		t.Helper()
-		ctx, _ := session(t, c.Peer(1), raygo.Attach(job))
+		ctx, _ := c.Peer(1).Session(t, raygo.Attach(job))
 		if v, err := raygo.Get(ctx, raygo.RefOf[int64](ctx, lot)); err != nil || v != seen {
 			t.Fatalf("the value that was seen as %d: %d, %v", seen, v, err)
 		}
@@ -49,12 +49,12 @@ func TestADetachedJobOutlivesAllItsPeers(t *testing.T) {
 			t.Fatalf("the call that waited: %d, %v", v, err)
 		}
 	}
-	followedOwner(t, c.Peer(1), job, 2)
+	c.Peer(1).FollowedOwner(job, 2)
 	goesOn()
 
 	killTogether(c.Peer(0), c.Peer(2))
 	var jobs []ipc.WaitingJob
-	eventually(t, "the job waits for a majority", func() bool {
+	peertest.Eventually(t, "the job waits for a majority", func() bool {
 		c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryRecover}, &jobs)
 		return len(jobs) == 1
 	})
@@ -75,10 +75,10 @@ func killTogether(peers ...*peertest.Process) {
 // behaviours 96, 144: the owner drains at once, when nobody else can have the program yet.
 func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1, Args: []string{"--drain-timeout", "5m"}})
-	_, s := session(t, c.Peer(0), raygo.Detached())
+	_, s := c.Peer(0).Session(t, raygo.Detached())
 	job := s.JobID()
 	c.Peer(0).Drain()
-	ctx, _ := session(t, c.Peer(1), raygo.Attach(job))
+	ctx, _ := c.Peer(1).Session(t, raygo.Attach(job))
 	if v, err := raygo.Get(ctx, square.Remote(ctx, 3)); err != nil || v != 9 {
 		t.Fatalf("%d, %v", v, err)
 	}
@@ -87,8 +87,8 @@ func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
 // behaviour 144: the job goes on in memory. The file must go, or a restart would find an old log.
 func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
 	c := peertest.Cluster(t, 1)
-	ctx, s := session(t, c.Peer(0), raygo.Detached())
-	await(ctx, t, square.Remote(ctx, 1))
+	ctx, s := c.Peer(0).Session(t, raygo.Detached())
+	peertest.Await(ctx, t, square.Remote(ctx, 1))
 	log, full := filepath.Join(c.Dir(), "0", "detached", s.JobID()+".log"), filepath.Join(c.Dir(), "full")
 	_, err := os.Stat(log)
 	if err := errors.Join(err, os.Symlink("/dev/full", full), os.Rename(full, log)); err != nil {
