@@ -6,27 +6,64 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// documents are what people read first.
-var documents = []string{
-	"README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs/manual.md", "docs/behaviours.md",
-	"docs/debugging.md",
+// documents lists the pages of the manual and those at the root.
+func documents(t *testing.T) []string {
+	t.Helper()
+	var all []string
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, found...)
+	}
+	return all
 }
 
-var link = regexp.MustCompile(`\]\(([^)#: ]+)\)`)
+var (
+	link     = regexp.MustCompile(`\]\(([^)#: ]*)(?:#([^) ]+))?\)`)
+	heading  = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInTag = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// anchors are the names by which links reach the headings of a page.
+func anchors(page []byte) []string {
+	var all []string
+	for _, m := range heading.FindAllSubmatch(page, -1) {
+		plain := notInTag.ReplaceAllString(strings.ToLower(string(m[1])), "")
+		all = append(all, strings.ReplaceAll(plain, " ", "-"))
+	}
+	return all
+}
+
+// code is what a page shows as it is typed; f[int](x) in it is no link.
+var code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
 
 func TestDocumentsLinkToWhatIsThere(t *testing.T) {
-	for _, doc := range documents {
+	for _, doc := range documents(t) {
 		text, err := os.ReadFile(doc)
 		if err != nil {
-			t.Error(err)
-			continue
+			t.Fatal(err)
 		}
-		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
-			if _, err := os.Stat(filepath.Join(filepath.Dir(doc), m[1])); err != nil {
+		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(string(text), ""), -1) {
+			target, anchor := doc, m[2]
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(doc), m[1])
+			}
+			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s links to %s, which is not there", doc, m[1])
+				continue
+			}
+			if anchor == "" {
+				continue
+			}
+			page, err := os.ReadFile(target)
+			if err != nil || !slices.Contains(anchors(page), anchor) {
+				t.Errorf("%s links to the heading #%s, which %s does not have", doc, anchor, target)
 			}
 		}
 	}
@@ -46,11 +83,13 @@ func TestDocumentsNameWhatTheSDKHas(t *testing.T) {
 			have[s.pkg.Name] = append(have[s.pkg.Name], declared(d)...)
 		}
 	}
-	for _, doc := range documents {
+	for _, doc := range documents(t) {
 		text, err := os.ReadFile(doc)
 		if err != nil {
-			t.Error(err)
-			continue
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), "```go") || strings.Contains(string(text), "```python") {
+			continue // in Python's pages, raygo.Name is a name of the Python package
 		}
 		for _, m := range quoted.FindAllStringSubmatch(string(text), -1) {
 			if !slices.Contains(have[m[1]], m[2]) {

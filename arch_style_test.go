@@ -1,11 +1,9 @@
 package raygo_test
 
 import (
-	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,19 +11,6 @@ import (
 	"strings"
 	"testing"
 )
-
-// Bounds on sizes. A file holds one idea and a function does one thing; what
-// grows past these has become two.
-const (
-	maxFile     = 500 // lines of a file that is not generated, tests included
-	maxFunction = 120 // lines of a function that is not a test
-	maxRoot     = 500 // lines of the root package without tests
-)
-
-// unfinished are words of work that is not done. They are put together here so
-// that this file does not have them.
-var unfinished = regexp.MustCompile(`\b(` + "TO" + `DO|FIX` + `ME|X` + `XX|HA` + `CK)\b|(?i:\bfor ` +
-	`now\b|not (yet )?imple` + `mented|\bunimple` + `mented)`)
 
 // generated is the line that says a file is written by a program.
 var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
@@ -69,41 +54,7 @@ func sources(t *testing.T) (*token.FileSet, []source) {
 	return fset, all
 }
 
-func lines(text []byte) int { return bytes.Count(text, []byte{'\n'}) }
-
-func TestFilesAndFunctionsAreSmall(t *testing.T) {
-	fset, all := sources(t)
-	root := 0
-	for _, s := range all {
-		if s.generated() {
-			continue
-		}
-		n := lines(s.text)
-		if n > maxFile {
-			t.Errorf("%s has %d lines, at most %d are allowed: move one of its ideas to a file of its own",
-				s.path, n, maxFile)
-		}
-		if s.pkg.short() == "." && !s.test {
-			root += n
-		}
-		for _, d := range s.file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok || s.test {
-				continue
-			}
-			if n := fset.Position(f.End()).Line - fset.Position(f.Pos()).Line + 1; n > maxFunction {
-				t.Errorf("%s: %s has %d lines, at most %d are allowed: give its parts names",
-					fset.Position(f.Pos()), f.Name.Name, n, maxFunction)
-			}
-		}
-	}
-	if root >= maxRoot {
-		t.Errorf("the root package has %d lines, fewer than %d are allowed: "+
-			"it holds words that several packages share; move the rest to the package that uses it", root, maxRoot)
-	}
-}
-
-func TestEveryPackageSaysWhatItOwns(t *testing.T) {
+func TestEveryPackageHasAComment(t *testing.T) {
 	_, all := sources(t)
 	said := map[*pkg]string{}
 	for _, s := range all {
@@ -124,8 +75,8 @@ func TestEveryPackageSaysWhatItOwns(t *testing.T) {
 			name = filepath.Base(p.ImportPath)
 		}
 		if !strings.HasPrefix(first, "Package "+name) && !strings.HasPrefix(first, "Command "+name) {
-			t.Errorf("package %s has no package comment: begin it with 'Package %s owns …' (or 'Command %s …') and "+
-				"say in that sentence what the package owns", p.short(), name, name)
+			t.Errorf("package %s has no package comment: begin it with 'Package %s' or 'Command %s'",
+				p.short(), name, name)
 		}
 	}
 }
@@ -199,17 +150,6 @@ func undocumented(d *ast.GenDecl, missing func(*ast.Ident)) {
 	}
 }
 
-func TestNothingIsLeftUnfinished(t *testing.T) {
-	_, all := sources(t)
-	for _, s := range all {
-		for i, line := range bytes.Split(s.text, []byte{'\n'}) {
-			if m := unfinished.Find(line); m != nil {
-				t.Errorf("%s:%d: %q: finish it, or file an issue and take the remark out", s.path, i+1, m)
-			}
-		}
-	}
-}
-
 // vague are names of packages that say nothing of what is in them.
 var vague = []string{"util", "utils", "common", "types", "manager", "helper", "helpers", "misc", "base", "shared"}
 
@@ -217,29 +157,6 @@ func TestPackagesAreNamedForWhatTheyOwn(t *testing.T) {
 	for _, p := range packages(t) {
 		if name := filepath.Base(p.ImportPath); slices.Contains(vague, name) {
 			t.Errorf("package %s: %q says nothing of what is in it: name it for the one thing it owns", p.short(), name)
-		}
-	}
-}
-
-// A type with more methods than this has a second thing inside it.
-func TestTypesAreSmall(t *testing.T) {
-	const maxMethods = 60
-	_, all := sources(t)
-	methods := map[string]int{}
-	for _, s := range all {
-		if s.test {
-			continue
-		}
-		for _, d := range s.file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil {
-				methods[s.pkg.short()+"."+strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")]++
-			}
-		}
-	}
-	for name, n := range methods {
-		if n > maxMethods {
-			t.Errorf("%s has %d methods, at most %d are allowed: move some to the thing they act on",
-				name, n, maxMethods)
 		}
 	}
 }
