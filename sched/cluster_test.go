@@ -139,7 +139,9 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 	for k, v := range cfg.Resources.Custom {
 		totals[k] = v
 	}
-	return &msg.PeerUp{Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform}
+	return &msg.PeerUp{
+		Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform, Features: msg.AllFeatures,
+	}
 }
 
 func (tw *cluster) site(id string) *site {

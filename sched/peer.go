@@ -22,7 +22,8 @@ const (
 type peer struct {
 	c        *Core
 	id       string
-	tag      uint32 // of its processes
+	tag      uint32       // of its processes
+	features msg.Features // that both peers have
 	draining bool
 	down     bool
 
@@ -52,6 +53,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
 	}
 	p.tag, p.draining = e.Tag, e.Draining
+	p.features = e.Features
 	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining)
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)

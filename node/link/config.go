@@ -66,6 +66,7 @@ type Hello struct {
 	Session     uint64    `cbor:"5,keyasint"` // names the link; drawn by the opener
 	Advert      []byte    `cbor:"6,keyasint,omitempty"`
 	Addrs       []string  `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
+	Features    uint64    `cbor:"8,keyasint,omitempty"` // additions to the wire version, a bit each
 
 	Version uint16 `cbor:"-"` // the newest version both speak: set in what Up is given
 }

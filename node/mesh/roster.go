@@ -49,8 +49,9 @@ type roster struct {
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
 type linkedPeer struct {
-	heard bool           // something came from it since the last look
-	doors []ma.Multiaddr // addresses at which it accepted connections
+	heard    bool           // something came from it since the last look
+	doors    []ma.Multiaddr // addresses at which it accepted connections
+	features msg.Features   // that both sides have
 }
 
 // otherPeer is a peer of the cluster.
@@ -202,11 +203,11 @@ func (w *roster) news(a *gossip.Advert) {
 		o.leaves, o.died = false, time.Time{}
 	}
 	o.advert, o.learnt = a, now
-	linked := w.linked[a.Peer] != nil
+	l := w.linked[a.Peer]
 	w.mu.Unlock()
 	w.m.known.saw(a.Peer, a.Addrs, now)
-	if linked {
-		w.m.cfg.Handler.PeerChanged(upOf(a))
+	if l != nil {
+		w.m.cfg.Handler.PeerChanged(upOf(a, l.features))
 	}
 }
 
@@ -276,7 +277,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)
-	l := &linkedPeer{doors: sure}
+	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & msg.AllFeatures}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
@@ -296,14 +297,14 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if !w.m.reads { // a reader takes no part in gossip
 		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})
 	}
-	return upOf(offer), nil
+	return upOf(offer, l.features), nil
 }
 
 // upOf is what the scheduler is told of a peer.
-func upOf(a *gossip.Advert) *msg.PeerUp {
+func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
 	up := &msg.PeerUp{
 		Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier,
-		Draining: a.Draining,
+		Draining: a.Draining, Features: features,
 	}
 	up.Platform = python.Platform(a.Platform, a.Pythons)
 	if id, err := peer.Decode(a.Peer); err == nil {

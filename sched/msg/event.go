@@ -259,6 +259,7 @@ type PeerUp struct {
 	Platform    string
 	Tier        string
 	Draining    bool
+	Features    Features // that both peers have
 }
 
 // PeerDown says that a peer is dead, has left, or lost its link: all that was in

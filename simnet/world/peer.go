@@ -136,7 +136,8 @@ func (p *Peer) advert() *msg.PeerUp {
 		totals[name] = q
 	}
 	return &msg.PeerUp{
-		Peer: p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
+		Features: msg.AllFeatures,
+		Peer:     p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
 		Incarnation: uint64(p.inc),
 	}
 }

@@ -1,0 +1,54 @@
+package msg
+
+import (
+	"fmt"
+	"math/bits"
+	"strings"
+)
+
+// Features is a set of additions to the protocol between peers. Each side of a link names the ones
+// that it has, and a peer uses a feature only towards peers that have it too. That lets neighbouring
+// releases work in one cluster. The first release has none.
+//
+// A new field or kind of message needs no feature if a peer may safely skip it. It needs one if the
+// sender relies on its effect, or waits for an answer.
+type Features uint64
+
+// The features. A bit keeps its meaning for good: only append, here and in featureNames.
+const (
+	// FeatureKeep says that the peer writes objects of detached jobs to disk when their owner asks.
+	FeatureKeep Features = 1 << iota
+)
+
+// featureNames has the name of each feature, in the order of their bits.
+var featureNames = [...]string{
+	"keep",
+}
+
+// AllFeatures is what this build has.
+const AllFeatures Features = 1<<len(featureNames) - 1
+
+// Has reports whether every feature of want is in the set.
+func (f Features) Has(want Features) bool { return f&want == want }
+
+// Names lists the features in the set. One of a later release is given by the number of its bit.
+func (f Features) Names() []string {
+	names := make([]string, 0, bits.OnesCount64(uint64(f)))
+	for ; f != 0; f &= f - 1 {
+		bit := bits.TrailingZeros64(uint64(f))
+		if bit < len(featureNames) {
+			names = append(names, featureNames[bit])
+		} else {
+			names = append(names, fmt.Sprintf("feature-%d", bit))
+		}
+	}
+	return names
+}
+
+// String lists the names, or says "none".
+func (f Features) String() string {
+	if f == 0 {
+		return "none"
+	}
+	return strings.Join(f.Names(), " ")
+}
