@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -42,6 +43,7 @@ var drivers = map[string]func(context.Context) error{
 // start runs this binary as a driver.
 func start(t *testing.T, what string) (*exec.Cmd, *bufio.Reader, *strings.Builder) {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), driverEnv+"="+what)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -9,6 +9,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -75,7 +76,7 @@ func TestTheCheckerFindsWhatWasTakenBack(t *testing.T) {
 // behaviour 144: whatever befalls the owners, every Get is answered and no answer is taken back.
 func TestFailoverWorlds(t *testing.T) {
 	n := max(1, *count/8)
-	if testing.Short() {
+	if testmode.Reduced() {
 		n = min(n, 3)
 	}
 	for seed := *first; seed < *first+uint64(n); seed++ {

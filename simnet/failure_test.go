@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -261,7 +262,7 @@ func TestALostChainIsMadeAgainInOrder(t *testing.T) {
 func TestGraphWhilePeersDie(t *testing.T) {
 	g := program(class(retries(-1)), class(strategy(raygo.StrategySpread), retries(-1)))
 	n := 10_000
-	if testing.Short() {
+	if testmode.Reduced() {
 		n = 1000
 	}
 	for i := range n {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -95,7 +96,7 @@ var keptFile = filepath.Join("testdata", "seeds")
 func TestWorlds(t *testing.T) {
 	seeds := kept(t)
 	n := *count
-	if testing.Short() {
+	if testmode.Reduced() {
 		n = min(n, 30)
 	}
 	for i := range n {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 )
 
@@ -50,6 +51,7 @@ func home(t *testing.T) string {
 // start runs raygo-peer without waiting for it.
 func start(t *testing.T, args ...string) *peer {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	p := &peer{
 		Cmd: exec.Command("raygo-peer",
 			append([]string{"--num-cpus", "1", "--http", "off", "--object-store-memory", "64MiB"}, args...)...),

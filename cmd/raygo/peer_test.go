@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/demo"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
@@ -16,6 +17,7 @@ import (
 // its own, short enough for a socket's path.
 func home(t *testing.T) string {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	dir, err := os.MkdirTemp("", "rg")
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -42,8 +43,8 @@ func sumBoth(_ context.Context, a []byte, n int) (int, error) {
 // behaviours 95, 127, 235: every task of a large graph gives the right value while
 // peers die, stand still and come back, and those that came back know each other.
 func TestGraphWhilePeersDie(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short leaves out what takes half a minute")
+	if testmode.Reduced() {
+		t.Skip("it takes half a minute")
 	}
 	const width, depth = 250, 38
 	c := peertest.Cluster(t, 4)

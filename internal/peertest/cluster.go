@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -68,6 +69,7 @@ type Process struct {
 // end with the test.
 func Cluster(t testing.TB, n int, opts ...Options) *Processes {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	dir, err := os.MkdirTemp("", "rc") // short: it is part of sockets' paths
 	if err != nil {
 		t.Fatal(err)
@@ -428,6 +430,7 @@ func (w *prefixed) Write(b []byte) (int, error) {
 // Build cross-compiles pkg and returns the executable's path. how is "build" or "test -c".
 func Build(t testing.TB, platform, how, pkg string) string {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	goos, arch, _ := strings.Cut(platform, "/")
 	path := filepath.Join(t.TempDir(), filepath.Base(pkg)+"-"+arch)
 	cmd := exec.Command("go", append(strings.Fields(how), "-o", path, pkg)...)
@@ -443,6 +446,7 @@ var built = sync.OnceValues(build)
 
 func command(t testing.TB) string {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	path, err := built()
 	if err != nil {
 		t.Fatal(err)

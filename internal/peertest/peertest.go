@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -29,6 +30,7 @@ type Peer struct {
 // use are off, unless cfg sets them.
 func Start(t testing.TB, cfg node.Config) *Peer {
 	t.Helper()
+	testmode.NeedsPeer(t)
 	switch {
 	case cfg.CPUs == 0:
 		cfg.CPUs = 2

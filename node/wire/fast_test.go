@@ -13,6 +13,7 @@ import (
 	"unsafe"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -276,7 +277,7 @@ func plain(t testing.TB) map[Kind][][]byte {
 // to it.
 func TestFastReadsSpoiltBytes(t *testing.T) {
 	read, step := 0, 1
-	if testing.Short() {
+	if testmode.Reduced() {
 		step = 7
 	}
 	for k, bodies := range plain(t) {

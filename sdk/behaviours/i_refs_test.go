@@ -12,6 +12,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -327,7 +328,7 @@ func withBadFn(_ context.Context, b []byte, n int) (int, error) { return len(b) 
 // behaviour 148
 func TestManyDroppedRefs(t *testing.T) {
 	n := 1_000_000
-	if testing.Short() {
+	if testmode.Reduced() {
 		n = 100_000
 	}
 	p := peertest.Start(t, node.Config{MaxEvents: 1000}) // what is kept of finished tasks is bounded as well

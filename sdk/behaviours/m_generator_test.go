@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -362,7 +363,7 @@ func TestBackpressure(t *testing.T) {
 // neither the peer and the driver (both are this process) nor the worker grow.
 func TestStreamLargerThanTheStore(t *testing.T) {
 	n := 10_000
-	if testing.Short() {
+	if testmode.Reduced() {
 		n = 500
 	}
 	p := peertest.Start(t, node.Config{ObjectStoreMemory: 64 << 20, SpillDir: "off"})

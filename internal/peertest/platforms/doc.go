@@ -1,3 +1,3 @@
-// Package platforms owns the test of a cluster of two platforms. On a fresh machine it compiles the
-// whole peer once more, for 32 bits. That takes minutes, and go test gives each package only ten.
+// Package platforms tests a cluster of two platforms. On a fresh machine it compiles the whole peer
+// once more, for 32 bits. That takes minutes, so the test runs only with -platforms.
 package platforms

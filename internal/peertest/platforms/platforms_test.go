@@ -3,6 +3,7 @@ package platforms
 import (
 	"bytes"
 	"context"
+	"flag"
 	"iter"
 	"math"
 	"os"
@@ -17,6 +18,8 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
+
+var enabled = flag.Bool("platforms", false, "build for linux/386 and run a cluster of two platforms")
 
 func TestMain(m *testing.M) {
 	if os.Getenv("RAYGO_WORKER_FD") != "" {
@@ -83,6 +86,9 @@ func intsTravel(ctx context.Context, t *testing.T, peer string) {
 // each, tasks run on both peers, each from its own; with one, the other peer
 // takes none, and the task that wants it says what command adds the build.
 func TestPeersOfTwoPlatforms(t *testing.T) {
+	if !*enabled {
+		t.Skip("it compiles the peer for a second platform: pass -platforms, or run .ci/run platforms")
+	}
 	const other = "linux/386"
 	own := runtime.GOOS + "/" + runtime.GOARCH
 	if own != "linux/amd64" {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -54,8 +55,8 @@ func mergeFn(_ context.Context, reducer int, parts [][]byte) (int, error) {
 func TestShuffleOfTenTimesTheStores(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		t.Run(fmt.Sprint(n, " peers"), func(t *testing.T) {
-			if n > 2 && testing.Short() {
-				t.Skip("-short leaves out what takes half a minute")
+			if n > 2 && testmode.Reduced() {
+				t.Skip("it takes half a minute")
 			}
 			const store, part = 16 << 20, 128 << 10
 			reducers := 24 * n // each takes 6.7 MiB

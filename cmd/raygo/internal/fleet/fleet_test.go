@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/raygo/raygo/internal/testmode"
 )
 
 func TestMain(m *testing.M) {
@@ -28,6 +30,7 @@ func TestShares(t *testing.T) {
 }
 
 func TestAFleetMeetsAndLeavesNothing(t *testing.T) {
+	testmode.NeedsPeer(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	f, err := Start(t.Context(), Options{Peers: 2, CPUs: 1})
 	if err != nil {
@@ -60,6 +63,7 @@ func TestAFleetMeetsAndLeavesNothing(t *testing.T) {
 }
 
 func TestAStartThatIsCalledOffLeavesNothing(t *testing.T) {
+	testmode.NeedsPeer(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()

@@ -5,6 +5,7 @@ package started
 import (
 	"bytes"
 	"context"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,8 @@ import (
 	"testing"
 	"time"
 )
+
+var enabled = flag.Bool("examples", false, "build and run the example")
 
 // patience is far more than any example takes; past it the test says what the
 // example printed so far.
@@ -22,6 +25,9 @@ const patience = 2 * time.Minute
 // if it leaves a file or a process behind.
 func Output(t *testing.T, args ...string) string {
 	t.Helper()
+	if !*enabled {
+		t.Skip("it links a whole peer: pass -examples, or run .ci/run examples")
+	}
 	// Not t.TempDir: with the test's name in it, a socket's path grows too long.
 	dir, err := os.MkdirTemp("", "rg")
 	if err != nil {
