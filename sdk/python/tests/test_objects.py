@@ -13,7 +13,7 @@ import pytest
 from waiting import eventually
 
 import raygo
-from raygo import _cbor
+from raygo._protocol import _cbor
 
 MIB = 1 << 20
 same = raygo.remote(lambda value: value)
@@ -34,7 +34,10 @@ def in_shared_memory(address):
 
 def store_is_empty():
     free = raygo.available_resources().get("object_store_memory")
-    return free == raygo.cluster_resources()["object_store_memory"] and not raygo._session.current().query("objects")[1]
+    return (
+        free == raygo.cluster_resources()["object_store_memory"]
+        and not raygo._objects._session.current().query("objects")[1]
+    )
 
 
 def test_values_keep_their_type(session):

@@ -4,7 +4,7 @@ import io
 import time
 
 import raygo
-from raygo import _repeats
+from raygo._objects import _repeats
 from raygo.experimental.tqdm_ray import tqdm
 
 

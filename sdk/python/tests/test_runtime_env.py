@@ -11,7 +11,7 @@ import pytest
 from peers import run, wheel, write
 
 import raygo
-from raygo._bundle import Bundle
+from raygo._env._bundle import Bundle
 from raygo.exceptions import RuntimeEnvSetupError
 
 pytestmark = pytest.mark.usefixtures("no_session")

@@ -26,7 +26,7 @@ def is_gone(pid):
 
 def attempt():
     """In a task: how many attempts came before this one."""
-    return raygo._session.current().task.attempt
+    return raygo._objects._session.current().task.attempt
 
 
 @raygo.remote(num_cpus=0)

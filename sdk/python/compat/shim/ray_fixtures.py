@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 import raygo
-from raygo import _runtime_env
+from raygo._env import _runtime_env
 from raygo.cluster_utils import Cluster
 
 SMALL = {"num_cpus": 1, "object_store_memory": 150 << 20}

@@ -12,7 +12,7 @@ import runpy
 import sys
 from types import TracebackType
 
-from . import _alias
+from raygo._env import _alias
 
 _earlier_hook = sys.excepthook
 

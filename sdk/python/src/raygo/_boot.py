@@ -37,7 +37,8 @@ def main() -> None:
             return PathFinder.find_spec(name, [start["sdk"]]) if name in ("raygo", "cloudpickle") else None
 
     sys.meta_path.insert(0, DriversSDK())
-    from raygo import _runtime_env, _worker
+    from raygo._env import _runtime_env
+    from raygo._worker import _worker
 
     _runtime_env.inherited = start["env"]
     _worker.main()

@@ -12,7 +12,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import raygo
-from raygo import _peer, _session
+from raygo._driver import _peer
+from raygo._objects import _session
 
 cluster_not_supported = False  # test suites written for Ray ask this
 

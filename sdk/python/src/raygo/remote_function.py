@@ -7,11 +7,14 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar, overload
 
-from . import _call, _objects, _options, _runtime_env, _session, _values, _wire
-from ._generators import ObjectRefGenerator
-from ._refs import ObjectRef, check_out_of_band
-from ._session import Session
-from .actor import ActorClass
+from raygo._calls import _call, _options
+from raygo._env import _runtime_env
+from raygo._objects import _session, _store, _values
+from raygo._objects._generators import ObjectRefGenerator
+from raygo._objects._refs import ObjectRef, check_out_of_band
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+from raygo.actor import ActorClass
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -70,7 +73,7 @@ class _Source:
             check_out_of_band(refs[0])
         code = _Code(session.epoch, hashlib.sha256(data).hexdigest(), data, None)
         if refs or len(data) > _MAX_CLASS_CODE:
-            code = code._replace(data=b"", ref=_objects.put(session, (_values.PICKLE, [data], len(data), refs)))
+            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs)))
         self._codes[retry_on, dynamic] = code
         return code
 
@@ -103,7 +106,7 @@ class RemoteFunction(Generic[Handle]):
         handle: Handle
         if epoch is not session.epoch:
             if session.local_mode:
-                from . import _local
+                from raygo._calls import _local
 
                 handle = _local.call(session, self._function, self._returns, args, kwargs)
                 return handle

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from . import _cluster, _runtime_env, _session, _wire
+from raygo._calls import _cluster
+from raygo._env import _runtime_env
+from raygo._objects import _session
+from raygo._protocol import _wire
 
 
 class RuntimeContext:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raygo import _runtime_env
+from raygo._env import _runtime_env
 
 __all__ = ["RuntimeEnv", "RuntimeEnvConfig"]
 

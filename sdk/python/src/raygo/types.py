@@ -1,5 +1,5 @@
 """Types for annotations."""
 
-from ._refs import ObjectRef
+from raygo._objects._refs import ObjectRef
 
 __all__ = ["ObjectRef"]

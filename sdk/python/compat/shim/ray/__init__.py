@@ -10,7 +10,7 @@ import inspect
 import os
 import sys
 
-from raygo._alias import RAY_VERSION
+from raygo._env._alias import RAY_VERSION
 
 __version__ = RAY_VERSION
 _HELPERS = ("ray._private", "ray._common", "ray._raylet", "ray._private.worker", "ray._private.ray_constants")

@@ -9,20 +9,16 @@ from __future__ import annotations
 import json
 import os
 import sys
-import threading
 import time
 from collections.abc import Iterable, Iterator, Sized
-from typing import Any, Generic, TypeVar
+from typing import Generic, TypeVar
 
-from raygo import _session
-from raygo._logs import BAR
+from raygo._objects import _session
+from raygo._objects._bars import BAR, draw, safe_print
+
+__all__ = ["safe_print", "tqdm"]
 
 T = TypeVar("T")
-
-# Bars on the screen at most. A killed task never closes its bar, so the stalest one makes room.
-_MAX_BARS = 64
-_lock = threading.Lock()  # guards _bars
-_bars: dict[str, Any] = {}
 
 
 class tqdm(Generic[T]):
@@ -87,36 +83,3 @@ class tqdm(Generic[T]):
 
     def __exit__(self, *_: object) -> None:
         self.close()
-
-
-def draw(report: str) -> bool:
-    """Shows a bar's report. Returns False if tqdm is not installed or the text is no report."""
-    try:
-        from tqdm.auto import tqdm as Bar
-
-        state = json.loads(report)
-        with _lock:
-            bar = _bars.pop(state["id"], None)
-            if bar is None:
-                bar = Bar(desc=state["desc"], total=state["total"], unit=state["unit"], position=state["position"])
-            bar.desc, bar.total = state["desc"] or "", state["total"]
-            bar.update(state["n"] - bar.n)
-            if state["closed"]:
-                bar.close()
-            else:
-                _bars[state["id"]] = bar
-            if len(_bars) > _MAX_BARS:
-                _bars.pop(next(iter(_bars))).close()
-    except (ImportError, ValueError, KeyError, TypeError):
-        return False
-    return True
-
-
-def safe_print(*args: Any, **kwargs: Any) -> None:
-    """print that does not tear the bars."""
-    if not _bars:
-        return print(*args, **kwargs)
-    from tqdm.auto import tqdm as Bar
-
-    with Bar.external_write_mode():
-        print(*args, **kwargs)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, TextIO
 
-from raygo._values import pickled
+from raygo._objects._values import pickled
 
 
 @dataclass(frozen=True, eq=False)

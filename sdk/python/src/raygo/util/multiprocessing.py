@@ -7,7 +7,7 @@ from multiprocessing import JoinableQueue, TimeoutError
 from typing import Any
 
 import raygo
-from raygo import _pool
+from raygo._pools import _pool
 
 __all__ = ["JoinableQueue", "Pool", "PoolTaskError", "TimeoutError"]
 

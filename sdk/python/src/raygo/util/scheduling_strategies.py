@@ -5,7 +5,7 @@
 1
 """
 
-from .._strategies import (
+from raygo._calls._strategies import (
     DoesNotExist,
     Exists,
     In,

@@ -15,7 +15,7 @@ import cloudpickle
 from joblib.parallel import AutoBatchingMixin, ParallelBackendBase
 
 import raygo
-from raygo._executor import Executor, blocked, cluster_cpus
+from raygo._pools._executor import Executor, blocked, cluster_cpus
 
 # Arrays from this size on are shared and read-only, as with joblib's own processes. Smaller
 # ones and all results are copies, since code written for joblib may write to them.

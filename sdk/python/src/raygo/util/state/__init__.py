@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
 import raygo
-from raygo._session import current
+from raygo._objects._session import current
 from raygo.util.state.common import (
     _STATES,
     JobState,

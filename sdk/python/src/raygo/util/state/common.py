@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from raygo import _cluster, _failures, exceptions
+from raygo import exceptions
+from raygo._calls import _cluster
+from raygo._protocol import _failures
 
 _STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
 _ERRORS = {

@@ -1,0 +1,247 @@
+"""get, put, wait and cancel."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from sys import getrefcount
+from typing import Any, TypeVar, overload
+
+from raygo._objects import _session, _store, _values
+from raygo._objects._generators import ObjectRefGenerator
+from raygo._objects._refs import ObjectRef, stale
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+from raygo.exceptions import NodeDiedError
+
+T = TypeVar("T")
+Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
+
+
+def put(value: T) -> ObjectRef[T]:
+    """Store a value once, so that any number of tasks can read it.
+
+    Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
+    OutOfDiskError if there is no room for it.
+
+    >>> raygo.get(raygo.put({"a": 1}))
+    {'a': 1}
+    """
+    if isinstance(value, ObjectRef):
+        raise TypeError("put() of an ObjectRef is not allowed: pass the ref as it is, or put a list that holds it")
+    return _store.put(_session.current(), _values.encode(value))
+
+
+@overload
+def get(object_refs: ObjectRef[T], *, timeout: float | None = None) -> T: ...
+@overload
+def get(object_refs: Sequence[ObjectRef[T]], *, timeout: float | None = None) -> list[T]: ...
+@overload
+def get(object_refs: ObjectRefGenerator[T], *, timeout: float | None = None) -> ObjectRefGenerator[T]: ...
+def get(object_refs: Any, *, timeout: float | None = None) -> Any:
+    """Wait for the value of a ref, or for the values of a list of refs.
+
+    Arrays in a value are read-only, and large ones are not copied: they point into the object
+    store. A task that waits here lends its CPU to other tasks.
+
+    Raises the error of a task that failed, without waiting for the others, or GetTimeoutError
+    after `timeout` seconds.
+
+    >>> raygo.get([raygo.put(1), raygo.put(2)], timeout=10)
+    [1, 2]
+    """
+    if timeout is not None:
+        _check_timeout(timeout)
+    single = isinstance(object_refs, ObjectRef)
+    refs = [object_refs] if single else object_refs
+    if not isinstance(refs, (list, tuple)):
+        if isinstance(refs, ObjectRefGenerator):
+            return refs
+        raise ValueError(f"get() takes an ObjectRef or a list of ObjectRefs, got {type(refs).__name__}")
+    session = _session.active() or _session.current()
+    for ref in refs:
+        if not isinstance(ref, ObjectRef):
+            raise TypeError(f"get() takes a list of ObjectRefs, but the list has a {type(ref).__name__}")
+        if ref._entry.session is not session:
+            if isinstance(ref._entry.session.error, NodeDiedError):
+                ref._entry.session.check()
+            raise stale(ref, "Ray objects")
+    values = _store.get(session, refs, timeout)
+    return values[0] if single else values
+
+
+class _Rest(list[Any]):
+    """What `wait` left over. A loop passes it back, and it needs no new check unless it was changed.
+
+    Copying the list in every round would be most of such a loop's work. So a long list remembers the one that it
+    was made from. If the caller has dropped that by the next round, `wait` fills it again, as `zip` does its tuple.
+    """
+
+    __slots__ = ("before", "session", "taken")
+    session: Session | None  # that the items were checked for; None once the list is changed
+    before: _Rest | None  # this list, with one more item at index `taken`
+    taken: int
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return list, (self.copy(),)
+
+
+def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
+    def method(self: _Rest, *args: Any, **kwargs: Any) -> Any:
+        self.session = self.before = None
+        return change(self, *args, **kwargs)
+
+    return method
+
+
+for _name in "append extend insert pop remove clear sort reverse __setitem__ __delitem__ __iadd__ __imul__".split():
+    setattr(_Rest, _name, _forgetting(getattr(list, _name)))
+
+
+def _references_of_a_local() -> int:
+    local = _Rest()
+    return getrefcount(local)
+
+
+_UNSHARED = min(_references_of_a_local(), 2)  # 1 from Python 3.14 on; a debugger may add one
+_LONG = 64  # items from which a list is worth using again
+_pop = list.pop  # does not count as a change
+
+
+def wait(
+    ray_waitables: list[Waitable], *, num_returns: int = 1, timeout: float | None = None, fetch_local: bool = True
+) -> tuple[list[Waitable], list[Waitable]]:
+    """Wait until `num_returns` of the refs are ready, or for `timeout` seconds.
+
+    Returns at most `num_returns` ready refs, and all the others. Both lists keep the given order.
+    A ref whose task failed is ready. A generator is ready when `next` would not wait.
+    With `fetch_local`, a large value is brought to this machine, and is ready once it is here.
+
+    Raises ValueError if a ref is there twice, or if there are fewer than `num_returns`.
+
+    >>> ready, rest = raygo.wait([raygo.put(n) for n in range(3)], num_returns=2)
+    >>> raygo.get(ready), len(rest)
+    ([0, 1], 1)
+    """
+    session = _session.active() or _session.current()
+    given = rest = None
+    if type(ray_waitables) is _Rest and getattr(ray_waitables, "session", None) is session:
+        given = ray_waitables
+        rest, given.before = given.before, None
+    elif not isinstance(ray_waitables, list):
+        raise TypeError(f"wait() expected a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
+    if timeout is not None:
+        _check_timeout(timeout)
+    if not (size := len(ray_waitables)):
+        return [], []
+    if num_returns != 1 and not 0 < num_returns <= size:
+        raise ValueError(f"num_returns must be from 1 to the number of refs, {size}; got {num_returns}")
+    if given is not None and rest is not None and rest.session is session and getrefcount(rest) == _UNSHARED:
+        _pop(rest, given.taken)
+    else:
+        rest = _Rest(ray_waitables.copy())  # a plain list is much faster to read
+        rest.session = session if given or _prepare(session, rest, num_returns) else None
+        rest.before = None
+    first = rest[0]
+    if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
+        at = 0
+    elif len(found := _wait_for(session, rest, num_returns, timeout, fetch_local)) == 1:
+        first = rest[at := found[0]]
+        value = first._entry.value if type(first) is ObjectRef else None
+    else:
+        return _take(rest, found), rest
+    # `before` holds this ref for one more round, so its value must be small and without IDs of other objects.
+    if size > _LONG and value and value[0] == _wire.INLINE and value[2].find(session.job_id) < 0:
+        rest.before, rest.taken = given, at
+    return [_pop(rest, at)], rest
+
+
+def _take(items: _Rest, found: list[int]) -> list[Any]:
+    """Take the items at these indexes out of the list."""
+    ready, taken = [items[i] for i in found], set(found)
+    list.__setitem__(items, slice(None), [item for i, item in enumerate(items) if i not in taken])
+    return ready
+
+
+def _wait_for(session: Session, items: list[Any], count: int, timeout: float | None, fetch: bool) -> list[int]:
+    """Wait for `count` ready items, and return their indexes."""
+    arrivals = session.arrivals
+    found = _find_ready(items, count, fetch)
+    if len(found) < count:
+        _await_ready(session, items, count, arrivals + count - len(found), timeout, fetch)
+        found = _find_ready(items, count, fetch)
+        if fetch and len(found) < count and _find_ready(items, count, False) != found:
+            session.catch_up()  # bytes that a task has brought here meanwhile count, however short the timeout
+            found = _find_ready(items, count, fetch)
+    return found
+
+
+def _prepare(session: Session, items: list[Any], count: int) -> bool:
+    """Check what `wait` was given and ask the peer about it. Say whether all is of this session."""
+    entries = {item._entry for item in items if isinstance(item, ObjectRef)}
+    generators = set()
+    if len(entries) < len(items):
+        generators = {item for item in items if isinstance(item, ObjectRefGenerator)}
+    if len(entries) + len(generators) < len(items):
+        for item in items:
+            if not isinstance(item, (ObjectRef, ObjectRefGenerator)):
+                raise TypeError(f"wait() expected a list of ObjectRefs or generators, found a {type(item).__name__}")
+        raise ValueError("wait() requires a list of unique refs")
+    odd = [entry for entry in entries if not entry.asked or entry.session is not session]
+    old = [e.id for e in odd if e.session is not session] + [g._task for g in generators if g._session is not session]
+    if len(items) - len(old) < count:
+        raise stale(old[0].hex())
+    if unasked := [entry for entry in odd if entry.session is session and entry.value is None]:
+        session.ask(unasked)
+        session.catch_up()
+    return not old
+
+
+def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
+    found = []
+    for i, item in enumerate(items):
+        if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:
+            if fetch and type(item) is not ObjectRefGenerator and _wire.is_away(item._entry.value):
+                item._entry.session.bring(item._entry)
+                continue
+            found.append(i)
+            if len(found) == count:
+                break
+    return found
+
+
+def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None, fetch: bool) -> None:
+    """Wait for `count` ready items. There cannot be as many before the session has `due` arrivals."""
+
+    def enough() -> bool:
+        nonlocal due
+        if session.arrivals >= due:
+            due = session.arrivals + count - len(_find_ready(items, count, fetch))
+        return session.arrivals >= due
+
+    session.block(enough, timeout, _wire.IN_WAIT)
+
+
+def _check_timeout(timeout: float) -> None:
+    if not timeout >= 0:
+        raise ValueError(f"timeout must be None or a non-negative number of seconds, got {timeout}")
+
+
+def cancel(
+    ray_waitable: ObjectRef[Any] | ObjectRefGenerator[Any], *, force: bool = False, recursive: bool = True
+) -> None:
+    """Cancel a task, and with `recursive` the tasks that it called. This does not wait.
+
+    A task that runs gets a KeyboardInterrupt; with `force` its process is killed. It is not
+    retried, and `get` raises TaskCancelledError. A task that has finished keeps its result.
+
+    >>> import time
+    >>> ref = raygo.remote(time.sleep).remote(3600)
+    >>> raygo.cancel(ref)
+    >>> type(ref.future().exception()).__name__
+    'TaskCancelledError'
+    """
+    if not isinstance(ray_waitable, (ObjectRef, ObjectRefGenerator)):
+        raise TypeError(f"cancel() takes an ObjectRef or a generator, got {type(ray_waitable).__name__}")
+    session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session
+    flags = bytes([bool(force) | bool(recursive) << 1])
+    session.send(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

@@ -1,0 +1,115 @@
+"""Sends calls.
+
+A call of a pickled function has up to three arguments on the wire:
+
+1. the value `(args, kwargs, slots)`, with None in the place of each ref; `slots` names those places
+2. those refs, gathered, so that the peer delivers their values
+3. the pickled function, if it is too large for its class
+
+A call by name has its arguments one by one, in the formats that Go reads.
+"""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Sequence
+from typing import Any
+
+from raygo._calls import _trace
+from raygo._objects import _store, _values
+from raygo._objects._generators import ObjectRefGenerator
+from raygo._objects._refs import ObjectRef, ids_in
+from raygo._objects._session import Session
+from raygo._objects._values import PICKLE, SCALARS, Encoded
+from raygo._protocol import _cbor, _wire
+from raygo._protocol._wire import ARG_INLINE, FIRST, HEADER, NO_IDS, SIZED, SUBMIT
+from raygo.exceptions import RaySystemError
+
+_MAX_CLASSES = 65_536  # the peer hangs up on a process that defines more
+_MAX_ARGUMENTS = 254  # a byte counts them, and one may be the trace
+
+# The argument section of a call, and the refs that must live until the call is queued.
+Arguments = tuple[bytes, Sequence[ObjectRef[Any]]]
+
+
+def define(session: Session, definition: dict[int, Any]) -> bytes:
+    """Return the encoded number of a class. The peer is told of a class that is new."""
+    key = _cbor.dumps(definition | {_wire.CLASS_CODE: None})  # the signature stands for the code
+    with session.lock:
+        if key not in session.classes:
+            number = next(session.class_numbers)
+            if number > _MAX_CLASSES:
+                raise RaySystemError(
+                    f"this process has called {_MAX_CLASSES} different pairs of function and options: "
+                    "pass what changes from call to call as an argument"
+                )
+            session.send_later(_wire.frame(_wire.CLASS, _wire.U32.pack(number) + _cbor.dumps(definition)))
+            session.classes[key] = number
+        return _wire.U32.pack(session.classes[key])
+
+
+def pack(session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None) -> Arguments:
+    """Encode the arguments for a pickled function."""
+    if not kwargs and code is None and SCALARS.issuperset(map(type, args)):
+        data = pickle.dumps((args, kwargs, ()), 5)
+        if len(data) <= session.inline:
+            return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + NO_IDS, ()
+    refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
+    positional = [None if i in refs else arg for i, arg in enumerate(args)]
+    named = {name: None if name in refs else arg for name, arg in kwargs.items()}
+    encoded = _values.encode((positional, named, list(refs)))
+    if not refs and not code:
+        return _section(session, [encoded])
+    return _section(session, [encoded, list(refs.values()), *([code] if code else [])])
+
+
+def pack_plain(session: Session, args: Sequence[Any]) -> Arguments:
+    """Encode the arguments for a function that is called by name."""
+    if len(args) > _MAX_ARGUMENTS:
+        raise TypeError(f"a call by name takes at most {_MAX_ARGUMENTS} arguments, got {len(args)}")
+    return _section(session, [arg if isinstance(arg, ObjectRef) else _values.encode_plain(arg) for arg in args])
+
+
+def _section(session: Session, args: list[Encoded | ObjectRef[Any] | list[ObjectRef[Any]]]) -> Arguments:
+    parts: list[bytes | memoryview] = [bytes([len(args)])]
+    needed: list[ObjectRef[Any]] = []
+    nested: list[ObjectRef[Any]] = []
+    for arg in args:
+        if isinstance(arg, tuple) and arg[2] > min(session.inline, _wire.MAX_FRAME // 2 // len(args)):
+            arg = _store.put(session, arg)
+        if isinstance(arg, ObjectRef):
+            parts += (bytes([_wire.ARG_REF]), *ids_in(session, [arg]))
+            needed.append(arg)
+        elif isinstance(arg, list):
+            parts += (bytes([_wire.ARG_GATHER]), _wire.id_list(ids_in(session, arg)))
+            needed += arg
+        else:
+            form, data, size, refs = arg
+            parts += (SIZED.pack(ARG_INLINE, form, size), *data)
+            nested += refs
+    if len(needed) + len(nested) > _wire.MAX_REFS:
+        raise ValueError(f"a call has {len(needed) + len(nested)} refs in its arguments; the limit is {_wire.MAX_REFS}")
+    parts.append(_wire.id_list(ids_in(session, nested)))
+    return b"".join(parts), needed + nested
+
+
+def submit(session: Session, number: bytes, returns: int | str, arguments: Arguments) -> Any:
+    """Call the class `number`. Return what stands for its results: see `num_returns`."""
+    if session.halted:
+        session.block(lambda: not session.halted, why=_wire.IN_CALL)
+    _store.drain(session)
+    task, parent, section = session.new_task_id(), session.task, arguments[0]
+    if session.traced or (parent and parent.span):
+        section = bytes([section[0] + 1]) + _trace.argument(session) + section[1:]
+    payload = task + number + (b"\1" + parent.id if parent else b"\0") + section
+    whole: object = None
+    if isinstance(returns, str):
+        whole = ObjectRefGenerator(session, task)
+    elif returns:
+        whole = ObjectRef(session.own(task + FIRST))
+    session.send_soon(HEADER.pack(len(payload) + 1, SUBMIT) + payload)
+    if returns in (1, 0, "streaming"):
+        return whole
+    if isinstance(returns, str):
+        return ObjectRef(session.borrow(task + _wire.COMPLETED))
+    return [ObjectRef(session.borrow(_wire.object_id(task, 1 + i))) for i in range(returns)]

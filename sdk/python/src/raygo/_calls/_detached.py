@@ -1,0 +1,31 @@
+"""Objects that outlive the driver of a detached job."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raygo._objects import _session
+from raygo._objects._refs import ObjectRef, ids_in
+from raygo._protocol import _wire
+
+
+def keep(ref: ObjectRef[Any]) -> str:
+    """Have the job keep an object until `release`, and return its ID.
+
+    A driver that attaches later gets the ref by `ObjectRef(bytes.fromhex(id))`. Raises RuntimeError
+    if the job is not detached.
+    """
+    _tell(_wire.KEEP, ref)
+    return ref.hex()
+
+
+def release(ref: ObjectRef[Any]) -> None:
+    """Undo `keep`: the object goes with its last ref."""
+    _tell(_wire.LET_GO, ref)
+
+
+def _tell(frame: int, ref: ObjectRef[Any]) -> None:
+    session = _session.current()
+    if not session.detached:
+        raise RuntimeError("this job ends with its driver, and its objects too: begin it with init(detached=True)")
+    session.send(_wire.id_frames(frame, ids_in(session, [ref])))

@@ -1,0 +1,1 @@
+"""Begins and ends a job, and its private peer."""

@@ -1,0 +1,1 @@
+"""What travels with a program so that its workers can start: files, packages and variables."""

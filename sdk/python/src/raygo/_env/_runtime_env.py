@@ -1,0 +1,189 @@
+"""Turns a runtime_env into what a peer reads: PythonEnv of sdk/ipc/python.go.
+
+A task inherits from who calls it. Variables are merged; every other field is replaced.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from raygo._env import _alias
+
+VARIABLE = "RAYGO_RUNTIME_ENV"
+
+# A task's own files are part of its options, which every peer that is asked for a bid gets.
+MAX_TASK_FILES = 512 << 10
+
+_PATH = (str, os.PathLike)
+_FIELDS: dict[str, tuple[type, ...]] = {
+    "env_vars": (dict,),
+    "working_dir": _PATH,
+    "py_modules": (list, tuple),
+    "excludes": (list, tuple),
+    "pip": (list, dict, *_PATH),
+    "uv": (list, dict, *_PATH),
+    "conda": (dict, *_PATH),
+    "py_executable": (str,),
+    "config": (dict,),
+    "go": (dict, *_PATH),
+}
+_EXCLUSIVE = (("pip", "uv"), ("conda", "pip"), ("conda", "uv"), ("conda", "py_executable"))
+_SETUP_KEYS = {"pip": "install", "uv": "install", "conda": "conda", "py_executable": "command"}
+_OPTIONS = {"pip": "pip_install_options", "uv": "uv_pip_install_options"}
+
+# The PythonEnv of this process: the job's in a driver, its tasks' in a worker. "given" in it is
+# the runtime_env as the user wrote it.
+inherited: dict[str, Any] = {}
+
+
+def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
+    """The fields of env that are set. It reads no file."""
+    if env is None:
+        return {}
+    if not isinstance(env, Mapping):
+        raise TypeError(f"runtime_env must be a dict, not {type(env).__name__}")
+    env = {name: value for name, value in env.items() if value is not None}
+    for name, value in env.items():
+        if name not in _FIELDS:
+            raise ValueError(f"runtime_env has no field {name!r} in raygo; there are {', '.join(_FIELDS)}")
+        if not isinstance(value, _FIELDS[name]):
+            kinds = " or ".join(kind.__name__ for kind in _FIELDS[name])
+            raise TypeError(f"runtime_env[{name!r}] must be a {kinds}, not {type(value).__name__}")
+    for name, value in env.get("env_vars", {}).items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"runtime_env['env_vars'] must map str to str, which {name!r} does not")
+        if not name or "=" in name or "\0" in name + value:
+            raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is no environment variable")
+    for one, other in _EXCLUSIVE:
+        if one in env and other in env:
+            raise ValueError(f"runtime_env has both {one!r} and {other!r}: keep one")
+    return env
+
+
+def current() -> dict[str, Any]:
+    """The runtime_env of this process, as it was given."""
+    return dict(inherited.get("given", {}))
+
+
+def begin_job(env: Mapping[str, Any] | None) -> None:
+    """Makes env what the driver's calls inherit. Its files travel in the job's bundle."""
+    global inherited
+    inherited = _merged({}, checked(env))
+    if flags := site_flags(sys.flags):
+        inherited["flags"] = flags
+
+
+def site_flags(flags: Any) -> dict[str, str]:
+    """The options by which an interpreter hides packages, by their names in sys.flags. Workers get them too."""
+    return {name: option for name, option in (("no_site", "-S"), ("no_user_site", "-s")) if getattr(flags, name)}
+
+
+def of_class(env: Mapping[str, Any] | None) -> dict[str, str]:
+    """The Env of a class of Python tasks. Classes with equal ones share workers."""
+    given = current()
+    env = {name: value for name, value in checked(env).items() if name == "excludes" or value != given.get(name)}
+    if "go" in env:
+        raise ValueError("runtime_env['go'] belongs to a job: give it to raygo.init")
+    setup = _merged(inherited, env)
+    for field, key in (("working_dir", "work"), ("py_modules", "modules")):
+        if field in env:
+            setup[key] = _packed(field, env)
+    as_ray = {_alias.VARIABLE: "1"} if _alias.VARIABLE in os.environ else {}  # a replay has only these variables
+    return {VARIABLE: json.dumps(setup, sort_keys=True, default=str), **as_ray}
+
+
+def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
+    given = {**parent.get("given", {}), **env}
+    setup = {**parent, "given": given}
+    for pair in _EXCLUSIVE:
+        for new, old in (pair, pair[::-1]):
+            if new in env and old in given:
+                del given[old]
+                setup.pop(_SETUP_KEYS[old], None)
+    if "env_vars" in env:
+        setup["env_vars"] = given["env_vars"] = {**parent.get("env_vars", {}), **env["env_vars"]}
+    if "py_executable" in env:
+        import shlex
+
+        setup["command"] = shlex.split(env["py_executable"])
+    for tool in ("pip", "uv"):
+        if tool in env:
+            setup["install"] = _packages(tool, env[tool])
+    if "conda" in env:
+        setup["conda"] = _conda(env["conda"])
+    if seconds := given.get("config", {}).get("setup_timeout_seconds"):
+        for key in setup.keys() & {"install", "conda"}:
+            setup[key] = {**setup[key], "timeout": int(seconds)}
+    return setup
+
+
+def _conda(value: Any) -> dict[str, str]:
+    if isinstance(value, _PATH):
+        name = os.fspath(value)
+        if not name.endswith((".yml", ".yaml")):
+            return {"name": name}
+        try:
+            with open(name, "rb") as file:
+                value = __import__("yaml").safe_load(file)
+        except Exception as error:
+            raise ValueError(f"runtime_env['conda']: cannot read {name} with PyYAML: {error}") from None
+    if not isinstance(value, dict) or not isinstance(value.get("dependencies"), list):
+        raise ValueError("runtime_env['conda'] needs a list of 'dependencies', as in an environment.yml")
+    return {"spec": json.dumps({key: value[key] for key in sorted(value.keys() - {"name", "prefix"})})}
+
+
+def _packages(tool: str, value: Any) -> dict[str, Any]:
+    options, version = [], ""
+    if isinstance(value, dict):
+        known = {"packages", _OPTIONS[tool], f"{tool}_check", f"{tool}_version"}
+        if "packages" not in value or value.keys() - known:
+            raise ValueError(f"runtime_env[{tool!r}] needs 'packages' and takes {sorted(known)}, not {sorted(value)}")
+        version = value.get(f"{tool}_version") or ""
+        value, options = value["packages"], value.get(_OPTIONS[tool], [])
+    lines = _requirements(os.fspath(value)) if isinstance(value, _PATH) else value
+    if not all(isinstance(part, list) and all(isinstance(s, str) for s in part) for part in (lines, options)):
+        raise TypeError(f"the packages and options of runtime_env[{tool!r}] must be lists of str")
+    # Either tool installs the same, unless there are options that only one knows.
+    return {"requirements": lines, "options": options, "tool": tool if options or version else "", "version": version}
+
+
+def _requirements(path: str) -> list[str]:
+    if not os.path.isfile(path):
+        raise ValueError(f"runtime_env: {path} is no file; packages are named in a list")
+    if os.path.basename(path) == "uv.lock":
+        text = _exported(path)
+    else:
+        with open(path, encoding="utf-8") as file:
+            text = file.read()
+    return [line.rstrip() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
+
+
+def _exported(lock: str) -> str:
+    """The versions and hashes of a lock file. The project's own code travels in the bundle."""
+    import shutil
+    import subprocess
+
+    uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
+    if uv is None:
+        raise ValueError(f"runtime_env: reading {lock} needs uv, which is not on PATH")
+    command = [uv, "export", "--frozen", "--no-dev", "--no-emit-workspace", "--no-emit-package", "raygo"]
+    done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
+    if done.returncode:
+        raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
+    return done.stdout
+
+
+def _packed(field: str, env: dict[str, Any]) -> str:
+    import base64
+    import io
+
+    from raygo._env._bundle import Bundle
+
+    file = io.BytesIO()
+    with Bundle(file, MAX_TASK_FILES, f"give {field} to raygo.init, which takes far more than a task") as bundle:
+        bundle.add_named({field: env[field], "excludes": env.get("excludes", ())})
+    return base64.b64encode(file.getvalue()).decode()

@@ -1,0 +1,1 @@
+"""A process's session, its refs, and the values behind them."""

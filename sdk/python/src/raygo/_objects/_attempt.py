@@ -1,0 +1,37 @@
+"""What the code that a task calls can know of that task."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from raygo._protocol import _wire
+
+
+class Function(NamedTuple):
+    """A function as its caller pickled it."""
+
+    call: Callable[..., Any]
+    retry_on: tuple[type[BaseException], ...]
+    dynamic: bool
+
+
+class Definition:
+    """A function and the options of its calls, as a Class frame gives them."""
+
+    def __init__(self, fields: dict[int, Any]) -> None:
+        self.function: str = fields[_wire.CLASS_FUNCTION]
+        self.signature: str = fields[_wire.CLASS_SIGNATURE]
+        self.options: dict[int, Any] = fields[_wire.CLASS_OPTIONS]
+        self.name: str = self.options.get(_wire.NAME) or self.function
+
+
+class Attempt:
+    """One execution of a task."""
+
+    id: bytes  # of the task
+    attempt: int  # 0 for the first
+    cls: Definition
+    function: Function | None = None  # None until it is unpickled
+    span = b""
+    cancelled = False

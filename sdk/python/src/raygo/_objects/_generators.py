@@ -1,0 +1,115 @@
+"""The consumer's side of a task that yields."""
+
+from __future__ import annotations
+
+import contextlib
+from typing import Generic, NoReturn, TypeVar
+
+from raygo._objects._refs import ID, CompletionRef, ObjectRef
+from raygo._objects._session import Session, Stream
+from raygo._protocol import _wire
+
+T = TypeVar("T")
+
+
+class ObjectRefGenerator(Generic[T]):
+    """Gives a ref for each item of a task, while the task runs. Use it with `for` or `async for`.
+
+    If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB
+    ahead, and is stopped when this object is collected.
+
+    >>> @raygo.remote
+    ... def count(n):
+    ...     yield from range(n)
+    >>> [raygo.get(ref) for ref in count.remote(3)]
+    [0, 1, 2]
+    """
+
+    def __init__(self, session: Session, task: bytes) -> None:
+        self._session = session
+        self._task = task
+        self._close = _wire.frame(_wire.STREAM_CLOSE, task + _wire.U32.pack(0))
+        self._stream = session.streams[task] = Stream()
+        self._taken = 0
+
+    def __del__(self) -> None:
+        self._session.streams.pop(self._task, None)
+        self._session.send_later(self._close)
+
+    def __iter__(self) -> ObjectRefGenerator[T]:
+        return self
+
+    def __next__(self) -> ObjectRef[T]:
+        while (ref := self._take()) is None:
+            if self.is_finished():
+                raise StopIteration
+            self._session.block(self._ready)
+        return ref
+
+    def __aiter__(self) -> ObjectRefGenerator[T]:
+        return self
+
+    async def __anext__(self) -> ObjectRef[T]:
+        import asyncio
+
+        loop, changed = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(changed.set)
+
+        while (ref := self._take()) is None:
+            if self.is_finished():
+                raise StopAsyncIteration
+            self._session.check()
+            changed.clear()
+            try:
+                self._session.when(self._ready, wake)
+                with self._session.blocked():
+                    await changed.wait()
+            finally:
+                self._session.forget(wake)
+        return ref
+
+    def completed(self) -> ObjectRef[None]:
+        """Return a ref that is ready when the task has ended, and has its error if it failed.
+
+        The task no longer pauses for its consumer, and its items live as long as this ref.
+        """
+        return CompletionRef(self._session.borrow(self._task + _wire.COMPLETED))
+
+    _generator_ref = property(completed)
+
+    def next_ready(self) -> bool:
+        """Say whether `next` would return a ref without waiting."""
+        return self._taken < self._stream.produced + (self._stream.failure is not None)
+
+    def is_finished(self) -> bool:
+        """Say whether the task has ended and every ref was taken."""
+        return self._stream.ended and not self.next_ready()
+
+    def task_id(self) -> ID:
+        """Return the ID of the task."""
+        return ID(self._task)
+
+    def __repr__(self) -> str:
+        return f"ObjectRefGenerator({self._task.hex()}, {self._taken} taken)"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("an ObjectRefGenerator cannot leave its process: pass the refs that it gives")
+
+    def _ready(self) -> bool:
+        return self._stream.ended or self.next_ready()
+
+    def _take(self) -> ObjectRef[T] | None:
+        session, stream = self._session, self._stream
+        with session.lock:
+            if not self.next_ready():
+                return None
+            entry = session.borrow(_wire.object_id(self._task, self._taken))
+            ref: ObjectRef[T] = ObjectRef(entry)
+            announced = stream.items.pop(entry.id, None) if self._taken < stream.produced else stream.failure
+            entry.value = entry.value or announced
+            self._taken += 1
+        session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(self._taken)))
+        return ref

@@ -1,0 +1,40 @@
+"""Shows on the driver what its tasks print."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+
+from raygo._objects._bars import BAR, draw
+from raygo._objects._repeats import Repeats
+from raygo._protocol import _cbor
+
+_FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
+
+repeats = Repeats()
+os.register_at_fork(after_in_child=lambda: Repeats.__init__(repeats))
+
+
+def _drawn(line: str) -> bool:
+    return line.startswith(BAR) and draw(line.removeprefix(BAR))
+
+
+def show(payload: bytes) -> None:
+    """Write the lines of a Log frame to the stream that the task wrote them to."""
+    log = _cbor.loads(payload)
+    if log.get(_HINT):
+        if os.environ.get("RAYGO_HINTS") == "off":
+            return
+        source, out = "raygo hint", sys.stderr
+    elif log.get(_WARNING) or not log.get(_PID):
+        source, out = f"raygo peer={log.get(_PEER, '')[-8:]}", sys.stderr
+    else:
+        source = f"{log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
+        out = sys.stderr if log.get(_STDERR) else sys.stdout
+    with contextlib.suppress(Exception):  # a closed stream must not end the session
+        lines = [line for line in log[_LINES] if not _drawn(line)]
+        if os.environ.get("RAY_DEDUP_LOGS") != "0":
+            lines = [line for line in lines if not repeats.holds(out, source, line)]
+        out.write("".join(f"({source}) {line}\n" for line in lines))
+        out.flush()

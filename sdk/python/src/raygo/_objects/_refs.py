@@ -1,0 +1,182 @@
+"""ObjectRef, and how refs are counted when they travel inside values."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from raygo._objects import _session
+from raygo._objects._session import Entry, Session
+from raygo._protocol import _wire
+from raygo.exceptions import OufOfBandObjectRefSerializationException
+
+if TYPE_CHECKING:
+    import asyncio
+    from concurrent.futures import Future
+
+T = TypeVar("T")
+
+
+class _Pickling(threading.local):
+    refs: list[ObjectRef[Any]] | None = None  # those met in the value that this thread encodes
+
+
+pickling = _Pickling()
+
+
+class ID(bytes):
+    """The ID of a task or a job. `hex()` gives the text that the command line takes."""
+
+    def binary(self) -> bytes:
+        """Return the ID's bytes."""
+        return bytes(self)
+
+    def __repr__(self) -> str:
+        return self.hex()
+
+    __str__ = __repr__
+
+
+class ObjectRef(Generic[T]):
+    """Names a value that a task will return, or that was put. The value lives as long as a ref does.
+
+    A ref that is an argument of a call arrives as its value. A ref inside a value arrives as a ref.
+
+    >>> import asyncio
+    >>> async def main():
+    ...     return await raygo.put(7)
+    >>> asyncio.run(main())
+    7
+    """
+
+    __slots__ = ("__weakref__", "_entry")
+
+    def __init__(self, id: bytes | Entry) -> None:
+        """Make a ref from what `binary` returned. Another ref must have kept the object alive."""
+        if not isinstance(id, Entry):
+            if not isinstance(id, bytes) or len(id) != _wire.OBJECT_ID:
+                raise ValueError(f"an object's ID has {_wire.OBJECT_ID} bytes, got {id!r}")
+            id = _session.current().borrow(id)
+        self._entry: Entry = id
+
+    def __del__(self) -> None:
+        try:
+            entry = self._entry
+        except AttributeError:  # __init__ raised
+            return
+        entry.session.dropped.append(entry)
+        entry.session.tick_soon()
+
+    def binary(self) -> bytes:
+        """Return the object's ID, 24 bytes."""
+        return self._entry.id
+
+    def hex(self) -> str:
+        """Return the object's ID as text."""
+        return self._entry.id.hex()
+
+    def task_id(self) -> ID:
+        """Return the ID of the task that makes the object."""
+        return ID(self._entry.id[: _wire.TASK_ID])
+
+    def job_id(self) -> ID:
+        """Return the ID of the object's job."""
+        return ID(self._entry.id[:8])
+
+    def future(self) -> Future[T]:
+        """Return a `concurrent.futures.Future` of the value. Cancelling it leaves the task running.
+
+        >>> raygo.put("done").future().result()
+        'done'
+        """
+        return self._entry.session.future(self)
+
+    def as_future(self) -> asyncio.Future[T]:
+        """Return an `asyncio.Future` of the value."""
+        import asyncio
+
+        return asyncio.wrap_future(self.future())
+
+    def __await__(self) -> Generator[Any, None, T]:
+        future = self.as_future()
+        if self._entry.value is not None:
+            return (yield from future)
+        with self._entry.session.blocked():
+            return (yield from future)
+
+    def __hash__(self) -> int:
+        return hash(self._entry.id)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, ObjectRef) and self._entry.id == other._entry.id
+
+    def __repr__(self) -> str:
+        return f"ObjectRef({self.hex()})"
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        """Show the state too, in IPython and Jupyter."""
+        value = self._entry.value
+        if value is None:
+            state = ", pending" if self._entry.asked else ""
+        else:
+            state = ", failed" if value[0] == _wire.FAILED else ", ready"
+        printer.text(f"ObjectRef({self.hex()}{state})")
+
+    def __copy__(self) -> ObjectRef[T]:
+        return self
+
+    def __deepcopy__(self, _memo: object) -> ObjectRef[T]:
+        return self
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        entry = self._entry
+        if pickling.refs is not None:
+            pickling.refs.append(self)
+        else:  # nobody can tell when these bytes will be read, so the object is never released
+            check_out_of_band(self)
+            entry.session.borrow(entry.id)
+            if entry.session.detached:
+                entry.session.send(_wire.id_frames(_wire.KEEP, [entry.id]))
+        return type(self), (entry.id,)
+
+
+class CompletionRef(ObjectRef[None]):
+    """The end of a generator. Its value is None."""
+
+    __slots__ = ()
+
+
+class DynamicObjectRefGenerator(Generic[T]):
+    """The value of a task with `num_returns="dynamic"`: a ref for each item that it yielded."""
+
+    def __init__(self, refs: list[ObjectRef[T]]) -> None:
+        self._refs = refs
+
+    def __iter__(self) -> Iterator[ObjectRef[T]]:
+        return iter(self._refs)
+
+    def __len__(self) -> int:
+        return len(self._refs)
+
+
+def check_out_of_band(ref: ObjectRef[Any]) -> None:
+    """Raise if the user has forbidden refs in places that keep their objects alive for long."""
+    if os.environ.get("RAY_allow_out_of_band_object_ref_serialization", "1").lower() in ("0", "false"):
+        raise OufOfBandObjectRefSerializationException(
+            f"{ref} is pickled by hand or captured by a remote function: pass it as an argument instead"
+        )
+
+
+def ids_in(session: Session, refs: list[ObjectRef[Any]]) -> list[bytes]:
+    """Return the IDs of refs. Raises ValueError if one is from another session."""
+    for ref in refs:
+        if ref._entry.session is not session:
+            raise stale(ref)
+    return [ref._entry.id for ref in refs]
+
+
+def stale(ref: object, what: str = "a Ray object") -> ValueError:
+    """Make the error for a ref that has outlived its session."""
+    return ValueError(f"cannot use {what} whose owner is unknown: {ref} is from a session that has ended")

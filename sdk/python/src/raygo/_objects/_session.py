@@ -1,0 +1,315 @@
+"""A process's place in a job: which objects it holds, and what the peer has said of them."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import itertools
+import os
+import socket
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+from raygo._objects import _logs
+from raygo._objects._attempt import Attempt
+from raygo._protocol import _cbor, _failures, _wire
+from raygo._protocol._arena import Arena
+from raygo._protocol._connection import Condition, Connection, handshake
+from raygo._protocol._wire import ELSEWHERE, FAILED, OBJECT_ID, STORED, TASK_ID, U32, Value
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
+
+ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, whatever a timeout says
+STORE_ABOVE = "RAY_max_direct_call_object_size"
+
+
+class Entry:
+    """What this process knows of an object. It stands for one hold on the object at the peer."""
+
+    __slots__ = ("asked", "callbacks", "coming", "id", "refs", "session", "value")
+
+    def __init__(self, session: Session, id: bytes, asked: bool) -> None:
+        self.session = session
+        self.id = id
+        self.asked = asked  # the peer will say when it is ready
+        self.refs = 1
+        self.coming = False  # the peer was asked to bring its bytes to this machine
+        self.value: Value | None = None  # never STORED, which would pin the bytes
+        self.callbacks: tuple[Callable[[], object], ...] = ()
+
+
+class Stream:
+    """How far a generator has come."""
+
+    def __init__(self) -> None:
+        self.produced = 0
+        self.ended = False
+        self.failure: Value | None = None
+        self.items: dict[bytes, Value] = {}  # announced and not yet taken
+
+
+class _Pin:
+    """Keeps an object's bytes in place in the arena until it is collected."""
+
+    def __init__(self, session: Session, id: bytes) -> None:
+        self._session = session
+        self._unpin = _wire.id_frames(_wire.UNPIN, [id])
+
+    def __del__(self) -> None:
+        self._session.send_later(self._unpin)
+
+
+class Session(Connection, abc.ABC):
+    """The connection of a driver or a worker, with the state that both have."""
+
+    is_worker = False
+
+    def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
+        welcome, arena = handshake(sock, hello)
+        super().__init__(sock)
+        self.job_id: bytes = welcome[2]  # begins the ID of each task and object
+        self.job: str = self.job_id.hex()
+        self.process: bytes = welcome[2] + welcome[3].to_bytes(8, "big")  # how its task IDs begin
+        self.peer: str = welcome[4]
+        self.address: str = "unix://" + welcome.get(5, "")
+        self.inline_limit: int = welcome[7]
+        self.gpu_ids: list[str] = welcome.get(8, [])
+        self.pid: int = welcome.get(9, os.getpid())
+        self.arena = Arena(arena, budget=welcome.get(10, 0))
+        self._sequence: Iterator[int] = itertools.count(welcome.get(11, 0) + 1)
+        self.detached: bool = welcome.get(12, False)
+        self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
+        self.traced: bool = welcome.get(16, False)
+        self.sampled: float = welcome.get(17, 0.0)
+
+        self.namespace = ""
+        self.local_mode = False
+        self.epoch = object()  # replaced when functions are to be pickled anew
+        self.task: Attempt | None = None  # what a worker runs
+        self.dropped: deque[Entry] = deque()  # one for each ref that was collected
+
+        # Guarded by the lock.
+        self.entries: dict[bytes, Entry] = {}
+        self.streams: dict[bytes, Stream] = {}
+        self.classes: dict[bytes, int] = {}
+        self.class_numbers = itertools.count(1)
+        self.rooms: dict[bytes, list[Value]] = {}  # requests for room; the answer goes into the list
+        self._fetches: dict[bytes, list[Value]] = {}
+        self._answers: dict[bytes, list[bytes]] = {}
+        self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
+        self.failures = 0
+        self.halted = False
+        self.inline = _lowered(self.inline_limit)  # larger values should go to the store
+
+        self.handlers |= {
+            _wire.READY: self._on_ready,
+            _wire.ALLOCED: self._on_alloced,
+            _wire.STREAM_STATE: self._on_stream_state,
+            _wire.LIMITS: self._on_limits,
+            _wire.ANSWER: self._on_answer,
+            _wire.LOG: _logs.show,
+        }
+        self.when(lambda: False, self._on_end)
+
+    @abc.abstractmethod
+    def future(self, ref: Any) -> Future[Any]:
+        """Make a future that gets the value or error of an ObjectRef."""
+
+    def new_task_id(self) -> bytes:
+        """Make the ID of a call or a put."""
+        return self.process + next(self._sequence).to_bytes(4, "big")
+
+    def own(self, id: bytes) -> Entry:
+        """Count the first ref to an object that this process is about to submit or put."""
+        entry = self.entries[id] = Entry(self, id, True)
+        return entry
+
+    def borrow(self, id: bytes) -> Entry:
+        """Count one more ref to an object that something else holds at this moment."""
+        with self.lock:
+            entry = self.entries.get(id)
+            if entry is None:
+                self.send_later(_wire.frame(_wire.BORROW, _wire.id_list([id])))
+                entry = self.entries[id] = Entry(self, id, False)
+            else:
+                entry.refs += 1
+            return entry
+
+    def tidy(self) -> None:
+        """Release the objects whose last ref was collected."""
+        if self.dropped:
+            with self.lock:
+                self._release_dropped()
+
+    def _release_dropped(self) -> None:
+        dropped, released = self.dropped, []
+        while dropped:
+            entry = dropped.popleft()
+            entry.refs -= 1
+            if not entry.refs:
+                del self.entries[entry.id]
+                released.append(entry.id)
+        self.unsent += _wire.id_frames(_wire.RELEASE, released)
+
+    def ask(self, entries: Sequence[Entry]) -> None:
+        """Have the peer say when these objects are ready."""
+        self.send_later(_wire.id_frames(_wire.WANT, [entry.id for entry in entries], _wire.WANT_EXISTS))
+        for entry in entries:
+            entry.asked = True
+
+    def bring(self, entry: Entry) -> None:
+        """Have the peer bring the bytes of a ready object to this machine, and say when it has."""
+        with self.lock:
+            if not entry.coming and entry.id not in self._fetches:
+                self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_LOCAL))
+                entry.coming = True
+
+    def catch_up(self, timeout: float = ROUND_TRIP) -> bool:
+        """Wait until the job's owner has answered all that it can answer now. Return False after `timeout`."""
+        # The job's owner answers in order, and answers at once for an object that does not exist.
+        (answer,) = self.fetch([self.new_task_id() + _wire.FIRST])
+        return self.until(answer.__len__, timeout)
+
+    def fetch(self, ids: Sequence[bytes]) -> list[list[Value]]:
+        """Ask for the bytes of objects. Return a list for each, to which its value will be added."""
+        with self.lock:
+            answers = [self._fetches.setdefault(id, []) for id in ids]
+            self.send_later(_wire.id_frames(_wire.WANT, ids, _wire.WANT_VALUE))
+        return answers
+
+    def block(self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET) -> bool:
+        """Wait as `until` does. A task lends its CPU to others meanwhile."""
+        if self.task is None or timeout == 0:
+            return self.until(condition, timeout)
+        if self.until(condition, 0):
+            return True
+        with self.blocked(why):
+            return self.until(condition, timeout)
+
+    def blocked(self, why: int = _wire.IN_GET) -> contextlib.AbstractContextManager[None]:
+        """Lend the task's CPU to others while it waits for them. A driver has none to lend."""
+        return contextlib.nullcontext()
+
+    def query(
+        self, op: str, id: str = "", filters: Iterable[str] = (), limit: int = 0, detail: bool = False, page: str = ""
+    ) -> Any:
+        """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them."""
+        request = U32.pack(next(self._sequence))
+        question = _cbor.dumps({1: op, 2: id, 3: list(filters), 4: limit, 5: detail, 8: page})
+        answers = self._answers[request] = []
+        self.send(_wire.frame(_wire.QUERY, request + question))
+        self.until(answers.__len__)
+        answer = _cbor.loads(answers[0])
+        if failure := answer.get(1):
+            raise _failures.error_of(failure)
+        return answer.get(2)
+
+    def progress(self, done: int, total: int) -> None:
+        """Say how far the running task is. Lists of tasks and the dashboard show it."""
+        if task := self.task:
+            self.send_soon(_wire.frame(_wire.NOTE, _cbor.dumps({1: task.id, 2: task.attempt, 6: done, 7: total})))
+
+    def _on_ready(self, payload: bytes) -> None:
+        id = payload[:OBJECT_ID]
+        value, _ = _wire.read_value(payload, OBJECT_ID)
+        kind = value[0]
+        if self._fetches and kind != ELSEWHERE and id in self._fetches:
+            self._fetches.pop(id).append(value)
+        if kind == STORED:
+            value[2].pin = _Pin(self, id)
+            value = (ELSEWHERE, value[1], value[2].size)
+        entry = self.entries.get(id)
+        if entry is None:
+            if stream := self.streams.get(id[:TASK_ID]):
+                stream.items[id] = value
+        elif entry.value is None:
+            entry.value = value
+            self.arrivals += 1
+            if kind == FAILED:
+                self.failures += 1
+            if entry.callbacks:
+                _call_back(entry)
+        elif _wire.is_away(entry.value) and not _wire.is_away(value):
+            entry.value = (ELSEWHERE, 0, entry.value[2])  # after a failure too: `get` asks again
+            self.arrivals += 1
+
+    def _on_alloced(self, payload: bytes) -> None:
+        id = payload[:OBJECT_ID]
+        value, _ = _wire.read_value(payload, OBJECT_ID)
+        if id in self.rooms:
+            self.rooms.pop(id).append(value)
+        elif value[0] == STORED:
+            self.send_later(_wire.id_frames(_wire.ABANDON, [id]))
+
+    def _on_stream_state(self, payload: bytes) -> None:
+        if stream := self.streams.get(payload[:TASK_ID]):
+            ending = payload[TASK_ID + 4]
+            stream.produced = max(stream.produced, U32.unpack_from(payload, TASK_ID)[0])
+            if ending == 2 and not stream.ended:
+                stream.failure, _ = _wire.read_value(payload, TASK_ID + 5)
+            stream.ended |= ending > 0
+            self.arrivals += 1
+
+    def _on_limits(self, payload: bytes) -> None:
+        self.halted = bool(payload[0] & 1)
+        self.inline = _lowered(U32.unpack_from(payload, 1)[0] or self.inline_limit)
+
+    def _on_answer(self, payload: bytes) -> None:
+        self._answers.pop(payload[:4], []).append(payload[4:])
+
+    def _on_end(self) -> None:
+        for entry in self.entries.copy().values():
+            _call_back(entry)
+
+
+def _call_back(entry: Entry) -> None:
+    callbacks, entry.callbacks = entry.callbacks, ()
+    for callback in callbacks:
+        callback()
+
+
+_active: Session | None = None
+_begin: Callable[[], Session]
+
+
+def begin_with(begin: Callable[[], Session]) -> None:
+    """Say how `current` gets a session when there is none that works."""
+    global _begin
+    _begin = begin
+
+
+def active() -> Session | None:
+    """Return this process's session, if it has one."""
+    return _active
+
+
+def activate(session: Session | None) -> None:
+    """Make a session the one that calls use."""
+    global _active
+    _active = session
+
+
+def current() -> Session:
+    """Return this process's session. A driver that has none, or whose peer died, gets a new one."""
+    session = _active
+    if session is None or session.error:
+        return _begin()
+    return session
+
+
+def _after_fork() -> None:
+    if _active:
+        _active.disown()
+        _active.arena.close()
+        activate(None)
+
+
+os.register_at_fork(after_in_child=_after_fork)
+
+
+def _lowered(limit: int) -> int:
+    """Apply the user's own limit for the bytes of a value that travels in a frame."""
+    text = os.environ.get(STORE_ABOVE, "")
+    return min(int(text), limit) if text.isdecimal() else limit

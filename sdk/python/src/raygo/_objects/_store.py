@@ -1,0 +1,168 @@
+"""Moves values into the object store and out of it."""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Sequence
+from time import monotonic
+from typing import Any
+
+from raygo._objects import _values
+from raygo._objects._refs import CompletionRef, DynamicObjectRefGenerator, ObjectRef, ids_in
+from raygo._objects._session import ROUND_TRIP, Entry, Session
+from raygo._objects._values import Encoded
+from raygo._protocol import _failures, _wire
+from raygo._protocol._wire import COMPLETED, ELSEWHERE, FAILED, INLINE, STORED, Value
+from raygo.exceptions import GetTimeoutError, ObjectStoreFullError, OutOfDiskError, RaySystemError
+
+_PATIENCE = 0.1  # seconds that a task waits for the store before it lends its CPU
+_FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
+
+
+def put(session: Session, encoded: Encoded) -> ObjectRef[Any]:
+    """Make an object of an encoded value."""
+    id = session.new_task_id() + _wire.FIRST
+    try:
+        return put_placed(session, id, place(session, id, encoded))
+    except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
+        session.send(_wire.id_frames(_wire.ABANDON, [id]))
+        raise
+
+
+def put_placed(session: Session, id: bytes, placed: bytes) -> ObjectRef[Any]:
+    """Make an object of what `place` returned."""
+    ref: ObjectRef[Any] = ObjectRef(session.own(id))
+    (kind, form, payload), _ = _wire.read_value(placed, 0)
+    ref._entry.value = (ELSEWHERE, form, payload.size) if kind == STORED else (kind, form, payload)
+    session.send_soon(_wire.frame(_wire.PUT, id + placed))
+    drain(session)
+    return ref
+
+
+def drain(session: Session) -> None:
+    """Wait while the peer is far behind with reading."""
+    if len(session.unsent) > _wire.MAX_UNREAD // 2:
+        session.until(lambda: len(session.unsent) < _wire.MAX_UNREAD // 4)
+
+
+def place(session: Session, id: bytes, encoded: Encoded, crowded: bool = False) -> bytes:
+    """Return a value and its refs as a frame carries them. A large value is written to the store.
+
+    `crowded` says that the frame has no room even for a small one. The caller keeps `encoded`,
+    and with it the refs, until the frame is queued.
+    """
+    form, parts, size, refs = encoded
+    nested = _wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS
+    if size > (_wire.PLACED.size if crowded else session.inline):
+        try:
+            return _wire.PLACED.pack(STORED, form, id, _store(session, id, parts, size), size) + nested
+        except (ObjectStoreFullError, OutOfDiskError):
+            if crowded or size > session.inline_limit:
+                raise
+    return b"".join((_wire.SIZED.pack(INLINE, form, size), *parts, nested))
+
+
+def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: int) -> int:
+    session.tidy()  # what was dropped makes room
+    answer = session.rooms[id] = []
+    try:
+        session.send(_wire.frame(_wire.ALLOC, id + _wire.U64.pack(size)))
+        if not session.until(answer.__len__, _PATIENCE):
+            gc.collect()  # arrays in cycles of garbage may be what fills the store
+            session.block(answer.__len__, why=_wire.IN_ROOM)
+        kind, _, payload = answer[0]
+        if kind == FAILED:
+            raise _failures.decode(payload)
+        session.arena.write(payload, parts)
+        return int(payload.offset)
+    except BaseException:
+        with session.lock:
+            session.rooms.pop(id, None)
+        session.send(_wire.id_frames(_wire.ABANDON, [id]))
+        raise
+
+
+def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None = None) -> Any:
+    """Decode an object's value, or raise its failure. Without `ref` it is an argument of the task."""
+    kind, form, payload = value
+    if kind == INLINE:
+        result = _values.decode(form, payload)
+    elif kind == STORED:
+        in_place = ref is None or session.arena.may_keep(payload)
+        result = _values.decode(form, session.arena.view(payload, ref), in_place)
+    elif kind == FAILED:
+        raise _failures.of_object(id, payload)
+    else:
+        raise RaySystemError(f"object {id.hex()} stands for several results: use the ref of each")
+    if id.endswith(COMPLETED):
+        return None if isinstance(ref, CompletionRef) else DynamicObjectRefGenerator([ObjectRef(i) for i in result])
+    return result
+
+
+def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None) -> list[Any]:
+    """Wait for objects and return their values. A failure is raised as soon as it is known."""
+    deadline = None if timeout is None else monotonic() + timeout
+    entries = [ref._entry for ref in refs]
+    if not _settle(session, entries, timeout):
+        late = [ref for ref in refs if ref._entry.value is None] or refs
+        raise GetTimeoutError(
+            f"Get timed out after {timeout} s: {len(late)} of {len(refs)} objects are not ready. "
+            f"`raygo explain {late[0].task_id()}` says why."
+        )
+    results: list[Any] = []
+    coming: dict[bytes, list[Value]] = {}
+    for ref in refs:
+        id, value = ref._entry.id, ref._entry.value
+        if value is None:
+            raise next(_failures.of_object(e.id, e.value[2]) for e in entries if e.value and e.value[0] == FAILED)
+        if value[0] == ELSEWHERE:
+            if id not in coming:
+                coming = _fetch_from(session, entries, len(results))
+            value = _fetched(session, ref, coming[id], deadline)
+        results.append(load(session, id, value, ref))
+    return results
+
+
+def _settle(session: Session, entries: list[Entry], timeout: float | None) -> bool:
+    """Wait until all objects are ready or one has failed."""
+    pending = [entry for entry in entries if entry.value is None]
+    if not pending:
+        return True
+    failures = 0
+
+    def settled() -> bool:
+        nonlocal failures
+        while pending and pending[-1].value is not None:
+            pending.pop()
+        if failures != session.failures:
+            failures = session.failures
+            if any(entry.value and entry.value[0] == FAILED for entry in entries):
+                pending.clear()
+        return not pending
+
+    if unasked := [entry for entry in pending if not entry.asked]:
+        session.ask(unasked)
+        session.catch_up()
+    return session.block(settled, timeout)
+
+
+def _fetch_from(session: Session, entries: list[Entry], start: int) -> dict[bytes, list[Value]]:
+    """Ask for the next large values. All at once might not fit the store."""
+    ids: list[bytes] = []
+    size = 0
+    for entry in entries[start : start + 1024]:
+        if entry.value and entry.value[0] == ELSEWHERE:
+            size += entry.value[2]
+            if ids and size > _FETCH_AHEAD:
+                break
+            ids.append(entry.id)
+    return dict(zip(ids, session.fetch(ids), strict=True))
+
+
+def _fetched(session: Session, ref: ObjectRef[Any], answer: list[Value], deadline: float | None) -> Value:
+    # The object is ready. Lending the CPU for a short read from disk would only start more workers.
+    if not session.until(answer.__len__, ROUND_TRIP):
+        timeout = None if deadline is None else max(deadline - monotonic(), 0)
+        if not session.block(answer.__len__, timeout):
+            raise GetTimeoutError(f"Get timed out: the value of {ref} has not reached this machine yet")
+    return answer[0]

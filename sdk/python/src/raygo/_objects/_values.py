@@ -1,0 +1,146 @@
+"""Turns values into bytes and back.
+
+None, bool, int, float, str and bytes have the formats that Go reads. All else is pickled. If a
+value offers buffers (PEP 574), as numpy, Arrow and pandas do, they follow the pickle:
+
+    count uint32, count * size uint64, then the pickle and each buffer at a multiple of 64
+
+Unpickling such a value gives read-only arrays that point into those bytes.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import io
+import pickle
+import struct
+import sys
+from collections import ChainMap
+from collections.abc import Callable
+from types import CodeType
+from typing import Any, TypeVar
+
+import cloudpickle
+
+from raygo._objects._refs import ObjectRef, pickling
+from raygo._protocol import _cbor, _failures
+from raygo._protocol._arena import ALIGNMENT, aligned
+from raygo._protocol._wire import U32
+
+T = TypeVar("T")
+
+CBOR, RAW, PICKLE, BUFFERS = range(4)  # formats
+SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+
+# The format, the bytes in parts, their size in all, and the refs inside the value.
+Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
+
+
+def _reduce_code(code: CodeType) -> tuple[Any, ...]:
+    """Keep the name of the code's file, for tracebacks. Some versions of cloudpickle drop it."""
+    _failures.sources.add(code.co_filename)
+    make, args = cloudpickle.Pickler.dispatch_table[CodeType](code)
+    return make, tuple(code.co_filename if isinstance(a, str) and a == "<dynamic-code>" else a for a in args)
+
+
+class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
+
+
+def register_serializer(cls: type[T], *, serializer: Callable[[T], Any], deserializer: Callable[[Any], T]) -> None:
+    """Have this process send instances of `cls` as `serializer(instance)`.
+
+    The receiver calls `deserializer` on that; it need not register anything.
+    """
+    cloudpickle.Pickler.dispatch_table[cls] = lambda value: (deserializer, (serializer(value),))
+
+
+def deregister_serializer(cls: type) -> None:
+    """Undo `register_serializer`, if it was called for `cls`."""
+    cloudpickle.Pickler.dispatch_table.pop(cls, None)
+
+
+def encode(value: Any) -> Encoded:
+    """Encode a value for Python to read."""
+    cls = type(value)
+    if cls is bytes:
+        return RAW, [value], len(value), []
+    if cls in SCALARS:
+        try:
+            data = _cbor.dumps(value)
+            return CBOR, [data], len(data), []
+        except UnicodeEncodeError:
+            pass  # pickle keeps lone surrogates
+    buffers: list[pickle.PickleBuffer] = []
+    data, refs = pickled(value, buffers.append)
+    if not buffers:
+        return PICKLE, [data], len(data), refs
+    pieces = [memoryview(data), *(buffer.raw() for buffer in buffers)]
+    parts: list[bytes | memoryview] = [struct.pack(f"<I{len(pieces)}Q", len(pieces), *map(len, pieces))]
+    size = len(parts[0])
+    for piece in pieces:
+        padding = bytes(-size % ALIGNMENT)
+        parts += (padding, piece)
+        size += len(padding) + len(piece)
+    return BUFFERS, parts, size, refs
+
+
+def pickled(
+    value: Any, on_buffer: Callable[[pickle.PickleBuffer], None] | None = None
+) -> tuple[bytes, list[ObjectRef[Any]]]:
+    """Pickle a value, and list the refs inside it."""
+    if state := getattr(sys.modules.get("starlette.datastructures"), "State", None):
+        # Every FastAPI app has one, and its __getattr__ recurses without end while it is unpickled.
+        cloudpickle.Pickler.dispatch_table.setdefault(state, lambda value: (type(value), (value._state,)))
+    file = io.BytesIO()
+    refs: list[ObjectRef[Any]] = []
+    outer = pickling.refs  # a __reduce__ may call put
+    try:
+        pickling.refs = refs
+        _Pickler(file, 5, on_buffer).dump(value)
+    finally:
+        pickling.refs = outer
+    return file.getvalue(), refs
+
+
+def encode_plain(value: Any) -> Encoded:
+    """Encode a value for Go to read. Bytes go as they are, all else as CBOR, whose types Go checks."""
+    if isinstance(value, (bytes, bytearray)):
+        return RAW, [memoryview(value)], len(value), []
+    refs: list[ObjectRef[Any]] = []
+
+    def convert(item: Any) -> Any:
+        if isinstance(item, ObjectRef):
+            refs.append(item)
+            return item.binary()
+        if dataclasses.is_dataclass(item):
+            return {field.name: getattr(item, field.name) for field in dataclasses.fields(item)}
+        if hasattr(item, "tolist"):
+            return item.tolist()
+        raise TypeError(f"Go cannot read a {type(item).__name__}: use numbers, text, bytes, lists, dicts or arrays")
+
+    data = _cbor.dumps(value, convert)
+    return CBOR, [data], len(data), refs
+
+
+def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
+    """Decode a value. With `in_place`, its arrays point into `data`, which must be aligned."""
+    if form == PICKLE:
+        return pickle.loads(data)
+    if form == CBOR:
+        return _cbor.loads(bytes(data))
+    if form == RAW:
+        return bytes(data)
+    if form != BUFFERS:
+        raise ValueError(f"a value has the unknown format {form}: a newer raygo wrote it")
+    if not in_place:
+        copy = aligned(len(data))
+        copy[:] = data
+        data = copy.toreadonly()
+    (count,) = U32.unpack_from(data)
+    at, pieces = 4 + 8 * count, []
+    for size in struct.unpack_from(f"<{count}Q", data, 4):
+        at += -at % ALIGNMENT
+        pieces.append(data[at : at + size])
+        at += size
+    return pickle.loads(pieces[0], buffers=pieces[1:])

@@ -1,0 +1,1 @@
+"""The interfaces of concurrent.futures and multiprocessing, built on remote functions."""

@@ -1,0 +1,282 @@
+"""A concurrent.futures.Executor whose calls are tasks."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import functools
+import itertools
+import os
+import queue
+import threading
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, ParamSpec, TypeVar
+
+from raygo._calls._api import cancel, get, put
+from raygo._calls._cluster import cluster_resources
+from raygo._objects import _session
+from raygo._objects._refs import ObjectRef
+from raygo.exceptions import RayError
+from raygo.remote_function import remote
+from raygo.runtime_context import is_initialized
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+# Calls in flight for each CPU by default, so that a worker does not wait for its next one.
+_AHEAD = 8
+
+# In a worker: the initializer that has run here. Such a worker serves one executor only.
+_initializer: Callable[..., object] | None = None
+
+
+def blocked() -> contextlib.AbstractContextManager[None]:
+    """Lends out the CPU of the task that runs here, if there is one."""
+    session = _session.active()
+    return session.blocked() if session else contextlib.nullcontext()
+
+
+def cluster_cpus() -> int:
+    """The CPUs of the cluster, at least 1. Starts raygo if need be."""
+    return max(1, int(cluster_resources().get("CPU", 0)))
+
+
+def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
+    """Cuts items into lists of size; the last may be shorter."""
+    if size < 1:
+        raise ValueError(f"chunksize is {size}: it must be at least 1")
+    rest = iter(items)
+    return iter(lambda: list(itertools.islice(rest, size)), [])
+
+
+@dataclass
+class Each:
+    """Calls func for each tuple of arguments of a chunk."""
+
+    func: Callable[..., Any]
+
+    def __call__(self, chunk: list[Any]) -> list[Any]:
+        return [self.func(*args) for args in chunk]
+
+
+def _unwrap(fn: object) -> object:
+    while isinstance(fn, (functools.partial, Each)):
+        fn = fn.func
+    return fn
+
+
+def _run(setup: list[Any], fn: Callable[..., T], kwargs: dict[str, Any], *args: Any) -> T:
+    global _initializer
+    if setup:
+        if _initializer is None:
+            initializer, initargs = get(setup[0])
+            initializer(*initargs)
+            _initializer = initializer
+        # Each function of a script arrives with a copy of its globals. Without this, fn would
+        # not see what the initializer has set.
+        prepared = getattr(_unwrap(_initializer), "__globals__", {})
+        own = getattr(_unwrap(fn), "__globals__", {})
+        if own.get("__name__") == prepared.get("__name__"):
+            own.update(prepared)
+    return fn(*args, **kwargs)
+
+
+class Future(concurrent.futures.Future[T]):
+    """A future that lends the CPU of a task out while the task waits for it."""
+
+    def result(self, timeout: float | None = None) -> T:
+        self.exception(timeout)
+        return super().result()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        if self.done():
+            return super().exception()
+        with blocked():
+            return super().exception(timeout)
+
+
+@dataclass
+class _Call:
+    future: Future[Any]
+    fn: Callable[..., Any]
+    args: tuple[Any, ...]
+    kwargs: dict[str, Any]
+
+
+class Executor(concurrent.futures.Executor):
+    """Runs calls as tasks, for whatever takes a concurrent.futures.Executor.
+
+    >>> with Executor() as executor:
+    ...     list(executor.map(lambda x: x * x, range(4)))
+    [0, 1, 4, 9]
+
+    Lambdas and closures work. A positional argument that is an ObjectRef arrives as its value.
+    Arrays arrive read-only. A call whose worker dies is run again, as any task is.
+
+    Args:
+        max_workers: calls in flight at most; the others wait here and can still be cancelled.
+            By default enough to keep every CPU of the cluster busy.
+        initializer: called with initargs in each process before its first call.
+        max_tasks_per_child: calls of a function after which a process is replaced.
+        options: those of raygo.remote, such as num_gpus=1, for every call.
+    """
+
+    def __init__(
+        self,
+        max_workers: int | None = None,
+        *,
+        initializer: Callable[..., object] | None = None,
+        initargs: Iterable[Any] = (),
+        max_tasks_per_child: int | None = None,
+        **options: Any,
+    ) -> None:
+        if max_workers is not None and max_workers < 1:
+            raise ValueError(f"max_workers is {max_workers}: it must be at least 1")
+        if initializer is not None and not callable(initializer):
+            raise TypeError(f"the initializer must be callable, not {initializer!r}")
+        if "num_returns" in options:
+            raise ValueError("a future has one result: leave num_returns out")
+        if max_tasks_per_child is not None:
+            options["max_calls"] = max_tasks_per_child
+        self._task = remote(**{"num_returns": 1, **options})(_run)
+        self._options = options
+        cpus = cluster_cpus()
+        self._max_workers = max_workers or cpus * (1 if initializer else _AHEAD)
+        self._setup = [put((initializer, tuple(initargs)))] if initializer else []
+        self._id = os.urandom(8).hex()
+
+        # A lane runs one call at a time. Only the dispatcher's thread touches lanes: other
+        # threads send it events.
+        self._idle = dict.fromkeys(range(self._max_workers))
+        self._running: dict[int, ObjectRef[Any]] = {}
+        self._waiting: dict[int | None, deque[_Call]] = {}  # by lane; None for any
+        self._variants: dict[tuple[str, int | None], Any] = {}
+        self._events: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+
+        self._lock = threading.RLock()  # guards the fields below
+        self._dispatcher: threading.Thread | None = None  # there only while there is work
+        self._unfinished: set[Future[Any]] = set()
+        self._closed = False
+
+    def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+        """Schedules fn(*args, **kwargs). Raises RuntimeError after shutdown."""
+        return self._submit(None, fn, args, kwargs)
+
+    def map(
+        self,
+        fn: Callable[..., T],
+        *iterables: Iterable[Any],
+        timeout: float | None = None,
+        chunksize: int = 1,
+        **more: Any,
+    ) -> Iterator[T]:
+        """Like the built-in map, with one task for every chunksize items. timeout is in seconds."""
+        if chunksize == 1:
+            return super().map(fn, *iterables, timeout=timeout, **more)
+        parts = chunks(zip(*iterables, strict=False), chunksize)
+        return itertools.chain.from_iterable(super().map(Each(fn), parts, timeout=timeout, **more))
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Takes no more calls. cancel_futures drops those that have not begun."""
+        with self._lock:
+            self._closed = True
+            dispatcher, unfinished = self._dispatcher, list(self._unfinished)
+        if cancel_futures:
+            for future in unfinished:
+                future.cancel()
+        if wait and dispatcher and dispatcher is not threading.current_thread():
+            with blocked():
+                dispatcher.join()
+
+    def terminate_workers(self) -> None:
+        """Shuts down at once. Calls in flight end with TaskCancelledError."""
+        self.shutdown(wait=False, cancel_futures=True)
+        self._post(self._cancel_running)
+
+    def _submit(
+        self, lane: int | None, fn: Callable[..., T], args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Future[T]:
+        call = _Call(Future(), fn, args, kwargs)
+        with self._lock:
+            if self._closed:
+                raise RuntimeError("cannot schedule new futures after shutdown")
+            self._unfinished.add(call.future)
+            call.future.add_done_callback(self._forget)
+            self._post(lambda: self._enqueue(lane, call))
+        return call.future
+
+    def _forget(self, future: Any) -> None:
+        with self._lock:
+            self._unfinished.discard(future)
+
+    def _post(self, event: Callable[[], None]) -> None:
+        with self._lock:
+            self._events.put(event)
+            if self._dispatcher is None:
+                self._dispatcher = threading.Thread(target=self._dispatch, name="raygo-executor", daemon=True)
+                self._dispatcher.start()
+
+    def _dispatch(self) -> None:
+        while True:
+            self._events.get()()
+            with self._lock:
+                if not self._running and self._events.empty():
+                    self._dispatcher = None
+                    return
+
+    def _enqueue(self, lane: int | None, call: _Call) -> None:
+        self._waiting.setdefault(lane, deque()).append(call)
+        if lane is None:
+            lane = next(reversed(self._idle), -1)
+        if lane in self._idle:
+            del self._idle[lane]
+            self._advance(lane)
+
+    def _advance(self, lane: int) -> None:
+        """Starts the lane's next call, or marks it idle."""
+        while waiting := self._waiting.get(lane) or self._waiting.get(None):
+            call = waiting.popleft()
+            if call.future.set_running_or_notify_cancel():
+                try:
+                    return self._start(lane, call)
+                except Exception as error:
+                    call.future.set_exception(error)
+        self._idle[lane] = None
+
+    def _start(self, lane: int, call: _Call) -> None:
+        if not is_initialized():
+            raise concurrent.futures.BrokenExecutor("raygo was shut down before this call began")
+        ref = self._variant(call.fn, lane).remote(self._setup, call.fn, call.kwargs, *call.args)
+        future = call.future
+        ref.future().add_done_callback(lambda done: self._post(lambda: self._finish(lane, future, done)))
+        self._running[lane] = ref
+
+    def _variant(self, fn: object, lane: int) -> Any:
+        """The task under fn's name. With an initializer, each lane has processes of its own."""
+        fn = _unwrap(fn)
+        key = (getattr(fn, "__name__", type(fn).__name__), lane if self._setup else None)
+        if key not in self._variants:
+            options = {"name": self._options.get("name", key[0])}
+            if self._setup:
+                env = dict(self._options.get("runtime_env") or {})
+                env["env_vars"] = {**env.get("env_vars", {}), "POOL_WORKER_ID": f"{self._id}-{lane}"}
+                options["runtime_env"] = env
+            self._variants[key] = self._task.options(**options)
+        return self._variants[key]
+
+    def _finish(self, lane: int, future: Future[Any], done: concurrent.futures.Future[Any]) -> None:
+        del self._running[lane]
+        self._advance(lane)
+        if (error := done.exception()) is not None:
+            future.set_exception(error)
+        else:
+            future.set_result(done.result())
+
+    def _cancel_running(self) -> None:
+        for ref in self._running.values():
+            # A session that has ended has ended its tasks, too.
+            with contextlib.suppress(RayError, ValueError):
+                if is_initialized():
+                    cancel(ref, force=True)

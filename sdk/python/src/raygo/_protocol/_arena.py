@@ -1,0 +1,162 @@
+"""The job's arena: the shared memory in which large values lie.
+
+Values are mapped with the C library's mmap. Python's own would use up a descriptor for each.
+Mapping the pages of a value takes longer than reading them, so the last mappings are kept for the
+next task. They pin nothing: a mapping shows whatever the peer has at its place in the file.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import mmap
+import os
+import weakref
+from collections.abc import Iterable
+
+from raygo._protocol._locks import RLock
+from raygo._protocol._wire import Extent
+
+ALIGNMENT = 64
+_MAP_FAILED = ctypes.c_void_p(-1).value
+_MREMAP_TO = 3  # MREMAP_MAYMOVE | MREMAP_FIXED
+_MAX_VIEWS = 20_000  # Linux allows a process 65,530 mappings
+_MAX_SPARE = 8  # mappings without a view; their page tables take 2 MiB for each GiB
+_STEP = 64 << 20  # bytes of one copy, during which no other thread runs
+_WRITABLE = mmap.PROT_READ | mmap.PROT_WRITE
+
+_libc = ctypes.CDLL(None, use_errno=True)
+_libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_int64]
+_libc.mmap.restype = ctypes.c_void_p
+_libc.munmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t]
+
+
+class _Memory(ctypes.Array[ctypes.c_ubyte]):
+    """The memory from an address on. It lives as long as any view of it does."""
+
+    _type_ = ctypes.c_ubyte
+    _length_ = 1 << 48
+
+
+def aligned(size: int) -> memoryview:
+    """Allocate private memory that starts at a multiple of ALIGNMENT."""
+    room = bytearray(size + ALIGNMENT)
+    start = -ctypes.addressof(ctypes.c_char.from_buffer(room)) % ALIGNMENT
+    return memoryview(room)[start : start + size]
+
+
+def _map(size: int, protection: int, flags: int, fd: int, offset: int) -> int:
+    address: int = _libc.mmap(None, size, protection, flags, fd, offset)
+    if address == _MAP_FAILED:
+        raise MemoryError(f"map a value of {size} bytes: {os.strerror(ctypes.get_errno())}")
+    return address
+
+
+class Arena:
+    """Reads and writes the arena's file."""
+
+    def __init__(self, fd: int, budget: int) -> None:
+        if fd >= 0:
+            os.set_inheritable(fd, False)
+        self._fd = fd
+        self._budget = budget
+        self._mapping = RLock()  # two threads must not map the same value
+        self._viewed = 0  # bytes of _views
+        self._views: dict[int, weakref.ref[_Memory]] = {}  # by offset
+        self._sizes: dict[int, int] = {}  # by address
+        # Addresses by offset, size and protection. Finalizers change it, so each step is atomic.
+        self._spare: dict[tuple[int, int, int], int] = {}
+
+    def write(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
+        """Fill an extent with parts, one after another."""
+        if extent.size >= _STEP and self._has_pages(extent):
+            self._copy(extent, parts)
+            return
+        offset = extent.offset
+        for part in parts:
+            rest = memoryview(part)
+            while rest:
+                written = os.pwrite(self._fd, rest, offset)  # new pages need no fault and no clearing this way
+                rest, offset = rest[written:], offset + written
+
+    def _has_pages(self, extent: Extent) -> bool:
+        """Guess by its middle whether an extent is memory that an earlier value has used."""
+        middle = extent.offset + extent.size // 2
+        try:
+            return os.lseek(self._fd, middle, os.SEEK_DATA) == middle
+        except OSError:  # there is no data from there on
+            return False
+
+    def _copy(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
+        """Write through a mapping, which is twice as fast as pwrite once its pages are mapped."""
+        address = self._take(extent, _WRITABLE, mmap.MAP_POPULATE)
+        try:
+            room = memoryview(_Memory.from_address(address)).cast("B")[: extent.size]
+            for part in parts:
+                for start in range(0, len(part), _STEP):
+                    piece = memoryview(part)[start : start + _STEP]
+                    room[: len(piece)] = piece
+                    room = room[len(piece) :]
+        finally:
+            self._put_back(extent, _WRITABLE, address)
+
+    def view(self, extent: Extent, holder: object = None) -> memoryview:
+        """Map a value read-only. `extent` and `holder` live until the last view of it is gone."""
+        with self._mapping:
+            memory = self._mapped(extent)
+            if memory is None:
+                address = self._take(extent, mmap.PROT_READ)
+                memory = _Memory.from_address(address)
+                self._views[extent.offset] = weakref.ref(memory)
+                self._sizes[address] = extent.size
+                self._viewed += extent.size
+                weakref.finalize(memory, self._end_view, address, extent, holder).atexit = False
+        return memoryview(memory).cast("B")[: extent.size].toreadonly()
+
+    def may_keep(self, extent: Extent) -> bool:
+        """Say whether one more lasting view leaves the store room. A viewed value cannot be spilled."""
+        if not self._sizes or self._mapped(extent) is not None:
+            return True
+        return self._viewed + extent.size <= self._budget and len(self._sizes) < _MAX_VIEWS
+
+    def detach(self) -> None:
+        """Put a private copy in the place of each view, so that arrays outlive the job's memory."""
+        self.close()  # or a copy might become a spare mapping
+        for weak in self._views.copy().values():
+            if (memory := weak()) is not None:
+                size = self._sizes[ctypes.addressof(memory)]
+                copy = _map(size, _WRITABLE, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
+                ctypes.memmove(copy, memory, size)
+                _libc.mremap(ctypes.c_void_p(copy), ctypes.c_size_t(size), ctypes.c_size_t(size), _MREMAP_TO, memory)
+
+    def close(self) -> None:
+        """Close the file. Views stay mapped."""
+        fd, self._fd = self._fd, -1
+        if fd >= 0:
+            os.close(fd)
+        self._trim()
+
+    def _mapped(self, extent: Extent) -> _Memory | None:
+        weak = self._views.get(extent.offset)
+        return weak() if weak else None
+
+    def _end_view(self, address: int, extent: Extent, _holder: object) -> None:
+        if self._mapped(extent) is None:
+            self._views.pop(extent.offset, None)
+        del self._sizes[address]
+        self._viewed -= extent.size
+        self._put_back(extent, mmap.PROT_READ, address)
+
+    def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
+        spare = self._spare.pop((extent.offset, extent.size, protection), None)
+        return spare or _map(extent.size, protection, mmap.MAP_SHARED | flags, self._fd, extent.offset)
+
+    def _put_back(self, extent: Extent, protection: int, address: int) -> None:
+        if self._spare.setdefault((extent.offset, extent.size, protection), address) != address:
+            _libc.munmap(address, extent.size)
+        self._trim()
+
+    def _trim(self) -> None:
+        keys = list(self._spare)
+        for key in keys[:-_MAX_SPARE] if self._fd >= 0 else keys:
+            if address := self._spare.pop(key, None):
+                _libc.munmap(address, key[1])

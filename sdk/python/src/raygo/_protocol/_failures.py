@@ -1,0 +1,152 @@
+"""Turns an exception into the failure that travels (raygo.Failure in Go), and back."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import pickle
+import re
+import traceback
+from typing import Any
+
+import cloudpickle
+
+from raygo import exceptions
+from raygo._protocol import _cbor, _wire
+from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancelledError, UnserializableException
+
+_CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
+_CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
+_APP, _CANCELLED = 1, 2
+_CLASSES: dict[int, type[RayError]] = {
+    _CANCELLED: TaskCancelledError,
+    4: exceptions.TaskUnschedulableError,
+    5: exceptions.WorkerCrashedError,
+    6: exceptions.NodeDiedError,
+    7: exceptions.OwnerDiedError,
+    8: exceptions.ObjectReconstructionFailedError,
+    9: exceptions.ObjectFreedError,
+    10: exceptions.OutOfMemoryError,
+    11: exceptions.ObjectStoreFullError,
+    12: exceptions.OutOfDiskError,
+    14: exceptions.RuntimeEnvSetupError,
+    18: exceptions.TaskUnschedulableError,
+}
+_PACKAGE = os.path.dirname(os.path.dirname(__file__))
+_OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py")  # tracebacks leave their frames out
+_MAX_TEXT = 32 << 10
+_MAX_PICKLE = 4 << 20
+
+sources: set[str] = set()  # the files whose code this process has sent
+
+
+def encode(error: BaseException, function: str, task: bytes, attempt: int, peer: str, pid: int) -> bytes:
+    """Encode what a task raised as a FAILED value."""
+    cause = error.cause if isinstance(error, RayTaskError) else error
+    code = _CANCELLED if isinstance(cause, TaskCancelledError) else _APP
+    failure = {_CODE: code, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
+    failure[_MESSAGE] = text("".join(traceback.format_exception_only(cause)).strip())
+    failure[_STACK] = text(_traceback(error))
+    failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: _pickled(cause)}]
+    body = _cbor.dumps(failure)
+    return _wire.SIZED.pack(_wire.FAILED, code, len(body)) + body
+
+
+def text(words: str, limit: int = _MAX_TEXT) -> str:
+    """Make words valid UTF-8, and cut their middle if they have more than `limit` characters."""
+    if len(words) > limit:
+        words = f"{words[: limit // 2]} ... {words[-limit // 2 :]}"
+    return words.encode(errors="replace").decode()
+
+
+def _traceback(error: BaseException) -> str:
+    report = traceback.TracebackException.from_exception(error)
+    report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(_OWN_FILES)]
+    return "".join(report.format())
+
+
+def _pickled(error: BaseException) -> bytes:
+    for form in (error, _Fields(error)):
+        try:
+            data: bytes = cloudpickle.dumps(form)
+            if len(data) <= _MAX_PICKLE and isinstance(pickle.loads(data), BaseException):
+                return data
+        except Exception:
+            continue
+    return b""
+
+
+class _Fields:
+    """Pickles an exception whose __init__ takes other arguments than it passes to its base."""
+
+    def __init__(self, error: BaseException) -> None:
+        self.error = error
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _without_init, (type(self.error), self.error.args, vars(self.error))
+
+
+def _without_init(cls: type[BaseException], args: tuple[Any, ...], fields: dict[str, Any]) -> BaseException:
+    error = cls.__new__(cls, *args)
+    vars(error).update(fields)
+    return error
+
+
+def _with_lines(stack: str) -> str:
+    """Add the source lines that the worker could not read, such as those of a notebook's cells."""
+
+    def complete(frame: re.Match[str]) -> str:
+        line = linecache.getline(frame[1], int(frame[2])).strip() if frame[1] in sources else ""
+        return f"{frame[0]}    {line}\n" if line else frame[0]
+
+    return re.sub(r'(?m)^  File "(.+)", line (\d+), in .+\n(?!    )', complete, stack)
+
+
+def decode(data: bytes) -> RayError:
+    """Make the exception of an encoded failure."""
+    return error_of(_cbor.loads(data))
+
+
+def of_object(id: bytes, data: bytes) -> RayError:
+    """Make the exception of a failed object. If what was lost is an argument, its task has failed."""
+    error = decode(data)
+    if type(error) is exceptions.ObjectReconstructionFailedError and id[: _wire.TASK_ID].hex() not in str(error):
+        return RayTaskError("task", f"An argument could not be computed: {error}", error, 0, "").as_instanceof_cause()
+    return error
+
+
+def explained(cls: type[RayError] | None, message: str) -> str:
+    """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it.
+
+    Two cases have no code of their own, so they go by the peer's words. test_failures.py and test_cluster_utils.py
+    check those against real peers.
+    """
+    if cls is exceptions.NodeDiedError:
+        return f"Task failed because the node it was running on is dead or unavailable: {message}"
+    if cls is exceptions.TaskUnschedulableError and "its affinity is to peer" in message:
+        return (
+            f"{message}. The node specified via NodeAffinitySchedulingStrategy doesn't exist any more or is "
+            "infeasible. Use soft=True to allow others, or a fallback_strategy if a label_selector names the node."
+        )
+    if cls is RaySystemError:
+        return re.sub("^job finished", "Job finishes before this task", message)
+    return message
+
+
+def error_of(failure: dict[int, Any]) -> RayError:
+    """Make the exception of a failure."""
+    message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
+    if failure[_CODE] != _APP:
+        cls = _CLASSES.get(failure[_CODE], RaySystemError)
+        return cls(f"{function}: {explained(cls, message)}" if function else message)
+    stack = _with_lines(failure.get(_STACK, ""))
+    pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
+    cause: BaseException
+    if not pickles:  # the task is a Go function
+        cause, stack = RuntimeError(message), f"{message}\n{stack}"
+    else:
+        try:
+            cause = pickle.loads(pickles[0])
+        except Exception:
+            cause = UnserializableException(message)
+    return RayTaskError(function, stack, cause, failure.get(_PID, 0), failure.get(_PEER, "")).as_instanceof_cause()

@@ -1,0 +1,262 @@
+"""One attempt of a task in a worker, from its Execute frame to its Result."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pickle
+import struct
+import weakref
+from collections import deque
+from collections.abc import Callable
+from time import monotonic_ns
+from typing import Any
+
+from raygo._calls import _trace
+from raygo._calls._results import LAZY, items_of, results_of
+from raygo._objects import _store, _values
+from raygo._objects._attempt import Attempt, Definition, Function
+from raygo._objects._refs import ObjectRef
+from raygo._objects._session import Session
+from raygo._protocol import _failures, _wire
+from raygo._protocol._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+from raygo._worker._from_go import Caller
+from raygo.exceptions import ObjectStoreFullError
+
+_EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
+RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
+_ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
+_MAX_INLINE = 4 << 20  # bytes of values in one Result
+_MAX_FUNCTIONS = 1024  # that a worker keeps unpickled
+_PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
+
+
+class Class(Definition):
+    """A definition, with what a worker needs to run its calls."""
+
+    def __init__(self, definition: dict[int, Any], replay: bool) -> None:
+        super().__init__(definition)
+        self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
+        self.returns: int = self.options[_wire.NUM_RETURNS]
+        self.streams: bool = self.options.get(_wire.GENERATOR, False)
+        self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
+        self.go: Caller | None = None
+        if self.signature.startswith("go:"):
+            self.go = Caller(self.function, self.signature[3:])
+            self.encode = self.go.encode
+
+
+def _printable(value: Any) -> _values.Encoded:
+    """Encode a result for `raygo replay`, which cannot unpickle."""
+    return _values.encode(value if type(value) in _values.SCALARS else repr(value))
+
+
+class Task(Attempt):
+    """An attempt. The main thread runs it; the reader sets `cancelled`, `credit` and `sent`."""
+
+    cls: Class
+    interruptible = False  # a KeyboardInterrupt now would end up in the Result
+    items = 0  # that a generator has yielded
+    sent = 0  # items that earlier attempts have sent
+    credit = 0  # items that the consumer has taken
+
+    def __init__(
+        self, worker: Session, frame: bytes, classes: dict[int, Class], functions: dict[str, Function]
+    ) -> None:
+        id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
+        self.id = id
+        self.mark: bytes = id + award
+        self.cls = classes[number]
+        self._functions = functions
+        self._worker = worker
+        self._frame = frame
+        self._outcomes: list[bytes] = []
+        self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
+        self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
+
+    def run(self) -> bytes:
+        """Run the function, and return the Result frame."""
+        start, status = monotonic_ns(), _wire.STATUS_OK
+        try:
+            try:
+                self.interruptible = True
+                if self.cancelled:
+                    raise KeyboardInterrupt
+                self._call()
+            finally:
+                self.interruptible = False
+        except SystemExit:
+            raise
+        except BaseException as error:
+            status = self._fail(error)
+        if self._stored:
+            self._pin_survivors()
+        head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
+        return _wire.frame(_wire.RESULT, head + b"".join(self._outcomes))
+
+    def _call(self) -> None:
+        cls = self.cls
+        function = self.function = self._functions.get(cls.signature)
+        if function and self._frame.startswith(_ONE_PICKLE, _EXECUTE.size):
+            args, kwargs, _ = pickle.loads(self._frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
+        else:
+            function, args, kwargs = self._prepare()
+        result = function.call(*args, **kwargs)
+        if cls.streams:
+            self._stream(result)
+        elif cls.returns == 1 and not isinstance(result, LAZY):
+            self._outcomes.append(self._outcome(0, result))
+        else:
+            self._return_each(result)
+
+    def _prepare(self) -> tuple[Function, Any, Any]:
+        """Return the function, its positional arguments and its keywords."""
+        cls = self.cls
+        given, values = self._parse()
+        function = self.function = self.function or self._import(given, values)
+        if not cls.go:
+            args, kwargs, slots = self._load(given[0], values)
+            if slots:
+                for slot, value in zip(slots, self._load(given[1], values), strict=True):
+                    (args if isinstance(slot, int) else kwargs)[slot] = value
+        else:
+            args, kwargs = self._load_from_go(cls.go, given, values), {}
+        return function, args, kwargs
+
+    def _parse(self) -> tuple[list[Any], dict[bytes, Value]]:
+        """Return the arguments, each (format, bytes) or an ID or a list of IDs, and the IDs' values."""
+        frame, at = self._frame, _EXECUTE.size + 1
+        given: list[Any] = []
+        for _ in range(frame[at - 1]):
+            kind, start = frame[at], at
+            if kind == ARG_INLINE:
+                at += 6 + U32.unpack_from(frame, at + 2)[0]
+                given.append((frame[start + 1], frame[start + 6 : at]))
+            elif kind == _wire.ARG_REF:
+                at += 1 + OBJECT_ID
+                given.append(frame[start + 1 : at])
+            elif kind == _wire.ARG_GATHER:
+                ids, at = _wire.read_ids(frame, at + 1)
+                given.append(ids)
+            elif kind == _wire.ARG_SPAN:
+                at += _trace.LENGTH
+                self.span = frame[start:at]
+            else:
+                raise TypeError("a Python task cannot take a stream as an argument")
+        at += 8 + OBJECT_ID * U32.unpack_from(frame, at)[0]  # past the nested refs and the count of values
+        values: dict[bytes, Value] = {}
+        for _ in range(U32.unpack_from(frame, at - 4)[0]):
+            id = frame[at : at + OBJECT_ID]
+            values[id], at = _wire.read_value(frame, at + OBJECT_ID)
+            if values[id][0] == STORED:
+                self._stored.append((id, weakref.ref(values[id][2])))
+        return given, values
+
+    def _load(self, arg: Any, values: dict[bytes, Value]) -> Any:
+        if isinstance(arg, tuple):
+            return _values.decode(*arg)
+        if isinstance(arg, list):
+            return [self._load(id, values) for id in arg]
+        return _store.load(self._worker, arg, values[arg])
+
+    def _load_from_go(self, caller: Caller, given: list[Any], values: dict[bytes, Value]) -> list[Any]:
+        args = []
+        for arg, element in zip(given, caller.parameters, strict=True):
+            if element and isinstance(arg, bytes) and values[arg][:2] == (STORED, _values.RAW):
+                value = self._worker.arena.view(values[arg][2], None)
+            else:
+                value = self._load(arg, values)
+            args.append(caller.array(value, element) if element else value)
+        return args
+
+    def _import(self, given: list[Any], values: dict[bytes, Value]) -> Function:
+        cls, functions = self.cls, self._functions
+        try:
+            if cls.go:
+                return Function(cls.go.function, (), False)
+            function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
+        except Exception as error:
+            raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error
+        if len(functions) >= _MAX_FUNCTIONS:
+            del functions[next(iter(functions))]
+        functions[cls.signature] = function
+        return function
+
+    def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
+        encoded = self.cls.encode(value)
+        self._refs += encoded[3]
+        return U32.pack(index) + _store.place(self._worker, _wire.object_id(self.id, index), encoded, crowded)
+
+    def _return_each(self, result: Any) -> None:
+        count, outcomes, size = self.cls.returns, self._outcomes, 0
+        if count > 1:
+            outcomes.append(struct.pack("<IBI", 0, _wire.COMPOSITE, count) + NO_IDS)
+        for value in results_of(result, count):
+            outcomes.append(self._outcome(len(outcomes), value, size > _MAX_INLINE))
+            size += len(outcomes[-1])
+            del value  # a generator makes the next one without this one in memory
+
+    def _stream(self, result: Any) -> None:
+        options = self.cls.options
+        ahead: deque[int] = deque()  # sizes of the items that the consumer has not taken
+        ahead_bytes = 0
+        most = int(os.environ.get("RAY_max_num_generator_returns", -1))
+
+        def may_go_on() -> bool:
+            nonlocal ahead_bytes
+            while ahead and self.items - len(ahead) < self.credit:
+                ahead_bytes -= ahead.popleft()
+            if not ahead or options.get(_wire.FIXED_YIELDS):
+                return True
+            return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and ahead_bytes < options[_wire.AHEAD_BYTES])
+
+        with contextlib.closing(items_of(result)) as items:
+            for item in items:
+                if self.items < self.sent:
+                    self.items += 1
+                    continue
+                if self.items == most:
+                    raise ValueError(f"the generator yields more than the {most} of RAY_max_num_generator_returns")
+                outcome = self._outcome(self.items, item)
+                del item
+                self._yield(outcome)
+                ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
+                ahead_bytes += ahead[-1]
+                if not may_go_on() and not self._worker.until(may_go_on, _PATIENCE):
+                    self._worker.block(may_go_on)
+
+    def _yield(self, outcome: bytes) -> None:
+        self._worker.send(_wire.frame(_wire.YIELD, self.mark + outcome))
+        self._refs.clear()
+        self.items += 1
+        _store.drain(self._worker)
+
+    def _fail(self, error: BaseException) -> int:
+        """Put a failure among the outcomes, and return the attempt's status."""
+        worker, cls, outcomes, function = self._worker, self.cls, self._outcomes, self.function
+        failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid) + NO_IDS
+        retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
+        if self._stored and type(error) is ObjectStoreFullError:
+            retry = True  # the arguments of running tasks fill the store: ending this attempt lets others finish
+        if not self.cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
+            # This was the last attempt, so what it yielded before the error stays readable.
+            if function and function.dynamic:
+                self._yield(U32.pack(max(self.items, self.sent)) + failure)
+                return _wire.STATUS_OK
+            missing = range(len(outcomes), cls.returns + 1)
+            if len(outcomes) > 1 and len(missing) * len(failure) < _MAX_INLINE:
+                outcomes += [U32.pack(index) + failure for index in missing]
+                return _wire.STATUS_OK
+        stored = [_wire.object_id(self.id, i) for i, outcome in enumerate(outcomes) if outcome[4] == STORED]
+        worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
+        outcomes[:] = [U32.pack(0) + failure]
+        return _wire.STATUS_CANCELLED if self.cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
+
+    def _pin_survivors(self) -> None:
+        """Pin the arguments that an array still points into. The peer's own pin ends with the Result."""
+        for id, weak in self._stored:
+            if extent := weak():
+                ref: ObjectRef[Any] = ObjectRef(self._worker.borrow(id))
+                (answer,) = self._worker.fetch([id])
+                self._worker.until(answer.__len__)
+                extent.pin = (ref, answer)

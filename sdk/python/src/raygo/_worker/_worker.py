@@ -1,0 +1,250 @@
+"""A process that a peer started to run tasks. `raygo/_boot.py` calls `main`.
+
+Tasks run one at a time in the main thread. The reader queues those that come ahead, and stops the
+one that runs with SIGINT, which also ends a sleep or a system call.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import faulthandler
+import gc
+import io
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from collections import deque
+from collections.abc import Iterator
+from typing import NoReturn
+
+from raygo._env import _alias
+from raygo._objects import _session
+from raygo._objects._attempt import Function
+from raygo._objects._futures import FutureSession
+from raygo._protocol import _cbor, _wire
+from raygo._protocol._wire import TASK_ID, U32
+from raygo._worker import _title
+from raygo._worker._task import RESULT, Class, Task
+
+_IDLE = 0.5  # seconds without a task after which a worker counts as idle
+_MARK = TASK_ID + 4
+_HELD, _LENT, _ASKED_BACK = range(3)  # where the task's CPU is
+
+
+class Worker(FutureSession):
+    """The session of a worker."""
+
+    is_worker = True
+    task: Task | None
+
+    def __init__(self, sock: socket.socket) -> None:
+        super().__init__(sock, {1: "worker", 2: os.getpid()})
+        self.functions: dict[str, Function] = {}  # by signature; the main thread's
+        self._title = _title.Title()
+        self._main = threading.get_ident()
+        # Guarded by the lock, as `task` is.
+        self.known: dict[int, Class] = {}
+        self._queue: deque[Task] = deque()
+        self._resumed: dict[bytes, tuple[int, int]] = {}  # sent and credit of a generator about to come
+        self._cpu = _HELD
+        self._waiting = 0  # threads of the task that are blocked
+        self._dismissed = False
+        self.handlers |= {
+            _wire.CLASS: self._on_class,
+            _wire.EXECUTE: self._on_execute,
+            _wire.STOP: self._on_stop,
+            _wire.RESUME: self._on_resume,
+            _wire.RECALL: self._on_recall,
+            _wire.CREDIT: self._on_credit,
+            _wire.SHUTDOWN: self._on_shutdown,
+        }
+
+    def serve(self) -> None:
+        """Run tasks until the peer dismisses this worker."""
+        signal.signal(signal.SIGINT, self._on_sigint)
+        signal.signal(signal.SIGTERM, self._on_sigterm)
+        os.register_at_fork(after_in_child=_default_signals)
+        self._title.set(_title.IDLE)
+        self.start()
+        while not self.error:
+            if self._queue:
+                self._run_next()
+            elif self._dismissed:
+                self.until(lambda: not self.unsent, _IDLE)
+                return
+            else:
+                self._await_news()
+
+    def _await_news(self) -> None:
+        self.read_here(self._has_news, _IDLE)
+        if not self._has_news() and not self.until(self._has_news, _IDLE):
+            self._title.set(_title.IDLE)
+            if self.entries:
+                gc.collect()  # an idle interpreter never would, and garbage may hold objects
+            self.until(self._has_news)
+
+    def _has_news(self) -> object:
+        return self._queue or self._dismissed
+
+    def _run_next(self) -> None:
+        with self.lock:
+            if not self._queue:
+                return
+            task = self.task = self._queue.popleft()
+        if task.cls.name is not self._title.name:
+            self._title.set(task.cls.name)
+        result = task.run()
+        with self.lock:
+            self.task, self._waiting = None, 0
+        if self._cpu != _HELD:  # a thread of the task still waits
+            self._take_cpu_back(task)
+            self._cpu = _HELD
+        # Not gathered: if the next task crashed the process, the peer would blame this one.
+        self.send(result)
+        if self.unsent:  # the socket is full
+            self.until(lambda: not self.unsent)
+
+    @contextlib.contextmanager
+    def blocked(self, why: int = _wire.IN_GET) -> Iterator[None]:
+        """Lend the task's CPU out. The first thread to block does so, and the last takes it back."""
+        with self.lock:
+            if task := self.task:
+                self._waiting += 1
+                self._lend_cpu(task, why)
+        try:
+            yield
+        finally:
+            with self.lock:
+                mine = task is not None and self.task is task
+                self._waiting -= mine
+                last = mine and not self._waiting
+            if task and last:
+                self._take_cpu_back(task)
+
+    def _lend_cpu(self, task: Task, why: int) -> None:
+        if self._cpu == _HELD:
+            self._cpu = _LENT
+            self._queue.clear()  # the peer places these anew
+            self.send(_wire.frame(_wire.BLOCKED, task.mark + bytes([why])))
+
+    def _take_cpu_back(self, task: Task) -> None:
+        with self.lock:
+            if self._cpu == _LENT:
+                self._cpu = _ASKED_BACK
+                self.send(_wire.frame(_wire.UNBLOCKED, task.mark + b"\0"))
+        self.until(lambda: self._cpu != _ASKED_BACK or task.cancelled)
+
+    def _on_resume(self, payload: bytes) -> None:
+        if self._cpu == _ASKED_BACK:
+            self._cpu = _HELD
+            if self.task and self._waiting:  # another thread has blocked meanwhile
+                self._lend_cpu(self.task, _wire.IN_GET)
+
+    def _on_class(self, payload: bytes) -> None:
+        self.known[U32.unpack_from(payload)[0]] = Class(_cbor.loads(payload[4:]), replay=self.peer == "replay")
+
+    def _on_execute(self, payload: bytes) -> None:
+        task = Task(self, payload, self.known, self.functions)
+        if self._resumed:
+            task.sent, task.credit = self._resumed.get(task.id, (0, 0))
+            self._resumed.clear()
+        if self._cpu == _HELD:
+            self._queue.append(task)
+
+    def _on_stop(self, payload: bytes) -> None:
+        mark = payload[:_MARK]
+        if self.task and self.task.mark == mark:
+            self._interrupt(self.task)
+        for task in [task for task in self._queue if task.mark == mark]:
+            self._queue.remove(task)
+            self.send(_wire.frame(_wire.RESULT, RESULT.pack(mark, _wire.STATUS_NOT_STARTED, 0, 0, 0)))
+
+    def _on_recall(self, _payload: bytes) -> None:
+        self.send(_wire.frame(_wire.RETURNED, _wire.id_list([task.mark + b"\0" for task in self._queue])))
+        self._queue.clear()
+
+    def _on_stream_state(self, payload: bytes) -> None:
+        id = payload[:TASK_ID]
+        super()._on_stream_state(payload)
+        if not payload[_MARK]:  # it has not ended, so this may announce the next Execute
+            self._resumed = {id: (U32.unpack_from(payload, TASK_ID)[0], 0)}
+
+    def _on_credit(self, payload: bytes) -> None:
+        id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
+        for task in (self.task, *self._queue):
+            if task and task.id == id:
+                task.credit = max(task.credit, credit)
+        if id in self._resumed:
+            self._resumed[id] = (self._resumed[id][0], credit)
+
+    def _on_shutdown(self, _payload: bytes) -> None:
+        self._dismissed = True
+
+    def _interrupt(self, task: Task) -> None:
+        task.cancelled = True
+        signal.pthread_kill(self._main, signal.SIGINT)
+
+    def _on_sigint(self, *_: object) -> None:
+        task = self.task
+        if task and task.cancelled and task.interruptible:
+            task.interruptible = False  # once, so that it can clean up
+            raise KeyboardInterrupt
+
+    def _on_sigterm(self, *_: object) -> None:
+        with contextlib.suppress(OSError):  # the exit status will not tell: see _vanish
+            os.write(2, b"raygo: this worker got SIGTERM\n")
+        with contextlib.suppress(OSError):
+            self._sock.shutdown(socket.SHUT_RD)
+
+    def _run(self) -> None:
+        """Read until the job or the peer is gone. Then give the task its time to clean up."""
+        super()._run()
+        if task := self.task:
+            self._interrupt(task)
+        time.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
+        _vanish()
+
+
+def _default_signals() -> None:
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+def _vanish() -> NoReturn:
+    """End this process and those that its tasks started."""
+    if os.getpgrp() == os.getpid():
+        os.killpg(0, signal.SIGKILL)
+    os._exit(1)
+
+
+def main() -> NoReturn:
+    """Serve the peer that started this process."""
+    if "RAYGO_WORKER_FD" not in os.environ:
+        sys.exit("a raygo peer starts its workers itself")
+    sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
+    sock.set_inheritable(False)
+    faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
+    if os.environ.get(_alias.VARIABLE):
+        _alias.install()
+    worker = Worker(sock)
+    _session.activate(worker)
+    status = 1
+    try:
+        worker.serve()
+        status = 0
+    except SystemExit as exit:
+        status = exit.code if isinstance(exit.code, int) else 1
+    except BaseException:
+        if not worker.error:
+            sys.excepthook(*sys.exc_info())
+    with contextlib.suppress(Exception):
+        sys.stdout.flush()
+        sys.stderr.flush()
+    if worker.error:
+        _vanish()
+    os._exit(status)  # threads that tasks left behind must not keep the process
