@@ -197,7 +197,9 @@ const (
 	QueryReplay    = "replay"   // ReplaySpec of the task in ID
 	QueryResources = "resources"
 	QueryInvite    = "invite"  // Invite; ID is the role, Filters may have "ttl=1h"; from commands only
-	QueryRevoke    = "revoke"  // Revoked; ID is a peer; from commands only
+	QueryRevoke    = "revoke"  // Revoked; ID is a peer or a token; Filters may have "members"; from commands only
+	QueryToken     = "token"   // Token; like QueryInvite
+	QueryRenew     = "renew"   // Rows[MemberRow], once all that are connected are renewed; from commands only
 	QueryMembers   = "members" // Rows[MemberRow]
 	QueryRecover   = "recover" // []WaitingJob; the job in ID, if any, goes on; from commands only
 	QueryHTTP      = "http"    // HTTPAccess; from commands only

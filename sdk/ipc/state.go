@@ -214,6 +214,14 @@ type ClusterStatus struct {
 	Nodes   Rows[NodeRow] `cbor:"2,keyasint" json:"nodes"`
 	Demands []Demand      `cbor:"3,keyasint,omitempty" json:"demands"`
 	Jobs    int           `cbor:"4,keyasint" json:"jobs"`
+	// Warnings are about membership and links: what ends soon, who is refused, who does not see whom.
+	Warnings []Warning `cbor:"10,keyasint,omitempty" json:"warnings,omitempty"`
+}
+
+// Warning is something that an operator should know, and the peers that it is about.
+type Warning struct {
+	Text  string   `cbor:"1,keyasint" json:"text"`
+	Peers []string `cbor:"2,keyasint" json:"peer_ids"`
 }
 
 // Demand is how many tasks of one shape wait for a place.
@@ -340,6 +348,16 @@ type Invite struct {
 	Expires time.Time `cbor:"4,keyasint" json:"expires"`
 }
 
+// Token is the answer to QueryToken: a string with which any number of machines join.
+type Token struct {
+	Text    string    `cbor:"1,keyasint" json:"token"`
+	ID      string    `cbor:"2,keyasint" json:"token_id"`
+	Cluster string    `cbor:"3,keyasint" json:"cluster_id"`
+	Role    string    `cbor:"4,keyasint" json:"role"`
+	User    string    `cbor:"5,keyasint,omitempty" json:"user,omitempty"`
+	Expires time.Time `cbor:"6,keyasint" json:"expires"`
+}
+
 // HTTPAccess is the answer to QueryHTTP: the peer's HTTP address, its token, and the file that
 // holds the token.
 type HTTPAccess struct {
@@ -356,6 +374,7 @@ type Revoked struct {
 	Cluster string `cbor:"2,keyasint" json:"cluster_id"`
 	Epoch   uint64 `cbor:"3,keyasint" json:"epoch"` // of the deny list
 	Denied  int    `cbor:"4,keyasint" json:"denied"`
+	Token   string `cbor:"5,keyasint,omitempty" json:"token_id,omitempty"` // in place of PeerID
 }
 
 // MemberRow is one peer that is or was a member of the cluster.
@@ -365,4 +384,8 @@ type MemberRow struct {
 	State  string    `cbor:"3,keyasint" json:"state"`                          // SELF, CONNECTED, EXPELLED
 	Until  time.Time `cbor:"4,keyasint,omitempty" json:"valid_until,omitzero"` // of its certificate
 	Since  time.Time `cbor:"5,keyasint,omitempty" json:"expelled,omitzero"`
+	User   string    `cbor:"6,keyasint,omitempty" json:"user,omitempty"`
+	// Token is the ID of the token that it joined by. A row without PeerID is a token that is REVOKED,
+	// or EXPELLED with all who joined by it.
+	Token string `cbor:"7,keyasint,omitempty" json:"token_id,omitempty"`
 }
