@@ -59,6 +59,8 @@ type Strategy struct {
 	Soft bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
 	// StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
 	Selector string `cbor:"4,keyasint,omitempty"`
+	// StrategyDefault and StrategyLabels: a selector of peers that come first while they have room
+	Prefer string `cbor:"5,keyasint,omitempty"`
 }
 
 // Limits on what a task may ask for.

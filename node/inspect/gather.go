@@ -52,7 +52,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 		return g.tasks(ctx, a)
 	case ipc.QueryTask:
 		return gatherRows(ctx, g, a, mergeTasks)
-	case ipc.QueryObjects, ipc.QueryObject:
+	case ipc.QueryObjects, ipc.QueryObject, ipc.QueryLocations:
 		return gatherRows[ipc.ObjectRow](ctx, g, a, nil)
 	case ipc.QueryNodes:
 		return g.nodes(ctx, a)

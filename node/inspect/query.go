@@ -80,6 +80,8 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 		return in.taskAttempts(a, q)
 	case ipc.QueryObject:
 		return in.oneObject(ctx, a, q)
+	case ipc.QueryLocations:
+		return in.locations(a, q)
 	case ipc.QueryExplain:
 		return in.explain(a, q)
 	case ipc.QueryLogs:

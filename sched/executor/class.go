@@ -93,7 +93,7 @@ func (cl *Class) Refuses(selector string) (why string, never bool) {
 			return "its affinity is to peer " + s.Peer + ", which is not there", false
 		}
 	case raygo.StrategyLabels:
-		ok, err := msg.Match(selector, cl.x.cfg.Labels)
+		ok, err := msg.Match(selector, msg.LabelsOf(cl.x.cfg.Self, cl.x.cfg.Labels))
 		if err != nil {
 			return err.Error(), true
 		}

@@ -2,11 +2,23 @@ package msg
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	raygo "github.com/raygo/raygo"
 )
+
+// PeerLabel is a label that selectors find on every peer. Its value is the peer's ID.
+const PeerLabel = "ray.io/node-id"
+
+// LabelsOf returns the labels that selectors see on a peer that was given these.
+func LabelsOf(peer string, given map[string]string) map[string]string {
+	labels := make(map[string]string, len(given)+1)
+	maps.Copy(labels, given)
+	labels[PeerLabel] = peer
+	return labels
+}
 
 // Match reports whether labels satisfy a selector: terms joined by commas, each
 // "key=value", "key!=value", "key in (a,b)" or "key !in (a,b)". A label that is

@@ -137,7 +137,7 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	if len(ask) <= limit {
 		return ask
 	}
-	var picked []*peer
+	picked := cl.somePreferred(ask, (limit+1)/2)
 	h := cl.queue.Head()
 	for range askHolders {
 		var best *peer
@@ -239,5 +239,5 @@ func (cl *Class) endRound() {
 // patient reports whether the strategy has to know all offers before it chooses.
 func (cl *Class) patient() bool {
 	k := cl.opts.Strategy.Kind
-	return k == raygo.StrategySpread || k == raygo.StrategyPack
+	return k == raygo.StrategySpread || k == raygo.StrategyPack || cl.opts.Strategy.Prefer != ""
 }

@@ -89,6 +89,11 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
 	case raygo.StrategyPack:
 		return cl.choosePack(fits)
 	}
+	if cl.opts.Strategy.Prefer != "" {
+		if best = cl.choosePreferred(t, fits); best != nil {
+			return best
+		}
+	}
 	var least time.Duration
 	ties := 0
 	worse := func(a, b time.Duration) bool { return float64(a) > float64(b)*tieShare && a > b+tieAtLeast }

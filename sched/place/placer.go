@@ -68,9 +68,10 @@ func New(cfg msg.Config, step *msg.Step, introduce func(peer string, class msg.C
 		raygo.CPU: r.CPU, raygo.GPU: raygo.Unit * raygo.Quantity(len(r.GPUIDs)), raygo.Memory: raygo.Quantity(r.Memory),
 	}
 	maps.Copy(totals, r.Custom)
+	labels := msg.LabelsOf(cfg.Self, cfg.Labels)
 	return &Placer{
 		cfg: cfg, step: step, introduce: introduce, peers: map[string]*peer{},
-		self:     peer{id: cfg.Self, totals: totals, labels: cfg.Labels, platform: cfg.Platform, correction: 1},
+		self:     peer{id: cfg.Self, totals: totals, labels: labels, platform: cfg.Platform, correction: 1},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
 }
@@ -84,7 +85,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
-	p.totals, p.labels, p.platform, p.draining = e.Totals, e.Labels, e.Platform, e.Draining
+	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
 	pl.topologyChanged()
 }
 

@@ -28,7 +28,9 @@ func (cl *Class) Reads() bool {
 
 // Ahead reports whether the next task may wait behind another one on a worker here.
 func (cl *Class) Ahead() bool {
-	return (cl.opts.Strategy.Kind != raygo.StrategySpread || !cl.Shared()) && !cl.owner.Lost(cl.queue.Head())
+	s := &cl.opts.Strategy
+	choosy := s.Kind == raygo.StrategySpread || s.Prefer != ""
+	return (!choosy || !cl.Shared()) && !cl.owner.Lost(cl.queue.Head())
 }
 
 // Take awards the next task to this machine.
@@ -130,6 +132,9 @@ func (cl *Class) startsHere(t *ready.Ticket) bool {
 	pl := cl.pl
 	switch cl.opts.Strategy.Kind {
 	case raygo.StrategyDefault, raygo.StrategyLabels:
+		if cl.opts.Strategy.Prefer != "" {
+			return cl.prefers(&pl.self)
+		}
 	case raygo.StrategyAffinity:
 		return cl.opts.Strategy.Peer == pl.cfg.Self
 	default:

@@ -206,6 +206,7 @@ const (
 
 	QueryFunctions = "functions" // Functions; of the job in ID, if any
 	QueryStream    = "stream"    // Stream; of the job in ID, if any
+	QueryLocations = "locations" // Rows[ObjectRow] with Holders, of the objects whose IDs are in Filters
 	QuerySeries    = "series"    // Series; points after From
 )
 

@@ -74,7 +74,7 @@ type ObjectRow struct {
 	Contains int    `cbor:"10,keyasint" json:"contained_in"` // live objects it is nested in
 	Mapped   int    `cbor:"11,keyasint" json:"mapped"`       // processes that map it now
 	FuncName string `cbor:"12,keyasint,omitempty" json:"func_name"`
-	// Holders lists the peers with a copy. It is set only when one object is queried.
+	// Holders lists the peers with a copy. It is set only by QueryObject and QueryLocations.
 	Holders []string `cbor:"13,keyasint,omitempty" json:"holders,omitempty"`
 }
 

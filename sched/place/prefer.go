@@ -1,0 +1,52 @@
+package place
+
+import (
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// prefers reports whether the class would rather run on this peer than on any.
+func (cl *Class) prefers(p *peer) bool {
+	if cl.opts.Strategy.Prefer == "" {
+		return false
+	}
+	ok, err := msg.Match(cl.opts.Strategy.Prefer, p.labels)
+	return ok && err == nil
+}
+
+// choosePreferred takes the best of the preferred peers that have room now; nil if none has.
+func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *seat) {
+	pl := cl.pl
+	consider := func(s *seat) {
+		if !cl.prefers(s.peer) {
+			return
+		}
+		if total := cl.estimate(t, s).Total; best == nil || total < t.Estimate {
+			best, t.Estimate = s, total
+		}
+	}
+	for _, s := range cl.open {
+		if s.free(pl.step.Now) > 0 && !pl.kept(s.peer) {
+			consider(s)
+		}
+	}
+	if fits {
+		consider(&cl.here)
+	}
+	return best
+}
+
+// somePreferred returns up to most of the peers that the class prefers. They begin at a random one,
+// so that repeated calls for bids reach them all.
+func (cl *Class) somePreferred(among []*peer, most int) (picked []*peer) {
+	if cl.opts.Strategy.Prefer == "" {
+		return nil
+	}
+	first := cl.pl.step.Rand.IntN(len(among))
+	for i := 0; i < len(among) && len(picked) < most; i++ {
+		if p := among[(first+i)%len(among)]; cl.prefers(p) {
+			picked = append(picked, p)
+		}
+	}
+	return picked
+}
