@@ -53,7 +53,7 @@ func (n *Node) open() (err error) {
 	var keyErr error
 	var identifying sync.WaitGroup // side by side: each takes a millisecond or two
 	identifying.Go(func() { key, keyErr = n.identify() })
-	m, err := machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs})
+	m, err := machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs, Visible: visibleGPUs()})
 	if identifying.Wait(); keyErr != nil {
 		return keyErr
 	}

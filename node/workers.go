@@ -22,6 +22,7 @@ type worker struct {
 	id      msg.WorkerID
 	job     *job
 	gpus    []string
+	byBus   bool  // see gpuNames
 	memory  int64 // its limit in bytes; 0: none
 	started time.Time
 	talks   atomic.Bool // it has written to its output
@@ -45,7 +46,8 @@ func (n *Node) startWorker(e *msg.StartWorker) {
 		n.later(&msg.WorkerFailed{Worker: e.Worker, Reason: "the peer is stopping"})
 		return
 	}
-	w := &worker{n: n, id: e.Worker, job: j, gpus: e.GPUs, memory: e.Memory, started: time.Now()}
+	w := &worker{n: n, id: e.Worker, job: j, memory: e.Memory, started: time.Now()}
+	w.gpus, w.byBus = n.gpuNames(e)
 	n.workers[w.id] = w
 	n.wg.Go(func() { w.run(e.Env) })
 }
@@ -59,7 +61,7 @@ func (w *worker) run(env map[string]string) {
 	}
 	spec := launch.Spec{
 		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
-		Driver: w.job.Env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0,
+		Driver: w.job.Env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0, GPUsByBus: w.byBus,
 		Name: fmt.Sprintf("worker-%d", w.id), Trusted: w.job.trusted(),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
 		Output:  w.output,

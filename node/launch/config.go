@@ -105,6 +105,8 @@ type Spec struct {
 	Memory int64
 	// GPUIDs become CUDA_VISIBLE_DEVICES.
 	GPUIDs []string
+	// GPUsByBus says that they are numbers in the order of the PCI bus, which is not CUDA's default.
+	GPUsByBus bool
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
 	PeerHasGPUs bool
 	// Dir is the working directory. If it is "" or hidden, that is the worker's temporary directory.

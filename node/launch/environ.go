@@ -67,9 +67,7 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 		s.Adjust(vars)
 	}
 	vars["RAYGO_WORKER_FD"] = workerFD
-	if hasGPUs || len(s.GPUIDs) > 0 {
-		vars["CUDA_VISIBLE_DEVICES"] = strings.Join(s.GPUIDs, ",")
-	}
+	showGPUs(vars, own, s, hasGPUs)
 	out := make([]string, 0, len(vars))
 	for k, v := range vars {
 		out = append(out, k+"="+v)

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,21 +14,45 @@ import (
 )
 
 // gpus are the IDs to offer, after the override.
-func (o *Options) gpus(ctx context.Context, r root) []string {
+func (o *Options) gpus(ctx context.Context, r root) ([]string, error) {
 	if o.GPUs == 0 {
-		return nil
+		return nil, nil
 	}
 	found := r.driverGPUs()
 	if len(found) == 0 {
 		found = smiGPUs(ctx, o.SMI, o.SMITimeout)
 	}
+	if o.Visible != nil {
+		allowed := allowedGPUs(*o.Visible)
+		if o.GPUs > len(allowed) {
+			return nil, fmt.Errorf("%d GPUs are to be offered, but CUDA_VISIBLE_DEVICES=%q allows %d: "+
+				"offer fewer, or change the variable", o.GPUs, *o.Visible, len(allowed))
+		}
+		if o.GPUs < 0 {
+			allowed = allowed[:min(len(allowed), len(found))]
+		}
+		found = allowed
+	}
 	if o.GPUs < 0 {
-		return found
+		return found, nil
 	}
 	for i := len(found); i < o.GPUs; i++ {
 		found = append(found, strconv.Itoa(i))
 	}
-	return found[:o.GPUs]
+	return found[:o.GPUs], nil
+}
+
+// allowedGPUs reads CUDA_VISIBLE_DEVICES. As in CUDA, the list ends at an entry that names no
+// device. Slurm writes NoDevFiles for none.
+func allowedGPUs(visible string) (ids []string) {
+	for id := range strings.SplitSeq(visible, ",") {
+		id = strings.TrimSpace(id)
+		if id == "" || id == "NoDevFiles" || strings.HasPrefix(id, "-") {
+			break
+		}
+		ids = append(ids, id)
+	}
+	return ids
 }
 
 // driverGPUs reads what NVIDIA's driver shows in /proc, one directory for each

@@ -27,6 +27,8 @@ type Options struct {
 	// GPUs is how many to offer. If fewer are found, the rest get numbers as IDs. Negative: as many
 	// as found. The zero value offers none.
 	GPUs int
+	// Visible is CUDA_VISIBLE_DEVICES, if that is set. No other GPUs are offered.
+	Visible *string
 	// SMI is the program that lists NVIDIA's GPUs. Default: nvidia-smi from
 	// PATH when Root is "/", otherwise none.
 	SMI string
@@ -65,7 +67,9 @@ func Detect(ctx context.Context, o Options) (Machine, error) {
 		return m, fmt.Errorf("detect memory: %w", err)
 	}
 	m.Memory = total
-	m.GPUIDs = o.gpus(ctx, r)
+	if m.GPUIDs, err = o.gpus(ctx, r); err != nil {
+		return m, err
+	}
 	if m.Hostname, err = os.Hostname(); err != nil {
 		return m, fmt.Errorf("detect hostname: %w", err)
 	}
