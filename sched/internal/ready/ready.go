@@ -1,118 +1,118 @@
-// Package ready owns the queue in which tasks wait for a place, at an owner and at an executor.
+// Package ready is the queue in which tasks wait for a place, at an owner and at an executor.
 package ready
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
 // Ticket stands for a task in a queue. It is a field of the task's record, so waiting allocates
-// nothing.
+// nothing. A ticket is in at most one queue, and its Depth does not change meanwhile.
 type Ticket struct {
 	Task     any           // the record; only its keeper looks inside
 	Since    int64         // when the task became ready, in Unix nanoseconds
 	Sent     int64         // when it was last sent to another peer
 	Estimate time.Duration // how long it was expected to take at the place that it got
 	Depth    int32         // 0 for a driver's task, 1 for its children, and so on
-	queued   bool
+	Reads    bool          // some of its arguments are in an object store
+
+	queued     bool
+	prev, next *Ticket // its neighbours in its level; nil at the ends
 }
 
 // Queued reports whether the task waits in a queue.
 func (t *Ticket) Queued() bool { return t.queued }
 
-// Queue holds a class's ready tasks: deeper ones first, so that children run
-// before new parents; in order of arrival within a depth.
+// Queue holds a class's ready tasks: deeper ones first, so that children run before new parents,
+// and in order of arrival within a depth. No operation looks at other tasks than its own.
 type Queue struct {
-	levels []level // by depth, shallow to deep; empty ones are dropped
+	levels []level // from shallow to deep; none is empty
 	n      int
-	spare  []*Ticket // of the level that was dropped last, for the next one
 }
 
-// spareMost bounds the room that an empty queue keeps.
-const spareMost = 64
-
-// level is a FIFO whose removed entries are skipped when they come up.
+// level is the list of the tasks of one depth.
 type level struct {
-	depth int32
-	tasks []*Ticket
-	head  int
+	depth       int32
+	first, last *Ticket
 }
 
 // Len is the number of tasks that wait.
 func (q *Queue) Len() int { return q.n }
 
+// find returns the index that the level of a depth has, or would have.
+func (q *Queue) find(depth int32) (i int, found bool) {
+	if last := len(q.levels) - 1; last >= 0 && q.levels[last].depth == depth {
+		return last, true
+	}
+	return slices.BinarySearchFunc(q.levels, depth, func(l level, d int32) int { return cmp.Compare(l.depth, d) })
+}
+
 // Push adds a task behind those of its depth, or in front of them.
 func (q *Queue) Push(t *Ticket, front bool) {
-	i, ok := slices.BinarySearchFunc(q.levels, t.Depth, func(l level, d int32) int { return int(l.depth) - int(d) })
-	if !ok {
-		q.levels = slices.Insert(q.levels, i, level{depth: t.Depth, tasks: q.spare})
-		q.spare = nil
-	}
-	l := &q.levels[i]
-	if !front {
-		l.tasks = append(l.tasks, t)
-	} else if l.head > 0 {
-		l.head--
-		l.tasks[l.head] = t
-	} else {
-		l.tasks = slices.Insert(l.tasks, 0, t)
-	}
 	q.n++
 	t.queued = true
+	i, found := q.find(t.Depth)
+	if !found {
+		q.levels = slices.Insert(q.levels, i, level{depth: t.Depth, first: t, last: t})
+		return
+	}
+	l := &q.levels[i]
+	if front {
+		t.next = l.first
+		l.first.prev = t
+		l.first = t
+	} else {
+		t.prev = l.last
+		l.last.next = t
+		l.last = t
+	}
 }
 
 // Head is the task that is next, nil when there is none.
 func (q *Queue) Head() *Ticket {
-	for len(q.levels) > 0 {
-		l := &q.levels[len(q.levels)-1]
-		for l.head < len(l.tasks) {
-			if t := l.tasks[l.head]; t != nil && t.queued {
-				return t
-			}
-			l.tasks[l.head] = nil
-			l.head++
-		}
-		if cap(l.tasks) <= spareMost {
-			q.spare = l.tasks[:0]
-		}
-		*l = level{}
-		q.levels = q.levels[:len(q.levels)-1]
+	if q.n == 0 {
+		return nil
 	}
-	return nil
+	return q.levels[len(q.levels)-1].first
+}
+
+// Tail is the task that would wait longest, nil when there is none.
+func (q *Queue) Tail() *Ticket {
+	if q.n == 0 {
+		return nil
+	}
+	return q.levels[0].last
 }
 
 // Pop removes the head, which must be there.
 func (q *Queue) Pop() *Ticket {
 	t := q.Head()
-	l := &q.levels[len(q.levels)-1]
-	l.tasks[l.head] = nil
-	l.head++
-	if l.head >= 1024 && l.head*2 >= len(l.tasks) {
-		l.tasks = slices.Delete(l.tasks, 0, l.head)
-		l.head = 0
-	}
-	q.n--
-	t.queued = false
+	q.Remove(t)
 	return t
 }
 
-// Remove takes t out wherever it is; its place is skipped later.
+// Remove takes a task out, if it waits.
 func (q *Queue) Remove(t *Ticket) {
-	if t.queued {
-		t.queued = false
-		q.n--
+	if !t.queued {
+		return
 	}
-}
-
-// Tail is the task that came last and least deep, nil when there is none.
-func (q *Queue) Tail() *Ticket {
-	for i := range q.levels {
-		l := &q.levels[i]
-		for k := len(l.tasks) - 1; k >= l.head; k-- {
-			if t := l.tasks[k]; t != nil && t.queued {
-				return t
-			}
-		}
+	i, _ := q.find(t.Depth)
+	l := &q.levels[i]
+	if t.prev == nil {
+		l.first = t.next
+	} else {
+		t.prev.next = t.next
 	}
-	return nil
+	if t.next == nil {
+		l.last = t.prev
+	} else {
+		t.next.prev = t.prev
+	}
+	if l.first == nil {
+		q.levels = slices.Delete(q.levels, i, i+1)
+	}
+	q.n--
+	t.queued = false
+	t.prev, t.next = nil, nil
 }
