@@ -62,6 +62,9 @@ func (x *Executor) resumeBlocked() {
 		if w.state != blocked {
 			continue
 		}
+		if a.class.demand.cpu > x.led.free[cpu] {
+			x.revokeLeases(nil, &demand{amounts: []amount{{cpu, a.class.demand.cpu}}})
+		}
 		if !x.led.reclaim(&a.class.demand, &a.grant) {
 			return
 		}

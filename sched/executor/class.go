@@ -168,7 +168,7 @@ func (cl *Class) room(hasSlot bool) (ok bool, lacks string) {
 		return false, whyCrowded
 	}
 	if !hasSlot {
-		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && len(cl.x.leased) > 0 && cl.revokeLeases() {
+		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && len(cl.x.leased) > 0 && cl.x.revokeLeases(cl, &cl.demand) {
 			ok, lacks = cl.x.led.fits(&cl.demand)
 		}
 		if !ok {

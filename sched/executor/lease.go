@@ -147,13 +147,23 @@ func (cl *Class) enqueue(a *attempt, front bool) {
 	cl.list()
 	if !cl.returnTimed {
 		cl.returnTimed = true
-		cl.x.step.After(msg.ReturnAfter, cl.returnDue)
+		cl.x.step.After(min(msg.ReturnAfter, cl.returnAfter()), cl.returnDue)
 	}
+}
+
+// returnAfter is how long an assigned task may wait here for room. Only the owner can end a task
+// whose PendingTimeout is over, so such a task goes back several times within it.
+func (cl *Class) returnAfter() time.Duration {
+	wait := max(msg.ReturnAfter, 2*cl.mean)
+	if limit := cl.opts.PendingTimeout; limit > 0 {
+		wait = min(wait, max(limit/4, recallAfter))
+	}
+	return wait
 }
 
 // returnDue hands back tasks that have found no room for too long. Their owner may know better.
 func (cl *Class) returnDue() {
-	limit := max(msg.ReturnAfter, 2*cl.mean)
+	limit := cl.returnAfter()
 	for t := cl.queue.Head(); t != nil; t = cl.queue.Head() {
 		if waited := time.Duration(cl.x.step.Now.UnixNano() - t.Since); waited < limit {
 			cl.x.step.After(limit-waited, cl.returnDue)
@@ -249,10 +259,11 @@ func (cl *Class) leaseDue() {
 	cl.endLease()
 }
 
-// revokeLeases ends the leases that are in the way of the class, and reports whether there were any.
-func (cl *Class) revokeLeases() (some bool) {
-	for _, o := range slices.Clone(cl.x.leased) {
-		if o != cl && overlap(&o.demand, &cl.demand) {
+// revokeLeases ends the leases of other classes than cl that hold some of d, and reports whether
+// there were any.
+func (x *Executor) revokeLeases(cl *Class, d *demand) (some bool) {
+	for _, o := range slices.Clone(x.leased) {
+		if o != cl && overlap(&o.demand, d) {
 			o.endLease()
 			o.oweStand()
 			some = true

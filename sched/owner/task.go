@@ -66,10 +66,16 @@ func (t *task) enqueue(front bool) {
 		t.abort(why)
 		return
 	}
-	if t.Since == 0 {
-		if t.Since = step.Now.UnixNano(); opts.PendingTimeout > 0 {
-			t.later(opts.PendingTimeout, t.pendingTimeout)
+	switch limit, now := opts.PendingTimeout, step.Now.UnixNano(); {
+	case t.Since == 0:
+		t.Since = now
+		if limit > 0 {
+			t.later(limit, t.pendingTimeout)
 		}
+	case limit > 0 && time.Duration(now-t.Since) >= limit: // its timer found it at an executor
+		t.abort(raygo.Fail(raygo.CodePendingTimeout,
+			"no place was found within %s: it waited behind other tasks at an executor, which gave it back", limit))
+		return
 	}
 	cl.Place.Push(&t.Ticket, front)
 }
@@ -80,6 +86,7 @@ func (t *task) pendingTimeout() {
 			t.class.state.Options.PendingTimeout, o.Why(t.state)))
 	}
 }
+
 func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
 
 // MemoAnswer takes the answer to a msg.Memo.
