@@ -40,7 +40,7 @@ func samples() map[Kind]any {
 		KindClassOf: &msg.ClassOf{Class: 3, Job: job, Function: "main.square", Options: opts, Def: []byte("def")},
 		KindCall:    &msg.Call{Round: 9, Class: 3, Want: 20, Depth: 1},
 		KindBid: &msg.Bid{
-			Round: 9, Class: 3, Slots: 4, Delay: time.Second, Program: true, Warm: 2, Used: 0.5,
+			Round: 9, Class: 3, Slots: 4, Program: true, Warm: 2, Used: 0.5,
 			Stored: 0.25, Reason: "none",
 		},
 		KindAssign: &msg.Assign{Class: 3, More: true, Tasks: []msg.Assigned{{

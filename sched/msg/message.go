@@ -49,17 +49,16 @@ type Call struct {
 	Reads bool    `cbor:"7,keyasint,omitempty"` // the first of them reads stored values
 }
 
-// Bid offers slots, which are reserved for a while, or says why there are none.
+// Bid offers slots, which are reserved for a while, or says why there are none. Key 4 is retired.
 type Bid struct {
-	Round   uint64        `cbor:"1,keyasint"`
-	Class   ClassID       `cbor:"2,keyasint"` // the caller's number
-	Slots   int           `cbor:"3,keyasint,omitempty"`
-	Delay   time.Duration `cbor:"4,keyasint,omitempty"` // no longer set, and never read
-	Program bool          `cbor:"5,keyasint,omitempty"` // the job's program is here
-	Warm    int           `cbor:"6,keyasint,omitempty"` // idle workers of the job
-	Used    float64       `cbor:"7,keyasint,omitempty"` // CPUs in use, 0 to 1
-	Stored  float64       `cbor:"8,keyasint,omitempty"` // object store in use, 0 to 1
-	Reason  string        `cbor:"9,keyasint,omitempty"`
+	Round   uint64  `cbor:"1,keyasint"`
+	Class   ClassID `cbor:"2,keyasint"` // the caller's number
+	Slots   int     `cbor:"3,keyasint,omitempty"`
+	Program bool    `cbor:"5,keyasint,omitempty"` // the job's program is here
+	Warm    int     `cbor:"6,keyasint,omitempty"` // idle workers of the job
+	Used    float64 `cbor:"7,keyasint,omitempty"` // CPUs in use, 0 to 1
+	Stored  float64 `cbor:"8,keyasint,omitempty"` // object store in use, 0 to 1
+	Reason  string  `cbor:"9,keyasint,omitempty"`
 }
 
 // Assign hands tasks to an executor. More says that others wait: the standing

@@ -1,8 +1,6 @@
 package world
 
 import (
-	"time"
-
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -110,7 +108,7 @@ func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	case 2:
 		return &msg.Done{Stands: []msg.Stand{{Class: class, Slots: many, Running: many, Seen: uint64(n(99))}}}
 	case 3:
-		return &msg.Bid{Round: uint64(n(9)), Class: class, Slots: max(many, -5), Delay: -time.Second, Warm: many}
+		return &msg.Bid{Round: uint64(n(9)), Class: class, Slots: max(many, -5), Warm: many}
 	case 4:
 		return &msg.Submit{Task: task, Class: class, Proc: j.proc}
 	case 5:
