@@ -60,6 +60,7 @@ type site struct {
 	queues  map[msg.WorkerID][]*msg.Execute
 	warns   []string
 	loses   bool                    // every task that it is given
+	broken  string                  // why its workers do not start
 	denies  bool                    // what it has
 	silent  map[raygo.ObjectID]int  // times that who asks for it hears nothing
 	copying func(id raygo.ObjectID) // in place of a copy that it is to make
@@ -262,10 +263,16 @@ func (s *site) carry(e msg.Effect) {
 			}
 		})
 	case *msg.JobOpened:
-		tw.after(0, func() { s.step(&msg.ProgramHere{Job: e.Job}) })
+		if s.broken != noProgram {
+			tw.after(0, func() { s.step(&msg.ProgramHere{Job: e.Job}) })
+		}
 	case *msg.ClassKnown:
 		s.names[e.Class] = string(e.Def)
 	case *msg.StartWorker:
+		if s.broken != "" {
+			s.failStart(e)
+			return
+		}
 		s.nextP++
 		p := raygo.ProcID(uint64(s.tag)<<32 | uint64(s.nextP))
 		s.procs[e.Worker] = p

@@ -3,6 +3,7 @@ package sched
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
@@ -59,6 +60,9 @@ func WorkerStates() []string { return executor.WorkerStates() }
 
 // Capacity is the machine's total and free resources.
 func (c *Core) Capacity() (total, free map[string]float64) { return c.exec.Capacity() }
+
+// Faults lists why this peer is unhealthy at a time; nothing if it is not.
+func (c *Core) Faults(now time.Time) []executor.Fault { return c.exec.Faults(now) }
 
 // Demands lists what waits for a place.
 func (c *Core) Demands() (all []executor.Demand) {

@@ -216,6 +216,7 @@ func (x *Executor) result(e *msg.Result) {
 		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 	default:
 		r := msg.TaskResult{Status: e.Status, Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
+		r.Failure = a.class.noteHealth(e)
 		if r.Status > raygo.StatusRetry { // only an executor says that a task was cancelled or died
 			r.Status = raygo.StatusFailed
 		}
@@ -321,10 +322,10 @@ func (a *attempt) end(r msg.TaskResult) {
 
 func failureOf(r *msg.TaskResult) msg.Value {
 	switch {
-	case r.Failure != nil:
-		return msg.Fail(r.Failure)
 	case len(r.Outcomes) > 0:
 		return r.Outcomes[0].Value
+	case r.Failure != nil:
+		return msg.Fail(r.Failure)
 	case r.Status == raygo.StatusCancelled:
 		return msg.Fail(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
 	}

@@ -88,7 +88,7 @@ func (x *Executor) checkWorkers() error {
 func (x *Executor) CheckBusy() error {
 	starved := x.starved()
 	for _, cl := range x.ready {
-		if cl.waiting() == 0 || cl.refused() || cl.crowded() || cl.yields(starved) {
+		if cl.waiting() == 0 || cl.refused() || cl.crowded() || cl.awaitsWorker() || cl.yields(starved) {
 			continue
 		}
 		if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {

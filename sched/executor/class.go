@@ -167,6 +167,9 @@ func (cl *Class) room(hasSlot bool) (ok bool, lacks string) {
 	if cl.crowded() {
 		return false, whyCrowded
 	}
+	if cl.awaitsWorker() {
+		return false, cl.probe()
+	}
 	if !hasSlot {
 		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && len(cl.x.leased) > 0 && cl.x.revokeLeases(cl, &cl.demand) {
 			ok, lacks = cl.x.led.fits(&cl.demand)
@@ -185,6 +188,11 @@ func (cl *Class) room(hasSlot bool) (ok bool, lacks string) {
 // may be started.
 func (cl *Class) Start() (ok bool, lacks string) {
 	x, g := cl.x, cl.takeSlot()
+	if cl.refusesTasks() {
+		x.led.give(&cl.demand, &g)
+		cl.take().refuse()
+		return true, ""
+	}
 	gpus := x.led.gpuNames(&g)
 	w := x.findWorker(cl.pool(gpus))
 	if w == nil {

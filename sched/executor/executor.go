@@ -46,6 +46,8 @@ type Executor struct {
 	bidding  []*Class // owe a Bid at the end of the step
 	standing []*Class // owe a Stand
 
+	faults []fault // by age; at most maxFaults
+
 	spare    []*attempt // records to be used again
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]

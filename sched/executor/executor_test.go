@@ -152,18 +152,21 @@ func TestAStopIsReportedWhenItIsCertain(t *testing.T) {
 	})
 }
 
-func TestTasksFailWhenNoWorkerStarts(t *testing.T) {
+func TestTasksGoBackWhenNoWorkerStarts(t *testing.T) {
 	r := newRig(t, 1)
 	r.slow = true
 	cl := r.class()
 	r.assign(cl, 0)
 	r.assign(cl, 0)
 	for id := range msg.WorkerID(startTries) {
-		r.expect("reports", len(r.results), 0)
+		r.expect("offered while a worker is tried", r.offered[cl.id], 0)
 		r.event(&msg.WorkerFailed{Worker: id + 1})
+		r.expect("reports", len(r.results), 2)
+		r.call(cl, 1)
 	}
-	r.expect("reports", len(r.results), 2)
-	r.expect("code", r.results[1].Failure.Code, raygo.CodeSetup)
+	r.expect("status", r.results[1].Status, raygo.StatusNotStarted)
+	r.assign(cl, 0)
+	r.expect("code", r.results[2].Failure.Code, raygo.CodeSetup)
 }
 
 func TestAJobHoldsItsResourcesUntilItsWorkersAreGone(t *testing.T) {

@@ -11,11 +11,12 @@ import (
 
 // Job is what an executor has of one job. The caller checks that messages come from its owner.
 type Job struct {
-	x          *Executor
-	id         raygo.JobID
-	classes    []*Class
-	attempts   map[raygo.TaskID]*attempt // the latest of each task, until it is reported
-	startFails map[poolKey]int           // failed starts in a row
+	x        *Executor
+	id       raygo.JobID
+	classes  []*Class
+	attempts map[raygo.TaskID]*attempt // the latest of each task, until it is reported
+
+	startFailures map[workerKind]*startFailure
 
 	workers          int
 	running          int // attempts that have a slot or were sent ahead
@@ -35,7 +36,7 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 	local := owner == x.cfg.Self
 	j := &Job{
 		x: x, id: id, local: local, program: local,
-		attempts: map[raygo.TaskID]*attempt{}, startFails: map[poolKey]int{},
+		attempts: map[raygo.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
 	}
 	x.jobs[id] = j
 	return j

@@ -99,7 +99,8 @@ func (x *Executor) starved() *Class {
 		if cl.stuck.IsZero() || x.step.Now.Before(cl.starves) {
 			continue
 		}
-		if cl.waiting() > 0 && !cl.refused() && !cl.crowded() && (worst == nil || cl.stuck.Before(worst.stuck)) {
+		if cl.waiting() > 0 && !cl.refused() && !cl.crowded() && !cl.awaitsWorker() &&
+			(worst == nil || cl.stuck.Before(worst.stuck)) {
 			worst = cl
 		}
 	}

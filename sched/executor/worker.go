@@ -12,7 +12,6 @@ const (
 	idleOverLimit = time.Second // a worker beyond those that are kept warm may be idle so long
 	warmShare     = 4           // one in so many of MaxWorkers may be idle, over all pools
 	warmMost      = 64          // workers that are started ahead of need for one job
-	startTries    = 3           // failed starts in a row before tasks fail
 )
 
 // poolKey says which tasks a worker can serve. The job is part of it, so that no program can map
@@ -45,12 +44,14 @@ type worker struct {
 	state workerState
 	since time.Time // when it last became idle, or got a slot
 
+	startedFor *Class
+	gpus       []string
+
 	bound *attempt   // waits for its start, and has a slot already
 	queue []*attempt // it executes the first; the rest were sent ahead
 
 	calls    int
 	maxCalls int // the smallest MaxCalls of the classes that it has served; 0: no limit
-	tries    int // starts of its pool that had failed before its own
 
 	noAhead   bool // its task turned out to be long
 	recalled  bool
@@ -153,11 +154,12 @@ func (x *Executor) canStartWorker(depth int32) bool {
 func (cl *Class) startWorker(gpus []string) *worker {
 	x, j, key := cl.x, cl.job, cl.pool(gpus)
 	x.nextWorker++
-	w := &worker{x: x, id: x.nextWorker, key: key, job: j, tries: j.startFails[key]}
+	w := &worker{x: x, id: x.nextWorker, key: key, job: j, startedFor: cl, gpus: gpus}
 	x.workers[w.id] = w
 	x.order = append(x.order, w)
 	j.workers++
 	x.step.Emit(&msg.StartWorker{Worker: w.id, Job: j.id, Env: cl.opts.Env, GPUs: gpus, Memory: key.memory})
+	w.watchProgram()
 	return w
 }
 
@@ -167,7 +169,7 @@ func (x *Executor) workerStarted(e *msg.WorkerStarted) {
 		return
 	}
 	w.proc, w.pid = e.Proc, e.PID
-	delete(w.job.startFails, w.key)
+	w.startSucceeded()
 	if a := w.bound; a != nil {
 		w.bound = nil
 		w.give(a)
@@ -239,44 +241,14 @@ func (x *Executor) workerFailed(e *msg.WorkerFailed) {
 	if w == nil || w.proc != 0 {
 		return
 	}
-	if j := w.job; w.state == starting {
-		if w.tries == j.startFails[w.key] { // workers that were started together count as one try
-			j.startFails[w.key]++
-		}
-		if j.startFails[w.key] >= startTries {
-			j.failPool(w.key, e.Reason)
-		} else {
-			x.step.Warn(j.id, "a worker did not start, trying again: %s", e.Reason)
-		}
+	if w.state == starting {
+		w.startFailed(e.Reason)
 	}
 	if a := w.bound; a != nil {
 		a.unbind()
 		a.giveBack()
 	}
 	w.forget()
-}
-
-// failPool fails every task that only a worker of that pool could run.
-func (j *Job) failPool(key poolKey, reason string) {
-	delete(j.startFails, key)
-	why := raygo.Fail(raygo.CodeSetup, "its worker could not be set up: %s", reason)
-	for _, cl := range j.classes {
-		if cl.env != key.env || cl.pool(nil).memory != key.memory || (cl.demand.gpu > 0) != (key.gpus != "") {
-			continue
-		}
-		if cl.caller != nil {
-			cl.caller.FailAll(why)
-		}
-		for cl.queue.Len() > 0 {
-			attemptOf(cl.queue.Pop()).end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
-		}
-	}
-	for _, w := range j.x.order {
-		if a := w.bound; a != nil && w.key == key {
-			a.unbind()
-			a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
-		}
-	}
 }
 
 // workerGone handles the end of a process. Only now do its resources come back (law 3).

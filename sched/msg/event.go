@@ -97,6 +97,10 @@ type Result struct {
 	Run      time.Duration
 	Items    uint32
 	Outcomes []Outcome
+
+	// Refusal is set if the attempt failed for want of something that other machines may have. Its
+	// code is CodeSetup if the function had not begun, and otherwise CodeApp.
+	Refusal *raygo.Failure
 }
 
 // Results are results that one worker sent in a row. The core schedules once for all of them, and an

@@ -121,7 +121,7 @@ type TaskResult struct {
 	Run      time.Duration       `cbor:"4,keyasint,omitempty"`
 	Items    uint32              `cbor:"5,keyasint,omitempty"`
 	Outcomes []Outcome           `cbor:"6,keyasint,omitempty"`
-	Failure  *raygo.Failure      `cbor:"7,keyasint,omitempty"`  // StatusDied
+	Failure  *raygo.Failure      `cbor:"7,keyasint,omitempty"`  // StatusDied, or a Result's Refusal
 	Cancel   raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`  // StatusCancelled
 	Missing  []raygo.ObjectID    `cbor:"9,keyasint,omitempty"`  // as in ArgsFailed
 	Denied   []string            `cbor:"10,keyasint,omitempty"` // holders that said so

@@ -43,6 +43,7 @@ type Owner struct {
 	tight   bool     // its processes use the object store for all but the smallest values
 
 	warnedHalt, warnedKept bool
+	warnedRefusal          map[string]bool // by peer
 
 	// The entries of a task's short way are used again, so that they cost no allocation.
 	submit job.Submit
@@ -57,7 +58,7 @@ const maxResults = 1 << 12
 // Own makes this peer the owner of a job, new or replayed. log may be nil. The caller then binds the
 // state's classes and calls Resume.
 func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
-	o := &Owner{State: state, g: g, log: log, here: here}
+	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
 	g.owners = append(g.owners, o)
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})

@@ -142,7 +142,11 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 			e.Elsewhere = classOf(t).Place.Shared()
 		}
 	}
-	o.Apply(e)
+	if isRefusal(r) {
+		o.reportRefusal(e)
+	} else {
+		o.Apply(e)
+	}
 	*e = job.End{}
 }
 

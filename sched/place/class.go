@@ -50,6 +50,7 @@ type Class struct {
 	peers    []*peer
 	lookedAt uint64 // the topology for which peers was made
 	nearby   nearby
+	refusals map[*peer]*refusal
 
 	// What it has at other peers, and whom it asks.
 	seats       map[*peer]*seat
@@ -161,6 +162,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	if r == nil || r.Status != raygo.StatusOK {
 		return
 	}
+	cl.succeededAt(peer)
 	var size uint64
 	for i := range r.Outcomes {
 		if v := &r.Outcomes[i].Value; v.Kind == msg.Stored {

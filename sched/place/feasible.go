@@ -20,6 +20,9 @@ func (cl *Class) homeRefuses() (why string, never bool) {
 	if pl := cl.pl; why == "" && cl.inherited && !pl.self.runs(cl.builds) {
 		why = msg.Lacks(pl.cfg.Self, pl.self.platform, cl.builds)
 	}
+	if why == "" && cl.avoids(&cl.pl.self) {
+		why = cl.refusals[&cl.pl.self].reason
+	}
 	return why, never
 }
 
@@ -93,7 +96,9 @@ func (cl *Class) chooseSelector() {
 }
 
 // suits reports whether a peer as a whole could run tasks of the class.
-func (cl *Class) suits(p *peer) bool { return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) }
+func (cl *Class) suits(p *peer) bool {
+	return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) && !cl.avoids(p)
+}
 
 // hasFor reports whether a peer has what tasks of the class ask for.
 func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }

@@ -148,6 +148,7 @@ func (pl *Placer) Distrust(id string) bool {
 func (pl *Placer) topologyChanged() {
 	pl.topology++
 	for _, cl := range pl.classes {
+		cl.reviewRefusals()
 		if cl.Len() > 0 {
 			cl.home.Afresh()
 			cl.nextSeek, cl.seekWait = time.Time{}, 0

@@ -34,7 +34,7 @@ type seat struct {
 
 // free is the number of tasks that could start there at once.
 func (s *seat) free(now time.Time) int {
-	if !s.peer.takesTasks() {
+	if !s.peer.takesTasks() || s.class.avoids(s.peer) {
 		return 0
 	}
 	n := s.offered

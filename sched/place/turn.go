@@ -28,6 +28,9 @@ func (cl *Class) Reads() bool {
 
 // Ahead reports whether the next task may wait behind another one on a worker here.
 func (cl *Class) Ahead() bool {
+	if cl.avoids(&cl.pl.self) {
+		return false
+	}
 	s := &cl.opts.Strategy
 	choosy := s.Kind == raygo.StrategySpread || s.Prefer != ""
 	return (!choosy || !cl.Shared()) && !cl.owner.Lost(cl.queue.Head())

@@ -12,7 +12,9 @@ import (
 )
 
 // Why says in a sentence why the ready tasks have no place.
-func (cl *Class) Why() string {
+func (cl *Class) Why() string { return cl.whyNoPlace() + cl.whoRefused() }
+
+func (cl *Class) whyNoPlace() string {
 	switch {
 	case cl.Shared() && cl.asking != nil:
 		return msg.Many(cl.asking.asked, "other peer") + " asked for room, not all have answered"

@@ -1,0 +1,73 @@
+package executor
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	maxFaults = 16              // that are remembered; the oldest gives way
+	faultTTL  = 5 * time.Minute // a fault of an ended job is shown so long after it was last met
+)
+
+// Fault is a reason why this machine cannot run tasks of a job. A peer with one is unhealthy.
+type Fault struct {
+	Job    raygo.JobID
+	Reason string
+	Since  time.Time // when it was first met
+}
+
+// faultKey says which tasks a fault is about: those of one class, or else all that need a kind of worker.
+type faultKey struct {
+	job     *Job
+	class   *Class
+	workers workerKind
+}
+
+type fault struct {
+	Fault
+	key  faultKey
+	last time.Time // when it was last met
+}
+
+// Faults lists what is wrong at a time, the oldest first. A fault ends when what failed succeeds. It
+// outlasts its job, for those who look afterwards: for faultTTL, or until any worker starts.
+func (x *Executor) Faults(now time.Time) (all []Fault) {
+	for _, f := range x.faults {
+		if !f.key.job.ended || now.Sub(f.last) < faultTTL {
+			all = append(all, f.Fault)
+		}
+	}
+	return all
+}
+
+func (x *Executor) noteFault(key faultKey, reason string) {
+	i := slices.IndexFunc(x.faults, func(f fault) bool { return f.key == key })
+	if i < 0 {
+		if len(x.faults) == maxFaults {
+			x.faults = slices.Delete(x.faults, 0, 1)
+		}
+		i = len(x.faults)
+		x.faults = append(x.faults, fault{Fault: Fault{Job: key.job.id, Since: x.step.Now}, key: key})
+	}
+	x.faults[i].Reason, x.faults[i].last = reason, x.step.Now
+}
+
+// noteHealth learns from a result whether this machine has what the class needs. It returns the
+// result's refusal, if it has one that counts.
+func (cl *Class) noteHealth(e *msg.Result) *raygo.Failure {
+	x, key := cl.x, faultKey{job: cl.job, class: cl}
+	switch {
+	case e.Status == raygo.StatusOK:
+		if len(x.faults) > 0 {
+			x.faults = slices.DeleteFunc(x.faults, func(f fault) bool { return f.key == key })
+		}
+	case e.Refusal != nil:
+		x.noteFault(key, cl.function+" cannot run: "+e.Refusal.Message)
+		return e.Refusal
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package executor
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A machine whose workers do not start must not hold tasks that others could run. So the first failed
+// start hands the tasks back, and from then on workers are started without a task, as probes:
+//
+//	probing   a probe starts. No slot is offered or given.
+//	refusing  startTries starts in a row have failed. A task that comes is reported at once with
+//	          CodeSetup, which tells its owner to avoid this peer: see place.Class.Refuse.
+//	resting   no probe runs. The next demand starts one.
+//
+// The first worker that starts ends all this.
+const (
+	startTries  = 3               // failed starts in a row before tasks are refused
+	refuseFor   = time.Second     // tasks are refused so long after the first, before the next probe
+	failureTTL  = time.Minute     // a failure that no task has met for so long is checked again
+	programWait = 3 * time.Second // a task waits so long for the job's program before it goes back
+)
+
+// workerKind is the workers of a job that start in the same way: a poolKey without the choice of GPUs.
+type workerKind struct {
+	env    string
+	memory int64
+	gpu    bool
+}
+
+func (k poolKey) kind() workerKind {
+	return workerKind{env: k.env, memory: k.memory, gpu: k.gpus != ""}
+}
+
+func (cl *Class) workerKind() workerKind {
+	kind := cl.pool(nil).kind()
+	kind.gpu = cl.demand.gpu > 0
+	return kind
+}
+
+// startFailure is the state of a kind of worker whose last start has failed, or is held up.
+type startFailure struct {
+	reason string
+	tries  int      // failed starts in a row; workers that were started together count as one
+	class  *Class   // probes are started for it
+	gpus   []string // and with these
+
+	// refuseUntil is zero until tries reaches startTries. No probe starts before it.
+	refuseUntil   time.Time
+	refusedInPass uint64 // the Executor's pass in which a task was last refused
+}
+
+// startFailure is nil if workers for the class start, or one is idle and so none has to.
+func (cl *Class) startFailure() *startFailure {
+	if len(cl.job.startFailures) == 0 {
+		return nil
+	}
+	kind := cl.workerKind()
+	if !kind.gpu && cl.job.hasWorker(kind, idle) {
+		return nil
+	}
+	return cl.job.startFailures[kind]
+}
+
+func (j *Job) hasWorker(kind workerKind, state workerState) bool {
+	return slices.ContainsFunc(j.x.order, func(w *worker) bool {
+		return w.job == j && w.state == state && w.key.kind() == kind
+	})
+}
+
+// refusesTasks reports whether tasks of the class are refused now. They are not while a worker is
+// busy that could run them next. An owner here must hear of one refusal before it is given the next,
+// or its whole queue would pass through.
+func (cl *Class) refusesTasks() bool {
+	f := cl.startFailure()
+	if f == nil || cl.job.local && f.refusedInPass == cl.x.pass {
+		return false
+	}
+	return cl.x.step.Now.Before(f.refuseUntil) && !cl.job.hasWorker(cl.workerKind(), busy)
+}
+
+// awaitsWorker reports whether the class gets no slot until a worker has started or fallen idle.
+func (cl *Class) awaitsWorker() bool { return cl.startFailure() != nil && !cl.refusesTasks() }
+
+// probe starts a worker without a task, if that is due. It returns what the class lacks.
+func (cl *Class) probe() (lacks string) {
+	x, f := cl.x, cl.startFailure()
+	due := !x.step.Now.Before(f.refuseUntil) && !cl.job.hasWorker(cl.workerKind(), starting)
+	if due && x.canStartWorker(cl.depth()) {
+		f.class.startWorker(f.gpus)
+	}
+	return "a worker process (" + f.reason + ")"
+}
+
+// refuse reports an attempt that has no slot as one for which no worker can be started.
+func (a *attempt) refuse() {
+	x, f := a.class.x, a.class.startFailure()
+	if until := x.step.Now.Add(refuseFor); until.Before(f.refuseUntil) {
+		f.refuseUntil = until
+	}
+	f.refusedInPass = x.pass
+	a.release()
+	a.end(msg.TaskResult{
+		Status:  raygo.StatusDied,
+		Failure: raygo.Fail(raygo.CodeSetup, "its worker could not be set up: %s", f.reason),
+	})
+}
+
+// startFailed handles a worker that has ended before it registered, and was not asked to.
+func (w *worker) startFailed(reason string) {
+	x, j := w.x, w.job
+	w.state = stopping
+	f := w.holdUp(reason)
+	if j.hasWorker(w.key.kind(), starting) {
+		return
+	}
+	f.tries++
+	if f.tries == 1 {
+		x.step.Warn(j.id, "a worker did not start, trying again: %s", reason)
+	}
+	switch {
+	case f.tries < startTries:
+		f.class.startWorker(f.gpus)
+	case j.hasWorker(w.key.kind(), busy):
+		f.refuseUntil = x.step.Now.Add(refuseFor)
+		x.step.After(refuseFor, func() {}) // for the next probe
+	default:
+		f.refuseUntil = x.step.Now.Add(failureTTL)
+	}
+}
+
+// watchProgram hands the tasks back that wait for a starting worker, if the job's program is slow to
+// come. The worker goes on as a probe.
+func (w *worker) watchProgram() {
+	waits := func() bool { return w.state == starting && !w.job.program && w.x.workers[w.id] == w }
+	if waits() {
+		w.x.step.AfterIf(programWait, waits, func() { w.holdUp("the job's program has not arrived") })
+	}
+}
+
+// holdUp notes why workers like this one do not start, and hands back the tasks that wait for one.
+func (w *worker) holdUp(reason string) *startFailure {
+	x, j, kind := w.x, w.job, w.key.kind()
+	f := j.startFailures[kind]
+	if f == nil {
+		f = &startFailure{}
+		j.startFailures[kind] = f
+	}
+	f.reason, f.class, f.gpus = reason, w.startedFor, w.gpus
+	x.noteFault(faultKey{job: j, workers: kind}, "workers do not start: "+reason)
+
+	for _, other := range x.order {
+		if a := other.bound; a != nil && other.job == j && other.key.kind() == kind {
+			a.unbind()
+			a.giveBack()
+		}
+	}
+	for _, cl := range j.classes {
+		if cl.workerKind() == kind {
+			cl.unreserve()
+			cl.endLease()
+			cl.handBack(cl.queue.Len())
+		}
+	}
+	return f
+}
+
+// startSucceeded forgets that workers like this one did not start.
+func (w *worker) startSucceeded() {
+	kind := w.key.kind()
+	delete(w.job.startFailures, kind)
+	w.x.faults = slices.DeleteFunc(w.x.faults, func(f fault) bool {
+		return f.key == faultKey{job: w.job, workers: kind} || f.key.job.ended
+	})
+}

@@ -1,0 +1,69 @@
+package owner
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// A refusal is a report which blames the peer and not the task. It has one of three forms:
+//
+//	status           code of Failure  meaning
+//	Died             Setup            no worker starts there
+//	Failed or Retry  Setup            the worker could not load the function or its arguments
+//	Failed or Retry  App              the function began, and then missed a module
+//
+// The log knows no refusals. While other peers are left, it is told that the task has not started, or
+// in the last case that it asks for a retry. After that it is told what the peer reported.
+func isRefusal(r *msg.TaskResult) bool {
+	if r.Failure == nil {
+		return false
+	}
+	if r.Status == raygo.StatusDied {
+		return r.Failure.Code == raygo.CodeSetup
+	}
+	return r.Status == raygo.StatusFailed || r.Status == raygo.StatusRetry
+}
+
+// refused rewrites a refusal into the entry for the log. If no task of the class can run anywhere, it
+// returns the class, and the entry has the failure for them all.
+func (o *Owner) refused(e *job.End) (hopeless *Class) {
+	state := o.State.Awarded(e.Task, e.Award)
+	if state == nil || state.At != e.Peer {
+		return nil
+	}
+	t := o.task(state)
+	why := place.Refusal{Peer: e.Peer, Reason: e.Failure.Message, Begun: e.Failure.Code != raygo.CodeSetup}
+	elsewhere := t.class.Place.Refuse(&t.Ticket, why)
+	switch {
+	case elsewhere && why.Begun:
+		e.Status = raygo.StatusRetry
+	case elsewhere:
+		e.Status, e.Failure, e.Outcomes = raygo.StatusNotStarted, nil, nil
+	case e.Status == raygo.StatusDied:
+		if text, peers := t.class.Place.Refusals(); peers > 1 {
+			e.Failure = raygo.Fail(raygo.CodeSetup, "every peer that could run it has refused: %s", text)
+		}
+		if t.class.Place.RefusedAsAWhole() {
+			return t.class
+		}
+	}
+	if elsewhere && !o.warnedRefusal[e.Peer] {
+		o.warnedRefusal[e.Peer] = true
+		o.g.step.Warn(o.State.ID, "peer %s cannot run %s, so other peers are tried: %s",
+			e.Peer, t.class.state.Function, why.Reason)
+	}
+	return nil
+}
+
+// reportRefusal applies a refusal, and fails the tasks that wait for the same in vain.
+func (o *Owner) reportRefusal(e *job.End) {
+	hopeless := o.refused(e)
+	why := e.Failure
+	o.Apply(e)
+	if hopeless != nil {
+		hopeless.Place.ForgetRefusals()
+		hopeless.Place.FailAll(why)
+	}
+}

@@ -1,0 +1,187 @@
+package place
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	pauseFirst  = 2 * time.Second  // a peer that has refused a task gets none of its class for so long
+	pauseMost   = 30 * time.Second // the pause doubles with each further refusal, up to this
+	reasonsMost = 5                // different reasons in one message
+)
+
+// refusal is the last time that a peer could not set up a task of a class.
+type refusal struct {
+	reason string
+	at     time.Time
+	pause  time.Duration
+	paused bool // the pause has not run out
+
+	// begun are the tasks that failed there after they had begun. Each used up a retry, so the pause
+	// does not run out while one of them waits.
+	begun []*ready.Ticket
+
+	// avoided is true while paused, unless that would leave the class no peer at all.
+	avoided bool
+}
+
+// Refusal is a peer's report that it lacks something which a task needs, and which others may have.
+type Refusal struct {
+	Peer   string // may be this one
+	Reason string
+	Begun  bool // the task ran until it missed something, so others of its class may not need that
+}
+
+// Refuse keeps tasks of the class away from a peer for a while. It reports whether any peer that could
+// run the task has yet to refuse.
+func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
+	p := cl.pl.peerOrSelf(why.Peer)
+	if p == nil {
+		return true
+	}
+	r := cl.refusals[p]
+	if r == nil {
+		if cl.refusals == nil {
+			cl.refusals = map[*peer]*refusal{}
+		}
+		r = &refusal{}
+		cl.refusals[p] = r
+	}
+	r.reason, r.at = why.Reason, cl.pl.step.Now
+	if !r.paused { // else it is one of several tasks that the peer was given together
+		r.paused, r.pause, r.begun = true, min(max(2*r.pause, pauseFirst), pauseMost), nil
+		cl.endPauseLater(p, r)
+	}
+	if why.Begun && len(r.begun) < msg.MaxWant {
+		r.begun = append(r.begun, t)
+	}
+	if s := cl.seats[p]; s != nil && s.offered+s.wanting > 0 {
+		s.offered, s.wanting = 0, 0
+		cl.pl.send(p, &msg.Free{Class: cl.id})
+	}
+
+	// What a peer said while this task waited counts even after its pause. Otherwise peers that are
+	// slow to refuse would take turns for ever.
+	elsewhere = cl.avoid(func(r *refusal) bool { return r.paused || r.at.UnixNano() >= t.Since })
+	if !elsewhere {
+		r.pause = 0 // the fault is probably the program's, and the peer no worse than others
+	}
+	cl.reviewRefusals()
+	return elsewhere
+}
+
+func (pl *Placer) peerOrSelf(id string) *peer {
+	if id == pl.cfg.Self {
+		return &pl.self
+	}
+	return pl.peers[id]
+}
+
+func (cl *Class) endPauseLater(p *peer, r *refusal) {
+	stands := func() bool { return !cl.closed && cl.refusals[p] == r }
+	cl.pl.step.AfterIf(max(r.pause, pauseFirst), stands, func() {
+		if slices.ContainsFunc(r.begun, (*ready.Ticket).Queued) {
+			cl.endPauseLater(p, r)
+			return
+		}
+		r.paused = false
+		cl.reviewRefusals()
+	})
+}
+
+// avoids reports whether a peer, which may be this one, is left out because it has refused.
+func (cl *Class) avoids(p *peer) bool {
+	if len(cl.refusals) == 0 {
+		return false
+	}
+	r := cl.refusals[p]
+	return r != nil && r.avoided
+}
+
+// reviewRefusals decides anew which peers are avoided. If that would be all, it is none: the tasks
+// then go anywhere, and each fails there with the reason.
+func (cl *Class) reviewRefusals() {
+	if len(cl.refusals) == 0 {
+		return
+	}
+	maps.DeleteFunc(cl.refusals, func(p *peer, _ *refusal) bool { return cl.pl.peerOrSelf(p.id) != p })
+	if !cl.avoid(func(r *refusal) bool { return r.paused }) {
+		cl.avoid(func(*refusal) bool { return false })
+	}
+}
+
+// avoid leaves out exactly the peers with such refusals, and reports whether any peer is left.
+func (cl *Class) avoid(which func(*refusal) bool) bool {
+	for _, p := range cl.refusers() {
+		cl.refusals[p].avoided = which(cl.refusals[p])
+	}
+	cl.lookedAt, cl.chosenAt, cl.nearby.at = 0, 0, 0
+	cl.refused, cl.never = cl.homeRefuses()
+	return cl.atHome() || len(cl.feasible()) > 0
+}
+
+// refusers are the peers that have a refusal, by ID.
+func (cl *Class) refusers() []*peer { return slices.SortedFunc(maps.Keys(cl.refusals), byID) }
+
+// succeededAt forgets a peer's refusal, if its pause is over.
+func (cl *Class) succeededAt(id string) {
+	if len(cl.refusals) == 0 {
+		return
+	}
+	p := cl.pl.peerOrSelf(id)
+	if r := cl.refusals[p]; r != nil && !r.paused {
+		delete(cl.refusals, p)
+	}
+}
+
+// RefusedAsAWhole reports whether all refusals so far hold for every task of the class.
+func (cl *Class) RefusedAsAWhole() bool {
+	return !slices.ContainsFunc(cl.refusers(), func(p *peer) bool { return len(cl.refusals[p].begun) > 0 })
+}
+
+// ForgetRefusals has every peer tried afresh.
+func (cl *Class) ForgetRefusals() {
+	cl.avoid(func(*refusal) bool { return false })
+	cl.refusals = nil
+}
+
+// Refusals says which peers have refused and why, and how many they are.
+func (cl *Class) Refusals() (text string, peers int) {
+	var reasons []string
+	who := map[string][]string{}
+	for _, p := range cl.refusers() {
+		reason := cl.refusals[p].reason
+		if who[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		who[reason] = append(who[reason], p.id)
+	}
+	var parts []string
+	for _, reason := range reasons[:min(len(reasons), reasonsMost)] {
+		names := "peer " + who[reason][0]
+		if more := len(who[reason]) - 1; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		parts = append(parts, names+": "+reason)
+	}
+	if more := len(reasons) - reasonsMost; more > 0 {
+		parts = append(parts, "and "+msg.Many(more, "other reason"))
+	}
+	return strings.Join(parts, "; "), len(cl.refusals)
+}
+
+// whoRefused continues the sentence of Why; "" if no peer has refused.
+func (cl *Class) whoRefused() string {
+	text, peers := cl.Refusals()
+	if peers == 0 {
+		return ""
+	}
+	return "; unhealthy, and tried again later: " + text
+}
