@@ -20,7 +20,8 @@ func TestStablePackagesOnlyGrow(t *testing.T) {
 	for _, path := range stable {
 		exports := filepath.Join(t.TempDir(), "exports")
 		invocation{dir: release.tree, args: []string{apidiff, "-w", exports, module + path}}.run(t)
-		breaks := invocation{dir: checkout.tree, args: []string{apidiff, "-incompatible", exports, module + path}}.run(t)
+		compare := []string{apidiff, "-incompatible", exports, module + path}
+		breaks := invocation{dir: checkout.tree, args: compare}.run(t)
 		if breaks != "" {
 			t.Errorf("%s breaks programs:\n%s", module+path, breaks)
 		}
