@@ -13,6 +13,7 @@ const (
 	roundBusy    = 500 * time.Millisecond
 	roundCalm    = 2 * time.Second // when nothing changed here
 	compareEvery = 10 * time.Second
+	quietMost    = 4       // periods of compareEvery without news, after which a peer without a link is forgotten
 	bundleMost   = 128     // adverts in one message
 	stampsMost   = 2000    // stamps in one message
 	MaxFrame     = 1 << 20 // bytes of a message
@@ -100,16 +101,24 @@ type Judged struct {
 	Refused     bool // and its addresses refuse connections
 }
 
+// Sighted reports that others hear a peer that this one gave up. It is a hint to dial it.
+type Sighted struct{ Peer string }
+
+// Forgotten reports that a peer which never had a link is given up, because nobody has news of it.
+type Forgotten struct{ Peer string }
+
 // Bad reports that a peer sent an invalid message.
 type Bad struct {
 	Peer string
 	Err  error
 }
 
-func (*Send) effect()   {}
-func (*News) effect()   {}
-func (*Judged) effect() {}
-func (*Bad) effect()    {}
+func (*Send) effect()      {}
+func (*News) effect()      {}
+func (*Judged) effect()    {}
+func (*Bad) effect()       {}
+func (*Sighted) effect()   {}
+func (*Forgotten) effect() {}
 
 // Core joins view, rounds and detector. It is not safe for concurrent use.
 type Core struct {
@@ -249,6 +258,9 @@ func (c *Core) advance(now time.Time) {
 	}
 	if !now.Before(c.compAt) {
 		c.compAt = now.Add(c.jitter(compareEvery))
+		for _, p := range c.view.buryQuiet(quietMost, c.det.watches) {
+			c.emit(&Forgotten{Peer: p})
+		}
 		for _, p := range c.neighbours(1) {
 			c.send(p, &message{Kind: kindHashes, Hashes: c.view.Hashes()})
 		}

@@ -160,6 +160,8 @@ func (d *Detector) Health(peer string) (Health, bool) {
 	return w.health, true
 }
 
+func (d *Detector) watches(peer string) bool { return d.peers[peer] != nil }
+
 // tick updates every peer's health. It returns the peers to ping and those to ask others about.
 func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 	d.standAside(now)

@@ -104,6 +104,9 @@ func (c *Core) frame(now time.Time, e *Frame) {
 func (c *Core) digest(from string, m *message) {
 	var need []string
 	for _, l := range m.Loads {
+		if c.view.outlives(l) {
+			c.emit(&Sighted{Peer: l.Peer})
+		}
 		if _, wanted := c.view.PutLoad(l); wanted {
 			need = append(need, l.Peer)
 		}

@@ -23,6 +23,7 @@ type View struct {
 	known  map[string]*entry
 	order  []string          // keys of known, sorted
 	graves map[string]uint64 // peer → its latest dead incarnation
+	beats  map[string]uint64 // peer → the highest beat heard of that incarnation
 	buried []string          // keys of graves, oldest first
 	turn   int               // where the next Digest starts
 
@@ -39,12 +40,15 @@ type entry struct {
 	advert *Advert
 	load   *Load
 	sent   int // times that the load went out
+	quiet  int // calls of buryQuiet since the last news of it
 }
 
 // NewView makes the view of peer self. verify checks a signature by a peer's key;
 // the peer's ID is its key.
 func NewView(self string, verify func(peer string, msg, sig []byte) bool) *View {
-	return &View{self: self, verify: verify, known: map[string]*entry{}, graves: map[string]uint64{}}
+	return &View{
+		self: self, verify: verify, known: map[string]*entry{}, graves: map[string]uint64{}, beats: map[string]uint64{},
+	}
 }
 
 // Put merges an advert and reports whether it was new. An advert with a bad signature, or of a dead
@@ -71,7 +75,7 @@ func (v *View) Put(a *Advert) (news bool, err error) {
 		e = v.add(a.Peer)
 	}
 	c := *a
-	e.advert = &c
+	e.advert, e.quiet = &c, 0
 	return true, nil
 }
 
@@ -97,7 +101,7 @@ func (v *View) PutLoad(l Load) (news, wanted bool) {
 	if !l.newer(e.load) {
 		return false, false
 	}
-	e.load, e.sent = &l, 0
+	e.load, e.sent, e.quiet = &l, 0, 0
 	return true, false
 }
 
@@ -119,15 +123,47 @@ func (v *View) Bury(peer string, incarnation uint64) {
 		v.buried = append(v.buried, peer)
 		if len(v.buried) > maxGraves {
 			delete(v.graves, v.buried[0])
+			delete(v.beats, v.buried[0])
 			v.buried = v.buried[1:]
 		}
 	}
-	v.graves[peer] = incarnation
+	v.graves[peer], v.beats[peer] = incarnation, 0
 	if e := v.known[peer]; e != nil && (e.advert == nil || e.advert.Incarnation <= incarnation) {
+		if e.load != nil && e.load.Incarnation == incarnation {
+			v.beats[peer] = e.load.Beat
+		}
 		delete(v.known, peer)
 		i, _ := slices.BinarySearch(v.order, peer)
 		v.order = slices.Delete(v.order, i, i+1)
 	}
+}
+
+// outlives reports whether a load shows that a buried peer has run since it was last heard of.
+func (v *View) outlives(l Load) bool {
+	grave, buried := v.graves[l.Peer]
+	if !buried || l.Incarnation != grave || l.Beat <= v.beats[l.Peer] {
+		return false
+	}
+	v.beats[l.Peer] = l.Beat
+	return true
+}
+
+// buryQuiet buries and returns the peers that are not watched, and of which there was no news during
+// so many calls. Nobody else would: a peer that dies before we link to it never reaches the detector.
+func (v *View) buryQuiet(calls int, watched func(peer string) bool) (quiet []string) {
+	for _, p := range v.order {
+		e := v.known[p]
+		if p == v.self || e.advert == nil || watched(p) {
+			continue
+		}
+		if e.quiet++; e.quiet > calls {
+			quiet = append(quiet, p)
+		}
+	}
+	for _, p := range quiet {
+		v.Bury(p, v.known[p].advert.Incarnation)
+	}
+	return quiet
 }
 
 // unbury undoes Bury for one incarnation.

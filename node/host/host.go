@@ -1,7 +1,7 @@
 // Package host owns the libp2p host of a peer: its transports, limits, timeouts and services.
 //
 // Libp2p's defaults are made for strangers on the internet. They are too tight for a cluster, where
-// many members may share a machine or an address. limits.go raises the limits. This file shortens
+// many members may share a machine or an address. limits.go raises the limits. This file sets
 // the timeouts and turns off services that a private network does not need.
 package host
 
@@ -46,10 +46,12 @@ const (
 
 // Config configures a host. A zero field takes its default.
 type Config struct {
-	Key      crypto.PrivKey // required: the peer's identity
-	Member   Member         // required, unless Transport brings its own security
-	Listen   []string       // multiaddrs ("/ip4/127.0.0.1/tcp/0"); empty: only dials
-	Announce []string       // the addresses to tell others in the place of those it listens on
+	Key    crypto.PrivKey // required: the peer's identity
+	Member Member         // required, unless Transport brings its own security
+	Listen []string       // multiaddrs ("/ip4/127.0.0.1/tcp/0"); empty: only dials
+	// OrListen is listened at if Listen cannot be, as when its port is taken.
+	OrListen []string
+	Announce []string // the addresses to tell others in the place of those it listens on
 
 	QUIC      bool     // QUIC as well as TCP; Listen needs a /quic-v1 address to accept it
 	Relay     bool     // relays for other members when reachable, uses relays when not
@@ -81,11 +83,11 @@ type Config struct {
 // Above trimAbove connections, the least active unprotected ones are closed until trimTo are left.
 const trimTo, trimAbove = 800, 1000
 
-// Timeouts. With libp2p's 15 s and 5 s, a dead peer would hold up its callers for too long.
 const (
-	dialTimeout      = 2 * time.Second
-	dialTimeoutLocal = time.Second
-	keepAlive        = 5 * time.Second // of yamux: a host that is gone is noticed in 15 s
+	// dialTimeout covers the whole handshake, which takes four round trips. Private addresses get
+	// as long as others, because a VPN can be far away. Callers that cannot wait set a deadline.
+	dialTimeout = 10 * time.Second
+	keepAlive   = 5 * time.Second // of yamux: a host that is gone is noticed in 15 s
 )
 
 // maxMessage is the largest yamux message. With libp2p's 64 KiB, hand-offs between goroutines cost
@@ -125,7 +127,11 @@ func New(cfg Config) (*Host, error) {
 		return nil, fmt.Errorf("host: start libp2p: %w", err)
 	}
 	self.set(inner)
-	if err := listen(inner, cfg.Listen); err != nil {
+	err = listen(inner, cfg.Listen)
+	if err != nil && len(cfg.OrListen) > 0 {
+		err = listen(inner, cfg.OrListen)
+	}
+	if err != nil {
 		return nil, errors.Join(err, inner.Close())
 	}
 	h := &Host{Host: inner, cfg: cfg}
@@ -220,7 +226,7 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 		libp2p.Identity(c.Key),
 		libp2p.Muxer(yamux.ID, &mux),
 		libp2p.ConnectionManager(conns),
-		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeoutLocal),
+		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialTimeoutLocal(dialTimeout),
 			swarm.WithDialRanker(rank)),
 		libp2p.UserAgent(c.UserAgent),
 		libp2p.Ping(false), // links have their own ping

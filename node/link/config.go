@@ -109,8 +109,8 @@ type Config struct {
 	Ping    time.Duration // how often the round trip is measured (2 s)
 	// a link ends when nothing was heard for that long, or a write or a frame made no progress (15 s)
 	Silence      time.Duration
-	Handshake    time.Duration    // the longest that a link takes to come up once there is a connection (5 s)
-	Dial         time.Duration    // the longest that dialling a peer takes (5 s)
+	Handshake    time.Duration    // the longest that a link takes to come up once there is a connection (10 s)
+	Dial         time.Duration    // the longest that dialling a peer takes (10 s)
 	Retry        [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)
 	RetryRefused time.Duration    // between dials to one that refuses (30 s)
 	// how long a peer that broke the protocol is refused; doubles each time up to 32-fold (10 s)
@@ -139,4 +139,6 @@ type Status struct {
 	Bulk        int    // open bulk streams, both ways
 	Err         string // why it is not up, as far as is known
 	BannedUntil time.Time
+	// OtherVersion says that its last link was refused because there is no wire version in common.
+	OtherVersion bool
 }

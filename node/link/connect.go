@@ -83,6 +83,7 @@ func (m *Mesh) connect(id peer.ID, addrs []ma.Multiaddr) error {
 	m.kick()
 	if err := m.dial(m.life, id, addrs); err != nil {
 		m.unwait(e, up)
+		m.counts.failed.Add(1)
 		return fmt.Errorf("link: %w", err)
 	}
 	if err := m.await(e, up); err != nil {

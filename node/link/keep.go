@@ -241,37 +241,33 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) {
 		}
 		switch {
 		case e.wanted && !e.opening && e.accepting == 0 && !now.Before(e.openAt):
-			if !m.slot(func() { m.opened(e, m.open(ctx, e.id)) }) {
-				return
+			if m.slot(m.opens, func() { m.opened(e, m.open(ctx, e.id)) }) {
+				e.opening, e.wanted = true, false
 			}
-			e.opening, e.wanted = true, false
 		case e.kept && !e.dialing && !e.opening && !now.Before(e.dialAt) && len(m.live) < m.cfg.MaxLinks:
 			if m.cfg.Host.Network().Connectedness(e.id) == network.Connected {
 				e.dialAt = now.Add(recheck) // the peer with the lower ID opens the link
 				continue
 			}
 			addrs := e.addrs
-			if !m.slot(func() { m.dialed(e, m.dial(ctx, e.id, addrs)) }) {
-				return
-			}
-			e.dialing = true
+			e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
 		}
 	}
 }
 
 // slot runs f in a goroutine if not too many are under way. The caller has the
 // lock.
-func (m *Mesh) slot(f func()) bool {
+func (m *Mesh) slot(slots chan struct{}, f func()) bool {
 	if m.closing {
 		return false
 	}
 	select {
-	case m.slots <- struct{}{}:
+	case slots <- struct{}{}:
 	default:
 		return false
 	}
 	m.wait.Go(func() {
-		defer func() { <-m.slots }()
+		defer func() { <-slots }()
 		f()
 	})
 	return true

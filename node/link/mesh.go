@@ -22,7 +22,8 @@ type Mesh struct {
 	budget budget
 	counts counts
 	kicked chan struct{}   // wakes keepUp
-	slots  chan struct{}   // limits concurrent dials and openings
+	dials  chan struct{}   // limits concurrent dials
+	opens  chan struct{}   // and openings, which must not wait for dials of the dead
 	life   context.Context // ends with Run
 	stop   context.CancelFunc
 
@@ -59,8 +60,8 @@ func (c *Config) defaults() error {
 	or(&c.MaxRate[Task], 4_000_000)
 	or(&c.Ping, 2*time.Second)
 	or(&c.Silence, 15*time.Second)
-	or(&c.Handshake, 5*time.Second)
-	or(&c.Dial, 5*time.Second)
+	or(&c.Handshake, 10*time.Second)
+	or(&c.Dial, 10*time.Second)
 	or(&c.Retry[0], 200*time.Millisecond)
 	or(&c.Retry[1], 5*time.Second)
 	or(&c.RetryRefused, 30*time.Second)
@@ -79,7 +80,7 @@ func or[T comparable](v *T, standard T) {
 	}
 }
 
-// maxDials bounds the dials and openings that are under way at once.
+// maxDials bounds the dials, and the openings, that are under way at once.
 const maxDials = 64
 
 // New makes a mesh without links; nothing comes up before Run.
@@ -89,7 +90,7 @@ func New(cfg Config) (*Mesh, error) {
 	}
 	m := &Mesh{
 		cfg: cfg, self: cfg.Host.ID(), name: cfg.Hello.Peer, log: cfg.Logger, hello: cfg.Hello,
-		kicked: make(chan struct{}, 1), slots: make(chan struct{}, maxDials),
+		kicked: make(chan struct{}, 1), dials: make(chan struct{}, maxDials), opens: make(chan struct{}, maxDials),
 		peers: map[string]*entry{}, live: map[string]*link{}, parked: map[parking]chan network.Stream{},
 	}
 	m.life, m.stop = context.WithCancel(context.Background())

@@ -218,7 +218,7 @@ func (m *Mesh) hangup(id peer.ID) {
 	m.track(func() { _ = m.cfg.Host.Network().ClosePeer(id) })
 }
 
-// Peers returns the status of every peer that is linked, kept or banned, sorted by ID.
+// Peers returns the status of every peer that is linked, kept, banned or of another version, sorted by ID.
 func (m *Mesh) Peers() []Status {
 	now := time.Now()
 	m.mu.RLock()
@@ -226,10 +226,11 @@ func (m *Mesh) Peers() []Status {
 	list := make([]Status, 0, len(m.live))
 	for _, e := range m.peers {
 		l := m.live[e.name]
-		if l == nil && !e.kept && !now.Before(e.banned) {
+		otherVersion := l == nil && errors.Is(e.err, ErrVersion)
+		if l == nil && !e.kept && !now.Before(e.banned) && !otherVersion {
 			continue
 		}
-		s := Status{Peer: e.name, Up: l != nil, Kept: e.kept, Since: e.since}
+		s := Status{Peer: e.name, Up: l != nil, Kept: e.kept, Since: e.since, OtherVersion: otherVersion}
 		if now.Before(e.banned) {
 			s.BannedUntil = e.banned
 		}

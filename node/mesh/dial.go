@@ -20,15 +20,14 @@ import (
 const (
 	seekEvery = 250 * time.Millisecond // how often to look for new peers
 	saveEvery = 2 * time.Second        // how often to save the known peers
-	seekKnown = 2 * time.Minute        // how long to keep dialling peers of an earlier run
-	goneFor   = time.Minute            // how long to keep dialling a dead peer
+	goneFor   = time.Minute            // how long to keep dialling a dead peer; search goes on from there
 	maxKept   = 2048                   // peers that are dialled
 )
 
 // target is a peer that is dialled whenever there is no link to it.
 type target struct {
-	configured bool // by the user: never given up
-	addrs      []string
+	configured []string  // addresses from the user: with any, it is never given up
+	addrs      []string  // those that it has itself announced
 	until      time.Time // when to give up, unless it is linked
 }
 
@@ -43,14 +42,15 @@ type dialer struct {
 func (m *Mesh) keepLinks(ctx context.Context) error {
 	s := &dialer{m: m, kept: map[string]*target{}}
 	now := time.Now()
-	for _, addr := range append(m.cfg.Bootstrap, m.membership.Addrs...) {
+	for _, addr := range slices.Concat(m.cfg.Bootstrap, m.membership.Addrs) {
 		s.configured(addr)
 	}
 	for id := range s.kept {
 		m.Links.Alive(id) // dial at once: it has not heard of this peer, so it will not dial first
 	}
-	for _, p := range m.known.all() {
-		s.want(p.Peer, p.Addrs, now.Add(seekKnown))
+	known := m.known.ranked(now)
+	for _, p := range known[:min(len(known), likeliest)] { // gossip names the others that run
+		s.want(p.Peer, p.Addrs, now.Add(goneFor))
 	}
 	tick := beat.New(seekEvery)
 	defer tick.Stop()
@@ -91,10 +91,10 @@ func (s *dialer) configured(addr string) {
 	}
 	var addrs []string
 	if have := s.kept[id]; have != nil {
-		addrs = have.addrs
+		addrs = have.configured
 	}
-	s.kept[id] = &target{configured: true, addrs: append(addrs, addr)}
-	if err := s.m.Links.Keep(id, s.kept[id].addrs...); err != nil {
+	s.kept[id] = &target{configured: append(addrs, addr)}
+	if err := s.m.Links.Keep(id, s.kept[id].configured...); err != nil {
 		s.m.log.Warn("dial a peer", "peer", id, "err", err)
 	}
 }
@@ -112,15 +112,12 @@ func (s *dialer) want(id string, addrs []string, until time.Time) {
 	case have == nil:
 		have = &target{}
 		s.kept[id] = have
-	case have.configured:
-		return
-	case len(have.addrs) > 0 && strings.Join(have.addrs, " ") == strings.Join(addrs, " "):
+	case slices.Equal(have.addrs, addrs):
 		have.until = until
 		return
 	}
 	have.addrs, have.until = addrs, until
-	if err := s.m.Links.Keep(id, addrs...); err != nil {
-		delete(s.kept, id)
+	if err := s.m.Links.Keep(id, slices.Concat(have.configured, addrs)...); err != nil {
 		s.m.log.Warn("dial a peer", "peer", id, "err", err)
 	}
 }
@@ -133,7 +130,7 @@ func (s *dialer) look(now time.Time) {
 		}
 	}
 	for id, p := range s.kept {
-		if !p.configured && now.After(p.until) && !s.m.IsLinked(id) {
+		if len(p.configured) == 0 && now.After(p.until) && !s.m.IsLinked(id) {
 			delete(s.kept, id)
 			s.m.Links.Forget(id)
 		}

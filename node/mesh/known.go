@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,12 +12,16 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/format"
 )
 
 // Bounds of the peers that are remembered from one start to the next.
 const (
 	maxKnown     = 1024
 	forgetAfter  = 14 * 24 * time.Hour
+	likeliest    = 24 // so many are dialled most often, and remembered for keepLikely
+	keepLikely   = 366 * 24 * time.Hour
+	knownKind    = "peers" // the file's format, of which there is version 1
 	maxAddrs     = 16
 	maxKnownFile = 4 << 20
 )
@@ -25,13 +30,31 @@ const (
 type knownPeer struct {
 	Peer  string    `json:"peer"`
 	Addrs []string  `json:"addrs"`
-	Seen  time.Time `json:"seen"` // when it was last seen alive
+	Seen  time.Time `json:"seen"`           // when it was last seen alive
+	First time.Time `json:"first,omitzero"` // and when for the first time
+	// Gone says that it took leave, or that its machine says so. If it returns it will dial us.
+	Gone bool `json:"gone,omitempty"`
+}
+
+// odds ranks a peer by how likely it is to run: the longer it was here and the shorter it is away,
+// the likelier. So servers behind a partition stay ahead of the batch jobs that ended since.
+func (p *knownPeer) odds(now time.Time) float64 {
+	here := time.Minute
+	if !p.First.IsZero() {
+		here += max(p.Seen.Sub(p.First), 0)
+	}
+	odds := here.Seconds() / (max(now.Sub(p.Seen), 0) + time.Minute).Seconds()
+	if p.Gone {
+		return -1 / odds
+	}
+	return odds
 }
 
 // Known remembers the peers that this one has met. With them a restarted peer finds its cluster
 // even if its bootstrap peers are gone. It is safe for concurrent use.
 type Known struct {
-	path string
+	path  string
+	newer error // why the file must not be written
 
 	mu      sync.Mutex // guards all below
 	byID    map[string]*knownPeer
@@ -39,6 +62,7 @@ type Known struct {
 }
 
 // OpenKnown reads the file of an earlier run. On an error it still returns a usable, empty list.
+// That list is never saved over a file of a newer version.
 func OpenKnown(path string, now time.Time) (*Known, error) {
 	k := &Known{path: path, byID: map[string]*knownPeer{}}
 	st, err := os.Stat(path)
@@ -52,6 +76,12 @@ func OpenKnown(path string, now time.Time) (*Known, error) {
 	if err == nil {
 		b, err = os.ReadFile(path)
 	}
+	if err == nil {
+		k.newer = newerKnown(path, b)
+	}
+	if k.newer != nil {
+		return k, k.newer
+	}
 	var all []knownPeer
 	if err == nil {
 		err = json.Unmarshal(b, &all)
@@ -60,11 +90,46 @@ func OpenKnown(path string, now time.Time) (*Known, error) {
 		return k, fmt.Errorf("read the known peers %s: %w", path, err)
 	}
 	for i := range all {
-		if now.Sub(all[i].Seen) < forgetAfter && all[i].Peer != "" && len(all[i].Addrs) > 0 {
+		if all[i].Peer != "" && len(all[i].Addrs) > 0 {
 			k.byID[all[i].Peer] = &all[i]
 		}
 	}
+	k.forget(now)
 	return k, nil
+}
+
+// newerKnown returns an error if a file is of a later version. Version 1 is a bare JSON list.
+func newerKnown(path string, b []byte) error {
+	var later struct{ Version int }
+	if json.Unmarshal(b, &later) == nil && later.Version > 1 {
+		b = format.Header(knownKind, later.Version)
+	}
+	_, err := format.Body(path, b, knownKind, 1)
+	return err
+}
+
+// forget drops the peers that have been away for long. Time during which no peer at all was seen
+// counts for nothing: then it was this machine that was away.
+func (k *Known) forget(now time.Time) {
+	ranked := k.ranked(now)
+	var latest time.Time
+	for _, p := range ranked {
+		if p.Seen.After(latest) {
+			latest = p.Seen
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i, p := range ranked {
+		limit := forgetAfter
+		if i < likeliest && !p.Gone {
+			limit = keepLikely
+		}
+		if latest.Sub(p.Seen) > limit {
+			delete(k.byID, p.Peer)
+			k.changed = true
+		}
+	}
 }
 
 // Has reports whether a peer is known.
@@ -74,9 +139,9 @@ func (k *Known) Has(peer string) bool {
 	return k.byID[peer] != nil
 }
 
-// Addrs returns the addresses of all known peers.
+// Addrs returns the addresses of all known peers, the likeliest to run first.
 func (k *Known) Addrs() (all []string) {
-	for _, p := range k.all() {
+	for _, p := range k.ranked(time.Now()) {
 		all = append(all, p.Addrs...)
 	}
 	return all
@@ -91,26 +156,71 @@ func (k *Known) saw(peer string, addrs []string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if have := k.byID[peer]; have != nil {
-		k.changed = k.changed || !slices.Equal(have.Addrs, addrs) || now.Sub(have.Seen) > time.Hour
-		have.Addrs, have.Seen = slices.Clone(addrs), now
+		k.changed = k.changed || !slices.Equal(have.Addrs, addrs)
+		have.Addrs = slices.Clone(addrs)
+		k.alive(have, now)
 		return
 	}
 	if len(k.byID) >= maxKnown {
-		delete(k.byID, slices.MaxFunc(slices.Collect(maps.Values(k.byID)), byAge).Peer)
+		delete(k.byID, slices.MaxFunc(slices.Collect(maps.Values(k.byID)), byOdds(now)).Peer)
 	}
-	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now}
+	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now}
 	k.changed = true
 }
 
-func byAge(a, b *knownPeer) int { return b.Seen.Compare(a.Seen) }
+// alive notes that a peer runs. The file follows once an hour. The mutex is held.
+func (k *Known) alive(p *knownPeer, now time.Time) {
+	k.changed = k.changed || p.Gone || !now.Truncate(time.Hour).Equal(p.Seen.Truncate(time.Hour))
+	if p.First.IsZero() {
+		p.First = p.Seen
+	}
+	p.Seen, p.Gone = now, false
+}
 
-// all returns the known peers, most recently seen first.
-func (k *Known) all() []knownPeer {
+// linked notes that these peers are alive.
+func (k *Known) linked(peers []string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var all []knownPeer
-	for _, p := range slices.SortedFunc(maps.Values(k.byID), byAge) {
-		all = append(all, knownPeer{p.Peer, slices.Clone(p.Addrs), p.Seen})
+	for _, peer := range peers {
+		if p := k.byID[peer]; p != nil {
+			k.alive(p, now)
+		}
+	}
+}
+
+// gone notes that a peer's process has ended.
+func (k *Known) gone(peer string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p := k.byID[peer]; p != nil && !p.Gone {
+		p.Gone, k.changed = true, true
+	}
+}
+
+// addrsOf returns a peer's addresses, or nil.
+func (k *Known) addrsOf(peer string) []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p := k.byID[peer]; p != nil {
+		return p.Addrs
+	}
+	return nil
+}
+
+// byOdds orders peers, the likeliest to run first.
+func byOdds(now time.Time) func(a, b *knownPeer) int {
+	return func(a, b *knownPeer) int {
+		return cmp.Or(cmp.Compare(b.odds(now), a.odds(now)), b.Seen.Compare(a.Seen))
+	}
+}
+
+// ranked returns the known peers, the likeliest to run first. The caller must not change their addresses.
+func (k *Known) ranked(now time.Time) []knownPeer {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	all := make([]knownPeer, 0, len(k.byID))
+	for _, p := range slices.SortedFunc(maps.Values(k.byID), byOdds(now)) {
+		all = append(all, *p)
 	}
 	return all
 }
@@ -121,10 +231,10 @@ func (k *Known) save() error {
 	changed := k.changed
 	k.changed = false
 	k.mu.Unlock()
-	if !changed {
+	if !changed || k.newer != nil {
 		return nil
 	}
-	b, err := json.MarshalIndent(k.all(), "", " ")
+	b, err := json.MarshalIndent(k.ranked(time.Now()), "", " ")
 	if err == nil {
 		err = atomicfile.Write(k.path, b)
 	}

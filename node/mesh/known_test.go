@@ -1,11 +1,15 @@
 package mesh
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/raygo/raygo/internal/format"
 )
 
 func TestKnownPeersOutliveTheRun(t *testing.T) {
@@ -16,6 +20,7 @@ func TestKnownPeersOutliveTheRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.saw("old", []string{"/ip4/10.0.0.1/tcp/1"}, now.Add(-2*forgetAfter))
+	k.gone("old")
 	k.saw("a", []string{"/ip4/10.0.0.2/tcp/1"}, now.Add(-time.Hour))
 	k.saw("b", []string{"/ip4/10.0.0.3/tcp/1"}, now)
 	k.saw("nowhere", nil, now)
@@ -26,7 +31,7 @@ func TestKnownPeersOutliveTheRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := again.all()
+	all := again.ranked(now)
 	if len(all) != 2 || all[0].Peer != "b" || all[1].Peer != "a" || all[1].Addrs[0] != "/ip4/10.0.0.2/tcp/1" {
 		t.Errorf("the next run knows %v", all)
 	}
@@ -38,7 +43,7 @@ func TestKnownPeersAreBounded(t *testing.T) {
 	for i := range maxKnown + 10 {
 		k.saw(fmt.Sprint(i), make([]string, 2*maxAddrs), begin.Add(time.Duration(i)))
 	}
-	all := k.all()
+	all := k.ranked(begin.Add(time.Hour))
 	if len(all) != maxKnown || all[len(all)-1].Peer != "10" || len(all[0].Addrs) != maxAddrs {
 		t.Errorf("%d peers are known, the one not seen for longest is %s, with %d addresses",
 			len(all), all[len(all)-1].Peer, len(all[0].Addrs))
@@ -51,7 +56,7 @@ func TestBadKnownPeersAreNoObstacle(t *testing.T) {
 		t.Fatal(err)
 	}
 	k, err := OpenKnown(path, time.Now())
-	if err == nil || k == nil || len(k.all()) != 0 {
+	if err == nil || k == nil || len(k.ranked(time.Now())) != 0 {
 		t.Errorf("known %v, %v", k, err)
 	}
 }
@@ -68,5 +73,71 @@ func TestPortOfTheLastRun(t *testing.T) {
 	}
 	if got := lastPort(filepath.Join(t.TempDir(), "none")); got != "0" {
 		t.Errorf("no file gives port %s", got)
+	}
+}
+
+func TestAMachineThatWasOffForLongForgetsNobody(t *testing.T) {
+	path := filepath.Join(t.TempDir(), KnownFile)
+	first := `[{"peer": "a", "addrs": ["/ip4/10.0.0.2/tcp/1"], "seen": "2020-01-01T00:00:00Z"}]`
+	if err := os.WriteFile(path, []byte(first), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if k, err := OpenKnown(path, time.Now()); err != nil || !k.Has("a") {
+		t.Errorf("it knows %v, %v", k.Addrs(), err)
+	}
+}
+
+func TestANewerFileOfKnownPeersIsLeftAlone(t *testing.T) {
+	for _, newer := range []string{"raygo peers 2\nanything", `{"version": 2, "peers": []}`} {
+		path := filepath.Join(t.TempDir(), KnownFile)
+		if err := os.WriteFile(path, []byte(newer), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		k, err := OpenKnown(path, time.Now())
+		if !errors.Is(err, format.ErrNewer) {
+			t.Errorf("%q gives %v", newer, err)
+		}
+		k.saw("a", []string{"/ip4/10.0.0.2/tcp/1"}, time.Now())
+		if err := k.save(); err != nil {
+			t.Fatal(err)
+		}
+		if b, _ := os.ReadFile(path); string(b) != newer {
+			t.Errorf("%q became %q", newer, b)
+		}
+	}
+}
+
+// A server is cut off for three days, while 3,000 batch jobs come and go without a word.
+func TestBatchJobsDoNotHideALostServer(t *testing.T) {
+	k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), time.Now())
+	addrs, now := []string{"/ip4/10.0.0.2/tcp/1"}, time.Now()
+	k.saw("server", addrs, now.Add(-7*24*time.Hour))
+	k.saw("server", addrs, now)
+	for i := range 3000 {
+		now = now.Add(3 * 24 * time.Hour / 3000)
+		k.saw(fmt.Sprint(i), addrs, now.Add(-10*time.Minute))
+		k.saw(fmt.Sprint(i), addrs, now)
+	}
+	var lost, turns, round []string
+	for _, p := range k.ranked(now) {
+		lost = append(lost, p.Peer)
+	}
+	dialled := map[string]bool{}
+	for range maxKnown/searchOther + 1 {
+		round, turns = nextRound(lost, turns)
+		if !slices.Contains(round, "server") || len(round) > likeliest+searchOther {
+			t.Fatalf("a round dials %v", round)
+		}
+		for _, id := range round {
+			dialled[id] = true
+		}
+	}
+	if len(dialled) != maxKnown {
+		t.Errorf("%d of %d peers had their turn", len(dialled), maxKnown)
+	}
+	now = now.Add(2 * forgetAfter)
+	k.saw("neighbour", addrs, now)
+	if k.forget(now); len(k.byID) > likeliest || !k.Has("server") {
+		t.Errorf("a month later %d peers are known; the server: %v", len(k.byID), k.Has("server"))
 	}
 }

@@ -23,12 +23,9 @@ func (m *Mesh) openHost() error {
 	port := filepath.Join(m.cfg.Dir, portFile)
 	if usual {
 		cfg.Listen = []string{"/ip4/127.0.0.1/tcp/" + lastPort(port)}
+		cfg.OrListen = []string{"/ip4/127.0.0.1/tcp/0"}
 	}
 	h, err := host.New(cfg)
-	if err != nil && usual {
-		cfg.Listen = []string{"/ip4/127.0.0.1/tcp/0"}
-		h, err = host.New(cfg)
-	}
 	if err != nil {
 		return fmt.Errorf("listen for other peers: %w", err)
 	}

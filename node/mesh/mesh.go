@@ -169,7 +169,8 @@ func (m *Mesh) serveBulk(peer string, s network.Stream) {
 // Run runs all parts until ctx ends. Then it closes the DHT and the host.
 func (m *Mesh) Run(ctx context.Context) error {
 	parts := []func(context.Context) error{
-		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.dropLinks,
+		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.search,
+		m.dropLinks,
 	}
 	errs := make([]error, len(parts))
 	var wg sync.WaitGroup

@@ -62,7 +62,7 @@ func (w *roster) living() []dialable {
 	for id, o := range w.others {
 		d := dialable{id, o.advert.Addrs, o.learnt.Add(goneFor)}
 		if !o.died.IsZero() {
-			d.until = o.died.Add(goneFor)
+			d.until = o.lastNews().Add(goneFor)
 		}
 		if w.linked[id] != nil {
 			d.until = time.Now().Add(goneFor)

@@ -62,6 +62,15 @@ type otherPeer struct {
 	suspect bool
 	leaves  bool      // it said that it leaves
 	died    time.Time // zero: not known to be dead
+	sighted time.Time // when others last heard it, after it was given up here
+}
+
+// lastNews is when a dead peer died, or was heard by others after that.
+func (o *otherPeer) lastNews() time.Time {
+	if o.sighted.After(o.died) {
+		return o.sighted
+	}
+	return o.died
 }
 
 func newRoster(m *Mesh) (*roster, error) {
@@ -156,6 +165,10 @@ func (w *roster) step(ev gossip.Event) {
 			w.news(e.Advert)
 		case *gossip.Judged:
 			w.judged(e)
+		case *gossip.Sighted:
+			w.sighted(e.Peer)
+		case *gossip.Forgotten:
+			w.forgotten(e.Peer)
 		case *gossip.Bad:
 			w.m.log.Warn("a peer's gossip", "peer", e.Peer, "err", e.Err)
 			w.m.Links.Ban(e.Peer, e.Err.Error())
@@ -240,12 +253,38 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 	if e.Refused {
 		w.dead.Add(1)
+		w.m.known.gone(e.Peer)
 	}
 	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
 	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason, e.Refused)
 	if id, err := peer.Decode(e.Peer); err == nil {
 		w.m.DHT.Remove(id)
 	}
+}
+
+// sighted notes that others hear a peer that was given up here. The dialer then tries it again.
+func (w *roster) sighted(id string) {
+	now := time.Now()
+	addrs := w.m.known.addrsOf(id)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.others[id] == nil && len(addrs) > 0 {
+		w.others[id] = &otherPeer{advert: &gossip.Advert{Peer: id, Addrs: addrs}, died: now}
+	}
+	if o := w.others[id]; o != nil {
+		o.sighted = now
+	}
+}
+
+// forgotten gives up a peer that never had a link.
+func (w *roster) forgotten(id string) {
+	now := time.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o := w.others[id]; o != nil && o.died.IsZero() && w.linked[id] == nil {
+		o.died = now
+	}
+	w.forgetDead(now)
 }
 
 // forgetDead drops those that died long ago. The mutex is held.
@@ -255,7 +294,7 @@ func (w *roster) forgetDead(now time.Time) {
 		if o.died.IsZero() {
 			continue
 		}
-		if dead++; now.Sub(o.died) > deadShown || dead > maxDead {
+		if dead++; now.Sub(o.lastNews()) > deadShown || dead > maxDead {
 			delete(w.others, id)
 		}
 	}
@@ -363,6 +402,7 @@ func (w *roster) left(id string, incarnation uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
+		w.m.known.gone(id)
 		if o.leaves = true; w.linked[id] == nil { // the notice arrived after its link ended
 			o.died = time.Now()
 		}

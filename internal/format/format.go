@@ -1,0 +1,31 @@
+// Package format owns the line with which a stored file names its kind and version, such as
+// "raygo certificate 2". A file without that line is of version 1.
+package format
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+)
+
+// ErrNewer is wrapped by the error about a file that a later release wrote.
+var ErrNewer = errors.New("written by a newer release of raygo")
+
+// Header is the first line of a file of this kind and version.
+func Header(kind string, version int) []byte { return fmt.Appendf(nil, "raygo %s %d\n", kind, version) }
+
+// Body returns the contents b of a file without its header. It refuses a version above newest.
+func Body(file string, b []byte, kind string, newest int) ([]byte, error) {
+	line, body, _ := bytes.Cut(b, []byte("\n"))
+	number, named := bytes.CutPrefix(bytes.TrimSpace(line), []byte("raygo "+kind+" "))
+	version, err := strconv.Atoi(string(number))
+	switch {
+	case !named || err != nil:
+		return b, nil // the first line is no header, but a part of the body
+	case version > newest:
+		return nil, fmt.Errorf("%s was %w: it has version %d, and this release reads up to %d; "+
+			"it is left as it is: run the newer release, or move the file away", file, ErrNewer, version, newest)
+	}
+	return body, nil
+}

@@ -1,0 +1,68 @@
+package mesh
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raygo/raygo/internal/beat"
+)
+
+// The search for lost peers. Its cost does not depend on how many there are.
+const (
+	searchEvery = 20 * time.Second
+	searchOther = 24 // dialled in each round besides the likeliest, in turns
+)
+
+// search dials the known peers that have no link, for as long as they are known. It is what heals a
+// cluster after an outage of any length. One link across a former partition is enough: gossip then
+// names everybody behind it.
+func (m *Mesh) search(ctx context.Context) error {
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	var turns []string
+	for beat.Sleep(ctx, searchEvery*3/4+rand.N(searchEvery/2)) {
+		now := time.Now()
+		m.known.linked(m.Linked(), now)
+		m.known.forget(now)
+		var lost []string
+		for _, p := range m.known.ranked(now) {
+			if !m.IsLinked(p.Peer) {
+				lost = append(lost, p.Peer)
+			}
+		}
+		var round []string
+		round, turns = nextRound(lost, turns)
+		for _, id := range round {
+			dials.Go(func() { m.seek(ctx, id) })
+		}
+	}
+	return nil
+}
+
+// nextRound picks whom to dial among the lost peers, which are ranked. turns are those whose turn has
+// not come yet. Their order is random, so that the peers of a cluster share the work.
+func nextRound(lost, turns []string) (round, later []string) {
+	if len(lost) <= likeliest+searchOther {
+		return lost, nil
+	}
+	if len(turns) == 0 {
+		turns = slices.Clone(lost[likeliest:])
+		rand.Shuffle(len(turns), func(i, j int) { turns[i], turns[j] = turns[j], turns[i] })
+	}
+	n := min(len(turns), searchOther)
+	return slices.Concat(lost[:likeliest], turns[:n]), turns[n:]
+}
+
+// seek dials a lost peer once.
+func (m *Mesh) seek(ctx context.Context, id string) {
+	addrs := m.known.addrsOf(id)
+	if len(addrs) == 0 {
+		return
+	}
+	if err := m.Links.Connect(ctx, addrs...); err != nil && ctx.Err() == nil {
+		m.log.Debug("a lost peer is still away", "peer", id, "err", err)
+	}
+}
