@@ -27,14 +27,8 @@ func (m *Mesh) search(ctx context.Context) error {
 		now := time.Now()
 		m.known.linked(m.Linked(), now)
 		m.known.forget(now)
-		var lost []string
-		for _, p := range m.known.ranked(now) {
-			if !m.IsLinked(p.Peer) {
-				lost = append(lost, p.Peer)
-			}
-		}
 		var round []string
-		round, turns = nextRound(lost, turns)
+		round, turns = nextRound(m.Absent(), turns)
 		for _, id := range round {
 			dials.Go(func() { m.seek(ctx, id) })
 		}
@@ -65,4 +59,18 @@ func (m *Mesh) seek(ctx context.Context, id string) {
 	if err := m.Links.Connect(ctx, addrs...); err != nil && ctx.Err() == nil {
 		m.log.Debug("a lost peer is still away", "peer", id, "err", err)
 	}
+}
+
+// Absent lists the peers that this one remembers and has no link to, the likeliest to run first.
+// Clients are not among them, because they have no address.
+func (m *Mesh) Absent() (absent []string) {
+	if m == nil {
+		return nil
+	}
+	for _, p := range m.known.ranked(time.Now()) {
+		if !m.IsLinked(p.Peer) {
+			absent = append(absent, p.Peer)
+		}
+	}
+	return absent
 }
