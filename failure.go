@@ -68,6 +68,7 @@ type Failure struct {
 	Got      int    `cbor:"10,keyasint,omitempty"` // CodeCountMismatch
 	// Causes are the user's registered errors in the chain, outermost first.
 	Causes []Cause `cbor:"11,keyasint,omitempty"`
+	// The keys 30 and 31 are taken: see ipc.RefusalOf.
 }
 
 // Cause is one registered error in a failure's chain: a sentinel has a name

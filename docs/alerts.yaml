@@ -85,6 +85,15 @@ groups:
             Certificates last a day and are renewed at half of it, by any peer that has the cluster's key. None answers: start
             one, or look at the peer's log for why it was refused.
 
+      - alert: RaygoPeerUnhealthy
+        expr: raygo_unhealthy > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot run tasks of some job."
+          description: >-
+            Its workers do not start, or lack a module. Other peers run those tasks. raygo status has the reason.
+
       - alert: RaygoProgramsHeldBack
         expr: raygo_programs_held_back > 0
         for: 30m

@@ -24,8 +24,12 @@ import (
 // platform is what programs of this peer are built for.
 const platform = runtime.GOOS + "/" + runtime.GOARCH
 
-// programRetry is the pause before another try to bring a program.
-const programRetry = 500 * time.Millisecond
+// The pause before another try to bring a program. It is longer if the program could not be written.
+const (
+	programRetry = 500 * time.Millisecond
+	diskRetry    = 5 * time.Second
+	fetchLook    = 50 * time.Millisecond // how often a worker that waits for it looks at the last try
+)
 
 // jobOpened prepares to run tasks of another peer's job. The loop is held.
 func (n *Node) jobOpened(e *msg.JobOpened) {
@@ -76,7 +80,12 @@ func (j *job) bringProgram(ctx context.Context) {
 		prog, name, err := j.programFrom(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
 			j.n.log.Warn("bring a program", "job", j.id, "owner", j.owner(), "err", err)
-			if beat.Sleep(ctx, programRetry) {
+			j.lastFetch.Store(&err)
+			pause := programRetry
+			if blamesDisk(err) {
+				pause = diskRetry
+			}
+			if beat.Sleep(ctx, pause) {
 				continue
 			}
 		}
@@ -206,6 +215,9 @@ func (h meshHandler) programAnswer(ctx context.Context, q *wire.ProgramAsk) (*wi
 	default:
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
 	}
+	if own := j.cid.Load(); j.lentSize > 0 && name == *own {
+		return &wire.ProgramAnswer{CID: name, Size: j.lentSize}, nil
+	}
 	st, err := os.Stat(n.programs.File(name))
 	if err != nil {
 		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is not kept any more: %v", q.Job, err)
@@ -218,15 +230,41 @@ func (j *job) launchable(ctx context.Context) (*launch.Program, error) {
 	if !j.guest {
 		return j.program, nil
 	}
-	select {
-	case <-j.kept:
-	case <-time.After(j.n.cfg.WorkerStart):
-		return nil, fmt.Errorf("the program of job %s did not arrive within %s", j.id, j.n.cfg.WorkerStart)
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := j.awaitProgram(ctx); err != nil {
+		return nil, err
 	}
 	if j.program == nil {
 		return nil, errors.New(j.unusable)
 	}
 	return j.program, nil
+}
+
+// awaitProgram waits until the fetch of the program is over. It gives up early if this peer's disk is at
+// fault, since other peers can then do better. The fetch goes on.
+func (j *job) awaitProgram(ctx context.Context) error {
+	limit := time.After(j.n.cfg.WorkerStart)
+	for {
+		select {
+		case <-j.kept:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-limit:
+			err := fmt.Errorf("the program of job %s did not arrive within %s", j.id, j.n.cfg.WorkerStart)
+			if last := j.lastFetch.Load(); last != nil {
+				err = fmt.Errorf("%w: %w", err, *last)
+			}
+			return err
+		case <-time.After(fetchLook):
+			if last := j.lastFetch.Load(); last != nil && blamesDisk(*last) {
+				return *last
+			}
+		}
+	}
+}
+
+// blamesDisk reports whether an error is one of this machine's files.
+func blamesDisk(err error) bool {
+	_, ok := errors.AsType[*fs.PathError](err)
+	return ok
 }

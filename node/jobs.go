@@ -47,6 +47,13 @@ type job struct {
 	unusable  string                 // why another peer's job cannot run here; likewise
 	cancel    context.CancelFunc     // stops background work for another peer's job
 
+	// These are set before kept is closed, if the program could not be kept: see lendProgram.
+	takeBackProgram func()
+	lentSize        uint64
+
+	// lastFetch is why the last try to bring another peer's program failed.
+	lastFetch atomic.Pointer[error]
+
 	python     *ipc.Python // JobInfo.Python, decoded; if set, program is a bundle
 	pythonHere *pythonJob
 }
@@ -78,6 +85,9 @@ func (j *job) discard() {
 	n.mesh.WithdrawJob(j.id)
 	if j.cancel != nil {
 		j.cancel()
+	}
+	if j.takeBackProgram != nil {
+		j.takeBackProgram()
 	}
 	if j.program != nil {
 		_ = j.program.Close()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"runtime"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -53,6 +54,7 @@ func (m *metrics) core(s scrape.Sink) {
 	n.mu.Lock()
 	jobs, workers, counts, programs := n.core.Jobs(), n.core.Workers(), n.core.Counts(), len(n.procs)
 	total, free := n.core.Capacity()
+	faults := n.core.Faults(time.Now())
 	late := 0
 	for p := range n.late {
 		late += len(p.missed)
@@ -84,6 +86,8 @@ func (m *metrics) core(s scrape.Sink) {
 		s.Gauge("resource_capacity", "What this peer offers of a resource; memory in bytes.", v, "resource", name)
 		s.Gauge("resource_free", "Unused amount of a resource; memory in bytes.", free[name], "resource", name)
 	}
+	s.Gauge("unhealthy", "1 if this peer cannot run tasks of some job, and hands them back; raygo status says why.",
+		float64(min(len(faults), 1)))
 	s.Counter("memory_kills_total", "Workers killed by the memory guard.", float64(counts.OOMKills))
 	const refused = "Requests of other peers that were not met, by reason: not_owner, of a peer that does not own " +
 		"the job, any more or yet; bound, jobs and processes past what one peer may have here."

@@ -279,6 +279,9 @@ func (p *proc) decodeResult(b []byte) (msg.Event, error) {
 			return nil, err
 		}
 	}
+	if failed := r.Status == ipc.StatusFailed || r.Status == ipc.StatusRetry; failed && len(r.Outcomes) > 0 {
+		ev.Refusal = ipc.RefusalOf(r.Outcomes[0].Value.Bytes)
+	}
 	return ev, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/objects"
 )
 
 // keepAfter is how long the copy of a program waits if nobody needs it. Hashing a binary costs more CPU
@@ -47,10 +48,29 @@ func (j *job) keepProgram() {
 			n.programs.Used(id)
 		case ctx.Err() == nil:
 			n.log.Warn("keep the program for replay", "err", err)
+			j.lendProgram(held)
 		}
 		_ = held.Close()
 		j.keepBuilds()
 	})
+}
+
+// lendProgram lets other peers fetch a program from the driver's own file while its job runs. So a job
+// whose owner has a full disk still runs on them.
+func (j *job) lendProgram(p *launch.Program) {
+	n := j.n
+	m, err := objects.ManifestOf(p, p.Size())
+	if err != nil {
+		n.log.Warn("read the program", "job", j.id, "err", err)
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.mesh != nil && !j.ended {
+		j.takeBackProgram = n.mesh.Swarm.LendProgram(m, p.Path())
+		j.lentSize = m.Size
+		j.cid.Store(new(m.CID().String()))
+	}
 }
 
 // keepWait ends when a program should be copied although nobody has asked for it. A private peer

@@ -151,6 +151,8 @@ func (w *worker) welcome(p *proc) error {
 	_ = p.conn.SetReadDeadline(time.Now().Add(w.n.cfg.WorkerStart))
 	t, b, err := p.conn.Read()
 	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded) && w.job.python != nil:
+		return fmt.Errorf("the worker did not register within %s", w.n.cfg.WorkerStart)
 	case err != nil && w.job.python != nil:
 		return fmt.Errorf("the worker did not register: %w", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):

@@ -159,8 +159,11 @@ func TestTasksFailWhenTheOnlyHealthyPeerDies(t *testing.T) {
 	ids := a.calls(a.define("f", &kind{run: time.Hour}, opts()), 3)
 	tw.run(time.Minute)
 	a.expectOutcomes(ids, 0, 0)
+	tw.cut(a, tw.sites[1], 5*time.Second) // it is waited for
+	tw.run(time.Minute)
+	a.expectOutcomes(ids, 0, 0)
 	tw.kill(tw.sites[1])
-	tw.run(2 * time.Second)
+	tw.run(15 * time.Second)
 	a.expectOutcomes(ids, 0, 3)
 }
 
@@ -230,10 +233,32 @@ func TestAPeerLacksAModule(t *testing.T) {
 				}
 			}
 			faults := at[0].c.Faults(tw.now)
-			if len(faults) != 1 || faults[0].Reason != "f cannot run: no module named x" {
+			if len(faults) != 1 || faults[0].What != "f cannot run" || faults[0].Reason != "no module named x" {
 				t.Errorf("the faults are %v", faults)
 			}
 		})
+	}
+}
+
+// One task needs a module that no peer has. That is no reason to fail the others at a broken peer.
+func TestOneTaskLacksAModuleEverywhere(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	a := tw.sites[0].start()
+	tw.sites[1].broken = "no such file"
+	var bad raygo.ObjectID
+	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		if e.Task == bad.Task() {
+			lacking(raygo.CodeSetup, 0, s).do(s, e)
+		} else {
+			lacking(raygo.CodeSetup, 10*time.Millisecond).do(s, e)
+		}
+	}}, opts())
+	ids := a.calls(f, 500)
+	bad = ids[5]
+	tw.run(6 * time.Second)
+	a.expectOutcomes(ids, 499, 1)
+	if v := a.values[bad]; v.Code != raygo.CodeApp {
+		t.Errorf("it has not its own error: %v", v.Failure)
 	}
 }
 

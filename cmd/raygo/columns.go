@@ -60,7 +60,7 @@ var (
 	}
 	nodeColumns = []show.Column[ipc.NodeRow]{
 		{Head: "peer_id", Cell: func(r ipc.NodeRow) string { return r.PeerID }},
-		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.State }},
+		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.Condition() }},
 		{Head: "hostname", Cell: func(r ipc.NodeRow) string { return r.Hostname }},
 		{Head: "resources_total", Cell: func(r ipc.NodeRow) string { return show.Quantities(r.Total) }},
 		{Head: "resources_free", Cell: func(r ipc.NodeRow) string { return show.Quantities(r.Free) }},

@@ -53,7 +53,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		alive, show.Answered(st.Nodes.Peers), show.Many(st.Jobs, "running jobs"))
 	show.Rows(w, st.Nodes.Rows, []show.Column[ipc.NodeRow]{
 		{Head: "peer_id", Cell: func(r ipc.NodeRow) string { return r.PeerID }},
-		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.State }},
+		{Head: "state", Cell: func(r ipc.NodeRow) string { return r.Condition() }},
 		{Head: "workers", Cell: func(r ipc.NodeRow) string { return show.Count(r.Workers) }},
 		{Head: "running", Cell: func(r ipc.NodeRow) string { return show.Count(r.Running) }},
 		{Head: "pending", Cell: func(r ipc.NodeRow) string { return show.Count(r.Pending) }},
@@ -62,6 +62,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return firstAddr(r.Addrs) }},
 	}, false)
+	printUnhealthy(w, st.Nodes.Rows)
 	printAdvice(w, st.Nodes.Rows)
 	printUsage(w, st.Nodes.Rows)
 	fmt.Fprintln(w, "\nDemands (tasks that wait for a place):")

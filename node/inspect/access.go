@@ -1,8 +1,11 @@
 package inspect
 
 import (
+	"strings"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sched/place"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -31,6 +34,9 @@ func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
 	return func(r *ipc.TaskRow) {
 		if (r.ErrorMessage != "" || r.ErrorStack != "") && !sees(r.JobID) {
 			r.ErrorMessage, r.ErrorStack = "", ""
+		}
+		if reason, _, quotes := strings.Cut(r.Reason, place.WhoRefused); quotes && !sees(r.JobID) {
+			r.Reason = reason
 		}
 	}
 }

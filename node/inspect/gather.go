@@ -324,7 +324,9 @@ func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, er
 		x.Detail.Children, x.Detail.ChildrenN = children.Rows, children.Total
 	}
 	inWords(x, g.q.Detail)
-	return x, nil
+	unhealthy, err := g.unhealthyFor(ctx, a, x.Task.JobID)
+	x.Decisions = append(x.Decisions, unhealthy...)
+	return x, err
 }
 
 // cancel reaches the owner, wherever it is: others do not have the job.

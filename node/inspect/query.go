@@ -63,13 +63,13 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	}
 	switch q.Op {
 	case ipc.QueryStatus:
-		return in.status(), nil
+		return in.status(a), nil
 	case ipc.QueryTasks:
 		return in.taskRows(a, q)
 	case ipc.QueryObjects:
 		return in.objectRows(a, q)
 	case ipc.QueryNodes:
-		return filtered(q, in.nodeRows(), nil)
+		return filtered(q, in.nodeRows(a), nil)
 	case ipc.QueryWorkers:
 		return in.workerRows(a, q)
 	case ipc.QueryJobs:

@@ -182,16 +182,18 @@ func StoreUsage(store *objects.Store) ipc.StoreUsage {
 }
 
 // nodeRows lists this peer, unless it is a client.
-func (in *Inspector) nodeRows() []ipc.NodeRow {
+func (in *Inspector) nodeRows(a *Asker) []ipc.NodeRow {
 	if in.cfg.Client {
 		return []ipc.NodeRow{}
 	}
-	return []ipc.NodeRow{in.cfg.Row()}
+	row := in.cfg.Row()
+	row.Unhealthy = in.faults(a)
+	return []ipc.NodeRow{row}
 }
 
-func (in *Inspector) status() *ipc.ClusterStatus {
+func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}}
-	rows := in.nodeRows()
+	rows := in.nodeRows(a)
 	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: rows, Total: len(rows), Peers: in.alone()}
 	in.state.Lock()
 	defer in.state.Unlock()

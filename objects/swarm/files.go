@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -24,8 +25,15 @@ type fileShelf struct {
 	hashing slots // one file at a time, since a hash takes all cores
 	hashed  atomic.Int64
 
-	mu sync.Mutex // guards m
-	m  map[cid.Cid]objects.Manifest
+	mu   sync.Mutex // guards the fields below
+	lent []*lentFile
+	m    map[cid.Cid]objects.Manifest
+}
+
+// lentFile is a program that is not in the directory.
+type lentFile struct {
+	name cid.Cid
+	path string
 }
 
 func newFileShelf(dir string) *fileShelf {
@@ -36,7 +44,7 @@ func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
 	if s.dir == "" || checkCID(c) != nil {
 		return nil, 0, objects.ErrNotFound
 	}
-	f, err := os.Open(filepath.Join(s.dir, c.String()))
+	f, err := s.openLentOrKept(c)
 	if errors.Is(err, os.ErrNotExist) {
 		err = objects.ErrNotFound
 	}
@@ -51,6 +59,33 @@ func (s *fileShelf) open(c cid.Cid) (*os.File, int64, error) {
 		return nil, 0, errors.Join(err, f.Close())
 	}
 	return f, st.Size(), nil
+}
+
+func (s *fileShelf) openLentOrKept(c cid.Cid) (*os.File, error) {
+	s.mu.Lock()
+	for _, lent := range s.lent {
+		if lent.name.Equals(c) {
+			defer s.mu.Unlock() // the path is good only until it is taken back
+			return os.Open(lent.path)
+		}
+	}
+	s.mu.Unlock()
+	return os.Open(filepath.Join(s.dir, c.String()))
+}
+
+// LendProgram serves a program that could not be put into Config.Programs from another path, until
+// takeBack is called.
+func (s *Swarm) LendProgram(m objects.Manifest, path string) (takeBack func()) {
+	shelf, lent := s.files, &lentFile{name: m.CID(), path: path}
+	shelf.remember(m)
+	shelf.mu.Lock()
+	defer shelf.mu.Unlock()
+	shelf.lent = append(shelf.lent, lent)
+	return func() {
+		shelf.mu.Lock()
+		defer shelf.mu.Unlock()
+		shelf.lent = slices.DeleteFunc(shelf.lent, func(other *lentFile) bool { return other == lent })
+	}
 }
 
 // manifest returns a file's manifest. A file that is new to the shelf is checked against its CID

@@ -16,6 +16,7 @@ const (
 // Fault is a reason why this machine cannot run tasks of a job. A peer with one is unhealthy.
 type Fault struct {
 	Job    raygo.JobID
+	What   string // which tasks
 	Reason string
 	Since  time.Time // when it was first met
 }
@@ -44,14 +45,14 @@ func (x *Executor) Faults(now time.Time) (all []Fault) {
 	return all
 }
 
-func (x *Executor) noteFault(key faultKey, reason string) {
+func (x *Executor) noteFault(key faultKey, what, reason string) {
 	i := slices.IndexFunc(x.faults, func(f fault) bool { return f.key == key })
 	if i < 0 {
 		if len(x.faults) == maxFaults {
 			x.faults = slices.Delete(x.faults, 0, 1)
 		}
 		i = len(x.faults)
-		x.faults = append(x.faults, fault{Fault: Fault{Job: key.job.id, Since: x.step.Now}, key: key})
+		x.faults = append(x.faults, fault{Fault: Fault{Job: key.job.id, What: what, Since: x.step.Now}, key: key})
 	}
 	x.faults[i].Reason, x.faults[i].last = reason, x.step.Now
 }
@@ -66,7 +67,7 @@ func (cl *Class) noteHealth(e *msg.Result) *raygo.Failure {
 			x.faults = slices.DeleteFunc(x.faults, func(f fault) bool { return f.key == key })
 		}
 	case e.Refusal != nil:
-		x.noteFault(key, cl.function+" cannot run: "+e.Refusal.Message)
+		x.noteFault(key, cl.function+" cannot run", e.Refusal.Message)
 		return e.Refusal
 	}
 	return nil

@@ -92,7 +92,7 @@ func (cl *Class) probe() (lacks string) {
 	if due && x.canStartWorker(cl.depth()) {
 		f.class.startWorker(f.gpus)
 	}
-	return "a worker process (" + f.reason + ")"
+	return "a worker process (none starts on this peer)"
 }
 
 // refuse reports an attempt that has no slot as one for which no worker can be started.
@@ -150,7 +150,7 @@ func (w *worker) holdUp(reason string) *startFailure {
 		j.startFailures[kind] = f
 	}
 	f.reason, f.class, f.gpus = reason, w.startedFor, w.gpus
-	x.noteFault(faultKey{job: j, workers: kind}, "workers do not start: "+reason)
+	x.noteFault(faultKey{job: j, workers: kind}, "workers do not start", reason)
 
 	for _, other := range x.order {
 		if a := other.bound; a != nil && other.job == j && other.key.kind() == kind {

@@ -34,20 +34,21 @@ func (o *Owner) refused(e *job.End) (hopeless *Class) {
 		return nil
 	}
 	t := o.task(state)
-	why := place.Refusal{Peer: e.Peer, Reason: e.Failure.Message, Begun: e.Failure.Code != raygo.CodeSetup}
+	why := place.Refusal{
+		Peer: e.Peer, Reason: e.Failure.Message,
+		NoWorker: e.Status == raygo.StatusDied, Begun: e.Failure.Code != raygo.CodeSetup,
+	}
 	elsewhere := t.class.Place.Refuse(&t.Ticket, why)
 	switch {
 	case elsewhere && why.Begun:
 		e.Status = raygo.StatusRetry
 	case elsewhere:
 		e.Status, e.Failure, e.Outcomes = raygo.StatusNotStarted, nil, nil
-	case e.Status == raygo.StatusDied:
+	case why.NoWorker:
 		if text, peers := t.class.Place.Refusals(); peers > 1 {
 			e.Failure = raygo.Fail(raygo.CodeSetup, "every peer that could run it has refused: %s", text)
 		}
-		if t.class.Place.RefusedAsAWhole() {
-			return t.class
-		}
+		return t.class
 	}
 	if elsewhere && !o.warnedRefusal[e.Peer] {
 		o.warnedRefusal[e.Peer] = true

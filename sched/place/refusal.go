@@ -14,15 +14,17 @@ import (
 const (
 	pauseFirst  = 2 * time.Second  // a peer that has refused a task gets none of its class for so long
 	pauseMost   = 30 * time.Second // the pause doubles with each further refusal, up to this
+	returnWait  = 10 * time.Second // for the last healthy peer to come back, if its link breaks
 	reasonsMost = 5                // different reasons in one message
 )
 
 // refusal is the last time that a peer could not set up a task of a class.
 type refusal struct {
-	reason string
-	at     time.Time
-	pause  time.Duration
-	paused bool // the pause has not run out
+	reason   string
+	noWorker bool // see Refusal
+	at       time.Time
+	pause    time.Duration
+	paused   bool // the pause has not run out
 
 	// begun are the tasks that failed there after they had begun. Each used up a retry, so the pause
 	// does not run out while one of them waits.
@@ -30,13 +32,18 @@ type refusal struct {
 
 	// avoided is true while paused, unless that would leave the class no peer at all.
 	avoided bool
+	// awaitOthers is the time until which it is avoided even then: see returnWait.
+	awaitOthers time.Time
 }
 
 // Refusal is a peer's report that it lacks something which a task needs, and which others may have.
 type Refusal struct {
 	Peer   string // may be this one
 	Reason string
-	Begun  bool // the task ran until it missed something, so others of its class may not need that
+
+	// NoWorker says that no task of the class can run there. Otherwise a worker missed something, which
+	// other tasks of the class may not need; Begun says that the task had run until then.
+	NoWorker, Begun bool
 }
 
 // Refuse keeps tasks of the class away from a peer for a while. It reports whether any peer that could
@@ -54,7 +61,8 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 		r = &refusal{}
 		cl.refusals[p] = r
 	}
-	r.reason, r.at = why.Reason, cl.pl.step.Now
+	r.reason, r.noWorker = why.Reason, why.NoWorker
+	r.at = cl.pl.step.Now
 	if !r.paused { // else it is one of several tasks that the peer was given together
 		r.paused, r.pause, r.begun = true, min(max(2*r.pause, pauseFirst), pauseMost), nil
 		cl.endPauseLater(p, r)
@@ -68,12 +76,15 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 	}
 
 	// What a peer said while this task waited counts even after its pause. Otherwise peers that are
-	// slow to refuse would take turns for ever.
-	elsewhere = cl.avoid(func(r *refusal) bool { return r.paused || r.at.UnixNano() >= t.Since })
+	// slow to refuse would take turns for ever. A task fails for want of a worker only if no peer has one.
+	elsewhere = cl.avoid(func(r *refusal) bool {
+		return (r.paused || r.at.UnixNano() >= t.Since) && (r.noWorker || !why.NoWorker)
+	})
+	elsewhere = elsewhere || cl.awaitsReturn()
 	if !elsewhere {
 		r.pause = 0 // the fault is probably the program's, and the peer no worse than others
 	}
-	cl.reviewRefusals()
+	cl.chooseAvoided()
 	return elsewhere
 }
 
@@ -92,7 +103,7 @@ func (cl *Class) endPauseLater(p *peer, r *refusal) {
 			return
 		}
 		r.paused = false
-		cl.reviewRefusals()
+		cl.chooseAvoided()
 	})
 }
 
@@ -105,16 +116,42 @@ func (cl *Class) avoids(p *peer) bool {
 	return r != nil && r.avoided
 }
 
-// reviewRefusals decides anew which peers are avoided. If that would be all, it is none: the tasks
-// then go anywhere, and each fails there with the reason.
+// reviewRefusals is called when peers have come, gone or changed.
 func (cl *Class) reviewRefusals() {
 	if len(cl.refusals) == 0 {
 		return
 	}
-	maps.DeleteFunc(cl.refusals, func(p *peer, _ *refusal) bool { return cl.pl.peerOrSelf(p.id) != p })
-	if !cl.avoid(func(r *refusal) bool { return r.paused }) {
-		cl.avoid(func(*refusal) bool { return false })
+	pl := cl.pl
+	maps.DeleteFunc(cl.refusals, func(p *peer, _ *refusal) bool { return pl.peerOrSelf(p.id) != p })
+	hadHealthyPeer := !cl.awaitsReturn() && !cl.anyRefusal(func(r *refusal) bool { return r.paused && !r.avoided })
+	if hadHealthyPeer && !cl.avoid(func(*refusal) bool { return true }) {
+		for _, p := range cl.refusers() {
+			cl.refusals[p].awaitOthers = pl.step.Now.Add(returnWait)
+		}
+		pl.step.AfterIf(returnWait, func() bool { return !cl.closed }, cl.chooseAvoided)
 	}
+	cl.chooseAvoided()
+}
+
+func (cl *Class) anyRefusal(is func(*refusal) bool) bool {
+	return slices.ContainsFunc(cl.refusers(), func(p *peer) bool { return is(cl.refusals[p]) })
+}
+
+// awaitsReturn reports whether the last peer that had not refused has just gone, and may come back.
+func (cl *Class) awaitsReturn() bool {
+	return cl.anyRefusal(func(r *refusal) bool { return cl.pl.step.Now.Before(r.awaitOthers) })
+}
+
+// chooseAvoided avoids the peers whose pause has not run out. If that would leave none, it avoids only
+// those without a worker, or else nobody. Each task then goes to a peer that runs it or tells it why not.
+func (cl *Class) chooseAvoided() {
+	if cl.avoid(func(r *refusal) bool { return r.paused }) || cl.awaitsReturn() {
+		return
+	}
+	if cl.avoid(func(r *refusal) bool { return r.paused && r.noWorker }) {
+		return
+	}
+	cl.avoid(func(*refusal) bool { return false })
 }
 
 // avoid leaves out exactly the peers with such refusals, and reports whether any peer is left.
@@ -139,11 +176,6 @@ func (cl *Class) succeededAt(id string) {
 	if r := cl.refusals[p]; r != nil && !r.paused {
 		delete(cl.refusals, p)
 	}
-}
-
-// RefusedAsAWhole reports whether all refusals so far hold for every task of the class.
-func (cl *Class) RefusedAsAWhole() bool {
-	return !slices.ContainsFunc(cl.refusers(), func(p *peer) bool { return len(cl.refusals[p].begun) > 0 })
 }
 
 // ForgetRefusals has every peer tried afresh.
@@ -177,11 +209,14 @@ func (cl *Class) Refusals() (text string, peers int) {
 	return strings.Join(parts, "; "), len(cl.refusals)
 }
 
+// WhoRefused is where the refusals begin in the sentence of Why. They may quote the job's errors.
+const WhoRefused = "; unhealthy, and tried again later: "
+
 // whoRefused continues the sentence of Why; "" if no peer has refused.
 func (cl *Class) whoRefused() string {
 	text, peers := cl.Refusals()
 	if peers == 0 {
 		return ""
 	}
-	return "; unhealthy, and tried again later: " + text
+	return WhoRefused + text
 }

@@ -111,6 +111,8 @@ type NodeRow struct {
 	Pythons []string `cbor:"30,keyasint,omitempty" json:"pythons,omitempty"`
 	// Use is what its machine and the peer itself use; nil if it does not answer.
 	Use *MachineUse `cbor:"22,keyasint,omitempty" json:"use,omitempty"`
+	// Unhealthy says why it cannot run tasks of some jobs, the oldest fault first.
+	Unhealthy []Fault `cbor:"40,keyasint,omitempty" json:"unhealthy,omitempty"`
 }
 
 // LinkRow is one peer's link to another, as that one peer sees it.

@@ -27,9 +27,10 @@ type plan struct {
 
 // Options change what Random draws; zero values change nothing.
 type Options struct {
-	Peers int // the number of peers
-	Trace int // steps that a transcript shows
-	Made  Age // leaves out later features, to replay a saved seed
+	Peers  int  // the number of peers
+	Trace  int  // steps that a transcript shows
+	Broken bool // some peers are up and cannot run tasks
+	Made   Age  // leaves out later features, to replay a saved seed
 
 	Record func(peer string, made sched.Config) *transcript.Recorder // as in Config
 }
@@ -100,6 +101,9 @@ func Random(seed uint64, o Options) *World {
 	}
 	if o.had(Newest) {
 		d.stores(w)
+	}
+	if o.Broken {
+		d.breakPeers(w, dice(0x62726f6b))
 	}
 	for range d.faults {
 		d.befall(w)

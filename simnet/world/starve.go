@@ -117,6 +117,9 @@ func (l *laws) room(j *Job, p *Peer, o *raygo.Options) bool {
 	if !p.answers() || p.draining || p.m.Lie.any() || p != j.owner && !l.w.linked(p, j.owner) {
 		return false
 	}
+	if p.m.Broken.Until > 0 { // its owner may be waiting out a pause
+		return false
+	}
 	_, free := p.core.Capacity()
 	for name, q := range sched.Shape(o) {
 		if free[name] < q {

@@ -64,6 +64,9 @@ func (p *Peer) startWorker(e *msg.StartWorker) {
 				k.end("stopped")
 				return
 			}
+			if k.failsToStart() {
+				return
+			}
 			k.alive, k.proc = true, p.proc()
 			p.attached[k.proc] = k
 			p.step(&msg.WorkerStarted{Worker: k.id, Proc: k.proc, PID: int(k.proc & 0xffffff)})
@@ -125,6 +128,9 @@ func (k *worker) execute(e *msg.Execute) {
 func (k *worker) begin(ahead bool) {
 	r := k.queue[0]
 	r.began = k.p.w.now
+	if r.failsToLoad() {
+		return
+	}
 	k.p.w.laws.begins(r)
 	if ahead {
 		k.p.step(&msg.Started{Worker: k.id, Task: r.x.Task, Award: r.x.Award})

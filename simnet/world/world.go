@@ -43,6 +43,7 @@ type Machine struct {
 	Late       time.Duration // when it joins; 0: from the beginning
 	Store      uint64        // size of its store in bytes; 0: unlimited
 	Lie        Lie
+	Broken     Broken
 }
 
 // World is a cluster in virtual time. It is not safe for concurrent use.

@@ -11,7 +11,7 @@ import { leftOf, leftOfAll } from './left.js';
 import { Logs } from './logs.js';
 import { Ago, Answered, Func, Level, Peer, Share, Took, percent, sum } from './parts.js';
 import { StreamNow } from './now.js';
-import { PeerState } from './peers.js';
+import { PeerState, faultText } from './peers.js';
 import { job, to } from './route.js';
 
 /** How many of each kind the page has room for; each says how many there are, and leads to all. */
@@ -70,6 +70,7 @@ function troubleOf(n) {
   const say = (urgent, text) => all.push({ peer: n.peer_id, urgent, text });
   if (!n.alive && !gone.includes(n.state)) say(4, `${n.state === 'DEAD' ? 'is dead' : 'does not answer'}; what it ran runs again elsewhere`);
   if (n.state === 'SUSPECTED') say(1, 'is slow to answer; the others find out whether it lives');
+  n.unhealthy?.forEach((f) => say(3, faultText(f)));
   const { waiting_puts: puts, most_bytes: held, most_job: by } = n.object_store ?? {};
   if (puts > 0) say(3, `has no room for ${plural(puts, 'value')}, which wait${puts === 1 ? 's' : ''} for memory${held ? `; ${jobName(by)} holds ${bytes(held)} of it` : ''}`);
   const { disk_total: disk, disk_used: onDisk, memory_total: memory, memory_used: inMemory } = n.use ?? {};

@@ -5,7 +5,7 @@ import { peerName, recorded, useAnswer } from './data.js';
 import { Charts } from './charts.js';
 import { bytes, count, digits, duration, plural, shape } from './format.js';
 import { Ago, Copy, Func, Level, Peer, Task, Wrong, percent } from './parts.js';
-import { PeerState } from './peers.js';
+import { PeerState, faultText } from './peers.js';
 import { to } from './route.js';
 
 const Meter = ({ title, of, text, full }) => html`<div class="meter ${full && of > 0.95 ? 'full' : ''}">
@@ -82,6 +82,7 @@ export function OnePeer({ id, n }) {
   }
   return html`
     <div class="title"><h1>${peerName(id)}</h1><${PeerState} n=${n} /><code class="soft">${id}</code><${Copy} text=${id} /></div>
+    ${n.unhealthy?.map(faultText).map((text) => html`<p class="note warn" key=${text}>This peer ${text}</p>`)}
     ${n.reachability_advice?.map((text) => html`<p class="note warn" key=${text}>${text}</p>`)}
     ${n.alive && html`<${Machine} n=${n} />`}
     <${Facts} n=${n} />

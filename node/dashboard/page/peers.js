@@ -1,23 +1,27 @@
 // Peers: what is wrong with them first, then what their machines and raygo use, and what moves between them.
 
 import { html, memo, useMemo, useSignal } from './ui.js';
-import { live, peerName, recorded, useAnswer } from './data.js';
+import { jobName, live, peerName, recorded, useAnswer } from './data.js';
 import { bytes, count, digits, duration, plural } from './format.js';
 import { Flows } from './flows.js';
 import { OnePeer } from './peer.js';
 import { Answered, Level, Peer, Wrong, percent } from './parts.js';
 
 /** order is how urgent each state is. Peers that left on purpose are last. */
-const order = ['UNREACHABLE', 'DEAD', 'SUSPECTED', 'DRAINING', 'ALIVE', 'LEFT', 'EXPELLED'];
-const rank = (n) => (order.indexOf(n.state) + order.length + 1) % (order.length + 1);
+const order = ['UNREACHABLE', 'DEAD', 'SUSPECTED', 'UNHEALTHY', 'DRAINING', 'ALIVE', 'LEFT', 'EXPELLED'];
+const condition = (n) => (n.state === 'ALIVE' && n.unhealthy ? 'UNHEALTHY' : n.state);
+const rank = (n) => (order.indexOf(condition(n)) + order.length + 1) % (order.length + 1);
 
 const says = {
   UNREACHABLE: 'does not answer', DEAD: 'is dead', SUSPECTED: 'is slow to answer', DRAINING: 'takes no more tasks',
-  ALIVE: 'alive', LEFT: 'left', EXPELLED: 'expelled',
+  UNHEALTHY: 'is unhealthy', ALIVE: 'alive', LEFT: 'left', EXPELLED: 'expelled',
 };
 
+/** faultText says why a peer is unhealthy. */
+export const faultText = (f) => `is unhealthy for ${jobName(f.job_id)}: ${[f.what, f.reason].filter(Boolean).join(': ')}`;
+
 /** PeerState says how a peer is, in words. */
-export const PeerState = ({ n }) => html`<span class="health" data-state=${n.state} title=${n.state}>${says[n.state] ?? n.state}</span>`;
+export const PeerState = ({ n }) => html`<span class="health" data-state=${condition(n)} title=${condition(n)}>${says[condition(n)] ?? n.state}</span>`;
 
 const middle = (values) => [...values].sort((a, b) => a - b)[values.length >> 1];
 const part = (use, total) => (total > 0 ? use / total : undefined);
@@ -50,8 +54,8 @@ const columns = [
 const Use = ({ of, title, full }) => (of === undefined ? html`<td class="soft">–</td>`
   : html`<td class="use ${full && of > 0.95 ? 'full' : ''}" title=${title}><span>${percent(of)}</span><${Level} of=${of} /></td>`);
 
-const Name = ({ n }) => html`<span class="health" data-state=${n.state} title=${n.state}>
-  <${Peer} id=${n.peer_id} />${n.state !== 'ALIVE' && ` ${says[n.state] ?? n.state}`}</span>`;
+const Name = ({ n }) => html`<span class="health" data-state=${condition(n)} title=${condition(n)}>
+  <${Peer} id=${n.peer_id} />${condition(n) !== 'ALIVE' && ` ${says[condition(n)] ?? n.state}`}</span>`;
 
 const Row = memo(({ n, gpus }) => {
   const { use: u, object_store: store, links = [] } = n;
@@ -97,10 +101,10 @@ function Table({ rows }) {
 
 // States counts peers by how they are, the urgent ones first.
 function States({ rows }) {
-  const counts = order.map((state) => rows.filter((n) => n.state === state)).filter((some) => some.length);
-  if (counts.length === 1 && rows[0].state === 'ALIVE') return null;
+  const counts = order.map((state) => rows.filter((n) => condition(n) === state)).filter((some) => some.length);
+  if (counts.length === 1 && condition(rows[0]) === 'ALIVE') return null;
   return html`<p class="states">${counts.map((some) => html`
-    <span key=${some[0].state}><b>${count(some.length)}</b> <${PeerState} n=${some[0]} /></span>`)}</p>`;
+    <span key=${condition(some[0])}><b>${count(some.length)}</b> <${PeerState} n=${some[0]} /></span>`)}</p>`;
 }
 
 function View({ args }) {

@@ -182,7 +182,7 @@ func used(r *ipc.NodeRow, name string) string {
 var peerColumns = []show.Column[ipc.NodeRow]{
 	{Head: "peer", Cell: func(r ipc.NodeRow) string { return short(r.PeerID) }},
 	{Head: "host", Cell: func(r ipc.NodeRow) string { return r.Hostname }},
-	{Head: "state", Cell: func(r ipc.NodeRow) string { return r.State }},
+	{Head: "state", Cell: func(r ipc.NodeRow) string { return r.Condition() }},
 	{Head: "running", Cell: func(r ipc.NodeRow) string { return show.Count(r.Running) }},
 	{Head: "pending", Cell: func(r ipc.NodeRow) string { return show.Count(r.Pending) }},
 	{Head: "workers", Cell: func(r ipc.NodeRow) string { return show.Count(r.Workers) }},

@@ -7,7 +7,7 @@ import os
 import pickle
 import re
 import traceback
-from typing import Any
+from typing import Any, NamedTuple
 
 import cloudpickle
 
@@ -17,6 +17,7 @@ from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancell
 
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
+_LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
 _APP, _CANCELLED = 1, 2
 _CLASSES: dict[int, type[RayError]] = {
     _CANCELLED: TaskCancelledError,
@@ -35,12 +36,22 @@ _CLASSES: dict[int, type[RayError]] = {
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py")  # tracebacks leave their frames out
 _MAX_TEXT = 32 << 10
+_MAX_REASON = 240  # characters, of up to four bytes
 _MAX_PICKLE = 4 << 20
 
 sources: set[str] = set()  # the files whose code this process has sent
 
 
-def encode(error: BaseException, function: str, task: bytes, attempt: int, peer: str, pid: int) -> bytes:
+class Refusal(NamedTuple):
+    """Says that a task failed for want of something that other peers may have."""
+
+    error: BaseException
+    begun: bool  # the function was called
+
+
+def encode(
+    error: BaseException, function: str, task: bytes, attempt: int, peer: str, pid: int, refusal: Refusal | None = None
+) -> bytes:
     """Encode what a task raised as a FAILED value."""
     cause = error.cause if isinstance(error, RayTaskError) else error
     code = _CANCELLED if isinstance(cause, TaskCancelledError) else _APP
@@ -48,6 +59,9 @@ def encode(error: BaseException, function: str, task: bytes, attempt: int, peer:
     failure[_MESSAGE] = text("".join(traceback.format_exception_only(cause)).strip())
     failure[_STACK] = text(_traceback(error))
     failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: _pickled(cause)}]
+    if refusal:
+        failure[_LACKS] = text(traceback.format_exception_only(refusal.error)[0].strip(), _MAX_REASON)
+        failure[_BEGUN] = refusal.begun
     body = _cbor.dumps(failure)
     return _wire.SIZED.pack(_wire.FAILED, code, len(body)) + body
 

@@ -21,7 +21,7 @@ from raygo._objects._session import Session
 from raygo._protocol import _failures, _wire
 from raygo._protocol._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
 from raygo._worker._from_go import Caller
-from raygo.exceptions import ObjectStoreFullError
+from raygo.exceptions import ObjectStoreFullError, RayError
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
@@ -56,6 +56,8 @@ class Task(Attempt):
 
     cls: Class
     interruptible = False  # a KeyboardInterrupt now would end up in the Result
+    begun = False  # the function was called
+    unloadable: Exception | None = None  # why the function could not be loaded
     items = 0  # that a generator has yielded
     sent = 0  # items that earlier attempts have sent
     credit = 0  # items that the consumer has taken
@@ -101,6 +103,7 @@ class Task(Attempt):
             args, kwargs, _ = pickle.loads(self._frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
         else:
             function, args, kwargs = self._prepare()
+        self.begun = True
         result = function.call(*args, **kwargs)
         if cls.streams:
             self._stream(result)
@@ -176,6 +179,7 @@ class Task(Attempt):
                 return Function(cls.go.function, (), False)
             function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
+            self.unloadable = error
             raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error
         if len(functions) >= _MAX_FUNCTIONS:
             del functions[next(iter(functions))]
@@ -234,7 +238,8 @@ class Task(Attempt):
     def _fail(self, error: BaseException) -> int:
         """Put a failure among the outcomes, and return the attempt's status."""
         worker, cls, outcomes, function = self._worker, self.cls, self._outcomes, self.function
-        failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid) + NO_IDS
+        refusal = self._refusal(error)
+        failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid, refusal) + NO_IDS
         retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
         if self._stored and type(error) is ObjectStoreFullError:
             retry = True  # the arguments of running tasks fill the store: ending this attempt lets others finish
@@ -251,6 +256,14 @@ class Task(Attempt):
         worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
         outcomes[:] = [U32.pack(0) + failure]
         return _wire.STATUS_CANCELLED if self.cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
+
+    def _refusal(self, error: BaseException) -> _failures.Refusal | None:
+        """Tell whether another peer might not fail like this."""
+        if self.unloadable:
+            return _failures.Refusal(self.unloadable, begun=False)
+        if isinstance(error, ImportError) and not isinstance(error, RayError):  # not that of a nested task
+            return _failures.Refusal(error, self.begun)
+        return None
 
     def _pin_survivors(self) -> None:
         """Pin the arguments that an array still points into. The peer's own pin ends with the Result."""

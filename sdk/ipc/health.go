@@ -1,0 +1,53 @@
+package ipc
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Fault is a reason why a peer cannot run tasks of a job. A peer that has one is unhealthy.
+type Fault struct {
+	JobID string `cbor:"1,keyasint" json:"job_id"`
+	// What says which tasks: "workers do not start", or "f cannot run".
+	What string `cbor:"2,keyasint" json:"what"`
+	// Reason is the error. Like a task's, it is left out for those who may not see into the job.
+	Reason string    `cbor:"3,keyasint,omitempty" json:"reason"`
+	Since  time.Time `cbor:"4,keyasint" json:"since"`
+}
+
+// String is What and Reason.
+func (f Fault) String() string {
+	if f.Reason == "" {
+		return f.What
+	}
+	return f.What + ": " + f.Reason
+}
+
+// Condition is the State as people are shown it: UNHEALTHY for a peer that is ALIVE and has faults.
+func (r *NodeRow) Condition() string {
+	if r.State == "ALIVE" && len(r.Unhealthy) > 0 {
+		return "UNHEALTHY"
+	}
+	return r.State
+}
+
+// maxRefusal bounds the bytes of a refusal's reason.
+const maxRefusal = 1 << 10
+
+// RefusalOf reads what a worker may add to an encoded failure, under keys that raygo.Failure leaves
+// free: that the task lacked something which other machines may have, such as a module. The result's
+// code is CodeSetup if the function had not begun, and otherwise CodeApp. It is nil for other failures.
+func RefusalOf(failure []byte) *raygo.Failure {
+	var extra struct {
+		Lacks string `cbor:"30,keyasint"`
+		Begun bool   `cbor:"31,keyasint"`
+	}
+	if Unmarshal(failure, &extra) != nil || extra.Lacks == "" || len(extra.Lacks) > maxRefusal {
+		return nil
+	}
+	if extra.Begun {
+		return &raygo.Failure{Code: raygo.CodeApp, Message: extra.Lacks}
+	}
+	return &raygo.Failure{Code: raygo.CodeSetup, Message: extra.Lacks}
+}

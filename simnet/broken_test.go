@@ -1,0 +1,36 @@
+package simnet_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/raygo/raygo/internal/testmode"
+	"github.com/raygo/raygo/simnet/world"
+)
+
+// The laws hold when about half of the peers are up and cannot run tasks. Without other faults, no task
+// fails because of them.
+func TestWorldsWithBrokenPeers(t *testing.T) {
+	n := *count / 4
+	if testmode.Reduced() {
+		n = min(n, 10)
+	}
+	for i := range n {
+		seed := *first + uint64(i)
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			t.Parallel()
+			o := world.Options{Peers: *peers, Broken: true}
+			if *words != "" {
+				o.Trace = 1 << 18
+			}
+			w := world.Random(seed, o)
+			if err := w.Finish(limit); err != nil {
+				if *words != "" {
+					t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))
+				}
+				t.Error(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,75 @@
+package world
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Broken describes a peer that is up and cannot run tasks. The zero value is a healthy one.
+type Broken struct {
+	Until time.Duration // it is mended then
+
+	// Hangs is how long a worker takes to fail. With LacksModule workers start, and no task can be loaded.
+	Hangs       time.Duration
+	LacksModule bool
+}
+
+// breakPeers breaks some peers, and leaves a healthy one for every class.
+func (d *plan) breakPeers(w *World, rng *rand.Rand) {
+	candidates := w.peers[min(3, len(w.peers)):] // the first three have all that any class asks for
+	if d.plain {
+		candidates = w.peers[1:]
+	}
+	for _, p := range candidates {
+		if rng.IntN(2) == 0 {
+			continue
+		}
+		b := Broken{Until: time.Hour, LacksModule: rng.IntN(3) == 0}
+		if rng.IntN(3) == 0 {
+			b.Until = time.Duration(1 + rng.Int64N(int64(maxFaults)))
+		}
+		if rng.IntN(3) == 0 {
+			b.Hangs = time.Duration(rng.Int64N(int64(3 * time.Second)))
+		}
+		p.m.Broken = b
+	}
+	if d.faults > 0 || d.lies { // these can take the healthy peers away
+		for _, j := range w.jobs {
+			j.shaky = slices.Repeat([]bool{true}, len(j.shaky))
+		}
+	}
+}
+
+// failsToStart reports whether the worker is one of a broken peer, and then tells the core.
+func (k *worker) failsToStart() bool {
+	p, b := k.p, &k.p.m.Broken
+	if p.w.now >= b.Until || b.LacksModule {
+		return false
+	}
+	delete(p.workers, k.id)
+	p.at(b.Hangs, func() { p.step(&msg.WorkerFailed{Worker: k.id, Reason: "no space left on device"}) })
+	return true
+}
+
+// failsToLoad reports whether the run's peer lacks a module, and then reports the refusal.
+func (r *run) failsToLoad() bool {
+	k := r.k
+	if b := &k.p.m.Broken; k.p.w.now >= b.Until || !b.LacksModule {
+		return false
+	}
+	r.later(time.Millisecond, func() {
+		why := raygo.Fail(raygo.CodeSetup, "no module named x")
+		r.end()
+		k.queue = k.queue[1:]
+		k.p.step(&msg.Result{
+			Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: raygo.StatusFailed,
+			Outcomes: []msg.Outcome{{Value: msg.Fail(why)}}, Refusal: why,
+		})
+		k.next()
+	})
+	return true
+}
