@@ -61,6 +61,8 @@ type Strategy struct {
 	Selector string `cbor:"4,keyasint,omitempty"`
 	// StrategyDefault and StrategyLabels: a selector of peers that come first while they have room
 	Prefer string `cbor:"5,keyasint,omitempty"`
+	// StrategyLabels: choose among the peers that match as StrategySpread does
+	Spread bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Limits on what a task may ask for.

@@ -57,3 +57,20 @@ func TestAPreferredPeerGetsTasksWhileItHasRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestSpreadAmongThePeersThatMatch(t *testing.T) {
+	tw := newCluster(t, 3, 8)
+	a := tw.sites[0].start()
+	cl := a.define("f", &kind{run: time.Second},
+		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "ray.io/node-id!=p1", Spread: true})))
+	ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl), a.submit(cl)}
+	tw.run(2 * time.Second)
+	a.all(ids)
+	got := map[string]int{}
+	for _, id := range ids {
+		got[tw.where[id.Task()].id]++
+	}
+	if want := map[string]int{"p0": 2, "p2": 2}; !maps.Equal(got, want) {
+		t.Errorf("tasks ran on %v, want %v", got, want)
+	}
+}

@@ -41,6 +41,7 @@ type Class struct {
 	closed    bool
 
 	// Where it can run.
+	selects  bool     // by labels
 	selector string   // of labels, in force
 	others   []string // all selectors, if there is a choice
 	chosenAt uint64   // the topology for which selector was chosen
@@ -79,6 +80,10 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
+	cl.selects = cl.opts.Strategy.Kind == raygo.StrategyLabels
+	if cl.selects && cl.opts.Strategy.Spread {
+		cl.opts.Strategy.Kind = raygo.StrategySpread
+	}
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.here = seat{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)

@@ -138,7 +138,7 @@ func (cl *Class) Shared() bool {
 
 // meets reports whether a peer with those labels may run tasks of the class.
 func meets(cl *Class, labels map[string]string) bool {
-	if cl.opts.Strategy.Kind != raygo.StrategyLabels {
+	if !cl.selects {
 		return true
 	}
 	ok, err := msg.Match(cl.selector, labels)
