@@ -19,6 +19,8 @@ from raygo.actor import ActorClass
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from raygo._calls._dag import FunctionNode
+
 T = TypeVar("T")
 Handle = TypeVar("Handle")
 
@@ -34,13 +36,19 @@ class _Code(NamedTuple):
     ref: ObjectRef[Any] | None
 
 
+def _yields(function: Callable[..., Any]) -> bool:
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
 class _Source:
     """A function, and what calls of it share whatever their options."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.function = function
         self.name: str = getattr(function, "__name__", type(function).__name__)
-        self.yields = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+        self.yields = _yields(function)
+        self.wraps_generator = _yields(inspect.unwrap(function))
+        self.decorator: Callable[..., Any] | None = getattr(function, "__ray_invocation_decorator__", None)
         self.shapes: set[object] = set()  # of the arguments that were found to fit
         self._codes: dict[object, _Code] = {}
 
@@ -82,9 +90,9 @@ class RemoteFunction(Generic[Handle]):
     """A function whose calls run as tasks. `remote` makes one."""
 
     def __init__(self, source: _Source, options: Mapping[str, Any]) -> None:
-        _options.check(options, source.yields)
-        functools.update_wrapper(self, source.function, updated=())
         returns = options.get("num_returns")
+        _options.check(options, source.yields or (source.wraps_generator and returns is not None))
+        functools.update_wrapper(self, source.function, updated=())
         self._returns: int | str = returns if returns is not None else "streaming" if source.yields else 1
         self._function = source.function
         self._source = source
@@ -98,6 +106,12 @@ class RemoteFunction(Generic[Handle]):
         An argument that is a ref arrives as its value. Raises TypeError if the arguments do not
         fit the function or cannot be pickled.
         """
+        if decorator := self._source.decorator:
+            handle: Handle = decorator(self._submit)(args, kwargs)
+            return handle
+        return self._submit(args, kwargs)
+
+    def _submit(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Handle:
         shape = (len(args), *kwargs) if kwargs else len(args)
         if shape not in self._source.shapes:
             self._source.check(shape, args, kwargs)
@@ -129,6 +143,20 @@ class RemoteFunction(Generic[Handle]):
             if _values.SCALARS.issuperset(map(type, options.values())):
                 self._variant = last
         return last[1]
+
+    def bind(self, /, *args: Any, **kwargs: Any) -> FunctionNode:
+        """Describe a call without making it: see `raygo.dag`."""
+        from raygo._calls._dag import FunctionNode  # workers start faster without it
+
+        return FunctionNode(self, args, kwargs)
+
+    @property
+    def _function_name(self) -> str:
+        return f"{self._function.__module__}.{self._source.name}"
+
+    @property
+    def _default_options(self) -> dict[str, Any]:
+        return dict(self._options)
 
     def _remote(
         self, args: Sequence[Any] | None = None, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -194,6 +222,10 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         max_retries: How often to run it again after its worker or peer died; 3 by default, -1 for ever.
         retry_exceptions: True, or a list of classes, to retry after such exceptions too.
         max_calls: Calls after which a worker is replaced. The default is 1 with GPUs, else 0 for never.
+        timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
+            TaskTimeoutError.
+        priority: Of the job's tasks that wait, those with a higher one start first; 0 by default.
+        memoize: The function is pure, so a call may get the result of an earlier one with equal arguments.
         name: What logs and lists call the task.
         enable_task_events: False keeps the task out of lists and timelines.
         scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.

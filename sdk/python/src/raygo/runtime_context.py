@@ -2,16 +2,93 @@
 
 from __future__ import annotations
 
-from typing import Any
+import warnings
+from types import SimpleNamespace
+from typing import Any, NoReturn
 
 from raygo._calls import _cluster
 from raygo._env import _runtime_env
 from raygo._objects import _session
 from raygo._protocol import _wire
+from raygo._protocol._ids import ActorID, JobID, NodeID, PlacementGroupID, TaskID
+
+SCRIPT_MODE, WORKER_MODE, SPILL_WORKER_MODE, RESTORE_WORKER_MODE = 0, 1, 3, 4
+
+
+class Process:
+    """This process, under the names of Ray's `global_worker`. Libraries read them, though they are private."""
+
+    actor_id = ActorID.nil()
+    placement_group_id = PlacementGroupID.nil()
+
+    @property
+    def mode(self) -> int | None:
+        """WORKER_MODE in a worker, SCRIPT_MODE in a driver, None without a job."""
+        session = _session.active()
+        if session is None:
+            return None
+        return WORKER_MODE if session.is_worker else SCRIPT_MODE
+
+    @property
+    def connected(self) -> bool:
+        """Whether this process is part of a job."""
+        return is_initialized()
+
+    def check_connected(self) -> None:
+        """Begin a job if there is none."""
+        _session.current()
+
+    @property
+    def current_job_id(self) -> JobID:
+        """The job's ID; nil without a job."""
+        session = _session.active()
+        return JobID(session.job_id) if session else JobID.nil()
+
+    @property
+    def current_node_id(self) -> NodeID:
+        """The ID of this process's peer."""
+        return NodeID.from_hex(_session.current().peer)
+
+    @property
+    def current_task_id(self) -> TaskID:
+        """The running task's ID; nil in a driver."""
+        task = _session.current().task
+        return TaskID(task.id) if task else TaskID.nil()
+
+    @property
+    def worker_id(self) -> bytes:
+        """The ID of this process."""
+        return bytes.fromhex(RuntimeContext().get_worker_id())
+
+    @property
+    def namespace(self) -> str:
+        """The job's namespace."""
+        return RuntimeContext().namespace
+
+    @property
+    def node_ip_address(self) -> str:
+        """The IP address of this process's peer."""
+        return _cluster.host_of(_cluster.own_row())
+
+    @property
+    def node(self) -> SimpleNamespace:
+        """This process's peer: unique_id, node_id, address and node_ip_address."""
+        session = _session.current()
+        return SimpleNamespace(
+            unique_id=session.peer, node_id=session.peer, address=session.address, node_ip_address=self.node_ip_address
+        )
+
+
+def _deprecated(instead: str) -> None:
+    warnings.warn(f"Ray has deprecated this. Use {instead} instead.", DeprecationWarning, stacklevel=3)
 
 
 class RuntimeContext:
     """Describes this process and the task that it runs. In a driver, what is about a task is None."""
+
+    worker = Process()
+    was_current_actor_reconstructed = False
+    should_capture_child_tasks_in_placement_group = False
 
     def get_job_id(self) -> str:
         """Return the job's ID."""
@@ -26,6 +103,16 @@ class RuntimeContext:
         session = _session.current()
         return _cluster.worker_id(session.job, session.peer, session.pid)
 
+    def get_session_name(self) -> str:
+        """Return a name that all processes of the job share."""
+        return f"session_{self.get_job_id()}"
+
+    def get_temp_dir(self) -> str:
+        """Return the folder for this process's temporary files."""
+        import tempfile
+
+        return tempfile.gettempdir()
+
     def get_task_id(self) -> str | None:
         """Return the task's ID. A retry has the same."""
         task = _session.current().task
@@ -39,11 +126,17 @@ class RuntimeContext:
     def get_task_function_name(self) -> str | None:
         """Return the function's name with its module."""
         task = _session.current().task
-        if task and task.function and task.cls.signature:
-            return f"{task.function.call.__module__}.{task.cls.function}"
-        return task.cls.function if task else None
+        return task.function_name if task else None
+
+    def get_attempt_number(self) -> int | None:
+        """Return how many attempts of the task came before this one."""
+        task = _session.current().task
+        return task.attempt if task else None
 
     def get_actor_id(self) -> None:
+        """Return None: there are no actors."""
+
+    def get_actor_name(self) -> None:
         """Return None: there are no actors."""
 
     def get_placement_group_id(self) -> None:
@@ -63,12 +156,18 @@ class RuntimeContext:
 
     def get_node_labels(self) -> dict[str, str]:
         """Return the labels of this process's peer."""
-        return next(dict(node["Labels"]) for node in _cluster.nodes() if node["NodeID"] == self.get_node_id())
+        return _cluster.labels_of(_cluster.own_row())
 
     def is_canceled(self) -> bool:
         """Say whether the task was cancelled."""
         session = _session.active()
         return bool(session and session.task and session.task.cancelled)
+
+    def get_runtime_env_string(self) -> str:
+        """Return `runtime_env` as JSON."""
+        import json
+
+        return json.dumps(_runtime_env.current(), sort_keys=True, default=str)
 
     @property
     def runtime_env(self) -> dict[str, Any]:
@@ -77,8 +176,59 @@ class RuntimeContext:
 
     @property
     def namespace(self) -> str:
-        """The namespace given to `init` in a driver, else the job's ID."""
+        """The namespace given to `init`, else the job's ID."""
         return _session.current().namespace or self.get_job_id()
+
+    @property
+    def gcs_address(self) -> str:
+        """The address of this process's peer. `init` takes it on this machine."""
+        return _session.current().address
+
+    @property
+    def current_actor(self) -> NoReturn:
+        """Raises RuntimeError, as in any task of Ray."""
+        raise RuntimeError("current_actor is only available in an actor, and raygo has none")
+
+    def get(self) -> dict[str, Any]:
+        """Return job_id, node_id, namespace, and in a task task_id. Deprecated."""
+        _deprecated("get_job_id() and its kin")
+        worker = self.worker
+        ids = {"job_id": worker.current_job_id, "node_id": worker.current_node_id, "task_id": worker.current_task_id}
+        return {name: id for name, id in ids.items() if not id.is_nil()} | {"namespace": self.namespace}
+
+    def get_resource_ids(self) -> dict[str, list[str]]:
+        """Deprecated."""
+        _deprecated("get_accelerator_ids()")
+        return self.get_accelerator_ids()
+
+    @property
+    def job_id(self) -> JobID:
+        """Deprecated."""
+        _deprecated("get_job_id()")
+        return self.worker.current_job_id
+
+    @property
+    def node_id(self) -> NodeID:
+        """Deprecated."""
+        _deprecated("get_node_id()")
+        return self.worker.current_node_id
+
+    @property
+    def task_id(self) -> TaskID | None:
+        """Deprecated."""
+        _deprecated("get_task_id()")
+        return self.worker.current_task_id if self.get_task_id() else None
+
+    @property
+    def actor_id(self) -> None:
+        """Deprecated."""
+        _deprecated("get_actor_id()")
+
+    @property
+    def current_placement_group_id(self) -> PlacementGroupID:
+        """Deprecated."""
+        _deprecated("get_placement_group_id()")
+        return self.worker.placement_group_id
 
 
 def get_runtime_context() -> RuntimeContext:

@@ -16,9 +16,15 @@ from raygo.exceptions import NodeDiedError
 T = TypeVar("T")
 Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
 
+_MAX_REPLICAS = 1024
 
-def put(value: T) -> ObjectRef[T]:
+
+def put(value: T, *, replicas: int = 1, _owner: None = None, _tensor_transport: None = None) -> ObjectRef[T]:
     """Store a value once, so that any number of tasks can read it.
+
+    A value that was put cannot be computed again. With `replicas`, a large one is copied in the
+    background until so many peers hold it, and again when one of them dies. Values of up to
+    100 KiB stay with the job's owner.
 
     Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
     OutOfDiskError if there is no room for it.
@@ -28,7 +34,15 @@ def put(value: T) -> ObjectRef[T]:
     """
     if isinstance(value, ObjectRef):
         raise TypeError("put() of an ObjectRef is not allowed: pass the ref as it is, or put a list that holds it")
-    return _store.put(_session.current(), _values.encode(value))
+    if _owner is not None or _tensor_transport is not None:
+        raise TypeError("put(): _owner and _tensor_transport need an actor, and raygo has none; the job owns a value")
+    if not isinstance(replicas, int) or not 0 <= replicas <= _MAX_REPLICAS:
+        raise ValueError(f"replicas must be a whole number up to {_MAX_REPLICAS}, got {replicas!r}")
+    session = _session.current()
+    ref = _store.put(session, _values.encode(value))
+    if replicas > 1 and (placed := ref._entry.value) and placed[0] == _wire.ELSEWHERE:
+        session.send(_wire.frame(_wire.REPLICATE, ref.binary() + _wire.U32.pack(replicas)))
+    return ref
 
 
 @overload

@@ -1,31 +1,103 @@
-"""What the cluster has, and what it has done."""
+"""What the cluster has, and what it has done.
+
+Ray gives every node resources that only serve to choose it: node:ADDRESS, accelerator_type:NAME, and one
+for the head. Peers do not count them. They are added to the answers here, and `selector_of` reads them.
+"""
 
 from __future__ import annotations
 
+import functools
 import json
 import os
+import socket
 from typing import Any
 
-from raygo._calls._strategies import NODE_ID
+from raygo._calls._strategies import ACCELERATOR_TYPE, NODE_ID
 from raygo._objects import _session
 
-_ID, _ALIVE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 4, 5, 6, 7, 14, 16  # of NodeRow
+HEAD = "node:__internal_head__"  # stands for the peer that owns the job
+PLACES = ("node:", "accelerator_type:")  # how the names of such resources begin
+
+NodeRow = dict[int, Any]
+_ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 3, 4, 5, 6, 7, 14, 16
+_OWNER = 12  # of a JobRow
+_LOOPBACK = ("127.0.0.1", "::1")
 _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "bp", "args"), 1))
 
 
-def _rows() -> list[dict[int, Any]]:
+def _rows() -> list[NodeRow]:
     return _session.current().query("nodes", limit=10_000)[1] or []
 
 
-def _resources(row: dict[int, Any], which: int) -> dict[str, float]:
+def own_row() -> NodeRow:
+    """Describe this process's peer, without asking any other."""
+    row: NodeRow = _session.current().query("resources")
+    return row
+
+
+def head() -> str:
+    """Return the ID of the peer that owns the job."""
+    session = _session.current()
+    # A driver's peer owns its job, unless it only leads to a cluster, or the job began earlier.
+    return _owner(session.job, session.peer, session.is_worker or session.detached or not own_row().get(_TOTAL))
+
+
+@functools.lru_cache(1)
+def _owner(job: str, peer: str, ask: bool) -> str:
+    jobs = _session.current().query("jobs", filters=[f"job_id={job}"])[1] if ask else None
+    return str(jobs[0][_OWNER]) if jobs else peer
+
+
+def _hosts(row: NodeRow) -> list[str]:
+    return [address.split("/")[2] for address in row.get(_ADDRESSES) or ()]
+
+
+def host_of(row: NodeRow) -> str:
+    """Return the IP address of a peer."""
+    return next((host for host in _hosts(row) if host not in _LOOPBACK), "127.0.0.1")
+
+
+def machine_address() -> str:
+    """Return the IP address that this machine's name has."""
+    try:
+        return socket.gethostbyname(socket.gethostname())
+    except OSError:
+        return "127.0.0.1"
+
+
+def labels_of(row: NodeRow) -> dict[str, str]:
+    """Return the labels of a peer."""
+    return {**(row.get(_LABELS) or {}), NODE_ID: row[_ID]}
+
+
+def _port(row: NodeRow) -> int:
+    parts = (address.split("/") for address in row.get(_ADDRESSES) or ())
+    return next((int(part[4]) for part in parts if part[3] in ("tcp", "udp")), 0)
+
+
+def _resources(row: NodeRow, which: int, owner: str) -> dict[str, float]:
     limit, used = row[_STORE][1], row[_STORE][2]
-    amounts = {**(row[which] or {}), "object_store_memory": limit if which == _TOTAL else limit - used}
+    amounts = {f"node:{host_of(row)}": 1, HEAD: row[_ID] == owner}
+    if accelerator := labels_of(row).get(ACCELERATOR_TYPE):
+        amounts[f"accelerator_type:{accelerator}"] = 1
+    amounts |= {**(row[which] or {}), "object_store_memory": limit if which == _TOTAL else limit - used}
     return {name: float(amount) for name, amount in amounts.items() if amount > 0}
 
 
-def _host(row: dict[int, Any]) -> str:
-    hosts = [address.split("/")[2] for address in row.get(_ADDRESSES, ())]
-    return next((host for host in hosts if host not in ("127.0.0.1", "::1")), "127.0.0.1")
+def selector_of(resource: str) -> dict[str, str] | None:
+    """Return the label selector that one of the PLACES stands for; None if it is a resource like any other."""
+    rows = [row for row in _rows() if row[_ALIVE]]
+    if any(resource in (row[_TOTAL] or {}) for row in rows):
+        return None
+    kind, _, name = resource.partition(":")
+    if kind == "accelerator_type":
+        return {ACCELERATOR_TYPE: name}
+    if resource == HEAD:
+        return {NODE_ID: head()}
+    peers = [row[_ID] for row in rows if name in (host_of(row), row.get(_HOSTNAME), *_hosts(row))]
+    if not peers and name == machine_address():
+        peers = [row[_ID] for row in rows if row.get(_HOSTNAME) == socket.gethostname()]
+    return {NODE_ID: f"in({','.join(peers)})"} if peers else None
 
 
 def nodes() -> list[dict[str, Any]]:
@@ -34,27 +106,44 @@ def nodes() -> list[dict[str, Any]]:
     >>> raygo.nodes()[0]["Alive"]
     True
     """
+    owner = head()
     return [
         {
             "NodeID": row[_ID],
             "Alive": row[_ALIVE],
             "alive": row[_ALIVE],
-            "NodeManagerAddress": _host(row),
+            "NodeManagerAddress": host_of(row),
             "NodeManagerHostname": row.get(_HOSTNAME, ""),
-            "NodeName": _host(row),
-            "Resources": _resources(row, _TOTAL) if row[_ALIVE] else {},
-            "Labels": {**row.get(_LABELS, {}), NODE_ID: row[_ID]},
+            "NodeManagerPort": _port(row),
+            "NodeName": host_of(row),
+            "DeathReasonMessage": "" if row[_ALIVE] else row[_STATE],
+            "Resources": _resources(row, _TOTAL, owner) if row[_ALIVE] else {},
+            "Labels": labels_of(row),
         }
         for row in _rows()
     ]
 
 
+def _per_node(which: int) -> dict[str, dict[str, float]]:
+    owner = head()
+    return {row[_ID]: _resources(row, which, owner) for row in _rows() if row[_ALIVE]}
+
+
+def total_resources_per_node() -> dict[str, dict[str, float]]:
+    """Return what each living peer offers, by its ID."""
+    return _per_node(_TOTAL)
+
+
+def available_resources_per_node() -> dict[str, dict[str, float]]:
+    """Return what is free at each living peer, by its ID."""
+    return _per_node(_FREE)
+
+
 def _sum(which: int) -> dict[str, float]:
     total: dict[str, float] = {}
-    for row in _rows():
-        if row[_ALIVE]:
-            for name, amount in _resources(row, which).items():
-                total[name] = round(total.get(name, 0.0) + amount, 4)
+    for resources in _per_node(which).values():
+        for name, amount in resources.items():
+            total[name] = round(total.get(name, 0.0) + amount, 4)
     return total
 
 

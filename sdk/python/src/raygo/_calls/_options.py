@@ -2,34 +2,45 @@
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
-from raygo._calls import _strategies
+from raygo._calls import _cluster, _notices, _strategies
 from raygo._env import _runtime_env
 from raygo._protocol import _wire
 
+Returns = int | Literal["streaming", "dynamic"] | None
 
-class Options(TypedDict, total=False):
-    """The keywords of `remote` and `options`. `remote` explains them."""
+
+class SameResult(TypedDict, total=False):
+    """The options that leave the type of what a call returns as it is."""
 
     num_cpus: float | None
     num_gpus: float | None
     memory: float | None
     resources: Mapping[str, float] | None
     accelerator_type: str | None
-    num_returns: int | Literal["streaming", "dynamic"] | None
     max_retries: int | None
     retry_exceptions: bool | Sequence[type[BaseException]] | None
     max_calls: int | None
     name: str | None
     enable_task_events: bool
-    scheduling_strategy: object
+    timeout: float | None
+    priority: int | None
+    memoize: bool | None
+    scheduling_strategy: _strategies.SchedulingStrategyT
     label_selector: Mapping[str, str] | None
     fallback_strategy: Sequence[Mapping[str, Mapping[str, str]]] | None
     runtime_env: Mapping[str, Any] | None
     _generator_backpressure_num_objects: int | None
+
+
+class Options(SameResult, total=False):
+    """The keywords of `remote` and `options`. `remote` explains them."""
+
+    num_returns: Returns
 
 
 _TYPES = {
@@ -38,15 +49,20 @@ _TYPES = {
     "name": str,
     "accelerator_type": str,
     "enable_task_events": bool,
+    "priority": int,
+    "memoize": bool,
+    "_labels": Mapping,
 }
 _LEAST = {"max_retries": -1, "max_calls": 0, "_generator_backpressure_num_objects": -1}
 _IGNORED = ("_metadata", "_labels")
 _DEFAULT_ONLY = {
     "placement_group": "default",
     "placement_group_bundle_index": -1,
-    "placement_group_capture_child_tasks": False,
     "object_store_memory": 0,
 }
+_ONLY_IN_GROUPS = ("placement_group_capture_child_tasks",)
+_LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
+_UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
 _UNBOUNDED = 1 << 60
 
@@ -57,7 +73,10 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
         if name in _DEFAULT_ONLY:
             if value not in (None, _DEFAULT_ONLY[name]):
                 raise ValueError(f"raygo does not support {name}: use resources, memory or label_selector")
-        elif name not in Options.__annotations__ and name not in _IGNORED:
+        elif name in _IGNORED:
+            if value:
+                _notices.no_effect(f"the option {name}", "peers keep no notes on a task")
+        elif name not in Options.__annotations__ and name not in _ONLY_IN_GROUPS:
             raise ValueError(
                 f"Invalid option keyword {name} for remote functions. There are: {', '.join(Options.__annotations__)}"
             )
@@ -74,6 +93,12 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
     ):
         raise TypeError(f"retry_exceptions must be a bool or a list of exception classes, got {retry!r}")
     _check_returns(options.get("num_returns"), yields)
+    _check_timeout(options.get("timeout"))
+    if abs(options.get("priority") or 0) >= 1 << 31:
+        raise ValueError(f"priority must fit in 32 bits, got {options['priority']}")
+    returns = options.get("num_returns")
+    if options.get("memoize") and (returns not in (None, 1) or (yields and returns is None)):
+        raise ValueError("memoize needs a function with one result: it is not for generators or num_returns")
     _resources(options)
     _strategies.encode(options)
     _runtime_env.checked(options.get("runtime_env"))
@@ -83,6 +108,8 @@ def _check_returns(count: object, yields: bool) -> None:
     if count in ("streaming", "dynamic"):
         if not yields:
             raise ValueError(f"num_returns='{count}' can only be used with generator functions")
+    elif count is not None and not isinstance(count, (int, str)):
+        raise TypeError(f"num_returns must be of type int or str, got {count!r}")
     elif count is not None and not (isinstance(count, int) and 0 <= count <= _wire.MAX_REFS):
         raise ValueError(
             f"num_returns must be a non-negative integer up to {_wire.MAX_REFS}, 'streaming' or 'dynamic', "
@@ -90,9 +117,20 @@ def _check_returns(count: object, yields: bool) -> None:
         )
 
 
+def _check_timeout(seconds: Any) -> None:
+    if seconds is None:
+        return
+    if not hasattr(seconds, "__float__"):
+        raise TypeError(f"timeout must be a number of seconds, got {seconds!r}")
+    if not seconds > 0:
+        raise ValueError(f"timeout must be a positive number of seconds, or None for no limit; got {seconds}")
+
+
 def _quantity(name: str, amount: Any, unit: int = _wire.UNIT) -> int:
     if not hasattr(amount, "__float__"):
         raise TypeError(f"{name} must be a number, got {amount!r}")
+    if unit == 1 and 0 < amount < math.inf:
+        amount = int(amount)  # as Ray does with bytes
     if amount != 0 and not 1 <= amount * unit <= _wire.UNIT << 40:
         raise ValueError(f"{name} must be 0, or finite and at least {1 / unit:g}, got {amount}")
     return round(float(amount) * unit)
@@ -116,8 +154,10 @@ def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
 def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str]) -> dict[int, Any]:
     """Encode checked options. `env` chooses the workers."""
     given = {name: value for name, value in options.items() if value is not None}
-    encoded = _resources(given) | {
-        _wire.STRATEGY: _strategies.encode(given),
+    encoded = _resources(given)
+    implied = _take_places(encoded[_wire.CUSTOM])
+    encoded |= {
+        _wire.STRATEGY: _strategies.encode(given, implied),
         _wire.MAX_RETRIES: given.get("max_retries", int(os.environ.get("RAY_TASK_MAX_RETRIES", 3))),
         _wire.RETRY_EXCEPTIONS: given.get("retry_exceptions") is True,
         _wire.NUM_RETURNS: returns if isinstance(returns, int) else 1,
@@ -127,9 +167,30 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str]) 
         # Many libraries give a GPU's memory back only when their process ends.
         _wire.MAX_CALLS: given.get("max_calls", 1 if given.get("num_gpus") else 0),
     }
+    if timeout := given.get("timeout"):
+        encoded[_wire.TIMEOUT] = math.ceil(min(timeout, _LONGEST) * 1e9)
+    if priority := given.get("priority"):
+        encoded[_wire.PRIORITY] = int(priority)
+    if given.get("memoize"):
+        encoded[_wire.MEMOIZE] = True
+    if getattr(given.get("scheduling_strategy"), "_fail_on_unavailable", False):
+        encoded[_wire.PENDING_TIMEOUT] = _UNAVAILABLE_AFTER
+    if delay := int(os.environ.get("RAY_task_retry_delay_ms", 0)):
+        encoded[_wire.RETRY_BASE] = encoded[_wire.RETRY_MAX] = delay * 10**6
     if isinstance(returns, str):
         ahead = given.get("_generator_backpressure_num_objects")
         encoded[_wire.GENERATOR] = True
         encoded[_wire.AHEAD_ITEMS] = _UNBOUNDED if ahead == -1 else ahead or _AHEAD_ITEMS
         encoded[_wire.AHEAD_BYTES] = _UNBOUNDED if ahead else _AHEAD_BYTES
     return encoded
+
+
+def _take_places(custom: dict[str, int]) -> list[dict[str, str]]:
+    """Take out the resources that only choose a peer, and return the label selectors that they stand for."""
+    selectors = []
+    for name in [name for name in custom if name.startswith(_cluster.PLACES)]:
+        if selector := _cluster.selector_of(name):
+            selectors.append(selector)
+            if custom.pop(name) >= _wire.UNIT // 10:
+                _notices.warn(f"the resource {name} chooses a peer, but does not limit how many tasks run there")
+    return selectors

@@ -12,9 +12,13 @@ import socket
 import sys
 import threading
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
-from raygo._driver import _peer
+from raygo._calls import _cluster, _job, _notices
+from raygo._calls._logging import LoggingConfig
+from raygo._driver import _config, _peer, _settings
+from raygo._driver._job_config import JobConfig
+from raygo._driver._settings import Place, Settings
 from raygo._env import _alias, _program, _runtime_env
 from raygo._objects import _logs, _session
 from raygo._objects._futures import FutureSession
@@ -26,34 +30,21 @@ _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our privat
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
 _CONFIRM = 10.0  # seconds that a detached job's log gets to take the last calls
 _UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
-_IGNORED = {
-    "include_dashboard", "dashboard_host", "dashboard_port", "logging_format", "logging_config",
-    "_system_config", "_temp_dir", "_redis_password", "_node_ip_address", "_plasma_directory",
-}  # fmt: skip
-
-
-class _Settings(NamedTuple):
-    address: str | None
-    flags: list[str]  # of a private peer
-    runtime_env: dict[str, Any]
-    log_to_driver: bool
-    namespace: str
-    local_mode: bool
-    detached: bool
-    attach: str
 
 
 class Driver(FutureSession):
     """The session of the program that a job belongs to."""
 
-    def __init__(self, settings: _Settings) -> None:
+    def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.terminated = False
         self._earlier_error = getattr(sys, "last_value", None)
         _runtime_env.begin_job(settings.runtime_env)
-        sock, self.private = _connect(settings)
+        sock, self.private = _connect(settings.place)
+        self._outer = {name: os.environ.get(name) for name in settings.variables}
         try:
-            alone = self.private is not None and settings.address in (None, "local")
+            os.environ.update(settings.variables)
+            alone = self.private is not None and settings.place.address in (None, "local")
             with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
                 # Packing may have taken longer than the peer waits for a Hello.
                 with sock as first:
@@ -61,6 +52,7 @@ class Driver(FutureSession):
                 super().__init__(sock, _hello(settings, program))
         except BaseException:
             sock.close()
+            self._restore_variables()
             if self.private:
                 self.private.stop()
             raise
@@ -73,6 +65,13 @@ class Driver(FutureSession):
         if self._shell:
             self._shell.events.register("pre_run_cell", self._on_cell)
         self.start()
+
+    def _restore_variables(self) -> None:
+        for name, value in self._outer.items():
+            if value is None:
+                os.environ.pop(name, None)
+            else:
+                os.environ[name] = value
 
     def _on_cell(self, *_: object) -> None:
         self.epoch = object()  # the globals that functions use may have changed
@@ -95,6 +94,7 @@ class Driver(FutureSession):
             self.hang_up()
             _logs.repeats.flush()
             self.arena.close()
+            self._restore_variables()
             if self._shell:
                 self._shell.events.unregister("pre_run_cell", self._on_cell)
             if self.private:
@@ -131,26 +131,28 @@ class Driver(FutureSession):
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
-def _connect(settings: _Settings) -> tuple[socket.socket, _peer.PrivatePeer | None]:
-    address, flags = settings.address, settings.flags
+def find_peer() -> socket.socket:
+    """Connect to the peer that the address "auto" stands for."""
+    sock = _peer.dial_own(os.environ.get(_PARENT_ADDRESS, "")) or _peer.dial_own(_peer.default_address())
+    if sock is None:
+        raise ConnectionError(f"no peer answers at {_peer.default_address()}: start raygo-peer, or name an address")
+    return sock
+
+
+def _connect(place: Place) -> tuple[socket.socket, _peer.PrivatePeer | None]:
+    address, flags = place.address, place.flags
     if address == "auto":
-        sock = _peer.dial_own(os.environ.get(_PARENT_ADDRESS, "")) or _peer.dial_own(_peer.default_address())
-        if sock is None:
-            raise ConnectionError(f"no peer answers at {_peer.default_address()}: start one, or give no address")
-        return sock, None
+        return find_peer(), None
     if address is None or address == "local":
-        if address is None and not flags and (sock := _peer.dial_own(_peer.default_address())):
+        if address is None and not place.own and (sock := _peer.dial_own(_peer.default_address())):
             return sock, None
     elif address.startswith("unix://"):
         return _peer.dial(address), None
-    elif address.startswith("/") and "/p2p/" in address:
+    elif _settings.is_address(address):
         flags = ["--bridge", address]
     else:
-        raise ConnectionError(
-            f"address {address!r} is none of 'auto', 'local', unix:///path/to/socket "
-            "and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
-        )
-    peer = _peer.PrivatePeer(flags)
+        raise ConnectionError(f"address {address!r} is none of {_settings.ADDRESSES}")
+    peer = _peer.PrivatePeer(flags, place.temp_dir)
     return _peer.dial(peer.address), peer
 
 
@@ -159,12 +161,15 @@ _places_said: set[str] = set()
 
 def _say_place(driver: Driver) -> None:
     """Print, once, which peer was chosen for a program that named none. The words follow sdk/dial.go."""
-    default, named = _peer.default_address(), os.environ.get("RAYGO_ADDRESS")
+    default, chosen = _peer.default_address(), driver.settings.place
+    named = chosen.address if chosen.address not in ("auto", "local") else None
     if named:
-        place = os.environ.get("RAYGO_PLACE") or "at the peer that $RAYGO_ADDRESS names"
+        place = os.environ.get("RAYGO_PLACE") or f"at the peer that ${chosen.variable} names"
+    elif chosen.address == "local":
+        place = f"on a private peer, as ${chosen.variable} says"
     elif not driver.private:
         place = f"at the peer of this machine, {driver.address}"
-    elif driver.settings.flags:
+    elif chosen.own:
         place = "on a private peer; $RAYGO_ADDRESS would name another"
     else:
         place = f"on a private peer, since none serves at {default}"
@@ -177,13 +182,15 @@ def _say_place(driver: Driver) -> None:
         sys.stderr.write(f"(raygo) this program runs {place}; see it: {see}\n")
 
 
-def _hello(settings: _Settings, program: dict[int, Any]) -> dict[int, Any]:
+def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
     def valid(text: str) -> str:
         return text.encode(errors="replace").decode()
 
     private = ["RAYGO_*", *os.environ.get("RAYGO_PRIVATE_ENV", "").replace(",", " ").split()]
     hidden = {name for pattern in private for name in fnmatch.filter(os.environ, pattern)}
     hidden -= {"RAYGO_HINTS", _alias.VARIABLE}
+    variables = {name: value for name, value in os.environ.items() if name not in hidden}
+    variables |= _job.encode(settings.namespace, settings.logging_config.to_dict() if settings.logging_config else None)
     name, machine = valid(os.path.basename(sys.argv[0] if sys.argv else "")) or "python", os.uname().machine
     return {  # Hello of sdk/ipc
         1: "driver",
@@ -197,18 +204,27 @@ def _hello(settings: _Settings, program: dict[int, Any]) -> dict[int, Any]:
         10: settings.attach,
         12: [valid(arg) for arg in sys.argv],
         13: os.getcwd(),
-        14: [valid(f"{key}={value}") for key, value in os.environ.items() if key not in hidden],
+        14: [valid(f"{key}={value}") for key, value in variables.items()],
         16: _UNUSED_FOR,
         17: program,
     }
 
 
 class RayContext(dict[str, Any]):
-    """What `init` returns: "address", "node_id" and "session_dir". With `with`, it calls `shutdown`."""
+    """What `init` returns: "address", "node_id", "node_ip_address" and "session_dir".
+
+    With `with`, it calls `shutdown`.
+    """
+
+    python_version = "{}.{}.{}".format(*sys.version_info)
+    ray_version = _alias.RAY_VERSION
+    ray_commit = ""
 
     def __init__(self, session: Session) -> None:
         folder = os.path.dirname(session.address.removeprefix("unix://"))
         super().__init__(address=session.address, node_id=session.peer, session_dir=folder)
+        self.update(gcs_address=session.address, redis_address=None, webui_url=None)
+        self.update(node_ip_address=_cluster.host_of(_cluster.own_row()))
         self.address_info = dict(self)
         self.dashboard_url = None  # the page needs a key: `raygo dashboard` opens it
 
@@ -236,15 +252,21 @@ def init(
     object_store_memory: float | None = None,
     object_spilling_directory: str | None = None,
     runtime_env: Mapping[str, Any] | None = None,
-    log_to_driver: bool = True,
+    job_config: JobConfig | None = None,
+    log_to_driver: bool | None = None,
     ignore_reinit_error: bool = False,
     configure_logging: bool = True,
     logging_level: int | str = logging.INFO,
+    logging_format: str | None = None,
+    logging_config: LoggingConfig | None = None,
     namespace: str | None = None,
     local_mode: bool = False,
     detached: bool = False,
     attach: str = "",
     _memory: float | None = None,
+    _temp_dir: str | None = None,
+    _system_config: Mapping[str, Any] | None = None,
+    _skip_env_hook: bool = False,
     **ignored: Any,
 ) -> RayContext:
     """Begin a job. The first call, `put` or `get` does this by itself, with the defaults.
@@ -257,7 +279,8 @@ def init(
     Args:
         address: unix:///path of a peer's socket, or the multiaddr of a peer on another machine.
             "auto" is this user's peer. "local" is a private peer, which ends with this program.
-            The default is $RAYGO_ADDRESS, else this user's peer if one runs, else a private one.
+            The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a
+            private one.
             With the default or "auto", a line on stderr says which it is, unless RAYGO_HINTS=off.
         num_cpus, num_gpus, resources, labels: What a private peer offers; by default what the
             machine has. Giving one of these or of the next two asks for a private peer, unless
@@ -265,58 +288,85 @@ def init(
         object_store_memory: Bytes of its object store; 30 % of the machine's memory by default.
         object_spilling_directory: Where it keeps objects that the store has no room for.
         runtime_env: Variables, files and packages of all tasks: see `raygo.runtime_env`.
-        log_to_driver: Show here what tasks print.
+        job_config: Some of these settings as one object: see `raygo.job_config`.
+        log_to_driver: Show here what tasks print. The default is yes, unless RAY_LOG_TO_DRIVER=0.
         ignore_reinit_error: Do nothing if there is a job already.
-        configure_logging, logging_level: Set the level of the logger "raygo".
-        namespace: Has no effect but on the driver's runtime context.
+        configure_logging, logging_level, logging_format: Set up the logger "raygo".
+        logging_config: Sets up the root logger here and in workers: see `LoggingConfig`.
+        namespace: Has no effect but on the runtime context.
         local_mode: Run each call at once in this process, for debugging.
         detached: Let the job go on when this program ends; see `keep`. It needs a peer that stays.
         attach: The ID of a detached job to go on with.
-        ignored: Ray's settings for its dashboard and its internals. They have no effect.
+        _temp_dir: Where a private peer has its files; by default $RAY_TMPDIR, else $TMPDIR.
+        _system_config: Ray's settings for its own processes. docs/ray-compatibility.md names those that count.
+        ignored: Ray's settings for its dashboard and its internals. A warning says that they have no effect.
 
     Raises:
         ConnectionError: No peer answers, or a private one does not start.
         RuntimeError: There is a job already, or a keyword is unknown.
         ValueError: Resources or labels were given together with the address of a peer.
     """
-    if unknown := ignored.keys() - _IGNORED:
-        raise RuntimeError(f"Unknown keyword argument(s) of init(): {', '.join(sorted(unknown))}")
-    offer = {"num_cpus": num_cpus, "num_gpus": num_gpus, "resources": resources, "labels": labels}
-    flags = _peer.flags(
-        **offer, object_store_memory=object_store_memory, spill_dir=object_spilling_directory, memory=_memory
-    )
-    if detached or attach:
-        if address == "local":
-            raise ValueError("a detached job needs a peer that outlives this program: start raygo-peer")
-        address = address or "auto"
-    if flags and address not in (None, "local"):
-        name = flags[0][2:].partition("=")[0].replace("-", "_")
-        raise ValueError(f"When connecting to an existing cluster, {name} must not be provided: it is a peer's setting")
-    if unnamed := address in (None, "auto"):
-        address = os.environ.get("RAYGO_ADDRESS") or address
-    if labels and address not in (None, "local"):  # tasks that select by them would wait for ever
-        raise ValueError("When $RAYGO_ADDRESS names a peer, labels must not be provided: they are that peer's setting")
-    logger = logging.getLogger("raygo")
     if configure_logging:
-        logger.setLevel(logging_level.upper() if isinstance(logging_level, str) else logging_level)
+        _configure_logger(logging_level, logging_format)
+    if unknown := _config.without_rays_own(ignored):
+        raise RuntimeError(f"Unknown keyword argument(s) of init(): {', '.join(sorted(unknown))}")
+    if _system_config and address not in (None, "local"):
+        raise ValueError("When connecting to an existing cluster, _system_config must not be provided")
+    job = job_config or JobConfig()
+    namespace = namespace or job.ray_namespace or ""
+    if not isinstance(namespace, str):
+        raise TypeError(f"namespace must be a str, got {namespace!r}")
+    if log_to_driver is None:
+        log_to_driver = _config.is_on(os.environ.get("RAY_LOG_TO_DRIVER", True))
+    config, variables = _config.translate(_system_config)
+    offer: dict[str, Any] = {"num_cpus": num_cpus, "num_gpus": num_gpus, "resources": resources, "labels": labels}
+    offer |= {"object_store_memory": object_store_memory, "spill_dir": object_spilling_directory, "memory": _memory}
     with _lock:
         session = _session.active()
         if session and (session.is_worker or not session.error):
             if ignore_reinit_error:
                 return RayContext(session)
             raise RuntimeError("Maybe you called init() twice? Call shutdown() first, or pass ignore_reinit_error=True")
-        shutdown()
-        if flags and address not in (None, "local"):
-            logger.warning("raygo: $RAYGO_ADDRESS names the peer, so %s has no effect", " ".join(flags))
-        env = _runtime_env.checked(runtime_env)
-        settings = _Settings(address, flags, env, bool(log_to_driver), namespace or "", local_mode, detached, attach)
-        session = Driver(settings)
-        _session.activate(session)
-        if unnamed:
-            _say_place(session)
+        place = _settings.place(address, offer, config, _temp_dir, stays=bool(detached or attach))
+        settings = Settings(
+            place=place._replace(own=place.own or bool(_system_config and config)),
+            runtime_env=_settings.runtime_env(runtime_env or job.runtime_env, _skip_env_hook),
+            log_to_driver=bool(log_to_driver),
+            namespace=namespace,
+            logging_config=_settings.logging_config(logging_config or job.py_logging_config),
+            variables=variables,
+            local_mode=local_mode,
+            detached=detached,
+            attach=attach,
+        )
+        session = _begin(settings, job)
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)
     return RayContext(session)
+
+
+def _configure_logger(level: int | str, layout: str | None) -> None:
+    logger = logging.getLogger("raygo")
+    logger.setLevel(level.upper() if isinstance(level, str) else level)
+    if layout:
+        handler = logging.StreamHandler()
+        handler.setFormatter(logging.Formatter(layout))
+        logger.handlers, logger.propagate = [handler], False
+
+
+def _begin(settings: Settings, job: JobConfig) -> Driver:
+    shutdown()
+    if settings.logging_config:
+        settings.logging_config._apply()
+    if job.metadata:
+        _notices.no_effect("the metadata of JobConfig", "peers keep no notes on a job")
+    sys.path += [folder for folder in map(os.path.abspath, job.code_search_path) if folder not in sys.path]
+    driver = Driver(settings)
+    _session.activate(driver)
+    if settings.place.unnamed:
+        _say_place(driver)
+    _config.warn_of_variables(private=driver.private is not None and settings.place.address in (None, "local"))
+    return driver
 
 
 def ensure() -> Session:
@@ -324,9 +374,13 @@ def ensure() -> Session:
     with _lock:
         session = _session.active()
         if session is None:
+            if not _config.is_on(os.environ.get("RAY_ENABLE_AUTO_CONNECT") or True):
+                raise RaySystemError("raygo has not been started yet, and RAY_ENABLE_AUTO_CONNECT=0: call init() first")
             init()
         elif isinstance(session, Driver) and isinstance(session.error, NodeDiedError):
-            _session.activate(Driver(session.settings))
+            successor = Driver(session.settings)
+            successor._outer, session._outer = session._outer, {}
+            _session.activate(successor)
             session.close()
         session = _session.active()
         assert session

@@ -76,12 +76,16 @@ def dial_own(address: str) -> socket.socket | None:
 class PrivatePeer:
     """A peer for this process. It ends when its standard input does, so it cannot outlive us."""
 
-    def __init__(self, flags: Sequence[str]) -> None:
+    def __init__(self, flags: Sequence[str], temp_dir: str | None = None) -> None:
         command = [find_binary("raygo-peer"), "--private", *flags]
+        env = None
+        if temp_dir:
+            os.makedirs(temp_dir, exist_ok=True)
+            env = {**os.environ, "TMPDIR": temp_dir}
         with tempfile.TemporaryFile() as log:
             # In a session of its own: Ctrl-C is for the program, which may go on after it.
             self.process = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, start_new_session=True
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=env, start_new_session=True
             )
             assert self.process.stdout
             try:

@@ -35,3 +35,10 @@ class Attempt:
     function: Function | None = None  # None until it is unpickled
     span = b""
     cancelled = False
+
+    @property
+    def function_name(self) -> str:
+        """The function's name with its module."""
+        if self.function and self.cls.signature:
+            return f"{self.function.call.__module__}.{self.cls.function}"
+        return self.cls.function

@@ -5,9 +5,10 @@ from __future__ import annotations
 import contextlib
 from typing import Generic, NoReturn, TypeVar
 
-from raygo._objects._refs import ID, CompletionRef, ObjectRef
+from raygo._objects._refs import CompletionRef, ObjectRef
 from raygo._objects._session import Session, Stream
 from raygo._protocol import _wire
+from raygo._protocol._ids import TaskID
 
 T = TypeVar("T")
 
@@ -88,9 +89,9 @@ class ObjectRefGenerator(Generic[T]):
         """Say whether the task has ended and every ref was taken."""
         return self._stream.ended and not self.next_ready()
 
-    def task_id(self) -> ID:
+    def task_id(self) -> TaskID:
         """Return the ID of the task."""
-        return ID(self._task)
+        return TaskID(self._task)
 
     def __repr__(self) -> str:
         return f"ObjectRefGenerator({self._task.hex()}, {self._taken} taken)"

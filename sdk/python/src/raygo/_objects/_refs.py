@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from raygo._objects import _session
 from raygo._objects._session import Entry, Session
 from raygo._protocol import _wire
+from raygo._protocol._ids import JobID, TaskID
 from raygo.exceptions import OufOfBandObjectRefSerializationException
 
 if TYPE_CHECKING:
@@ -27,16 +28,11 @@ pickling = _Pickling()
 
 
 class ID(bytes):
-    """The ID of a task or a job. `hex()` gives the text that the command line takes."""
+    """The ID of a task or a job, as stored pickles may have it."""
 
     def binary(self) -> bytes:
         """Return the ID's bytes."""
         return bytes(self)
-
-    def __repr__(self) -> str:
-        return self.hex()
-
-    __str__ = __repr__
 
 
 class ObjectRef(Generic[T]):
@@ -77,13 +73,13 @@ class ObjectRef(Generic[T]):
         """Return the object's ID as text."""
         return self._entry.id.hex()
 
-    def task_id(self) -> ID:
+    def task_id(self) -> TaskID:
         """Return the ID of the task that makes the object."""
-        return ID(self._entry.id[: _wire.TASK_ID])
+        return TaskID(self._entry.id[: _wire.TASK_ID])
 
-    def job_id(self) -> ID:
+    def job_id(self) -> JobID:
         """Return the ID of the object's job."""
-        return ID(self._entry.id[:8])
+        return self.task_id().job_id()
 
     def future(self) -> Future[T]:
         """Return a `concurrent.futures.Future` of the value. Cancelling it leaves the task running.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
 from raygo._objects._attempt import Attempt
-from raygo._protocol import _cbor, _failures, _wire
+from raygo._protocol import _cbor, _queries, _wire
 from raygo._protocol._arena import Arena
 from raygo._protocol._connection import Condition, Connection, handshake
 from raygo._protocol._wire import ELSEWHERE, FAILED, OBJECT_ID, STORED, TASK_ID, U32, Value
@@ -97,7 +97,7 @@ class Session(Connection, abc.ABC):
         self.class_numbers = itertools.count(1)
         self.rooms: dict[bytes, list[Value]] = {}  # requests for room; the answer goes into the list
         self._fetches: dict[bytes, list[Value]] = {}
-        self._answers: dict[bytes, list[bytes]] = {}
+        self._answers: dict[bytes, list[_queries.Part]] = {}
         self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
         self.failures = 0
         self.halted = False
@@ -197,14 +197,10 @@ class Session(Connection, abc.ABC):
     ) -> Any:
         """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them."""
         request = U32.pack(next(self._sequence))
-        question = _cbor.dumps({1: op, 2: id, 3: list(filters), 4: limit, 5: detail, 8: page})
         answers = self._answers[request] = []
-        self.send(_wire.frame(_wire.QUERY, request + question))
-        self.until(answers.__len__)
-        answer = _cbor.loads(answers[0])
-        if failure := answer.get(1):
-            raise _failures.error_of(failure)
-        return answer.get(2)
+        self.send(_queries.frame(request, op, id, filters, limit, detail, page))
+        self.until(lambda: _queries.is_whole(answers))
+        return _queries.joined(answers)
 
     def progress(self, done: int, total: int) -> None:
         """Say how far the running task is. Lists of tasks and the dashboard show it."""
@@ -257,7 +253,10 @@ class Session(Connection, abc.ABC):
         self.inline = _lowered(U32.unpack_from(payload, 1)[0] or self.inline_limit)
 
     def _on_answer(self, payload: bytes) -> None:
-        self._answers.pop(payload[:4], []).append(payload[4:])
+        parts = self._answers.get(payload[:4], [])
+        parts.append(_cbor.loads(payload[4:]))
+        if _queries.is_whole(parts):
+            self._answers.pop(payload[:4], None)
 
     def _on_end(self) -> None:
         for entry in self.entries.copy().values():

@@ -20,6 +20,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import NoReturn
 
+from raygo._calls import _job
 from raygo._env import _alias
 from raygo._objects import _session
 from raygo._objects._attempt import Function
@@ -233,6 +234,7 @@ def main() -> NoReturn:
         _alias.install()
     worker = Worker(sock)
     _session.activate(worker)
+    _job.adopt(worker)
     status = 1
     try:
         worker.serve()

@@ -1,0 +1,33 @@
+"""What `init` decides for all processes of a job. Workers find it in a variable."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+from raygo._objects._session import Session
+
+VARIABLE = "RAYGO_PYTHON_JOB"
+
+
+def encode(namespace: str, logging_config: dict[str, Any] | None) -> dict[str, str]:
+    """Return the variables that tell workers of these settings."""
+    if not namespace and not logging_config:
+        return {}
+    import json
+
+    return {VARIABLE: json.dumps({"namespace": namespace, "logging": logging_config})}
+
+
+def adopt(worker: Session) -> None:
+    """In a worker: apply the settings of its job."""
+    if VARIABLE not in os.environ:
+        return
+    import json
+
+    settings = json.loads(os.environ[VARIABLE])
+    worker.namespace = settings["namespace"]
+    if settings["logging"]:
+        from raygo._calls._logging import LoggingConfig
+
+        LoggingConfig.from_dict(settings["logging"])._apply()

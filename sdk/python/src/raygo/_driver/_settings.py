@@ -1,0 +1,105 @@
+"""Decides, from the keywords of `init` and from variables, where a job runs and with what."""
+
+from __future__ import annotations
+
+import os
+import pkgutil
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from raygo._calls import _notices
+from raygo._calls._logging import LoggingConfig
+from raygo._driver import _config, _peer
+from raygo._env import _runtime_env
+
+ADDRESSES = "'auto', 'local', unix:///path/to/socket and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
+
+
+class Place(NamedTuple):
+    """The peer of a job."""
+
+    address: str | None
+    variable: str  # that the address was taken from, if any
+    unnamed: bool  # the program left the choice open
+    own: bool  # it gave settings that only a private peer can have
+    flags: list[str]  # of a private peer
+    temp_dir: str | None  # in which a private peer has its files
+
+
+class Settings(NamedTuple):
+    """All that a driver needs to begin its job."""
+
+    place: Place
+    runtime_env: dict[str, Any]
+    log_to_driver: bool
+    namespace: str
+    logging_config: LoggingConfig | None
+    variables: dict[str, str]  # of this process and its workers, while the job lasts
+    local_mode: bool
+    detached: bool
+    attach: str
+
+
+def is_address(address: str) -> bool:
+    """Say whether this is one of the ADDRESSES."""
+    multiaddr = address.startswith("/") and "/p2p/" in address
+    return multiaddr or address in ("auto", "local") or address.startswith("unix://")
+
+
+def from_variables(address: str | None) -> tuple[str | None, str]:
+    """Return the address that counts, and the variable that it was taken from."""
+    if address not in (None, "auto"):
+        return address, ""
+    for variable in ("RAYGO_ADDRESS", "RAY_ADDRESS"):
+        if named := os.environ.get(variable):
+            if not is_address(named):
+                raise ConnectionError(
+                    f"${variable} is {named!r}, which is none of {ADDRESSES} raygo cannot join a cluster of Ray. "
+                    "Unset the variable, or set RAYGO_ADDRESS, which counts first: 'local' runs on this machine."
+                )
+            return named, variable
+    return address, ""
+
+
+def place(
+    address: str | None, offer: Mapping[str, Any], config: Mapping[str, Any], temp_dir: str | None, stays: bool
+) -> Place:
+    """Choose the peer. `offer` and `config` are settings for a private one. `stays` asks for one that outlives us."""
+    if stays:
+        if address == "local":
+            raise ValueError("a detached job needs a peer that outlives this program: start raygo-peer")
+        address = address or "auto"
+    if temp_dir is not None and not os.path.isabs(temp_dir):
+        raise ValueError(f"_temp_dir must be an absolute path, got {temp_dir!r}")
+    given = {name: value for name, value in offer.items() if value is not None and value != {}}
+    chosen, variable = from_variables(address)
+    if given and chosen not in (None, "local"):
+        name = next(iter(given))
+        if address is not None or variable == "RAY_ADDRESS":
+            cluster = "an existing cluster" if address else "the cluster of $RAY_ADDRESS"
+            raise ValueError(f"When connecting to {cluster}, {name} must not be provided: it is a peer's setting")
+        if "labels" in given:  # tasks that select by them would wait for ever
+            raise ValueError("When $RAYGO_ADDRESS names a peer, labels must not be provided: they are that peer's")
+        _notices.no_effect(" ".join(_peer.flags(**given)), "$RAYGO_ADDRESS names the peer")
+    flags = _peer.flags(**_config.overridden({**config, **given}))
+    temp_dir = temp_dir or os.environ.get("RAY_TMPDIR") or None
+    return Place(chosen, variable, address in (None, "auto"), bool(given), flags, temp_dir)
+
+
+def runtime_env(given: Mapping[str, Any] | None, skip_hook: bool) -> dict[str, Any]:
+    """Check the job's runtime_env, after the function that $RAY_RUNTIME_ENV_HOOK names has had its say."""
+    if (hook := os.environ.get("RAY_RUNTIME_ENV_HOOK")) and not skip_hook:
+        given = pkgutil.resolve_name(hook)(given)
+    return _runtime_env.checked(given)
+
+
+def logging_config(given: LoggingConfig | Mapping[str, Any] | None) -> LoggingConfig | None:
+    """Return what was given, or else what $RAY_LOGGING_CONFIG_ENCODING asks for."""
+    if given is None:
+        encoding = os.environ.get("RAY_LOGGING_CONFIG_ENCODING")
+        return LoggingConfig(encoding) if encoding else None
+    if isinstance(given, Mapping):
+        return LoggingConfig.from_dict(given)
+    if not isinstance(given, LoggingConfig):
+        raise TypeError(f"logging_config must be a LoggingConfig, got {given!r}")
+    return given

@@ -1,0 +1,126 @@
+"""The classes of IDs. `hex()` gives the text that the command line and `raygo.util.state` take."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, ClassVar
+
+from raygo._protocol import _wire
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class UniqueID(bytes):
+    """An ID of a fixed number of bytes."""
+
+    _SIZE: ClassVar[int] = 28
+
+    def __new__(cls, id: bytes) -> Self:
+        if not isinstance(id, bytes) or len(id) != cls._SIZE:
+            raise ValueError(f"a {cls.__name__} needs to have length {cls._SIZE}, in bytes; got {id!r}")
+        return super().__new__(cls, id)
+
+    @classmethod
+    def from_binary(cls, id: bytes) -> Self:
+        """Undo `binary`."""
+        return cls(id)
+
+    @classmethod
+    def from_hex(cls, text: str) -> Self:
+        """Undo `hex`."""
+        return cls(bytes.fromhex(text))
+
+    @classmethod
+    def from_random(cls) -> Self:
+        """Return an ID that nothing has."""
+        return cls(os.urandom(cls._SIZE))
+
+    @classmethod
+    def nil(cls) -> Self:
+        """Return the ID that stands for none."""
+        return cls(b"\xff" * cls._SIZE)
+
+    @classmethod
+    def size(cls) -> int:
+        """Return the number of bytes."""
+        return cls._SIZE
+
+    def is_nil(self) -> bool:
+        """Say whether this is the ID that stands for none."""
+        return self == self.nil()
+
+    def binary(self) -> bytes:
+        """Return the ID's bytes."""
+        return bytes(self)
+
+    def __repr__(self) -> str:
+        return self.hex()
+
+    __str__ = __repr__
+
+
+class JobID(UniqueID):
+    """The ID of a job."""
+
+    _SIZE = 8
+
+
+class TaskID(UniqueID):
+    """The ID of a task. It begins with that of its job."""
+
+    _SIZE = _wire.TASK_ID
+
+    def job_id(self) -> JobID:
+        """Return the ID of the task's job."""
+        return JobID(self[: JobID.size()])
+
+
+class WorkerID(UniqueID):
+    """The ID of a worker or a driver."""
+
+    _SIZE = 8
+
+
+class NodeID(UniqueID):
+    """The ID of a peer. It is text in base 58, which `hex` returns, and its bytes are those of the text."""
+
+    _SIZE = 52
+
+    @classmethod
+    def from_hex(cls, text: str) -> Self:
+        """Undo `hex`."""
+        return cls(text.encode("latin-1"))
+
+    @classmethod
+    def from_random(cls) -> Self:
+        """Return an ID that no peer has."""
+        return cls(os.urandom(cls._SIZE // 2).hex().encode())
+
+    def hex(self, *_args: object, **_kwargs: object) -> str:
+        """Return the ID as `raygo.nodes` shows it."""
+        return self.decode("latin-1")
+
+
+class ActorID(UniqueID):
+    """Nothing has one: there are no actors."""
+
+    _SIZE = 16
+
+
+class PlacementGroupID(UniqueID):
+    """Nothing has one: there are no placement groups."""
+
+    _SIZE = 18
+
+
+class ActorClassID(UniqueID):
+    """Nothing has one: there are no actors."""
+
+
+class FunctionID(UniqueID):
+    """Nothing has one: a function is known by the hash of its pickle."""
+
+
+class ClusterID(UniqueID):
+    """Nothing has one: a cluster is known by its key."""

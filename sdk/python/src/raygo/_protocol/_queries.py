@@ -1,0 +1,58 @@
+"""Questions about the cluster's state: Query and Answer of sdk/ipc."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Iterable
+from typing import Any
+
+from raygo._protocol import _cbor, _failures, _wire
+
+Part = dict[int, Any]
+_FAILURE, _BODY, _MORE = 1, 2, 3
+_ROWS = 1  # of a body that comes in parts
+
+
+def frame(
+    request: bytes,
+    op: str,
+    id: str = "",
+    filters: Iterable[str] = (),
+    limit: int = 0,
+    detail: bool = False,
+    page: str = "",
+) -> bytes:
+    """Encode a question. Its answer begins with the four bytes of `request`."""
+    question = {1: op, 2: id, 3: list(filters), 4: limit, 5: detail, 8: page}
+    return _wire.frame(_wire.QUERY, request + _cbor.dumps(question))
+
+
+def is_whole(parts: list[Part]) -> bool:
+    """Say whether the last part of an answer has come."""
+    return bool(parts) and not parts[-1].get(_MORE)
+
+
+def joined(parts: list[Part]) -> Any:
+    """Return the body of a whole answer, with the rows or lines of all parts. Raises the answer's failure."""
+    if failure := parts[-1].get(_FAILURE):
+        raise _failures.error_of(failure)
+    body: Any = parts[-1].get(_BODY)
+    if len(parts) > 1:
+        body[_ROWS] = [row for part in parts for row in part[_BODY].get(_ROWS) or ()]
+    return body
+
+
+def ask(sock: socket.socket, op: str, **question: Any) -> Any:
+    """Ask on a connection that carries nothing else, and wait for the answer."""
+    sock.sendall(frame(bytes(4), op, **question))
+    parts: list[Part] = []
+    with sock.makefile("rb") as stream:
+        while not is_whole(parts):
+            header = stream.read(_wire.HEADER.size)
+            if len(header) < _wire.HEADER.size:
+                raise ConnectionError("the peer hung up before it answered")
+            size, kind = _wire.HEADER.unpack(header)
+            payload = stream.read(size - 1)
+            if kind == _wire.ANSWER:
+                parts.append(_cbor.loads(payload[4:]))
+    return joined(parts)
