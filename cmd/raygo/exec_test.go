@@ -80,6 +80,20 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 			args: []string{"--halt", "--jobs", "3", "--", "sleep {}; exit 1", ":::", "0", "3600", "3600"},
 			code: exitFailed, err: "1 of 3 commands failed; 2 were cancelled",
 		},
+		"output before a timeout": {
+			args: []string{"--timeout", "2", "--", "echo {}; sleep 3600", ":::", "early"}, code: exitFailed,
+			out: "early\n", err: "timed out",
+		},
+		"NUL without -0": {args: []string{"--", "echo"}, stdin: "a\x00b\x00", code: exitFailed, err: "pass -0"},
+		"NUL with -0":    {args: []string{"-0", "--", "echo"}, stdin: "a\nb\x00c\x00", out: "a\nb\nc\n"},
+		"several lists": {
+			args:  []string{"--tag", "--", "echo", "{#}", "{3}{-2}", ":::", "a", "b", ":::+", "1", "2", "::::", "-"},
+			stdin: "\xff\n", out: "a 1 \xff\t1 \xff1\nb 2 \xff\t2 \xff2\n",
+		},
+		"an operator as an argument": {args: []string{"--", "echo", "|", ":::", "x"}, out: "| x\n", err: "one word"},
+		"left in the background": {
+			args: []string{"--", "sleep {} > /dev/null 2>&1 &", ":::", "3600"}, err: "in the background",
+		},
 		"nothing to do": {args: []string{"--", "echo"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,6 +112,8 @@ func TestExecUsage(t *testing.T) {
 	for _, args := range [][]string{
 		{}, {"--"}, {"--", ":::", "x"}, {"--as", "what", "--", "echo"}, {"--jobs", "-1", "--", "echo"},
 		{"--num-cpus", "NaN", "--", "echo"}, {"--max-output", "0", "--", "echo"},
+		{"--resume", "--", "echo"}, {"--", "echo", "{2}", ":::", "x"}, {"--", "echo '{}", ":::", "x"},
+		{"--", "echo {= s/a/b/ =}"}, {"--halt", "now,fail=1", "echo"}, {"--colsep", "|", "--", "echo"},
 	} {
 		if code, _, errOut := try(t, append([]string{"exec"}, args...)...); code != exitUsage {
 			t.Errorf("%q: exit code %d: %s", args, code, errOut)

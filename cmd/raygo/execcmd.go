@@ -1,236 +1,267 @@
 package main
 
 import (
-	"bufio"
 	"errors"
-	"fmt"
-	"io"
-	"iter"
 	"math"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/shell"
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // execFlags are those of raygo exec.
 type execFlags struct {
-	as, labels string
-	cpus       float64
-	jobs       int
-	retries    int
-	timeout    time.Duration
-	keep       int64
-	halt       bool
+	as, labels, workDir  string
+	replace, colsep      string
+	jobLog               string
+	baseFiles, argFiles  []string
+	cpus                 float64
+	jobs, retries        int
+	timeout              secondsOrDuration
+	keep                 int64
+	halt, null, tag      bool
+	overwrite, discard   bool
+	resume, resumeFailed bool
+	dryRun               bool
 }
 
-func newExec(s *shared) *cobra.Command {
-	f := execFlags{as: shell.AsAuto, cpus: 1, keep: 16 << 20}
-	cmd := &cobra.Command{
-		Use:   "exec [flags] -- COMMAND... [::: INPUT...]",
-		Short: "Run shell commands over the cluster, one for each input",
-		Long: `Run a command on the cluster once for each INPUT. Without ::: the inputs are the
-lines of standard input. Without a cluster, a private peer runs them.
+const execHelp = `Run a command on the cluster once for each input, as GNU parallel does. Without a
+cluster, a private peer runs them.
 
-{} in COMMAND stands for the input; without {} the input is appended. A COMMAND of
-one word is run by sh, with the input quoted. Several words are a program and its
-arguments.
+Inputs follow :::, or are the lines of the files after ::::, or of standard input.
+Several lists give every combination; :::+ and ::::+ pair a list with the one before.
 
-An INPUT that names a local file is copied to the peer under the same name, and {}
-is the path of the copy. Any other input is text. --as overrides the guess. Each
-command runs in an empty temporary directory, isolated like any task (see
-'raygo-peer doctor').
+  {}    the input              {/}   its base name      {#}  the command's number
+  {.}   without its extension  {//}  its directory      {%}  its slot, from 1
+  {2}   the second list's      {/.}  base name without extension; also {2/.} etc.
+
+Without a placeholder the input is appended. A COMMAND of one word is run by sh.
+Several words are a program and its arguments. An input is always data, however its
+placeholder is quoted.
+
+Each command runs in a temporary copy of this directory that has only the files that
+its input or its words name, and those of --basefile. New files come back. Your own
+are replaced or removed only with --overwrite. If the peers share your file system,
+--workdir . runs commands in place.
 
 Output is printed when a command ends, in the order of the inputs. The exit code is
 0 if all succeeded, else 1. A failed command runs again --retries times. A command
-whose peer dies always runs again elsewhere.`,
-		Example: `  raygo exec -- gzip -c {} ::: *.log > all.gz
-  ls *.wav | raygo exec --num-cpus 2 -- 'sox {} -n stat 2>&1 | grep RMS'
-  raygo exec --as text --format json -- curl -sI {} ::: https://a.example https://b.example`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			words, inputs, err := splitInputs(args, cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			o, err := f.options(words)
-			if err != nil {
-				return err
-			}
-			return runExec(cmd, s, o, inputs)
-		},
+whose peer dies always runs again elsewhere.`
+
+const execExamples = `  raygo exec -- gzip -c {} ::: *.log > all.gz
+  raygo exec --joblog done.tsv --resume -- gzip -k {} ::: *.log
+  ls *.log | raygo exec -- 'grep -c ERROR {} > {.}.errors || true'
+  find . -name '*.log' -print0 | raygo exec -0 -- sha256sum
+  raygo exec --format json -- echo rate={1} seed={2} ::: 0.1 0.01 ::: 1 2 3`
+
+func newExec(s *shared) *cobra.Command {
+	f := execFlags{as: shell.AsAuto, cpus: 1, replace: "{}"}
+	cmd := &cobra.Command{
+		Use:     "exec [flags] -- COMMAND... [::: INPUT...] [:::: FILE...]",
+		Short:   "Run shell commands over the cluster, one for each input",
+		Long:    execHelp,
+		Example: execExamples,
+		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, s, args) },
 	}
-	cmd.Flags().SetInterspersed(false) // what follows is the command's
-	cmd.Flags().StringVar(&f.as, "as", f.as, "treat inputs as `KIND`: auto, file or text")
-	cmd.Flags().Float64Var(&f.cpus, "num-cpus", f.cpus, "reserve `N` CPUs for each command")
-	cmd.Flags().StringVar(&f.labels, "labels", "",
+	flags := cmd.Flags()
+	flags.SetInterspersed(false) // what follows is the command's
+	flags.StringVar(&f.as, "as", f.as, "treat inputs as `KIND`: auto, file or text")
+	flags.BoolVarP(&f.null, "null", "0", false, "inputs end in a NUL byte, not in a newline")
+	flags.StringArrayVarP(&f.argFiles, "arg-file", "a", nil, "read a list of inputs from `FILE`, as :::: does")
+	flags.StringVar(&f.colsep, "colsep", "", "split inputs at `REGEXP` into {1}, {2} and so on")
+	flags.StringVarP(&f.replace, "replace", "I", f.replace, "use `TEXT` in place of {}")
+	flags.StringArrayVar(&f.baseFiles, "basefile", nil, "send the file or directory `PATH` with every command")
+	flags.BoolVar(&f.overwrite, "overwrite", false, "let commands replace and remove your files")
+	flags.BoolVar(&f.discard, "discard-files", false, "do not bring back the files that commands write")
+	flags.StringVar(&f.workDir, "workdir", "", "run in `DIR`, which every peer has, and copy no files")
+	flags.Float64Var(&f.cpus, "num-cpus", f.cpus, "reserve `N` CPUs for each command")
+	flags.StringVar(&f.labels, "labels", "",
 		"run only on peers whose labels match `SELECTOR`, such as zone=eu,disk!=hdd")
-	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "submit `N` commands at a time; 0 means four per CPU of the cluster")
-	cmd.Flags().IntVar(&f.retries, "retries", 0, "retry a failed command up to `N` times")
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 0, "end a command after `TIME`; 0 means never")
-	cmd.Flags().Int64Var(&f.keep, "max-output", f.keep, "keep at most `BYTES` each of a command's stdout and stderr")
-	cmd.Flags().BoolVar(&f.halt, "halt", false, "end all commands when one fails")
+	flags.IntVarP(&f.jobs, "jobs", "j", 0, "submit `N` commands at a time; 0 means four per CPU of the cluster")
+	flags.IntVar(&f.retries, "retries", 0, "retry a failed command up to `N` times")
+	flags.Var(&f.timeout, "timeout", "end a command after `TIME`, such as 90 or 1m30s; 0 means never")
+	flags.Int64Var(&f.keep, "max-output", 0, "keep at most `BYTES` each of a command's stdout and stderr (default all)")
+	flags.BoolVar(&f.halt, "halt", false, "end all commands when one fails")
+	flags.StringVar(&f.jobLog, "joblog", "", "write a line for each command that has ended to `FILE`; +FILE appends")
+	flags.BoolVar(&f.resume, "resume", false, "skip the commands that the job log lists")
+	flags.BoolVar(&f.resumeFailed, "resume-failed", false, "skip the commands that the job log lists as succeeded")
+	flags.BoolVar(&f.tag, "tag", false, "begin each line of output with the input and a tab")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print the commands, and run none")
+	flags.BoolP("keep-order", "k", false, "print output in the order of the inputs, which is always so")
 	_ = cmd.RegisterFlagCompletionFunc("as", cobra.FixedCompletions(shell.Forms, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-// splitInputs separates the command from its inputs.
-func splitInputs(args []string, in io.Reader) (words []string, inputs iter.Seq2[string, error], err error) {
-	words, inputs = args, lines(in)
-	if i := slices.Index(args, ":::"); i >= 0 {
-		words = args[:i]
-		inputs = func(yield func(string, error) bool) {
-			for _, a := range args[i+1:] {
-				if !yield(a, nil) {
-					return
-				}
-			}
-		}
+// secondsOrDuration is a flag that takes a Go duration, or a number of seconds as GNU parallel does.
+type secondsOrDuration time.Duration
+
+func (d *secondsOrDuration) Type() string { return "duration" }
+
+func (d *secondsOrDuration) String() string {
+	if *d == 0 {
+		return "0"
 	}
-	if len(words) == 0 || strings.TrimSpace(words[0]) == "" {
-		return nil, nil, usagef("raygo exec takes a command: raygo exec -- COMMAND {} ::: INPUT...")
-	}
-	return words, inputs, nil
+	return time.Duration(*d).String()
 }
 
-// longestLine bounds an input that is read from a stream.
-const longestLine = 1 << 20
-
-func lines(in io.Reader) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		sc := bufio.NewScanner(in)
-		sc.Buffer(nil, longestLine)
-		for sc.Scan() {
-			if !yield(sc.Text(), nil) {
-				return
-			}
-		}
-		if err := sc.Err(); err != nil {
-			yield("", err)
-		}
+func (d *secondsOrDuration) Set(text string) error {
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		text += "s"
 	}
+	parsed, err := time.ParseDuration(text)
+	*d = secondsOrDuration(parsed)
+	return err
 }
 
-// options validates the flags. It runs before any peer is contacted.
-func (f *execFlags) options(words []string) (*shell.Options, error) {
+// haltPolicy is what GNU parallel's --halt takes. Here it would be the first word of the command.
+var haltPolicy = regexp.MustCompile(`^((now|soon|never)(,|$)|[012]$)`)
+
+// check validates the flags. It runs before any peer is contacted.
+func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 	switch {
+	case len(words) == 0 || strings.TrimSpace(words[0]) == "":
+		return usagef("raygo exec takes a command: raygo exec -- COMMAND {} ::: INPUT...")
 	case !slices.Contains(shell.Forms, f.as):
-		return nil, usagef("--as %q is not one of %s", f.as, strings.Join(shell.Forms, ", "))
+		return usagef("--as %q is not one of %s", f.as, strings.Join(shell.Forms, ", "))
 	case f.cpus < 0 || math.IsNaN(f.cpus) || math.IsInf(f.cpus, 0):
-		return nil, usagef("--num-cpus %v is not a valid number of CPUs", f.cpus)
+		return usagef("--num-cpus %v is not a valid number of CPUs", f.cpus)
 	case f.jobs < 0, f.retries < 0, f.timeout < 0:
-		return nil, usagef("--jobs, --retries and --timeout cannot be negative")
-	case f.keep < 1 || f.keep > 1<<30:
-		return nil, usagef("--max-output %d is not from 1 to %d", f.keep, 1<<30)
+		return usagef("--jobs, --retries and --timeout cannot be negative")
+	case f.keep < 1 && cmd.Flags().Changed("max-output"):
+		return usagef("--max-output %d keeps nothing; without the flag all output is kept", f.keep)
+	case f.halt && haltPolicy.MatchString(words[0]):
+		return usagef("--halt takes no value: it acts as GNU parallel's --halt now,fail=1")
+	case f.replace == "":
+		return usagef("--replace cannot be empty")
+	case (f.resume || f.resumeFailed) && f.jobLog == "":
+		return usagef("--resume and --resume-failed need --joblog FILE")
+	case f.workDir != "" && (len(f.baseFiles) > 0 || f.discard || f.as == shell.AsFile):
+		return usagef("--workdir copies no files, so it does not go with --basefile, --discard-files or --as file")
 	}
-	o := &shell.Options{
-		Words: words, As: f.as, Window: f.jobs, Retries: f.retries, Most: f.keep, Halt: f.halt,
+	return nil
+}
+
+func (f *execFlags) options(t *shell.Template) (o *shell.Options, err error) {
+	o = &shell.Options{
+		Template: t, As: f.as, BaseFiles: f.baseFiles, Overwrite: f.overwrite, Discard: f.discard,
+		Window: f.jobs, Retries: f.retries, Timeout: time.Duration(f.timeout), Most: f.keep, Halt: f.halt,
 		Task: []raygo.Option{raygo.NumCPUs(f.cpus)},
-	}
-	if f.timeout > 0 {
-		o.Task = append(o.Task, raygo.Timeout(f.timeout))
 	}
 	if f.labels != "" {
 		o.Task = append(o.Task, raygo.Strategy(raygo.Labels(f.labels)))
 	}
-	return o, nil
+	if f.workDir != "" {
+		o.As = shell.AsText
+		o.WorkDir, err = filepath.Abs(f.workDir)
+	}
+	return o, err
 }
 
-// execRow is a command in JSON and YAML.
-type execRow struct {
-	Input    string  `json:"input"`
-	PeerID   string  `json:"peer_id"`
-	ExitCode int     `json:"exit_code"`
-	Seconds  float64 `json:"seconds"`
-	Tries    int     `json:"tries"`
-	Stdout   string  `json:"stdout"`
-	Stderr   string  `json:"stderr"`
-	Cut      bool    `json:"output_cut"`
-	Error    string  `json:"error"`
+func (f *execFlags) openJobLog(t *shell.Template) (*shell.JobLog, error) {
+	path, appends := strings.CutPrefix(f.jobLog, "+")
+	resume := shell.ResumeNone
+	switch {
+	case f.resumeFailed:
+		resume = shell.ResumeFailed
+	case f.resume:
+		resume = shell.ResumeLogged
+	case appends:
+		resume = shell.ResumeAppend
+	}
+	return shell.OpenJobLog(path, resume, t)
 }
 
-func runExec(cmd *cobra.Command, s *shared, o *shell.Options, inputs iter.Seq2[string, error]) (err error) {
+// exitBrokenPipe is how a shell reports a program that SIGPIPE ended.
+const exitBrokenPipe = exitCode(128 + syscall.SIGPIPE)
+
+func (f *execFlags) run(cmd *cobra.Command, s *shared, args []string) error {
+	end := slices.IndexFunc(args, isListSeparator)
+	if end < 0 {
+		end = len(args)
+	}
+	if err := f.check(cmd, args[:end]); err != nil {
+		return err
+	}
+	lists := &inputLists{stdin: cmd.InOrStdin(), null: f.null}
+	defer lists.close()
+	inputs, columns, err := lists.parse(f.argFiles, args[end:], f.colsep)
+	if err != nil {
+		return err
+	}
+	t, err := shell.NewTemplate(args[:end], f.replace, columns)
+	if err != nil {
+		return usageError{err}
+	}
+	// Without this, a closed pipe would end the process before it has stopped its commands.
+	pipe := make(chan os.Signal, 1)
+	signal.Notify(pipe, syscall.SIGPIPE)
+	defer signal.Stop(pipe)
+	report := &execReport{Printer: s.printer(cmd), tag: f.tag}
+	if word := t.Operator(); word != "" {
+		report.note(strconv.Quote(word) + " is an argument of " + args[0] +
+			"; to have a shell read it, quote the whole command as one word")
+	}
+	if f.dryRun {
+		err = shell.Commands(t, inputs, report.command)
+	} else {
+		err = f.execute(cmd, s, args[0], t, inputs, report)
+	}
+	if errors.Is(err, errOutputClosed) {
+		return exitBrokenPipe
+	}
+	return err
+}
+
+func (f *execFlags) execute(
+	cmd *cobra.Command, s *shared, name string, t *shell.Template, inputs shell.Inputs, report *execReport,
+) (err error) {
+	o, err := f.options(t)
+	if err != nil {
+		return err
+	}
+	o.Note = report.note
 	h, err := hostPeer(cmd.Context(), &s.place, cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, h.stop()) }()
-	ctx, session, err := raygo.Init(cmd.Context(), raygo.Address(h.address), raygo.JobName("raygo exec "+o.Words[0]),
+	name = strings.ToValidUTF8("raygo exec "+name, "?")
+	ctx, session, err := raygo.Init(cmd.Context(), raygo.Address(h.address), raygo.JobName(name),
 		raygo.LogToDriver(false))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, session.Close()) }()
-	p := s.printer(cmd)
-	all := ipc.Rows[execRow]{Rows: []execRow{}}
-	failed, halted := 0, 0
-	err = shell.Run(ctx, *o, inputs, func(r *shell.Result) error {
-		if err := cmd.Context().Err(); err != nil {
-			return err // do not report each cancelled command
+	if f.jobLog != "" {
+		if o.Log, err = f.openJobLog(t); err != nil {
+			return err
 		}
-		all.Total++
-		why := reason(r)
-		switch {
-		case errors.Is(r.Fault, shell.ErrHalted):
-			halted++
-		case !r.OK():
-			failed++
+		defer func() { err = errors.Join(err, o.Log.Close()) }()
+		if o.Log.ByNumber() {
+			report.note("the job log lists another command; inputs are skipped by the numbers of those lines")
 		}
-		if p.Format != show.Table {
-			all.Rows = append(all.Rows, execRow{
-				Input: r.Input, PeerID: r.Peer, ExitCode: r.Code, Seconds: r.Took.Seconds(), Tries: r.Tries,
-				Stdout: string(r.Out), Stderr: string(r.Err), Cut: r.Cutoff, Error: why,
-			})
-			return nil
-		}
-		_, err := p.Out.Write(r.Out)
-		_, errOut := p.Notes.Write(r.Err)
-		if why != "" {
-			fmt.Fprintf(p.Notes, "raygo: %s: %s\n", r.Input, why)
-		}
-		return errors.Join(err, errOut)
-	})
-	if cmd.Context().Err() != nil {
-		return errors.New("interrupted; running commands were stopped")
 	}
+	dir, remove, err := node.TempDir()
 	if err != nil {
 		return err
 	}
-	if p.Format != show.Table {
-		all.Peers = ipc.Asked{Asked: 1, Answered: 1}
-		if err := p.Value(all, nil); err != nil {
-			return err
-		}
-	}
-	switch {
-	case halted > 0:
-		return fmt.Errorf("%s of %s failed; %s were cancelled as a result",
-			show.Count(failed), show.Many(all.Total, "commands"), show.Count(halted))
-	case failed > 0:
-		return fmt.Errorf("%s of %s failed", show.Count(failed), show.Many(all.Total, "commands"))
-	}
-	return nil
-}
+	defer func() { err = errors.Join(err, remove()) }()
+	o.TempDir = dir
 
-// reason describes what went wrong with a command, if anything.
-func reason(r *shell.Result) string {
-	var parts []string
-	switch {
-	case r.Fault != nil:
-		parts = append(parts, r.Fault.Error())
-	case r.Code != 0:
-		parts = append(parts, fmt.Sprintf("exit code %d on peer %s", r.Code, r.Peer))
-		if r.Why != "" {
-			parts = append(parts, r.Why)
-		}
+	err = shell.Run(ctx, o, inputs, report.add)
+	if cmd.Context().Err() != nil {
+		err = errors.New("interrupted; running commands were stopped")
 	}
-	if r.Cutoff {
-		parts = append(parts, "its output was cut off (--max-output)")
-	}
-	return strings.Join(parts, ": ")
+	return report.end(err)
 }

@@ -30,7 +30,11 @@ func main() {
 	fleet.Serve()
 	bench.ServeRole()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	args := os.Args[1:]
+	// Workers are started with their driver's command line. Ours need none of it, and that of raygo exec
+	// may hold megabytes of inputs.
+	os.Args = os.Args[:min(2, len(os.Args))]
+	code := run(ctx, args, os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }

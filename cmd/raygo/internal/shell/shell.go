@@ -1,14 +1,22 @@
-// Package shell runs a command on a cluster once for each input. It limits how many run at a time,
-// and returns their output in the order of the inputs.
+// Package shell runs a command on a cluster once for each input, in the manner of GNU parallel.
+//
+// A [Template] turns an input into a command (template.go; script.go for shell code). The files that
+// the command names are sent with it (ship.go). A worker lays them out in a temporary copy of the
+// user's directories (workspace.go), runs the command (process.go), and streams back its output and
+// the files that it changed (task.go). Those wait in a spool until all earlier commands have ended.
+// Then the files are put in place (install.go), the output is printed and the job log is written, so
+// that a logged command is never missing either.
 package shell
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
+	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -25,166 +33,257 @@ var Forms = []string{AsAuto, AsFile, AsText}
 
 // Options say what is run, and how.
 type Options struct {
-	Words   []string
-	As      string
-	Window  int // commands under way; 0 means four for each CPU of the cluster
-	Retries int // of a command that failed
-	Most    int64
-	Halt    bool // the first one that fails ends all
-	Task    []raygo.Option
+	Template  *Template
+	As        string
+	BaseFiles []string // sent with every command
+	WorkDir   string   // if set, commands run in this directory of their peer, and no file travels
+	Overwrite bool     // commands may replace and remove the user's files
+	Discard   bool     // no file comes back
+	Window    int      // commands under way; 0 means four for each CPU of the cluster
+	Retries   int      // of a command that failed
+	Timeout   time.Duration
+	Most      int64 // bytes of each stream that are kept; 0 means all
+	Halt      bool  // the first one that fails ends all
+	Task      []raygo.Option
+	Log       *JobLog           // may be nil
+	TempDir   string            // for output that waits for its turn
+	Note      func(text string) // tells the user something about the whole run
 }
-
-// Result is what became of one input.
-type Result struct {
-	Input string
-	Ended
-	Tries int
-	Fault error // why it did not run to its end
-}
-
-// OK reports whether the command ran and succeeded.
-func (r *Result) OK() bool { return r.Fault == nil && r.Code == 0 }
 
 // ErrHalted is the fault of commands that Options.Halt cancelled.
 var ErrHalted = errors.New("cancelled because another command failed")
 
-// maxWindow bounds commands under way.
-const maxWindow = 10_000
+const (
+	// maxWindow bounds the commands that are under way or wait for their turn to be printed.
+	maxWindow = 10_000
+	// aheadBytes bounds the files that are sent for commands beyond one for each CPU.
+	aheadBytes = 1 << 30
+)
 
-// windowFor is how many commands are under way at a time.
-func windowFor(ctx context.Context, o *Options) (int, error) {
-	if o.Window > 0 {
-		return min(o.Window, maxWindow), nil
-	}
-	all, err := raygo.ClusterResources(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("ask how many CPUs there are: %w", err)
-	}
-	return min(max(4, int(4*all["CPU"])), maxWindow), nil
+// runner owns the state of a run. Each command under way has a goroutine, which owns its Result until
+// it sends the command to ended.
+type runner struct {
+	o       *Options
+	task    *raygo.Generator1[Call, Piece]
+	dir     string
+	shipper *shipper
+	window  int
+	cpus    int
+
+	seq      int
+	slots    []*pending // the commands under way, by their {%}; nil for a free slot
+	underWay int
+	shipped  int64      // bytes of their files
+	queue    []*pending // in the order of the inputs, until they are delivered
+	ended    chan *pending
 }
 
-// pending is a command under way.
+// pending is a command that has not been delivered.
 type pending struct {
-	input string
-	call  Call
-	file  raygo.Ref[[]byte]
-	ref   raygo.Ref[Ended]
-	fault error
+	Result
+	slot  int
+	ended bool
 }
 
 // Run runs a command for each input, and passes each result to done, in order. ctx must carry a
-// session. An error from done or inputs ends the run; a failed command is only a Result.
-func Run(ctx context.Context, o Options, inputs iter.Seq2[string, error], done func(*Result) error) error {
-	window, err := windowFor(ctx, &o)
+// session. An error from done ends the run; a failed command is only a Result. When ctx ends, the
+// results that are complete are still passed on.
+func Run(ctx context.Context, o *Options, inputs Inputs, done func(*Result) error) error {
+	r, err := newRunner(ctx, o)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	task := runTask.Options(o.Task...)
-	var under []*pending
-	halted := false
-	first := func() error {
-		p := under[0]
-		under[0] = nil
-		under = under[1:]
-		r := p.end(ctx, task, o.Retries, halted)
-		if !r.OK() && o.Halt && !halted {
-			halted = true
-			for _, q := range under {
-				if q.fault == nil {
-					_, _ = raygo.Cancel(ctx, q.ref)
-				}
+	running, stop := context.WithCancelCause(ctx)
+	var goroutines sync.WaitGroup
+	defer goroutines.Wait()
+	defer stop(nil)
+	// Results are delivered beside the loop, so that a slow reader of the output holds up no command.
+	deliveries, delivered := make(chan *Result), make(chan error, 1)
+	goroutines.Go(func() { delivered <- r.deliver(deliveries, done) })
+
+	var inputErr error
+	for next := readAhead(running, inputs); next != nil || len(r.queue) > 0; {
+		take, cancelled := next, running.Done()
+		if !r.hasRoom() {
+			take = nil
+		}
+		if next == nil {
+			cancelled = nil
+		}
+		var deliver chan<- *Result
+		var first *Result
+		if len(r.queue) > 0 && r.queue[0].ended {
+			deliver, first = deliveries, &r.queue[0].Result
+		}
+		select {
+		case in, ok := <-take:
+			if inputErr = in.err; !ok || in.err != nil || running.Err() != nil {
+				next = nil
+			} else {
+				r.begin(running, &goroutines, in.values)
+			}
+		case p := <-r.ended:
+			r.finish(running, p)
+			if o.Halt && !p.OK() {
+				stop(ErrHalted)
+			}
+		case deliver <- first:
+			r.queue[0], r.queue = nil, r.queue[1:]
+		case err := <-delivered:
+			return err
+		case <-cancelled:
+			next = nil
+		}
+	}
+	close(deliveries)
+	return errors.Join(<-delivered, inputErr, ctx.Err())
+}
+
+func newRunner(ctx context.Context, o *Options) (*runner, error) {
+	all, err := raygo.ClusterResources(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ask how many CPUs there are: %w", err)
+	}
+	r := &runner{o: o, task: runTask.Options(o.Task...), cpus: max(1, int(all["CPU"])), window: o.Window}
+	if r.window == 0 {
+		r.window = 4 * r.cpus
+	}
+	r.window = min(r.window, maxWindow)
+	r.ended = make(chan *pending, r.window)
+	if r.dir, err = os.Getwd(); err == nil {
+		r.dir, err = filepath.EvalSymlinks(r.dir) // so that .. is the same directory in the copy
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find the working directory: %w", err)
+	}
+	r.shipper, err = newShipper(r.dir, o)
+	return r, err
+}
+
+type input struct {
+	values []string
+	err    error
+}
+
+// readAhead reads inputs in a goroutine. Nobody waits for it, because a read of standard input cannot be
+// interrupted.
+func readAhead(ctx context.Context, inputs Inputs) <-chan input {
+	next := make(chan input)
+	go func() {
+		defer close(next)
+		for values, err := range inputs {
+			select {
+			case next <- input{values, err}:
+			case <-ctx.Done():
+				return
 			}
 		}
-		return done(r)
+	}()
+	return next
+}
+
+func (r *runner) hasRoom() bool {
+	return r.underWay < r.window && len(r.queue) < maxWindow && (r.underWay < r.cpus || r.shipped < aheadBytes)
+}
+
+// begin submits the command for an input, unless the job log has it.
+func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []string) {
+	r.seq++
+	p := &pending{Result: Result{Seq: r.seq, Input: input, Began: time.Now(), shipment: &shipment{}}}
+	p.received.dir = r.o.TempDir
+	if p.slot = slices.Index(r.slots, nil); p.slot < 0 {
+		p.slot, r.slots = len(r.slots), append(r.slots, nil)
 	}
-	for input, err := range inputs {
-		if err != nil {
-			return fmt.Errorf("read the inputs: %w", err)
+	values, missing := r.shipper.values(input)
+	c, err := r.o.Template.fill(values, p.Seq, p.slot+1)
+	if err == nil {
+		p.Command = c.shown
+	}
+	if r.o.Log.skips(p.Seq, p.Command) {
+		return
+	}
+	call := Call{Dir: r.dir, Discard: r.o.Discard, Timeout: r.o.Timeout, Most: r.o.Most}
+	switch p.Fault = errors.Join(missing, err); {
+	case p.Fault != nil:
+	case r.o.WorkDir != "":
+		call.Dir, call.InPlace = r.o.WorkDir, true
+	default:
+		if p.shipment, err = r.shipper.ship(ctx, c, values); err != nil {
+			p.Fault = fmt.Errorf("ship the input: %w", err)
 		}
-		if halted {
-			break
-		}
-		under = append(under, begin(ctx, task, &o, input))
-		if len(under) >= window {
-			if err := first(); err != nil {
-				return err
-			}
+		call.Files, p.shipment.files, p.sent = p.shipment.files, nil, p.shipment.size
+	}
+	r.slots[p.slot], r.queue = p, append(r.queue, p)
+	r.underWay++
+	r.shipped += p.sent
+	if p.Fault != nil {
+		r.ended <- p
+		return
+	}
+	call.Args, call.Env = c.args, c.env
+	submit := func() *raygo.Stream[Piece] { return r.task.Remote(ctx, call) }
+	stream := submit() // here, so that commands start in the order of the inputs
+	goroutines.Go(func() {
+		p.await(ctx, stream, submit, r.o)
+		r.ended <- p
+	})
+}
+
+// finish frees the place of a command that has ended.
+func (r *runner) finish(ctx context.Context, p *pending) {
+	if p.Fault != nil && p.Peer == "" && ctx.Err() != nil {
+		p.Fault = errInterrupted
+		if errors.Is(context.Cause(ctx), ErrHalted) {
+			p.Fault = ErrHalted
 		}
 	}
-	for len(under) > 0 {
-		if err := first(); err != nil {
+	p.ended, r.slots[p.slot] = true, nil
+	r.underWay--
+	r.shipped -= p.sent
+	r.shipper.release(p.shipment)
+}
+
+var errInterrupted = errors.New("interrupted")
+
+// deliver brings back the files of each result, passes it to done, and logs it.
+func (r *runner) deliver(results <-chan *Result, done func(*Result) error) error {
+	in := &installer{dir: r.dir, overwrite: r.o.Overwrite, written: map[string]int{}, links: map[string]bool{}}
+	for result := range results {
+		if errors.Is(result.Fault, errInterrupted) {
+			continue
+		}
+		in.install(result)
+		err := done(result)
+		// A command that has no exit status, as when the cluster was lost, is for --resume to run.
+		if err == nil && r.o.Log != nil && result.Peer != "" {
+			err = r.o.Log.add(result)
+		}
+		if err := errors.Join(err, result.received.discard()); err != nil {
 			return err
 		}
 	}
-	return ctx.Err()
+	return nil
 }
 
-// begin submits a command.
-func begin(ctx context.Context, task *raygo.Task2[Call, []byte, Ended], o *Options, input string) *pending {
-	p := &pending{input: input, call: Call{Words: o.Words, Input: input, Most: o.Most}}
-	file, err := isFile(input, o.As)
-	if err == nil && file {
-		var b []byte
-		if b, err = os.ReadFile(input); err == nil {
-			p.call.Input, p.call.File = filepath.Base(input), true
-			p.file, err = raygo.Put(ctx, b)
+// Commands passes the command for each input to show, as a line for a shell. It runs nothing.
+func Commands(t *Template, inputs Inputs, show func(line string) error) error {
+	seq := 0
+	for input, err := range inputs {
+		if err != nil {
+			return err
+		}
+		seq++
+		values := make([]value, len(input))
+		for i, text := range input {
+			values[i].text = text
+		}
+		c, err := t.fill(values, seq, 1)
+		if err == nil {
+			err = show(c.shown)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	if err != nil {
-		p.fault = fmt.Errorf("ship the input: %w", err)
-		return p
-	}
-	p.submit(ctx, task)
-	return p
-}
-
-func (p *pending) submit(ctx context.Context, task *raygo.Task2[Call, []byte, Ended]) {
-	body := raygo.Val[[]byte](nil)
-	if p.call.File {
-		body = p.file
-	}
-	p.ref = task.RemoteArgs(ctx, raygo.Val(p.call), body)
-}
-
-// end waits for the command, and retries it after a failure, up to retries times.
-func (p *pending) end(ctx context.Context, task *raygo.Task2[Call, []byte, Ended], retries int, halted bool) *Result {
-	r := &Result{Input: p.input, Fault: p.fault}
-	if p.fault != nil {
-		return r
-	}
-	if p.call.File {
-		defer raygo.Release(p.file)
-	}
-	for {
-		r.Tries++
-		e, err := raygo.Get(ctx, p.ref)
-		raygo.Release(p.ref)
-		switch r.Ended, r.Fault = e, err; {
-		case halted && errors.Is(err, raygo.ErrTaskCancelled):
-			r.Fault = ErrHalted
-			return r
-		case err != nil || e.Code == 0 || r.Tries > retries || halted:
-			return r
-		}
-		p.submit(ctx, task)
-	}
-}
-
-// isFile reports whether an input is a file to ship.
-func isFile(input, as string) (bool, error) {
-	if as == AsText {
-		return false, nil
-	}
-	st, err := os.Stat(input)
-	switch {
-	case err == nil && st.Mode().IsRegular():
-		return true, nil
-	case as == AsAuto:
-		return false, nil
-	case err == nil:
-		return false, fmt.Errorf("%s is not a regular file", input)
-	}
-	return false, err
+	return nil
 }

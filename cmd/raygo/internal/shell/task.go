@@ -3,178 +3,215 @@ package shell
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
+	"iter"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
-	"unicode"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
 
 // runTask runs one command in a worker, which is this same binary.
-var runTask = raygo.Func2(runCommand, raygo.Name("exec"))
+var runTask = raygo.Gen1(runCommand, raygo.Name("exec"), raygo.Backpressure(4, 4*chunkSize))
 
-// Call is one command to run.
+// chunkSize bounds the bytes of files and output in one object.
+const chunkSize = 4 << 20
+
+// Call is one command to run. The worker makes a temporary root, and lays the user's files out under
+// it at their absolute paths. In Args and Env, rootMark stands for that root.
 type Call struct {
-	Words []string // one: a line for the shell, more: a program and its arguments
-	Input string   // what takes the place of {}: text, or the base name of a file
-	File  bool     // the input is a file, whose bytes come along
-	Most  int64    // bytes of output that are kept of each stream
+	Args    []string
+	Env     []string
+	Dir     string // the working directory
+	InPlace bool   // Dir is the peer's own, and no file travels
+	Discard bool   // files that the command writes stay behind
+	Files   []File
+	Timeout time.Duration
+	Most    int64 // bytes of each stream that are kept; 0 means all
 }
+
+// Entry describes a file, directory or symbolic link.
+type Entry struct {
+	Path     string // absolute, on the user's machine
+	Mode     fs.FileMode
+	Modified time.Time
+	Target   string // of a link
+	Removed  bool   // by the command
+}
+
+// File is an entry that a command is given. Its content is Data, followed by Chunks.
+type File struct {
+	Entry
+	Data   []byte
+	Chunks []raygo.Ref[[]byte]
+}
+
+// Piece is a portion of a command's outcome.
+type Piece struct {
+	Run   string // differs between runs, whose pieces must not be mixed
+	Parts []Part
+	Ended *Ended // set in the last piece
+}
+
+// Part continues a stream or a file. The streams are stdout, stderr, and then one for each entry.
+type Part struct {
+	Stream int
+	Entry  *Entry // set in the first part of an entry's stream
+	Data   []byte
+}
+
+const (
+	streamOut = iota
+	streamErr
+	streamFiles
+)
 
 // Ended is how a command ended.
 type Ended struct {
-	Code   int    // exit code; 128 and the signal's number if a signal ended it
-	Why    string // details of an abnormal end
-	Out    []byte
-	Err    []byte
-	Peer   string
-	Took   time.Duration
-	Cutoff bool // it wrote more than is kept
+	Code     int // exit code; 128 and the signal's number if a signal ended it
+	Signal   int
+	Why      string // details of an abnormal end
+	Peer     string
+	Took     time.Duration
+	Cutoff   bool // it wrote more than is kept
+	TimedOut bool
+	Orphans  bool // processes that it left in the background were stopped
 }
 
-// finish is how long a command gets to end after SIGTERM.
-const finish = 2 * time.Second
+// runCommand runs one command in a worker, and then yields its output and files. A failed command is
+// a normal result, so raygo does not retry the task.
+func runCommand(ctx context.Context, c Call) iter.Seq2[Piece, error] {
+	return func(yield func(Piece, error) bool) {
+		s := &sender{yield: yield, piece: Piece{Run: rand.Text()}}
+		if err := s.run(ctx, &c); err != nil && !errors.Is(err, errUnwanted) {
+			yield(Piece{}, err)
+		}
+	}
+}
 
-// runCommand runs one command in a worker. A failed command is a normal result, so raygo does not
-// retry the task.
-func runCommand(ctx context.Context, c Call, body []byte) (Ended, error) {
-	began := time.Now()
-	e := Ended{Peer: raygo.Info(ctx).Peer}
-	dir, err := os.MkdirTemp("", "exec-")
+var errUnwanted = errors.New("the consumer has stopped")
+
+// sender packs the outcome of a command into pieces.
+type sender struct {
+	yield func(Piece, error) bool
+	piece Piece
+	size  int
+	root  []byte
+}
+
+func (s *sender) run(ctx context.Context, c *Call) error {
+	tmp, err := os.MkdirTemp("", "exec-")
+	if err == nil {
+		defer removeTree(tmp)
+		tmp, err = filepath.EvalSymlinks(tmp) // as pwd and realpath would print it
+	}
 	if err != nil {
-		return e, fmt.Errorf("make a directory for the command: %w", err)
+		return fmt.Errorf("make a directory for the command: %w", err)
 	}
-	defer os.RemoveAll(dir)
-	input := c.Input
-	if c.File {
-		input = filepath.Join(dir, c.Input)
-		if err := os.WriteFile(input, body, 0o600); err != nil {
-			return e, fmt.Errorf("write the input for the command: %w", err)
+	w := &workspace{root: filepath.Join(tmp, "root")}
+	s.root = []byte(w.root)
+	dir := c.Dir
+	if !c.InPlace {
+		dir = w.root + c.Dir
+		if err := w.furnish(ctx, c); err != nil {
+			return fmt.Errorf("write the files for the command: %w", err)
 		}
 	}
-	words := fill(c.Words, input)
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	out, errOut := &capped{most: c.Most}, &capped{most: c.Most}
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = dir, out, errOut, environ(os.Environ())
-	cmd.Cancel = func() error {
-		endRest(syscall.SIGTERM)
-		return os.ErrProcessDone // let Wait report the exit status
+	out, errOut := &spool{dir: tmp}, &spool{dir: tmp}
+	ended, err := execute(ctx, c, w.root, dir, out, errOut)
+	if err = errors.Join(err, out.rest(), errOut.rest()); err != nil {
+		return err
 	}
-	cmd.WaitDelay = finish
-	// A parent-death signal is sent when the thread that started the process ends.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err = cmd.Run()
-	endRest(syscall.SIGKILL) // what it left running
-	if ctx.Err() != nil {
-		return e, ctx.Err()
-	}
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-	case errors.As(err, &exit):
-		e.Code = exit.ExitCode()
-		if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-			e.Code, e.Why = 128+int(ws.Signal()), "ended by signal: "+ws.Signal().String()
-		}
-	case errors.Is(err, exec.ErrWaitDelay): // it left a process behind that kept its output open
-	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
-		e.Code, e.Why = 127, fmt.Sprintf("command %q is not on that machine", words[0])
-	default:
-		e.Code, e.Why = 126, err.Error()
-	}
-	e.Out, e.Err, e.Cutoff = out.kept.Bytes(), errOut.kept.Bytes(), out.cut || errOut.cut
-	e.Took = time.Since(began)
-	return e, nil
-}
-
-// fill replaces each {} with the input, or appends the input if there is no {}. A single word is a
-// shell line, so the input is quoted there.
-func fill(words []string, input string) []string {
-	line := len(words) == 1
-	if line {
-		input = quote(input)
-	}
-	out := make([]string, 0, len(words)+2)
-	found := false
-	for _, w := range words {
-		found = found || strings.Contains(w, "{}")
-		out = append(out, strings.ReplaceAll(w, "{}", input))
-	}
-	switch {
-	case line && !found:
-		return []string{"sh", "-c", out[0] + " " + input}
-	case line:
-		return []string{"sh", "-c", out[0]}
-	case !found:
-		out = append(out, input)
-	}
-	return out
-}
-
-// quote quotes s for the shell, if necessary.
-func quote(s string) string {
-	special := func(r rune) bool {
-		return !strings.ContainsRune("%+,-./:=@_", r) && (r > 'z' || !unicode.IsDigit(r) && !unicode.IsLetter(r))
-	}
-	if s != "" && !strings.ContainsFunc(s, special) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
-// environ removes the RAYGO_ variables, so that a command does not act as a worker.
-func environ(all []string) []string {
-	var out []string
-	for _, kv := range all {
-		if !strings.HasPrefix(kv, "RAYGO_") {
-			out = append(out, kv)
+	ended.Peer = raygo.Info(ctx).Peer
+	for stream, from := range []*spool{streamOut: out, streamErr: errOut} {
+		err := from.read([]extent{{0, from.size}}, func(r io.Reader) error { return s.send(stream, nil, r) })
+		if err != nil {
+			return err
 		}
 	}
-	return out
+	if !c.InPlace && !c.Discard {
+		if err := s.sendChanges(w); err != nil {
+			return fmt.Errorf("bring back the command's files: %w", err)
+		}
+	}
+	s.piece.Ended = &ended
+	return s.flush()
 }
 
-// endRest signals the processes that the command started. A worker's process group contains only
-// the worker and its task's processes.
-func endRest(sig syscall.Signal) {
-	self, group := os.Getpid(), syscall.Getpgrp()
-	if group != self {
-		return // not a worker, so the group is not ours to signal
-	}
-	dirs, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range dirs {
-		pid, err := strconv.Atoi(filepath.Base(dir))
-		if err != nil || pid == self {
+func (s *sender) sendChanges(w *workspace) error {
+	stream := streamFiles - 1
+	return w.changes(func(e *Entry) error {
+		stream++
+		if e.Removed || !e.Mode.IsRegular() {
+			return s.send(stream, e, strings.NewReader(""))
+		}
+		f, err := os.Open(w.root + e.Path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return s.send(stream, e, f)
+	})
+}
+
+// send sends one stream. In text, it takes the temporary root off paths, so that the output of
+// "sha256sum /data/a" names /data/a. Binary data stays as it is, because it may record lengths.
+func (s *sender) send(stream int, e *Entry, r io.Reader) error {
+	var held []byte // the end of the last chunk, where the root may begin
+	text := true
+	for more := true; more; e = nil {
+		chunk := bytes.NewBuffer(held)
+		n, err := chunk.ReadFrom(io.LimitReader(r, chunkSize))
+		if err != nil {
+			return err
+		}
+		data := chunk.Bytes()
+		more, held = n == chunkSize, nil
+		if text = text && isText(data); text {
+			if bytes.Contains(data, s.root) {
+				data = bytes.ReplaceAll(data, s.root, nil)
+			}
+			if more {
+				cut := max(len(data)-len(s.root), 0)
+				data, held = data[:cut], bytes.Clone(data[cut:])
+			}
+		}
+		if len(data) == 0 && e == nil {
 			continue
 		}
-		if g, err := syscall.Getpgid(pid); err == nil && g == group {
-			_ = syscall.Kill(pid, sig)
+		s.piece.Parts = append(s.piece.Parts, Part{Stream: stream, Entry: e, Data: data})
+		if s.size += len(data) + partOverhead; s.size > chunkSize/2 {
+			if err := s.flush(); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
 }
 
-// capped keeps the first bytes that are written to it.
-type capped struct {
-	kept bytes.Buffer
-	most int64
-	cut  bool
-}
+// partOverhead is a generous size of a part without data.
+const partOverhead = 512
 
-// Write takes all of b, and keeps what there is room for.
-func (c *capped) Write(b []byte) (int, error) {
-	keep := b
-	if room := c.most - int64(c.kept.Len()); int64(len(b)) > room {
-		keep, c.cut = b[:room], true
+func (s *sender) flush() error {
+	if !s.yield(s.piece, nil) {
+		return errUnwanted
 	}
-	c.kept.Write(keep)
-	return len(b), nil
+	s.piece.Parts, s.size = nil, 0
+	return nil
+}
+
+// isText reports whether data has no control characters but those of terminals.
+func isText(data []byte) bool {
+	for _, b := range data {
+		if b < '\a' || b > '\r' && b < ' ' && b != '\x1b' {
+			return false
+		}
+	}
+	return true
 }

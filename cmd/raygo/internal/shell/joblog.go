@@ -1,0 +1,174 @@
+package shell
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Resume says which commands of an earlier job log are skipped.
+type Resume int
+
+// The ways to begin with a job log.
+const (
+	ResumeNone   Resume = iota // none: the log is emptied
+	ResumeAppend               // none, but its lines stay
+	ResumeLogged               // all that it lists
+	ResumeFailed               // those that succeeded
+)
+
+const jobLogHeader = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand"
+
+// JobLog lists the commands that have ended, in the format of GNU parallel's --joblog.
+//
+// GNU parallel resumes by a command's number, and so skips the wrong ones if the list of inputs has
+// changed. A JobLog goes by the command's text, and by number only if the command itself was changed.
+type JobLog struct {
+	file     *os.File
+	commands map[string]int // how often each is to be skipped
+	numbers  map[int]bool   // to be skipped, of lines that have another command
+}
+
+// logEntry identifies a command in a log.
+type logEntry struct {
+	seq     int
+	command string
+}
+
+// OpenJobLog opens or creates the log of a run of t.
+func OpenJobLog(path string, resume Resume, t *Template) (_ *JobLog, err error) {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+	if err != nil {
+		return nil, fmt.Errorf("open the job log: %w", err)
+	}
+	l := &JobLog{file: file, commands: map[string]int{}, numbers: map[int]bool{}}
+	if err := l.begin(resume, t.shape()); err != nil {
+		return nil, errors.Join(fmt.Errorf("job log %s: %w", path, err), file.Close())
+	}
+	return l, nil
+}
+
+func (l *JobLog) begin(resume Resume, shape *regexp.Regexp) error {
+	info, err := l.file.Stat()
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() { // such as /dev/stderr
+		_, err := fmt.Fprintln(l.file, jobLogHeader)
+		return err
+	}
+	if errors.Is(unix.Flock(int(l.file.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
+		return errors.New("another raygo exec is writing to it")
+	}
+	saved, err := os.ReadFile(l.file.Name())
+	if err != nil {
+		return err
+	}
+	text, err := io.ReadAll(&withoutBOM{r: bufio.NewReader(bytes.NewReader(saved))})
+	if err != nil {
+		return err
+	}
+	lines, succeeded, err := parseJobLog(string(text))
+	if err != nil {
+		return err
+	}
+	if resume == ResumeNone {
+		lines, succeeded = nil, nil
+	}
+	for e, ok := range succeeded {
+		switch {
+		case resume == ResumeAppend, resume == ResumeFailed && !ok:
+		case shape.MatchString(unquoted(e.command)):
+			l.commands[e.command]++
+		default:
+			l.numbers[e.seq] = true
+		}
+	}
+	// New lines must follow whole lines in the same encoding.
+	clean := []byte(strings.Join(append([]string{jobLogHeader}, lines...), "\n") + "\n")
+	if !bytes.HasPrefix(saved, clean) {
+		saved = nil
+	}
+	if err := l.file.Truncate(int64(min(len(saved), len(clean)))); err != nil || saved != nil {
+		return err
+	}
+	_, err = l.file.Write(clean)
+	return err
+}
+
+var (
+	lineEnd = regexp.MustCompile(`\r\n?|\n`)
+	logLine = regexp.MustCompile(`^ *([0-9]{1,15})\t(?:[^\t]*\t){5} *(-?[0-9]+)\t *([0-9]+)\t`)
+)
+
+// parseJobLog returns the lines about commands, and whether the last run of each succeeded.
+func parseJobLog(text string) (lines []string, succeeded map[logEntry]bool, err error) {
+	succeeded = map[logEntry]bool{}
+	all := lineEnd.Split(text, -1)
+	for i, line := range all {
+		fields := logLine.FindStringSubmatch(line)
+		switch {
+		case fields != nil:
+			seq, _ := strconv.Atoi(fields[1]) // the pattern admits only numbers
+			succeeded[logEntry{seq, line[len(fields[0]):]}] = fields[2] == "0" && fields[3] == "0"
+			lines = append(lines, line)
+		case strings.TrimSpace(line) == "", strings.TrimSpace(line) == jobLogHeader:
+		case i == len(all)-1 && strings.HasPrefix(text, jobLogHeader): // its writer was killed
+		default:
+			return nil, nil, fmt.Errorf("line %d does not have the nine tab-separated fields of a job log: "+
+				"mend or delete the file, or name another", i+1)
+		}
+	}
+	return lines, succeeded, nil
+}
+
+// ByNumber reports whether the log has lines of another command, whose numbers decide what is skipped.
+func (l *JobLog) ByNumber() bool { return len(l.numbers) > 0 }
+
+// skips reports whether a command ran earlier. It is called once for each, and a nil log skips none.
+func (l *JobLog) skips(seq int, command string) bool {
+	switch command = oneLine(command); {
+	case l == nil:
+		return false
+	case l.commands[command] > 0:
+		l.commands[command]--
+		return true
+	}
+	return l.numbers[seq]
+}
+
+func oneLine(command string) string {
+	return strings.NewReplacer("\n", `\n`, "\r", `\r`).Replace(command)
+}
+
+// add appends the line of a command.
+func (l *JobLog) add(r *Result) error {
+	host, code := r.Peer, r.Code
+	if host == "" {
+		host = ":"
+	}
+	switch {
+	case r.Fault != nil:
+		code = -1
+	case r.Signal != 0:
+		code = 0
+	}
+	_, err := fmt.Fprintf(l.file, "%d\t%s\t%.3f\t%10.3f\t%d\t%d\t%d\t%d\t%s\n", r.Seq, host,
+		float64(r.Began.UnixMilli())/1000, r.Took.Seconds(), r.sent, r.received.size, code, r.Signal,
+		oneLine(r.Command))
+	if err != nil {
+		return fmt.Errorf("write the job log: %w", err)
+	}
+	return nil
+}
+
+// Close closes the file.
+func (l *JobLog) Close() error { return l.file.Close() }

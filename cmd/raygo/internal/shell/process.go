@@ -1,0 +1,224 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// finish is how long a command gets to end after SIGTERM, and its background processes after it.
+const finish = 2 * time.Second
+
+// execute runs a command in dir. When it returns, no process of the command is left, and all that
+// they wrote is in out and errOut.
+func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writer) (Ended, error) {
+	if _, err := os.Stat(dir); err != nil {
+		return Ended{}, fmt.Errorf("enter the working directory on the peer: %w", err)
+	}
+	stdout, err := newCapture(out, c.Most)
+	if err != nil {
+		return Ended{}, err
+	}
+	defer stdout.close()
+	stderr, err := newCapture(errOut, c.Most)
+	if err != nil {
+		return Ended{}, err
+	}
+	defer stderr.close()
+
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.Timeout > 0 {
+		defer time.AfterFunc(c.Timeout, cancel).Stop()
+	}
+	var e Ended
+	run := func(args []string) error {
+		cmd := exec.CommandContext(limited, args[0], args[1:]...)
+		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, stdout.writer, stderr.writer
+		cmd.Env = slices.Concat(environ(os.Environ()), rooted(c.Env, root), []string{"PWD=" + dir})
+		cmd.Cancel = func() error {
+			e.TimedOut = true
+			endRest(syscall.SIGTERM)
+			return os.ErrProcessDone // let Wait report the exit status
+		}
+		cmd.WaitDelay = finish
+		// A parent-death signal is sent when the thread that started the process ends.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		return cmd.Run()
+	}
+	args := rooted(c.Args, root)
+	args[0] = findProgram(args[0], dir)
+	began := time.Now()
+	if err = run(args); errors.Is(err, syscall.ENOEXEC) { // a script without #!, as a shell would run it
+		err = run(append([]string{"sh"}, args...))
+	}
+	e.Took = time.Since(began)
+	e.TimedOut = e.TimedOut || errors.Is(err, context.Canceled)
+	e.describe(err, c.Args[0])
+
+	e.Orphans = !stdout.closedWithin(finish) || !stderr.closedWithin(finish)
+	e.Orphans = endRest(syscall.SIGKILL) || e.Orphans
+	if err := errors.Join(stdout.close(), stderr.close()); err != nil {
+		return e, fmt.Errorf("keep the command's output on the peer: %w", err)
+	}
+	e.Cutoff = stdout.cut || stderr.cut
+	return e, ctx.Err()
+}
+
+// describe sets the exit code from the error of running a program.
+func (e *Ended) describe(err error, program string) {
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+	case errors.As(err, &exit):
+		e.Code = exit.ExitCode()
+		if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
+			e.Signal = int(ws.Signal())
+			e.Code, e.Why = 128+e.Signal, "ended by signal: "+ws.Signal().String()
+		}
+	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
+		e.Code, e.Why = 127, fmt.Sprintf("command %q is not on that machine", strings.TrimPrefix(program, rootMark))
+		if strings.Contains(program, "/") {
+			e.Why += ", or the interpreter on its #! line is not"
+		}
+	default:
+		e.Code, e.Why = 126, err.Error()
+	}
+}
+
+// findProgram prefers the PATH, and otherwise takes a file in dir.
+func findProgram(program, dir string) string {
+	if strings.Contains(program, "/") {
+		return program
+	}
+	if _, err := exec.LookPath(program); err != nil && isRegular(filepath.Join(dir, program)) {
+		return "./" + program
+	}
+	return program
+}
+
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// rooted replaces rootMark.
+func rooted(words []string, root string) []string {
+	out := make([]string, len(words))
+	for i, word := range words {
+		out[i] = strings.ReplaceAll(word, rootMark, root)
+	}
+	return out
+}
+
+// environ removes the RAYGO_ variables, so that a command does not act as a worker.
+func environ(all []string) []string {
+	return slices.DeleteFunc(all, func(kv string) bool { return strings.HasPrefix(kv, "RAYGO_") })
+}
+
+// endRest signals the processes that the command started, and reports whether one was alive. A
+// worker's process group contains only the worker and its task's processes.
+func endRest(sig syscall.Signal) (found bool) {
+	self, group := os.Getpid(), syscall.Getpgrp()
+	if group != self {
+		return false // not a worker, so the group is not ours to signal
+	}
+	dirs, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range dirs {
+		pid, err := strconv.Atoi(filepath.Base(dir))
+		if err != nil || pid == self {
+			continue
+		}
+		if g, err := syscall.Getpgid(pid); err == nil && g == group {
+			line, _ := os.ReadFile(dir + "/cmdline") // empty once the process is ending
+			found = found || len(line) > 0
+			_ = syscall.Kill(pid, sig)
+		}
+	}
+	return found
+}
+
+// capture copies one stream of a command from a pipe. A file in its place would hide a full disk from
+// us, and "tee /dev/stderr" would truncate it.
+type capture struct {
+	reader, writer *os.File
+	to             io.Writer
+	room           int64 // bytes that are still kept; negative for all
+	copied         chan struct{}
+	close          func() error // ends the copy, with all that was written until now
+
+	cut bool // set before copied is closed
+	err error
+}
+
+func newCapture(to io.Writer, most int64) (*capture, error) {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	c := &capture{reader: reader, writer: writer, to: to, room: most, copied: make(chan struct{})}
+	if most == 0 {
+		c.room = -1
+	}
+	c.close = sync.OnceValue(func() error {
+		_ = writer.Close()
+		_ = reader.SetReadDeadline(time.Now())
+		<-c.copied
+		return c.err
+	})
+	go c.copy()
+	return c, nil
+}
+
+func (c *capture) copy() {
+	defer close(c.copied)
+	defer c.reader.Close()
+	if _, c.err = io.Copy(c, c.reader); !errors.Is(c.err, os.ErrDeadlineExceeded) {
+		return
+	}
+	// A process that has left the group may hold the pipe for ever. Take what is in it.
+	_ = c.reader.SetReadDeadline(time.Time{})
+	var unread int
+	if unread, c.err = unix.IoctlGetInt(int(c.reader.Fd()), unix.TIOCINQ); c.err == nil {
+		_, c.err = io.CopyN(c, c.reader, int64(unread))
+	}
+}
+
+// closedWithin reports whether all processes close the stream in time.
+func (c *capture) closedWithin(d time.Duration) bool {
+	_ = c.writer.Close()
+	select {
+	case <-c.copied:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
+
+// Write takes all of b, and keeps what there is room for.
+func (c *capture) Write(b []byte) (int, error) {
+	keep := b
+	if c.room >= 0 {
+		if int64(len(b)) > c.room {
+			keep, c.cut = b[:c.room], true
+		}
+		c.room -= int64(len(keep))
+	}
+	_, err := c.to.Write(keep)
+	return len(b), err
+}

@@ -1,0 +1,140 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// Result is what became of one input.
+type Result struct {
+	Seq     int // counts inputs from 1
+	Input   []string
+	Command string // as a line for a shell
+	Ended
+	Began time.Time
+	Tries int
+	Fault error    // why it did not run to its end, or why its files did not come back
+	Files []string // that came back
+	Notes []string // what the user should know, although it is no failure
+
+	shipment    *shipment
+	sent        int64
+	received    spool
+	out, errOut []extent
+	files       []returned
+}
+
+// OK reports whether the command ran and succeeded.
+func (r *Result) OK() bool { return r.Fault == nil && r.Code == 0 }
+
+// CopyOut writes the command's standard output to w.
+func (r *Result) CopyOut(w io.Writer) error { return r.received.copyTo(w, r.out) }
+
+// CopyErr writes the command's standard error to w.
+func (r *Result) CopyErr(w io.Writer) error { return r.received.copyTo(w, r.errOut) }
+
+// MissesFile reports whether the command ran in a copy of the user's files, and complains of a missing one.
+func (r *Result) MissesFile() bool {
+	var text strings.Builder
+	if r.shipment.scope == nil || len(r.errOut) == 0 {
+		return false
+	}
+	err := r.received.copyTo(&text, r.errOut[len(r.errOut)-1:])
+	return err == nil && strings.Contains(text.String(), "No such file")
+}
+
+// errMixedRuns means that a peer was lost while it sent an outcome. raygo continues a stream with the
+// items of another attempt, but a command need not write the same twice.
+var errMixedRuns = errors.New("its peer was lost again and again while the output was on its way")
+
+// maxMixedRuns bounds how often a command runs again for that reason.
+const maxMixedRuns = 3
+
+// await receives the outcome of a call from its stream. After a failure it calls again, up to retries
+// times.
+func (r *Result) await(
+	ctx context.Context, stream *raygo.Stream[Piece], again func() *raygo.Stream[Piece], o *Options,
+) {
+	for mixed := 0; ; stream = again() {
+		r.Tries++
+		if r.Fault = errors.Join(r.receive(ctx, stream), r.received.rest()); r.Fault != nil {
+			r.forget()
+		}
+		switch {
+		case errors.Is(r.Fault, errMixedRuns) && mixed < maxMixedRuns:
+			mixed++
+			r.Tries--
+			continue
+		case r.Fault != nil:
+			return
+		case r.TimedOut:
+			r.Fault = fmt.Errorf("timed out after %s on peer %s", o.Timeout, r.Peer)
+		}
+		if r.OK() || r.Tries > o.Retries || ctx.Err() != nil {
+			return
+		}
+		r.forget()
+	}
+}
+
+// forget drops what was received.
+func (r *Result) forget() {
+	_ = r.received.discard() // what stays is removed with the directory
+	r.Ended, r.out, r.errOut, r.files = Ended{}, nil, nil, nil
+}
+
+func (r *Result) receive(ctx context.Context, stream *raygo.Stream[Piece]) error {
+	defer stream.Close()
+	run, ended := "", false
+	for piece, err := range stream.Values(ctx) {
+		switch {
+		case ended: // the task's own end is all that is missing
+			return nil
+		case err != nil:
+			return err
+		case run != "" && piece.Run != run:
+			return errMixedRuns
+		}
+		run = piece.Run
+		for i := range piece.Parts {
+			if err := r.keep(&piece.Parts[i]); err != nil {
+				return err
+			}
+		}
+		if ended = piece.Ended != nil; ended {
+			r.Ended = *piece.Ended
+		}
+	}
+	if !ended {
+		return errMixedRuns
+	}
+	return nil
+}
+
+func (r *Result) keep(p *Part) error {
+	if p.Entry != nil {
+		r.files = append(r.files, returned{Entry: *p.Entry})
+	}
+	var to *[]extent
+	switch {
+	case p.Stream == streamOut:
+		to = &r.out
+	case p.Stream == streamErr:
+		to = &r.errOut
+	case p.Stream == streamFiles+len(r.files)-1:
+		to = &r.files[len(r.files)-1].content
+	default:
+		return fmt.Errorf("the worker sent a part of stream %d, which it never began", p.Stream)
+	}
+	*to = append(*to, extent{r.received.size, int64(len(p.Data))})
+	if _, err := r.received.Write(p.Data); err != nil {
+		return fmt.Errorf("keep the output until its turn (set TMPDIR to a disk with more room): %w", err)
+	}
+	return nil
+}

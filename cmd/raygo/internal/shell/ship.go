@@ -1,0 +1,398 @@
+package shell
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// A directory that the command merely names is often the one for its results. It is sent with its
+// content only within these bounds.
+const (
+	namedDirEntries = 200
+	namedDirBytes   = 16 << 20
+)
+
+// Small files travel inside the call.
+const (
+	inlineFile  = 16 << 10
+	inlineTotal = 1 << 20
+)
+
+// shipper finds the local files of commands, and puts them into the object store.
+type shipper struct {
+	dir    string // the user's working directory
+	as     string
+	base   []Entry
+	note   func(string)
+	named  map[string][]Entry // directories that the command names, as they were at first
+	stored map[string]*stored // files of the commands under way
+}
+
+// stored is the content of a file that commands share.
+type stored struct {
+	path   string
+	info   fs.FileInfo
+	chunks []raygo.Ref[[]byte]
+	users  int
+}
+
+// shipment is the files of one command.
+type shipment struct {
+	files   []File
+	size    int64
+	stored  []*stored
+	sent    map[string]fs.FileInfo // the version of each regular file
+	appends map[string]bool        // paths after >>
+	scope   []string               // directories in which the command may leave files
+}
+
+func newShipper(dir string, o *Options) (*shipper, error) {
+	s := &shipper{dir: dir, as: o.As, note: o.Note, named: map[string][]Entry{}, stored: map[string]*stored{}}
+	for _, path := range o.BaseFiles {
+		abs, err := s.absolute(path)
+		if err != nil {
+			return nil, err
+		}
+		entries, err := listTree(abs, false)
+		if err != nil {
+			return nil, fmt.Errorf("--basefile: %w", err)
+		}
+		s.base, s.named[abs] = append(s.base, entries...), nil
+	}
+	return s, nil
+}
+
+// values decides which columns of an input are sent as files. A directory with an absolute path is
+// taken for one that the peers have.
+func (s *shipper) values(input []string) ([]value, error) {
+	values := make([]value, len(input))
+	var problem error
+	for i, text := range input {
+		values[i].text = text
+		if s.as == AsText {
+			continue
+		}
+		info, err := os.Stat(text)
+		switch {
+		case err == nil && info.Mode().IsRegular():
+			values[i].shipped = true
+		case err == nil && info.IsDir():
+			values[i].shipped = s.as == AsFile || !filepath.IsAbs(text) && !s.contains(text)
+		case s.as == AsFile && err == nil:
+			problem = fmt.Errorf("ship the input: %s is neither a regular file nor a directory", text)
+		case s.as == AsFile:
+			problem = fmt.Errorf("ship the input: %w", err)
+		}
+	}
+	return values, problem
+}
+
+// contains reports whether a relative path is the working directory or above it. Such a word is more
+// often text, as in "jq .", than a wish to send all that is there.
+func (s *shipper) contains(path string) bool { return within(s.dir, filepath.Join(s.dir, path)) }
+
+func within(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// absolute returns the place of a path in the command's copy.
+func (s *shipper) absolute(path string) (string, error) {
+	abs := filepath.Clean(path)
+	if !filepath.IsAbs(path) {
+		abs = filepath.Join(s.dir, path)
+	}
+	if typed, err := os.Stat(path); err == nil {
+		if cleaned, err := os.Stat(abs); err != nil || !os.SameFile(typed, cleaned) {
+			return "", fmt.Errorf("%s has .. after a symbolic link: pass what realpath prints for it", path)
+		}
+	}
+	return abs, nil
+}
+
+// manifest is what a command is to find, by absolute paths.
+type manifest map[string]Entry
+
+func (m manifest) add(entries ...Entry) {
+	for _, e := range entries {
+		if _, known := m[e.Path]; !known || e.Target == "" { // what a link leads to wins over the link
+			m[e.Path] = e
+		}
+	}
+}
+
+// ship prepares the files of a command. The caller must release the shipment.
+func (s *shipper) ship(ctx context.Context, c *command, input []value) (*shipment, error) {
+	sh := &shipment{sent: map[string]fs.FileInfo{}, appends: map[string]bool{}, scope: []string{s.dir}}
+	m := manifest{}
+	m.add(s.base...)
+	for _, v := range input {
+		if !v.shipped {
+			continue
+		}
+		abs, err := s.absolute(v.text)
+		if err != nil {
+			return sh, err
+		}
+		entries, err := listTree(abs, false)
+		if err != nil {
+			return sh, err
+		}
+		m.add(entries...)
+		s.addParents(m, sh, v.text)
+	}
+	for _, n := range c.names {
+		if err := s.addName(m, sh, n); err != nil {
+			return sh, err
+		}
+	}
+	inline := 0
+	for _, path := range slices.Sorted(maps.Keys(m)) {
+		f := File{Entry: m[path]}
+		if sh.appends[path] && !slices.ContainsFunc(input, s.is(path)) {
+			continue // it starts empty, and what comes back is appended
+		}
+		delete(sh.appends, path)
+		if f.Mode.IsRegular() {
+			if err := s.load(ctx, sh, &f, inline < inlineTotal); err != nil {
+				return sh, err
+			}
+		}
+		inline += len(f.Data)
+		if !f.Removed {
+			sh.files = append(sh.files, f)
+		}
+	}
+	return sh, nil
+}
+
+// is returns a test for the value that names a path.
+func (s *shipper) is(path string) func(value) bool {
+	return func(v value) bool { return v.shipped && (v.text == path || filepath.Join(s.dir, v.text) == path) }
+}
+
+// addParents adds the directories that lead to a path, as far as they exist.
+func (s *shipper) addParents(m manifest, sh *shipment, path string) {
+	last := ""
+	for i := range len(path) {
+		if path[i] != '/' || i == 0 {
+			continue
+		}
+		info, err := os.Stat(path[:i])
+		if err != nil || !info.IsDir() {
+			break
+		}
+		if abs, err := s.absolute(path[:i]); err == nil {
+			m.add(Entry{Path: abs, Mode: info.Mode()})
+			last = abs
+		}
+	}
+	if last != "" {
+		sh.scope = append(sh.scope, last)
+	}
+}
+
+// addName adds what a word of the command refers to. Absolute paths are the peer's, unless they come
+// from an input.
+func (s *shipper) addName(m manifest, sh *shipment, n name) error {
+	words := []string{n.path}
+	if _, operand, ok := strings.Cut(n.path, "="); ok {
+		words = append(words, operand)
+	}
+	for _, word := range words {
+		path, mirrored := strings.CutPrefix(word, rootMark)
+		if path == "" || filepath.IsAbs(path) && !mirrored {
+			continue
+		}
+		for _, path := range expand(path, n.use) {
+			s.addParents(m, sh, path)
+			abs, err := s.absolute(path)
+			if err != nil {
+				return err
+			}
+			if n.use == useAppend {
+				sh.appends[abs] = true
+			}
+			if n.use != useAppend && n.use != useWrite && !(n.fromInput && s.as == AsText) {
+				s.addNamed(m, sh, abs, n.fromInput && n.use != usePattern)
+			}
+		}
+	}
+	return nil
+}
+
+// expand returns a word, and what a shell would expand it to.
+func expand(word string, u use) []string {
+	words := []string{word}
+	if u != usePattern {
+		return words
+	}
+	matches, _ := filepath.Glob(strings.ReplaceAll(word, "[!", "[^")) // a bad pattern is text
+	for _, match := range matches {
+		if !strings.HasPrefix(filepath.Base(match), ".") || strings.HasPrefix(filepath.Base(word), ".") {
+			words = append(words, match)
+		}
+	}
+	return words
+}
+
+// addNamed adds a path if there is something at it. A directory that is derived from an input, such as
+// {//}, is only made.
+func (s *shipper) addNamed(m manifest, sh *shipment, path string, derived bool) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+	case info.Mode().IsRegular():
+		m.add(Entry{Path: path, Mode: info.Mode()})
+	case info.IsDir():
+		m.add(Entry{Path: path, Mode: info.Mode()})
+		sh.scope = append(sh.scope, path)
+		if derived || within(s.dir, path) {
+			return
+		}
+		entries, seen := s.named[path]
+		if !seen {
+			if entries, err = listTree(path, true); err != nil {
+				name := relative(s.dir, path)
+				s.note(fmt.Sprintf("commands find the directory %s empty (%v); --basefile %s sends what is in it",
+					name, err, quote(name)))
+			}
+			s.named[path] = entries
+		}
+		m.add(entries...)
+	}
+}
+
+// relative names a path for a user who is in dir.
+func relative(dir, path string) string {
+	if rel, err := filepath.Rel(dir, path); err == nil && within(path, dir) {
+		return rel
+	}
+	return path
+}
+
+// listTree lists a file, or a directory and all that is in it. A link to a file counts as that file.
+func listTree(top string, bounded bool) ([]Entry, error) {
+	info, err := os.Stat(top)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return []Entry{{Path: top, Mode: info.Mode()}}, nil
+	}
+	var entries []Entry
+	var size int64
+	err = filepath.WalkDir(top+"/", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		e := Entry{Path: filepath.Clean(path)}
+		info, err := os.Stat(path)
+		switch {
+		case d.Type()&fs.ModeSymlink != 0 && (err != nil || !info.Mode().IsRegular() || staysIn(top, path)):
+			e.Mode = fs.ModeSymlink
+			if e.Target, err = os.Readlink(path); err != nil {
+				return err
+			}
+		case err != nil:
+			return err
+		case info.IsDir(), info.Mode().IsRegular():
+			e.Mode, size = info.Mode(), size+info.Size()
+		default:
+			return nil // a socket, pipe or device has no content to copy
+		}
+		if entries = append(entries, e); bounded && (len(entries) > namedDirEntries || size > namedDirBytes) {
+			return fmt.Errorf("it has more than %d files or %d MiB", namedDirEntries, namedDirBytes>>20)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+// staysIn reports whether a link will lead to the same file in a copy of dir.
+func staysIn(dir, link string) bool {
+	target, err := os.Readlink(link)
+	return err == nil && !filepath.IsAbs(target) && within(filepath.Join(filepath.Dir(link), target), dir)
+}
+
+// load gives a file its content.
+func (s *shipper) load(ctx context.Context, sh *shipment, f *File, mayInline bool) error {
+	file, err := os.Open(f.Path)
+	if errors.Is(err, fs.ErrNotExist) { // an earlier command has removed it
+		f.Removed = true
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	f.Mode, f.Modified = info.Mode(), info.ModTime()
+	sh.sent[f.Path], sh.size = info, sh.size+info.Size()
+	if mayInline && info.Size() <= inlineFile {
+		f.Data, err = io.ReadAll(file)
+		return err
+	}
+	st := s.stored[f.Path]
+	if st == nil || !unchanged(st.info, info) {
+		st = &stored{path: f.Path, info: info}
+		if err := st.put(ctx, file); err != nil {
+			st.release()
+			return err
+		}
+		s.stored[f.Path] = st
+	}
+	st.users++
+	sh.stored, f.Chunks = append(sh.stored, st), st.chunks
+	return nil
+}
+
+func (st *stored) put(ctx context.Context, file io.Reader) error {
+	var chunk bytes.Buffer
+	for {
+		chunk.Reset()
+		if n, err := chunk.ReadFrom(io.LimitReader(file, chunkSize)); n == 0 || err != nil {
+			return err
+		}
+		ref, err := raygo.Put(ctx, chunk.Bytes())
+		if err != nil {
+			return err
+		}
+		st.chunks = append(st.chunks, ref)
+	}
+}
+
+func (st *stored) release() {
+	for _, chunk := range st.chunks {
+		raygo.Release(chunk)
+	}
+}
+
+// release frees the content that no other command needs.
+func (s *shipper) release(sh *shipment) {
+	for _, st := range sh.stored {
+		if st.users--; st.users > 0 {
+			continue
+		}
+		st.release()
+		if s.stored[st.path] == st {
+			delete(s.stored, st.path)
+		}
+	}
+}
