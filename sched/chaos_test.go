@@ -81,7 +81,7 @@ func (w *chaos) step(ev msg.Event) []msg.Effect {
 	if err := w.c.Check(); err != nil {
 		w.fatal("after %T %+v: %v", ev, ev, err)
 	}
-	if err := w.c.exec.CheckBusy(); err != nil {
+	if err := checkBusy(w.c); err != nil {
 		w.fatal("law 4 after %T %+v: %v", ev, ev, err)
 	}
 	for _, e := range out {

@@ -65,8 +65,9 @@ type site struct {
 	silent  map[raygo.ObjectID]int  // times that who asks for it hears nothing
 	copying func(id raygo.ObjectID) // in place of a copy that it is to make
 	fetched int
-	factor  int  // its tasks take so many times as long
-	mute    bool // what it says is lost
+	far     time.Duration // its messages take so much longer, each way
+	factor  int           // its tasks take so many times as long
+	mute    bool          // what it says is lost
 	alarm   time.Time
 	ran     int
 	gen     int
@@ -121,6 +122,7 @@ func (tw *cluster) add(id string, cpus float64, labels map[string]string, more .
 		resumes: map[raygo.TaskID]func(){},
 		queues:  map[msg.WorkerID][]*msg.Execute{},
 	}
+	tw.byID[id] = s
 	for _, o := range tw.sites {
 		if !o.dead {
 			o.step(s.up(cfg))
@@ -128,7 +130,6 @@ func (tw *cluster) add(id string, cpus float64, labels map[string]string, more .
 		}
 	}
 	tw.sites = append(tw.sites, s)
-	tw.byID[id] = s
 	return s
 }
 
@@ -251,7 +252,7 @@ func (s *site) carry(e msg.Effect) {
 		}
 		link := linkOf(s.id, e.To)
 		session := tw.breaks[link]
-		tw.after(tw.lag, func() {
+		tw.after(tw.lag+s.far+tw.byID[e.To].far, func() {
 			if tw.breaks[link] != session {
 				return
 			}

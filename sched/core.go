@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -27,6 +28,7 @@ type Core struct {
 	cfg  Config
 	step msg.Step
 
+	ranking  *rank.Queue
 	owners   *owner.Group
 	placer   *place.Placer
 	exec     *executor.Executor
@@ -61,8 +63,9 @@ func New(cfg Config) *Core {
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
-	c.exec = executor.New(cfg, &c.step, executorHost{c})
-	c.placer = place.New(cfg, &c.step, failoverHost{c}.Introduce)
+	c.ranking = rank.New(&c.step)
+	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
+	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
 	c.owners = owner.NewGroup(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
 	c.detached = failover.New(&c.step, failoverHost{c}, cfg.Self, cfg.Disk)
 	return c
@@ -75,7 +78,8 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 		c.step.Now = now
 	}
 	clear(c.step.Out)
-	if c.step.Out = c.step.Out[:0]; cap(c.step.Out) > maxKept {
+	c.step.Out = c.step.Out[:0]
+	if cap(c.step.Out) > maxKept {
 		c.step.Out = nil
 	}
 	c.step.Fire()
@@ -96,7 +100,8 @@ func (c *Core) Next() time.Time { return timers.Earlier(c.step.Next(), c.detache
 func (c *Core) schedule() {
 	for again := true; again; again = len(c.reports) > 0 {
 		c.deliver()
-		c.exec.Schedule()
+		c.exec.Resume()
+		c.ranking.Run()
 	}
 }
 

@@ -8,13 +8,15 @@
 //
 // # The parts
 //
-// This package only routes. The decisions are made in its parts, best read in this order:
+// This package routes events, checks what other peers may speak of, and translates their numbers for
+// classes. The decisions are made in its parts, best read in this order:
 //
 //	msg        the words that all parts share: events, effects, messages
 //	job        what is true of one job, as a log of entries; this must survive
 //	owner      appends those entries and acts on what follows from them
 //	place      where ready tasks go: calls and bids; it can all be learnt again
 //	executor   this machine: resources, workers, leases
+//	rank       whose turn it is, among the classes of owners here and elsewhere (in internal)
 //	replica    one log at three peers, by Raft
 //	failover   how a detached job changes its owner
 //
@@ -26,8 +28,8 @@
 //  2. The event goes to its part (core.go). A request of a process goes to the owner of its job,
 //     here or at another peer (proc.go). A message is first checked against what its sender may
 //     speak of (receive.go).
-//  3. Owners get the reports of this peer's executor, and the executor gives out what is free. That
-//     repeats until no report is left.
+//  3. Owners get the reports of this peer's executor, blocked tasks go on, and classes take
+//     turns by rank for what is free. That repeats until no report is left.
 //  4. What was collected for other peers is sent, one message of each kind (peer.go).
 //
 // Owner and executor use the same messages on one machine as between two. Here they are structs

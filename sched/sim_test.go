@@ -83,7 +83,7 @@ func (s *sim) one(ev msg.Event) []msg.Effect {
 		if err := s.c.Check(); err != nil {
 			s.t.Fatalf("after %T: %v", ev, err)
 		}
-		if err := s.c.exec.CheckBusy(); err != nil {
+		if err := checkBusy(s.c); err != nil {
 			s.t.Fatalf("after %T: %v", ev, err)
 		}
 	}
@@ -289,6 +289,16 @@ func (s *sim) free() {
 	if n := s.c.Counts(); n.Unfinished != 0 || n.Ready != 0 || n.Running != 0 {
 		s.t.Fatalf("at rest: %+v", n)
 	}
+}
+
+// checkBusy is law 4 on a peer that is alone.
+func checkBusy(c *Core) error {
+	for _, cl := range c.classes {
+		if err := cl.run.CheckBusy(cl.backlog()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func allFree(c *Core) bool { return maps.Equal(c.Capacity()) }

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // JobView is a job's counts.
@@ -64,16 +65,33 @@ func (c *Core) Capacity() (total, free map[string]float64) { return c.exec.Capac
 // Faults lists why this peer is unhealthy at a time; nothing if it is not.
 func (c *Core) Faults(now time.Time) []executor.Fault { return c.exec.Faults(now) }
 
-// Demands lists what waits for a place.
+// Demands lists what waits for a place, by job and in the order in which the classes were defined.
 func (c *Core) Demands() (all []executor.Demand) {
-	for _, d := range c.exec.Demands() {
-		cl := c.classes[d.Class]
-		if d.Shape = Shape(&cl.spec.Options); cl.own != nil {
-			d.Infeasible = cl.own.Place.Infeasible()
+	for _, j := range c.sortedJobs() {
+		if j.run.Waiting() == 0 {
+			continue
 		}
-		all = append(all, d)
+		for _, cl := range j.classes {
+			d := cl.run.Demand(cl.backlog())
+			if d.Count == 0 {
+				continue
+			}
+			d.Shape = Shape(&cl.spec.Options)
+			if cl.own != nil {
+				d.Infeasible = cl.own.Place.Infeasible()
+			}
+			all = append(all, d)
+		}
 	}
 	return all
+}
+
+// backlog is the class's ready tasks if this peer owns them, else nil.
+func (cl *class) backlog() msg.Backlog {
+	if cl.own == nil {
+		return nil
+	}
+	return cl.own.Place
 }
 
 // Shape is what a task asks for, for people.
@@ -105,9 +123,10 @@ type Counts struct {
 func (c *Core) Counts() Counts {
 	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound()}
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
-	for _, d := range c.exec.Demands() {
-		if n.Ready += d.Count; c.classes[d.Class].job.outlivesPeer() {
-			n.Yields += d.Count
+	for _, j := range c.jobs {
+		n.Ready += j.run.Waiting()
+		if j.outlivesPeer() {
+			n.Yields += j.run.Waiting()
 		}
 	}
 	for _, j := range c.ownJobs() {
@@ -118,7 +137,8 @@ func (c *Core) Counts() Counts {
 			}
 		}
 		n.Unfinished += j.own.State.Load.Calls
-		if n.Away += away; j.outlivesPeer() {
+		n.Away += away
+		if j.outlivesPeer() {
 			n.Yields += away
 		}
 	}

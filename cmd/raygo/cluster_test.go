@@ -106,7 +106,7 @@ func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
 		refs = append(refs, away.Remote(s.ctx, s.gate))
 	}
 	s.untilStates("raygo.hold", map[string]int{"RUNNING": 4, "PENDING_NODE_ASSIGNMENT": 3})
-	s.untilExplained(refs, "1 peer could run it (its own is none of them)")
+	s.untilExplained(refs, "1 peer could run it (not counting its owner)")
 	s.open()
 }
 

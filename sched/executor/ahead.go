@@ -1,12 +1,12 @@
 package executor
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,40 +16,50 @@ const (
 	aheadLongest = time.Millisecond      // slower classes are not sent ahead
 	aheadTurn    = 10 * time.Millisecond // a class keeps a worker so long while its equals wait
 	recallAfter  = 5 * time.Millisecond  // what waits behind a task that runs so long is recalled
-	calmRuns     = 64                    // after a task has printed, so many of its class go one by one
+	singleRuns   = 64                    // after a task has printed, so many of its class go one by one
 )
 
-// sendAhead fills workers with more tasks of the class that they execute, if those are shorter than
-// the round trip to the worker.
-func (x *Executor) sendAhead(starved *Class) (sent bool) {
-	if len(x.resume) > 0 {
+// SendAhead fills the workers that execute the class with more of a backlog's tasks, if those are
+// shorter than the round trip to a worker. entry is the backlog's place in the ranking.
+func (cl *Class) SendAhead(entry *rank.Entry, from msg.Backlog) {
+	x := cl.x
+	if !cl.goesAhead() {
+		return
+	}
+	turn := time.Duration(math.MaxInt64) // how long a worker may go on with the class before it is ranked again
+	switch x.ranking.Rival(entry, cl.demand.uses) {
+	case rank.Higher:
+		return
+	case rank.Equal:
+		turn = aheadTurn
+	case rank.Lower, rank.NoRival:
+	}
+	waiting, next := cl.waiting(from)
+	if cl.yields(next, true) {
+		return
+	}
+	// The last few tasks are shared, and do not pile up on one worker.
+	depth := min(aheadMax, int(aheadWork/cl.mean), 1+waiting/len(cl.workers))
+	for _, w := range cl.workers {
+		if len(w.queue)*2 > depth+1 || !w.takesAhead() || x.step.Now.Sub(w.since) > turn {
+			continue
+		}
+		for len(w.queue) <= depth && cl.nextGoesAhead(from) {
+			w.give(cl.take(from))
+		}
+		if len(w.queue) > 1 && !w.recallTimed {
+			w.recallTimed = true
+			x.step.After(recallAfter, w.recallDue)
+		}
+	}
+}
+
+func (cl *Class) goesAhead() bool {
+	if o := &cl.opts; o.MaxCalls > 0 || o.Generator || o.Timeout > 0 {
 		return false
 	}
-	for _, cl := range x.ready {
-		if o := &cl.opts; cl.mean == 0 || cl.mean > aheadLongest || o.MaxCalls > 0 || o.Generator || o.Timeout > 0 {
-			continue
-		}
-		if cl.runs < cl.calmFrom || len(cl.workers) == 0 || cl.waiting() == 0 || cl.yields(starved) {
-			continue
-		}
-		turn := cl.turnLength()
-		// The last few tasks are shared, and do not pile up on one worker.
-		depth := min(aheadMax, int(aheadWork/cl.mean), 1+cl.waiting()/len(cl.workers))
-		for _, w := range cl.workers {
-			if len(w.queue)*2 > depth+1 || !w.takesAhead() || x.step.Now.Sub(w.since) > turn {
-				continue
-			}
-			for len(w.queue) <= depth && cl.nextGoesAhead() {
-				w.give(cl.take())
-				sent = true
-			}
-			if len(w.queue) > 1 && !w.recallTimed {
-				w.recallTimed = true
-				x.step.After(recallAfter, w.recallDue)
-			}
-		}
-	}
-	return sent
+	short := cl.mean > 0 && cl.mean <= aheadLongest
+	return short && cl.runs >= cl.aheadFrom && len(cl.workers) > 0 && len(cl.x.resume) == 0
 }
 
 // printed keeps the next tasks of a class from being sent ahead. Output is filed under the task that
@@ -57,7 +67,7 @@ func (x *Executor) sendAhead(starved *Class) (sent bool) {
 func (x *Executor) printed(e *msg.Printed) {
 	if w := x.workers[e.Worker]; w != nil && len(w.queue) > 0 {
 		cl := w.queue[0].class
-		cl.calmFrom = cl.runs + len(w.queue) + calmRuns
+		cl.aheadFrom = cl.runs + len(w.queue) + singleRuns
 	}
 }
 
@@ -66,26 +76,9 @@ func (w *worker) takesAhead() bool {
 }
 
 // nextGoesAhead is false for a task that needs a fetch, so that tasks begin in the order given.
-func (cl *Class) nextGoesAhead() bool {
-	return cl.waiting() > 0 && !cl.reads() && (cl.caller == nil || cl.caller.Ahead())
-}
-
-// turnLength is how long a worker may go on with the class before it is ranked again: without end
-// if nobody else waits for the same resources, and not at all if somebody of a higher rank does.
-func (cl *Class) turnLength() time.Duration {
-	turn := time.Duration(math.MaxInt64)
-	for _, o := range cl.x.ready {
-		if o == cl || o.skip != cl.x.pass || o.waiting() == 0 || !overlap(&cl.demand, &o.demand) {
-			continue
-		}
-		switch cmp.Or(cmp.Compare(o.opts.Priority, cl.opts.Priority), cmp.Compare(o.depth(), cl.depth())) {
-		case 1:
-			return -1
-		case 0:
-			turn = aheadTurn
-		}
-	}
-	return turn
+func (cl *Class) nextGoesAhead(from msg.Backlog) bool {
+	waiting, next := cl.waiting(from)
+	return waiting > 0 && !next.Reads && (from == nil || from.MayGoAhead())
 }
 
 // recallDue asks for what waits behind a task that turned out to be long.

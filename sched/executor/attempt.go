@@ -23,9 +23,11 @@ type attempt struct {
 	ticket  ready.Ticket
 	state   raygo.TaskState
 	worker  *worker
-	grant   grant
 	stored  []raygo.ObjectID // arguments whose bytes have to be fetched
 	started int64            // Unix nanoseconds; 0: not yet
+
+	slot       reservation // held while it is bound to a worker, or first in a worker's queue
+	reservedAt int64       // when it got the slot, in Unix nanoseconds; 0: it has had none
 
 	// mark is the award that workers and fetches know it by. It rises when the attempt is taken off
 	// a worker, so that late news from there does not count.
@@ -63,6 +65,7 @@ func (a *attempt) admit() {
 			a.stored = append(a.stored, v.Store)
 		}
 	}
+	a.ticket.Reads = len(a.stored) > 0
 	if old := j.attempts[a.Task]; old != nil { // its owner has given up on that one
 		old.forget()
 		j.x.step.After(0, old.abandon)
@@ -100,7 +103,8 @@ func (w *worker) give(a *attempt) {
 }
 
 func (w *worker) execute(a *attempt) {
-	if a.state = raygo.SubmittedToWorker; w.queue[0] == a {
+	a.state = raygo.SubmittedToWorker
+	if w.queue[0] == a {
 		w.begin()
 	}
 	e := w.x.executes.New()
@@ -115,7 +119,8 @@ func (w *worker) begin() {
 	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
 	w.noAhead, w.recalled = false, false
 	a.killSoon()
-	if w.deadline = (time.Time{}); a.class.opts.Timeout > 0 {
+	w.deadline = time.Time{}
+	if a.class.opts.Timeout > 0 {
 		w.deadline = x.step.Now.Add(a.class.opts.Timeout).Add(timeoutGrace) // their sum could overflow
 		w.watchDeadline()
 	}
@@ -220,7 +225,8 @@ func (x *Executor) result(e *msg.Result) {
 		if r.Status > raygo.StatusRetry { // only an executor says that a task was cancelled or died
 			r.Status = raygo.StatusFailed
 		}
-		if a.end(r); len(x.spare) < spareMost { // nothing points to it any more
+		a.end(r)
+		if len(x.spare) < spareMost { // nothing points to it any more
 			*a = attempt{}
 			x.spare = append(x.spare, a)
 		}
@@ -244,7 +250,7 @@ func (a *attempt) ran(said time.Duration) time.Duration {
 func (w *worker) detach(a *attempt) {
 	i := slices.Index(w.queue, a)
 	if i == 0 && len(w.queue) > 1 {
-		w.queue[1].grant, a.grant = a.grant, grant{}
+		w.queue[1].slot, w.queue[1].reservedAt = a.slot.move(), w.x.step.Now.UnixNano()
 		w.queue[0], w.queue = nil, w.queue[1:]
 		w.begin()
 	} else {
@@ -270,7 +276,11 @@ func (a *attempt) unbind() {
 // release gives back the attempt's slot and its pinned arguments.
 func (a *attempt) release() {
 	cl := a.class
-	cl.freeSlot(&a.grant)
+	if a.reservedAt != 0 {
+		cl.slotWasHeld(time.Duration(cl.x.step.Now.UnixNano() - a.reservedAt))
+		a.reservedAt = 0
+	}
+	cl.freeSlot(&a.slot)
 	if a.pinned {
 		a.pinned = false
 		cl.x.step.Emit(&msg.Unpin{Task: a.Task, Award: a.mark, Objects: a.stored})
@@ -302,7 +312,8 @@ func (a *attempt) end(r msg.TaskResult) {
 	}
 	r.Task, r.Award = a.Task, a.Award
 	if w := a.worker; w != nil {
-		if r.PID = w.pid; !a.guest {
+		r.PID = w.pid
+		if !a.guest {
 			r.Worker, r.Started = w.id, a.started
 		}
 	}
@@ -335,7 +346,10 @@ func failureOf(r *msg.TaskResult) msg.Value {
 func (a *attempt) forget() {
 	a.over = true
 	setCounted(&a.guest, &a.class.x.guests, false)
-	a.class.queue.Remove(&a.ticket)
+	if a.ticket.Queued() {
+		a.class.queue.Remove(&a.ticket)
+		a.class.rerank()
+	}
 	delete(a.class.job.attempts, a.Task)
 }
 

@@ -24,7 +24,8 @@ func (x *Executor) blocked(e *msg.Blocked) {
 	for len(w.queue) > 1 {
 		w.takeBack(w.queue[len(w.queue)-1])
 	}
-	if w.block(e.InRoom); !e.InRoom {
+	w.block(e.InRoom)
+	if !e.InRoom {
 		w.job.adviseOnBlocking()
 	}
 	a.state = raygo.RunningInGet
@@ -42,7 +43,7 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 
 func (w *worker) block(roomless bool) {
 	w.leaveClass()
-	w.x.led.lend(&w.queue[0].class.demand, &w.queue[0].grant)
+	w.queue[0].slot.lend()
 	w.state = blocked
 	setCounted(&w.roomless, &w.x.roomless, roomless)
 }
@@ -54,20 +55,19 @@ func (x *Executor) unblocked(e *msg.Unblocked) {
 	}
 }
 
-// resumeBlocked lets tasks go on in order, as CPUs are free. While one waits, no new task gets a CPU.
-func (x *Executor) resumeBlocked() {
+// Resume lets blocked tasks go on in order, as CPUs are free. While one waits, no new task gets a CPU.
+func (x *Executor) Resume() {
 	for ; len(x.resume) > 0; x.resume = x.resume[1:] {
 		a := x.resume[0]
 		w := a.worker
 		if w.state != blocked {
 			continue
 		}
-		if a.class.demand.cpu > x.led.free[cpu] {
-			x.revokeLeases(nil, &demand{amounts: []amount{{cpu, a.class.demand.cpu}}})
-		}
-		if !x.led.reclaim(&a.class.demand, &a.grant) {
+		lent := a.class.demand.cpuOnly()
+		if fits, _ := x.makeRoom(&lent, nil); !fits {
 			return
 		}
+		a.slot.reclaim()
 		w.state, w.noAhead = busy, true
 		setCounted(&w.roomless, &w.x.roomless, false)
 		a.class.workers = append(a.class.workers, w)
@@ -83,12 +83,12 @@ func (x *Executor) resumeBlocked() {
 // crowded reports whether too many tasks of the job wait for room in the object store to start one
 // more. Each has a process and what it made, so more would fill the machine's memory. The limit is
 // higher for a task that reads stored values, because its end can give room back.
-func (cl *Class) crowded() bool {
+func (cl *Class) crowded(next msg.NextTask) bool {
 	if cl.x.roomless == 0 {
 		return false
 	}
 	n := cl.x.count(func(w *worker) bool { return w.roomless && w.job == cl.job })
-	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !cl.reads()
+	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !next.Reads
 }
 
 func (j *Job) adviseOnBlocking() {

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Check returns the first breach of the laws that an executor can break. Tests call it after every
@@ -20,23 +22,30 @@ func (x *Executor) checkLedger() error {
 	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), negative) {
 		return fmt.Errorf("more is held than there is: %+v", l)
 	}
-	back := func(cl *Class, slots ...grant) {
-		for _, g := range slots {
-			l.give(&cl.demand, &g)
+	slots := map[*rank.Share]int{}
+	back := func(all ...reservation) {
+		for _, r := range all {
+			if !r.held() {
+				continue
+			}
+			l.add(&r, 1)
+			if !r.lent {
+				slots[r.share]++
+			}
+		}
+	}
+	for _, w := range x.order {
+		if a := w.holder(); a != nil {
+			back(a.slot)
 		}
 	}
 	for _, j := range x.jobs {
 		for _, cl := range j.classes {
-			back(cl, cl.reserved...)
-			back(cl, cl.lease...)
+			back(cl.offers...)
+			back(cl.leases...)
 		}
-	}
-	for _, w := range x.order {
-		if a := w.bound; a != nil {
-			back(a.class, a.grant)
-		}
-		for _, a := range w.queue {
-			back(a.class, a.grant)
+		if j.share.Slots != slots[&j.share] {
+			return fmt.Errorf("job %s counts %d slots and holds %d", j.id, j.share.Slots, slots[&j.share])
 		}
 	}
 	partial := func(q raygo.Quantity) bool { return q != raygo.Unit }
@@ -55,12 +64,13 @@ func (x *Executor) checkWorkers() error {
 		if !j.local {
 			guests -= len(j.attempts)
 		}
-	}
-	for _, cl := range x.ready {
-		unplaced -= cl.queue.Len()
+		for _, cl := range j.classes {
+			unplaced -= cl.queue.Len()
+		}
 	}
 	see := func(a *attempt) {
-		if running--; !a.over {
+		running--
+		if !a.over {
 			unplaced--
 		}
 	}
@@ -72,7 +82,8 @@ func (x *Executor) checkWorkers() error {
 			see(w.bound)
 		}
 		for i, a := range w.queue {
-			if see(a); a.worker != w || a.grant.held != (i == 0) {
+			see(a)
+			if a.worker != w || a.slot.held() != (i == 0) {
 				return fmt.Errorf("task %s, number %d on worker %d, has the wrong worker or slot", a.Task, i, w.id)
 			}
 		}
@@ -84,20 +95,20 @@ func (x *Executor) checkWorkers() error {
 	return nil
 }
 
-// CheckBusy is law 4 on a peer that is alone: after a step, no task waits that could start.
-func (x *Executor) CheckBusy() error {
-	starved := x.starved()
-	for _, cl := range x.ready {
-		if cl.waiting() == 0 || cl.refused() || cl.crowded() || cl.awaitsWorker() || cl.yields(starved) {
-			continue
-		}
-		if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
-			continue
-		}
-		if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||
-			cl.demand.gpu == 0 && cl.Bid().Warm > 0 {
-			return fmt.Errorf("class %d has a ready task that fits, and a worker is to be had", cl.id)
-		}
+// CheckBusy is law 4 for a class on a peer that is alone: after a step, no task waits that could
+// start. from is as in Start.
+func (cl *Class) CheckBusy(from msg.Backlog) error {
+	x := cl.x
+	waiting, next := cl.waiting(from)
+	if waiting == 0 || cl.refusal != "" || cl.crowded(next) || cl.awaitsWorker() {
+		return nil
+	}
+	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 || cl.yields(next, false) {
+		return nil
+	}
+	if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||
+		cl.demand.gpu == 0 && cl.Bid().Warm > 0 {
+		return fmt.Errorf("class %d has a ready task that fits, and a worker is to be had", cl.id)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -15,7 +16,10 @@ const (
 	hintMean = 50 * time.Microsecond
 )
 
-// Class is a function with its options. It is the [msg.Home] of an owner on this machine.
+// Class is what this machine has of one function with its options.
+//
+// An owner on this machine asks it for room directly, by Room and Start. An owner at another peer
+// sends calls and tasks, which wait here for their turn (guest.go), and then take the same way.
 type Class struct {
 	x        *Executor
 	job      *Job
@@ -24,35 +28,33 @@ type Class struct {
 	function string
 	opts     raygo.Options
 	demand   demand
+	size     uint64 // rank.Size of opts
 	env      string
-	refusal  string // why it cannot run here
+	refusal  string // why it cannot run here; "" if it can
 
-	// Who wants room: an owner here, or another peer with its assigned tasks and its call.
-	caller    msg.Caller
-	queue     ready.Queue
-	call      msg.Call // Want counts down as slots are offered
+	lacks string // what its last try for room lacked
+	claim *claim // nil, or one of Executor.claims
+
+	workers   []*worker // execute it now and are not blocked
+	active    int       // attempts that have a slot or were sent ahead
+	runs      int       // attempts that have ended here
+	mean      time.Duration
+	longest   time.Duration // that an attempt has held its slot
+	aheadFrom int           // it is not sent ahead before so many runs: see printed
+
+	// The rest is for an owner at another peer.
+
+	entry     rank.Entry  // wants room while queue has tasks or call.Want is above 0: see rerank
+	queue     ready.Queue // assigned tasks that have no slot
+	seen      uint64      // assigned tasks that have arrived
+	call      msg.Call    // the last one; Want counts down as slots are offered
 	callUntil time.Time
 
-	listed  bool      // in Executor.ready
-	served  uint64    // when it last got a slot
-	skip    uint64    // the pass in which it found none
-	stuck   time.Time // it has found none since
-	lacks   string    // for want of this
-	starves time.Time // room is set aside for it from then on, if it is still stuck
-
-	workers  []*worker // execute it now and are not blocked
-	active   int       // attempts that have a slot or were sent ahead
-	mean     time.Duration
-	runs     int
-	calmFrom int // it is not sent ahead before so many runs: see printed
-
-	reserved      []grant // offered
-	reservedUntil time.Time
-	lease         []grant // kept for the owner's next tasks
-	leaseUntil    time.Time
-	leaseSince    time.Time
-	offer         int    // slots reserved in this step
-	seen          uint64 // assigned tasks that have arrived
+	offers      reservations
+	offersUntil time.Time
+	newOffers   int          // of offers, those that no bid has named yet; 0 between steps
+	leases      reservations // the class is in Executor.leased exactly while it has any
+	leasesUntil time.Time
 
 	mustBid, mustStand      bool // at the end of the step
 	leaseTimed, returnTimed bool // a timer is set
@@ -62,8 +64,9 @@ type Class struct {
 func (j *Job) Define(spec *msg.ClassOf) *Class {
 	cl := &Class{
 		x: j.x, job: j, id: spec.Class, function: spec.Function, opts: spec.Options,
-		env: raygo.EnvKey(spec.Options.Env), demand: j.x.led.demandOf(&spec.Options),
+		env: raygo.EnvKey(spec.Options.Env), demand: j.x.led.demandOf(&spec.Options), size: rank.Size(&spec.Options),
 	}
+	cl.entry = rank.Entry{Demand: guest{cl}, Share: &j.share, Priority: cl.opts.Priority}
 	first, all := msg.Selectors(&cl.opts.Strategy)
 	cl.refusal, _ = cl.Refuses(first)
 	for _, s := range all { // any will do, since the owner chooses among them
@@ -83,6 +86,9 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 func (cl *Class) Refuses(selector string) (why string, never bool) {
 	if why := cl.x.led.impossible(&cl.demand); why != "" {
 		return "it asks for " + why, false
+	}
+	if cl.x.led.offersNothing() {
+		return "this peer offers no resources, and runs no tasks", false
 	}
 	if g := cl.demand.gpu; g > raygo.Unit && g%raygo.Unit != 0 {
 		return fmt.Sprintf("it asks for GPU %s: above 1 only whole ones are given", g), true
@@ -104,130 +110,102 @@ func (cl *Class) Refuses(selector string) (why string, never bool) {
 	return "", false
 }
 
-// Call says that an owner on this machine has ready tasks; nil takes that back.
-func (cl *Class) Call(c msg.Caller) {
-	cl.caller = c
-	cl.list()
-}
+// Share is the job's part of this machine, and the resources that the class would take of it.
+func (cl *Class) Share() (share *rank.Share, uses uint64) { return &cl.job.share, cl.demand.uses }
 
-// Afresh forgets how long the class has waited, so that no room stays set aside for it.
-func (cl *Class) Afresh() { cl.stuck = time.Time{} }
+// Room reports whether a task could start now.
+func (cl *Class) Room(next msg.NextTask) bool { return cl.room(next, cl.hasSlot()) }
 
-func (cl *Class) list() {
-	if !cl.listed {
-		cl.listed = true
-		cl.x.ready = append(cl.x.ready, cl)
+// room is the one test behind starts and offers, for any owner. It notes what is lacking.
+func (cl *Class) room(next msg.NextTask, hasSlot bool) bool {
+	lacks := cl.lacking(next, hasSlot)
+	if lacks != "" {
+		cl.lacks = lacks
 	}
+	return lacks == ""
 }
 
-// waiting is the number of tasks that could be taken at once.
-func (cl *Class) waiting() int {
-	if cl.caller != nil {
-		return cl.caller.Len()
-	}
-	return cl.queue.Len()
-}
-
-// wants reports whether tasks wait or a call stands.
-func (cl *Class) wants() bool {
-	return cl.waiting() > 0 || cl.call.Want > 0 && !cl.x.step.Now.After(cl.callUntil)
-}
-
-// depth is that of the task for which the class wants room.
-func (cl *Class) depth() int32 {
-	switch {
-	case cl.caller != nil:
-		return cl.caller.Depth()
-	case cl.queue.Len() > 0:
-		return cl.queue.Head().Depth
-	}
-	return cl.call.Depth
-}
-
-// reads reports whether that task has stored arguments.
-func (cl *Class) reads() bool {
-	switch {
-	case cl.caller != nil:
-		return cl.caller.Reads()
-	case cl.queue.Len() > 0:
-		return len(attemptOf(cl.queue.Head()).stored) > 0
-	}
-	return cl.call.Reads
-}
-
-func (cl *Class) refused() bool { return cl.refusal != "" || cl.caller != nil && cl.caller.Refused() }
-
-func (cl *Class) shared() bool { return cl.caller != nil && cl.caller.Shared() }
-
-// Room reports whether a task could start now, and what is lacking if not.
-func (cl *Class) Room() (ok bool, lacks string) { return cl.room(len(cl.lease)+len(cl.reserved) > 0) }
-
-// room is the one test behind starts and bids. Idle leases of other classes give way.
-func (cl *Class) room(hasSlot bool) (ok bool, lacks string) {
-	if cl.crowded() {
-		return false, whyCrowded
+func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
+	x := cl.x
+	if cl.crowded(next) {
+		return whyCrowded
 	}
 	if cl.awaitsWorker() {
-		return false, cl.probe()
+		return cl.probe(next)
 	}
 	if !hasSlot {
-		if ok, lacks = cl.x.led.fits(&cl.demand); !ok && len(cl.x.leased) > 0 && cl.x.revokeLeases(cl, &cl.demand) {
-			ok, lacks = cl.x.led.fits(&cl.demand)
+		if fits, lacks := x.makeRoom(&cl.demand, cl); !fits {
+			return lacks
 		}
-		if !ok {
-			return false, lacks
+		if cl.yields(next, false) {
+			return whyClaimed
 		}
 	}
-	if len(cl.x.resume) > 0 && cl.demand.cpu > 0 {
-		return false, "CPU (tasks that were blocked go on first)"
+	if len(x.resume) > 0 && cl.demand.cpu > 0 {
+		return "CPU (tasks that were blocked go on first)"
 	}
-	return true, ""
+	return ""
 }
 
-// Start gives the next task a slot and a worker, after Room said yes. It fails only when no worker
-// may be started.
-func (cl *Class) Start() (ok bool, lacks string) {
-	x, g := cl.x, cl.takeSlot()
+// Start gives the first task of a backlog a slot and a worker, after Room said yes. It fails only
+// when no worker may be started. Here and in SendAhead, nil stands for the class's assigned tasks.
+func (cl *Class) Start(from msg.Backlog) bool {
+	x := cl.x
+	slot := cl.takeSlot()
+	cl.Unclaim() // it is met, or no resource is what the class lacks
 	if cl.refusesTasks() {
-		x.led.give(&cl.demand, &g)
-		cl.take().refuse()
-		return true, ""
+		slot.release()
+		cl.take(from).refuse()
+		return true
 	}
-	gpus := x.led.gpuNames(&g)
+	gpus := slot.gpuNames()
 	w := x.findWorker(cl.pool(gpus))
 	if w == nil {
-		if !x.canStartWorker(cl.depth()) {
-			x.led.give(&cl.demand, &g)
-			return false, "a worker process (limit reached)"
+		if _, next := cl.waiting(from); !x.canStartWorker(next.Depth) {
+			slot.release()
+			cl.lacks = "a worker process (limit reached)"
+			return false
 		}
 		w = cl.startWorker(gpus)
 	}
-	a := cl.take()
-	if a.grant = g; w.state == starting {
+	a := cl.take(from)
+	a.slot, a.reservedAt = slot, x.step.Now.UnixNano()
+	if w.state == starting {
 		w.bound = a
 	} else {
 		w.give(a)
 	}
-	return true, ""
+	return true
 }
 
-// take gets the next task that waits.
-func (cl *Class) take() *attempt {
+// waiting counts the tasks of a backlog, and describes the first.
+func (cl *Class) waiting(from msg.Backlog) (tasks int, next msg.NextTask) {
+	if from == nil {
+		return cl.queue.Len(), cl.next()
+	}
+	return from.Len(), from.Next()
+}
+
+// take gets the first task of a backlog.
+func (cl *Class) take(from msg.Backlog) *attempt {
 	cl.active++
 	cl.job.running++
-	if cl.caller == nil {
-		return attemptOf(cl.queue.Pop())
+	if from == nil {
+		a := attemptOf(cl.queue.Pop())
+		cl.rerank()
+		return a
 	}
 	a := cl.newAttempt()
-	cl.caller.Take(&a.Assigned)
+	from.Take(&a.Assigned)
 	a.admit()
 	return a
 }
 
 // measure learns how long tasks of the class run.
 func (cl *Class) measure(d time.Duration) {
+	cl.runs++
 	cl.mean = msg.Mean(cl.mean, d)
-	if cl.runs++; cl.runs == hintRuns && cl.mean < hintMean && !cl.job.advisedSize {
+	if cl.runs == hintRuns && cl.mean < hintMean && !cl.job.advisedSize {
 		cl.job.advisedSize = true
 		cl.job.hint("%d calls of %s took about %s each, less than to have them run elsewhere: let one call do many",
 			cl.runs, cl.function, cl.mean.Round(time.Microsecond))

@@ -1,35 +1,29 @@
-// Package executor owns this machine: its resources, its worker processes, and the attempts that
-// run on them. It runs what it is given and reports how that ended. It knows nothing of refs,
-// retries or other machines.
+// Package executor runs tasks on this machine. It keeps the resources, the worker processes and the
+// attempts on them. It runs what it is given and reports how that ended, and leaves retries, values
+// and the choice among machines to the owners.
 //
 // An [Executor] has a [Job] for each job that may run here, and a [Class] for each function with
-// its options. A step is [msg.Step.Fire], then an event or a message, then [Executor.Schedule] and
-// [Executor.Flush]. Effects go to the shared [msg.Step], and what is for owners goes to the [Host].
+// its options. A step is [msg.Step.Fire], an event or a message, [Executor.Resume], the turns of the
+// [rank.Queue], and [Executor.Flush]. Effects go to the shared [msg.Step], and what is for owners
+// goes to the [Host].
 //
-// # Whose turn it is
+// # Room
 //
-// A class wants room when its owner has called for bids, or has assigned tasks that have not begun.
-// All such classes are ranked together, whoever owns them (turn.go):
+// Whose turn it is, the ranking decides. In its turn a class asks [Class.Room], which is the same
+// for an owner on this machine and for another peer's call or assigned tasks (guest.go).
 //
-//  1. The higher priority.
-//  2. The deeper task. Children run before new parents, so the number of blocked workers grows
-//     with the depth of a program and not with its width.
-//  3. The job with the fewest attempts here.
-//  4. The class that was served longest ago.
+// Resources leave the ledger only as a reservation, a slot for one task (reservation.go). Three
+// things hold one (lease.go):
 //
-// When a class has been passed over for a second, what falls free is set aside for it. Otherwise
-// small tasks could keep a large one waiting for ever.
+//	an offer     a bid has promised it to an owner, for 2 s
+//	an attempt   a task runs in it, or waits for its worker or its arguments
+//	a lease      its task has ended, and it stays for 100 ms so that the next task needs no call
 //
-// # Slots and leases
+// A lease gives way to anybody who lacks room. An owner on this machine answers within the step, so
+// it needs neither offers nor leases. Assigned tasks that find no room for 300 ms go back.
 //
-// A slot is the resources of one task (ledger.go). When a call has its turn, a slot is reserved and
-// offered in a bid. The rest of the call stands, and is served as slots fall free. A slot whose
-// task ended stays with its owner for 100 ms as a lease, so that the next task needs no call. An
-// idle lease gives way to anybody who needs it. Assigned tasks that find no room for 300 ms go back
-// (lease.go).
-//
-// An owner on this machine is a [msg.Caller]. It hands over the same [msg.Assigned] and gets the
-// same [msg.TaskResult]. It answers within the step, so it needs neither reservations nor leases.
+// A class whose owner says that it is overdue has a claim: what it needs is set aside as it falls
+// free. Otherwise small tasks could keep a large one waiting for ever (claim.go).
 //
 // # Workers
 //

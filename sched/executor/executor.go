@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/slab"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -31,18 +32,19 @@ type Host interface {
 
 // Executor is the state machine. It is not safe for concurrent use.
 type Executor struct {
-	cfg  msg.Config
-	step *msg.Step
-	host Host
-	led  *ledger
+	cfg     msg.Config
+	step    *msg.Step
+	host    Host
+	led     *ledger
+	ranking *rank.Queue // shared with the owners on this machine
 
 	jobs    map[raygo.JobID]*Job
 	workers map[msg.WorkerID]*worker
 	order   []*worker  // by age, so that no choice depends on the order of a map
 	resume  []*attempt // were blocked, and wait for their CPU
 
-	ready    []*Class // want room
-	leased   []*Class // have leases
+	claims   []*claim // the oldest first
+	leased   []*Class // have leases; at most maxLeased
 	bidding  []*Class // owe a Bid at the end of the step
 	standing []*Class // owe a Stand
 
@@ -52,21 +54,18 @@ type Executor struct {
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]
 
-	nextWorker  msg.WorkerID
-	pass        uint64 // counts passes over the ready classes
-	served      uint64 // counts slots given out
-	guests      int    // attempts of other peers that are not reported yet
-	roomless    int    // workers that wait for room in the object store
-	oomKills    int
-	storeUsed   float64
-	draining    bool
-	starveTimed bool // a timer is set
+	nextWorker msg.WorkerID
+	guests     int // attempts of other peers that are not reported yet
+	roomless   int // workers that wait for room in the object store
+	oomKills   int
+	storeUsed  float64
+	draining   bool
 }
 
 // New makes an executor without jobs or workers.
-func New(cfg msg.Config, step *msg.Step, host Host) *Executor {
+func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Executor {
 	return &Executor{
-		cfg: cfg, step: step, host: host, led: newLedger(cfg.Resources),
+		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
 		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{},
 	}
 }
@@ -121,7 +120,7 @@ func (x *Executor) Drain() {
 	byID := func(a, b *Job) int { return slices.Compare(a.id[:], b.id[:]) }
 	for _, j := range slices.SortedFunc(maps.Values(x.jobs), byID) {
 		for _, cl := range j.classes {
-			cl.dropOffers()
+			cl.dismissOwner()
 			cl.handBack(cl.queue.Len())
 		}
 	}

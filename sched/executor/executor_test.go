@@ -17,7 +17,7 @@ func TestACallStandsAndItsOffersRunOut(t *testing.T) {
 	r.expect("offered at once", r.offered[cl.id], 1)
 	r.finish(r.last(), time.Second)
 	r.expect("offered when a slot fell free", r.offered[cl.id], 2)
-	r.wait(reserveFor - 1)
+	r.wait(offerFor - 1)
 	r.expect("free while reserved", r.freeCPUs(), 0)
 	r.wait(2)
 	r.expect("free afterwards", r.freeCPUs(), 2)
@@ -50,33 +50,6 @@ func TestTasksWithoutRoomGoBack(t *testing.T) {
 		r.expect(name, r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
 		r.finish(r.last(), time.Second)
 		r.expect(name+": what ran", r.results[1].Status, raygo.StatusOK)
-	}
-}
-
-func TestRank(t *testing.T) {
-	// In each case the second class comes later and was served later, and wins all the same.
-	for _, by := range []string{"priority", "depth", "fewer running"} {
-		r := newRig(t, 4)
-		first, second := r.class(), r.class()
-		r.assign(first, 0)
-		if by == "fewer running" {
-			r.assign(first, 0)
-		} else {
-			r.assign(second, 0)
-		}
-		r.assign(second, 0)
-		r.assign(r.class(), 0)
-		var depth int32
-		switch by {
-		case "priority":
-			second.opts.Priority++
-		case "depth":
-			depth++
-		}
-		r.assign(first, 0)
-		want := r.assign(second, depth)
-		r.finish(r.last(), time.Second)
-		r.expect(by, r.last().Task, want)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,6 +19,7 @@ type Job struct {
 
 	startFailures map[workerKind]*startFailure
 
+	share            rank.Share
 	workers          int
 	running          int // attempts that have a slot or were sent ahead
 	finished, failed int // attempts for other peers
@@ -47,11 +49,10 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 func (j *Job) SetOwner(owner string) {
 	j.local = owner == j.x.cfg.Self
 	for _, cl := range j.classes {
-		cl.dropOffers()
-		if cl.number, cl.seen = 0, 0; j.local {
+		cl.dismissOwner()
+		cl.number, cl.seen = 0, 0
+		if j.local {
 			cl.handBack(cl.queue.Len())
-		} else {
-			cl.caller = nil
 		}
 	}
 	for _, a := range j.sorted() {
@@ -67,8 +68,7 @@ func (j *Job) End(reason string, force bool) {
 	}
 	j.ended, j.hurried = true, force
 	for _, cl := range j.classes {
-		cl.dropOffers()
-		cl.caller = nil
+		cl.dismissOwner()
 	}
 	why := msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))
 	for _, a := range j.sorted() {

@@ -5,31 +5,16 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-const (
-	reserveFor = 2 * time.Second        // an offered slot is held so long
-	leaseTurn  = 100 * time.Millisecond // an owner keeps its slots so long while others wait
-)
+// An owner at another peer answers only after a round trip, so slots are kept for it in two ways. An
+// offer is a slot that a bid has promised. A lease is a slot whose task has ended: it promises
+// nothing, and gives way to anybody who lacks room.
 
-// Called takes another peer's call for bids. Flush answers it with what was reserved by then.
-func (cl *Class) Called(m *msg.Call) {
-	x := cl.x
-	cl.number, cl.call = m.Class, *m
-	if cl.mustBid = !m.Quiet || cl.whyNoBid() != ""; cl.mustBid {
-		x.bidding = append(x.bidding, cl)
-	}
-	if cl.whyNoBid() != "" || m.Want <= 0 {
-		cl.call.Want = 0
-		return
-	}
-	cl.call.Want, cl.callUntil = min(m.Want, msg.MaxWant), x.step.Now.Add(msg.StandFor)
-	if m.Brief {
-		cl.callUntil = x.step.Now.Add(msg.BriefFor)
-	}
-	cl.list()
-}
+// offerFor is how long an offered slot is held.
+const offerFor = 2 * time.Second
 
 // whyNoBid is "" if slots may be offered, now or later.
 func (cl *Class) whyNoBid() string {
@@ -39,18 +24,22 @@ func (cl *Class) whyNoBid() string {
 	return cl.refusal
 }
 
-// reserve sets one slot aside, to be offered.
-func (cl *Class) reserve() {
+// offer reserves one slot for the call, which the bid at the end of the step names.
+func (cl *Class) offer() {
 	x := cl.x
-	cl.reserved = append(cl.reserved, x.led.take(&cl.demand))
+	cl.offers = append(cl.offers, x.led.reserve(&cl.demand, &cl.job.share))
 	cl.call.Want--
-	if cl.offer++; cl.offer > 1 {
+	cl.call.Overdue = false
+	cl.Unclaim()
+	cl.rerank()
+	cl.newOffers++
+	if cl.newOffers > 1 {
 		return
 	}
-	cl.reservedUntil = x.step.Now.Add(reserveFor)
-	x.step.After(reserveFor, func() {
-		if len(cl.reserved) > 0 && !x.step.Now.Before(cl.reservedUntil) {
-			cl.unreserve()
+	cl.offersUntil = x.step.Now.Add(offerFor)
+	x.step.After(offerFor, func() {
+		if len(cl.offers) > 0 && !x.step.Now.Before(cl.offersUntil) {
+			cl.offers.releaseAll()
 			cl.oweStand()
 		}
 	})
@@ -65,19 +54,21 @@ func (x *Executor) Flush() {
 		return
 	}
 	for _, cl := range x.bidding {
-		if cl.job.ended || !cl.mustBid && cl.offer == 0 {
+		if cl.job.ended || !cl.mustBid && cl.newOffers == 0 {
 			continue
 		}
 		b := cl.Bid()
-		if b.Round, b.Class, b.Slots = cl.call.Round, cl.number, cl.offer; b.Slots == 0 {
+		b.Round, b.Class, b.Slots = cl.call.Round, cl.number, cl.newOffers
+		if b.Slots == 0 {
 			b.Reason = cl.whyNoBid()
 		}
-		cl.mustBid, cl.offer = false, 0
+		cl.mustBid, cl.newOffers = false, 0
 		x.host.Send(cl.job.id, &b)
 	}
 	for _, cl := range x.standing {
-		if cl.mustStand = false; !cl.job.ended && !cl.job.local {
-			s := msg.Stand{Class: cl.number, Slots: len(cl.lease), Running: cl.active, Seen: cl.seen}
+		cl.mustStand = false
+		if !cl.job.ended && !cl.job.local {
+			s := msg.Stand{Class: cl.number, Slots: len(cl.leases), Running: cl.active, Seen: cl.seen}
 			x.host.Stand(cl.job.id, s)
 		}
 	}
@@ -93,7 +84,7 @@ func (cl *Class) oweStand() {
 	}
 }
 
-// Bid describes the machine, without offering slots. Idle leases do not count as used.
+// Bid describes the machine, without offering slots. Leases do not count as used.
 func (cl *Class) Bid() msg.Bid {
 	x := cl.x
 	b := msg.Bid{Program: cl.job.program, Stored: x.storeUsed}
@@ -104,7 +95,7 @@ func (cl *Class) Bid() msg.Bid {
 	}
 	used := x.led.total[cpu] - x.led.free[cpu]
 	for _, o := range x.leased {
-		used -= o.demand.cpu * raygo.Quantity(len(o.lease))
+		used -= o.demand.cpu * raygo.Quantity(len(o.leases))
 	}
 	if used > 0 {
 		b.Used = float64(used) / float64(x.led.total[cpu])
@@ -112,175 +103,95 @@ func (cl *Class) Bid() msg.Bid {
 	return b
 }
 
-// Assign takes tasks from another peer. Those that cannot be taken are reported as not started.
-func (cl *Class) Assign(m *msg.Assign) {
-	x, j := cl.x, cl.job
-	cl.number = m.Class
-	for i := range m.Tasks {
-		t := &m.Tasks[i]
-		if t.Task.Job() != j.id {
-			continue // a report would go to the owner of another job
-		}
-		cl.seen++
-		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
-			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
-			cl.oweStand()
-			continue
-		}
-		if cl.active == 0 && len(cl.lease) == 0 {
-			cl.leaseSince = x.step.Now
-		}
-		a := cl.newAttempt()
-		a.Assigned = *t
-		a.admit()
-		cl.enqueue(a, false)
-		cl.warmUp()
-	}
-	if !m.More {
-		cl.call.Want = 0
-	}
-}
-
-func (cl *Class) enqueue(a *attempt, front bool) {
-	a.state = raygo.PendingNodeAssignment
-	cl.queue.Push(&a.ticket, front)
-	cl.list()
-	if !cl.returnTimed {
-		cl.returnTimed = true
-		cl.x.step.After(min(msg.ReturnAfter, cl.returnAfter()), cl.returnDue)
-	}
-}
-
-// returnAfter is how long an assigned task may wait here for room. Only the owner can end a task
-// whose PendingTimeout is over, so such a task goes back several times within it.
-func (cl *Class) returnAfter() time.Duration {
-	wait := max(msg.ReturnAfter, 2*cl.mean)
-	if limit := cl.opts.PendingTimeout; limit > 0 {
-		wait = min(wait, max(limit/4, recallAfter))
-	}
-	return wait
-}
-
-// returnDue hands back tasks that have found no room for too long. Their owner may know better.
-func (cl *Class) returnDue() {
-	limit := cl.returnAfter()
-	for t := cl.queue.Head(); t != nil; t = cl.queue.Head() {
-		if waited := time.Duration(cl.x.step.Now.UnixNano() - t.Since); waited < limit {
-			cl.x.step.After(limit-waited, cl.returnDue)
-			return
-		}
-		attemptOf(t).end(msg.TaskResult{Status: raygo.StatusNotStarted})
-	}
-	cl.returnTimed = false
-}
-
-// Recall hands back up to n assigned tasks that have no slot yet, the last ones first.
-func (cl *Class) Recall(n int) {
-	cl.handBack(n)
-	cl.oweStand()
-}
-
-func (cl *Class) handBack(n int) {
-	for range min(n, cl.queue.Len()) {
-		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: raygo.StatusNotStarted})
-	}
-}
-
-// Free ends the standing call, and frees the slots that were offered.
-func (cl *Class) Free() {
-	cl.call.Want = 0
-	cl.unreserve()
-}
-
-func (cl *Class) dropOffers() {
+// dismissOwner ends all that the class's owner has here, apart from its tasks.
+func (cl *Class) dismissOwner() {
 	cl.Free()
-	cl.endLease()
+	cl.endLeases()
 }
 
-func (cl *Class) unreserve() {
-	for i := range cl.reserved {
-		cl.x.led.give(&cl.demand, &cl.reserved[i])
+func (cl *Class) hasSlot() bool { return len(cl.leases)+len(cl.offers) > 0 }
+
+// takeSlot takes a lease, else an offer, else free resources.
+func (cl *Class) takeSlot() reservation {
+	switch {
+	case len(cl.leases) > 0:
+		if len(cl.leases) == 1 {
+			cl.x.leased = without(cl.x.leased, cl)
+		}
+		return cl.leases.pop()
+	case len(cl.offers) > 0:
+		return cl.offers.pop()
 	}
-	cl.reserved = cl.reserved[:0]
+	return cl.x.led.reserve(&cl.demand, &cl.job.share)
 }
 
-// takeSlot takes a leased slot, else a reserved one, else free resources.
-func (cl *Class) takeSlot() grant {
-	if n := len(cl.lease); n > 0 {
-		g := cl.lease[n-1]
-		cl.cutLease(n - 1)
-		return g
-	}
-	if n := len(cl.reserved); n > 0 {
-		g := cl.reserved[n-1]
-		cl.reserved = cl.reserved[:n-1]
-		return g
-	}
-	return cl.x.led.take(&cl.demand)
-}
-
-// mayLease reports whether a slot that falls free stays with its owner: if nobody else waits for
-// it, or the owner's turn is not over.
+// mayLease reports whether a slot that falls free stays with its owner. If anybody else wants it,
+// the ranking decides.
 func (cl *Class) mayLease() bool {
 	x := cl.x
 	if cl.job.local || cl.job.ended || cl.queue.Len() > 0 || x.draining || cl.opts.MaxCalls > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(x.ready, func(o *Class) bool {
-		return o != cl && overlap(&cl.demand, &o.demand) && o.wants() &&
-			(o.opts.Priority > cl.opts.Priority || x.step.Now.Sub(cl.leaseSince) > leaseTurn)
-	})
+	return x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival
 }
 
-// freeSlot makes a lease of a slot whose task ended, or gives it back to the ledger.
-func (cl *Class) freeSlot(g *grant) {
+// freeSlot makes a lease of a slot whose task ended, or releases it.
+func (cl *Class) freeSlot(slot *reservation) {
 	x := cl.x
-	if !g.held || g.lent > 0 || !cl.mayLease() {
-		x.led.give(&cl.demand, g)
+	if !slot.held() || slot.lent || !cl.mayLease() {
+		slot.release()
 		return
 	}
-	if len(cl.lease) == 0 {
+	if len(cl.leases) == 0 {
+		if len(x.leased) == maxLeased {
+			x.leased[0].revokeLeases()
+		}
 		x.leased = append(x.leased, cl)
 	}
-	cl.lease, *g = append(cl.lease, *g), grant{}
-	cl.leaseUntil = x.step.Now.Add(msg.LeaseIdle)
+	cl.leases = append(cl.leases, slot.move())
+	cl.leasesUntil = x.step.Now.Add(msg.LeaseIdle)
 	if !cl.leaseTimed {
 		cl.leaseTimed = true
 		x.step.After(msg.LeaseIdle, cl.leaseDue)
 	}
 }
 
+// maxLeased bounds the classes that have leases. Resources do not, since a class may ask for none.
+const maxLeased = 64
+
 func (cl *Class) leaseDue() {
-	if rest := cl.leaseUntil.Sub(cl.x.step.Now); rest > 0 && len(cl.lease) > 0 {
+	if rest := cl.leasesUntil.Sub(cl.x.step.Now); rest > 0 && len(cl.leases) > 0 {
 		cl.x.step.After(rest, cl.leaseDue)
 		return
 	}
 	cl.leaseTimed = false
-	cl.endLease()
+	cl.endLeases()
 }
 
-// revokeLeases ends the leases of other classes than cl that hold some of d, and reports whether
-// there were any.
-func (x *Executor) revokeLeases(cl *Class, d *demand) (some bool) {
-	for _, o := range slices.Clone(x.leased) {
-		if o != cl && overlap(&o.demand, d) {
-			o.endLease()
-			o.oweStand()
-			some = true
+// makeRoom is how anybody finds out whether a demand fits, a new task or one that goes on: if it does
+// not, the leases in its way end first. Those of except are kept. It returns what is still lacking.
+func (x *Executor) makeRoom(d *demand, except *Class) (fits bool, lacks string) {
+	fits, lacks = x.led.fits(d)
+	if fits || len(x.leased) == 0 {
+		return fits, lacks
+	}
+	for _, cl := range slices.Clone(x.leased) {
+		if cl != except && cl.demand.uses&d.uses != 0 {
+			cl.revokeLeases()
 		}
 	}
-	return some
+	return x.led.fits(d)
 }
 
-func (cl *Class) endLease() {
-	for i := range cl.lease {
-		cl.x.led.give(&cl.demand, &cl.lease[i])
-	}
-	cl.cutLease(0)
+// revokeLeases ends leases before the owner expects it.
+func (cl *Class) revokeLeases() {
+	cl.endLeases()
+	cl.oweStand()
 }
 
-func (cl *Class) cutLease(n int) {
-	if cl.lease = cl.lease[:n]; n == 0 {
+func (cl *Class) endLeases() {
+	if len(cl.leases) > 0 {
+		cl.leases.releaseAll()
 		cl.x.leased = without(cl.x.leased, cl)
 	}
 }

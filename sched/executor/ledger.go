@@ -23,18 +23,24 @@ type demand struct {
 	cpu, gpu raygo.Quantity
 	amounts  []amount // all but GPUs, and none that is zero
 	missing  string   // a custom resource that this machine does not have
+	uses     uint64   // a bit for each resource that it takes: see usesBit
+}
+
+// gpuBit stands for GPUs in demand.uses.
+const gpuBit = 1 << 63
+
+// usesBit stands for another resource. The last ones of a machine with very many share a bit, and so
+// pass for rivals.
+func usesBit(index int) uint64 { return 1 << min(index, 62) }
+
+// cpuOnly is the CPU of a demand.
+func (d *demand) cpuOnly() demand {
+	return demand{cpu: d.cpu, amounts: []amount{{cpu, d.cpu}}, uses: usesBit(cpu)}
 }
 
 type amount struct {
 	index int
 	q     raygo.Quantity
-}
-
-// grant is what a task holds. CPU can be given back while the task blocks.
-type grant struct {
-	held bool
-	lent raygo.Quantity // CPU that is given back
-	gpus []int          // indices of the GPUs held, each by min(gpu, 1)
 }
 
 // ledger counts what is free. Law 3: free + held = total, exactly, for every
@@ -49,7 +55,7 @@ type ledger struct {
 func newLedger(r msg.Resources) *ledger {
 	l := &ledger{
 		names: []string{raygo.CPU, raygo.Memory}, total: []raygo.Quantity{r.CPU, raygo.Quantity(r.Memory)},
-		gpuIDs: r.GPUIDs, gpuFree: slices.Repeat([]raygo.Quantity{raygo.Unit}, len(r.GPUIDs)),
+		gpuIDs: r.GPUIDs, gpuFree: wholeGPUs(len(r.GPUIDs)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Custom)) {
 		l.names, l.total = append(l.names, name), append(l.total, r.Custom[name])
@@ -57,6 +63,8 @@ func newLedger(r msg.Resources) *ledger {
 	l.free = slices.Clone(l.total)
 	return l
 }
+
+func wholeGPUs(n int) []raygo.Quantity { return slices.Repeat([]raygo.Quantity{raygo.Unit}, n) }
 
 func (l *ledger) demandOf(o *raygo.Options) demand {
 	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, raygo.Quantity(o.Memory)}}}
@@ -68,7 +76,18 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 		}
 	}
 	d.amounts = slices.DeleteFunc(d.amounts, func(a amount) bool { return a.q == 0 })
+	for _, a := range d.amounts {
+		d.uses |= usesBit(a.index)
+	}
+	if d.gpu > 0 {
+		d.uses |= gpuBit
+	}
 	return d
+}
+
+// offersNothing is true of a peer that only connects programs to a cluster.
+func (l *ledger) offersNothing() bool {
+	return len(l.gpuIDs) == 0 && !slices.ContainsFunc(l.total, func(q raygo.Quantity) bool { return q > 0 })
 }
 
 // impossible says why d can never fit this machine, or "".
@@ -109,7 +128,8 @@ func (l *ledger) chooseGPUs(q raygo.Quantity) []int {
 	if q >= raygo.Unit {
 		for i, free := range l.gpuFree {
 			if free == raygo.Unit {
-				if picked = append(picked, i); raygo.Quantity(len(picked))*raygo.Unit == q {
+				picked = append(picked, i)
+				if raygo.Quantity(len(picked))*raygo.Unit == q {
 					return picked
 				}
 			}
@@ -126,75 +146,6 @@ func (l *ledger) chooseGPUs(q raygo.Quantity) []int {
 		return nil
 	}
 	return []int{best}
-}
-
-// take gives d out; the caller has asked fits.
-func (l *ledger) take(d *demand) grant {
-	g := grant{held: true}
-	for _, a := range d.amounts {
-		l.free[a.index] -= a.q
-	}
-	if d.gpu > 0 {
-		g.gpus = l.chooseGPUs(d.gpu)
-		for _, i := range g.gpus {
-			l.gpuFree[i] -= min(d.gpu, raygo.Unit)
-		}
-	}
-	return g
-}
-
-// give takes back all that g holds.
-func (l *ledger) give(d *demand, g *grant) {
-	if !g.held {
-		return
-	}
-	l.free[cpu] -= g.lent
-	for _, a := range d.amounts {
-		l.free[a.index] += a.q
-	}
-	for _, i := range g.gpus {
-		l.gpuFree[i] += min(d.gpu, raygo.Unit)
-	}
-	*g = grant{}
-}
-
-// lend gives the CPU back while its task blocks; reclaim takes it again.
-func (l *ledger) lend(d *demand, g *grant) {
-	l.free[cpu] += d.cpu
-	g.lent = d.cpu
-}
-
-func (l *ledger) reclaim(d *demand, g *grant) bool {
-	if d.cpu > l.free[cpu] {
-		return false
-	}
-	l.free[cpu] -= d.cpu
-	g.lent = 0
-	return true
-}
-
-func (l *ledger) gpuNames(g *grant) []string {
-	var ids []string
-	for _, i := range g.gpus {
-		ids = append(ids, l.gpuIDs[i])
-	}
-	return ids
-}
-
-// exceeds reports whether a wants more of something than b: what falls free after
-// b is then not enough, and has to be set aside.
-func exceeds(a, b *demand) bool {
-	for _, x := range a.amounts {
-		if x.q > b.of(x.index) {
-			return true
-		}
-	}
-	return a.gpu > b.gpu
-}
-
-// overlap reports whether two demands want some of the same resource.
-func overlap(a, b *demand) bool {
-	return a.gpu > 0 && b.gpu > 0 || slices.ContainsFunc(a.amounts, func(x amount) bool { return b.of(x.index) > 0 })
 }
 
 func (d *demand) of(index int) raygo.Quantity {

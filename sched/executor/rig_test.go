@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -35,7 +36,7 @@ func newRig(t *testing.T, cpus raygo.Quantity, more ...func(*msg.Config)) *rig {
 		f(&cfg)
 	}
 	r := &rig{t: t, step: msg.Step{Now: time.Unix(1000, 0)}, offered: map[msg.ClassID]int{}}
-	r.x = New(cfg, &r.step, r)
+	r.x = New(cfg, &r.step, rank.New(&r.step), r)
 	return r
 }
 
@@ -59,9 +60,16 @@ func (r *rig) do(f func()) {
 	from := len(r.step.Out)
 	r.step.Fire()
 	f()
-	r.x.Schedule()
+	r.x.Resume()
+	r.x.ranking.Run()
 	r.x.Flush()
-	if err := cmp.Or(r.x.Check(), r.x.CheckBusy()); err != nil {
+	err := r.x.Check()
+	for _, j := range r.x.jobs {
+		for _, cl := range j.classes {
+			err = cmp.Or(err, cl.CheckBusy(nil))
+		}
+	}
+	if err != nil {
 		r.t.Fatal(err)
 	}
 	for _, e := range r.step.Out[from:] {

@@ -50,7 +50,7 @@ type startFailure struct {
 
 	// refuseUntil is zero until tries reaches startTries. No probe starts before it.
 	refuseUntil   time.Time
-	refusedInPass uint64 // the Executor's pass in which a task was last refused
+	refusedInPass uint64 // the run of the ranking in which a task was last refused
 }
 
 // startFailure is nil if workers for the class start, or one is idle and so none has to.
@@ -76,7 +76,7 @@ func (j *Job) hasWorker(kind workerKind, state workerState) bool {
 // or its whole queue would pass through.
 func (cl *Class) refusesTasks() bool {
 	f := cl.startFailure()
-	if f == nil || cl.job.local && f.refusedInPass == cl.x.pass {
+	if f == nil || cl.job.local && f.refusedInPass == cl.x.ranking.Runs() {
 		return false
 	}
 	return cl.x.step.Now.Before(f.refuseUntil) && !cl.job.hasWorker(cl.workerKind(), busy)
@@ -86,10 +86,10 @@ func (cl *Class) refusesTasks() bool {
 func (cl *Class) awaitsWorker() bool { return cl.startFailure() != nil && !cl.refusesTasks() }
 
 // probe starts a worker without a task, if that is due. It returns what the class lacks.
-func (cl *Class) probe() (lacks string) {
+func (cl *Class) probe(next msg.NextTask) (lacks string) {
 	x, f := cl.x, cl.startFailure()
 	due := !x.step.Now.Before(f.refuseUntil) && !cl.job.hasWorker(cl.workerKind(), starting)
-	if due && x.canStartWorker(cl.depth()) {
+	if due && x.canStartWorker(next.Depth) {
 		f.class.startWorker(f.gpus)
 	}
 	return "a worker process (none starts on this peer)"
@@ -101,7 +101,7 @@ func (a *attempt) refuse() {
 	if until := x.step.Now.Add(refuseFor); until.Before(f.refuseUntil) {
 		f.refuseUntil = until
 	}
-	f.refusedInPass = x.pass
+	f.refusedInPass = x.ranking.Runs()
 	a.release()
 	a.end(msg.TaskResult{
 		Status:  raygo.StatusDied,
@@ -160,8 +160,8 @@ func (w *worker) holdUp(reason string) *startFailure {
 	}
 	for _, cl := range j.classes {
 		if cl.workerKind() == kind {
-			cl.unreserve()
-			cl.endLease()
+			cl.offers.releaseAll()
+			cl.endLeases()
 			cl.handBack(cl.queue.Len())
 		}
 	}

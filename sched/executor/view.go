@@ -78,7 +78,7 @@ func (j *Job) Why(id raygo.TaskID) string {
 	case a == nil:
 		return ""
 	case a.ticket.Queued():
-		return a.class.Why()
+		return a.class.Why(a.class.queue.Len())
 	case a.worker == nil:
 		return "it has its resources and waits for a worker process to start"
 	case a.worker.roomless && a.state == raygo.PendingArgsFetch:
@@ -94,8 +94,8 @@ func (j *Job) Why(id raygo.TaskID) string {
 	}
 }
 
-// Why says in a sentence why tasks of the class that wait have not started.
-func (cl *Class) Why() string {
+// Why says in a sentence why so many tasks of the class have not started.
+func (cl *Class) Why(waiting int) string {
 	why := "others come first"
 	switch ok, lacks := cl.x.led.fits(&cl.demand); {
 	case cl.refusal != "":
@@ -105,7 +105,7 @@ func (cl *Class) Why() string {
 	case cl.lacks != "":
 		why = "the last try lacked " + cl.lacks
 	}
-	return why + "; " + msg.Many(cl.waiting(), "task") + " of this kind wait"
+	return why + "; " + msg.Many(waiting, "task") + " of this kind wait"
 }
 
 // Demand counts the tasks of a class that wait for a slot.
@@ -118,18 +118,18 @@ type Demand struct {
 	Waits      string // for what, if that is not a resource
 }
 
-// Demands lists what waits for a slot, at owners on this machine too.
-func (x *Executor) Demands() (all []Demand) {
-	for _, cl := range x.ready {
-		if d := (Demand{Class: cl.id, Function: cl.function, Count: cl.waiting()}); d.Count > 0 {
-			if cl.crowded() {
-				d.Waits = whyCrowded
-			}
-			all = append(all, d)
-		}
+// Demand describes the tasks of a backlog, but for Shape and Infeasible. from is as in Start.
+func (cl *Class) Demand(from msg.Backlog) Demand {
+	waiting, next := cl.waiting(from)
+	d := Demand{Class: cl.id, Function: cl.function, Count: waiting}
+	if waiting > 0 && cl.crowded(next) {
+		d.Waits = whyCrowded
 	}
-	return all
+	return d
 }
+
+// Waiting counts the job's tasks that wait for a slot, at an owner on this machine too.
+func (j *Job) Waiting() int { return j.share.Waiting() }
 
 // Counts counts the job's attempts: not reported yet, with a slot or sent ahead, and ended for others.
 func (j *Job) Counts() (pending, running, finished, failed int) {

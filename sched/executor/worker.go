@@ -204,7 +204,8 @@ func (w *worker) next() {
 // idleDue stops a worker that has been idle long enough, unless it holds refs.
 func (w *worker) idleDue() {
 	x := w.x
-	if w.idleTimed = w.state == idle; !w.idleTimed {
+	w.idleTimed = w.state == idle
+	if !w.idleTimed {
 		return
 	}
 	limit := x.cfg.WorkerIdle
@@ -262,7 +263,8 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	queue := w.queue
 	w.queue, w.state = nil, stopping
 	for i, a := range queue {
-		switch a.release(); {
+		a.release()
+		switch {
 		case i > 0:
 			a.giveBack()
 		case a.over || a.cancelled:

@@ -24,51 +24,22 @@ const (
 	MaxWant     = 256                    // slots that one call may ask for
 )
 
-// Caller is a [Call] from an owner on the executor's own machine. It stands while tasks of its
-// class are ready, and is ranked with the calls of other peers. Nothing has to be reserved for it,
-// because it answers within the step.
-type Caller interface {
-	// Len is the number of ready tasks. Depth and Reads describe the next one, as in a Call.
+// NextTask describes the task for which a class wants room.
+type NextTask struct {
+	Depth int32 // 0 for a driver's task, 1 for its children, and so on
+	Reads bool  // some of its arguments are in an object store
+}
+
+// Backlog is the ready tasks of a class, as an owner shows them to the executor on its own machine.
+// The executor uses it during that call only.
+type Backlog interface {
+	// Len is the number of tasks, and Next describes the first.
 	Len() int
-	Depth() int32
-	Reads() bool
-	// Refused reports whether the tasks cannot run here, and Shared whether they can elsewhere.
-	Refused() bool
-	Shared() bool
-	// Within reports whether another caller could use every place that this one could.
-	Within(other Caller) bool
-	// Turn places one task, here or elsewhere, or says what is lacking.
-	Turn(t Turn) (ok bool, lacks string)
-	// Ahead reports whether the next task may wait behind another one on a worker.
-	Ahead() bool
-	// Take assigns the next task to this machine.
+	Next() NextTask
+	// MayGoAhead reports whether the first may wait behind another one on a worker.
+	MayGoAhead() bool
+	// Take awards the first to this machine.
 	Take(a *Assigned)
-	// FailAll fails the ready tasks.
-	FailAll(why *raygo.Failure)
-}
-
-// Turn is what a [Caller] is told when it ranks first.
-type Turn struct {
-	Stuck  time.Time // since when its turns have placed nothing; zero if the last one did
-	Yields bool      // room is set aside for a class that has waited too long
-	To     Caller    // that class, if it is owned here; otherwise only this machine is set aside
-}
-
-// Home is the executor on an owner's own machine, for one class.
-type Home interface {
-	// Call says that tasks are ready; nil takes the call back. Afresh forgets how long they waited.
-	Call(c Caller)
-	Afresh()
-	// Refuses says why the class cannot run here under a label selector, or "". If never is set,
-	// it can run on no other peer either.
-	Refuses(selector string) (why string, never bool)
-	// Room reports whether a task could start now. After a yes, Start takes one from the caller.
-	Room() (ok bool, lacks string)
-	Start() (ok bool, lacks string)
-	// Bid describes the machine as it would to another peer, without offering slots.
-	Bid() Bid
-	// Why says in a sentence why ready tasks have not started.
-	Why() string
 }
 
 // Mean is a moving average of how long the tasks of a class run, after one more took d. It jumps to

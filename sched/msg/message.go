@@ -36,17 +36,20 @@ type ClassOf struct {
 	Def      []byte        `cbor:"5,keyasint,omitempty"` // the caller's own description
 }
 
-// Call asks for bids: room for Want tasks of a class. It stands at the executor
-// until as many slots were offered, or for standFor; another Call of the class
-// takes its place.
+// Call asks for bids: room for Want tasks of a class. It stands at the executor until as many slots
+// were offered, or for StandFor. Another Call of the class takes its place.
 type Call struct {
 	Round uint64  `cbor:"1,keyasint"`
 	Class ClassID `cbor:"2,keyasint"`
 	Want  int     `cbor:"3,keyasint"`
 	Depth int32   `cbor:"4,keyasint,omitempty"`
 	Quiet bool    `cbor:"5,keyasint,omitempty"` // no answer is wanted before there are slots
-	Brief bool    `cbor:"6,keyasint,omitempty"` // it stands for briefFor only
+	Brief bool    `cbor:"6,keyasint,omitempty"` // it stands for BriefFor only
 	Reads bool    `cbor:"7,keyasint,omitempty"` // the first of them reads stored values
+
+	// Overdue says that the tasks have waited too long: what falls free is to be set aside until one
+	// slot can be offered. An executor that skips this still offers what happens to be free.
+	Overdue bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Bid offers slots, which are reserved for a while, or says why there are none. Key 4 is retired.

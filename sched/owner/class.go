@@ -19,14 +19,14 @@ type Class struct {
 }
 
 // Define adds a class to the job.
-func (o *Owner) Define(spec *msg.ClassOf, home msg.Home) *Class {
+func (o *Owner) Define(spec *msg.ClassOf, home place.Home) *Class {
 	o.Apply(&job.Define{Function: spec.Function, Options: spec.Options, Def: spec.Def})
 	all := o.State.Classes()
 	return o.Bind(all[len(all)-1], spec, home)
 }
 
 // Bind takes up a class that the job has already.
-func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home msg.Home) *Class {
+func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home place.Home) *Class {
 	cl := &Class{o: o, id: spec.Class, state: state, backingOff: map[*task]bool{}}
 	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, o.Inherited, tickets{o}, home), cl
 	return cl

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/place"
@@ -50,9 +51,10 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	if err := state.Replay(log); err != nil {
 		t.Fatal(err)
 	}
-	exec := executor.New(msg.Config{Self: "a"}, &b.step, b)
+	ranking := rank.New(&b.step)
+	exec := executor.New(msg.Config{Self: "a"}, &b.step, ranking, b)
 	cfg := msg.Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
-	g := NewGroup(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, nil), exec)
+	g := NewGroup(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, ranking, nil), exec)
 	g.PeerUp(&msg.PeerUp{Peer: "b"})
 	here, spec := exec.Open(jobID, "a"), &msg.ClassOf{Class: 1, Job: jobID, Options: opts}
 	if b.o = g.Own(state, state.Term+1, here, b); log == nil {

@@ -77,7 +77,18 @@ func (t *task) enqueue(front bool) {
 			"no place was found within %s: it waited behind other tasks at an executor, which gave it back", limit))
 		return
 	}
+	t.Reads = readsStored(s)
 	cl.Place.Push(&t.Ticket, front)
+}
+
+// readsStored reports whether any argument of a task is in an object store.
+func readsStored(t *job.Task) bool {
+	for obj := range t.Arguments {
+		if obj.Bytes() != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *task) pendingTimeout() {

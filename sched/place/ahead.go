@@ -28,7 +28,7 @@ func (cl *Class) aheadSeat(t *ready.Ticket) *seat {
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
 		s := cl.seats[p]
-		if s == nil || s.running == 0 || cl.pl.kept(p) || p.rtt > far {
+		if s == nil || s.running == 0 || s.stalled || p.rtt > far {
 			continue
 		}
 		depth := cl.aheadDepth(t, p)
@@ -86,10 +86,8 @@ func (cl *Class) steal() {
 	if most == nil {
 		return
 	}
-	if room == 0 && cl.atHome() {
-		if ok, _ := cl.home.Room(); ok {
-			room = 1
-		}
+	if room == 0 && cl.atHome() && cl.home.Room(cl.Next()) {
+		room = 1
 	}
 	if room > 0 {
 		most.recalled = true

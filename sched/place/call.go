@@ -57,11 +57,6 @@ func (cl *Class) seek() {
 	h := cl.queue.Head()
 	far := cl.near().limit
 	for _, p := range ask {
-		s := cl.seatAt(p)
-		s.stands, s.wanting, s.brief = pl.step.Now.Add(msg.StandFor), r.want, brief
-		if brief {
-			s.stands = pl.step.Now.Add(2 * msg.BriefFor)
-		}
 		holds := cl.inputs(h).heldBy(p) > elsewhere
 		if p.rtt <= far || holds && pl.moving(cl.inputs(h), &pl.self) > farHolder*p.rtt {
 			r.from[p] = true
@@ -69,13 +64,10 @@ func (cl *Class) seek() {
 				r.holders = append(r.holders, p)
 			}
 		}
-		pl.introduce(p.id, cl.id)
-		pl.send(p, &msg.Call{
-			Round: r.id, Class: cl.id, Want: r.want, Depth: h.Depth,
-			Quiet: len(pl.peers) >= askAll, Brief: brief, Reads: cl.Reads(),
-		})
+		cl.seatAt(p).call(&msg.Call{Round: r.id, Want: r.want, Quiet: len(pl.peers) >= askAll, Brief: brief})
 	}
-	if r.asked = len(r.from); r.asked == 0 { // what far peers offer is taken when it comes
+	r.asked = len(r.from)
+	if r.asked == 0 { // what far peers offer is taken when it comes
 		cl.asking = nil
 		cl.seekLater()
 		return
@@ -91,6 +83,21 @@ func (cl *Class) seek() {
 		}
 	})
 	cl.seekLater()
+}
+
+// call sends a call for bids, after it has filled in the class and its next task.
+func (s *seat) call(m *msg.Call) {
+	cl, pl := s.class, s.class.pl
+	next := cl.Next()
+	m.Class, m.Depth, m.Reads = cl.id, next.Depth, next.Reads
+	cl.calling = true
+	s.wanting, s.brief, s.claimed = m.Want, m.Brief, m.Overdue
+	s.stands = pl.step.Now.Add(msg.StandFor)
+	if m.Brief {
+		s.stands = pl.step.Now.Add(2 * msg.BriefFor)
+	}
+	pl.introduce(s.peer.id, cl.id)
+	pl.send(s.peer, m)
 }
 
 // seekLater asks for another turn when the class may call again, or its calls have run out.
@@ -118,7 +125,7 @@ func (cl *Class) unasked() []*peer {
 		if s := cl.seats[p]; s != nil && (s.free(pl.step.Now) > 0 || s.wanting > 0 && pl.step.Now.Before(s.stands)) {
 			continue
 		}
-		if !pl.kept(p) && (p.rtt <= far || cl.seatAt(p).forFar(0) != nil) {
+		if p.rtt <= far || cl.seatAt(p).forFar(0) != nil {
 			ask = append(ask, p)
 		}
 	}

@@ -103,14 +103,15 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
 			least, ties, best = total, 1, s
 		case !worse(total, least):
 			least = min(least, total)
-			if ties++; pl.step.Rand.IntN(ties) == 0 { // a lot among equals
+			ties++
+			if pl.step.Rand.IntN(ties) == 0 { // ties are broken at random
 				best = s
 			}
 		}
 	}
 	far, room := cl.near().limit, fits
 	for _, s := range cl.open {
-		if s.free(pl.step.Now) > 0 && !pl.kept(s.peer) {
+		if s.free(pl.step.Now) > 0 {
 			consider(s)
 			room = room || s.peer.rtt <= far
 		}
@@ -131,27 +132,29 @@ func (cl *Class) chooseSpread(fits bool) (best *seat) {
 	pl := cl.pl
 	fewest, ties := math.MaxInt, 0
 	see := func(s *seat, free bool) {
-		switch fewest = min(fewest, s.placed); {
+		fewest = min(fewest, s.placed)
+		switch {
 		case !free:
 		case best == nil || s.placed < best.placed:
 			best, ties = s, 1
 		case s.placed == best.placed:
-			if ties++; pl.step.Rand.IntN(ties) == 0 {
+			ties++
+			if pl.step.Rand.IntN(ties) == 0 {
 				best = s
 			}
 		}
 	}
 	for _, p := range cl.feasible() {
 		if s := cl.seats[p]; s != nil {
-			see(s, s.free(pl.step.Now) > 0 && !pl.kept(p))
+			see(s, s.free(pl.step.Now) > 0)
 		}
 	}
-	if cl.atHome() && !pl.kept(nil) {
+	if cl.atHome() {
 		see(&cl.here, fits)
 	}
 	if best != nil && best.placed > fewest+1 {
 		patience := min(spreadPatient, max(2*cl.mean, spreadLeast))
-		if since := pl.turn.Stuck; since.IsZero() || pl.step.Now.Sub(since) < patience {
+		if since := cl.wait.since; since.IsZero() || pl.step.Now.Sub(since) < patience {
 			if !pl.step.Now.Before(cl.patientUntil) { // one timer at a time
 				cl.patientUntil = pl.step.Now.Add(patience)
 				pl.wake(patience)
@@ -170,7 +173,7 @@ func (cl *Class) choosePack(fits bool) (best *seat) {
 	}
 	for _, p := range cl.feasible() {
 		s := cl.seats[p]
-		if s == nil || s.free(cl.pl.step.Now) == 0 || cl.pl.kept(p) {
+		if s == nil || s.free(cl.pl.step.Now) == 0 {
 			continue
 		}
 		used := s.bid.Used

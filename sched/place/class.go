@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -25,42 +26,73 @@ type Owner interface {
 	Fail(t *ready.Ticket, why *raygo.Failure)
 }
 
-// Class holds the ready tasks of one function with its options. It is a [msg.Caller].
+// Home is the executor on this machine, for one class.
+type Home interface {
+	// Refuses says why the class cannot run here under a label selector, or "". If never is set, it
+	// can run on no other peer either.
+	Refuses(selector string) (why string, never bool)
+	// Share is the job's part of this machine, and the resources that the class would take of it.
+	Share() (share *rank.Share, uses uint64)
+	// Bid describes the machine as it would to another peer, without offering slots.
+	Bid() msg.Bid
+
+	// Room reports whether a task could start now. After a yes, Start takes one, unless no worker may
+	// be started. SendAhead takes as many as may wait behind running ones.
+	Room(next msg.NextTask) bool
+	Start(from msg.Backlog) bool
+	SendAhead(entry *rank.Entry, from msg.Backlog)
+	// Claim has room set aside for a task, until Start or Unclaim.
+	Claim(next msg.NextTask)
+	Unclaim()
+
+	// Why says in a sentence why so many tasks have not started.
+	Why(waiting int) string
+}
+
+// Class holds the ready tasks of one function with its options, and places them by bids. It is a
+// [rank.Demand] and a [msg.Backlog].
 type Class struct {
 	pl        *Placer
 	index     int // in Placer.classes
 	owner     Owner
-	home      msg.Home
+	home      Home
 	id        msg.ClassID
 	job       raygo.JobID
 	function  string
 	opts      raygo.Options
 	builds    []string // platforms that the program runs on; none means all
 	inherited bool     // the job began at another peer
-	queue     ready.Queue
 	closed    bool
 
+	queue ready.Queue
+	entry rank.Entry // wants room while queue has tasks that can run somewhere: see rerank
+	size  uint64     // rank.Size of opts
+	uses  uint64     // the resources of this machine that it would take
+	wait  wait
+
 	// Where it can run.
-	selects  bool     // by labels
-	selector string   // of labels, in force
-	others   []string // all selectors, if there is a choice
-	chosenAt uint64   // the topology for which selector was chosen
-	refused  string   // why it cannot run here
-	never    bool     // nor on any other peer
-	warned   bool
-	peers    []*peer
-	lookedAt uint64 // the topology for which peers was made
-	nearby   nearby
-	refusals map[*peer]*refusal
+	selects   bool     // by labels
+	selector  string   // of labels, in force
+	others    []string // all selectors, if there is a choice
+	chosenAt  uint64   // the topology for which selector was chosen
+	refused   string   // why it cannot run here
+	never     bool     // nor on any other peer
+	warned    bool
+	peers     []*peer // see feasible
+	peersHash uint64  // of size and peers
+	lookedAt  uint64  // the topology for which peers was made
+	nearby    nearby
+	refusals  map[*peer]*refusal
 
 	// What it has at other peers, and whom it asks.
 	seats       map[*peer]*seat
-	open        []*seat // with room
-	away        int     // tasks at all seats
-	here        seat    // this machine; it has no offers or leases
-	asking      *round
-	nextSeek    time.Time
-	seekWait    time.Duration
+	open        []*seat       // with room
+	away        int           // tasks at all seats
+	here        seat          // this machine; it has no offers or leases
+	asking      *round        // nil: no round is open
+	calling     bool          // calls of it may stand at other peers
+	nextSeek    time.Time     // no round begins before
+	seekWait    time.Duration // the last pause between rounds; 0 after one that brought enough
 	seekTimed   bool
 	aheadListed bool
 
@@ -68,17 +100,20 @@ type Class struct {
 	farUntil     time.Time // far peers are looked at again then
 	nearAt       time.Time // a task last got a place near by
 
-	mean time.Duration // of a run
-	size float64       // mean bytes of a task's stored results
+	mean       time.Duration // of a run
+	resultSize float64       // mean bytes of a task's stored results
 }
 
 // Define makes a class known. builds are the platforms that its program runs on; none means all.
 // inherited says that the job began elsewhere, so that this peer may have none of them.
-func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, owner Owner, home msg.Home) *Class {
+func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, owner Owner, home Home) *Class {
 	cl := &Class{
 		pl: pl, index: len(pl.classes), owner: owner, home: home, builds: builds, inherited: inherited,
 		id: spec.Class, job: spec.Job, function: spec.Function, opts: spec.Options,
 	}
+	share, uses := home.Share()
+	cl.entry = rank.Entry{Demand: cl, Share: share, Priority: cl.opts.Priority}
+	cl.size, cl.uses = rank.Size(&cl.opts), uses
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
 	cl.selects = cl.opts.Strategy.Kind == raygo.StrategyLabels
 	if cl.selects && cl.opts.Strategy.Spread {
@@ -98,8 +133,8 @@ func (cl *Class) Close() {
 	for cl.Len() > 0 {
 		cl.queue.Pop()
 	}
-	cl.closed, cl.asking, cl.queue = true, nil, ready.Queue{}
-	cl.home.Call(nil)
+	cl.closed, cl.asking = true, nil
+	cl.rerank()
 	all, last := cl.pl.classes, len(cl.pl.classes)-1
 	all[cl.index], all[last].index = all[last], cl.index
 	cl.pl.classes = slices.Delete(all, last, last+1)
@@ -125,7 +160,7 @@ func (cl *Class) Unschedulable() *raygo.Failure {
 // Push adds a ready task, behind those of its depth or in front of them.
 func (cl *Class) Push(t *ready.Ticket, front bool) {
 	cl.queue.Push(t, front)
-	cl.home.Call(cl)
+	cl.rerank()
 	if !cl.warned && cl.Refused() && !cl.Shared() {
 		cl.warned = true
 		const text = "%s cannot run as the cluster stands: %s; it waits until a peer joins that can"
@@ -134,7 +169,12 @@ func (cl *Class) Push(t *ready.Ticket, front bool) {
 }
 
 // Remove takes a task out, if it waits.
-func (cl *Class) Remove(t *ready.Ticket) { cl.queue.Remove(t) }
+func (cl *Class) Remove(t *ready.Ticket) {
+	if t.Queued() {
+		cl.queue.Remove(t)
+		cl.rerank()
+	}
+}
 
 // Len is the number of ready tasks.
 func (cl *Class) Len() int { return cl.queue.Len() }
@@ -142,7 +182,9 @@ func (cl *Class) Len() int { return cl.queue.Len() }
 // FailAll fails the ready tasks.
 func (cl *Class) FailAll(why *raygo.Failure) {
 	for cl.Len() > 0 {
-		cl.owner.Fail(cl.queue.Pop(), why)
+		t := cl.queue.Head()
+		cl.Remove(t)
+		cl.owner.Fail(t, why)
 	}
 }
 
@@ -163,6 +205,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	if s != nil {
 		s.inflight--
 		cl.away--
+		s.stalled = r != nil && r.Status == raygo.StatusNotStarted
 	}
 	if r == nil || r.Status != raygo.StatusOK {
 		return
@@ -174,7 +217,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 			size += v.Size
 		}
 	}
-	cl.size += (float64(size) - cl.size) / 8
+	cl.resultSize += (float64(size) - cl.resultSize) / 8
 	cl.mean = msg.Mean(cl.mean, r.Run)
 	if s == nil || estimate < time.Millisecond {
 		return

@@ -41,7 +41,8 @@ func (cl *Class) decide(t *ready.Ticket, best *seat) {
 		d.Bids = append(d.Bids, cl.estimate(t, &cl.here))
 	}
 	if pl.decisions[id] == nil {
-		if pl.decided = append(pl.decided, id); len(pl.decided) > maxDecisions {
+		pl.decided = append(pl.decided, id)
+		if len(pl.decided) > maxDecisions {
 			delete(pl.decisions, pl.decided[0])
 			pl.decided = pl.decided[1:]
 		}

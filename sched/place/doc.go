@@ -1,10 +1,10 @@
-// Package place owns the choice of where a ready task runs. Its state is soft: queues, offers and
-// measurements that can be thrown away and learnt again. What must survive is kept by the [Owner].
+// Package place chooses where a ready task runs. Its state is soft: queues, offers and measurements
+// that can be thrown away and learnt again. What must survive is kept by the [Owner].
 //
 // A [Placer] knows the peers, and has a [Class] for each function with its options in the jobs that
 // this peer owns. Ready tasks wait in their class and not in the queues of peers, so they are bound
-// to a machine late. The executor of this machine ranks the classes, and gives each its
-// [Class.Turn]. A step begins with [msg.Step.Fire] and ends with [Placer.Flush].
+// to a machine late. Each class gets its [Class.Turn] from the ranking, which it shares with
+// the calls of other peers. A step begins with [msg.Step.Fire] and ends with [Placer.Flush].
 //
 // # The way of a task
 //
@@ -18,12 +18,13 @@
 //  4. Each task goes to the seat where it is expected to be done first. The estimate adds up
 //     bringing the program, starting a worker, moving the arguments, and the mean run. It is
 //     corrected by how the peer's earlier estimates turned out. Load, unwanted GPUs and a full store
-//     count against a peer, and ties within a tenth go by lot. SPREAD takes the peer with the fewest
+//     count against a peer, and ties within a tenth are random. SPREAD takes the peer with the fewest
 //     tasks instead, and PACK the fullest (choose.go).
 //  5. Short tasks, and tasks whose arguments have to travel, are sent ahead to busy peers. They are
 //     recalled when another peer is idle (ahead.go).
 //  6. A peer that is more than 10 ms farther than the nearest is not waited for. It gets a task
 //     only if the way there takes less than half of the wait near by (far.go).
+//  7. A class that has placed nothing for a second has a few peers set room aside (overdue.go).
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 package place

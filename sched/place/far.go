@@ -75,10 +75,10 @@ func (p *peer) slots(o *raygo.Options) float64 {
 
 // back is how long it takes to bring the result of a call back from a far peer.
 func (cl *Class) back(p *peer) time.Duration {
-	if cl.size == 0 {
+	if cl.resultSize == 0 {
 		return 0
 	}
-	return p.rtt + took(cl.size, p.speed())
+	return p.rtt + took(cl.resultSize, p.speed())
 }
 
 // speed is how many bytes a second come from a peer. From a far one it is one window a
@@ -107,7 +107,8 @@ func (s *seat) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 	}
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
 	turn = max(turn, waited) // a task is expected to wait as long again
-	if turn += cl.pl.moving(cl.inputs(t), &cl.pl.self); turn < s.peer.rtt {
+	turn += cl.pl.moving(cl.inputs(t), &cl.pl.self)
+	if turn < s.peer.rtt {
 		return false
 	}
 	return farMargin*(s.detour(t)+wait) < turn
@@ -160,12 +161,12 @@ func (cl *Class) placeFar() bool {
 	}
 	for _, p := range cl.feasible() {
 		s := cl.seats[p]
-		if p.rtt <= limit || s == nil || cl.pl.kept(p) {
+		if p.rtt <= limit || s == nil {
 			continue
 		}
 		wait := time.Duration(0)
 		if s.free(cl.pl.step.Now) == 0 {
-			if s.running == 0 || cl.Len() < s.running ||
+			if s.running == 0 || s.stalled || cl.Len() < s.running ||
 				s.inflight >= s.running*(1+cl.aheadDepth(cl.queue.Head(), p)) {
 				continue
 			}
@@ -175,7 +176,8 @@ func (cl *Class) placeFar() bool {
 			}
 		}
 		if t := s.forFar(wait); t != nil {
-			if t.Estimate = 0; wait == 0 {
+			t.Estimate = 0
+			if wait == 0 {
 				t.Estimate = cl.estimate(t, s).Total
 			} else {
 				cl.listAhead()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,7 +14,7 @@ func (cl *Class) Refused() bool {
 	return cl.refused != ""
 }
 
-// homeRefuses is [msg.Home.Refuses] for the selector in force. A peer that took a job over may also
+// homeRefuses is [Home.Refuses] for the selector in force. A peer that took a job over may also
 // be unable to run its program.
 func (cl *Class) homeRefuses() (why string, never bool) {
 	why, never = cl.home.Refuses(cl.selector)
@@ -36,18 +37,6 @@ func (cl *Class) affineToNobody() bool {
 func (p *peer) runs(builds []string) bool {
 	return len(builds) == 0 || p.platform == "" ||
 		slices.ContainsFunc(builds, func(b string) bool { return msg.Runs(p.platform, b) })
-}
-
-// Within reports whether another class could use every place that this one could.
-func (cl *Class) Within(other msg.Caller) bool {
-	o, ok := other.(*Class)
-	return ok && (o.atHome() || !cl.atHome()) &&
-		!slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return !p.among(o.feasible()) })
-}
-
-func (p *peer) among(sorted []*peer) bool {
-	_, ok := slices.BinarySearchFunc(sorted, p, byID)
-	return ok
 }
 
 // feasible are the peers on which tasks of a class could run, by their totals,
@@ -74,7 +63,17 @@ func (cl *Class) feasible() []*peer {
 			cl.peers = nil
 		}
 	}
+	cl.peersHash = cl.size
+	for _, p := range cl.peers {
+		cl.peersHash = rank.Mix(cl.peersHash, p.serial)
+	}
 	return cl.peers
+}
+
+// placesHash is equal for classes of about one size that have the same feasible peers.
+func (cl *Class) placesHash() uint64 {
+	cl.feasible()
+	return cl.peersHash
 }
 
 // chooseSelector puts the first of a class's label selectors in force that this peer
@@ -87,7 +86,8 @@ func (cl *Class) chooseSelector() {
 	cl.chosenAt = pl.topology
 	for _, s := range cl.others {
 		cl.selector = s
-		if cl.refused, cl.never = cl.homeRefuses(); cl.refused == "" || slices.ContainsFunc(pl.peerOrder, cl.suits) {
+		cl.refused, cl.never = cl.homeRefuses()
+		if cl.refused == "" || slices.ContainsFunc(pl.peerOrder, cl.suits) {
 			return
 		}
 	}
@@ -105,7 +105,7 @@ func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.l
 
 // fits reports whether a peer's totals are enough for one task.
 func (p *peer) fits(o *raygo.Options) bool {
-	if p.totals == nil { // it runs nothing, not even what asks for nothing
+	if !p.offers { // it runs nothing, not even what asks for nothing
 		return false
 	}
 	if o.CPU > p.totals[raygo.CPU] || o.GPU > p.totals[raygo.GPU] ||

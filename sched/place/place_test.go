@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -20,6 +21,9 @@ type rig struct {
 	step  msg.Step
 	used  int // CPUs here
 	tasks []*task
+
+	share   rank.Share
+	claimed bool // room here is set aside
 }
 
 type task struct {
@@ -45,24 +49,26 @@ func (r *rig) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
 	return append(buf, taskOf(t).inputs...)
 }
 
-func (r *rig) Call(msg.Caller)               {}
-func (r *rig) Afresh()                       {}
-func (r *rig) Refuses(string) (string, bool) { return "", false }
-func (r *rig) Room() (bool, string)          { return r.used < 4, raygo.CPU }
-func (r *rig) Bid() msg.Bid                  { return msg.Bid{Warm: 1, Used: float64(r.used) / 4} }
-func (r *rig) Why() string                   { return "" }
+func (r *rig) Refuses(string) (string, bool)      { return "", false }
+func (r *rig) Share() (*rank.Share, uint64)       { return &r.share, 1 }
+func (r *rig) Room(msg.NextTask) bool             { return r.used < 4 }
+func (r *rig) SendAhead(*rank.Entry, msg.Backlog) {}
+func (r *rig) Claim(msg.NextTask)                 { r.claimed = true }
+func (r *rig) Unclaim()                           { r.claimed = false }
+func (r *rig) Bid() msg.Bid                       { return msg.Bid{Warm: 1, Used: float64(r.used) / 4} }
+func (r *rig) Why(int) string                     { return "" }
 
-func (r *rig) Start() (bool, string) {
+func (r *rig) Start(from msg.Backlog) bool {
 	r.used++
-	r.cl.Take(new(msg.Assigned))
-	return true, ""
+	from.Take(new(msg.Assigned))
+	return true
 }
 
 // newRig has the peers a and b, and so many CPUs in use here.
 func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
 	r := &rig{t: t, used: used, step: msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}}
 	cfg := msg.Config{Self: "self", Resources: msg.Resources{CPU: 4 * raygo.Unit}}
-	r.pl = New(cfg, &r.step, func(string, msg.ClassID) {})
+	r.pl = New(cfg, &r.step, rank.New(&r.step), func(string, msg.ClassID) {})
 	for _, id := range []string{"a", "b"} {
 		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
 	}
@@ -88,9 +94,7 @@ func (r *rig) bid(peer string, slots int, used float64) {
 func (r *rig) expect(fates, sent string) {
 	r.t.Helper()
 	r.step.Fire()
-	for ok := true; ok && r.cl.Len() > 0; {
-		ok, _ = r.cl.Turn(msg.Turn{})
-	}
+	r.pl.ranking.Run()
 	r.pl.Flush()
 	var are, said []string
 	for _, k := range r.tasks {
@@ -174,7 +178,7 @@ func TestAFarPeerIsAskedOnlyAfterAWait(t *testing.T) {
 	r.expect("-", "Call:a")
 	r.bid("a", 0, 1)
 	r.step.Now = r.step.Now.Add(farPatience)
-	r.expect("-", "Call:b")
+	r.expect("-", "Call:b Call:b") // the second says that it is overdue
 	r.bid("b", 1, 0)
 	r.expect("b", "Assign:b")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -15,6 +16,7 @@ import (
 type Placer struct {
 	cfg       msg.Config
 	step      *msg.Step
+	ranking   *rank.Queue
 	introduce func(peer string, class msg.ClassID)
 
 	self      peer
@@ -29,8 +31,7 @@ type Placer struct {
 	openSeats []*Class // have offers that may be of no use
 	aheads    []*Class // have tasks that were sent ahead
 
-	turn     msg.Turn     // of the class that is being placed
-	inputs   []msg.Source // the stored arguments of inputsOf, during that turn
+	inputs   []msg.Source // the stored arguments of inputsOf, during one turn
 	inputsOf *ready.Ticket
 
 	rounds     uint64
@@ -45,7 +46,9 @@ type Placer struct {
 // peer is a machine on which tasks may run.
 type peer struct {
 	id         string
-	totals     map[string]raygo.Quantity // nil: it runs no tasks
+	serial     uint64 // differs from that of every other peer that there has been
+	totals     map[string]raygo.Quantity
+	offers     bool // false if it has no resources at all: it then runs no tasks
 	labels     map[string]string
 	platform   string
 	draining   bool
@@ -58,11 +61,20 @@ type peer struct {
 
 func (p *peer) takesTasks() bool { return !p.draining && !p.distrusted }
 
+// anyOf reports whether there is some of any resource.
+func anyOf(totals map[string]raygo.Quantity) bool {
+	var most raygo.Quantity
+	for _, q := range totals {
+		most = max(most, q)
+	}
+	return most > 0
+}
+
 func byID(a, b *peer) int { return cmp.Compare(a.id, b.id) }
 
 // New makes a placer that knows no other peer. It calls introduce before it sends a message about a
 // class, so that the peer can be told of the class and its job first.
-func New(cfg msg.Config, step *msg.Step, introduce func(peer string, class msg.ClassID)) *Placer {
+func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(peer string, id msg.ClassID)) *Placer {
 	r := &cfg.Resources
 	totals := map[string]raygo.Quantity{
 		raygo.CPU: r.CPU, raygo.GPU: raygo.Unit * raygo.Quantity(len(r.GPUIDs)), raygo.Memory: raygo.Quantity(r.Memory),
@@ -70,8 +82,10 @@ func New(cfg msg.Config, step *msg.Step, introduce func(peer string, class msg.C
 	maps.Copy(totals, r.Custom)
 	labels := msg.LabelsOf(cfg.Self, cfg.Labels)
 	return &Placer{
-		cfg: cfg, step: step, introduce: introduce, peers: map[string]*peer{},
-		self:     peer{id: cfg.Self, totals: totals, labels: labels, platform: cfg.Platform, correction: 1},
+		cfg: cfg, step: step, ranking: ranking, introduce: introduce, peers: map[string]*peer{},
+		self: peer{
+			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform, correction: 1,
+		},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
 }
@@ -80,12 +94,13 @@ func New(cfg msg.Config, step *msg.Step, introduce func(peer string, class msg.C
 func (pl *Placer) PeerUp(e *msg.PeerUp) {
 	p := pl.peers[e.Peer]
 	if p == nil {
-		p = &peer{id: e.Peer, correction: 1}
+		p = &peer{id: e.Peer, serial: pl.topology, correction: 1}
 		pl.peers[p.id] = p
 		i, _ := slices.BinarySearchFunc(pl.peerOrder, p, byID)
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
+	p.offers = anyOf(e.Totals)
 	pl.topologyChanged()
 }
 
@@ -99,7 +114,8 @@ func (pl *Placer) PeerDown(id string) {
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
 	pl.topologyChanged()
 	for _, cl := range slices.Clone(pl.classes) {
-		if cl.leaveSeat(p); cl.affineToNobody() {
+		cl.leaveSeat(p)
+		if cl.affineToNobody() {
 			cl.FailAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
 		}
 	}
@@ -127,6 +143,7 @@ func (pl *Placer) PeerStats(e *msg.PeerStats) {
 func (pl *Placer) Leaving(id string) {
 	if id == pl.cfg.Self {
 		pl.draining = true
+		pl.topologyChanged()
 	} else if p := pl.peers[id]; p != nil && !p.draining {
 		p.draining = true
 		pl.topologyChanged()
@@ -150,7 +167,7 @@ func (pl *Placer) topologyChanged() {
 	for _, cl := range pl.classes {
 		cl.reviewRefusals()
 		if cl.Len() > 0 {
-			cl.home.Afresh()
+			cl.placesChanged()
 			cl.nextSeek, cl.seekWait = time.Time{}, 0
 		}
 	}

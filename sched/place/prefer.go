@@ -26,7 +26,7 @@ func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *seat) {
 		}
 	}
 	for _, s := range cl.open {
-		if s.free(pl.step.Now) > 0 && !pl.kept(s.peer) {
+		if s.free(pl.step.Now) > 0 {
 			consider(s)
 		}
 	}

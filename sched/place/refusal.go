@@ -27,7 +27,7 @@ type refusal struct {
 	paused   bool // the pause has not run out
 
 	// begun are the tasks that failed there after they had begun. Each used up a retry, so the pause
-	// does not run out while one of them waits.
+	// does not run out before their next attempts have ended: one that was sent ahead may come back.
 	begun []*ready.Ticket
 
 	// avoided is true while paused, unless that would leave the class no peer at all.
@@ -98,7 +98,7 @@ func (pl *Placer) peerOrSelf(id string) *peer {
 func (cl *Class) endPauseLater(p *peer, r *refusal) {
 	stands := func() bool { return !cl.closed && cl.refusals[p] == r }
 	cl.pl.step.AfterIf(max(r.pause, pauseFirst), stands, func() {
-		if slices.ContainsFunc(r.begun, (*ready.Ticket).Queued) {
+		if slices.ContainsFunc(r.begun, func(t *ready.Ticket) bool { return t.Since != 0 }) {
 			cl.endPauseLater(p, r)
 			return
 		}
@@ -161,6 +161,7 @@ func (cl *Class) avoid(which func(*refusal) bool) bool {
 	}
 	cl.lookedAt, cl.chosenAt, cl.nearby.at = 0, 0, 0
 	cl.refused, cl.never = cl.homeRefuses()
+	cl.placesChanged()
 	return cl.atHome() || len(cl.feasible()) > 0
 }
 

@@ -11,25 +11,32 @@ import (
 // leaseTrust is how long a lease is counted on: less than its executor keeps it.
 const leaseTrust = msg.LeaseIdle * 8 / 10
 
-// seat is what an owner has at one executor for one class.
+// seat is what an owner has at one executor for one class: a call, slots and tasks.
 type seat struct {
-	peer     *peer
-	class    *Class
-	bid      msg.Bid   // the last one
-	offered  int       // slots reserved by bids, unused
-	lease    int       // slots kept from tasks that ended
-	until    time.Time // lease is counted on
-	stands   time.Time // a call stands there until
-	brief    bool
-	wanting  int // slots that it still asks for: the peer is full while it does
-	running  int
-	sent     uint64 // tasks assigned, in all
-	used     time.Time
-	inflight int
-	placed   int // tasks assigned since the class last had none waiting
-	recalled bool
-	batch    []msg.Assigned
-	open     bool // in class.open
+	peer  *peer
+	class *Class
+
+	// The last call. It stands, and the peer is full, while wanting is above 0 and until stands.
+	wanting int // slots that it still asks for
+	stands  time.Time
+	brief   bool
+	claimed bool // it said that the class is overdue
+
+	bid     msg.Bid   // the last one
+	offered int       // slots that bids have promised, and that no task was sent for
+	lease   int       // slots that tasks have left behind
+	until   time.Time // lease is not counted on afterwards
+	open    bool      // it is in class.open
+
+	inflight int            // tasks that were sent there and have not left
+	running  int            // of those, the ones that are taken to have a slot; the rest were sent ahead
+	batch    []msg.Assigned // of those, the ones that go out at the end of the step
+	recalled bool           // a RecallTasks has not been answered
+	stalled  bool           // the last task came back unstarted, so none is sent ahead until one ends
+
+	sent   uint64    // tasks in all, to compare with Stand.Seen
+	placed int       // the same for SPREAD, except that a late comer begins level with the others
+	used   time.Time // when the last one was sent
 }
 
 // free is the number of tasks that could start there at once.
@@ -98,11 +105,6 @@ func (cl *Class) Stand(id string, st msg.Stand) {
 // assign sends a task to the peer of a seat, at the end of the step.
 func (s *seat) assign(t *ready.Ticket) {
 	cl, pl := s.class, s.class.pl
-	if cl.queue.Head() == t {
-		cl.queue.Pop()
-	} else {
-		cl.queue.Remove(t) // a far peer may have the last one
-	}
 	switch {
 	case pl.step.Now.Before(s.until) && s.lease > 0:
 		s.lease--
@@ -121,7 +123,7 @@ func (s *seat) assign(t *ready.Ticket) {
 		pl.assigning = append(pl.assigning, s)
 	}
 	s.batch = append(s.batch, msg.Assigned{})
-	cl.owner.Award(t, s.peer.id, &s.batch[len(s.batch)-1])
+	cl.award(t, s.peer.id, &s.batch[len(s.batch)-1])
 }
 
 // flushSeats sends the assignments of a step, and gives back what was offered
@@ -143,12 +145,13 @@ func (pl *Placer) flushSeats() {
 		if cl.closed || cl.asking != nil {
 			continue
 		}
-		if cl.Len() == 0 {
+		idle := !cl.entry.Active()
+		if idle {
 			cl.callOff()
 		}
 		far := cl.near().limit
 		cl.open = slices.DeleteFunc(cl.open, func(s *seat) bool {
-			spare := cl.Len() == 0 || s.free(pl.step.Now) > cl.Len() && !cl.patient()
+			spare := idle || s.free(pl.step.Now) > cl.Len() && !cl.patient()
 			if s.offered > 0 && (spare || s.peer.rtt > far) {
 				s.offered, s.wanting = 0, 0
 				pl.send(s.peer, &msg.Free{Class: cl.id})
@@ -161,19 +164,22 @@ func (pl *Placer) flushSeats() {
 	pl.openSeats = pl.openSeats[:0]
 }
 
-// callOff ends the calls of a class that stand at peers, when nothing waits any
-// more: it is one message now or two later.
+// callOff ends the calls of a class that has no use for offers. In a small cluster with nothing else
+// to place, they are left to run out: that saves messages, and delays nobody.
 func (cl *Class) callOff() {
 	pl := cl.pl
-	if len(pl.peers) < askAll {
+	if !cl.calling {
 		return
 	}
-	for _, p := range cl.peers {
+	cl.calling = false
+	inTheWay := len(pl.peers) >= askAll || pl.ranking.Len() > 0
+	for _, p := range cl.feasible() {
 		s := cl.seats[p]
-		if s == nil || s.wanting <= 0 || s.offered > 0 {
+		if s == nil || s.wanting <= 0 || s.offered > 0 || !inTheWay && !s.claimed {
 			continue
 		}
-		if s.wanting = 0; pl.step.Now.Before(s.stands) && !s.brief {
+		s.wanting = 0
+		if pl.step.Now.Before(s.stands) && !s.brief {
 			pl.send(p, &msg.Free{Class: cl.id})
 		}
 	}

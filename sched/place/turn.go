@@ -1,33 +1,24 @@
 package place
 
 import (
-	"cmp"
+	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Depth is that of the next task.
-func (cl *Class) Depth() int32 {
+// Next describes the task that is placed next, if there is one.
+func (cl *Class) Next() msg.NextTask {
 	if t := cl.queue.Head(); t != nil {
-		return t.Depth
+		return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
 	}
-	return 0
+	return msg.NextTask{}
 }
 
-// Reads reports whether the next task has stored arguments.
-func (cl *Class) Reads() bool {
-	pl := cl.pl
-	if cl.Len() == 0 {
-		return false
-	}
-	pl.inputsOf, pl.inputs = nil, cl.owner.Inputs(cl.queue.Head(), pl.inputs[:0])
-	return len(pl.inputs) > 0
-}
-
-// Ahead reports whether the next task may wait behind another one on a worker here.
-func (cl *Class) Ahead() bool {
+// MayGoAhead reports whether the next task may wait behind another one on a worker here.
+func (cl *Class) MayGoAhead() bool {
 	if cl.avoids(&cl.pl.self) {
 		return false
 	}
@@ -37,47 +28,72 @@ func (cl *Class) Ahead() bool {
 }
 
 // Take awards the next task to this machine.
-func (cl *Class) Take(a *msg.Assigned) { cl.owner.Award(cl.queue.Pop(), cl.pl.cfg.Self, a) }
+func (cl *Class) Take(a *msg.Assigned) { cl.award(cl.queue.Head(), cl.pl.cfg.Self, a) }
 
-// Turn places one ready task, or says what is lacking.
-func (cl *Class) Turn(turn msg.Turn) (ok bool, lacks string) {
+// award gives a ready task to a peer, which may be this one.
+func (cl *Class) award(t *ready.Ticket, peer string, a *msg.Assigned) {
+	cl.Remove(t)
+	cl.endWait()
+	cl.owner.Award(t, peer, a)
+}
+
+// rerank must follow each change of the ready tasks, or of where they can run.
+func (cl *Class) rerank() {
+	need := rank.Need{NextTask: cl.Next(), Tasks: cl.Len()}
+	if need.Tasks > 0 {
+		here := cl.atHome()
+		need.Wanted = here || cl.Shared()
+		need.Kind = cl.size
+		if len(cl.pl.peers) > 0 {
+			need.Kind = cl.placesHash()
+		}
+		if here {
+			need.Uses = cl.uses
+			need.Kind++
+		}
+	}
+	cl.pl.ranking.Update(&cl.entry, need)
+	if !need.Wanted {
+		cl.Suspend()
+	}
+}
+
+// Turn places one ready task, here or at another peer, and reports whether there was room.
+func (cl *Class) Turn() (placed bool) {
 	switch t := cl.queue.Head(); {
 	case cl.owner.Lost(t):
-		cl.owner.Rebuild(cl.queue.Pop())
-		return true, ""
+		cl.Remove(t)
+		cl.owner.Rebuild(t)
+		return true
 	case cl.Shared():
-		cl.pl.turn = turn
-		ok, lacks = cl.placeShared(t)
-		cl.pl.turn, cl.pl.inputsOf = msg.Turn{}, nil
-		return ok, lacks
-	}
-	if ok, lacks = cl.home.Room(); !ok {
-		return false, lacks
-	}
-	return cl.home.Start()
-}
-
-// kept reports whether the room of a peer is set aside for another class than the one whose turn
-// it is. nil is this peer.
-func (pl *Placer) kept(p *peer) bool {
-	switch starved, owned := pl.turn.To.(*Class); {
-	case !owned:
-		return pl.turn.Yields && p == nil
-	case p == nil:
-		return starved.atHome()
+		placed = cl.placeShared(t)
+		cl.pl.inputsOf = nil
 	default:
-		return p.among(starved.feasible())
+		placed = cl.home.Room(cl.Next()) && cl.home.Start(cl)
+	}
+	if !placed {
+		cl.keepWaiting()
+	}
+	return placed
+}
+
+// SendAhead lets the executor here queue short tasks behind running ones.
+func (cl *Class) SendAhead() { cl.home.SendAhead(&cl.entry, cl) }
+
+// Suspend gives up what was kept for the class, when it gets no turns or has no use for them. Other
+// peers are told at the end of the step.
+func (cl *Class) Suspend() {
+	cl.endWait()
+	cl.nextSeek, cl.seekWait = time.Time{}, 0
+	if cl.calling || len(cl.open) > 0 {
+		cl.pl.openSeats = append(cl.pl.openSeats, cl)
 	}
 }
 
-// placeShared places one task on another peer or this one. It reports false when the
-// task has to wait.
-func (cl *Class) placeShared(t *ready.Ticket) (ok bool, lacks string) {
+// placeShared places one task on another peer or this one. It reports false when the task has to wait.
+func (cl *Class) placeShared(t *ready.Ticket) bool {
 	pl := cl.pl
-	var fits bool
-	if cl.atHome() && !pl.kept(nil) {
-		fits, lacks = cl.home.Room()
-	}
+	fits := cl.atHome() && cl.home.Room(cl.Next())
 	s := &cl.here
 	if !fits || !cl.startsHere(t) {
 		s = cl.nearSeat(t, fits)
@@ -85,18 +101,18 @@ func (cl *Class) placeShared(t *ready.Ticket) (ok bool, lacks string) {
 	switch {
 	case s == &cl.here:
 		cl.nearAt = pl.step.Now
-		if ok, lacks = cl.home.Start(); ok {
-			s.placed++
+		if !cl.home.Start(cl) {
+			return false
 		}
-		return ok, lacks
+		s.placed++
 	case s != nil:
 		cl.nearAt = pl.step.Now
 		s.assign(t)
 	case cl.asking != nil || !cl.placeFar():
 		cl.seek()
-		return false, cmp.Or(lacks, "room on any of the peers that were asked")
+		return false
 	}
-	return true, ""
+	return true
 }
 
 // nearSeat is the best place near by; nil if there is none, or bids are still awaited.

@@ -23,7 +23,7 @@ func (cl *Class) whyNoPlace() string {
 	case cl.Refused():
 		return "infeasible: " + cl.Infeasible()
 	}
-	return cl.home.Why()
+	return cl.home.Why(cl.Len())
 }
 
 // Infeasible is why no peer can run the class as the cluster stands, or "".
@@ -59,7 +59,7 @@ func (cl *Class) tooLarge() string {
 	}
 	var among []*peer
 	for _, p := range pl.peerOrder {
-		if p.takesTasks() && p.totals != nil && meets(cl, p.labels) {
+		if p.takesTasks() && p.offers && meets(cl, p.labels) {
 			among = append(among, p)
 		}
 	}
@@ -94,7 +94,7 @@ func (cl *Class) tooLarge() string {
 // which owns them, among them.
 func (cl *Class) whoHasNoRoom() string {
 	others := len(cl.feasible())
-	all, who := others, "its own is none of them"
+	all, who := others, "not counting its owner"
 	if cl.atHome() {
 		all, who = others+1, fmt.Sprintf("its own and %d more", others)
 	}

@@ -11,7 +11,7 @@ import (
 // nothing. A ticket is in at most one queue, and its Depth does not change meanwhile.
 type Ticket struct {
 	Task     any           // the record; only its keeper looks inside
-	Since    int64         // when the task became ready, in Unix nanoseconds
+	Since    int64         // when the task became ready, in Unix nanoseconds; 0 once the attempt is over
 	Sent     int64         // when it was last sent to another peer
 	Estimate time.Duration // how long it was expected to take at the place that it got
 	Depth    int32         // 0 for a driver's task, 1 for its children, and so on

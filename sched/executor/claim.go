@@ -1,0 +1,149 @@
+package executor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Small tasks take each resource as it falls free, so a large one would never find enough. A class
+// that has waited too long therefore gets a claim, from its owner here or at another peer: others
+// may then take only what leaves enough for it.
+//
+// A claim must not keep the machine idle behind a task that runs for hours. So a class may backfill:
+// it goes ahead while the claim could not be met anyway, because of tasks that have run much longer
+// than its own do. When those end, only shorter ones are in the way, and they are waited for.
+const (
+	backfillFactor = 2           // a task is long-running at so many times the longest run of a class
+	backfillLeast  = time.Second // and not before this
+
+	whyClaimed = "resources that are not set aside for a task that has waited longer"
+)
+
+// claim is a class's right to what falls free.
+type claim struct {
+	class   *Class
+	next    msg.NextTask
+	longest time.Duration // of the runs that have ended here while it stood; the guess for a class without any
+}
+
+// Claim sets room aside for the class's next task, until that has a slot or Unclaim is called. A
+// claim that is made again keeps its place among the others.
+func (cl *Class) Claim(next msg.NextTask) {
+	if cl.claim == nil {
+		cl.claim = &claim{class: cl}
+		cl.x.claims = append(cl.x.claims, cl.claim)
+	}
+	cl.claim.next = next
+}
+
+// Unclaim ends the class's claim, if it has one.
+func (cl *Class) Unclaim() {
+	if cl.claim == nil {
+		return
+	}
+	cl.x.claims = without(cl.x.claims, cl.claim)
+	cl.claim = nil
+	cl.x.ranking.Retry()
+}
+
+// slotWasHeld learns how long a task of the class may be in the way of a claim.
+func (cl *Class) slotWasHeld(d time.Duration) {
+	cl.longest = max(cl.longest, d)
+	for _, c := range cl.x.claims {
+		c.longest = max(c.longest, d)
+	}
+}
+
+// yields reports whether a task of the class must leave its slot to a claim. held says that the slot
+// is out of the ledger already.
+func (cl *Class) yields(next msg.NextTask, held bool) bool {
+	older := true
+	for _, c := range cl.x.claims {
+		if c == cl.claim {
+			older = false
+			continue
+		}
+		if c.binds(cl, next, older) && cl.x.led.deprives(&cl.demand, &c.class.demand, held) && !c.backfills(cl, next) {
+			return true
+		}
+	}
+	return false
+}
+
+// binds reports whether a class has to respect the claim. older is false if that class has an earlier
+// claim of its own. Deeper tasks of the same job never yield, since their parents wait for them.
+func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
+	claimant := c.class
+	switch {
+	case cl.job == claimant.job && next.Depth > c.next.Depth:
+		return false
+	case claimant.crowded(c.next) || claimant.awaitsWorker():
+		return false
+	case cl.opts.Priority != claimant.opts.Priority:
+		return cl.opts.Priority < claimant.opts.Priority
+	}
+	return older
+}
+
+// backfills reports whether the claim will still be waiting when a task of cl has ended. It will if
+// long-running tasks are in its way, or blocked ones that may be waiting for that very task.
+func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
+	x, longest := cl.x, cl.longest
+	if cl.runs == 0 {
+		longest = c.longest
+	}
+	longAgo := x.step.Now.Add(-max(backfillFactor*longest, backfillLeast)).UnixNano()
+	later := x.led.emptied()
+	for _, w := range x.order {
+		a := w.holder()
+		if a == nil {
+			continue
+		}
+		mayBeParent := w.state == blocked && w.job == cl.job && a.Depth < next.Depth
+		if mayBeParent || a.reservedAt < longAgo {
+			later.add(&a.slot, -1)
+		}
+	}
+	fits, _ := later.fits(&c.class.demand)
+	return !fits
+}
+
+// holder is the worker's attempt that has a slot; nil if there is none.
+func (w *worker) holder() *attempt {
+	if len(w.queue) > 0 {
+		return w.queue[0]
+	}
+	return w.bound
+}
+
+// emptied is a copy of the ledger in which nothing is held.
+func (l *ledger) emptied() *ledger {
+	c := *l
+	c.free = slices.Clone(l.total)
+	c.gpuFree = wholeGPUs(len(l.gpuIDs))
+	return &c
+}
+
+// deprives reports whether a slot for d leaves too little for other, of a resource that both want.
+// held says that the slot is taken already; if not, d must fit.
+func (l *ledger) deprives(d, other *demand, held bool) bool {
+	if d.uses&other.uses == 0 {
+		return false
+	}
+	if !held {
+		trial := reservation{demand: d}
+		if d.gpu > 0 {
+			trial.gpus = l.chooseGPUs(d.gpu)
+		}
+		l.add(&trial, -1)
+		defer l.add(&trial, 1)
+	}
+	for _, a := range d.amounts {
+		if l.free[a.index] < other.of(a.index) {
+			return true
+		}
+	}
+	return d.gpu > 0 && other.gpu > 0 && l.chooseGPUs(other.gpu) == nil
+}

@@ -1,0 +1,177 @@
+package executor
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// guest is a class as the [rank.Demand] of an owner at another peer. It wants room for the tasks
+// that were assigned to this peer, and after those for the owner's call for bids.
+type guest struct{ *Class }
+
+// Turn starts one assigned task, or offers one slot.
+func (g guest) Turn() bool {
+	switch {
+	case g.queue.Len() > 0:
+		return g.startAssigned()
+	case g.x.step.Now.After(g.callUntil):
+		g.endCall()
+		return false
+	}
+	if g.call.Overdue {
+		g.Claim(g.next())
+	}
+	if !g.room(g.next(), false) {
+		return false
+	}
+	g.offer()
+	return true
+}
+
+// SendAhead queues assigned tasks behind running ones.
+func (g guest) SendAhead() {
+	if g.queue.Len() > 0 {
+		g.Class.SendAhead(&g.entry, nil)
+	}
+}
+
+// Suspend ends the claim. The next turn makes it again.
+func (g guest) Suspend() { g.Unclaim() }
+
+func (cl *Class) startAssigned() bool { return cl.Room(cl.next()) && cl.Start(nil) }
+
+// next describes the task for which another peer wants room.
+func (cl *Class) next() msg.NextTask {
+	if t := cl.queue.Head(); t != nil {
+		return msg.NextTask{Depth: t.Depth, Reads: t.Reads}
+	}
+	return msg.NextTask{Depth: cl.call.Depth, Reads: cl.call.Reads}
+}
+
+// rerank must follow each change of the queue or the call.
+func (cl *Class) rerank() {
+	wanted := cl.refusal == "" && (cl.queue.Len() > 0 || cl.call.Want > 0)
+	if !wanted {
+		cl.Unclaim()
+	}
+	cl.x.ranking.Update(&cl.entry, rank.Need{
+		NextTask: cl.next(), Tasks: cl.queue.Len(), Wanted: wanted, Uses: cl.demand.uses, Kind: cl.size,
+	})
+}
+
+// Called takes another peer's call for bids. Flush answers it with what was offered by then.
+func (cl *Class) Called(m *msg.Call) {
+	x := cl.x
+	cl.number, cl.call = m.Class, *m
+	cl.mustBid = !m.Quiet || cl.whyNoBid() != ""
+	if cl.mustBid {
+		x.bidding = append(x.bidding, cl)
+	}
+	if cl.whyNoBid() != "" || m.Want <= 0 {
+		cl.endCall()
+		return
+	}
+	cl.call.Want = min(m.Want, msg.MaxWant)
+	cl.callUntil = x.step.Now.Add(msg.StandFor)
+	if m.Brief {
+		cl.callUntil = x.step.Now.Add(msg.BriefFor)
+	}
+	if m.Overdue { // others must not wait for a claim that has run out
+		x.step.After(cl.callUntil.Sub(x.step.Now)+1, func() {})
+	} else {
+		cl.Unclaim()
+	}
+	cl.rerank()
+}
+
+func (cl *Class) endCall() {
+	cl.call.Want = 0
+	cl.Unclaim()
+	cl.rerank()
+}
+
+// Free ends the standing call, and frees the slots that were offered.
+func (cl *Class) Free() {
+	cl.endCall()
+	cl.offers.releaseAll()
+}
+
+// Assign takes tasks from another peer. Those that cannot be taken are reported as not started.
+func (cl *Class) Assign(m *msg.Assign) {
+	x, j := cl.x, cl.job
+	cl.number = m.Class
+	for i := range m.Tasks {
+		t := &m.Tasks[i]
+		if t.Task.Job() != j.id {
+			continue // a report would go to the owner of another job
+		}
+		cl.seen++
+		if j.ended || x.draining || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
+			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
+			cl.oweStand()
+			continue
+		}
+		a := cl.newAttempt()
+		a.Assigned = *t
+		a.admit()
+		cl.enqueue(a, false)
+		cl.warmUp()
+	}
+	if !m.More {
+		cl.endCall()
+	}
+	// A suspended class has no turns in which to use the slots that it was promised.
+	for !cl.entry.Active() && cl.hasSlot() && cl.queue.Len() > 0 {
+		if !cl.startAssigned() {
+			break
+		}
+	}
+}
+
+func (cl *Class) enqueue(a *attempt, front bool) {
+	a.state = raygo.PendingNodeAssignment
+	cl.queue.Push(&a.ticket, front)
+	cl.rerank()
+	if !cl.returnTimed {
+		cl.returnTimed = true
+		cl.x.step.After(min(msg.ReturnAfter, cl.returnAfter()), cl.returnDue)
+	}
+}
+
+// returnAfter is how long an assigned task may wait here for room. Only the owner can end a task
+// whose PendingTimeout is over, so such a task goes back several times within it.
+func (cl *Class) returnAfter() time.Duration {
+	wait := max(msg.ReturnAfter, 2*cl.mean)
+	if limit := cl.opts.PendingTimeout; limit > 0 {
+		wait = min(wait, max(limit/4, recallAfter))
+	}
+	return wait
+}
+
+// returnDue hands back tasks that have found no room for too long. Their owner may know better.
+func (cl *Class) returnDue() {
+	limit := cl.returnAfter()
+	for t := cl.queue.Head(); t != nil; t = cl.queue.Head() {
+		if waited := time.Duration(cl.x.step.Now.UnixNano() - t.Since); waited < limit {
+			cl.x.step.After(limit-waited, cl.returnDue)
+			return
+		}
+		attemptOf(t).end(msg.TaskResult{Status: raygo.StatusNotStarted})
+	}
+	cl.returnTimed = false
+}
+
+// Recall hands back up to n assigned tasks that have no slot yet, the last ones first.
+func (cl *Class) Recall(n int) {
+	cl.handBack(n)
+	cl.oweStand()
+}
+
+func (cl *Class) handBack(n int) {
+	for range min(n, cl.queue.Len()) {
+		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: raygo.StatusNotStarted})
+	}
+}

@@ -1,0 +1,101 @@
+package executor
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
+)
+
+// reservation is one slot: the resources of one task, taken from a ledger. Nothing leaves a ledger in
+// any other way. A reservation has one holder at a time, which is an offer, a lease or an attempt, and
+// moves between them without passing through the ledger. The zero value holds nothing.
+type reservation struct {
+	ledger *ledger // nil: it holds nothing
+	demand *demand
+	share  *rank.Share // counts it, unless lent is set
+	gpus   []int       // indices of the GPUs that it holds, each by min(demand.gpu, 1)
+	lent   bool        // its CPU is back in the ledger while its task is blocked
+}
+
+// reserve takes a slot for a job. The demand must fit.
+func (l *ledger) reserve(d *demand, share *rank.Share) reservation {
+	r := reservation{ledger: l, demand: d, share: share}
+	if d.gpu > 0 {
+		r.gpus = l.chooseGPUs(d.gpu)
+	}
+	l.add(&r, -1)
+	share.Slots++
+	return r
+}
+
+// add adds what a reservation holds to what is free, or with a sign of -1 takes it away.
+func (l *ledger) add(r *reservation, sign raygo.Quantity) {
+	for _, a := range r.demand.amounts {
+		if a.index != cpu || !r.lent {
+			l.free[a.index] += sign * a.q
+		}
+	}
+	for _, i := range r.gpus {
+		l.gpuFree[i] += sign * min(r.demand.gpu, raygo.Unit)
+	}
+}
+
+func (r *reservation) held() bool { return r.ledger != nil }
+
+// move returns the reservation for a new holder, and leaves the old one with nothing.
+func (r *reservation) move() reservation {
+	moved := *r
+	*r = reservation{}
+	return moved
+}
+
+// release gives back all that the reservation holds, if anything.
+func (r *reservation) release() {
+	if !r.held() {
+		return
+	}
+	r.ledger.add(r, 1)
+	if !r.lent {
+		r.share.Slots--
+	}
+	*r = reservation{}
+}
+
+// lend gives the CPU back and keeps all else.
+func (r *reservation) lend() {
+	r.ledger.free[cpu] += r.demand.cpu
+	r.share.Slots--
+	r.lent = true
+}
+
+// reclaim takes the lent CPU again, which must be free.
+func (r *reservation) reclaim() {
+	r.ledger.free[cpu] -= r.demand.cpu
+	r.share.Slots++
+	r.lent = false
+}
+
+func (r *reservation) gpuNames() []string {
+	var ids []string
+	for _, i := range r.gpus {
+		ids = append(ids, r.ledger.gpuIDs[i])
+	}
+	return ids
+}
+
+// reservations are those that a class keeps for tasks to come.
+type reservations []reservation
+
+// pop removes the last one, which must be there.
+func (rs *reservations) pop() reservation {
+	last := len(*rs) - 1
+	r := (*rs)[last].move()
+	*rs = (*rs)[:last]
+	return r
+}
+
+func (rs *reservations) releaseAll() {
+	for len(*rs) > 0 {
+		r := rs.pop()
+		r.release()
+	}
+}

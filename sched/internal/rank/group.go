@@ -1,0 +1,186 @@
+package rank
+
+import (
+	"container/heap"
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// MaxActive is how many entries of one group get turns. While they all wait, so do the suspended
+// ones, though one of those may be up to half as large and fit.
+const MaxActive = 16
+
+const (
+	timeSlice  = 100 * time.Millisecond // an entry that is served stays active so long while its equals wait
+	keptGroups = 64                     // of one job; beyond these, a group is dropped when it is empty
+)
+
+// groupKey is what the entries of a group have in common, besides their job. The next task is part of
+// it because a deeper one, or one that reads stored values, may be what all others wait for.
+type groupKey struct {
+	kind uint64
+	next msg.NextTask
+}
+
+func keyOf(n *Need) groupKey { return groupKey{kind: n.Kind, next: n.NextTask} }
+
+// group is the entries of a job that would find room in about the same places. None is suspended
+// unless MaxActive are active, and none that is suspended has a higher priority than an active one.
+type group struct {
+	key       groupKey
+	active    []*Entry
+	suspended entryHeap
+}
+
+// Size is a hash of what a task asks for. It is the same for amounts between two powers of two.
+func Size(o *raygo.Options) uint64 {
+	h := uint64(0)
+	for _, amount := range [...]int64{int64(o.CPU), int64(o.GPU), o.Memory} {
+		h = Mix(h, uint64(bits.Len64(uint64(amount))))
+	}
+	if len(o.Custom) == 0 {
+		return h
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
+		for _, c := range []byte(name) {
+			h = Mix(h, uint64(c))
+		}
+		h = Mix(h, uint64(bits.Len64(uint64(o.Custom[name]))))
+	}
+	return h
+}
+
+// Mix adds a value to a hash.
+func Mix(h, v uint64) uint64 {
+	h = (h ^ v + 1) * 0x9e3779b97f4a7c15
+	return h ^ h>>32
+}
+
+// join puts an entry into the group of its need.
+func (q *Queue) join(e *Entry) {
+	s, key := e.Share, keyOf(&e.need)
+	g := s.groups[key]
+	if g == nil {
+		if s.groups == nil {
+			s.groups = map[groupKey]*group{}
+		}
+		g = &group{key: key}
+		s.groups[key] = g
+	}
+	e.group = g
+	if len(g.active) == MaxActive {
+		last := slices.MaxFunc(g.active, compare)
+		if e.Priority <= last.Priority {
+			heap.Push(&g.suspended, e)
+			return
+		}
+		q.suspend(last)
+	}
+	q.activate(e)
+}
+
+// leave takes an entry out of its group.
+func (q *Queue) leave(e *Entry) {
+	g := e.group
+	if e.active {
+		q.deactivate(e)
+		if len(g.suspended) > 0 {
+			q.activate(g.suspended.first())
+		}
+	} else {
+		heap.Remove(&g.suspended, e.heapIndex)
+	}
+	e.group = nil
+	if len(g.active) == 0 && len(e.Share.groups) > keptGroups {
+		delete(e.Share.groups, g.key)
+	}
+}
+
+// rotate lets an entry that was just served give way to a suspended equal, once its time is up.
+func (q *Queue) rotate(e *Entry) {
+	g := e.group
+	if !e.active { // its turn has moved it to another group
+		heap.Fix(&g.suspended, e.heapIndex)
+		return
+	}
+	if len(g.suspended) == 0 || g.suspended[0].Priority < e.Priority {
+		return
+	}
+	if time.Duration(q.step.Now.UnixNano()-e.activeSince) >= timeSlice {
+		q.suspend(e)
+		q.activate(g.suspended.first())
+	}
+}
+
+func (q *Queue) suspend(e *Entry) {
+	q.deactivate(e)
+	heap.Push(&e.group.suspended, e)
+	e.Demand.Suspend()
+}
+
+func (q *Queue) activate(e *Entry) {
+	e.active, e.activeSince = true, q.step.Now.UnixNano()
+	e.group.active = append(e.group.active, e)
+	q.active = append(q.active, e)
+	q.sorted = false
+	q.again = true
+}
+
+func (q *Queue) deactivate(e *Entry) {
+	e.active = false
+	e.group.active = without(e.group.active, e)
+	q.active = without(q.active, e)
+	q.sorted = false
+}
+
+func without(all []*Entry, e *Entry) []*Entry {
+	i := slices.Index(all, e)
+	return slices.Delete(all, i, i+1)
+}
+
+// entryHeap has the suspended entries of a group, the highest in rank first.
+type entryHeap []*Entry
+
+// first removes the highest entry.
+func (h *entryHeap) first() *Entry {
+	e := (*h)[0]
+	heap.Pop(h)
+	return e
+}
+
+func (h entryHeap) Len() int { return len(h) }
+
+// Less leaves out what is equal within a group. An entry that is about to leave has its new depth already.
+func (h entryHeap) Less(i, k int) bool {
+	a, b := h[i], h[k]
+	if a.Priority != b.Priority {
+		return a.Priority > b.Priority
+	}
+	return a.served < b.served
+}
+
+func (h entryHeap) Swap(i, k int) {
+	h[i], h[k] = h[k], h[i]
+	h[i].heapIndex, h[k].heapIndex = i, k
+}
+
+// Push implements heap.Interface.
+func (h *entryHeap) Push(v any) {
+	e, _ := v.(*Entry)
+	e.heapIndex = len(*h)
+	*h = append(*h, e)
+}
+
+// Pop implements heap.Interface.
+func (h *entryHeap) Pop() any {
+	last := len(*h) - 1
+	e := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return e
+}

@@ -1,0 +1,235 @@
+// Package rank decides whose turn it is. Everything that wants room at a peer is an [Entry] in that
+// peer's one [Queue]: the ready tasks of the jobs that it owns, and the calls and assigned tasks of
+// other owners. One rule orders them, and it does not ask who the owner is:
+//
+//  1. The higher priority.
+//  2. The job that holds the fewest slots on this machine, then the one that was served longest ago.
+//  3. Within a job, the deeper task. Children run before new parents, so the number of blocked
+//     workers grows with the depth of a program and not with its width.
+//  4. The entry that was served longest ago.
+//
+// A program may have a class for each of its tasks, so a step must not look at every entry. Entries
+// that would find room in the same places form a group, of which only the first few are active. The
+// others are suspended until one of those leaves (group.go).
+package rank
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Demand is what stands behind an entry. Its methods may call [Queue.Update] for any entry.
+type Demand interface {
+	// Turn finds room for one task, and reports whether there was any.
+	Turn() bool
+	// SendAhead queues short tasks behind running ones. It is called when no turn finds room.
+	SendAhead()
+	// Suspend says that the entry gets no turns for a while, so nothing should be kept free for it. It
+	// must not call Update.
+	Suspend()
+}
+
+// Share is one job's part of this machine. The zero value is ready for use.
+type Share struct {
+	// Slots counts the job's reservations here, without those whose CPU is lent. Their holder keeps it.
+	Slots int
+
+	waiting int   // the sum of Tasks over the job's entries
+	served  int64 // the Queue's clock at the job's last turn, or longAgo before it came; never equal for two
+	groups  map[groupKey]*group
+}
+
+// Waiting counts the job's tasks that wait for room at this peer.
+func (s *Share) Waiting() int { return s.waiting }
+
+// Need is what an entry wants at the moment. The zero value wants nothing.
+type Need struct {
+	msg.NextTask
+
+	Tasks  int    // that wait at this peer; a call from another peer has none
+	Wanted bool   // false if it has no use for a turn, as when its tasks can run nowhere
+	Uses   uint64 // a bit for each resource of this machine that it would take
+	Kind   uint64 // a hash of its [Size] and of the peers where it can run
+}
+
+// Entry is one class's place in the queue. Its owner sets the exported fields once.
+type Entry struct {
+	Demand   Demand
+	Share    *Share
+	Priority int
+
+	need   Need
+	served int64  // the Queue's clock when it last had a turn, or first wanted one
+	failed uint64 // the pass in which its turn found no room
+
+	// An entry has a group exactly while need.Wanted is set. It is then either active, or suspended at
+	// heapIndex.
+	group       *group
+	active      bool
+	activeSince int64 // Unix nanoseconds
+	heapIndex   int
+}
+
+// Active reports whether the entry gets turns.
+func (e *Entry) Active() bool { return e.active }
+
+// Queue ranks the entries of one peer. It is not safe for concurrent use.
+type Queue struct {
+	step *msg.Step
+
+	active []*Entry
+	sorted bool // active is in order of rank, and all before cursor have failed in this pass
+	cursor int
+
+	runs    uint64
+	pass    uint64 // counts the passes over the active entries
+	again   bool   // Run has to make one more
+	clock   int64  // rises whenever a value of served is given out
+	scratch []*Entry
+}
+
+// New makes an empty queue.
+func New(step *msg.Step) *Queue { return &Queue{step: step} }
+
+// Len is the number of active entries. It is zero only if nothing wants room.
+func (q *Queue) Len() int { return len(q.active) }
+
+// Update says what an entry wants from now on.
+func (q *Queue) Update(e *Entry, need Need) {
+	e.Share.waiting += need.Tasks - e.need.Tasks
+	regroup := need.Wanted != e.need.Wanted || keyOf(&need) != keyOf(&e.need)
+	e.need = need
+	if !regroup {
+		return
+	}
+	wasActive := e.active
+	if e.group != nil {
+		q.leave(e)
+	}
+	if !need.Wanted {
+		return
+	}
+	if e.Share.served == 0 {
+		e.Share.served = q.tick() - longAgo
+	}
+	if e.served == 0 {
+		e.served = q.tick()
+	}
+	q.join(e)
+	if wasActive && !e.active {
+		e.Demand.Suspend()
+	}
+}
+
+// longAgo puts a job that has never been served before all that have.
+const longAgo = 1 << 62
+
+func (q *Queue) tick() int64 {
+	q.clock++
+	return q.clock
+}
+
+// Run gives turns by rank until none finds room, and then lets each entry send tasks ahead.
+func (q *Queue) Run() {
+	q.runs++
+	for len(q.active) > 0 {
+		q.Retry()
+		for e := q.next(); e != nil; e = q.next() {
+			q.turn(e)
+		}
+		q.again = false
+		q.scratch = append(q.scratch[:0], q.active...)
+		for _, e := range q.scratch {
+			if e.active {
+				e.Demand.SendAhead()
+			}
+		}
+		clear(q.scratch)
+		if !q.again {
+			return
+		}
+	}
+}
+
+// Runs counts the calls of Run.
+func (q *Queue) Runs() uint64 { return q.runs }
+
+// Retry gives the entries that have found no room another turn, because what held them back is gone.
+func (q *Queue) Retry() {
+	q.pass++
+	q.sorted = false
+	q.again = true
+}
+
+func (q *Queue) turn(e *Entry) {
+	if !e.Demand.Turn() {
+		e.failed = q.pass
+		return
+	}
+	e.served = q.tick()
+	e.Share.served = e.served
+	q.sorted = false
+	if e.group != nil {
+		q.rotate(e)
+	}
+}
+
+// next is the entry whose turn it is; nil if all have failed in this pass.
+func (q *Queue) next() *Entry {
+	if !q.sorted {
+		if len(q.active) > 1 {
+			slices.SortFunc(q.active, compare)
+		}
+		q.sorted, q.cursor = true, 0
+	}
+	for ; q.cursor < len(q.active); q.cursor++ {
+		if e := q.active[q.cursor]; e.failed != q.pass {
+			return e
+		}
+	}
+	return nil
+}
+
+// compare is the rule in the package's comment. It is negative if a goes first.
+func compare(a, b *Entry) int {
+	switch {
+	case a.Priority != b.Priority:
+		return cmp.Compare(b.Priority, a.Priority)
+	case a.Share.Slots != b.Share.Slots:
+		return cmp.Compare(a.Share.Slots, b.Share.Slots)
+	case a.Share != b.Share:
+		return cmp.Compare(a.Share.served, b.Share.served)
+	case a.need.Depth != b.need.Depth:
+		return cmp.Compare(b.need.Depth, a.need.Depth)
+	}
+	return cmp.Compare(a.served, b.served)
+}
+
+// Rival says how the others that want the same resources rank against an entry, in the long run.
+type Rival int
+
+// The strongest rival that an entry has.
+const (
+	NoRival Rival = iota
+	Lower         // it goes after the entry for as long as that has tasks
+	Equal         // they take turns
+	Higher        // it goes first
+)
+
+// Rival is the strongest of the active entries that want some of the resources in uses, apart from e.
+func (q *Queue) Rival(e *Entry, uses uint64) Rival {
+	strongest := NoRival
+	for _, other := range q.active {
+		if other == e || other.need.Uses&uses == 0 {
+			continue
+		}
+		order := cmp.Compare(other.Priority, e.Priority)
+		if order == 0 && other.Share == e.Share {
+			order = cmp.Compare(other.need.Depth, e.need.Depth)
+		}
+		strongest = max(strongest, Equal+Rival(order))
+	}
+	return strongest
+}
