@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -49,10 +48,13 @@ func (s *State) addGiven(t *Task) {
 // takeBack notes that the task's executor has it no more.
 func (t *Task) takeBack() {
 	s := t.job
-	if last := pop(&s.given); last != t {
-		s.given[t.slot], last.slot = last, t.slot
+	last := pop(&s.given)
+	if last != t {
+		s.given[t.slot] = last
+		last.slot = t.slot
 	}
-	if t.At = ""; t.Settled {
+	t.At = ""
+	if t.Settled {
 		s.lingering = without(s.lingering, t)
 	}
 	s.emit(Left{t})
@@ -70,15 +72,7 @@ func (t *Task) Assignment(a *msg.Assigned) {
 			a.Sources = append(a.Sources, b.Source())
 		}
 	}
-	switch st := t.stream; {
-	case t.Regen:
-		a.Stream, a.Taken = true, raygo.StreamIndex
-	case st != nil:
-		a.Stream, a.Taken = true, st.credit()
-		if !st.Fixed && !t.Redo {
-			a.From = st.Produced
-		}
-	}
+	t.recovery().startAt(t, a)
 }
 
 // Awarded finds the task that an executor has under an award. Every report passes this check, and
@@ -96,104 +90,54 @@ func (s *State) Awarded(id raygo.TaskID, award uint32) *Task {
 }
 
 func (e *End) apply(s *State) {
-	s.from = e.Peer
 	if t := s.Awarded(e.Task, e.Award); t != nil && t.At == e.Peer {
 		t.ended(e)
 		return
 	}
-	s.discard(e.Task, e.Outcomes...)
+	s.discard(e.Peer, e.Task, e.Outcomes...)
 }
 
 // ended settles the task as its executor reports, or has it tried again.
 func (t *Task) ended(e *End) {
-	t.job.from = e.Peer
 	t.takeBack()
 	switch {
 	case t.Settled || t.Cancel != nil:
-		t.job.discard(t.ID, e.Outcomes...)
+		t.job.discard(e.Peer, t.ID, e.Outcomes...)
 		t.stopped(&e.TaskResult)
 	case e.Status == raygo.StatusOK:
-		t.succeed(e.Outcomes)
+		t.succeed(e.Peer, e.Outcomes)
 	case e.Status == raygo.StatusNotStarted, e.Status == raygo.StatusCancelled:
 		t.job.emit(Retry{Task: t})
 	case e.Status == raygo.StatusDied:
 		t.died(e)
 	default:
-		t.raised(&e.TaskResult)
+		t.raised(e)
 	}
 }
 
-func (t *Task) succeed(outs []msg.Outcome) {
-	s := t.job
-	if f := t.mismatch(outs); f != nil {
-		s.discard(t.ID, outs...)
+func (t *Task) succeed(from string, outs []msg.Outcome) {
+	s, results := t.job, t.results()
+	if f := results.check(t, outs); f != nil {
+		s.discard(from, t.ID, outs...)
 		t.fail(f)
 		return
 	}
-	stored := t.stream != nil
-	for i := range outs {
-		stored = stored || outs[i].Value.Kind == msg.Stored
-	}
-	if stored {
-		s.remember(t, false)
-	}
+	t.recovery().keepLineage(t, outs, msg.Value{})
 	t.settle(msg.Value{})
 	t.leaveTree()
 	s.Finished++
-	switch {
-	case t.Regen:
-		t.endRegen(msg.Value{})
-	case t.stream != nil:
-		t.stream.end(msg.Value{})
-	default:
-		t.deliver(outs)
-	}
+	results.finish(t, from, outs)
 }
 
-// deliver gives the task's results their values. Parts come first, so that they exist when their
-// composite is announced.
-func (t *Task) deliver(outs []msg.Outcome) {
-	s := t.job
-	if t.options().Memoize && len(outs) == 1 && len(outs[0].Nested) == 0 {
-		s.emit(&msg.MemoKeep{Task: t.ID, Value: outs[0].Value})
+func (e *Yield) apply(s *State) {
+	t, item := s.Awarded(e.Task, e.Award), e.Outcome
+	if t == nil || t.At != e.Peer || t.Settled {
+		s.discard(e.Peer, e.Task, item)
+		return
 	}
-	for i := len(outs) - 1; i >= 0; i-- {
-		id, v, nested := t.ID.Object(uint32(i)), outs[i].Value, slices.Clip(outs[i].Nested)
-		if i > 0 && s.Object(t.ID.Object(0)) != nil && s.Object(id) == nil {
-			s.newObject(id, t.Number) // the composite will contain it
-		}
-		if v.Kind == msg.Composite {
-			for k := range v.Parts {
-				nested = append(nested, t.ID.Object(k+1))
-			}
-		} else {
-			v = msg.Sound(id, v)
-		}
-		s.resolve(id, v, nested)
-	}
-}
-
-// mismatch is the failure of a report that lacks one value for each result, in order.
-func (t *Task) mismatch(outs []msg.Outcome) *raygo.Failure {
-	if t.stream != nil || t.Regen {
-		return nil
-	}
-	want, parts, got := t.options().NumReturns, t.options().Parts(), len(outs)
-	if parts > 0 || got > 1 {
-		got-- // the composite itself
-	}
-	ok := got == want
-	for i := range outs {
-		v := &outs[i].Value
-		ok = ok && int(outs[i].Index) == i && (v.Kind != msg.Composite || i == 0 && parts > 0 && int(v.Parts) == parts)
-	}
-	if ok {
-		return nil
-	}
-	return &raygo.Failure{
-		Code: raygo.CodeCountMismatch, Want: want, Got: got,
-		Message: "the worker sent other results than NumReturns says",
-	}
+	t.Reached = item.Index + 1
+	item.Value = msg.Sound(t.ID.Object(item.Index), item.Value)
+	t.results().yield(t, e.Peer, item)
 }
 
 func (e *Reuse) apply(s *State) {
@@ -213,21 +157,21 @@ func (e *Reuse) apply(s *State) {
 	t.settle(msg.Value{})
 	t.leaveTree()
 	s.Finished++
-	s.resolve(t.ID.Object(0), e.Value, nested)
+	s.resolve(s.Owner, t.ID.Object(0), e.Value, nested)
 }
 
 // within reports whether a limit allows one more try. A negative limit allows any number.
 func within(used uint32, limit int) bool { return limit < 0 || int(used) < limit }
 
 // raised handles a failure of the program's own.
-func (t *Task) raised(r *msg.TaskResult) {
+func (t *Task) raised(r *End) {
 	if len(r.Outcomes) == 0 {
 		t.fail(raygo.Fail(raygo.CodeWorkerCrashed, "its worker reported a failure without saying which"))
 		return
 	}
 	v := msg.Sound(t.ID.Object(0), r.Outcomes[0].Value)
 	if v.Kind != msg.Failed {
-		t.job.discard(t.ID, r.Outcomes...)
+		t.job.discard(r.Peer, t.ID, r.Outcomes...)
 		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")
 	}
 	if o := t.options(); r.Status == raygo.StatusRetry && within(t.Errors, o.MaxRetries) {
@@ -246,7 +190,7 @@ func (t *Task) died(e *End) {
 	crashed := f.Code == raygo.CodeWorkerCrashed || f.Code == raygo.CodePeerDied || f.Code == raygo.CodeObjectLost
 	switch {
 	case len(e.Missing) > 0:
-		t.missed(e.Missing, e.Denied, f)
+		t.missed(e.Peer, e.Missing, e.Denied, f)
 	case f.Code == raygo.CodeStoreFull && e.Elsewhere && t.Fetches < MaxFetches:
 		t.Fetches++
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
@@ -276,9 +220,7 @@ func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
 		why := raygo.Fail(raygo.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
 		t.cancelChildren(why, false)
 	}
-	if st := t.stream; st != nil && st.Fixed {
-		st.dropHeld()
-	}
+	t.recovery().dropAttempt(t)
 	*used++
 	t.Attempt++
 	t.job.emit(Retry{t, base, most, *used})

@@ -28,6 +28,13 @@ func (s *State) Check() error {
 			return fmt.Errorf("object %s is needed by nothing and still there", o.ID)
 		}
 	}
+	for task, indices := range s.rebuilding {
+		for i := range indices {
+			if o := s.Object(task.Object(i)); o == nil || o.Value.Kind != msg.None {
+				return fmt.Errorf("object %s counts as being made again, and is not", task.Object(i))
+			}
+		}
+	}
 	for _, st := range s.streams {
 		load.Values += st.heldBytes()
 	}

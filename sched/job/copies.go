@@ -78,10 +78,11 @@ func (o *Object) Source() msg.Source {
 	return src
 }
 
-// made notes where the bytes of a new value are.
-func (o *Object) made() {
+// madeAt notes where the bytes of a new value are.
+func (o *Object) madeAt(peer string) {
 	c := o.copies()
-	c.Maker, c.Freed, c.CID = o.job.from, false, "" // a function may give other bytes each time
+	c.Maker, c.Freed = peer, false
+	c.CID = "" // a function may give other bytes each time
 	o.addCopy(c.Maker, true)
 }
 
@@ -113,7 +114,8 @@ func (s *State) listCopy(o *Object, peer string) {
 }
 
 func (s *State) unlistCopy(o *Object, peer string) {
-	if delete(s.copiesAt[peer], o.ID); len(s.copiesAt[peer]) == 0 {
+	delete(s.copiesAt[peer], o.ID)
+	if len(s.copiesAt[peer]) == 0 {
 		delete(s.copiesAt, peer)
 	}
 }
@@ -134,15 +136,15 @@ func (o *Object) freeBytes() {
 
 // discard frees the stored values of a report that does not count. They are used after all for an
 // object that has no other bytes.
-func (s *State) discard(task raygo.TaskID, outs ...msg.Outcome) {
+func (s *State) discard(from string, task raygo.TaskID, outs ...msg.Outcome) {
 	for i := range outs {
 		id, v := task.Object(outs[i].Index), &outs[i].Value
 		switch o := s.Object(id); {
 		case v.Kind != msg.Stored:
 		case o != nil && o.Lost() && o.Value.Size == v.Size:
-			o.made()
-		case o == nil || !o.IsAt(s.from):
-			s.emit(Free{s.from, id})
+			o.madeAt(from)
+		case o == nil || !o.IsAt(from):
+			s.emit(Free{from, id})
 		}
 	}
 }
@@ -166,7 +168,8 @@ func (e *Damage) apply(s *State) {
 	if o == nil || o.Value.Kind != msg.Stored {
 		return
 	}
-	if o.dropCopy(s.Owner); !o.HasBytes() || o.Lost() && s.lineage[o.ID.Task()] == nil {
+	o.dropCopy(s.Owner)
+	if !o.HasBytes() || o.Lost() && s.lineage[o.ID.Task()] == nil {
 		o.set(msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "the bytes of object %s are gone", o.ID))))
 	}
 }
@@ -184,17 +187,17 @@ func (e *Replicate) apply(s *State) {
 	}
 }
 
-// deny drops the holders that said they do not have the object, and reports whether that was news.
-// A holder may have fetched it again since, so it is told to delete it. About the owner's copy only
-// the owner is believed.
-func (o *Object) deny(peers []string) (news bool) {
+// deny drops the holders that told the peer from that they do not have the object, and reports whether
+// that was news. A holder may have fetched it again since, so it is told to delete it. About the
+// owner's copy only the owner is believed.
+func (o *Object) deny(from string, peers []string) (news bool) {
 	if o.Value.Kind != msg.Stored {
 		return true
 	}
 	s := o.job
 	o = cmp.Or(o.Bytes(), o)
 	for _, peer := range peers {
-		if !o.IsAt(peer) || peer == s.Owner && s.from != s.Owner {
+		if !o.IsAt(peer) || peer == s.Owner && from != s.Owner {
 			continue
 		}
 		news = true
@@ -223,14 +226,14 @@ func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
 
 // missed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. Only tries
 // that taught nothing count against the task.
-func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
+func (t *Task) missed(from string, ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
 	news := false
 	for i, id := range ids {
 		peers := denied // more peers than objects: each denies all
 		if len(denied) <= len(ids) {
 			peers = denied[min(i, len(denied)):min(i+1, len(denied))]
 		}
-		if o := t.job.Object(id); o == nil || o.deny(peers) {
+		if o := t.job.Object(id); o == nil || o.deny(from, peers) {
 			news = true
 		}
 	}
@@ -238,7 +241,8 @@ func (t *Task) missed(ids []raygo.ObjectID, denied []string, why *raygo.Failure)
 		t.awaitArgs()
 		return
 	}
-	switch t.Fetches++; {
+	t.Fetches++
+	switch {
 	case t.Fetches > MaxFetches:
 		t.fail(why)
 	case t.Fetches > FetchPatience && t.job.giveUp(ids...):
@@ -253,9 +257,8 @@ func (e *FetchLost) apply(s *State) {
 	if o == nil || p == nil {
 		return
 	}
-	s.from = p.Peer
 	c, w := o.copies(), Waiter{e.Proc, e.Mode}
-	if !o.deny(e.Denied) {
+	if !o.deny(p.Peer, e.Denied) {
 		c.Unreached++
 		unreadable := e.Unreadable && o.onlyAtOwner()
 		switch {

@@ -26,6 +26,14 @@
 // certain. A task that ignores it is settled anyway, and lingers until its executor reports
 // (cancel.go).
 //
+// # Kinds of class
+//
+// That life is the same for every class. Two choices are not, and each is an interface that [Define]
+// fills in from the options. The kind of result says which objects a task makes and how they get their
+// values: one, several parts, or a stream (resultkind.go). The recovery says where another attempt
+// begins, and what happens when an object is lost (recovery.go). All that is special about generators is
+// one of each (generator.go).
+//
 // # Objects
 //
 // An object gets its value once. It is kept while a process holds it, an unfinished task needs it, a

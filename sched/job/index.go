@@ -89,7 +89,8 @@ func (x *index[V]) set(id raygo.ObjectID, v V) {
 		return
 	}
 	var zero V
-	if x.n -= len(x.other); v == zero {
+	x.n -= len(x.other)
+	if v == zero {
 		delete(x.other, id)
 	} else {
 		x.other[id] = v
@@ -100,7 +101,8 @@ func (x *index[V]) set(id raygo.ObjectID, v V) {
 func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 	c, i := x.locate(id)
 	if c == nil {
-		if c, x.spare = x.spare, nil; c == nil {
+		c, x.spare = x.spare, nil
+		if c == nil {
 			c = new(chunk[V])
 		}
 		c.key = chunkKey{id.Proc(), id.Seq() >> chunkBits}
@@ -110,7 +112,8 @@ func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 	if c.slots[i] != zero {
 		c.n, x.n = c.n-1, x.n-1
 	}
-	if c.slots[i] = v; v != zero {
+	c.slots[i] = v
+	if v != zero {
 		c.n, x.n = c.n+1, x.n+1
 	}
 	if c.n == 0 {

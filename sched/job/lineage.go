@@ -17,29 +17,25 @@ const MaxRetained = 256 << 20
 // has a record, and it keeps the records of the task's arguments.
 type lineage struct {
 	Call
-	Rebuilds uint32
-	Live     int    // records of its results
+	Rebuilds uint32 // runs for lost objects, which count against MaxRetries
+	Live     int    // records of its results; the lineage goes when this falls to 0
 	Last     uint32 // no result has a higher index
 	Cut      bool   // a generator that did not end by itself, after Last items
 }
 
 func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.ObjectID{})) }
 
-// remember keeps the lineage of a task whose results could be lost.
-func (s *State) remember(t *Task, cut bool) {
-	if !s.Shared || s.NoLineage || t.options().MaxRetries == 0 || s.lineage[t.ID] != nil {
+// remember keeps the lineage of a task whose results could be lost, unless it has one already.
+func (s *State) remember(ln lineage) {
+	if !s.Shared || s.NoLineage || s.class(ln.Number).Options.MaxRetries == 0 || s.lineage[ln.ID] != nil {
 		return
 	}
-	if s.Load.Lineage+t.size() > MaxLineage {
+	if s.Load.Lineage+ln.size() > MaxLineage {
 		s.LineageFull = true
 		return
 	}
-	ln := &lineage{Call: t.Call, Last: uint32(t.options().NumReturns), Cut: cut}
-	if t.stream != nil {
-		ln.Last = t.stream.Produced
-	}
 	count := func(i uint32) {
-		if s.Object(t.ID.Object(i)) != nil {
+		if s.Object(ln.ID.Object(i)) != nil {
 			ln.Live++
 		}
 	}
@@ -51,7 +47,7 @@ func (s *State) remember(t *Task, cut bool) {
 	if ln.Live == 0 {
 		return
 	}
-	s.lineage[t.ID] = ln
+	s.lineage[ln.ID] = new(ln)
 	s.Load.Lineage += ln.size()
 	for _, id := range slices.Concat(ln.Deps, ln.Pins) {
 		s.Object(id).LineagePins++
@@ -76,12 +72,14 @@ func (o *Object) retain() bool {
 	if c == nil {
 		return false
 	}
-	s.Retained, c.Retained = s.Retained-c.Retained, 0
+	s.Retained -= c.Retained
+	c.Retained = 0
 	if o.LineagePins == 0 || len(c.Holders) == 0 || s.lineage[o.ID.Task()] != nil || s.Task(o.ID.Task()) != nil ||
 		o.Value.Size > MaxRetained-s.Retained {
 		return false
 	}
-	s.Retained, c.Retained = s.Retained+o.Value.Size, o.Value.Size
+	s.Retained += o.Value.Size
+	c.Retained = o.Value.Size
 	return true
 }
 
@@ -123,7 +121,7 @@ func (o *Object) rebuildIfLost() {
 			part.rebuild()
 		}
 		if part != nil && part.Value.Kind == msg.None {
-			o.set(msg.Value{}) // the task that makes the part makes the whole
+			o.awaitRebuild() // the task that makes the part makes the whole
 		}
 	}
 }
@@ -132,8 +130,8 @@ func (o *Object) rebuildIfLost() {
 func (o *Object) rebuild() {
 	s, id := o.job, o.ID.Task()
 	if t := s.Task(id); t != nil {
-		o.set(msg.Value{})
-		t.restartFor(o.ID.Index())
+		o.awaitRebuild()
+		t.recovery().lost(t, o.ID.Index())
 		return
 	}
 	if why := o.whyLost(); why != nil {
@@ -148,14 +146,12 @@ func (o *Object) rebuild() {
 	ln.Attempt++
 	t := &Task{Call: ln.Call, Crashes: ln.Rebuilds, Rebuilt: true}
 	s.addTask(t)
-	if t.Regen = t.options().Generator; ln.Cut {
-		t.Until = ln.Last
-	}
+	t.recovery().rebuild(t, ln)
 	t.Deps, t.Pins = s.pin(t.Deps), s.pin(t.Pins)
-	o.set(msg.Value{})
+	o.awaitRebuild()
 	for i := range ln.Last + 1 {
 		if other := s.Object(id.Object(i)); other != nil && other.Lost() {
-			other.set(msg.Value{})
+			other.awaitRebuild()
 		}
 	}
 	if len(t.Deps) < len(ln.Deps) {
@@ -193,67 +189,28 @@ func (o *Object) whyLost() *raygo.Failure {
 		lost+", and cannot be made again: it was put, or its task was cancelled or has MaxRetries(0)", o.ID)
 }
 
-// restartFor begins a running generator anew because one of its items was lost. The other items stay
-// what they are.
-func (t *Task) restartFor(item uint32) {
-	if t.stream == nil || item >= t.stream.Produced || t.Redo && item >= t.Reached {
-		return // it is still to come
-	}
-	if t.Cancel != nil {
-		return // its items are made again once it has ended
-	}
-	if t.Redo = true; t.At == "" {
-		return
-	}
-	t.stop(true)
-	t.takeBack()
-	t.Attempt++
-	if limit := t.options().MaxRetries; !within(t.Crashes, limit) {
-		t.fail(raygo.Fail(raygo.CodeObjectLost,
-			"item %d was lost and MaxRetries(%d) is used up (max attempts exceeded)", item, limit))
-		return
-	}
-	t.Crashes++
-	t.job.emit(Retry{Task: t})
+// awaitRebuild takes the value from an object that is to be made again.
+func (o *Object) awaitRebuild() {
+	o.set(msg.Value{})
+	o.listRebuilding()
 }
 
-// yieldedAgain takes an item that the generator has yielded before, if it was lost. A generator that
-// was cut short the first time is stopped at the same item.
-func (t *Task) yieldedAgain(out msg.Outcome) {
-	if o := t.job.Object(t.ID.Object(out.Index)); o != nil && (o.Value.Kind == msg.None || o.Lost()) {
-		o.fill(out.Value, out.Nested)
-		o.announce()
-	} else {
-		t.job.discard(t.ID, out)
+func (o *Object) listRebuilding() {
+	s, task := o.job, o.ID.Task()
+	if s.rebuilding[task] == nil {
+		s.rebuilding[task] = map[uint32]bool{}
 	}
-	if t.Until > 0 && t.Reached >= t.Until && t.Cancel == nil {
-		t.stop(false)
-		t.takeBack()
-		t.settle(msg.Value{})
-		t.leaveTree()
-		t.endRegen(msg.Value{})
-	}
+	s.rebuilding[task][o.ID.Index()] = true
 }
 
-// endRegen ends a generator that ran again, with the failure v or with none. The items that it did
-// not reach fail. Those that were lost again meanwhile are made once more.
-func (t *Task) endRegen(v msg.Value) {
-	s, reached := t.job, uint32(0)
-	if v.Kind == msg.None {
-		v, reached = failure(raygo.CodeObjectLost, "the generator ran again and yielded fewer items"), t.Reached
+func (o *Object) unlistRebuilding() {
+	s := o.job
+	if len(s.rebuilding) == 0 {
+		return
 	}
-	var open []raygo.ObjectID
-	for id, o := range s.objects.all() {
-		if id.Task() == t.ID && o.Value.Kind == msg.None && id.Index() < raygo.StreamIndex {
-			open = append(open, id)
-		}
-	}
-	slices.SortFunc(open, ByObjectID)
-	for _, id := range open {
-		if o := s.Object(id); id.Index() < reached && o.Value.Kind == msg.None {
-			o.rebuild()
-		} else {
-			s.resolve(id, v, nil)
-		}
+	task := o.ID.Task()
+	delete(s.rebuilding[task], o.ID.Index())
+	if len(s.rebuilding[task]) == 0 {
+		delete(s.rebuilding, task)
 	}
 }

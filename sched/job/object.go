@@ -63,16 +63,14 @@ func (s *State) refer(id raygo.ObjectID) *Object {
 	if o := s.Object(id); o != nil {
 		return o
 	}
-	if t := s.Task(id.Task()); t != nil && !t.Regen {
-		if !t.makes(id.Index()) {
-			return nil
-		}
-		o := s.newObject(id, t.Number)
-		if t.stream != nil {
-			t.stream.expect(o)
-		}
-		return o
+	if t := s.Task(id.Task()); t != nil {
+		return t.results().refer(t, id)
 	}
+	return s.referToSettled(id)
+}
+
+// referToSettled makes a record for what a settled task did not make, if it has an answer; else nil.
+func (s *State) referToSettled(id raygo.ObjectID) *Object {
 	if st := s.streams[id.Task()]; st != nil && st.Ended {
 		return st.late(id)
 	}
@@ -98,22 +96,29 @@ func InlineBytes(v *msg.Value) int64 {
 func (o *Object) set(v msg.Value) {
 	o.job.Load.Values += InlineBytes(&v) - InlineBytes(&o.Value)
 	o.Value = v
-}
-
-// resolve gives an object its value, once (law 1).
-func (s *State) resolve(id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID) {
-	if o := s.Object(id); o != nil && o.Value.Kind == msg.None {
-		o.fill(v, nested)
-		o.announce()
-	} else if v.Store == id {
-		s.discard(id.Task(), msg.Outcome{Index: id.Index(), Value: v})
+	if v.Kind != msg.None {
+		o.unlistRebuilding()
 	}
 }
 
-// fill takes a value that was just made.
-func (o *Object) fill(v msg.Value, nested []raygo.ObjectID) {
-	if o.set(v); o.HasBytes() {
-		o.made()
+// resolve gives an object its value, once (law 1). from is the peer that has the bytes, if it is stored.
+func (s *State) resolve(from string, id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID) {
+	if o := s.Object(id); o != nil && o.Value.Kind == msg.None {
+		o.fill(from, v, nested)
+		o.announce()
+	} else if v.Store == id {
+		s.discard(from, id.Task(), msg.Outcome{Index: id.Index(), Value: v})
+	}
+}
+
+// failObject resolves an object to a failure.
+func (s *State) failObject(id raygo.ObjectID, why msg.Value) { s.resolve(s.Owner, id, why, nil) }
+
+// fill takes a value that a peer has just made.
+func (o *Object) fill(from string, v msg.Value, nested []raygo.ObjectID) {
+	o.set(v)
+	if o.HasBytes() {
+		o.madeAt(from)
 	}
 	for _, id := range nested {
 		if in := o.job.refer(id); in != nil && in != o {
@@ -161,7 +166,7 @@ func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
 	s := o.job
 
 	n := s.notes.New()
-	n.Proc, n.Object, n.Value, n.Wanted, n.Mode = w.Proc, o.ID, o.Value, wanted, w.Mode
+	*n = msg.Notify{Proc: w.Proc, Object: o.ID, Value: o.Value, Wanted: wanted, Mode: w.Mode}
 	if b := o.Bytes(); b != nil && s.Shared {
 		if p := s.procs[w.Proc]; !b.onlyAtOwner() || p != nil && p.Peer != s.Owner {
 			src := b.Source()
@@ -179,7 +184,8 @@ func (s *State) refuse(w Waiter, id raygo.ObjectID, why msg.Value) {
 // wake lets the tasks go on that wait for the object.
 func (o *Object) wake() {
 	for _, t := range o.dependents {
-		switch t.waiting--; {
+		t.waiting--
+		switch {
 		case t.Settled:
 		case o.Value.Kind == msg.Failed:
 			o.job.doomed = append(o.job.doomed, doom{t, o.Value})
@@ -203,7 +209,8 @@ func (o *Object) mayGo() {
 // bytes as could not be made again.
 func (o *Object) collect() {
 	s := o.job
-	if o.listed = false; o.Needed() || s.Object(o.ID) != o {
+	o.listed = false
+	if o.Needed() || s.Object(o.ID) != o {
 		return
 	}
 	if o.retain() {
@@ -217,9 +224,11 @@ func (o *Object) collect() {
 		return
 	}
 	s.objects.set(o.ID, nil)
+	o.unlistRebuilding()
 	s.Load.Values -= InlineBytes(&o.Value)
 	if ln := s.lineage[o.ID.Task()]; ln != nil {
-		if ln.Live--; ln.Live <= 0 {
+		ln.Live--
+		if ln.Live <= 0 {
 			s.forget(ln)
 		}
 	}

@@ -24,7 +24,8 @@ func (p *Proc) Holds() int { return p.refs.n }
 // hold adds n holds on an object, or takes them away.
 func (p *Proc) hold(o *Object, n int32) {
 	p.refs.set(o.ID, p.refs.get(o.ID)+n)
-	if o.Refs += n; n < 0 {
+	o.Refs += n
+	if n < 0 {
 		o.mayGo()
 	}
 }
@@ -67,10 +68,9 @@ func (e *Put) apply(s *State) {
 	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {
 		return
 	}
-	s.from = cmp.Or(p.Peer, s.Owner)
 	o := s.newObject(e.Object, 0)
 	o.Put = true
-	o.fill(msg.Sound(o.ID, e.Value), e.Nested)
+	o.fill(cmp.Or(p.Peer, s.Owner), msg.Sound(o.ID, e.Value), e.Nested)
 	p.hold(o, 1)
 }
 
@@ -146,7 +146,8 @@ func (e *Want) apply(s *State) {
 }
 
 func (o *Object) want(w Waiter) {
-	if o.rebuildIfLost(); o.Value.Kind != msg.None {
+	o.rebuildIfLost()
+	if o.Value.Kind != msg.None {
 		o.notify(w, true)
 	} else {
 		o.addWaiter(w)

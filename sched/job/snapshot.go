@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Snapshot yields a short log that leads from New to this state. Most of its entries are the state's
@@ -89,6 +90,9 @@ func (o *Object) apply(s *State) {
 	own.job = s
 	s.objects.set(o.ID, &own)
 	s.Load.Values += InlineBytes(&o.Value)
+	if o.Value.Kind == msg.None && o.Copies != nil { // it has had bytes
+		own.listRebuilding()
+	}
 	for _, peer := range o.Holders() {
 		s.listCopy(&own, peer)
 	}

@@ -29,11 +29,14 @@ type State struct {
 	lingering []*Task
 	copiesAt  map[string]map[raygo.ObjectID]*Object // by holder
 
+	// rebuilding has, by task, the indices of objects that were lost and have no new value yet. Each of
+	// them has a record.
+	rebuilding map[raygo.TaskID]map[uint32]bool
+
 	// These last for one Apply. The lists stand in for recursion, since chains of objects can be
 	// millions long.
 	out      []Result
-	quiet    bool   // nobody reads the results
-	from     string // the peer that has the bytes which the entry speaks of
+	quiet    bool // nobody reads the results
 	unneeded []*Object
 	doomed   []doom
 	rebuilt  []*Task // whose arguments may be lost too
@@ -69,6 +72,9 @@ type Class struct {
 	Number  uint32 // by which entries name it
 	Pending int    // its unfinished tasks
 	Soft    any    // the owner's own notes; no part of the state
+
+	results  resultKind
+	recovery recovery
 }
 
 // New returns the state before the first entry.
@@ -76,7 +82,7 @@ func New(id raygo.JobID) *State {
 	return &State{
 		ID: id, procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
 		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
-		copiesAt: map[string]map[raygo.ObjectID]*Object{},
+		copiesAt: map[string]map[raygo.ObjectID]*Object{}, rebuilding: map[raygo.TaskID]map[uint32]bool{},
 	}
 }
 
@@ -84,7 +90,7 @@ func New(id raygo.JobID) *State {
 // something unknown or outdated changes nothing. The state keeps arguments, values and lists of IDs
 // that e points to, but not e itself.
 func (s *State) Apply(e Entry, out []Result) []Result {
-	s.out, s.from = out, s.Owner
+	s.out = out
 	e.apply(s)
 	s.sweep()
 	out, s.out = s.out, nil
@@ -144,7 +150,9 @@ func (e *Elect) apply(s *State) { s.Former, s.Owner, s.Term = s.Owner, e.Peer, e
 func (*Share) apply(s *State) { s.Shared = true }
 
 func (e *Define) apply(s *State) {
-	s.classes = append(s.classes, &Class{Define: *e, Number: uint32(len(s.classes) + 1)})
+	cl := &Class{Define: *e, Number: uint32(len(s.classes) + 1)}
+	cl.results, cl.recovery = kindsOf(&cl.Options)
+	s.classes = append(s.classes, cl)
 }
 
 func (e *PeerLost) apply(s *State) {

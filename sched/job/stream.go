@@ -12,21 +12,21 @@ import (
 // stream is what is known of a generator's items. It outlives its task until nobody holds it.
 type stream struct {
 	ID        raygo.TaskID
-	Consumers []raygo.ProcID
-	Produced  uint32
-	Taken     uint32
-	Asked     uint32 // items below this were asked for by ID
-	All       bool   // the list of all items was asked for
-	Expected  int    // records of items that are still to come
-	Released  bool   // nobody holds the stream; refs to its items may still be held
-	Ended     bool
-	Failure   msg.Value
+	Consumers []raygo.ProcID // are told of each item
+	Produced  uint32         // items so far; it falls only when a fixed stream drops what it holds
+	Taken     uint32         // items below this were consumed; at most Produced
+	Asked     uint32         // items below this were asked for by ID; it may exceed Produced
+	All       bool           // the list of all items was asked for
+	Expected  int            // records of items, and of the list, that are still to come
+	Released  bool           // nobody holds the stream; refs to its items may still be held
+	Ended     bool           // its task is settled, and Produced is final
+	Failure   msg.Value      // why it ended; Kind None if it has not, or by itself
 
 	// A fixed stream has exactly Limit items, which are held back until all are there.
 	Fixed  bool
 	Limit  int
-	Held   []msg.Outcome
-	HeldAt string // the peer that made them
+	Held   []msg.Outcome // all Produced items until it has Ended, and none after
+	HeldAt string        // the peer that made them
 
 	job  *State
 	task *Task // nil once it has ended
@@ -35,11 +35,14 @@ type stream struct {
 // maxListed bounds the list of a stream's items, so that it fits a frame.
 const maxListed = 500_000
 
+// unlimitedCredit lets a producer run to its end.
+const unlimitedCredit = raygo.StreamIndex
+
 // credit is how many items count as taken. A producer must not wait if its items were asked for by
 // ID, or as a list.
 func (st *stream) credit() uint32 {
 	if st.Released || st.Fixed || st.All {
-		return raygo.StreamIndex
+		return unlimitedCredit
 	}
 	return max(st.Taken, st.Asked)
 }
@@ -72,6 +75,17 @@ func (st *stream) items(from, to uint32) iter.Seq[*Object] {
 	}
 }
 
+// isToCome reports whether the producer may yet make the object with that index.
+func (st *stream) isToCome(index uint32) bool {
+	switch {
+	case index == raygo.CompletedIndex:
+		return true
+	case st.Fixed:
+		return index < uint32(st.Limit)
+	}
+	return st.Produced <= index && index < raygo.MaxYields
+}
+
 // expect notes a ref to something that is still to come.
 func (st *stream) expect(o *Object) {
 	st.Expected++
@@ -80,7 +94,8 @@ func (st *stream) expect(o *Object) {
 		st.Asked = max(st.Asked, i+1)
 		return
 	}
-	if st.All = true; !st.Fixed {
+	st.All = true
+	if !st.Fixed {
 		for in := range st.items(0, st.Produced) {
 			o.contain(in)
 		}
@@ -89,54 +104,40 @@ func (st *stream) expect(o *Object) {
 
 // unexpect notes that such a ref is gone.
 func (st *stream) unexpect() {
-	if st.Expected--; st.Expected == 0 && st.Released {
+	st.Expected--
+	if st.Expected == 0 && st.Released {
 		st.stopProducer()
 	}
 }
 
-func (e *Yield) apply(s *State) {
-	s.from = e.Peer
-	t, out := s.Awarded(e.Task, e.Award), e.Outcome
-	if t == nil || t.At != e.Peer || t.Settled {
-		s.discard(e.Task, out)
+// add takes the next item.
+func (st *stream) add(from string, item msg.Outcome) {
+	st.Produced++
+	if st.Fixed {
+		st.Held, st.HeldAt = append(st.Held, item), from
+		st.job.Load.Values += InlineBytes(&item.Value)
 		return
 	}
-	t.Reached = out.Index + 1
-	out.Value = msg.Sound(t.ID.Object(out.Index), out.Value)
-	switch st := t.stream; {
-	case t.Regen, t.Redo && st != nil && out.Index < st.Produced:
-		t.yieldedAgain(out)
-	case st == nil, out.Index < st.Produced: // an earlier attempt has yielded it
-		s.discard(t.ID, out)
-	case out.Index > st.Produced, out.Index >= raygo.MaxYields:
-		s.discard(t.ID, out)
-		t.fail(raygo.Fail(raygo.CodeApp, "it yielded item %d after %d items; the limit is %d",
-			out.Index, st.Produced, raygo.MaxYields))
-		t.stop(false)
-	case st.Fixed:
-		st.Produced++
-		st.Held, st.HeldAt = append(st.Held, out), e.Peer
-		s.Load.Values += InlineBytes(&out.Value)
-	default:
-		st.Produced++
-		st.publish(out)
-		st.tell(st.Consumers...)
-	}
+	st.publish(from, item)
+	st.tell(st.Consumers...)
 }
 
 // publish turns an item into an object with a value.
-func (st *stream) publish(out msg.Outcome) {
+func (st *stream) publish(from string, out msg.Outcome) {
 	o := st.item(out.Index)
 	if o != nil {
 		st.Expected--
-	} else if o = st.job.newObject(st.ID.Object(out.Index), st.task.Number); len(st.Consumers) > 0 {
-		o.Submitter = st.Consumers[0]
+	} else {
+		o = st.job.newObject(st.ID.Object(out.Index), st.task.Number)
+		if len(st.Consumers) > 0 {
+			o.Submitter = st.Consumers[0]
+		}
 	}
 	o.Untaken = !st.Released && out.Index >= st.Taken
 	if list := st.item(raygo.CompletedIndex); list != nil {
 		list.contain(o)
 	}
-	o.fill(out.Value, out.Nested)
+	o.fill(from, out.Value, out.Nested)
 	o.tell(st.Consumers...)
 	o.wake()
 }
@@ -222,21 +223,23 @@ func (st *stream) stopProducer() {
 	}
 }
 
-// end ends the stream after the items that it has, with the failure v or with none.
-func (st *stream) end(v msg.Value) {
+// end ends the stream after the items that it has, with the failure v or with none. In the latter case
+// from is the peer that reported the end.
+func (st *stream) end(from string, v msg.Value) {
 	s, last := st.job, st.Asked
 	if st.Fixed {
-		v, last = st.publishHeld(v), uint32(st.Limit)
+		v, last = st.publishHeld(from, v), uint32(st.Limit)
 	}
-	st.Ended, st.Failure, st.task = true, v, nil
+	st.Ended, st.Failure = true, v
+	st.task = nil
 	if s.Shared {
 		st.settleLost()
 	}
 	for o := range st.items(st.Produced, last) {
-		s.resolve(o.ID, st.absent(), nil)
+		s.failObject(o.ID, st.absent())
 	}
 	if o := st.item(raygo.CompletedIndex); o != nil {
-		s.resolve(o.ID, st.list(), nil)
+		s.resolve(s.Owner, o.ID, st.list(), nil)
 	}
 	st.tell(st.Consumers...)
 	if st.Released {
@@ -252,14 +255,14 @@ func (st *stream) settleLost() {
 		case st.Failure.Kind != msg.None: // it was there before the failure, so it stays readable
 			o.rebuild()
 		default:
-			st.job.resolve(o.ID, failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index()),
-				nil)
+			why := failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index())
+			st.job.failObject(o.ID, why)
 		}
 	}
 }
 
 // publishHeld publishes all items of a fixed stream or none. It returns the stream's failure.
-func (st *stream) publishHeld(v msg.Value) msg.Value {
+func (st *stream) publishHeld(from string, v msg.Value) msg.Value {
 	if v.Kind == msg.None && int(st.Produced) != st.Limit {
 		v = msg.Fail(&raygo.Failure{
 			Code: raygo.CodeCountMismatch, Want: st.Limit, Got: int(st.Produced), TaskID: st.ID.String(),
@@ -271,7 +274,7 @@ func (st *stream) publishHeld(v msg.Value) msg.Value {
 		st.dropHeld()
 	}
 	for _, out := range st.Held {
-		st.publish(out)
+		st.publish(from, out)
 	}
 	st.job.Load.Values -= st.heldBytes()
 	st.Held = nil

@@ -30,20 +30,25 @@ type Task struct {
 	// Failed tries, by cause. Each cause has a budget of its own.
 	Crashes, Errors, Kills, Fetches uint32
 
-	Reached uint32 // items that this attempt has yielded
-	Until   uint32 // Regen: it is stopped after so many items; 0: it ends by itself
-	Rebuilt bool   // it runs again for results that were lost
-	Regen   bool   // a generator that runs again after its stream has ended
-	Redo    bool   // a generator that began anew before its stream had ended
-	Excess  bool   // see Submit
-	Settled bool   // its outcome is decided
+	// Reached counts the items that the current attempt has yielded or skipped.
+	Reached uint32
+	// Until is the number of items after which the task is stopped, or 0. It is set only with Regen.
+	Until uint32
+	// Rebuilt says that the task had been settled before, and runs again for objects that were lost.
+	Rebuilt bool
+	// Regen marks a generator that is Rebuilt. Redo marks one that began anew for a lost item before its
+	// stream had ended. They exclude each other, and are never cleared: see resumeStream.
+	Regen, Redo bool
+
+	Excess  bool // see Submit
+	Settled bool // its outcome is decided
 
 	Soft any // the owner's own notes; no part of the state
 
 	job     *State
-	stream  *stream
-	waiting int32 // arguments without a value
-	slot    int32 // in State.given
+	stream  *stream // of an unsettled generator that is not Regen; else it may be nil
+	waiting int32   // arguments without a value
+	slot    int32   // in State.given
 
 	parent, child, next, prev *Task // the tree of unfinished tasks, for cancelling
 }
@@ -99,7 +104,7 @@ func (e *Submit) apply(s *State) {
 		}
 	}
 	s.addTask(t)
-	t.promise(p)
+	t.results().promise(t, p)
 	for _, id := range e.Streams {
 		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))
 	}
@@ -135,37 +140,6 @@ func (t *Task) count(n int) {
 		s.Excess.Calls += n
 		s.Excess.Args += args
 	}
-}
-
-// promise makes the object that the submitter holds from the start.
-func (t *Task) promise(p *Proc) {
-	s := t.job
-	switch opts := t.options(); {
-	case opts.Generator:
-		t.stream = &stream{
-			ID: t.ID, Fixed: opts.FixedYields, Limit: opts.NumReturns, Consumers: []raygo.ProcID{p.ID}, job: s, task: t,
-		}
-		s.streams[t.ID] = t.stream
-		o := s.newObject(t.ID.Object(raygo.StreamIndex), 0)
-		o.set(msg.Value{Kind: msg.Inline})
-		p.hold(o, 1)
-	case opts.NumReturns != 0:
-		o := s.newObject(t.ID.Object(0), t.Number)
-		o.Submitter = p.ID
-		p.hold(o, 1)
-	}
-}
-
-// makes reports whether the object with that index is still to come.
-func (t *Task) makes(index uint32) bool {
-	n := uint32(t.options().NumReturns)
-	switch {
-	case t.stream == nil:
-		return index == 0 && n > 0 || index > 0 && index <= uint32(t.options().Parts())
-	case t.stream.Fixed:
-		return index < n || index == raygo.CompletedIndex
-	}
-	return index >= t.stream.Produced && index < raygo.MaxYields || index == raygo.CompletedIndex
 }
 
 // pin keeps objects for a task. It returns those that exist.
@@ -292,23 +266,10 @@ func (t *Task) failWith(v msg.Value) {
 	if t.Settled {
 		return
 	}
-	// Items stay readable, even if they are lost later. But what was cancelled runs no more (law 8).
-	closed := t.Cancel != nil && t.Cancel.Closed
-	if st := t.stream; st != nil && st.Produced > 0 && !st.Fixed && (closed || v.Code != raygo.CodeCancelled) {
-		t.job.remember(t, true)
-	}
+	t.recovery().keepLineage(t, nil, v)
 	t.settle(v)
 	t.job.Failed++
-	switch {
-	case t.Regen:
-		t.endRegen(v)
-	case t.stream != nil:
-		t.stream.end(v)
-	default:
-		for i := range t.options().Parts() + 1 {
-			t.job.resolve(t.ID.Object(uint32(i)), v, nil)
-		}
-	}
+	t.results().fail(t, v)
 	if t.child != nil && (t.Cancel == nil || !t.Cancel.Alone) {
 		t.cancelChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function), false)
 	}
@@ -353,7 +314,8 @@ func (t *Task) unlink() {
 	if t.next != nil {
 		t.next.prev = t.prev
 	}
-	t.next, t.prev, t.parent = nil, nil, nil
+	t.next, t.prev = nil, nil
+	t.parent = nil
 }
 
 // children are the unfinished tasks under this one, the oldest first.
@@ -368,7 +330,8 @@ func (t *Task) children() (all []*Task) {
 // leaveTree hands the task's unfinished children to its parent.
 func (t *Task) leaveTree() {
 	for k := t.child; k != nil; k = t.child {
-		if k.unlink(); t.parent != nil {
+		k.unlink()
+		if t.parent != nil {
 			k.link(t.parent)
 		}
 	}
