@@ -16,24 +16,50 @@ follow a call: `remote_function` and `_calls._call` send it, `_worker._task` run
 import importlib
 from typing import TYPE_CHECKING
 
-from raygo import exceptions
+from raygo import _lazy, exceptions
 from raygo._calls._api import cancel, get, put, wait
 from raygo._calls._cluster import available_resources, cluster_resources, nodes, timeline
 from raygo._objects import _session
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import DynamicObjectRefGenerator, ObjectRef
+from raygo._protocol._ids import (
+    ActorClassID,
+    ActorID,
+    ClusterID,
+    FunctionID,
+    JobID,
+    NodeID,
+    PlacementGroupID,
+    TaskID,
+    UniqueID,
+    WorkerID,
+)
 from raygo.actor import get_actor, kill, method
 from raygo.remote_function import remote
-from raygo.runtime_context import get_gpu_ids, get_runtime_context, is_initialized
+from raygo.runtime_context import SCRIPT_MODE, WORKER_MODE, get_gpu_ids, get_runtime_context, is_initialized
 
 __version__ = "0.1.0"
+__commit__ = ""
 __all__ = [
+    "ActorClassID",
+    "ActorID",
+    "ClusterID",
     "DynamicObjectRefGenerator",
     "Executor",
+    "FunctionID",
+    "JobID",
+    "LoggingConfig",
+    "NodeID",
     "ObjectID",
     "ObjectRef",
     "ObjectRefGenerator",
+    "PlacementGroupID",
     "Pool",
+    "SCRIPT_MODE",
+    "TaskID",
+    "UniqueID",
+    "WORKER_MODE",
+    "WorkerID",
     "available_resources",
     "cancel",
     "cluster_resources",
@@ -61,34 +87,39 @@ ObjectID = ObjectRef
 
 # These are imported at their first use, so that a worker starts without them.
 _LAZY_NAMES = {
-    "Executor": "_pools._executor",
-    "Pool": "_pools._pool",
-    "init": "_driver._driver",
-    "shutdown": "_driver._driver",
-    "go": "_calls._go",
-    "keep": "_calls._detached",
-    "release": "_calls._detached",
+    "Executor": "raygo._pools._executor",
+    "Pool": "raygo._pools._pool",
+    "LoggingConfig": "raygo._calls._logging",
+    "logger": "raygo._calls._logging",
+    "go": "raygo._calls._go",
+    **dict.fromkeys(("init", "shutdown"), "raygo._driver._driver"),
+    **dict.fromkeys(("keep", "release"), "raygo._calls._detached"),
+    **dict.fromkeys(("SPILL_WORKER_MODE", "RESTORE_WORKER_MODE"), "raygo.runtime_context"),
+    **dict.fromkeys(("client", "ClientBuilder"), "raygo.client_builder"),
+    **dict.fromkeys(("Language", "cpp_function", "java_actor_class", "java_function"), "raygo.cross_language"),
+    **dict.fromkeys(("ray_constants", "state", "worker"), "raygo._private"),
 }
-_LAZY_MODULES = ("cloudpickle", "cluster_utils", "runtime_env", "types", "util")
+_LAZY_MODULES = (
+    "_private _raylet autoscaler client_builder cloudpickle cluster_utils cross_language dag data experimental "
+    "internal job_config runtime_env types util"
+).split()
 
 # The first call of a program begins its job.
 _session.begin_with(lambda: importlib.import_module("raygo._driver._driver").ensure())
 
 if TYPE_CHECKING:
+    from raygo import dag as dag
+    from raygo import experimental as experimental
+    from raygo import job_config as job_config
     from raygo import util as util
     from raygo._calls._detached import keep, release
     from raygo._calls._go import go
+    from raygo._calls._logging import LoggingConfig
     from raygo._driver._driver import init, shutdown
     from raygo._pools._executor import Executor
     from raygo._pools._pool import Pool
 else:
-
-    def __getattr__(name: str) -> object:
-        if name in _LAZY_MODULES:
-            return importlib.import_module(f"raygo.{name}")
-        if name in _LAZY_NAMES:
-            return getattr(importlib.import_module(f"raygo.{_LAZY_NAMES[name]}"), name)
-        raise AttributeError(f"module 'raygo' has no attribute {name!r}")
+    __getattr__ = _lazy.attributes(__name__, _LAZY_MODULES, _LAZY_NAMES)
 
     def __dir__() -> list[str]:
         return [*__all__, *_LAZY_MODULES]

@@ -5,14 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
+from raygo._calls._notices import NO_ACTORS
+
 T = TypeVar("T")
 
 
 def _refuse(what: str) -> NoReturn:
-    raise NotImplementedError(f"{what}: raygo has no actors. Keep the state in an object, and pass its ref to tasks.")
+    raise NotImplementedError(f"{what}: {NO_ACTORS}")
 
 
 class ActorHandle:
+    """For annotations only: nothing returns one."""
+
+    def __class_getitem__(cls, _item: object) -> type[ActorHandle]:
+        return cls
+
+
+class ActorMethod:
     """For annotations only: nothing returns one."""
 
 
@@ -44,3 +53,8 @@ def get_actor(name: str, namespace: str | None = None) -> NoReturn:
 def kill(actor: object, *, no_restart: bool = True) -> NoReturn:
     """Raise NotImplementedError. `cancel` stops a task."""
     _refuse("kill()")
+
+
+def exit_actor() -> NoReturn:
+    """Raise NotImplementedError."""
+    _refuse("exit_actor()")

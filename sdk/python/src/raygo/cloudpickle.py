@@ -1,21 +1,29 @@
-"""The pickler that values travel with."""
+"""The pickler that values travel with: all of the package cloudpickle, with what `register_serializer` has taught."""
 
 from typing import Any
 
+import cloudpickle
 from cloudpickle import CloudPickler, dump, dumps, load, loads, register_pickle_by_value, unregister_pickle_by_value
+from cloudpickle.cloudpickle import list_registry_pickle_by_value
 
 from raygo.util import inspect_serializability
 
 __all__ = [
     "CloudPickler",
+    "Pickler",
     "dump",
+    "dump_debug",
     "dumps",
     "dumps_debug",
+    "list_registry_pickle_by_value",
     "load",
     "loads",
     "register_pickle_by_value",
     "unregister_pickle_by_value",
 ]
+__version__ = cloudpickle.__version__
+
+Pickler = CloudPickler
 
 
 def dumps_debug(obj: Any, *args: Any, **kwargs: Any) -> bytes:
@@ -25,3 +33,17 @@ def dumps_debug(obj: Any, *args: Any, **kwargs: Any) -> bytes:
     except Exception:
         inspect_serializability(obj)
         raise
+
+
+def dump_debug(obj: Any, file: Any, *args: Any, **kwargs: Any) -> None:
+    """`dump`, which also prints the way to the part that cannot be pickled."""
+    file.write(dumps_debug(obj, *args, **kwargs))
+
+
+def __getattr__(name: str) -> Any:
+    """Find the rest, such as `pickle` and `PicklingError`, which Ray's copy of the package shows too."""
+    if not name.startswith("__"):
+        for source in (cloudpickle, cloudpickle.cloudpickle, cloudpickle.cloudpickle.pickle):
+            if hasattr(source, name):
+                return getattr(source, name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

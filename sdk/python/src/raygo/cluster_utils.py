@@ -12,7 +12,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import raygo
-from raygo._driver import _peer
+from raygo._calls import _notices
+from raygo._driver import _config, _peer
 from raygo._objects import _session
 
 cluster_not_supported = False  # test suites written for Ray ask this
@@ -27,6 +28,7 @@ class Node(_peer.PrivatePeer):
         return str(self.ready["id"])
 
     unique_id = node_id
+    node_ip_address = "127.0.0.1"
 
     def any_processes_alive(self) -> bool:
         """Whether the peer runs."""
@@ -56,9 +58,16 @@ class Cluster:
     """
 
     def __init__(
-        self, initialize_head: bool = False, connect: bool = False, head_node_args: Mapping[str, Any] | None = None
+        self,
+        initialize_head: bool = False,
+        connect: bool = False,
+        head_node_args: Mapping[str, Any] | None = None,
+        shutdown_at_exit: bool = True,
     ) -> None:
+        if not shutdown_at_exit:
+            _notices.no_effect("shutdown_at_exit=False", "the peers of a Cluster end with the process that made it")
         self._nodes: list[Node] = []
+        self._common: dict[str, Any] = {}  # settings of all peers
         self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", ignore_cleanup_errors=True)
         self._variables: dict[str, str] = {}  # that drivers get while the cluster has a peer
         self._outer = dict(os.environ)
@@ -84,6 +93,8 @@ class Cluster:
             raise RuntimeError("the cluster has no peer: call add_node() first")
         return self._nodes[0].address
 
+    gcs_address = address
+
     @property
     def global_state(self) -> SimpleNamespace:
         """global_state.node_table() is raygo.nodes(), under the name that Ray's Cluster has for it."""
@@ -100,13 +111,18 @@ class Cluster:
         memory, resources, labels and so on. Sizes are bytes. Raises ConnectionError with the
         peer's own words if it refuses one.
 
-        _system_config={"max_direct_call_object_size": 0} keeps even small results of later jobs at
-        the peer that made them. So a test can lose them without making large values.
+        _system_config holds for later peers and jobs too. {"max_direct_call_object_size": 0} keeps
+        even small results at the peer that made them, so a test can lose them without making large values.
         """
-        if (size := (settings.get("_system_config") or {}).get("max_direct_call_object_size")) is not None:
-            self._variables[_session.STORE_ABOVE] = str(int(size))
+        common, variables = _config.translate(settings.pop("_system_config", None))
+        self._common |= common
+        self._variables |= variables
+        if not settings.pop("enable_object_reconstruction", True):
+            settings["no_lineage"] = True
+        if folder := settings.pop("object_spilling_directory", None):
+            settings["spill_dir"] = folder
         home = tempfile.mkdtemp(dir=self._folder.name)
-        defaults = {
+        defaults: dict[str, Any] = {
             "num_cpus": 1,
             "num_gpus": 0,
             "object_store_memory": 1 << 30,
@@ -116,7 +132,7 @@ class Cluster:
             "listen": "/ip4/127.0.0.1/tcp/0",
             "bootstrap": self._nodes[0].ready["addrs"][0] if self._nodes else None,
         }
-        node = Node(_peer.flags(**{**defaults, **_without_rays_own(settings)}))
+        node = Node(_peer.flags(**_config.overridden(defaults | self._common | _config.without_rays_own(settings))))
         self._nodes.append(node)
         self._announce()
         if wait:
@@ -176,15 +192,3 @@ class Cluster:
                 os.environ[name] = self._outer[name]
             else:
                 os.environ.pop(name, None)
-
-
-def _without_rays_own(settings: dict[str, Any]) -> dict[str, Any]:
-    """Translates the settings that only Ray has, or drops those that mean nothing here."""
-    config = settings.pop("_system_config", None) or {}
-    if not config.get("automatic_object_spilling_enabled", True):
-        settings["spill_dir"] = "off"
-    if not settings.pop("enable_object_reconstruction", True):
-        settings["no_lineage"] = True
-    for name in ("include_dashboard", "dashboard_port", "node_ip_address"):
-        settings.pop(name, None)
-    return settings

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, ParamSpec, TypeVar, overload
 
 from raygo._calls import _call, _options
 from raygo._env import _runtime_env
@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
     from raygo._calls._dag import FunctionNode
+    from raygo._typed import AnyResultDecorator, Decorator, Typed
 
+P = ParamSpec("P")
 T = TypeVar("T")
 Handle = TypeVar("Handle")
 
@@ -191,14 +193,20 @@ class RemoteFunction(Generic[Handle]):
         RemoteFunction.__init__(self, _Source(state[0]), state[1])
 
 
+@overload  # also for a result of type Any, which would else count as a generator
+def remote(function: Callable[P, NoReturn], /) -> Typed[ObjectRef[Any], Callable[P, Any]]: ...  # type: ignore[overload-overlap]
 @overload
-def remote(function: Callable[..., Iterator[T] | AsyncIterator[T]], /) -> RemoteFunction[ObjectRefGenerator[T]]: ...  # type: ignore[overload-overlap]
+def remote(  # type: ignore[overload-overlap]
+    function: Callable[P, Iterator[T] | AsyncIterator[T]], /
+) -> Typed[ObjectRefGenerator[T], Callable[P, Any]]: ...
 @overload
-def remote(function: Callable[..., Coroutine[Any, Any, T]], /) -> RemoteFunction[ObjectRef[T]]: ...
+def remote(function: Callable[P, Coroutine[Any, Any, T]], /) -> Typed[ObjectRef[T], Callable[P, Any]]: ...
 @overload
-def remote(function: Callable[..., T], /) -> RemoteFunction[ObjectRef[T]]: ...
+def remote(function: Callable[P, T], /) -> Typed[ObjectRef[T], Callable[P, Any]]: ...
 @overload
-def remote(**options: Unpack[_options.Options]) -> Callable[[Callable[..., Any]], RemoteFunction[Any]]: ...
+def remote(**options: Unpack[_options.SameResult]) -> Decorator: ...
+@overload
+def remote(*, num_returns: _options.Returns, **options: Unpack[_options.SameResult]) -> AnyResultDecorator: ...
 def remote(function: Any = None, /, **options: Any) -> Any:
     """Make a function callable as a task, with `function.remote(...)`.
 

@@ -11,6 +11,8 @@ from typing import Any
 from raygo._calls import _cluster
 from raygo._objects import _session
 
+logger = logging.getLogger("raygo")
+
 _STANDARD = frozenset(vars(logging.makeLogRecord({}))) | {"asctime", "message", "taskName"}
 _IN_JSON = ("asctime", "levelname", "message", "filename", "lineno", "process")
 _TEXT = "%(asctime)s\t%(levelname)s %(filename)s:%(lineno)s -- %(message)s"

@@ -40,7 +40,7 @@ class Driver(FutureSession):
         self.terminated = False
         self._earlier_error = getattr(sys, "last_value", None)
         _runtime_env.begin_job(settings.runtime_env)
-        sock, self.private = _connect(settings.place)
+        sock, self.private = connect(settings.place)
         self._outer = {name: os.environ.get(name) for name in settings.variables}
         try:
             os.environ.update(settings.variables)
@@ -131,7 +131,7 @@ class Driver(FutureSession):
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
-def find_peer() -> socket.socket:
+def _find_peer() -> socket.socket:
     """Connect to the peer that the address "auto" stands for."""
     sock = _peer.dial_own(os.environ.get(_PARENT_ADDRESS, "")) or _peer.dial_own(_peer.default_address())
     if sock is None:
@@ -139,10 +139,11 @@ def find_peer() -> socket.socket:
     return sock
 
 
-def _connect(place: Place) -> tuple[socket.socket, _peer.PrivatePeer | None]:
+def connect(place: Place) -> tuple[socket.socket, _peer.PrivatePeer | None]:
+    """Connect to a peer. Also return it, if it had to be started."""
     address, flags = place.address, place.flags
     if address == "auto":
-        return find_peer(), None
+        return _find_peer(), None
     if address is None or address == "local":
         if address is None and not place.own and (sock := _peer.dial_own(_peer.default_address())):
             return sock, None

@@ -10,7 +10,7 @@ from raygo._objects._session import Session, Stream
 from raygo._protocol import _wire
 from raygo._protocol._ids import TaskID
 
-T = TypeVar("T")
+T = TypeVar("T", covariant=True)
 
 
 class ObjectRefGenerator(Generic[T]):

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     import asyncio
     from concurrent.futures import Future
 
-T = TypeVar("T")
+T = TypeVar("T", covariant=True)
 
 
 class _Pickling(threading.local):

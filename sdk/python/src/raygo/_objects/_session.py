@@ -166,7 +166,7 @@ class Session(Connection, abc.ABC):
                 self.send_later(_wire.id_frames(_wire.WANT, [entry.id], _wire.WANT_LOCAL))
                 entry.coming = True
 
-    def catch_up(self, timeout: float = ROUND_TRIP) -> bool:
+    def catch_up(self, timeout: float | None = ROUND_TRIP) -> bool:
         """Wait until the job's owner has answered all that it can answer now. Return False after `timeout`."""
         # The job's owner answers in order, and answers at once for an object that does not exist.
         (answer,) = self.fetch([self.new_task_id() + _wire.FIRST])
@@ -193,13 +193,24 @@ class Session(Connection, abc.ABC):
         return contextlib.nullcontext()
 
     def query(
-        self, op: str, id: str = "", filters: Iterable[str] = (), limit: int = 0, detail: bool = False, page: str = ""
+        self,
+        op: str,
+        id: str = "",
+        filters: Iterable[str] = (),
+        limit: int = 0,
+        detail: bool = False,
+        page: str = "",
+        timeout: float | None = None,
     ) -> Any:
-        """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them."""
+        """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them.
+
+        Raises TimeoutError after `timeout` seconds.
+        """
         request = U32.pack(next(self._sequence))
         answers = self._answers[request] = []
         self.send(_queries.frame(request, op, id, filters, limit, detail, page))
-        self.until(lambda: _queries.is_whole(answers))
+        if not self.until(lambda: _queries.is_whole(answers), timeout):
+            raise TimeoutError(f"the peer did not answer within {timeout} s")
         return _queries.joined(answers)
 
     def progress(self, done: int, total: int) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from raygo._protocol import _cbor, _failures, _wire
@@ -45,14 +45,25 @@ def joined(parts: list[Part]) -> Any:
 def ask(sock: socket.socket, op: str, **question: Any) -> Any:
     """Ask on a connection that carries nothing else, and wait for the answer."""
     sock.sendall(frame(bytes(4), op, **question))
-    parts: list[Part] = []
+    return joined(list(_parts(sock)))
+
+
+def follow(sock: socket.socket, op: str, id: str) -> Iterator[Any]:
+    """Ask likewise for an answer that goes on, and yield the body of each part as it comes."""
+    sock.sendall(_wire.frame(_wire.QUERY, bytes(4) + _cbor.dumps({1: op, 2: id, 6: True})))
+    return (joined([part]) for part in _parts(sock))
+
+
+def _parts(sock: socket.socket) -> Iterator[Part]:
     with sock.makefile("rb") as stream:
-        while not is_whole(parts):
+        more = True
+        while more:
             header = stream.read(_wire.HEADER.size)
             if len(header) < _wire.HEADER.size:
                 raise ConnectionError("the peer hung up before it answered")
             size, kind = _wire.HEADER.unpack(header)
             payload = stream.read(size - 1)
             if kind == _wire.ANSWER:
-                parts.append(_cbor.loads(payload[4:]))
-    return joined(parts)
+                part = _cbor.loads(payload[4:])
+                more = part.get(_MORE, False)
+                yield part

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import functools
 import itertools
+import os
 from collections.abc import Iterable, Iterator
 from typing import Any, TypeVar
 
 import raygo
+from raygo._calls import _cluster
+from raygo._objects import _session
 
 T = TypeVar("T")
 
@@ -51,6 +54,8 @@ def _completed(
 ) -> Iterator[Any]:
     if chunk_size < 1:
         raise ValueError(f"chunk_size is {chunk_size}: it must be at least 1")
+    if "num_returns" in options:
+        raise ValueError("chunk_size takes the place of num_returns")
     pending = list(itertools.islice(refs, window))
     while pending:
         ready, pending = raygo.wait(pending, num_returns=min(chunk_size, len(pending)), **options)
@@ -77,11 +82,17 @@ def progress(refs: Iterable[raygo.ObjectRef[T]], **bar: Any) -> list[T]:
     return [values[ref] for ref in refs]
 
 
-def get_node_ip_address() -> str:
-    """The IP address of this process's peer, as raygo.nodes gives it."""
-    return _address_of(raygo.get_runtime_context().get_node_id())
+def get_node_ip_address(address: str | None = None) -> str:
+    """The IP address of this process's peer, as raygo.nodes gives it; without a job, that of the machine's name."""
+    session = _session.active()
+    return _address_of(session.peer) if session else _cluster.machine_address()
 
 
 @functools.lru_cache(1)  # Modin asks in every task
 def _address_of(peer: str) -> str:
-    return str(next(node["NodeManagerAddress"] for node in raygo.nodes() if node["NodeID"] == peer))
+    return _cluster.host_of(_cluster.own_row())
+
+
+def get_node_instance_id() -> str:
+    """$RAY_CLOUD_INSTANCE_ID, which whoever started the machine may have set."""
+    return os.environ.get("RAY_CLOUD_INSTANCE_ID", "")

@@ -13,6 +13,7 @@ from raygo._calls._strategies import (
     NodeLabelSchedulingStrategy,
     NotIn,
     PlacementGroupSchedulingStrategy,
+    SchedulingStrategyT,
 )
 
 __all__ = [
@@ -23,4 +24,5 @@ __all__ = [
     "NodeLabelSchedulingStrategy",
     "NotIn",
     "PlacementGroupSchedulingStrategy",
+    "SchedulingStrategyT",
 ]

@@ -5,16 +5,16 @@ from __future__ import annotations
 import dataclasses
 import enum
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo import exceptions
 from raygo._calls import _cluster
 from raygo._protocol import _failures
 
-_STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
+STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
 _ERRORS = {
     "TASK_ERROR": "TASK_EXECUTION_EXCEPTION",
     "UNSCHEDULABLE": "TASK_UNSCHEDULABLE_ERROR",
@@ -27,7 +27,11 @@ _EXPLAINED = {
     "NODE_DIED": exceptions.NodeDiedError,
     "WORKER_DIED": exceptions.RaySystemError,
 }
-_DERIVED = 0  # a key that no row has, for a field that __post_init__ sets
+_DERIVED = 0  # a key that no row has, for a field that `_derive` sets, or that stays None
+_HOLDS = {11: "PINNED_IN_MEMORY", 9: "USED_BY_PENDING_TASK", 8: "LOCAL_REFERENCE", 10: "CAPTURED_IN_OBJECT"}
+
+Filter = tuple[str, str, object]
+Peers = Mapping[str, _cluster.NodeRow]
 
 
 def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
@@ -62,6 +66,18 @@ class Row:
         """All fields."""
         return dict(vars(self))
 
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        """Set the fields that no single key of the peer's row gives."""
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, field: str) -> NoReturn:
+            raise AttributeError(f"raygo's {type(self).__name__} has no {field}; it has {', '.join(vars(self))}")
+
+
+def _ip(peers: Peers, peer: str) -> str | None:
+    return _cluster.host_of(peers[peer]) if peer in peers else None
+
 
 @dataclass
 class TaskState(Row):
@@ -71,7 +87,7 @@ class TaskState(Row):
     attempt_number: int = _key(2)
     name: str = _key(3, column="func_name")
     func_or_class_name: str = _key(3, column="func_name")
-    state: str = _key(4, lambda state: _STATES.get(state, state))
+    state: str = _key(4, lambda state: STATES.get(state, state))
     job_id: str = _key(5, column="job_id")
     parent_task_id: str | None = _key(6, column="parent_task_id")
     node_id: str | None = _key(7, column="peer_id")
@@ -85,6 +101,8 @@ class TaskState(Row):
     end_time_ms: int | None = _key(15, _millis)
     reason: str | None = _key(17)
     worker_id: str | None = _key(_DERIVED)
+    actor_id: None = _key(_DERIVED)
+    placement_group_id: None = _key(_DERIVED)
 
     def __post_init__(self) -> None:
         if self.node_id and self.worker_pid:
@@ -104,11 +122,18 @@ class ObjectState(Row):
     task_id: str = _key(6, column="task_id")
     node_id: str = _key(7, column="peer_id")
     func_or_class_name: str | None = _key(12, column="func_name")
+    reference_type: str | None = _key(_DERIVED)
+    call_site: str = _key(_DERIVED, lambda _: "disabled")
+    ip: str | None = _key(_DERIVED)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        self.reference_type = next((name for key, name in _HOLDS.items() if raw.get(key)), None)
+        self.ip = _ip(peers, self.node_id)
 
 
 @dataclass
 class NodeState(Row):
-    """A peer. state is ALIVE or DEAD."""
+    """A peer. state is ALIVE or DEAD, and state_message says more. The head is the peer that owns our job."""
 
     node_id: str = _key(1)
     state: str = _key(2, _node_state)
@@ -116,6 +141,13 @@ class NodeState(Row):
     labels: dict[str, str] = _key(7, lambda labels: labels or {})
     start_time_ms: int | None = _key(15, _millis)
     node_name: str | None = _key(16)
+    state_message: str | None = _key(3, lambda state: None if state == "ALIVE" else state)
+    node_ip: str = _key(_DERIVED)
+    is_head_node: bool = _key(_DERIVED)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        self.node_ip, self.is_head_node = _cluster.host_of(raw), self.node_id == head
+        self.labels = _cluster.labels_of(raw)
 
 
 @dataclass
@@ -133,6 +165,10 @@ class WorkerState(Row):
     end_time_ms: int | None = _key(13, _millis)
     exit_type: str | None = _key(14, lambda crashed: "SYSTEM_ERROR" if crashed else "INTENDED_SYSTEM_EXIT")
     exit_detail: str | None = _key(15)
+    ip: str | None = _key(_DERIVED)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        self.ip = _ip(peers, self.node_id)
 
     def __post_init__(self) -> None:
         if self.pid:  # one that is starting has none yet
@@ -152,6 +188,13 @@ class JobState(Row):
     end_time: int | None = _key(8, _millis)
     driver_node_id: str = _key(12)
     message: str | None = _key(14)
+    type: str = _key(_DERIVED, lambda _: "DRIVER")
+    submission_id: None = _key(_DERIVED)
+    driver_info: dict[str, Any] = _key(_DERIVED)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        ip = _ip(peers, self.driver_node_id)
+        self.driver_info = {"id": self.job_id, "node_ip_address": ip, "pid": str(raw[6])}
 
 
 class StateResource(enum.Enum):
@@ -162,6 +205,18 @@ class StateResource(enum.Enum):
     NODES = NodeState
     WORKERS = WorkerState
     JOBS = JobState
+    ACTORS = "actors"
+    PLACEMENT_GROUPS = "placement_groups"
+    RUNTIME_ENVS = "runtime_envs"
+    CLUSTER_EVENTS = "cluster_events"
+
+
+class SummaryResource(enum.Enum):
+    """What StateApiClient can count."""
+
+    TASKS = "tasks"
+    OBJECTS = "objects"
+    ACTORS = "actors"
 
 
 @dataclass
@@ -171,5 +226,21 @@ class ListApiOptions:
     limit: int = 100
     timeout: float = 30
     detail: bool = False
-    filters: Iterable[tuple[str, str, object]] | None = None
+    filters: Iterable[Filter] | None = None
     exclude_driver: bool = True
+
+
+@dataclass
+class GetApiOptions:
+    """For `StateApiClient.get`."""
+
+    timeout: float = 30
+
+
+@dataclass
+class SummaryApiOptions:
+    """For `StateApiClient.summary`, which refuses filters and any grouping but "func_name"."""
+
+    timeout: float = 30
+    filters: Iterable[Filter] | None = None
+    summary_by: str | None = None

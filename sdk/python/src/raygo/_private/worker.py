@@ -1,0 +1,17 @@
+"""This process, by the names that libraries know."""
+
+from raygo._driver._driver import RayContext
+from raygo._driver._driver import RayContext as BaseContext
+from raygo.runtime_context import RESTORE_WORKER_MODE, SCRIPT_MODE, SPILL_WORKER_MODE, WORKER_MODE, RuntimeContext
+
+__all__ = [
+    "RESTORE_WORKER_MODE",
+    "SCRIPT_MODE",
+    "SPILL_WORKER_MODE",
+    "WORKER_MODE",
+    "BaseContext",
+    "RayContext",
+    "global_worker",
+]
+
+global_worker = RuntimeContext.worker

@@ -1,0 +1,5 @@
+"""raygo has no autoscaler."""
+
+from raygo.autoscaler import sdk
+
+__all__ = ["sdk"]

@@ -1,0 +1,16 @@
+"""raygo has no Ray Data. modin imports these names, and calls them only to convert a frame."""
+
+from raygo import _lazy
+from raygo._calls._notices import refusing
+
+_WHY = "raygo has no Ray Data. Use tasks, dask or modin."
+
+from_pandas = refusing("from_pandas", _WHY)
+from_pandas_refs = refusing("from_pandas_refs", _WHY)
+
+
+class Dataset:
+    """For annotations only: nothing returns one."""
+
+
+__getattr__ = _lazy.attributes(__name__, (), absent=_WHY)

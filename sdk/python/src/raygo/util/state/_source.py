@@ -1,0 +1,48 @@
+"""Asks a peer about the cluster: through this process's job if it has one, else as the command `raygo` does."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import socket
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from raygo._driver import _driver, _settings
+from raygo._objects import _session
+from raygo._protocol import _connection, _queries
+from raygo.util.state.exception import ServerUnavailable
+
+Ask = Callable[..., Any]  # takes what `Session.query` does
+
+
+@contextlib.contextmanager
+def asking(address: str | None) -> Iterator[Ask]:
+    """Give a function that asks the peer at this address. No job is begun for it."""
+    session = _session.active()
+    if session and address in (None, "auto", "local", session.address):
+        yield _session.current().query
+    else:
+        with connected(address) as sock:
+            yield functools.partial(_queries.ask, sock)
+
+
+@contextlib.contextmanager
+def connected(address: str | None) -> Iterator[socket.socket]:
+    """Give a connection that carries nothing but questions."""
+    session = _session.active()
+    if session and address in (None, "auto", "local"):
+        address = session.address
+    try:
+        sock, private = _driver.connect(_settings.place(address or "auto", {}, {}, None, stays=False))
+    except ConnectionError as error:
+        raise ServerUnavailable(str(error)) from None
+    try:
+        with sock:
+            _connection.handshake(sock, {1: "command", 2: os.getpid()})
+            sock.settimeout(None)
+            yield sock
+    finally:
+        if private:
+            private.stop()

@@ -1,0 +1,85 @@
+"""Names of Ray that programs and libraries use beside the main ones."""
+
+import pickle
+import sys
+
+import pytest
+from peers import run, write
+
+import raygo
+
+
+def test_the_context_has_the_ids_in_rays_older_forms(session):
+    @raygo.remote
+    def look():
+        context = raygo.get_runtime_context()
+        with pytest.deprecated_call():
+            return context.worker.mode, context.get(), context.get_session_name()
+
+    ref, context = look.remote(), raygo.get_runtime_context()
+    mode, ids, name = raygo.get(ref)
+    assert (mode, context.worker.mode) == (raygo.WORKER_MODE, raygo.SCRIPT_MODE)
+    assert (ids["task_id"], ids["job_id"], name) == (ref.task_id(), ref.job_id(), context.get_session_name())
+    assert ids["node_id"] == raygo.NodeID.from_hex(context.get_node_id())
+    assert raygo._private.state.available_resources_per_node().keys() == {ids["node_id"].hex()}
+
+
+@pytest.mark.parametrize("cls", [raygo.JobID, raygo.TaskID, raygo.NodeID, raygo.WorkerID])
+def test_an_id_survives_each_form(cls):
+    id = cls.from_random()
+    assert cls.from_hex(id.hex()) == cls.from_binary(id.binary()) == pickle.loads(pickle.dumps(id)) == id
+    assert cls.nil().is_nil() and not id.is_nil()
+    with pytest.raises(ValueError, match="length"):
+        cls(b"short")
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "client('ray://localhost')",
+        "java_function('a', 'b')",
+        "data.from_pandas_refs([])",
+        "experimental.internal_kv._internal_kv_get('a')",
+        "util.ActorPool([])",
+        "util.queue.Queue()",
+        "util.placement_group([{'CPU': 1}])",
+        "util.state.list_logs()",
+    ],
+)
+def test_what_is_absent_says_why(call):
+    with pytest.raises(NotImplementedError, match=r"\w+\(\): \w+"):
+        eval(f"raygo.{call}")
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "internal.free([raygo.put(1)])",
+        "autoscaler.sdk.request_resources(num_cpus=9)",
+        "util.metrics.Counter('rows').inc()",
+        "remote(_labels={'a': 'b'})(abs)",
+    ],
+)
+def test_what_does_nothing_says_so_once(session, caplog, call):
+    raygo._calls._notices.warn.cache_clear()
+    for _ in range(2):
+        eval(f"raygo.{call}")
+    assert caplog.text.count("has no effect") == 1
+
+
+def test_the_imports_of_modin_hamilton_and_prefect_are_there(tmp_path):
+    program = """
+        import ray
+        from ray._private.services import get_node_ip_address
+        from ray.cloudpickle import dumps, pickle
+        from ray.data import from_pandas_refs
+        from ray.util.annotations import DeveloperAPI, PublicAPI
+        from ray.util.serialization import register_serializer
+        assert ray._raylet.ObjectRef is ray.ObjectID
+        assert ray.ray_constants.REDIS_DEFAULT_PASSWORD == ""
+        assert not ray._private.worker.global_worker.connected
+        assert PublicAPI(stability="beta")(DeveloperAPI(lambda: 1))() == 1
+        assert pickle.loads(dumps(lambda: 2))() == 2
+        ray.logger.debug("")
+    """
+    run(sys.executable, "-m", "raygo", write(tmp_path, {"program.py": program}) / "program.py")
