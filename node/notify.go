@@ -123,7 +123,8 @@ func (p *proc) catchUp() {
 			p.ready(m.id, failedValue(raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)))
 		}
 	}
-	if len(p.missed) == 0 {
+	if len(p.missed) == 0 && (p.unshown == 0 || p.conn.Backlog() < softBacklog/2) {
+		p.tellUnshown()
 		p.missed = nil
 		delete(n.late, p)
 	}

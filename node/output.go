@@ -1,19 +1,35 @@
 package node
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of output on its way to the owner of its job. With a link that is behind,
-// lines are dropped and counted.
-const logBatch = 64 << 10 // bytes sent at once
+// Bounds of output on its way to a job's drivers. A worker that is ahead of its reader waits. If the
+// reader is stuck, or is a driver at another peer, lines are dropped and counted, and it is told so.
+const (
+	logBatch = 64 << 10        // bytes sent at once
+	logAhead = 1 << 20         // bytes queued for a reader, above which a worker waits
+	logWait  = 5 * time.Second // without any progress, after which a reader counts as stuck
+)
+
+// droppedLines stands in the place of lines that a driver does not get.
+func (j *job) droppedLines(count int) *ipc.Log {
+	return &ipc.Log{Peer: j.n.id, Warning: true, Lines: []string{fmt.Sprintf(
+		"%d lines of output are not shown, since tasks wrote faster than this program read: see raygo logs %s",
+		count, j.id)}}
+}
 
 // jobLog is output that waits to be sent to the owner of its job.
 type jobLog struct {
@@ -59,9 +75,22 @@ func (r *remote) flushLogs() {
 	logs := r.logs
 	r.logs, r.logged = nil, 0
 	if r.full || n.behind(r.id) {
-		n.metrics.logsDropped.Add(float64(len(logs)))
+		for i := range logs {
+			n.metrics.logsDropped.Add(float64(len(logs[i].log.Lines)))
+			if r.unshown == nil {
+				r.unshown = map[raygo.JobID]int{}
+			}
+			r.unshown[logs[i].job] += len(logs[i].log.Lines)
+		}
+		maps.DeleteFunc(r.unshown, func(id raygo.JobID, _ int) bool { return n.jobs[id] == nil })
 		return
 	}
+	for id, count := range r.unshown {
+		if j := n.jobs[id]; j != nil {
+			logs = slices.Insert(logs, 0, jobLog{id, *j.droppedLines(count)})
+		}
+	}
+	r.unshown = nil
 	for i := range logs {
 		if r.send(wire.KindLog, &wire.Log{Job: logs[i].job, Body: ipc.Marshal(&logs[i].log)}) != nil {
 			n.metrics.logsDropped.Add(float64(len(logs[i].log.Lines)))
@@ -96,15 +125,28 @@ func (j *job) logToDrivers(l *ipc.Log) {
 		switch {
 		case !p.hello.LogToDriver:
 		case p.conn.Backlog() < softBacklog:
+			p.tellUnshown()
 			p.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
 		default:
-			j.n.metrics.logsDropped.Inc()
+			j.n.metrics.logsDropped.Add(float64(len(l.Lines)))
+			p.unshown += len(l.Lines)
+			j.n.late[p] = struct{}{}
+			j.n.lookLate(latePeriod)
 		}
 	}
 	if j.owner() == "" {
 		for peer := range j.readers {
 			j.n.logTo(peer, j.id, l)
 		}
+	}
+}
+
+// tellUnshown tells a driver how many lines it has missed, if any. The loop is held.
+func (p *proc) tellUnshown() {
+	if p.unshown > 0 {
+		l := p.job.droppedLines(p.unshown)
+		p.unshown = 0
+		p.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
 	}
 }
 
@@ -161,13 +203,15 @@ func (w *worker) output(stderr bool, line []byte) {
 	var task raygo.TaskID
 	var function string
 	var source output.Worker
+	var queued int
+	text := output.Text(line)
 	n.turn(func() {
 		if task, function, _ = n.core.RunsNow(w.id); task != w.printer {
 			w.printer = task
 			n.step(&msg.Printed{Worker: w.id})
 		}
 		source = w.source()
-		l := ipc.Log{Function: function, Peer: n.id, PID: source.PID, Stderr: stderr, Lines: []string{string(line)}}
+		l := ipc.Log{Function: function, Peer: n.id, PID: source.PID, Stderr: stderr, Lines: []string{text}}
 		switch {
 		case !w.job.Logs:
 		case w.job.owner() != "":
@@ -175,9 +219,76 @@ func (w *worker) output(stderr bool, line []byte) {
 		default:
 			w.job.logToDrivers(&l)
 		}
+		queued = w.job.outputQueued()
 	})
 	if err := n.logs.Write(source, task, function, line); err != nil {
 		n.log.Warn("keep a worker's output", "worker", w.id, "err", err)
+	}
+	w.waitForReader(queued)
+}
+
+// outputQueued is how many bytes wait for the slowest reader of the job's output. The loop is held.
+func (j *job) outputQueued() (most int) {
+	if owner := j.owner(); owner != "" && j.Logs {
+		return int(j.n.mesh.Links.Queued(owner, link.Task))
+	}
+	for _, p := range j.drivers {
+		if p.hello.LogToDriver {
+			most = max(most, int(p.conn.Backlog()))
+		}
+	}
+	return most
+}
+
+// waitForReader leaves the worker's pipe unread while its output piles up, so that the task waits as
+// it would for a slow terminal. A reader that is stuck is not waited for until it has caught up.
+func (w *worker) waitForReader(queued int) {
+	n := w.n
+	if queued <= logAhead {
+		w.unheard.Store(false)
+	}
+	for since := time.Now(); queued > logAhead && !w.unheard.Load() && beat.Sleep(n.ctx, latePeriod); {
+		before := queued
+		n.mu.Lock()
+		queued = w.job.outputQueued()
+		ending := w.asked
+		n.mu.Unlock()
+		if queued < before {
+			since = time.Now()
+		}
+		if ending || time.Since(since) > logWait {
+			w.unheard.Store(true)
+		}
+	}
+}
+
+// beforeResult drains a worker's pipes before its result is handled. If the worker writes output,
+// it steps the pending events first. Otherwise lines could be attributed to the wrong task.
+func (p *proc) beforeResult() {
+	switch w := p.self; {
+	case w == nil:
+	case w.talks.Load():
+		p.batch.do(p.n)
+		p.drainOutput(1)
+	default:
+		p.undrained = true // once for the whole batch
+	}
+}
+
+// drainOutput passes on what a worker has written. A line without an end goes too, unless another
+// task follows, which may be in the middle of it. coming counts results that are not in the batch yet.
+func (p *proc) drainOutput(coming int) {
+	w := p.self
+	p.undrained = false
+	w.process.DrainOutput()
+	if !w.process.InLine() {
+		return
+	}
+	p.n.mu.Lock()
+	idle := p.n.core.QueuedAt(w.id) <= len(p.batch.results)+coming
+	p.n.mu.Unlock()
+	if idle {
+		w.process.EndLines()
 	}
 }
 

@@ -38,6 +38,9 @@ type proc struct {
 	defined int                    // classes so far, also under one number; the reader's
 	batch   batch                  // likewise
 
+	undrained bool // its batch has a result, and its output was not read since; the reader's
+	unshown   int  // lines of output that it missed and was not told of; the loop guards it
+
 	halted   atomic.Bool // it was told to make no calls
 	heedless int         // bytes of calls made while halted; only the reader uses it
 
@@ -106,6 +109,9 @@ func (p *proc) read() error {
 			}
 			t, payload, err = p.conn.Read()
 		}
+		if p.undrained {
+			p.drainOutput(0)
+		}
 		p.batch.do(p.n)
 		if err != nil {
 			return err
@@ -116,21 +122,6 @@ func (p *proc) read() error {
 		if turns++; turns%unreadLook == 0 && p.conn.Backlog() > unreadMost && !p.reads(unreadMost) {
 			return ipc.ErrClosed
 		}
-	}
-}
-
-// beforeResult drains a worker's pipes before its result is handled. If the worker writes output,
-// it steps the pending events first. Otherwise lines could be attributed to the wrong task.
-func (p *proc) beforeResult() {
-	w := p.self
-	if w == nil {
-		return
-	}
-	if w.talks.Load() {
-		p.batch.do(p.n)
-	}
-	if w.talks.Load() || !p.conn.Buffered() {
-		w.process.DrainOutput()
 	}
 }
 

@@ -12,15 +12,16 @@ import (
 // remote is a linked peer. The loop guards all fields except reader, which the link's goroutine
 // owns.
 type remote struct {
-	n      *Node
-	id     string
-	client bool // it has jobs, and runs no tasks
-	reader wire.Reader
-	full   bool // its queue overflowed: the link is being dropped, and nothing more is sent
-	dirty  bool // it has unflushed frames
-	logs   []jobLog
-	logged int           // bytes of logs
-	held   []msg.Message // answers to its processes, while it does not keep up
+	n       *Node
+	id      string
+	client  bool // it has jobs, and runs no tasks
+	reader  wire.Reader
+	full    bool // its queue overflowed: the link is being dropped, and nothing more is sent
+	dirty   bool // it has unflushed frames
+	logs    []jobLog
+	logged  int                 // bytes of logs
+	unshown map[raygo.JobID]int // lines that were dropped, of which it was not told
+	held    []msg.Message       // answers to its processes, while it does not keep up
 }
 
 // sendTo sends a message to another core. If the queue is full the link is dropped, so both cores

@@ -30,6 +30,8 @@ type process interface {
 	Done() <-chan struct{}
 	Exit() launch.Exit
 	DrainOutput()
+	InLine() bool
+	EndLines()
 }
 
 // startProcess starts a worker process and gives the connection with it.
@@ -93,6 +95,12 @@ func (p *simulated) Exit() launch.Exit { return p.exit }
 
 // DrainOutput does nothing: the worker writes to this process's own output.
 func (p *simulated) DrainOutput() {}
+
+// InLine is false, for the same reason.
+func (p *simulated) InLine() bool { return false }
+
+// EndLines does nothing.
+func (p *simulated) EndLines() {}
 
 // Attach serves a program over a connection inside this process, to its end.
 func (n *Node) Attach(conn *ipc.Conn) { n.wg.Go(func() { n.socket.serve(conn) }) }

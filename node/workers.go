@@ -26,6 +26,7 @@ type worker struct {
 	memory  int64 // its limit in bytes; 0: none
 	started time.Time
 	talks   atomic.Bool // it has written to its output
+	unheard atomic.Bool // the reader of its output is stuck
 	quiet   atomic.Bool // what it runs leaves no events
 
 	waitsSince atomic.Int64 // when its task began to wait, in Unix nanoseconds; 0: it does not

@@ -3,6 +3,7 @@ package launch
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 )
@@ -59,5 +60,38 @@ func TestDrainDoesNotFollowAWriter(t *testing.T) {
 	}
 	close(stop)
 	<-stopped
+	<-o.done
+}
+
+func TestALineWithoutAnEndIsPassedOn(t *testing.T) {
+	r, w, err := pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := make(chan string, 8)
+	o := newOutput(r, false, func(_ bool, b []byte) { lines <- string(b) }, "", "", slog.New(slog.DiscardHandler))
+	go o.run()
+	want := func(text string) {
+		t.Helper()
+		if got := <-lines; got != text {
+			t.Fatalf("got %.40q (%d bytes), want %.40q (%d)", got, len(got), text, len(text))
+		}
+	}
+	fmt.Fprint(w, "when it stands still")
+	want("when it stands still")
+
+	fmt.Fprint(w, "\ncaf\xc3") // the late newline makes no empty line, and no character is cut in two
+	o.drain()
+	o.endLine()
+	want("caf")
+	fmt.Fprint(w, "\xa9\n\n")
+	want("é")
+	want("")
+
+	long := strings.Repeat("x", MaxLine-1)
+	fmt.Fprintln(w, long+"é")
+	want(long)
+	want("é")
+	_ = w.Close()
 	<-o.done
 }

@@ -9,11 +9,15 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/nowait"
 )
+
+// lineWait is how long a line without an end may stand unchanged before it is passed on.
+const lineWait = time.Second
 
 // output reads one stream of a worker and passes its lines on: to the caller, to
 // the log file, and to the tail that an Exit shows.
@@ -26,12 +30,16 @@ type output struct {
 	tail   tail
 	done   chan struct{}
 
-	mu  sync.Mutex // guards buf; held from a read until its lines are passed on
-	buf []byte
+	mu    sync.Mutex  // guards all below; held from a read until its lines are passed on
+	buf   []byte      // the beginning of a line
+	ended bool        // the last line was passed on before its newline came
+	stale *time.Timer // runs while buf is not empty
 }
 
 func newOutput(f *os.File, stderr bool, each func(bool, []byte), base, ext string, log *slog.Logger) *output {
 	o := &output{file: f, stderr: stderr, each: each, done: make(chan struct{})}
+	o.stale = time.AfterFunc(lineWait, o.endLine)
+	o.stale.Stop()
 	o.raw, _ = f.SyscallConn() // only a closed file has none
 	if base != "" {
 		o.log = &logFile{path: base + ext, half: MaxLog / 2, log: log}
@@ -40,7 +48,7 @@ func newOutput(f *os.File, stderr bool, each func(bool, []byte), base, ext strin
 }
 
 // run reads to the end of the stream. A line without an end is passed on when
-// the stream ends or the line has MaxLine bytes.
+// the stream ends, the line has MaxLine bytes, or nothing is added for lineWait.
 func (o *output) run() {
 	defer close(o.done)
 	defer o.file.Close()
@@ -55,8 +63,10 @@ func (o *output) run() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.stale.Stop()
 	if len(o.buf) > 0 {
 		o.line(o.buf)
+		o.buf = nil
 	}
 	if o.log != nil {
 		o.log.close()
@@ -105,6 +115,11 @@ func (o *output) readOnce(fd int) (n int, again, end bool) {
 		o.log.write(o.buf[len(o.buf) : len(o.buf)+n])
 	}
 	o.buf = o.lines(o.buf[:len(o.buf)+n])
+	if len(o.buf) > 0 {
+		o.stale.Reset(lineWait)
+	} else {
+		o.stale.Stop()
+	}
 	return n, false, false
 }
 
@@ -117,14 +132,56 @@ func (o *output) lines(buf []byte) []byte {
 		if i < 0 {
 			break
 		}
-		o.line(bytes.TrimSuffix(rest[:i], []byte("\r")))
-		rest = rest[i+1:]
+		if line := bytes.TrimSuffix(rest[:i], []byte("\r")); len(line) > 0 || !o.ended {
+			o.line(line)
+		}
+		rest, o.ended = rest[i+1:], false
 	}
 	if len(rest) >= MaxLine {
-		o.line(rest)
-		rest = nil
+		rest = o.cut(rest)
 	}
 	return buf[:copy(buf, rest)]
+}
+
+// cut passes on the beginning of a line as if it were whole. It returns the bytes of a last
+// character that is not complete yet.
+func (o *output) cut(b []byte) (rest []byte) {
+	end := len(b)
+	for i := len(b) - 1; i >= max(0, len(b)-utf8.UTFMax); i-- {
+		if utf8.RuneStart(b[i]) {
+			if !utf8.FullRune(b[i:]) {
+				end = i
+			}
+			break
+		}
+	}
+	if end > 0 {
+		o.line(b[:end])
+		o.ended = true
+	}
+	return b[end:]
+}
+
+// endLine passes on a line that has no end yet.
+func (o *output) endLine() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.buf = o.buf[:copy(o.buf, o.cut(o.buf))]
+}
+
+func (o *output) inLine() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.buf) > 0
+}
+
+// InLine reports whether output was read that is not passed on, because its line has no end yet.
+func (p *Process) InLine() bool { return p.out.inLine() || p.err.inLine() }
+
+// EndLines passes such output on to Spec.Output.
+func (p *Process) EndLines() {
+	p.out.endLine()
+	p.err.endLine()
 }
 
 func (o *output) line(b []byte) {

@@ -125,7 +125,7 @@ func (r *Reader) parts() (all []logPart) {
 // AddTo adds the piece that was read last to an answer, with who wrote it.
 func (r *Reader) AddTo(c *ipc.LogChunk, b []byte, peer string) {
 	before := len(c.Lines)
-	for line := range strings.Lines(string(b)) {
+	for line := range strings.Lines(Text(b)) {
 		c.Lines = append(c.Lines, strings.TrimSuffix(line, "\n"))
 	}
 	if r.task.IsZero() {
