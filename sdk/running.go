@@ -139,7 +139,12 @@ func (w *worker) ended(r *running, out *outbound) {
 	for _, st := range r.streams {
 		st.close()
 	}
+	mark := w.earlier // only this goroutine writes it
+	if w.hosted == nil && time.Since(r.start) > commandStart {
+		mark = markNow()
+	}
 	s.mu.Lock()
+	w.earlier = mark
 	views := r.views
 	w.current, r.views = nil, nil
 	s.mu.Unlock()

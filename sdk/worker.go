@@ -33,7 +33,8 @@ type worker struct {
 	classes  map[uint32]*classHere
 	resume   map[words.TaskID]resume
 	shutdown bool
-	wakeup   *waiter // the executor waits for the queue
+	earlier  startMark // processes started before it are not the current task's
+	wakeup   *waiter   // the executor waits for the queue
 
 	ran    atomic.Bool // a task ran since the last time the worker was idle
 	hosted *hosted     // set if the worker runs inside another process
@@ -59,6 +60,7 @@ func newWorker(s *attachment) *worker {
 	w := &worker{
 		s: s, classes: map[uint32]*classHere{}, resume: map[words.TaskID]resume{}, cleaned: make(chan struct{}, 1),
 	}
+	w.earlier = markNow()
 	w.late = time.AfterFunc(time.Hour, w.flushResults)
 	w.late.Stop()
 	return w
@@ -300,9 +302,13 @@ func (w *worker) stop(m ipc.Mark) {
 	s := w.s
 	s.mu.Lock()
 	if r := w.current; r != nil && r.id == m.Task && r.award == m.Award {
-		r.stopped.Store(true)
-		cancel := r.cancel
+		first := !r.stopped.Swap(true)
+		cancel, mark := r.cancel, w.earlier
 		s.mu.Unlock()
+		if first && w.hosted == nil {
+			// They are listed before the task learns of its end, so that commands which clean up are spared.
+			go endCommands(mark.commands())
+		}
 		cancel(ErrTaskCancelled)
 		return
 	}

@@ -1,0 +1,83 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+var (
+	runShell    = raygo.Func1(runShellFn)
+	startServer = raygo.Func0(startServerFn)
+	stillRuns   = raygo.Func1(stillRunsFn)
+	writeRaw    = raygo.Func1(writeRawFn)
+)
+
+func runShellFn(ctx context.Context, line string) ([]byte, error) {
+	return exec.CommandContext(ctx, "sh", "-c", line).Output()
+}
+
+func startServerFn(context.Context) (int, error) {
+	server := exec.Command("sleep", "600")
+	if err := server.Start(); err != nil {
+		return 0, err
+	}
+	return server.Process.Pid, nil
+}
+
+func stillRunsFn(_ context.Context, pid int) (bool, error) {
+	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	return err == nil && !strings.Contains(string(stat), ") Z "), nil
+}
+
+func writeRawFn(_ context.Context, b []byte) (int, error) { return os.Stdout.Write(b) }
+
+// The shell's child holds the task's pipe, so the task has its CPU until that child has ended.
+func TestCancelEndsTheCommandsOfItsTaskOnly(t *testing.T) {
+	t.Parallel()
+	ctx := peertest.Start(t, node.Config{CPUs: 1}).Driver()
+	server, err := raygo.Get(ctx, startServer.Remote(ctx))
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := filepath.Join(t.TempDir(), "began")
+	ref := runShell.Remote(ctx, "sh -c 'trap \"\" INT; touch "+began+"; sleep 600'; true")
+	eventually(t, "the command runs", func() bool { return fileExists(began) })
+	if _, err := raygo.Cancel(ctx, ref); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := raygo.Get(ctx, ref); !errors.Is(err, raygo.ErrTaskCancelled) {
+		t.Fatalf("got %v", err)
+	}
+	if runs, err := raygo.Get(ctx, stillRuns.Remote(ctx, server)); err != nil || !runs {
+		t.Fatalf("the server of an earlier task runs: %v, %v", runs, err)
+	}
+}
+
+func TestOutputOfAnyBytesComesBeforeTheResult(t *testing.T) {
+	screen, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stderr := os.Stderr
+	os.Stderr = screen
+	t.Cleanup(func() { os.Stderr = stderr; _ = screen.Close() })
+	ctx := peertest.Start(t, node.Config{}).Driver()
+	for written, want := range map[string]string{"no newline": "no newline\n", "caf\xe9 7\n": `caf\xe9 7`} {
+		if _, err := raygo.Get(ctx, writeRaw.Remote(ctx, []byte(written))); err != nil {
+			t.Fatal(err)
+		}
+		if shown, _ := os.ReadFile(screen.Name()); !strings.Contains(string(shown), want) {
+			t.Errorf("%q was written, and the driver shows %q", written, shown)
+		}
+	}
+}
