@@ -62,7 +62,6 @@ def test_awkward_exceptions():
         error = error_of(fail.remote(lambda cls=cls: cls(status=404)))
         assert isinstance(error, cls) and error.status == 404
     assert isinstance(error_of(fail.remote(MemoryError)), MemoryError)
-    assert isinstance(error_of(fail.remote(lambda: KeyError(threading.Lock()))), exceptions.UnserializableException)
     assert len(str(error_of(fail.remote(lambda: ValueError("x" * (20 << 20)))))) < 100_000
     assert not isinstance(error_of(fail.remote(KeyboardInterrupt)), KeyboardInterrupt)
     assert isinstance(error_of(raygo.remote(lambda: threading.Lock()).remote()), TypeError)

@@ -1,5 +1,9 @@
 """Pickled exceptions that a detached job keeps name this function by this module."""
 
-from raygo._protocol._failures import _without_init
+from typing import Any
 
-__all__ = ["_without_init"]
+
+def _without_init(cls: type[BaseException], args: tuple[Any, ...], fields: dict[str, Any]) -> BaseException:
+    error = cls.__new__(cls, *args)
+    vars(error).update(fields)
+    return error

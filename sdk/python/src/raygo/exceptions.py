@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import builtins
 import contextlib
 import functools
+from collections.abc import Callable
+from types import MemberDescriptorType
 from typing import Any
+
+_State = tuple[tuple[Any, ...], dict[str, Any], dict[str, Any]]
+_ARGS = vars(BaseException)["args"]  # a subclass may hide it behind a property
+_GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # from Python 3.11 on
 
 
 class RayError(Exception):
@@ -44,29 +51,94 @@ class RayTaskError(RayError):
         return f"RayTaskError({self.function_name}: {self.cause!r})"
 
     def as_instanceof_cause(self) -> RayTaskError:
-        """Return this error as an instance of its cause's class too, if that can be subclassed."""
-        cause = self.cause
-        # A task's SystemExit or KeyboardInterrupt must not end the program that asks for its result.
-        if isinstance(self, type(cause)) or isinstance(cause, (SystemExit, KeyboardInterrupt)):
-            return self
-        members = {
-            "__new__": next(base for base in type(cause).__mro__ if base.__module__ == "builtins").__new__,
-            "__init__": lambda *_: None,
-            "__getattr__": lambda _, name: getattr(cause, name),
-            "__setattr__": BaseException.__setattr__,  # the cause may be frozen
-            "__reduce__": lambda _: (RayTaskError.as_instanceof_cause, (self,)),
-        }
-        try:
-            both: Any = type(f"RayTaskError({type(cause).__name__})", (RayTaskError, type(cause)), members)
-            error: RayTaskError = both(*cause.args)
-        except Exception:
-            _warn_once(type(cause).__name__)
-            return self
-        vars(error).update(vars(cause) | vars(self))
-        for name in ("args", *_slots(type(cause))):
-            with contextlib.suppress(AttributeError, TypeError):
-                setattr(error, name, getattr(cause, name))
-        return error
+        """Return this error as an instance of its cause's class too, if that can be subclassed.
+
+        What would end the caller's program or loop in silence is left out: SystemExit and
+        KeyboardInterrupt stay a plain RayTaskError, and StopIteration becomes a RuntimeError.
+        """
+        return self if isinstance(self, type(self.cause)) else _combined(self, self.__str__)
+
+    make_dual_exception_instance = as_instanceof_cause
+
+
+def _combined(plain: RayTaskError, text: Callable[[], str]) -> RayTaskError:
+    """Make an error that is `plain` and its cause at once. The cause's fields come first, except for `cause`."""
+    cause = plain.cause
+    if isinstance(cause, (SystemExit, KeyboardInterrupt)):
+        return plain
+    name = f"RayTaskError({type(cause).__name__})"
+    members = {
+        "__module__": __name__,
+        "__init__": lambda *_: None,
+        "__getattr__": lambda _, name: getattr(cause, name),
+        "__setattr__": BaseException.__setattr__,  # the cause may be frozen
+        "__bool__": lambda _: True,  # a future takes a false exception for none
+        "__str__": lambda _: text(),
+        "__repr__": lambda _: f"{name}({cause!r})",
+        "__reduce__": lambda _: (RayTaskError.as_instanceof_cause, (plain,)),
+        "cause": cause,
+        "_plain": plain,
+    }
+    base = RuntimeError if isinstance(cause, (StopIteration, StopAsyncIteration)) else type(cause)
+    group = _members(cause)
+    if group:  # a group that is an Exception may hold nothing else
+        wrapped = [e if isinstance(e, Exception) else RayTaskError(plain.function_name, repr(e), e) for e in group[1]]
+        group = group[0], [e.as_instanceof_cause() if isinstance(e, RayTaskError) else e for e in wrapped]
+    try:
+        error: RayTaskError = _blank(type(name, (RayTaskError, base), members), group)
+    except Exception:
+        _warn_once(type(cause).__name__)
+        return plain
+    args, slots, fields = _state(cause)
+    _fill(error, (args, slots, vars(plain) | fields | {"cause": cause}))
+    if cause.__cause__ is not None:
+        error.__cause__ = cause.__cause__
+    return error
+
+
+def _members(error: BaseException) -> tuple[Any, ...]:
+    """Return the message and the members of an exception group, and nothing for another exception."""
+    group: Any = error
+    return (group.message, list(group.exceptions)) if isinstance(error, _GROUP) else ()
+
+
+def _blank(cls: type[Any], members: tuple[Any, ...] = ()) -> Any:
+    """Make an exception without calling its constructor, whose arguments nobody knows."""
+    for base in cls.__mro__:
+        if base.__module__ == "builtins":
+            with contextlib.suppress(TypeError):  # another base has the instance's layout
+                return base.__new__(cls, *members)
+    raise TypeError(f"only its own constructor can make a {cls.__name__}")
+
+
+def _slots(cls: type) -> dict[str, Any]:
+    """Find the attributes that are not in an instance's dict, such as the errno of an OSError."""
+    bases = [base for base in reversed(cls.__mro__) if base not in (BaseException, _GROUP)]
+    return {name: slot for base in bases for name, slot in vars(base).items() if isinstance(slot, MemberDescriptorType)}
+
+
+def _state(error: BaseException) -> _State:
+    """Return the arguments, slots and other fields of an exception."""
+    slots = {}
+    for name, slot in _slots(type(error)).items():
+        with contextlib.suppress(AttributeError):  # it was never set
+            # A built-in class prints a None that was set, and not one that it has by default.
+            if slot.__get__(error) is not None or slot.__objclass__.__module__ != "builtins":
+                slots[name] = slot.__get__(error)
+    if isinstance(error, AttributeError):
+        slots.pop("obj", None)  # whatever lacked the attribute: it may be a whole model
+    return _ARGS.__get__(error), slots, dict(vars(error))
+
+
+def _fill(error: BaseException, state: _State) -> None:
+    """Undo `_state`."""
+    args, slots, fields = state
+    _ARGS.__set__(error, args)
+    vars(error).update(fields)
+    known = _slots(type(error))
+    for name in slots.keys() & known.keys():
+        with contextlib.suppress(AttributeError, TypeError):  # it is read-only
+            known[name].__set__(error, slots[name])
 
 
 @functools.lru_cache
@@ -80,18 +152,16 @@ def _warn_once(name: str) -> None:
     )
 
 
-def _slots(cls: type) -> list[str]:
-    """List the attributes that are not in an instance's dict, such as the errno of an OSError."""
-    slot = type(vars(OSError)["errno"])
-    return [name for base in cls.__mro__ for name, member in vars(base).items() if isinstance(member, slot)]
-
-
 class TaskCancelledError(RayError):
     """The task was cancelled, or a task that it depends on was."""
 
 
 class GetTimeoutError(RayError, TimeoutError):
     """The timeout of `get` ran out. The task goes on."""
+
+
+class TaskTimeoutError(RayError, TimeoutError):
+    """An attempt ran for longer than the task's option `timeout`, and no retry is left."""
 
 
 class WorkerCrashedError(RayError):
@@ -143,7 +213,7 @@ class RaySystemError(RayError):
 
 
 class UnserializableException(RayError):
-    """Stands for an exception of a task that could not be pickled or unpickled."""
+    """Stands for an exception whose class this process cannot load. It has the bases that it can."""
 
 
 class OufOfBandObjectRefSerializationException(RayError):
@@ -152,3 +222,82 @@ class OufOfBandObjectRefSerializationException(RayError):
 
 class RayActorError(RayError):
     """Never raised, as there are no actors. Programs may name it in an except clause."""
+
+
+# Nothing raises the classes below either. They are about parts of Ray that raygo does not have.
+
+
+class ActorDiedError(RayActorError):
+    """Never raised."""
+
+
+class ActorUnavailableError(RayActorError):
+    """Never raised."""
+
+
+class ActorUnschedulableError(RayError):
+    """Never raised."""
+
+
+class ActorPlacementGroupRemoved(RayError):
+    """Never raised."""
+
+
+class AsyncioActorExit(RayError):
+    """Never raised."""
+
+
+class AuthenticationError(RayError):
+    """Never raised."""
+
+
+class CrossLanguageError(RayError):
+    """Never raised."""
+
+
+class LocalRayletDiedError(RayError):
+    """Never raised."""
+
+
+class PendingCallsLimitExceeded(RayError):
+    """Never raised."""
+
+
+class PlasmaObjectNotAvailable(RayError):
+    """Never raised."""
+
+
+class RayDirectTransportError(RayError):
+    """Never raised."""
+
+
+class TaskPlacementGroupRemoved(RayError):
+    """Never raised."""
+
+
+class UserCodeException(RayError):
+    """Never raised."""
+
+
+class ActorAlreadyExistsError(ValueError, RayError):
+    """Never raised."""
+
+
+class ObjectFetchTimedOutError(ObjectLostError):
+    """Never raised."""
+
+
+class ReferenceCountingAssertionError(ObjectLostError, AssertionError):
+    """Never raised."""
+
+
+class RayChannelError(RaySystemError):
+    """Never raised."""
+
+
+class RayChannelTimeoutError(RayChannelError, TimeoutError):
+    """Never raised."""
+
+
+class RayCgraphCapacityExceeded(RaySystemError):
+    """Never raised."""

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mappin
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, ParamSpec, TypeVar, overload
 
 from raygo._calls import _call, _options
-from raygo._env import _runtime_env
+from raygo._env import _runtime_env, _threads
 from raygo._objects import _session, _store, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, check_out_of_band
@@ -82,7 +82,9 @@ class _Source:
         if refs:
             check_out_of_band(refs[0])
         code = _Code(session.epoch, hashlib.sha256(data).hexdigest(), data, None)
-        if refs or len(data) > _MAX_CLASS_CODE:
+        if _call.is_redefined(session, self.function, code.digest):
+            code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
+        if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
             code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs)))
         self._codes[retry_on, dynamic] = code
         return code
@@ -169,7 +171,7 @@ class RemoteFunction(Generic[Handle]):
         retry = self._options.get("retry_exceptions")
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
         code = self._source.code(session, retry_on, self._returns == "dynamic")
-        env = _runtime_env.of_class(self._options.get("runtime_env"))
+        env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
         written = getattr(self._function, "__code__", None)
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,

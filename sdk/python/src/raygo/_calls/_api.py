@@ -71,7 +71,7 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
         if isinstance(refs, ObjectRefGenerator):
             return refs
         raise ValueError(f"get() takes an ObjectRef or a list of ObjectRefs, got {type(refs).__name__}")
-    session = _session.active() or _session.current()
+    session = _session.active() or _begin(refs)
     for ref in refs:
         if not isinstance(ref, ObjectRef):
             raise TypeError(f"get() takes a list of ObjectRefs, but the list has a {type(ref).__name__}")
@@ -81,6 +81,14 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
             raise stale(ref, "Ray objects")
     values = _store.get(session, refs, timeout)
     return values[0] if single else values
+
+
+def _begin(refs: object) -> Session:
+    """Begin a job for `get` or `wait`, unless this is a forked process and the refs are its parent's."""
+    for ref in refs if isinstance(refs, (list, tuple)) else ():
+        if isinstance(ref, ObjectRef) and ref._entry.session.forked:
+            raise stale(ref)
+    return _session.current()
 
 
 class _Rest(list[Any]):
@@ -136,7 +144,7 @@ def wait(
     >>> raygo.get(ready), len(rest)
     ([0, 1], 1)
     """
-    session = _session.active() or _session.current()
+    session = _session.active() or _begin(ray_waitables)
     given = rest = None
     if type(ray_waitables) is _Rest and getattr(ray_waitables, "session", None) is session:
         given = ray_waitables
@@ -257,5 +265,7 @@ def cancel(
     if not isinstance(ray_waitable, (ObjectRef, ObjectRefGenerator)):
         raise TypeError(f"cancel() takes an ObjectRef or a generator, got {type(ray_waitable).__name__}")
     session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session
+    if session.forked:
+        session.check()
     flags = bytes([bool(force) | bool(recursive) << 1])
     session.send(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

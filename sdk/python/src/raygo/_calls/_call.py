@@ -4,7 +4,7 @@ A call of a pickled function has up to three arguments on the wire:
 
 1. the value `(args, kwargs, slots)`, with None in the place of each ref; `slots` names those places
 2. those refs, gathered, so that the peer delivers their values
-3. the pickled function, if it is too large for its class
+3. the pickled function, if it is too large for its class or is redefined again and again
 
 A call by name has its arguments one by one, in the formats that Go reads.
 """
@@ -20,12 +20,14 @@ from raygo._objects import _store, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
+from raygo._objects._unread import Call
 from raygo._objects._values import PICKLE, SCALARS, Encoded
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._wire import ARG_INLINE, FIRST, HEADER, NO_IDS, SIZED, SUBMIT
 from raygo.exceptions import RaySystemError
 
 _MAX_CLASSES = 65_536  # the peer hangs up on a process that defines more
+_MAX_VARIANTS = 8  # of a function that get classes of their own
 _MAX_ARGUMENTS = 254  # a byte counts them, and one may be the trace
 
 # The argument section of a call, and the refs that must live until the call is queued.
@@ -46,6 +48,21 @@ def define(session: Session, definition: dict[int, Any]) -> bytes:
             session.send_later(_wire.frame(_wire.CLASS, _wire.U32.pack(number) + _cbor.dumps(definition)))
             session.classes[key] = number
         return _wire.U32.pack(session.classes[key])
+
+
+def is_redefined(session: Session, function: object, digest: str) -> bool:
+    """Say whether a function has been pickled with many different contents, as a closure in a loop is.
+
+    A class is kept until its job ends. So such functions share one, and travel as objects.
+    """
+    if session.detached:  # its workers may be of a release that does not know such a class
+        return False
+    code = getattr(function, "__code__", None)
+    where = (code.co_filename, code.co_firstlineno) if code else None
+    variants = session.variants.setdefault((getattr(function, "__name__", None), where), set())
+    if len(variants) < _MAX_VARIANTS:
+        variants.add(digest)
+    return digest not in variants
 
 
 def pack(session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None) -> Arguments:
@@ -106,10 +123,15 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
     if isinstance(returns, str):
         whole = ObjectRefGenerator(session, task)
     elif returns:
-        whole = ObjectRef(session.own(task + FIRST))
+        entry = session.own(task + FIRST)
+        entry.call = call = Call(1 if returns == 1 else 1 + returns)
+        whole = ObjectRef(entry)
     session.send_soon(HEADER.pack(len(payload) + 1, SUBMIT) + payload)
     if returns in (1, 0, "streaming"):
         return whole
     if isinstance(returns, str):
         return ObjectRef(session.borrow(task + _wire.COMPLETED))
-    return [ObjectRef(session.borrow(_wire.object_id(task, 1 + i))) for i in range(returns)]
+    parts = [session.borrow(_wire.object_id(task, 1 + i)) for i in range(returns)]
+    for part in parts:
+        part.call = call
+    return [ObjectRef(part) for part in parts]

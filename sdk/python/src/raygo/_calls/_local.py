@@ -7,10 +7,10 @@ from typing import Any
 
 from raygo._calls._api import get
 from raygo._calls._results import items_of, results_of
-from raygo._objects import _store, _values
+from raygo._objects import _errors, _store, _values
 from raygo._objects._refs import DynamicObjectRefGenerator, ObjectRef
 from raygo._objects._session import Session
-from raygo._protocol import _failures, _wire
+from raygo._protocol import _wire
 
 
 def call(
@@ -20,12 +20,12 @@ def call(
     refs: list[ObjectRef[Any]] = []
     try:
         result = function(*map(_resolved, args), **{name: _resolved(arg) for name, arg in kwargs.items()})
-        for value in items_of(result) if isinstance(returns, str) else results_of(result, returns):
+        for value in items_of(result) if isinstance(returns, str) else results_of(function, result, returns):
             refs.append(_store.put(session, _values.encode(value)))
     except Exception as error:
         for _ in range(1 if isinstance(returns, str) else returns - len(refs)):
             task = session.new_task_id()
-            failure = _failures.encode(error, getattr(function, "__name__", ""), task, 0, session.peer, session.pid)
+            failure = _errors.encode(session, error, getattr(function, "__name__", ""), task, 0)
             refs.append(_store.put_placed(session, task + _wire.FIRST, failure + _wire.NO_IDS))
     if returns == "streaming":
         return iter(refs)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Generator
+import inspect
+import sys
+from collections.abc import Callable, Generator
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any
 
 LAZY = (GeneratorType, AsyncGeneratorType, CoroutineType)
+_WAYS_OUT = 'return a list, or have a remote function yield the items with num_returns="streaming"'
 
 
 def items_of(result: Any) -> Generator[Any, None, None]:
@@ -31,23 +34,40 @@ def items_of(result: Any) -> Generator[Any, None, None]:
             loop.run_until_complete(loop.shutdown_asyncgens())
 
 
-def results_of(result: Any, count: int) -> Generator[Any, None, None]:
+def results_of(function: Callable[..., Any], result: Any, count: int) -> Generator[Any, None, None]:
     """Split what a function returned into `count` values. Raises ValueError if it has not as many."""
     if isinstance(result, CoroutineType):
         import asyncio
 
         result = asyncio.run(result)
     if isinstance(result, LAZY):
-        with contextlib.closing(items_of(result)) as items:
-            for i in range(count):
-                try:
-                    yield next(items)
-                except StopIteration:
-                    raise ValueError(f"Task returned {i} objects, but num_returns={count}.") from None
-            next(items, None)  # runs what follows the last yield
+        yield from _take(function, result, count)
     elif count == 1:
         yield result
     elif count:
         if len(result) != count:
             raise ValueError(f"Task returned {len(result)} objects, but num_returns={count}.")
         yield from result
+
+
+def _take(function: Callable[..., Any], generator: Any, count: int) -> Generator[Any, None, None]:
+    """Yield `count` items of a generator, and run what follows the last of them."""
+    with contextlib.closing(items_of(generator)) as items:
+        if count == 1 and not (_yields(function) or _yields(inspect.unwrap(function))):
+            raise TypeError(f"the result is a generator, which cannot be pickled: {_WAYS_OUT}")
+        for i in range(count):
+            try:
+                yield next(items)
+            except StopIteration:
+                raise ValueError(f"Task returned {i} objects, but num_returns={count}.") from None
+        for _ in items:
+            surplus = f"Task returned more than num_returns={count} objects"
+            if count == 1:
+                raise ValueError(f"{surplus}: {_WAYS_OUT}")
+            if count:  # as in Ray, the first ones are good
+                print(f"raygo: {surplus}, and the others are dropped: {_WAYS_OUT}", file=sys.stderr)
+                break
+
+
+def _yields(function: Callable[..., Any]) -> bool:
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)

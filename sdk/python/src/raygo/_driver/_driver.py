@@ -93,6 +93,7 @@ class Driver(FutureSession):
         finally:
             self.hang_up()
             _logs.repeats.flush()
+            self.report_unread()
             self.arena.close()
             self._restore_variables()
             if self._shell:

@@ -7,6 +7,7 @@ from typing import Generic, NoReturn, TypeVar
 
 from raygo._objects._refs import CompletionRef, ObjectRef
 from raygo._objects._session import Session, Stream
+from raygo._objects._unread import Call
 from raygo._protocol import _wire
 from raygo._protocol._ids import TaskID
 
@@ -32,10 +33,14 @@ class ObjectRefGenerator(Generic[T]):
         self._close = _wire.frame(_wire.STREAM_CLOSE, task + _wire.U32.pack(0))
         self._stream = session.streams[task] = Stream()
         self._taken = 0
+        self._call = Call(1)
 
     def __del__(self) -> None:
         self._session.streams.pop(self._task, None)
         self._session.send_later(self._close)
+        if self._stream.failure and not self.is_finished() and not self._session.forked:
+            self._call.failure = self._stream.failure[2]
+            self._session.unread.report(self._call)
 
     def __iter__(self) -> ObjectRefGenerator[T]:
         return self
@@ -77,6 +82,7 @@ class ObjectRefGenerator(Generic[T]):
 
         The task no longer pauses for its consumer, and its items live as long as this ref.
         """
+        self._call.read = True
         return CompletionRef(self._session.borrow(self._task + _wire.COMPLETED))
 
     _generator_ref = property(completed)
@@ -111,6 +117,8 @@ class ObjectRefGenerator(Generic[T]):
             ref: ObjectRef[T] = ObjectRef(entry)
             announced = stream.items.pop(entry.id, None) if self._taken < stream.produced else stream.failure
             entry.value = entry.value or announced
+            if announced and announced is stream.failure:
+                entry.call, self._call.failure = self._call, announced[2]
             self._taken += 1
         session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(self._taken)))
         return ref

@@ -7,7 +7,7 @@ import os
 import sys
 
 from raygo._objects._bars import BAR, draw
-from raygo._objects._repeats import Repeats
+from raygo._objects._repeats import Repeats, write
 from raygo._protocol import _cbor
 
 _FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
@@ -32,9 +32,10 @@ def show(payload: bytes) -> None:
     else:
         source = f"{log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
         out = sys.stderr if log.get(_STDERR) else sys.stdout
-    with contextlib.suppress(Exception):  # a closed stream must not end the session
-        lines = [line for line in log[_LINES] if not _drawn(line)]
-        if os.environ.get("RAY_DEDUP_LOGS") != "0":
-            lines = [line for line in lines if not repeats.holds(out, source, line)]
-        out.write("".join(f"({source}) {line}\n" for line in lines))
-        out.flush()
+    with contextlib.suppress(Exception):  # a bar that cannot be drawn must not end the session
+        log[_LINES] = [line for line in log[_LINES] if not _drawn(line)]
+    lines = log[_LINES] or []
+    if os.environ.get("RAY_DEDUP_LOGS") != "0":
+        lines = [line for line in lines if not repeats.holds(out, source, line)]
+    if lines:
+        write(out, "".join(f"({source}) {line}\n" for line in lines))

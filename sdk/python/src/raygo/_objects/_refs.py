@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from collections.abc import Callable, Generator, Iterator
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 
 from raygo._objects import _session
 from raygo._objects._session import Entry, Session
 from raygo._protocol import _wire
+from raygo._protocol._connection import FORKED
 from raygo._protocol._ids import JobID, TaskID
-from raygo.exceptions import OufOfBandObjectRefSerializationException
+from raygo.exceptions import OufOfBandObjectRefSerializationException, RayTaskError
 
 if TYPE_CHECKING:
     import asyncio
@@ -54,7 +55,7 @@ class ObjectRef(Generic[T]):
         if not isinstance(id, Entry):
             if not isinstance(id, bytes) or len(id) != _wire.OBJECT_ID:
                 raise ValueError(f"an object's ID has {_wire.OBJECT_ID} bytes, got {id!r}")
-            id = _session.current().borrow(id)
+            id = _session.of_object(id).borrow(id)
         self._entry: Entry = id
 
     def __del__(self) -> None:
@@ -92,8 +93,36 @@ class ObjectRef(Generic[T]):
     def as_future(self) -> asyncio.Future[T]:
         """Return an `asyncio.Future` of the value."""
         import asyncio
+        from concurrent.futures import Future
 
-        return asyncio.wrap_future(self.future())
+        def pass_on(done: Future[T]) -> None:
+            if done.cancelled() or not awaited.set_running_or_notify_cancel():
+                return
+            error = done.exception()
+            if isinstance(error, RayTaskError) and isinstance(error, (asyncio.CancelledError, GeneratorExit)):
+                error = vars(type(error))["_plain"]  # or it would end the coroutine that waits, in silence
+            if error is None:
+                awaited.set_result(done.result())
+            else:
+                awaited.set_exception(error)
+
+        awaited: Future[T] = Future()
+        future = self.future()
+        awaited.add_done_callback(lambda _: future.cancel())
+        future.add_done_callback(pass_on)
+        return asyncio.wrap_future(awaited)
+
+    def _on_completed(self, callback: Callable[[Any], object]) -> ObjectRef[T]:
+        """Call back with the value or the error. Libraries for Ray use this."""
+        self.future().add_done_callback(lambda done: callback(done.exception() or done.result()))
+        return self
+
+    @property
+    def add_done_callback(self) -> NoReturn:
+        """Fail with advice. `asyncio.wait` asks for this, since it takes whatever it gets for a future."""
+        raise AttributeError("an ObjectRef is no future: give ref.as_future() to asyncio, and ref.future() to others")
+
+    _condition = add_done_callback  # what concurrent.futures.wait asks for
 
     def __await__(self) -> Generator[Any, None, T]:
         future = self.as_future()
@@ -130,11 +159,8 @@ class ObjectRef(Generic[T]):
         entry = self._entry
         if pickling.refs is not None:
             pickling.refs.append(self)
-        else:  # nobody can tell when these bytes will be read, so the object is never released
-            check_out_of_band(self)
-            entry.session.borrow(entry.id)
-            if entry.session.detached:
-                entry.session.send(_wire.id_frames(_wire.KEEP, [entry.id]))
+        else:
+            keep_for_ever(self)
         return type(self), (entry.id,)
 
 
@@ -157,6 +183,16 @@ class DynamicObjectRefGenerator(Generic[T]):
         return len(self._refs)
 
 
+def keep_for_ever(ref: ObjectRef[Any]) -> None:
+    """Never release an object, since nobody can tell when the bytes that name it will be read."""
+    check_out_of_band(ref)
+    entry = ref._entry
+    entry.mark_read()
+    entry.session.borrow(entry.id)
+    if entry.session.detached:
+        entry.session.send(_wire.id_frames(_wire.KEEP, [entry.id]))
+
+
 def check_out_of_band(ref: ObjectRef[Any]) -> None:
     """Raise if the user has forbidden refs in places that keep their objects alive for long."""
     if os.environ.get("RAY_allow_out_of_band_object_ref_serialization", "1").lower() in ("0", "false"):
@@ -166,13 +202,16 @@ def check_out_of_band(ref: ObjectRef[Any]) -> None:
 
 
 def ids_in(session: Session, refs: list[ObjectRef[Any]]) -> list[bytes]:
-    """Return the IDs of refs. Raises ValueError if one is from another session."""
+    """Return the IDs of refs that are passed on. Raises ValueError if one is from another session."""
     for ref in refs:
         if ref._entry.session is not session:
             raise stale(ref)
+        ref._entry.mark_read()
     return [ref._entry.id for ref in refs]
 
 
 def stale(ref: object, what: str = "a Ray object") -> ValueError:
     """Make the error for a ref that has outlived its session."""
+    if isinstance(ref, ObjectRef) and ref._entry.session.forked:
+        return ValueError(f"cannot use {ref}: {FORKED}")
     return ValueError(f"cannot use {what} whose owner is unknown: {ref} is from a session that has ended")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
 import threading
 from dataclasses import dataclass
@@ -12,6 +13,31 @@ _WINDOW = 5.0  # seconds
 _MAX_LINES = 1000  # kinds of line that are remembered in a window; others are just shown
 _MAX_LENGTH = 1000
 _NOTE = " (RAY_DEDUP_LOGS=0 shows each)"
+
+
+def write(out: TextIO, text: str) -> None:
+    """Write to a stream of the user's. What its encoding lacks is escaped."""
+    with contextlib.suppress(Exception):  # a closed stream must not end the session
+        try:
+            out.write(text)
+        except UnicodeEncodeError:
+            out.write(text.encode(out.encoding, "backslashreplace").decode(out.encoding))
+        out.flush()
+
+
+def _window() -> float:
+    try:
+        return float(os.environ["RAY_DEDUP_LOGS_AGG_WINDOW_S"])
+    except (KeyError, ValueError):
+        return _WINDOW
+
+
+def _matches(variable: str, line: str) -> bool:
+    pattern = os.environ.get(variable)
+    try:
+        return bool(pattern and re.search(pattern, line))
+    except re.error:
+        return False
 
 
 @dataclass
@@ -34,10 +60,14 @@ class Repeats:
         """Says whether the line is a repeat, which flush will account for."""
         if len(line) > _MAX_LENGTH or not any(map(str.isalpha, line)):
             return False
+        if _matches("RAY_DEDUP_LOGS_SKIP_REGEX", line):
+            return True
+        if _matches("RAY_DEDUP_LOGS_ALLOW_REGEX", line):
+            return False
         key = out, re.sub(r"\d+", "0", line)
         with self._lock:
             if self._timer is None:
-                self._timer = threading.Timer(_WINDOW, self.flush)
+                self._timer = threading.Timer(_window(), self.flush)
                 self._timer.daemon = True
                 try:
                     self._timer.start()
@@ -53,7 +83,7 @@ class Repeats:
 
     def flush(self) -> None:
         """Shows the last of each kind of repeat with their number, and begins a new window."""
-        with self._lock, contextlib.suppress(OSError, ValueError):  # the stream may be closed
+        with self._lock:
             if self._timer:
                 self._timer.cancel()
             window, self._seen, self._timer = self._seen, {}, None
@@ -62,4 +92,4 @@ class Repeats:
                     seen.last += f" [repeated {seen.held}x across cluster]{self._note}"
                     self._note = ""
                 if seen.held:
-                    print(seen.last, file=out, flush=True)
+                    write(out, seen.last + "\n")

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
 from raygo._objects._attempt import Attempt
+from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _queries, _wire
 from raygo._protocol._arena import Arena
 from raygo._protocol._connection import Condition, Connection, handshake
@@ -28,16 +29,22 @@ STORE_ABOVE = "RAY_max_direct_call_object_size"
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "callbacks", "coming", "id", "refs", "session", "value")
+    __slots__ = ("asked", "call", "callbacks", "coming", "id", "refs", "session", "value")
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
         self.id = id
         self.asked = asked  # the peer will say when it is ready
-        self.refs = 1
+        self.refs = 1  # 0 while it is held only to learn whether its call fails
+        self.call: Call | None = None  # if this process made the call
         self.coming = False  # the peer was asked to bring its bytes to this machine
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
+
+    def mark_read(self) -> None:
+        """Note that the failure of its call, if there is one, need not be shown."""
+        if self.call:
+            self.call.read = True
 
 
 class Stream:
@@ -88,6 +95,8 @@ class Session(Connection, abc.ABC):
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
         self.task: Attempt | None = None  # what a worker runs
+        self.unread = Reporter()
+        self.variants: dict[object, set[str]] = {}  # digests of pickled functions, by where they were written
         self.dropped: deque[Entry] = deque()  # one for each ref that was collected
 
         # Guarded by the lock.
@@ -148,10 +157,29 @@ class Session(Connection, abc.ABC):
         while dropped:
             entry = dropped.popleft()
             entry.refs -= 1
-            if not entry.refs:
-                del self.entries[entry.id]
-                released.append(entry.id)
+            if entry.refs:
+                continue
+            if call := entry.call:
+                # The peer tells only holders how a call ended. A detached job would keep what a driver holds.
+                if entry.value is None and entry.asked and not call.read and not self.detached:
+                    continue
+                call.refs -= 1
+                if call.failure and not call.refs:
+                    self.unread.report(call)
+            del self.entries[entry.id]
+            released.append(entry.id)
         self.unsent += _wire.id_frames(_wire.RELEASE, released)
+
+    def report_unread(self) -> None:
+        """At the end of the session, show the failures that nobody has read."""
+        with self.lock:
+            for entry in list(self.entries.values()):
+                if entry.call:
+                    self.unread.report(entry.call)
+            self.unread.finish()
+
+    def keep_process_state(self) -> None:
+        """Let later tasks of a worker find its directory and its streams as they are now."""
 
     def ask(self, entries: Sequence[Entry]) -> None:
         """Have the peer say when these objects are ready."""
@@ -236,6 +264,12 @@ class Session(Connection, abc.ABC):
             self.arrivals += 1
             if kind == FAILED:
                 self.failures += 1
+                if entry.call:
+                    entry.call.failure = value[2]
+            if not entry.refs:
+                entry.refs = 1
+                self.dropped.append(entry)
+                self.tick_soon()
             if entry.callbacks:
                 _call_back(entry)
         elif _wire.is_away(entry.value) and not _wire.is_away(value):
@@ -282,6 +316,7 @@ def _call_back(entry: Entry) -> None:
 
 _active: Session | None = None
 _begin: Callable[[], Session]
+_parents: dict[bytes, Session] = {}  # by job: those that processes had from which this one was forked
 
 
 def begin_with(begin: Callable[[], Session]) -> None:
@@ -309,8 +344,15 @@ def current() -> Session:
     return session
 
 
+def of_object(id: bytes) -> Session:
+    """Return the session in which an ID has a meaning. In a forked child that may be its parent's."""
+    job = id[:8]
+    return _parents[job] if job in _parents and not (_active and _active.job_id == job) else current()
+
+
 def _after_fork() -> None:
     if _active:
+        _parents[_active.job_id] = _active
         _active.disown()
         _active.arena.close()
         activate(None)

@@ -109,6 +109,15 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
             f"Get timed out after {timeout} s: {len(late)} of {len(refs)} objects are not ready. "
             f"`raygo explain {late[0].task_id()}` says why."
         )
+    try:
+        return _load_all(session, refs, entries, deadline)
+    except BaseException:
+        for entry in entries:
+            entry.mark_read()
+        raise
+
+
+def _load_all(session: Session, refs: Sequence[ObjectRef[Any]], entries: list[Entry], until: float | None) -> list[Any]:
     results: list[Any] = []
     coming: dict[bytes, list[Value]] = {}
     for ref in refs:
@@ -118,7 +127,7 @@ def get(session: Session, refs: Sequence[ObjectRef[Any]], timeout: float | None)
         if value[0] == ELSEWHERE:
             if id not in coming:
                 coming = _fetch_from(session, entries, len(results))
-            value = _fetched(session, ref, coming[id], deadline)
+            value = _fetched(session, ref, coming[id], until)
         results.append(load(session, id, value, ref))
     return results
 

@@ -17,11 +17,12 @@ import struct
 import sys
 from collections import ChainMap
 from collections.abc import Callable
-from types import CodeType
+from types import CodeType, FunctionType
 from typing import Any, TypeVar
 
 import cloudpickle
 
+from raygo._objects import _reducers
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._protocol import _cbor, _failures
 from raygo._protocol._arena import ALIGNMENT, aligned
@@ -43,8 +44,21 @@ def _reduce_code(code: CodeType) -> tuple[Any, ...]:
     return make, tuple(code.co_filename if isinstance(a, str) and a == "<dynamic-code>" else a for a in args)
 
 
-class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """cloudpickle, with the rules of `_reducers`."""
+
     dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
+
+    def reducer_override(self, value: Any) -> Any:
+        """Say how a value is pickled, or return NotImplemented."""
+        cls: Any = type(value)
+        if cls is FunctionType:
+            reduced = _reducers.of_function(value)
+            return super().reducer_override(value) if reduced is NotImplemented else reduced
+        if issubclass(cls, type):
+            return _reducers.of_class(value, super().reducer_override(value))
+        reducer = _reducers.reducer_of(cls)
+        return NotImplemented if reducer is None or cls in self.dispatch_table else reducer(value)
 
 
 def register_serializer(cls: type[T], *, serializer: Callable[[T], Any], deserializer: Callable[[Any], T]) -> None:
@@ -97,7 +111,7 @@ def pickled(
     outer = pickling.refs  # a __reduce__ may call put
     try:
         pickling.refs = refs
-        _Pickler(file, 5, on_buffer).dump(value)
+        Pickler(file, 5, on_buffer).dump(value)
     finally:
         pickling.refs = outer
     return file.getvalue(), refs

@@ -18,7 +18,8 @@ from raygo._calls._api import cancel, get, put
 from raygo._calls._cluster import cluster_resources
 from raygo._objects import _session
 from raygo._objects._refs import ObjectRef
-from raygo.exceptions import RayError
+from raygo._protocol._connection import FORKED
+from raygo.exceptions import RayError, RayTaskError, _combined
 from raygo.remote_function import remote
 from raygo.runtime_context import is_initialized
 
@@ -74,6 +75,7 @@ def _run(setup: list[Any], fn: Callable[..., T], kwargs: dict[str, Any], *args: 
             initializer, initargs = get(setup[0])
             initializer(*initargs)
             _initializer = initializer
+            _session.current().keep_process_state()
         # Each function of a script arrives with a copy of its globals. Without this, fn would
         # not see what the initializer has set.
         prepared = getattr(_unwrap(_initializer), "__globals__", {})
@@ -81,6 +83,19 @@ def _run(setup: list[Any], fn: Callable[..., T], kwargs: dict[str, Any], *args: 
         if own.get("__name__") == prepared.get("__name__"):
             own.update(prepared)
     return fn(*args, **kwargs)
+
+
+def _as_raised(error: BaseException) -> BaseException:
+    """Give a task's error its own text. As in the standard library, the remote traceback is its `__cause__`."""
+    plain = getattr(type(error), "_plain", error)
+    if not isinstance(plain, RayTaskError) or isinstance(plain.cause, (StopIteration, StopAsyncIteration)):
+        return error
+    raised = _combined(plain, plain.cause.__str__)
+    if raised.__cause__ is not None:
+        vars(raised)["__notes__"] = [*vars(raised).get("__notes__", ()), str(plain)]
+    elif raised is not plain:
+        raised.__cause__ = plain
+    return raised
 
 
 class Future(concurrent.futures.Future[T]):
@@ -145,6 +160,7 @@ class Executor(concurrent.futures.Executor):
         cpus = cluster_cpus()
         self._max_workers = max_workers or cpus * (1 if initializer else _AHEAD)
         self._setup = [put((initializer, tuple(initargs)))] if initializer else []
+        self._pid = os.getpid()
         self._id = os.urandom(8).hex()
 
         # A lane runs one call at a time. Only the dispatcher's thread touches lanes: other
@@ -198,6 +214,8 @@ class Executor(concurrent.futures.Executor):
     def _submit(
         self, lane: int | None, fn: Callable[..., T], args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> Future[T]:
+        if os.getpid() != self._pid:
+            raise concurrent.futures.BrokenExecutor(f"make a new executor or pool here: {FORKED}")
         call = _Call(Future(), fn, args, kwargs)
         with self._lock:
             if self._closed:
@@ -270,7 +288,7 @@ class Executor(concurrent.futures.Executor):
         del self._running[lane]
         self._advance(lane)
         if (error := done.exception()) is not None:
-            future.set_exception(error)
+            future.set_exception(_as_raised(error))
         else:
             future.set_result(done.result())
 

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Generic, TypeVar
 
+from raygo._objects._errors import Packer
 from raygo._pools._executor import Each, Executor, Future, blocked, chunks, cluster_cpus
 from raygo.exceptions import TaskCancelledError
 
@@ -37,7 +38,7 @@ class _TryEach(Each):
                 outcomes.append((self.func(item), None))
             except Exception as error:
                 vars(error).setdefault("__notes__", []).append(traceback.format_exc())
-                outcomes.append((None, error))
+                outcomes.append((None, Packer().exception(error)))
         return outcomes
 
 
@@ -287,6 +288,8 @@ class Pool:
         return None
 
     def _failed_item(self, error: BaseException) -> Any:
+        if isinstance(error, StopIteration):  # the reader's loop would take it for the end
+            raise RuntimeError("the function raised StopIteration") from error
         raise error
 
 

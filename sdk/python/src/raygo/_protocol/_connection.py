@@ -26,6 +26,11 @@ _TICK = 0.001  # seconds that a frame may wait for others to go with it
 _BURST = 8 << 10  # bytes that are worth a write of their own
 _CHUNK = 120 << 10  # bytes of one read or write; malloc would map a larger buffer anew each time
 
+FORKED = (
+    "this process was forked, and its parent's refs and tasks stay with the parent: "
+    "get the values before the fork, or use raygo.Pool or raygo.Executor instead of forking"
+)
+
 Condition = Callable[[], object]
 
 
@@ -64,6 +69,7 @@ class Connection:
         self.handlers: dict[int, Callable[[bytes], None]] = {_wire.REFUSED: self._on_refused}
         self.error: RayError | None = None  # why the connection is over
         self.ending: RayError | None = None  # what error is to be, if this side ends it
+        self.forked = False  # this is the copy in a child process
         self.unsent = bytearray()
         self._watches: dict[Callable[[], object], Condition] = {}
         self._sock = sock
@@ -175,7 +181,8 @@ class Connection:
     def disown(self) -> None:
         """In the child of a fork: leave the connection to the parent."""
         self.lock, self._writing = RLock(), RLock()
-        self._close(RaySystemError("this process was forked: refs of its parent cannot be used in it"))
+        self.forked = True
+        self._close(RaySystemError(FORKED))
 
     def tidy(self) -> None:
         """Queue what finalizers have left to be said. The reader calls this at each tick."""

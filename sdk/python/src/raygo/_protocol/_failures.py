@@ -9,8 +9,6 @@ import re
 import traceback
 from typing import Any, NamedTuple
 
-import cloudpickle
-
 from raygo import exceptions
 from raygo._protocol import _cbor, _wire
 from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancelledError, UnserializableException
@@ -21,6 +19,7 @@ _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
 _APP, _CANCELLED = 1, 2
 _CLASSES: dict[int, type[RayError]] = {
     _CANCELLED: TaskCancelledError,
+    3: exceptions.TaskTimeoutError,
     4: exceptions.TaskUnschedulableError,
     5: exceptions.WorkerCrashedError,
     6: exceptions.NodeDiedError,
@@ -37,7 +36,6 @@ _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py")  # tracebacks leave their frames out
 _MAX_TEXT = 32 << 10
 _MAX_REASON = 240  # characters, of up to four bytes
-_MAX_PICKLE = 4 << 20
 
 sources: set[str] = set()  # the files whose code this process has sent
 
@@ -49,16 +47,25 @@ class Refusal(NamedTuple):
     begun: bool  # the function was called
 
 
-def encode(
-    error: BaseException, function: str, task: bytes, attempt: int, peer: str, pid: int, refusal: Refusal | None = None
-) -> bytes:
-    """Encode what a task raised as a FAILED value."""
-    cause = error.cause if isinstance(error, RayTaskError) else error
-    code = _CANCELLED if isinstance(cause, TaskCancelledError) else _APP
+class Origin(NamedTuple):
+    """The attempt that failed."""
+
+    function: str
+    task: bytes
+    attempt: int
+    peer: str
+    pid: int
+
+
+def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[str], refusal: Refusal | None) -> bytes:
+    """Encode what a task raised as a FAILED value. `pickled` is its cause, and `advice` follows its traceback."""
+    function, task, attempt, peer, pid = origin
+    cause = cause_of(error)
+    code = _CANCELLED if isinstance(cause, (TaskCancelledError, KeyboardInterrupt)) else _APP
     failure = {_CODE: code, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
     failure[_MESSAGE] = text("".join(traceback.format_exception_only(cause)).strip())
-    failure[_STACK] = text(_traceback(error))
-    failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: _pickled(cause)}]
+    failure[_STACK] = text(traceback_of(error) + "".join(f"raygo: {line}\n" for line in advice))
+    failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: pickled}]
     if refusal:
         failure[_LACKS] = text(traceback.format_exception_only(refusal.error)[0].strip(), _MAX_REASON)
         failure[_BEGUN] = refusal.begun
@@ -66,44 +73,23 @@ def encode(
     return _wire.SIZED.pack(_wire.FAILED, code, len(body)) + body
 
 
+def cause_of(error: BaseException) -> BaseException:
+    """Return what was raised at first, in whichever task."""
+    return error.cause if isinstance(error, RayTaskError) else error
+
+
 def text(words: str, limit: int = _MAX_TEXT) -> str:
     """Make words valid UTF-8, and cut their middle if they have more than `limit` characters."""
     if len(words) > limit:
         words = f"{words[: limit // 2]} ... {words[-limit // 2 :]}"
-    return words.encode(errors="replace").decode()
+    return words.encode(errors="backslashreplace").decode()
 
 
-def _traceback(error: BaseException) -> str:
+def traceback_of(error: BaseException) -> str:
+    """Format an exception without the frames of this package."""
     report = traceback.TracebackException.from_exception(error)
     report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(_OWN_FILES)]
     return "".join(report.format())
-
-
-def _pickled(error: BaseException) -> bytes:
-    for form in (error, _Fields(error)):
-        try:
-            data: bytes = cloudpickle.dumps(form)
-            if len(data) <= _MAX_PICKLE and isinstance(pickle.loads(data), BaseException):
-                return data
-        except Exception:
-            continue
-    return b""
-
-
-class _Fields:
-    """Pickles an exception whose __init__ takes other arguments than it passes to its base."""
-
-    def __init__(self, error: BaseException) -> None:
-        self.error = error
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return _without_init, (type(self.error), self.error.args, vars(self.error))
-
-
-def _without_init(cls: type[BaseException], args: tuple[Any, ...], fields: dict[str, Any]) -> BaseException:
-    error = cls.__new__(cls, *args)
-    vars(error).update(fields)
-    return error
 
 
 def _with_lines(stack: str) -> str:
@@ -119,6 +105,16 @@ def _with_lines(stack: str) -> str:
 def decode(data: bytes) -> RayError:
     """Make the exception of an encoded failure."""
     return error_of(_cbor.loads(data))
+
+
+def report_of(data: bytes) -> str:
+    """Return the text of a failure without unpickling anything. It is empty if the task was stopped on purpose."""
+    failure = _cbor.loads(data)
+    if failure[_CODE] == _APP:
+        return f"{failure.get(_FUNCTION)}() failed\n{failure.get(_STACK) or failure.get(_MESSAGE, '')}".rstrip()
+    if failure[_CODE] == _CANCELLED or failure[_CODE] not in _CLASSES:
+        return ""
+    return f"{_CLASSES[failure[_CODE]].__name__}: {error_of(failure)}"
 
 
 def of_object(id: bytes, data: bytes) -> RayError:

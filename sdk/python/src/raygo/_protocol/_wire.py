@@ -31,6 +31,7 @@ CPU, GPU, MEMORY, CUSTOM, STRATEGY, MAX_RETRIES, RETRY_EXCEPTIONS = range(1, 8)
 RETRY_BASE, RETRY_MAX, TIMEOUT, PENDING_TIMEOUT, PRIORITY = range(9, 14)
 NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME, ENV, MAX_CALLS = range(14, 23)
 MEMOIZE = 23
+CODE_IN_ARGUMENT = "redefined"  # the signature of a class whose calls each bring their function
 UNIT = 10_000  # one CPU, or one of any other resource
 
 # An object's ID is its task's ID and an index.

@@ -6,6 +6,7 @@ import contextlib
 import os
 import pickle
 import struct
+import sys
 import weakref
 from collections import deque
 from collections.abc import Callable
@@ -14,20 +15,22 @@ from typing import Any
 
 from raygo._calls import _trace
 from raygo._calls._results import LAZY, items_of, results_of
-from raygo._objects import _store, _values
+from raygo._objects import _errors, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
+from raygo._objects._unread import Call
 from raygo._protocol import _failures, _wire
 from raygo._protocol._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
+from raygo._worker._functions import Functions
 from raygo.exceptions import ObjectStoreFullError, RayError
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
 _ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
-_MAX_FUNCTIONS = 1024  # that a worker keeps unpickled
 _PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
 
 
@@ -39,6 +42,7 @@ class Class(Definition):
         self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
         self.returns: int = self.options[_wire.NUM_RETURNS]
         self.streams: bool = self.options.get(_wire.GENERATOR, False)
+        self.cpus: float = self.options.get(_wire.CPU, 0) / _wire.UNIT
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
         self.go: Caller | None = None
         if self.signature.startswith("go:"):
@@ -55,6 +59,7 @@ class Task(Attempt):
     """An attempt. The main thread runs it; the reader sets `cancelled`, `credit` and `sent`."""
 
     cls: Class
+    interrupt_later = False  # an interrupt came during an import, and was not raised
     interruptible = False  # a KeyboardInterrupt now would end up in the Result
     begun = False  # the function was called
     unloadable: Exception | None = None  # why the function could not be loaded
@@ -62,9 +67,7 @@ class Task(Attempt):
     sent = 0  # items that earlier attempts have sent
     credit = 0  # items that the consumer has taken
 
-    def __init__(
-        self, worker: Session, frame: bytes, classes: dict[int, Class], functions: dict[str, Function]
-    ) -> None:
+    def __init__(self, worker: Session, frame: bytes, classes: dict[int, Class], functions: Functions) -> None:
         id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
         self.id = id
         self.mark: bytes = id + award
@@ -76,7 +79,7 @@ class Task(Attempt):
         self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
         self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
 
-    def run(self) -> bytes:
+    def run(self, baseline: Baseline) -> bytes:
         """Run the function, and return the Result frame."""
         start, status = monotonic_ns(), _wire.STATUS_OK
         try:
@@ -87,9 +90,13 @@ class Task(Attempt):
                 self._call()
             finally:
                 self.interruptible = False
+                if not self._worker.forked:
+                    baseline.restore(monotonic_ns() - start)
         except SystemExit:
             raise
         except BaseException as error:
+            if self._worker.forked:
+                raise
             status = self._fail(error)
         if self._stored:
             self._pin_survivors()
@@ -98,11 +105,13 @@ class Task(Attempt):
 
     def _call(self) -> None:
         cls = self.cls
-        function = self.function = self._functions.get(cls.signature)
+        function = self.function = self._functions.by_signature.get(cls.signature)
         if function and self._frame.startswith(_ONE_PICKLE, _EXECUTE.size):
             args, kwargs, _ = pickle.loads(self._frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
         else:
             function, args, kwargs = self._prepare()
+        if self.cancelled:  # while a module was imported
+            raise KeyboardInterrupt
         self.begun = True
         result = function.call(*args, **kwargs)
         if cls.streams:
@@ -110,7 +119,7 @@ class Task(Attempt):
         elif cls.returns == 1 and not isinstance(result, LAZY):
             self._outcomes.append(self._outcome(0, result))
         else:
-            self._return_each(result)
+            self._return_each(function, result)
 
     def _prepare(self) -> tuple[Function, Any, Any]:
         """Return the function, its positional arguments and its keywords."""
@@ -174,16 +183,24 @@ class Task(Attempt):
 
     def _import(self, given: list[Any], values: dict[bytes, Value]) -> Function:
         cls, functions = self.cls, self._functions
+        if cls.signature == _wire.CODE_IN_ARGUMENT and given[2] in functions.redefined:
+            return functions.redefined[given[2]][0]
+        modules = len(sys.modules)
         try:
             if cls.go:
-                return Function(cls.go.function, (), False)
-            function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
+                function = Function(cls.go.function, (), False)
+            else:
+                function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
             self.unloadable = error
             raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error
-        if len(functions) >= _MAX_FUNCTIONS:
-            del functions[next(iter(functions))]
-        functions[cls.signature] = function
+        if len(sys.modules) != modules:
+            self._worker.keep_process_state()
+        if cls.signature == _wire.CODE_IN_ARGUMENT:
+            kind, _, payload = values[given[2]]
+            functions.add_redefined(given[2], function, payload.size if kind == STORED else len(payload))
+        elif not cls.go:
+            functions.add(cls.signature, function)
         return function
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
@@ -191,11 +208,11 @@ class Task(Attempt):
         self._refs += encoded[3]
         return U32.pack(index) + _store.place(self._worker, _wire.object_id(self.id, index), encoded, crowded)
 
-    def _return_each(self, result: Any) -> None:
+    def _return_each(self, function: Function, result: Any) -> None:
         count, outcomes, size = self.cls.returns, self._outcomes, 0
         if count > 1:
             outcomes.append(struct.pack("<IBI", 0, _wire.COMPOSITE, count) + NO_IDS)
-        for value in results_of(result, count):
+        for value in results_of(function.call, result, count):
             outcomes.append(self._outcome(len(outcomes), value, size > _MAX_INLINE))
             size += len(outcomes[-1])
             del value  # a generator makes the next one without this one in memory
@@ -239,12 +256,14 @@ class Task(Attempt):
         """Put a failure among the outcomes, and return the attempt's status."""
         worker, cls, outcomes, function = self._worker, self.cls, self._outcomes, self.function
         refusal = self._refusal(error)
-        failure = _failures.encode(error, cls.name, self.id, self.attempt, worker.peer, worker.pid, refusal) + NO_IDS
+        failure = _errors.encode(worker, error, cls.name, self.id, self.attempt, refusal) + NO_IDS
         retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
         if self._stored and type(error) is ObjectStoreFullError:
             retry = True  # the arguments of running tasks fill the store: ending this attempt lets others finish
         if not self.cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
             # This was the last attempt, so what it yielded before the error stays readable.
+            if not cls.returns and not cls.streams:  # no ref will tell of it
+                worker.unread.report(Call(0, failure[_wire.SIZED.size : -len(NO_IDS)]))
             if function and function.dynamic:
                 self._yield(U32.pack(max(self.items, self.sent)) + failure)
                 return _wire.STATUS_OK

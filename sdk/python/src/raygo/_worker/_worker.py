@@ -6,10 +6,10 @@ one that runs with SIGINT, which also ends a sleep or a system call.
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import faulthandler
 import gc
-import io
 import os
 import signal
 import socket
@@ -18,19 +18,23 @@ import threading
 import time
 from collections import deque
 from collections.abc import Iterator
+from types import FrameType
 from typing import NoReturn
 
 from raygo._calls import _job
-from raygo._env import _alias
+from raygo._env import _alias, _threads
 from raygo._objects import _session
-from raygo._objects._attempt import Function
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _title
+from raygo._worker import _commands, _script, _title
+from raygo._worker._baseline import Baseline
+from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
 
 _IDLE = 0.5  # seconds without a task after which a worker counts as idle
+_IMPORT = 5.0  # seconds that an import may delay a cancel; then the worker ends
+_LOOK = 0.01
 _MARK = TASK_ID + 4
 _HELD, _LENT, _ASKED_BACK = range(3)  # where the task's CPU is
 
@@ -43,7 +47,9 @@ class Worker(FutureSession):
 
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock, {1: "worker", 2: os.getpid()})
-        self.functions: dict[str, Function] = {}  # by signature; the main thread's
+        self.functions = Functions()
+        self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
+        self._has_run = False
         self._title = _title.Title()
         self._main = threading.get_ident()
         # Guarded by the lock, as `task` is.
@@ -65,8 +71,6 @@ class Worker(FutureSession):
 
     def serve(self) -> None:
         """Run tasks until the peer dismisses this worker."""
-        signal.signal(signal.SIGINT, self._on_sigint)
-        signal.signal(signal.SIGTERM, self._on_sigterm)
         os.register_at_fork(after_in_child=_default_signals)
         self._title.set(_title.IDLE)
         self.start()
@@ -79,11 +83,16 @@ class Worker(FutureSession):
             else:
                 self._await_news()
 
+    def keep_process_state(self) -> None:
+        """Let later tasks find the directory and the streams as they are now."""
+        self._baseline.keep()
+
     def _await_news(self) -> None:
         self.read_here(self._has_news, _IDLE)
         if not self._has_news() and not self.until(self._has_news, _IDLE):
             self._title.set(_title.IDLE)
             if self.entries:
+                self.functions.redefined.clear()
                 gc.collect()  # an idle interpreter never would, and garbage may hold objects
             self.until(self._has_news)
 
@@ -97,7 +106,10 @@ class Worker(FutureSession):
             task = self.task = self._queue.popleft()
         if task.cls.name is not self._title.name:
             self._title.set(task.cls.name)
-        result = task.run()
+        if not self._has_run:
+            self._has_run = True
+            _threads.limit(task.cls.cpus)
+        result = task.run(self._baseline)
         with self.lock:
             self.task, self._waiting = None, 0
         if self._cpu != _HELD:  # a thread of the task still waits
@@ -185,12 +197,40 @@ class Worker(FutureSession):
         self._dismissed = True
 
     def _interrupt(self, task: Task) -> None:
-        task.cancelled = True
-        signal.pthread_kill(self._main, signal.SIGINT)
+        if not task.cancelled:
+            task.cancelled = True
+            _thread.start_new_thread(self._stop, (task,))
 
-    def _on_sigint(self, *_: object) -> None:
+    def _stop(self, task: Task) -> None:
+        """Do to a task and its commands what Ctrl-C would, but not in the middle of an import."""
+        commands = self._baseline.earlier.commands()
+        with self.lock:
+            if self.task is not task:
+                return
+            if commands:
+                _thread.interrupt_main()  # os.system ignores the signal itself
+            signal.pthread_kill(self._main, signal.SIGINT)
+        if commands:
+            _commands.interrupt(commands)
+            _thread.start_new_thread(_commands.kill_later, (commands,))
+        deadline = time.monotonic() + _IMPORT
+        while task.interruptible:
+            time.sleep(_LOOK)
+            with self.lock:
+                if not (task.interruptible and task.interrupt_later):
+                    continue
+                if not _is_importing(sys._current_frames()[self._main]):
+                    task.interrupt_later = False
+                    signal.pthread_kill(self._main, signal.SIGINT)
+                elif time.monotonic() > deadline:
+                    _vanish()
+
+    def _on_sigint(self, _number: int, frame: FrameType | None) -> None:
         task = self.task
         if task and task.cancelled and task.interruptible:
+            if _is_importing(frame):  # a package that is left half imported may never load in this process
+                task.interrupt_later = True
+                return
             task.interruptible = False  # once, so that it can clean up
             raise KeyboardInterrupt
 
@@ -207,6 +247,12 @@ class Worker(FutureSession):
             self._interrupt(task)
         time.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
         _vanish()
+
+
+def _is_importing(frame: FrameType | None) -> bool:
+    while frame and not frame.f_code.co_filename.startswith("<frozen importlib._bootstrap"):
+        frame = frame.f_back
+    return frame is not None
 
 
 def _default_signals() -> None:
@@ -228,8 +274,7 @@ def main() -> NoReturn:
     sock = socket.socket(fileno=int(os.environ.pop("RAYGO_WORKER_FD")))
     sock.set_inheritable(False)
     faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(line_buffering=True)
+    _script.install()
     if os.environ.get(_alias.VARIABLE):
         _alias.install()
     worker = Worker(sock)
@@ -240,13 +285,16 @@ def main() -> NoReturn:
         worker.serve()
         status = 0
     except SystemExit as exit:
-        status = exit.code if isinstance(exit.code, int) else 1
+        if exit.code is None or isinstance(exit.code, int):
+            status = exit.code or 0
+        else:
+            print(exit.code, file=sys.stderr)
     except BaseException:
-        if not worker.error:
+        if worker.forked or not worker.error:
             sys.excepthook(*sys.exc_info())
     with contextlib.suppress(Exception):
         sys.stdout.flush()
         sys.stderr.flush()
-    if worker.error:
+    if worker.error and not worker.forked:
         _vanish()
     os._exit(status)  # threads that tasks left behind must not keep the process

@@ -7,6 +7,7 @@ from __future__ import annotations
 import functools
 from collections import Counter
 from collections.abc import Mapping
+from types import GeneratorType
 from typing import Any
 
 import dask
@@ -20,7 +21,10 @@ import raygo
 
 
 def _compute(node: Any, keys: list[Any], *values: Any) -> Any:
-    return node(dict(zip(keys, values, strict=True)))
+    result = node(dict(zip(keys, values, strict=True)))
+    # A bag's partitions are lazy. Their items are made here, and each reader gets an iterator of its own.
+    lazy = isinstance(result, (GeneratorType, map, filter, zip, enumerate)) or type(result).__module__ == "itertools"
+    return iter(list(result)) if lazy else result
 
 
 def ray_dask_get(graph: Any, keys: Any, *, ray_remote_args: Mapping[str, Any] | None = None, **_: Any) -> Any:

@@ -2,40 +2,95 @@
 
 from __future__ import annotations
 
+import functools
 import io
+import mmap
+import os
 import pickle
 import sys
 import weakref
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from contextlib import AbstractContextManager
-from typing import Any
+from typing import Any, NamedTuple
 
-import cloudpickle
 from joblib.parallel import AutoBatchingMixin, ParallelBackendBase
 
 import raygo
+from raygo._objects._values import Pickler
 from raygo._pools._executor import Executor, blocked, cluster_cpus
+from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-# Arrays from this size on are shared and read-only, as with joblib's own processes. Smaller
+# Arrays above max_nbytes are shared and read-only, as with joblib's own processes. Smaller
 # ones and all results are copies, since code written for joblib may write to them.
-_SHARED_BYTES = 1 << 20
+_MAX_NBYTES = 1 << 20
 
 
-def joblib_batch(pickled: bytes, *arrays: Any) -> bytes:
+def joblib_batch(pickled: bytes, writable: bool, *arrays: Any) -> bytes:
     """Runs a batch of calls in a worker."""
+    if writable:
+        arrays = tuple(array.copy() for array in arrays)
 
     class Unpickler(pickle.Unpickler):
-        def persistent_load(self, index: int) -> Any:
-            return arrays[index]
+        def persistent_load(self, id: int | _Mapped) -> Any:
+            return arrays[id] if isinstance(id, int) else id.open()
 
-    return bytes(cloudpickle.dumps(Unpickler(io.BytesIO(pickled)).load()()))
+    file = io.BytesIO()
+    Pickler(file, 4).dump(Unpickler(io.BytesIO(pickled)).load()())
+    return file.getvalue()
+
+
+class _Mapped(NamedTuple):
+    """An array that lies in a file, so that writes to it must reach that file."""
+
+    cls: type[Any]
+    path: str
+    start: int  # the bytes of the file that the array covers
+    end: int
+    offset: int  # of its first item, from start
+    shape: tuple[int, ...]
+    strides: tuple[int, ...]
+    dtype: Any
+
+    @staticmethod
+    def of(array: Any) -> _Mapped | None:
+        """Describes a writable numpy.memmap, or a view of one."""
+        root = array
+        while not isinstance(root.base, mmap.mmap):
+            root = root.base
+            if not hasattr(root, "base"):
+                return None
+        if getattr(root, "mode", None) not in ("r+", "w+") or not root.filename:
+            return None
+        if not array.size or not array.flags.writeable:
+            return None
+        first = root.offset + array.ctypes.data - root.ctypes.data
+        spans = [(length - 1) * stride for length, stride in zip(array.shape, array.strides, strict=True)]
+        start, end = first + sum(s for s in spans if s < 0), first + sum(s for s in spans if s > 0) + array.itemsize
+        path = os.fspath(root.filename)
+        return _Mapped(type(array), path, start, end, first - start, array.shape, array.strides, array.dtype)
+
+    def open(self) -> Any:
+        """Maps the same bytes in this process."""
+        import numpy
+
+        try:
+            memory = numpy.memmap(self.path, "u1", "r+", self.start, self.end - self.start)
+        except OSError as error:
+            raise OSError(
+                error.errno, f"{error.strerror}: a task cannot write to this memmap; open it with mode='r'", self.path
+            ) from None
+        array = numpy.ndarray.__new__(self.cls, self.shape, self.dtype, memory, self.offset, self.strides)
+        if isinstance(array, numpy.memmap):  # or it has no file to flush
+            vars(array).update(vars(memory))
+        return array
 
 
 class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     """Runs joblib's batches as tasks. ray_remote_args are options of raygo.remote."""
 
     default_n_jobs = -1
+    supports_inner_max_num_threads = True
     supports_retrieve_callback = True
 
     def __init__(self, ray_remote_args: Mapping[str, Any] | None = None, **kwargs: Any) -> None:
@@ -51,18 +106,30 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         # With 1, joblib would run the calls in this process, without the resources asked for.
         return n_jobs if n_jobs > 0 else max(2, cluster_cpus() + 1 + n_jobs)
 
-    def configure(self, n_jobs: int | None = 1, parallel: Any = None, **_: Any) -> int:
-        """Prepares for the calls of one Parallel."""
+    def configure(self, n_jobs: int | None = 1, parallel: Any = None, **settings: Any) -> int:
+        """Prepares for the calls of one Parallel. Of joblib's settings, those about folders have no effect."""
+        settings = {**getattr(self, "backend_kwargs", {}), **settings}
         self.parallel = parallel
         self._n_jobs = self.effective_n_jobs(n_jobs)
-        self._executor = Executor(self._n_jobs, **self._options)
+        mode = settings.get("mmap_mode", "r")
+        self._max_nbytes = settings.get("max_nbytes", _MAX_NBYTES) if mode else None
+        self._writable = mode not in ("r", "readonly")
+        self._settings = self._options | {
+            name: settings[name] for name in ("initializer", "initargs") if name in settings
+        }
+        if self.inner_max_num_threads:
+            env = dict(self._options.get("runtime_env") or {})
+            limits = dict.fromkeys(self.MAX_NUM_THREADS_VARS, str(self.inner_max_num_threads))
+            self._settings["runtime_env"] = env | {"env_vars": env.get("env_vars", {}) | limits}
+        self._executors = {False: Executor(self._n_jobs, **self._settings)}
         return self._n_jobs
 
     def submit(self, func: Callable[[], Any], callback: Callable[[Any], None] | None = None) -> Future[bytes]:
         """Starts a batch."""
         future: Future[bytes]
         try:
-            future = self._executor.submit(joblib_batch, *self._pickle(func))
+            data, arrays, here = self._pickle(func)
+            future = self._executor(here).submit(joblib_batch, data, self._writable, *arrays)
         except Exception as error:  # joblib also submits from callbacks, where nobody would see it
             future = Future()
             future.set_exception(error)
@@ -72,27 +139,56 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
     apply_async = submit  # its name before joblib 1.5
 
-    def _pickle(self, batch: object) -> list[Any]:
-        """The arguments of joblib_batch. A large array is stored once, however many calls take it."""
-        array = getattr(sys.modules.get("numpy"), "ndarray", None)
-        shared = self._shared
-        refs = []
+    def _executor(self, here: bool) -> Executor:
+        """With here, that for calls which write to a file: machines do not share the pages of one."""
+        if here not in self._executors:
+            settings = dict(self._settings)
+            if here:
+                node = raygo.get_runtime_context().get_node_id()
+                settings["scheduling_strategy"] = NodeAffinitySchedulingStrategy(node, soft=False)
+            self._executors[here] = Executor(self._n_jobs, **settings)
+        return self._executors[here]
 
-        class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
-            def persistent_id(self, value: Any) -> int | None:
-                if type(value) is not array or value.nbytes < _SHARED_BYTES:
+    @functools.cached_property
+    def _runs_tasks_here(self) -> bool:
+        me = raygo.get_runtime_context().get_node_id()
+        return any(node["NodeID"] == me and node["Resources"].get("CPU") for node in raygo.nodes())
+
+    def _pickle(self, batch: object) -> tuple[bytes, list[raygo.ObjectRef[Any]], bool]:
+        """Returns a batch's pickle, its large arrays, and whether it maps a file.
+
+        A large array is stored once, however many calls take it.
+        """
+        numpy = sys.modules.get("numpy")
+        kinds: tuple[Any, ...] = (numpy.ndarray, numpy.memmap) if numpy else ()
+        shared, backend = self._shared, self
+        refs = []
+        here = False
+
+        class BatchPickler(Pickler):
+            def persistent_id(self, value: Any) -> int | _Mapped | None:
+                nonlocal here
+                if type(value) not in kinds:
+                    return None
+                if mapped := _Mapped.of(value):
+                    if backend._runs_tasks_here:
+                        here = True
+                        return mapped
+                    return None  # it arrives read-only
+                if backend._max_nbytes is None or value.nbytes <= backend._max_nbytes or value.dtype.hasobject:
                     return None
                 key = id(value)
                 if key not in shared:
-                    shared[key] = weakref.ref(value, lambda _: shared.pop(key, None)), raygo.put(value)
+                    stored = raygo.put(value.view(kinds[0]))
+                    shared[key] = weakref.ref(value, lambda _: shared.pop(key, None)), stored
                 refs.append(shared[key][1])
                 return len(refs) - 1
 
         file = io.BytesIO()
-        Pickler(file).dump(batch)
-        arguments = [file.getvalue(), *refs]
+        BatchPickler(file, 4).dump(batch)  # from protocol 5 on, the copy of a read-only array is read-only
+        arrays = refs.copy()
         refs.clear()  # the class holds the list until the collector finds it
-        return arguments
+        return file.getvalue(), arrays, here
 
     def retrieve_result_callback(self, out: Future[bytes]) -> Any:
         """The results of a batch that has ended."""
@@ -112,5 +208,6 @@ class RayBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
     def abort_everything(self, ensure_ready: bool = True) -> None:
         """Cancels all batches, after one has failed."""
-        self._executor.terminate_workers()
-        self._executor = Executor(self._n_jobs, **self._options)
+        executors, self._executors = self._executors, {}
+        for executor in executors.values():
+            executor.terminate_workers()

@@ -1,0 +1,142 @@
+"""How values travel that cloudpickle refuses, or would send wrongly or wastefully.
+
+No library is imported here: a value of one exists only where the library is loaded already.
+"""
+
+from __future__ import annotations
+
+import functools
+import pickle
+import sys
+import weakref
+from collections.abc import Callable
+from types import FunctionType
+from typing import Any, cast
+
+import cloudpickle
+
+from raygo.exceptions import _blank, _fill, _members, _state
+
+_CACHED = type(functools.cache(abs))
+_DISPATCHING = cast(FunctionType, functools.singledispatch(abs)).__code__
+_SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
+
+# Classes that travel by value, as those of a script do.
+_sent: weakref.WeakSet[type] = weakref.WeakSet()  # defined in this process
+received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()  # the latest of each name
+_copies: weakref.WeakSet[type] = weakref.WeakSet()
+
+Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
+
+
+@functools.lru_cache(1024)
+def reducer_of(cls: type) -> Reducer | None:
+    """Return how instances of a class travel, if that is not as pickle has it."""
+    if issubclass(cls, BaseException):
+        return _exception
+    names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
+    if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
+        return _arrow
+    if "numpy.memmap" in names:
+        return _memmap
+    if any(name.startswith("scipy.sparse") and name.endswith("._cs_matrix") for name in names):
+        return _sparse
+    return {_CACHED: _cached, functools.cached_property: _cached_property}.get(cls)
+
+
+def has_own_rule(error: BaseException) -> bool:
+    """Say whether the author of an exception's class, or its user, has said how it is pickled."""
+    cls = type(error)
+    if cls in cloudpickle.Pickler.dispatch_table:
+        return True
+    rules = {"__reduce__", "__reduce_ex__", "__setstate__"}
+    return any(base.__module__ != "builtins" and rules & vars(base).keys() for base in cls.__mro__)
+
+
+def _exception(error: BaseException) -> Any:
+    # pickle would call the constructor with `args`, which are those of the base class.
+    if has_own_rule(error) or not isinstance(type(error).__init__, FunctionType):
+        return NotImplemented
+    return _blank, (type(error), _members(error)), _state(error), None, None, _fill
+
+
+def _arrow(array: Any) -> Any:
+    try:
+        if array.get_total_buffer_size() <= array.nbytes + _SLACK:
+            return NotImplemented
+        return sys.modules["pyarrow"].concat_arrays([array]).__reduce__()
+    except (NotImplementedError, TypeError, ValueError):  # Arrow cannot measure or copy every type
+        return NotImplemented
+
+
+def _memmap(array: Any) -> Any:
+    # A copy that could be written to would take writes that never reach the file.
+    if array.mode not in ("r+", "w+"):
+        return NotImplemented
+    return _read_only, (array.view(sys.modules["numpy"].ndarray), type(array))
+
+
+def _read_only(array: Any, cls: type) -> Any:
+    view = array.view(cls)
+    view.flags.writeable = False
+    return view
+
+
+def _sparse(matrix: Any) -> Any:
+    # scipy sorts the indices in place before it computes, so an unsorted matrix must arrive as a copy.
+    if matrix.has_canonical_format:
+        return NotImplemented
+    return pickle.loads, (cloudpickle.dumps(matrix, 4),)
+
+
+def _has_name(function: Any) -> bool:
+    """Say whether another process finds a function by its name."""
+    module = getattr(function, "__module__", "__main__")
+    found: object = sys.modules.get(module)
+    for part in getattr(function, "__qualname__", "").split("."):
+        found = getattr(found, part, None)
+    by_value = any(f"{module}.".startswith(f"{name}.") for name in cloudpickle.list_registry_pickle_by_value())
+    return found is function and module != "__main__" and not by_value
+
+
+def _cached(function: Any) -> Any:
+    if _has_name(function):
+        return NotImplemented
+    fields = {name: value for name, value in vars(function).items() if name != "cache_parameters"}
+    return _cache, (function.__wrapped__, function.cache_parameters()), fields
+
+
+def _cache(function: Callable[..., Any], parameters: dict[str, Any]) -> Any:
+    return functools.lru_cache(**parameters)(function)
+
+
+def _cached_property(value: Any) -> Any:
+    return type(value), (value.func,), {"attrname": value.attrname}  # without the lock of Python 3.11
+
+
+def of_function(function: Any) -> Any:
+    """Reduce what `functools.singledispatch` made. Its cache holds weak references, which cannot be pickled."""
+    if function.__code__ is not _DISPATCHING or _has_name(function):
+        return NotImplemented
+    return functools.singledispatch, (function.__wrapped__,), dict(function.registry), None, None, _register
+
+
+def _register(function: Any, registry: dict[type, Any]) -> None:
+    for cls, implementation in registry.items():
+        function.register(cls, implementation)
+
+
+def of_class(cls: type, reduced: Any) -> Any:
+    """Amend cloudpickle's reduction of a class, which would overwrite the class when a copy of it comes home."""
+    if reduced is NotImplemented or len(reduced) < 6:
+        return reduced
+    if cls not in _copies:
+        _sent.add(cls)
+    return *reduced[:2], (reduced[5], reduced[2]), None, None, _set_class
+
+
+def _set_class(cls: type, how: tuple[Callable[[type, Any], object], Any]) -> None:
+    if cls not in _sent:
+        _copies.add(cls)
+        received[f"{cls.__module__}.{cls.__qualname__}"] = cls
+        how[0](cls, how[1])
