@@ -45,6 +45,7 @@ func (n *Node) jobOpened(e *msg.JobOpened) {
 		n.log.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
 	j.of.Store(&e.Owner)
+	j.own = n.isOwn(j.id, &j.JobInfo, e.Owner)
 	if e.Owner != n.id { // not for a job from this peer's own log
 		j.BelongsTo = n.mesh.Submitter(e.Owner, j.BelongsTo)
 	}

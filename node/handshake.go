@@ -67,7 +67,7 @@ func (p *proc) admit() error {
 				"'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for "+
 				"programs")
 		}
-		j, err := p.findJob()
+		j, err := p.findJob(uid)
 		if err != nil {
 			return err
 		}

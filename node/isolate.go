@@ -76,7 +76,7 @@ func (c *Config) checkHide() error {
 // maxTier is the strongest tier that jobs here need.
 func (c *Config) maxTier() launch.Tier {
 	if c.Private && c.alone() && c.Isolation == "" {
-		return launch.TierLandlock // it serves only its own program
+		return launch.TierProcessGroup // it serves only its own program
 	}
 	return launch.Tier(c.Isolation)
 }
@@ -100,6 +100,21 @@ func (n *Node) checkIsolation() error {
 		n.log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)
 	}
 	return nil
+}
+
+// leastTier is the weakest tier that one of this peer's own jobs may get. It is the strongest of
+// those that anybody has asked for.
+func (c *Config) leastTier(ofJob string) launch.Tier {
+	asked := []string{c.Isolation, c.RequireIsolation, ofJob}
+	if len(c.Hide) > 0 {
+		asked = append(asked, string(launch.TierLandlock))
+	}
+	for _, tier := range launch.Tiers {
+		if slices.Contains(asked, string(tier)) {
+			return tier
+		}
+	}
+	return launch.TierProcessGroup
 }
 
 // trusted reports whether the job's driver is the program that this peer belongs to. Isolating its

@@ -28,6 +28,7 @@ type job struct {
 	id        raygo.JobID
 	of        atomic.Pointer[string] // its owner; nil for this peer
 	guest     bool                   // it was another peer's when it came here
+	own       bool                   // it runs as this peer's user: see origin.go
 	program   *launch.Program
 	arena     *os.File
 	arenaSize uint64
@@ -94,8 +95,8 @@ func (j *job) discard() {
 	}
 }
 
-// findJob makes a new job for a driver, or finds the one it attaches to.
-func (p *proc) findJob() (*job, error) {
+// findJob makes a new job for a driver that runs as the user uid, or finds the one it attaches to.
+func (p *proc) findJob(uid int) (*job, error) {
 	n := p.n
 	h := &p.hello
 	if h.Attach != "" {
@@ -120,6 +121,14 @@ func (p *proc) findJob() (*job, error) {
 	if h.Python != nil {
 		j.python, j.Platforms, j.binaries = h.Python, python.Builds(h.Python), nil
 		j.Python = ipc.Marshal(h.Python)
+	}
+	j.Isolation = n.cfg.RequireIsolation
+	j.own = uid == os.Getuid() || uid == 0
+	if j.own {
+		if j.Origin, err = n.signOrigin(j.id, j.Detached); err != nil {
+			_ = prog.Close()
+			return nil, fmt.Errorf("sign the job: %w", err)
+		}
 	}
 	if j.arena, j.arenaSize, err = n.store.OpenJob(j.id); err != nil {
 		_ = prog.Close()

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/crypto"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
@@ -40,6 +42,7 @@ type Node struct {
 	cfg      Config
 	log      *slog.Logger
 	dir      *dataDir
+	key      crypto.PrivKey
 	id       string
 	tag      uint32
 	born     time.Time

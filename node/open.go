@@ -181,7 +181,7 @@ func (n *Node) identify() (crypto.PrivKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("derive the peer's ID: %w", err)
 	}
-	n.id, n.tag = id.String(), mesh.TagOf([]byte(id))
+	n.key, n.id, n.tag = key, id.String(), mesh.TagOf([]byte(id))
 	// Start at a random number. Other peers' jobs outlive a restart, so process IDs must not
 	// repeat.
 	n.nextProc = mathrand.Uint32()

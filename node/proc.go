@@ -289,6 +289,9 @@ func (p *proc) decodeYield(b []byte) (msg.Event, error) {
 }
 
 func (p *proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
+	if o.Value.Kind == ipc.ValueFailed {
+		p.self.explainDenial(&o.Value)
+	}
 	v, err := p.take(task.Object(o.Index), &o.Value)
 	return msg.Outcome{Index: o.Index, Value: v, Nested: o.Nested}, err
 }

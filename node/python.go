@@ -27,7 +27,9 @@ func (n *Node) findPythons() (err error) {
 	if n.launcher == nil || n.cfg.Private && n.cfg.alone() {
 		return nil
 	}
-	if n.pythons, err = python.Find(n.cfg.Pythons, n.launcher.CanShow); err != nil {
+	ownJob := &launch.Spec{Own: true, Least: n.cfg.leastTier("")}
+	usable := func(dir string) bool { return n.launcher.TierOf(ownJob) != launch.TierUser || n.launcher.CanShow(dir) }
+	if n.pythons, err = python.Find(n.cfg.Pythons, usable, n.launcher.CanShow); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	n.wg.Go(n.prunePackages) // it also measures what an earlier run left
@@ -53,7 +55,7 @@ func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
 }
 
 // holdPython registers a starting worker and holds the bundle. It returns nil if the job has ended.
-func (j *job) holdPython() *pythonJob {
+func (j *job) holdPython(spec *launch.Spec) *pythonJob {
 	n := j.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -64,7 +66,11 @@ func (j *job) holdPython() *pythonJob {
 		py := &pythonJob{Job: python.Job{
 			Program: j.python, Args: j.Args, Away: j.guest,
 			Have: n.pythons, Only: len(n.cfg.Pythons) > 0, Cache: n.packages, Identity: j.BelongsTo,
+			Stranger: n.launcher.TierOf(spec) == launch.TierUser,
 		}}
+		if j.own { // any member can claim an identity, and must not leave packages for jobs that run as this user
+			py.Identity += "\x00own"
+		}
 		py.over, py.end = context.WithCancel(n.ctx)
 		j.pythonHere = py
 	}
@@ -97,7 +103,7 @@ func (j *job) launchWorker(spec launch.Spec) (*launch.Process, error) {
 		}
 		return n.launcher.Start(n.ctx, spec)
 	}
-	py := j.holdPython()
+	py := j.holdPython(&spec)
 	if py == nil {
 		return nil, errors.New("the job has ended")
 	}

@@ -63,7 +63,8 @@ func (w *worker) run(env map[string]string) {
 	spec := launch.Spec{
 		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
 		Driver: w.job.Env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0, GPUsByBus: w.byBus,
-		Name: fmt.Sprintf("worker-%d", w.id), Trusted: w.job.trusted(),
+		Trusted: w.job.trusted(), Own: w.job.own, Least: n.cfg.leastTier(w.job.Isolation),
+		Name:    fmt.Sprintf("worker-%d", w.id),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
 		Output:  w.output,
 	}

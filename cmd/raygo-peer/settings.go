@@ -73,7 +73,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"`PATH` of a Python for tasks of other peers, one for each version (repeatable; default those found)")
 	tiers := []string{"user", "namespaces", "landlock", "process-group"}
 	fs.Var(oneOf{&n.Isolation, tiers}, "isolation", "how far tasks are isolated from the peer, "+
-		"its machine and each other (default the first of these that works here)")
+		"its machine and each other (default the first of these that works here; "+
+		"your own jobs then keep your user)")
 	fs.Var(oneOf{&n.RequireIsolation, tiers}, "require-isolation",
 		"send this peer's tasks only to peers with at least this isolation (default any)")
 	fs.StringArrayVar(&n.Hide, "hide", nil,

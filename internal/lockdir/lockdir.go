@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -40,11 +41,12 @@ func (k Kind) Make(parent string) (path string, lock *os.File, err error) {
 // Sweep removes directories of processes that are gone. Those of other users and
 // those in use stay.
 func (k Kind) Sweep(parent string) {
-	dirs, err := filepath.Glob(filepath.Join(parent, k.Prefix+"*"))
-	if err != nil {
-		return
-	}
-	for _, dir := range dirs {
+	entries, _ := os.ReadDir(parent) // what cannot be listed cannot be swept
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), k.Prefix) {
+			continue
+		}
+		dir := filepath.Join(parent, e.Name())
 		// Anybody may have made this file, so do not follow links or block.
 		f, err := os.OpenFile(filepath.Join(dir, k.Lock), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 		if err != nil {

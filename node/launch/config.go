@@ -32,15 +32,15 @@ const (
 
 // Config says where workers live and how far they are isolated.
 type Config struct {
-	// TempDir is where the launcher makes its own directory, with one per worker
-	// in it (the worker's TMPDIR). Default: os.TempDir().
+	// TempDir is where the launcher makes its own directory, with one for each job
+	// in it, which holds the job's TMPDIR. Default: os.TempDir().
 	TempDir string
 	// LogDir takes each worker's output, made when missing. "" keeps none.
 	LogDir string
 	// Hide lists the files and directories that workers must not see, such as keys.
-	// Those that are trusted see them.
+	// Those of TierProcessGroup see them.
 	Hide []string
-	// HideAlso, if set, adds to Hide. It is called anew for each job that is not trusted, so it can
+	// HideAlso, if set, adds to Hide. It is called anew for each job that is confined, so it can
 	// make directories first: namespaces hide only what is there when the job begins.
 	HideAlso func() []string
 	// MaxTier is the strongest tier to use. Default: TierUser.
@@ -83,9 +83,13 @@ type Spec struct {
 	Program *Program
 	// Job is the job the worker belongs to; it names the log files.
 	Job raygo.JobID
-	// Trusted runs the workers as the peer's user and hides nothing from them. It must be the same
-	// for all workers of a job.
+	// Trusted lets the workers do all that the peer may. Like Own and Least, it must be the same for
+	// all workers of a job.
 	Trusted bool
+	// Own runs the workers as the peer's user, in the strongest tier that leaves them that user's
+	// files. If that is weaker than Least, they get the launcher's tier, as other jobs do.
+	Own   bool
+	Least Tier
 	// Cleanup is how long the job's workers may outlive a peer that is killed.
 	Cleanup time.Duration
 	// Driver is the driver's environment, as KEY=value. If it is empty, the worker gets a few basic
@@ -109,8 +113,10 @@ type Spec struct {
 	GPUsByBus bool
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.
 	PeerHasGPUs bool
-	// Dir is the working directory. If it is "" or hidden, that is the worker's temporary directory.
+	// Dir is the working directory. If it is "" or hidden, that is the job's temporary directory.
 	Dir string
+	// Moved says that Dir stands in for a directory that Visit.Sees has ruled out.
+	Moved bool
 	// Args follow the program's name.
 	Args []string
 	// Name is the worker's argv[0]. Default: the program's path.

@@ -5,7 +5,7 @@
 //
 // A worker runs the driver's own binary. The peer keeps that file open, so it still works after go
 // run has deleted it or a build has replaced it. The worker gets one end of a socket pair, the
-// driver's arguments and environment, and its own temporary directory. The peer's environment may
+// driver's arguments and environment, and its job's temporary directory. The peer's environment may
 // hold keys: a worker gets only PATH, HOME and the like from it, and only if the driver is on
 // another machine.
 //
@@ -17,6 +17,7 @@
 // The workers of a job live in a cell (package cell), which starts with the first of them and ends
 // with the job. Namespaces, Landlock and control groups are each missing somewhere: in containers,
 // on old kernels, without root. So [New] tries what works, and reports it as a [Tier]. Peers
-// advertise their tier, and owners can demand one. A trusted job's cell hides nothing, but still
-// cleans up.
+// advertise their tier, and owners can demand one. That tier is for other members' jobs. A job
+// of the peer's own user keeps that user, so it may get a weaker one. In the weakest a cell hides
+// nothing, but still cleans up.
 package launch

@@ -297,7 +297,7 @@ func TestKilledPeer(t *testing.T) {
 		if _, err := os.Stat(f[1]); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the next launcher leaves the killed one's files: %v", err)
 		}
-		if err := l.dir.remove(); err != nil {
+		if err := errors.Join(l.dir.remove(), l.links.remove()); err != nil {
 			t.Error(err)
 		}
 	})

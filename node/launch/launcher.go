@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -26,6 +24,7 @@ type Launcher struct {
 	cfg    Config
 	log    *slog.Logger
 	dir    *ownDir
+	links  *ownDir // short paths to the temporary directories of jobs; nil if they need none
 	report Report
 
 	mu       sync.Mutex // guards the fields below
@@ -61,15 +60,7 @@ func New(cfg Config) (_ *Launcher, err error) {
 			l.Close()
 		}
 	}()
-	workerDirs.Sweep(cfg.TempDir)
-	parent, mode := cfg.TempDir, fs.FileMode(0o700)
-	if l.report.Tier == TierUser {
-		if parent, err = open(cfg.TempDir, os.TempDir(), "/tmp"); err != nil {
-			return nil, fmt.Errorf("launch: make temporary directory: %w", err)
-		}
-		mode = 0o711
-	}
-	if l.dir, err = makeDir(parent, mode); err != nil {
+	if err := l.makeOwnDirs(); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
 	return l, nil
@@ -115,7 +106,7 @@ func (l *Launcher) Run(ctx context.Context) error {
 		r.end()
 	}
 	l.watchers.Wait()
-	if err := l.dir.remove(); err != nil {
+	if err := errors.Join(l.dir.remove(), l.links.remove()); err != nil {
 		return fmt.Errorf("launch: remove temporary directory: %w", err)
 	}
 	return nil
@@ -160,24 +151,13 @@ func (l *Launcher) start(ctx context.Context, s *Spec) (*Process, error) {
 }
 
 func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, error) {
-	l.mu.Lock()
-	l.serial++
-	tmp := filepath.Join(r.dir, fmt.Sprint(l.serial))
-	l.mu.Unlock()
-	err := os.Mkdir(tmp, 0o700)
-	if err == nil && r.user != cell.Same {
-		err = os.Chown(tmp, r.user, r.user)
-	}
+	w, err := openWires()
 	if err != nil {
 		return nil, err
 	}
-	w, err := openWires()
-	if err != nil {
-		return nil, errors.Join(err, os.Remove(tmp))
-	}
 	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
-		strange.Env = map[string]string{"HOME": tmp, "USER": "raygo", "LOGNAME": "raygo"}
+		strange.Env = map[string]string{"HOME": r.tmp, "USER": "raygo", "LOGNAME": "raygo"}
 		maps.Copy(strange.Env, s.Env)
 		s = &strange
 	}
@@ -185,11 +165,14 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		s = s.withLimit()
 	}
 	worker := &cell.Worker{
-		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, tmp, l.cfg.HasGPUs),
+		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
 		Program: s.Program.file, Files: w.theirs(),
 	}
-	if s.Dir == "" || len(s.Show) == 0 && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
-		worker.Dir = tmp
+	moved := s.Moved
+	if len(s.Show) == 0 && s.Dir != "" && r.covers(s.Dir) { // with Show, the caller has asked Visit.Sees
+		worker.Dir, moved = r.tmp, true
+	} else if s.Dir == "" {
+		worker.Dir = r.tmp
 	}
 	if s.Name == "" {
 		worker.Args[0] = s.Program.Name()
@@ -198,9 +181,10 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	w.closeTheirs()
 	if err != nil {
 		w.closeAll()
-		return nil, errors.Join(err, os.RemoveAll(tmp))
+		return nil, err
 	}
-	p := newProcess(l, r, s, started, w, tmp)
+	p := newProcess(l, r, s, started, w)
+	p.moved = moved
 	p.hold(s.Memory)
 	l.watchers.Add(1)
 	p.begin()

@@ -22,7 +22,7 @@ type Process struct {
 	l       *Launcher
 	room    *room
 	started *cell.Started
-	tmp     string
+	moved   bool // isolation keeps it out of the driver's directory
 	conn    *net.UnixConn
 	out     *output
 	err     *output
@@ -31,8 +31,8 @@ type Process struct {
 	exit    Exit // set before done is closed
 }
 
-func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires, tmp string) *Process {
-	p := &Process{l: l, room: r, started: started, tmp: tmp, conn: w.conn, done: make(chan struct{})}
+func newProcess(l *Launcher, r *room, s *Spec, started *cell.Started, w *wires) *Process {
+	p := &Process{l: l, room: r, started: started, conn: w.conn, done: make(chan struct{})}
 	base := ""
 	if l.cfg.LogDir != "" {
 		base = filepath.Join(l.cfg.LogDir, fmt.Sprintf("worker-%s-%d", s.Job, started.PID))
@@ -84,8 +84,7 @@ func (p *Process) PID() int { return p.started.PID }
 // the worker wrote before its end can still be read afterwards.
 func (p *Process) Conn() *net.UnixConn { return p.conn }
 
-// Done is closed when the process is reaped, its group dead, its output read and
-// its temporary directory removed.
+// Done is closed when the process is reaped, its group dead and its output read.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Exit says how the process ended. It waits for Done.
@@ -118,9 +117,6 @@ func (p *Process) watch() {
 	p.exit = exitOf(status)
 	p.exit.OutOfMemory = p.letGo()
 	p.exit.StderrTail = p.err.tail.lines()
-	if err := os.RemoveAll(p.tmp); err != nil {
-		p.l.log.Warn("a worker's temporary directory stays", "pid", p.started.PID, "err", err)
-	}
 	pruneLogs(p.l.cfg.LogDir, MaxLogFiles)
 	p.l.leave(p.room)
 	close(p.done)

@@ -77,6 +77,18 @@ func play(part string, args []string) int {
 			b, err := os.ReadFile(f)
 			fmt.Fprintln(c, err == nil && len(b) > 0)
 		}
+	case "write": // what do attempts to make these files give?
+		c := peerConn()
+		for _, f := range args {
+			fmt.Fprintln(c, os.WriteFile(os.ExpandEnv(f), []byte("x"), 0o600))
+		}
+	case "status":
+		b, _ := os.ReadFile("/proc/self/status")
+		_, _ = peerConn().Write(b)
+	case "refusing": // a peer on a kernel that lacks a call
+		return playRefusing(args)
+	case "hidepid":
+		return playHidepid()
 	case "chmod": // may it change its program?
 		fmt.Fprintln(peerConn(), os.Chmod("/proc/self/exe", 0o700) == nil)
 	case "signal": // may it signal that process?
@@ -184,7 +196,9 @@ func self() *Program {
 // nothing is left of it.
 func running(t testing.TB, cfg Config, change ...func(*Launcher)) *Launcher {
 	t.Helper()
-	cfg.TempDir = t.TempDir()
+	if cfg.TempDir == "" {
+		cfg.TempDir = t.TempDir()
+	}
 	l, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -239,12 +253,15 @@ func tiers(t *testing.T, run func(t *testing.T, max Tier)) {
 // adopted it reaps it in its own time).
 func gone(t *testing.T, pid string) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for alive(pid) {
+	eventually(t, func() bool { return !alive(pid) }) // nobody tells of the end of a stranger's process
+}
+
+func eventually(t *testing.T, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("process %s still lives", pid)
+			t.Fatal("waited in vain")
 		}
-		time.Sleep(time.Millisecond) // nobody tells of the end of a stranger's process
 	}
 }
 

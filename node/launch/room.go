@@ -4,27 +4,27 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
-// room holds the workers of one job: its cell, and the parent of their temporary directories.
+// room holds the workers of one job: its cell, and a directory that goes with the job.
 type room struct {
 	job   raygo.JobID
 	dir   string
+	tier  Tier
 	user  int           // of the workers; cell.Same for the peer's
-	ready chan struct{} // closed when the three below are set
+	ready chan struct{} // closed when the fields below are set
+	tmp   string        // the workers' TMPDIR
 	hide  []string      // what its workers do not see
-	cell  *cell.Cell
-	err   error
+	show  []string      // what they may read all the same
+	// landlock says that Landlock denies what is hidden, rather than mounts.
+	landlock bool
+	cell     *cell.Cell
+	err      error
 
 	// Launcher.mu guards the rest.
 	workers int  // running or starting
@@ -39,10 +39,10 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
 	if fresh {
 		l.serial++
 		r = &room{
-			job: s.Job, user: cell.Same, ready: make(chan struct{}),
-			dir: filepath.Join(l.dir.path, fmt.Sprint("job-", l.serial)),
+			job: s.Job, tier: l.TierOf(s), user: cell.Same, ready: make(chan struct{}),
+			dir: filepath.Join(l.dir.path, fmt.Sprint(l.serial)),
 		}
-		if !s.Trusted && l.report.Tier == TierUser {
+		if r.tier == TierUser {
 			r.user = l.userFor(s.Job)
 		}
 		l.rooms[s.Job] = r
@@ -71,7 +71,7 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*room, error) {
 // userFor draws a user that no other job here has. l.mu is held.
 func (l *Launcher) userFor(job raygo.JobID) int {
 	from := jobUsers[0]
-	if !mapped("/proc/self/uid_map", from) || !mapped("/proc/self/gid_map", from) {
+	if !from.mapped() {
 		from = jobUsers[1]
 	}
 	n := int(binary.BigEndian.Uint32(job[:]) >> 1)
@@ -87,31 +87,14 @@ func (l *Launcher) userFor(job raygo.JobID) int {
 	return from.first // there are more jobs than users
 }
 
-// furnish makes the room's directory and its cell.
+// furnish makes the room's directories and its cell.
 func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, error) {
-	// The workers must not own this directory, or they could replace the next worker's directory in
-	// it.
-	if err := os.Mkdir(r.dir, 0o711); err != nil {
+	if err := l.makeDirs(r); err != nil {
 		return nil, err
 	}
-	p := cell.Plan{User: r.user, DataLimit: uint64(l.cfg.DataLimit), Patience: s.Cleanup}
-	if l.cfg.MaxTier.AtLeast(TierLandlock) {
-		p.Landlock = l.report.LandlockABI
-	}
-	if !s.Trusted && l.cfg.MaxTier.AtLeast(TierLandlock) {
-		p.Confined = true
-		r.hide = l.hidden()
-		p.Hide, p.Keep = r.hide, []string{r.dir}
-		if len(s.Show) > 0 {
-			l.show(&p, s.Show)
-		} else if _, err := os.Stat(s.Program.Name()); err == nil {
-			p.Keep = append(p.Keep, s.Program.Name()) // programs that start themselves do so by name
-		}
-		if s.PeerHasGPUs { // the cell also serves the job's later workers, which may be given one
-			p.Groups = deviceGroups()
-		}
-	}
+	p := l.plan(r, s)
 	namespaces := p.Confined && l.report.Namespaces
+	r.landlock = !namespaces && len(p.Hide) > 0 && p.Landlock > 0
 	if b := l.takeSpare(namespaces); b != nil {
 		if c, err := b.Open(ctx, p); err == nil || ctx.Err() != nil {
 			return c, err
@@ -122,12 +105,6 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 		return nil, err
 	}
 	return b.Open(ctx, p)
-}
-
-// covers reports whether dir is hidden from the room's workers, and not shown to them again.
-func (r *room) covers(dir string) bool {
-	real, err := filepath.EvalSymlinks(dir)
-	return err == nil && (within(dir, r.hide) || within(real, r.hide)) && !within(dir, []string{r.dir})
 }
 
 // spareWait delays the next spare cell after a job starts, because the job's first workers need the
@@ -176,53 +153,6 @@ func (l *Launcher) keepSpare(ctx context.Context) {
 	}
 }
 
-// hidden is what workers do not see.
-func (l *Launcher) hidden() []string {
-	hide := append([]string{l.dir.path}, l.cfg.Hide...)
-	if l.cfg.HideAlso != nil {
-		hide = append(hide, l.cfg.HideAlso()...)
-	}
-	for _, path := range hide { // a worker can remove a link, so remember where it first led
-		if target, ok := l.targets.Load(path); ok {
-			hide = append(hide, target.(string))
-		} else if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
-			l.targets.Store(path, target)
-			hide = append(hide, target)
-		}
-	}
-	if os.Getuid() == 0 && l.report.Tier == TierUser {
-		return hide
-	}
-	// These sockets trust any process of this user. A worker could use them to start a program
-	// outside its cell.
-	id := fmt.Sprint(os.Getuid())
-	hide = append(hide, "/run/user/"+id, "/tmp/tmux-"+id, "/run/screen/S-"+os.Getenv("USER"),
-		"/run/docker.sock", "/run/podman/podman.sock", "/run/containerd/containerd.sock")
-	dir := os.Getenv("XDG_RUNTIME_DIR")
-	if st, err := os.Stat(dir); err == nil && filepath.IsAbs(dir) && st.Mode().Perm()&0o077 == 0 {
-		hide = append(hide, dir) // only if it is private: in some containers it is /tmp
-	}
-	return hide
-}
-
-// deviceGroups are the groups that may use the machine's GPUs.
-func deviceGroups() []int {
-	var groups []int
-	for _, pattern := range []string{"/dev/nvidia*", "/dev/dri/render*", "/dev/kfd"} {
-		files, err := filepath.Glob(pattern)
-		if err != nil {
-			continue
-		}
-		for _, f := range files {
-			var st unix.Stat_t
-			if unix.Stat(f, &st) == nil && st.Mode&0o060 != 0 && st.Gid != 0 {
-				groups = append(groups, int(st.Gid))
-			}
-		}
-	}
-	return groups
-}
-
 // leave counts a worker out. The last one of a job that has ended closes its room.
 func (l *Launcher) leave(r *room) {
 	l.mu.Lock()
@@ -267,7 +197,7 @@ func (l *Launcher) clear(r *room) {
 	if l.cfg.Groups != nil {
 		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
 	}
-	if err := os.RemoveAll(r.dir); err != nil {
+	if err := r.removeDirs(); err != nil {
 		l.log.Warn("the temporary directory of a job stays", "job", r.job, "err", err)
 	}
 }
@@ -281,31 +211,5 @@ func (l *Launcher) forget(r *room) {
 	defer l.mu.Unlock()
 	if l.rooms[r.job] == r {
 		delete(l.rooms, r.job)
-	}
-}
-
-// open returns the first of dirs that every user can enter, along with all its parents.
-func open(dirs ...string) (string, error) {
-	for _, dir := range dirs {
-		if passable(dir) {
-			return dir, nil
-		}
-	}
-	return "", fmt.Errorf("none of %s can be entered by other users, as workers are: "+
-		"set TMPDIR to a directory that can", strings.Join(dirs, ", "))
-}
-
-func passable(dir string) bool {
-	real, err := filepath.EvalSymlinks(dir)
-	if err != nil {
-		return false
-	}
-	for ; ; real = filepath.Dir(real) {
-		if st, err := os.Stat(real); err != nil || !st.IsDir() || st.Mode()&fs.FileMode(0o001) == 0 {
-			return false
-		}
-		if real == filepath.Dir(real) {
-			return true
-		}
 	}
 }

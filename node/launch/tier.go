@@ -1,11 +1,11 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -17,7 +17,7 @@ type Tier string
 
 // The tiers, strongest first. Each has what the ones after it have.
 const (
-	// TierUser gives each job a user of its own. It takes a peer that runs as root.
+	// TierUser gives a job a user of its own. It takes a peer that runs as root.
 	TierUser Tier = "user"
 	// TierNamespaces gives each job processes, mounts and shared memory of its own.
 	TierNamespaces Tier = "namespaces"
@@ -80,6 +80,24 @@ type Report struct {
 	Namespaces bool
 }
 
+// ForOwn is the tier of a job that should run as the peer's user, with that user's home and
+// directories: see Spec.Own. It passes over TierLandlock, in which a task cannot create files in
+// the home or in /tmp, unless least asks for it.
+func (r Report) ForOwn(least Tier) Tier {
+	tier := TierProcessGroup
+	switch {
+	case r.Tier == TierProcessGroup:
+	case r.Namespaces:
+		tier = TierNamespaces
+	case least == TierLandlock && r.LandlockABI >= cell.ScopeABI:
+		tier = TierLandlock
+	}
+	if !tier.AtLeast(least) {
+		return r.Tier
+	}
+	return tier
+}
+
 // Probe finds out what this machine allows by trying it.
 func Probe(ctx context.Context) Report { return allows(ctx, TierUser) }
 
@@ -98,22 +116,23 @@ func probe(ctx context.Context, best Tier) (_ Report, tried *cell.Blank) {
 		abiErr = fmt.Errorf("the kernel's Landlock has version %d, signals need %d (Linux 6.12)", abi, cell.ScopeABI)
 	}
 	r := Report{LandlockABI: abi}
-	nsErr := errors.New("not tried")
-	if best.AtLeast(TierNamespaces) {
+	var refused error // every tier but the last needs these restrictions
+	if best.AtLeast(TierLandlock) {
+		refused = cell.TryRestrictions(abi)
+	}
+	nsErr := cmp.Or(refused, errors.New("not tried"))
+	if best.AtLeast(TierNamespaces) && refused == nil {
 		tried, nsErr = tryNamespaces(ctx)
 	}
 	r.Namespaces = nsErr == nil
-	lacks := map[Tier]error{TierUser: canSwitch(), TierNamespaces: nsErr, TierLandlock: abiErr}
+	lacks := map[Tier]error{
+		TierUser: cmp.Or(canSwitch(), refused), TierNamespaces: nsErr, TierLandlock: cmp.Or(abiErr, refused),
+	}
 	for _, t := range Tiers {
 		switch why := lacks[t]; {
 		case !best.AtLeast(t):
 		case why == nil:
 			r.Tier = t
-			if r.Namespaces && t == TierUser && !cell.Can(unix.CAP_SYS_ADMIN) {
-				r.Namespaces = false // they would be in a user namespace that lacks the jobs' users
-				tried.End()
-				return r, nil
-			}
 			return r, tried
 		default:
 			r.Missing = append(r.Missing, Reason{t, why})
@@ -139,11 +158,11 @@ func canSwitch() error {
 	if os.Getuid() != 0 {
 		return errors.New("the peer does not run as root")
 	}
-	if !cell.Can(unix.CAP_SETUID, unix.CAP_SETGID, unix.CAP_CHOWN, unix.CAP_DAC_OVERRIDE, unix.CAP_KILL) {
+	if !cell.CanSwitchUser() || !cell.Can(unix.CAP_CHOWN, unix.CAP_DAC_OVERRIDE, unix.CAP_KILL) {
 		return errors.New("the peer runs as root without the capabilities to become another user")
 	}
 	for _, r := range jobUsers {
-		if mapped("/proc/self/uid_map", r) && mapped("/proc/self/gid_map", r) {
+		if r.mapped() {
 			return nil
 		}
 	}
@@ -160,17 +179,5 @@ func (u users) last() int { return u.first + u.count - 1 }
 // the first.
 var jobUsers = []users{{0x70000000, 1 << 27}, {61184, 4336}}
 
-// mapped reports whether this process's user namespace has all of u, by its map.
-func mapped(file string, u users) bool {
-	b, err := os.ReadFile(file)
-	if err != nil {
-		return false
-	}
-	for line := range strings.Lines(string(b)) {
-		var inside, outside, count int
-		if n, _ := fmt.Sscan(line, &inside, &outside, &count); n == 3 && inside <= u.first && u.last() < inside+count {
-			return true
-		}
-	}
-	return false
-}
+// mapped reports whether this process's user namespace has all of u.
+func (u users) mapped() bool { return cell.HasIDs(u.first, u.last()) }

@@ -15,7 +15,6 @@ import (
 type Visit struct {
 	l    *Launcher
 	room *room
-	spec Spec
 }
 
 // Visit opens the room of the job of s. The room stays until Leave.
@@ -32,7 +31,7 @@ func (l *Launcher) Visit(ctx context.Context, s Spec) (*Visit, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Visit{l, r, s}, nil
+	return &Visit{l, r}, nil
 }
 
 // Leave ends the visit.
@@ -44,31 +43,33 @@ func (v *Visit) Dir() string { return v.room.dir }
 // User is the workers' user and group ID. As for os.Chown, -1 means no change from the peer's.
 func (v *Visit) User() int { return v.room.user }
 
-// Sees reports whether the job's workers can enter a directory.
-func (v *Visit) Sees(dir string) bool {
-	if _, err := os.Stat(dir); err != nil {
+// Sees reports whether the job's workers can enter a directory, or reach a file.
+func (v *Visit) Sees(path string) bool {
+	st, err := os.Stat(path)
+	if err != nil {
 		return false
 	}
-	if v.spec.Trusted || v.l.report.Tier == TierProcessGroup {
-		return true
+	dir := path
+	if !st.IsDir() {
+		dir = filepath.Dir(path)
 	}
-	if within(dir, v.l.shown(v.spec.Show)) {
-		return v.l.CanShow(dir)
+	r := v.room
+	if within(dir, r.show) {
+		return r.user == cell.Same || v.l.CanShow(dir)
 	}
-	return !within(dir, v.l.hidden()) && (v.room.user == cell.Same || passable(dir))
+	return !r.covers(path) && (r.user == cell.Same || passable(dir))
 }
 
-// CanShow reports whether Spec.Show makes a directory readable for workers. That fails if they run
-// as other users, cannot enter its parents, and have no mount namespace.
+// CanShow reports whether Spec.Show makes a directory readable for the workers of any job. That
+// fails if they run as other users, cannot enter its parents, and have no mount namespace.
 func (l *Launcher) CanShow(dir string) bool {
 	return l.report.Tier != TierUser || l.report.Namespaces || passable(dir)
 }
 
 // shown returns those of dirs that workers may see, each as given and with links resolved. A
 // directory that contains something hidden is left out.
-func (l *Launcher) shown(dirs []string) []string {
+func shown(dirs, hidden []string) []string {
 	var out []string
-	hidden := l.hidden()
 	for _, dir := range dirs {
 		real, err := filepath.EvalSymlinks(dir)
 		holds := func(secret string) bool {
@@ -85,7 +86,7 @@ func (l *Launcher) shown(dirs []string) []string {
 // show adds directories to a plan. Other users cannot pass a directory such as /root, so that is
 // replaced by an empty one which has nothing but the way to what is shown.
 func (l *Launcher) show(p *cell.Plan, dirs []string) {
-	p.Show = l.shown(dirs)
+	p.Show = dirs
 	if p.User == cell.Same || !l.report.Namespaces {
 		return
 	}

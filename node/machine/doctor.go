@@ -199,6 +199,9 @@ func Tiers() []launch.Tier { return launch.Tiers }
 // isolation is the tier that peers use.
 func isolation(r launch.Report) Finding {
 	f := Finding{Name: "isolation tier", OK: r.Tier.AtLeast(launch.TierNamespaces), Value: string(r.Tier)}
+	if own := r.ForOwn(""); own != r.Tier {
+		f.Value += "; " + string(own) + " for your own jobs"
+	}
 	if !f.OK {
 		f.Advice = "see namespaces; or run the peer as root, or for one user's programs alone"
 	}

@@ -19,7 +19,8 @@ type Interpreter struct {
 	// Dirs are the directories that it reads: its installation, and its virtual environment.
 	Dirs []string
 
-	real string // Path without links
+	real   string // Path without links
+	closed bool   // jobs with a user of their own cannot read it
 }
 
 // versioned matches the name of a Python's executable or library, from 3.10 on.
@@ -62,7 +63,9 @@ func Look(path string) (Interpreter, error) {
 // Find lists one interpreter for each version, ordered by version. These are the named ones, if
 // any. Otherwise they are the first found beside this program (where the wheel puts it), on $PATH,
 // and among those of pyenv and uv. An interpreter counts only if usable holds for all its Dirs.
-func Find(named []string, usable func(dir string) bool) ([]Interpreter, error) {
+// If open does not hold for them, the next of that version for which it does is listed after it,
+// for jobs that have a user of their own.
+func Find(named []string, usable, open func(dir string) bool) ([]Interpreter, error) {
 	paths := named
 	if len(named) == 0 {
 		paths = candidates()
@@ -76,11 +79,13 @@ func Find(named []string, usable func(dir string) bool) ([]Interpreter, error) {
 		if err != nil && len(named) > 0 {
 			return nil, err
 		}
-		if err == nil && !slices.Contains(Versions(found), in.Version) {
+		in.closed = !all(in.Dirs, open)
+		servesAsWell := func(o Interpreter) bool { return o.Version == in.Version && (in.closed || !o.closed) }
+		if err == nil && !slices.ContainsFunc(found, servesAsWell) {
 			found = append(found, in)
 		}
 	}
-	slices.SortFunc(found, func(a, b Interpreter) int { return cmp.Compare(a.Version, b.Version) })
+	slices.SortStableFunc(found, func(a, b Interpreter) int { return cmp.Compare(a.Version, b.Version) })
 	return found, nil
 }
 
@@ -113,12 +118,12 @@ func Versions(list []Interpreter) []string {
 	for _, in := range list {
 		versions = append(versions, in.Version)
 	}
-	return versions
+	return slices.Compact(versions)
 }
 
 func closed(in *Interpreter) error {
 	return fmt.Errorf("tasks run as other users, who cannot read %s: use a Python in a directory that is open "+
-		"to all, such as /opt, or start the peer with --isolation landlock", in.Path)
+		"to all, such as /opt, or start the peer with --isolation namespaces", in.Path)
 }
 
 // prefix is P of P/bin/python.

@@ -40,6 +40,8 @@ type Command struct {
 	Args []string
 	// Dir is the working directory.
 	Dir string
+	// Moved says that Dir stands in for the driver's, which isolation keeps from the process.
+	Moved bool
 	// Adjust changes the environment that the process would have otherwise.
 	Adjust func(vars map[string]string)
 }
@@ -60,6 +62,8 @@ type Job struct {
 	// Have are the peer's interpreters. Only says that the peer's user named them.
 	Have []Interpreter
 	Only bool
+	// Stranger says that the workers run as a user of their own.
+	Stranger bool
 	// Cache keeps installed packages. Jobs share them if they have the same Identity.
 	Cache    *Cache
 	Identity string
@@ -103,10 +107,18 @@ func (j *Job) interpreter() (Interpreter, error) {
 		}
 		return Interpreter{Version: j.Program.Version, Path: j.Program.Executable}, nil // an unusual layout
 	}
+	var unreadable *Interpreter
 	for _, in := range j.Have {
-		if in.Version == j.Program.Version {
+		switch {
+		case in.Version != j.Program.Version:
+		case in.closed && j.Stranger:
+			unreadable = &in
+		default:
 			return in, nil
 		}
+	}
+	if unreadable != nil {
+		return Interpreter{}, closed(unreadable)
 	}
 	return Interpreter{}, fmt.Errorf("the program needs Python %s, and this peer has %v: install it, "+
 		"or name it with raygo-peer --python", j.Program.Version, Versions(j.Have))
@@ -140,7 +152,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	}
 	c := &Command{Dir: dir}
 	if !room.Sees(dir) {
-		c.Dir = files
+		c.Dir, c.Moved = files, exists(dir)
 	}
 	text, isPython := env[ipc.PythonVariable]
 	if !isPython {
@@ -172,7 +184,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		s.First = append(s.First, filepath.Join(from, []string{"work", "modules"}[i]))
 	}
 	if exists(s.First[0]) {
-		c.Dir = s.First[0]
+		c.Dir, c.Moved = s.First[0], false
 	}
 	if setup.Install != nil && len(setup.Install.Requirements) > 0 {
 		if s.Packages, err = j.packages(ctx, room, &in, setup.Install, *c); err != nil {

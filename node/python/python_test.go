@@ -60,14 +60,14 @@ func TestFindTakesTheFirstOfEachVersion(t *testing.T) {
 	}
 	t.Setenv("PATH", strings.Join(dirs, ":"))
 	t.Setenv("HOME", "")
-	found, err := Find(nil, exists)
+	found, err := Find(nil, exists, exists)
 	if err != nil || !slices.Equal(Versions(found), []string{"3.10", "3.12"}) || found[1].Path != venv {
 		t.Fatalf("found %v, %v", found, err)
 	}
-	if _, err := Find([]string{shim}, exists); err == nil {
+	if _, err := Find([]string{shim}, exists, exists); err == nil {
 		t.Error("a launcher was taken for an interpreter")
 	}
-	if _, err := Find([]string{venv}, func(string) bool { return false }); err == nil {
+	if _, err := Find([]string{venv}, func(string) bool { return false }, exists); err == nil {
 		t.Error("an interpreter that tasks cannot read was taken")
 	}
 }

@@ -45,7 +45,8 @@ func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, err
 	}
 	defer env.Close()
 	s := r.spec
-	s.Program, s.Name, s.Args, s.Dir, s.Adjust = env, "env", c.Args, c.Dir, c.Adjust
+	s.Program, s.Name, s.Args, s.Adjust = env, "env", c.Args, c.Adjust
+	s.Dir, s.Moved = c.Dir, c.Moved
 	return r.l.Start(ctx, s)
 }
 

@@ -102,6 +102,16 @@ type JobInfo struct {
 	BelongsTo string            `cbor:"12,keyasint,omitempty"` // the identity that submitted it
 	Cleanup   time.Duration     `cbor:"13,keyasint,omitempty"` // as in the driver's Hello
 	Python    []byte            `cbor:"20,keyasint,omitempty"` // likewise, in CBOR
+	Isolation string            `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
+	Origin    *Origin           `cbor:"25,keyasint,omitempty"`
+}
+
+// Origin proves that the user of a peer submitted a job. It stays valid when the job gets another
+// owner. BelongsTo is no such proof: whoever writes a JobInfo can name anybody there.
+type Origin struct {
+	Peer        string `cbor:"1,keyasint"`
+	Certificate []byte `cbor:"2,keyasint,omitempty"` // of its membership; none if it works alone
+	Signature   []byte `cbor:"3,keyasint"`           // by the peer's key
 }
 
 // Encoded is a body of this file in CBOR. It panics on a type that cannot be

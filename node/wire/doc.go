@@ -105,7 +105,10 @@ const (
 
 var (
 	enc = must(cbor.CoreDetEncOptions().UserBufferEncMode())
-	dec = must(cbor.DecOptions{MaxArrayElements: maxElements, MaxMapPairs: 1 << 16, MaxNestedLevels: 16}.DecMode())
+	// Text may have any bytes, as paths, arguments and variables do.
+	dec = must(cbor.DecOptions{
+		MaxArrayElements: maxElements, MaxMapPairs: 1 << 16, MaxNestedLevels: 16, UTF8: cbor.UTF8DecodeInvalid,
+	}.DecMode())
 )
 
 func must[M any](m M, err error) M {

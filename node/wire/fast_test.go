@@ -55,11 +55,11 @@ func agreeWritten(t *testing.T, k Kind, m msg.Message) (body []byte, written boo
 }
 
 // dice makes messages of a seed, and counts what is left to the library in the
-// last: what is written here but not read, and what is neither.
+// last: what is neither written nor read here.
 type dice struct {
 	*rand.Rand
-	allowRare       bool
-	unread, neither int
+	allowRare bool
+	neither   int
 }
 
 func (d *dice) maybe() bool { return d.IntN(3) > 0 }
@@ -95,7 +95,6 @@ func (d *dice) bytes() []byte {
 
 func (d *dice) text() string {
 	if d.rare() {
-		d.unread++
 		return "no UTF-8: \xff\xfe"
 	}
 	return []string{"", "p1", "über €", "\x00", string(make([]byte, 24)), string(make([]byte, 256))}[d.IntN(6)]
@@ -178,7 +177,7 @@ func (d *dice) result() (r msg.TaskResult) {
 }
 
 func (d *dice) message() (Kind, msg.Message) {
-	d.unread, d.neither = 0, 0
+	d.neither = 0
 	if d.IntN(2) == 0 {
 		return KindDone, &msg.Done{Results: list(d, d.result), Stands: list(d, func() msg.Stand {
 			return msg.Stand{
@@ -204,7 +203,7 @@ func TestFastIsTheLibrary(t *testing.T) {
 		if want := d.neither == 0; written != want {
 			t.Fatalf("seed %d: written %v, want %v: %+v", seed, written, want, m)
 		}
-		if want := d.neither+d.unread == 0; read != want {
+		if want := d.neither == 0; read != want {
 			t.Fatalf("seed %d: read %v, want %v: %+v", seed, read, want, m)
 		}
 	}
@@ -341,7 +340,7 @@ func TestFastLeavesTheRestToTheLibrary(t *testing.T) {
 		"an ID as it should be": {KindDone, result(id...), true, false},
 		"an ID that is short":   {KindDone, result(append([]byte{0x53}, id[:19]...)...), false, false},
 		"an ID that is long":    {KindDone, result(append([]byte{0x55}, id...)...), false, false},
-		"no UTF-8":              {KindAssign, assign(8, 0x81, 0xa1, 4, 0x61, 0xff), false, true},
+		"no UTF-8":              {KindAssign, assign(8, 0x81, 0xa1, 4, 0x61, 0xff), false, false},
 		"an array for a map":    {KindAssign, []byte{0x80}, false, true},
 		"a map without an end":  {KindDone, []byte{0xbf, 0xff}, false, false},
 		"as many as the limit":  {KindDone, stands(maxElements), true, false},

@@ -3,7 +3,6 @@ package wire
 import (
 	"encoding/binary"
 	"math"
-	"unicode/utf8"
 
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -151,13 +150,7 @@ func (r *fastReader) string(major byte) []byte {
 
 func (r *fastReader) bytes() []byte { return append([]byte{}, r.string(majorBytes)...) }
 
-func (r *fastReader) text() string {
-	s := r.string(majorText)
-	if !utf8.Valid(s) {
-		r.fail()
-	}
-	return string(s)
-}
+func (r *fastReader) text() string { return string(r.string(majorText)) }
 
 // fill reads a byte string of exactly len(id) bytes into id.
 func (r *fastReader) fill(id []byte) {

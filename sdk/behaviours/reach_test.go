@@ -36,7 +36,7 @@ type aim struct {
 	Shared    string         // a file in /dev/shm
 	Tmp       string         // of another job's worker
 	Processes map[string]int // by what they are
-	Tier      launch.Tier    // the strongest that the peer may use
+	Tier      launch.Tier    // the peer's --isolation
 }
 
 const (
@@ -316,6 +316,12 @@ func TestATaskReachesNothing(t *testing.T) {
 				t.Skipf("this machine cannot keep tasks from the files of their peer's user: %v", r.Missing)
 			}
 			testReach(t, user, launch.TierUser)
+		})
+		t.Run(fmt.Sprint("an own job, user ", user), func(t *testing.T) {
+			if !r.Namespaces {
+				t.Skipf("this machine cannot keep tasks from the files of their peer's user: %v", r.Missing)
+			}
+			testReach(t, user, "")
 		})
 		t.Run(fmt.Sprint("without namespaces, user ", user), func(t *testing.T) {
 			if r.LandlockABI < 6 {

@@ -227,7 +227,10 @@ type Answer struct {
 // nanoseconds, bounded decoding.
 var (
 	enc = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
-	dec = must(cbor.DecOptions{MaxArrayElements: 1 << 20, MaxMapPairs: 1 << 20, MaxNestedLevels: 32}.DecMode())
+	// Text may have any bytes, as paths, arguments and variables do.
+	dec = must(cbor.DecOptions{
+		MaxArrayElements: 1 << 20, MaxMapPairs: 1 << 20, MaxNestedLevels: 32, UTF8: cbor.UTF8DecodeInvalid,
+	}.DecMode())
 )
 
 func must[M any](m M, err error) M {

@@ -176,11 +176,8 @@ func (b *Blank) process() *syscall.SysProcAttr {
 	}
 	a.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNS | unix.CLONE_NEWIPC
 	if !Can(unix.CAP_SYS_ADMIN) {
-		uid, gid := os.Getuid(), os.Getgid()
 		a.Cloneflags |= unix.CLONE_NEWUSER
-		a.UidMappings = []syscall.SysProcIDMap{{ContainerID: uid, HostID: uid, Size: 1}}
-		a.GidMappings = []syscall.SysProcIDMap{{ContainerID: gid, HostID: gid, Size: 1}}
-		a.AmbientCaps = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_SETPCAP}
+		mapUsers(a)
 	}
 	return a
 }
@@ -251,7 +248,7 @@ func (c *Cell) Start(w *Worker) (*Started, error) {
 		fds = append(fds, int(f.Fd()))
 	}
 	c.sending.Lock()
-	err := send(c.conn, &Order{ID: id, Dir: w.Dir, Args: joined(w.Args), Env: joined(w.Env)}, fds...)
+	err := send(c.conn, &Order{ID: id, Dir: w.Dir, Args: w.Args, Env: w.Env}, fds...)
 	c.sending.Unlock()
 	if err != nil {
 		c.End() // the order may have been sent in part
@@ -267,7 +264,7 @@ func (c *Cell) Start(w *Worker) (*Started, error) {
 	case a == nil:
 		return nil, errors.Join(ErrOver, err)
 	case a.Errno != 0:
-		return nil, fmt.Errorf("execute: %w", a.Errno)
+		return nil, fmt.Errorf("execute: %w", unix.Errno(a.Errno))
 	}
 	return nil, errors.New(a.Error)
 }

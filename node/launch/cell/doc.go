@@ -16,8 +16,8 @@
 //
 // # How workers are confined
 //
-// Workers inherit permanent restrictions from the thread that starts them: no new privileges, no
-// capabilities, a Landlock domain and a system call filter. With Plan.Namespaces they see only
-// their own job's processes, shared memory and semaphores, and the paths in Plan.Hide are empty. A
-// worker cannot undo these mounts, not even from a user namespace of its own.
+// With Plan.Confined, workers inherit permanent restrictions from the thread that starts them: no
+// new privileges, no capabilities, a Landlock domain and a system call filter. With Plan.Namespaces
+// they see only their own job's processes, shared memory and semaphores, and the paths in Plan.Hide
+// are empty. A worker cannot undo these mounts, not even from a user namespace of its own.
 package cell

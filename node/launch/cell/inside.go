@@ -197,6 +197,7 @@ func (c *inside) start(s *started) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := Report{ID: s.ID}
+	var errno unix.Errno
 	pid, err := c.plan.execute(s)
 	switch {
 	case err == nil:
@@ -207,7 +208,9 @@ func (c *inside) start(s *started) {
 			_ = unix.Close(fd)
 			return
 		}
-	case !errors.As(err, &r.Errno):
+	case errors.As(err, &errno):
+		r.Errno = int(errno)
+	default:
 		r.Error = err.Error()
 	}
 	_ = send(c.conn, &r)
@@ -218,7 +221,7 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 	if len(s.fds) < 2 {
 		return 0, fmt.Errorf("%d descriptors came with the order to start a worker", len(s.fds))
 	}
-	attr := &syscall.ProcAttr{Dir: s.Dir, Env: split(s.Env), Sys: &syscall.SysProcAttr{Setpgid: true}}
+	attr := &syscall.ProcAttr{Dir: s.Dir, Env: s.Env, Sys: &syscall.SysProcAttr{Setpgid: true}}
 	if os.Getpid() != 1 {
 		// Without a PID namespace, workers would survive if the cell were killed. A worker kills
 		// its own group on this signal, and when its connection closes.
@@ -241,7 +244,11 @@ func (p *Plan) execute(s *started) (pid int, err error) {
 		return 0, errors.New("move a descriptor: " + err.Error())
 	}
 	defer unix.Close(program)
-	pid, err = syscall.ForkExec(p.program(program), split(s.Args), attr)
+	pid, err = syscall.ForkExec(p.program(program), s.Args, attr)
+	if errors.Is(err, unix.EACCES) && p.User != Same {
+		// Without secure bits the worker cannot pass root's directories. Nor can it change the file.
+		pid, err = syscall.ForkExec(fmt.Sprintf("/proc/self/fd/%d", program), s.Args, attr)
+	}
 	if err != nil && s.Dir != "" {
 		if _, missing := os.Stat(s.Dir); missing != nil {
 			return 0, errors.New("working directory: " + missing.Error() +
@@ -311,19 +318,35 @@ func (c *inside) reap() bool {
 	}
 }
 
+// A process that has become another user, as by sudo, cannot be killed. The cell gives it this long
+// to end by itself, and then leaves it behind.
+const (
+	unkillableWait = 2 * time.Second
+	unkillablePoll = 20 * time.Millisecond
+)
+
 // endAll kills all descendants. For process 1 of a namespace, the kernel does that.
 func (c *inside) endAll() {
 	if os.Getpid() == 1 {
 		return
 	}
+	giveUp := time.Now().Add(unkillableWait)
 	for {
 		// A process forked after this scan is found in the next round, once its parent has died.
+		refused := false
 		for _, pid := range descendants(os.Getpid()) {
-			_ = unix.Kill(pid, unix.SIGKILL)
+			err := unix.Kill(pid, unix.SIGKILL)
+			refused = refused || errors.Is(err, unix.EPERM)
 		}
-		if !c.reap() {
+		switch {
+		case !c.reap():
 			return
+		case !refused:
+			_ = unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOWAIT, nil)
+		case time.Now().After(giveUp):
+			return
+		default:
+			time.Sleep(unkillablePoll)
 		}
-		_ = unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOWAIT, nil)
 	}
 }

@@ -39,14 +39,11 @@ func (p *Plan) landlock() error {
 	attr := unix.LandlockRulesetAttr{}
 	size := unsafe.Sizeof(attr.Handled_access_fs)
 	if p.Landlock >= ScopeABI {
-		attr.Scoped = unix.LANDLOCK_SCOPE_SIGNAL
-		if p.Confined {
-			attr.Scoped |= unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
-		}
+		attr.Scoped = unix.LANDLOCK_SCOPE_SIGNAL | unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
 		size = unsafe.Offsetof(attr.Scoped) + unsafe.Sizeof(attr.Scoped)
 	}
 	var hide []string
-	if p.Confined && !p.Namespaces && p.Landlock > 0 {
+	if len(p.Hide) > 0 && !p.Namespaces && p.Landlock > 0 {
 		hide = resolved(append(p.Hide, groups))
 	}
 	if len(hide) > 0 {

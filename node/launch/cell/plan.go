@@ -15,9 +15,11 @@ const Same = -1
 
 // Plan says what the workers of a cell may reach.
 type Plan struct {
-	// Confined is false for a trusted job. Nothing is hidden from its workers, but Landlock still
-	// keeps them from signalling processes outside the cell.
+	// Confined is false if workers may do all that the peer may. The cell then only cleans up.
 	Confined bool
+	// KeepsRoot leaves confined workers of a peer that runs as root the capabilities that ordinary
+	// programs use, such as the one to write into any user's directory.
+	KeepsRoot bool
 	// Namespaces gives the cell processes, mounts and shared memory of its own. Open sets it to
 	// what Begin was given.
 	Namespaces bool
@@ -46,11 +48,11 @@ type Plan struct {
 // program's, then the worker's own from 0 on.
 type Order struct {
 	ID   uint64
-	Kill bool   `json:",omitempty"`
-	End  bool   `json:",omitempty"` // end the whole cell at once
-	Dir  string `json:",omitempty"`
-	Args []byte `json:",omitempty"` // each ends with a zero byte, as Env
-	Env  []byte `json:",omitempty"`
+	Kill bool
+	End  bool // end the whole cell at once
+	Dir  string
+	Args []string
+	Env  []string
 }
 
 // Report is a message from a cell. If ID is 0 it is about the cell: one comes before the Plan, and
@@ -58,10 +60,10 @@ type Order struct {
 // pidfd, because its PID may differ in the peer's namespace.
 type Report struct {
 	ID      uint64
-	Started bool            `json:",omitempty"`
-	PID     int             `json:",omitempty"` // in the cell's namespace
-	Errno   unix.Errno      `json:",omitempty"` // why a program could not be executed
-	Error   string          `json:",omitempty"` // why anything else could not be done
-	Ended   bool            `json:",omitempty"`
-	Status  unix.WaitStatus `json:",omitempty"`
+	Started bool
+	PID     int    // in the cell's namespace
+	Errno   int    // why a program could not be executed
+	Error   string // why anything else could not be done
+	Ended   bool
+	Status  unix.WaitStatus
 }

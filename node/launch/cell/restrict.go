@@ -14,35 +14,70 @@ const (
 	capsUntilExec = 1<<2 | 1<<3 // capabilities survive a change of user, until exec
 )
 
+// rootKeeps are the capabilities of Plan.KeepsRoot. None of them gets past a mount or a Landlock
+// domain, or into another process.
+const rootKeeps uint64 = 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID |
+	1<<unix.CAP_KILL | 1<<unix.CAP_SETGID | 1<<unix.CAP_SETUID | 1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_IPC_LOCK
+
 // restrict applies to the calling thread the restrictions that workers inherit. The goroutine must
 // stay locked to it.
 func (p *Plan) restrict() error {
-	if p.Confined {
-		if err := dropCapabilities(); err != nil {
-			return fmt.Errorf("take capabilities from workers: %w", err)
-		}
+	if !p.Confined {
+		return nil
+	}
+	if err := p.dropCapabilities(); err != nil {
+		return fmt.Errorf("take capabilities from workers: %w", err)
 	}
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("no new privileges: %w", err)
 	}
-	if p.Confined {
-		if err := p.filter(); err != nil {
-			return fmt.Errorf("filter system calls: %w", err)
-		}
+	if err := p.filter(); err != nil {
+		return fmt.Errorf("filter system calls: %w", err)
 	}
 	return p.landlock()
 }
 
-// dropCapabilities makes programs that the thread executes start without capabilities, even as
-// root. The thread keeps its own until the exec, so a program that only root may execute can still
-// run as another user.
-func dropCapabilities() error {
-	if Can(unix.CAP_SETPCAP) {
-		if err := unix.Prctl(unix.PR_SET_SECUREBITS, rootIsNobody|capsUntilExec, 0, 0, 0); err != nil {
-			return err
+// TryRestrictions reports whether the kernel takes the restrictions of a confined cell. A sandbox
+// such as gVisor may lack one. It tries them on a thread that ends afterwards.
+func TryRestrictions(landlock int) error {
+	result := make(chan error, 1)
+	go func() {
+		runtime.LockOSThread()
+		if unix.Gettid() == unix.Getpid() { // the main thread never ends, so hold it while another one tries
+			defer runtime.UnlockOSThread()
+			result <- TryRestrictions(landlock)
+			return
 		}
+		p := Plan{Confined: true, User: Same, Landlock: landlock}
+		result <- p.restrict()
+	}()
+	return <-result
+}
+
+// dropCapabilities makes programs that the thread executes start without capabilities, even as
+// root, or with those of KeepsRoot. If the kernel has secure bits, the thread keeps its own until
+// the exec, so a program that only root may execute can still run as another user.
+func (p *Plan) dropCapabilities() error {
+	keep := ^uint64(0)
+	switch {
+	case p.KeepsRoot:
+		keep = rootKeeps
+	case unix.Prctl(unix.PR_SET_SECUREBITS, rootIsNobody|capsUntilExec, 0, 0, 0) == nil:
+	case p.User == Same: // another user loses them with the change of user
+		keep = 0
 	}
-	return unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
+	hdr := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var data [2]unix.CapUserData
+	if err := unix.Capget(&hdr, &data[0]); err != nil {
+		return err
+	}
+	// With no new privileges, an exec gives none beyond the permitted set. The ambient set is
+	// emptied along with the inheritable one.
+	for i := range data {
+		permitted := data[i].Permitted & uint32(keep>>(32*i))
+		data[i] = unix.CapUserData{Permitted: permitted, Effective: data[i].Effective & permitted}
+	}
+	return unix.Capset(&hdr, &data[0])
 }
 
 // Can reports whether this process has all of these capabilities.

@@ -1,11 +1,10 @@
 package cell
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -49,43 +48,73 @@ func descendants(of int) []int {
 		}
 	}
 	all := children[of]
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", of)) // they name those that hidepid hides too
+	for _, list := range lists {
+		b, _ := os.ReadFile(list)
+		for field := range strings.FieldsSeq(string(b)) {
+			if pid, err := strconv.Atoi(field); err == nil && !slices.Contains(all, pid) {
+				all = append(all, pid)
+			}
+		}
+	}
 	for i := 0; i < len(all); i++ {
 		all = append(all, children[all[i]]...)
 	}
 	return all
 }
 
-// line returns the names of a process and its ancestors, by PID.
-func line(pid int) (map[int]string, error) {
-	all := map[int]string{}
-	for at := pid; at > 1; {
+// line returns the names of a process and its ancestors, by PID. It stops at an ancestor that cannot
+// be read, as those of other users are where /proc is mounted with hidepid. Then whole is false.
+func line(pid int) (all map[int]string, whole bool, err error) {
+	all = map[int]string{}
+	for at, child := pid, 0; at > 1; {
 		p, err := look(at)
-		switch {
-		case err == nil:
+		if err == nil {
 			all[at] = p.name
-			at = p.parent
-		case errors.Is(err, fs.ErrNotExist) && at != pid:
-			at = pid // an ancestor has just ended: start over
-		default:
-			return nil, fmt.Errorf("look at process %d: %w", at, err)
+			at, child = p.parent, at
+			continue
 		}
+		if at == pid {
+			return nil, false, fmt.Errorf("look at process %d: %w", at, err)
+		}
+		if p, err := look(child); err == nil && p.parent == at {
+			return all, false, nil
+		}
+		at = pid // an ancestor has just ended: start over
 	}
-	return all, nil
+	return all, true, nil
 }
 
 // Holds reports whether a process is in a cell of any peer. No process can leave a cell, because
 // the cell adopts those whose parent dies. Cells that also contain the caller do not count: a task
 // may start and use its own peer.
 func Holds(pid int) (bool, error) {
-	theirs, err := line(pid)
+	theirs, whole, err := line(pid)
 	if err != nil {
 		return false, err
 	}
-	ours, err := line(os.Getpid())
+	ours, _, err := line(os.Getpid())
+	met := false
 	for at, name := range theirs {
-		if _, shared := ours[at]; name == Name && !shared {
+		_, shared := ours[at]
+		if name == Name && !shared {
 			return true, err
 		}
+		met = met || shared
 	}
-	return false, err
+	if whole || met {
+		return false, err
+	}
+	// Under hidepid a task can make an ancestor unreadable. It cannot shed its cell's filter.
+	filtered := statusNumber(pid, "Seccomp_filters") > statusNumber(os.Getpid(), "Seccomp_filters")
+	return filtered && statusNumber(pid, "NoNewPrivs") == 1, err
+}
+
+// statusNumber reads a field of /proc/PID/status. It is 0 if that is missing.
+func statusNumber(pid int, field string) int {
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(b), "\n"+field+":")
+	var n int
+	_, _ = fmt.Sscan(rest, &n)
+	return n
 }

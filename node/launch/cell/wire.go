@@ -2,27 +2,35 @@ package cell
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"strings"
 
+	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/sys/unix"
 )
 
-// A message is its length in four bytes, then JSON. Descriptors come with the first
+// A message is its length in four bytes, then CBOR. Descriptors come with the first
 // byte.
 const (
 	maxMessage = 16 << 20 // more than the kernel takes as arguments and environment
 	maxFiles   = 8
 )
 
+// decoding takes any bytes for text: paths, arguments and variables need not be UTF-8.
+var decoding = func() cbor.DecMode {
+	mode, err := cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: maxMessage}.DecMode()
+	if err != nil {
+		panic(err) // the options are constants
+	}
+	return mode
+}()
+
 // send writes a message. Callers take turns.
 func send(c *net.UnixConn, v any, fds ...int) error {
-	b, err := json.Marshal(v)
+	b, err := cbor.Marshal(v)
 	if err != nil {
 		return err
 	}
@@ -70,7 +78,7 @@ func receive(c *net.UnixConn, v any) (fds []int, err error) {
 	if _, err = io.ReadFull(c, b); err != nil {
 		return fds, err
 	}
-	return fds, json.Unmarshal(b, v)
+	return fds, decoding.Unmarshal(b, v)
 }
 
 func descriptors(rights []byte) ([]int, error) {
@@ -109,20 +117,4 @@ func connOf(fd int) (*net.UnixConn, error) {
 		return nil, errors.Join(errors.New("the descriptor is not a unix socket"), c.Close())
 	}
 	return u, nil
-}
-
-// joined encodes strings with a zero byte after each, and split decodes them. Unlike JSON strings,
-// they need not be UTF-8.
-func joined(list []string) []byte {
-	if len(list) == 0 {
-		return nil
-	}
-	return []byte(strings.Join(list, "\x00") + "\x00")
-}
-
-func split(b []byte) []string {
-	if len(b) == 0 {
-		return nil
-	}
-	return strings.Split(strings.TrimSuffix(string(b), "\x00"), "\x00")
 }

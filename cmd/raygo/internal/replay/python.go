@@ -30,7 +30,7 @@ func pythonWorker(ctx context.Context, spec *ipc.ReplaySpec, dir string, errOut 
 		Program: spec.Python, Args: spec.Command, Away: !spec.Python.Local,
 		Cache: &python.Cache{Dir: filepath.Join(dir, "cache")},
 	}
-	if job.Have, err = python.Find(nil, r.Sees); err != nil {
+	if job.Have, err = python.Find(nil, r.Sees, r.Sees); err != nil {
 		return nil, err
 	}
 	if own, err := python.Look(spec.Python.Executable); err == nil {

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The keys of Message and Stack in an encoded raygo.Failure.
+const (
+	failureMessageKey = 2
+	failureStackKey   = 6
+)
+
+// explainDenial adds to a task's error how isolation may have caused it. The kernel only says
+// "permission denied", and only the peer knows what it keeps from the task.
+func (w *worker) explainDenial(v *ipc.Value) {
+	process, isolated := w.process.(*launch.Process)
+	var f raygo.Failure
+	if !isolated || v.Code != raygo.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil {
+		return
+	}
+	why := process.Denial(f.Message)
+	var fields map[uint64]cbor.RawMessage // keeps those that a later SDK has added
+	if why == "" || ipc.Unmarshal(v.Bytes, &fields) != nil {
+		return
+	}
+	fields[failureMessageKey] = ipc.Marshal(f.Message + "\nraygo: " + why)
+	// Python shows its traceback in place of the message.
+	if slices.ContainsFunc(f.Causes, func(c raygo.Cause) bool { return c.Name == "python" }) {
+		fields[failureStackKey] = ipc.Marshal(strings.TrimSuffix(f.Stack, "\n") + "\nraygo: " + why + "\n")
+	}
+	v.Bytes = ipc.Marshal(fields)
+}

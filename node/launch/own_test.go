@@ -1,0 +1,173 @@
+package launch
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+)
+
+func said(t *testing.T, p *Process) string {
+	t.Helper()
+	b, err := io.ReadAll(p.Conn())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(b))
+}
+
+// openDir makes a directory that every user can write to.
+func openDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/tmp", "open")
+	if err := errors.Join(err, os.Chmod(dir, 0o777)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+func withoutNamespaces(l *Launcher) { l.report.Namespaces = false }
+
+func TestTheTierOfAnOwnJob(t *testing.T) {
+	root := Report{Tier: TierUser, Namespaces: true, LandlockABI: 6}
+	container := Report{Tier: TierUser, LandlockABI: 6}
+	oldContainer := Report{Tier: TierUser, LandlockABI: 4}
+	ubuntu := Report{Tier: TierLandlock, LandlockABI: 6}
+	for _, c := range []struct {
+		machine     Report
+		least, want Tier
+	}{
+		{root, "", TierNamespaces},
+		{root, TierLandlock, TierNamespaces},
+		{root, TierUser, TierUser},
+		{container, "", TierProcessGroup},
+		{container, TierLandlock, TierLandlock},
+		{container, TierNamespaces, TierUser},
+		{oldContainer, TierLandlock, TierUser},
+		{ubuntu, "", TierProcessGroup},
+		{ubuntu, TierUser, TierLandlock},
+	} {
+		if got := c.machine.ForOwn(c.least); got != c.want {
+			t.Errorf("on %+v, at least %q: %s, want %s", c.machine, c.least, got, c.want)
+		}
+	}
+}
+
+// An own job writes where its user can: beside a hidden directory, and as root for other users too.
+func TestAnOwnJobHasItsUsersFiles(t *testing.T) {
+	for name, change := range map[string]func(*Launcher){"as it is": func(*Launcher) {}, "bare": withoutNamespaces} {
+		t.Run(name, func(t *testing.T) {
+			keys, key, _ := hidden(t)
+			theirs := t.TempDir()
+			if os.Getuid() == 0 {
+				if err := os.Chown(theirs, 12345, 12345); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l := running(t, Config{Hide: []string{keys}}, change)
+			own := Spec{Own: true, Dir: theirs}
+			if got := said(t, start(t, l, own, "write", "here", keys+"/../new")); got != "<nil>\n<nil>" {
+				t.Errorf("writing gives %q", got)
+			}
+			if got := said(t, start(t, l, own, "cat", key)); got != fmt.Sprint(!l.report.Namespaces) {
+				t.Errorf("it can read the key: %s", got)
+			}
+		})
+	}
+}
+
+// Setuid programs, such as nvidia-modprobe and sudo, need a process that may gain privileges.
+func TestATrustedJobMayGainPrivileges(t *testing.T) {
+	if b, _ := os.ReadFile("/proc/self/status"); !strings.Contains(string(b), "NoNewPrivs:\t0") {
+		t.Skip("this process may not gain any itself")
+	}
+	got := said(t, start(t, running(t, Config{}), Spec{Trusted: true}, "status"))
+	if !strings.Contains(got, "NoNewPrivs:\t0") {
+		t.Errorf("its status is\n%s", got)
+	}
+}
+
+// Landlock's rules deny new files beside hidden paths, so only a tier that needs them gets them.
+func TestTiersThatPromiseOpenFilesHaveThem(t *testing.T) {
+	for tier, change := range map[Tier]func(*Launcher){
+		TierUser:         withoutNamespaces,
+		TierProcessGroup: func(l *Launcher) { l.report.Namespaces, l.report.Tier = false, TierProcessGroup },
+	} {
+		t.Run(string(tier), func(t *testing.T) {
+			if why := canSwitch(); why != nil && tier == TierUser {
+				t.Skip(why)
+			}
+			dir := openDir(t)
+			if err := os.Mkdir(dir+"/keys", 0o700); err != nil {
+				t.Fatal(err)
+			}
+			l := running(t, Config{Hide: []string{dir + "/keys"}}, change)
+			if got := said(t, start(t, l, Spec{}, "write", dir+"/new", "$TMPDIR/new")); got != "<nil>\n<nil>" {
+				t.Errorf("writing gives %q", got)
+			}
+		})
+	}
+}
+
+func TestADenialNamesItsCause(t *testing.T) {
+	tiers(t, func(t *testing.T, tier Tier) {
+		keys, _, _ := hidden(t)
+		l := running(t, Config{Hide: []string{keys}, MaxTier: tier})
+		explain := func(path string) string {
+			p := start(t, l, Spec{}, "write", path)
+			return p.Denial(said(t, p))
+		}
+		hides := "hides " + keys
+		for path, want := range map[string]map[Tier]string{
+			keys + "/new":      {TierUser: hides, TierNamespaces: hides, TierLandlock: hides},
+			keys + "-new":      {TierUser: "runs this job as user", TierLandlock: "Landlock"},
+			"/dev/shm/none/x":  {TierUser: "/dev/shm", TierNamespaces: "/dev/shm"},
+			"$TMPDIR/none/new": {},
+		} {
+			got := explain(path)
+			if !strings.Contains(got, want[tier]) || strings.Contains(got, "--isolation") != (want[tier] != "") {
+				t.Errorf("for %s it says %q, want %q", path, got, want[tier])
+			}
+		}
+	})
+}
+
+// The workers of a job share a TMPDIR. It takes a socket however deep it lies, and lasts as long as the job.
+func TestTheTemporaryDirectoryOfAJob(t *testing.T) {
+	tiers(t, func(t *testing.T, tier Tier) {
+		deep := filepath.Join(openDir(t), "r\xe9sum\xe9 [1]"+strings.Repeat("x", 120))
+		if err := os.Mkdir(deep, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		l := running(t, Config{MaxTier: tier, TempDir: deep})
+		s := Spec{Job: raygo.NewJobID()}
+		start(t, l, s, "write", "$TMPDIR/kept").Exit()
+		env := strings.Split(said(t, start(t, l, s, "env")), "\n")
+		tmp := env[slices.IndexFunc(env, func(kv string) bool { return strings.HasPrefix(kv, "TMPDIR=") })][7:]
+		if real, err := filepath.EvalSymlinks(tmp + "/kept"); err != nil || !strings.HasPrefix(real, deep) {
+			t.Errorf("the file of a worker that has ended is at %q: %v", real, err)
+		}
+		socket, err := net.Listen("unix", tmp+"/pymp-12345678/listener-12345678")
+		if !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("a socket in a directory that is yet to be made: %v, %v", socket, err)
+		}
+		if tier != TierProcessGroup {
+			if got := said(t, start(t, l, Spec{}, "cat", tmp+"/kept")); got != "false" {
+				t.Errorf("another job can read it: %s", got)
+			}
+		}
+		l.EndJob(s.Job)
+		eventually(t, func() bool {
+			_, err := os.Lstat(tmp)
+			return err != nil
+		})
+	})
+}
