@@ -33,7 +33,6 @@ type DHT struct {
 
 	announce *announcer
 	owners   *owners
-	dropped  *dropped
 	handlers sync.WaitGroup // of the withdraw protocol
 
 	ctx    context.Context // ends with Close
@@ -57,7 +56,6 @@ func New(cfg Config) (*DHT, error) {
 		withdraw:  prefix + withdrawProtocol,
 		providers: newRecordStore(cfg.MaxRecords, provider, m.refused.WithLabelValues("provider")),
 		values:    newRecordStore(cfg.MaxRecords, signer, m.refused.WithLabelValues("owner")),
-		dropped:   newDropped(3 * cfg.Reprovide),
 	}
 	d.announce = newAnnouncer(d)
 	d.owners = newOwners(d)

@@ -174,14 +174,6 @@ func TestWithdrawnHoldingsVanish(t *testing.T) {
 	if s := holder.Stats(); s.Provided != 5 {
 		t.Errorf("after five withdrawals of ten: %+v", s)
 	}
-	// One that does not say so, but is asked in vain, is dropped by the asker.
-	c.peers[0].Drop(key(7), holder.self)
-	if found, err := c.peers[0].Providers(t.Context(), key(7), 5); err != nil || len(found) != 0 {
-		t.Errorf("a dropped holder is named: %v, %v", found, err)
-	}
-	if found, err := c.peers[1].Providers(t.Context(), key(7), 5); err != nil || len(found) != 1 {
-		t.Errorf("what one peer drops another finds: %v, %v", found, err)
-	}
 }
 
 func TestWithdrawnBeforeItWasSaid(t *testing.T) {

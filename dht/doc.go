@@ -12,7 +12,7 @@
 //   - [DHT.Providers] answers within about a second with what it has found, even if peers are dead.
 //     Peers that the failure detector calls dead are neither asked nor returned.
 //   - Records are short-lived, so those of a dead peer expire. A live peer withdraws its own (see
-//     withdrawProtocol). A caller that still meets a stale record reports it to [DHT.Drop].
+//     withdrawProtocol).
 //   - Records of ownership ([OwnerRecord]) are signed by the owner; of two, the
 //     higher epoch wins, then the smaller peer ID, so all readers agree.
 //

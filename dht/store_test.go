@@ -100,21 +100,6 @@ func TestForgetReachesWhatKadWrote(t *testing.T) {
 	}
 }
 
-func TestDroppedHoldersAreBounded(t *testing.T) {
-	d := newDropped(1 << 40)
-	_, p := identity(t, 1)
-	for i := range maxDropped + 10 {
-		d.add(key(i), p)
-		d.add(key(i), p)
-	}
-	if len(d.until) != maxDropped || len(d.order) != maxDropped {
-		t.Errorf("%d and %d remembered", len(d.until), len(d.order))
-	}
-	if d.has(key(9), p) || !d.has(key(10), p) {
-		t.Error("not the oldest was forgotten")
-	}
-}
-
 func FuzzReadWithdrawals(f *testing.F) {
 	one := key(1).Hash()
 	f.Add(append(binary.AppendUvarint(nil, uint64(len(one))), one...))

@@ -17,8 +17,6 @@ import (
 // kad-dht cannot do. The sender opens a stream, writes multihashes, each after its length as a
 // uvarint, and closes it. There is no answer, because a missed record expires anyway. The
 // connection identifies the sender, so a peer can withdraw only its own records.
-//
-// 2026-11: version 1.
 const withdrawProtocol = "/withdraw/1"
 
 // Bounds of a stream of withdrawals.

@@ -212,17 +212,3 @@ func (s *Store) Delete(id raygo.ObjectID) {
 		s.room.advance()
 	}
 }
-
-// PutBytes stores a sealed object.
-func (s *Store) PutBytes(ctx context.Context, id raygo.ObjectID, b []byte) error {
-	e, err := s.alloc(ctx, id, uint64(len(b)))
-	if err != nil {
-		return fmt.Errorf("put object %s of %d bytes: %w", id, len(b), err)
-	}
-	// If the job closes meanwhile, the write may fail but does no harm.
-	if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)); err != nil {
-		s.Abort(id)
-		return fmt.Errorf("put object %s: %w", id, err)
-	}
-	return s.Seal(id)
-}

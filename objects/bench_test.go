@@ -129,7 +129,7 @@ func BenchmarkPutBytesRecycled(b *testing.B) {
 	_, _ = rand.Read(src)
 	b.SetBytes(benchSize)
 	for n := uint32(0); b.Loop(); n++ {
-		if err := s.PutBytes(context.Background(), object(1, n), src); err != nil {
+		if err := s.putBytes(context.Background(), object(1, n), src); err != nil {
 			b.Fatal(err)
 		}
 		s.Delete(object(1, n))

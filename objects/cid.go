@@ -30,15 +30,6 @@ func SumBytes(b []byte) cid.Cid {
 	return m.CID()
 }
 
-// CIDOf returns the CID of the first size bytes of r. It uses all cores.
-func CIDOf(r io.ReaderAt, size int64) (cid.Cid, error) {
-	m, err := ManifestOf(r, size)
-	if err != nil {
-		return cid.Undef, err
-	}
-	return m.CID(), nil
-}
-
 // ManifestOf hashes the blocks of the first size bytes of r, on all cores.
 func ManifestOf(r io.ReaderAt, size int64) (Manifest, error) {
 	return manifestOf(r, size, hashers)

@@ -24,12 +24,12 @@ func TestCIDOfSmallIsRaw(t *testing.T) {
 			c.Version() != 1 {
 			t.Errorf("CID of %d bytes is %+v", n, c.Prefix())
 		}
-		got, err := CIDOf(bytes.NewReader(b), int64(n))
-		if err != nil || got != c {
-			t.Errorf("CIDOf of %d bytes is %s, %v, want %s", n, got, err, c)
+		m, err := ManifestOf(bytes.NewReader(b), int64(n))
+		if err != nil || m.CID() != c {
+			t.Errorf("the manifest of %d bytes is %v, %v, want that of %s", n, m, err, c)
 		}
 	}
-	if _, err := CIDOf(bytes.NewReader(nil), 10); err == nil {
+	if _, err := ManifestOf(bytes.NewReader(nil), 10); err == nil {
 		t.Error("a short reader has a CID")
 	}
 }

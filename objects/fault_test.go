@@ -95,7 +95,7 @@ func TestBrokenStorage(t *testing.T) {
 	s.mu.Unlock()
 	s.spiller.spill(found) // it fails before somebody is told why there is no room
 	s.cfg.PutWait = 100 * time.Millisecond
-	err := s.PutBytes(t.Context(), object(1, 4), content(4, 2*mib))
+	err := s.putBytes(t.Context(), object(1, 4), content(4, 2*mib))
 	if !errors.Is(err, ErrStoreFull) || !strings.Contains(err.Error(), "input/output error") {
 		t.Errorf("put with a broken disk: %v", err)
 	}

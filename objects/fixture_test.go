@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -65,7 +66,7 @@ func content(seed uint32, n int) []byte {
 
 func put(t testing.TB, s *Store, id raygo.ObjectID, b []byte) {
 	t.Helper()
-	if err := s.PutBytes(t.Context(), id, b); err != nil {
+	if err := s.putBytes(t.Context(), id, b); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -178,4 +179,18 @@ func markCopy(s *Store, id raygo.ObjectID) {
 		s.table.list(e)
 		s.room.advance()
 	}
+}
+
+// putBytes stores a sealed object.
+func (s *Store) putBytes(ctx context.Context, id raygo.ObjectID, b []byte) error {
+	e, err := s.alloc(ctx, id, uint64(len(b)))
+	if err != nil {
+		return fmt.Errorf("put object %s of %d bytes: %w", id, len(b), err)
+	}
+	// If the job closes meanwhile, the write may fail but does no harm.
+	if _, err := e.job.arena.WriteAt(b, int64(e.ext.Offset)); err != nil {
+		s.Abort(id)
+		return fmt.Errorf("put object %s: %w", id, err)
+	}
+	return s.Seal(id)
 }

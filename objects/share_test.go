@@ -18,7 +18,7 @@ func TestOneJobCannotTakeAllRoom(t *testing.T) {
 	go func() {
 		var err error
 		for i := uint32(0); err == nil; i++ {
-			err = s.PutBytes(ctx, object(0, i), make([]byte, mib))
+			err = s.putBytes(ctx, object(0, i), make([]byte, mib))
 		}
 		waiting <- err
 	}()
@@ -52,7 +52,7 @@ func TestJobsDoNotWaitForEachOther(t *testing.T) {
 	put(t, s, object(0, 0), make([]byte, 6*mib))
 	pinOne(t, s, object(0, 0))
 	waiting := make(chan error, 1)
-	go func() { waiting <- s.PutBytes(t.Context(), object(0, 1), make([]byte, 4*mib)) }()
+	go func() { waiting <- s.putBytes(t.Context(), object(0, 1), make([]byte, 4*mib)) }()
 	eventually(t, "a large object waits", func() bool { return s.Usage().Waiting == 1 })
 	put(t, s, object(1, 0), make([]byte, mib))
 	put(t, s, object(1, 1), make([]byte, 2*mib))
@@ -74,7 +74,7 @@ func TestTheLargeJobKeepsItsRoom(t *testing.T) {
 		put(t, s, object(job, 0), make([]byte, size))
 		pinOne(t, s, object(job, 0))
 	}
-	if err := s.PutBytes(t.Context(), object(0, 1), make([]byte, mib)); err != nil {
+	if err := s.putBytes(t.Context(), object(0, 1), make([]byte, mib)); err != nil {
 		t.Error(err)
 	}
 }
@@ -89,7 +89,7 @@ func TestOneJobCannotPinOthersOut(t *testing.T) {
 		pinOne(t, s, object(0, i))
 	}
 	waiting := make(chan error, 2)
-	go func() { waiting <- s.PutBytes(t.Context(), object(0, 4), make([]byte, mib)) }()
+	go func() { waiting <- s.putBytes(t.Context(), object(0, 4), make([]byte, mib)) }()
 	eventually(t, "the job that has all waits", func() bool { return s.Usage().Waiting == 1 })
 
 	for i := range uint32(5) {
@@ -97,7 +97,7 @@ func TestOneJobCannotPinOthersOut(t *testing.T) {
 	}
 	pinOne(t, s, object(1, 0))
 	pinOne(t, s, object(1, 1))
-	go func() { waiting <- s.PutBytes(t.Context(), object(1, 5), make([]byte, mib)) }()
+	go func() { waiting <- s.putBytes(t.Context(), object(1, 5), make([]byte, mib)) }()
 	eventually(t, "the other job waits beyond an eighth", func() bool { return s.Usage().Waiting == 2 })
 	if u := s.Usage(); u.Used != 18*mib {
 		t.Errorf("want the limit and an eighth in use: %+v", u)

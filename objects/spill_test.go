@@ -199,7 +199,7 @@ func TestOutOfDisk(t *testing.T) {
 		s := runStore(t, Config{Limit: 2 * mib, DiskHigh: 0.95, PutWait: 100 * time.Millisecond, storage: disk})
 		openJob(t, s, 1)
 		put(t, s, object(1, 1), content(1, 2*mib))
-		if err := s.PutBytes(t.Context(), object(1, 2), content(2, mib)); !errors.Is(err, ErrOutOfDisk) {
+		if err := s.putBytes(t.Context(), object(1, 2), content(2, mib)); !errors.Is(err, ErrOutOfDisk) {
 			t.Errorf("put with a full disk: %v", err)
 		}
 		if !bytes.Equal(readAll(t, s, object(1, 1)), content(1, 2*mib)) {
@@ -223,7 +223,7 @@ func TestGetWhileSpilling(t *testing.T) {
 	put(t, s, object(1, 1), content(1, mib))
 	put(t, s, object(1, 2), content(2, mib))
 	done := make(chan error, 1)
-	go func() { done <- s.PutBytes(context.Background(), object(1, 3), content(3, mib)) }()
+	go func() { done <- s.putBytes(context.Background(), object(1, 3), content(3, mib)) }()
 	<-writing
 	e, ok := s.TryPin([]raygo.ObjectID{object(1, 1)})
 	if !ok {

@@ -59,7 +59,7 @@ func TestDelete(t *testing.T) {
 	if _, err := s.Pin(t.Context(), []raygo.ObjectID{id}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("pin of a deleted object: %v", err)
 	}
-	if err := s.PutBytes(t.Context(), id, b); !errors.Is(err, ErrExists) ||
+	if err := s.putBytes(t.Context(), id, b); !errors.Is(err, ErrExists) ||
 		!strings.Contains(err.Error(), "1 readers") {
 		t.Errorf("put while a reader has the old value: %v", err)
 	}

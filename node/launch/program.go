@@ -86,7 +86,7 @@ func (p *Program) Size() int64 {
 // ReadAt reads the program's bytes.
 func (p *Program) ReadAt(b []byte, at int64) (int, error) { return p.file.ReadAt(b, at) }
 
-// ID computes the program's content ID with sum, typically objects.CIDOf.
+// ID computes the program's content ID with sum.
 func (p *Program) ID(sum func(r io.ReaderAt, size int64) (string, error)) (string, error) {
 	p.Hold()
 	defer p.Close()

@@ -2,6 +2,7 @@ package memo
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	raygo "github.com/raygo/raygo"
@@ -29,7 +30,9 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 	var values []msg.Resolved
 	for i, s := range content {
 		id := raygo.NewTaskID(job, 1, uint32(i+1)).Object(0)
-		if err := store.PutBytes(t.Context(), id, []byte(s)); err != nil {
+		_, allocErr := store.Alloc(t.Context(), id, uint64(len(s)))
+		_, writeErr := store.WriteUnsealed(id, []byte(s), 0)
+		if err := errors.Join(allocErr, writeErr, store.Seal(id)); err != nil {
 			t.Fatal(err)
 		}
 		values = append(values, msg.Resolved{

@@ -175,7 +175,9 @@ func (w *world) kill(m *member) {
 // put stores an object and returns a wish for it.
 func (m *member) put(id raygo.ObjectID, b []byte) Want {
 	m.w.t.Helper()
-	if err := m.store.PutBytes(context.Background(), id, b); err != nil {
+	_, allocErr := m.store.Alloc(context.Background(), id, uint64(len(b)))
+	_, writeErr := m.store.WriteUnsealed(id, b, 0)
+	if err := errors.Join(allocErr, writeErr, m.store.Seal(id)); err != nil {
 		m.w.t.Fatal(err)
 	}
 	return Want{Object: id, CID: objects.SumBytes(b), Size: uint64(len(b)), Holders: from(m.name)}
