@@ -219,3 +219,8 @@ def test_the_package_has_the_version_of_its_peer():
 def test_workers_hide_the_packages_that_the_driver_hides(tmp_path):
     script = "import sys, raygo; print(raygo.get(raygo.remote(lambda: sys.flags.no_user_site).remote()))"
     assert subprocess.check_output([sys.executable, "-s", "-c", script], cwd=tmp_path, timeout=120) == b"1\n"
+
+
+def test_a_detached_job_without_a_peer_says_what_it_needs():
+    with pytest.raises(ConnectionError, match="a detached job needs a peer"):
+        raygo.init(detached=True)

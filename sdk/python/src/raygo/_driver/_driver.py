@@ -40,7 +40,7 @@ class Driver(FutureSession):
         self.terminated = False
         self._earlier_error = getattr(sys, "last_value", None)
         _runtime_env.begin_job(settings.runtime_env)
-        sock, self.private = connect(settings.place)
+        sock, self.private = connect(settings.place, stays=bool(settings.detached or settings.attach))
         self._outer = {name: os.environ.get(name) for name in settings.variables}
         try:
             os.environ.update(settings.variables)
@@ -132,19 +132,22 @@ class Driver(FutureSession):
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
-def _find_peer() -> socket.socket:
+def _find_peer(stays: bool) -> socket.socket:
     """Connect to the peer that the address "auto" stands for."""
     sock = _peer.dial_own(os.environ.get(_PARENT_ADDRESS, "")) or _peer.dial_own(_peer.default_address())
     if sock is None:
-        raise ConnectionError(f"no peer answers at {_peer.default_address()}: start raygo-peer, or name an address")
+        advice = "start raygo-peer, or name an address"
+        if stays:
+            advice = f"a detached job needs a peer that outlives this program, so {advice}"
+        raise ConnectionError(f"no peer answers at {_peer.default_address()}: {advice}")
     return sock
 
 
-def connect(place: Place) -> tuple[socket.socket, _peer.PrivatePeer | None]:
+def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.PrivatePeer | None]:
     """Connect to a peer. Also return it, if it had to be started."""
     address, flags = place.address, place.flags
     if address == "auto":
-        return _find_peer(), None
+        return _find_peer(stays), None
     if address is None or address == "local":
         if address is None and not place.own and (sock := _peer.dial_own(_peer.default_address())):
             return sock, None

@@ -40,8 +40,10 @@ class Baseline:
     def restore(self, nanoseconds: int) -> None:
         """Undo what a task has left behind that ran for so long."""
         _signal.setitimer(_signal.ITIMER_REAL, 0)
+        long = nanoseconds > _commands.START
         for number, handler in self._handlers:
-            _signal.signal(number, handler)
+            if long or _signal.getsignal(number) is not handler:  # a native library sets its own unseen
+                _signal.signal(number, handler)
         _signal.pthread_sigmask(_signal.SIG_SETMASK, ())
         if _signal.getsignal(_signal.SIGCHLD) == _signal.SIG_IGN:  # every command would seem to succeed
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
@@ -55,7 +57,7 @@ class Baseline:
             pass
         if "asyncio.events" in sys.modules:
             _forget_closed_loop()
-        if nanoseconds > _commands.START:
+        if long:
             self.earlier = _commands.Mark.now()
 
 
