@@ -28,12 +28,13 @@ const (
 	CodeJobEnded            // the job is over
 	CodePendingTimeout      // PendingTimeout ran out: ErrTaskTimeout and ErrUnschedulable
 	CodeNotYours            // the job belongs to somebody else
+	CodeNotKnownYet         // ErrNotKnownYet: a detached job is out of reach, and may well go on
 )
 
 var codeNames = [...]string{
 	"NONE", "TASK_ERROR", "TASK_CANCELLED", "TASK_TIMEOUT", "UNSCHEDULABLE", "WORKER_DIED", "PEER_DIED", "OWNER_DIED",
 	"OBJECT_LOST", "OBJECT_FREED", "OUT_OF_MEMORY", "STORE_FULL", "OUT_OF_DISK", "COUNT_MISMATCH", "SETUP_FAILED",
-	"REFUSED", "QUEUE_FULL", "JOB_ENDED", "PENDING_TIMEOUT", "NOT_YOURS",
+	"REFUSED", "QUEUE_FULL", "JOB_ENDED", "PENDING_TIMEOUT", "NOT_YOURS", "NOT_KNOWN_YET",
 }
 
 // String is the code's name in lists and JSON.

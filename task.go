@@ -59,10 +59,14 @@ type Strategy struct {
 	Soft bool         `cbor:"3,keyasint,omitempty"` // StrategyAffinity: elsewhere if that peer cannot
 	// StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
 	Selector string `cbor:"4,keyasint,omitempty"`
+
+	// The rest only chooses among peers that would all do. A job's log leaves it out, so that peers of the
+	// first release can read the log.
+
 	// StrategyDefault and StrategyLabels: a selector of peers that come first while they have room
-	Prefer string `cbor:"5,keyasint,omitempty"`
+	Prefer string `cbor:"5,keyasint,omitempty" joblog:"-"`
 	// StrategyLabels: choose among the peers that match as StrategySpread does
-	Spread bool `cbor:"6,keyasint,omitempty"`
+	Spread bool `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
 
 // Limits on what a task may ask for.

@@ -47,6 +47,9 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 		}
 		return c.cancelTask(ctx, id, q.Force), nil
 	}
+	if r := n.book.Job(job); !running && r != nil && r.State == ipc.JobUnknown {
+		return nil, notKnownYet(job, r.Reason)
+	}
 	if !c.owns(job) {
 		return nil, raygo.Fail(raygo.CodeRefused, "job %s is another peer's", q.ID)
 	}
@@ -67,11 +70,17 @@ func (c commands) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*
 		}
 		return true
 	})
-	if j := n.jobs[job]; j != nil {
+	j := n.jobs[job]
+	if j != nil {
 		j.endsAs(ipc.JobStopped, "it was cancelled")
 	}
 	n.mu.Unlock()
 	n.do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
+	if j != nil && j.Detached {
+		if err := n.detached.awaitEnd(ctx, j); err != nil {
+			return nil, err
+		}
+	}
 	n.turn(func() {
 		if j := n.jobs[job]; j != nil { // its tasks clean up; its drivers need not wait for that
 			j.dismiss(raygo.Fail(raygo.CodeJobEnded, "the job was cancelled"))

@@ -83,8 +83,12 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.fetcher.CopyHere(e)
 	case *msg.WriteLog:
 		n.jobLogs.add(e)
+	case *msg.Save:
+		n.jobLogs.save(e)
 	case *msg.JobTook:
 		n.detached.jobTook(e)
+	case *msg.JobLeft:
+		n.detached.jobLeft(e)
 	case *msg.JobMoved:
 		n.detached.jobMoved(e)
 	case *msg.JobFollowed:
@@ -179,6 +183,11 @@ func storedAt(v *msg.Value, x objects.Extent) ipc.Value {
 }
 
 func (n *Node) ended(e *msg.Ended) {
+	if e.Failure.Code == raygo.CodeJobEnded {
+		if j := n.jobs[e.Job]; j != nil && j.left { // the task goes on with its job
+			return
+		}
+	}
 	if e.Peer == "" {
 		n.endedHere++
 		if e.State == raygo.Failed {

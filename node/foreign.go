@@ -50,6 +50,7 @@ func (n *Node) jobOpened(e *msg.JobOpened) {
 		j.BelongsTo = n.mesh.Submitter(e.Owner, j.BelongsTo)
 	}
 	n.jobs[e.Job] = j
+	n.book.Returned(e.Job)
 	n.book.Belongs(e.Job, j.BelongsTo)
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(n.ctx)

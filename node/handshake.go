@@ -81,8 +81,8 @@ func (p *proc) admit() error {
 func (p *proc) enter(j *job) error {
 	n := p.n
 	f := p.barred(j)
-	if f == nil && p.hello.Attach != "" && n.jobs[j.id] != j {
-		f = raygo.Fail(raygo.CodeJobEnded, "job %s has just ended", j.id)
+	if f == nil && p.hello.Attach != "" && (n.jobs[j.id] != j || j.left) {
+		f = notKnownYet(j.id, "it has just closed at this peer")
 	}
 	if f != nil {
 		if j != nil && n.jobs[j.id] == nil && p.hello.Attach == "" {

@@ -3,6 +3,7 @@ package node
 import (
 	"strings"
 
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -50,7 +51,7 @@ func (p *proc) driverEnded() {
 // howEnded returns the final state of a job that has stopped running. The loop is held.
 func (j *job) howEnded() *ipc.Goodbye {
 	if j.n.stopped {
-		j.endsAs(ipc.JobStopped, "the peer stopped")
+		j.endsAs(ipc.JobStopped, history.PeerStopped)
 	}
 	j.endsAs(ipc.JobFinished, "")
 	return j.end

@@ -39,6 +39,7 @@ type job struct {
 	interned  map[string]msg.ClassID
 	classes   []msg.ClassID // those in interned, and those that other peers defined
 	ended     bool
+	left      bool                   // it closes here, and may go on elsewhere
 	end       *ipc.Goodbye           // how it ends, once that is known
 	binaries  map[string]string      // paths of builds for other platforms
 	kept      chan struct{}          // closed once cid is set, or cannot be
@@ -193,6 +194,9 @@ func (n *Node) jobDone(e *msg.JobDone) {
 	if j.owner() == "" {
 		row := j.row(&sched.JobView{ID: id, Finished: e.Finished, Failed: e.Failed})
 		row.Stopped = e.Stopped
+		if j.left { // its unfinished tasks have not failed
+			row.Failed, row.Stopped = e.Failed-e.Stopped, 0
+		}
 		end := j.howEnded()
 		row.State, row.Reason, row.Ended = end.State, end.Reason, time.Now()
 		n.book.JobEnded(row)
@@ -206,8 +210,11 @@ func (n *Node) jobDone(e *msg.JobDone) {
 	}
 	n.fetcher.EndJob(id)
 	why := raygo.Fail(raygo.CodeJobEnded, "the job was ended")
-	if n.stopped {
+	switch {
+	case n.stopped:
 		why = raygo.Fail(raygo.CodePeerDied, "the peer stopped")
+	case j.left:
+		why = notKnownYet(id, j.end.Reason)
 	}
 	for _, p := range j.drivers {
 		p.pins, p.allocs = map[raygo.ObjectID]int{}, map[raygo.ObjectID]room{}
@@ -220,10 +227,10 @@ func (n *Node) jobDone(e *msg.JobDone) {
 	}
 }
 
-// dismiss tells the drivers of a job that it is over. The loop is held.
+// dismiss tells the drivers of a job that it is over here. The loop is held.
 func (j *job) dismiss(why *raygo.Failure) {
 	for _, p := range j.drivers {
-		p.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
+		p.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, p.forProgram(why)) })
 	}
 }
 

@@ -44,6 +44,9 @@ func (n *Node) openMesh(key crypto.PrivKey, known *mesh.Known) (err error) {
 			Pythons: python.Versions(n.pythons),
 		},
 	}
+	if n.jobLogs.objects != nil {
+		cfg.Saved = n.jobLogs.objects
+	}
 	if !c.Client {
 		cfg.Advert.Totals = map[string]raygo.Quantity{
 			raygo.CPU:    n.res.CPU,
@@ -176,6 +179,13 @@ func (h meshHandler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error
 			return nil, err
 		}
 		a, err := n.detached.show(peer, ask.Job)
+		return wire.Encoded(a), err
+	case wire.OpSafe:
+		var ask wire.SafeAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := n.detached.answerSafe(ctx, peer, &ask)
 		return wire.Encoded(a), err
 	case wire.OpClock:
 		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil

@@ -51,6 +51,8 @@ func newMetrics(n *Node) *metrics {
 // core reads what the core counts.
 func (m *metrics) core(s scrape.Sink) {
 	n := m.n
+	s.Gauge("detached_saved_bytes", "Bytes on disk of objects that detached jobs cannot compute again.",
+		float64(n.jobLogs.objects.Bytes()))
 	n.mu.Lock()
 	jobs, workers, counts, programs := n.core.Jobs(), n.core.Workers(), n.core.Counts(), len(n.procs)
 	total, free := n.core.Capacity()

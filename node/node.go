@@ -145,7 +145,10 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	if err := n.jobLogs.open(); err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, n.cancel)
+	stop := context.AfterFunc(ctx, func() {
+		n.detached.passAllOn()
+		n.cancel()
+	})
 	defer stop()
 	parts := []func(context.Context) error{
 		n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime,

@@ -131,11 +131,13 @@ func (n *Node) open() (err error) {
 	if err = n.listenHTTP(); err != nil {
 		return err
 	}
+	n.jobLogs.prepare()
 	if err = n.openMesh(key, known); err != nil {
 		return err
 	}
 	n.fetcher = fetch.New(n.ctx, fetch.Config{
 		Self: n.id, Store: n.store, Mesh: n.mesh, Loop: fetchLoop{n}, Brought: n.book.Brought, Logger: n.log,
+		Disk: n.jobLogs.objects,
 	})
 	if err = n.openInspector(); err != nil || n.cfg.Simulation != nil {
 		return err
@@ -153,7 +155,8 @@ func (n *Node) openInspector() (err error) {
 	cfg := inspect.Config{
 		Self: n.id, Started: n.born, Client: n.cfg.Client, Reader: n.reads,
 		Core: n.core, State: state{n}, Book: n.book, Store: n.store, Output: n.logs, Meter: n.meter,
-		Row: state{n}.nodeRow, Command: commands{n}.run, Registerer: registry, Logger: n.log,
+		Waiting: n.detached.waiting,
+		Row:     state{n}.nodeRow, Command: commands{n}.run, Registerer: registry, Logger: n.log,
 	}
 	if n.mesh != nil {
 		cfg.Peers = n.mesh

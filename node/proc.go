@@ -58,6 +58,7 @@ type proc struct {
 	part    raygo.ObjectID                        // the object of its last alloc
 	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
 	missed  []missed                              // notices and answers that wait until it reads
+	leaving leaving                               // its wait for the safety of a detached job
 	deaf    bool                                  // it missed too many and is being cut off
 	gone    bool
 }

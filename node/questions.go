@@ -44,6 +44,10 @@ func (p *proc) query(b []byte) error {
 		defer p.asking.Add(-1)
 		ctx, cancel := context.WithCancel(n.ctx)
 		defer cancel()
+		if q.Op == ipc.QuerySafe {
+			p.answerSafety(ctx, id)
+			return
+		}
 		asks := &inspect.Asker{
 			Wide: true, Governs: p.hello.Role == ipc.RoleCommand, Gone: p.hungUp.Load,
 			Caller: p.caller(), Lists: p.listing,

@@ -140,7 +140,7 @@ func (s *socket) serve(c *ipc.Conn) {
 		if !errors.Is(err, io.EOF) {
 			n.log.Info("refused a program", "pid", p.pid, "err", err)
 		}
-		p.hangUp(asFailure(err))
+		p.hangUp(p.forProgram(asFailure(err)))
 		return
 	}
 	p.serve()
@@ -150,6 +150,7 @@ func (s *socket) serve(c *ipc.Conn) {
 		if p.job != nil {
 			p.job.drivers = slices.DeleteFunc(p.job.drivers, func(q *proc) bool { return q == p })
 			p.job.tellReads()
+			n.detached.driverLeft(p.job)
 		}
 	})
 }

@@ -184,7 +184,7 @@ func (c *Core) routeNews(ev msg.Event) {
 		}
 	case *msg.JobEnded:
 		if j := c.jobs[e.Job]; j != nil {
-			j.end(e.Reason, e.Force)
+			j.finish(e)
 		}
 	case *msg.ProcGone:
 		c.detach(e.Proc)

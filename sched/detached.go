@@ -7,6 +7,8 @@ import (
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/sched/replica"
 )
 
 // LogView describes this peer's copy of a detached job's log.
@@ -20,8 +22,41 @@ func (c *Core) Logs() (all []LogView) {
 	return all
 }
 
+// Unsaved describes what a detached job could lose with a single peer.
+type Unsaved = owner.Unsaved
+
+// Unsaved reports on a detached job that this peer owns: on what one process brought into it, or with 0
+// on all of it.
+func (c *Core) Unsaved(id raygo.JobID, proc raygo.ProcID) (u Unsaved, ok bool) {
+	if j := c.liveJob(id); j != nil && j.log != nil {
+		return j.own.Unsaved(proc), true
+	}
+	return u, false
+}
+
 // outlivesPeer reports whether a job that this peer owns could go on at another.
 func (j *jobHere) outlivesPeer() bool { return j.log != nil && j.log.View().CanMove }
+
+// finish ends a job on the word of a person or a timer. A detached job ends through its log.
+func (j *jobHere) finish(e *msg.JobEnded) {
+	switch {
+	case j.ended || j.log == nil && j.session == nil:
+		j.end(e.Reason, e.Force)
+	case j.log != nil && !j.c.detached.Stopped():
+		j.ending = new(*e)
+		j.log.End()
+	default:
+		j.leave(e.Reason, e.Force)
+	}
+}
+
+// leave closes a detached job at this peer alone.
+func (j *jobHere) leave(reason string, force bool) {
+	if !j.ended {
+		j.c.emit(&msg.JobLeft{Job: j.id, Reason: reason})
+	}
+	j.end(reason, force)
+}
 
 // say tells the owner of a detached job something that may have to be said again. It copies what
 // belongs to the core's caller.
@@ -109,7 +144,18 @@ func (h failoverHost) Close(id raygo.JobID, reason string) {
 		for _, p := range h.c.peerOrder {
 			delete(p.opened, id) // it is not over for them
 		}
-		j.end(reason, false)
+		j.leave(reason, false)
+	}
+}
+
+func (h failoverHost) End(id raygo.JobID) {
+	j := h.c.liveJob(id)
+	switch {
+	case j == nil:
+	case j.ending != nil:
+		j.end(j.ending.Reason, j.ending.Force)
+	default:
+		j.end(replica.ErrEnded.Error(), false)
 	}
 }
 
@@ -162,13 +208,17 @@ func (j detachedOwner) Lose(peer, reason string) {
 	j.own.Lose(peer, reason)
 }
 
-// Hear takes Awaits and Inventory from any peer. All else is what this peer told the last owner.
+func (j detachedOwner) Keepers(voters []string) { j.own.Keepers(voters) }
+
+// Hear takes Awaits, Inventory and Saved from any peer. All else is what this peer told the last owner.
 func (j detachedOwner) Hear(peer string, message msg.Message) {
 	switch m := message.(type) {
 	case *msg.Awaits:
 		j.own.Awaits(peer, m)
 	case *msg.Inventory:
 		j.own.Inventory(peer, m)
+	case *msg.Saved:
+		j.own.Saved(peer, m)
 	case *msg.ProcJoined:
 		j.own.Join(m.Proc, peer)
 	case *msg.ProcLeft:

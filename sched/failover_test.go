@@ -212,8 +212,8 @@ func TestWhatRunsGoesOn(t *testing.T) {
 	tw.nothingLeft(a.job, ids)
 }
 
-// behaviours 129, 144: what only the owner had is lost with it and says so; what
-// had a copy, or can be made again, is there.
+// behaviours 129, 144: what was put has been copied, with or without Replicate, and what only the owner
+// had is made again.
 func TestBytesOfADeadOwner(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
@@ -234,10 +234,7 @@ func TestBytesOfADeadOwner(t *testing.T) {
 	b.attach(a.job)
 	b.take(alone, twice, made, raygo.NewTaskID(a.job, a.driver, 5000).Object(0))
 	tw.run(3 * time.Second)
-	b.all([]raygo.ObjectID{twice, made})
-	if v := b.values[alone]; v.Kind != msg.Failed || v.Code != raygo.CodeOwnerDied {
-		t.Fatalf("%+v", v)
-	}
+	b.all([]raygo.ObjectID{alone, twice, made})
 	if v := b.values[raygo.NewTaskID(a.job, a.driver, 5000).Object(0)]; v.Kind != msg.Failed {
 		t.Fatalf("of an object that never was: %+v", v)
 	}

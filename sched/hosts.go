@@ -79,7 +79,11 @@ func (h ownerHost) Tell(peer string, a msg.Answer) {
 }
 
 func (h ownerHost) Free(peer string, id raygo.ObjectID) {
-	if peer == h.c.cfg.Self {
+	if keeper, isDisk := job.PeerOf(peer); isDisk {
+		if o := h.c.ownerOf(id.Job()); o != nil {
+			o.FreeSaved(keeper, id)
+		}
+	} else if peer == h.c.cfg.Self {
 		h.c.emit(&msg.Delete{Object: id})
 	} else if p := h.c.peers[peer]; p != nil {
 		p.frees = append(p.frees, id)
@@ -92,5 +96,5 @@ func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.
 func (h ownerHost) Expire(id raygo.JobID, why string) {
 	j := h.c.jobs[id]
 	j.done.Expired = why
-	j.end(why, false)
+	j.finish(&msg.JobEnded{Job: id, Reason: why})
 }

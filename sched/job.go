@@ -26,6 +26,7 @@ type jobHere struct {
 	// A detached job has one of these.
 	log     *failover.Copy    // if this peer owns it
 	session *failover.Session // if another does
+	ending  *msg.JobEnded     // waits for the log
 
 	classes []*class
 	byDef   map[string]*class
@@ -168,9 +169,7 @@ func (j *jobHere) end(reason string, force bool) {
 			j.cancels = j.own.End(reason)
 			j.own = nil
 		}
-		if j.log != nil {
-			j.log.End()
-		} else if j.session != nil {
+		if j.session != nil {
 			j.session.Close()
 		}
 		j.log, j.session = nil, nil

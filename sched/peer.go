@@ -54,7 +54,8 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 	p.tag, p.draining = e.Tag, e.Draining
 	p.features = e.Features
-	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining)
+	client := e.Totals == nil // it may go at any time, so no log should count on it
+	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining || client)
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)
 	if c.draining {

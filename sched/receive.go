@@ -5,6 +5,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -208,6 +209,8 @@ func (p *peer) jobs() (n int) {
 func (p *peer) jobOver(m *msg.JobOver) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil:
+	case j.owner == p && j.session != nil && m.Reason == failover.GivenUp:
+		j.leave(m.Reason, m.Force)
 	case j.owner == p:
 		j.end(m.Reason, m.Force)
 	case j.own != nil && p.opened[j.id]:

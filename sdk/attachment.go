@@ -32,6 +32,7 @@ type attachment struct {
 
 	ctx       context.Context // ends with the attachment
 	cancel    context.CancelCauseFunc
+	replaced  chan struct{} // closed when its session has the next attachment
 	routines  sync.WaitGroup
 	closeOnce sync.Once
 	seq       atomic.Uint32
@@ -57,6 +58,7 @@ type attachment struct {
 
 // lasting is the state that a session keeps when it reconnects.
 type lasting struct {
+	last    atomic.Pointer[attachment] // of the session
 	hints   hints
 	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
 	ballast []byte
@@ -86,7 +88,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		conn: conn, welcome: w, conf: conf, arena: newArena(file, w.ArenaSize),
 		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[words.ObjectID]*entry{}},
 		classes: map[string]uint32{}, streams: map[words.TaskID]*streamCore{}, allocs: map[words.ObjectID]*allocWait{},
-		asks: map[uint32]*ask{}, deaths: map[*waiter]struct{}{}, lasting: kept,
+		asks: map[uint32]*ask{}, deaths: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
 		s.lasting = &lasting{ballast: make([]byte, ballastSize)}
@@ -104,6 +106,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	sessions.Lock()
 	sessions.open = append(sessions.open, s)
 	sessions.Unlock()
+	s.last.Store(s)
 	s.routines.Go(s.watch)
 	s.routines.Go(func() { s.out.run(s.ctx.Done()) })
 	s.routines.Go(s.releaseLoop)
@@ -116,9 +119,12 @@ const (
 	confirmHurried = time.Second
 )
 
-// confirm waits until a detached job's log has all that was sent. Any answer of the job's owner proves
-// that, so it cancels a task that never was.
+// confirm waits until a detached job has all that was sent, and can keep it. Any answer of the job's
+// owner proves that its log has the calls, so it cancels a task that never was.
 func (s *attachment) confirm(hurried bool) error {
+	if s.suspended() {
+		return fmt.Errorf("leave job %s: its last calls may be lost: %w", s.welcome.Job, s.failure())
+	}
 	if s.failure() != nil {
 		return nil // the program has been told, by its calls and by Session.Err
 	}
@@ -135,7 +141,19 @@ func (s *attachment) confirm(hurried bool) error {
 	if errors.Is(err, ErrGetTimeout) || errors.Is(err, ErrPeerDied) {
 		return fmt.Errorf("leave job %s: its last calls may be lost, see raygo list tasks: %w", s.welcome.Job, err)
 	}
-	return nil // or the job has ended
+	if err != nil {
+		return nil // the job has ended
+	}
+	s.releaseAll() // what nobody will ask for need not be saved
+	return s.awaitSafety(hurried)
+}
+
+// releaseAll releases what the process does not leave to its job.
+func (s *attachment) releaseAll() {
+	s.sendReleases()
+	if s.conf.detached {
+		s.releaseUnnamed()
+	}
 }
 
 // end ends the attachment, and says how the job ended.
@@ -143,10 +161,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 	s.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		s.sendReleases()
-		if s.conf.detached {
-			s.releaseUnnamed()
-		}
+		s.releaseAll()
 		_, _ = s.out.append(ipc.AppendBody(nil, ipc.TypeGoodbye, g)) // fails only if the peer is gone
 		_ = s.out.flush()
 		_ = s.conn.Drain(ctx)

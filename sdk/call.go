@@ -217,6 +217,7 @@ func (c *call) ref(h *handle) {
 // object24 returns the ID of a ref that is an argument, and holds the ref until
 // the call is on its way.
 func (c *call) object24(h *handle) (words.ObjectID, bool) {
+	h = c.sc.s.adopt(h)
 	switch {
 	case h == nil:
 		c.fail(fmt.Errorf("argument %d: %w", c.next, errZeroRef))

@@ -110,7 +110,11 @@ func query(ctx context.Context, q *ipc.Query, into any) error {
 	if err != nil {
 		return err
 	}
-	k, err := sc.s.ask(ctx, func(n uint32) []byte { return ipc.AppendNumbered(nil, ipc.TypeQuery, n, q) })
+	return sc.s.query(ctx, q, into)
+}
+
+func (s *attachment) query(ctx context.Context, q *ipc.Query, into any) error {
+	k, err := s.ask(ctx, func(n uint32) []byte { return ipc.AppendNumbered(nil, ipc.TypeQuery, n, q) })
 	switch {
 	case err != nil:
 		return err

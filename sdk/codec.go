@@ -224,6 +224,9 @@ func (e *encoder) appendSlow(c *codec, p unsafe.Pointer) error {
 // collect records a ref that is about to be encoded. This lets MarshalCBOR tell raygo's encoding
 // from the user's, which is not reference counted.
 func (e *encoder) collect(r AnyRef) error {
+	if e.s != nil {
+		e.s.adopt(r.link().h)
+	}
 	h, id, err := r.link().travel()
 	if err != nil || h == nil {
 		return err

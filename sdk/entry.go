@@ -24,6 +24,7 @@ type entry struct {
 	s        *attachment // nil for a call that failed before it had a session
 	id       words.ObjectID
 	out      atomic.Pointer[outcome] // nil until something is known
+	next     atomic.Pointer[handle]  // stands for the object in a later attachment: see adopt
 	encoding atomic.Int32            // encodings in progress that count this ref
 
 	// The rest is guarded by s.mu.

@@ -48,6 +48,9 @@ var (
 	ErrSetup = errors.New("worker setup failed")
 	// ErrRefused means that the peer did not accept a request.
 	ErrRefused = errors.New("refused")
+	// ErrNotKnownYet means that a detached job could not be reached in time. It may well go on: attach
+	// again later, and do not submit its work anew.
+	ErrNotKnownYet = errors.New("not known yet")
 	// ErrSessionClosed is the error of calls on a session that has ended.
 	ErrSessionClosed = errors.New("session closed")
 )
@@ -114,6 +117,7 @@ var codeErrors = map[words.Code][]error{
 	words.CodeRefused:        {ErrRefused},
 	words.CodeQueueFull:      {ErrRefused},
 	words.CodeNotYours:       {ErrRefused},
+	words.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
 	words.CodeJobEnded:       {ErrSessionClosed},
 }
 

@@ -36,7 +36,7 @@ func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 
 // getInto stores the value of h's object at p.
 func getInto(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) error {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -46,7 +46,10 @@ func getInto(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) error {
 	if o := h.e.out.Load(); o != nil && o.kind == ipc.ValueInline {
 		return c.decode(p, o.format, o.bytes, false)
 	}
-	return sc.get(ctx, h.e, c, p)
+	for sc != nil {
+		sc, err = sc.resume(ctx, sc.get(ctx, sc.s.adoptLost(h).e, c, p))
+	}
+	return err
 }
 
 // get waits for e's value and stores it at p.

@@ -12,15 +12,25 @@ import (
 // GetAll waits for the values of refs and returns them in the same order. It returns at the first
 // failure. All values are in memory together, so get many large ones in batches.
 func GetAll[T any](ctx context.Context, refs []Ref[T]) ([]T, error) {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	if err != nil {
 		return nil, err
 	}
 	vs := make([]T, len(refs))
 	c := codecOf[T]()
 	at := func(i int) *handle { return refs[i].h }
-	if err := sc.waitAll(ctx, len(refs), at, c); err != nil {
-		return nil, err
+	for {
+		if sc.session != nil {
+			refs = adoptAll(sc.s, refs)
+		}
+		next, err := sc.resume(ctx, sc.waitAll(ctx, len(refs), at, c))
+		if err != nil {
+			return nil, err
+		}
+		if next == nil {
+			break
+		}
+		sc = next
 	}
 	sc.s.hints.manyAtOnce(len(refs), at, sc.s.welcome.ViewBudget)
 	ahead := 0

@@ -144,7 +144,9 @@ func (h *handle) keep() {
 	kept := h.e.kept
 	h.e.kept = true
 	s.mu.Unlock()
-	if !kept {
+	if next := s.successor(); next != nil {
+		next.adopt(h)
+	} else if !kept {
 		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeKeep, []words.ObjectID{h.e.id}))
 	}
 	runtime.KeepAlive(h) // the handle must hold the object until Keep is queued

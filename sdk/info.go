@@ -23,7 +23,7 @@ type TaskInfo struct {
 // Info describes the task that ctx belongs to. In a driver, only JobID, Peer and PID are set.
 // Without a session it returns the zero value.
 func Info(ctx context.Context) TaskInfo {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	if err != nil {
 		return TaskInfo{}
 	}
@@ -59,7 +59,7 @@ func resourcesOf(o *words.Options) map[string]float64 {
 // Span names a part of a task in the timeline, from now until end is called. Outside a task it does
 // nothing.
 func Span(ctx context.Context, name string) (end func()) {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	if err != nil || sc.task == nil {
 		return func() {}
 	}
@@ -70,7 +70,7 @@ func Span(ctx context.Context, name string) (end func()) {
 // Progress reports that the task has finished done out of total units of work. It sends at most one
 // update every 50 ms, but always the final one. Outside a task it does nothing.
 func Progress(ctx context.Context, done, total int64) {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	if err != nil || sc.task == nil {
 		return
 	}

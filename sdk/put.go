@@ -188,7 +188,9 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 // Releasing a stream closes it.
 func Release(refs ...AnyRef) {
 	for _, r := range refs {
-		switch l := linkOf(r); {
+		l := linkOf(r)
+		l.h = l.h.latest()
+		switch {
 		case l.st != nil:
 			l.st.close()
 		case l.h != nil && l.h.e.s != nil && l.h.localError() == nil:

@@ -49,7 +49,7 @@ func (r Ref[T]) ID() string {
 // String returns r.ID(). So printing a ref in a detached job keeps its object.
 func (r Ref[T]) String() string { return r.ID() }
 
-func (r Ref[T]) link() link  { return link{h: r.h} }
+func (r Ref[T]) link() link  { return link{h: r.h.adopted()} }
 func (r Ref[T]) linkedType() {}
 
 // linkOf is r's link; a nil AnyRef is as the zero Ref.

@@ -23,8 +23,9 @@ const (
 // openSession attaches a driver, and starts the goroutine that reconnects it.
 func openSession(ctx context.Context, conf config) (*Session, error) {
 	s := &Session{conf: conf, base: ctx}
-	a, err := s.attach(ctx, nil)
+	a, err := s.attachFirst(ctx)
 	if err != nil {
+		s.dropPeer()
 		return nil, err
 	}
 	// a private peer has no address but its socket
@@ -44,19 +45,38 @@ func (s *Session) attach(ctx context.Context, kept *lasting) (*attachment, error
 		}
 		defer packed.Close()
 	}
-	conn, stop, err := connect(ctx, &s.conf)
+	conn, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	a, err := attach(ctx, conn, ipc.RoleDriver, s.conf, kept)
-	if err != nil {
-		if stop != nil {
-			err = errors.Join(err, stop())
-		}
-		return nil, err
+	if err != nil && !errors.Is(err, ErrNotKnownYet) {
+		s.dropPeer()
 	}
-	s.stopPeer = stop
-	return a, nil
+	return a, err
+}
+
+// connect connects to the session's own peer if that still runs, and otherwise finds or starts one.
+func (s *Session) connect(ctx context.Context) (*ipc.Conn, error) {
+	if s.stopPeer != nil {
+		if conn, err := dialSocket(ctx, s.ownSocket); err == nil {
+			return conn, nil
+		}
+		s.dropPeer()
+	}
+	conn, stop, err := connect(ctx, &s.conf)
+	if err == nil && stop != nil {
+		s.stopPeer, s.ownSocket = stop, conn.RemotePath()
+	}
+	return conn, err
+}
+
+// dropPeer stops the peer that the session has started, if there is one. How it ends no longer matters.
+func (s *Session) dropPeer() {
+	if s.stopPeer != nil {
+		_ = s.stopPeer()
+		s.stopPeer = nil
+	}
 }
 
 // keep reconnects whenever the peer is lost, until the session is over.
@@ -69,7 +89,7 @@ func (s *Session) keep() {
 		case <-a.ctx.Done():
 		}
 		why := a.failure()
-		if !errors.Is(why, ErrPeerDied) || s.conf.conn != nil {
+		if !errors.Is(why, ErrPeerDied) || s.conf.conn != nil && !a.suspended() {
 			s.over(why)
 			return
 		}
@@ -79,16 +99,22 @@ func (s *Session) keep() {
 			return
 		}
 		s.now.Store(s.scopeOn(next))
-		say("peer %s is back: calls go on there, as job %s", shortPeer(s.Peer()), s.JobID())
+		close(a.replaced)
+		if a.suspended() {
+			say("job %s is in reach again", s.JobID())
+		} else {
+			say("peer %s is back: calls go on there, as job %s", shortPeer(s.Peer()), s.JobID())
+		}
 	}
 }
 
 // comeBack reconnects to the address that a used.
 func (s *Session) comeBack(a *attachment) (*attachment, error) {
 	a.end(&ipc.Goodbye{State: ipc.JobFailed}) // frees what it has here
-	if s.stopPeer != nil {
-		_ = s.stopPeer() // the old peer's exit status no longer matters
-		s.stopPeer = nil
+	if a.suspended() {
+		say("%v; waiting up to %s", a.failure(), s.conf.reconnect)
+	} else {
+		s.dropPeer()
 	}
 	if a.welcome.Detached {
 		s.conf.detached, s.conf.attach = false, a.welcome.Job.String()

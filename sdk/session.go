@@ -20,6 +20,9 @@ import (
 // arrived. The session tries to reconnect for as long as Reconnect allows. New calls then run as a
 // new job; a detached job that survived is continued instead. A private or embedded peer is started
 // again.
+//
+// If a detached job gets out of reach while the peer stays, calls wait until the session has attached
+// to it again. After Reconnect's time they fail with ErrNotKnownYet.
 type Session struct {
 	conf config
 	now  atomic.Pointer[scope] // the scope for new calls
@@ -31,6 +34,7 @@ type Session struct {
 	closeOnce sync.Once
 	jobEnded  atomic.Bool  // by EndJob
 	stopPeer  func() error // stops a peer that the session started; used by keep, then by end
+	ownSocket string       // of that peer
 }
 
 // JobID returns the session's job in hexadecimal. It changes if the session starts a new job after
@@ -51,8 +55,9 @@ func (s *Session) Err() error { return context.Cause(s.ctx) }
 // Close ends the session, and also its job unless that is detached. Slices that Get returned as
 // views must not be used afterwards.
 //
-// In a detached job it first waits until the job's log has all that the session has submitted. If
-// that takes over ten seconds, or the peer dies meanwhile, it closes the session and returns an error.
+// In a detached job it first waits until the job's log has all that the session has submitted, and
+// two peers have the program and the large values on their disks. If the log takes over ten seconds, the
+// copies make no progress, or the peer dies meanwhile, it closes the session and returns an error.
 func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinished}) }
 
 // end is Close, and says how the job ended.
@@ -113,8 +118,24 @@ func (s *Session) scopeOn(a *attachment) *scope {
 
 type scopeKey struct{}
 
-// scopeOf returns what ctx carries.
+// scopeOf returns what ctx carries. While a detached job is out of reach it waits, as long as ctx allows.
 func scopeOf(ctx context.Context) (*scope, error) {
+	sc, err := scopeNow(ctx)
+	for err == nil && sc.session != nil && sc.s.suspended() {
+		select {
+		case <-sc.s.replaced:
+			sc, err = scopeNow(ctx)
+		case <-sc.session.Done():
+			return sc, nil
+		case <-ctx.Done():
+			return sc, nil
+		}
+	}
+	return sc, err
+}
+
+// scopeNow is scopeOf without waiting.
+func scopeNow(ctx context.Context) (*scope, error) {
 	if ctx == nil {
 		return nil, ErrNoSession
 	}
@@ -138,6 +159,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		Role: role, PID: os.Getpid(), Program: filepath.Base(os.Args[0]), OS: runtime.GOOS, Arch: runtime.GOARCH,
 		JobName: cmp.Or(c.jobName, filepath.Base(os.Args[0])), Functions: functionHashes(), LogToDriver: c.logToDriver,
 		Detached: c.detached, Attach: c.attach, Binaries: c.binaries, Dir: dir, Cleanup: c.cleanup, Expire: c.expire,
+		Waits: true,
 	}
 	if role != ipc.RoleDriver {
 		h.Spool = true

@@ -41,7 +41,7 @@ func FetchLocal(local bool) WaitOption {
 // To consume many refs one by one, pass pending as it was returned to the next call: the cost of
 // the loop is then linear. pending may share memory with refs.
 func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (ready, pending []R, err error) {
-	sc, err := scopeOf(ctx)
+	sc, err := scopeNow(ctx)
 	switch {
 	case err != nil:
 		return nil, refs, err
@@ -54,6 +54,37 @@ func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (r
 	for _, o := range opts {
 		o(&conf)
 	}
+	if sc.session == nil {
+		return waitIn(ctx, sc, refs, n, &conf)
+	}
+	until := time.Now().Add(conf.timeout)
+	for {
+		ready, pending, err = waitIn(ctx, sc, refs, n, &conf)
+		why := sc.s.failure()
+		if !errors.Is(why, ErrNotKnownYet) {
+			return ready, pending, err
+		}
+		// The refs have only failed with the attachment.
+		limited, cancel := ctx, func() {}
+		if conf.bounded {
+			limited, cancel = context.WithDeadline(ctx, until)
+		}
+		sc, err = sc.resume(limited, why)
+		cancel()
+		if errors.Is(err, ErrGetTimeout) && ctx.Err() == nil {
+			return nil, refs, nil
+		}
+		if err != nil {
+			return nil, refs, err
+		}
+		conf.timeout = max(time.Until(until), 0)
+	}
+}
+
+// waitIn is Wait within one attachment.
+func waitIn[R AnyRef](
+	ctx context.Context, sc *scope, refs []R, n int, conf *waitSettings,
+) (ready, pending []R, err error) {
 	linkAt := func(i int) link { return linkOf(refs[i]) }
 	key := waitKey{uintptr(unsafe.Pointer(unsafe.SliceData(refs))), len(refs), conf.elsewhere}
 	set := sc.s.recallWait(key)
@@ -62,11 +93,11 @@ func Wait[R AnyRef](ctx context.Context, refs []R, n int, opts ...WaitOption) (r
 			return nil, refs, err
 		}
 	}
-	at, err := sc.waitFor(ctx, set, n, linkAt, &conf)
+	at, err := sc.waitFor(ctx, set, n, linkAt, conf)
 	if errors.Is(err, errChanged) { // the caller changed the slice meanwhile
 		set.leave()
 		if set, err = sc.newWaitSet(len(refs), linkAt, conf.elsewhere); err == nil {
-			at, err = sc.waitFor(ctx, set, n, linkAt, &conf)
+			at, err = sc.waitFor(ctx, set, n, linkAt, conf)
 		}
 	}
 	ready, pending = split(refs, at)
@@ -115,6 +146,9 @@ func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 				}
 			}
 			return
+		}
+		for _, r := range refs {
+			sc.s.adopt(linkOf(r).h)
 		}
 		set := sc.newRaw(len(refs), func(i int) link { return linkOf(refs[i]) }, true)
 		defer set.leave()

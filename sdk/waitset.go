@@ -91,6 +91,7 @@ func (f fenwick) before(i int32) (n int32) {
 func (sc *scope) newWaitSet(n int, linkAt func(int) link, elsewhere bool) (*waitSet, error) {
 	seen := make(map[any]int, n)
 	for i := range n {
+		sc.s.adopt(linkAt(i).h)
 		l := linkAt(i)
 		var k any = l.st
 		if l.st == nil {

@@ -1,6 +1,7 @@
 // Package fetch owns getting stored objects into this peer's memory: a task's arguments, a value
 // that a program asked for, a copy that the owner wants here. It reads them back from disk or brings
-// them from their holders, and tells the core how that ended. It also brings other peers' programs.
+// them from their holders, and tells the core how that ended. It also brings other peers' programs,
+// and saves on disk what detached jobs cannot compute again.
 //
 // A task's arguments are pinned all together or not at all, so no two tasks evict each other's by
 // turns. The core, not this package, decides what happens when no holder has an object.
@@ -16,6 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
@@ -39,6 +41,7 @@ type Config struct {
 	Self  string // this peer's ID
 	Store *objects.Store
 	Mesh  *mesh.Mesh // nil for a peer that works alone
+	Disk  *saved.Dir // nil for a peer that keeps detached jobs in memory only
 	Loop  Loop
 	// Brought is told of each object that came from another peer.
 	Brought func(id raygo.ObjectID, bytes uint64, since time.Time)
@@ -53,7 +56,13 @@ type Fetcher struct {
 	gathering  *semaphore.Weighted // bytes of arguments that are pinned one by one
 	gatherMost int64               // its size
 
-	fetches map[raygo.TaskID]*arguments // the loop guards it
+	writing   *semaphore.Weighted // bytes of objects that are being saved
+	writeMost int64               // its size
+	loading   *semaphore.Weighted // held while a saved object is read back
+
+	// The loop guards these.
+	fetches map[raygo.TaskID]*arguments
+	saving  map[raygo.JobID]*saving
 }
 
 // New returns a Fetcher whose transfers end with ctx.
@@ -61,7 +70,8 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 	half := cfg.Store.Usage().Limit / 2
 	return &Fetcher{
 		Config: cfg, ctx: ctx, gathering: semaphore.NewWeighted(half), gatherMost: half,
-		fetches: map[raygo.TaskID]*arguments{},
+		writing: semaphore.NewWeighted(half / 2), writeMost: half / 2, loading: semaphore.NewWeighted(1),
+		fetches: map[raygo.TaskID]*arguments{}, saving: map[raygo.JobID]*saving{},
 	}
 }
 

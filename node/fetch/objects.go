@@ -17,9 +17,15 @@ import (
 // errNoHolder is what bringing an object fails with when nobody has it.
 var errNoHolder = errors.New("no peer that can be reached has it")
 
-// bring fetches an object from other peers, unless it is here.
+// bring fetches an object from its file or from other peers, unless it is here.
 func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, pin bool) error {
-	if f.Mesh == nil {
+	switch err := f.load(ctx, src, pin); {
+	case err == nil:
+		f.tellWhether(src.Object)
+		return nil
+	case NoRoom(err) || ctx.Err() != nil:
+		return err
+	case f.Mesh == nil:
 		return errNoHolder
 	}
 	name := cid.Undef
@@ -30,7 +36,9 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority, 
 		Object: src.Object, CID: name, Size: src.Size, Priority: p, Pin: pin,
 		Holders: func() []string { return f.Mesh.Alive(src.Holders) },
 	}
-	if len(src.Holders) > 0 {
+	if alive := want.Holders(); len(alive) > 0 { // a disk stays a holder while its peer is away
+		want.Maker = alive[0]
+	} else if len(src.Holders) > 0 {
 		want.Maker = src.Holders[0]
 	}
 	if name.Defined() {

@@ -68,6 +68,14 @@ func (b *Book) JobEnded(row ipc.JobRow) {
 	b.jobs.add(row)
 }
 
+// Returned forgets what was recorded of a detached job when it left this peer, since it is here again.
+func (b *Book) Returned(id raygo.JobID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	name := id.String()
+	b.jobs.remove(func(r ipc.JobRow) bool { return r.JobID == name && MayGoOn(&r) })
+}
+
 // SetProgram adds the CID of its program to a job that has ended.
 func (b *Book) SetProgram(id raygo.JobID, cid string) {
 	b.mu.Lock()

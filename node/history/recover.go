@@ -3,6 +3,7 @@ package history
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -16,11 +17,25 @@ import (
 // maxCounts bounds the pairs of function and peer that the archive counts for one job.
 const maxCounts = 1_000
 
+// Why a job is no longer at its peer, if the peer has gone.
+const (
+	PeerStopped = "the peer stopped"
+	peerKilled  = "its peer ended before it did: the process was killed, or the machine stopped"
+)
+
+// MayGoOn reports whether a job that is no longer at this peer may still be at another. The first
+// release recorded a detached job like any other that lost its peer.
+func MayGoOn(r *ipc.JobRow) bool {
+	return r.State == ipc.JobUnknown || r.Past && (r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";"))
+}
+
 // lost marks as failed a job that was running when this peer died. Its end is the last sign of life
-// in the archive.
+// in the archive. Of a detached job it knows nothing more: neither the job nor its tasks have failed.
 func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
-	const why = "its peer ended before it did: the process was killed, or the machine stopped"
-	left := ran.Jobs[id.String()]
+	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached
+	if detached {
+		left = archive.Unfinished{}
+	}
 	if left.Tasks == nil {
 		left.Tasks = map[string]int{}
 	}
@@ -51,7 +66,7 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	left.Begun = slices.DeleteFunc(left.Begun, func(a archive.Attempt) bool { return ended[a.Task] })
 	for i := range left.Begun {
 		a := &left.Begun[i]
-		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: raygo.CodeJobEnded, Message: why}
+		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: raygo.CodeJobEnded, Message: peerKilled}
 		b.enter(endedOf(a, id), &Class{Job: id})
 	}
 	for function, tasks := range left.Tasks {
@@ -69,7 +84,10 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 			row.Stopped+t.stopped
 	}
 	row.Tasks = row.Finished + row.Failed + missing
-	row.State, row.Reason = ipc.JobFailed, why+"; if another peer went on with it, that one has the rest"
+	row.State, row.Reason = ipc.JobFailed, peerKilled
+	if detached {
+		row.State, row.Reason = ipc.JobUnknown, "its owner was killed, or the machine stopped; its log may go on"
+	}
 	return p.archive.Job(row, b.countsOf(id)...)
 }
 

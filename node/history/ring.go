@@ -2,6 +2,7 @@ package history
 
 import (
 	"iter"
+	"slices"
 )
 
 // ring keeps the last limit values.
@@ -20,6 +21,13 @@ func (r *ring[T]) add(v T) (old T, gone bool) {
 	old, r.all[r.next] = r.all[r.next], v
 	r.next = (r.next + 1) % r.limit
 	return old, true
+}
+
+// remove drops the values that f is true of.
+func (r *ring[T]) remove(f func(T) bool) {
+	if slices.ContainsFunc(r.all, f) {
+		r.all, r.next = slices.DeleteFunc(slices.Concat(r.all[r.next:], r.all[:r.next]), f), 0
+	}
 }
 
 // each calls f from the oldest to the newest.

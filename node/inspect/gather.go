@@ -135,7 +135,8 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 				g.asked.Answered++
 			case errors.As(err, &f):
 				g.asked.Answered++
-				if g.err == nil || f.Code == raygo.CodeNotYours { // prefer the error of a peer that knows the job
+				// Prefer the error of a peer that knows the job.
+				if g.err == nil || f.Code == raygo.CodeNotYours || f.Code == raygo.CodeNotKnownYet {
 					g.err = f
 				}
 			default:
@@ -258,6 +259,9 @@ func saysMore(a, b *ipc.TaskRow) bool {
 // mergeJobs lists each job once. If a job changed owners, the last owner's row wins.
 func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 	kept := unique(rows, func(r *ipc.JobRow) string { return r.JobID }, func(a, b *ipc.JobRow) bool {
+		if (a.State == ipc.JobUnknown) != (b.State == ipc.JobUnknown) {
+			return b.State == ipc.JobUnknown
+		}
 		return a.Ended.IsZero() || !b.Ended.IsZero() && a.Ended.After(b.Ended)
 	})
 	slices.SortStableFunc(kept, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })

@@ -81,6 +81,9 @@ type Config struct {
 
 	// Row describes this peer. It is called without the lock.
 	Row func() ipc.NodeRow
+	// Waiting describes the detached jobs whose logs are here and that have no owner. It is called without
+	// the lock, and may be nil.
+	Waiting func() []ipc.JobRow
 	// Command takes the queries that this package does not know, such as cancel.
 	Command func(context.Context, *Asker, *ipc.Query) (any, error)
 

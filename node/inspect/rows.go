@@ -163,9 +163,11 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 		}
 	}
 	in.state.Unlock()
+	if in.cfg.Waiting != nil {
+		rows = append(rows, in.cfg.Waiting()...)
+	}
 	rows = append(rows, in.book.Jobs()...)
-	slices.SortStableFunc(rows, func(a, b ipc.JobRow) int { return b.Started.Compare(a.Started) })
-	return filtered(q, rows, in.redactJobs(a))
+	return filtered(q, mergeJobs(rows), in.redactJobs(a))
 }
 
 // StoreUsage is how full a store is, as answers show it.

@@ -6,7 +6,8 @@
 // and those bytes. Numbers are little-endian.
 //
 // A crash can leave the last record unfinished. Nobody was told that it was stored, so Read cuts it
-// off. Damage anywhere else is an error: a log with a hole must not vote.
+// off. Damage anywhere else is an error: a log with a hole must not vote. A log that lost
+// unsynced writes with its machine may be used, with care: see MayBeShort.
 package joblog
 
 import (
@@ -20,30 +21,40 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/format"
 )
 
+// Version is the version of the files' format.
+const Version = 1
+
 const (
+	kind     = "job log"
 	magic    = "raygo job log 1\n"
 	headSize = 16
 	suffix   = ".log"
-	draft    = ".new" // follows suffix until the file is whole
+	damaged  = ".damaged" // follows suffix in the name of a log that cannot be read
+	draft    = ".new"     // follows suffix until the file is whole
 )
 
 // ErrDamaged says that a file is not what was written.
-var ErrDamaged = errors.New("damaged, or written by another version")
+var ErrDamaged = errors.New("damaged")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Dir is a directory of logs. Calls for one job must not overlap.
+// Dir is a directory of logs. Calls must not overlap, unless they say otherwise.
 type Dir struct {
 	path string
 	sync bool
+
+	unsynced map[raygo.JobID]time.Time // when each such log was last written
+	short    map[raygo.JobID]bool      // see MayBeShort
 }
 
-// Open makes the directory if need be, and lists the jobs in it. With sync, a write returns when it
-// would survive a loss of power. Without, it returns when it would survive the end of the process.
+// Open makes the directory if need be, and lists the jobs in it. With sync, Append returns when its
+// record would survive a loss of power. Without, it returns when it would survive the end of the process.
 func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, nil, err
@@ -52,6 +63,7 @@ func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	d := &Dir{path: path, sync: sync, unsynced: map[raygo.JobID]time.Time{}, short: map[raygo.JobID]bool{}}
 	var jobs []raygo.JobID
 	for _, f := range files {
 		name, isLog := strings.CutSuffix(f.Name(), suffix)
@@ -61,28 +73,45 @@ func Open(path string, sync bool) (*Dir, []raygo.JobID, error) {
 			_ = os.Remove(filepath.Join(path, name)) // if it stays, it only takes room
 		}
 	}
-	d := &Dir{path: path, sync: sync}
-	return d, jobs, d.Sync(filepath.Dir(path))
+	return d, jobs, nil
 }
 
 func (d *Dir) file(job raygo.JobID) string { return filepath.Join(d.path, job.String()+suffix) }
 
-// Replace makes record the whole log of a job. After a crash there is the old log or the new one.
+// Replace makes record the whole log of a job. After a loss of power there is the old log or the new
+// one.
 func (d *Dir) Replace(job raygo.JobID, record []byte) error {
 	name := d.file(job)
-	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, head([]byte(magic), record), record); err != nil {
+	if err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, true, head([]byte(magic), record), record); err != nil {
 		_ = os.Remove(name + draft) // or the next Open does
 		return err
 	}
 	if err := os.Rename(name+draft, name); err != nil {
 		return err
 	}
-	return d.Sync(d.path)
+	return errors.Join(syncPath(d.path), syncPath(filepath.Dir(d.path)))
 }
 
 // Append adds a record to a log that Replace has begun. After an error, Remove the log.
 func (d *Dir) Append(job raygo.JobID, record []byte) error {
-	return d.write(d.file(job), os.O_APPEND, head(nil, record), record)
+	if !d.sync {
+		if err := d.beforeUnsynced(job); err != nil {
+			return err
+		}
+	}
+	return d.write(d.file(job), os.O_APPEND, d.sync, head(nil, record), record)
+}
+
+// AppendSynced is Append for a record that must survive a loss of power, with all before it.
+func (d *Dir) AppendSynced(job raygo.JobID, record []byte) error {
+	return d.write(d.file(job), os.O_APPEND, true, head(nil, record), record)
+}
+
+// Has reports whether there is a log of a job, even one that cannot be used.
+func (d *Dir) Has(job raygo.JobID) bool {
+	_, err := os.Lstat(d.file(job))
+	_, damagedErr := os.Lstat(d.file(job) + damaged)
+	return !errors.Is(err, fs.ErrNotExist) || !errors.Is(damagedErr, fs.ErrNotExist)
 }
 
 // Remove deletes the log of a job, if there is one.
@@ -90,22 +119,41 @@ func (d *Dir) Remove(job raygo.JobID) error {
 	if err := os.Remove(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return d.Sync(d.path)
+	return errors.Join(syncPath(d.path), d.unmark(job))
 }
 
 // Read returns the records of a job, and cuts off one that is unfinished. It renames a damaged file
-// to end in ".damaged", and returns ErrDamaged.
+// to end in ".damaged", and returns ErrDamaged. A file of a later version is left as it is.
 func (d *Dir) Read(job raygo.JobID) ([][]byte, error) {
+	return d.ReadIf(job, func([]byte) error { return nil })
+}
+
+// ReadIf is Read for a log whose first record is accepted. Any other is left as it is.
+func (d *Dir) ReadIf(job raygo.JobID, accept func(first []byte) error) ([][]byte, error) {
 	name := d.file(job)
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-	records, end, ok := parse(b)
-	if !ok {
-		return nil, errors.Join(fmt.Errorf("%s, byte %d: %w", name, end, ErrDamaged), os.Rename(name, name+".damaged"))
+	if _, err := format.Body(name, b, kind, Version); err != nil {
+		return nil, err
 	}
-	return records, errors.Join(os.Truncate(name, int64(end)), d.Sync(name))
+	records, end, ok := parse(b)
+	if len(records) > 0 {
+		if err := accept(records[0]); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	d.findMark(job)
+	// Unsynced pages reach the disk in any order, so a loss of power can leave a hole near the end.
+	if !ok && (!d.short[job] || len(records) == 0) {
+		err := fmt.Errorf("%s, byte %d: %w", name, end, ErrDamaged)
+		return nil, errors.Join(err, os.Rename(name, name+damaged), d.unmark(job))
+	}
+	if end == len(b) {
+		return records, nil
+	}
+	return records, errors.Join(os.Truncate(name, int64(end)), syncPath(name))
 }
 
 // Sync makes a file or directory as durable as the logs are.
@@ -113,15 +161,11 @@ func (d *Dir) Sync(path string) error {
 	if !d.sync {
 		return nil
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return syncPath(path)
 }
 
 // write opens the file each time, so that a thousand jobs at rest hold no descriptors.
-func (d *Dir) write(name string, flag int, head, record []byte) error {
+func (d *Dir) write(name string, flag int, sync bool, head, record []byte) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
 	if err != nil {
 		return err
@@ -129,7 +173,7 @@ func (d *Dir) write(name string, flag int, head, record []byte) error {
 	w := bufio.NewWriter(f) // a small record takes one write, and a large one is not copied
 	_, _ = w.Write(head)    // Flush reports errors
 	_, _ = w.Write(record)
-	if err = w.Flush(); err == nil && d.sync {
+	if err = w.Flush(); err == nil && sync {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/format"
 )
 
 var job = raygo.JobID{1}
@@ -72,7 +73,11 @@ func TestDamageIsFound(t *testing.T) {
 	for i := range b {
 		b[i] ^= 4
 		must(t, os.WriteFile(d.file(job), b, 0o600))
-		if got, err := d.Read(job); !errors.Is(err, ErrDamaged) {
+		want := ErrDamaged
+		if i == len(magic)-2 { // the version's digit
+			want = format.ErrNewer
+		}
+		if got, err := d.Read(job); !errors.Is(err, want) {
 			t.Fatalf("byte %d: read %q, %v", i, got, err)
 		}
 		b[i] ^= 4

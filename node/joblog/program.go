@@ -19,14 +19,20 @@ const (
 
 func (d *Dir) link(job raygo.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }
 
-// SetProgram notes the file of a job's program, and makes it as durable as the log. This call,
+// SetProgram notes the file of a job's program, and makes it outlive a loss of power. This call,
 // Program and Programs may overlap with any other.
 func (d *Dir) SetProgram(job raygo.JobID, path string) error {
 	err := os.Symlink(path, d.link(job))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
-	return errors.Join(err, d.Sync(path), d.Sync(filepath.Dir(path)), d.Sync(d.path))
+	if err = errors.Join(err, syncPath(d.path)); err != nil {
+		return err
+	}
+	if err := syncPath(path); !errors.Is(err, fs.ErrNotExist) { // a file that is gone is fetched again
+		return errors.Join(err, syncPath(filepath.Dir(path)))
+	}
+	return nil
 }
 
 // Program is the base name of that file. It is empty if none was noted, or d is nil.

@@ -10,7 +10,6 @@ import (
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // newLinks prepares the links to other peers.
@@ -27,7 +26,7 @@ func (m *Mesh) hello() link.Hello {
 	advert := m.roster.ownAdvert()
 	return link.Hello{
 		Versions: [2]uint16{wire.Version, wire.Version}, Cluster: m.membership.ClusterID(),
-		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs, Features: uint64(msg.AllFeatures),
+		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs, Features: uint64(m.features()),
 	}
 }
 

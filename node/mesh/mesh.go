@@ -43,6 +43,9 @@ type Config struct {
 	Known      *Known   // peers of earlier runs
 	Bootstrap  []string // multiaddrs with /p2p/ID, dialled for as long as the peer runs
 
+	// Saved has the objects of detached jobs on disk. Without it the peer lacks msg.FeatureKeep.
+	Saved swarm.Saved
+
 	// Advert is what the peer is and offers. The mesh adds addresses, numbers and the signature.
 	Advert gossip.Advert
 	// Client marks a peer that offers nothing and does not announce itself.
@@ -135,7 +138,7 @@ func (m *Mesh) openParts() (err error) {
 	dial := func(ctx context.Context, peer string) (swarm.Stream, error) { return m.Links.OpenBulk(ctx, peer) }
 	if m.Swarm, err = swarm.New(swarm.Config{
 		Self: m.id, Dial: dial, Store: m.cfg.Store, Programs: m.cfg.Programs,
-		May: m.cfg.Handler.MayFetch, Logger: m.log,
+		May: m.cfg.Handler.MayFetch, Saved: m.cfg.Saved, Logger: m.log,
 	}); err != nil {
 		return err
 	}

@@ -104,8 +104,8 @@ func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	}
 }
 
-// knock dials a peer whose link has ended. If its machine refuses, the process is gone and the
-// failure detector need not wait.
+// knock dials a peer whose link has ended. If its machine refuses, the process is most likely gone
+// and the failure detector need not wait. That is no proof: a firewall or a tunnel refuses too.
 func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Multiaddr) {
 	defer func() { <-w.knocks }()
 	p, err := peer.Decode(id)

@@ -256,7 +256,8 @@ func (w *roster) judged(e *gossip.Judged) {
 		w.m.known.gone(e.Peer)
 	}
 	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
-	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason, e.Refused)
+	// A firewall or a tunnel also refuses connections, so only a goodbye proves that a process has ended.
+	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason, false)
 	if id, err := peer.Decode(e.Peer); err == nil {
 		w.m.DHT.Remove(id)
 	}
@@ -316,7 +317,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)
-	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & msg.AllFeatures}
+	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & w.m.features()}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
@@ -400,12 +401,17 @@ func (w *roster) miss(id string, doors []ma.Multiaddr) {
 // left handles a peer's notice that it leaves. It counts as gone as soon as its link ends.
 func (w *roster) left(id string, incarnation uint64) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	late := false // the notice arrived after its link ended
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
 		w.m.known.gone(id)
-		if o.leaves = true; w.linked[id] == nil { // the notice arrived after its link ended
+		o.leaves, late = true, w.linked[id] == nil
+		if late {
 			o.died = time.Now()
 		}
+	}
+	w.mu.Unlock()
+	if late {
+		w.m.cfg.Handler.PeerDead(id, "it left", true)
 	}
 }
 

@@ -20,6 +20,7 @@ const (
 	OpQueryAll               // as OpQuery, but the peer that is asked asks all others too
 	OpShow                   // Body is a ShowAsk; answered by a ShowAnswer: a job is made known to the asker
 	OpLook                   // as OpQuery, for a caller with no access to any job
+	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
 )
 
 // Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
@@ -61,6 +62,24 @@ type ShowAsk struct {
 type ShowAnswer struct {
 	Shown bool `cbor:"1,keyasint,omitempty"`
 	Heard bool `cbor:"2,keyasint,omitempty"`
+
+	Why    string   `cbor:"3,keyasint,omitempty"` // with Heard: why the job has no owner, if that is known
+	Last   string   `cbor:"4,keyasint,omitempty"` // the job was here: what to say if no other peer has it
+	Absent []string `cbor:"5,keyasint,omitempty"` // some peers that the answering one knows and cannot reach
+}
+
+// SafeAsk asks the owner of a detached job whether a driver may leave.
+type SafeAsk struct {
+	Job  raygo.JobID  `cbor:"1,keyasint"`
+	Proc raygo.ProcID `cbor:"2,keyasint"`
+}
+
+// SafeAnswer answers a SafeAsk.
+type SafeAnswer struct {
+	Lacks   string `cbor:"1,keyasint,omitempty"` // what the job could still lose; empty if the driver may leave
+	Objects int    `cbor:"2,keyasint,omitempty"` // that remain to be saved
+	Bytes   uint64 `cbor:"3,keyasint,omitempty"` // that remain to be moved
+	Problem string `cbor:"4,keyasint,omitempty"` // the last failure to save
 }
 
 // ClockAnswer is what time it is at a peer, in Unix nanoseconds.

@@ -94,6 +94,9 @@ const (
 	KindStreamState
 	KindCancelled
 	KindLimits
+	KindSave
+	KindSaved
+	KindGoodbye
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

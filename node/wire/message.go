@@ -53,6 +53,9 @@ var messages = [...]func() msg.Message{
 	KindStreamState: func() msg.Message { return new(msg.StreamState) },
 	KindCancelled:   func() msg.Message { return new(msg.Cancelled) },
 	KindLimits:      func() msg.Message { return new(msg.Limits) },
+	KindSave:        func() msg.Message { return new(msg.Save) },
+	KindSaved:       func() msg.Message { return new(msg.Saved) },
+	KindGoodbye:     func() msg.Message { return new(msg.Goodbye) },
 }
 
 // kinds are the kinds of the cores' messages.

@@ -17,6 +17,8 @@ type Config struct {
 	Dial Dialer
 	// Store has the objects that are served and takes those that are fetched.
 	Store *objects.Store
+	// Saved has objects that are served although the Store lacks them. Nil: there are none.
+	Saved Saved
 	// Programs is the directory of files named by their CID. Empty: none are
 	// served, and fetching one needs a Sink.
 	Programs string

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
+	"github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -179,6 +180,9 @@ func (s *Swarm) manifestFor(ctx context.Context, k Key) (objects.Manifest, error
 	if k.Object.IsZero() {
 		return s.files.manifest(ctx, k.CID)
 	}
+	if m, ok := s.saved(k); ok {
+		return m, nil
+	}
 	if s.cfg.Store == nil {
 		return objects.Manifest{}, objects.ErrNotFound
 	}
@@ -204,6 +208,9 @@ func (s *Swarm) blockFor(ctx context.Context, k Key, i int, b []byte) (int, erro
 func (s *Swarm) wholeBlock(ctx context.Context, k Key, i int, b []byte) (int, error) {
 	if k.Object.IsZero() {
 		return s.files.block(k.CID, i, b)
+	}
+	if _, ok := s.saved(k); ok {
+		return s.cfg.Saved.Block(k.Object, i, b)
 	}
 	if s.cfg.Store == nil {
 		return 0, objects.ErrNotFound
@@ -232,6 +239,9 @@ func (s *Swarm) blocksOf(k Key) int {
 			return len(m.Digests)
 		}
 	}
+	if m, ok := s.saved(k); ok {
+		return len(m.Digests)
+	}
 	if !k.Object.IsZero() && s.cfg.Store != nil {
 		if info, ok := s.cfg.Store.Info(k.Object); ok {
 			return blocksOf(info.Size)
@@ -243,4 +253,25 @@ func (s *Swarm) blocksOf(k Key) int {
 		return blocksOf(uint64(size))
 	}
 	return 0
+}
+
+// Saved is a place outside the Store that has whole objects.
+type Saved interface {
+	// Manifest describes an object, if it is there.
+	Manifest(id raygo.ObjectID) (objects.Manifest, bool)
+	// Block reads a verified block into b, and returns its length.
+	Block(id raygo.ObjectID, i int, b []byte) (int, error)
+}
+
+// saved finds the manifest of an object that is saved and not in the Store.
+func (s *Swarm) saved(k Key) (objects.Manifest, bool) {
+	if k.Object.IsZero() || s.cfg.Saved == nil {
+		return objects.Manifest{}, false
+	}
+	if s.cfg.Store != nil {
+		if info, ok := s.cfg.Store.Info(k.Object); ok && info.State != objects.Writing {
+			return objects.Manifest{}, false
+		}
+	}
+	return s.cfg.Saved.Manifest(k.Object)
 }

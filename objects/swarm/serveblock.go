@@ -164,6 +164,9 @@ func (s *Swarm) here(k Key) bool {
 		}
 		return err == nil
 	}
+	if _, ok := s.saved(k); ok {
+		return true
+	}
 	if s.cfg.Store == nil {
 		return false
 	}

@@ -16,6 +16,10 @@ import (
 // closed is how far a session has been heard once the owner has given it up.
 const closed = math.MaxUint64
 
+// GivenUp is the reason of the one JobOver that does not say that a detached job is over. It is part of
+// the protocol.
+const GivenUp = "its owner had given this peer up"
+
 // ownMark is the mark of an owner. No session has its number, so what an owner had is lost with it.
 var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
 
@@ -77,11 +81,10 @@ func (c *Copy) Append(e job.Entry) { c.log.Batch = job.Append(c.touch().Batch, e
 // Hold calls release once all entries so far are committed.
 func (c *Copy) Hold(release func()) { c.touch().Hold(release) }
 
-// End ends the job for good, if this peer still owns it.
+// End ends the job for good, if this peer still owns it. Core.End follows once that is committed. Until
+// then the job goes on, since another owner may.
 func (c *Copy) End() {
 	if c.owner != nil {
-		c.owner = nil
-		clear(c.executors)
 		c.touch().End()
 	}
 }
@@ -101,13 +104,20 @@ type View struct {
 	Voters     []string // have the whole log
 	Joining    []string // are getting it
 	Successors []string // voters that are in reach and stay
-	WaitsFor   []string // voters out of reach, if there is no majority without them
+	WaitsFor   []string // voters out of reach, if there can be no owner without them
+
+	// The job as far as this copy knows it.
+	Info                      []byte
+	Pending, Finished, Failed int
 }
 
 // View describes the copy.
 func (c *Copy) View() View {
 	v := View{
 		Job: c.id, Owner: c.log.Leader(), Stalled: c.Term() != 0 && !c.log.CanCommit(), WaitsFor: c.log.WaitsFor(),
+	}
+	if s := c.state; s != nil {
+		v.Info, v.Pending, v.Finished, v.Failed = s.Info, s.Load.Calls, s.Finished, s.Failed
 	}
 	candidates := c.f.candidates(c.id)
 	v.CanMove = len(candidates) > 0
@@ -143,6 +153,7 @@ func (c *Copy) run() bool {
 	if c.recheck = false; changed && c.owner != nil {
 		c.announce()
 		c.loseAbsent()
+		c.owner.Keepers(c.View().Voters)
 	}
 	c.wake(c.log.Next())
 	return changed
@@ -163,7 +174,7 @@ func (c *Copy) drop(why error) {
 	}
 	switch {
 	case errors.Is(why, replica.ErrEnded):
-		f.core.Close(c.id, why.Error())
+		f.core.End(c.id)
 	case !errors.Is(why, replica.ErrDismissed):
 		f.step.Emit(&msg.Warn{Job: c.id, Text: "this peer drops its copy of the job: " + why.Error()})
 	}
@@ -280,7 +291,7 @@ func (c *Copy) rejoin(peer string, session uint64) {
 		c.owner.Joined(peer, false)
 		return
 	case session == mark.Session && mark.N == closed:
-		c.f.send(peer, &msg.JobOver{Job: c.id, Reason: "its owner had given this peer up", Force: true})
+		c.f.send(peer, &msg.JobOver{Job: c.id, Reason: GivenUp, Force: true})
 		c.owner.Joined(peer, false)
 		return
 	case session != mark.Session:
@@ -372,6 +383,10 @@ func (h host) Snapshot() (b []byte) {
 
 // Resign closes the job here. The owner's own processes go with it: their requests had no numbers.
 func (h host) Resign() {
+	if errors.Is(h.log.Err(), replica.ErrEnded) { // drop ends the job
+		h.owner = nil
+		return
+	}
 	if last := h.announced; h.owner != nil {
 		for _, peer := range slices.Sorted(maps.Keys(h.f.links)) { // any may be about to rejoin
 			mark := h.log.Heard(peer)

@@ -33,6 +33,8 @@ type Core interface {
 	Own(c *Copy, state *job.State) Owner
 	// Close ends a job at this peer alone.
 	Close(id raygo.JobID, reason string)
+	// End ends a job whose log has ended.
+	End(id raygo.JobID)
 	// Move gives another peer's job a new owner, or a new link to its owner.
 	Move(id raygo.JobID, owner string)
 	// Introduce tells a peer about a class, unless it knows it.
@@ -45,8 +47,10 @@ type Core interface {
 type Owner interface {
 	// Joined says whether a peer has the job open, with this peer as its owner.
 	Joined(peer string, open bool)
-	// Hear takes a message that a peer says again, or its Awaits or Inventory.
+	// Hear takes a message that a peer says again, or its Awaits, Inventory or Saved.
 	Hear(peer string, m msg.Message)
+	// Keepers names the other voters of the log, whenever they or their links have changed.
+	Keepers(voters []string)
 	// Lose gives up the tasks, bytes and processes at a peer.
 	Lose(peer, reason string)
 }
@@ -73,6 +77,7 @@ type Jobs struct {
 // link is a peer in reach.
 type link struct {
 	leaving bool
+	stops   bool          // it has said goodbye
 	follows bool          // it can keep a log
 	number  *msg.Numbered // of its next message
 }
@@ -91,6 +96,9 @@ func (f *Jobs) send(peer string, m msg.Message) {
 		f.step.Emit(&msg.Send{To: peer, Msg: m})
 	}
 }
+
+// Stopped reports whether this peer has given up its part in all logs.
+func (f *Jobs) Stopped() bool { return f.stopped }
 
 // Copies returns all of them, in order.
 func (f *Jobs) Copies() []*Copy { return inOrder(f.copies) }
@@ -126,6 +134,9 @@ func (f *Jobs) PeerUp(peer string, follows, leaving bool) {
 
 // PeerDown says that the link to a peer is gone.
 func (f *Jobs) PeerDown(peer string) {
+	if l := f.links[peer]; l != nil && l.stops {
+		f.judge(peer, replica.Exited)
+	}
 	delete(f.links, peer)
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
@@ -142,15 +153,21 @@ func (f *Jobs) peerDead(e *msg.PeerDead) {
 	if f.links[e.Peer] != nil {
 		return
 	}
-	if len(f.verdicts) >= maxVerdicts {
-		clear(f.verdicts)
-	}
-	if f.verdicts[e.Peer] = max(f.verdicts[e.Peer], replica.Dead); e.Exited {
-		f.verdicts[e.Peer] = replica.Exited
+	if e.Exited {
+		f.judge(e.Peer, replica.Exited)
+	} else {
+		f.judge(e.Peer, replica.Dead)
 	}
 	for _, c := range f.Copies() {
 		c.peerChanged(e.Peer)
 	}
+}
+
+func (f *Jobs) judge(peer string, verdict replica.Health) {
+	if len(f.verdicts) >= maxVerdicts {
+		clear(f.verdicts)
+	}
+	f.verdicts[peer] = max(f.verdicts[peer], verdict)
 }
 
 // Handle takes the events that are about failover alone, and reports whether ev is one.
@@ -161,6 +178,9 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 	case *msg.LogFound:
 		c := f.newCopy(e.Job)
 		c.log = replica.Restore(host{c}, e.Records)
+		if e.Short {
+			c.log.Doubt()
+		}
 	case *msg.LogWritten:
 		if c := f.copies[e.Job]; c != nil && c.write == e.Write {
 			c.touch().Written()
@@ -174,13 +194,29 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 		if c := f.copies[e.Job]; c != nil {
 			c.touch().Force()
 		}
+	case *msg.Saved:
+		f.saved(e)
 	case *msg.Stopping:
-		f.stopped = true
-		clear(f.copies)
+		f.stop()
 	default:
 		return false
 	}
 	return true
+}
+
+// stop gives up this peer's part in all logs. Its goodbye lets the last other voter of each go on.
+func (f *Jobs) stop() {
+	told := map[string]bool{}
+	for _, c := range f.Copies() {
+		for _, m := range c.log.Members() {
+			if !told[m.Peer] {
+				told[m.Peer] = true
+				f.send(m.Peer, &msg.Goodbye{})
+			}
+		}
+	}
+	f.stopped = true
+	clear(f.copies)
 }
 
 // Receive sees each message first. It reports whether the rest of the core should see it too.
@@ -205,6 +241,14 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		f.copies[m.Job].hear(from, m)
 	case *msg.Inventory:
 		f.copies[m.Job].hear(from, m)
+	case *msg.Goodbye:
+		l.stops = true
+	case *msg.Save:
+		f.save(from, m)
+	case *msg.Saved:
+		if c := f.copies[m.Job]; c != nil && c.owner != nil {
+			c.owner.Hear(from, m)
+		}
 	case *msg.Committed:
 		if s := f.sessions[m.Job]; s != nil && s.owner == from && s.id == m.Session {
 			s.outbox.Commit(m.N)
@@ -232,6 +276,29 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 		c.touch().Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
 		f.send(from, &msg.Replica{Job: m.Job, Log: *answer})
+	}
+}
+
+// save passes on what a job's owner asks of this peer's disk. Files are kept only beside a log.
+func (f *Jobs) save(from string, m *msg.Save) {
+	switch c := f.copies[m.Job]; {
+	case c == nil || !f.disk:
+		f.send(from, &msg.Saved{Job: m.Job, Problem: "it does not keep the job's log on disk"})
+	case c.log.Leader() != from:
+		f.send(from, &msg.Saved{Job: m.Job, Problem: "it does not know yet who owns the job"})
+	default:
+		f.step.Emit(m)
+	}
+}
+
+// saved tells the owner what has changed on this peer's disk. The next owner asks for a list.
+func (f *Jobs) saved(e *msg.Saved) {
+	switch c := f.copies[e.Job]; {
+	case c == nil:
+	case c.owner != nil:
+		c.owner.Hear(f.self, e)
+	default:
+		f.send(c.log.Leader(), e)
 	}
 }
 

@@ -35,6 +35,8 @@ func (*rig) Move(raygo.JobID, string)        {}
 func (*rig) Introduce(string, msg.ClassID)   {}
 func (*rig) Attempts(raygo.JobID) []msg.Mark { return nil }
 func (*rig) Joined(string, bool)             {}
+func (*rig) Keepers([]string)                {}
+func (*rig) End(raygo.JobID)                 {}
 func (*rig) Hear(string, msg.Message)        {}
 func (r *rig) Close(raygo.JobID, string)     { r.lost = append(r.lost, "job") }
 func (r *rig) Lose(peer, _ string)           { r.lost = append(r.lost, peer) }

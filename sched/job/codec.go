@@ -21,7 +21,8 @@ import (
 //	bool                 nothing: its bit says all
 //
 // The coders are derived from the types, so a new field is in the log without further work. A reader
-// refuses kinds and fields that it does not know, since it could not apply them as the owner did.
+// refuses kinds and fields that it does not know, since it could not apply them as the owner did. So a
+// new field needs a new version of Rules, or the tag `joblog:"-"` if the next owner can do without it.
 
 // kinds are the types of entry by their byte. Logs on disk depend on the order: add at the end.
 var kinds = []Entry{
@@ -70,6 +71,10 @@ func (s *State) Replay(log []byte) (err error) {
 		if r.bad {
 			return fmt.Errorf("%w: the entry at byte %d cannot be read", ErrBadLog, at)
 		}
+		if start, ok := e.(*Start); ok && start.LaterRules >= Rules {
+			return fmt.Errorf("%w: it needs version %d of the rules, and this release has %d",
+				ErrBadLog, 1+uint64(start.LaterRules), Rules)
+		}
 		s.Apply(e, nil)
 	}
 	return nil
@@ -94,7 +99,9 @@ func shapeOf(t reflect.Type) *shape {
 		sh.kind = reflect.Uint64
 	case sh.kind == reflect.Struct:
 		for i := range t.NumField() {
-			if f := t.Field(i); f.IsExported() && f.Type.Kind() != reflect.Interface && f.Tag.Get("cbor") != "-" {
+			f := t.Field(i)
+			omitted := f.Tag.Get("cbor") == "-" || f.Tag.Get("joblog") == "-"
+			if f.IsExported() && f.Type.Kind() != reflect.Interface && !omitted {
 				field := shapeOf(f.Type)
 				field.index = i
 				sh.fields = append(sh.fields, field)

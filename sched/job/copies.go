@@ -73,7 +73,7 @@ func (o *Object) onlyAtOwner() bool { return len(o.Holders()) == 1 && o.IsAt(o.j
 func (o *Object) Source() msg.Source {
 	src := msg.Source{Object: o.ID, Size: o.Value.Size, Format: o.Value.Format}
 	if c := o.Copies; c != nil {
-		src.CID, src.Holders = c.CID, append(src.Holders, c.Holders...)
+		src.CID, src.Holders = c.CID, o.appendServers(make([]string, 0, len(c.Holders)))
 	}
 	return src
 }

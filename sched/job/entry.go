@@ -22,6 +22,10 @@ type (
 		Builds   []string      // platforms that its program runs on; none means all
 
 		NoLineage bool // lost objects are not made again
+
+		// LaterRules is the job's version of Rules, less one. A zero is not written, so the first release
+		// reads the logs of the first rules.
+		LaterRules uint32
 	}
 
 	// Elect says which peer owns the job from here on.

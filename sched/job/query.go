@@ -72,7 +72,10 @@ func (s *State) CopiesAt(peer string) []*Object {
 
 // Peers are the peers that have a copy, a process or a task of the job, sorted.
 func (s *State) Peers() []string {
-	peers := slices.Sorted(maps.Keys(s.copiesAt))
+	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(s.copiesAt)), func(holder string) bool {
+		_, isDisk := PeerOf(holder)
+		return isDisk
+	})
 	for _, p := range s.Procs() {
 		peers = append(peers, p.Peer)
 	}

@@ -278,7 +278,7 @@ type PeerDown struct {
 type PeerDead struct {
 	Peer   string
 	Reason string
-	Exited bool // its process has certainly ended; otherwise it may be frozen or cut off
+	Exited bool // it said goodbye; otherwise it may be frozen or cut off
 }
 
 // JobShown asks this peer to make a detached job of its own known to a peer, so

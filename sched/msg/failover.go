@@ -58,6 +58,9 @@ type Committed struct {
 	N       uint64      `cbor:"3,keyasint"`
 }
 
+// Goodbye says that the sender stops, and takes part in no log until it is started again.
+type Goodbye struct{}
+
 // WriteLog asks for a record of a job's log to be stored. The answer is LogWritten. A nil record
 // asks for the log to be deleted, and has no answer. Writes must happen in order.
 type WriteLog struct {
@@ -76,6 +79,7 @@ type LogWritten struct {
 type LogFound struct {
 	Job     raygo.JobID
 	Records []replica.Record
+	Short   bool // it may have lost its last records with the machine
 }
 
 // HandOver asks for a detached job to be given to one of its followers. JobDone follows if it was.
@@ -104,6 +108,13 @@ type JobFollowed struct {
 	Followers []string
 }
 
+// JobLeft says that a detached job closes at this peer, and is not known to be over. JobDone follows.
+// What fails here because of that has not failed for the job.
+type JobLeft struct {
+	Job    raygo.JobID
+	Reason string
+}
+
 // JobMoved says that another peer's job has a new owner.
 type JobMoved struct {
 	Job   raygo.JobID
@@ -128,3 +139,5 @@ func (*WriteLog) effect()    {}
 func (*JobTook) effect()     {}
 func (*JobFollowed) effect() {}
 func (*JobMoved) effect()    {}
+func (*JobLeft) effect()     {}
+func (*Goodbye) message()    {}

@@ -27,6 +27,7 @@ type copies struct {
 	g     *Group
 	asks  map[raygo.ObjectID]*asks // of the objects that lack copies
 	timed bool
+	saves saves // the copies on disks
 }
 
 // asks are the requests for copies of one object.
@@ -142,15 +143,25 @@ func (c *copies) safe(obj *job.Object, except string) (n int) {
 	return n
 }
 
+// saved reports whether an object is on the disk of a peer that stays, other than except.
+func (c *copies) saved(obj *job.Object, except string) bool {
+	return slices.ContainsFunc(obj.Holders(), func(holder string) bool {
+		peer, isDisk := job.PeerOf(holder)
+		return isDisk && peer != except && c.stays(peer)
+	})
+}
+
 // endangered reports whether bytes that are needed may soon be nowhere.
 func (c *copies) endangered(obj *job.Object) bool {
-	return obj.HasBytes() && !obj.Lost() && obj.Needed() && c.safe(obj, "") == 0
+	return obj.HasBytes() && !obj.Lost() && obj.Needed() && c.safe(obj, "") == 0 && !c.saved(obj, "")
 }
 
 // look sees to an object whose copies have changed. An endangered one is kept by a peer that has it
 // already, or else here, or else anywhere.
 func (c *copies) look(obj *job.Object) {
-	if c.spread(obj); !c.endangered(obj) {
+	c.saves.look(obj)
+	c.spread(obj)
+	if !c.endangered(obj) {
 		return
 	}
 	a, self := c.of(obj), c.g.cfg.Self
@@ -269,10 +280,16 @@ func (o *Owner) SoleAt(id string) (n int) {
 	if !o.copies.stays(o.g.cfg.Self) && !slices.ContainsFunc(o.g.order, (*peer).takesCopies) {
 		return 0
 	}
-	for _, obj := range o.State.CopiesAt(id) {
-		if obj.Needed() && o.copies.safe(obj, id) == 0 {
+	for _, obj := range o.heldBy(id) {
+		if obj.Needed() && o.copies.safe(obj, id) == 0 && !o.copies.saved(obj, id) {
 			n++
 		}
 	}
 	return n
+}
+
+// heldBy lists the objects that a peer has in its store or on its disk.
+func (o *Owner) heldBy(peer string) []*job.Object {
+	inStore := func(obj *job.Object) bool { return obj.IsAt(peer) }
+	return append(o.State.CopiesAt(peer), slices.DeleteFunc(o.State.CopiesAt(job.DiskOf(peer)), inStore)...)
 }

@@ -51,6 +51,7 @@ type peer struct {
 	id       string
 	offers   bool // a program's bridge offers nothing
 	hasCPU   bool
+	features msg.Features
 	draining bool
 
 	denied      int // objects that it made and does not have
@@ -79,6 +80,7 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		}
 	}
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
+	p.features = e.Features
 	if g.shared = true; e.Draining {
 		g.Leaving(p.id)
 	}
@@ -112,7 +114,7 @@ func (g *Group) Leaving(id string) {
 		p.draining = true
 	}
 	for _, o := range g.owners {
-		for _, obj := range o.State.CopiesAt(id) {
+		for _, obj := range o.heldBy(id) {
 			o.copies.look(obj)
 		}
 	}

@@ -25,8 +25,10 @@
 // number that is never used again, so a peer that lost its disk cannot vote twice.
 //
 // Two voters have no majority without each other. There the survivor goes on only when the other's
-// process has certainly ended, and only if their logs have agreed since the survivor started. The
-// second condition stops a peer that comes back with an old log.
+// process has certainly ended: it said goodbye, or its next run says that it has no log. Their logs
+// must also have agreed since the survivor started. That stops a peer that comes back with an old log.
+//
+// A member that may have lost writes with its machine does not vote as if it had them (doubt.go).
 //
 // # Saying things again
 //

@@ -60,10 +60,15 @@ func (l *Log) Depose(term uint64) {
 	}
 }
 
-// WaitsFor names the voters out of reach, if this peer is a voter and has no majority without them.
+// WaitsFor names the voters out of reach, if this peer is a voter and no owner can be elected without
+// them.
 func (l *Log) WaitsFor() (peers []string) {
+	if !l.isVoter(l.id) {
+		return nil
+	}
 	for _, m := range l.members {
-		if m.Voter && l.health(m.ID) >= Down && l.isVoter(l.id) && !l.reachesMajority() {
+		needed := !l.reachesMajority() || l.doubt && l.leader() == raft.None && l.unheard(m)
+		if m.Voter && l.health(m.ID) >= Down && needed {
 			peers = append(peers, m.Peer)
 		}
 	}
@@ -74,6 +79,11 @@ func (l *Log) WaitsFor() (peers []string) {
 // good. Entries that only they had are lost.
 func (l *Log) Force() {
 	if l.err != nil || l.WaitsFor() == nil {
+		return
+	}
+	l.doubt = false
+	if l.reachesMajority() { // only the doubt was in the way, so the best log in reach is elected
+		l.review = true
 		return
 	}
 	for _, m := range l.members {
@@ -188,10 +198,10 @@ func (l *Log) stand() {
 	}
 	l.standAt = l.now.Add(time.Duration(copies+turn) * standStep << min(l.stood, 4))
 	l.stood++
-	if l.isVoter(l.id) {
+	if l.isVoter(l.id) && l.mayElect(l.end()) {
 		must(l.node.Campaign())
 	} else {
-		l.broadcast(Probe)
+		l.probe()
 	}
 }
 
@@ -284,7 +294,7 @@ func (l *Log) changeMembers(e *pb.Entry) {
 // may come back and need this vote. Then this peer keeps its log and waits.
 func (l *Log) standIn() bool {
 	var gone []uint64
-	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0
+	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.doubt
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
 		if m.Voter && (pair && c.agreed && l.health(m.ID) == Exited || l.forced && c.givenUp) {

@@ -91,6 +91,9 @@ type Log struct {
 	writing *raft.Ready // waits for the disk
 	written bool
 
+	doubt        bool   // the log may lack entries that it has acknowledged: see doubt.go
+	leaderCommit uint64 // the highest commit that a leader has named in an append
+
 	group
 	owner
 }
@@ -378,7 +381,7 @@ func (l *Log) step(m *pb.Message) {
 	if !led || l.leader() == l.id {
 		return
 	}
-	l.broadcast(Probe)
+	l.probe()
 	if l.term != 0 {
 		l.resign()
 		l.replay()

@@ -83,6 +83,10 @@ type Record struct {
 	Commit   uint64    `cbor:"4,keyasint,omitempty"`
 	Snapshot *Snapshot `cbor:"5,keyasint,omitempty"`
 	Entries  []Entry   `cbor:"6,keyasint,omitempty"`
+
+	// These say how to write the record, and are no part of it.
+	Sync  bool `cbor:"-"` // it must outlive a loss of power, as must every record with a Snapshot
+	Doubt bool `cbor:"-"` // the log is still in doubt: call Log.Doubt after the next Restore too
 }
 
 func fromRaft(m *pb.Message) *Message {

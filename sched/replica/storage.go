@@ -59,6 +59,7 @@ func (l *Log) keep(rd *raft.Ready) {
 		l.hard = rd.HardState
 	}
 	must(l.store.Append(rd.Entries))
+	l.checkDoubt()
 	if c := l.contacts[l.leader()]; c != nil && !c.agreed {
 		term, err := l.store.Term(l.store.last())
 		c.agreed = err == nil && term == l.hard.GetTerm()
@@ -67,12 +68,14 @@ func (l *Log) keep(rd *raft.Ready) {
 
 // write stores what raft has ready, and reports whether that is done.
 func (l *Log) write(rd *raft.Ready) bool {
+	before, doubted := l.hard, l.doubt
 	l.keep(rd)
 	s := &l.store
+	vote := l.hard.GetTerm() != before.GetTerm() || l.hard.GetVote() != before.GetVote()
 	// Raft lets a restart forget a commit. But standIn relies on who the members are, so a change of
 	// them is on disk before anybody hears of it.
 	change := slices.ContainsFunc(rd.Entries, isChange) || slices.ContainsFunc(rd.CommittedEntries, isChange)
-	if s.base == nil || !rd.MustSync && !s.unsaved && !change {
+	if s.base == nil || !rd.MustSync && !s.unsaved && !change && doubted == l.doubt {
 		return true
 	}
 	if l.term != 0 && !change { // a leader may write while its followers do: Ongaro's thesis, 10.2.1
@@ -82,6 +85,7 @@ func (l *Log) write(rd *raft.Ready) bool {
 		rd.Messages = nil
 	}
 	r := &Record{ID: l.id, Term: l.hard.GetTerm(), Vote: l.hard.GetVote(), Commit: l.hard.GetCommit()}
+	r.Sync, r.Doubt = vote || change, l.doubt
 	entries := rd.Entries
 	if s.unsaved {
 		r.Snapshot, entries, s.unsaved = s.base, s.between(s.base.Index, s.last()), false

@@ -15,9 +15,10 @@ const maxContacts = 64
 type contact struct {
 	peer        string
 	downSince   time.Time
-	agreed      bool // since this peer started, it has led the member or caught up with its term
-	lost        bool // it says that it does not have the log
-	givenUp     bool // this peer has answered in its name, and never speaks to it again
+	agreed      bool     // since this peer started, it has led the member or caught up with its term
+	lost        bool     // it says that it does not have the log
+	givenUp     bool     // this peer has answered in its name, and never speaks to it again
+	end         position // of its log, as it last said; zero if it has not
 	sending     *Snapshot
 	sendingTerm uint64
 }
@@ -94,6 +95,7 @@ func (l *Log) Receive(from string, m *Message) {
 		if !l.admit(from, m) {
 			return
 		}
+		l.noteEnd(m)
 		switch m.Kind {
 		case Raft:
 			l.receiveRaft(m)
@@ -168,6 +170,12 @@ func (l *Log) receiveRaft(m *Message) {
 	case pb.MsgHeartbeatResp, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:
 	default:
 		return
+	}
+	switch t := pb.MessageType(m.Type); {
+	case asksForVote(m) && !l.mayElect(position{m.LogTerm, m.Index}), t == pb.MsgTimeoutNow && l.doubt:
+		return
+	case t == pb.MsgApp && m.Term >= l.hard.GetTerm():
+		l.leaderCommit = max(l.leaderCommit, m.Commit)
 	}
 	in := m.raft()
 	// A leader that commits its own removal deletes its log, and may never get to say so. What both of

@@ -23,7 +23,7 @@ var (
 		&msg.HandOver{}, &msg.PeerStats{}, &msg.Received{}, &msg.ProgramHere{},
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
-		&msg.Submits{}, &msg.Results{}, &msg.Printed{},
+		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{},
 	)
 	messages = named[msg.Message](
 		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},
@@ -36,6 +36,7 @@ var (
 		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
+		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{},
 	)
 )
 

@@ -44,6 +44,8 @@ type Hello struct {
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
 	Python *Python       `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
 	Spool  bool          `cbor:"18,keyasint,omitempty"` // a worker asks for one
+	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
+	Waits bool `cbor:"23,keyasint,omitempty"`
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every
@@ -202,6 +204,7 @@ const (
 	QueryRenew     = "renew"   // Rows[MemberRow], once all that are connected are renewed; from commands only
 	QueryMembers   = "members" // Rows[MemberRow]
 	QueryRecover   = "recover" // []WaitingJob; the job in ID, if any, goes on; from commands only
+	QuerySafe      = "safe"    // Safety of the asker's own detached job; from drivers only
 	QueryHTTP      = "http"    // HTTPAccess; from commands only
 
 	QueryFunctions = "functions" // Functions; of the job in ID, if any

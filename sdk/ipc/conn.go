@@ -70,6 +70,14 @@ func NewConn(c *net.UnixConn, limit int) *Conn {
 	return n
 }
 
+// RemotePath is the path of the socket that this side has dialled, or "".
+func (n *Conn) RemotePath() string {
+	if c, ok := n.c.(*net.UnixConn); ok && c.RemoteAddr() != nil {
+		return c.RemoteAddr().String()
+	}
+	return ""
+}
+
 func newConn(c wire, limit int) *Conn {
 	n := &Conn{c: c, in: make([]byte, 64<<10), limit: limit, closed: make(chan struct{}), kick: make(chan struct{}, 1)}
 	n.more.L = &n.mu

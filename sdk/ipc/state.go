@@ -182,6 +182,8 @@ const (
 	JobFinished = "FINISHED"
 	JobFailed   = "FAILED"
 	JobStopped  = "STOPPED"
+	// JobUnknown is the state of a detached job whose owner is not among the peers that answered.
+	JobUnknown = "UNKNOWN"
 )
 
 // JobRow is one job.
@@ -208,6 +210,14 @@ type JobRow struct {
 	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
 	// Past is set if the job ended before its peer last started. Its history is read from disk.
 	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
+}
+
+// Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The
+// peer answers within seconds, and with a failure once waiting has become hopeless.
+type Safety struct {
+	Safe bool `cbor:"1,keyasint,omitempty"`
+	// Text says what is missing. With Safe it is a warning, if there is one.
+	Text string `cbor:"2,keyasint,omitempty"`
 }
 
 // ClusterStatus is the answer to QueryStatus.

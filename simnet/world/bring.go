@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,11 +40,16 @@ func (p *Peer) bring(src *msg.Source, c caller) {
 		return
 	}
 	f = &flight{p: p, id: src.Object, size: src.Size, named: src.CID != ""}
-	if len(src.Holders) > 0 {
+	if i := slices.IndexFunc(src.Holders, func(name string) bool {
+		h := p.w.byName[name]
+		return h != nil && h != p && p.sees(h)
+	}); i >= 0 {
+		f.maker = src.Holders[i]
+	} else if len(src.Holders) > 0 {
 		f.maker = src.Holders[0]
 	}
 	f.join(src, c)
-	if o := p.store[src.Object]; o != nil {
+	if o := cmp.Or(p.store[src.Object], p.saved[src.Object]); o != nil {
 		f.show(o.content)
 		return
 	}
@@ -99,7 +105,7 @@ func (f *flight) ask(h *Peer) {
 		f.look()
 		return
 	}
-	o := h.has(f.id)
+	o := h.serves(f.id)
 	if o == nil || w.chance(h.m.Lie.Hide) {
 		f.lacks = append(f.lacks, h.Name)
 		f.look()
@@ -109,7 +115,7 @@ func (f *flight) ask(h *Peer) {
 	inc, takes := h.inc, h.uplink-w.now+w.latency(p, h)
 	w.strikeAt(h, p, takes)
 	p.at(takes, func() {
-		if h.inc != inc || h.has(f.id) != o || w.blocked(p.index, h.index) || !f.wanted() {
+		if h.inc != inc || h.serves(f.id) != o || w.blocked(p.index, h.index) || !f.wanted() {
 			f.look()
 			return
 		}

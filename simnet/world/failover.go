@@ -1,12 +1,15 @@
 package world
 
 import (
+	"cmp"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -173,6 +176,7 @@ func (p *Peer) writeLog(e *msg.WriteLog) {
 	p.at(p.diskBusy-p.w.now, func() {
 		if e.Record == nil {
 			delete(p.logs, e.Job)
+			maps.DeleteFunc(p.saved, func(id raygo.ObjectID, _ *stored) bool { return id.Job() == e.Job })
 			return
 		}
 		if e.Record.Snapshot != nil {
@@ -183,14 +187,42 @@ func (p *Peer) writeLog(e *msg.WriteLog) {
 	})
 }
 
-// judge makes p declare other dead if their link does not come back. The death is certain if
-// other's machine is reachable and refuses connections.
+// judge makes p declare other dead if their link does not come back. That is never certain: a peer that
+// crashes says no goodbye.
 func (p *Peer) judge(other *Peer) {
 	w := p.w
 	p.at(w.cfg.Detect, func() {
 		if !w.linked(p, other) {
-			reached := w.group[p.index] == w.group[other.index] && w.cuts[pairOf(p.index, other.index)] == 0
-			p.step(&msg.PeerDead{Peer: other.Name, Reason: "no link", Exited: reached && !other.up && other.refuses})
+			p.step(&msg.PeerDead{Peer: other.Name, Reason: "no link"})
 		}
 	})
 }
+
+// save does what the owner of a job asks of the peer's disk.
+func (p *Peer) save(e *msg.Save) {
+	if e.List {
+		all := slices.SortedFunc(maps.Keys(p.saved), job.ByObjectID)
+		all = slices.DeleteFunc(all, func(id raygo.ObjectID) bool { return id.Job() != e.Job })
+		p.step(&msg.Saved{Job: e.Job, Objects: all, All: true})
+	}
+	for _, id := range e.Delete {
+		delete(p.saved, id)
+		p.step(&msg.Saved{Job: e.Job, Gone: []raygo.ObjectID{id}})
+	}
+	for i := range e.Objects {
+		ids := []raygo.ObjectID{e.Objects[i].Object}
+		p.pinHere(ids[0], &e.Objects[i], nil, func(ok bool, _ []string) {
+			o := p.store[ids[0]]
+			if !ok || o == nil {
+				p.step(&msg.Saved{Job: e.Job, Gone: ids, Problem: "it could not be brought"})
+				return
+			}
+			p.saved[ids[0]] = &stored{size: o.size, content: o.content}
+			p.unpin(ids...)
+			p.step(&msg.Saved{Job: e.Job, Objects: ids})
+		})
+	}
+}
+
+// serves returns the bytes of an object that the peer has in its store or on its disk.
+func (p *Peer) serves(id raygo.ObjectID) *stored { return cmp.Or(p.has(id), p.saved[id]) }

@@ -50,7 +50,7 @@ type Peer struct {
 
 	logs     map[raygo.JobID]*msg.LogFound // on its disk
 	diskBusy time.Duration
-	refuses  bool // it has crashed, and its machine has not
+	saved    map[raygo.ObjectID]*stored // likewise
 	client   *client
 }
 
@@ -80,7 +80,10 @@ type process interface {
 }
 
 func newPeer(w *World, i int, m *Machine) *Peer {
-	return &Peer{Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{}}
+	return &Peer{
+		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{},
+		saved: map[raygo.ObjectID]*stored{},
+	}
 }
 
 // tag is the upper half of the IDs of the peer's processes.
@@ -262,6 +265,8 @@ func (p *Peer) carry(e msg.Effect) {
 		p.knowClass(e)
 	case *msg.WriteLog:
 		p.writeLog(e)
+	case *msg.Save:
+		p.at(ipcDelay, func() { p.save(e) })
 	case *msg.JobTook:
 		p.w.took(p, e)
 	case *msg.JobDone:

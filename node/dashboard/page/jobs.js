@@ -12,6 +12,7 @@ import { to } from './route.js';
 const states = {
   RUNNING: ['running', 'runs'], DETACHED: ['running', 'goes on without its program'],
   FINISHED: ['finished', 'finished'], FAILED: ['failed', 'failed'], STOPPED: ['finished', 'stopped'],
+  UNKNOWN: ['waiting', 'not known yet'],
 };
 
 export const JobState = ({ state }) => html`<span class="state ${states[state]?.[0] ?? ''}" title=${state}>

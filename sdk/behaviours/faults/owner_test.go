@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -97,8 +98,8 @@ func TestADetachedJobOutlivesItsOwner(t *testing.T) {
 	if v, err := raygo.Get(bctx, again(bctx, made)); err != nil || !bytes.Equal(v, want) {
 		t.Fatalf("a result that only the owner had: %d bytes, %v", len(v), err)
 	}
-	if _, err := raygo.Get(bctx, again(bctx, alone)); !errors.Is(err, raygo.ErrOwnerDied) {
-		t.Fatalf("a put that only the owner had: %v", err)
+	if _, err := raygo.Get(bctx, again(bctx, alone)); err != nil {
+		t.Fatalf("a put for which nobody asked for copies: %v", err)
 	}
 	if v, err := raygo.Get(bctx, square.Remote(bctx, 9)); err != nil || v != 81 {
 		t.Fatalf("a new call: %d, %v", v, err)
@@ -126,13 +127,12 @@ func TestEveryOwnerDies(t *testing.T) {
 			t.Fatalf("%d, %v", v, err)
 		}
 		owner := c.Peer(3).FollowedOwner(job, 2-i)
-		for i, id := range c.IDs() {
-			if id == owner && i != 3 {
-				c.Peer(i).Kill()
-			}
-		}
 		if owner == c.IDs()[3] {
 			break
+		}
+		c.Peer(slices.Index(c.IDs(), owner)).Kill()
+		if i == 1 { // the last of two goes on only on a person's word
+			recoverAt(t, c.Peer(3), job)
 		}
 	}
 	actx, _ := c.Peer(3).Session(t, raygo.Attach(job))

@@ -53,13 +53,19 @@ func TestADetachedJobOutlivesAllItsPeers(t *testing.T) {
 	goesOn()
 
 	killTogether(c.Peer(0), c.Peer(2))
+	recoverAt(t, c.Peer(1), job)
+	goesOn()
+}
+
+// recoverAt does what raygo recover does, once the job waits at a peer.
+func recoverAt(t *testing.T, p *peertest.Process, job string) {
+	t.Helper()
 	var jobs []ipc.WaitingJob
 	peertest.Eventually(t, "the job waits for a majority", func() bool {
-		c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryRecover}, &jobs)
+		p.Ask(&ipc.Query{Op: ipc.QueryRecover}, &jobs)
 		return len(jobs) == 1
 	})
-	c.Peer(1).Ask(&ipc.Query{Op: ipc.QueryRecover, ID: job}, &jobs)
-	goesOn()
+	p.Ask(&ipc.Query{Op: ipc.QueryRecover, ID: job}, &jobs)
 }
 
 // killTogether stops all peers first, so that none of them sees another die.

@@ -1,0 +1,260 @@
+// Package saved keeps on disk the objects that a detached job cannot compute again.
+//
+// Each job has a directory beside its log, JOB.objects, with one file for each object, named by the
+// object's ID. A file is a line that names the format, the object's size (8 bytes), the SHA-256 of each
+// of its blocks, the CRC-32C of size and digests, and the object's bytes. Numbers are little-endian.
+//
+// A file gets its name only when it is whole and synced, and a block is compared with its digest
+// whenever it is read.
+package saved
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/objects"
+)
+
+// MaxFiles bounds the files of one job, so that their list fits one message.
+const MaxFiles = 250_000
+
+const (
+	dirSuffix   = ".objects"
+	draftSuffix = ".new"
+)
+
+// Config says where the files are, and how much of the disk they may take.
+type Config struct {
+	Path string
+	// DiskHigh is the share of the disk that no write may fill.
+	DiskHigh float64
+	// Damaged is told of a file that was found damaged and removed. It must not block.
+	Damaged func(id raygo.ObjectID, err error)
+}
+
+// Dir holds the files of all jobs. It is safe for concurrent use, but the calls that change the files
+// of one object must not overlap. A nil Dir has no files.
+type Dir struct {
+	cfg Config
+
+	mu      sync.Mutex // guards all below
+	jobs    map[raygo.JobID]map[raygo.ObjectID]objects.Manifest
+	newer   map[raygo.ObjectID]error // files that a later release wrote
+	bytes   uint64
+	writing uint64 // bytes of the writes under way
+}
+
+// New returns a Dir that knows no files yet: see Load.
+func New(cfg Config) *Dir {
+	return &Dir{
+		cfg: cfg, jobs: map[raygo.JobID]map[raygo.ObjectID]objects.Manifest{}, newer: map[raygo.ObjectID]error{},
+	}
+}
+
+func (d *Dir) dirOf(job raygo.JobID) string { return filepath.Join(d.cfg.Path, job.String()+dirSuffix) }
+
+func (d *Dir) fileOf(id raygo.ObjectID) string { return filepath.Join(d.dirOf(id.Job()), id.String()) }
+
+// Load finds the files that an earlier run left for a job. It removes those that are unfinished or
+// damaged, and goes on after an error.
+func (d *Dir) Load(job raygo.JobID) error {
+	entries, err := os.ReadDir(d.dirOf(job))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		path := filepath.Join(d.dirOf(job), e.Name())
+		if strings.HasSuffix(path, draftSuffix) {
+			err = errors.Join(err, os.Remove(path))
+			continue
+		}
+		id, notOurs := raygo.ParseObjectID(e.Name())
+		if notOurs != nil || id.Job() != job {
+			continue
+		}
+		m, readErr := readHead(path)
+		switch {
+		case readErr == nil:
+			d.enter(id, m)
+		case errors.Is(readErr, format.ErrNewer):
+			d.mu.Lock()
+			d.newer[id] = readErr
+			d.mu.Unlock()
+		case errors.Is(readErr, objects.ErrCorrupt):
+			err = errors.Join(err, os.Remove(path))
+		}
+		err = errors.Join(err, readErr)
+	}
+	return err
+}
+
+// Sweep removes the directories of jobs that are not wanted.
+func (d *Dir) Sweep(wanted func(raygo.JobID) bool) error {
+	entries, err := os.ReadDir(d.cfg.Path)
+	for _, e := range entries {
+		name, ours := strings.CutSuffix(e.Name(), dirSuffix)
+		if job, bad := raygo.ParseJobID(name); ours && bad == nil && !wanted(job) {
+			err = errors.Join(err, d.RemoveJob(job))
+		}
+	}
+	return err
+}
+
+func (d *Dir) enter(id raygo.ObjectID, m objects.Manifest) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	files := d.jobs[id.Job()]
+	if files == nil {
+		files = map[raygo.ObjectID]objects.Manifest{}
+		d.jobs[id.Job()] = files
+	}
+	d.bytes += m.Size - files[id].Size
+	files[id] = m
+}
+
+// Write stores an object. read fills a buffer with the bytes from an offset. Call Sync before relying
+// on the file.
+func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
+	if err := os.MkdirAll(d.dirOf(id.Job()), 0o700); err != nil {
+		return err
+	}
+	if err := d.reserve(id, m.Size); err != nil {
+		return err
+	}
+	defer func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.writing -= m.Size
+	}()
+	path := d.fileOf(id)
+	err := writeFile(path+draftSuffix, m, read)
+	if err == nil {
+		err = os.Rename(path+draftSuffix, path)
+	}
+	if err != nil {
+		_ = os.Remove(path + draftSuffix) // or the next Load does
+		return err
+	}
+	d.enter(id, m)
+	return nil
+}
+
+// reserve checks that a file may be written, and counts its bytes as being written.
+func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
+	var disk unix.Statfs_t
+	if err := unix.Statfs(d.cfg.Path, &disk); err != nil {
+		return fmt.Errorf("size of the disk of %s: %w", d.cfg.Path, err)
+	}
+	used := float64(disk.Blocks-disk.Bfree) * float64(disk.Bsize)
+	total := used + float64(disk.Bavail)*float64(disk.Bsize)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case d.newer[id] != nil:
+		return d.newer[id]
+	case len(d.jobs[id.Job()]) >= MaxFiles:
+		return fmt.Errorf("the job has %d objects on disk, the limit: release those that nobody needs", MaxFiles)
+	case total > 0 && used+float64(d.writing+size) > d.cfg.DiskHigh*total:
+		return fmt.Errorf("%w: %d more bytes would fill over %.4g %% of the disk of %s",
+			objects.ErrOutOfDisk, size, 100*d.cfg.DiskHigh, d.cfg.Path)
+	}
+	d.writing += size
+	return nil
+}
+
+// Sync makes the files that were written for a job outlive a loss of power.
+func (d *Dir) Sync(job raygo.JobID) error {
+	for _, path := range []string{d.dirOf(job), d.cfg.Path} {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Manifest describes an object, if it has a file.
+func (d *Dir) Manifest(id raygo.ObjectID) (m objects.Manifest, ok bool) {
+	if d == nil {
+		return m, false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m, ok = d.jobs[id.Job()][id]
+	return m, ok
+}
+
+// Block reads block i of an object into b, and returns its length. It removes a file that is damaged.
+func (d *Dir) Block(id raygo.ObjectID, i int, b []byte) (int, error) {
+	m, ok := d.Manifest(id)
+	if !ok || i >= len(m.Digests) {
+		return 0, objects.ErrNotFound
+	}
+	n, err := readBlock(d.fileOf(id), m, i, b)
+	if errors.Is(err, objects.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
+		if _, stillListed := d.Manifest(id); stillListed {
+			d.cfg.Damaged(id, errors.Join(err, d.Remove(id)))
+		}
+		return 0, objects.ErrNotFound
+	}
+	return n, err
+}
+
+// List names the objects of a job that have files, in no order.
+func (d *Dir) List(job raygo.JobID) []raygo.ObjectID {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Collect(maps.Keys(d.jobs[job]))
+}
+
+// Remove deletes the file of an object, if there is one.
+func (d *Dir) Remove(id raygo.ObjectID) error {
+	d.mu.Lock()
+	m, ok := d.jobs[id.Job()][id]
+	delete(d.jobs[id.Job()], id)
+	d.bytes -= m.Size
+	d.mu.Unlock()
+	if !ok {
+		return nil
+	}
+	if err := os.Remove(d.fileOf(id)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// RemoveJob deletes all files of a job.
+func (d *Dir) RemoveJob(job raygo.JobID) error {
+	d.mu.Lock()
+	for _, m := range d.jobs[job] {
+		d.bytes -= m.Size
+	}
+	delete(d.jobs, job)
+	maps.DeleteFunc(d.newer, func(id raygo.ObjectID, _ error) bool { return id.Job() == job })
+	d.mu.Unlock()
+	return os.RemoveAll(d.dirOf(job))
+}
+
+// Bytes is the size of all objects that have files.
+func (d *Dir) Bytes() uint64 {
+	if d == nil {
+		return 0
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.bytes
+}

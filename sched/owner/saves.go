@@ -1,0 +1,394 @@
+package owner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	safeCopies = 2               // peers that must have an object before a driver may leave
+	saveWindow = 16              // objects that one disk is asked for at a time
+	saveRetry  = time.Second     // a disk that failed is left alone so long
+	judgeAfter = 2 * time.Second // a result that is freed sooner is not worth saving
+)
+
+// saves has the irreplaceable objects of a detached job written to the disks of the peers that keep its
+// log. The log records each such copy, so the next owner knows them. All else here is derived anew.
+type saves struct {
+	o *Owner
+
+	precious map[raygo.ObjectID]bool // the irreplaceable objects that have bytes; nil until Keepers is called
+	unjudged map[raygo.ObjectID]bool // results that may be irreplaceable
+	judgeAll bool                    // lineage has lost an argument, so any result may be
+	timed    bool
+
+	voters   []string         // the other peers that have the whole log
+	disks    map[string]*disk // of those in reach that can save, and of this peer
+	inMemory bool             // some cannot save, so stores keep copies as well
+	pending  map[copyAt]bool  // written, but the log has not committed that
+}
+
+// copyAt names the copy of an object on one peer's disk.
+type copyAt struct {
+	object raygo.ObjectID
+	peer   string
+}
+
+// disk is what the owner has going with one peer's disk, on one link.
+type disk struct {
+	peer    string
+	link    *peer // nil for this peer
+	listed  bool  // it has said what it has
+	resting bool  // after a failure
+	problem string
+	queue   []raygo.ObjectID
+	asked   map[raygo.ObjectID]bool
+}
+
+// isClient reports whether this peer is only there for its programs, and may leave with them.
+func (g *Group) isClient() bool { return g.cfg.Resources.CPU == 0 && g.cfg.Resources.Memory == 0 }
+
+// Keepers tells the owner of a detached job which other peers have its log. Call it whenever they or
+// their links change.
+func (o *Owner) Keepers(voters []string) {
+	s, g := &o.copies.saves, o.g
+	if s.precious == nil {
+		s.begin(o)
+	}
+	s.voters = voters
+	for _, peer := range o.State.Disks() {
+		if peer != g.cfg.Self && !slices.Contains(voters, peer) { // its files go with its log
+			o.Apply(&job.PeerLost{Peer: job.DiskOf(peer), Reason: "it no longer keeps the job's log"})
+		}
+	}
+	maps.DeleteFunc(s.disks, func(id string, d *disk) bool {
+		return d.link != nil && (d.link != g.peers[id] || !slices.Contains(voters, id))
+	})
+	inMemory := !g.cfg.Disk
+	for _, id := range voters {
+		switch p := g.peers[id]; {
+		case p == nil || !p.offers:
+		case !g.cfg.Disk || !p.features.Has(msg.FeatureKeep):
+			inMemory = true
+		default:
+			s.open(id, p)
+		}
+	}
+	if g.cfg.Disk && !g.isClient() {
+		s.open(g.cfg.Self, nil)
+	}
+	changed := inMemory != s.inMemory
+	s.inMemory = inMemory
+	if changed {
+		for _, id := range s.sorted() {
+			s.keepInMemory(o.State.Object(id))
+		}
+	}
+}
+
+func (s *saves) begin(o *Owner) {
+	*s = saves{
+		o: o, precious: map[raygo.ObjectID]bool{}, unjudged: map[raygo.ObjectID]bool{},
+		disks: map[string]*disk{}, pending: map[copyAt]bool{}, judgeAll: true,
+	}
+	if o.g.cfg.Disk && !o.State.Shared {
+		o.Apply(&job.Share{}) // a restart empties the store, so the job needs lineage even if it is alone
+	}
+	s.judge()
+}
+
+func (s *saves) sorted() []raygo.ObjectID {
+	return slices.SortedFunc(maps.Keys(s.precious), job.ByObjectID)
+}
+
+func (s *saves) open(id string, link *peer) {
+	if s.disks[id] == nil {
+		s.disks[id] = &disk{peer: id, link: link}
+		s.list(s.disks[id])
+	}
+}
+
+// list starts over with a disk. Its answer says which objects remain to be saved.
+func (s *saves) list(d *disk) {
+	d.listed, d.resting = false, false
+	d.queue, d.asked = nil, map[raygo.ObjectID]bool{}
+	s.send(d, &msg.Save{List: true})
+}
+
+func (s *saves) send(d *disk, m *msg.Save) {
+	g := s.o.g
+	m.Job = s.o.State.ID
+	switch {
+	case d.link == nil:
+		g.step.Emit(m)
+	case g.peers[d.peer] == d.link:
+		if len(m.Objects) > 0 {
+			g.host.Open(m.Job, d.peer) // the bytes pass through its store
+		}
+		g.send(d.peer, m)
+	}
+}
+
+// look sees to an object whose copies have changed.
+func (s *saves) look(obj *job.Object) {
+	switch {
+	case s.precious == nil:
+	case !obj.HasBytes() || obj.Lost():
+		if obj.LineagePins > 0 && obj.HasBytes() && obj.Irreplaceable() {
+			s.judgeAll = true
+			s.judgeLater()
+		}
+		delete(s.precious, obj.ID)
+		delete(s.unjudged, obj.ID)
+	case s.precious[obj.ID]:
+	case obj.Put:
+		s.add(obj)
+	default:
+		s.unjudged[obj.ID] = true
+		s.judgeLater()
+	}
+}
+
+func (s *saves) judgeLater() {
+	if !s.timed {
+		s.timed = true
+		s.o.after(judgeAfter, func() {
+			s.timed = false
+			s.judge()
+		})
+	}
+}
+
+// judge finds the results that are irreplaceable.
+func (s *saves) judge() {
+	state := s.o.State
+	if s.judgeAll {
+		for obj := range state.Objects {
+			if obj.HasBytes() {
+				s.unjudged[obj.ID] = true
+			}
+		}
+	}
+	ids := slices.SortedFunc(maps.Keys(s.unjudged), job.ByObjectID)
+	s.judgeAll = false
+	clear(s.unjudged)
+	for _, id := range ids {
+		obj := state.Object(id)
+		if obj != nil && obj.HasBytes() && !obj.Lost() && !s.precious[id] && obj.Irreplaceable() {
+			s.add(obj)
+		}
+	}
+}
+
+func (s *saves) add(obj *job.Object) {
+	s.precious[obj.ID] = true
+	s.keepInMemory(obj)
+	for _, id := range slices.Sorted(maps.Keys(s.disks)) {
+		if d := s.disks[id]; d.listed {
+			d.queue = append(d.queue, obj.ID)
+			s.ask(d)
+		}
+	}
+}
+
+// keepInMemory is all that can be done with peers that have no disk for it, or are of an older release.
+func (s *saves) keepInMemory(obj *job.Object) {
+	n := safeCopies
+	if s.o.g.isClient() {
+		n++ // its own copy counts as one
+	}
+	if s.inMemory && obj != nil && obj.HasBytes() && obj.Copies.Wanted < n {
+		s.o.copies.want(obj, n)
+	}
+}
+
+// ask fills a disk's window from its queue.
+func (s *saves) ask(d *disk) {
+	var sources []msg.Source
+	for ; len(d.queue) > 0 && len(d.asked) < saveWindow; d.queue = d.queue[1:] {
+		obj := s.o.State.Object(d.queue[0])
+		if obj != nil && s.precious[obj.ID] && !d.asked[obj.ID] && !obj.IsAt(job.DiskOf(d.peer)) {
+			d.asked[obj.ID] = true
+			sources = append(sources, obj.Source())
+		}
+	}
+	if len(sources) > 0 {
+		s.send(d, &msg.Save{Objects: sources})
+	}
+}
+
+// Saved takes a peer's word about its disk.
+func (o *Owner) Saved(peer string, m *msg.Saved) {
+	s, holder := &o.copies.saves, job.DiskOf(peer)
+	d := s.disks[peer]
+	if d == nil {
+		return // it is asked for a list when it counts again
+	}
+	gone := m.Gone
+	if m.All {
+		gone = s.missing(holder, m.Objects)
+	}
+	for _, id := range gone {
+		if obj := o.State.Object(id); obj != nil && obj.IsAt(holder) {
+			o.Apply(&job.Drop{Object: id, Peer: holder})
+			d.queue = append(d.queue, id)
+		}
+	}
+	for _, id := range m.Objects {
+		if d.asked[id] && !m.All {
+			s.written(d, id)
+		} else if obj := o.State.Object(id); id.Job() == m.Job && (obj == nil || !obj.IsAt(holder)) {
+			o.free(job.Free{Peer: holder, Object: id}) // it may be of a value that was made again since
+		}
+	}
+	// An object that was freed meanwhile cannot be fetched, and that is no fault of the disk.
+	isPrecious := func(id raygo.ObjectID) bool { return s.precious[id] }
+	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, isPrecious)) {
+		s.rest(d, m.Problem)
+		return
+	}
+	for _, id := range m.Gone {
+		if d.asked[id] {
+			delete(d.asked, id)
+			d.queue = append(d.queue, id)
+		}
+	}
+	if m.All && !d.resting {
+		d.listed, d.queue = true, s.sorted()
+	}
+	if d.listed {
+		s.ask(d)
+	}
+}
+
+// missing lists the objects that the log has on a disk, and its list has not.
+func (s *saves) missing(holder string, listed []raygo.ObjectID) (ids []raygo.ObjectID) {
+	has := make(map[raygo.ObjectID]bool, len(listed))
+	for _, id := range listed {
+		has[id] = true
+	}
+	for _, obj := range s.o.State.CopiesAt(holder) {
+		if !has[obj.ID] {
+			ids = append(ids, obj.ID)
+		}
+	}
+	return ids
+}
+
+func (s *saves) written(d *disk, id raygo.ObjectID) {
+	delete(d.asked, id)
+	d.problem = ""
+	at := copyAt{id, d.peer}
+	s.pending[at] = true
+	s.o.Apply(&job.Copy{Object: id, Peer: job.DiskOf(d.peer)})
+	s.o.log.Hold(func() { delete(s.pending, at) })
+}
+
+// rest leaves a disk alone for a while after a failure, and then starts over with it.
+func (s *saves) rest(d *disk, problem string) {
+	d.problem, d.listed = problem, false
+	if d.resting {
+		return
+	}
+	d.resting = true
+	s.o.after(saveRetry, func() {
+		if s.disks[d.peer] == d {
+			s.list(d)
+		}
+	})
+}
+
+// FreeSaved has a peer delete the file of an object. If it is out of reach, its next list shows the file.
+func (o *Owner) FreeSaved(peer string, id raygo.ObjectID) {
+	if d := o.copies.saves.disks[peer]; d != nil {
+		o.copies.saves.send(d, &msg.Save{Delete: []raygo.ObjectID{id}})
+	}
+}
+
+// Unsaved describes what a detached job could lose with a single peer.
+type Unsaved struct {
+	Objects int
+	Bytes   uint64
+	Keepers []string // the peers that stay and have the log, this one included
+	Want    int      // how many such peers there are to be
+	Problem string   // the last failure of a disk
+}
+
+// Unsaved counts the irreplaceable objects that are not yet on two peers that stay, or on the only one.
+// With a process, it counts only what that one put, and the results of its calls.
+func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
+	s := &o.copies.saves
+	if s.precious == nil {
+		return Unsaved{Want: 1}
+	}
+	u.Keepers, u.Want = s.keepers()
+	for _, ids := range []map[raygo.ObjectID]bool{s.precious, s.unjudged} {
+		for id := range ids {
+			obj := o.State.Object(id)
+			if obj == nil || proc != 0 && id.Task().Proc() != proc || s.count(obj) >= u.Want {
+				continue
+			}
+			if s.precious[id] || obj.Irreplaceable() {
+				u.Objects++
+				u.Bytes += obj.Value.Size
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.disks)) {
+		if problem := s.disks[id].problem; problem != "" {
+			u.Problem = fmt.Sprintf("peer %s: %s", id, problem)
+		}
+	}
+	return u
+}
+
+// keepers lists the peers that stay and have the log, and says how many there could be.
+func (s *saves) keepers() (have []string, want int) {
+	g := s.o.g
+	if s.counts(g.cfg.Self) {
+		have = append(have, g.cfg.Self)
+	}
+	for _, id := range s.voters {
+		if s.counts(id) {
+			have = append(have, id)
+		}
+	}
+	want = len(have)
+	for _, p := range g.order {
+		if p.hasCPU && !p.draining && !slices.Contains(have, p.id) {
+			want++
+		}
+	}
+	return have, min(max(want, 1), safeCopies)
+}
+
+// counts reports whether a peer is neither a client nor leaving. One that is out of reach may be back.
+func (s *saves) counts(id string) bool {
+	g := s.o.g
+	if id == g.cfg.Self {
+		return !g.isClient() && !g.draining
+	}
+	p := g.peers[id]
+	return p == nil || p.takesCopies()
+}
+
+// count is how many peers that stay have an object as safely as they can.
+func (s *saves) count(obj *job.Object) (n int) {
+	for _, holder := range obj.Holders() {
+		peer, isDisk := job.PeerOf(holder)
+		switch {
+		case !s.counts(peer):
+		case isDisk && !s.pending[copyAt{obj.ID, peer}]:
+			n++
+		case !isDisk && s.inMemory && s.disks[peer] == nil && slices.Contains(obj.Copies.Keepers, peer):
+			n++
+		}
+	}
+	return n
+}
