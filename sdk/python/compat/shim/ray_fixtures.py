@@ -49,19 +49,30 @@ def _spilling():
 
 ray_start_regular = _session()
 ray_start_regular_shared = _session("module")
+ray_start_no_cpu = _session(num_cpus=0)
 ray_start_2_cpus = _session(num_cpus=2)
+ray_start_4_cpus = _session(num_cpus=4)
 ray_start_10_cpus = _session(num_cpus=10)
 ray_start_cluster = _cluster()
 ray_start_cluster_enabled = _cluster()
 ray_start_cluster_head = _cluster(num_nodes=1)
+ray_start_cluster_init = _cluster(num_nodes=1)
 ray_start_cluster_2_nodes = _cluster(num_nodes=2)
 enable_pickle_debug = _nothing()
 enable_mac_large_object_store = _nothing()
+error_pubsub = _nothing()
 event_routing_config = _nothing()
 propagate_logs = _nothing()
 object_spilling_config = _spilling()
 fs_only_object_spilling_config = _spilling()
 multi_node_object_spilling_config = _spilling()
+
+
+@pytest.fixture
+def ray_start_object_store_memory(request):
+    raygo.shutdown()
+    with raygo.init("local", num_cpus=1, object_store_memory=request.param):
+        yield request.param
 
 
 @pytest.fixture

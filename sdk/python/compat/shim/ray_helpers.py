@@ -9,14 +9,12 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import raygo
+from raygo.runtime_context import Process
 
-RAY_NODE_ID_KEY = "ray.io/node-id"
 AGENT_PROCESS_LIST = ()
-ObjectRef = raygo.ObjectRef
-ObjectRefGenerator = raygo.ObjectRefGenerator
 
 
-class _Worker:
+class _Worker(Process):
     @property
     def core_worker(self):
         return self
@@ -25,14 +23,6 @@ class _Worker:
         from raygo.util.state import list_objects
 
         return {row.object_id: row for row in list_objects()}
-
-    @property
-    def node(self):
-        return SimpleNamespace(unique_id=raygo.get_runtime_context().get_node_id())
-
-    @property
-    def current_job_id(self):
-        return SimpleNamespace(is_nil=lambda: not raygo.is_initialized())
 
 
 global_worker = _Worker()
@@ -68,6 +58,11 @@ def wait_for_pid_to_exit(pid, timeout=20):
 
 def run_string_as_driver(script, env=None):
     return subprocess.check_output([sys.executable, "-"], input=script, env=env, text=True, stderr=subprocess.STDOUT)
+
+
+def run_string_as_driver_stdout_stderr(script, env=None):
+    done = subprocess.run([sys.executable, "-"], input=script, env=env, text=True, capture_output=True, check=True)
+    return done.stdout, done.stderr
 
 
 def run_string_as_driver_nonblocking(script, env=None):
@@ -106,10 +101,10 @@ class SignalActor:
     def remote(cls):
         return cls()
 
-    def _wait(self):
+    def _wait(self, should_wait=True):
         ticket = self._folder / f"waiter-{os.urandom(8).hex()}"
         ticket.touch()
-        if (self._folder / "sent").exists():
+        if not should_wait or (self._folder / "sent").exists():
             ticket.unlink(missing_ok=True)
             return raygo.put(None)
         return _wait_until_gone.remote(ticket)
@@ -124,3 +119,7 @@ class SignalActor:
 
     def _count(self):
         return raygo.put(len(list(self._folder.glob("waiter-*"))))
+
+
+def create_remote_signal_actor(_ray):
+    return SignalActor

@@ -62,14 +62,14 @@ def _lookup(module, name):
         raise AttributeError(name)
     if full in _HELPERS:
         return importlib.import_module(full)
+    sources = [_ours(module)]
     if module == "ray.tests.conftest":
-        source = importlib.import_module("ray_fixtures")
+        sources = [importlib.import_module("ray_fixtures")]
     elif module.startswith(_HELPERS):
-        source = importlib.import_module("ray_helpers")
-    else:
-        source = _ours(module)
-    if hasattr(source, name):
-        return getattr(source, name)
+        sources.insert(0, importlib.import_module("ray_helpers"))
+    for source in sources:
+        if hasattr(source, name):
+            return getattr(source, name)
     return _ours(full) or StandIn(full)
 
 
