@@ -2,14 +2,21 @@
 
 Each turn is a new process with a cluster of its own. A figure is the median of the turns.
 Run it on a machine that does nothing else.
+
+At every start Ray asks the metadata addresses of the clouds, even with its usage statistics off. So turns run in a
+network namespace that has only loopback. Where `unshare` cannot make one, Ray runs only with --network.
 """
 
 import argparse
+import fcntl
 import importlib
 import importlib.util
 import json
 import os
+import shutil
+import socket
 import statistics
+import struct
 import subprocess
 import sys
 import tempfile
@@ -75,12 +82,28 @@ def turn(args):
     return results
 
 
-def run_turn(system):
-    """Run `turn` in a process of its own. Ray stays on loopback and reports no usage."""
+def without_network():
+    """Return the words before a command that give it a network of its own; none if this machine cannot."""
+    words = ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else [])]
+    works = shutil.which("unshare") and subprocess.run([*words, "true"], capture_output=True).returncode == 0
+    return words if works else []
+
+
+def raise_loopback():
+    """In a new network namespace it is down."""
+    get_flags, set_flags, up, request = 0x8913, 0x8914, 1, struct.Struct("16sH22x")
+    with socket.socket() as sock:
+        _, flags = request.unpack(fcntl.ioctl(sock, get_flags, request.pack(b"lo", 0)))
+        if not flags & up:
+            fcntl.ioctl(sock, set_flags, request.pack(b"lo", flags | up))
+
+
+def run_turn(system, prefix):
+    """Run `turn` in a process of its own."""
     env = {**os.environ, "RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0"}
     env.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start would measure the compiler
     with tempfile.NamedTemporaryFile() as out:
-        command = [sys.executable, __file__, *sys.argv[1:], "--turn", system, "--out", out.name]
+        command = [*prefix, sys.executable, __file__, *sys.argv[1:], "--turn", system, "--out", out.name]
         done = subprocess.run(command, env=env, capture_output=True, text=True)
         if done.returncode:
             sys.exit(f"{system} failed:\n{done.stderr}")
@@ -93,15 +116,20 @@ def main():
     parser.add_argument("--seconds", type=float, default=1.0, help="that a case is repeated for (default 1)")
     parser.add_argument("--cpus", type=int, default=len(os.sched_getaffinity(0)), help="(default all)")
     parser.add_argument("--mib", type=int, default=1024, help="size of the array; 0 leaves it out (default 1024)")
+    parser.add_argument("--network", action="store_true", help="stay in this machine's network, which Ray then uses")
     parser.add_argument("--turn", help=argparse.SUPPRESS)
     parser.add_argument("--out", help=argparse.SUPPRESS)
     args = parser.parse_args()
     if args.turn:
+        raise_loopback()
         with open(args.out, "w") as out:
             json.dump(turn(args), out)
         return
     systems = ["raygo", "ray"] if importlib.util.find_spec("ray") else ["raygo"]
-    turns = [{system: run_turn(system) for system in systems} for _ in range(args.turns)]
+    prefix = [] if args.network else without_network()
+    if "ray" in systems and not prefix and not args.network:
+        sys.exit("unshare cannot make a network namespace here; with --network Ray runs, and asks metadata addresses")
+    turns = [{system: run_turn(system, prefix) for system in systems} for _ in range(args.turns)]
     print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>18}" for name in systems))
     for case, (_, calls) in turns[0]["raygo"].items():
         seconds = [statistics.median(each[system][case][0] for each in turns) for system in systems]

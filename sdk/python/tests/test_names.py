@@ -83,3 +83,12 @@ def test_the_imports_of_modin_hamilton_and_prefect_are_there(tmp_path):
         ray.logger.debug("")
     """
     run(sys.executable, "-m", "raygo", write(tmp_path, {"program.py": program}) / "program.py")
+
+
+def test_a_placeholder_ref_travels_but_has_no_value(session):
+    nil, other = raygo.ObjectRef.nil(), raygo.ObjectRef.from_random()
+    assert raygo.get(raygo.remote(lambda refs: refs).remote([nil, other])) == [nil, other]
+    assert nil.is_nil() and not other.is_nil()
+    for use in (raygo.get, raygo.cancel, raygo.remote(abs).remote, lambda ref: raygo.wait([ref])):
+        with pytest.raises(ValueError, match="owner is unknown"):
+            use(other)

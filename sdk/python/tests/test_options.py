@@ -1,9 +1,11 @@
 """Options of a task beyond its resources: timeout, priority, memoize, and Ray's hooks and graphs."""
 
+import contextlib
 import functools
+import time
 
 import pytest
-from waiting import eventually
+from waiting import eventually, when_exists
 
 import raygo
 from raygo.dag import InputNode, MultiOutputNode
@@ -80,3 +82,31 @@ def test_a_graph_may_be_deeper_than_the_stack():
     for _ in range(1500):
         node = step.bind(node)
     assert raygo.get(node.execute({"start": 1})) == 1501
+
+
+def test_a_timeout_interrupts_each_attempt_and_says_where(tmp_path):
+    never = [when_exists.remote(tmp_path / "go")]
+
+    @raygo.remote(timeout=1, retry_exceptions=[TimeoutError], max_retries=1)
+    def slow(refs):
+        with open(tmp_path / "log", "a") as log:
+            try:
+                raygo.get(refs) if raygo.get_runtime_context().get_attempt_number() == 0 else time.sleep(600)
+            finally:
+                print("cleaned", file=log)
+
+    with pytest.raises(raygo.exceptions.TaskTimeoutError, match=r"(?s)slow: ran longer than .* 1 s.*in slow"):
+        raygo.get(slow.remote(never))
+    (tmp_path / "go").touch()
+    assert len((tmp_path / "log").read_text().split()) == 2
+    assert raygo.get(note.options(timeout=600).remote(tmp_path / "log", "in time")) == "in time"
+
+
+def test_a_task_that_ignores_its_timeout_is_killed():
+    def stubborn():
+        while True:
+            with contextlib.suppress(KeyboardInterrupt):
+                time.sleep(600)
+
+    with pytest.raises(TimeoutError, match="its worker was killed"):
+        raygo.get(raygo.remote(timeout=0.5)(stubborn).remote())

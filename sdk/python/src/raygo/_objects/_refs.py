@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 from collections.abc import Callable, Generator, Iterator
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast
 
 from raygo._objects import _session
 from raygo._objects._session import Entry, Session
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from concurrent.futures import Future
 
 T = TypeVar("T", covariant=True)
+
+_NIL = b"\xff" * _wire.OBJECT_ID
 
 
 class _Pickling(threading.local):
@@ -73,6 +75,29 @@ class ObjectRef(Generic[T]):
     def hex(self) -> str:
         """Return the object's ID as text."""
         return self._entry.id.hex()
+
+    @staticmethod
+    def nil() -> ObjectRef[Any]:
+        """Return the ref that stands for no object."""
+        return _Placeholder(_NIL)
+
+    @staticmethod
+    def from_random() -> ObjectRef[Any]:
+        """Return a ref that names no object, and equals no other."""
+        return _Placeholder(os.urandom(_wire.OBJECT_ID))
+
+    @staticmethod
+    def size() -> int:
+        """Return the number of bytes of an ID."""
+        return _wire.OBJECT_ID
+
+    def is_nil(self) -> bool:
+        """Say whether this is the ref that stands for no object."""
+        return self._entry.id == _NIL
+
+    def call_site(self) -> str:
+        """Return "", as Ray does by default: the line that made a ref is not recorded."""
+        return ""
 
     def task_id(self) -> TaskID:
         """Return the ID of the task that makes the object."""
@@ -162,6 +187,31 @@ class ObjectRef(Generic[T]):
         else:
             keep_for_ever(self)
         return type(self), (entry.id,)
+
+
+class _NoSession:
+    """What a placeholder has for its session. `get`, `wait` and calls refuse it as one of another job."""
+
+    error = None
+    forked = False
+
+    def __getattr__(self, name: str) -> NoReturn:
+        raise ValueError("a ref from nil() or from_random() names no object, so its owner is unknown")
+
+
+class _Placeholder(ObjectRef[Any]):
+    """A ref of no job, which needs none to be made or pickled."""
+
+    __slots__ = ()
+
+    def __init__(self, id: bytes) -> None:
+        self._entry = Entry(cast(Session, _NoSession()), id, asked=False)
+
+    def __del__(self) -> None:
+        pass
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _Placeholder, (self._entry.id,)
 
 
 class CompletionRef(ObjectRef[None]):

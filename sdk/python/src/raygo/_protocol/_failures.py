@@ -16,10 +16,10 @@ from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancell
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
 _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
-_APP, _CANCELLED = 1, 2
+_APP, _CANCELLED, _TIMEOUT = 1, 2, 3
 _CLASSES: dict[int, type[RayError]] = {
     _CANCELLED: TaskCancelledError,
-    3: exceptions.TaskTimeoutError,
+    _TIMEOUT: exceptions.TaskTimeoutError,
     4: exceptions.TaskUnschedulableError,
     5: exceptions.WorkerCrashedError,
     6: exceptions.NodeDiedError,
@@ -71,6 +71,15 @@ def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[st
         failure[_BEGUN] = refusal.begun
     body = _cbor.dumps(failure)
     return _wire.SIZED.pack(_wire.FAILED, code, len(body)) + body
+
+
+def encode_timeout(interrupt: BaseException, origin: Origin, seconds: float) -> bytes:
+    """Encode that a task ran out of time, as a FAILED value. The interrupt that ended it shows where it was."""
+    function, task, attempt, peer, pid = origin
+    failure = {_CODE: _TIMEOUT, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
+    failure[_MESSAGE] = text(f"ran longer than its timeout of {seconds:g} s\n{traceback_of(interrupt).rstrip()}")
+    body = _cbor.dumps(failure)
+    return _wire.SIZED.pack(_wire.FAILED, _TIMEOUT, len(body)) + body
 
 
 def cause_of(error: BaseException) -> BaseException:
@@ -128,7 +137,7 @@ def of_object(id: bytes, data: bytes) -> RayError:
 def explained(cls: type[RayError] | None, message: str) -> str:
     """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it.
 
-    Two cases have no code of their own, so they go by the peer's words. test_failures.py and test_cluster_utils.py
+    Some cases have no code of their own, so they go by the peer's words. test_failures.py and test_cluster_utils.py
     check those against real peers.
     """
     if cls is exceptions.NodeDiedError:
@@ -138,6 +147,8 @@ def explained(cls: type[RayError] | None, message: str) -> str:
             f"{message}. The node specified via NodeAffinitySchedulingStrategy doesn't exist any more or is "
             "infeasible. Use soft=True to allow others, or a fallback_strategy if a label_selector names the node."
         )
+    if cls is exceptions.TaskTimeoutError:
+        return message.replace("ignored its context", "did not end at a KeyboardInterrupt, so its worker was killed")
     if cls is RaySystemError:
         return re.sub("^job finished", "Job finishes before this task", message)
     return message

@@ -7,6 +7,7 @@ import os
 import pickle
 import struct
 import sys
+import threading
 import weakref
 from collections import deque
 from collections.abc import Callable
@@ -25,7 +26,7 @@ from raygo._protocol._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Va
 from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
-from raygo.exceptions import ObjectStoreFullError, RayError
+from raygo.exceptions import ObjectStoreFullError, RayError, TaskTimeoutError
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
@@ -62,6 +63,7 @@ class Task(Attempt):
     interrupt_later = False  # an interrupt came during an import, and was not raised
     interruptible = False  # a KeyboardInterrupt now would end up in the Result
     begun = False  # the function was called
+    late = False  # its timeout is why it was cancelled
     unloadable: Exception | None = None  # why the function could not be loaded
     items = 0  # that a generator has yielded
     sent = 0  # items that earlier attempts have sent
@@ -79,9 +81,10 @@ class Task(Attempt):
         self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
         self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
 
-    def run(self, baseline: Baseline) -> bytes:
-        """Run the function, and return the Result frame."""
+    def run(self, baseline: Baseline, interrupt: Callable[[Task], None]) -> bytes:
+        """Run the function, and return the Result frame. `interrupt` is called if its time runs out."""
         start, status = monotonic_ns(), _wire.STATUS_OK
+        timer = self._start_timer(interrupt) if _wire.TIMEOUT in self.cls.options else None
         try:
             try:
                 self.interruptible = True
@@ -90,6 +93,8 @@ class Task(Attempt):
                 self._call()
             finally:
                 self.interruptible = False
+                if timer:
+                    timer.cancel()
                 if not self._worker.forked:
                     baseline.restore(monotonic_ns() - start)
         except SystemExit:
@@ -102,6 +107,17 @@ class Task(Attempt):
             self._pin_survivors()
         head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
         return _wire.frame(_wire.RESULT, head + b"".join(self._outcomes))
+
+    def _start_timer(self, interrupt: Callable[[Task], None]) -> threading.Timer:
+        def expire() -> None:
+            if not self.cancelled:
+                self.late = True
+                interrupt(self)
+
+        timer = threading.Timer(self.cls.options[_wire.TIMEOUT] / 1e9, expire)
+        timer.daemon = True
+        timer.start()
+        return timer
 
     def _call(self) -> None:
         cls = self.cls
@@ -260,7 +276,12 @@ class Task(Attempt):
         retry = cls.options.get(_wire.RETRY_EXCEPTIONS) or (function and isinstance(error, function.retry_on))
         if self._stored and type(error) is ObjectStoreFullError:
             retry = True  # the arguments of running tasks fill the store: ending this attempt lets others finish
-        if not self.cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
+        if self.late:
+            origin = _failures.Origin(cls.name, self.id, self.attempt, worker.peer, worker.pid)
+            failure = _failures.encode_timeout(error, origin, cls.options[_wire.TIMEOUT] / 1e9) + NO_IDS
+            retry = retry or (function and issubclass(TaskTimeoutError, function.retry_on))
+        cancelled = self.cancelled and not self.late
+        if not cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
             # This was the last attempt, so what it yielded before the error stays readable.
             if not cls.returns and not cls.streams:  # no ref will tell of it
                 worker.unread.report(Call(0, failure[_wire.SIZED.size : -len(NO_IDS)]))
@@ -274,7 +295,7 @@ class Task(Attempt):
         stored = [_wire.object_id(self.id, i) for i, outcome in enumerate(outcomes) if outcome[4] == STORED]
         worker.send_later(_wire.id_frames(_wire.ABANDON, stored))
         outcomes[:] = [U32.pack(0) + failure]
-        return _wire.STATUS_CANCELLED if self.cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
+        return _wire.STATUS_CANCELLED if cancelled else _wire.STATUS_RETRY if retry else _wire.STATUS_FAILED
 
     def _refusal(self, error: BaseException) -> _failures.Refusal | None:
         """Tell whether another peer might not fail like this."""

@@ -109,7 +109,7 @@ class Worker(FutureSession):
         if not self._has_run:
             self._has_run = True
             _threads.limit(task.cls.cpus)
-        result = task.run(self._baseline)
+        result = task.run(self._baseline, self._interrupt)
         with self.lock:
             self.task, self._waiting = None, 0
         if self._cpu != _HELD:  # a thread of the task still waits
