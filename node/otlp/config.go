@@ -1,6 +1,8 @@
 package otlp
 
 import (
+	"cmp"
+	"crypto/tls"
 	"fmt"
 	"math"
 	"net/url"
@@ -15,6 +17,7 @@ type Config struct {
 	URL     string // spans are posted to it; "" turns the export off
 	Headers map[string]string
 	Timeout time.Duration // of one request; default 10 s
+	TLS     *tls.Config   // nil: the system's authorities, and no client certificate
 	// Resource describes the sender: service.name and others.
 	Resource []Attribute
 	// Sampled is the share of new traces that are reported, 0 to 1. A span with a parent follows
@@ -23,8 +26,9 @@ type Config struct {
 }
 
 // FromEnvironment reads the variables that OpenTelemetry defines for this:
-// OTEL_EXPORTER_OTLP_ENDPOINT, _HEADERS, _TIMEOUT and _PROTOCOL, each also with TRACES_
-// after OTLP_; OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES, OTEL_TRACES_SAMPLER and
+// OTEL_EXPORTER_OTLP_ENDPOINT, _HEADERS, _TIMEOUT, _PROTOCOL, _CERTIFICATE, _CLIENT_CERTIFICATE
+// and _CLIENT_KEY, each also with TRACES_ after OTLP_;
+// OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES, OTEL_TRACES_SAMPLER and
 // OTEL_TRACES_SAMPLER_ARG; OTEL_TRACES_EXPORTER=none and OTEL_SDK_DISABLED=true turn it off.
 func FromEnvironment(get func(string) string) (Config, error) {
 	c := Config{Headers: map[string]string{}}
@@ -39,8 +43,8 @@ func FromEnvironment(get func(string) string) (Config, error) {
 			c.URL = strings.TrimSuffix(base, "/") + "/v1/traces"
 		}
 	}
-	if exporter := get("OTEL_TRACES_EXPORTER"); c.URL == "" || strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") ||
-		exporter != "" && exporter != "otlp" {
+	exporters := strings.Split(strings.ReplaceAll(cmp.Or(get("OTEL_TRACES_EXPORTER"), "otlp"), " ", ""), ",")
+	if c.URL == "" || strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") || !slices.Contains(exporters, "otlp") {
 		return Config{}, nil
 	}
 	if u, err := url.Parse(c.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
@@ -65,6 +69,10 @@ func FromEnvironment(get func(string) string) (Config, error) {
 	for _, h := range headers {
 		c.Headers[h.Key] = h.Text
 	}
+	c.TLS, err = loadTLS(either("CERTIFICATE"), either("CLIENT_CERTIFICATE"), either("CLIENT_KEY"))
+	if err != nil {
+		return Config{}, err
+	}
 	attributes, err := pairs(get("OTEL_RESOURCE_ATTRIBUTES"))
 	if err != nil {
 		return Config{}, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
@@ -84,16 +92,17 @@ func (c *Config) Describe(key, text string) {
 	}
 }
 
-// pairs reads "key=value,key=value", with special characters escaped as %XX.
+// pairs reads "key=value,key=value", with special characters escaped as %XX. An error does not
+// quote the list: a header may be a secret.
 func pairs(list string) (all []Attribute, err error) {
-	for entry := range strings.SplitSeq(list, ",") {
+	for i, entry := range strings.Split(list, ",") {
 		if entry = strings.TrimSpace(entry); entry == "" {
 			continue
 		}
 		key, value, ok := strings.Cut(entry, "=")
 		text, err := url.PathUnescape(strings.TrimSpace(value))
 		if key = strings.TrimSpace(key); !ok || key == "" || err != nil {
-			return nil, fmt.Errorf("%q: want key=value, with commas and signs in it as %%XX", entry)
+			return nil, fmt.Errorf("entry %d is not key=value; write commas and percent signs in it as %%XX", i+1)
 		}
 		all = append(all, Attribute{Key: key, Text: text})
 	}

@@ -9,10 +9,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Limits of the queue.
@@ -27,6 +32,7 @@ const (
 	gather     = time.Second // the longest wait for a batch to fill
 	tries      = 5
 	firstPause = 500 * time.Millisecond
+	maxPause   = 2 * time.Minute // of those that a collector asks for
 	farewell   = 2 * time.Second // time to flush the queue at shutdown
 )
 
@@ -50,8 +56,9 @@ func New(cfg Config, version string, log *slog.Logger) *Exporter {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = 10 * time.Second
 	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg.TLS, ForceAttemptHTTP2: true}
 	return &Exporter{
-		cfg: cfg, version: version, log: log, client: &http.Client{Timeout: cfg.Timeout},
+		cfg: cfg, version: version, log: log, client: &http.Client{Timeout: cfg.Timeout, Transport: transport},
 		queue: make(chan func() Span, maxWaiting),
 	}
 }
@@ -133,35 +140,50 @@ func (e *Exporter) batch(ctx context.Context, first func() Span) []Span {
 // send posts spans, and retries after temporary failures.
 func (e *Exporter) send(ctx context.Context, spans []Span) {
 	body := encode(e.cfg.Resource, e.version, spans)
-	var err error
-	for try := range tries {
-		later := false
-		if later, err = e.post(ctx, body); err == nil {
-			e.sent.Add(uint64(len(spans)))
-			e.failing = false
-			return
-		}
-		if !later || ctx.Err() != nil {
-			break
-		}
+	a := e.post(ctx, body)
+	for try := 1; try < tries && a.temporary && ctx.Err() == nil; try++ {
+		// Peers that were refused together should not come back together.
+		pause := firstPause << (try - 1)
 		select {
-		case <-time.After(firstPause << try):
+		case <-time.After(max(pause, a.retryAfter) + rand.N(pause/2)):
+			a = e.post(ctx, body)
 		case <-ctx.Done():
 		}
 	}
-	e.refused.Add(uint64(len(spans)))
-	if !e.failing {
-		e.failing = true
-		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not take them",
-			"url", e.cfg.URL, "err", err)
+	dropped := min(a.rejected, uint64(len(spans)))
+	if a.err != nil && dropped == 0 {
+		dropped = uint64(len(spans))
 	}
+	e.sent.Add(uint64(len(spans)) - dropped)
+	e.refused.Add(dropped)
+	if a.err != nil && !e.failing {
+		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not take them",
+			"url", e.shownURL(), "err", a.err)
+	}
+	e.failing = a.err != nil
 }
 
-// post sends one request, and reports whether a failure is temporary.
-func (e *Exporter) post(ctx context.Context, body []byte) (later bool, err error) {
+// shownURL is the collector's address without its password.
+func (e *Exporter) shownURL() string {
+	u, err := url.Parse(e.cfg.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Redacted()
+}
+
+// An answer is what became of one request.
+type answer struct {
+	err        error
+	temporary  bool          // the same request may succeed later
+	retryAfter time.Duration // but not sooner than this
+	rejected   uint64        // if above 0, the collector took all spans but so many
+}
+
+func (e *Exporter) post(ctx context.Context, body []byte) answer {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.cfg.URL, bytes.NewReader(body))
 	if err != nil {
-		return false, err
+		return answer{err: err}
 	}
 	r.Header.Set("Content-Type", "application/x-protobuf")
 	for k, v := range e.cfg.Headers {
@@ -169,15 +191,54 @@ func (e *Exporter) post(ctx context.Context, body []byte) (later bool, err error
 	}
 	resp, err := e.client.Do(r)
 	if err != nil {
-		return true, err
+		return answer{err: err, temporary: true}
 	}
 	defer resp.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
+	said, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10))
+	a := answer{err: fmt.Errorf("%s: %q", resp.Status, Clip(string(said)))}
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
-		return false, nil
+		return partialSuccess(said)
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		later = true
+		a.temporary, a.retryAfter = true, retryAfter(resp.Header.Get("Retry-After"))
 	}
-	return later, fmt.Errorf("%s: %q", resp.Status, said)
+	return a
+}
+
+// retryAfter reads that header, which is seconds or a date.
+func retryAfter(header string) time.Duration {
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		return min(time.Duration(seconds)*time.Second, maxPause)
+	}
+	if at, err := http.ParseTime(header); err == nil {
+		return min(time.Until(at), maxPause)
+	}
+	return 0
+}
+
+// partialSuccess reads an ExportTraceServiceResponse. Its field 1 holds the number of rejected spans
+// (1) and a message (2).
+func partialSuccess(response []byte) answer {
+	partial, _ := protowire.ConsumeBytes(fieldOf(response, 1))
+	rejected, _ := protowire.ConsumeVarint(fieldOf(partial, 1))
+	if rejected == 0 {
+		return answer{}
+	}
+	message, _ := protowire.ConsumeString(fieldOf(partial, 2))
+	return answer{rejected: rejected, err: fmt.Errorf("it rejected %d spans: %q", rejected, Clip(message))}
+}
+
+// fieldOf returns the encoded value of a message's field, or nil.
+func fieldOf(message []byte, want protowire.Number) []byte {
+	for {
+		number, _, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return nil
+		}
+		if number == want {
+			_, _, tagSize := protowire.ConsumeTag(message)
+			return message[tagSize:size]
+		}
+		message = message[size:]
+	}
 }
