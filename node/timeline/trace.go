@@ -62,7 +62,7 @@ func Trace(born time.Time, ended []history.Attempt, spans []history.Span) []ipc.
 			},
 		})
 		if up := began[a.Parent]; up != nil && a.Started >= up.Started {
-			id := fmt.Sprintf("%s.%d", a.Task, a.Number)
+			id := fmt.Sprintf("%x", ipc.AttemptSpan(a.Task, a.Number)) // Perfetto takes one hexadecimal uint64
 			at := min(max(micros(a.Created), micros(up.Started)), micros(up.Ended))
 			events = append(events,
 				ipc.TraceEvent{
