@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -19,40 +20,66 @@ import (
 
 // socket is where the programs of this machine connect.
 type socket struct {
-	n        *Node
-	listener *net.UnixListener
-	file     os.FileInfo // of the listener
+	n         *Node
+	isDefault bool // it follows ipc.DefaultSocket
+
+	mu        sync.Mutex
+	listeners []listener // one for each path that has been the socket's and is still there: two at most
+	closed    bool
 }
 
-// listen opens the socket. A stale file is replaced; one that a peer serves is
-// not.
+// A listener accepts at one path.
+type listener struct {
+	*net.UnixListener
+	path string
+	file os.FileInfo
+}
+
+// inPlace reports whether the path still leads to this listener.
+func (l listener) inPlace() bool {
+	now, err := os.Lstat(l.path)
+	return err == nil && os.SameFile(now, l.file)
+}
+
+// socketCheck is how often the peer looks whether its socket's file is still there.
+const socketCheck = 5 * time.Second
+
+// listen opens the socket.
 func (s *socket) listen() error {
-	path := s.n.cfg.Socket
+	l, err := listenAt(s.n.cfg.Socket)
+	if err == nil {
+		s.listeners, s.isDefault = []listener{l}, l.path == ipc.DefaultSocket()
+	}
+	return err
+}
+
+// listenAt replaces a stale file, but not one that a peer serves.
+func listenAt(path string) (listener, error) {
 	if err := makeSocketDir(path); err != nil {
-		return fmt.Errorf("%w: the socket's directory: %w", ErrConfig, err)
+		return listener{}, fmt.Errorf("%w: the socket's directory: %w", ErrConfig, err)
 	}
 	if c, err := net.DialTimeout("unix", path, time.Second); err == nil {
 		_ = c.Close()
-		return fmt.Errorf("socket %s is %w: stop that one, or choose another with --socket", path, ErrInUse)
+		return listener{}, fmt.Errorf("socket %s is %w: stop that one, or choose another with --socket", path, ErrInUse)
 	} else if !errors.Is(err, os.ErrNotExist) {
 		if err := removeSocket(path); err != nil {
-			return err
+			return listener{}, err
 		}
 	}
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
-		return fmt.Errorf("listen on socket %s: %w", path, err)
+		return listener{}, fmt.Errorf("listen on socket %s: %w", path, err)
 	}
 	l.SetUnlinkOnClose(false) // by then the path may belong to another peer
-	if s.file, err = os.Lstat(path); err == nil {
+	file, err := os.Lstat(path)
+	if err == nil {
 		err = os.Chmod(path, 0o600)
 	}
 	if err != nil {
 		_ = l.Close()
-		return fmt.Errorf("close socket %s to other users: %w", path, err)
+		return listener{}, fmt.Errorf("close socket %s to other users: %w", path, err)
 	}
-	s.listener = l
-	return nil
+	return listener{l, path, file}, nil
 }
 
 // makeSocketDir creates the socket's directory. The default one may lie under /tmp, so it must
@@ -86,29 +113,85 @@ func removeSocket(path string) error {
 
 // close closes the socket and removes its file, unless another peer has replaced that file.
 func (s *socket) close() {
-	if s.listener == nil {
-		return
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.listeners {
+		if l.inPlace() {
+			_ = os.Remove(l.path)
+		}
+		_ = l.Close()
 	}
-	if st, err := os.Lstat(s.n.cfg.Socket); err == nil && os.SameFile(st, s.file) {
-		_ = os.Remove(s.n.cfg.Socket)
-	}
-	_ = s.listener.Close()
+	s.listeners, s.closed = nil, true
 }
 
-// accept serves the socket.
+// accept serves the socket until ctx ends.
 func (s *socket) accept(ctx context.Context) error {
-	stop := context.AfterFunc(ctx, s.close)
-	defer stop()
+	var accepting sync.WaitGroup
+	defer accepting.Wait()
+	defer s.close()
+	s.mu.Lock()
+	for _, l := range s.listeners {
+		accepting.Go(func() { s.acceptAt(l) })
+	}
+	s.mu.Unlock()
+	check := time.NewTicker(socketCheck)
+	defer check.Stop()
 	for {
-		c, err := s.listener.AcceptUnix()
-		switch {
-		case errors.Is(err, net.ErrClosed) || ctx.Err() != nil:
+		select {
+		case <-ctx.Done():
 			return nil
+		case <-check.C:
+		}
+		if l, made := s.restore(); made {
+			accepting.Go(func() { s.acceptAt(l) })
+		}
+	}
+}
+
+// restore listens again if programs would find no socket. logind removes $XDG_RUNTIME_DIR at the
+// user's last logout and makes it at the next login, and each moves the default socket. A socket
+// whose directory the user chose and has removed stays away.
+func (s *socket) restore() (_ listener, made bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	path := s.n.cfg.Socket
+	if s.isDefault {
+		path = ipc.DefaultSocket()
+	} else if _, err := os.Stat(filepath.Dir(path)); err != nil {
+		return listener{}, false
+	}
+	if _, err := os.Lstat(path); s.closed || !errors.Is(err, os.ErrNotExist) {
+		return listener{}, false
+	}
+	var kept []listener
+	for _, l := range s.listeners {
+		if l.inPlace() {
+			kept = append(kept, l)
+		} else {
+			_ = l.Close()
+		}
+	}
+	s.listeners = kept
+	l, err := listenAt(path)
+	if err != nil {
+		s.n.log.Warn("the socket is gone, and cannot be made again", "err", err)
+		return listener{}, false
+	}
+	s.n.log.Info("programs would find no socket, so the peer listens again", "socket", path)
+	s.listeners = append(s.listeners, l)
+	return l, true
+}
+
+// acceptAt serves a listener until it is closed.
+func (s *socket) acceptAt(l listener) {
+	for {
+		c, err := l.AcceptUnix()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
 		case err != nil:
 			s.n.log.Warn("accept on the socket", "err", err)
-			if !errors.Is(err, os.ErrDeadlineExceeded) {
-				time.Sleep(10 * time.Millisecond) // out of descriptors: let some close
-			}
+			time.Sleep(10 * time.Millisecond) // out of descriptors: let some close
 			continue
 		}
 		s.n.wg.Go(func() { s.attach(c) })

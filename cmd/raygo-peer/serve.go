@@ -12,6 +12,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/raygo/raygo/internal/hangup"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/dashboard"
@@ -23,7 +24,7 @@ import (
 func serve(ctx context.Context, cfg node.Config, in io.Reader, out io.Writer) error {
 	// Catch signals before starting anything, so that an early signal leaves nothing behind.
 	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(signals, hangup.And(syscall.SIGINT, syscall.SIGTERM)...)
 	defer signal.Stop(signals)
 
 	cfg.GiveUp = cfg.Private

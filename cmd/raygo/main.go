@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/bench"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
+	"github.com/raygo/raygo/internal/hangup"
 	"github.com/raygo/raygo/node"
 )
 
@@ -29,7 +30,7 @@ func main() {
 	serveTasks()
 	fleet.Serve()
 	bench.ServeRole()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(context.Background(), hangup.And(os.Interrupt, syscall.SIGTERM)...)
 	args := os.Args[1:]
 	// Workers are started with their driver's command line. Ours need none of it, and that of raygo exec
 	// may hold megabytes of inputs.

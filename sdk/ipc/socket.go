@@ -12,8 +12,11 @@ import (
 
 // DefaultSocket is where a peer of this user listens unless it is told
 // otherwise: $XDG_RUNTIME_DIR/raygo/peer.sock, else /tmp/raygo-<uid>/peer.sock.
+// A batch job inherits that variable from the login node without the directory, so it counts only
+// if the directory can be written to.
 func DefaultSocket() string {
-	if dir := os.Getenv("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) {
+	const writeAndSearch = 0o3
+	if dir := os.Getenv("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) && syscall.Access(dir, writeAndSearch) == nil {
 		return filepath.Join(dir, "raygo", "peer.sock")
 	}
 	return filepath.Join("/tmp", "raygo-"+strconv.Itoa(os.Getuid()), "peer.sock")

@@ -58,7 +58,8 @@ def dial(address: str) -> socket.socket:
 def default_address() -> str:
     """Return where this user's peer listens unless it was told otherwise."""
     runtime = os.environ.get("XDG_RUNTIME_DIR", "")
-    folder = f"{runtime}/raygo" if os.path.isabs(runtime) else f"/tmp/raygo-{os.getuid()}"
+    usable = os.path.isabs(runtime) and os.access(runtime, os.W_OK | os.X_OK)  # a batch job lacks the folder
+    folder = f"{runtime}/raygo" if usable else f"/tmp/raygo-{os.getuid()}"
     return f"unix://{folder}/peer.sock"
 
 
