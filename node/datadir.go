@@ -74,6 +74,21 @@ func openDataDir(c *Config) (_ *dataDir, err error) {
 	return d, nil
 }
 
+// Dirs lists the directories that a peer with this configuration writes to.
+func (c *Config) Dirs() ([]string, error) {
+	dirs := []string{c.DataDir}
+	if c.DataDir == "" {
+		var err error
+		if dirs[0], err = defaultDataDir(); err != nil {
+			return nil, fmt.Errorf("choose a data directory: %w", err)
+		}
+	}
+	if c.SpillDir != "" && c.SpillDir != "off" {
+		dirs = append(dirs, c.SpillDir)
+	}
+	return dirs, nil
+}
+
 // keysDir is the directory of the peer's keys in its data directory.
 const keysDir = "keys"
 

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/node/machine"
@@ -13,26 +15,42 @@ import (
 )
 
 func newDoctor() *cobra.Command {
-	format, socket := show.Table, os.Getenv(variable("socket"))
-	if socket == "" {
-		socket = ipc.DefaultSocket()
-	}
+	format, s := show.Table, newSettings()
+	peerFlags := pflag.NewFlagSet("raygo-peer", pflag.ContinueOnError)
+	s.flags(peerFlags)
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check this machine's setup, and say how to fix what is missing",
 		Long: `Check this machine's cores, GPUs, shared memory, control groups, Landlock, user
 namespaces, ports and clock, and print which isolation tier tasks get. If a peer
 runs here, also check whether other machines can reach it. Each problem comes with
-advice on how to fix it.`,
+advice on how to fix it.
+
+It reads the peer's variables and config file as the peer does. A mistake in them
+is an error, with exit code 2.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p := show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: format}
-			findings := append(machine.Doctor(cmd.Context()), reachability(cmd.Context(), socket)...)
+			if err := fillIn(peerFlags, os.LookupEnv); err != nil {
+				return err
+			}
+			cfg, err := s.configuration(io.Discard)
+			if err != nil {
+				return err
+			}
+			dirs, err := cfg.Dirs()
+			if err != nil {
+				return err
+			}
+			socket := cmp.Or(cfg.Socket, ipc.DefaultSocket())
+			findings := append(machine.DoctorFor(cmd.Context(), dirs...), reachability(cmd.Context(), socket)...)
 			return p.Value(findings, func(w io.Writer) { printFindings(w, findings) })
 		},
 	}
 	cmd.Flags().Var(oneOf{&format, show.Formats}, "format", "output format")
-	cmd.Flags().StringVar(&socket, "socket", socket, "`PATH` of the socket of the peer to ask")
+	for _, name := range []string{"config", "data-dir", "spill-dir", "socket"} {
+		cmd.Flags().AddFlag(peerFlags.Lookup(name))
+	}
 	return cmd
 }
 

@@ -100,7 +100,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.Var(oneOf{&s.logFormat, []string{"text", "json"}}, "log-format", "format of the log on stderr")
 	fs.StringVar(&s.config, "config", "", "YAML `FILE` with any of these flags as keys")
 
-	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` to listen on; "+
+	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` or host:port to listen on; "+
 		"only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
 		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
@@ -120,6 +120,9 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 
 // configuration validates the settings and returns the node's configuration.
 func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
+	if err := s.respell(); err != nil {
+		return node.Config{}, err
+	}
 	cfg := s.node
 	cfg.CPUs, cfg.GPUs = s.cpus, int(s.gpus)
 	cfg.Logger = s.logger(errOut)

@@ -25,7 +25,11 @@ func fillIn(fs *pflag.FlagSet, lookup func(string) (string, bool)) error {
 	if err != nil || path == "" {
 		return err
 	}
-	return fromFile(fs, path)
+	expanded, err := expandPath(path)
+	if err != nil {
+		return usagef("the config file %s: %w", path, err)
+	}
+	return fromFile(fs, expanded)
 }
 
 // commandLineOnly are flags that make no sense elsewhere.
@@ -70,7 +74,7 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 		return usagef("%s:%d: the config file is not a list of keys with values", path, top.Line)
 	}
 	given := map[string]bool{}
-	fs.Visit(func(f *pflag.Flag) { given[f.Name] = true })
+	fs.VisitAll(func(f *pflag.Flag) { given[f.Name] = f.Changed })
 	seen := map[string]bool{}
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		key, value := top.Content[i], top.Content[i+1]

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +28,13 @@ func (v sizeValue) String() string {
 	return strings.ReplaceAll(humanize.IBytes(uint64(*v.bytes)), " ", "")
 }
 
+// thousands is the one use of commas in a size that is not taken for a decimal comma.
+var thousands = regexp.MustCompile(`^[1-9]\d{0,2}(,\d{3})+([^,\d][^,]*)?$`)
+
 func (v sizeValue) Set(s string) error {
+	if strings.Contains(s, ",") && !thousands.MatchString(s) {
+		return fmt.Errorf("%q has a comma; write a fraction with a point, as %s", s, strings.Replace(s, ",", ".", 1))
+	}
 	n, err := humanize.ParseBytes(s)
 	if err != nil || n > math.MaxInt64 {
 		return fmt.Errorf("%q is not a size; write 512MiB, 2GB or a number of bytes", s)
@@ -170,8 +178,34 @@ func (v labelsValue) Set(s string) error {
 	})
 }
 
-// eachPair calls fn for each k=v of a comma-separated list.
+// eachMember calls fn for each member of a JSON object, which is how Ray takes resources and labels.
+func eachMember(s string, fn func(key, value string) error) error {
+	var members map[string]any
+	if err := json.Unmarshal([]byte(s), &members); err != nil {
+		return fmt.Errorf(`%s is not a JSON object such as {"disk": 2}: %w`, s, err)
+	}
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		var err error
+		switch value := members[key].(type) {
+		case string:
+			err = fn(key, value)
+		case float64:
+			err = fn(key, strconv.FormatFloat(value, 'f', -1, 64))
+		default:
+			err = fmt.Errorf("the value of %q is neither a number nor a string", key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachPair calls fn for each k=v of a comma-separated list, or each member of a JSON object.
 func eachPair(s string, fn func(key, value string) error) error {
+	if strings.HasPrefix(strings.TrimSpace(s), "{") {
+		return eachMember(s, fn)
+	}
 	for part := range strings.SplitSeq(s, ",") {
 		part = strings.TrimSpace(part)
 		if part == "" {

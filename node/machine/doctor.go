@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -27,27 +28,35 @@ type Finding struct {
 // takes three.
 const enoughFiles = 4096
 
-// Doctor looks at everything that decides what a peer can do here.
+// Doctor looks at everything that decides what a peer can do here. It measures the disk of the
+// user's home.
 func Doctor(ctx context.Context) []Finding {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		home = os.TempDir()
+	}
+	return DoctorFor(ctx, home)
+}
+
+// DoctorFor is Doctor for a peer that writes to these directories, which need not exist yet.
+func DoctorFor(ctx context.Context, dirs ...string) []Finding {
 	r := root("/")
 	m, err := Detect(ctx, Options{GPUs: -1})
 	report := launch.Probe(ctx)
 	out := []Finding{cores(m), gpus(m), memory(m, err)}
 	out = append(out, sharedMemory(), memfd(), r.hugePages(), r.cgroup2(), landlockFinding(report), namespaces(report),
-		loopback(ctx), clock(m), isolation(report), spillDisk(), files())
-	return out
+		loopback(ctx), clock(m), isolation(report))
+	for _, dir := range dirs {
+		out = append(out, disk(dir))
+	}
+	return append(out, files())
 }
 
-func cores(m Machine) Finding {
-	return Finding{
-		"cores", m.CPUs >= 1, fmt.Sprintf("%g", m.CPUs),
-		advise(m.CPUs < 1, "less than one core: raise the control group's cpu quota, or give --num-cpus"),
-	}
-}
+func cores(m Machine) Finding { return Finding{"cores", true, fmt.Sprintf("%g", m.CPUs), ""} }
 
 func gpus(m Machine) Finding {
 	if len(m.GPUIDs) == 0 {
-		return Finding{"GPUs", true, "none", "if there are some: load NVIDIA's driver, or give --num-gpus"}
+		return Finding{"GPUs", true, "none", "if there are some: load their driver, or give --num-gpus"}
 	}
 	return Finding{"GPUs", true, fmt.Sprintf("%d (%s)", len(m.GPUIDs), strings.Join(m.GPUIDs, ", ")), ""}
 }
@@ -208,12 +217,15 @@ func isolation(r launch.Report) Finding {
 	return f
 }
 
-func spillDisk() Finding {
-	dir, err := os.UserHomeDir()
-	if err != nil {
-		dir = os.TempDir()
+func disk(dir string) Finding {
+	nearest := dir
+	for unix.Access(nearest, unix.F_OK) != nil && nearest != filepath.Dir(nearest) {
+		nearest = filepath.Dir(nearest)
 	}
-	d, err := DiskUsage(dir)
+	if err := unix.Access(nearest, unix.W_OK); err != nil {
+		return Finding{"disk", false, fmt.Sprintf("cannot write to %s: %v", nearest, err), "give another --data-dir"}
+	}
+	d, err := DiskUsage(nearest)
 	if err != nil {
 		return Finding{"disk", false, err.Error(), "give a data directory with --data-dir"}
 	}

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+)
+
+// respell turns paths and addresses as people write them into what the peer takes.
+func (s *settings) respell() error {
+	n := &s.node
+	paths := []*string{&n.DataDir, &n.Socket, &n.SpillDir, &n.Record, &n.ClusterKeyFile}
+	for _, list := range [][]string{n.Pythons, n.Hide} {
+		for i := range list {
+			paths = append(paths, &list[i])
+		}
+	}
+	for _, path := range paths {
+		expanded, err := expandPath(*path)
+		if err != nil {
+			return usagef("the path %s: %w", *path, err)
+		}
+		*path = expanded
+	}
+	for _, list := range [][]string{n.Listen, n.Announce} {
+		for i := range list {
+			list[i] = asMultiaddr(list[i])
+		}
+	}
+	return nil
+}
+
+// expandPath replaces ~ and $NAME, since no shell does so in a config file, in a systemd unit or
+// after --flag=. A path that exists with its dollar sign is taken as it is.
+func expandPath(path string) (string, error) {
+	var err error
+	if _, missing := os.Lstat(path); missing != nil {
+		path = os.Expand(path, func(name string) string {
+			value := os.Getenv(name)
+			if value == "" {
+				err = fmt.Errorf("$%s is not set", name)
+			}
+			return value
+		})
+	}
+	if err != nil || !strings.HasPrefix(path, "~") {
+		return path, err
+	}
+	name, _, _ := strings.Cut(path[1:], "/")
+	rest := path[1+len(name):]
+	if name == "" {
+		home, err := os.UserHomeDir()
+		return home + rest, err
+	}
+	owner, err := user.Lookup(name)
+	if err != nil {
+		return "", fmt.Errorf("%w; write ./%s for a folder of that name", err, path)
+	}
+	return owner.HomeDir + rest, nil
+}
+
+// asMultiaddr turns host:port into a multiaddr, and returns anything else as it is. As for other
+// servers, :port is all interfaces.
+func asMultiaddr(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || strings.Contains(address, "/") {
+		return address
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return address
+	}
+	if host == "localhost" {
+		host = "127.0.0.1"
+	}
+	ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0"))
+	switch {
+	case err != nil:
+		return "/dns/" + host + "/tcp/" + port
+	case ip.Is4():
+		return "/ip4/" + ip.String() + "/tcp/" + port
+	}
+	return "/ip6/" + ip.String() + "/tcp/" + port
+}
