@@ -147,6 +147,9 @@ func (j *Job) submit(i int) {
 		e.Deps = append(e.Deps, j.id(d).Object(0))
 	}
 	j.owner.step(e)
+	if t.StartWithin > 0 {
+		j.mustStart(i, t.StartWithin)
+	}
 	for _, d := range t.Deps {
 		j.users[d]--
 		j.letGo(d)

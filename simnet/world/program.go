@@ -34,6 +34,8 @@ type Task struct {
 	Copies   int           // copies to request of what Put or Puts stores; 0: none
 	Same     int           // 1 + the index of the call that it repeats exactly; 0: none
 
+	StartWithin time.Duration // the world fails if a call of the driver waits longer to begin; 0: no bound
+
 	Lot        bool    // each execution draws another value
 	CrashFirst int     // this many attempts crash their worker
 	FailFirst  int     // this many attempts return an error that is retried

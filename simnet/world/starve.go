@@ -2,6 +2,8 @@ package world
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -23,6 +25,9 @@ type waiting struct {
 	seen          time.Duration
 }
 
+// demandsChecked bounds the classes of one owner that a sweep looks at, since each task may have its own.
+const demandsChecked = 64
+
 // starving checks law 4: a waiting task that fits a live peer starts within 2 s. It skips classes
 // that may be waiting for another class on purpose.
 func (l *laws) starving() {
@@ -35,7 +40,8 @@ func (l *laws) starving() {
 		if j.over || !j.owner.answers() || j.begun == 0 {
 			continue
 		}
-		for _, d := range j.owner.core.Demands() {
+		demands := j.owner.core.Demands()
+		for _, d := range demands[:min(len(demands), demandsChecked)] {
 			class := j.classNamed(d.Function)
 			if class < 0 || d.Infeasible != "" {
 				continue
@@ -144,13 +150,14 @@ func (l *laws) suits(p *Peer, o *raygo.Options) bool {
 	return true
 }
 
+// classNamed undoes Job.function. It is -1 for a function of another job.
 func (j *Job) classNamed(function string) int {
-	for i := range j.Program.Classes {
-		if j.function(i) == function {
-			return i
-		}
+	job, class, _ := strings.Cut(function, ".c")
+	i, err := strconv.Atoi(class)
+	if err != nil || job != "j"+strconv.Itoa(j.n) {
+		return -1
 	}
-	return -1
+	return i
 }
 
 // rest checks laws 3, 5 and 6 after all jobs have ended.
