@@ -165,16 +165,3 @@ func (a *Advert) check() error {
 func (a *Advert) newer(b *Advert) bool {
 	return b == nil || a.Incarnation > b.Incarnation || a.Incarnation == b.Incarnation && a.Seq > b.Seq
 }
-
-// Load is how busy a peer is, roughly and a while ago.
-type Load struct {
-	Peer        string `cbor:"1,keyasint"`
-	Incarnation uint64 `cbor:"2,keyasint"`
-	Beat        uint64 `cbor:"3,keyasint"`           // rises with each round of its peer
-	Free        int64  `cbor:"4,keyasint,omitempty"` // CPUs, in thousandths
-	Queued      uint32 `cbor:"5,keyasint,omitempty"` // tasks that wait there
-}
-
-func (l *Load) newer(b *Load) bool {
-	return b == nil || l.Incarnation > b.Incarnation || l.Incarnation == b.Incarnation && l.Beat > b.Beat
-}

@@ -2,8 +2,11 @@ package gossip
 
 import (
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"time"
+
+	raygo "github.com/raygo/raygo"
 )
 
 // Rounds of the digest.
@@ -58,10 +61,11 @@ type Heard struct{ Peer string }
 // SelfAdvert is what this peer says of itself.
 type SelfAdvert struct{ Advert Advert }
 
-// SelfLoad is how busy this peer is.
+// SelfLoad is how busy this peer is. Its fields are those of a [Load].
 type SelfLoad struct {
 	Free   int64
 	Queued uint32
+	Other  map[string]raygo.Quantity
 }
 
 // Learnt is an advert that came another way.
@@ -91,6 +95,9 @@ type Send struct {
 // News is an advert that was not known.
 type News struct{ Advert *Advert }
 
+// Loads are the loads of a digest that were not known.
+type Loads struct{ List []Load }
+
 // Judged reports a change in a peer's health.
 type Judged struct {
 	Peer        string
@@ -115,6 +122,7 @@ type Bad struct {
 
 func (*Send) effect()      {}
 func (*News) effect()      {}
+func (*Loads) effect()     {}
 func (*Judged) effect()    {}
 func (*Bad) effect()       {}
 func (*Sighted) effect()   {}
@@ -176,8 +184,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *SelfAdvert:
 		c.learn(&e.Advert, "")
 	case *SelfLoad:
-		if c.own.Free != e.Free || c.own.Queued != e.Queued {
-			c.own.Free, c.own.Queued, c.changed = e.Free, e.Queued, true
+		if c.own.Free != e.Free || c.own.Queued != e.Queued || !maps.Equal(c.own.Other, e.Other) {
+			c.own.Free, c.own.Queued, c.own.Other = e.Free, e.Queued, e.Other
+			c.changed = true
 		}
 	case *Learnt:
 		c.learn(&e.Advert, "")

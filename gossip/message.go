@@ -103,13 +103,21 @@ func (c *Core) frame(now time.Time, e *Frame) {
 // a push with a digest of our own.
 func (c *Core) digest(from string, m *message) {
 	var need []string
+	var fresh []Load
 	for _, l := range m.Loads {
 		if c.view.outlives(l) {
 			c.emit(&Sighted{Peer: l.Peer})
 		}
-		if _, wanted := c.view.PutLoad(l); wanted {
+		news, wanted := c.view.PutLoad(l)
+		if news {
+			fresh = append(fresh, *c.view.Load(l.Peer))
+		}
+		if wanted {
 			need = append(need, l.Peer)
 		}
+	}
+	if len(fresh) > 0 {
+		c.emit(&Loads{List: fresh})
 	}
 	if len(need) > 0 {
 		c.send(from, &message{Kind: kindNeed, Need: need})

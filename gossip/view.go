@@ -101,6 +101,7 @@ func (v *View) PutLoad(l Load) (news, wanted bool) {
 	if !l.newer(e.load) {
 		return false, false
 	}
+	l.Other = bounded(l.Other)
 	e.load, e.sent, e.quiet = &l, 0, 0
 	return true, false
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/mesh"
@@ -22,8 +21,8 @@ type measured struct {
 	rate float64
 }
 
-// measure tells the core of round trips, transfer rates and the store, when they
-// have changed by enough to matter, until ctx ends.
+// measure tells the core of round trips, transfer rates and the store, when they have changed by
+// enough to matter, and of the loads that gossip brings. It runs until ctx ends.
 func (n *Node) measure(ctx context.Context) error {
 	told := map[string]measured{}
 	used := 0.0
@@ -40,7 +39,10 @@ func (n *Node) measure(ctx context.Context) error {
 		_, free := n.core.Capacity()
 		queued := n.core.Counts().Ready
 		n.mu.Unlock()
-		n.mesh.SetLoad(free[raygo.CPU], queued)
+		n.mesh.SetLoad(free, queued)
+		if loads := n.mesh.NewLoads(); loads != nil {
+			evs = append(evs, loads)
+		}
 		u := n.store.Usage()
 		if now := min(float64(u.Used)/float64(max(u.Limit, 1)), 1); now-used > 0.02 || used-now > 0.02 {
 			used = now

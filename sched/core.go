@@ -199,6 +199,8 @@ func (c *Core) routeNews(ev msg.Event) {
 		c.peerDown(e)
 	case *msg.PeerStats:
 		c.placer.PeerStats(e)
+	case *msg.PeerLoads:
+		c.placer.PeerLoads(e)
 	case *msg.Drain:
 		c.drain()
 	default:

@@ -106,8 +106,3 @@ func nextIncarnation(path string, now time.Time) uint64 {
 
 // Leave tells the cluster that this peer stops, so that nobody waits to find it dead.
 func (m *Mesh) Leave() { m.tell(topic.Notice{Kind: topic.Leaving}) }
-
-// SetLoad has gossip spread how many CPUs are free here and how many tasks wait.
-func (m *Mesh) SetLoad(freeCPUs float64, queued int) {
-	m.roster.tell(&gossip.SelfLoad{Free: int64(freeCPUs * 1000), Queued: uint32(queued)})
-}

@@ -57,8 +57,9 @@ type linkedPeer struct {
 // otherPeer is a peer of the cluster.
 type otherPeer struct {
 	advert  *gossip.Advert
-	learnt  time.Time // when its advert arrived
-	host    string    // its machine's name, from its last answer
+	learnt  time.Time    // when its advert arrived
+	host    string       // its machine's name, from its last answer
+	newLoad *gossip.Load // that the core has not been told; nil: none
 	suspect bool
 	leaves  bool      // it said that it leaves
 	died    time.Time // zero: not known to be dead
@@ -163,6 +164,8 @@ func (w *roster) step(ev gossip.Event) {
 			}
 		case *gossip.News:
 			w.news(e.Advert)
+		case *gossip.Loads:
+			w.noteLoads(e.List)
 		case *gossip.Judged:
 			w.judged(e)
 		case *gossip.Sighted:

@@ -83,6 +83,13 @@ func taskOf(tk *ready.Ticket) *task {
 
 func (tickets) ID(tk *ready.Ticket) raygo.TaskID { return taskOf(tk).state.ID }
 
+func (ts tickets) ParentAt(tk *ready.Ticket) string {
+	if parent := ts.o.State.Task(taskOf(tk).state.Parent); parent != nil {
+		return parent.At
+	}
+	return ""
+}
+
 func (tickets) Lost(tk *ready.Ticket) bool {
 	t := taskOf(tk).state
 	return len(t.Deps) > 0 && t.LacksArgs()

@@ -10,17 +10,11 @@ import (
 
 // How an owner asks.
 const (
-	askAtMost   = 64                     // peers in one call for bids
-	askAll      = 32                     // below so many peers all are asked
-	askLeast    = 4                      // of many peers, at least so many
-	askSurplus  = 1.3                    // slots asked for above the need, by what peers usually offer
 	askCompare  = 3                      // answers that are waited for even if fewer offer enough
-	askHolders  = 3                      // peers asked for the argument bytes they hold
 	answerFirst = 20 * time.Millisecond  // the usual answer time before one was seen
 	answerLeast = 5 * time.Millisecond   // bids are waited for at least so long
 	answerMost  = 250 * time.Millisecond // and at most
 	seekFirst   = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
-	warmFor     = time.Second            // a peer that got a task is taken to have a worker so long
 	seekMost    = 500 * time.Millisecond
 )
 
@@ -130,51 +124,6 @@ func (cl *Class) unasked() []*peer {
 		}
 	}
 	return ask
-}
-
-// sample chooses whom to ask. In a small cluster that is everybody. In a large one it is those who
-// hold most of the next task's arguments, and a random rest.
-func (cl *Class) sample(ask []*peer) []*peer {
-	pl := cl.pl
-	if len(pl.peers) < askAll {
-		return ask
-	}
-	enough := int(askSurplus * float64(cl.Len()) / max(pl.offers, 0.5))
-	limit := min(askAtMost, 2*cl.Len(), max(askLeast, enough))
-	if len(ask) <= limit {
-		return ask
-	}
-	picked := cl.somePreferred(ask, (limit+1)/2)
-	h := cl.queue.Head()
-	for range askHolders {
-		var best *peer
-		var most uint64
-		for _, p := range ask {
-			if b := cl.inputs(h).heldBy(p); b > most && !slices.Contains(picked, p) {
-				best, most = p, b
-			}
-		}
-		if best == nil {
-			break
-		}
-		picked = append(picked, best)
-	}
-	// Peers where the class ran lately have workers for it. They are up to three quarters of the sample.
-	for i := range ask {
-		k := i + pl.step.Rand.IntN(len(ask)-i)
-		ask[i], ask[k] = ask[k], ask[i]
-		p := ask[i]
-		s := cl.seats[p]
-		if len(picked) < limit*3/4 && s != nil && pl.step.Now.Sub(s.used) < warmFor && !slices.Contains(picked, p) {
-			picked = append(picked, p)
-		}
-	}
-	for _, p := range ask {
-		if len(picked) < limit && !slices.Contains(picked, p) {
-			picked = append(picked, p)
-		}
-	}
-	return picked
 }
 
 // Bid takes a peer's answer to a call. A peer that has no seat is not heard.

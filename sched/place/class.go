@@ -16,6 +16,8 @@ type Owner interface {
 	ID(t *ready.Ticket) raygo.TaskID
 	// Inputs appends the sizes and holders of a task's stored arguments to buf.
 	Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source
+	// ParentAt is the peer that runs the task which made this one; "" if there is none.
+	ParentAt(t *ready.Ticket) string
 	// Lost reports whether an argument was lost after the task became ready.
 	Lost(t *ready.Ticket) bool
 	// Rebuild takes such a task back, to have its arguments made again.

@@ -12,7 +12,8 @@
 //     free. No message is sent (turn.go).
 //  2. Otherwise the class calls for bids, for all its ready tasks. It asks the peers that have the
 //     resources, the labels and a build of the program (feasible.go). Of 32 peers or more it asks a
-//     sample: first those that hold the arguments, then those where it ran lately (call.go).
+//     sample: first those that hold the arguments, then those where it ran lately. If few have room,
+//     gossip says which (call.go, sample.go).
 //  3. The round ends when enough is offered, or after twice the usual answer time. What a class has
 //     at one peer is its seat there: offered slots, leases, and tasks (seat.go).
 //  4. Each task goes to the seat where it is expected to be done first. The estimate adds up

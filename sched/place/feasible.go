@@ -103,21 +103,22 @@ func (cl *Class) suits(p *peer) bool {
 // hasFor reports whether a peer has what tasks of the class ask for.
 func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.labels) }
 
-// fits reports whether a peer's totals are enough for one task.
-func (p *peer) fits(o *raygo.Options) bool {
-	if !p.offers { // it runs nothing, not even what asks for nothing
+// fits reports whether a peer's totals are enough for one task. One that offers nothing runs not even
+// what asks for nothing.
+func (p *peer) fits(o *raygo.Options) bool { return p.offers && covers(p.totals, o) }
+
+// covers reports whether resources are enough for one task.
+func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {
+	if o.CPU > have[raygo.CPU] || o.GPU > have[raygo.GPU] || raygo.Quantity(o.Memory) > have[raygo.Memory] {
 		return false
 	}
-	if o.CPU > p.totals[raygo.CPU] || o.GPU > p.totals[raygo.GPU] ||
-		raygo.Quantity(o.Memory) > p.totals[raygo.Memory] {
-		return false
-	}
+	short := 0
 	for name, q := range o.Custom {
-		if q > p.totals[name] {
-			return false
+		if q > have[name] {
+			short++
 		}
 	}
-	return true
+	return short == 0
 }
 
 // atHome reports whether tasks of the class may run on this peer.

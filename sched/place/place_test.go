@@ -41,6 +41,7 @@ func taskOf(t *ready.Ticket) *task {
 
 func (r *rig) ID(t *ready.Ticket) raygo.TaskID                     { return taskOf(t).id }
 func (r *rig) Lost(t *ready.Ticket) bool                           { return taskOf(t).lost }
+func (r *rig) ParentAt(*ready.Ticket) string                       { return "" }
 func (r *rig) Rebuild(t *ready.Ticket)                             { taskOf(t).fate = "rebuilt" }
 func (r *rig) Fail(t *ready.Ticket, _ *raygo.Failure)              { taskOf(t).fate = "failed" }
 func (r *rig) Award(t *ready.Ticket, peer string, _ *msg.Assigned) { taskOf(t).fate = peer }

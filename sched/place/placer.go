@@ -48,7 +48,8 @@ type peer struct {
 	id         string
 	serial     uint64 // differs from that of every other peer that there has been
 	totals     map[string]raygo.Quantity
-	offers     bool // false if it has no resources at all: it then runs no tasks
+	offers     bool                      // false if it has no resources at all: it then runs no tasks
+	free       map[string]raygo.Quantity // by the last gossip; nil if there was none
 	labels     map[string]string
 	platform   string
 	draining   bool

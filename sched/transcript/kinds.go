@@ -20,7 +20,7 @@ var (
 		&msg.WorkerGone{}, &msg.KillForMemory{}, &msg.ArgsReady{}, &msg.ArgsWait{},
 		&msg.ArgsFailed{}, &msg.MemoAnswer{}, &msg.ObjectLost{}, &msg.Drain{},
 		&msg.Tick{}, &msg.PeerUp{}, &msg.PeerDown{}, &msg.PeerDead{}, &msg.JobShown{},
-		&msg.HandOver{}, &msg.PeerStats{}, &msg.Received{}, &msg.ProgramHere{},
+		&msg.HandOver{}, &msg.PeerStats{}, &msg.PeerLoads{}, &msg.Received{}, &msg.ProgramHere{},
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
 		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{},

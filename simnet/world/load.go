@@ -22,6 +22,7 @@ type Load struct {
 	Share    float64 // offered load, as a share of all CPUs
 	Burst    int     // tasks that come at once; 0: all at the beginning
 	Latency  time.Duration
+	Gossip   bool          // as in Config
 	Start    time.Duration // a worker's start-up time; 0: 40 ms
 }
 
@@ -117,7 +118,7 @@ func (l *Load) Measure() (*Measured, error) {
 	}
 	cfg := Config{
 		Seed: l.Seed, CheckEvery: 1 << 30, MaxSteps: 1 << 40, Share: true, Sparse: true, KeepTrace: 1000,
-		Net: Net{Latency: l.Latency, Jitter: l.Latency / 2},
+		Net: Net{Latency: l.Latency, Jitter: l.Latency / 2}, Gossip: l.Gossip,
 	}
 	for range l.Peers {
 		cfg.Peers = append(cfg.Peers, Machine{

@@ -22,6 +22,7 @@ type Config struct {
 	MaxSteps   int           // the world fails after this many steps; 0: 20 million
 	Share      bool          // hand messages over as they are instead of as copies
 	Sparse     bool          // only peers with drivers have links
+	Gossip     bool          // peers spread their loads
 	KeepTrace  int           // steps that a transcript shows; 0: 400
 
 	// Record, if set, makes a recorder for each incarnation of a peer.
@@ -113,6 +114,9 @@ func New(cfg Config) *World {
 	}
 	for i, m := range cfg.Peers {
 		w.after(m.Late, func() { w.boot(w.peers[i]) })
+	}
+	if cfg.Gossip {
+		w.startGossip()
 	}
 	w.after(lawEvery, w.laws.sweep)
 	return w

@@ -1,0 +1,75 @@
+package gossip
+
+import (
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Bounds of Load.Other. A digest has many loads, and travels twice a second.
+const (
+	maxOther     = 8  // resources
+	maxOtherName = 64 // bytes
+)
+
+// milli is a thousandth of a CPU.
+const milli = raygo.Unit / 1000
+
+// Load is how busy a peer is, roughly and a while ago.
+type Load struct {
+	Peer        string `cbor:"1,keyasint"`
+	Incarnation uint64 `cbor:"2,keyasint"`
+	Beat        uint64 `cbor:"3,keyasint"`           // rises with each round of its peer
+	Free        int64  `cbor:"4,keyasint,omitempty"` // CPUs, in thousandths
+	Queued      uint32 `cbor:"5,keyasint,omitempty"` // tasks that wait there
+
+	// Other is what is free besides CPUs, in the units of Advert.Totals. It is never changed once it is
+	// set. A peer of the first release neither sends it nor passes it on.
+	Other map[string]raygo.Quantity `cbor:"6,keyasint,omitempty"`
+}
+
+func (l *Load) newer(b *Load) bool {
+	return b == nil || l.Incarnation > b.Incarnation || l.Incarnation == b.Incarnation && l.Beat > b.Beat
+}
+
+// Resources is all that the load says is free.
+func (l *Load) Resources() map[string]raygo.Quantity {
+	all := make(map[string]raygo.Quantity, len(l.Other)+1)
+	maps.Copy(all, l.Other)
+	all[raygo.CPU] = raygo.Quantity(l.Free) * milli
+	return all
+}
+
+// NewSelfLoad describes a peer by its free resources, with memory in bytes, and the tasks that wait.
+func NewSelfLoad(free map[string]float64, queued int) *SelfLoad {
+	other := map[string]raygo.Quantity{}
+	for name, amount := range free {
+		switch {
+		case name == raygo.CPU || amount <= 0:
+		case name == raygo.Memory:
+			other[name] = raygo.Quantity(amount)
+		default:
+			other[name] = raygo.Quantity(amount*float64(raygo.Unit) + 0.5)
+		}
+	}
+	return &SelfLoad{Free: int64(free[raygo.CPU]*1000 + 0.5), Queued: uint32(queued), Other: bounded(other)}
+}
+
+// bounded leaves out what exceeds the bounds of Load.Other. GPUs and memory always stay.
+func bounded(other map[string]raygo.Quantity) map[string]raygo.Quantity {
+	within := len(other) <= maxOther
+	for name := range other {
+		within = within && len(name) <= maxOtherName
+	}
+	if within {
+		return other
+	}
+	kept := map[string]raygo.Quantity{}
+	for _, name := range append([]string{raygo.GPU, raygo.Memory}, slices.Sorted(maps.Keys(other))...) {
+		if other[name] > 0 && len(kept) < maxOther && len(name) <= maxOtherName {
+			kept[name] = other[name]
+		}
+	}
+	return kept
+}

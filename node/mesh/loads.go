@@ -1,0 +1,44 @@
+package mesh
+
+import (
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// SetLoad has gossip spread which resources are free here and how many tasks wait.
+func (m *Mesh) SetLoad(free map[string]float64, queued int) {
+	m.roster.tell(gossip.NewSelfLoad(free, queued))
+}
+
+// noteLoads keeps the latest load of each known peer for NewLoads.
+func (w *roster) noteLoads(loads []gossip.Load) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range loads {
+		if o := w.others[loads[i].Peer]; o != nil {
+			o.newLoad = &loads[i]
+		}
+	}
+}
+
+// NewLoads returns the loads that gossip has brought since the last call. It is nil if there are
+// none, or the cluster is so small that the core asks every peer anyway.
+func (m *Mesh) NewLoads() *msg.PeerLoads {
+	w := m.roster
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.linked) < msg.ManyPeers {
+		return nil
+	}
+	var list []msg.PeerLoad
+	for id, o := range w.others {
+		if o.newLoad != nil {
+			list = append(list, msg.PeerLoad{Peer: id, Free: o.newLoad.Resources()})
+			o.newLoad = nil
+		}
+	}
+	if list == nil {
+		return nil
+	}
+	return &msg.PeerLoads{List: list}
+}

@@ -1,0 +1,110 @@
+package place
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Whom an owner asks in a large cluster.
+const (
+	askAll     = msg.ManyPeers // below so many peers all are asked
+	askAtMost  = 64            // peers in one sample
+	askLeast   = 4             // but for very few tasks, at least so many
+	askSurplus = 1.3           // slots asked for above the need, by what peers usually offer
+	askHolders = 3             // peers asked for the argument bytes they hold
+	warmFor    = time.Second   // a peer that got a task is taken to have a worker so long
+	fewIn      = 4             // room is scarce if gossip finds it at no more than one peer in so many
+)
+
+// sample chooses whom to ask. In a small cluster that is everybody. In a large one it is the peers
+// that the class prefers, those that hold most of the next task's arguments, those where it ran
+// lately, and a random rest. Peers that probably have room are asked besides.
+func (cl *Class) sample(ask []*peer) []*peer {
+	pl := cl.pl
+	if len(pl.peers) < askAll {
+		return ask
+	}
+	enough := int(askSurplus * float64(cl.Len()) / max(pl.offers, 0.5))
+	limit := min(askAtMost, 2*cl.Len(), max(askLeast, enough))
+	if len(ask) <= limit {
+		return ask
+	}
+	next := cl.queue.Head()
+	picked := cl.somePreferred(ask, (limit+1)/2)
+	picked = cl.addHolders(picked, ask, next)
+
+	pl.step.Rand.Shuffle(len(ask), func(i, k int) { ask[i], ask[k] = ask[k], ask[i] })
+	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
+	picked = fill(picked, limit, ask, func(*peer) bool { return true })
+
+	// A parent that waits for the task has just lent its CPU, which no gossip can know yet.
+	if parent := pl.peers[cl.owner.ParentAt(next)]; parent != nil {
+		picked = fill(picked, len(picked)+1, ask, func(p *peer) bool { return p == parent })
+	}
+	if cl.roomIsScarce(ask) {
+		picked = fill(picked, len(picked)+limit, ask, cl.hadRoomAt)
+	}
+	return picked
+}
+
+// fill adds the first wanted peers that are not picked yet, until there are n.
+func fill(picked []*peer, n int, from []*peer, wanted func(*peer) bool) []*peer {
+	for _, p := range from {
+		if len(picked) >= n {
+			break
+		}
+		if wanted(p) && !slices.Contains(picked, p) {
+			picked = append(picked, p)
+		}
+	}
+	return picked
+}
+
+// addHolders adds the peers that have most of a task's arguments.
+func (cl *Class) addHolders(picked, from []*peer, t *ready.Ticket) []*peer {
+	for range askHolders {
+		var best *peer
+		var most uint64
+		for _, p := range from {
+			if b := cl.inputs(t).heldBy(p); b > most && !slices.Contains(picked, p) {
+				best, most = p, b
+			}
+		}
+		if best == nil {
+			break
+		}
+		picked = append(picked, best)
+	}
+	return picked
+}
+
+func (cl *Class) ranLatelyAt(p *peer) bool {
+	s := cl.seats[p]
+	return s != nil && cl.pl.step.Now.Sub(s.used) < warmFor
+}
+
+// hadRoomAt reports whether a task fitted what was free at a peer, by the last gossip.
+func (cl *Class) hadRoomAt(p *peer) bool { return p.free != nil && covers(p.free, &cl.opts) }
+
+// roomIsScarce reports whether asking at random would probably miss the peers that have room.
+func (cl *Class) roomIsScarce(among []*peer) bool {
+	n := 0
+	for _, p := range among {
+		if cl.hadRoomAt(p) {
+			n++
+		}
+	}
+	return n*fewIn <= len(among)
+}
+
+// PeerLoads takes what gossip says is free at other peers.
+func (pl *Placer) PeerLoads(e *msg.PeerLoads) {
+	for _, l := range e.List {
+		if p := pl.peers[l.Peer]; p != nil {
+			p.free = l.Free
+		}
+	}
+}
