@@ -17,6 +17,7 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
@@ -46,6 +47,7 @@ type Node struct {
 	id       string
 	tag      uint32
 	born     time.Time
+	machine  machine.Machine
 	res      msg.Resources
 	store    *objects.Store
 	launcher *launch.Launcher

@@ -53,7 +53,7 @@ func (n *Node) open() (err error) {
 	var keyErr error
 	var identifying sync.WaitGroup // side by side: each takes a millisecond or two
 	identifying.Go(func() { key, keyErr = n.identify() })
-	m, err := machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs, Visible: visibleGPUs()})
+	n.machine, err = machine.Detect(n.ctx, machine.Options{GPUs: n.cfg.GPUs})
 	if identifying.Wait(); keyErr != nil {
 		return keyErr
 	}
@@ -64,7 +64,8 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	if n.res, err = n.cfg.resources(&m); err != nil {
+	n.cfg.labelGPUs(&n.machine)
+	if n.res, err = n.cfg.resources(&n.machine); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if n.cfg.MaxWorkers == 0 {
@@ -73,6 +74,10 @@ func (n *Node) open() (err error) {
 	spill, err := n.dir.spill(n.cfg.SpillDir)
 	if err != nil {
 		return err
+	}
+	if n.cfg.ObjectStoreMemory == 0 {
+		// The store's own default knows nothing of a container's limit or a batch job's allocation.
+		n.cfg.ObjectStoreMemory = n.machine.Memory / 10 * 3
 	}
 	sc := objects.Config{
 		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, DiskHigh: n.cfg.DiskHigh,
@@ -89,7 +94,7 @@ func (n *Node) open() (err error) {
 	if n.store, err = objects.Open(sc); err != nil {
 		return fmt.Errorf("open the object store: %w", err)
 	}
-	n.cfg.ObjectStoreMemory = n.store.Usage().Limit // the store chooses the default
+	n.cfg.ObjectStoreMemory = n.store.Usage().Limit // in whole pages
 	if n.cfg.Simulation == nil {
 		n.launcher, err = launch.New(launch.Config{
 			TempDir: filepath.Join(n.dir.path, "tmp"), MaxTier: n.cfg.maxTier(),

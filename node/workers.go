@@ -9,6 +9,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -63,6 +64,7 @@ func (w *worker) run(env map[string]string) {
 	spec := launch.Spec{
 		Program: program, Job: w.job.id, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
 		Driver: w.job.Env, Away: w.job.guest, PeerHasGPUs: len(n.res.GPUIDs) > 0, GPUsByBus: w.byBus,
+		AMD:     n.machine.GPUVendor == machine.AMD,
 		Trusted: w.job.trusted(), Own: w.job.own, Least: n.cfg.leastTier(w.job.Isolation),
 		Name:    fmt.Sprintf("worker-%d", w.id),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),

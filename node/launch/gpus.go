@@ -1,30 +1,33 @@
 package launch
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
-
-const visibleDevices = "CUDA_VISIBLE_DEVICES"
 
 // showGPUs sets the variables by which a worker finds its GPUs. own is the peer's environment.
 func showGPUs(vars map[string]string, own []string, s *Spec, hasGPUs bool) {
 	if !hasGPUs && len(s.GPUIDs) == 0 {
 		return
 	}
+	selectors := []string{"CUDA_VISIBLE_DEVICES"}
+	if s.AMD { // libraries that read both want them equal
+		selectors = append(selectors, "HIP_VISIBLE_DEVICES")
+	}
 	if _, isPython := s.Env[ipc.PythonVariable]; isPython && !rayNarrows(vars, s) {
-		if _, set := vars[visibleDevices]; set {
-			return
-		}
 		for _, kv := range own { // it stays within what the peer is allowed
-			if allowed, ok := strings.CutPrefix(kv, visibleDevices+"="); ok {
-				vars[visibleDevices] = allowed
+			name, allowed, _ := strings.Cut(kv, "=")
+			if _, set := vars[name]; !set && slices.Contains(selectors, name) {
+				vars[name] = allowed
 			}
 		}
 		return
 	}
-	vars[visibleDevices] = strings.Join(s.GPUIDs, ",")
+	for _, name := range selectors {
+		vars[name] = strings.Join(s.GPUIDs, ",")
+	}
 	if s.GPUsByBus {
 		vars["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID"
 	}

@@ -3,47 +3,67 @@ package machine
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
-// gpus are the IDs to offer, after the override.
-func (o *Options) gpus(ctx context.Context, r root) ([]string, error) {
+// Vendor says whose variables select a GPU.
+type Vendor int
+
+// The vendors. GPUs that are offered without being found count as NVIDIA's.
+const (
+	NVIDIA Vendor = iota
+	AMD
+)
+
+// A gpu is a device that one task can have to itself: a whole GPU, or a MIG instance.
+type gpu struct {
+	id    string // how its vendor's variable names it
+	model string // as accelerator_type names it, such as A100; "" if that is not known
+}
+
+// findGPUs fills in the GPUs to offer: those that this process may use, after the override.
+func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 	if o.GPUs == 0 {
-		return nil, nil
+		return nil
 	}
-	found := r.driverGPUs()
+	r := root(o.Root)
+	found, variable := r.nvidiaGPUs(ctx, o), "CUDA_VISIBLE_DEVICES"
 	if len(found) == 0 {
-		found = smiGPUs(ctx, o.SMI, o.SMITimeout)
+		if amd := r.amdGPUs(); len(amd) > 0 {
+			m.GPUVendor = AMD
+			found, variable = o.underROCr(amd)
+		}
 	}
-	if o.Visible != nil {
-		allowed := allowedGPUs(*o.Visible)
+	ids := make([]string, len(found))
+	for i, g := range found {
+		ids[i] = g.id
+	}
+	if visible, set := o.Env(variable); set {
+		allowed := allowedGPUs(visible)
 		if o.GPUs > len(allowed) {
-			return nil, fmt.Errorf("%d GPUs are to be offered, but CUDA_VISIBLE_DEVICES=%q allows %d: "+
-				"offer fewer, or change the variable", o.GPUs, *o.Visible, len(allowed))
+			return fmt.Errorf("%d GPUs are to be offered, but %s=%q allows %d: offer fewer, or change the variable",
+				o.GPUs, variable, visible, len(allowed))
 		}
 		if o.GPUs < 0 {
 			allowed = allowed[:min(len(allowed), len(found))]
 		}
-		found = allowed
+		ids, m.GPUsNamed = allowed, true
 	}
-	if o.GPUs < 0 {
-		return found, nil
+	for len(ids) < o.GPUs {
+		ids = append(ids, strconv.Itoa(len(ids)))
 	}
-	for i := len(found); i < o.GPUs; i++ {
-		found = append(found, strconv.Itoa(i))
+	if o.GPUs > 0 {
+		ids = ids[:o.GPUs]
 	}
-	return found[:o.GPUs], nil
+	if len(ids) > 0 {
+		m.GPUIDs, m.GPUModel = ids, commonModel(found, ids)
+	}
+	return nil
 }
 
-// allowedGPUs reads CUDA_VISIBLE_DEVICES. As in CUDA, the list ends at an entry that names no
-// device. Slurm writes NoDevFiles for none.
+// allowedGPUs reads a list such as CUDA_VISIBLE_DEVICES. As in CUDA, the list ends at an entry that
+// names no device. Slurm writes NoDevFiles for none.
 func allowedGPUs(visible string) (ids []string) {
 	for id := range strings.SplitSeq(visible, ",") {
 		id = strings.TrimSpace(id)
@@ -55,59 +75,28 @@ func allowedGPUs(visible string) (ids []string) {
 	return ids
 }
 
-// driverGPUs reads what NVIDIA's driver shows in /proc, one directory for each
-// GPU named by its place on the bus. CUDA's numbers follow that order when
-// CUDA_DEVICE_ORDER is PCI_BUS_ID, so GPUs are named by UUID where it is known.
-func (r root) driverGPUs() []string {
-	dirs, err := os.ReadDir(filepath.Join(string(r), "proc/driver/nvidia/gpus"))
-	if err != nil {
-		return nil
-	}
-	var ids []string
-	for i, d := range dirs { // ReadDir sorts by name, which is by bus
-		id := strconv.Itoa(i)
-		for line := range strings.Lines(r.read("proc/driver/nvidia/gpus", d.Name(), "information")) {
-			if v, ok := strings.CutPrefix(line, "GPU UUID:"); ok {
-				if uuid := strings.TrimSpace(v); uuidPattern.MatchString(uuid) {
-					id = uuid
-				}
+// commonModel is the model of the GPUs that ids name, or "" if they differ. An ID is a position in
+// found or the beginning of a UUID. One that names none of them may be any.
+func commonModel(found []gpu, ids []string) string {
+	models := map[string]bool{}
+	for _, id := range ids {
+		var named []gpu
+		for i, g := range found {
+			if id == strconv.Itoa(i) || strings.Contains(id, "-") && strings.HasPrefix(g.id, id) {
+				named = append(named, g)
 			}
 		}
-		ids = append(ids, id)
-	}
-	return ids
-}
-
-// uuidPattern is a GPU's UUID; the driver shows question marks until it has been
-// used once.
-var uuidPattern = regexp.MustCompile(`^GPU-[0-9a-fA-F-]+$`)
-
-// smiLine is a line of nvidia-smi -L.
-var smiLine = regexp.MustCompile(`^GPU (\d+): .*\(UUID: (GPU-[0-9a-fA-F-]+)\)`)
-
-// smiGPUs asks NVIDIA's own program. It is killed when it takes too long, as it
-// does with a broken driver.
-func smiGPUs(ctx context.Context, smi string, timeout time.Duration) []string {
-	if smi == "" {
-		return nil
-	}
-	path, err := exec.LookPath(smi)
-	if err != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, path, "-L")
-	cmd.WaitDelay = 100 * time.Millisecond
-	out, err := cmd.Output()
-	if err != nil {
-		return nil
-	}
-	var ids []string
-	for line := range strings.Lines(string(out)) {
-		if m := smiLine.FindStringSubmatch(line); m != nil {
-			ids = append(ids, m[2])
+		if named == nil {
+			named = found
+		}
+		for _, g := range named {
+			models[g.model] = true
 		}
 	}
-	return slices.Compact(ids)
+	for model := range models {
+		if len(models) == 1 {
+			return model
+		}
+	}
+	return ""
 }

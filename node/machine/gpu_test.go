@@ -2,39 +2,111 @@ package machine
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
+// environment is one with these variables, each given as NAME=VALUE.
+func environment(variables ...string) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		for _, kv := range variables {
+			if value, ok := strings.CutPrefix(kv, name+"="); ok {
+				return value, true
+			}
+		}
+		return "", false
+	}
+}
+
+var twoInProc = map[string]string{
+	"proc/meminfo": meminfo,
+	"proc/driver/nvidia/gpus/0000:01:00.0/information": "Model: \t\t Tesla T4\nGPU UUID: GPU-aa\n",
+	"proc/driver/nvidia/gpus/0000:02:00.0/information": "Model: \t\t NVIDIA L40S\nGPU UUID: GPU-bb\n",
+}
+
 func TestOnlyVisibleGPUsAreOffered(t *testing.T) {
-	root := tree(t, map[string]string{
-		"proc/meminfo": meminfo,
-		"proc/driver/nvidia/gpus/0000:01:00.0/information": "GPU UUID: GPU-aa\n",
-		"proc/driver/nvidia/gpus/0000:02:00.0/information": "GPU UUID: GPU-bb\n",
-	})
+	root := tree(t, twoInProc)
 	for _, tt := range []struct {
 		visible string
 		gpus    int
 		want    []string
+		model   string
 	}{
-		{"1", -1, []string{"1"}},
-		{"GPU-bb, 0", -1, []string{"GPU-bb", "0"}},
-		{"0,1,2", -1, []string{"0", "1"}},
-		{"1,-1,0", -1, []string{"1"}},
-		{"", -1, nil},
-		{"NoDevFiles", -1, nil},
-		{"4,5,6", 3, []string{"4", "5", "6"}},
-		{"4,5,6", 1, []string{"4"}},
+		{"1", -1, []string{"1"}, "L40S"},
+		{"GPU-aa", -1, []string{"GPU-aa"}, "T4"},
+		{"GPU-bb, 0", -1, []string{"GPU-bb", "0"}, ""},
+		{"0,1,2", -1, []string{"0", "1"}, ""},
+		{"1,-1,0", -1, []string{"1"}, "L40S"},
+		{"", -1, nil, ""},
+		{"NoDevFiles", -1, nil, ""},
+		{"4,5,6", 3, []string{"4", "5", "6"}, ""},
+		{"4,5,6", 1, []string{"4"}, ""},
 	} {
-		m, err := Detect(context.Background(), Options{Root: root, GPUs: tt.gpus, Visible: &tt.visible})
-		if err != nil || !slices.Equal(m.GPUIDs, tt.want) {
-			t.Errorf("%d of %q: have %q, %v; want %q", tt.gpus, tt.visible, m.GPUIDs, err, tt.want)
+		env := environment("CUDA_VISIBLE_DEVICES=" + tt.visible)
+		m, err := Detect(context.Background(), Options{Root: root, GPUs: tt.gpus, Env: env})
+		if err != nil || !slices.Equal(m.GPUIDs, tt.want) || m.GPUModel != tt.model {
+			t.Errorf("%d of %q: have %q %q, %v; want %q %q",
+				tt.gpus, tt.visible, m.GPUIDs, m.GPUModel, err, tt.want, tt.model)
 		}
 	}
-	one := "1"
-	_, err := Detect(context.Background(), Options{Root: root, GPUs: 2, Visible: &one})
+	_, err := Detect(context.Background(), Options{Root: root, GPUs: 2, Env: environment("CUDA_VISIBLE_DEVICES=1")})
 	if err == nil || !strings.Contains(err.Error(), "CUDA_VISIBLE_DEVICES") {
 		t.Errorf("two GPUs of one that is visible: %v", err)
+	}
+}
+
+func TestSMIWinsOverTheDriversFiles(t *testing.T) {
+	root := tree(t, twoInProc)
+	for name, tt := range map[string]struct {
+		listing string
+		code    int
+		want    []string
+		model   string
+	}{
+		"one of two": {"GPU 0: Tesla V100-SXM2-16GB (UUID: GPU-bb)", 0, []string{"GPU-bb"}, "V100"},
+		"none":       {"No devices found.", 6, nil, ""},
+		"broken":     {"Failed to initialize NVML: Unknown Error", 255, []string{"GPU-aa", "GPU-bb"}, ""},
+		"MIG": {`GPU 0: NVIDIA A100-SXM4-40GB (UUID: GPU-aa)
+  MIG 3g.20gb     Device  0: (UUID: MIG-c6-d4)
+  MIG 3g.20gb     Device  1: (UUID: MIG-GPU-aa/2/0)
+GPU 1: NVIDIA A100 80GB PCIe (UUID: GPU-bb)`, 0, []string{"MIG-c6-d4", "MIG-GPU-aa/2/0", "GPU-bb"}, "A100"},
+	} {
+		smi := filepath.Join(t.TempDir(), "smi")
+		script := fmt.Sprintf("#!/bin/sh\necho '%s'\nexit %d\n", tt.listing, tt.code)
+		if err := os.WriteFile(smi, []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		m, err := Detect(context.Background(), Options{Root: root, GPUs: -1, SMI: smi})
+		if err != nil || !slices.Equal(m.GPUIDs, tt.want) || m.GPUModel != tt.model {
+			t.Errorf("%s: have %q %q, %v; want %q %q", name, m.GPUIDs, m.GPUModel, err, tt.want, tt.model)
+		}
+	}
+}
+
+func TestAMD(t *testing.T) {
+	files := map[string]string{"proc/meminfo": meminfo, kfdNodes + "/0/properties": "cpu_cores_count 8\nsimd_count 0\n"}
+	for node := 1; node <= 4; node++ {
+		files[fmt.Sprintf("%s/%d/properties", kfdNodes, node)] = fmt.Sprintf(
+			"simd_count 416\ndevice_id 29711\ndrm_render_minor %d\n", 127+node)
+		if node != 2 { // the container was not given this one
+			files[fmt.Sprint("dev/dri/renderD", 127+node)] = ""
+		}
+	}
+	root := tree(t, files)
+	for _, tt := range []struct{ env, want []string }{
+		{nil, []string{"0", "1", "2"}},
+		{[]string{"HIP_VISIBLE_DEVICES=2"}, []string{"2"}},
+		{[]string{"CUDA_VISIBLE_DEVICES=1"}, []string{"1"}},
+		{[]string{"ROCR_VISIBLE_DEVICES=1,2", "CUDA_VISIBLE_DEVICES=1,2"}, []string{"0", "1"}},
+		{[]string{"ROCR_VISIBLE_DEVICES=1,2", "HIP_VISIBLE_DEVICES=1"}, []string{"1"}},
+	} {
+		m, err := Detect(context.Background(), Options{Root: root, GPUs: -1, Env: environment(tt.env...)})
+		if err != nil || !slices.Equal(m.GPUIDs, tt.want) || m.GPUVendor != AMD || m.GPUModel != "AMD-Instinct-MI210" {
+			t.Errorf("%q: have %+v, %v; want %q", tt.env, m, err, tt.want)
+		}
 	}
 }

@@ -27,8 +27,9 @@ type Options struct {
 	// GPUs is how many to offer. If fewer are found, the rest get numbers as IDs. Negative: as many
 	// as found. The zero value offers none.
 	GPUs int
-	// Visible is CUDA_VISIBLE_DEVICES, if that is set. No other GPUs are offered.
-	Visible *string
+	// Env looks up the variables by which a user or Slurm allots GPUs, CPUs and memory. Default: this
+	// process's own when Root is "/", otherwise none.
+	Env func(name string) (value string, set bool)
 	// SMI is the program that lists NVIDIA's GPUs. Default: nvidia-smi from
 	// PATH when Root is "/", otherwise none.
 	SMI string
@@ -38,12 +39,18 @@ type Options struct {
 
 // Machine is what a peer can offer.
 type Machine struct {
-	// CPUs may have a fraction when a control group's quota has.
+	// CPUs may have a fraction when a control group's quota has. At least 1 is found, so that an
+	// ordinary task fits.
 	CPUs float64
 	// Memory is the bytes this process may use at most.
 	Memory int64
-	// GPUIDs are the IDs for CUDA_VISIBLE_DEVICES.
-	GPUIDs []string
+	// GPUIDs are the IDs for CUDA_VISIBLE_DEVICES, or for HIP_VISIBLE_DEVICES if GPUVendor is AMD.
+	GPUIDs    []string
+	GPUVendor Vendor
+	// GPUsNamed says that the IDs are the user's own, from that variable.
+	GPUsNamed bool
+	// GPUModel is the model of all those GPUs, such as A100; "" if they differ or it is unknown.
+	GPUModel string
 	// Platform is like "linux/amd64".
 	Platform string
 	// Hostname is the machine's name.
@@ -60,14 +67,15 @@ func Detect(ctx context.Context, o Options) (Machine, error) {
 	r := root(o.Root)
 	m := Machine{Platform: runtime.GOOS + "/" + runtime.GOARCH, CPUs: o.CPUs}
 	if o.CPUs <= 0 {
-		m.CPUs = r.cpus()
+		m.CPUs = max(1, r.cpus())
 	}
 	total, _, err := r.memory()
 	if err != nil {
 		return m, fmt.Errorf("detect memory: %w", err)
 	}
 	m.Memory = total
-	if m.GPUIDs, err = o.gpus(ctx, r); err != nil {
+	m.withinAllocation(&o)
+	if err := m.findGPUs(ctx, &o); err != nil {
 		return m, err
 	}
 	if m.Hostname, err = os.Hostname(); err != nil {
@@ -84,6 +92,12 @@ func (o *Options) complete() {
 	}
 	if o.SMI == "" && o.Root == "/" {
 		o.SMI = "nvidia-smi"
+	}
+	if o.Env == nil && o.Root == "/" {
+		o.Env = os.LookupEnv
+	}
+	if o.Env == nil {
+		o.Env = func(string) (string, bool) { return "", false }
 	}
 	if o.SMITimeout == 0 {
 		o.SMITimeout = 3 * time.Second

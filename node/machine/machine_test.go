@@ -72,7 +72,15 @@ func TestDetectRespectsControlGroups(t *testing.T) {
 			"proc/self/mountinfo": "30 23 0:26 /docker/x /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n",
 			"proc/self/cgroup":    "0::/docker/x\n", "sys/fs/cgroup/cpu.max": "50000 100000",
 			"sys/fs/cgroup/memory.max": "max",
-		}), 0.5, 16 << 30, 8 << 30},
+		}), 1, 16 << 30, 8 << 30},
+		{"a file that was read often", base(map[string]string{
+			"proc/self/mountinfo": v2Mount, "proc/self/cgroup": "0::/\n",
+			"sys/fs/cgroup/memory.max": "419430400", "sys/fs/cgroup/memory.current": "408309760",
+			"sys/fs/cgroup/memory.stat": "inactive_file 102400\nactive_file 393277440\n",
+		}), 8, 419430400, 419430400 - (408309760 - 393277440 - 102400)},
+		{"processors that could be plugged in", base(map[string]string{
+			"sys/devices/system/cpu/online": "0-1,4\n",
+		}), 3, 16 << 30, 8 << 30},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

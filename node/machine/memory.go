@@ -34,11 +34,11 @@ func (r root) memory() (total, available int64, err error) {
 	}
 	v2, v1 := r.groups("memory")
 	for _, d := range v2 {
-		bound(number(r.read(d, "memory.max")), number(r.read(d, "memory.current"))-r.reclaimable(d, "inactive_file"))
+		bound(number(r.read(d, "memory.max")), number(r.read(d, "memory.current"))-r.pageCache(d, ""))
 	}
 	for _, d := range v1 {
 		bound(number(r.read(d, "memory.limit_in_bytes")),
-			number(r.read(d, "memory.usage_in_bytes"))-r.reclaimable(d, "total_inactive_file"))
+			number(r.read(d, "memory.usage_in_bytes"))-r.pageCache(d, "total_"))
 	}
 	return total, available, nil
 }
@@ -52,15 +52,16 @@ func number(s string) int64 {
 	return n
 }
 
-// reclaimable is the page cache that a group's usage contains and that goes as
-// soon as somebody needs the memory.
-func (r root) reclaimable(dir, key string) int64 {
+// pageCache is the part of a group's usage that goes as soon as somebody needs the memory. A file
+// that was read twice is "active", and can go all the same. Shared memory is in neither list.
+func (r root) pageCache(dir, prefix string) (bytes int64) {
 	for line := range strings.Lines(r.read(dir, "memory.stat")) {
-		if v, ok := strings.CutPrefix(line, key+" "); ok {
-			return number(strings.TrimSpace(v))
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if key == prefix+"inactive_file" || key == prefix+"active_file" {
+			bytes += number(value)
 		}
 	}
-	return 0
+	return bytes
 }
 
 // ProcessRSS is the memory a process has in use, in bytes.
