@@ -19,7 +19,8 @@ func TestAnAllocationWithoutControlGroups(t *testing.T) {
 	} {
 		m, err := Detect(context.Background(), Options{Root: root, Env: environment(tt.env...)})
 		if err != nil || m.CPUs != tt.cpus || m.Memory != tt.memory {
-			t.Errorf("%q: have %g CPUs and %d bytes, %v; want %g and %d", tt.env, m.CPUs, m.Memory, err, tt.cpus, tt.memory)
+			t.Errorf("%q: have %g CPUs and %d bytes, %v; want %g and %d",
+				tt.env, m.CPUs, m.Memory, err, tt.cpus, tt.memory)
 		}
 	}
 }
