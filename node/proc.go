@@ -215,6 +215,11 @@ func (p *proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return nil, p.farewell(b)
 	case ipc.TypeQuery:
 		return nil, p.query(b)
+	case ipc.TypeStack, ipc.TypeDebug:
+		if p.self == nil {
+			return nil, p.bad("a frame of type %d from a process that is no worker", t)
+		}
+		return nil, p.self.probe.Handle(t, b)
 	case ipc.TypeHello:
 		return nil, p.bad("a second hello")
 	}

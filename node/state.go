@@ -31,7 +31,7 @@ func (s state) Worker(id msg.WorkerID) (inspect.Worker, bool) {
 	}
 	return inspect.Worker{
 		Program: w.job.Binary, GPUs: w.gpus, Started: w.started,
-		Quiet: w.quiet.Load(), WaitsSince: w.waitsSince.Load(),
+		Quiet: w.quiet.Load(), WaitsSince: w.waitsSince.Load(), Probe: w.probe,
 	}, true
 }
 

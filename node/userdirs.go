@@ -53,12 +53,16 @@ func (u *userDirs) privateParent() (string, error) {
 	if !u.private.There() {
 		u.private.Release()
 		var err error
-		u.private, err = lockdir.Share(absolute(filepath.Join(os.TempDir(), fmt.Sprint("raygo-p", os.Geteuid()))))
+		u.private, err = lockdir.Share(privateParentPath())
 		if err != nil {
 			return "", err
 		}
 	}
 	return u.private.Path(), nil
+}
+
+func privateParentPath() string {
+	return absolute(filepath.Join(os.TempDir(), fmt.Sprint("raygo-p", os.Geteuid())))
 }
 
 // makePrivate makes a private peer's directory. Another user can take the usual parent's name. That

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/sched/msg"
@@ -39,6 +40,8 @@ type worker struct {
 	asked   bool         // it was asked to end
 	doomed  bool         // to be killed as soon as it is there
 	leaves  bool         // its job is over, and its task has a moment to clean up
+
+	probe *probe.Worker // set with proc
 }
 
 // startWorker starts a process and serves it to its end. The loop is held.
@@ -88,6 +91,7 @@ func (w *worker) run(env map[string]string) {
 	p := n.newProc(conn)
 	p.pid = process.PID()
 	err = w.welcome(p)
+	defer w.probe.Close()
 	if err != nil {
 		process.Kill()
 		<-process.Done()
@@ -178,10 +182,15 @@ func (w *worker) welcome(p *proc) error {
 			return err
 		}
 	}
+	inside, err := probe.New(p.conn, p.hello.Dumps)
+	if err != nil {
+		return err
+	}
+	defer inside.Welcomed()
 	p.worker, p.self, p.job = w.id, w, w.job
 	w.n.turn(func() {
 		p.register()
-		w.proc = p
+		w.proc, w.probe = p, inside
 		if err = p.welcome(); err == nil {
 			w.n.step(&msg.WorkerStarted{Worker: w.id, Proc: p.id, PID: p.pid})
 		}

@@ -231,6 +231,8 @@ func (w *worker) handle(t ipc.Type, p []byte) error {
 		} else {
 			w.resumed(m)
 		}
+	case ipc.TypeStack:
+		return w.sendStack()
 	case ipc.TypeRecall:
 		w.giveBack()
 	case ipc.TypeCredit:

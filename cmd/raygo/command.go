@@ -111,9 +111,8 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	}
 	group("work", newDemo(s), newRun(s), newExec(s), newBench(s), newVet())
 	group("look", newStatus(s), newDashboard(s), newReport(s), newTop(s), newSummary(s), newList(s), newGet(s),
-		newExplain(s), newLogs(s), newTimeline(s), newMemory(s), newMetrics(s))
-	group("act", newCancel(s), newRecover(s), newReplay(s), newCluster(s))
-	root.AddCommand(newDebug(s))
+		newExplain(s), newLogs(s), newStack(s), newTimeline(s), newMemory(s), newMetrics(s))
+	group("act", newCancel(s), newRecover(s), newReplay(s), newDebug(s), newCluster(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",

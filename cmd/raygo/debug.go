@@ -14,11 +14,7 @@ import (
 )
 
 func newDebug(s *shared) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "debug",
-		Short: "Inspect a peer and its scheduler",
-		Args:  cobra.NoArgs,
-	}
+	cmd := newBreakpoint(s)
 	cmd.AddCommand(newDebugReplay(), newProfile(s))
 	return cmd
 }

@@ -16,7 +16,8 @@ func newReplay(s *shared) *cobra.Command {
 		Long: `Run a task's last attempt again here, in a fresh process of the same program with
 the same arguments, and print its result or failure. Nothing changes at the peer.
 The process gets the driver's command line and this shell's environment, so you can
-set GODEBUG, for example. The task cannot submit other tasks.`,
+set GODEBUG, for example. It also gets standard input, so breakpoint() opens pdb here.
+The task cannot submit other tasks.`,
 		Example: "  raygo list tasks --filter state=FAILED\n  raygo replay 4f1b…",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -41,7 +42,7 @@ set GODEBUG, for example. The task cannot submit other tasks.`,
 			if err := replay.Kept(&spec); err != nil {
 				return err
 			}
-			return replay.Run(cmd.Context(), &spec, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return replay.Run(cmd.Context(), &spec, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 }

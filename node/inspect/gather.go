@@ -78,6 +78,8 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 		return g.series(ctx, a)
 	case ipc.QueryStream:
 		return g.stream(ctx, a)
+	case ipc.QueryStacks, ipc.QueryBreakpoints:
+		return g.stacks(ctx, a), nil
 	}
 	return in.askHere(ctx, a, q)
 }

@@ -1,5 +1,6 @@
 // Package inspect owns the answers to questions about a cluster: status, lists, summaries, explain,
-// logs, timelines, and what the dashboard draws. It changes nothing.
+// logs, timelines, and what the dashboard draws. It changes nothing,
+// but relays a task's debugger (stacks.go).
 //
 // [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
 // [history.Book]. gather.go asks all peers and merges their answers. Each attempt is reported
@@ -19,6 +20,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/usage"
@@ -52,6 +54,8 @@ type Worker struct {
 	Started    time.Time
 	Quiet      bool  // its task leaves no events
 	WaitsSince int64 // when its task began to wait, in Unix nanoseconds; 0 if it does not
+
+	Probe *probe.Worker // nil until the worker has registered
 }
 
 // Peers is the way to the other peers. A *mesh.Mesh is one.

@@ -99,6 +99,10 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 		return in.functions(a, q)
 	case ipc.QueryStream:
 		return in.stream(a, q)
+	case ipc.QueryStacks, ipc.QueryBreakpoints:
+		return in.stacksHere(ctx, a, q), nil
+	case ipc.QueryDebug:
+		return in.debug(ctx, a, q)
 	}
 	return in.cfg.Command(ctx, a, q)
 }

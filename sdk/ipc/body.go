@@ -46,6 +46,7 @@ type Hello struct {
 	Spool  bool          `cbor:"18,keyasint,omitempty"` // a worker asks for one
 	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
 	Waits bool `cbor:"23,keyasint,omitempty"`
+	Dumps bool `cbor:"24,keyasint,omitempty"` // a worker asks for the socket that Stack describes
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every
@@ -178,6 +179,8 @@ type Query struct {
 	From  time.Time `cbor:"9,keyasint,omitempty"`
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
+
+	Debug *DebugRequest `cbor:"16,keyasint,omitempty"` // of QueryDebug
 }
 
 // The operations of a Query and what the Answer's body is.

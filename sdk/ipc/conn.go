@@ -29,6 +29,7 @@ type Conn struct {
 	end       int
 	received  uint64   // bytes so far
 	spoolFile *os.File // the other side's spool, or nil; set before the Welcome
+	passed    *os.File // goes with the Welcome, or nil
 
 	mu     sync.Mutex // guards the fields from here to err
 	more   sync.Cond  // signalled when a write has ended or err is set

@@ -29,7 +29,7 @@
 // raygo.Failure) and closes. The Welcome of a driver or worker carries one
 // descriptor (SCM_RIGHTS): the job's arena, a sparse memory file in which every
 // large value of the job lies. A worker that sets Hello.Spool may get a second one,
-// its spool. No other frame carries a descriptor.
+// its spool, and one that sets Hello.Dumps a last one (see Stack). No other frame carries a descriptor.
 //
 // # Routing by header
 //

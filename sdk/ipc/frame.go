@@ -70,6 +70,8 @@ const (
 	TypeLetGo       Type = 40 // P→ IDs: the job itself holds them no more
 	TypeContextOver Type = 41 // P→ CBOR ContextOver: cancel the calls that were made with it
 	TypeLimits      Type = 42 // →P Limits: what the process may send from now on
+	TypeStack       Type = 43 // →P empty: say where the task is; P→ CBOR Stack
+	TypeDebug       Type = 44 // P→ and →P: CBOR Debug
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

@@ -23,6 +23,9 @@ func (n *Conn) SendWelcome(w *Welcome, arena *os.File) error {
 	if n.spoolFile != nil {
 		fds = append(fds, int(n.spoolFile.Fd()))
 	}
+	if n.passed != nil {
+		fds = append(fds, int(n.passed.Fd()))
+	}
 	_, _, err := n.c.WriteMsgUnix(b, unix.UnixRights(fds...), nil)
 	if err != nil {
 		return fmt.Errorf("send welcome: %w", err)

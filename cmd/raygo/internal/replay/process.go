@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -56,7 +57,8 @@ func startProcess(cmd *exec.Cmd, out, errOut io.Writer) (*process, error) {
 	}
 	cmd.Stdout, cmd.Stderr = out, errOut
 	cmd.ExtraFiles = []*os.File{theirs}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// In a session of its own it may read our terminal, which a mere process group may not.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		_ = c.Close()
 		return nil, fmt.Errorf("start the program: %w", err)
@@ -64,6 +66,21 @@ func startProcess(cmd *exec.Cmd, out, errOut io.Writer) (*process, error) {
 	p := &process{cmd: cmd, conn: ipc.NewConn(c.(*net.UnixConn), 0), done: make(chan error, 1)}
 	go func() { p.done <- cmd.Wait() }() // ends with the process; end waits for it
 	return p, nil
+}
+
+// keepTerminal returns a function that restores the settings of in, if that is a terminal. A debugger
+// that is killed at its prompt leaves them changed.
+func keepTerminal(in io.Reader) (restore func()) {
+	if f, ok := in.(*os.File); ok {
+		if state, err := term.GetState(int(f.Fd())); err == nil {
+			return func() {
+				if now, err := term.GetState(int(f.Fd())); err == nil && *now != *state {
+					_ = term.Restore(int(f.Fd()), state)
+				}
+			}
+		}
+	}
+	return func() {}
 }
 
 // serial makes w safe for concurrent writes by us and the process. A file is returned as it is, so

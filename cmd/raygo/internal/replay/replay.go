@@ -22,8 +22,8 @@ import (
 var ErrFailed = errors.New("the call failed again")
 
 // Run runs the call of spec and prints its result on out. What the task itself
-// writes goes to out and errOut, too.
-func Run(ctx context.Context, spec *ipc.ReplaySpec, out, errOut io.Writer) error {
+// writes goes to out and errOut, too, and it reads from in.
+func Run(ctx context.Context, spec *ipc.ReplaySpec, in io.Reader, out, errOut io.Writer) error {
 	out, errOut = serial(out), serial(errOut)
 	task, err := raygo.ParseTaskID(spec.Task)
 	if err != nil {
@@ -47,6 +47,8 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, out, errOut io.Writer) error
 	if err != nil {
 		return fmt.Errorf("prepare the program: %w", err)
 	}
+	defer keepTerminal(in)()
+	cmd.Stdin = in
 	p, err := startProcess(cmd, out, errOut)
 	if err != nil {
 		return err

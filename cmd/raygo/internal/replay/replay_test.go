@@ -149,7 +149,7 @@ func TestReplay(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			var out bytes.Buffer
-			err := Run(ctx, c.spec, &out, io.Discard)
+			err := Run(ctx, c.spec, nil, &out, io.Discard)
 			if (err == nil) != (c.fail == "") || err != nil && !strings.Contains(err.Error(), c.fail) {
 				t.Errorf("error %v, want %q\n%s", err, c.fail, &out)
 			}

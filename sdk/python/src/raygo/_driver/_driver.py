@@ -16,7 +16,7 @@ from typing import Any
 
 from raygo._calls import _cluster, _job, _notices
 from raygo._calls._logging import LoggingConfig
-from raygo._driver import _config, _peer, _settings
+from raygo._driver import _config, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
 from raygo._env import _alias, _program, _runtime_env
@@ -64,6 +64,7 @@ class Driver(FutureSession):
         self._shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
         if self._shell:
             self._shell.events.register("pre_run_cell", self._on_cell)
+        self.handlers[_wire.LOG] = _terminal.Terminal(self.address, self.job).show
         self.start()
 
     def _restore_variables(self) -> None:

@@ -12,6 +12,8 @@ from raygo._protocol import _cbor
 
 _FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
 
+BREAKPOINT = "raygo: this task waits at a breakpoint,"  # begins the line that a driver with a terminal acts on
+
 repeats = Repeats()
 os.register_at_fork(after_in_child=lambda: Repeats.__init__(repeats))
 

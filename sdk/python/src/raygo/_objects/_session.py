@@ -74,7 +74,7 @@ class Session(Connection, abc.ABC):
     is_worker = False
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
-        welcome, arena = handshake(sock, hello)
+        welcome, self.descriptors = handshake(sock, hello)
         super().__init__(sock)
         self.job_id: bytes = welcome[2]  # begins the ID of each task and object
         self.job: str = self.job_id.hex()
@@ -84,7 +84,7 @@ class Session(Connection, abc.ABC):
         self.inline_limit: int = welcome[7]
         self.gpu_ids: list[str] = welcome.get(8, [])
         self.pid: int = welcome.get(9, os.getpid())
-        self.arena = Arena(arena, budget=welcome.get(10, 0))
+        self.arena = Arena(self.descriptors[0] if self.descriptors else -1, budget=welcome.get(10, 0))
         self._sequence: Iterator[int] = itertools.count(welcome.get(11, 0) + 1)
         self.detached: bool = welcome.get(12, False)
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends

@@ -34,14 +34,14 @@ FORKED = (
 Condition = Callable[[], object]
 
 
-def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any], int]:
-    """Say Hello. Return the Welcome and the descriptor of the job's arena, or -1."""
+def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any], list[int]]:
+    """Say Hello. Return the Welcome and its descriptors, of which the job's arena is the first."""
     fds: list[int] = []
 
     def read(size: int) -> bytes:
         data = b""
         while len(data) < size:
-            more, new, _, _ = socket.recv_fds(sock, size - len(data), 1)
+            more, new, _, _ = socket.recv_fds(sock, size - len(data), 3)
             if not more:
                 raise ConnectionError("the peer hung up before it answered")
             data += more
@@ -57,7 +57,7 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
     body = read(size - 1)
     if kind == _wire.REFUSED:
         raise ConnectionError(f"the peer refused this program: {_failures.decode(body)}")
-    return _cbor.loads(body), fds[0] if fds else -1
+    return _cbor.loads(body), fds
 
 
 class Connection:

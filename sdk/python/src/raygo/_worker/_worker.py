@@ -27,7 +27,7 @@ from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _commands, _script, _title
+from raygo._worker import _breakpoints, _commands, _script, _stacks, _title
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -46,7 +46,7 @@ class Worker(FutureSession):
     task: Task | None
 
     def __init__(self, sock: socket.socket) -> None:
-        super().__init__(sock, {1: "worker", 2: os.getpid()})
+        super().__init__(sock, {1: "worker", 2: os.getpid(), 24: True})
         self.functions = Functions()
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False
@@ -279,6 +279,8 @@ def main() -> NoReturn:
         _alias.install()
     worker = Worker(sock)
     _session.activate(worker)
+    _stacks.install(worker)
+    _breakpoints.install(worker)
     _job.adopt(worker)
     status = 1
     try:

@@ -1,0 +1,82 @@
+// Package probe looks into a running worker: it asks for its stacks, and relays its debugger. Both use
+// the worker's connection to its peer, so a worker opens no port.
+package probe
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Worker is a peer's view into one worker process. A worker is not trusted: whatever it sends, a Worker
+// keeps a bounded amount and blocks nobody.
+type Worker struct {
+	conn   *ipc.Conn
+	dump   *os.File       // our end of the socket that ipc.Stack describes; may be nil
+	theirs *os.File       // until the Welcome is sent
+	turn   chan struct{}  // held by the one who asks for the stack
+	stacks chan ipc.Stack // the last answer
+
+	mu       sync.Mutex
+	debugger debugger
+}
+
+// New prepares to look into the worker at conn, which has not been welcomed yet. dumps is its
+// Hello.Dumps. Call Welcomed after the Welcome, and Close when the worker has ended.
+func New(conn *ipc.Conn, dumps bool) (*Worker, error) {
+	w := &Worker{conn: conn, turn: make(chan struct{}, 1), stacks: make(chan ipc.Stack, 1)}
+	w.debugger.changed = make(chan struct{})
+	if !dumps {
+		return w, nil
+	}
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, fmt.Errorf("make a socket for the worker's stacks: %w", err)
+	}
+	err = unix.SetNonblock(fds[0], true) // for deadlines
+	w.dump, w.theirs = os.NewFile(uintptr(fds[0]), "stacks"), os.NewFile(uintptr(fds[1]), "stacks")
+	if err != nil {
+		return nil, errors.Join(err, w.dump.Close(), w.theirs.Close())
+	}
+	conn.PassWithWelcome(w.theirs)
+	return w, nil
+}
+
+// Welcomed closes the descriptor that the worker has by now.
+func (w *Worker) Welcomed() { _ = w.theirs.Close() }
+
+// Close frees what New made. A nil Worker has nothing.
+func (w *Worker) Close() {
+	if w != nil {
+		_ = w.dump.Close()
+	}
+}
+
+// Handle takes a frame of TypeStack or TypeDebug.
+func (w *Worker) Handle(t ipc.Type, payload []byte) error {
+	if t == ipc.TypeDebug {
+		var d ipc.Debug
+		if err := ipc.Unmarshal(payload, &d); err != nil {
+			return err
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.debugger.add(&d)
+		return nil
+	}
+	var s ipc.Stack
+	if err := ipc.Unmarshal(payload, &s); err != nil {
+		return err
+	}
+	s.Task, s.Text = cut(s.Task, maxLabel), cut(s.Text, maxStack)
+	select {
+	case w.stacks <- s:
+	default: // nobody asked
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+"""Tells the peer where a task is, for `raygo stack`. The Go type ipc.Stack has the protocol."""
+
+from __future__ import annotations
+
+import _thread
+import contextlib
+import faulthandler
+import fcntl
+import os
+import select
+import signal
+import struct
+import sys
+import threading
+import traceback
+from collections.abc import Iterator
+from types import FrameType
+
+from raygo._objects._session import Session
+from raygo._protocol import _cbor, _wire
+
+_PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_MOST = 1 << 20  # characters of an answer; the peer cuts it further
+_DUMP_SIGNAL = signal.SIGRTMAX - 1
+_F_SETOWN_EX, _F_OWNER_TID = 15, 0
+
+
+def dump_socket(worker: Session) -> int | None:
+    """Return the socket for dumps. A peer that gives none knows neither stacks nor debuggers."""
+    return worker.descriptors[-1] if len(worker.descriptors) > 1 else None
+
+
+def install(worker: Session) -> None:
+    """Answer the peer's questions from now on. The main thread calls this."""
+    main = threading.get_ident()
+
+    def answer(_payload: bytes) -> None:
+        task = worker.task
+        stack = {1: task.id.hex(), 2: encodable(_describe(main)[:_MOST])} if task else {}
+        worker.send(_wire.frame(_wire.STACK, _cbor.dumps(stack)))
+
+    worker.handlers[_wire.STACK] = answer
+    if (socket := dump_socket(worker)) is not None:
+        os.set_inheritable(socket, False)
+        faulthandler.register(_DUMP_SIGNAL, socket, all_threads=True)
+        armed = _thread.allocate_lock()
+        armed.acquire()
+        _thread.start_new_thread(_await_dumps, (socket, armed))
+        armed.acquire()  # a task may take the interpreter's lock and never give it back
+
+
+def encodable(text: str) -> str:
+    """Escape the surrogates that stand for bytes of a name that is not UTF-8."""
+    return text.encode(errors="backslashreplace").decode()
+
+
+def is_own(frame: FrameType) -> bool:
+    """Return whether a frame runs raygo's code."""
+    return frame.f_code.co_filename.startswith(_PACKAGE)
+
+
+def callers(frame: FrameType | None) -> Iterator[FrameType]:
+    """Yield a frame and those that led to it."""
+    while frame:
+        yield frame
+        frame = frame.f_back
+
+
+def _describe(main: int) -> str:
+    names = {thread.ident: thread.name for thread in threading.enumerate()}
+    text = ""
+    for ident, innermost in sorted(sys._current_frames().items(), key=lambda item: item[0] != main):
+        frames = list(callers(innermost))
+        if ident == threading.get_ident() != main or all(map(is_own, frames)) and ident != main:
+            continue
+        # Of raygo's frames, only the call that the user's code made is of interest.
+        shown = [frame for frame in frames if not is_own(frame) or frame.f_back and not is_own(frame.f_back)]
+        lines = traceback.StackSummary.extract((frame, frame.f_lineno or 0) for frame in reversed(shown or frames))
+        text += f"{names.get(ident, f'Thread {ident:#x}')} (most recent call last):\n" + "".join(lines.format())
+    return text
+
+
+def _await_dumps(socket: int, armed: _thread.LockType) -> None:
+    """Have the kernel signal this thread when a byte arrives at the socket.
+
+    The handler is faulthandler's, which needs no interpreter. It has a thread of its own, because a signal
+    to the task's thread would end a sleep or another system call of its native code early.
+    """
+    with contextlib.suppress(OSError):  # some sandboxes have no such signals
+        try:
+            signal.pthread_sigmask(signal.SIG_SETMASK, signal.valid_signals() - {_DUMP_SIGNAL})
+            fcntl.fcntl(socket, _F_SETOWN_EX, struct.pack("ii", _F_OWNER_TID, threading.get_native_id()))
+            fcntl.fcntl(socket, fcntl.F_SETSIG, _DUMP_SIGNAL)
+            fcntl.fcntl(socket, fcntl.F_SETFL, os.O_ASYNC)
+        finally:
+            armed.release()
+        readable = select.poll()  # a thread that waits in read would get the byte and no signal
+        readable.register(socket, select.POLLIN)
+        while readable.poll() and os.read(socket, 1024):
+            pass
