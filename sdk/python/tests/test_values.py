@@ -114,7 +114,7 @@ def test_functions_that_are_made_in_a_loop_are_freed():
 
 def test_what_a_script_defines(tmp_path):
     source = """
-        import functools, multiprocessing, pickle, raygo
+        import dataclasses, functools, multiprocessing, pickle, typing, raygo
 
         RATE = 1
 
@@ -145,16 +145,24 @@ def test_what_a_script_defines(tmp_path):
             def kind(self, value):
                 return "any"
 
-        def square(n):
+        @dataclasses.dataclass(slots=True)
+        class Point:
+            x: int
+
+        class Pair(typing.NamedTuple):
+            x: int
+
+        def main(n):
             return n * n
 
         def squares(method):
-            with multiprocessing.get_context(method).Pool(1) as pool:
-                return pool.map(square, range(3))
+            with multiprocessing.get_context(method).Pool(1, maxtasksperchild=1) as pool:
+                return pool.map(main, range(3), 1)
 
         run = lambda function: raygo.get(raygo.remote(function).remote())
         assert run(lambda: (fib(80), size([[], 1]), Price().twice(), Price().kind(1))) == (fib(80), 2, 200, "any")
         assert type(run(lambda: Price())) is type(pickle.loads(run(lambda: pickle.dumps(Price())))) is Price
+        assert run(lambda: (Point(1), Pair(2))) == (Point(1), (2,))
         RATE, Price.tax = 2, 1
         assert Price().gross == run(lambda: Price().gross) == 201
         assert run(lambda: squares("fork")) == [0, 1, 4]

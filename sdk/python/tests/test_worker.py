@@ -5,10 +5,12 @@ import ctypes
 import importlib
 import io
 import os
+import re
 import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from waiting import DEADLINE, eventually, is_gone
@@ -78,6 +80,23 @@ def test_what_the_drivers_stream_cannot_encode_is_escaped(monkeypatch):
 def test_the_text_of_an_exit_arrives():
     with pytest.raises(WorkerCrashedError, match="no input given"):
         run(sys.exit, "no input given")
+
+
+def test_output_just_before_a_crash_arrives(screen):
+    screen()
+    with pytest.raises(WorkerCrashedError):
+        run(lambda: print("total 7", end="") or os._exit(1))
+    assert "total 7" in screen()
+
+
+def test_lines_of_threads_do_not_mix(screen):
+    def chatter():
+        with ThreadPoolExecutor(4) as threads:
+            list(threads.map(lambda n: print("line", n, "end"), range(2000)))
+
+    screen()
+    run(chatter)
+    assert sorted(int(n) for n in re.findall(r"(?m)\) line (\d+) end$", screen())) == [*range(2000)]
 
 
 def replace_stdout(make):

@@ -26,6 +26,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 Handle = TypeVar("Handle")
 
+_MAX_REDEFINED_INLINE = 16 << 10  # peers keep inline arguments for `raygo replay`; stored ones go with their ref
 _MAX_CLASS_CODE = 32 << 10  # a class is kept until its job ends, so a larger function is an object
 
 
@@ -82,10 +83,12 @@ class _Source:
         if refs:
             check_out_of_band(refs[0])
         code = _Code(session.epoch, hashlib.sha256(data).hexdigest(), data, None)
+        inline = session.inline
         if _call.is_redefined(session, self.function, code.digest):
             code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
+            inline = min(inline, _MAX_REDEFINED_INLINE)
         if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
-            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs)))
+            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
         self._codes[retry_on, dynamic] = code
         return code
 

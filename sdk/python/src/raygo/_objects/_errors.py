@@ -136,6 +136,8 @@ class Packer:
     def _field(self, name: str, value: object) -> object:
         if isinstance(value, BaseException):
             return self.exception(value)
+        if value is None or type(value) in (bool, int, float):
+            return value
         if id(value) not in self._packed:
             try:
                 packed: object = self._loaded(_pickled(value), value)

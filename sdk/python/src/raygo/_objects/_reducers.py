@@ -17,7 +17,7 @@ import cloudpickle
 
 from raygo.exceptions import _blank, _fill, _members, _state
 
-_CACHED = type(functools.cache(abs))
+CACHED = type(functools.cache(abs))
 _DISPATCHING = cast(FunctionType, functools.singledispatch(abs)).__code__
 _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
 
@@ -41,7 +41,7 @@ def reducer_of(cls: type) -> Reducer | None:
         return _memmap
     if any(name.startswith("scipy.sparse") and name.endswith("._cs_matrix") for name in names):
         return _sparse
-    return {_CACHED: _cached, functools.cached_property: _cached_property}.get(cls)
+    return {CACHED: _cached, functools.cached_property: _cached_property}.get(cls)
 
 
 def has_own_rule(error: BaseException) -> bool:
@@ -132,7 +132,11 @@ def of_class(cls: type, reduced: Any) -> Any:
         return reduced
     if cls not in _copies:
         _sent.add(cls)
-    return *reduced[:2], (reduced[5], reduced[2]), None, None, _set_class
+    make, args = reduced[:2]
+    if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
+        # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
+        args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
+    return make, args, (reduced[5], reduced[2]), None, None, _set_class
 
 
 def _set_class(cls: type, how: tuple[Callable[[type, Any], object], Any]) -> None:

@@ -19,11 +19,11 @@ _PATIENCE = 0.1  # seconds that a task waits for the store before it lends its C
 _FETCH_AHEAD = 8 << 20  # bytes that `get` asks for at once, unless one value is larger
 
 
-def put(session: Session, encoded: Encoded) -> ObjectRef[Any]:
-    """Make an object of an encoded value."""
+def put(session: Session, encoded: Encoded, inline: int = 0) -> ObjectRef[Any]:
+    """Make an object of an encoded value. `inline` lowers the size above which it is stored."""
     id = session.new_task_id() + _wire.FIRST
     try:
-        return put_placed(session, id, place(session, id, encoded))
+        return put_placed(session, id, place(session, id, encoded, inline=inline))
     except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
         session.send(_wire.id_frames(_wire.ABANDON, [id]))
         raise
@@ -45,7 +45,7 @@ def drain(session: Session) -> None:
         session.until(lambda: len(session.unsent) < _wire.MAX_UNREAD // 4)
 
 
-def place(session: Session, id: bytes, encoded: Encoded, crowded: bool = False) -> bytes:
+def place(session: Session, id: bytes, encoded: Encoded, crowded: bool = False, inline: int = 0) -> bytes:
     """Return a value and its refs as a frame carries them. A large value is written to the store.
 
     `crowded` says that the frame has no room even for a small one. The caller keeps `encoded`,
@@ -53,7 +53,7 @@ def place(session: Session, id: bytes, encoded: Encoded, crowded: bool = False) 
     """
     form, parts, size, refs = encoded
     nested = _wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS
-    if size > (_wire.PLACED.size if crowded else session.inline):
+    if size > (_wire.PLACED.size if crowded else inline or session.inline):
         try:
             return _wire.PLACED.pack(STORED, form, id, _store(session, id, parts, size), size) + nested
         except (ObjectStoreFullError, OutOfDiskError):

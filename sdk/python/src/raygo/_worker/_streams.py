@@ -8,30 +8,63 @@ import io
 import os
 import select
 import sys
+import threading
 from typing import Any
 
 _UNBUFFERED = 2  # _IONBF
 
 
 class _Pipe(io.FileIO):
-    """Writes at once and in full. It cannot be closed, since later tasks need it."""
+    """Writes at once, so that a crash loses nothing. It cannot be closed, since later tasks need it.
 
-    in_line = False  # the last byte was no newline
+    Where several threads or forked processes may print, each holds the beginning of a line back, so
+    that their lines do not mix.
+    """
+
+    def __init__(self, fd: int, name: str) -> None:
+        super().__init__(fd, "w", closefd=False)
+        self.name = name
+        self._in_line = False  # the last byte was no newline
+        self._forked = False
+        self._held: dict[int, bytes] = {}  # by thread
+        os.register_at_fork(after_in_child=self._after_fork)
+
+    def _after_fork(self) -> None:
+        self._forked, self._held = True, {}
 
     def write(self, data: Any) -> int:
-        rest = memoryview(data).cast("B")
-        size = len(rest)
-        if size:
-            self.in_line = rest[-1] != ord("\n")
-        while rest:
-            written = super().write(rest)
-            if written is None:  # a child process has made the pipe non-blocking
-                select.select((), (self,), ())
-            rest = rest[written or 0 :]
-        return size
+        given = memoryview(data).tobytes()
+        text = self._held.pop(threading.get_ident(), b"") + given
+        if self._forked or threading.active_count() > 1:
+            end = max(text.rfind(b"\n"), text.rfind(b"\r")) + 1
+            if 0 < len(text) - end < io.DEFAULT_BUFFER_SIZE:
+                text, self._held[threading.get_ident()] = text[:end], text[end:]
+        self._send(text)
+        return len(given)
+
+    def flush(self) -> None:
+        if self._held:
+            self._send(self._held.pop(threading.get_ident(), b""))
+
+    def end_lines(self) -> None:
+        """Send what any thread holds back, and end the last line."""
+        for thread in list(self._held):
+            if text := self._held.pop(thread, b""):
+                self._send(text + b"\n")
+        if self._in_line:
+            self._send(b"\n")
 
     def close(self) -> None:
         pass
+
+    def _send(self, text: bytes) -> None:
+        if text:
+            self._in_line = not text.endswith(b"\n")
+        while text:
+            written = super().write(text)
+            if written is None:  # a child process has made the pipe non-blocking
+                select.select((), (self,), ())
+            text = text[written or 0 :]
 
 
 class Stream:
@@ -39,13 +72,12 @@ class Stream:
 
     def __init__(self, name: str, fd: int) -> None:
         self._name, self._fd = name, fd
-        self._pipe = _Pipe(fd, "w", closefd=False)
-        self._pipe.name = f"<{name}>"
+        self._pipe = _Pipe(fd, f"<{name}>")
         self._saved = os.dup(fd)
         self._own = self._kept = self._open()
 
     def _open(self) -> Any:
-        text: Any = io.TextIOWrapper(self._pipe, "utf-8", "backslashreplace", line_buffering=True)
+        text: Any = io.TextIOWrapper(self._pipe, "utf-8", "backslashreplace", write_through=True)
         text.mode = "w"
         setattr(sys, self._name, text)
         setattr(sys, f"__{self._name}__", text)
@@ -74,8 +106,7 @@ class Stream:
             pass
         try:
             os.dup2(self._saved, self._fd)
-            if self._pipe.in_line:
-                self._pipe.write(b"\n")
+            self._pipe.end_lines()
         except OSError:  # the peer is gone, or the task has closed every descriptor
             pass
 
