@@ -12,6 +12,7 @@ import (
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/sched/place"
 )
 
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.
@@ -44,7 +45,10 @@ type class struct {
 	spec msg.ClassOf // under this peer's number
 	job  *jobHere
 	run  *executor.Class
-	own  *owner.Class // set if this peer owns the job
+
+	// Both are set if this peer owns the job.
+	own    *owner.Class
+	placed *place.Class // own's dispatcher
 }
 
 // ownClass is set in the numbers that the core gives to classes, so that they differ from its caller's.
@@ -106,18 +110,18 @@ func (c *Core) startJob(e *msg.JobStarted) {
 // becomeOwner makes this peer the owner of a job in any state. What runs here goes on.
 func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o := j.c.owners.Own(state, term, j.run, log)
-	j.owner, o.Inherited = nil, !j.began
+	j.owner = nil
 	j.run.SetOwner(j.c.cfg.Self)
 	for _, known := range state.Classes() {
 		cl := j.byDef[string(known.Def)]
 		if cl == nil || cl.own != nil {
 			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
 		}
-		cl.own = o.Bind(known, &cl.spec, cl.run)
+		cl.own = o.Bind(known, cl.spec.Class, cl.byBids(state))
 	}
 	for _, cl := range j.classes {
 		if cl.own == nil {
-			cl.own = o.Define(&cl.spec, cl.run)
+			cl.own = o.Define(&cl.spec, cl.byBids(state))
 		}
 	}
 	j.own = o
@@ -131,11 +135,23 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 	if len(spec.Def) > 0 && j.byDef[string(spec.Def)] == nil {
 		j.byDef[string(spec.Def)] = cl
 	}
-	if cl.run = j.run.Define(&cl.spec); j.own != nil {
-		cl.own = j.own.Define(&cl.spec, cl.run)
+	cl.run = j.run.Define(&cl.spec)
+	if j.own != nil {
+		cl.own = j.own.Define(&cl.spec, cl.byBids(j.own.State))
 	}
 	return cl
 }
+
+// byBids has the class's tasks dispatched by calls for bids.
+func (cl *class) byBids(state *job.State) owner.NewDispatcher {
+	return func(tasks place.Owner) owner.Dispatcher {
+		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, !cl.job.began, tasks, cl.run)
+		return cl.placed
+	}
+}
+
+// The owner would not notice if placement ceased to be this.
+var _ owner.Rerouter = (*place.Class)(nil)
 
 // learn defines a class that comes from another peer, under a new number.
 func (j *jobHere) learn(spec msg.ClassOf) *class {

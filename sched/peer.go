@@ -172,7 +172,8 @@ func (p *peer) introduce(cl *class) {
 	if p.defined[cl.spec.Class] {
 		return
 	}
-	if p.defined[cl.spec.Class] = true; cl.job.own != nil {
+	p.defined[cl.spec.Class] = true
+	if cl.job.own != nil {
 		p.open(cl.job)
 	}
 	p.send(&cl.spec)

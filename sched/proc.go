@@ -63,7 +63,8 @@ func (c *Core) detach(id raygo.ProcID) {
 }
 
 func (p *proc) forget() {
-	if delete(p.job.c.procs, p.id); p.peer != nil {
+	delete(p.job.c.procs, p.id)
+	if p.peer != nil {
 		p.peer.procs--
 	}
 }

@@ -120,7 +120,7 @@ func (p *peer) asExecutor(message msg.Message) {
 		case cl.job.log.Admitting(p.id):
 			cl.job.log.Later(func() { p.asExecutor(m) })
 		default:
-			cl.own.Place.Bid(p.id, m)
+			cl.placed.Bid(p.id, m)
 		}
 	case *msg.Present:
 		c.owners.Present(p.id, m)
@@ -171,7 +171,7 @@ func (c *Core) done(from string, m *msg.Done) {
 	}
 	for _, s := range m.Stands {
 		if cl := c.classes[s.Class]; cl != nil && cl.own != nil {
-			cl.own.Place.Stand(from, s)
+			cl.placed.Stand(from, s)
 		}
 	}
 }
@@ -183,7 +183,8 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 		reason := fmt.Sprintf("%d jobs of its owner are open here, the limit", maxTheirJobs)
 		p.send(&msg.JobOver{Job: m.Job, Reason: reason, Full: true})
 	case j == nil:
-		if j = p.c.addJob(m.Job, p.id); m.Detached {
+		j = p.c.addJob(m.Job, p.id)
+		if m.Detached {
 			j.session = p.c.detached.Open(m.Job, p.id)
 		}
 		p.c.emit(&msg.JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})

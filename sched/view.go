@@ -78,7 +78,7 @@ func (c *Core) Demands() (all []executor.Demand) {
 			}
 			d.Shape = Shape(&cl.spec.Options)
 			if cl.own != nil {
-				d.Infeasible = cl.own.Place.Infeasible()
+				d.Infeasible = cl.placed.Infeasible()
 			}
 			all = append(all, d)
 		}
@@ -91,7 +91,7 @@ func (cl *class) backlog() msg.Backlog {
 	if cl.own == nil {
 		return nil
 	}
-	return cl.own.Place
+	return cl.placed
 }
 
 // Shape is what a task asks for, for people.

@@ -35,7 +35,8 @@ func (c *Core) Objects(f func(*ObjectView) bool) {
 	var v ObjectView
 	for _, j := range c.ownJobs() {
 		for o := range j.own.State.Objects {
-			if v.show(o); o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
+			v.show(o)
+			if o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
 				return
 			}
 		}
@@ -52,7 +53,8 @@ func (c *Core) object(id raygo.ObjectID) *job.Object {
 // Object is one object that is needed.
 func (c *Core) Object(id raygo.ObjectID) (v ObjectView, ok bool) {
 	o := c.object(id)
-	if ok = o != nil && o.Needed(); ok {
+	ok = o != nil && o.Needed()
+	if ok {
 		v.show(o)
 	}
 	return v, ok

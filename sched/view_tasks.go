@@ -27,14 +27,16 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 	var v TaskView
 	if j.own == nil {
 		for _, a := range j.run.Attempts() {
-			if v, _ = j.run.Attempt(a.Task); !yield(&v) {
+			v, _ = j.run.Attempt(a.Task)
+			if !yield(&v) {
 				return
 			}
 		}
 		return
 	}
 	for _, t := range j.own.State.Given() {
-		if v = j.own.View(t); !t.Settled && !yield(&v) {
+		v = j.own.View(t)
+		if !t.Settled && !yield(&v) {
 			return
 		}
 	}
@@ -47,7 +49,8 @@ func (j *jobHere) tasks(yield func(*TaskView) bool) {
 	}
 	var v TaskView
 	for t := range j.own.State.Tasks {
-		if v = j.own.View(t); !yield(&v) {
+		v = j.own.View(t)
+		if !yield(&v) {
 			return
 		}
 	}
@@ -111,7 +114,8 @@ func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 	case o.State == p.part.Job():
 		var v TaskView
 		for t := range p.part.Tasks {
-			if v = o.View(t); !v.Placed() {
+			v = o.View(t)
+			if !v.Placed() {
 				f(&v)
 			}
 		}

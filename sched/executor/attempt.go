@@ -256,7 +256,7 @@ func (w *worker) detach(a *attempt) {
 	} else {
 		if i == 0 {
 			w.leaveClass()
-			setCounted(&w.roomless, &w.x.roomless, false)
+			setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 		}
 		w.queue = slices.Delete(w.queue, i, i+1)
 	}

@@ -41,11 +41,11 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 	}
 }
 
-func (w *worker) block(roomless bool) {
+func (w *worker) block(awaitsStore bool) {
 	w.leaveClass()
 	w.queue[0].slot.lend()
 	w.state = blocked
-	setCounted(&w.roomless, &w.x.roomless, roomless)
+	setCounted(&w.awaitsStore, &w.x.storeWaiters, awaitsStore)
 }
 
 func (x *Executor) unblocked(e *msg.Unblocked) {
@@ -69,7 +69,7 @@ func (x *Executor) Resume() {
 		}
 		a.slot.reclaim()
 		w.state, w.noAhead = busy, true
-		setCounted(&w.roomless, &w.x.roomless, false)
+		setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 		a.class.workers = append(a.class.workers, w)
 		if a.state == raygo.PendingArgsFetch {
 			w.execute(a)
@@ -84,10 +84,10 @@ func (x *Executor) Resume() {
 // more. Each has a process and what it made, so more would fill the machine's memory. The limit is
 // higher for a task that reads stored values, because its end can give room back.
 func (cl *Class) crowded(next msg.NextTask) bool {
-	if cl.x.roomless == 0 {
+	if cl.x.storeWaiters == 0 {
 		return false
 	}
-	n := cl.x.count(func(w *worker) bool { return w.roomless && w.job == cl.job })
+	n := cl.x.count(func(w *worker) bool { return w.awaitsStore && w.job == cl.job })
 	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !next.Reads
 }
 
@@ -96,7 +96,7 @@ func (j *Job) adviseOnBlocking() {
 	if j.advisedBlocked || j.workers < limit {
 		return
 	}
-	if n := j.x.count(func(w *worker) bool { return w.state == blocked && !w.roomless && w.job == j }); n >= limit {
+	if n := j.x.count(func(w *worker) bool { return w.state == blocked && !w.awaitsStore && w.job == j }); n >= limit {
 		j.advisedBlocked = true
 		j.hint("%d worker processes only wait for results of other tasks: "+
 			"pass refs on as arguments, or recurse less deep", n)

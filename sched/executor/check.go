@@ -88,9 +88,9 @@ func (x *Executor) checkWorkers() error {
 			}
 		}
 	}
-	roomless := x.roomless - x.count(func(w *worker) bool { return w.roomless })
-	if off := [...]int{unplaced, running, guests, roomless, len(x.workers) - len(x.order)}; off != [5]int{} {
-		return fmt.Errorf("the counts of attempts, running ones, guests, roomless and all workers are off by %v", off)
+	awaitsStore := x.storeWaiters - x.count(func(w *worker) bool { return w.awaitsStore })
+	if off := [...]int{unplaced, running, guests, awaitsStore, len(x.workers) - len(x.order)}; off != [5]int{} {
+		return fmt.Errorf("the counts of attempts, running ones, guests, store waiters and workers are off by %v", off)
 	}
 	return nil
 }

@@ -54,12 +54,12 @@ type Executor struct {
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]
 
-	nextWorker msg.WorkerID
-	guests     int // attempts of other peers that are not reported yet
-	roomless   int // workers that wait for room in the object store
-	oomKills   int
-	storeUsed  float64
-	draining   bool
+	nextWorker   msg.WorkerID
+	guests       int // attempts of other peers that are not reported yet
+	storeWaiters int // workers that wait for room in the object store
+	oomKills     int
+	storeUsed    float64
+	draining     bool
 }
 
 // New makes an executor without jobs or workers.

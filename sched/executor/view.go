@@ -73,7 +73,7 @@ func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
 
 // Why says in a sentence why an attempt is where it is; "" if it is not here.
 func (j *Job) Why(id raygo.TaskID) string {
-	const roomless = "it waits in worker %d for room in the object store for %s; its CPU is given back meanwhile"
+	const awaitsStore = "it waits in worker %d for room in the object store for %s; its CPU is given back meanwhile"
 	switch a := j.attempts[id]; {
 	case a == nil:
 		return ""
@@ -81,10 +81,10 @@ func (j *Job) Why(id raygo.TaskID) string {
 		return a.class.Why(a.class.queue.Len())
 	case a.worker == nil:
 		return "it has its resources and waits for a worker process to start"
-	case a.worker.roomless && a.state == raygo.PendingArgsFetch:
-		return fmt.Sprintf(roomless, a.worker.pid, "its arguments")
-	case a.worker.roomless:
-		return fmt.Sprintf(roomless, a.worker.pid, "a value that it makes")
+	case a.worker.awaitsStore && a.state == raygo.PendingArgsFetch:
+		return fmt.Sprintf(awaitsStore, a.worker.pid, "its arguments")
+	case a.worker.awaitsStore:
+		return fmt.Sprintf(awaitsStore, a.worker.pid, "a value that it makes")
 	case a.state == raygo.PendingArgsFetch:
 		return "it has a place and its resources; its argument bytes are being brought"
 	case a.state == raygo.SubmittedToWorker:

@@ -53,11 +53,11 @@ type worker struct {
 	calls    int
 	maxCalls int // the smallest MaxCalls of the classes that it has served; 0: no limit
 
-	noAhead   bool // its task turned out to be long
-	recalled  bool
-	roomless  bool // it is blocked for want of room in the object store
-	cancelled bool // it is killed to cancel a task
-	killedFor *raygo.Failure
+	noAhead     bool // its task turned out to be long
+	recalled    bool
+	awaitsStore bool // it is blocked for want of room in the object store
+	cancelled   bool // it is killed to cancel a task
+	killedFor   *raygo.Failure
 
 	deadline time.Time // of the attempt that began last; zero: it has no Timeout
 	alarm    time.Time // a timer is set for then, to look at the deadline
@@ -293,7 +293,7 @@ func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 }
 
 func (w *worker) forget() {
-	setCounted(&w.roomless, &w.x.roomless, false)
+	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 	delete(w.x.workers, w.id)
 	w.x.order = without(w.x.order, w)
 	w.job.workers--

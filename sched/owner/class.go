@@ -5,30 +5,29 @@ import (
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/place"
 )
 
-// Class ties a class of the job to the queue in which its ready tasks wait.
+// Class ties a class of the job to the dispatcher that has its ready tasks.
 type Class struct {
-	Place *place.Class
-
 	o          *Owner
 	id         msg.ClassID // this peer's number for it
 	state      *job.Class
+	dispatcher Dispatcher
 	backingOff map[*task]bool // tasks that wait for their next try
 }
 
 // Define adds a class to the job.
-func (o *Owner) Define(spec *msg.ClassOf, home place.Home) *Class {
+func (o *Owner) Define(spec *msg.ClassOf, dispatch NewDispatcher) *Class {
 	o.Apply(&job.Define{Function: spec.Function, Options: spec.Options, Def: spec.Def})
 	all := o.State.Classes()
-	return o.Bind(all[len(all)-1], spec, home)
+	return o.Bind(all[len(all)-1], spec.Class, dispatch)
 }
 
-// Bind takes up a class that the job has already.
-func (o *Owner) Bind(state *job.Class, spec *msg.ClassOf, home place.Home) *Class {
-	cl := &Class{o: o, id: spec.Class, state: state, backingOff: map[*task]bool{}}
-	cl.Place, state.Soft = o.g.placer.Define(spec, o.State.Builds, o.Inherited, tickets{o}, home), cl
+// Bind takes up a class that the job has already, under this peer's number for it.
+func (o *Owner) Bind(state *job.Class, id msg.ClassID, dispatch NewDispatcher) *Class {
+	cl := &Class{o: o, id: id, state: state, backingOff: map[*task]bool{}}
+	cl.dispatcher = dispatch(tickets{o})
+	state.Soft = cl
 	return cl
 }
 
@@ -50,7 +49,8 @@ func (cl *Class) Submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooMany(haltAt), cl.refusal(r)
 	e.Class = msg.ClassID(cl.state.Number)
-	if o.Apply(e); e.Refused == nil && o.tooMany(haltAt) {
+	o.Apply(e)
+	if e.Refused == nil && o.tooMany(haltAt) {
 		o.halt(r)
 	}
 	if o.State.Term > 1 && o.State.Task(r.Task) != nil && o.log.Repeats(o.peerOf(r.Proc)) {
@@ -70,10 +70,10 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 	case g.draining && o.State.Task(r.Parent) == nil:
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
-	return cl.Place.Unschedulable()
+	return cl.dispatcher.Unschedulable()
 }
 
-// tickets is the owner as package place sees it.
+// tickets is the owner as its dispatchers see it.
 type tickets struct{ o *Owner }
 
 func taskOf(tk *ready.Ticket) *task {

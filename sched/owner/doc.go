@@ -1,12 +1,14 @@
-// Package owner owns what the peer that leads a job does: it turns requests, reports and the passing
+// Package owner drives a job on the peer that leads it. It turns requests, reports and the passing
 // of time into entries, and acts on what follows from them.
 //
-//	request, report, timer ──▶ Owner.Apply ──▶ job.State ──▶ results ──▶ place, executors, processes
+//	request, report, timer ──▶ Owner.Apply ──▶ job.State ──▶ results ──▶ dispatchers, executors, processes
 //	                                └──▶ Log, if the job is detached
 //
 // [Owner.Apply] is the only way in which a job changes (owner.go). Entries take effect at once. Only
 // answers to processes and the deletion of bytes wait for the [Log], because they cannot be taken
 // back. A job that is not detached has no log, and runs the same code without waiting.
+//
+// How the ready tasks of a class reach executors is up to its [Dispatcher].
 //
 // All that an owner keeps beside the state can be lost. [Owner.Resume] derives it again:
 //

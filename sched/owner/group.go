@@ -75,18 +75,20 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		g.peers[p.id], g.order = p, slices.Insert(g.order, i, p)
 		for _, o := range g.owners { // a detached job keeps its tasks there while the link is mended
 			for _, t := range o.State.GivenTo(p.id) {
-				classOf(t).Place.Seat(p.id)
+				classOf(t).dispatcher.Adopt(p.id)
 			}
 		}
 	}
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
 	p.features = e.Features
-	if g.shared = true; e.Draining {
+	g.shared = true
+	if e.Draining {
 		g.Leaving(p.id)
 	}
 	p.draining = e.Draining
 	for _, o := range g.owners {
-		if o.share(); takesMore {
+		o.share()
+		if takesMore {
 			o.copies.retry()
 		}
 	}

@@ -28,8 +28,7 @@ type Log interface {
 
 // Owner drives one job.
 type Owner struct {
-	State     *job.State // to read; Apply changes it
-	Inherited bool       // the job began at another peer; set before classes are made
+	State *job.State // to read; Apply changes it
 
 	g      *Group
 	log    Log
@@ -70,7 +69,7 @@ func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) 
 func (o *Owner) Resume() {
 	for _, t := range o.State.Given() {
 		o.task(t).sent()
-		classOf(t).Place.Seat(t.At)
+		classOf(t).dispatcher.Adopt(t.At)
 	}
 	for _, t := range slices.Collect(o.State.Tasks) {
 		o.task(t).inherited = true
@@ -100,7 +99,8 @@ func (o *Owner) Apply(e job.Entry) {
 	if o.log != nil {
 		o.log.Append(e)
 	}
-	if o.results = o.State.Apply(e, o.results); o.acting {
+	o.results = o.State.Apply(e, o.results)
+	if o.acting {
 		return
 	}
 	o.acting = true
@@ -108,7 +108,8 @@ func (o *Owner) Apply(e job.Entry) {
 		o.act(o.results[i])
 		o.results[i] = nil
 	}
-	if o.acting, o.results = false, o.results[:0]; cap(o.results) > maxResults {
+	o.acting, o.results = false, o.results[:0]
+	if cap(o.results) > maxResults {
 		o.results = nil
 	}
 	o.weigh()
@@ -282,7 +283,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		}
 		if _, ok := whys[waitsIn]; !ok {
 			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
-				"job finished: %s; it had no place until then: %s", reason, waitsIn.Place.Why()))
+				"job finished: %s; it had no place until then: %s", reason, waitsIn.dispatcher.Why()))
 		}
 		r := &msg.Ended{}
 		t.Record(r, whys[waitsIn])
@@ -292,7 +293,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	stopping = o.openCancels()
 
 	for cl := range o.classes {
-		cl.Place.Close()
+		cl.dispatcher.Close()
 	}
 	o.ended, o.State = true, job.New(s.ID)
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
@@ -307,7 +308,8 @@ func (o *Owner) openCancels() (answers []msg.Cancelled) {
 			continue
 		}
 		for _, a := range t.Cancel.Asked {
-			if a.Outcome = raygo.CancelUnreachable; t.At == o.g.cfg.Self {
+			a.Outcome = raygo.CancelUnreachable
+			if t.At == o.g.cfg.Self {
 				a.Outcome = raygo.CancelStopped
 			}
 			if o.peerOf(a.Proc) == o.g.cfg.Self {

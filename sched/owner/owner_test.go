@@ -57,10 +57,14 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	g := NewGroup(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, ranking, nil), exec)
 	g.PeerUp(&msg.PeerUp{Peer: "b"})
 	here, spec := exec.Open(jobID, "a"), &msg.ClassOf{Class: 1, Job: jobID, Options: opts}
-	if b.o = g.Own(state, state.Term+1, here, b); log == nil {
-		b.class = b.o.Define(spec, here.Define(spec))
+	dispatch := func(tasks place.Owner) Dispatcher {
+		return g.placer.Define(spec, nil, false, tasks, here.Define(spec))
+	}
+	b.o = g.Own(state, state.Term+1, here, b)
+	if log == nil {
+		b.class = b.o.Define(spec, dispatch)
 	} else {
-		b.class = b.o.Bind(state.Classes()[0], spec, here.Define(spec))
+		b.class = b.o.Bind(state.Classes()[0], spec.Class, dispatch)
 	}
 	b.o.Resume()
 	b.o.Join(1, "a")
@@ -82,7 +86,7 @@ func (b *bench) submit(seq uint32, deps ...raygo.ObjectID) raygo.TaskID {
 func (b *bench) give(id raygo.TaskID) *msg.TaskResult {
 	var a msg.Assigned
 	tk := &b.o.task(b.o.State.Task(id)).Ticket
-	b.class.Place.Remove(tk)
+	b.class.dispatcher.Remove(tk)
 	tickets{b.o}.Award(tk, "b", &a)
 	value := msg.Value{Kind: msg.Stored, Size: 1, Store: id.Object(0)}
 	return &msg.TaskResult{Task: id, Award: a.Award, Outcomes: []msg.Outcome{{Value: value}}}

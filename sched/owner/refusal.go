@@ -27,28 +27,32 @@ func isRefusal(r *msg.TaskResult) bool {
 }
 
 // refused rewrites a refusal into the entry for the log. If no task of the class can run anywhere, it
-// returns the class, and the entry has the failure for them all.
-func (o *Owner) refused(e *job.End) (hopeless *Class) {
+// returns the class's dispatcher, and the entry has the failure for them all.
+func (o *Owner) refused(e *job.End) (hopeless Rerouter) {
 	state := o.State.Awarded(e.Task, e.Award)
 	if state == nil || state.At != e.Peer {
 		return nil
 	}
 	t := o.task(state)
+	router, ok := t.class.dispatcher.(Rerouter)
+	if !ok {
+		return nil
+	}
 	why := place.Refusal{
 		Peer: e.Peer, Reason: e.Failure.Message,
 		NoWorker: e.Status == raygo.StatusDied, Begun: e.Failure.Code != raygo.CodeSetup,
 	}
-	elsewhere := t.class.Place.Refuse(&t.Ticket, why)
+	elsewhere := router.Refuse(&t.Ticket, why)
 	switch {
 	case elsewhere && why.Begun:
 		e.Status = raygo.StatusRetry
 	case elsewhere:
 		e.Status, e.Failure, e.Outcomes = raygo.StatusNotStarted, nil, nil
 	case why.NoWorker:
-		if text, peers := t.class.Place.Refusals(); peers > 1 {
+		if text, peers := router.Refusals(); peers > 1 {
 			e.Failure = raygo.Fail(raygo.CodeSetup, "every peer that could run it has refused: %s", text)
 		}
-		return t.class
+		return router
 	}
 	if elsewhere && !o.warnedRefusal[e.Peer] {
 		o.warnedRefusal[e.Peer] = true
@@ -64,7 +68,6 @@ func (o *Owner) reportRefusal(e *job.End) {
 	why := e.Failure
 	o.Apply(e)
 	if hopeless != nil {
-		hopeless.Place.ForgetRefusals()
-		hopeless.Place.FailAll(why)
+		hopeless.GiveUp(why)
 	}
 }

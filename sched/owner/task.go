@@ -62,7 +62,7 @@ func (t *task) enqueue(front bool) {
 		step.Emit(&msg.Memo{Task: s.ID, Award: s.Award, Class: cl.id, Args: s.Args, Values: s.Values()})
 		return
 	}
-	if why := cl.Place.Unschedulable(); why != nil {
+	if why := cl.dispatcher.Unschedulable(); why != nil {
 		t.abort(why)
 		return
 	}
@@ -78,7 +78,7 @@ func (t *task) enqueue(front bool) {
 		return
 	}
 	t.Reads = readsStored(s)
-	cl.Place.Push(&t.Ticket, front)
+	cl.dispatcher.Push(&t.Ticket, front)
 }
 
 // readsStored reports whether any argument of a task is in an object store.
@@ -107,7 +107,8 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 		return
 	}
 	t := o.task(state)
-	if t.memo = answered; e.Value.Kind == msg.None || !o.hasRoom(job.InlineBytes(&e.Value)) {
+	t.memo = answered
+	if e.Value.Kind == msg.None || !o.hasRoom(job.InlineBytes(&e.Value)) {
 		t.enqueue(false)
 		return
 	}
@@ -131,7 +132,8 @@ func (t *task) retry(wait time.Duration) {
 // sent notes that an executor has the task from now on.
 func (t *task) sent() {
 	g := t.class.o.g
-	if t.peer, t.memo = t.state.At, answered; t.peer != g.cfg.Self {
+	t.peer, t.memo = t.state.At, answered
+	if t.peer != g.cfg.Self {
 		t.Sent = g.step.Now.UnixNano()
 		g.rollLater()
 	}
@@ -149,8 +151,8 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 	e.Outcomes = o.admit(r.Outcomes)
 	if r.Failure != nil && r.Failure.Code == raygo.CodeStoreFull {
 		if t := o.State.Awarded(r.Task, r.Award); t != nil {
-			classOf(t).Place.StoreFull(peer)
-			e.Elsewhere = classOf(t).Place.Shared()
+			router, ok := classOf(t).dispatcher.(Rerouter)
+			e.Elsewhere = ok && router.StoreFull(peer)
 		}
 	}
 	if isRefusal(r) {
@@ -178,7 +180,7 @@ func (t *task) report() *msg.TaskResult {
 	return nil
 }
 
-func (t *task) left() { t.class.Place.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
+func (t *task) left() { t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report()) }
 
 // over completes the record of an attempt and emits it.
 func (t *task) over(e *msg.Ended) {
@@ -186,7 +188,8 @@ func (t *task) over(e *msg.Ended) {
 	e.Class, e.Ended = t.class.id, o.g.step.Now
 	switch r := t.report(); {
 	case t.peer != o.g.cfg.Self:
-		if e.Peer = t.peer; r != nil {
+		e.Peer = t.peer
+		if r != nil {
 			e.PID = r.PID
 		}
 		if r != nil && r.Run > 0 { // it began when its turn came there
@@ -201,7 +204,7 @@ func (t *task) over(e *msg.Ended) {
 	}
 	t.Since = 0
 	delete(t.class.backingOff, t)
-	t.class.Place.Remove(&t.Ticket)
+	t.class.dispatcher.Remove(&t.Ticket)
 	o.g.step.Emit(e)
 }
 

@@ -88,7 +88,8 @@ func (o *Owner) denied(peer string) {
 	if now.Sub(p.deniedSince) > deniedIn {
 		p.denied, p.deniedSince = 0, now
 	}
-	if p.denied++; p.denied >= MaxDenied {
+	p.denied++
+	if p.denied >= MaxDenied {
 		o.distrust(peer, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied))
 	}
 }

@@ -42,7 +42,7 @@ func (o *Owner) Why(t *job.Task) string {
 	case o.task(t).memo == asked:
 		return "its result is being looked up among those of equal calls"
 	case !classOf(t).backingOff[o.task(t)]:
-		return classOf(t).Place.Why()
+		return classOf(t).dispatcher.Why()
 	case t.Attempt == 0:
 		return "its arguments could not be brought; the next try waits for its backoff"
 	}
@@ -51,7 +51,7 @@ func (o *Owner) Why(t *job.Task) string {
 
 // Counts says how many tasks of the class are unfinished, and how many of them wait for a place.
 func (cl *Class) Counts() (pending, ready int) {
-	return cl.state.Pending, cl.Place.Len() + len(cl.backingOff)
+	return cl.state.Pending, cl.dispatcher.Len() + len(cl.backingOff)
 }
 
 // PastBound counts the holds that jobs had no room for.

@@ -14,29 +14,29 @@ const (
 	explainAbove  = time.Millisecond      // shorter tasks are sent ahead without a Decision
 )
 
-// aheadSeat is a seat whose slots are all busy but which may have one more task
+// aheadTarget is a target whose slots are all busy but which may have one more task
 // of the class on its way: when tasks are short against the round trip, or when
 // their arguments can be brought meanwhile.
-func (cl *Class) aheadSeat(t *ready.Ticket) *seat {
-	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.patient() || len(cl.seats) == 0 || cl.mean == 0 {
+func (cl *Class) aheadTarget(t *ready.Ticket) *target {
+	if cl.opts.MaxCalls > 0 || cl.opts.Generator || cl.needsAllBids() || len(cl.targets) == 0 || cl.mean == 0 {
 		return nil
 	}
 	if cl.mean >= aheadRemoteIn && len(cl.inputs(t)) == 0 && cl.pl.slowestRTT <= cl.mean/10 {
 		return nil // aheadDepth is 0 for every peer
 	}
-	var best *seat
+	var best *target
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
-		s := cl.seats[p]
-		if s == nil || s.running == 0 || s.stalled || p.rtt > far {
+		to := cl.targets[p]
+		if to == nil || to.running == 0 || to.stalled || p.rtt > far {
 			continue
 		}
 		depth := cl.aheadDepth(t, p)
-		if depth == 0 || cl.Len() < s.running || s.inflight >= s.running*(1+depth) {
+		if depth == 0 || cl.Len() < to.running || to.inflight >= to.running*(1+depth) {
 			continue
 		}
-		if best == nil || s.inflight*best.running < best.inflight*s.running {
-			best = s
+		if best == nil || to.inflight*best.running < best.inflight*to.running {
+			best = to
 		}
 	}
 	if best != nil {
@@ -73,13 +73,13 @@ func (cl *Class) aheadDepth(t *ready.Ticket, p *peer) int {
 // steal asks for tasks back that were sent ahead to busy peers, when there is
 // room for them elsewhere.
 func (cl *Class) steal() {
-	var most *seat
+	var most *target
 	over, room := 0, 0
 	for _, p := range cl.feasible() {
-		if s := cl.seats[p]; s != nil {
-			room += s.free(cl.pl.step.Now)
-			if n := s.inflight - s.running; n > over && !s.recalled {
-				most, over = s, n
+		if to := cl.targets[p]; to != nil {
+			room += to.free(cl.pl.step.Now)
+			if n := to.inflight - to.running; n > over && !to.recalled {
+				most, over = to, n
 			}
 		}
 	}

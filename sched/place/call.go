@@ -10,12 +10,12 @@ import (
 
 // How an owner asks.
 const (
-	askCompare  = 3                      // answers that are waited for even if fewer offer enough
-	answerFirst = 20 * time.Millisecond  // the usual answer time before one was seen
-	answerLeast = 5 * time.Millisecond   // bids are waited for at least so long
-	answerMost  = 250 * time.Millisecond // and at most
-	seekFirst   = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
-	seekMost    = 500 * time.Millisecond
+	askCompare   = 3                      // answers that are waited for even if fewer offer enough
+	answerFirst  = 20 * time.Millisecond  // the usual answer time before one was seen
+	answerLeast  = 5 * time.Millisecond   // bids are waited for at least so long
+	answerMost   = 250 * time.Millisecond // and at most
+	backoffFirst = 10 * time.Millisecond  // a call that brought too little is repeated after this; doubles
+	backoffMost  = 500 * time.Millisecond
 )
 
 // round is a call for bids that is being answered.
@@ -29,15 +29,15 @@ type round struct {
 	holders []*peer        // of the head's arguments, among those asked
 }
 
-// seek calls for bids, unless a round is open or nobody is left to ask.
-func (cl *Class) seek() {
+// callForBids calls for bids, unless a round is open or nobody is left to ask.
+func (cl *Class) callForBids() {
 	pl := cl.pl
 	if cl.asking != nil || cl.Len() == 0 {
 		return
 	}
 	ask := cl.unasked()
 	if len(ask) == 0 {
-		cl.seekLater()
+		cl.callLater()
 		return
 	}
 	ask = cl.sample(ask)
@@ -47,7 +47,7 @@ func (cl *Class) seek() {
 		r.want = msg.MaxWant // who has room for most is to be known
 	}
 	cl.asking = r
-	brief := len(pl.peers) >= askAll && cl.seekWait == 0 // of many peers others are asked rather than waited for
+	brief := len(pl.peers) >= askAll && cl.backoff == 0 // of many peers others are asked rather than waited for
 	h := cl.queue.Head()
 	far := cl.near().limit
 	for _, p := range ask {
@@ -58,12 +58,12 @@ func (cl *Class) seek() {
 				r.holders = append(r.holders, p)
 			}
 		}
-		cl.seatAt(p).call(&msg.Call{Round: r.id, Want: r.want, Quiet: len(pl.peers) >= askAll, Brief: brief})
+		cl.targetAt(p).call(&msg.Call{Round: r.id, Want: r.want, Quiet: len(pl.peers) >= askAll, Brief: brief})
 	}
 	r.asked = len(r.from)
 	if r.asked == 0 { // what far peers offer is taken when it comes
 		cl.asking = nil
-		cl.seekLater()
+		cl.callLater()
 		return
 	}
 	wait := max(2*pl.answerTime, answerLeast)
@@ -76,33 +76,37 @@ func (cl *Class) seek() {
 			cl.endRound()
 		}
 	})
-	cl.seekLater()
+	cl.callLater()
 }
 
 // call sends a call for bids, after it has filled in the class and its next task.
-func (s *seat) call(m *msg.Call) {
-	cl, pl := s.class, s.class.pl
+func (to *target) call(m *msg.Call) {
+	cl, pl := to.class, to.class.pl
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads = cl.id, next.Depth, next.Reads
 	cl.calling = true
-	s.wanting, s.brief, s.claimed = m.Want, m.Brief, m.Overdue
-	s.stands = pl.step.Now.Add(msg.StandFor)
+	to.wanting, to.brief, to.claimed = m.Want, m.Brief, m.Overdue
+	to.callUntil = pl.step.Now.Add(msg.StandFor)
 	if m.Brief {
-		s.stands = pl.step.Now.Add(2 * msg.BriefFor)
+		to.callUntil = pl.step.Now.Add(2 * msg.BriefFor)
 	}
-	pl.introduce(s.peer.id, cl.id)
-	pl.send(s.peer, m)
+	pl.introduce(to.peer.id, cl.id)
+	pl.send(to.peer, m)
 }
 
-// seekLater asks for another turn when the class may call again, or its calls have run out.
-func (cl *Class) seekLater() {
-	if !cl.seekTimed {
-		cl.seekTimed = true
+func (to *target) callStands() bool {
+	return to.wanting > 0 && to.class.pl.step.Now.Before(to.callUntil)
+}
+
+// callLater asks for another turn when the class may call again, or its calls have run out.
+func (cl *Class) callLater() {
+	if !cl.callTimed {
+		cl.callTimed = true
 		wait := msg.StandFor
-		if d := cl.nextSeek.Sub(cl.pl.step.Now); d > 0 {
+		if d := cl.nextCall.Sub(cl.pl.step.Now); d > 0 {
 			wait = min(wait, d)
 		}
-		cl.pl.step.After(wait, func() { cl.seekTimed = false })
+		cl.pl.step.After(wait, func() { cl.callTimed = false })
 	}
 }
 
@@ -110,35 +114,35 @@ func (cl *Class) seekLater() {
 // class pauses between rounds.
 func (cl *Class) unasked() []*peer {
 	pl := cl.pl
-	if pl.step.Now.Before(cl.nextSeek) {
+	if pl.step.Now.Before(cl.nextCall) {
 		return nil
 	}
 	var ask []*peer
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
-		if s := cl.seats[p]; s != nil && (s.free(pl.step.Now) > 0 || s.wanting > 0 && pl.step.Now.Before(s.stands)) {
+		if to := cl.targets[p]; to != nil && (to.free(pl.step.Now) > 0 || to.callStands()) {
 			continue
 		}
-		if p.rtt <= far || cl.seatAt(p).forFar(0) != nil {
+		if p.rtt <= far || cl.targetAt(p).forFar(0) != nil {
 			ask = append(ask, p)
 		}
 	}
 	return ask
 }
 
-// Bid takes a peer's answer to a call. A peer that has no seat is not heard.
+// Bid takes a peer's answer to a call. A peer that has no target is not heard.
 func (cl *Class) Bid(id string, m *msg.Bid) {
 	pl := cl.pl
 	from := pl.peers[id]
-	s := cl.seats[from]
-	if s == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
+	to := cl.targets[from]
+	if to == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
 		return
 	}
-	s.bid = *m
-	s.offered += m.Slots
-	s.wanting = max(0, s.wanting-m.Slots)
+	to.bid = *m
+	to.offered += m.Slots
+	to.wanting = max(0, to.wanting-m.Slots)
 	if m.Slots > 0 {
-		s.listOpen()
+		to.listOpen()
 	}
 	if r := cl.asking; r != nil && r.id == m.Round && r.from[from] {
 		delete(r.from, from)
@@ -150,20 +154,20 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	}
 }
 
-func (s *seat) listOpen() {
-	cl := s.class
-	if !s.open {
-		s.open = true
-		cl.open = append(cl.open, s)
+func (to *target) listOpen() {
+	cl := to.class
+	if !to.open {
+		to.open = true
+		cl.open = append(cl.open, to)
 	}
-	cl.pl.openSeats = append(cl.pl.openSeats, cl)
+	cl.pl.withOffers = append(cl.pl.withOffers, cl)
 }
 
 // roundMayEnd ends a call when enough is offered, by more than one to choose from,
 // or everybody has answered.
 func (cl *Class) roundMayEnd() {
 	r := cl.asking
-	enough := !cl.patient() && r.asked-len(r.from) >= askCompare && r.offered >= min(r.want, cl.Len())
+	enough := !cl.needsAllBids() && r.asked-len(r.from) >= askCompare && r.offered >= min(r.want, cl.Len())
 	// What a holder offers may save bringing the arguments.
 	if len(r.from) == 0 || enough && !slices.ContainsFunc(r.holders, func(p *peer) bool { return r.from[p] }) {
 		cl.endRound()
@@ -176,24 +180,24 @@ func (cl *Class) endRound() {
 	pl := cl.pl
 	r := cl.asking
 	cl.asking = nil
-	pl.openSeats = append(pl.openSeats, cl) // what nobody takes now is given back
+	pl.withOffers = append(pl.withOffers, cl) // what nobody takes now is given back
 	if r.asked > 0 && len(pl.peers) >= askAll {
 		pl.offers += (float64(r.offered)/float64(r.asked) - pl.offers) / 8
 	}
 	if r.offered >= min(r.want, cl.Len()) {
-		cl.seekWait = 0
+		cl.backoff = 0
 		return
 	}
-	limit := seekMost
+	limit := backoffMost
 	if cl.mean > 0 {
-		limit = min(max(cl.mean/8, seekFirst), seekMost)
+		limit = min(max(cl.mean/8, backoffFirst), backoffMost)
 	}
-	cl.seekWait = min(max(2*cl.seekWait, seekFirst/2), limit)
-	cl.nextSeek = pl.step.Now.Add(cl.seekWait/2 + time.Duration(pl.step.Rand.Int64N(int64(cl.seekWait))))
+	cl.backoff = min(max(2*cl.backoff, backoffFirst/2), limit)
+	cl.nextCall = pl.step.Now.Add(cl.backoff/2 + time.Duration(pl.step.Rand.Int64N(int64(cl.backoff))))
 }
 
-// patient reports whether the strategy has to know all offers before it chooses.
-func (cl *Class) patient() bool {
+// needsAllBids reports whether the strategy has to know all offers before it chooses.
+func (cl *Class) needsAllBids() bool {
 	k := cl.opts.Strategy.Kind
 	return k == raygo.StrategySpread || k == raygo.StrategyPack || cl.opts.Strategy.Prefer != ""
 }

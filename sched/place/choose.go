@@ -24,8 +24,8 @@ const (
 
 // SPREAD waits for the peer with the fewest tasks twice as long as a task takes, within these bounds.
 const (
-	spreadLeast   = 20 * time.Millisecond
-	spreadPatient = time.Second
+	spreadLeast = 20 * time.Millisecond
+	spreadMost  = time.Second
 )
 
 // Terms are what an estimate was made of.
@@ -43,25 +43,25 @@ type Terms struct {
 	Placed  int
 }
 
-// estimate is the expected time until a task is done at a seat.
-func (cl *Class) estimate(t *ready.Ticket, s *seat) Terms {
+// estimate is the expected time until a task is done at a target.
+func (cl *Class) estimate(t *ready.Ticket, to *target) Terms {
 	pl := cl.pl
-	if s == &cl.here {
-		s.bid = cl.home.Bid()
-		s.bid.Program = true
+	if to == &cl.here {
+		to.bid = cl.home.Bid()
+		to.bid.Program = true
 	}
-	p := s.peer
-	e := Terms{Run: cl.mean, Slots: s.free(pl.step.Now), Placed: s.placed, Correct: p.correction}
+	p := to.peer
+	e := Terms{Run: cl.mean, Slots: to.free(pl.step.Now), Placed: to.placed, Correct: p.correction}
 	if p != &pl.self {
 		e.Peer = p.id
 	}
-	if !s.bid.Program && s.sent == 0 {
+	if !to.bid.Program && to.sent == 0 {
 		e.Program = guessProgram
 	}
-	if s.bid.Warm == 0 && s.running == 0 && s.lease == 0 {
+	if to.bid.Warm == 0 && to.running == 0 && to.lease == 0 {
 		e.Start = guessStart
 	}
-	e.Load = time.Duration(s.bid.Used*float64(loadWeight)) + crowded(s.bid.Stored) + p.rtt
+	e.Load = time.Duration(to.bid.Used*float64(loadWeight)) + crowded(to.bid.Stored) + p.rtt
 	if cl.opts.GPU == 0 && p.totals[raygo.GPU] > 0 {
 		e.Load += gpuWeight
 	}
@@ -81,7 +81,7 @@ func crowded(used float64) time.Duration {
 }
 
 // choose picks the best place for a task among those that have room now; nil if none has.
-func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
+func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
 	switch cl.opts.Strategy.Kind {
 	case raygo.StrategySpread:
@@ -90,30 +90,31 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
 		return cl.choosePack(fits)
 	}
 	if cl.opts.Strategy.Prefer != "" {
-		if best = cl.choosePreferred(t, fits); best != nil {
+		best = cl.choosePreferred(t, fits)
+		if best != nil {
 			return best
 		}
 	}
 	var least time.Duration
 	ties := 0
 	worse := func(a, b time.Duration) bool { return float64(a) > float64(b)*tieShare && a > b+tieAtLeast }
-	consider := func(s *seat) {
-		switch total := cl.estimate(t, s).Total; {
+	consider := func(to *target) {
+		switch total := cl.estimate(t, to).Total; {
 		case ties == 0 || worse(least, total):
-			least, ties, best = total, 1, s
+			least, ties, best = total, 1, to
 		case !worse(total, least):
 			least = min(least, total)
 			ties++
 			if pl.step.Rand.IntN(ties) == 0 { // ties are broken at random
-				best = s
+				best = to
 			}
 		}
 	}
 	far, room := cl.near().limit, fits
-	for _, s := range cl.open {
-		if s.free(pl.step.Now) > 0 {
-			consider(s)
-			room = room || s.peer.rtt <= far
+	for _, to := range cl.open {
+		if to.free(pl.step.Now) > 0 {
+			consider(to)
+			room = room || to.peer.rtt <= far
 		}
 	}
 	if fits {
@@ -128,35 +129,35 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *seat) {
 
 // chooseSpread takes the peer with the fewest tasks of the class so far. While
 // one with room has two more than one without, it waits a while for that one.
-func (cl *Class) chooseSpread(fits bool) (best *seat) {
+func (cl *Class) chooseSpread(fits bool) (best *target) {
 	pl := cl.pl
 	fewest, ties := math.MaxInt, 0
-	see := func(s *seat, free bool) {
-		fewest = min(fewest, s.placed)
+	see := func(to *target, free bool) {
+		fewest = min(fewest, to.placed)
 		switch {
 		case !free:
-		case best == nil || s.placed < best.placed:
-			best, ties = s, 1
-		case s.placed == best.placed:
+		case best == nil || to.placed < best.placed:
+			best, ties = to, 1
+		case to.placed == best.placed:
 			ties++
 			if pl.step.Rand.IntN(ties) == 0 {
-				best = s
+				best = to
 			}
 		}
 	}
 	for _, p := range cl.feasible() {
-		if s := cl.seats[p]; s != nil {
-			see(s, s.free(pl.step.Now) > 0)
+		if to := cl.targets[p]; to != nil {
+			see(to, to.free(pl.step.Now) > 0)
 		}
 	}
 	if cl.atHome() {
 		see(&cl.here, fits)
 	}
 	if best != nil && best.placed > fewest+1 {
-		patience := min(spreadPatient, max(2*cl.mean, spreadLeast))
+		patience := min(spreadMost, max(2*cl.mean, spreadLeast))
 		if since := cl.wait.since; since.IsZero() || pl.step.Now.Sub(since) < patience {
-			if !pl.step.Now.Before(cl.patientUntil) { // one timer at a time
-				cl.patientUntil = pl.step.Now.Add(patience)
+			if !pl.step.Now.Before(cl.spreadUntil) { // one timer at a time
+				cl.spreadUntil = pl.step.Now.Add(patience)
 				pl.wake(patience)
 			}
 			return nil
@@ -166,22 +167,22 @@ func (cl *Class) chooseSpread(fits bool) (best *seat) {
 }
 
 // choosePack takes the fullest peer that has room.
-func (cl *Class) choosePack(fits bool) (best *seat) {
+func (cl *Class) choosePack(fits bool) (best *target) {
 	most := -1.0
 	if fits {
 		most, best = cl.home.Bid().Used+0.001, &cl.here
 	}
 	for _, p := range cl.feasible() {
-		s := cl.seats[p]
-		if s == nil || s.free(cl.pl.step.Now) == 0 {
+		to := cl.targets[p]
+		if to == nil || to.free(cl.pl.step.Now) == 0 {
 			continue
 		}
-		used := s.bid.Used
+		used := to.bid.Used
 		if total := p.totals[raygo.CPU]; total > 0 {
-			used = max(used, float64(cl.opts.CPU)*float64(s.inflight)/float64(total))
+			used = max(used, float64(cl.opts.CPU)*float64(to.inflight)/float64(total))
 		}
 		if used > most {
-			most, best = used, s
+			most, best = used, to
 		}
 	}
 	return best

@@ -87,20 +87,20 @@ type Class struct {
 	refusals  map[*peer]*refusal
 
 	// What it has at other peers, and whom it asks.
-	seats       map[*peer]*seat
-	open        []*seat       // with room
-	away        int           // tasks at all seats
-	here        seat          // this machine; it has no offers or leases
+	targets     map[*peer]*target
+	open        []*target     // with room
+	away        int           // tasks at all targets
+	here        target        // this machine; it has no offers or leases
 	asking      *round        // nil: no round is open
 	calling     bool          // calls of it may stand at other peers
-	nextSeek    time.Time     // no round begins before
-	seekWait    time.Duration // the last pause between rounds; 0 after one that brought enough
-	seekTimed   bool
+	nextCall    time.Time     // no round begins before
+	backoff     time.Duration // the last pause between rounds; 0 after one that brought enough
+	callTimed   bool
 	aheadListed bool
 
-	patientUntil time.Time // SPREAD has a timer for then
-	farUntil     time.Time // far peers are looked at again then
-	nearAt       time.Time // a task last got a place near by
+	spreadUntil time.Time // SPREAD has a timer for then
+	farUntil    time.Time // far peers are looked at again then
+	nearAt      time.Time // a task last got a place near by
 
 	mean       time.Duration // of a run
 	resultSize float64       // mean bytes of a task's stored results
@@ -122,7 +122,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 		cl.opts.Strategy.Kind = raygo.StrategySpread
 	}
 	cl.refused, cl.never = cl.homeRefuses()
-	cl.here = seat{peer: &pl.self, class: cl}
+	cl.here = target{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)
 	return cl
 }
@@ -181,8 +181,8 @@ func (cl *Class) Remove(t *ready.Ticket) {
 // Len is the number of ready tasks.
 func (cl *Class) Len() int { return cl.queue.Len() }
 
-// FailAll fails the ready tasks.
-func (cl *Class) FailAll(why *raygo.Failure) {
+// failAll fails the ready tasks.
+func (cl *Class) failAll(why *raygo.Failure) {
 	for cl.Len() > 0 {
 		t := cl.queue.Head()
 		cl.Remove(t)
@@ -190,10 +190,10 @@ func (cl *Class) FailAll(why *raygo.Failure) {
 	}
 }
 
-// Seat notes that a peer has a task which an earlier owner gave to it.
-func (cl *Class) Seat(peer string) {
+// Adopt notes that a peer has a task which an earlier owner gave to it.
+func (cl *Class) Adopt(peer string) {
 	if p := cl.pl.peers[peer]; p != nil {
-		cl.seatAt(p).inflight++
+		cl.targetAt(p).inflight++
 		cl.away++
 	}
 }
@@ -203,11 +203,11 @@ func (cl *Class) Seat(peer string) {
 func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
 	estimate := t.Estimate
 	t.Estimate = 0
-	s := cl.seats[cl.pl.peers[peer]]
-	if s != nil {
-		s.inflight--
+	to := cl.targets[cl.pl.peers[peer]]
+	if to != nil {
+		to.inflight--
 		cl.away--
-		s.stalled = r != nil && r.Status == raygo.StatusNotStarted
+		to.stalled = r != nil && r.Status == raygo.StatusNotStarted
 	}
 	if r == nil || r.Status != raygo.StatusOK {
 		return
@@ -221,20 +221,22 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	}
 	cl.resultSize += (float64(size) - cl.resultSize) / 8
 	cl.mean = msg.Mean(cl.mean, r.Run)
-	if s == nil || estimate < time.Millisecond {
+	if to == nil || estimate < time.Millisecond {
 		return
 	}
 	took := time.Duration(cl.pl.step.Now.UnixNano() - t.Sent)
 	bounded := func(f float64) float64 { return min(max(f, 1/correctionMax), correctionMax) }
-	s.peer.correction = bounded(s.peer.correction * (1 + (bounded(float64(took)/float64(estimate))-1)/16))
+	to.peer.correction = bounded(to.peer.correction * (1 + (bounded(float64(took)/float64(estimate))-1)/16))
 	if d := cl.pl.decisions[id]; d != nil {
 		d.Took = took
 	}
 }
 
-// StoreFull has a full object store count against a peer until its next bid.
-func (cl *Class) StoreFull(peer string) {
-	if s := cl.seats[cl.pl.peers[peer]]; s != nil {
-		s.bid.Stored = 1
+// StoreFull has a full object store count against a peer until its next bid. It reports whether other
+// peers than this one can run the class.
+func (cl *Class) StoreFull(peer string) (elsewhere bool) {
+	if to := cl.targets[cl.pl.peers[peer]]; to != nil {
+		to.bid.Stored = 1
 	}
+	return cl.Shared()
 }

@@ -20,21 +20,21 @@ type Decision struct {
 const maxDecisions = 8192
 
 // decide keeps the decision about a task.
-func (cl *Class) decide(t *ready.Ticket, best *seat) {
+func (cl *Class) decide(t *ready.Ticket, best *target) {
 	pl := cl.pl
 	if pl.cfg.NoDecisions {
 		return
 	}
 	id := cl.owner.ID(t)
-	d := &Decision{At: pl.step.Now, Asked: len(cl.seats)}
+	d := &Decision{At: pl.step.Now, Asked: len(cl.targets)}
 	const shown = 8
 	if best != &cl.here {
 		d.Winner = best.peer.id
 		d.Bids = append(d.Bids, cl.estimate(t, best))
 	}
-	for _, s := range cl.open {
-		if len(d.Bids) < shown && s != best && s.free(pl.step.Now) > 0 {
-			d.Bids = append(d.Bids, cl.estimate(t, s))
+	for _, to := range cl.open {
+		if len(d.Bids) < shown && to != best && to.free(pl.step.Now) > 0 {
+			d.Bids = append(d.Bids, cl.estimate(t, to))
 		}
 	}
 	if cl.atHome() {

@@ -15,8 +15,8 @@
 //     sample: first those that hold the arguments, then those where it ran lately. If few have room,
 //     gossip says which (call.go, sample.go).
 //  3. The round ends when enough is offered, or after twice the usual answer time. What a class has
-//     at one peer is its seat there: offered slots, leases, and tasks (seat.go).
-//  4. Each task goes to the seat where it is expected to be done first. The estimate adds up
+//     at one peer is its target there: offered slots, leases, and tasks (target.go).
+//  4. Each task goes to the target where it is expected to be done first. The estimate adds up
 //     bringing the program, starting a worker, moving the arguments, and the mean run. It is
 //     corrected by how the peer's earlier estimates turned out. Load, unwanted GPUs and a full store
 //     count against a peer, and ties within a tenth are random. SPREAD takes the peer with the fewest

@@ -36,7 +36,7 @@ func (cl *Class) near() *nearby {
 		return n
 	}
 	*n = nearby{at: pl.topology + pl.distances, limit: math.MaxInt64}
-	if pl.slowestRTT < farAway || cl.patient() {
+	if pl.slowestRTT < farAway || cl.needsAllBids() {
 		return n
 	}
 	peers := cl.feasible()
@@ -99,8 +99,8 @@ func took(bytes, rate float64) time.Duration {
 
 // worth reports whether a task is done sooner at a far peer, after the tasks that
 // wait for it there, than near by, after so many others of its class.
-func (s *seat) worth(t *ready.Ticket, before int, wait time.Duration) bool {
-	cl := s.class
+func (to *target) worth(t *ready.Ticket, before int, wait time.Duration) bool {
+	cl := to.class
 	waited := cl.waited(cl.pl.step.Now, t)
 	if waited >= farPatience {
 		return true
@@ -108,15 +108,15 @@ func (s *seat) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
 	turn = max(turn, waited) // a task is expected to wait as long again
 	turn += cl.pl.moving(cl.inputs(t), &cl.pl.self)
-	if turn < s.peer.rtt {
+	if turn < to.peer.rtt {
 		return false
 	}
-	return farMargin*(s.detour(t)+wait) < turn
+	return farMargin*(to.detour(t)+wait) < turn
 }
 
 // detour is how long a task takes at a far peer besides its run.
-func (s *seat) detour(t *ready.Ticket) time.Duration {
-	e := s.class.estimate(t, s)
+func (to *target) detour(t *ready.Ticket) time.Duration {
+	e := to.class.estimate(t, to)
 	return e.Total - time.Duration(float64(e.Run)*e.Correct)
 }
 
@@ -127,27 +127,27 @@ func (cl *Class) waited(now time.Time, t *ready.Ticket) time.Duration {
 
 // forFar picks the task of a class that a far peer is to have, if any: the next one, or
 // else the one that would wait longest.
-func (s *seat) forFar(wait time.Duration) *ready.Ticket {
-	cl := s.class
-	if h := cl.queue.Head(); h == nil || s.worth(h, 0, wait) {
+func (to *target) forFar(wait time.Duration) *ready.Ticket {
+	cl := to.class
+	if h := cl.queue.Head(); h == nil || to.worth(h, 0, wait) {
 		return h
 	}
-	if t := cl.queue.Tail(); !cl.owner.Lost(t) && s.worth(t, cl.Len()-1, wait) {
+	if t := cl.queue.Tail(); !cl.owner.Lost(t) && to.worth(t, cl.Len()-1, wait) {
 		return t
 	}
-	s.lookAgain()
+	to.lookAgain()
 	return nil
 }
 
 // lookAgain has the class looked at when its next task has waited long enough for a
 // far peer.
-func (s *seat) lookAgain() {
-	cl, pl := s.class, s.class.pl
+func (to *target) lookAgain() {
+	cl, pl := to.class, to.class.pl
 	h := cl.queue.Head()
 	if pl.step.Now.Before(cl.farUntil) {
 		return
 	}
-	d := max(answerLeast, min(farPatience, farMargin*s.detour(h))-cl.waited(pl.step.Now, h))
+	d := max(answerLeast, min(farPatience, farMargin*to.detour(h))-cl.waited(pl.step.Now, h))
 	cl.farUntil = pl.step.Now.Add(d)
 	pl.wake(d)
 }
@@ -160,30 +160,30 @@ func (cl *Class) placeFar() bool {
 		return false
 	}
 	for _, p := range cl.feasible() {
-		s := cl.seats[p]
-		if p.rtt <= limit || s == nil {
+		to := cl.targets[p]
+		if p.rtt <= limit || to == nil {
 			continue
 		}
 		wait := time.Duration(0)
-		if s.free(cl.pl.step.Now) == 0 {
-			if s.running == 0 || s.stalled || cl.Len() < s.running ||
-				s.inflight >= s.running*(1+cl.aheadDepth(cl.queue.Head(), p)) {
+		if to.free(cl.pl.step.Now) == 0 {
+			if to.running == 0 || to.stalled || cl.Len() < to.running ||
+				to.inflight >= to.running*(1+cl.aheadDepth(cl.queue.Head(), p)) {
 				continue
 			}
-			wait = cl.mean * time.Duration(s.inflight-s.running+1) / time.Duration(s.running)
+			wait = cl.mean * time.Duration(to.inflight-to.running+1) / time.Duration(to.running)
 			if wait > msg.ReturnAfter/2 {
 				continue // it would be sent back
 			}
 		}
-		if t := s.forFar(wait); t != nil {
+		if t := to.forFar(wait); t != nil {
 			t.Estimate = 0
 			if wait == 0 {
-				t.Estimate = cl.estimate(t, s).Total
+				t.Estimate = cl.estimate(t, to).Total
 			} else {
 				cl.listAhead()
 			}
-			cl.decide(t, s)
-			s.assign(t)
+			cl.decide(t, to)
+			to.assign(t)
 			return true
 		}
 	}

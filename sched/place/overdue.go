@@ -78,7 +78,7 @@ func (cl *Class) claim() {
 		round = cl.asking.id
 	}
 	for i := range min(n, askAtMost, len(peers)) {
-		s := cl.seatAt(peers[(w.first+i)%len(peers)])
-		s.call(&msg.Call{Round: round, Want: min(cl.Len(), msg.MaxWant), Quiet: true, Overdue: true})
+		to := cl.targetAt(peers[(w.first+i)%len(peers)])
+		to.call(&msg.Call{Round: round, Want: min(cl.Len(), msg.MaxWant), Quiet: true, Overdue: true})
 	}
 }

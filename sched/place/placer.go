@@ -26,10 +26,10 @@ type Placer struct {
 	distances uint64  // rises when a peer is nearer or farther than it was
 	draining  bool
 
-	classes   []*Class
-	assigning []*seat  // have tasks to be sent at the end of the step
-	openSeats []*Class // have offers that may be of no use
-	aheads    []*Class // have tasks that were sent ahead
+	classes    []*Class
+	assigning  []*target // have tasks to be sent at the end of the step
+	withOffers []*Class  // have offers that may be of no use
+	aheads     []*Class  // have tasks that were sent ahead
 
 	inputs   []msg.Source // the stored arguments of inputsOf, during one turn
 	inputsOf *ready.Ticket
@@ -105,7 +105,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 	pl.topologyChanged()
 }
 
-// PeerDown forgets a peer and its seats. Ready tasks that could run only there fail.
+// PeerDown forgets a peer and its targets. Ready tasks that could run only there fail.
 func (pl *Placer) PeerDown(id string) {
 	p := pl.peers[id]
 	if p == nil {
@@ -115,9 +115,9 @@ func (pl *Placer) PeerDown(id string) {
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
 	pl.topologyChanged()
 	for _, cl := range slices.Clone(pl.classes) {
-		cl.leaveSeat(p)
+		cl.dropTarget(p)
 		if cl.affineToNobody() {
-			cl.FailAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
+			cl.failAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
 		}
 	}
 }
@@ -169,15 +169,15 @@ func (pl *Placer) topologyChanged() {
 		cl.reviewRefusals()
 		if cl.Len() > 0 {
 			cl.placesChanged()
-			cl.nextSeek, cl.seekWait = time.Time{}, 0
+			cl.nextCall, cl.backoff = time.Time{}, 0
 		}
 	}
 }
 
 // Flush ends a step. It recalls tasks for which there is room elsewhere, sends one Assign for each
-// seat, and gives back offers that are of no use. It comes before the executor's Flush.
+// target, and gives back offers that are of no use. It comes before the executor's Flush.
 func (pl *Placer) Flush() {
-	if len(pl.aheads)+len(pl.assigning)+len(pl.openSeats) == 0 {
+	if len(pl.aheads)+len(pl.assigning)+len(pl.withOffers) == 0 {
 		return
 	}
 	pl.aheads = slices.DeleteFunc(pl.aheads, func(cl *Class) bool {
@@ -187,7 +187,7 @@ func (pl *Placer) Flush() {
 		}
 		return !cl.aheadListed
 	})
-	pl.flushSeats()
+	pl.flushTargets()
 }
 
 // wake asks for a step after d, in which classes that wait have another turn.

@@ -15,19 +15,19 @@ func (cl *Class) prefers(p *peer) bool {
 }
 
 // choosePreferred takes the best of the preferred peers that have room now; nil if none has.
-func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *seat) {
+func (cl *Class) choosePreferred(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
-	consider := func(s *seat) {
-		if !cl.prefers(s.peer) {
+	consider := func(to *target) {
+		if !cl.prefers(to.peer) {
 			return
 		}
-		if total := cl.estimate(t, s).Total; best == nil || total < t.Estimate {
-			best, t.Estimate = s, total
+		if total := cl.estimate(t, to).Total; best == nil || total < t.Estimate {
+			best, t.Estimate = to, total
 		}
 	}
-	for _, s := range cl.open {
-		if s.free(pl.step.Now) > 0 {
-			consider(s)
+	for _, to := range cl.open {
+		if to.free(pl.step.Now) > 0 {
+			consider(to)
 		}
 	}
 	if fits {

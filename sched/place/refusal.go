@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -70,8 +71,8 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 	if why.Begun && len(r.begun) < msg.MaxWant {
 		r.begun = append(r.begun, t)
 	}
-	if s := cl.seats[p]; s != nil && s.offered+s.wanting > 0 {
-		s.offered, s.wanting = 0, 0
+	if to := cl.targets[p]; to != nil && to.offered+to.wanting > 0 {
+		to.offered, to.wanting = 0, 0
 		cl.pl.send(p, &msg.Free{Class: cl.id})
 	}
 
@@ -179,10 +180,11 @@ func (cl *Class) succeededAt(id string) {
 	}
 }
 
-// ForgetRefusals has every peer tried afresh.
-func (cl *Class) ForgetRefusals() {
+// GiveUp fails the ready tasks, and has every peer tried afresh for later ones.
+func (cl *Class) GiveUp(why *raygo.Failure) {
 	cl.avoid(func(*refusal) bool { return false })
 	cl.refusals = nil
+	cl.failAll(why)
 }
 
 // Refusals says which peers have refused and why, and how many they are.

@@ -82,8 +82,8 @@ func (cl *Class) addHolders(picked, from []*peer, t *ready.Ticket) []*peer {
 }
 
 func (cl *Class) ranLatelyAt(p *peer) bool {
-	s := cl.seats[p]
-	return s != nil && cl.pl.step.Now.Sub(s.used) < warmFor
+	to := cl.targets[p]
+	return to != nil && cl.pl.step.Now.Sub(to.used) < warmFor
 }
 
 // hadRoomAt reports whether a task fitted what was free at a peer, by the last gossip.

@@ -84,9 +84,9 @@ func (cl *Class) SendAhead() { cl.home.SendAhead(&cl.entry, cl) }
 // peers are told at the end of the step.
 func (cl *Class) Suspend() {
 	cl.endWait()
-	cl.nextSeek, cl.seekWait = time.Time{}, 0
+	cl.nextCall, cl.backoff = time.Time{}, 0
 	if cl.calling || len(cl.open) > 0 {
-		cl.pl.openSeats = append(cl.pl.openSeats, cl)
+		cl.pl.withOffers = append(cl.pl.withOffers, cl)
 	}
 }
 
@@ -94,50 +94,50 @@ func (cl *Class) Suspend() {
 func (cl *Class) placeShared(t *ready.Ticket) bool {
 	pl := cl.pl
 	fits := cl.atHome() && cl.home.Room(cl.Next())
-	s := &cl.here
+	to := &cl.here
 	if !fits || !cl.startsHere(t) {
-		s = cl.nearSeat(t, fits)
+		to = cl.nearTarget(t, fits)
 	}
 	switch {
-	case s == &cl.here:
+	case to == &cl.here:
 		cl.nearAt = pl.step.Now
 		if !cl.home.Start(cl) {
 			return false
 		}
-		s.placed++
-	case s != nil:
+		to.placed++
+	case to != nil:
 		cl.nearAt = pl.step.Now
-		s.assign(t)
+		to.assign(t)
 	case cl.asking != nil || !cl.placeFar():
-		cl.seek()
+		cl.callForBids()
 		return false
 	}
 	return true
 }
 
-// nearSeat is the best place near by; nil if there is none, or bids are still awaited.
-func (cl *Class) nearSeat(t *ready.Ticket, fits bool) *seat {
+// nearTarget is the best place near by; nil if there is none, or bids are still awaited.
+func (cl *Class) nearTarget(t *ready.Ticket, fits bool) *target {
 	if cl.asking == nil && cl.shouldAsk(t) {
-		cl.seek()
+		cl.callForBids()
 	}
 	if cl.asking != nil {
 		return nil
 	}
-	if s := cl.choose(t, fits); s != nil {
-		cl.decide(t, s)
-		return s
+	if to := cl.choose(t, fits); to != nil {
+		cl.decide(t, to)
+		return to
 	}
-	return cl.aheadSeat(t)
+	return cl.aheadTarget(t)
 }
 
 // shouldAsk reports whether peers are to be asked before a task gets its place:
 // if nobody has room that is known of, if the strategy compares all, or if its
 // arguments are somewhere else.
 func (cl *Class) shouldAsk(t *ready.Ticket) bool {
-	if len(cl.open) > 0 && !cl.patient() && cl.inputs(t).missingAt(&cl.pl.self) <= elsewhere {
+	if len(cl.open) > 0 && !cl.needsAllBids() && cl.inputs(t).missingAt(&cl.pl.self) <= elsewhere {
 		far := cl.near().limit
-		for _, s := range cl.open {
-			if s.free(cl.pl.step.Now) > 0 && s.peer.rtt <= far {
+		for _, to := range cl.open {
+			if to.free(cl.pl.step.Now) > 0 && to.peer.rtt <= far {
 				return false
 			}
 		}

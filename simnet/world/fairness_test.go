@@ -132,7 +132,8 @@ func TestGossipSaysWhomToAsk(t *testing.T) {
 func TestGossipCostsNothingWhereAllAreEquallyBusy(t *testing.T) {
 	meanWait := func(gossip bool) (wait time.Duration, messages int) {
 		l := Load{
-			Seed: 1, Peers: 200, CPUs: 1, Owners: 4, Tasks: 3000, Shortest: 100 * time.Millisecond, Longest: time.Second,
+			Seed: 1, Peers: 200, CPUs: 1, Owners: 4, Tasks: 3000,
+			Shortest: 100 * time.Millisecond, Longest: time.Second,
 			Share: 0.85, Burst: 4, Latency: 500 * time.Microsecond, Gossip: gossip,
 		}
 		m, err := l.Measure()
