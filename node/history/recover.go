@@ -26,7 +26,8 @@ const (
 // MayGoOn reports whether a job that is no longer at this peer may still be at another. The first
 // release recorded a detached job like any other that lost its peer.
 func MayGoOn(r *ipc.JobRow) bool {
-	return r.State == ipc.JobUnknown || r.Past && (r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";"))
+	lostItsPeer := r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";")
+	return r.State == ipc.JobUnknown || r.Past && lostItsPeer
 }
 
 // lost marks as failed a job that was running when this peer died. Its end is the last sign of life

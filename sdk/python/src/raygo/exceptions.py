@@ -172,6 +172,10 @@ class NodeDiedError(RayError):
     """The peer that ran the task died and no retry is left, or this program's own peer died."""
 
 
+class NotKnownYetError(NodeDiedError, ConnectionError):
+    """A detached job could not be reached in time. It may well go on: attach again later."""
+
+
 class OutOfMemoryError(RayError):
     """The task used more memory than it asked for, or than its machine had."""
 

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from sys import getrefcount
 from typing import Any, TypeVar, overload
 
-from raygo._objects import _session, _store, _values
+from raygo._objects import _reach, _session, _store, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, stale
 from raygo._objects._session import Session
 from raygo._protocol import _wire
-from raygo.exceptions import NodeDiedError
+from raygo.exceptions import GetTimeoutError, NodeDiedError
 
 T = TypeVar("T")
 Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
@@ -79,7 +79,10 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
             if isinstance(ref._entry.session.error, NodeDiedError):
                 ref._entry.session.check()
             raise stale(ref, "Ray objects")
-    values = _store.get(session, refs, timeout)
+    if session.detached:
+        values = _reach.repeating(session, timeout, lambda now, left: _store.get(now, refs, left))
+    else:
+        values = _store.get(session, refs, timeout)
     return values[0] if single else values
 
 
@@ -145,6 +148,21 @@ def wait(
     ([0, 1], 1)
     """
     session = _session.active() or _begin(ray_waitables)
+    if not session.detached:
+        return _wait(session, ray_waitables, num_returns, timeout, fetch_local)
+    if timeout is not None:
+        _check_timeout(timeout)
+    try:
+        return _reach.repeating(
+            session, timeout, lambda now, left: _wait(now, ray_waitables, num_returns, left, fetch_local)
+        )
+    except GetTimeoutError:
+        return [], list(ray_waitables)
+
+
+def _wait(
+    session: Session, ray_waitables: list[Waitable], num_returns: int, timeout: float | None, fetch_local: bool
+) -> tuple[list[Waitable], list[Waitable]]:
     given = rest = None
     if type(ray_waitables) is _Rest and getattr(ray_waitables, "session", None) is session:
         given = ray_waitables

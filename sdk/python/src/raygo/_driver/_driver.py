@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import fnmatch
+import functools
 import logging
 import os
 import signal
@@ -16,15 +17,15 @@ from typing import Any
 
 from raygo._calls import _cluster, _job, _notices
 from raygo._calls._logging import LoggingConfig
-from raygo._driver import _config, _peer, _settings, _terminal
+from raygo._driver import _config, _leave, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
 from raygo._env import _alias, _program, _runtime_env
-from raygo._objects import _logs, _session
+from raygo._objects import _logs, _reach, _session
 from raygo._objects._futures import FutureSession
 from raygo._objects._session import Session
 from raygo._protocol import _cbor, _failures, _wire
-from raygo.exceptions import NodeDiedError, RayError, RaySystemError
+from raygo.exceptions import NodeDiedError, NotKnownYetError, ObjectLostError, RayError, RaySystemError
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
@@ -78,12 +79,14 @@ class Driver(FutureSession):
         self.epoch = object()  # the globals that functions use may have changed
 
     def close(self, exiting: bool = False) -> None:
-        """End the job, and the peer if it is private."""
+        """End the job, and the peer if it is private. Raises if a detached job is not safe without them."""
+        unsafe = None
         try:
             if not exiting:
                 self.arena.detach()
             if self.detached and not self.error:
                 self._confirm()
+                unsafe = _leave.await_safety(self, hurried=self._goodbye(exiting)[1] == "STOPPED")
             if not self.error:
                 self.send(_wire.frame(_wire.GOODBYE, _cbor.dumps(self._goodbye(exiting))))
                 with contextlib.suppress(RayError, OSError):
@@ -103,6 +106,8 @@ class Driver(FutureSession):
                 if os.environ.get(_PARENT_ADDRESS) == self.address:
                     del os.environ[_PARENT_ADDRESS]
                 self.private.stop()
+        if unsafe:
+            raise unsafe
 
     def _confirm(self) -> None:
         """Wait until the detached job's log has all calls. Any answer of the job's owner proves that."""
@@ -213,6 +218,7 @@ def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
         14: [valid(f"{key}={value}") for key, value in variables.items()],
         16: _UNUSED_FOR,
         17: program,
+        23: True,
     }
 
 
@@ -367,7 +373,7 @@ def _begin(settings: Settings, job: JobConfig) -> Driver:
     if job.metadata:
         _notices.no_effect("the metadata of JobConfig", "peers keep no notes on a job")
     sys.path += [folder for folder in map(os.path.abspath, job.code_search_path) if folder not in sys.path]
-    driver = Driver(settings)
+    driver = _reach.patiently(lambda: Driver(settings))
     _session.activate(driver)
     if settings.place.unnamed:
         _say_place(driver)
@@ -384,7 +390,11 @@ def ensure() -> Session:
                 raise RaySystemError("raygo has not been started yet, and RAY_ENABLE_AUTO_CONNECT=0: call init() first")
             init()
         elif isinstance(session, Driver) and isinstance(session.error, NodeDiedError):
-            successor = Driver(session.settings)
+            # A bridge cannot start while its machine is offline.
+            offline = (ConnectionError,) if isinstance(session.error, NotKnownYetError) else ()
+            successor = _reach.patiently(functools.partial(Driver, session.settings), offline)
+            if session.detached:
+                _reach.carry_over(session, successor)
             successor._outer, session._outer = session._outer, {}
             _session.activate(successor)
             session.close()
@@ -398,6 +408,9 @@ def shutdown(_exiting_interpreter: bool = False) -> None:
     """End the job: its tasks are stopped and its objects freed. The end of the program does this too.
 
     Arrays that `get` returned stay valid. Without a job, and in a task, this does nothing.
+
+    A detached job goes on. This first waits until two peers have its program and its large values on disk.
+    If they cannot, it raises ObjectLostError, or at the end of the program makes the exit status 1.
     """
     with _lock:
         session = _session.active()
@@ -412,4 +425,15 @@ def _on_sigterm(number: int, _frame: object) -> None:
     sys.exit(number)
 
 
-atexit.register(shutdown, True)
+def _at_exit() -> None:
+    try:
+        shutdown(True)
+    except ObjectLostError as error:
+        print(f"raygo: {error}", file=sys.stderr)
+        for stream in (sys.stdout, sys.stderr):
+            with contextlib.suppress(OSError, ValueError):
+                stream.flush()
+        os._exit(1)  # a handler has no other way to change the exit status
+
+
+atexit.register(_at_exit)

@@ -56,7 +56,8 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
         raise ConnectionError("what answers at this address is not a raygo peer")
     body = read(size - 1)
     if kind == _wire.REFUSED:
-        raise ConnectionError(f"the peer refused this program: {_failures.decode(body)}")
+        why = _failures.decode(body)
+        raise why if isinstance(why, ConnectionError) else ConnectionError(f"the peer refused this program: {why}")
     return _cbor.loads(body), fds
 
 

@@ -31,6 +31,7 @@ _CLASSES: dict[int, type[RayError]] = {
     12: exceptions.OutOfDiskError,
     14: exceptions.RuntimeEnvSetupError,
     18: exceptions.TaskUnschedulableError,
+    20: exceptions.NotKnownYetError,
 }
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py")  # tracebacks leave their frames out

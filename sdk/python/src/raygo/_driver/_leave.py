@@ -1,0 +1,38 @@
+"""Waits until a detached job can do without its driver and that one's machine."""
+
+from __future__ import annotations
+
+import sys
+import time
+
+from raygo._objects._session import Session
+from raygo.exceptions import NodeDiedError, ObjectLostError, RayError
+
+_SAFE, _TEXT = 1, 2  # Safety of sdk/ipc
+_QUIET = 5.0  # seconds of waiting after which the user is told why
+
+
+def await_safety(session: Session, hurried: bool) -> RayError | None:
+    """Wait until two peers have the job's program and large values. Return the error if they do not get them."""
+    began, said = time.monotonic(), False
+    while True:
+        try:
+            answer = session.query("safe") or {}
+        except (ObjectLostError, NodeDiedError) as error:
+            return _unsafe(session, str(error))
+        except RayError:
+            return None  # the peer is of a release that cannot say, or the job has ended
+        text = answer.get(_TEXT, "")
+        if answer.get(_SAFE):
+            if text:
+                print(f"raygo: job {session.job}: {text}", file=sys.stderr)
+            return None
+        if hurried:
+            return _unsafe(session, text)
+        if not said and time.monotonic() - began > _QUIET:
+            print(f"raygo: waiting to leave job {session.job}: {text}", file=sys.stderr)
+            said = True
+
+
+def _unsafe(session: Session, why: str) -> RayError:
+    return ObjectLostError(f"job {session.job} may lose what it cannot compute again: {why}")

@@ -1,0 +1,82 @@
+"""Waits for a detached job that is out of reach, and goes on with its refs in the next session."""
+
+from __future__ import annotations
+
+import math
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from raygo._objects import _session
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+from raygo.exceptions import GetTimeoutError, NodeDiedError, NotKnownYetError
+
+T = TypeVar("T")
+
+_PATIENCE = 300.0  # seconds that a driver waits for its job
+_PAUSE = 0.2  # between two tries; the peer itself waits some seconds before it answers
+
+
+class _Limit(threading.local):
+    at = math.inf  # when the timeout of the `get` or `wait` runs out that this thread is in
+
+
+_limit = _Limit()
+
+
+def patiently(attach: Callable[[], T], again: tuple[type[Exception], ...] = ()) -> T:
+    """Call `attach` until the state of its job is known, also after the errors in `again`."""
+    passing: tuple[type[Exception], ...] = (NotKnownYetError, *again)
+    until, said = time.monotonic() + _PATIENCE, _limit.at < math.inf
+    while True:
+        try:
+            return attach()
+        except passing as error:
+            if time.monotonic() > _limit.at:
+                raise GetTimeoutError(f"the timeout ran out while the job was out of reach: {error}") from None
+            if time.monotonic() > until:
+                raise
+            if not said:
+                print(f"raygo: {error}; waiting up to {_PATIENCE:.0f} s", file=sys.stderr)
+                said = True
+        time.sleep(_PAUSE)
+
+
+def repeating(session: Session, timeout: float | None, wait: Callable[[Session, float | None], T]) -> T:
+    """Call `wait` with a session and the time that is left, and again whenever the job was out of reach."""
+    outer = _limit.at
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    while True:
+        if isinstance(session.error, NodeDiedError):
+            _limit.at = deadline
+            try:
+                session = _session.current()
+            except ConnectionError as error:
+                if not isinstance(error, NotKnownYetError):
+                    session.check()  # its peer is not back
+                raise
+            finally:
+                _limit.at = outer
+        try:
+            return wait(session, None if timeout is None else max(deadline - time.monotonic(), 0))
+        except NotKnownYetError:
+            if not isinstance(session.error, NotKnownYetError):
+                raise
+
+
+def carry_over(earlier: Session, session: Session) -> None:
+    """Make the refs of an earlier session of a detached job those of a new one."""
+    with earlier.lock, session.lock:
+        entries, earlier.entries = earlier.entries, {}
+        for entry in entries.values():
+            entry.session = session
+            entry.asked = entry.coming = False
+            if entry.value is not None and entry.value[0] == _wire.ELSEWHERE:
+                entry.value = None  # the peer's store has been emptied
+        session.entries |= entries
+        session.dropped.extend(earlier.dropped)
+        earlier.dropped.clear()
+        session.send_later(_wire.id_frames(_wire.BORROW, list(entries)))
