@@ -35,6 +35,7 @@ def run_file(file: str, tests: list[str], results: Path, timeout: int) -> None:
         env["PATH"] = os.path.dirname(sys.executable) + os.pathsep + env["PATH"]
         command = [sys.executable, "-m", "pytest", "--noconftest", "-c", os.devnull, f"--rootdir={root}"]
         command += ["-p", "ray_fixtures", "-p", "no:cacheprovider", f"--timeout={timeout}", "--tb=short"]
+        command += [f"--confcutdir={root}"]  # or pytest imports the package of Ray around its tests
         command += ["--durations=5", *(f"{root}/{test}" for test in tests)]
         os.mkdir(f"{home}/run", 0o700)
         os.mkdir(f"{home}/cwd")
