@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import time
+from pathlib import Path
 
 import pytest
 from waiting import eventually, when_exists
@@ -110,3 +111,7 @@ def test_a_task_that_ignores_its_timeout_is_killed():
 
     with pytest.raises(TimeoutError, match="its worker was killed"):
         raygo.get(raygo.remote(timeout=0.5)(stubborn).remote())
+
+
+def test_the_kernel_kills_a_worker_first_when_memory_runs_out():
+    assert raygo.get(raygo.remote(lambda: int(Path("/proc/self/oom_score_adj").read_text())).remote()) == 1000

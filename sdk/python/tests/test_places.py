@@ -76,6 +76,13 @@ def test_locations_follow_a_value(peers, tmp_path):
     (tmp_path / "go").touch()
 
 
+def test_wait_sends_for_all_values_though_one_is_enough(peers):
+    large = raygo.remote(label_selector={"zone": "b"})(lambda: bytes(1 << 20)).remote()
+    raygo.wait([large], fetch_local=False)
+    raygo.wait([raygo.put("ready"), large])
+    eventually(lambda: peers[0] in get_object_locations([large])[large]["node_ids"])
+
+
 def test_a_put_gets_its_replicas(peers):
     ref = raygo.put(bytes(1 << 20), replicas=3)
     eventually(lambda: set(get_object_locations([ref])[ref]["node_ids"]) == set(peers))

@@ -56,17 +56,27 @@ def wait_for_pid_to_exit(pid, timeout=20):
     wait_for_condition(lambda: not os.path.exists(f"/proc/{pid}"), timeout)
 
 
+def _with_shim(env):
+    return env and {"PYTHONPATH": os.environ["PYTHONPATH"], **env}
+
+
 def run_string_as_driver(script, env=None):
-    return subprocess.check_output([sys.executable, "-"], input=script, env=env, text=True, stderr=subprocess.STDOUT)
+    return subprocess.check_output(
+        [sys.executable, "-"], input=script, env=_with_shim(env), text=True, stderr=subprocess.STDOUT
+    )
 
 
 def run_string_as_driver_stdout_stderr(script, env=None):
-    done = subprocess.run([sys.executable, "-"], input=script, env=env, text=True, capture_output=True, check=True)
+    done = subprocess.run(
+        [sys.executable, "-"], input=script, env=_with_shim(env), text=True, capture_output=True, check=True
+    )
     return done.stdout, done.stderr
 
 
 def run_string_as_driver_nonblocking(script, env=None):
-    return subprocess.Popen([sys.executable, "-c", script], env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    return subprocess.Popen(
+        [sys.executable, "-c", script], env=_with_shim(env), stdout=subprocess.PIPE, stderr=subprocess.PIPE
+    )
 
 
 def verify_failed_task(name, error_type, error_message):
@@ -119,7 +129,3 @@ class SignalActor:
 
     def _count(self):
         return raygo.put(len(list(self._folder.glob("waiter-*"))))
-
-
-def create_remote_signal_actor(_ray):
-    return SignalActor

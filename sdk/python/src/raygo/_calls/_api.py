@@ -181,6 +181,8 @@ def _wait(
         rest = _Rest(ray_waitables.copy())  # a plain list is much faster to read
         rest.session = session if given or _prepare(session, rest, num_returns) else None
         rest.before = None
+        if fetch_local and not given:
+            _find_ready(rest, size, fetch=True)  # sends for every value that is away, not only for the first
     first = rest[0]
     if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
         at = 0

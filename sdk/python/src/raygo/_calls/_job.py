@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from typing import Any
 
@@ -21,6 +22,9 @@ def encode(namespace: str, logging_config: dict[str, Any] | None) -> dict[str, s
 
 def adopt(worker: Session) -> None:
     """In a worker: apply the settings of its job."""
+    # When memory runs out, the kernel should kill a task, which is retried, before its peer or the user's program.
+    with contextlib.suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
+        file.write(os.environ.get("RAY_worker_oom_score_adjustment", "1000"))
     if VARIABLE not in os.environ:
         return
     import json

@@ -50,6 +50,7 @@ _READ = (
     "max_direct_call_object_size",
     "max_num_generator_returns",
     "task_retry_delay_ms",
+    "worker_oom_score_adjustment",
 )
 # Keywords of `init` and `add_node`, with the reason why they do nothing.
 _KEYWORDS = {

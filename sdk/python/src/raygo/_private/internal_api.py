@@ -9,6 +9,8 @@ from raygo._calls import _notices
 from raygo._objects import _session
 from raygo._objects._refs import ObjectRef
 
+memory_summary = _notices.refusing("memory_summary", "use `raygo memory`, or list_objects of raygo.util.state.")
+
 
 def free(object_refs: ObjectRef[Any] | list[ObjectRef[Any]], local_only: bool = False) -> None:
     """Warn that the objects stay: each goes with its last ref, so that a ref always has its value."""
