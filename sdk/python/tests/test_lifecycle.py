@@ -95,7 +95,7 @@ def test_a_worker_shows_its_task_in_ps(no_session):
 
 
 def test_an_uncaught_error_shows_only_the_program_and_says_what_raygo_lacks(tmp_path):
-    with program(tmp_path, "import ray.data") as process:
+    with program(tmp_path, "import ray.serve") as process:
         _, err = process.communicate(timeout=DEADLINE)
     assert process.returncode == 1
     assert re.findall('File "(.*)"', err) == [str(tmp_path / "main.py")]

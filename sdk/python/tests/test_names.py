@@ -92,3 +92,23 @@ def test_a_placeholder_ref_travels_but_has_no_value(session):
     for use in (raygo.get, raygo.cancel, raygo.remote(abs).remote, lambda ref: raygo.wait([ref])):
         with pytest.raises(ValueError, match="owner is unknown"):
             use(other)
+
+
+def test_dask_annotations_and_callbacks_reach_the_tasks(session, tmp_path):
+    import dask
+
+    from raygo.util.dask import RayDaskCallback, ray_dask_get
+
+    cpus = dask.delayed(lambda: raygo.get_runtime_context().get_assigned_resources()["CPU"])
+    with dask.annotate(ray_remote_args={"num_cpus": 0.5}):
+        half = cpus(dask_key_name="half")
+    graph, finished = [half, cpus(dask_key_name="whole"), cpus(dask_key_name="cached")], []
+    with (
+        RayDaskCallback(
+            ray_presubmit=lambda task, key, deps: 7 if key == "cached" else None, ray_finish=finished.append
+        ),
+        RayDaskCallback(ray_posttask=lambda key, result, state: (tmp_path / str(key)).write_text(str(result))),
+    ):
+        assert dask.compute(*graph, scheduler=ray_dask_get, optimize_graph=False) == (0.5, 1, 7)
+    assert len(finished) == 1
+    assert (tmp_path / "half").read_text() == "0.5"

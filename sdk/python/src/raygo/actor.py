@@ -21,6 +21,10 @@ class ActorHandle:
         return cls
 
 
+class ActorClassInheritanceException(TypeError):
+    """Never raised."""
+
+
 class ActorMethod:
     """For annotations only: nothing returns one."""
 

@@ -52,6 +52,12 @@ class ObjectRefGenerator(Generic[T]):
             self._session.block(self._ready)
         return ref
 
+    def _next_sync(self, timeout_s: float | None = None) -> ObjectRef[T]:
+        """Do what `next` does, but return a nil ref after `timeout_s`. Libraries use this name of Ray's."""
+        if timeout_s is not None and timeout_s >= 0 and not self._session.block(self._ready, timeout_s):
+            return ObjectRef.nil()
+        return next(self)
+
     def __aiter__(self) -> ObjectRefGenerator[T]:
         return self
 
