@@ -21,6 +21,8 @@ type dataDir struct {
 	lock    *os.File
 	private bool
 	user    userDirs
+
+	removeSocketDir func() error // nil unless the peer is private
 }
 
 const lockName = "lock"
@@ -46,9 +48,14 @@ func openDataDir(c *Config) (_ *dataDir, err error) {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
 	}
-	if c.Socket == "" {
-		if c.Socket = ipc.DefaultSocket(); c.Private {
-			c.Socket = filepath.Join(d.path, "peer.sock")
+	switch {
+	case c.Socket != "":
+	case !c.Private:
+		c.Socket = ipc.DefaultSocket()
+	default:
+		if c.Socket, d.removeSocketDir, err = socketIn(d.path); err != nil {
+			d.close()
+			return nil, err
 		}
 	}
 	if d.lock == nil {
@@ -141,6 +148,9 @@ func (d *dataDir) close() {
 	}
 	if d.private {
 		_ = os.RemoveAll(d.path)
+	}
+	if d.removeSocketDir != nil {
+		_ = d.removeSocketDir()
 	}
 	_ = d.lock.Close()
 	d.user.close()

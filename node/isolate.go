@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -32,7 +33,7 @@ func (n *Node) othersSecrets() []string {
 		n.log.Warn("the files of this user's other peers cannot be hidden from tasks", "err", err)
 	}
 	for _, note := range notes {
-		hide = append(hide, note.Path)
+		hide = append(hide, string(note.Path))
 	}
 	return hide
 }
@@ -48,9 +49,9 @@ func (n *Node) noteSecrets() {
 		switch {
 		case strings.HasPrefix(absolute(path), n.dir.path+"/"):
 		case path != n.dir.path:
-			notes = append(notes, note{Path: path})
+			notes = append(notes, note{Path: rawjson.String(path)})
 		case !n.dir.private || n.cfg.DataDir != "": // otherwise it is in one of the userDirs
-			notes = append(notes, note{Path: path, While: filepath.Join(keysDir, keyName)})
+			notes = append(notes, note{Path: rawjson.String(path), While: filepath.Join(keysDir, keyName)})
 		}
 	}
 	if err := addNotes(notes); err != nil {

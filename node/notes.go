@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/rawjson"
 )
 
 // Each peer notes its secret paths in one file, so that the user's other peers can hide them from
@@ -29,15 +30,15 @@ const (
 
 // note is one path to hide.
 type note struct {
-	Path string `json:"path"`
+	Path rawjson.String `json:"path"`
 	// While names a file inside Path. Without that file the directory is no longer a peer's.
 	While string `json:"while,omitempty"`
 }
 
 // stale reports whether the secret is gone. A directory that is merely closed may be opened again.
 func (n note) stale() bool {
-	_, err := os.Lstat(filepath.Join(n.Path, n.While))
-	return !filepath.IsAbs(n.Path) || err != nil && !errors.Is(err, fs.ErrPermission)
+	_, err := os.Lstat(filepath.Join(string(n.Path), n.While))
+	return !filepath.IsAbs(string(n.Path)) || err != nil && !errors.Is(err, fs.ErrPermission)
 }
 
 // readNotes returns the notes that are not stale.
@@ -81,7 +82,9 @@ func addNotes(more []note) error {
 	notes, _ := readNotes() // a damaged file is replaced
 	for _, n := range more {
 		// Note where links lead, because a task could change them.
-		if n.Path, err = filepath.EvalSymlinks(absolute(n.Path)); err == nil && !slices.Contains(notes, n) {
+		target, err := filepath.EvalSymlinks(absolute(string(n.Path)))
+		n.Path = rawjson.String(target)
+		if err == nil && !slices.Contains(notes, n) {
 			notes = append(notes, n)
 		}
 	}

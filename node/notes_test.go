@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/raygo/raygo/internal/rawjson"
 )
 
 func TestNotesAreBoundedAndNoneIsLost(t *testing.T) {
@@ -13,8 +15,8 @@ func TestNotesAreBoundedAndNoneIsLost(t *testing.T) {
 	dir := t.TempDir()
 	all := make([]note, maxNotes+1)
 	for i := range all {
-		all[i].Path = filepath.Join(dir, fmt.Sprint(i))
-		if err := os.WriteFile(all[i].Path, nil, 0o600); err != nil {
+		all[i].Path = rawjson.String(filepath.Join(dir, fmt.Sprint(i)))
+		if err := os.WriteFile(string(all[i].Path), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -30,7 +32,7 @@ func TestNotesAreBoundedAndNoneIsLost(t *testing.T) {
 	if err := addNotes(all[maxNotes:]); err == nil {
 		t.Error("a note was added to a full file")
 	}
-	if err := os.Remove(all[0].Path); err != nil {
+	if err := os.Remove(string(all[0].Path)); err != nil {
 		t.Fatal(err)
 	}
 	if err := addNotes(all[maxNotes-1:]); err != nil {

@@ -10,7 +10,7 @@ import (
 // PrivateSockets lists the sockets of this user's private peers that have the same TMPDIR. The peer of
 // one may have ended.
 func PrivateSockets() []string {
-	parent := privateParentPath()
+	parent := privateParentIn(os.TempDir())
 	if ipc.CheckSocketDir(filepath.Join(parent, "any")) != nil { // another user could have put them there
 		return nil
 	}
@@ -18,6 +18,9 @@ func PrivateSockets() []string {
 	var sockets []string
 	for _, dir := range dirs {
 		socket := filepath.Join(parent, dir.Name(), "peer.sock")
+		if target, err := os.Readlink(socket); err == nil { // see socketIn
+			socket = target
+		}
 		if _, err := os.Stat(socket); err == nil {
 			sockets = append(sockets, socket)
 		}

@@ -1,13 +1,16 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
@@ -19,6 +22,7 @@ import (
 // peer hides all of them from its tasks, so a new one belongs in prepare.
 type userDirs struct {
 	warn sync.Once
+	tmp  string // takes the place of $TMPDIR, if set
 
 	mu      sync.Mutex
 	private *lockdir.Shared // held, because removing it would also remove the mounts that hide it
@@ -53,7 +57,7 @@ func (u *userDirs) privateParent() (string, error) {
 	if !u.private.There() {
 		u.private.Release()
 		var err error
-		u.private, err = lockdir.Share(privateParentPath())
+		u.private, err = lockdir.Share(privateParentIn(cmp.Or(u.tmp, os.TempDir())))
 		if err != nil {
 			return "", err
 		}
@@ -61,8 +65,8 @@ func (u *userDirs) privateParent() (string, error) {
 	return u.private.Path(), nil
 }
 
-func privateParentPath() string {
-	return absolute(filepath.Join(os.TempDir(), fmt.Sprint("raygo-p", os.Geteuid())))
+func privateParentIn(tmp string) string {
+	return absolute(filepath.Join(tmp, fmt.Sprint("raygo-p", os.Geteuid())))
 }
 
 // makePrivate makes a private peer's directory. Another user can take the usual parent's name. That
@@ -84,7 +88,44 @@ func (u *userDirs) makePrivate() (path string, lock *os.File, err error) {
 // TempDir makes a temporary directory that the peers of this user hide from their tasks. If the
 // process is killed before it calls remove, the next such directory or private peer clears it away.
 func TempDir() (path string, remove func() error, err error) {
-	var u userDirs
+	return tempDirIn("")
+}
+
+// SocketDir is TempDir for a directory that takes sockets with names of up to 24 bytes. It is below
+// /tmp if $TMPDIR is too long for that.
+func SocketDir() (path string, remove func() error, err error) {
+	path, remove, err = TempDir()
+	if err != nil || fitsSocket(filepath.Join(path, strings.Repeat("x", 24))) {
+		return path, remove, err
+	}
+	if err := remove(); err != nil {
+		return "", nil, err
+	}
+	return tempDirIn("/tmp")
+}
+
+// fitsSocket reports whether a socket can have this path, and a peer can name it in JSON.
+func fitsSocket(path string) bool { return ipc.CheckSocketPath(path) == nil && utf8.ValidString(path) }
+
+// socketIn returns a path for a socket in dir. If that does not fit, it is one in a new directory
+// below /tmp. Only then does remove do anything.
+func socketIn(dir string) (path string, remove func() error, err error) {
+	const name = "peer.sock"
+	path = filepath.Join(dir, name)
+	if fitsSocket(path) {
+		return path, func() error { return nil }, nil
+	}
+	dir, remove, err = tempDirIn("/tmp")
+	if err != nil {
+		return "", nil, fmt.Errorf("%s is no path for a socket, and /tmp has no place for one: %w", path, err)
+	}
+	short := filepath.Join(dir, name)
+	_ = os.Symlink(short, path) // without the link, only PrivateSockets misses the peer
+	return short, remove, nil
+}
+
+func tempDirIn(tmp string) (path string, remove func() error, err error) {
+	u := &userDirs{tmp: tmp}
 	dir, lock, err := u.makePrivate()
 	if err != nil {
 		u.close()

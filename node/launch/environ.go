@@ -11,7 +11,7 @@ import (
 // the same machine.
 var ofMachine = []string{
 	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LD_LIBRARY_PATH", "GOROOT", "GOPATH", "GOCACHE", "GOMODCACHE",
-	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR",
+	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "ROCR_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER",
 }
 
 // ofProgram are also taken from the peer if the driver sends no environment. The peer's other
@@ -24,7 +24,8 @@ var ofSession = []string{
 	"PWD", "OLDPWD", "HOSTNAME", "TMP", "TEMP", "TEMPDIR", "LD_PRELOAD", "MAIL",
 	"DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "XDG_", "SSH_", "DBUS_",
 	"NOTIFY_SOCKET", "JOURNAL_STREAM", "INVOCATION_ID", "WATCHDOG_", "LISTEN_",
-	"CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES",
+	"CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES", "HIP_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
+	"SLURM_", "SLURMD_", "PMI_", "PMIX_",
 }
 
 // workerFD is the descriptor that workers find their connection at.

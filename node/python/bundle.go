@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
-	"slices"
 )
 
 // Bounds on what a bundle unpacks to.
@@ -70,15 +68,25 @@ func give(root *os.Root, dir string, user int) error {
 	if user < 0 {
 		return nil
 	}
-	var names []string
-	err := fs.WalkDir(root.FS(), dir, func(name string, _ fs.DirEntry, err error) error {
-		names = append(names, name)
+	st, err := root.Lstat(dir)
+	if err != nil {
 		return err
-	})
-	for _, name := range slices.Backward(names) {
-		if err == nil {
-			err = root.Lchown(name, user, user)
+	}
+	if st.IsDir() { // not by fs.WalkDir, which takes only names that are UTF-8
+		f, err := root.Open(dir)
+		if err != nil {
+			return err
+		}
+		names, err := f.Readdirnames(0)
+		err = errors.Join(err, f.Close())
+		for _, name := range names {
+			if err == nil {
+				err = give(root, dir+"/"+name, user)
+			}
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return root.Lchown(dir, user, user)
 }

@@ -129,8 +129,11 @@ func closed(in *Interpreter) error {
 // prefix is P of P/bin/python.
 func prefix(executable string) string { return filepath.Dir(filepath.Dir(executable)) }
 
-func glob(parts ...string) []string {
-	paths, _ := filepath.Glob(filepath.Join(parts...)) // a directory with a name like "[" has no match
+// glob lists the paths below dir that match a pattern, given in parts. Any character in dir stands
+// for itself.
+func glob(dir string, parts ...string) []string {
+	literal := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(dir)
+	paths, _ := filepath.Glob(filepath.Join(literal, filepath.Join(parts...))) // the patterns are well-formed
 	return paths
 }
 

@@ -4,14 +4,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	_ "embed" // for the installer
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/raygo/raygo/sdk/ipc"
@@ -37,12 +41,17 @@ var local = regexp.MustCompile(
 
 // packages is a directory with the packages, which it installs unless the cache has them. The
 // installer runs in the directory and the environment of like.
-func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, like Command) (string, error) {
+func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, s *setup, like Command) (string, error) {
+	p := s.Install
 	shelf, err := j.Cache.shelf(j.Identity)
 	if err != nil {
 		return "", err
 	}
-	key := slices.Concat([]string{in.Version, in.Path, p.Tool, p.Version}, p.Options, p.Requirements)
+	installed, err := j.installed(ctx, room, in, s, like)
+	if err != nil {
+		return "", fmt.Errorf("list the packages of %s: %w", in.Path, err)
+	}
+	key := slices.Concat([]string{in.Version, in.Path, installed, p.Tool, p.Version}, p.Options, p.Requirements)
 	if slices.ContainsFunc(p.Requirements, local.MatchString) {
 		key = append(key, room.Dir(), like.Dir) // the next job's files may differ
 	}
@@ -53,7 +62,8 @@ func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, p *ipc.P
 	}
 	defer unlock()
 	if !exists(dir) {
-		if err := j.unlessFailed(dir, func() error { return j.install(ctx, room, in, p, like, dir) }); err != nil {
+		install := func() error { return j.install(ctx, room, in, p, like, installed, dir) }
+		if err := j.unlessFailed(dir, install); err != nil {
 			return "", fmt.Errorf("install %s: %w", summary(p), err)
 		}
 	}
@@ -84,27 +94,79 @@ func (j *Job) unlessFailed(dir string, install func() error) error {
 	return err
 }
 
-// installer chooses the tool with the worker's $PATH and rights, which the peer does not have.
-const installer = `tool=$1 version=$2 python=$3 target=$4; shift 4
-with() {
-	want=$1; shift
-	if [ "$want" != pip ] && uv --version >/dev/null 2>&1; then
-		uv pip install --python "$python" --compile-bytecode --target "$target" "$@"
-	elif [ "$want" != uv ] && "$python" -c 'import pip' 2>/dev/null; then
-		"$python" -m pip install --no-input --upgrade --target "$target" "$@"
-	else
-		echo "${want:-uv or pip} is needed on this peer: install it beside $python" >&2; exit 127
-	fi
+// installer is the script that lists and installs packages. It chooses the tool with the worker's
+// $PATH and rights, which the peer does not have.
+//
+//go:embed install.py
+var installer []byte
+
+// stage makes a new directory in the room for a run of the installer, with the script and other
+// files in it.
+func stage(room Room, root *os.Root, files map[string][]byte) (name string, err error) {
+	name = "install-" + rand.Text()
+	err = errors.Join(root.MkdirAll(name+"/packages", 0o700), root.WriteFile(name+"/install.py", installer, 0o600))
+	for file, content := range files {
+		err = errors.Join(err, root.WriteFile(name+"/"+file, content, 0o600))
+	}
+	return name, errors.Join(err, give(root, name, room.User()))
 }
-if [ -n "$version" ]; then
-	with "" "$tool$version" || exit
-	export PATH="$target/bin:$PATH" PYTHONPATH="$target"
-fi
-with "$tool" "$@"`
+
+// maxInstalled bounds the list of installed packages, in bytes.
+const maxInstalled = 4 << 20
+
+// installed lists the packages that workers have without a runtime_env. Only what they lack is
+// installed, so that a task has the numpy that its driver pickles with.
+func (j *Job) installed(ctx context.Context, room Room, in *Interpreter, s *setup, c Command) (_ string, err error) {
+	if len(s.Command) > 0 {
+		return "", nil // workers run another Python
+	}
+	flags := slices.Sorted(maps.Values(s.Flags))
+	key := hash(in.Path, c.Dir, fmt.Sprint(flags, s.RawVars))
+	j.mu.Lock()
+	list, known := j.listed[key]
+	j.mu.Unlock()
+	if known {
+		return list, nil
+	}
+	root, err := os.OpenRoot(room.Dir())
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	name, err := stage(room, root, map[string][]byte{"installed": nil})
+	defer func() { err = errors.Join(err, root.RemoveAll(name)) }()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(room.Dir(), name)
+	c.Args = slices.Concat([]string{in.Path}, flags, []string{dir + "/install.py", "list", dir + "/installed"})
+	if err := room.Run(ctx, &c); err != nil {
+		return "", err
+	}
+	f, err := root.OpenFile(name+"/installed", os.O_RDONLY|syscall.O_NONBLOCK, 0) // a task may have put a pipe there
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	if st, err := f.Stat(); err != nil || !st.Mode().IsRegular() || st.Size() > maxInstalled {
+		return "", cmp.Or(err, fmt.Errorf("the list is no file of up to %d MiB", maxInstalled>>20))
+	}
+	b, err := io.ReadAll(io.LimitReader(f, maxInstalled))
+	if err != nil {
+		return "", err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.listed == nil {
+		j.listed = map[string]string{}
+	}
+	j.listed[key] = string(b)
+	return string(b), nil
+}
 
 // install runs the installer in the room, and copies what it made to dir.
 func (j *Job) install(
-	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, dir string,
+	ctx context.Context, room Room, in *Interpreter, p *ipc.Packages, c Command, installed, dir string,
 ) (err error) {
 	ctx, cancel := withSetupTimeout(ctx, p.Timeout)
 	defer cancel()
@@ -113,23 +175,20 @@ func (j *Job) install(
 		return err
 	}
 	defer root.Close()
-	stage := "install-" + rand.Text()
-	list, target := stage+"/requirements.txt", stage+"/packages"
-	defer func() { err = errors.Join(err, root.RemoveAll(stage)) }()
-	lines := []byte(strings.Join(p.Requirements, "\n") + "\n")
-	err = errors.Join(root.MkdirAll(target, 0o700), root.WriteFile(list, lines, 0o600), give(root, stage, room.User()))
+	name, err := stage(room, root, map[string][]byte{
+		"requirements.txt": []byte(strings.Join(p.Requirements, "\n") + "\n"), "installed": []byte(installed),
+	})
+	defer func() { err = errors.Join(err, root.RemoveAll(name)) }()
 	if err != nil {
 		return err
 	}
 	room.Say("installing " + summary(p))
-	c.Args = append([]string{
-		"/bin/sh", "-c", installer, "sh", p.Tool, p.Version, in.Path,
-		filepath.Join(room.Dir(), target), "-r", filepath.Join(room.Dir(), list),
-	}, p.Options...)
+	at := filepath.Join(room.Dir(), name)
+	c.Args = append([]string{in.Path, at + "/install.py", "install", p.Tool, p.Version, at}, p.Options...)
 	if err := room.Run(ctx, &c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	made, err := fs.Sub(root.FS(), target) // keeps symbolic links from leading out of the room
+	made, err := fs.Sub(root.FS(), name+"/packages") // keeps symbolic links from leading out of the room
 	if err != nil {
 		return err
 	}

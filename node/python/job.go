@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -69,6 +70,7 @@ type Job struct {
 	Identity string
 
 	mu     sync.Mutex        // guards the fields below, and is held while the bundle is unpacked
+	listed map[string]string // see installed
 	failed map[string]failed // installations, by their directory in the cache
 }
 
@@ -163,7 +165,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		c.Args = append([]string{program}, j.Args[min(1, len(j.Args)):]...)
 		return c, nil
 	}
-	var setup ipc.PythonEnv
+	var setup setup
 	if err := json.Unmarshal([]byte(text), &setup); err != nil {
 		return nil, fmt.Errorf("read the runtime environment: %w", err)
 	}
@@ -187,7 +189,7 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 		c.Dir, c.Moved = s.First[0], false
 	}
 	if setup.Install != nil && len(setup.Install.Requirements) > 0 {
-		if s.Packages, err = j.packages(ctx, room, &in, setup.Install, *c); err != nil {
+		if s.Packages, err = j.packages(ctx, room, &in, &setup, *c); err != nil {
 			return nil, err
 		}
 	}
@@ -228,19 +230,44 @@ func (j *Job) files(room Room, b Bundle, name string) (string, error) {
 
 // start is what raygo/_boot.py reads. It is a file, since a lock file is too long for a variable.
 type start struct {
-	Argv     []string        `json:"argv,omitempty"`
-	First    []string        `json:"first,omitempty"` // these come first in sys.path
-	Packages string          `json:"packages"`        // then this
-	Path     []string        `json:"path,omitempty"`  // then these, then the interpreter's own
-	SDK      string          `json:"sdk"`
-	Env      json.RawMessage `json:"env"`
+	Argv     []string
+	First    []string // these come first in sys.path
+	Packages string   // then this
+	Path     []string // the driver's own, if it is at this peer; the bundle's own/ comes last
+	SDK      string
+	Env      json.RawMessage
+}
+
+// MarshalJSON keeps the bytes of arguments and paths.
+func (s *start) MarshalJSON() ([]byte, error) {
+	fields := map[string]any{
+		"first": rawjson.Strings(s.First), "packages": rawjson.String(s.Packages), "path": rawjson.Strings(s.Path),
+		"sdk": rawjson.String(s.SDK), "env": s.Env,
+	}
+	if len(s.Argv) > 0 {
+		fields["argv"] = rawjson.Strings(s.Argv)
+	}
+	return json.Marshal(fields)
+}
+
+// setup is an ipc.PythonEnv, with what the driver's interpreter was started with.
+type setup struct {
+	ipc.PythonEnv
+	RawVars map[string]rawjson.String `json:"env_vars"` // in place of Vars
+	// Flags are the options by which the driver's Python hides installed packages.
+	Flags map[string]string `json:"flags"`
 }
 
 func (j *Job) startOf(room Room, files string) *start {
 	s := &start{Argv: j.Args, SDK: filepath.Join(files, "sdk")}
 	if !j.Away {
 		// The originals have their data files beside them, and are compiled already.
-		s.Path = slices.DeleteFunc(slices.Clone(j.Program.Path), func(dir string) bool { return !room.Sees(dir) })
+		s.Path = slices.DeleteFunc(slices.Clone(j.Program.Path), func(entry string) bool {
+			for !exists(entry) && filepath.IsAbs(entry) { // a folder in a zip file
+				entry = filepath.Dir(entry)
+			}
+			return !room.Sees(entry)
+		})
 		if room.Sees(j.Program.SDK) {
 			s.SDK = j.Program.SDK
 		}
@@ -268,10 +295,10 @@ func (s *start) write(room Room) (string, error) {
 var reference = regexp.MustCompile(`\$\{\w+\}`)
 
 // adjust makes the environment of a Python process from that of any worker.
-func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *ipc.PythonEnv, dir string) {
+func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *setup, dir string) {
 	delete(vars, ipc.PythonVariable)
 	if j.Away {
-		for _, name := range []string{"PYTHONPATH", "PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX"} {
+		for _, name := range []string{"PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX"} {
 			delete(vars, name) // they name directories of the driver's machine
 		}
 	}
@@ -280,8 +307,10 @@ func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *ipc.PythonE
 	}
 	vars[workVariable] = dir
 	before := maps.Clone(vars)
-	for name, value := range setup.Vars {
-		vars[name] = reference.ReplaceAllStringFunc(value, func(ref string) string { return before[ref[2:len(ref)-1]] })
+	for name, value := range setup.RawVars {
+		vars[name] = reference.ReplaceAllStringFunc(string(value), func(ref string) string {
+			return before[ref[2:len(ref)-1]]
+		})
 	}
 }
 

@@ -118,11 +118,15 @@ func (r *testRoom) Sees(dir string) bool {
 }
 
 func (r *testRoom) Run(_ context.Context, c *Command) error {
-	return r.install(c.Args[slices.Index(c.Args, "-r")-1])
+	if slices.Contains(c.Args, "list") {
+		return nil
+	}
+	return r.install(c.Args[len(c.Args)-1] + "/packages")
 }
 
 func (r *testRoom) packages(t *testing.T, j *Job, requirement string) (string, error) {
-	return j.packages(t.Context(), r, &Interpreter{}, &ipc.Packages{Requirements: []string{requirement}}, Command{})
+	s := &setup{PythonEnv: ipc.PythonEnv{Install: &ipc.Packages{Requirements: []string{requirement}}}}
+	return j.packages(t.Context(), r, &Interpreter{}, s, Command{})
 }
 
 func TestPackagesAreInstalledOnceForEachIdentity(t *testing.T) {

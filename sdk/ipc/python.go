@@ -3,12 +3,13 @@ package ipc
 // Python describes a program with Python code. Its driver says this in the Hello.
 //
 // Such a program is a bundle: a zip file that peers keep and fetch by CID, as they do a Go
-// executable. All of its folders are optional:
+// executable. All of its parts are optional:
 //
 //	work/        the working directory of Python tasks (working_dir)
 //	modules/     modules that the driver named (py_modules)
 //	own/         modules that were found beside the driver
 //	sdk/         the package raygo and what it imports
+//	layout.json  where the driver has those modules; only sdk/ reads it
 //	go/OS-ARCH   a Go executable that registers functions
 type Python struct {
 	// Version is the driver's major.minor. Workers have the same: functions travel as bytecode.

@@ -9,6 +9,17 @@ from pathlib import Path
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 COMMANDS = ("raygo-peer", "raygo")
+PACKAGES = [f"./cmd/{command}" for command in COMMANDS]
+SOURCES = "go"  # the folder of the Go module in an sdist
+# A template for `go list`: the files of a package of this module, one on each line.
+FILES = (
+    "{{if and .Module .Module.Main}}"
+    + "".join(
+        "{{range ." + kind + '}}{{$.Dir}}/{{.}}{{"\\n"}}{{end}}'
+        for kind in ("GoFiles", "IgnoredGoFiles", "SFiles", "IgnoredOtherFiles", "EmbedFiles")
+    )
+    + "{{end}}"
+)
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 
@@ -16,19 +27,35 @@ class GoCommands(BuildHookInterface):
     """GOARCH=arm64 in the environment makes the wheel for that machine."""
 
     def initialize(self, version, build_data):
-        checkout = Path(self.root).parents[1]
+        checkout = Path(self.root, SOURCES)
+        if not checkout.is_dir():
+            checkout = Path(self.root).parents[1]
         if shutil.which("go") is None:
             raise RuntimeError("building raygo needs Go, and there is no go on PATH: see https://go.dev/dl")
 
-        def go(*args):
-            env = {**os.environ, "CGO_ENABLED": "0"}
+        def go(*args, **variables):
+            env = {**os.environ, "CGO_ENABLED": "0", "GOWORK": "off", **variables}
             return subprocess.check_output(["go", *args], cwd=checkout, env=env, text=True)
 
+        if self.target_name == "sdist":
+            self.add_sources(go, checkout.resolve(), build_data)
+        else:
+            self.add_commands(go, checkout, build_data)
+
+    def add_sources(self, go, checkout, build_data):
+        """A wheel is built from the sdist, so that needs every file of the commands, for every machine."""
+        files = {checkout / name for name in ("go.mod", "go.sum", "LICENSE")}
+        listed = go("list", "-buildvcs=false", "-deps", "-f", FILES, *PACKAGES, GOOS="linux")
+        files |= {Path(line).resolve() for line in listed.splitlines() if line and not line.endswith("_test.go")}
+        for file in files:
+            build_data["force_include"][str(file)] = f"{SOURCES}/{file.relative_to(checkout)}"
+
+    def add_commands(self, go, checkout, build_data):
         system, arch = go("env", "GOOS", "GOARCH").split()
         if system != "linux":
             raise RuntimeError(f"raygo's peer runs on Linux, and this is {system}")
         self.built = tempfile.TemporaryDirectory(prefix="raygo-wheel-")
-        go("build", "-buildvcs=false", "-ldflags=-s -w", "-o", self.built.name, *(f"./cmd/{c}" for c in COMMANDS))
+        go("build", "-buildvcs=false", "-ldflags=-s -w", "-o", self.built.name, *PACKAGES)
         build_data["shared_scripts"] = {os.path.join(self.built.name, c): c for c in COMMANDS}
         build_data["extra_metadata"] = {str(checkout / "LICENSE"): "LICENSE"}
         # Without cgo the commands need no C library, so one wheel fits every Linux and every Python.
@@ -37,4 +64,5 @@ class GoCommands(BuildHookInterface):
         build_data["pure_python"] = False
 
     def finalize(self, version, build_data, artifact_path):
-        self.built.cleanup()
+        if self.target_name != "sdist":
+            self.built.cleanup()

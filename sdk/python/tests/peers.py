@@ -29,16 +29,18 @@ def write(folder, files):
     return folder
 
 
-def wheel(folder, version):
-    """Writes a version of the package "sample", and returns requirements that need no network."""
-    folder.mkdir(exist_ok=True)
-    with zipfile.ZipFile(folder / f"sample-{version}-py3-none-any.whl", "w") as file:
-        info = f"sample-{version}.dist-info"
-        file.writestr("sample.py", f"version = {version}")
-        file.writestr(f"{info}/METADATA", f"Metadata-Version: 2.1\nName: sample\nVersion: {version}\n")
+def wheel(folder, version, name="sample", needs=None):
+    """Writes a version of a package with a command of its name, and returns requirements that need no network."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with zipfile.ZipFile(folder / f"{name}-{version}-py3-none-any.whl", "w") as file:
+        info = f"{name}-{version}.dist-info"
+        requires = f"Requires-Dist: {needs}\n" if needs else ""
+        file.writestr(f"{name}.py", f"version = {version}\ndef main(): print(version)")
+        file.writestr(f"{info}/METADATA", f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n{requires}")
         file.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
-        file.writestr(f"{info}/RECORD", "".join(f"{name},,\n" for name in [*file.namelist(), f"{info}/RECORD"]))
-    return ["--no-index", f"--find-links {folder}", f"sample=={version}"]
+        file.writestr(f"{info}/entry_points.txt", f"[console_scripts]\n{name} = {name}:main\n")
+        file.writestr(f"{info}/RECORD", "".join(f"{path},,\n" for path in [*file.namelist(), f"{info}/RECORD"]))
+    return ["--no-index", f"--find-links {folder}", f"{name}=={version}"]
 
 
 def run(*command, ok=True, **options):

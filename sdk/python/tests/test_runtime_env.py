@@ -1,11 +1,14 @@
 """runtime_env, for jobs and for tasks."""
 
+import functools
+import http.server
 import io
 import json
 import os
 import shutil
 import subprocess
 import sys
+import threading
 
 import pytest
 from peers import run, wheel, write
@@ -136,3 +139,51 @@ def test_a_bundle_leaves_out_what_git_would_and_ignores_times(tmp_path):
     before = pack()
     os.utime(tmp_path / "c.o", (1e9, 1e9))
     assert pack() == before
+
+
+@pytest.mark.parametrize("tool", ["pip", "uv"])
+def test_installed_packages_stay_unless_another_version_is_named(tmp_path, monkeypatch, tool):
+    offline = wheel(tmp_path / "wheels", 1)[:2]
+    wheel(tmp_path / "wheels", 2)
+    wheel(tmp_path / "wheels", 1, name="extra", needs="sample")
+    shutil.unpack_archive(tmp_path / "wheels/sample-1-py3-none-any.whl", tmp_path / "site-packages", "zip")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    raygo.init(num_cpus=1)
+    options = {"pip": "pip_install_options", "uv": "uv_pip_install_options"}[tool]
+    look = "__import__('sample').version, subprocess.check_output('extra')"
+    for named, version in [([], 1), (["sample==2"], 2)]:
+        env = {tool: {"packages": [*offline, "extra", *named], options: ["--quiet"]}}
+        assert value(look, **env) == (version, b"1\n")
+    assert (tmp_path / "site-packages/sample.py").read_text().startswith("version = 1")
+
+
+def test_a_lock_file_keeps_its_indexes(tmp_path):
+    wheel(tmp_path / "index/sample", 1)
+    write(tmp_path, {"index/sample/index.html": '<a href="sample-1-py3-none-any.whl">sample-1-py3-none-any.whl</a>'})
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path / "index")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        project = f"""
+            [project]
+            name = "mine"
+            version = "1"
+            dependencies = ["sample"]
+            [tool.uv]
+            sources.sample.index = "ours"
+            index = [{{ name = "ours", url = "http://127.0.0.1:{server.server_port}", explicit = true }}]
+        """
+        write(tmp_path, {"mine/pyproject.toml": project})
+        run("uv", "lock", f"--python={sys.executable}", cwd=tmp_path / "mine")
+        raygo.init(num_cpus=1, runtime_env={"uv": tmp_path / "mine/uv.lock"})
+        assert value("__import__('sample').version") == 1
+        server.shutdown()
+
+
+def test_a_setup_hook_runs_first_in_each_worker(tmp_path):
+    write(tmp_path, {"hooks.py": "import os\ndef mark(): os.environ['HOOK'] = 'named'"})
+    hook = "worker_process_setup_hook"
+    raygo.init(num_cpus=1, runtime_env={hook: lambda: os.environ.update(HOOK="given"), "working_dir": tmp_path})
+    assert value("os.environ['HOOK']") == "given"
+    assert value("os.environ['HOOK']", **{hook: "hooks.mark"}) == "named"
+    with pytest.raises(RuntimeEnvSetupError, match="setup hook.*ZeroDivisionError"):
+        value("1", **{hook: lambda: 1 / 0})

@@ -56,7 +56,7 @@ func Start(ctx context.Context, o Options) (*Fleet, error) {
 	if o.Peers < 1 || o.Peers > MaxPeers {
 		return nil, fmt.Errorf("start %d peers: from 1 to %d are possible", o.Peers, MaxPeers)
 	}
-	dir, remove, err := node.TempDir()
+	dir, remove, err := node.SocketDir()
 	if err != nil {
 		return nil, fmt.Errorf("make a place for peers: %w", err)
 	}

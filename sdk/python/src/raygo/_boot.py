@@ -13,7 +13,6 @@ def main() -> None:
     if sys.path and os.path.realpath(sys.path[0]) == os.path.dirname(os.path.realpath(__file__)):
         del sys.path[0]
     import json
-    import site
     from importlib.machinery import ModuleSpec, PathFinder
 
     with open(sys.argv[1], "rb") as file:
@@ -21,14 +20,8 @@ def main() -> None:
     if missing := [option for name, option in start["env"].get("flags", {}).items() if not getattr(sys.flags, name)]:
         os.execv(sys.executable, [sys.executable, *missing, *sys.orig_argv[1:]])
     sys.argv = start.get("argv", [""])
-    packages = start["packages"]
-    wanted = [*start["first"], packages, *start["path"]]
-    added = [path for path in wanted if os.path.exists(path) and path not in sys.path]
-    sys.path[:0] = added
-    if packages:
-        site.addsitedir(packages)
-        _prepend("PATH", [os.path.join(packages, "bin")])
-    _prepend("PYTHONPATH", added)  # for the processes that tasks start
+    interpreters = list(sys.path)
+    sys.path += start["path"]  # cloudpickle may be there
 
     class DriversSDK:
         """Comes before another version that the peer's environment may have."""
@@ -37,16 +30,13 @@ def main() -> None:
             return PathFinder.find_spec(name, [start["sdk"]]) if name in ("raygo", "cloudpickle") else None
 
     sys.meta_path.insert(0, DriversSDK())
-    from raygo._env import _runtime_env
+    from raygo._env import _imports, _runtime_env
     from raygo._worker import _worker
 
-    _runtime_env.inherited = start["env"]
+    sys.path[:] = interpreters
+    _imports.set_up(start)
+    _runtime_env.begin_worker(start["env"])
     _worker.main()
-
-
-def _prepend(variable: str, paths: list[str]) -> None:
-    if paths:
-        os.environ[variable] = os.pathsep.join(filter(None, [*paths, os.environ.get(variable)]))
 
 
 if __name__ == "__main__":

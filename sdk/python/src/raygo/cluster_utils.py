@@ -18,6 +18,8 @@ from raygo._objects import _session
 
 cluster_not_supported = False  # test suites written for Ray ask this
 
+_MAX_PARENT = 60  # bytes; the peers' sockets lie below it, and their paths may have 107
+
 
 class Node(_peer.PrivatePeer):
     """A peer of a Cluster. Its address is one for raygo.init."""
@@ -68,7 +70,10 @@ class Cluster:
             _notices.no_effect("shutdown_at_exit=False", "the peers of a Cluster end with the process that made it")
         self._nodes: list[Node] = []
         self._common: dict[str, Any] = {}  # settings of all peers
-        self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", ignore_cleanup_errors=True)
+        parent = tempfile.gettempdir()
+        if len(parent) > _MAX_PARENT or not parent.isascii():
+            parent = "/tmp"
+        self._folder = tempfile.TemporaryDirectory(prefix="raygo-cluster-", dir=parent, ignore_cleanup_errors=True)
         self._variables: dict[str, str] = {}  # that drivers get while the cluster has a peer
         self._outer = dict(os.environ)
         if initialize_head:

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mappin
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, ParamSpec, TypeVar, overload
 
 from raygo._calls import _call, _options
-from raygo._env import _runtime_env, _threads
+from raygo._env import _late, _runtime_env, _threads
 from raygo._objects import _session, _store, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, check_out_of_band
@@ -34,6 +34,8 @@ class _Code(NamedTuple):
     """A pickled function: `data` if it travels in its class, else `ref`."""
 
     epoch: object
+    pickled: tuple[bytes, list[ObjectRef[Any]]]  # the function alone, and the refs in it
+    additions: bytes  # the modules that travel with it: see `_late`
     digest: str
     data: bytes
     ref: ObjectRef[Any] | None
@@ -69,10 +71,26 @@ class _Source:
     def code(self, session: Session, retry_on: tuple[type, ...], dynamic: bool) -> _Code:
         """Pickle the function, with the options that only its worker understands."""
         code = self._codes.get((retry_on, dynamic))
-        if code is not None and code.epoch is session.epoch:
+        if code is None or code.epoch is not session.epoch:
+            pickled, additions = self._pickle(retry_on, dynamic), _late.additions(thorough=True)
+        elif code.additions is not _late.additions():
+            pickled, additions = code.pickled, _late.additions()
+        else:
             return code
         import hashlib  # workers start faster without it
 
+        data, refs = _late.carrying(additions, pickled[0]), pickled[1]
+        code = _Code(session.epoch, pickled, additions, hashlib.sha256(data).hexdigest(), data, None)
+        inline = session.inline
+        if _call.is_redefined(session, self.function, code.digest):
+            code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
+            inline = min(inline, _MAX_REDEFINED_INLINE)
+        if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
+            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
+        self._codes[retry_on, dynamic] = code
+        return code
+
+    def _pickle(self, retry_on: tuple[type, ...], dynamic: bool) -> tuple[bytes, list[ObjectRef[Any]]]:
         try:
             data, refs = _values.pickled((self.function, retry_on, dynamic))
         except TypeError as error:
@@ -82,15 +100,7 @@ class _Source:
             ) from error
         if refs:
             check_out_of_band(refs[0])
-        code = _Code(session.epoch, hashlib.sha256(data).hexdigest(), data, None)
-        inline = session.inline
-        if _call.is_redefined(session, self.function, code.digest):
-            code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
-            inline = min(inline, _MAX_REDEFINED_INLINE)
-        if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
-            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
-        self._codes[retry_on, dynamic] = code
-        return code
+        return data, refs
 
 
 class RemoteFunction(Generic[Handle]):
@@ -106,6 +116,7 @@ class RemoteFunction(Generic[Handle]):
         self._options = options
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)  # epoch, number, code
+        self._additions = b""  # of that code
 
     def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
         """Start a task, and return the ref of its result without waiting.
@@ -125,7 +136,7 @@ class RemoteFunction(Generic[Handle]):
         session = _session.current()
         epoch, number, code = self._class
         handle: Handle
-        if epoch is not session.epoch:
+        if epoch is not session.epoch or self._additions is not _late.additions():
             if session.local_mode:
                 from raygo._calls import _local
 
@@ -174,6 +185,7 @@ class RemoteFunction(Generic[Handle]):
         retry = self._options.get("retry_exceptions")
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
         code = self._source.code(session, retry_on, self._returns == "dynamic")
+        self._additions = code.additions
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
         written = getattr(self._function, "__code__", None)
         definition = {

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import os
 from typing import Any
 
 from raygo._env import _runtime_env
@@ -20,6 +22,7 @@ class RuntimeEnv(dict[str, Any]):
         pip, uv: requirements as a list, as a file, as ``uv.lock``, or as ``{"packages": ...}``.
         conda: the name or path of an environment, an ``environment.yml``, or its content as a dict.
         py_executable: a command that takes the place of ``python``.
+        worker_process_setup_hook: a function that each worker calls first, or its name as ``module.function``.
         config: a `RuntimeEnvConfig`.
         go: a Go executable or its package's folder, for `raygo.go`. Only a job has this.
 
@@ -40,6 +43,70 @@ class RuntimeEnv(dict[str, Any]):
     def env_vars(self) -> dict[str, str]:
         """The variables; empty if none are set."""
         return dict(self.get("env_vars", {}))
+
+    def set(self, name: str, value: Any) -> None:
+        """Set a field, or remove it with None."""
+        fields = _runtime_env.checked({**self, name: value})
+        self.clear()
+        self.update(fields)
+
+    def serialize(self) -> str:
+        """The fields as JSON."""
+        return json.dumps(self, sort_keys=True, default=os.fspath)
+
+    @classmethod
+    def deserialize(cls, serialized_runtime_env: str) -> RuntimeEnv:
+        """Read what `serialize` wrote."""
+        return cls(**json.loads(serialized_runtime_env))
+
+    def has_working_dir(self) -> bool:
+        """Whether a working_dir is set."""
+        return "working_dir" in self
+
+    def working_dir(self) -> str:
+        """The working_dir; empty if none is set."""
+        return str(self.get("working_dir", ""))
+
+    def py_modules(self) -> list[Any]:
+        """The py_modules; empty if none are set."""
+        return list(self.get("py_modules", ()))
+
+    def py_executable(self) -> str | None:
+        """The command in the place of ``python``, if one is set."""
+        return self.get("py_executable")
+
+    def has_pip(self) -> bool:
+        """Whether the field pip names packages."""
+        return bool(self.get("pip"))
+
+    def pip_config(self) -> dict[str, Any]:
+        """The field pip in its long form, with "packages"; empty if it is not set."""
+        return self._long_form("pip")
+
+    def has_uv(self) -> bool:
+        """Whether the field uv names packages."""
+        return bool(self.get("uv"))
+
+    def uv_config(self) -> dict[str, Any]:
+        """The field uv in its long form, with "packages"; empty if it is not set."""
+        return self._long_form("uv")
+
+    def has_conda(self) -> bool:
+        """Whether a conda environment is set."""
+        return bool(self.get("conda"))
+
+    def conda_env_name(self) -> str | None:
+        """The name of the conda environment, if it is given by name."""
+        return self["conda"] if isinstance(self.get("conda"), str) else None
+
+    def conda_config(self) -> str | None:
+        """The conda environment as JSON, if it is given as a dict."""
+        return json.dumps(self["conda"], sort_keys=True) if isinstance(self.get("conda"), dict) else None
+
+    def _long_form(self, tool: str) -> dict[str, Any]:
+        if not self.get(tool):
+            return {}
+        return dict(self[tool]) if isinstance(self[tool], dict) else {"packages": self[tool], f"{tool}_check": False}
 
 
 class RuntimeEnvConfig(dict[str, Any]):

@@ -9,8 +9,11 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
+from raygo._env import _search
+
 VARIABLE = "RAYGO_AS_RAY"  # tells workers to do the same
 RAY_VERSION = "2.61.0"  # whose task API this is; libraries compare ray.__version__ with what they need
+_FOR_CHILDREN = os.path.join(_search.PACKAGE, "_as_ray")
 
 
 class _Importer:
@@ -29,8 +32,13 @@ class _Importer:
 
 
 def install() -> None:
-    """From now on `ray` and its submodules are raygo's, here and in the workers of later jobs."""
+    """From now on `ray` and its submodules are raygo's, here, in child processes, and in the workers of later jobs."""
     os.environ[VARIABLE] = "1"
+    inherited = [path for path in os.environ.get("PYTHONPATH", "").split(os.pathsep) if path]
+    if _FOR_CHILDREN not in inherited and os.pathsep not in _FOR_CHILDREN:
+        os.environ["PYTHONPATH"] = os.pathsep.join([_FOR_CHILDREN, *inherited])
+    if _FOR_CHILDREN not in sys.path:  # multiprocessing gives its children this path, in place of their own
+        sys.path.insert(1, _FOR_CHILDREN)  # the first entry is the script's
     if not any(isinstance(finder, _Importer) for finder in sys.meta_path):
         sys.meta_path.insert(0, _Importer())
         package = vars(sys.modules["raygo"])

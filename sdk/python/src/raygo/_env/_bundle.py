@@ -6,7 +6,6 @@ Equal files make equal bytes, so a peer that has a bundle does not fetch it agai
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -14,14 +13,21 @@ from pathlib import Path
 from types import ModuleType
 from typing import IO, Any
 
+from raygo._env import _ignore
+from raygo._env._ignore import Patterns
+from raygo._env._own import Source
+
 MAX_FILES = 100_000
-# Data files of a package that nobody named travel up to this size.
-MAX_DATA_FILE = 1 << 20
+_UTF8_FLAG = 0x800
 
-_NEVER = (".git/", "__pycache__/", ".venv/", "venv/")
 
-# A pattern over absolute paths, in which a folder's ends with a slash, and whether it excludes.
-_Rule = tuple[re.Pattern[str], bool]
+class _Entry(zipfile.ZipInfo):
+    def _encodeFilenameFlags(self) -> tuple[bytes, int]:
+        """Write the bytes that the name has on the disk. zipfile itself fails on those that are not UTF-8."""
+        try:
+            return self.filename.encode(), self.flag_bits | (0 if self.filename.isascii() else _UTF8_FLAG)
+        except UnicodeEncodeError:
+            return os.fsencode(self.filename), self.flag_bits
 
 
 class Bundle(zipfile.ZipFile):
@@ -31,15 +37,20 @@ class Bundle(zipfile.ZipFile):
         super().__init__(file, "w")
         self._limit, self._advice, self._size = limit, advice, 0
 
-    def add(self, name: str, path: Path) -> None:
+    def add(self, name: str, file: Path | Source) -> None:
         """Adds a file. Of two with one name the first counts, as on sys.path."""
-        with path.open("rb") as source:
-            status = os.fstat(source.fileno())
-            self._copy(name, source, status.st_size, status.st_mode)
+        with (Source(str(file)) if isinstance(file, Path) else file).open() as (source, size, mode):
+            self._copy(name, source, size, mode)
+
+    def add_installed(self, name: str, folder: Path) -> None:
+        """Adds an installed package, whatever Git thinks of the place where it lies."""
+        for path in sorted(folder.rglob("*")):
+            if path.is_file() and path.parent.name != "__pycache__":
+                self.add(f"{name}/{path.relative_to(folder)}", path)
 
     def add_tree(self, name: str, folder: Path, excludes: Iterable[str] = ()) -> None:
         """Adds what neither excludes nor a .gitignore or .rayignore in the folder leaves out."""
-        for path in _walk(folder, _rules(folder, [*_NEVER, *excludes])):
+        for path in _walk(folder, _ignore.excluded(folder, excludes), Patterns()):
             self.add(f"{name}/{path.relative_to(folder)}", path)
 
     def add_named(self, env: Mapping[str, Any]) -> None:
@@ -60,22 +71,6 @@ class Bundle(zipfile.ZipFile):
                 self.add(f"modules/{path.name}", path)
             else:
                 self._add_zip("modules", path, unwrap=False)
-
-    def add_importable(self, folder: Path, imported: Iterable[Path], excludes: Iterable[str]) -> None:
-        """Adds the modules and packages in a folder of sys.path, which may be a whole home.
-
-        A folder without __init__.py counts only if it is among the imported ones.
-        """
-        rules = _rules(folder, [*_NEVER, ".*", *excludes])
-        for top in sorted(folder.iterdir()):
-            if not top.stem.isidentifier() or not os.access(top, os.R_OK) or _excluded(top, rules):
-                continue
-            if top.suffix == ".py" and top.is_file():
-                self.add(f"own/{top.name}", top)
-            elif top.name != "raygo" and (os.path.isfile(top / "__init__.py") or top in imported):
-                for path in _walk(top, rules):
-                    if path.suffix in (".py", ".so") or path.stat().st_size <= MAX_DATA_FILE:
-                        self.add(f"own/{path.relative_to(folder)}", path)
 
     def _add_zip(self, name: str, path: Path, unwrap: bool) -> None:
         """unwrap leaves out the folder at the top, if everything is in one."""
@@ -98,7 +93,7 @@ class Bundle(zipfile.ZipFile):
                 f"with {source.name} there are more than {self._limit:,} bytes or {MAX_FILES:,} files to send: "
                 + self._advice
             )
-        info = zipfile.ZipInfo(name)
+        info = _Entry(name)
         info.external_attr = (0o100755 if mode & 0o100 else 0o100644) << 16
         with self.open(info, "w") as target:
             shutil.copyfileobj(source, target)
@@ -119,42 +114,16 @@ def _existing(field: str, name: str | os.PathLike[str]) -> Path:
     return path
 
 
-def _walk(folder: Path, rules: list[_Rule], above: tuple[Path, ...] = ()) -> Iterator[Path]:
+def _walk(folder: Path, excluded: Patterns, ignored: Patterns, above: tuple[Path, ...] = ()) -> Iterator[Path]:
     real = folder.resolve()
     if real in above:  # a link that leads back
         return
-    for ignore in (folder / ".gitignore", folder / ".rayignore"):
-        if ignore.is_file():
-            rules = rules + _rules(folder, ignore.read_text(errors="replace").splitlines())
+    ignored = ignored.add_files_of(folder)
     for path in sorted(folder.iterdir()):
-        if _excluded(path, rules):
+        is_folder = path.is_dir()
+        if excluded.match(path, is_folder) or ignored.match(path, is_folder):
             continue
-        if path.is_dir():
-            yield from _walk(path, rules, (*above, real))
+        if is_folder:
+            yield from _walk(path, excluded, ignored, (*above, real))
         elif path.is_file():
             yield path
-
-
-def _excluded(path: Path, rules: list[_Rule]) -> bool:
-    text = f"{path}/" if path.is_dir() else str(path)
-    return next((excludes for pattern, excludes in reversed(rules) if pattern.fullmatch(text)), False)
-
-
-def _rules(folder: Path, lines: Iterable[str]) -> list[_Rule]:
-    """Reads patterns as gitignore(5) describes them."""
-    rules = []
-    for line in map(str.strip, lines):
-        if not line or line.startswith("#"):
-            continue
-        pattern = line.removeprefix("!").rstrip("/")
-        start = re.escape(os.path.join(folder, "")) + ("" if "/" in pattern else "(.*/)?")
-        body = re.sub(r"\*\*/|/\*\*?$|\[[!^]?[\w.-]+\]|\\?.", _translated, pattern.lstrip("/"))
-        rules.append((re.compile(start + body + ("/" if line.endswith("/") else "/?")), not line.startswith("!")))
-    return rules
-
-
-def _translated(match: re.Match[str]) -> str:
-    token = match[0]
-    if token[0] == "[" and len(token) > 1:
-        return token.replace("[!", "[^")
-    return {"**/": "(.*/)?", "/**": "/.+", "/*": "/[^/]+", "*": "[^/]*", "?": "[^/]"}.get(token, re.escape(token[-1]))

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import os
-import site
 import sys
 from collections.abc import Iterator, Mapping
 from typing import IO, TYPE_CHECKING, Any
+
+from raygo._env import _imports, _late, _search
 
 if TYPE_CHECKING:
     from raygo._env._bundle import Bundle
@@ -47,7 +48,8 @@ def describe_for_go() -> None:
 
 
 def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool) -> dict[str, Any]:
-    path, machines = _own_path(), []
+    watch = _late.watch = _late.Watch(env, with_files=not local)
+    machines = []
     if local and not env.keys() & {"working_dir", "py_modules", "go"}:
         file.write(_EMPTY_ZIP)
     else:
@@ -58,41 +60,33 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool) -> dict[str,
             if "go" in env:
                 machines = _add_go(bundle, env["go"])
             if not local:
-                _add_own(bundle, path, env)
+                _add_own(bundle, watch)
     file.flush()
     return {
         "version": "{}.{}".format(*sys.version_info) + ("t" if "t" in sys.abiflags else ""),
         "executable": sys.executable,
-        "path": path,
-        "sdk": os.path.abspath(os.path.join(__file__, "../../..")),
+        "path": watch.path,
+        "sdk": os.path.dirname(_search.PACKAGE),
         "bundle": file.fileno(),
         "go": machines,
         "local": local,
     }
 
 
-def _own_path() -> list[str]:
-    """sys.path without the standard library and installed packages."""
-    library = os.path.dirname(os.__file__)
-    installed = tuple(os.path.join(p, "") for p in (library, site.getusersitepackages(), *site.getsitepackages()))
-    paths = dict.fromkeys(os.path.abspath(p) for p in sys.path)
-    return [p for p in paths if os.path.exists(p) and not os.path.join(p, "").startswith(installed)]
-
-
-def _add_own(bundle: Bundle, path: list[str], env: Mapping[str, Any]) -> None:
+def _add_own(bundle: Bundle, watch: _late.Watch) -> None:
+    import json
     from importlib import import_module
-    from pathlib import Path
+    from zipfile import ZipInfo
 
     from raygo._env._bundle import location
 
-    for name in ("raygo", "cloudpickle"):
-        bundle.add_tree(f"sdk/{name}", location(import_module(name)))
-    tops = [module for name, module in list(sys.modules.items()) if "." not in name]
-    imported = {Path(p) for module in tops for p in getattr(module, "__dict__", {}).get("__path__") or ()}
-    work = os.path.abspath(env["working_dir"]) if "working_dir" in env else None
-    for folder in map(Path, path):
-        if folder.is_dir() and str(folder) != work and folder.name not in ("site-packages", "dist-packages"):
-            bundle.add_importable(folder, imported, env.get("excludes", ()))
+    watch.in_work = {name.removeprefix("work/") for name in bundle.namelist() if name.startswith("work/")}
+    for name in ("raygo", "cloudpickle", "pathspec"):
+        bundle.add_installed(f"sdk/{name}", location(import_module(name)))
+    for name, source in watch.files.items():
+        bundle.add(f"own/{name}", source)
+    layout = _imports.layout_of(watch.path, watch.named, _late.origins_of(watch.files, watch.files))
+    bundle.writestr(ZipInfo(_imports.LAYOUT_FILE), json.dumps(layout))
 
 
 def _add_go(bundle: Bundle, programs: Any) -> list[str]:

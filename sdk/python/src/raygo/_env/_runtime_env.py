@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from raygo._env import _alias
@@ -18,6 +18,7 @@ VARIABLE = "RAYGO_RUNTIME_ENV"
 # A task's own files are part of its options, which every peer that is asked for a bid gets.
 MAX_TASK_FILES = 512 << 10
 
+_PYPI = "https://pypi.org/simple"
 _PATH = (str, os.PathLike)
 _FIELDS: dict[str, tuple[type, ...]] = {
     "env_vars": (dict,),
@@ -30,6 +31,7 @@ _FIELDS: dict[str, tuple[type, ...]] = {
     "py_executable": (str,),
     "config": (dict,),
     "go": (dict, *_PATH),
+    "worker_process_setup_hook": (str, Callable),  # type: ignore[dict-item]
 }
 _EXCLUSIVE = (("pip", "uv"), ("conda", "pip"), ("conda", "uv"), ("conda", "py_executable"))
 _SETUP_KEYS = {"pip": "install", "uv": "install", "conda": "conda", "py_executable": "command"}
@@ -77,6 +79,26 @@ def begin_job(env: Mapping[str, Any] | None) -> None:
         inherited["flags"] = flags
 
 
+def begin_worker(setup: dict[str, Any]) -> None:
+    """Makes the PythonEnv of a worker what its calls inherit, and runs its worker_process_setup_hook."""
+    global inherited
+    inherited = setup
+    if os.environ.get(_alias.VARIABLE):
+        _alias.install()
+    if hook := setup.get("hook"):
+        import base64
+        import pickle
+        import pkgutil
+
+        try:
+            (pkgutil.resolve_name(hook["name"]) if "name" in hook else pickle.loads(base64.b64decode(hook["code"])))()
+        except Exception as error:
+            import traceback
+
+            traceback.print_exc()
+            sys.exit(f"Failed to execute the setup hook method: {error!r}")
+
+
 def site_flags(flags: Any) -> dict[str, str]:
     """The options by which an interpreter hides packages, by their names in sys.flags. Workers get them too."""
     return {name: option for name, option in (("no_site", "-S"), ("no_user_site", "-s")) if getattr(flags, name)}
@@ -113,12 +135,29 @@ def _merged(parent: dict[str, Any], env: dict[str, Any]) -> dict[str, Any]:
     for tool in ("pip", "uv"):
         if tool in env:
             setup["install"] = _packages(tool, env[tool])
+    if hook := env.get("worker_process_setup_hook"):
+        setup["hook"] = {"name": hook} if isinstance(hook, str) else {"code": _pickled(hook)}
+        given["worker_process_setup_hook"] = hook if isinstance(hook, str) else getattr(hook, "__name__", "")
     if "conda" in env:
         setup["conda"] = _conda(env["conda"])
     if seconds := given.get("config", {}).get("setup_timeout_seconds"):
         for key in setup.keys() & {"install", "conda"}:
             setup[key] = {**setup[key], "timeout": int(seconds)}
     return setup
+
+
+def _pickled(hook: Callable[[], object]) -> str:
+    import base64
+
+    import cloudpickle
+
+    data = cloudpickle.dumps(hook)
+    if len(data) > MAX_TASK_FILES:
+        raise ValueError(
+            f"runtime_env['worker_process_setup_hook'] has {len(data):,} bytes with what it refers to, more than "
+            f"{MAX_TASK_FILES:,}: put it into a module, and name it as 'module.function'"
+        )
+    return base64.b64encode(data).decode()
 
 
 def _conda(value: Any) -> dict[str, str]:
@@ -157,7 +196,7 @@ def _requirements(path: str) -> list[str]:
     if os.path.basename(path) == "uv.lock":
         text = _exported(path)
     else:
-        with open(path, encoding="utf-8") as file:
+        with open(path, encoding="utf-8-sig") as file:
             text = file.read()
     return [line.rstrip() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
 
@@ -174,7 +213,30 @@ def _exported(lock: str) -> str:
     done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
     if done.returncode:
         raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
-    return done.stdout
+    return "\n".join([*_indexes(lock), done.stdout])
+
+
+def _indexes(lock: str) -> list[str]:
+    """The options that name where a lock file's packages come from. `uv export` leaves them out."""
+    import re
+    from pathlib import Path
+
+    with open(lock, encoding="utf-8") as file:
+        registries = dict.fromkeys(re.findall(r'(?m)^source = { registry = "(.+)" }', file.read()))
+    lines = []
+    # PyPI is left to the peer's settings, which may name a mirror.
+    has_default = _PYPI in registries
+    for registry in registries:
+        if "://" not in registry or registry.startswith("file://"):
+            folder = os.path.abspath(os.path.join(os.path.dirname(lock), registry.removeprefix("file://")))
+            if os.path.isdir(folder) and any(name.endswith((".whl", ".gz", ".zip")) for name in os.listdir(folder)):
+                lines.append(f"--find-links {Path(folder).as_uri()}")
+                continue
+            registry = Path(folder).as_uri()
+        if registry != _PYPI:
+            lines.append(f"--{'extra-' if has_default else ''}index-url {registry}")
+            has_default = True
+    return lines
 
 
 def _packed(field: str, env: dict[str, Any]) -> str:

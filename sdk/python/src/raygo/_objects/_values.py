@@ -81,6 +81,8 @@ def encode(value: Any) -> Encoded:
         return RAW, [value], len(value), []
     if cls in SCALARS:
         try:
+            if cls is str and not value.isascii():
+                value.encode()
             data = _cbor.dumps(value)
             return CBOR, [data], len(data), []
         except UnicodeEncodeError:
@@ -142,7 +144,7 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
     if form == PICKLE:
         return pickle.loads(data)
     if form == CBOR:
-        return _cbor.loads(bytes(data))
+        return _cbor.loads(bytes(data), "surrogateescape")
     if form == RAW:
         return bytes(data)
     if form != BUFFERS:

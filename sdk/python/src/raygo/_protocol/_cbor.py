@@ -43,7 +43,7 @@ def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     if isinstance(value, float):
         return b"\xfb" + _FLOATS[27].pack(value)
     if isinstance(value, str):
-        text = value.encode()
+        text = value.encode(errors="surrogateescape")  # Go's strings have any bytes, as file names do
         return _head(_TEXT, len(text)) + text
     if isinstance(value, (bytes, bytearray)):
         return _head(_BYTES, len(value)) + value
@@ -58,15 +58,15 @@ def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     return dumps(default(value), default)
 
 
-def loads(data: bytes) -> Any:
-    """Decode a value. Raises ValueError if the bytes are not CBOR of definite length."""
+def loads(data: bytes, errors: str = "replace") -> Any:
+    """Decode a value, and its text as `bytes.decode` does. Raises ValueError if it is not CBOR of definite length."""
     try:
-        return _read(data, 0)[0]
+        return _read(data, 0, errors)[0]
     except (LookupError, TypeError, RecursionError, struct.error) as error:
         raise ValueError(f"malformed CBOR: {error}") from None
 
 
-def _read(data: bytes, at: int) -> tuple[Any, int]:
+def _read(data: bytes, at: int, errors: str) -> tuple[Any, int]:
     major, n = data[at] & 0xE0, data[at] & 0x1F
     at += 1
     if major == _SIMPLE:
@@ -80,13 +80,13 @@ def _read(data: bytes, at: int) -> tuple[Any, int]:
         return (n if major == _UINT else ~n), at
     if major <= _TEXT:
         raw = _slice(data, at, at + n)
-        return (raw if major == _BYTES else raw.decode(errors="replace")), at + n
+        return (raw if major == _BYTES else raw.decode(errors=errors)), at + n
     if major == _TAG:
-        item, at = _read(data, at)
+        item, at = _read(data, at, errors)
         return _tagged(n, item), at
     items = []
     for _ in range(n if major == _ARRAY else 2 * n):
-        item, at = _read(data, at)
+        item, at = _read(data, at, errors)
         items.append(item)
     return (items if major == _ARRAY else dict(zip(items[::2], items[1::2], strict=True))), at
 

@@ -22,7 +22,7 @@ from types import FrameType
 from typing import NoReturn
 
 from raygo._calls import _job
-from raygo._env import _alias, _threads
+from raygo._env import _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
@@ -275,8 +275,6 @@ def main() -> NoReturn:
     sock.set_inheritable(False)
     faulthandler.enable(all_threads=False)  # a crash in native code shows the line that called it
     _script.install()
-    if os.environ.get(_alias.VARIABLE):
-        _alias.install()
     worker = Worker(sock)
     _session.activate(worker)
     _stacks.install(worker)

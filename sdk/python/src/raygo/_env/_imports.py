@@ -1,0 +1,186 @@
+"""Lets a worker import what its driver can.
+
+The driver's modules come as copies, in the bundle's own/. Where their originals are at the same paths and have the
+same bytes, the worker imports those: they have all their data files beside them, and what a task writes there stays.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import json
+import os
+import pickle
+import site
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from typing import Any, TypedDict
+
+from raygo._env import _search
+
+# Beside own/ in a bundle: a Layout in JSON.
+LAYOUT_FILE = "layout.json"
+
+
+class Layout(TypedDict):
+    """Where the driver has its modules."""
+
+    front: list[str]  # the entries of sys.path before the standard library
+    back: list[str]  # and those after it
+    named: dict[str, str]  # the files of modules that are not on that path, by name
+    origins: dict[str, str]  # the originals of files, by their names in own/
+
+
+class _State:
+    first: list[str] = []  # working_dir, py_modules and packages of the runtime_env
+    own = ""
+    last: list[str] = []  # the bundle's raygo, for the processes that tasks start
+    originals = False  # they are used, and not the copies
+    at_driver = False  # this is the driver's peer
+    named: dict[str, str] = {}
+
+
+_state = _State()
+
+# The latest of what `load` was given. A worker passes it on to the tasks that it calls.
+received = b""
+
+
+def layout_of(path: list[str], named: dict[str, str], origins: dict[str, str]) -> Layout:
+    """Make a layout from a path as `_search.own_path` gives it, on this machine."""
+    libraries = (index for index, entry in enumerate(path) if entry == _search.LIBRARY or _is_library(entry))
+    split = next(libraries, len(path))
+    return Layout(front=path[:split], back=path[split + 1 :], named=named, origins=origins)
+
+
+def _is_library(entry: str) -> bool:
+    """A worker's Python may be another than the driver's."""
+    return os.path.isfile(os.path.join(entry, "os.py")) and os.path.isdir(os.path.join(entry, "encodings"))
+
+
+def set_up(start: Mapping[str, Any]) -> None:
+    """Arrange sys.path for the `start` of node/python/job.go."""
+    *drivers, own = start["path"]
+    bundle, packages = os.path.dirname(own), start["packages"]
+    _state.first = [path for path in (*start["first"], packages) if os.path.exists(path)]
+    _state.own = own
+    _state.last = [start["sdk"]] if os.path.dirname(start["sdk"]) == bundle else []
+    # Only at the driver's peer does the start have its path. The bundle of a private peer has no layout.
+    layout = layout_of(drivers, {}, {})
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(bundle, LAYOUT_FILE), "rb") as file:
+        layout = json.load(file)
+    _state.at_driver = bool(drivers)
+    _state.originals = _state.at_driver or _has_originals(layout, own)
+    _arrange(layout)
+    if packages:
+        site.addsitedir(packages)
+        os.environ["PATH"] = os.pathsep.join(filter(None, [os.path.join(packages, "bin"), os.environ.get("PATH")]))
+    sys.meta_path.insert(0, _Named())
+    sys.meta_path.append(_LastResort())
+
+
+def load(additions: bytes, function: bytes) -> Any:
+    """Take up the modules that the driver has gained since `init`, and then unpickle a function."""
+    global received
+    if _state.own and additions != received:
+        layout, files = pickle.loads(additions)
+        for name, (content, mode) in files.items():
+            _write(os.path.join(_state.own, name), content, mode)
+        _state.originals = _state.originals and _are_equal(layout["origins"], _state.own)
+        _arrange(layout)
+        importlib.invalidate_caches()
+        received = additions
+    return pickle.loads(function)
+
+
+def _has_originals(layout: Layout, own: str) -> bool:
+    """Compare once for all workers of the job, so that they agree."""
+    verdict = os.path.join(os.path.dirname(own), "originals")
+    with contextlib.suppress(OSError), open(verdict, "rb") as file:
+        return file.read() == b"yes"
+    equal = _are_equal(layout["origins"], own)
+    with contextlib.suppress(OSError):
+        _write(verdict, b"yes" if equal else b"no", 0o644)
+    return equal
+
+
+def _are_equal(origins: Mapping[str, str], own: str) -> bool:
+    import filecmp
+
+    try:
+        return all(filecmp.cmp(origin, os.path.join(own, name), shallow=False) for name, origin in origins.items())
+    except OSError:
+        return False
+
+
+def _write(path: str, content: bytes, mode: int) -> None:
+    """Other workers write the same file, and may be reading it."""
+    with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+        if file.read() == content:
+            return
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    draft = os.path.join(os.path.dirname(path), f".{os.getpid()}.draft")
+    with open(draft, "wb") as target:
+        target.write(content)
+    os.chmod(draft, mode)
+    os.replace(draft, path)
+
+
+def _arrange(layout: Layout) -> None:
+    _state.named = _state.named | layout["named"]
+    front, back = layout["front"], layout["back"]
+    if _state.originals:
+        usable = _is_reachable if _state.at_driver else os.path.isdir  # zip files were not compared
+        front, back = list(filter(usable, front)), [*filter(usable, back), _state.own]
+    else:
+        front, back = [_state.own], [path for path in front + back if _search.is_installed(path)]
+    front, back = [*_state.first, *front], [*back, *_state.last]
+    others = [path for path in sys.path if path not in front and path not in back]
+    sys.path[:] = dict.fromkeys([*front, *others, *back])
+    _export(front, [path for path in (_state.own, *_state.last) if path not in front])
+
+
+def _is_reachable(entry: str) -> bool:
+    return os.path.isdir(entry) or _search.archive_of(entry) is not None
+
+
+def _export(front: Iterable[str], back: Iterable[str]) -> None:
+    """Put folders on $PYTHONPATH, for the processes that tasks start."""
+    before = os.environ.get("PYTHONPATH", "").split(os.pathsep) if os.environ.get("PYTHONPATH") else []
+
+    def new(paths: Iterable[str]) -> list[str]:
+        return [path for path in paths if path not in before and os.pathsep not in path and os.path.exists(path)]
+
+    if paths := [*new(front), *before, *new(back)]:
+        os.environ["PYTHONPATH"] = os.pathsep.join(paths)
+
+
+class _Named:
+    """Finds the modules that the driver has from elsewhere than sys.path."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        origin = _state.named.get(name)
+        if origin is None or PathFinder.find_spec(name.partition(".")[0], _state.first) and path is None:
+            return None
+        from importlib.util import spec_from_file_location
+
+        file = origin
+        if not (_state.originals and os.path.isfile(origin)):
+            file = os.path.join(_state.own, _search.place_of(name, origin))
+        if not os.path.isfile(file):
+            return None
+        loader = None if file.endswith((".so", ".pyc")) else SourceFileLoader(name, file)
+        return spec_from_file_location(name, file, loader=loader)
+
+
+class _LastResort:
+    """Finds a copy whose package came from elsewhere, and makes up the packages above a named module."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        parent = name.rpartition(".")[0]
+        if parent and (spec := PathFinder.find_spec(name, [os.path.join(_state.own, parent.replace(".", "/"))])):
+            return spec
+        if any(named.startswith(f"{name}.") for named in _state.named):
+            return ModuleSpec(name, None, is_package=True)
+        return None

@@ -1,0 +1,139 @@
+"""Sends the modules that a driver has gained since `init`, and so are not in the job's bundle.
+
+They travel with each function, which takes them up when it is unpickled: see `_imports.load`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pickle
+import sys
+import warnings
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Any
+
+from raygo._env import _imports, _search
+
+if TYPE_CHECKING:
+    from raygo._env._own import Source
+
+MAX_BYTES = 32 << 20
+
+
+class Watch:
+    """Knows what a job's bundle has of the driver's modules, and notices when there are more."""
+
+    def __init__(self, env: Mapping[str, Any], with_files: bool) -> None:
+        """Without files, workers read the modules where they are."""
+        self._excludes = tuple(env.get("excludes", ()))
+        self._work = os.path.abspath(os.path.expanduser(env["working_dir"])) if "working_dir" in env else None
+        self._with_files = with_files
+        self._seen: set[str] = set()  # in sys.modules
+        self._modules: dict[str, str] = {}
+        self._sys_path: list[str] = []
+        self._count = 0  # of sys.modules
+        self._folders: tuple[list[str], list[int]] = ([], [])  # `_search.own_path`, and when each has changed
+        self.additions = b""
+        self._look()
+        self.path = self._path
+        self.named = self._named() if with_files else {}
+        self.files = self._choose(self.named)
+        self.in_work: Collection[str] = ()  # the names of the files that travel as working_dir
+        self._stale = not with_files  # without a bundle's layout, workers know of no named modules yet
+
+    def current(self, thorough: bool) -> bytes:
+        """See `additions`. This runs for every call, so the usual answer must be quick."""
+        if thorough or self._stale or len(sys.modules) != self._count or sys.path != self._sys_path:
+            if self._look() or self._stale:
+                self._stale = False
+                additions = self._pack()
+                if additions != self.additions:
+                    self.additions = additions
+        return self.additions
+
+    def _look(self) -> bool:
+        """Report whether the driver may have other modules than at the last look."""
+        names, self._sys_path = set(sys.modules.copy()), list(sys.path)
+        new = _search.own_modules(sorted(names - self._seen))
+        self._seen, self._count, self._modules = names, len(names), self._modules | new
+        self._path = _search.own_path()
+        times = []
+        for entry in self._path if self._with_files else ():
+            with contextlib.suppress(OSError):
+                times.append(os.stat(entry).st_mtime_ns)
+        before, self._folders = self._folders, (self._path, times)
+        return bool(new) or before != self._folders
+
+    def _named(self) -> dict[str, str]:
+        editable = _search.editable_modules() if self._with_files else {}
+        return _search.off_path(editable | self._modules, self._path)
+
+    def _choose(self, named: Mapping[str, str]) -> dict[str, Source]:
+        if not self._with_files:
+            return {}
+        from raygo._env import _own
+
+        return _own.choose(self._path, self._modules, named, self._excludes, self._work)
+
+    def _pack(self) -> bytes:
+        named = self._named()
+        sources = {name: source for name, source in self._choose(named).items() if self._is_new(name, source)}
+        if self._path == self.path and named == self.named and not sources:
+            return b""
+        files = _read(sources)
+        if files is None:
+            warnings.warn(
+                f"raygo: the modules found since init() have more than {MAX_BYTES >> 20} MiB, so only peers that "
+                "have them at the same path can import them. Add their folders to sys.path before init().",
+                stacklevel=2,
+            )
+            files = {}
+        return pickle.dumps((_imports.layout_of(self._path, named, origins_of(sources, files)), files), 5)
+
+    def _is_new(self, name: str, source: Source) -> bool:
+        if self.files.get(name) == source or name in self.in_work:
+            return False
+        # What the program writes into a package that has travelled is its output, unless it is code.
+        return name.endswith((".py", ".so")) or f"{name.partition('/')[0]}/__init__.py" not in self.files
+
+
+def origins_of(sources: Mapping[str, Source], names: Collection[str]) -> dict[str, str]:
+    """The `origins` of a layout, for the files that travel."""
+    return {name: source.file for name, source in sources.items() if source.member is None and name in names}
+
+
+def _read(sources: Mapping[str, Source]) -> dict[str, tuple[bytes, int]] | None:
+    """The content and mode of each file, or None if they are too large."""
+    files, left = {}, MAX_BYTES
+    for name, source in sources.items():
+        with contextlib.suppress(FileNotFoundError), source.open() as (file, _, mode):
+            files[name] = file.read(left + 1), 0o755 if mode & 0o100 else 0o644
+            left -= len(files[name][0])
+        if left < 0:
+            return None
+    return files
+
+
+watch: Watch | None = None  # of the driver's job; None in a worker
+
+
+def additions(thorough: bool = False) -> bytes:
+    """What workers need beside the bundle; empty for nothing. The answer is the same object until it changes.
+
+    thorough also looks for files that have appeared in the folders of sys.path.
+    """
+    return watch.current(thorough) if watch else _imports.received
+
+
+def carrying(additions: bytes, function: bytes) -> bytes:
+    """Return a pickle that gives what the pickle `function` does, and brings the additions along."""
+    return pickle.dumps(_Carrier(additions, function), 5) if additions else function
+
+
+class _Carrier:
+    def __init__(self, *arguments: bytes) -> None:
+        self._arguments = arguments
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _imports.load, self._arguments
