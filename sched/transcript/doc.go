@@ -13,4 +13,7 @@
 // core only passes on are written as their length and a sum: #12:5f1c9a3e. So a transcript
 // has names, messages of failures and environment settings, but of arguments and results no
 // more than what a sum of four bytes tells.
+//
+// The entries of a job's log are such bytes too, but a follower reads them. So a recording of a
+// follower does not play. A story that is written by hand can spell them out: 0x1f03.
 package transcript

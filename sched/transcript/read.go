@@ -339,13 +339,16 @@ func parseNumber[N interface {
 	return 0, fmt.Errorf("there is no %q", s)
 }
 
-// bytes makes bytes that stand for those of a length and a sum.
+// bytes makes bytes that stand for those of a length and a sum, or reads bytes that are written out.
 func (p *parser) bytes(s string) ([]byte, error) {
+	if digits, ok := strings.CutPrefix(s, "0x"); ok {
+		return hex.DecodeString(digits)
+	}
 	length, sum, _ := strings.Cut(strings.TrimPrefix(s, "#"), ":")
 	n, err := strconv.ParseInt(length, 10, 32)
 	switch {
 	case err != nil || !strings.HasPrefix(s, "#") || n < 0:
-		return nil, fmt.Errorf("bytes are written as #LENGTH or #LENGTH:SUM, not %.40q", s)
+		return nil, fmt.Errorf("bytes are written as #LENGTH, #LENGTH:SUM or 0xHEX, not %.40q", s)
 	case int(n) > maxBytes-p.left:
 		return nil, fmt.Errorf("a line that stands for more than %d bytes", maxBytes)
 	}
