@@ -35,7 +35,8 @@ type job struct {
 	followed  *msg.JobFollowed // what to publish in the DHT; nil: nothing
 	drivers   []*proc
 	readers   map[string]bool // peers with drivers of this peer's job
-	reads     string          // the owner that was told of drivers here
+	pace      outputPace
+	reads     string // the owner that was told of drivers here
 	interned  map[string]msg.ClassID
 	classes   []msg.ClassID // those in interned, and those that other peers defined
 	ended     bool

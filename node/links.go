@@ -149,6 +149,8 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 			r.foreignLog(body)
 		case k == wire.KindReadsLogs:
 			r.readsLogs(body)
+		case k == wire.KindPauseLogs:
+			r.pauseLogs(body)
 		}
 	}
 	r.do(evs)

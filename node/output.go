@@ -5,24 +5,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Bounds of output on its way to a job's drivers. A worker that is ahead of its reader waits. If the
-// reader is stuck, or is a driver at another peer, lines are dropped and counted, and it is told so.
-const (
-	logBatch = 64 << 10        // bytes sent at once
-	logAhead = 1 << 20         // bytes queued for a reader, above which a worker waits
-	logWait  = 5 * time.Second // without any progress, after which a reader counts as stuck
-)
+// logBatch is how many bytes of output are sent to another peer at once.
+const logBatch = 64 << 10
 
 // droppedLines stands in the place of lines that a driver does not get.
 func (j *job) droppedLines(count int) *ipc.Log {
@@ -112,6 +104,7 @@ func (r *remote) foreignLog(body []byte) {
 		case j.owner() == "":
 			l.Peer = r.id
 			j.logToDrivers(&l)
+			j.pauseIfBehind(r.id)
 		case j.owner() == r.id:
 			j.logToDrivers(&l)
 		}
@@ -225,41 +218,6 @@ func (w *worker) output(stderr bool, line []byte) {
 		n.log.Warn("keep a worker's output", "worker", w.id, "err", err)
 	}
 	w.waitForReader(queued)
-}
-
-// outputQueued is how many bytes wait for the slowest reader of the job's output. The loop is held.
-func (j *job) outputQueued() (most int) {
-	if owner := j.owner(); owner != "" && j.Logs {
-		return int(j.n.mesh.Links.Queued(owner, link.Task))
-	}
-	for _, p := range j.drivers {
-		if p.hello.LogToDriver {
-			most = max(most, int(p.conn.Backlog()))
-		}
-	}
-	return most
-}
-
-// waitForReader leaves the worker's pipe unread while its output piles up, so that the task waits as
-// it would for a slow terminal. A reader that is stuck is not waited for until it has caught up.
-func (w *worker) waitForReader(queued int) {
-	n := w.n
-	if queued <= logAhead {
-		w.unheard.Store(false)
-	}
-	for since := time.Now(); queued > logAhead && !w.unheard.Load() && beat.Sleep(n.ctx, latePeriod); {
-		before := queued
-		n.mu.Lock()
-		queued = w.job.outputQueued()
-		ending := w.asked
-		n.mu.Unlock()
-		if queued < before {
-			since = time.Now()
-		}
-		if ending || time.Since(since) > logWait {
-			w.unheard.Store(true)
-		}
-	}
 }
 
 // beforeResult drains a worker's pipes before its result is handled. If the worker writes output,

@@ -105,6 +105,13 @@ type ReadsLogs struct {
 	Reads bool        `cbor:"2,keyasint,omitempty"`
 }
 
+// PauseLogs asks an executor to let a job's tasks wait when they print, since a driver is behind. It
+// lapses unless it is repeated. A peer that does not know it goes on, and the owner drops lines.
+type PauseLogs struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Pause bool        `cbor:"2,keyasint,omitempty"`
+}
+
 // JobInfo is what executors are told of a job: the Info of msg.JobOpen.
 type JobInfo struct {
 	Name      string            `cbor:"1,keyasint,omitempty"`

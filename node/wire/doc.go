@@ -101,6 +101,7 @@ const (
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log
 	KindReadsLogs Kind = 66 // ReadsLogs
+	KindPauseLogs Kind = 67 // PauseLogs
 	KindGossip    Kind = 96 // the gossip package's bytes
 	KindAsk       Kind = 97 // Ask
 	KindAnswer    Kind = 98 // Answer

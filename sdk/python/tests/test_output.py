@@ -5,6 +5,7 @@ import time
 
 import raygo
 from raygo._objects import _repeats
+from raygo.cluster_utils import Cluster
 from raygo.experimental.tqdm_ray import tqdm
 
 
@@ -26,3 +27,25 @@ def test_the_driver_draws_the_bar_of_a_task(session, monkeypatch):
         assert time.monotonic() < deadline, screen.getvalue()
         time.sleep(0.02)
     assert "raygo progress" not in screen.getvalue()
+
+
+def test_a_task_waits_for_a_driver_that_reads_slowly(no_session, monkeypatch):
+    class Slow(io.TextIOBase):
+        lines = 0
+
+        def write(self, text):
+            self.lines += text.count("\n")
+            time.sleep(len(text) / 20e6)
+
+    cluster = Cluster()
+    try:
+        for name in ("near", "far"):
+            cluster.add_node(num_cpus=1, resources={name: 1})
+        raygo.init(address=cluster.address)
+        monkeypatch.setattr("sys.stdout", screen := Slow())
+        flood = raygo.remote(lambda: [print("x" * 50_000) for _ in range(700)])
+        raygo.get([flood.options(resources={name: 1}).remote() for name in ("near", "far")])
+        assert screen.lines == 1400
+    finally:
+        raygo.shutdown()
+        cluster.shutdown()
