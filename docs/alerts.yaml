@@ -76,14 +76,13 @@ groups:
             Above 95 % nothing more is written, and values wait for room in memory. Make room, or name another disk with --spill-dir.
 
       - alert: RaygoCertificateEnds
-        expr: raygo_member_certificate_expiry_timestamp_seconds - time() < 6 * 3600
+        expr: raygo_member_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is a member of the cluster for {{ $value | humanizeDuration }} more."
           description: >-
-            Certificates last a day and are renewed at half of it, by any peer that has the cluster's key. None answers: start
-            one, or look at the peer's log for why it was refused.
+            Only the cluster's key renews certificates. Run 'raygo cluster renew --cluster-key FILE' on any member.
 
       - alert: RaygoPeerUnhealthy
         expr: raygo_unhealthy > 0

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -24,8 +26,8 @@ func (c commands) run(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any,
 		return c.recoverJob(a, q)
 	case ipc.QueryReplay:
 		return c.replay(ctx, a, q)
-	case ipc.QueryInvite, ipc.QueryRevoke, ipc.QueryMembers:
-		return c.govern(a, q)
+	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
+		return c.govern(ctx, a, q)
 	case ipc.QueryHTTP:
 		return c.httpAccess(a)
 	}
@@ -201,25 +203,34 @@ func (c commands) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, err
 
 // govern handles queries about membership. Only local commands may invite or expel. Otherwise any
 // member or task could admit whom it likes.
-func (c commands) govern(a *inspect.Asker, q *ipc.Query) (any, error) {
+func (c commands) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
 	switch {
 	case q.Op == ipc.QueryMembers:
 		return c.n.mesh.Members()
+	case q.Op == ipc.QueryMembership:
+		return c.n.mesh.Membership(), nil
 	case !a.Governs:
 		return nil, raygo.Fail(raygo.CodeRefused,
 			"who is a member is decided by the raygo command on the machine of a peer with the cluster's key")
 	case q.Op == ipc.QueryInvite:
 		return c.n.mesh.Invite(q)
+	case q.Op == ipc.QueryToken:
+		return c.n.mesh.Token(q)
+	case q.Op == ipc.QueryRenew:
+		return c.n.mesh.Renew(ctx)
 	}
-	return c.revoke(q)
+	return c.revoke(ctx, q)
 }
 
-// revoke expels a peer, named by its ID or the unique beginning of a known one.
-func (c commands) revoke(q *ipc.Query) (*ipc.Revoked, error) {
+// revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
+func (c commands) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
 	n := c.n
 	if n.mesh == nil || n.membership.Loopback {
 		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster from which others could be expelled: "+
 			"the peers of one user on one machine share a key")
+	}
+	if member.IsTokenID(q.ID) {
+		return n.mesh.Revoke(ctx, q.ID, slices.Contains(q.Filters, "members"))
 	}
 	p, err := peer.Decode(q.ID)
 	if err != nil {
@@ -229,7 +240,9 @@ func (c commands) revoke(q *ipc.Query) (*ipc.Revoked, error) {
 		}
 		var ids []string
 		for _, r := range rows.Rows {
-			ids = append(ids, r.PeerID)
+			if r.PeerID != "" {
+				ids = append(ids, r.PeerID)
+			}
 		}
 		id, err := inspect.Resolve("node", q.ID, ids)
 		if err != nil {
@@ -239,5 +252,5 @@ func (c commands) revoke(q *ipc.Query) (*ipc.Revoked, error) {
 			return nil, err
 		}
 	}
-	return n.mesh.Expel(p)
+	return n.mesh.Expel(ctx, p)
 }

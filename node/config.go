@@ -124,13 +124,18 @@ type Config struct {
 	Bootstrap []string
 	// ClusterKeyFile is the cluster's key: a peer that has it admits itself.
 	ClusterKeyFile string
-	// Join is an invite, swapped for a certificate kept in DataDir.
+	// CertificateTTL is how long the certificates last that a peer with the key issues. Default 90 days.
+	CertificateTTL time.Duration
+	// Join is an invite or a join token, swapped for a certificate kept in DataDir.
 	Join string
+	// JoinFile is a file that has one, in place of Join.
+	JoinFile string
 	// LoopbackDir holds the key that the peers of one user on one machine share
 	// when no cluster is configured. Default: the directory of the default socket.
 	LoopbackDir string
 	// Client makes a peer that offers nothing and owns the jobs of its
-	// programs: the bridge of a program to a cluster.
+	// programs: the bridge of a program to a cluster. With Private, and no credentials
+	// of its own, it has the membership in ClientDir.
 	Client bool
 	// Alone turns the network off: a peer of this machine's programs only.
 	Alone bool
@@ -169,6 +174,9 @@ const defaultHistory = 256 << 20
 
 // complete fills in defaults and checks the rest.
 func (c *Config) complete() error {
+	if err := c.completeMembership(); err != nil {
+		return err
+	}
 	switch {
 	case c.JobLog != "" && c.JobLog != JobLogWrite && c.JobLog != JobLogSync && c.JobLog != JobLogOff:
 		return fmt.Errorf("job log %q: choose write, sync or off", c.JobLog)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -23,11 +24,14 @@ type dataDir struct {
 	user    userDirs
 
 	removeSocketDir func() error // nil unless the peer is private
+	// delegator is the data directory of the client that this peer acts as, or "".
+	delegator string
 }
 
 const lockName = "lock"
 
-func openDataDir(c *Config) (_ *dataDir, err error) {
+// lockDataDir makes the directory that c names, and locks it.
+func lockDataDir(c *Config) (_ *dataDir, err error) {
 	d := &dataDir{path: c.DataDir, private: c.Private}
 	defer func() {
 		if err != nil {
@@ -117,29 +121,38 @@ func (d *dataDir) spill(configured string) (string, error) {
 	return configured, nil
 }
 
-// key reads the peer's Ed25519 key, or makes one.
-func (d *dataDir) key() (crypto.PrivKey, error) {
-	path := filepath.Join(d.keys(), keyName)
+// readKey reads the Ed25519 key of the peer that has a data directory.
+func readKey(dataDir string) (crypto.PrivKey, error) {
+	path := filepath.Join(dataDir, keysDir, keyName)
 	b, err := os.ReadFile(path)
-	if err == nil {
-		key, err := crypto.UnmarshalPrivateKey(b)
-		if err != nil {
-			return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: "+
-				"it has a new ID then, and needs a new invite if it was in a cluster", path, err)
-		}
-		return key, nil
-	}
-	if !errors.Is(err, os.ErrNotExist) {
+	if err != nil {
 		return nil, err
+	}
+	if b, err = format.Body(path, b, "peer key", 1); err != nil {
+		return nil, err
+	}
+	key, err := crypto.UnmarshalPrivateKey(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: "+
+			"it has a new ID then, and needs a new invite if it was in a cluster", path, err)
+	}
+	return key, nil
+}
+
+// key reads the peer's key, or makes one.
+func (d *dataDir) key() (crypto.PrivKey, error) {
+	if key, err := readKey(d.path); !errors.Is(err, os.ErrNotExist) {
+		return key, err
 	}
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	if b, err = crypto.MarshalPrivateKey(key); err != nil {
+	b, err := crypto.MarshalPrivateKey(key)
+	if err != nil {
 		return nil, err
 	}
-	return key, atomicfile.Write(path, b) // a half-written key would be unusable
+	return key, atomicfile.Write(filepath.Join(d.keys(), keyName), b) // a half-written key would be unusable
 }
 
 func (d *dataDir) close() {

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
@@ -28,14 +32,14 @@ func (c *Config) alone() bool {
 // user's peers on this machine: by the configuration, or by an earlier run with
 // an invite.
 func (c *Config) InCluster() bool {
-	if c.ClusterKeyFile != "" || c.Join != "" {
+	if c.ClusterKeyFile != "" || c.Join != "" || c.JoinFile != "" {
 		return true
 	}
 	dir := c.DataDir
 	if dir == "" && !c.Private {
 		dir, _ = defaultDataDir() // without one there is nothing kept
 	}
-	return member.HasJoined(filepath.Join(dir, keysDir, memberDir))
+	return member.HasJoined(membershipIn(dir))
 }
 
 // Met reports whether the peer at an address, a multiaddr with /p2p/ID, is one that
@@ -46,11 +50,56 @@ func (c *Config) Met(addr string) bool {
 		return false
 	}
 	known, err := mesh.OpenKnown(filepath.Join(c.DataDir, mesh.KnownFile), time.Now())
-	return err == nil && known.Has(info.ID.String())
+	if err == nil && known.Has(info.ID.String()) {
+		return true
+	}
+	joined, _ := member.Kept(membershipIn(c.DataDir))
+	return slices.ContainsFunc(joined.Addrs, func(a string) bool { return strings.HasSuffix(a, info.ID.String()) })
 }
 
-// memberDir keeps the peer's membership, among its keys.
-const memberDir = "cluster"
+// membershipIn is where a data directory keeps the peer's membership: among its keys.
+func membershipIn(dataDir string) string { return filepath.Join(dataDir, keysDir, "cluster") }
+
+// maxJoinFile bounds what is read of a file with an invite or a token.
+const maxJoinFile = 64 << 10
+
+// JoinText returns an invite or token that is given either as text or as a file, or "" for neither.
+func JoinText(text, file string) (string, error) {
+	if file == "" {
+		return text, nil
+	}
+	if text != "" {
+		return "", errors.New("--join and --join-file: give one of them")
+	}
+	if _, _, err := member.Destination(file); err == nil {
+		return "", errors.New("--join-file takes the name of a file; give the text itself to --join")
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return "", fmt.Errorf("read the invite or token: %w", err)
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxJoinFile))
+	if err == nil {
+		_, _, err = member.Destination(string(b))
+	}
+	if err != nil {
+		return "", fmt.Errorf("read the invite or token in %s: %w", file, err)
+	}
+	return string(b), nil
+}
+
+// completeMembership reads JoinFile, and gives a bridge this machine's membership.
+func (c *Config) completeMembership() (err error) {
+	if c.CertificateTTL < 0 || c.CertificateTTL > member.MaxTTL {
+		return fmt.Errorf("certificates last at most %d days, not %s", member.MaxTTL/(24*time.Hour), c.CertificateTTL)
+	}
+	if c.Join, err = JoinText(c.Join, c.JoinFile); err != nil {
+		return err
+	}
+	c.useClientDir()
+	return nil
+}
 
 // joinWait is the timeout for redeeming an invite.
 const joinWait = 30 * time.Second
@@ -98,13 +147,26 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
-	o, err := member.Open(ctx, member.OpenConfig{
-		Key: key, Dir: filepath.Join(n.dir.keys(), memberDir), LoopbackDir: loopback,
+	cfg := member.OpenConfig{
+		Key: key, Dir: membershipIn(n.dir.path), LoopbackDir: loopback,
 		KeyFile: c.ClusterKeyFile, Invite: c.Join, Bootstrap: slices.Concat(c.Bootstrap, known),
-		Role: role, Logger: n.log,
-	})
+		Role: role, TTL: c.CertificateTTL, Logger: n.log,
+	}
+	if s := c.Simulation; s != nil && s.Dial != nil {
+		cfg.Dial = s.Dial
+	} else if s != nil { // its addresses are made up, and must not be dialled on the real network
+		cfg.Dial = func(context.Context, ma.Multiaddr) (net.Conn, error) { return nil, errors.ErrUnsupported }
+	}
+	if client := n.dir.delegator; client != "" {
+		var err error
+		if cfg.Delegator, err = readKey(client); err != nil {
+			return nil, fmt.Errorf("read the key of this machine's membership: %w", err)
+		}
+		cfg.DelegatorDir = membershipIn(client)
+	}
+	o, err := member.Open(ctx, cfg)
 	switch {
-	case errors.Is(err, member.ErrInvite) || err != nil && c.ClusterKeyFile != "":
+	case errors.Is(err, member.ErrInvite) || errors.Is(err, member.ErrToken) || err != nil && c.ClusterKeyFile != "":
 		return nil, fmt.Errorf("%w: become a member of the cluster: %w", ErrConfig, err)
 	case err != nil:
 		return nil, fmt.Errorf("become a member of the cluster: %w", err)

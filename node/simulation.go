@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p"
 
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -18,6 +19,8 @@ import (
 type Simulation struct {
 	// Transport carries connections, in place of TCP and the handshake on it.
 	Transport libp2p.Option
+	// Dial opens the connections by which a newcomer asks to be admitted. Default: they fail.
+	Dial member.Dialer
 	// Worker serves tasks on conn as a worker process does, until the peer ends
 	// it or ctx ends.
 	Worker func(ctx context.Context, conn *ipc.Conn) error

@@ -92,6 +92,9 @@ func sayPlace(place, address string) {
 	fmt.Fprintf(os.Stderr, "(raygo) this program runs %s; see it: %s\n", place, see)
 }
 
+// autoAddress is the peer at the default socket, or else the cluster that this machine has joined.
+const autoAddress = "auto"
+
 func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func() error, error) {
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		conn, err := dialSocket(ctx, path)
@@ -100,8 +103,13 @@ func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func(
 		}
 		return conn, nil, nil
 	}
-	if !strings.HasPrefix(address, "/") || !strings.Contains(address, "/p2p/") {
-		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, "+
+	if socket := ipc.DefaultSocket(); address == autoAddress && ipc.CheckSocketDir(socket) == nil {
+		if conn, err := dialSocket(ctx, socket); err == nil {
+			return conn, nil, nil
+		}
+	}
+	if address != autoAddress && (!strings.HasPrefix(address, "/") || !strings.Contains(address, "/p2p/")) {
+		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, auto, "+
 			"or a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3…", address)
 	}
 	socket, stop, err := startPeer(ctx, c.cleanup, "--private", "--bridge", address)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -43,7 +44,9 @@ is an error, with exit code 2.`,
 				return err
 			}
 			socket := cmp.Or(cfg.Socket, ipc.DefaultSocket())
-			findings := append(machine.DoctorFor(cmd.Context(), dirs...), reachability(cmd.Context(), socket)...)
+			ctx := cmd.Context()
+			findings := slices.Concat(
+				machine.DoctorFor(ctx, dirs...), reachability(ctx, socket), membership(ctx, socket, cfg.DataDir))
 			return p.Value(findings, func(w io.Writer) { printFindings(w, findings) })
 		},
 	}
@@ -77,7 +80,7 @@ func printFindings(w io.Writer, findings []machine.Finding) {
 		fmt.Fprintln(w, "\nNothing is lacking.")
 		return
 	}
-	fmt.Fprintf(w, "\nWhat to do (optional: without it raygo is slower or less strict):\n")
+	fmt.Fprintf(w, "\nWhat to do (optional, but for membership: without it raygo is slower or less strict):\n")
 	for _, f := range findings {
 		if !f.OK && f.Advice != "" {
 			fmt.Fprintf(w, "  %s: %s\n", f.Name, f.Advice)

@@ -19,8 +19,8 @@ const askLimit = 10 * time.Second
 // reachability checks how other machines reach the peer at socket. If no peer runs there, it lists
 // this machine's addresses.
 func reachability(ctx context.Context, socket string) []machine.Finding {
-	row, err := ownRow(ctx, socket)
-	if err != nil {
+	row := &ipc.NodeRow{}
+	if err := askPeer(ctx, socket, ipc.QueryResources, row); err != nil {
 		return []machine.Finding{
 			{Name: "peer", OK: true, Value: fmt.Sprintf("none answers at %s: how it is reached is not known", socket)},
 			interfaces(),
@@ -31,44 +31,43 @@ func reachability(ctx context.Context, socket string) []machine.Finding {
 	}, crossings(row)...)
 }
 
-// ownRow asks the running peer for its own row of the list of nodes.
-func ownRow(ctx context.Context, socket string) (*ipc.NodeRow, error) {
+// askPeer puts a question to the running peer.
+func askPeer(ctx context.Context, socket, op string, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "unix", socket)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	conn := ipc.NewConn(c.(*net.UnixConn), 0)
 	defer conn.Close()
 	_, _, err = conn.Handshake(ctx, &ipc.Hello{Role: ipc.RoleCommand, PID: os.Getpid(), Program: "raygo-peer doctor"})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := conn.Send(func(b []byte) []byte {
-		return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &ipc.Query{Op: ipc.QueryResources})
+		return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &ipc.Query{Op: op})
 	}); err != nil {
-		return nil, err
+		return err
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(askLimit))
 	for {
 		t, b, err := conn.Read()
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if t != ipc.TypeAnswer {
 			continue
 		}
 		var a ipc.Answer
 		if _, err := ipc.ParseNumbered(b, &a); err != nil {
-			return nil, err
+			return err
 		}
 		if a.Failure != nil {
-			return nil, a.Failure
+			return a.Failure
 		}
-		var row ipc.NodeRow
-		return &row, ipc.Unmarshal(a.Body, &row)
+		return ipc.Unmarshal(a.Body, answer)
 	}
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/raygo/raygo/cmd/internal/lifetime"
 	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/node/member"
 )
 
 // settings is what flags, variables and the config file say.
@@ -34,6 +36,7 @@ func newSettings() *settings {
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
 			WorkerIdle: time.Minute, WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
 			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
+			CertificateTTL: member.DefaultTTL,
 		},
 	}
 }
@@ -106,7 +109,10 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil, "`MULTIADDR` of a peer to connect to first (repeatable)")
 	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` of the cluster's key, made by 'raygo cluster create'")
-	fs.StringVar(&n.Join, "join", "", "`INVITE` to a cluster, made by 'raygo cluster invite'")
+	fs.StringVar(&n.Join, "join", "", "`INVITE` or token of a cluster, made by 'raygo cluster invite' or 'token'")
+	fs.StringVar(&n.JoinFile, "join-file", "", "`FILE` that has one, since other users can read a command line")
+	fs.Var(lifetime.Flag(&n.CertificateTTL), "certificate-ttl",
+		"how long members stay members without a renewal; for a peer with --cluster-key")
 	fs.BoolVar(&n.QUIC, "quic", false, "listen and dial by QUIC too")
 	fs.BoolVar(&n.Relay, "relay", false, "accept connections relayed by other peers, and relay for them")
 	fs.BoolVar(&n.HolePunch, "hole-punch", false, "make direct connections between peers behind NAT")
@@ -115,13 +121,16 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"whether others can dial this peer (default detected with --relay, --hole-punch or --port-map)")
 	fs.BoolVar(&n.MDNS, "mdns", false, "find peers of the cluster on the local network")
 	fs.StringVar(&s.bridge, "bridge", "",
-		"`MULTIADDR` of a cluster's peer; run local programs there and offer no resources")
+		"`MULTIADDR` of a cluster's peer, or auto for the one joined; run local programs there, offer no resources")
 }
 
 // configuration validates the settings and returns the node's configuration.
 func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	if err := s.respell(); err != nil {
 		return node.Config{}, err
+	}
+	if err := s.findCluster(); err != nil {
+		return s.node, err
 	}
 	cfg := s.node
 	cfg.CPUs, cfg.GPUs = s.cpus, int(s.gpus)
@@ -160,7 +169,7 @@ func (s *settings) network(cfg *node.Config) error {
 		cfg.Bootstrap = append(cfg.Bootstrap, s.bridge)
 		cfg.Client = true
 	}
-	if cfg.ClusterKeyFile != "" && cfg.Join != "" {
+	if cfg.ClusterKeyFile != "" && (cfg.Join != "" || cfg.JoinFile != "") {
 		return usagef(
 			"--cluster-key and --join: a machine that has the cluster's key needs no invite; give one of them")
 	}

@@ -14,7 +14,7 @@ import (
 // respell turns paths and addresses as people write them into what the peer takes.
 func (s *settings) respell() error {
 	n := &s.node
-	paths := []*string{&n.DataDir, &n.Socket, &n.SpillDir, &n.Record, &n.ClusterKeyFile}
+	paths := []*string{&n.DataDir, &n.Socket, &n.SpillDir, &n.Record, &n.ClusterKeyFile, &n.JoinFile}
 	for _, list := range [][]string{n.Pythons, n.Hide} {
 		for i := range list {
 			paths = append(paths, &list[i])

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raygo/raygo/cmd/internal/lifetime"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -20,11 +21,14 @@ func newCluster(s *shared) *cobra.Command {
 
   raygo cluster create                              # on the first machine
   raygo-peer --cluster-key FILE --listen /ip4/0.0.0.0/tcp/4001
-  raygo cluster invite                              # there, once for each further machine
-  raygo-peer --join INVITE --listen /ip4/0.0.0.0/tcp/4001   # on that machine`,
+  raygo cluster token > token                       # there; or an invite for each machine
+  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others
+
+The key can then be put away: members stay members for 90 days without it.`,
 		RunE: subcommandNeeded,
 	}
-	cmd.AddCommand(newClusterCreate(s), newClusterInvite(s), newClusterMembers(s), newClusterRevoke(s))
+	cmd.AddCommand(newClusterCreate(s), newClusterToken(s), newClusterInvite(s), newClusterMembers(s),
+		newClusterRenew(s), newClusterRevoke(s))
 	return cmd
 }
 
@@ -55,7 +59,8 @@ keep it only on machines that should. An existing file is never replaced.`,
 				fmt.Fprintf(w, "made cluster %s\nits key: %s\n\n", id, file)
 				fmt.Fprintf(w, "On machines that may admit others:\n"+
 					"  raygo-peer --cluster-key %s --listen /ip4/0.0.0.0/tcp/4001\n", file)
-				fmt.Fprintf(w, "For any other, make an invite there:\n  raygo cluster invite\n")
+				fmt.Fprintf(w, "For any other, make an invite there, or a token for many:\n"+
+					"  raygo cluster invite\n  raygo cluster token\n")
 			})
 		},
 	}
@@ -83,9 +88,6 @@ same --user share their jobs.`,
 			default:
 				return usagef("--role %q is not one of peer, client, read", role)
 			}
-			if ttl < time.Second {
-				return usagef("--ttl %s: an invite lasts a second at least", ttl)
-			}
 			filters := []string{"ttl=" + ttl.String()}
 			if user != "" {
 				filters = append(filters, "user="+user)
@@ -104,7 +106,7 @@ same --user share their jobs.`,
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", role, "what the newcomer may do: peer, client or read")
-	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the invite can be used")
+	cmd.Flags().Var(lifetime.Flag(&ttl), "ttl", "how long the invite can be used, such as 12h or 30d")
 	cmd.Flags().StringVar(&user, "user", user,
 		"`NAME` of the machine's user; machines with the same name share jobs (default none)")
 	return cmd

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -19,11 +18,13 @@ import (
 const longHelp = `raygo runs programs on a cluster and shows what their tasks do.
 
 Commands find the peer by --address, else $RAYGO_ADDRESS, else the default socket
-of raygo-peer. 'raygo run' and 'raygo demo' start their own peers if none runs.
+of raygo-peer, else in the cluster that this machine has joined. 'raygo run' and
+'raygo demo' start their own peers if there is none. --address local leaves that
+cluster out.
 
 An address is unix:///PATH, or the multiaddr of a remote peer. To reach a peer on
 another machine you must be a member of its cluster: pass --cluster-key, or pass
---join with an invite once.
+--join with an invite or a token once.
 
 Exit codes: 0 done, 1 failed, 2 bad usage, 3 no peer answers.`
 
@@ -51,20 +52,7 @@ func (s *shared) printer(cmd *cobra.Command) show.Printer {
 // dial connects to the peer. For a remote peer it starts a bridge, which stops when the client is
 // closed.
 func (s *shared) dial(cmd *cobra.Command) (*ask.Client, error) {
-	addr := ask.Elsewhere(s.address)
-	if addr == "" {
-		return ask.Dial(cmd.Context(), s.address)
-	}
-	b, err := s.bridge(cmd.Context(), addr)
-	if err != nil {
-		return nil, err
-	}
-	c, err := ask.Dial(cmd.Context(), b.Address())
-	if err != nil {
-		return nil, errors.Join(err, b.Stop())
-	}
-	c.After(b.Stop)
-	return c, nil
+	return s.connect(cmd.Context())
 }
 
 // newCommand returns the root command. started reports whether its flags and arguments were
@@ -97,7 +85,9 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	root.PersistentFlags().StringVar(&s.clusterKey, "cluster-key", "",
 		"`FILE` of the cluster's key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
 	root.PersistentFlags().StringVar(&s.join, "join", "",
-		"join a cluster with `INVITE`; the membership is kept (default $RAYGO_JOIN)")
+		"join a cluster with `INVITE` or a token; the membership is kept (default $RAYGO_JOIN)")
+	root.PersistentFlags().StringVar(&s.joinFile, "join-file", "",
+		"`FILE` that has the invite or token (default $RAYGO_JOIN_FILE)")
 	root.PersistentFlags().StringVar(&s.format, "format", s.format, "output `FORMAT`: table, json or yaml")
 	_ = root.RegisterFlagCompletionFunc("format",
 		cobra.FixedCompletions(show.Formats, cobra.ShellCompDirectiveNoFileComp))

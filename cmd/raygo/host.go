@@ -17,6 +17,7 @@ import (
 // this command.
 type hosted struct {
 	address string
+	bridged string       // the address of the cluster that own is a bridge to
 	own     *p2p.Peer    // nil if the peer was running already
 	adapt   func()       // stops procs.Adapt
 	fleet   *fleet.Fleet // set instead of own if we started several peers
@@ -45,10 +46,13 @@ func ownPeer(p *p2p.Peer) *hosted {
 }
 
 // servingPeers is like findPeer, but returns nil if no peer answers at the default socket. An
-// explicit address must answer.
+// explicit address must answer, and so must the cluster that this machine has joined.
 func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, error) {
+	if h, err := bridgedPeer(ctx, at); h != nil || err != nil {
+		return h, err
+	}
 	_, explicit, _ := ask.Socket(at.address)
-	h, err := findPeer(ctx, at)
+	h, err := localPeer(ctx, at)
 	if err == nil || explicit || ctx.Err() != nil {
 		return h, err
 	}
@@ -58,15 +62,30 @@ func servingPeers(ctx context.Context, at *place, notes io.Writer) (*hosted, err
 	return nil, nil
 }
 
-// findPeer finds the peer at an address (see ask.Socket). For a remote peer it starts a bridge.
+// findPeer finds the peer of a place. For a remote peer it starts a bridge.
 func findPeer(ctx context.Context, at *place) (*hosted, error) {
-	if addr := ask.Elsewhere(at.address); addr != "" {
-		b, err := at.bridge(ctx, addr)
-		if err != nil {
-			return nil, err
-		}
-		return ownPeer(b), nil
+	if h, err := bridgedPeer(ctx, at); h != nil || err != nil {
+		return h, err
 	}
+	return localPeer(ctx, at)
+}
+
+// bridgedPeer starts a bridge if the place is elsewhere, and returns nil otherwise.
+func bridgedPeer(ctx context.Context, at *place) (*hosted, error) {
+	addrs, err := at.elsewhere(ctx)
+	if err != nil || len(addrs) == 0 {
+		return nil, err
+	}
+	b, err := at.bridge(ctx, addrs)
+	if err != nil {
+		return nil, err
+	}
+	h := ownPeer(b)
+	h.bridged = addrs[0]
+	return h, nil
+}
+
+func localPeer(ctx context.Context, at *place) (*hosted, error) {
 	c, err := ask.Dial(ctx, at.address)
 	if err != nil {
 		return nil, err

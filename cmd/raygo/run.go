@@ -103,7 +103,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 			return err
 		}
 	}
-	env := append(os.Environ(), ask.Variable+"="+h.address, raygo.PlaceEnv+"="+placeOf(s, h, show))
+	env := append(os.Environ(), ask.Variable+"="+h.address, raygo.PlaceEnv+"="+placeOf(h, show))
 	others, err := b.builds(ctx, args[0], binary, platforms, byName)
 	if err != nil {
 		return err
@@ -129,12 +129,12 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 }
 
 // placeOf says where the program runs, for its first line.
-func placeOf(s *shared, h *hosted, show bool) string {
-	switch elsewhere := ask.Elsewhere(s.address); {
+func placeOf(h *hosted, show bool) string {
+	switch {
 	case show:
 		return "told" // the dashboard's address was already printed
-	case elsewhere != "":
-		return "in the cluster of " + elsewhere
+	case h.bridged != "":
+		return "in the cluster of " + h.bridged
 	case h.own != nil:
 		return "on a private peer that ends with it"
 	}

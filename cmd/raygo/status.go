@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -63,6 +64,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return firstAddr(r.Addrs) }},
 	}, false)
 	printUnhealthy(w, st.Nodes.Rows)
+	printWarnings(w, st.Warnings)
 	printAdvice(w, st.Nodes.Rows)
 	printUsage(w, st.Nodes.Rows)
 	fmt.Fprintln(w, "\nDemands (tasks that wait for a place):")
@@ -98,6 +100,33 @@ func firstAddr(addrs []string) string {
 		at += fmt.Sprintf(" and %d more", len(addrs)-1)
 	}
 	return at
+}
+
+// warnedShown is how many of the peers that a warning is about are named.
+const warnedShown = 3
+
+func printWarnings(w io.Writer, warnings []ipc.Warning) {
+	if len(warnings) > 0 {
+		fmt.Fprintln(w, "\nWarnings:")
+	}
+	for _, x := range warnings {
+		about := strings.Join(x.Peers[:min(len(x.Peers), warnedShown)], ", ")
+		if more := len(x.Peers) - warnedShown; more > 0 {
+			about += fmt.Sprintf(" and %d more", more)
+		}
+		if about != "" {
+			about += ": "
+		}
+		fmt.Fprintf(w, " %s\n", strings.Map(printable, about+x.Text))
+	}
+}
+
+// printable keeps what another machine has said from steering the terminal.
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return ' '
 }
 
 // printAdvice says what to change at peers that others cannot dial.

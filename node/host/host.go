@@ -76,7 +76,7 @@ type Config struct {
 	Registerer prometheus.Registerer // nil: libp2p is not measured
 	Logger     *slog.Logger          // nil: silent
 
-	Transport libp2p.Option   // for simulations: replaces TCP, QUIC, security and resource limits
+	Transport libp2p.Option   // for simulations: replaces TCP, QUIC and their security
 	Options   []libp2p.Option // appended
 }
 
@@ -246,15 +246,18 @@ func (c *Config) options(self *late) ([]libp2p.Option, error) {
 		return nil, err
 	}
 	opts = append(opts, libp2p.AddrsFactory(c.told(announce, self)))
-	if c.Transport != nil {
+	if c.Member == nil {
 		return append(opts, c.Transport), nil
 	}
 	limits, err := limits(c.MaxConns, c.MaxStreams, c.Strangers)
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, libp2p.ResourceManager(limits), c.Member.Security(),
-		libp2p.ConnectionGater(c.keepDoor(c.Member.Gater())))
+	opts = append(opts, libp2p.ResourceManager(limits), libp2p.ConnectionGater(c.keepDoor(c.Member.Gater())))
+	if c.Transport != nil {
+		return append(opts, c.Transport), nil
+	}
+	opts = append(opts, c.Member.Security())
 	var tcpOpts []any
 	if !c.HolePunch {
 		// Only hole punching needs to dial from the listening port. If two peers do that at the

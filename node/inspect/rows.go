@@ -197,6 +197,9 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	s := &ipc.ClusterStatus{Time: time.Now(), Demands: []ipc.Demand{}}
 	rows := in.nodeRows(a)
 	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: rows, Total: len(rows), Peers: in.alone()}
+	if in.cfg.Peers != nil {
+		s.Warnings = joinWarnings(in.cfg.Peers.Warnings())
+	}
 	in.state.Lock()
 	defer in.state.Unlock()
 	for _, d := range in.core.Demands() {

@@ -306,7 +306,11 @@ func (m *Mesh) dialed(e *entry, err error) {
 	defer m.mu.Unlock()
 	e.dialing = false
 	if err == nil {
-		e.dialAt = time.Now().Add(recheck)
+		// The other end may still refuse us, so only a link ends the backoff.
+		e.dialAt = time.Now().Add(max(recheck, backoff(m.cfg.Retry, e.unlinked)))
+		if e.link == nil {
+			e.unlinked++
+		}
 		return
 	}
 	m.counts.failed.Add(1)

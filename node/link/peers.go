@@ -24,11 +24,12 @@ type entry struct {
 	err         error        // why there is no link
 	waiting     []chan error // each is told once: a link is up, or is refused
 
-	kept    bool
-	addrs   []ma.Multiaddr
-	dialing bool
-	dials   int       // failed dials in a row
-	dialAt  time.Time // earliest time of the next dial
+	kept     bool
+	addrs    []ma.Multiaddr
+	dialing  bool
+	dials    int       // failed dials in a row
+	unlinked int       // dials that succeeded since the last link
+	dialAt   time.Time // earliest time of the next dial
 
 	accepting int // inbound handshakes under way
 
@@ -122,7 +123,7 @@ func (m *Mesh) install(l *link) error {
 		old := e.link
 		if old == nil {
 			e.link, e.incarnation, e.since, e.err = l, l.hello.Incarnation, l.since, nil
-			e.opens = 0
+			e.opens, e.unlinked = 0, 0
 			m.live[l.name] = l
 			m.counts.ups.Add(1)
 			m.wait.Go(l.run)

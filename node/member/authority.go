@@ -16,12 +16,15 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/internal/format"
 )
 
 const (
 	clusterIDBytes = 16 // of the public key's hash
 	clusterIDLen   = 26 // characters
 	keyBlock       = "PRIVATE KEY"
+	keyKind        = "cluster key"
 	maxKeyFile     = 4 << 10
 )
 
@@ -60,6 +63,9 @@ func NewAuthority() (*Authority, error) {
 func LoadAuthority(file string) (*Authority, error) {
 	b, err := readSecret(file, maxKeyFile)
 	if err != nil {
+		return nil, fmt.Errorf("read the cluster key: %w", err)
+	}
+	if b, err = format.Body(file, b, keyKind, 1); err != nil {
 		return nil, fmt.Errorf("read the cluster key: %w", err)
 	}
 	a, err := parseAuthority(b)
@@ -117,7 +123,7 @@ func (a *Authority) Issue(p peer.ID, r Role, ttl time.Duration, now time.Time) (
 	return a.issue(Certificate{Peer: p, Role: r}, ttl, now)
 }
 
-// issue signs a certificate with the Peer, Role, User and Governs of like.
+// issue signs a certificate with the Peer, Role, User, Token and Governs of like.
 func (a *Authority) issue(like Certificate, ttl time.Duration, now time.Time) (Certificate, error) {
 	p, r := like.Peer, like.Role
 	if ttl == 0 {
@@ -139,7 +145,7 @@ func (a *Authority) issue(like Certificate, ttl time.Duration, now time.Time) (C
 	c := Certificate{
 		Cluster: a.ClusterID(), Peer: p, Role: r,
 		NotBefore: time.Unix(now.Add(-skew).Unix(), 0), NotAfter: time.Unix(now.Add(ttl).Unix(), 0),
-		Serial: binary.BigEndian.Uint64(serial[:]), User: like.User, Governs: like.Governs,
+		Serial: binary.BigEndian.Uint64(serial[:]), User: like.User, Governs: like.Governs, Token: like.Token,
 	}
 	c.Sig = ed25519.Sign(a.key, c.signed())
 	return c, nil

@@ -12,17 +12,20 @@ import (
 
 // Limits of certificates.
 const (
-	// DefaultTTL is the default lifetime of a certificate.
-	DefaultTTL = 24 * time.Hour
+	day = 24 * time.Hour
+	// DefaultTTL is the default lifetime of a certificate. It is the longest that the first release accepts.
+	DefaultTTL = 90 * day
 	// MaxTTL is the longest that any certificate lasts.
-	MaxTTL = 90 * 24 * time.Hour
-	// LapsedGrace is how long an expired certificate can still be exchanged for a new one. So a
-	// machine that was off over a holiday needs no new invite.
-	LapsedGrace = 30 * 24 * time.Hour
+	MaxTTL = MaxTokenTTL + DefaultTTL + day
+	// LapsedGrace is how long at least an expired certificate can still be exchanged for a new one. So
+	// a machine that was off needs no new invite.
+	LapsedGrace = 30 * day
+	// longGrace is the same for a certificate that lasted longer than LapsedGrace.
+	longGrace = 365 * day
 	// skew is by how much a member's clock may be behind the issuer's.
 	skew = 5 * time.Minute
 
-	maxCertificate   = 512
+	maxCertificate   = 2 << 10 // with its chain
 	maxUser          = 64
 	certificateWords = "raygo certificate of membership 1\x00" // before what is signed
 )
@@ -46,9 +49,12 @@ type Certificate struct {
 	Role                Role
 	NotBefore, NotAfter time.Time // whole seconds
 	Serial              uint64
-	User                string // the user that the member belongs to; "" for none
-	Governs             bool   // it holds the cluster's key
-	Sig                 []byte // the cluster's, over all of the above
+	User                string       // the user that the member belongs to; "" for none
+	Governs             bool         // it holds the cluster's key
+	Token               string       // the ID of the token that the member joined by; "" for none
+	Grant               *Grant       // of that token, if the token signed this certificate
+	Basis               *Certificate // the certificate that this one countersigns or is delegated from
+	Sig                 []byte       // over all of the above; chain.go says whose
 }
 
 // Identity names whom the jobs submitted through this member belong to: its user if it has one,
@@ -57,11 +63,16 @@ func (c Certificate) Identity() string {
 	if c.User != "" {
 		return "user " + c.User // no peer's ID has a space
 	}
-	return c.Peer.String()
+	return c.Member().String()
 }
 
-// wireCertificate is the encoding, version 1. Fields are only ever added; a
-// reader of this version refuses a certificate that has others.
+// firstForm reports whether the first release of raygo can read the certificate.
+func (c Certificate) firstForm() bool {
+	return c.Token == "" && c.Basis == nil && c.NotAfter.Sub(c.NotBefore) <= DefaultTTL+skew
+}
+
+// wireCertificate is the encoding. Fields are only ever added, and a reader refuses a certificate with
+// fields that it does not know. Version 1 has the first nine.
 type wireCertificate struct {
 	Cluster   string `cbor:"1,keyasint"`
 	Peer      []byte `cbor:"2,keyasint"`
@@ -72,14 +83,24 @@ type wireCertificate struct {
 	Sig       []byte `cbor:"7,keyasint,omitempty"`
 	User      string `cbor:"8,keyasint,omitempty"`
 	Governs   bool   `cbor:"9,keyasint,omitempty"`
+	Token     string `cbor:"10,keyasint,omitempty"`
+	Grant     []byte `cbor:"11,keyasint,omitempty"`
+	Basis     []byte `cbor:"12,keyasint,omitempty"`
 }
 
 func (c Certificate) wire() wireCertificate {
-	return wireCertificate{
+	w := wireCertificate{
 		Cluster: c.Cluster, Peer: []byte(c.Peer), Role: string(c.Role),
 		NotBefore: c.NotBefore.Unix(), NotAfter: c.NotAfter.Unix(), Serial: c.Serial, Sig: c.Sig, User: c.User,
-		Governs: c.Governs,
+		Governs: c.Governs, Token: c.Token,
 	}
+	if c.Grant != nil {
+		w.Grant = c.Grant.bytes()
+	}
+	if c.Basis != nil {
+		w.Basis = c.Basis.Bytes()
+	}
+	return w
 }
 
 // Bytes is the certificate's encoding.
@@ -122,20 +143,35 @@ func (w wireCertificate) certificate() (Certificate, error) {
 		return Certificate{}, fmt.Errorf("its time from %d to %d is not a valid one", w.NotBefore, w.NotAfter)
 	case w.User != "" && CheckUser(w.User) != nil:
 		return Certificate{}, CheckUser(w.User)
+	case w.Token != "" && !IsTokenID(w.Token):
+		return Certificate{}, errors.New("the token's ID is malformed")
 	case len(w.Sig) != ed25519.SignatureSize:
 		return Certificate{}, fmt.Errorf("the signature has %d bytes, not %d", len(w.Sig), ed25519.SignatureSize)
 	}
-	return Certificate{
+	c := Certificate{
 		Cluster: w.Cluster, Peer: id, Role: role,
 		NotBefore: time.Unix(w.NotBefore, 0), NotAfter: time.Unix(w.NotAfter, 0), Serial: w.Serial, Sig: w.Sig,
-		User: w.User, Governs: w.Governs,
-	}, nil
+		User: w.User, Governs: w.Governs, Token: w.Token,
+	}
+	if len(w.Grant) > 0 {
+		if c.Grant, err = parseGrant(w.Grant); err != nil {
+			return Certificate{}, fmt.Errorf("its grant: %w", err)
+		}
+	}
+	if len(w.Basis) > 0 { // its size bounds the depth
+		basis, err := ParseCertificate(w.Basis)
+		if err != nil {
+			return Certificate{}, err
+		}
+		c.Basis = &basis
+	}
+	return c, nil
 }
 
 // again returns the fields that a renewal keeps. Governs is dropped: a member that asks another to
 // renew it does not hold the cluster's key.
 func (c Certificate) again() Certificate {
-	return Certificate{Peer: c.Peer, Role: c.Role, User: c.User}
+	return Certificate{Peer: c.Peer, Role: c.Role, User: c.User, Token: c.Token}
 }
 
 // CheckUser checks a user name: 1 to 64 letters, digits and any of . _ @ -
@@ -152,12 +188,16 @@ func CheckUser(name string) error {
 	return nil
 }
 
-// Verify checks that the cluster with this public key signed the certificate, and that it is valid
-// now.
+// Verify checks that the certificate's chain leads to the cluster with this public key, and that it
+// is valid now.
 func (c Certificate) Verify(clusterPub []byte, now time.Time) error {
 	if err := c.verifySignature(clusterPub); err != nil {
 		return err
 	}
+	return c.validAt(now)
+}
+
+func (c Certificate) validAt(now time.Time) error {
 	switch {
 	case now.Before(c.NotBefore):
 		return ErrNotYetValid
@@ -167,19 +207,17 @@ func (c Certificate) Verify(clusterPub []byte, now time.Time) error {
 	return nil
 }
 
-func (c Certificate) verifySignature(clusterPub []byte) error {
-	switch {
-	case len(clusterPub) != ed25519.PublicKeySize:
-		return fmt.Errorf("the cluster's public key has %d bytes, not %d", len(clusterPub), ed25519.PublicKeySize)
-	case c.Cluster != ClusterID(clusterPub):
-		return ErrCluster
-	case !ed25519.Verify(clusterPub, c.signed(), c.Sig):
-		return ErrSignature
+// grace is how long after its end the certificate can be exchanged. Those of the first release
+// lasted a day, and its deny lists forget a peer four months after its expulsion.
+func (c Certificate) grace() time.Duration {
+	if c.NotAfter.Sub(c.NotBefore) > LapsedGrace {
+		return longGrace
 	}
-	return nil
+	return LapsedGrace
 }
 
 // renewAt is when the certificate's holder asks for the next one.
 func (c Certificate) renewAt() time.Time {
-	return c.NotBefore.Add(c.NotAfter.Sub(c.NotBefore) / 2)
+	issued := c.NotBefore.Add(skew)
+	return issued.Add(c.NotAfter.Sub(issued) / 2)
 }

@@ -32,7 +32,7 @@ func fixed(t testing.TB) map[string][]byte {
 	_, p := testKey(t, 11)
 	_, q := testKey(t, 12)
 	now := time.Unix(1_800_000_000, 0)
-	cert := issue(t, a, p, RolePeer, DefaultTTL, now)
+	cert := issue(t, a, p, RolePeer, day, now)
 	cert.Serial = 7
 	cert = resign(a, cert)
 	list, err := a.Deny(DenyList{Epoch: 2}, now, q, p)
@@ -125,7 +125,7 @@ func TestInviteTextIsChecked(t *testing.T) {
 	text := string(fixed(t)["invite"])
 	for _, s := range []string{
 		"", "raygo", text[:len(text)-1], text + "x", strings.Replace(text, "A", "B", 1), strings.ToLower(text),
-		invitePrefix + strings.Repeat("A", 5000),
+		"raygo-invite-1." + strings.Repeat("A", 5000),
 	} {
 		if _, err := ParseInvite(s); !errors.Is(err, ErrInvite) {
 			t.Errorf("%.40q: %v", s, err)
@@ -175,7 +175,7 @@ func FuzzDenyList(f *testing.F) {
 func FuzzInvite(f *testing.F) {
 	f.Add(string(fixed(f)["invite"]))
 	f.Fuzz(func(t *testing.T, s string) {
-		if i, err := ParseInvite(s); err == nil && i.String() != strings.TrimSpace(s) {
+		if i, err := ParseInvite(s); err == nil && must(ParseInvite(i.String())).String() != i.String() {
 			t.Errorf("%q is written again as %q", s, i.String())
 		}
 	})
@@ -185,7 +185,7 @@ func FuzzInvite(f *testing.F) {
 func FuzzInviteInside(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var w wireInvite
-		if decode(b, maxInvite, &w) != nil {
+		if decode(b, maxText, &w) != nil {
 			return
 		}
 		if i, err := w.invite(); err == nil {

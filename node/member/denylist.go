@@ -14,10 +14,10 @@ import (
 // Limits of deny lists.
 const (
 	// MaxDenied limits a deny list. An entry is dropped once none of its peer's certificates can be
-	// used or renewed, so this is a limit on expulsions within four months.
+	// used or renewed, so this is a limit on expulsions within about three years.
 	MaxDenied = 4096
 
-	deniedFor     = MaxTTL + LapsedGrace + 24*time.Hour
+	deniedFor     = MaxTTL + longGrace + day
 	maxDenyList   = 512 << 10
 	denyListWords = "raygo deny list 1\x00" // before what is signed
 )
@@ -29,7 +29,7 @@ var (
 	ErrDenyListFull = errors.New("the deny list is full")
 )
 
-// Denied is a peer that was expelled.
+// Denied is a peer that was expelled, or a token that was revoked.
 type Denied struct {
 	Peer  peer.ID
 	Since time.Time // whole seconds

@@ -1,5 +1,5 @@
-// Package member owns who may be in a cluster: the cluster's key, certificates, invites and
-// expulsions.
+// Package member owns who may be in a cluster: the cluster's key, certificates, tokens, invites
+// and expulsions.
 //
 // # Certificates
 //
@@ -9,10 +9,17 @@
 // wrapper around libp2p's. A stranger gets no connection. It sees only what TLS shows to anyone who
 // dials: the peer's ID, role and cluster.
 //
-// A certificate lasts a day. A [Keeper] renews it at half of that, from any member that holds the
-// key. One that expired less than 30 days ago can still be renewed, so a machine that was off needs
-// no new invite. QUIC fixes its TLS certificate for each transport, so a renewal replaces the inner
-// transport and keeps the socket with its connections.
+// A certificate lasts 90 days. The [Keeper] of a member that holds the key renews those of all that
+// are connected, daily. One that has expired can still be renewed for a while, so a machine that was
+// off needs no new invite. QUIC fixes its TLS certificate for each transport, so a renewal replaces
+// the inner transport and keeps the socket with its connections.
+//
+// # Tokens
+//
+// A [Token] is a secret signing key, with a [Grant] in which the cluster's key gives it a role, a user
+// and an expiry. Its holder signs its own certificate, which ends with the token. A member then
+// countersigns that with the admission key, and so it outlasts the token. chain.go has all chains,
+// and docs/trust.md says what they protect.
 //
 // # Invites
 //
@@ -28,7 +35,8 @@
 // # Expulsion
 //
 // The [DenyList] is signed and numbered. Members exchange it when they connect, and disconnect the
-// peers on it. If two key holders expel at once, their lists are merged.
+// peers on it. If two key holders expel at once, members obey both lists until a key holder
+// merges them.
 //
 // # One machine
 //

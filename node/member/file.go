@@ -6,6 +6,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/raygo/raygo/internal/format"
 )
 
 // readSecret reads a file that nobody but its owner may read or write.
@@ -33,8 +37,22 @@ func readSecret(file string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// damaged returns the error for a corrupt file.
+// readVersioned is readSecret for a file that may begin with its version. It returns the rest.
+func readVersioned(file, kind string, newest int, limit int64) ([]byte, error) {
+	b, err := readSecret(file, limit)
+	if err != nil {
+		return nil, err
+	}
+	return format.Body(file, b, kind, newest)
+}
+
+// damaged returns the error for a file that cannot be decoded.
 func damaged(what, file, remedy string, err error) error {
+	var unknown *cbor.UnknownFieldError
+	if errors.As(err, &unknown) {
+		return fmt.Errorf("read %s: %s was %w, or is damaged; it is left as it is: "+
+			"run the newer release, or move the file away and %s", what, file, format.ErrNewer, remedy)
+	}
 	return fmt.Errorf("read %s: %s is damaged (%w); move it away and %s", what, file, err, remedy)
 }
 

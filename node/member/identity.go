@@ -74,6 +74,9 @@ func (m *Membership) checkLeaf(p peer.ID, leaf *x509.Certificate) error {
 	if err != nil {
 		m.count.refused.Add(1)
 	}
+	if err != nil && !errors.Is(err, ErrNoCertificate) { // a newcomer on QUIC has none
+		m.noteRefusal(Refusal{Peer: p, Err: err})
+	}
 	return err
 }
 

@@ -1,16 +1,12 @@
 package member
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -24,17 +20,13 @@ const (
 	// MaxInviteTTL is the longest that any invite lasts.
 	MaxInviteTTL = 30 * 24 * time.Hour
 
-	invitePrefix   = "raygo-invite-1."
+	inviteKind     = "invite"
 	inviteWords    = "raygo invite 1\x00" // before what is signed
-	inviteChecksum = 4
-	maxInvite      = 3 << 10 // bytes, about 4,000 characters
 	maxInviteAddrs = 16
 )
 
 // ErrInvite is wrapped by errors about the text of an invite.
 var ErrInvite = errors.New("this is not a whole raygo invite")
-
-var inviteText = base64.RawURLEncoding.Strict()
 
 // Invite lets one peer become a member, once. It is a secret: whoever has its
 // text can use it.
@@ -81,17 +73,10 @@ func (i Invite) ClusterID() string { return ClusterID(i.ClusterPub) }
 
 // String is the text that ParseInvite reads. It has the secret in it.
 func (i Invite) String() string {
-	w := wireInvite{
-		ClusterPub: i.ClusterPub, Secret: i.secret, Role: string(i.Role), Expires: i.Expires.Unix(), Addrs: [][]byte{},
-	}
-	for _, s := range i.Addrs {
-		if a, err := ma.NewMultiaddr(s); err == nil { // else the invite was not made here and cannot be read back
-			w.Addrs = append(w.Addrs, a.Bytes())
-		}
-	}
-	b := encode(w)
-	sum := sha256.Sum256(b)
-	return invitePrefix + inviteText.EncodeToString(append(b, sum[:inviteChecksum]...))
+	return toText(inviteKind, wireInvite{
+		ClusterPub: i.ClusterPub, Secret: i.secret, Role: string(i.Role), Expires: i.Expires.Unix(),
+		Addrs: packAddrs(i.Addrs),
+	})
 }
 
 // LogValue keeps the secret out of logs.
@@ -100,25 +85,10 @@ func (i Invite) LogValue() slog.Value {
 		slog.Time("expires", i.Expires))
 }
 
-// ParseInvite reads an invite's text. Space around it does not matter.
+// ParseInvite reads an invite's text as people paste and save it.
 func ParseInvite(text string) (Invite, error) {
-	rest, ok := strings.CutPrefix(strings.TrimSpace(text), invitePrefix)
-	if !ok {
-		return Invite{}, fmt.Errorf("%w: it does not begin with %s", ErrInvite, invitePrefix)
-	}
-	if len(rest) > inviteText.EncodedLen(maxInvite+inviteChecksum) {
-		return Invite{}, fmt.Errorf("%w: it is too long", ErrInvite)
-	}
-	b, err := inviteText.DecodeString(rest)
-	if err != nil || len(b) <= inviteChecksum {
-		return Invite{}, fmt.Errorf("%w: copy all of it, up to its last letter", ErrInvite)
-	}
-	b, sum := b[:len(b)-inviteChecksum], b[len(b)-inviteChecksum:]
-	if want := sha256.Sum256(b); !bytes.Equal(sum, want[:inviteChecksum]) {
-		return Invite{}, fmt.Errorf("%w: copy all of it, up to its last letter", ErrInvite)
-	}
 	var w wireInvite
-	if err := decode(b, maxInvite, &w); err != nil {
+	if err := fromText(inviteKind, text, &w); err != nil {
 		return Invite{}, fmt.Errorf("%w: %w", ErrInvite, err)
 	}
 	return w.invite()
@@ -133,22 +103,16 @@ func (w wireInvite) invite() (Invite, error) {
 		return Invite{}, fmt.Errorf("%w: its keys have the wrong size", ErrInvite)
 	case w.Expires < 0 || w.Expires > maxSeconds:
 		return Invite{}, fmt.Errorf("%w: its expiry is not a time", ErrInvite)
-	case len(w.Addrs) == 0 || len(w.Addrs) > maxInviteAddrs:
-		return Invite{}, fmt.Errorf("%w: it has %d addresses", ErrInvite, len(w.Addrs))
+	case len(w.Addrs) == 0:
+		return Invite{}, fmt.Errorf("%w: it has no addresses", ErrInvite)
 	}
-	i := Invite{ClusterPub: w.ClusterPub, Role: role, Expires: time.Unix(w.Expires, 0), secret: w.Secret}
-	for _, b := range w.Addrs {
-		a, err := ma.NewMultiaddrBytes(b)
-		if err != nil {
-			return Invite{}, fmt.Errorf("%w: address: %w", ErrInvite, err)
-		}
-		s := a.String()
-		if back, err := parseMemberAddr(s); err != nil || !back.Equal(a) {
-			return Invite{}, fmt.Errorf("%w: address %q is not that of a peer", ErrInvite, s)
-		}
-		i.Addrs = append(i.Addrs, s)
+	addrs, err := unpackAddrs(w.Addrs)
+	if err != nil {
+		return Invite{}, fmt.Errorf("%w: %w", ErrInvite, err)
 	}
-	return i, nil
+	return Invite{
+		ClusterPub: w.ClusterPub, Role: role, Expires: time.Unix(w.Expires, 0), Addrs: addrs, secret: w.Secret,
+	}, nil
 }
 
 // parseMemberAddr reads a multiaddr that ends in /p2p/ID.
@@ -168,7 +132,7 @@ func parseMemberAddr(s string) (ma.Multiaddr, error) {
 func (i Invite) key() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(i.secret) }
 
 // joinProof is what a newcomer shows in its TLS certificate: that it has an
-// invite's secret, or a certificate that has lapsed. Version 1.
+// invite's secret, or a certificate that is provisional, refused or has lapsed. Version 1.
 type joinProof struct {
 	Invite []byte `cbor:"1,keyasint,omitempty"` // the secret's public key
 	Sig    []byte `cbor:"2,keyasint,omitempty"` // of the secret, over the cluster and the newcomer's peer ID

@@ -149,10 +149,6 @@ func (i *Inviter) save() error {
 
 // proves checks a newcomer's proof. It does not use up the invite.
 func (i *Inviter) proves(proof joinProof, p peer.ID) error {
-	if len(proof.Lapsed) > 0 {
-		_, err := i.lapsed(proof, p)
-		return err
-	}
 	i.mu.Lock()
 	_, ok := i.all[string(proof.Invite)]
 	i.mu.Unlock()
@@ -162,54 +158,38 @@ func (i *Inviter) proves(proof joinProof, p peer.ID) error {
 	return nil
 }
 
-// lapsed checks and returns the expired certificate of a returning member.
-func (i *Inviter) lapsed(proof joinProof, p peer.ID) (Certificate, error) {
-	cert, err := ParseCertificate(proof.Lapsed)
-	if err != nil {
-		return Certificate{}, err
-	}
-	if err := cert.verifySignature(i.cfg.Membership.pub); err != nil {
-		return Certificate{}, err
-	}
-	if cert.Peer != p {
-		return Certificate{}, ErrOtherPeer
-	}
-	if i.cfg.Membership.now().After(cert.NotAfter.Add(LapsedGrace)) {
-		return Certificate{}, fmt.Errorf("%w more than %d days ago", ErrExpired, LapsedGrace/(24*time.Hour))
-	}
-	return cert, nil
-}
-
 // admit checks a newcomer's proof and signs its certificate. The invite is marked as used on disk
 // before admit returns.
 func (i *Inviter) admit(proof joinProof, p peer.ID) (Certificate, error) {
 	grant, err := i.grant(proof, p)
-	if err == nil {
-		var cert Certificate
-		if cert, err = i.cfg.Authority.issue(grant, i.cfg.TTL, i.cfg.Membership.now()); err == nil {
-			i.cfg.Membership.count.admitted.Add(1)
-			i.cfg.Logger.Info("admitted a newcomer",
-				"peer", p, "role", cert.Role, "user", cert.User, "until", cert.NotAfter, "again", len(proof.Lapsed) > 0)
-			return cert, nil
-		}
+	if err != nil {
+		i.cfg.Membership.count.notAdmitted.Add(1)
+		i.cfg.Logger.Warn("refused a newcomer", "peer", p, "err", err)
+		return Certificate{}, err
 	}
-	i.cfg.Membership.count.notAdmitted.Add(1)
-	i.cfg.Logger.Warn("refused a newcomer", "peer", p, "err", err)
-	return Certificate{}, err
+	return i.issue(grant)
 }
 
-// grant uses up the newcomer's invite, if it came with one, and returns the fields for its
-// certificate.
+// issue signs the certificate of a newcomer, or of a member that returns.
+func (i *Inviter) issue(like Certificate) (Certificate, error) {
+	cert, err := i.cfg.Authority.issue(like, i.cfg.TTL, i.cfg.Membership.now())
+	if err != nil {
+		i.cfg.Logger.Warn("issue a certificate", "peer", like.Peer, "err", err)
+		return Certificate{}, err
+	}
+	i.cfg.Membership.count.admitted.Add(1)
+	i.cfg.Logger.Info("admitted a newcomer",
+		"peer", cert.Peer, "role", cert.Role, "user", cert.User, "until", cert.NotAfter)
+	return cert, nil
+}
+
+// grant uses up the newcomer's invite, and returns the fields for its certificate.
 func (i *Inviter) grant(proof joinProof, p peer.ID) (Certificate, error) {
 	if err := i.proves(proof, p); err != nil {
 		return Certificate{}, err
 	}
 	if i.cfg.Membership.Denied(p) {
 		return Certificate{}, ErrDenied
-	}
-	if len(proof.Lapsed) > 0 {
-		cert, err := i.lapsed(proof, p)
-		return cert.again(), err
 	}
 	now := i.cfg.Membership.now()
 	i.mu.Lock()

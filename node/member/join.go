@@ -8,6 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -29,15 +33,30 @@ const (
 	// a wrong clock.
 	joinSpan = 48 * time.Hour
 
+	// joinNext is how long an address has to answer before the next one is tried as well.
+	joinNext = 250 * time.Millisecond
+
 	maxJoinAddrs = 64
 )
 
+// errNoAnswer means that a raygo peer ended the exchange without a word.
+var errNoAnswer = errors.New("the member refuses: it does not know the invite, or runs an older release")
+
+// Dialer opens the connections of newcomers in place of TCP, for simulations.
+type Dialer func(ctx context.Context, at ma.Multiaddr) (net.Conn, error)
+
 // Join redeems an invite for the peer that has key: it asks the peers that the
-// invite names, one after the other, and returns the cluster's public key, the
+// invite names, and returns the cluster's public key, the
 // certificate, and the addresses to bootstrap from. The same peer may redeem its
 // invite again until it expires; no other may.
 func Join(
 	ctx context.Context, inv Invite, key crypto.PrivKey,
+) (clusterPub []byte, cert Certificate, addrs []string, err error) {
+	return redeem(ctx, inv, key, nil)
+}
+
+func redeem(
+	ctx context.Context, inv Invite, key crypto.PrivKey, dial Dialer,
 ) (clusterPub []byte, cert Certificate, addrs []string, err error) {
 	self, err := peer.IDFromPrivateKey(key)
 	if err != nil {
@@ -46,7 +65,7 @@ func Join(
 	if len(inv.secret) == 0 {
 		return nil, Certificate{}, nil, fmt.Errorf("join a cluster: %w", ErrInvite)
 	}
-	j := joiner{key: key, self: self, pub: inv.ClusterPub, proof: inv.proof(self)}
+	j := joiner{key: key, self: self, pub: inv.ClusterPub, proof: inv.proof(self), dial: dial}
 	if cert, err = j.ask(ctx, inv.Addrs); err != nil {
 		return nil, Certificate{}, nil, fmt.Errorf("join cluster %s: %w", inv.ClusterID(), err)
 	}
@@ -77,24 +96,59 @@ type joiner struct {
 	self  peer.ID
 	pub   []byte
 	proof joinProof
+	dial  Dialer // nil: TCP
 }
 
-// ask tries the addresses in order until a member answers.
+// joiner returns this member as one who shows a certificate to the protocol for newcomers.
+func (m *Membership) joiner(cert Certificate) joiner {
+	return joiner{key: m.key, self: m.self, pub: m.pub, proof: joinProof{Lapsed: cert.Bytes()}, dial: m.dial}
+}
+
+// Final reports whether a refusal would be the same at every member.
+func Final(err error) bool {
+	return slices.ContainsFunc([]error{ErrInviteUsed, ErrInviteExpired, ErrDenied, ErrTokenExpired, ErrTokenRevoked},
+		func(e error) bool { return errors.Is(err, e) })
+}
+
+// ask tries the addresses in order until a member answers. It does not wait long for a silent one
+// before it tries the next as well.
 func (j joiner) ask(ctx context.Context, addrs []string) (Certificate, error) {
-	var errs []error
-	for _, s := range addrs[:min(len(addrs), maxJoinAddrs)] {
-		cert, err := j.askAt(ctx, s)
-		if err == nil {
-			return cert, nil
-		}
-		errs = append(errs, fmt.Errorf("%s: %w", s, err))
-		if ctx.Err() != nil || errors.Is(err, ErrInviteUsed) || errors.Is(err, ErrInviteExpired) ||
-			errors.Is(err, ErrDenied) {
-			break
-		}
-	}
-	if len(errs) == 0 {
+	addrs = addrs[:min(len(addrs), maxJoinAddrs)]
+	if len(addrs) == 0 {
 		return Certificate{}, errors.New("no address of a member is known")
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		cert Certificate
+		err  error
+	}
+	results := make(chan result, len(addrs))
+	var errs []error
+	for begun := 0; len(errs) < len(addrs); {
+		var next <-chan time.Time
+		if begun < len(addrs) {
+			addr := addrs[begun]
+			begun++
+			asking.Go(func() {
+				cert, err := j.askAt(ctx, addr)
+				if err != nil {
+					err = fmt.Errorf("%s: %w", addr, err)
+				}
+				results <- result{cert, err}
+			})
+			next = time.After(joinNext)
+		}
+		select {
+		case r := <-results:
+			if r.err == nil || Final(r.err) {
+				return r.cert, r.err
+			}
+			errs = append(errs, r.err)
+		case <-next:
+		}
 	}
 	return Certificate{}, errors.Join(errs...)
 }
@@ -172,8 +226,11 @@ func (j joiner) overTCP(ctx context.Context, at ma.Multiaddr, id peer.ID) (joinA
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	var d manet.Dialer
-	raw, err := d.DialContext(ctx, at)
+	dial := j.dial
+	if dial == nil {
+		dial = dialTCP
+	}
+	raw, err := dial(ctx, at)
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -186,11 +243,20 @@ func (j joiner) overTCP(ctx context.Context, at ma.Multiaddr, id peer.ID) (joinA
 	conf, keys := identity.ConfigForPeer(id)
 	chain(conf, keys, j.checkMember)
 	c := tls.Client(raw, conf)
-	if err := c.HandshakeContext(ctx); err != nil {
+	err = c.HandshakeContext(ctx)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		err = fmt.Errorf("%w: %w", errNoAnswer, err)
+	}
+	if err != nil {
 		return joinAnswer{}, err
 	}
 	defer c.Close()
 	return exchangeJoin(c)
+}
+
+func dialTCP(ctx context.Context, at ma.Multiaddr) (net.Conn, error) {
+	var d manet.Dialer
+	return d.DialContext(ctx, at)
 }
 
 func (j joiner) overQUIC(ctx context.Context, at ma.Multiaddr, id peer.ID) (joinAnswer, error) {
@@ -238,8 +304,7 @@ func exchangeJoin(rw io.ReadWriter) (a joinAnswer, err error) {
 		return a, fmt.Errorf("ask for a certificate: %w", err)
 	}
 	if err := readFrame(rw, maxJoinFrame, &a); err != nil {
-		return a, fmt.Errorf("the member refuses: it does not know the invite, or does not hold the cluster's key: %w",
-			err)
+		return a, fmt.Errorf("%w: %w", errNoAnswer, err)
 	}
 	return a, nil
 }

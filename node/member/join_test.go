@@ -295,7 +295,7 @@ func TestInviteIsSecretInLogs(t *testing.T) {
 	}
 	var b bytes.Buffer
 	slog.New(slog.NewTextHandler(&b, nil)).Info("made", "invite", inv)
-	if strings.Contains(b.String(), invitePrefix) || !strings.Contains(b.String(), inv.ClusterID()) {
+	if strings.Contains(b.String(), "raygo-invite-1.") || !strings.Contains(b.String(), inv.ClusterID()) {
 		t.Errorf("the log says %s", &b)
 	}
 }

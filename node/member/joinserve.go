@@ -23,7 +23,7 @@ import (
 const maxJoins = 16
 
 var (
-	errNoJoin  = errors.New("this peer does not admit newcomers: it does not hold the cluster's key")
+	errNoJoin  = errors.New("this peer accepts no invites: it does not hold the cluster's key")
 	errBusy    = errors.New("too many newcomers at once")
 	errServed  = errors.New("a newcomer was answered, the connection ends here")
 	errNotDial = errors.New("this protocol is for newcomers: members do not dial with it")
@@ -42,10 +42,6 @@ func (m *Membership) inviter() (*Inviter, error) {
 // newcomer extracts and checks the proof in a newcomer's TLS certificate. A peer without a valid
 // proof gets no answer.
 func (m *Membership) newcomer(p peer.ID, leaf *x509.Certificate) (joinProof, error) {
-	i, err := m.inviter()
-	if err != nil {
-		return joinProof{}, err
-	}
 	b, ok := extension(leaf, joinOID)
 	if !ok {
 		return joinProof{}, ErrNoCertificate
@@ -54,20 +50,89 @@ func (m *Membership) newcomer(p peer.ID, leaf *x509.Certificate) (joinProof, err
 	if err != nil {
 		return joinProof{}, err
 	}
+	if len(proof.Lapsed) > 0 {
+		_, err := m.shownBy(p, proof)
+		return proof, err
+	}
+	i, err := m.inviter()
+	if err != nil {
+		return joinProof{}, err
+	}
 	return proof, i.proves(proof, p)
+}
+
+// shownBy returns the certificate in a proof if it is, or once was, that peer's in this cluster.
+func (m *Membership) shownBy(p peer.ID, proof joinProof) (Certificate, error) {
+	cert, err := ParseCertificate(proof.Lapsed)
+	if err != nil {
+		return Certificate{}, err
+	}
+	if cert.Peer != p {
+		return Certificate{}, ErrOtherPeer
+	}
+	return cert, cert.verifySignature(m.pub)
+}
+
+// admit countersigns a provisional certificate that is valid, if this peer has the admission key.
+func (m *Membership) admit(provisional Certificate) Certificate {
+	key := m.admissionKey()
+	if key == nil {
+		return provisional
+	}
+	m.count.admitted.Add(1)
+	return key.admit(provisional, m.now())
+}
+
+// readmit returns the certificate that the holder of this one should go on with, which may be the same.
+func (m *Membership) readmit(cert Certificate) (Certificate, error) {
+	if err := m.revoked(cert); err != nil {
+		return Certificate{}, err
+	}
+	now := m.now()
+	switch err := cert.validAt(now); {
+	case err == nil && cert.provisional():
+		return m.admit(cert), nil
+	case !errors.Is(err, ErrExpired):
+		return cert, err
+	case cert.provisional(): // never renewed: whoever has the token can make one of any date
+		return Certificate{}, ErrTokenExpired
+	case cert.delegated() || now.After(cert.NotAfter.Add(cert.grace())):
+		return Certificate{}, errLapsed
+	}
+	i, err := m.inviter()
+	if err != nil {
+		return Certificate{}, errNoKey
+	}
+	return i.issue(cert.again())
+}
+
+// decide returns the certificate for a newcomer whose proof holds.
+func (m *Membership) decide(p peer.ID, proof joinProof) (Certificate, error) {
+	if len(proof.Lapsed) == 0 {
+		i, err := m.inviter()
+		if err != nil {
+			return Certificate{}, err
+		}
+		return i.admit(proof, p)
+	}
+	cert, err := m.shownBy(p, proof)
+	if err == nil {
+		cert, err = m.readmit(cert)
+	}
+	if err != nil {
+		m.count.notAdmitted.Add(1)
+		m.noteRefusal(Refusal{Peer: p, Err: err})
+	}
+	return cert, err
 }
 
 // answer reads a newcomer's request and sends a certificate or a refusal.
 func (m *Membership) answer(rw io.ReadWriter, p peer.ID, proof joinProof) error {
-	i, err := m.inviter()
-	if err != nil {
-		return err
-	}
 	var q joinRequest
 	if err := readFrame(rw, maxJoinFrame, &q); err != nil {
 		return fmt.Errorf("read a newcomer's request: %w", err)
 	}
-	cert, err := i.admit(proof, p)
+	cert, err := m.decide(p, proof)
 	if err != nil {
 		return errors.Join(err, writeFrame(rw, refuse(err)))
 	}
@@ -92,9 +157,6 @@ func (s *joinSecurity) SecureOutbound(_ context.Context, insecure net.Conn, _ pe
 // SecureInbound answers a newcomer and ends the connection.
 func (s *joinSecurity) SecureInbound(ctx context.Context, insecure net.Conn, _ peer.ID) (sec.SecureConn, error) {
 	defer insecure.Close()
-	if _, err := s.m.inviter(); err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = insecure.Close() })

@@ -39,6 +39,11 @@ const (
 	refusedExpired
 	refusedDenied
 	refusedOther
+	refusedTokenExpired
+	refusedTokenRevoked
+	refusedNoKey
+	refusedLapsed
+	refusedEarly
 )
 
 // Why a newcomer is refused by a member that knows its invite.
@@ -47,12 +52,20 @@ var (
 	ErrInviteExpired = errors.New("the invite has expired")
 	// ErrNotAdmitted means that a member answered and refused the newcomer.
 	ErrNotAdmitted = errors.New("the cluster does not admit this peer")
+
+	errNoKey  = errors.New("its certificate has expired, and the member that was asked does not hold the cluster's key")
+	errLapsed = fmt.Errorf("%w too long ago to be renewed", ErrExpired)
 )
 
 var refusals = map[refusal]error{
-	refusedUsed:    ErrInviteUsed,
-	refusedExpired: ErrInviteExpired,
-	refusedDenied:  ErrDenied,
+	refusedUsed:         ErrInviteUsed,
+	refusedExpired:      ErrInviteExpired,
+	refusedDenied:       ErrDenied,
+	refusedTokenExpired: ErrTokenExpired,
+	refusedTokenRevoked: ErrTokenRevoked,
+	refusedNoKey:        errNoKey,
+	refusedLapsed:       errLapsed,
+	refusedEarly:        ErrNotYetValid,
 }
 
 // refuse is the answer for an error.

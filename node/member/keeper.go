@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -17,8 +18,9 @@ import (
 const (
 	sweepEvery   = time.Minute
 	lookEvery    = time.Minute // how often to check the clock: timers stop while a machine sleeps
-	streamWait   = 5 * time.Second
+	streamWait   = 10 * time.Second
 	retryLongest = 5 * time.Minute
+	retryLapsed  = 30 * time.Second // between attempts once the certificate has expired
 )
 
 // Bounds of a Keeper.
@@ -58,9 +60,11 @@ type Keeper struct {
 	log  *slog.Logger
 	busy chan struct{} // requests being answered
 
-	queue  chan peer.ID // peers to sync with
+	queue  chan peer.ID      // peers to sync with
+	doubts chan network.Conn // that may have been refused
 	served sync.WaitGroup
 
+	taking  sync.Mutex // one new certificate at a time
 	mu      sync.Mutex // one change of the deny list at a time
 	waiting sync.Mutex // guards queued and closed
 	queued  map[peer.ID]bool
@@ -72,9 +76,12 @@ func NewKeeper(cfg KeeperConfig) *Keeper {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Authority != nil {
+		cfg.Membership.setAdmissionKey(cfg.Authority.admission())
+	}
 	return &Keeper{
 		cfg: cfg, m: cfg.Membership, log: cfg.Logger, busy: make(chan struct{}, maxServed),
-		queue: make(chan peer.ID, maxSyncQueue), queued: map[peer.ID]bool{},
+		queue: make(chan peer.ID, maxSyncQueue), queued: map[peer.ID]bool{}, doubts: make(chan network.Conn, 1),
 	}
 }
 
@@ -83,11 +90,12 @@ func (k *Keeper) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	h := k.cfg.Host
+	h.SetStreamHandler(ShareProtocol, k.serving(ctx, k.answerShare))
 	h.SetStreamHandler(SyncProtocol, k.serving(ctx, k.answerSync))
 	if k.cfg.Authority != nil {
 		h.SetStreamHandler(RenewProtocol, k.serving(ctx, k.answerRenew))
 	}
-	joined := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
+	joined := &network.NotifyBundle{DisconnectedF: k.ended, ConnectedF: func(_ network.Network, c network.Conn) {
 		if c.Stat().Direction == network.DirOutbound {
 			k.enqueue(c.RemotePeer())
 		}
@@ -101,11 +109,13 @@ func (k *Keeper) Run(ctx context.Context) error {
 		workers.Go(func() { k.syncAll(ctx) })
 	}
 	workers.Go(func() { k.renewing(ctx) })
+	workers.Go(func() { k.inquiring(ctx) })
 	k.sweeping(ctx)
 
 	stop()
 	h.Network().StopNotify(joined)
 	h.RemoveStreamHandler(SyncProtocol)
+	h.RemoveStreamHandler(ShareProtocol)
 	h.RemoveStreamHandler(RenewProtocol)
 	workers.Wait()
 	k.waiting.Lock()
@@ -136,7 +146,8 @@ func (k *Keeper) enqueueAll() {
 	}
 }
 
-// sweeping disconnects members whose certificate has lapsed.
+// sweeping disconnects members whose certificate has lapsed, and renews those that it can. It also
+// syncs with one member at random, which makes up for any exchange that failed.
 func (k *Keeper) sweeping(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
@@ -151,32 +162,63 @@ func (k *Keeper) sweeping(ctx context.Context) {
 			k.log.Warn("disconnecting a member whose certificate has expired", "peer", p)
 			_ = net.ClosePeer(p)
 		}
+		peers := net.Peers()
+		for _, p := range peers {
+			if c, ok := k.m.CertificateOf(p); ok && k.improves(c) && k.speaks(p, ShareProtocol) {
+				k.enqueue(p)
+			}
+		}
+		if len(peers) > 0 {
+			k.enqueue(peers[rand.IntN(len(peers))])
+		}
 	}
 }
 
 // Expel removes a peer from the cluster. When it returns, the new deny list is in force here and on
 // its way to all connected members. It needs the cluster's key.
 func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
-	if k.cfg.Authority == nil {
-		return DenyList{}, fmt.Errorf("expel peer %s: %w", p, ErrNoAuthority)
-	}
 	if p == k.m.self {
 		return DenyList{}, fmt.Errorf("expel peer %s: that is this peer itself", p)
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	list, err := k.cfg.Authority.Deny(k.m.DenyList(), k.m.now(), p)
+	list, err := k.deny(p)
 	if err != nil {
-		return DenyList{}, err
-	}
-	if err := k.enforce(list); err != nil {
 		return DenyList{}, fmt.Errorf("expel peer %s: %w", p, err)
 	}
 	return list, nil
 }
 
+// Revoke is Expel for a token: nobody joins by it any more. With members, all who did are expelled.
+func (k *Keeper) Revoke(token string, members bool) (DenyList, error) {
+	if !IsTokenID(token) {
+		return DenyList{}, errors.New("revoke a token: its ID has 16 lower-case letters and digits")
+	}
+	entries := []peer.ID{tokenEntry(revokedToken, token)}
+	if members {
+		entries = append(entries, tokenEntry(expelledToken, token))
+	}
+	list, err := k.deny(entries...)
+	if err != nil {
+		return DenyList{}, fmt.Errorf("revoke token %s: %w", token, err)
+	}
+	return list, nil
+}
+
+// deny signs and enforces a list with more entries.
+func (k *Keeper) deny(entries ...peer.ID) (DenyList, error) {
+	if k.cfg.Authority == nil {
+		return DenyList{}, ErrNoAuthority
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	list, err := k.cfg.Authority.Deny(k.m.DenyList(), k.m.now(), entries...)
+	if err != nil {
+		return DenyList{}, err
+	}
+	return list, k.enforce(list)
+}
+
 // Take applies a deny list from another peer. If that list and ours have diverged, a key holder
-// merges them.
+// merges them, and any other member keeps both.
 func (k *Keeper) Take(list DenyList) error {
 	if list.Epoch == 0 {
 		return nil
@@ -188,8 +230,8 @@ func (k *Keeper) Take(list DenyList) error {
 	defer k.mu.Unlock()
 	before := k.m.DenyList()
 	if k.cfg.Authority != nil && before.Epoch > 0 {
-		loses := list.after(before) && !list.covers(k.recent(before))
-		adds := !list.after(before) && !before.covers(k.recent(list))
+		loses := list.after(before) && !list.covers(before.recent(k.m.now()))
+		adds := !list.after(before) && !before.covers(list.recent(k.m.now()))
 		if loses || adds {
 			merged, err := k.cfg.Authority.merge(before, list, k.m.now())
 			if err != nil {
@@ -198,40 +240,39 @@ func (k *Keeper) Take(list DenyList) error {
 			list = merged
 		}
 	}
-	if !list.after(before) {
-		return nil
+	switch {
+	case list.after(before):
+		return k.enforce(list)
+	case k.m.keepRival(list):
+		return k.spread()
 	}
-	return k.enforce(list)
+	return nil
 }
 
-// recent returns d without the entries that are old enough to drop.
-func (k *Keeper) recent(d DenyList) DenyList {
-	now := k.m.now()
-	var keep []Denied
-	for _, e := range d.Peers {
-		if now.Sub(e.Since) < deniedFor {
-			keep = append(keep, e)
-		}
-	}
-	d.Peers = keep
-	return d
-}
-
-// enforce applies a list, disconnects the peers on it, passes it on and saves it; mu is held.
+// enforce puts a list in force; mu is held.
 func (k *Keeper) enforce(list DenyList) error {
 	if err := k.m.Deny(list); err != nil {
 		return err
 	}
 	k.log.Info("deny list in force", "epoch", list.Epoch, "peers", len(list.Peers))
+	return k.spread()
+}
+
+// spread disconnects those whom the deny lists name, passes the lists on and saves them; mu is held.
+func (k *Keeper) spread() error {
 	net := k.cfg.Host.Network()
 	for _, p := range net.Peers() {
-		if list.Has(p) {
+		if _, member := k.m.CertificateOf(p); !member {
 			_ = net.ClosePeer(p)
 		}
 	}
 	k.enqueueAll()
-	if k.cfg.Store != nil {
-		return k.cfg.Store.SaveDenyList(list)
+	if k.cfg.Store == nil {
+		return nil
 	}
-	return nil
+	// The rivals first: they have what the list that is replaced here had.
+	if err := k.cfg.Store.saveRivals(k.m.encodedRivals()); err != nil {
+		return err
+	}
+	return k.cfg.Store.SaveDenyList(k.m.DenyList())
 }

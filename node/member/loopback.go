@@ -35,7 +35,7 @@ func LoopbackAuthority(dir string) (*Authority, error) {
 
 func loadLoopback(file string) (*Authority, error) {
 	const what = "the key that this user's peers share"
-	b, err := readSecret(file, maxKeyFile)
+	b, err := readVersioned(file, keyKind, 1, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", what, err)
 	}

@@ -33,14 +33,18 @@ type Membership struct {
 	now     func() time.Time
 	joining chan struct{} // newcomers being answered
 	count   counts
+	dial    Dialer // nil: TCP
 
-	mu       sync.Mutex
-	cert     Certificate
-	identity *libp2ptls.Identity // made from cert
-	denied   DenyList
-	known    map[peer.ID]shown
-	renewed  map[*quicTransport]struct{} // to be told of a new identity
-	admits   *Inviter
+	mu        sync.Mutex
+	cert      Certificate
+	identity  *libp2ptls.Identity // made from cert
+	denied    DenyList
+	rivals    []DenyList // see addRival
+	admission *admission // or nil
+	refusals  map[peer.ID]Refusal
+	known     map[peer.ID]shown
+	renewed   map[*quicTransport]struct{} // to be told of a new identity
+	admits    *Inviter
 }
 
 // shown is the certificate that a member last presented, and when.
@@ -51,10 +55,11 @@ type shown struct {
 
 // Member is a member that this peer knows from a handshake.
 type Member struct {
-	Peer     peer.ID
-	Role     Role
-	NotAfter time.Time // of the certificate it showed last
-	Self     bool
+	Peer        peer.ID
+	Role        Role
+	NotAfter    time.Time // of the certificate it showed last
+	Self        bool
+	User, Token string // as in its certificate
 }
 
 // New makes the membership of the peer that has key.
@@ -67,7 +72,7 @@ func New(key crypto.PrivKey, clusterPub []byte, cert Certificate) (*Membership, 
 		key: key, self: self, pub: bytes.Clone(clusterPub), cluster: ClusterID(clusterPub), now: time.Now,
 		joining: make(chan struct{}, maxJoins),
 		denied:  DenyList{Cluster: ClusterID(clusterPub)},
-		known:   map[peer.ID]shown{}, renewed: map[*quicTransport]struct{}{},
+		known:   map[peer.ID]shown{}, renewed: map[*quicTransport]struct{}{}, refusals: map[peer.ID]Refusal{},
 	}
 	if err := m.Renew(cert); err != nil {
 		return nil, err
@@ -138,8 +143,9 @@ func (m *Membership) Deny(list DenyList) error {
 	case !list.after(m.denied):
 		return fmt.Errorf("epoch %d, in force is %d: %w", list.Epoch, m.denied.Epoch, ErrOldDenyList)
 	}
+	before := m.denied
 	m.denied = list
-	maps.DeleteFunc(m.known, func(p peer.ID, _ shown) bool { return list.Has(p) })
+	m.addRival(before)
 	return nil
 }
 
@@ -152,7 +158,9 @@ func (m *Membership) DenyList() DenyList {
 
 // Denied reports whether a peer was expelled.
 func (m *Membership) Denied(p peer.ID) bool {
-	return m.DenyList().Has(p)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.denies(p)
 }
 
 // Check checks that cert makes p a member. It remembers a valid certificate for RoleOf.
@@ -166,14 +174,14 @@ func (m *Membership) Check(p peer.ID, cert Certificate) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.denied.Has(p) {
-		return ErrDenied
+	if err := m.revocation(cert); err != nil {
+		return err
 	}
 	before, ok := m.known[p]
 	if !ok && len(m.known) >= MaxMembers {
 		return ErrTooManyMembers
 	}
-	if ok && before.cert.NotBefore.After(cert.NotBefore) {
+	if old := before.cert; ok && old.NotBefore.After(cert.NotBefore) && now.Before(old.NotAfter) && !old.provisional() {
 		cert = before.cert // keep the newer certificate
 	}
 	m.known[p] = shown{cert: cert, at: now}
@@ -193,7 +201,7 @@ func (m *Membership) CertificateOf(p peer.ID) (Certificate, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s, ok := m.known[p]
-	if !ok || !now.Before(s.cert.NotAfter) || m.denied.Has(p) {
+	if !ok || !now.Before(s.cert.NotAfter) {
 		return Certificate{}, false
 	}
 	return s.cert, true
@@ -217,14 +225,18 @@ func (m *Membership) Members() []Member {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := []Member{{Peer: m.self, Role: m.cert.Role, NotAfter: m.cert.NotAfter, Self: true}}
+	all := []Member{m.cert.listed(true)}
 	for p, s := range m.known {
 		if p != m.self && now.Before(s.cert.NotAfter) {
-			all = append(all, Member{Peer: p, Role: s.cert.Role, NotAfter: s.cert.NotAfter})
+			all = append(all, s.cert.listed(false))
 		}
 	}
 	slices.SortFunc(all, func(x, y Member) int { return compareIDs(x.Peer, y.Peer) })
 	return all
+}
+
+func (c Certificate) listed(self bool) Member {
+	return Member{Peer: c.Peer, Role: c.Role, NotAfter: c.NotAfter, Self: self, User: c.User, Token: c.Token}
 }
 
 // sweep forgets members that are disconnected and were not seen lately. It returns the connected

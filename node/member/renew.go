@@ -104,7 +104,7 @@ func (k *Keeper) answerRenew(s network.Stream) error {
 	}
 	p := s.Conn().RemotePeer()
 	last, ok := k.m.CertificateOf(p)
-	if !ok {
+	if !ok || last.delegated() {
 		return ErrDenied
 	}
 	cert, err := k.cfg.Authority.issue(last.again(), k.cfg.TTL, k.m.now())
@@ -156,7 +156,7 @@ func (k *Keeper) syncAll(ctx context.Context) {
 			k.waiting.Lock()
 			delete(k.queued, p)
 			k.waiting.Unlock()
-			if err := k.syncWith(ctx, p); err != nil && ctx.Err() == nil {
+			if err := k.exchange(ctx, p); err != nil && ctx.Err() == nil {
 				k.log.Debug("sync with a member", "peer", p, "err", err)
 			}
 		}
@@ -210,11 +210,26 @@ func (k *Keeper) request(ctx context.Context, p peer.ID, proto protocol.ID, q an
 	return s.Close()
 }
 
-// renewing renews the certificate halfway through its life, and retries until that succeeds.
+// renewAt is when this peer sees to its next certificate. A key holder does so daily, which keeps
+// the one for a start without the key fresh.
+func (k *Keeper) renewAt() time.Time {
+	cert := k.m.Certificate()
+	if daily := cert.NotBefore.Add(day); k.cfg.Authority != nil && daily.Before(cert.renewAt()) {
+		return daily
+	}
+	return cert.renewAt()
+}
+
+// renewing asks for a certificate halfway through the life of the present one, and retries until that
+// succeeds. It seldom comes to that, because a key holder that is connected offers one every day.
 func (k *Keeper) renewing(ctx context.Context) {
-	due := k.m.Certificate().renewAt()
+	due := k.renewAt()
 	failed := 0
+	var warned time.Time
 	for {
+		if next := k.renewAt(); next.After(due) {
+			failed, due = 0, next
+		}
 		if wait := due.Sub(k.m.now()); wait > 0 {
 			timer := time.NewTimer(min(wait, lookEvery))
 			select {
@@ -231,7 +246,7 @@ func (k *Keeper) renewing(ctx context.Context) {
 		}
 		cert, now := k.m.Certificate(), k.m.now()
 		if err == nil {
-			failed, due = 0, cert.renewAt()
+			failed, due = 0, k.renewAt()
 			if soonest := now.Add(time.Second); due.Before(soonest) {
 				due = soonest
 			}
@@ -243,13 +258,16 @@ func (k *Keeper) renewing(ctx context.Context) {
 		// closer.
 		wait := min(time.Second<<min(failed, 9), retryLongest, max(left/10, time.Second))
 		if left < 0 {
-			wait = min(time.Second<<min(failed, 9), retryLongest)
+			wait = min(time.Second<<min(failed, 9), retryLapsed)
 		}
 		wait = wait/2 + rand.N(wait/2+1)
 		due = now.Round(0).Add(wait)
 		k.m.count.notRenewed.Add(1)
-		k.log.Warn("the certificate of membership is not renewed yet",
-			"expires_in", left.Round(time.Second), "again_in", wait.Round(time.Millisecond), "err", err)
+		if left < WarnAhead && now.Sub(warned) > min(max(left.Abs()/4, time.Minute), day) {
+			warned = now
+			k.log.Warn("the certificate of membership is not renewed yet",
+				"expires_in", left.Round(time.Second), "err", err)
+		}
 	}
 }
 
@@ -264,7 +282,7 @@ func (k *Keeper) rejoin(ctx context.Context, lapsed Certificate) error {
 			addrs = append(addrs, j.Addrs...)
 		}
 	}
-	cert, err := Rejoin(ctx, k.m.key, k.m.pub, lapsed, addrs)
+	cert, err := k.m.joiner(lapsed).ask(ctx, addrs)
 	if err != nil {
 		return err
 	}
@@ -288,7 +306,7 @@ func (k *Keeper) RenewNow(ctx context.Context) error {
 	}
 	var errs []error
 	for _, p := range k.cfg.Host.Network().Peers() {
-		if known, err := k.cfg.Host.Peerstore().SupportsProtocols(p, RenewProtocol); err == nil && len(known) == 0 {
+		if !k.speaks(p, RenewProtocol) {
 			continue
 		}
 		var a renewAnswer
@@ -317,15 +335,26 @@ func (k *Keeper) RenewNow(ctx context.Context) error {
 	return fmt.Errorf("renew the certificate of membership: %w", errors.Join(errs...))
 }
 
-// takeCertificate puts a certificate in use, saves it and shows it to others.
+// takeCertificate puts a certificate in use, saves it and shows it to others. It refuses one that
+// would end the membership sooner.
 func (k *Keeper) takeCertificate(cert Certificate) error {
+	k.taking.Lock()
+	defer k.taking.Unlock()
+	if k.cfg.Authority == nil && cert.NotAfter.Before(k.m.Certificate().NotAfter) {
+		return fmt.Errorf("the offered certificate ends sooner than the present one, on %s", date(cert.NotAfter))
+	}
 	if err := k.m.Renew(cert); err != nil {
 		return err
 	}
 	k.log.Info("certificate of membership renewed", "role", cert.Role, "until", cert.NotAfter)
 	k.enqueueAll()
-	if k.cfg.Store != nil && k.cfg.Authority == nil {
+	switch {
+	case k.cfg.Store == nil:
+		return nil
+	case k.cfg.Authority == nil:
 		return k.cfg.Store.saveCertificate(k.m.pub, cert)
+	case HasJoined(k.cfg.Store.dir):
+		return k.cfg.Store.saveWithoutKey(k.cfg.Authority, cert, k.cfg.TTL, k.m.now())
 	}
 	return nil
 }

@@ -9,13 +9,20 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/raygo/raygo/internal/format"
 )
 
 // Files of a Store, each mode 0600.
 const (
-	joinedFile  = "certificate"
-	deniedFile  = "denied"
-	invitesFile = "invites"
+	joinedFile    = "certificate"
+	deniedFile    = "denied"
+	invitesFile   = "invites"
+	rivalsFile    = "denied-also"
+	admissionFile = "admission"
+
+	// joinedVersion is the newest version of joinedFile. The other files have version 1. A file's kind is its name.
+	joinedVersion = 2
 
 	maxJoinedFile  = 16 << 10
 	maxInvitesFile = 256 << 10
@@ -33,7 +40,7 @@ type Joined struct {
 	Addrs      []string // of the members that admitted it
 }
 
-// wireJoined is the form of the file, version 1.
+// wireJoined is the form of the file. In version 2 the certificate may name a token or last longer.
 type wireJoined struct {
 	ClusterPub []byte   `cbor:"1,keyasint"`
 	Cert       []byte   `cbor:"2,keyasint"`
@@ -54,12 +61,15 @@ func HasJoined(dir string) bool {
 	return err == nil
 }
 
+// Kept loads the membership that a directory keeps, like Store.Joined, and writes nothing there.
+func Kept(dir string) (Joined, error) { return (&Store{dir: dir}).Joined() }
+
 func (s *Store) path(name string) string { return filepath.Join(s.dir, name) }
 
 // Joined loads the saved membership, or returns fs.ErrNotExist. It checks the certificate's
 // signature but not its expiry.
 func (s *Store) Joined() (Joined, error) {
-	b, err := readSecret(s.path(joinedFile), maxJoinedFile)
+	b, err := readVersioned(s.path(joinedFile), joinedFile, joinedVersion, maxJoinedFile)
 	if err != nil {
 		return Joined{}, fmt.Errorf("read the kept membership: %w", err)
 	}
@@ -82,6 +92,9 @@ func (s *Store) Joined() (Joined, error) {
 func (s *Store) SaveJoined(j Joined) error {
 	addrs := append([]string{}, j.Addrs[:min(len(j.Addrs), maxInviteAddrs)]...)
 	b := encode(wireJoined{ClusterPub: j.ClusterPub, Cert: j.Cert.Bytes(), Addrs: addrs})
+	if !j.Cert.firstForm() {
+		b = append(format.Header(joinedFile, joinedVersion), b...)
+	}
 	if err := replaceSecret(s.path(joinedFile), b); err != nil {
 		return fmt.Errorf("keep the membership: %w", err)
 	}
@@ -97,10 +110,93 @@ func (s *Store) saveCertificate(clusterPub []byte, cert Certificate) error {
 	return s.SaveJoined(Joined{ClusterPub: clusterPub, Cert: cert, Addrs: j.Addrs})
 }
 
+// saveWithoutKey saves the certificate with which a key holder, whose own is given, stays a member
+// when it starts without the key. A membership of another cluster, or one that cannot be read, stays.
+func (s *Store) saveWithoutKey(a *Authority, own Certificate, ttl time.Duration, now time.Time) error {
+	j, err := s.Joined()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case j.Cert.Cluster != own.Cluster:
+		return nil
+	}
+	cert, err := a.issue(Certificate{Peer: own.Peer, Role: own.Role, User: j.Cert.User}, ttl, now)
+	if err != nil {
+		return err
+	}
+	return s.SaveJoined(Joined{ClusterPub: a.Public(), Cert: cert, Addrs: j.Addrs})
+}
+
+// admission loads the cluster's admission key, or returns nil.
+func (s *Store) admission(clusterPub []byte) (*admission, error) {
+	b, err := readVersioned(s.path(admissionFile), admissionFile, 1, maxKeyFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read the kept admission key: %w", err)
+	}
+	key, err := parseAdmission(b, clusterPub)
+	if err != nil && !errors.Is(err, ErrCluster) {
+		return nil, damaged("the kept admission key", s.path(admissionFile), "start again: members send theirs", err)
+	}
+	return key, nil
+}
+
+func (s *Store) saveAdmission(key *admission) error {
+	b := append(format.Header(admissionFile, 1), encode(key)...)
+	if err := replaceSecret(s.path(admissionFile), b); err != nil {
+		return fmt.Errorf("keep the admission key: %w", err)
+	}
+	return nil
+}
+
+// rivals loads the cluster's deny lists that count besides the one in force.
+func (s *Store) rivals(clusterPub []byte) (lists []DenyList, err error) {
+	b, err := readVersioned(s.path(rivalsFile), rivalsFile, 1, maxShareFrame)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read the kept deny lists: %w", err)
+	}
+	const remedy = "start again: members send theirs"
+	var all [][]byte
+	if err := decode(b, maxShareFrame, &all); err != nil {
+		return nil, damaged("the kept deny lists", s.path(rivalsFile), remedy, err)
+	}
+	for _, b := range all {
+		d, err := ParseDenyList(b)
+		if err == nil && d.Cluster != ClusterID(clusterPub) {
+			continue
+		}
+		if err == nil {
+			err = d.Verify(clusterPub)
+		}
+		if err != nil {
+			return nil, damaged("the kept deny lists", s.path(rivalsFile), remedy, err)
+		}
+		lists = append(lists, d)
+	}
+	return lists, nil
+}
+
+// saveRivals replaces those lists. If there are none, and never were, there is no file.
+func (s *Store) saveRivals(all [][]byte) error {
+	if _, err := os.Stat(s.path(rivalsFile)); len(all) == 0 && errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := replaceSecret(s.path(rivalsFile), append(format.Header(rivalsFile, 1), encode(all)...)); err != nil {
+		return fmt.Errorf("keep the deny lists: %w", err)
+	}
+	return nil
+}
+
 // DenyList loads the cluster's saved deny list. It returns an empty list if there is none.
 func (s *Store) DenyList(clusterPub []byte) (DenyList, error) {
 	none := DenyList{Cluster: ClusterID(clusterPub)}
-	b, err := readSecret(s.path(deniedFile), maxDenyList)
+	b, err := readVersioned(s.path(deniedFile), deniedFile, 1, maxDenyList)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return none, nil
@@ -162,7 +258,7 @@ type wireInvited struct {
 // invites loads the saved invites of a cluster.
 func (s *Store) invites(cluster string) (map[string]invited, error) {
 	all := map[string]invited{}
-	b, err := readSecret(s.path(invitesFile), maxInvitesFile)
+	b, err := readVersioned(s.path(invitesFile), invitesFile, 1, maxInvitesFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return all, nil

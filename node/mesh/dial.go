@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/member"
 )
 
 // How other peers are sought.
@@ -155,7 +156,9 @@ func (m *Mesh) Meet() error {
 	first := time.Time{}
 	for {
 		linked, all := m.roster.met()
-		switch {
+		switch refused := m.refused(); {
+		case linked == 0 && refused != nil && (member.Final(refused) || time.Since(begin) > meetWait):
+			return refused
 		case linked > 0 && first.IsZero():
 			first = time.Now()
 		case linked > 0 && (all || time.Since(first) > meetOther):
@@ -170,6 +173,19 @@ func (m *Mesh) Meet() error {
 		case <-time.After(meetLook):
 		}
 	}
+}
+
+// refused returns why a member refuses this peer, or nil.
+func (m *Mesh) refused() error {
+	if err := m.shutOut(); err != nil {
+		return err
+	}
+	for _, r := range m.membership.Refusals() {
+		if r.There {
+			return fmt.Errorf("peer %s refuses this one: %w", r.Peer, r.Err)
+		}
+	}
+	return nil
 }
 
 // whyNot dials the bootstrap addresses once more and explains the failures.

@@ -197,6 +197,18 @@ func (k *Known) gone(peer string) {
 	}
 }
 
+// expected counts the peers that may still run.
+func (k *Known) expected() (n int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, p := range k.byID {
+		if !p.Gone {
+			n++
+		}
+	}
+	return n
+}
+
 // addrsOf returns a peer's addresses, or nil.
 func (k *Known) addrsOf(peer string) []string {
 	k.mu.Lock()

@@ -2,7 +2,9 @@ package mesh
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,16 +22,23 @@ const (
 	memberSelf      = "SELF"
 	memberConnected = "CONNECTED"
 	memberExpelled  = "EXPELLED"
+	tokenRevoked    = "REVOKED"
 )
 
-// Members lists this peer, those connected to it, and those that were expelled.
+// settleWait bounds how long a command of a key holder waits for members.
+const settleWait = 5 * time.Second
+
+// Members lists this peer, those connected to it, and the peers and tokens on the deny list.
 func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
 	if m == nil {
 		return nil, raygo.Fail(raygo.CodeRefused, "this peer works alone: it is in no cluster")
 	}
 	rows := &ipc.Rows[ipc.MemberRow]{Rows: []ipc.MemberRow{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
 	for _, c := range m.membership.Members() {
-		row := ipc.MemberRow{PeerID: c.Peer.String(), Role: string(c.Role), State: memberConnected, Until: c.NotAfter}
+		row := ipc.MemberRow{
+			PeerID: c.Peer.String(), Role: string(c.Role), State: memberConnected, Until: c.NotAfter,
+			User: c.User, Token: c.Token,
+		}
 		if c.Self {
 			row.State = memberSelf
 		} else if len(m.host.Network().ConnsToPeer(c.Peer)) == 0 {
@@ -37,47 +46,118 @@ func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
 		}
 		rows.Rows = append(rows.Rows, row)
 	}
-	for _, d := range m.membership.DenyList().Peers {
-		rows.Rows = append(rows.Rows, ipc.MemberRow{PeerID: d.Peer.String(), State: memberExpelled, Since: d.Since})
+	tokens := map[string]ipc.MemberRow{}
+	for _, d := range m.membership.AllDenied() {
+		switch token, members := d.Token(); {
+		case token == "":
+			rows.Rows = append(rows.Rows, ipc.MemberRow{PeerID: d.Peer.String(), State: memberExpelled, Since: d.Since})
+		case members:
+			tokens[token] = ipc.MemberRow{Token: token, State: memberExpelled, Since: d.Since}
+		case tokens[token].State == "":
+			tokens[token] = ipc.MemberRow{Token: token, State: tokenRevoked, Since: d.Since}
+		}
 	}
-	slices.SortFunc(rows.Rows, func(x, y ipc.MemberRow) int { return cmp.Compare(x.PeerID, y.PeerID) })
+	rows.Rows = slices.AppendSeq(rows.Rows, maps.Values(tokens))
+	slices.SortFunc(rows.Rows, func(x, y ipc.MemberRow) int {
+		return cmp.Or(cmp.Compare(x.PeerID, y.PeerID), cmp.Compare(x.Token, y.Token))
+	})
 	rows.Total = len(rows.Rows)
 	return rows, nil
 }
 
+// terms are what a query asks of an invite or a token.
+type terms struct {
+	role  member.Role
+	ttl   time.Duration
+	user  string
+	addrs []string
+}
+
+func termsOf(q *ipc.Query) (t terms, err error) {
+	if t.role, err = member.ParseRole(q.ID); err != nil {
+		return t, err
+	}
+	for _, f := range q.Filters {
+		switch k, v, _ := strings.Cut(f, "="); {
+		case k == "ttl":
+			if t.ttl, err = time.ParseDuration(v); err != nil {
+				return t, fmt.Errorf("%s: %w", q.Op, err)
+			}
+		case k == "user":
+			t.user = v
+		case k == "addr" && q.Op == ipc.QueryToken:
+			t.addrs = append(t.addrs, v)
+		default:
+			return t, fmt.Errorf("%s: %q is neither ttl=DURATION nor user=NAME", q.Op, f)
+		}
+	}
+	return t, nil
+}
+
+// needKey returns an error unless this peer holds the key of a cluster. otherwise is one more way out.
+func (m *Mesh) needKey(otherwise string) error {
+	switch {
+	case m == nil || m.membership.Loopback:
+		return raygo.Fail(raygo.CodeRefused, "this peer is in no cluster: "+
+			"'raygo cluster create' makes the key of one, and raygo-peer --cluster-key FILE uses it")
+	case m.inviter == nil:
+		return raygo.Fail(raygo.CodeRefused,
+			"this peer does not have the cluster's key: ask one that was started with --cluster-key, or %s", otherwise)
+	}
+	return nil
+}
+
+const giveKey = "give this command --cluster-key FILE"
+
 // Invite makes an invite to the cluster, at a peer that has its key.
 func (m *Mesh) Invite(q *ipc.Query) (*ipc.Invite, error) {
-	role, err := member.ParseRole(q.ID)
+	t, err := termsOf(q)
 	if err != nil {
 		return nil, err
 	}
-	var ttl time.Duration
-	user := ""
-	for _, f := range q.Filters {
-		switch k, v, _ := strings.Cut(f, "="); k {
-		case "ttl":
-			if ttl, err = time.ParseDuration(v); err != nil {
-				return nil, fmt.Errorf("invite: %w", err)
-			}
-		case "user":
-			user = v
-		default:
-			return nil, fmt.Errorf("invite: %q is neither ttl=DURATION nor user=NAME", f)
-		}
+	if err := m.needKey("use 'raygo cluster token --cluster-key FILE'"); err != nil {
+		return nil, err
 	}
-	switch {
-	case m == nil || m.membership.Loopback:
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster: "+
-			"'raygo cluster create' makes the key of one, and raygo-peer --cluster-key FILE uses it")
-	case m.inviter == nil:
-		return nil, raygo.Fail(raygo.CodeRefused,
-			"this peer does not have the cluster's key: ask one that was started with --cluster-key")
-	}
-	inv, err := m.inviter.NewFor(user, role, ttl)
+	inv, err := m.inviter.NewFor(t.user, t.role, t.ttl)
 	if err != nil {
 		return nil, err
 	}
 	return &ipc.Invite{Text: inv.String(), Cluster: inv.ClusterID(), Role: string(inv.Role), Expires: inv.Expires}, nil
+}
+
+// Token makes a join token, at a peer that has the cluster's key.
+func (m *Mesh) Token(q *ipc.Query) (*ipc.Token, error) {
+	want, err := termsOf(q)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.needKey(giveKey); err != nil {
+		return nil, err
+	}
+	t, err := m.membership.Authority.NewToken(want.user, want.role, want.ttl, time.Now(), want.addrs)
+	if err != nil {
+		return nil, err
+	}
+	m.log.Info("made a join token", "token", t)
+	return &ipc.Token{
+		Text: t.String(), ID: t.ID(), Cluster: t.ClusterID(), Role: string(t.Role), User: t.User, Expires: t.Expires,
+	}, nil
+}
+
+// Renew renews the certificates of all connected members, and lists the members. It needs the cluster's key.
+func (m *Mesh) Renew(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
+	if err := m.needKey(giveKey); err != nil {
+		return nil, err
+	}
+	m.settle(ctx)
+	return m.Members()
+}
+
+// settle exchanges deny lists and certificates with the connected members, and returns how many answered.
+func (m *Mesh) settle(ctx context.Context) int {
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	defer cancel()
+	return m.keeper.Settle(ctx)
 }
 
 // newKeeper prepares the renewal of this peer's certificate and, if it has the cluster's key,
@@ -86,23 +166,49 @@ func (m *Mesh) newKeeper() (err error) {
 	s := m.membership
 	m.keeper = member.NewKeeper(member.KeeperConfig{
 		Host: m.host, Membership: s.Membership, Authority: s.Authority, Store: s.Store,
-		Addrs: m.known.Addrs, Logger: m.log,
+		Addrs: m.known.Addrs, TTL: s.TTL, Logger: m.log,
 	})
 	m.cfg.Registerer.MustRegister(s.Collector())
 	if s.Authority != nil && !s.Loopback {
 		m.inviter, err = member.NewInviter(member.InviterConfig{
-			Authority: s.Authority, Membership: s.Membership, Store: s.Store, Addrs: m.Addrs, Logger: m.log,
+			Authority: s.Authority, Membership: s.Membership, Store: s.Store, Addrs: m.Addrs, TTL: s.TTL,
+			Logger: m.log,
 		})
 	}
 	return err
 }
 
 // Expel puts a peer on the deny list and tells the cluster. It needs the cluster's key.
-func (m *Mesh) Expel(p peer.ID) (*ipc.Revoked, error) {
-	list, err := m.keeper.Expel(p)
+func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
+	if cert, ok := m.membership.CertificateOf(p); ok {
+		p = cert.Member() // a client could replace any one of its bridges
+	}
+	return m.deny(ctx, &ipc.Revoked{PeerID: p.String()}, func() (member.DenyList, error) { return m.keeper.Expel(p) })
+}
+
+// Revoke is Expel for a token. With members, all who joined by it are expelled too.
+func (m *Mesh) Revoke(ctx context.Context, token string, members bool) (*ipc.Revoked, error) {
+	return m.deny(ctx, &ipc.Revoked{Token: token},
+		func() (member.DenyList, error) { return m.keeper.Revoke(token, members) })
+}
+
+// deny spreads the list that sign makes, and completes the answer.
+func (m *Mesh) deny(ctx context.Context, r *ipc.Revoked, sign func() (member.DenyList, error)) (*ipc.Revoked, error) {
+	if m.inviter == nil {
+		return nil, fmt.Errorf("%w, or %s", member.ErrNoAuthority, giveKey)
+	}
+	if m.cfg.Client { // a bridge has just come: it learns the list, and countersigns for those who wait for that
+		m.settle(ctx)
+	}
+	list, err := sign()
 	if err != nil {
 		return nil, err
 	}
 	m.tell(topic.Notice{Kind: topic.Denied, Body: list.Bytes()})
-	return &ipc.Revoked{PeerID: p.String(), Cluster: list.Cluster, Epoch: list.Epoch, Denied: len(list.Peers)}, nil
+	if m.cfg.Client && m.settle(ctx) == 0 { // and it leaves next
+		return nil, raygo.Fail(raygo.CodeRefused, "no member is left that took the new deny list, so nothing "+
+			"has changed: give the address of one that stays")
+	}
+	r.Cluster, r.Epoch, r.Denied = list.Cluster, list.Epoch, len(list.Peers)
+	return r, nil
 }

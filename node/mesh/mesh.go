@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -102,6 +103,7 @@ type Mesh struct {
 	asks       *asks
 	roster     *roster
 	provided   provided
+	seekErr    atomic.Pointer[error] // of the last dial of a lost peer that failed
 
 	drops chan drop
 	near  chan peer.AddrInfo // found on the local network

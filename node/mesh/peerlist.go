@@ -99,7 +99,7 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 // rows describes all known peers from their adverts.
 func (w *roster) rows() []ipc.NodeRow {
 	expelled := map[string]bool{}
-	for _, d := range w.m.membership.DenyList().Peers {
+	for _, d := range w.m.membership.AllDenied() {
 		expelled[d.Peer.String()] = true
 	}
 	w.mu.Lock()

@@ -23,10 +23,16 @@ func (m *Mesh) search(ctx context.Context) error {
 	var dials sync.WaitGroup
 	defer dials.Wait()
 	var turns []string
+	wasAlone := false
 	for beat.Sleep(ctx, searchEvery*3/4+rand.N(searchEvery/2)) {
 		now := time.Now()
 		m.known.linked(m.Linked(), now)
 		m.known.forget(now)
+		why := m.alone()
+		if why != "" && !wasAlone {
+			m.log.Warn("this peer has no link to its cluster", "why", why)
+		}
+		wasAlone = why != ""
 		var round []string
 		round, turns = nextRound(m.Absent(), turns)
 		for _, id := range round {
@@ -57,6 +63,7 @@ func (m *Mesh) seek(ctx context.Context, id string) {
 		return
 	}
 	if err := m.Links.Connect(ctx, addrs...); err != nil && ctx.Err() == nil {
+		m.seekErr.Store(&err)
 		m.log.Debug("a lost peer is still away", "peer", id, "err", err)
 	}
 }

@@ -66,7 +66,7 @@ type Config struct {
 	// ClusterKeyFile is the path of the cluster's key. Without it or Join, the peer can only join
 	// this user's peers on this machine.
 	ClusterKeyFile string
-	// Join is an invite to a cluster. The membership is saved in DataDir.
+	// Join is an invite to a cluster, or a join token. The membership is saved in DataDir.
 	Join string
 	// QUIC adds the QUIC transport. Relay accepts relayed connections, and relays for other peers.
 	// HolePunch makes direct connections between peers behind NAT. MDNS finds peers of the cluster

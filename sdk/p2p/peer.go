@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/node/member"
 )
 
 // Peer is a peer that runs inside this process.
@@ -27,7 +28,8 @@ func Start(ctx context.Context, cfg Config) (*Peer, error) {
 
 // Bridge runs a peer inside this process that offers no resources. It sends its programs' tasks to
 // the cluster of the peer at addr, a multiaddr that ends in /p2p/ID. It returns once it has reached
-// that cluster.
+// that cluster. Without credentials or a DataDir in cfg, it has the membership that this machine got
+// by 'raygo --join'.
 func Bridge(ctx context.Context, addr string, cfg Config) (*Peer, error) {
 	c := cfg.node()
 	c.Client = true
@@ -42,15 +44,15 @@ func Bridge(ctx context.Context, addr string, cfg Config) (*Peer, error) {
 // advice is what to check when a bridge finds no peer.
 func advice(c node.Config, err error) string {
 	switch {
-	case errors.Is(err, node.ErrConfig), errors.Is(err, context.Canceled):
+	case errors.Is(err, node.ErrConfig), errors.Is(err, context.Canceled), member.Final(err):
 		return ""
-	case c.InCluster():
+	case c.InCluster() || c.UsesClientDir():
 		return "; check that the peer runs, that this machine reaches its address, and that both are members of " +
 			"one cluster"
 	}
 	return "; check that the peer runs and that this machine reaches its address; " +
 		"a peer on another machine also requires membership: the cluster's key (--cluster-key, $RAYGO_CLUSTER_KEY, " +
-		"ClusterKeyFile) or an invite (--join, $RAYGO_JOIN, Join)"
+		"ClusterKeyFile) or an invite or token (--join, $RAYGO_JOIN, Join)"
 }
 
 func start(ctx context.Context, c node.Config) (*Peer, error) {

@@ -55,6 +55,18 @@ func (t *wire) dial(
 	return t.upgrader.Upgrade(ctx, t, e, direction, p, scope)
 }
 
+// Dial opens a plain connection from this peer's machine, without libp2p.
+func (p *Peer) Dial(ctx context.Context, at ma.Multiaddr) (net.Conn, error) {
+	p.w.mu.Lock()
+	life := p.life
+	p.w.mu.Unlock()
+	e, err := p.w.connect(ctx, &wire{w: p.w, p: p, life: life}, at)
+	if err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
 // connect opens a connection, which takes one round trip. It retries while nobody answers.
 func (w *World) connect(ctx context.Context, t *wire, raddr ma.Multiaddr) (*end, error) {
 	for {

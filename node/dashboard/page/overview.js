@@ -1,7 +1,7 @@
 // The start page: what goes on, what is wrong, what waits and why, and how the peers are.
 
 import { computed, html, memo } from './ui.js';
-import { jobName, live, now, peerName, recorded } from './data.js';
+import { jobName, live, named, now, peerName, recorded } from './data.js';
 import { bytes, count, digits, duration, known, plural, shape, short } from './format.js';
 import { busyFirst, grouped } from './counts.js';
 import { Failures, failures } from './failures.js';
@@ -198,6 +198,13 @@ function Peers() {
   </section>`;
 }
 
+/** Warnings are those of the cluster's membership and links. */
+const Warnings = () => (live.status.value.warnings ?? []).map(({ text, peer_ids: peers }) => {
+  const names = (peers ?? []).slice(0, 3).map(peerName).join(', ');
+  const more = peers?.length > 3 ? ` and ${count(peers.length - 3)} more` : '';
+  return html`<p class="note warn" key=${text}>${names && `${names}${more}: `}${named(text)}</p>`;
+});
+
 function View() {
   const of = live.functions.value;
   if (!live.status.value || (!of && !live.problem.value)) return html`<p class="soft">Asks the peers …</p>`;
@@ -206,6 +213,7 @@ function View() {
   return html`
     ${one && html`<${JobHead} id=${one} />`}
     <${Answered} peers=${of?.peers} />
+    <${Warnings} />
     ${of && !empty && html`<${Figures} />`}
     <${Wrong} />
     ${of && !empty && html`<${StreamNow} job=${one} />`}

@@ -17,6 +17,13 @@ import (
 // Variable names the address of the peer in the environment.
 const Variable = "RAYGO_ADDRESS"
 
+// Addresses that stand for the default socket. If no peer answers there, Auto goes on to the cluster
+// that this machine has joined, as no address does, and Local does not.
+const (
+	Auto  = "auto"
+	Local = "local"
+)
+
 // ErrNoPeer is wrapped when no peer answers.
 var ErrNoPeer = errors.New("no peer answers")
 
@@ -29,7 +36,7 @@ func Socket(address string) (path string, explicit bool, err error) {
 	if address == "" {
 		address = os.Getenv(Variable)
 	}
-	if address == "" {
+	if address == "" || address == Auto || address == Local {
 		path = ipc.DefaultSocket()
 		if err := ipc.CheckSocketDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", false, fmt.Errorf("the default socket is not to be trusted: %w", err)

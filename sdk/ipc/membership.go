@@ -1,0 +1,10 @@
+package ipc
+
+// QueryMembership asks one peer for its Membership.
+const QueryMembership = "membership"
+
+// Membership is a peer's own place in its cluster.
+type Membership struct {
+	Cluster  string    `cbor:"1,keyasint,omitempty" json:"cluster_id"` // empty if it is in none
+	Warnings []Warning `cbor:"2,keyasint,omitempty" json:"warnings,omitempty"`
+}
