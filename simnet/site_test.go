@@ -1,0 +1,220 @@
+package simnet_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/simnet/hosts"
+)
+
+const day = 24 * time.Hour
+
+// site is whole peers in virtual time, set up as an operator does it: by a key, invites and tokens.
+type site struct {
+	*hosts.World
+	dir, key string
+	running  map[string]*node.Node
+}
+
+func runSite(t *testing.T, cfg hosts.Config, f func(s *site)) {
+	t.Helper()
+	hosts.Run(t, cfg, func(w *hosts.World) {
+		s := &site{World: w, dir: w.T.TempDir(), running: map[string]*node.Node{}}
+		var err error
+		s.key, _, err = node.CreateCluster(filepath.Join(s.dir, "cluster.key"))
+		s.check(err)
+		f(s)
+	})
+}
+
+func (s *site) check(err error) {
+	s.T.Helper()
+	if err != nil {
+		s.T.Fatal(err)
+	}
+}
+
+func (s *site) id(name string) string { return s.Peer(name).ID.String() }
+
+func (s *site) addr(name string) string { return s.Peer(name).Addr().String() + "/p2p/" + s.id(name) }
+
+func (s *site) names() []string { return slices.Sorted(maps.Keys(s.running)) }
+
+// try starts a machine's peer with the credentials in cfg, and with what its disk has of earlier runs.
+func (s *site) try(name string, cfg node.Config) error {
+	s.Peer(name)
+	p := s.Revive(name)
+	cfg.DataDir = filepath.Join(s.dir, name)
+	raw, err := crypto.MarshalPrivateKey(p.Key)
+	s.check(err)
+	s.check(os.MkdirAll(filepath.Join(cfg.DataDir, "keys"), 0o700))
+	s.check(os.WriteFile(filepath.Join(cfg.DataDir, "keys", "peer.key"), raw, 0o600))
+	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
+	cfg.CPUs, cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1, 1<<30, 64<<20, "off", 2
+	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn}
+	if !cfg.Client {
+		cfg.Listen = []string{p.Addr().String()}
+	}
+	n, err := node.New(cfg)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	ended, ready := make(chan error, 1), make(chan struct{})
+	go func() { ended <- n.Run(ctx, func(node.Ready) { close(ready) }) }()
+	select {
+	case err := <-ended:
+		stop()
+		return err
+	case <-ready:
+	}
+	s.running[name] = n
+	p.OnStop(func() {
+		delete(s.running, name)
+		stop()
+		<-ended
+	})
+	return nil
+}
+
+func (s *site) start(name string, cfg node.Config) {
+	s.T.Helper()
+	s.check(s.try(name, cfg))
+}
+
+// powerCut takes all machines away for a time, and starts the named ones without any credentials.
+// Time costs nothing while no peer runs, so this is how months pass.
+func (s *site) powerCut(d time.Duration, back ...string) {
+	s.T.Helper()
+	for _, name := range s.names() {
+		s.Crash(name)
+	}
+	time.Sleep(d)
+	for _, name := range back {
+		s.start(name, node.Config{})
+	}
+}
+
+// ask puts a question to a peer as the raygo command does.
+func (s *site) ask(name string, q ipc.Query, into any) {
+	s.T.Helper()
+	theirs, conn := ipc.Pipe(0)
+	defer conn.Close()
+	s.running[name].Attach(theirs)
+	_, _, err := conn.Handshake(s.T.Context(), &ipc.Hello{Role: ipc.RoleCommand, PID: os.Getpid()})
+	s.check(err)
+	s.check(conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &q) }))
+	for {
+		kind, b, err := conn.Read()
+		s.check(err)
+		if kind != ipc.TypeAnswer {
+			continue
+		}
+		var a ipc.Answer
+		_, err = ipc.ParseNumbered(b, &a)
+		s.check(err)
+		if a.Failure != nil {
+			s.T.Fatalf("%s at %s: %v", q.Op, name, a.Failure)
+		}
+		s.check(ipc.Unmarshal(a.Body, into))
+		return
+	}
+}
+
+// withKey takes the key out of the safe for one command, at a bridge to a peer.
+func (s *site) withKey(at string, q ipc.Query, into any) {
+	s.T.Helper()
+	name := fmt.Sprint("operator", len(s.Names()))
+	s.start(name, node.Config{Client: true, ClusterKeyFile: s.key, Bootstrap: []string{s.addr(at)}})
+	s.ask(name, q, into)
+	s.Kill(name)
+}
+
+func (s *site) invite(at string) node.Config {
+	s.T.Helper()
+	var invite ipc.Invite
+	s.ask(at, ipc.Query{Op: ipc.QueryInvite, ID: "peer"}, &invite)
+	return node.Config{Join: invite.Text}
+}
+
+func (s *site) token(at string, ttl time.Duration) (t ipc.Token) {
+	s.T.Helper()
+	s.ask(at, ipc.Query{Op: ipc.QueryToken, ID: "peer", Filters: []string{"ttl=" + ttl.String()}}, &t)
+	return t
+}
+
+// by is the configuration of a machine that has a token, and the address of one member.
+func (s *site) by(t ipc.Token, member string) node.Config {
+	return node.Config{Join: t.Text, Bootstrap: []string{s.addr(member)}}
+}
+
+// warnings are those of the status at a peer, each followed by the names that it is about.
+func (s *site) warnings(at string) string {
+	s.T.Helper()
+	var status ipc.ClusterStatus
+	s.ask(at, ipc.Query{Op: ipc.QueryStatus}, &status)
+	var text string
+	for _, w := range status.Warnings {
+		var about []string
+		for _, name := range s.Names() {
+			if slices.Contains(w.Peers, s.id(name)) {
+				about = append(about, name)
+			}
+		}
+		slices.Sort(about)
+		text += fmt.Sprintln(w.Text, about)
+	}
+	return text
+}
+
+// warns fails the test unless one warning at a peer has all these parts.
+func (s *site) warns(at string, parts ...string) {
+	s.T.Helper()
+	all := s.warnings(at)
+	for line := range strings.Lines(all) {
+		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) }) {
+			return
+		}
+	}
+	s.T.Errorf("no warning at %s has %q:\n%s", at, parts, all)
+}
+
+// whole is the law: within a minute each of these peers has a link to all the others, and to nobody else.
+func (s *site) whole(names ...string) {
+	s.T.Helper()
+	if len(names) == 0 {
+		names = s.names()
+	}
+	s.Eventually(fmt.Sprint(names, " are linked"), time.Minute, func() bool {
+		for _, name := range names {
+			linked := s.running[name].Linked()
+			missing := func(other string) bool { return other != name && !slices.Contains(linked, s.id(other)) }
+			if len(linked) != len(names)-1 || slices.ContainsFunc(names, missing) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// found starts the machine "first" with the key, and invites the others.
+func (s *site) found(others ...string) {
+	s.T.Helper()
+	s.start("first", node.Config{ClusterKeyFile: s.key})
+	for _, name := range others {
+		s.start(name, s.invite("first"))
+	}
+	s.whole()
+}
