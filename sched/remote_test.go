@@ -11,8 +11,9 @@ import (
 // What holds at a job's owner holds at any other peer.
 
 // callsInTurn is how long a task takes to call and get 20 children of a millisecond, one after the
-// other, in a cluster of peers with so many CPUs. The first peer owns the job.
-func callsInTurn(t *testing.T, cpus ...float64) time.Duration {
+// other, in a cluster of peers with so many CPUs. The first peer owns the job. So many tasks of
+// 100 ms wait meanwhile.
+func callsInTurn(t *testing.T, others int, cpus ...float64) time.Duration {
 	tw := newCluster(t, 1, cpus[0])
 	for i, n := range cpus[1:] {
 		tw.add(string(rune('a'+i)), n, nil)
@@ -41,6 +42,7 @@ func callsInTurn(t *testing.T, cpus ...float64) time.Duration {
 		call(1)
 	}
 	id := owner.submit(owner.define("parent", &kind{do: parent}, opts()))
+	owner.calls(owner.define("other", &kind{run: 100 * time.Millisecond}, opts()), others)
 	tw.run(time.Minute)
 	owner.all([]raygo.ObjectID{id})
 	return took
@@ -48,9 +50,11 @@ func callsInTurn(t *testing.T, cpus ...float64) time.Duration {
 
 func TestANestedGetCostsOnlyRoundTripsElsewhere(t *testing.T) {
 	const roundTrips = 20 * 2 * 400 * time.Microsecond // for the call and its bid, and for the task and its value
-	home, away := callsInTurn(t, 1), callsInTurn(t, 0, 1)
-	if away > home+roundTrips*3/2 {
-		t.Errorf("20 nested calls take %s at the owner and %s at another peer", home, away)
+	for _, others := range []int{0, 100} {
+		home, away := callsInTurn(t, others, 1), callsInTurn(t, others, 0, 1)
+		if away > home+roundTrips*3/2 {
+			t.Errorf("beside %d other tasks, 20 nested calls take %s at the owner and %s elsewhere", others, home, away)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -28,6 +29,9 @@ func (x *Executor) blocked(e *msg.Blocked) {
 	if !e.InRoom {
 		w.job.adviseOnBlocking()
 	}
+	if a.guest && !e.InRoom {
+		w.awaitChild()
+	}
 	a.state = raygo.RunningInGet
 	if e.InWait || e.InRoom {
 		a.state = raygo.RunningInWait
@@ -44,7 +48,7 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 func (w *worker) block(awaitsStore bool) {
 	w.leaveClass()
 	w.queue[0].slot.lend()
-	w.state = blocked
+	w.state, w.childUntil = blocked, time.Time{}
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, awaitsStore)
 }
 

@@ -103,7 +103,10 @@ func (cl *Class) CheckBusy(from msg.Backlog) error {
 	if waiting == 0 || cl.refusal != "" || cl.crowded(next) || cl.awaitsWorker() {
 		return nil
 	}
-	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 || cl.yields(next, false) {
+	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
+		return nil
+	}
+	if cl.yields(next, false) || cl.delaysChild(next) {
 		return nil
 	}
 	if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||

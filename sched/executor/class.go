@@ -140,6 +140,9 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 		if cl.yields(next, false) {
 			return whyClaimed
 		}
+		if cl.delaysChild(next) {
+			return "CPU (that of a blocked task is kept for its child)"
+		}
 	}
 	if len(x.resume) > 0 && cl.demand.cpu > 0 {
 		return "CPU (tasks that were blocked go on first)"
@@ -151,6 +154,10 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 // when no worker may be started. Here and in SendAhead, nil stands for the class's assigned tasks.
 func (cl *Class) Start(from msg.Backlog) bool {
 	x := cl.x
+	_, next := cl.waiting(from)
+	if len(cl.offers) == 0 {
+		cl.childCame(next)
+	}
 	slot := cl.takeSlot()
 	cl.Unclaim() // it is met, or no resource is what the class lacks
 	if cl.refusesTasks() {
@@ -161,7 +168,7 @@ func (cl *Class) Start(from msg.Backlog) bool {
 	gpus := slot.gpuNames()
 	w := x.findWorker(cl.pool(gpus))
 	if w == nil {
-		if _, next := cl.waiting(from); !x.canStartWorker(next.Depth) {
+		if !x.canStartWorker(next.Depth) {
 			slot.release()
 			cl.lacks = "a worker process (limit reached)"
 			return false

@@ -32,7 +32,7 @@
 //
 // An attempt takes a slot, gets a worker, has its stored arguments fetched, and runs (attempt.go).
 // While it waits for a value or for room in the object store it lends its CPU back, and keeps all
-// else (blocked.go). Very short tasks are sent to a worker several ahead, and are recalled if the
+// else (blocked.go, child.go). Very short tasks are sent to a worker several ahead, and are recalled if the
 // one in front turns out to be long (ahead.go). When memory runs short, the worker that uses most
 // beyond what it asked for is killed (memory.go).
 package executor

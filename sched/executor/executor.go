@@ -3,6 +3,7 @@ package executor
 import (
 	"maps"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/rank"
@@ -49,6 +50,9 @@ type Executor struct {
 	standing []*Class // owe a Stand
 
 	faults []fault // by age; at most maxFaults
+
+	childUntil time.Time // no worker's childUntil is later
+	childAlarm time.Time // a timer is set for then
 
 	spare    []*attempt // records to be used again
 	executes slab.Of[msg.Execute]

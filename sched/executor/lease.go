@@ -28,6 +28,7 @@ func (cl *Class) whyNoBid() string {
 func (cl *Class) offer() {
 	x := cl.x
 	cl.offers = append(cl.offers, x.led.reserve(&cl.demand, &cl.job.share))
+	cl.childCame(cl.next())
 	cl.call.Want--
 	cl.call.Overdue = false
 	cl.Unclaim()

@@ -59,6 +59,8 @@ type worker struct {
 	cancelled   bool // it is killed to cancel a task
 	killedFor   *raygo.Failure
 
+	childUntil time.Time // while it is blocked, its CPU is kept for a child until then
+
 	deadline time.Time // of the attempt that began last; zero: it has no Timeout
 	alarm    time.Time // a timer is set for then, to look at the deadline
 

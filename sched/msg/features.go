@@ -18,11 +18,14 @@ type Features uint64
 const (
 	// FeatureKeep says that the peer writes objects of detached jobs to disk when their owner asks.
 	FeatureKeep Features = 1 << iota
+	// FeatureClaims says that the peer sets room aside for a Call that is Overdue.
+	FeatureClaims
 )
 
 // featureNames has the name of each feature, in the order of their bits.
 var featureNames = [...]string{
 	"keep",
+	"claims",
 }
 
 // AllFeatures is what this build has.

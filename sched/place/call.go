@@ -29,7 +29,7 @@ type round struct {
 	holders []*peer        // of the head's arguments, among those asked
 }
 
-// callForBids calls for bids, unless a round is open or nobody is left to ask.
+// callForBids opens a round, unless one is open or nobody is left to ask.
 func (cl *Class) callForBids() {
 	pl := cl.pl
 	if cl.asking != nil || cl.Len() == 0 {
@@ -123,7 +123,7 @@ func (cl *Class) unasked() []*peer {
 		if to := cl.targets[p]; to != nil && (to.free(pl.step.Now) > 0 || to.callStands()) {
 			continue
 		}
-		if p.rtt <= far || cl.targetAt(p).forFar(0) != nil {
+		if !cl.leaves(p) && (p.rtt <= far || cl.targetAt(p).forFar(0) != nil) {
 			ask = append(ask, p)
 		}
 	}

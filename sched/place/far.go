@@ -161,7 +161,7 @@ func (cl *Class) placeFar() bool {
 	}
 	for _, p := range cl.feasible() {
 		to := cl.targets[p]
-		if p.rtt <= limit || to == nil {
+		if p.rtt <= limit || to == nil || cl.leaves(p) {
 			continue
 		}
 		wait := time.Duration(0)

@@ -55,6 +55,9 @@ type peer struct {
 	draining   bool
 	distrusted bool
 
+	takesClaims bool   // it has msg.FeatureClaims
+	claimant    *Class // if not, the class that claimed room there first; it counts while it is overdue
+
 	rtt        time.Duration
 	rate       float64 // bytes a second from there, measured
 	correction float64 // of estimates, learnt from how they turned out
@@ -101,7 +104,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
-	p.offers = anyOf(e.Totals)
+	p.offers, p.takesClaims = anyOf(e.Totals), e.Features.Has(msg.FeatureClaims)
 	pl.topologyChanged()
 }
 

@@ -1,0 +1,69 @@
+package executor
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/timers"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// When a task blocks at its owner's peer, the child that it has just submitted is ready, and gets the
+// CPU that it lends. Anywhere else the child's call comes a round trip later. A long task that took the
+// CPU meanwhile would keep the child waiting, so the CPU is kept from such tasks for a moment.
+const childWait = 10 * time.Millisecond
+
+// awaitChild keeps the CPU of a worker that has just blocked.
+func (w *worker) awaitChild() {
+	x := w.x
+	w.childUntil = x.step.Now.Add(childWait)
+	x.childUntil = w.childUntil
+}
+
+func (w *worker) awaitsChild() bool { return w.state == blocked && w.x.step.Now.Before(w.childUntil) }
+
+// mayBeChild reports whether a task of a class is deeper in the same job than the worker's.
+func (w *worker) mayBeChild(cl *Class, next msg.NextTask) bool {
+	return w.job == cl.job && next.Depth > w.queue[0].Depth
+}
+
+// delaysChild reports whether a task of the class, which fits, would take a CPU that is kept for a
+// child. It then asks for a step at the time when that ends.
+func (cl *Class) delaysChild(next msg.NextTask) bool {
+	x := cl.x
+	short := cl.runs > 0 && cl.mean < childWait
+	if short || cl.demand.cpu == 0 || !x.step.Now.Before(x.childUntil) {
+		return false
+	}
+	var kept raygo.Quantity
+	until := x.childUntil
+	for _, w := range x.order {
+		if w.awaitsChild() && !w.mayBeChild(cl, next) && cl.opts.Priority <= w.queue[0].class.opts.Priority {
+			kept += w.queue[0].class.demand.cpu
+			until = timers.Earlier(until, w.childUntil)
+		}
+	}
+	if x.led.free[cpu]-cl.demand.cpu >= kept {
+		return false
+	}
+	if !x.childAlarm.After(x.step.Now) {
+		x.childAlarm = until
+		x.step.After(until.Sub(x.step.Now), func() {})
+	}
+	return true
+}
+
+// childCame ends the wait of one worker whose child this may be, now that the class has a slot for it.
+func (cl *Class) childCame(next msg.NextTask) {
+	x := cl.x
+	if !x.step.Now.Before(x.childUntil) {
+		return
+	}
+	for _, w := range x.order {
+		if w.awaitsChild() && w.mayBeChild(cl, next) {
+			w.childUntil = time.Time{}
+			x.ranking.Retry()
+			return
+		}
+	}
+}
