@@ -40,9 +40,12 @@ func (cl *Class) Claim(next msg.NextTask) {
 
 // Unclaim ends the class's claim, if it has one.
 func (cl *Class) Unclaim() {
-	if cl.claim == nil {
-		return
+	if cl.claim != nil {
+		cl.dropClaim()
 	}
+}
+
+func (cl *Class) dropClaim() {
 	cl.x.claims = without(cl.x.claims, cl.claim)
 	cl.claim = nil
 	cl.x.ranking.Retry()

@@ -155,7 +155,7 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 func (cl *Class) Start(from msg.Backlog) bool {
 	x := cl.x
 	_, next := cl.waiting(from)
-	if len(cl.offers) == 0 {
+	if x.guests > 0 && len(cl.offers) == 0 {
 		cl.childCame(next)
 	}
 	slot := cl.takeSlot()

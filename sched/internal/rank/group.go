@@ -61,9 +61,11 @@ func Mix(h, v uint64) uint64 {
 	return h ^ h>>32
 }
 
-// join puts an entry into the group of its need.
-func (q *Queue) join(e *Entry) {
-	s, key := e.Share, keyOf(&e.need)
+// group finds or makes a group of the job.
+func (s *Share) group(key groupKey) *group {
+	if s.recent != nil && s.recent.key == key {
+		return s.recent
+	}
 	g := s.groups[key]
 	if g == nil {
 		if s.groups == nil {
@@ -72,6 +74,13 @@ func (q *Queue) join(e *Entry) {
 		g = &group{key: key}
 		s.groups[key] = g
 	}
+	s.recent = g
+	return g
+}
+
+// join puts an entry into the group of its need.
+func (q *Queue) join(e *Entry) {
+	g := e.Share.group(keyOf(&e.need))
 	e.group = g
 	if len(g.active) == MaxActive {
 		last := slices.MaxFunc(g.active, compare)
@@ -98,6 +107,7 @@ func (q *Queue) leave(e *Entry) {
 	e.group = nil
 	if len(g.active) == 0 && len(e.Share.groups) > keptGroups {
 		delete(e.Share.groups, g.key)
+		e.Share.recent = nil
 	}
 }
 
@@ -138,9 +148,14 @@ func (q *Queue) deactivate(e *Entry) {
 	q.sorted = false
 }
 
+// without removes an entry, which must be there, and puts the last one in its place.
 func without(all []*Entry, e *Entry) []*Entry {
-	i := slices.Index(all, e)
-	return slices.Delete(all, i, i+1)
+	last := len(all) - 1
+	if all[last] != e {
+		all[slices.Index(all, e)] = all[last]
+	}
+	all[last] = nil
+	return all[:last]
 }
 
 // entryHeap has the suspended entries of a group, the highest in rank first.

@@ -39,6 +39,7 @@ type Share struct {
 	waiting int   // the sum of Tasks over the job's entries
 	served  int64 // the Queue's clock at the job's last turn, or longAgo before it came; never equal for two
 	groups  map[groupKey]*group
+	recent  *group // nil, or the one of groups that was last joined
 }
 
 // Waiting counts the job's tasks that wait for room at this peer.
@@ -138,6 +139,9 @@ func (q *Queue) Run() {
 		q.Retry()
 		for e := q.next(); e != nil; e = q.next() {
 			q.turn(e)
+		}
+		if len(q.active) == 0 {
+			return
 		}
 		q.again = false
 		q.scratch = append(q.scratch[:0], q.active...)
