@@ -19,7 +19,7 @@ const (
 	batchFrames = 256      // frames handled in one hold of the loop
 	softBacklog = 16 << 20 // unread bytes after which notices wait
 	maxMissed   = 4 << 20  // notices and answers that wait with them
-	maxClasses  = 65_536
+	maxClasses  = 131_072
 )
 
 // proc is an attached process: a driver, a worker, or a command.

@@ -26,7 +26,7 @@ from raygo._protocol import _cbor, _wire
 from raygo._protocol._wire import ARG_INLINE, FIRST, HEADER, NO_IDS, SIZED, SUBMIT
 from raygo.exceptions import RaySystemError
 
-_MAX_CLASSES = 65_536  # the peer hangs up on a process that defines more
+_MAX_CLASSES = 131_072  # the peer hangs up on a process that defines more
 _MAX_VARIANTS = 8  # of a function that get classes of their own
 _MAX_ARGUMENTS = 254  # a byte counts them, and one may be the trace
 
