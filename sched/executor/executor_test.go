@@ -202,6 +202,7 @@ func TestHintOnBlockedWorkers(t *testing.T) {
 	for range 3 * 2 * hintBlocked {
 		r.assign(cl, 0)
 		r.block(r.last())
+		r.wait(childWait)
 	}
 	r.oneHint("16 worker")
 }
