@@ -1,0 +1,224 @@
+package failover
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// network is peers a, b and c, which keep the log of a job that a owns, and x, which only has it open.
+type network struct {
+	now   time.Time
+	peers map[string]*member
+	drops func(from, to string, m msg.Message) bool
+}
+
+// member is a rig whose messages reach the others.
+type member struct {
+	*rig
+	net  *network
+	name string
+
+	closing bool // an earlier run of the job is in the way of a takeover
+}
+
+func newNetwork(t *testing.T) *network {
+	n := &network{now: time.Unix(1, 0), peers: map[string]*member{}}
+	names := []string{"a", "b", "c", "x"}
+	for _, name := range names {
+		m := &member{rig: &rig{t: t}, net: n, name: name}
+		m.Jobs = New(&msg.Step{Now: n.now}, m, name, false)
+		n.peers[name] = m
+	}
+	for i, name := range names {
+		for _, other := range names[:i] {
+			n.link(name, other)
+		}
+	}
+	a := n.peers["a"]
+	a.Start(theJob, job.New(theJob), a)
+	n.run(time.Second)
+	a.Open(theJob, "x")
+	n.run(time.Second)
+	if voters := a.log().View().Voters; len(voters) != 2 || !a.log().Joined("x") {
+		t.Fatalf("the voters are %v, and x has joined: %t", voters, a.log().Joined("x"))
+	}
+	return n
+}
+
+func (m *member) log() *Copy { return m.copies[theJob] }
+
+func (m *member) Open(id raygo.JobID, peer string) {
+	if other := m.net.peers[peer]; other.sessions[id] == nil {
+		other.Jobs.Open(id, m.name)
+		m.log().Greet(peer)
+	}
+}
+
+func (m *member) Own(c *Copy, _ *job.State) Owner {
+	if m.closing {
+		return nil
+	}
+	c.Proclaim()
+	return m
+}
+
+func (n *network) link(p, q string) {
+	n.peers[p].PeerUp(q, q != "x", false)
+	n.peers[q].PeerUp(p, p != "x", false)
+}
+
+func (n *network) cut(p string, others ...string) {
+	for _, q := range others {
+		n.peers[p].PeerDown(q)
+		n.peers[q].PeerDown(p)
+	}
+}
+
+// run lets time pass in ticks. Messages take one.
+func (n *network) run(d time.Duration) {
+	const tick = 10 * time.Millisecond
+	for end := n.now.Add(d); n.now.Before(end); n.now = n.now.Add(tick) {
+		for _, name := range slices.Sorted(maps.Keys(n.peers)) {
+			m := n.peers[name]
+			m.step.Now = n.now
+			m.Run()
+			n.deliver(m)
+		}
+	}
+}
+
+func (n *network) deliver(from *member) {
+	effects := from.step.Out
+	from.step.Out = nil
+	for _, e := range effects {
+		send, ok := e.(*msg.Send)
+		if !ok || n.drops != nil && n.drops(from.name, send.To, send.Msg) {
+			continue
+		}
+		if to := n.peers[send.To]; to.links[from.name] != nil {
+			to.Receive(from.name, send.Msg)
+		}
+	}
+}
+
+// The next owner may be a peer that joined the log after this one was cut off. Raft would not hear it.
+func TestOnlyAnOwnerThatCannotCommitBelievesItIsReplaced(t *testing.T) {
+	n := newNetwork(t)
+	a := n.peers["a"]
+	a.Receive("x", &msg.Owns{Job: theJob, Term: 9})
+	n.run(time.Second)
+	a.wait(0, "")
+
+	n.cut("a", "b", "c")
+	n.run(time.Second)
+	a.Receive("x", &msg.Owns{Job: theJob, Term: 9})
+	n.run(time.Second)
+	a.wait(0, "job")
+}
+
+func TestAnOwnerThatWasCutOffGivesExecutorsTheirFullTime(t *testing.T) {
+	n := newNetwork(t)
+	a := n.peers["a"]
+	n.drops = func(from, to string, _ msg.Message) bool { return from != "a" && to != "a" } // no election
+	n.cut("a", "b", "c", "x")
+	n.run(2 * rejoinWait)
+	n.link("a", "b")
+	n.link("a", "c")
+	n.run(rejoinWait / 2)
+	a.wait(0, "")
+	n.run(rejoinWait)
+	a.wait(0, "x")
+}
+
+// A peer that has closed the job may run tasks of the last owner while its workers clean up.
+func TestStraysOfAPeerThatHasClosedTheJob(t *testing.T) {
+	n := newNetwork(t)
+	n.peers["x"].sessions[theJob].Close()
+	n.peers["a"].Handle(&msg.HandOver{Job: theJob, To: "b"})
+	n.run(closeWait / 2)
+	log := n.peers["b"].log()
+	if log.Term() != 2 || !log.MayHaveStrays() {
+		t.Fatalf("b owns in term %d, and may have strays: %t", log.Term(), log.MayHaveStrays())
+	}
+	n.run(closeWait)
+	if log.MayHaveStrays() {
+		t.Errorf("b still waits for %v", log.unlisted)
+	}
+}
+
+// The old owner seems well to c, so c does not take b's word. It does once its own log names b.
+func TestAFollowerBelievesItsLog(t *testing.T) {
+	n := newNetwork(t)
+	n.drops = func(from, to string, m msg.Message) bool {
+		_, isRaft := m.(*msg.Replica)
+		return to == "c" && (from == "a" || isRaft)
+	}
+	n.peers["a"].Handle(&msg.HandOver{Job: theJob, To: "b"})
+	n.run(time.Second)
+	c, b := n.peers["c"], n.peers["b"]
+	if owner := c.sessions[theJob].owner; owner != "a" || b.log().Term() != 2 {
+		t.Fatalf("c takes %s for the owner, and b's term is %d", owner, b.log().Term())
+	}
+	n.drops = func(from, to string, m msg.Message) bool {
+		_, isRaft := m.(*msg.Replica)
+		return to == "c" && (from == "a" || !isRaft)
+	}
+	b.PeerUp("c", true, true) // any news of c has raft speak to it again
+	n.run(time.Second)
+	if owner := c.sessions[theJob].owner; owner != "b" {
+		t.Errorf("c takes %s for the owner", owner)
+	}
+}
+
+func TestATakeoverWaitsForTheJobToCloseHere(t *testing.T) {
+	n := newNetwork(t)
+	b := n.peers["b"]
+	b.closing = true
+	n.peers["a"].Handle(&msg.HandOver{Job: theJob, To: "b"})
+	n.run(time.Second)
+	if b.log().owner != nil {
+		t.Fatal("b has taken over a job that is still closing there")
+	}
+	b.closing = false
+	b.Done(theJob)
+	b.Run()
+	if b.log().owner == nil {
+		t.Error("b does not take over when the job has closed")
+	}
+}
+
+func TestAnOwnerIsSilentWhileNothingChanges(t *testing.T) {
+	n := newNetwork(t)
+	n.drops = func(_, to string, m msg.Message) bool {
+		if _, ok := m.(*msg.Owns); ok {
+			t.Errorf("%s is told %+v", to, m)
+		}
+		return false
+	}
+	n.peers["a"].PeerUp("another", false, false)
+	n.run(time.Minute)
+}
+
+func TestAPeerThatNeverAnswersItsGreetingIsGivenUp(t *testing.T) {
+	r := newRig(t)
+	r.Start(theJob, job.New(theJob), r).Greet("a")
+	r.wait(rejoinWait/2, "")
+	r.wait(rejoinWait, "a")
+}
+
+func TestDeathsThatAreRememberedAreBounded(t *testing.T) {
+	r := newRig(t)
+	for i := range 2 * maxVerdicts {
+		r.Handle(&msg.PeerDead{Peer: fmt.Sprint(i)})
+	}
+	if len(r.verdicts) > maxVerdicts {
+		t.Errorf("%d are remembered", len(r.verdicts))
+	}
+}
