@@ -68,17 +68,10 @@ func (c *Config) UsesClientDir() bool {
 
 // useClientDir completes the configuration of a bridge with this machine's membership.
 func (c *Config) useClientDir() {
-	dir := ClientDir()
 	if c.UsesClientDir() {
-		c.Private, c.DataDir = false, dir
-	}
-	if c.sharesDataDir() && c.Socket == "" {
-		c.Socket = filepath.Join(dir, bridgeSocket)
+		c.Private, c.DataDir = false, ClientDir()
 	}
 }
-
-// bridgeSocket is the socket of the bridge that runs in ClientDir.
-const bridgeSocket = "bridge.sock"
 
 func (c *Config) sharesDataDir() bool {
 	return c.Client && !c.Private && c.DataDir != "" && c.DataDir == ClientDir()
@@ -131,9 +124,6 @@ func (c *Config) mayBorrow() bool {
 // borrowDataDir makes c that of a private peer which acts as the client in c.DataDir.
 func borrowDataDir(c *Config) (*dataDir, error) {
 	client := c.DataDir
-	if c.Socket == filepath.Join(client, bridgeSocket) {
-		c.Socket = ""
-	}
 	c.DataDir, c.Private, c.JobLog = "", true, JobLogOff
 	d, err := lockDataDir(c)
 	if err != nil {

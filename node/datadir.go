@@ -23,7 +23,7 @@ type dataDir struct {
 	private bool
 	user    userDirs
 
-	removeSocketDir func() error // nil unless the peer is private
+	removeSocketDir func() error // nil unless the peer is private or a bridge
 	// delegator is the data directory of the client that this peer acts as, or "".
 	delegator string
 }
@@ -52,16 +52,6 @@ func lockDataDir(c *Config) (_ *dataDir, err error) {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
 	}
-	switch {
-	case c.Socket != "":
-	case !c.Private:
-		c.Socket = ipc.DefaultSocket()
-	default:
-		if c.Socket, d.removeSocketDir, err = socketIn(d.path); err != nil {
-			d.close()
-			return nil, err
-		}
-	}
 	if d.lock == nil {
 		d.lock, err = os.OpenFile(filepath.Join(d.path, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	}
@@ -73,6 +63,16 @@ func lockDataDir(c *Config) (_ *dataDir, err error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("data directory %s is %w (process %s): stop that one, or choose another with --data-dir",
 			d.path, ErrInUse, holder)
+	}
+	switch {
+	case c.Socket != "":
+	case !c.Private && !c.sharesDataDir():
+		c.Socket = ipc.DefaultSocket()
+	default:
+		if c.Socket, d.removeSocketDir, err = socketIn(d.path); err != nil {
+			d.close()
+			return nil, err
+		}
 	}
 	_ = d.lock.Truncate(0)
 	_, _ = d.lock.WriteAt([]byte(fmt.Sprint(os.Getpid())), 0)

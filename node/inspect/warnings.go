@@ -43,7 +43,7 @@ func disagreements(rows []ipc.NodeRow, now time.Time) (all []ipc.Warning) {
 		}
 		if seeing > 0 && len(blind) > 0 {
 			all = append(all, ipc.Warning{Peers: blind, Text: fmt.Sprintf(
-				"peers disagree about who is alive: these have no link to %s, and %d others have", about, seeing)})
+				"peers disagree about who is alive: no link to %s, which has one to %d others", about, seeing)})
 		}
 	}
 	return all

@@ -188,6 +188,14 @@ func (k *Known) linked(peers []string, now time.Time) {
 	}
 }
 
+// remove forgets a peer for good.
+func (k *Known) remove(peer string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.changed = k.changed || k.byID[peer] != nil
+	delete(k.byID, peer)
+}
+
 // gone notes that a peer's process has ended.
 func (k *Known) gone(peer string) {
 	k.mu.Lock()

@@ -28,6 +28,7 @@ func (m *Mesh) search(ctx context.Context) error {
 		now := time.Now()
 		m.known.linked(m.Linked(), now)
 		m.known.forget(now)
+		m.forgetExpelled()
 		why := m.alone()
 		if why != "" && !wasAlone {
 			m.log.Warn("this peer has no link to its cluster", "why", why)
@@ -40,6 +41,12 @@ func (m *Mesh) search(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (m *Mesh) forgetExpelled() {
+	for _, d := range m.membership.AllDenied() {
+		m.known.remove(d.Peer.String())
+	}
 }
 
 // nextRound picks whom to dial among the lost peers, which are ranked. turns are those whose turn has

@@ -149,11 +149,23 @@ def _find_peer(stays: bool) -> socket.socket:
     return sock
 
 
+def _bridge_to_joined_cluster(place: Place, nobody: ConnectionError) -> tuple[socket.socket, _peer.PrivatePeer]:
+    """Connect to the cluster that this machine has joined, since no peer of its own answers."""
+    try:
+        peer = _peer.PrivatePeer(["--bridge", "auto"], place.temp_dir)
+    except OSError as error:
+        raise ConnectionError(f"{nobody}\nNor does a cluster: {error}") from None
+    return _peer.dial(peer.address), peer
+
+
 def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.PrivatePeer | None]:
     """Connect to a peer. Also return it, if it had to be started."""
     address, flags = place.address, place.flags
     if address == "auto":
-        return _find_peer(stays), None
+        try:
+            return _find_peer(stays), None
+        except ConnectionError as nobody:
+            return _bridge_to_joined_cluster(place, nobody)
     if address is None or address == "local":
         if address is None and not place.own and (sock := _peer.dial_own(_peer.default_address())):
             return sock, None
@@ -180,6 +192,8 @@ def _say_place(driver: Driver) -> None:
         place = f"on a private peer, as ${chosen.variable} says"
     elif not driver.private:
         place = f"at the peer of this machine, {driver.address}"
+    elif chosen.address == "auto":
+        place = "in the cluster that this machine has joined"
     elif chosen.own:
         place = "on a private peer; $RAYGO_ADDRESS would name another"
     else:
@@ -290,7 +304,8 @@ def init(
 
     Args:
         address: unix:///path of a peer's socket, or the multiaddr of a peer on another machine.
-            "auto" is this user's peer. "local" is a private peer, which ends with this program.
+            "auto" is this user's peer, else the cluster that this machine has joined.
+            "local" is a private peer, which ends with this program.
             The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a
             private one.
             With the default or "auto", a line on stderr says which it is, unless RAYGO_HINTS=off.
