@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 )
@@ -134,4 +135,15 @@ func borrowDataDir(c *Config) (*dataDir, error) {
 		_ = os.WriteFile(filepath.Join(d.path, mesh.KnownFile), b, 0o600) // without it Bootstrap has to do
 	}
 	return d, nil
+}
+
+// leaveHistory gives the history of a bridge's jobs to the client that it acted as.
+func (n *Node) leaveHistory() {
+	if n.dir.delegator == "" {
+		return
+	}
+	err := archive.HandOver(filepath.Join(n.dir.path, historyDir), filepath.Join(n.dir.delegator, historyDir))
+	if err != nil {
+		n.log.Warn("the jobs of this bridge will not be listed", "err", err)
+	}
 }

@@ -103,6 +103,9 @@ func (c *Config) Dirs() ([]string, error) {
 // keysDir is the directory of the peer's keys in its data directory.
 const keysDir = "keys"
 
+// historyDir is the archive of ended jobs in the data directory.
+const historyDir = "history"
+
 // keyName is the file of the peer's own key in keysDir.
 const keyName = "peer.key"
 

@@ -171,8 +171,8 @@ func (n *Node) openInspector() (err error) {
 		if n.spans = tracing.New(n.id, Version, n.log); n.spans != nil {
 			registry.MustRegister(scrape.Func(n.spans.Metrics))
 		}
-		if n.cfg.HistorySize > 0 && !n.dir.private {
-			cfg.HistoryDir, cfg.HistorySize = filepath.Join(n.dir.path, "history"), n.cfg.HistorySize
+		if n.cfg.HistorySize > 0 && (!n.dir.private || n.dir.delegator != "") {
+			cfg.HistoryDir, cfg.HistorySize = filepath.Join(n.dir.path, historyDir), n.cfg.HistorySize
 		}
 	}
 	n.inspector, err = inspect.New(cfg)
@@ -250,5 +250,6 @@ func (n *Node) close() {
 		n.logs.Close()
 	}
 	n.endRecord()
+	n.leaveHistory()
 	n.dir.close()
 }

@@ -55,6 +55,9 @@ func TestALaptopRemembersItsCluster(t *testing.T) {
 	if err := bridge.Stop(); err != nil {
 		t.Error(err)
 	}
+	if out := succeeds(t, "list", "jobs"); !strings.Contains(out, "FINISHED") {
+		t.Errorf("that job is not in the machine's history: %s", out)
+	}
 	if code, _, errOut := try(t, "status", "--address", "local"); code != exitNoPeer {
 		t.Errorf("without the cluster: exit code %d: %s", code, errOut)
 	}

@@ -42,6 +42,9 @@ func TestViewsInABrowser(t *testing.T) {
 			url, source := serve(t, scenario)
 			p := browsertest.Open(t, url)
 			p.Wait(shown)
+			if scenario == "broken" {
+				p.Wait(`document.querySelector("main").innerText.includes("membership ends on 2030-01-02 <b>")`)
+			}
 			views := browsertest.Value[[]string](p, `[...document.querySelectorAll("nav a")].map((a) => a.hash)`)
 			if len(views) < 8 {
 				t.Errorf("there are tabs for %v", views)

@@ -224,6 +224,9 @@ func (f *fake) status(at time.Duration) *ipc.ClusterStatus {
 	s := &ipc.ClusterStatus{
 		Time: f.origin.Add(at), Nodes: *f.nodes(at), Demands: slices.Clone(f.demands), Jobs: len(f.jobs),
 	}
+	if f.name == "broken" {
+		s.Warnings = []ipc.Warning{{Text: "membership ends on 2030-01-02 <b>", Peers: []string{f.peers[0].PeerID}}}
+	}
 	counts := map[[2]int32]int{}
 	for i := range f.runs {
 		if r := &f.runs[i]; at >= r.ready && at < r.start {

@@ -140,7 +140,9 @@ func TestWithoutACommonVersionBothSidesNameBoth(t *testing.T) {
 		var text string
 		until(t, "the other side knows why", func() bool {
 			for _, s := range n[1-first].mesh.Peers() {
-				text = s.Err
+				if s.OtherVersion {
+					text = s.Err
+				}
 			}
 			return strings.Contains(text, "1 to 2") && strings.Contains(text, "3 to 4")
 		})
