@@ -35,17 +35,26 @@ def own_row() -> NodeRow:
     return row
 
 
-def head() -> str:
-    """Return the ID of the peer that owns the job."""
+def head(rows: list[NodeRow], owner: str | None = None) -> str:
+    """Return the ID of the peer that owns the job. If that one only leads to the cluster, take the first there."""
+    owner = owner or _owner()
+    living = [str(row[_ID]) for row in rows if row[_ALIVE]]
+    return owner if owner in living else min(living, default=owner)
+
+
+def _owner() -> str:
     session = _session.current()
-    # A driver's peer owns its job, unless it only leads to a cluster, or the job began earlier.
-    return _owner(session.job, session.peer, session.is_worker or session.detached or not own_row().get(_TOTAL))
+    if session.detached:  # another peer may take it over
+        return _ask_for_owner(session)
+    return _ask_once(session) if session.is_worker else session.peer
 
 
-@functools.lru_cache(1)
-def _owner(job: str, peer: str, ask: bool) -> str:
-    jobs = _session.current().query("jobs", filters=[f"job_id={job}"])[1] if ask else None
-    return str(jobs[0][_OWNER]) if jobs else peer
+def _ask_for_owner(session: _session.Session) -> str:
+    jobs = session.query("jobs", filters=[f"job_id={session.job}"])[1]
+    return str(jobs[0][_OWNER]) if jobs else session.peer
+
+
+_ask_once = functools.lru_cache(1)(_ask_for_owner)
 
 
 def _hosts(row: NodeRow) -> list[str]:
@@ -93,7 +102,7 @@ def selector_of(resource: str) -> dict[str, str] | None:
     if kind == "accelerator_type":
         return {ACCELERATOR_TYPE: name}
     if resource == HEAD:
-        return {NODE_ID: head()}
+        return {NODE_ID: head(rows)}
     peers = [row[_ID] for row in rows if name in (host_of(row), row.get(_HOSTNAME), *_hosts(row))]
     if not peers and name == machine_address():
         peers = [row[_ID] for row in rows if row.get(_HOSTNAME) == socket.gethostname()]
@@ -106,7 +115,8 @@ def nodes() -> list[dict[str, Any]]:
     >>> raygo.nodes()[0]["Alive"]
     True
     """
-    owner = head()
+    rows = _rows()
+    owner = head(rows)
     return [
         {
             "NodeID": row[_ID],
@@ -120,13 +130,14 @@ def nodes() -> list[dict[str, Any]]:
             "Resources": _resources(row, _TOTAL, owner) if row[_ALIVE] else {},
             "Labels": labels_of(row),
         }
-        for row in _rows()
+        for row in rows
     ]
 
 
 def _per_node(which: int) -> dict[str, dict[str, float]]:
-    owner = head()
-    return {row[_ID]: _resources(row, which, owner) for row in _rows() if row[_ALIVE]}
+    rows = _rows()
+    owner = head(rows)
+    return {row[_ID]: _resources(row, which, owner) for row in rows if row[_ALIVE]}
 
 
 def total_resources_per_node() -> dict[str, dict[str, float]]:

@@ -76,16 +76,17 @@ class _List(Generic[R]):
             rows = list({(row.node_id, row.worker_id): row for row in rows}.values())
         return rows[:limit]
 
+    def __reduce__(self) -> str:
+        return self.__name__  # by its name, as a function is
+
     def _fetch(self, ask: _source.Ask, filters: list[Filter], limit: int, complete: bool) -> list[R]:
         kind, fields = self._kind, self._fields
         at_peer = [f"{fields[name]['column']}{op}{value}" for name, op, value in filters if fields[name]["column"]]
         here = [(name, op, value) for name, op, value in filters if not fields[name]["column"]]
-        peers = (
-            {} if kind in (TaskState, NodeState) else {row[1]: row for row in ask("nodes", limit=_PAGE)[_ROWS] or ()}
-        )
+        peers = {} if kind is TaskState else {row[1]: row for row in ask("nodes", limit=_PAGE)[_ROWS] or ()}
         head = ""
         if kind is NodeState:
-            head = _cluster.head() if _session.active() else ask("resources")[1]
+            head = _cluster.head(list(peers.values()), None if _session.active() else ask("resources")[1])
         rows: list[R] = []
         page = ""
         while len(rows) < limit:
