@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -17,15 +19,15 @@ const (
 	failureStackKey   = 6
 )
 
-// explainDenial adds to a task's error how isolation may have caused it. The kernel only says
-// "permission denied", and only the peer knows what it keeps from the task.
+// explainDenial adds to a task's error why it may not have got at a file. The kernel only says
+// "permission denied" or "no such file", and only the peer knows what it keeps from the task.
 func (w *worker) explainDenial(v *ipc.Value) {
 	process, isolated := w.process.(*launch.Process)
 	var f raygo.Failure
 	if !isolated || v.Code != raygo.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil {
 		return
 	}
-	why := process.Denial(f.Message)
+	why := cmp.Or(python.LeftBehind(f.Message), process.Denial(f.Message))
 	var fields map[uint64]cbor.RawMessage // keeps those that a later SDK has added
 	if why == "" || ipc.Unmarshal(v.Bytes, &fields) != nil {
 		return

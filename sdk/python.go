@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -82,7 +83,14 @@ func declarePython(name string, yields bool, result reflect.Type, params []refle
 
 // pythonEnv is the Env of a class that runs in Python workers.
 func (co *callOptions) pythonEnv() map[string]string {
-	env := must(json.Marshal(ipc.PythonEnv{Vars: co.words.Env, Install: co.packages}))
+	vars := map[string]rawjson.String{}
+	for name, value := range co.words.Env {
+		vars[name] = rawjson.String(value)
+	}
+	env := must(json.Marshal(struct {
+		RawVars map[string]rawjson.String `json:"env_vars,omitempty"` // in place of Vars
+		ipc.PythonEnv
+	}{vars, ipc.PythonEnv{Install: co.packages}}))
 	return map[string]string{ipc.PythonVariable: string(env)}
 }
 
@@ -113,6 +121,24 @@ func (c *codec) described() *codec {
 	return d
 }
 
+// decodePython reads what describe_for_go writes. Its paths need not be UTF-8.
+func decodePython(r io.Reader) (*ipc.Python, error) {
+	var raw struct {
+		ipc.Python
+		RawExecutable rawjson.String   `json:"executable"`
+		RawPath       []rawjson.String `json:"path"`
+		RawSDK        rawjson.String   `json:"sdk"`
+	}
+	if err := json.NewDecoder(r).Decode(&raw); err != nil {
+		return nil, err
+	}
+	raw.Executable, raw.SDK = string(raw.RawExecutable), string(raw.RawSDK)
+	for _, entry := range raw.RawPath {
+		raw.Path = append(raw.Path, string(entry))
+	}
+	return &raw.Python, nil
+}
+
 // bundle has Python pack c.pythonDir with this executable, and describes that in c.python. The
 // caller keeps the file open until the peer has answered the Hello.
 func (c *config) bundle(ctx context.Context) (*os.File, error) {
@@ -123,7 +149,7 @@ func (c *config) bundle(ctx context.Context) (*os.File, error) {
 	builds := map[string]string{}
 	maps.Copy(builds, others)
 	builds[runtime.GOOS+"/"+runtime.GOARCH] = fmt.Sprintf("/proc/%d/exe", os.Getpid())
-	env := must(json.Marshal(map[string]any{"working_dir": c.pythonDir, "go": builds}))
+	env := must(json.Marshal(map[string]any{"working_dir": rawjson.String(c.pythonDir), "go": builds}))
 
 	answer, err := namelessFile()
 	if err != nil {
@@ -138,9 +164,9 @@ func (c *config) bundle(ctx context.Context) (*os.File, error) {
 	cmd := exec.CommandContext(ctx, "python3", "-c", script, string(env))
 	cmd.ExtraFiles = []*os.File{file, answer}
 	said, err := cmd.CombinedOutput()
-	py := new(ipc.Python)
+	var py *ipc.Python
 	if err == nil {
-		err = json.NewDecoder(io.NewSectionReader(answer, 0, ipc.MaxInvocation)).Decode(py)
+		py, err = decodePython(io.NewSectionReader(answer, 0, ipc.MaxInvocation))
 	}
 	if err != nil {
 		_ = file.Close()

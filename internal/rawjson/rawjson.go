@@ -4,9 +4,9 @@
 package rawjson
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"unicode/utf8"
 )
@@ -41,22 +41,46 @@ func (s String) MarshalJSON() ([]byte, error) {
 	return append(out, '"'), nil
 }
 
-// escape matches one escape of a JSON string, or the two that make up one character. Its group is
-// a raw byte.
-var escape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\udc([89a-f].)|\\u....|\\.`)
-
 // UnmarshalJSON implements json.Unmarshaler.
 func (s *String) UnmarshalJSON(b []byte) error {
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil || b[0] != '"' {
 		return err
 	}
-	*s = String(escape.ReplaceAllFunc(b[1:len(b)-1], func(e []byte) []byte {
-		if raw, err := strconv.ParseUint(string(escape.FindSubmatch(e)[1]), 16, 8); err == nil {
-			return []byte{byte(raw)}
+	// b is valid, so the parts between raw bytes are too.
+	var out []byte
+	from := 1
+	decode := func(to int) {
+		_ = json.Unmarshal([]byte(`"`+string(b[from:to])+`"`), &text)
+		out = append(out, text...)
+	}
+	const size = len(`\udce9`)
+	for at := 1; at < len(b)-1; at++ {
+		if b[at] != '\\' {
+			continue
 		}
-		_ = json.Unmarshal([]byte(`"`+string(e)+`"`), &text) // all of b was valid
-		return []byte(text)
-	}))
+		switch unit := codeUnit(b[at:]); {
+		case 0xd800 <= unit && unit < 0xdc00 && codeUnit(b[at+size:])>>10 == 0xdc00>>10: // two make up one character
+			at += 2*size - 1
+		case 0xdc80 <= unit && unit <= 0xdcff:
+			decode(at)
+			out, from = append(out, byte(unit)), at+size
+			at += size - 1
+		default:
+			at++ // the next may be a backslash
+		}
+	}
+	decode(len(b) - 1)
+	*s = String(out)
 	return nil
+}
+
+// codeUnit is the number in the escape \uXXXX that valid JSON begins with, or 0.
+func codeUnit(b []byte) uint64 {
+	digits, found := bytes.CutPrefix(b, []byte(`\u`))
+	if !found {
+		return 0
+	}
+	unit, _ := strconv.ParseUint(string(digits[:4]), 16, 16)
+	return unit
 }

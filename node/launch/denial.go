@@ -19,11 +19,15 @@ var (
 // or its answer would tell a task which ones exist.
 func (p *Process) Denial(text string) string {
 	r := p.room
+	if r.tier != TierProcessGroup && p.l.report.Namespaces && strings.Contains(text, "cross-device link") {
+		return "the isolation of the task's peer makes $TMPDIR, /tmp and the home separate mounts: copy the file, " +
+			"make it in the directory where it is to stay, or start that raygo-peer with --isolation process-group"
+	}
 	denied, missing := deniedError.MatchString(text), missingError.MatchString(text)
 	if r.tier == TierProcessGroup || !denied && !missing {
 		return ""
 	}
-	for _, dir := range r.dirs() {
+	for _, dir := range append(r.dirs(), r.show...) {
 		text = strings.ReplaceAll(text, dir+"/", "./") // they lie in hidden ones
 	}
 	remedy := "use another path, or start that raygo-peer with --isolation process-group"

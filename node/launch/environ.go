@@ -34,8 +34,17 @@ const workerFD = "3"
 // withLimit sets GOMEMLIMIT, so that Go's collector works harder before the kernel kills the
 // worker.
 func (s *Spec) withLimit() *Spec {
+	return s.withVariable("GOMEMLIMIT", strconv.FormatInt(s.Memory, 10))
+}
+
+// TierVariable has the tier of a worker that is isolated. A task can then tell its user why a
+// command was denied a file.
+const TierVariable = "RAYGO_TASK_ISOLATION"
+
+// withVariable sets a variable, unless Env has it.
+func (s *Spec) withVariable(name, value string) *Spec {
 	own := *s
-	own.Env = map[string]string{"GOMEMLIMIT": strconv.FormatInt(s.Memory, 10)}
+	own.Env = map[string]string{name: value}
 	maps.Copy(own.Env, s.Env)
 	return &own
 }

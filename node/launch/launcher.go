@@ -161,6 +161,9 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 		maps.Copy(strange.Env, s.Env)
 		s = &strange
 	}
+	if r.tier != TierProcessGroup {
+		s = s.withVariable(TierVariable, string(r.tier))
+	}
 	if s.Memory > 0 && l.cfg.Groups != nil {
 		s = s.withLimit()
 	}

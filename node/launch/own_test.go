@@ -125,6 +125,10 @@ func TestADenialNamesItsCause(t *testing.T) {
 			p := start(t, l, Spec{}, "write", path)
 			return p.Denial(said(t, p))
 		}
+		p := start(t, l, Spec{}, "exit", "")
+		if got := p.Denial("rename a b: invalid cross-device link"); (got != "") != tier.AtLeast(TierNamespaces) {
+			t.Errorf("of a rename between mounts it says %q", got)
+		}
 		hides := "hides " + keys
 		for path, want := range map[string]map[Tier]string{
 			keys + "/new":      {TierUser: hides, TierNamespaces: hides, TierLandlock: hides},

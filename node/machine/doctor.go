@@ -58,7 +58,14 @@ func gpus(m Machine) Finding {
 	if len(m.GPUIDs) == 0 {
 		return Finding{"GPUs", true, "none", "if there are some: load their driver, or give --num-gpus"}
 	}
-	return Finding{"GPUs", true, fmt.Sprintf("%d (%s)", len(m.GPUIDs), strings.Join(m.GPUIDs, ", ")), ""}
+	f := Finding{"GPUs", true, fmt.Sprintf("%d (%s)", len(m.GPUIDs), strings.Join(m.GPUIDs, ", ")), ""}
+	_, driverErr := os.Stat("/proc/driver/nvidia/gpus")
+	if _, err := os.Stat("/dev/nvidia-uvm"); err != nil && driverErr == nil {
+		// CUDA makes the file with a setuid program, which an isolated task cannot run.
+		f.OK, f.Value = false, f.Value+", but no /dev/nvidia-uvm"
+		f.Advice = "run nvidia-modprobe -u -c 0 once after each boot"
+	}
+	return f
 }
 
 func memory(m Machine, err error) Finding {

@@ -148,7 +148,7 @@ func (j *Job) interpreterIn(room Room) (Interpreter, error) {
 // Worker is the command of a worker for a class with the Env env. dir is the driver's working
 // directory. It waits while packages are installed.
 func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env map[string]string) (*Command, error) {
-	files, err := j.files(room, b, "program")
+	files, err := j.files(room, b, programDir)
 	if err != nil {
 		return nil, fmt.Errorf("unpack the program: %w", err)
 	}
@@ -203,6 +203,19 @@ func (j *Job) Worker(ctx context.Context, room Room, b Bundle, dir string, env m
 	}
 	c.Args = slices.Concat(setup.Command, []string{filepath.Join(s.SDK, "raygo", "_boot.py"), file})
 	return c, err
+}
+
+// programDir is where a job's bundle is unpacked in its room.
+const programDir = "program"
+
+// LeftBehind explains an error about a file that is missing beside the copy of a module. For other
+// errors it returns "".
+func LeftBehind(text string) string {
+	if !strings.Contains(text, "No such file") || !strings.Contains(text, "/"+programDir+"/own/") {
+		return ""
+	}
+	return "this peer has a copy of the program's modules, with no data files but those of up to 1 MiB in packages " +
+		`that Git does not ignore: send the others with raygo.init(runtime_env={"working_dir": FOLDER})`
 }
 
 // files is the directory of the unpacked bundle. Each room has its own, since tasks write there.

@@ -157,6 +157,12 @@ def test_a_peer_with_the_same_files_uses_them(cluster, folder, python):
     main = """
         import beside
         assert sorted(everywhere(beside.has_data)) == [False, True, True]
+        try:
+            everywhere(lambda: open(os.path.dirname(beside.__file__) + "/data.bin").close())
+        except FileNotFoundError as error:
+            assert "working_dir" in str(error), error
+        else:
+            raise AssertionError("the file has travelled")
         raygo.shutdown()
         raygo.init()
         open("beside.py", "w").write("def has_data(): return None")
