@@ -6,6 +6,7 @@ They travel with each function, which takes them up when it is unpickled: see `_
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import pickle
 import sys
@@ -33,8 +34,9 @@ class Watch:
         self._modules: dict[str, str] = {}
         self._sys_path: list[str] = []
         self._count = 0  # of sys.modules
-        self._folders: tuple[list[str], list[int]] = ([], [])  # `_search.own_path`, and when each has changed
+        self._folders: tuple[list[str], list[frozenset[str]]] = ([], [])  # `_search.own_path`, and what each has
         self.additions = b""
+        self.files: dict[str, Source] = {}
         self._look()
         self.path = self._path
         self.named = self._named() if with_files else {}
@@ -58,12 +60,13 @@ class Watch:
         new = _search.own_modules(sorted(names - self._seen))
         self._seen, self._count, self._modules = names, len(names), self._modules | new
         self._path = _search.own_path()
-        times = []
-        for entry in self._path if self._with_files else ():
-            with contextlib.suppress(OSError):
-                times.append(os.stat(entry).st_mtime_ns)
-        before, self._folders = self._folders, (self._path, times)
-        return bool(new) or before != self._folders
+        listed = [_importable_in(entry) for entry in self._path if self._with_files and entry != _search.LIBRARY]
+        before, self._folders = self._folders, (self._path, listed)
+        return before != self._folders or not all(map(self._is_in_bundle, new, new.values()))
+
+    def _is_in_bundle(self, name: str, file: str) -> bool:
+        has = self.files.get(_search.place_of(name, file)) == (file, None)
+        return has and not _search.off_path({name: file}, self._path)
 
     def _named(self) -> dict[str, str]:
         editable = _search.editable_modules() if self._with_files else {}
@@ -96,6 +99,21 @@ class Watch:
             return False
         # What the program writes into a package that has travelled is its output, unless it is code.
         return name.endswith((".py", ".so")) or f"{name.partition('/')[0]}/__init__.py" not in self.files
+
+
+def _importable_in(folder: str) -> frozenset[str]:
+    """The modules and packages in a folder. A program's output there is no reason to choose the files anew."""
+    try:
+        return _listed(folder, os.stat(folder).st_mtime_ns)
+    except OSError:  # as for a zip file
+        return frozenset()
+
+
+@functools.lru_cache(maxsize=64)
+def _listed(folder: str, _changed: int) -> frozenset[str]:
+    names = os.listdir(folder)
+    packages = [name for name in names if name.isidentifier() and os.path.isfile(f"{folder}/{name}/__init__.py")]
+    return frozenset([*packages, *(name for name in names if name.endswith((".py", ".so")))])
 
 
 def origins_of(sources: Mapping[str, Source], names: Collection[str]) -> dict[str, str]:
