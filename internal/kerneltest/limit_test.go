@@ -199,9 +199,13 @@ func TestAProgramThatIsTooLargeToStartIsToldSo(t *testing.T) {
 }
 
 func TestATaskCannotLeaveItsLimit(t *testing.T) {
-	ctx, _ := newUnit(t).start().driver()
-	if ways, err := raygo.Get(ctx, breakOut.Options(small, once).Remote(ctx)); err != nil || len(ways) > 0 {
-		t.Errorf("a task can %q: %v", ways, err)
+	for name, flags := range map[string][]string{"an own job": nil, "the strictest tier": {"--isolation", "user"}} {
+		t.Run(name, func(t *testing.T) {
+			ctx, _ := newUnit(t).start(flags...).driver()
+			if ways, err := raygo.Get(ctx, breakOut.Options(small, once).Remote(ctx)); err != nil || len(ways) > 0 {
+				t.Errorf("a task can %q: %v", ways, err)
+			}
+		})
 	}
 }
 
