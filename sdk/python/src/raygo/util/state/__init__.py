@@ -14,6 +14,7 @@ Without a job, or with an address, they ask the peer that init would use for "au
 from collections.abc import Iterable
 from typing import TypedDict
 
+from raygo.util.state.api import R as R  # a released name
 from raygo.util.state.api import (
     StateApiClient,
     get_actor,
