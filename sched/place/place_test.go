@@ -22,8 +22,10 @@ type rig struct {
 	used  int // CPUs here
 	tasks []*task
 
-	share   rank.Share
-	claimed bool // room here is set aside
+	share    rank.Share
+	claimed  bool   // room here is set aside
+	parentAt string // of every task
+	refuses  string // why this machine cannot run the class
 }
 
 type task struct {
@@ -41,7 +43,7 @@ func taskOf(t *ready.Ticket) *task {
 
 func (r *rig) ID(t *ready.Ticket) raygo.TaskID                     { return taskOf(t).id }
 func (r *rig) Lost(t *ready.Ticket) bool                           { return taskOf(t).lost }
-func (r *rig) ParentAt(*ready.Ticket) string                       { return "" }
+func (r *rig) ParentAt(*ready.Ticket) string                       { return r.parentAt }
 func (r *rig) Rebuild(t *ready.Ticket)                             { taskOf(t).fate = "rebuilt" }
 func (r *rig) Fail(t *ready.Ticket, _ *raygo.Failure)              { taskOf(t).fate = "failed" }
 func (r *rig) Award(t *ready.Ticket, peer string, _ *msg.Assigned) { taskOf(t).fate = peer }
@@ -50,7 +52,7 @@ func (r *rig) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
 	return append(buf, taskOf(t).inputs...)
 }
 
-func (r *rig) Refuses(string) (string, bool)      { return "", false }
+func (r *rig) Refuses(string) (string, bool)      { return r.refuses, false }
 func (r *rig) Share() (*rank.Share, uint64)       { return &r.share, 1 }
 func (r *rig) Room(msg.NextTask) bool             { return r.used < 4 }
 func (r *rig) SendAhead(*rank.Entry, msg.Backlog) {}

@@ -1,0 +1,171 @@
+package place
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// many adds peers of four CPUs, so that only a sample is asked.
+func (r *rig) many() {
+	for i := range 100 {
+		r.pl.PeerUp(&msg.PeerUp{Peer: fmt.Sprint("p", i), Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
+	}
+}
+
+// sent ends a step, and returns the peers that got a message of a type.
+func sent[M msg.Message](r *rig) (peers []string) {
+	r.step.Fire()
+	r.pl.ranking.Run()
+	r.pl.Flush()
+	for _, e := range r.step.Out {
+		if s, ok := e.(*msg.Send); ok {
+			if _, ok := s.Msg.(M); ok {
+				peers = append(peers, s.To)
+			}
+		}
+	}
+	r.step.Out = nil
+	return peers
+}
+
+func TestWhoIsInASample(t *testing.T) {
+	room := map[string]raygo.Quantity{raygo.CPU: raygo.Unit}
+	for name, c := range map[string]struct {
+		set   func(r *rig)
+		asked int
+	}{
+		"the holder":          {func(r *rig) { r.tasks[0].inputs = []msg.Source{{Size: 1, Holders: []string{"b"}}} }, 2},
+		"where it ran lately": {func(r *rig) { r.cl.targetAt(r.pl.peers["b"]).used = r.step.Now }, 2},
+		"the parent's peer":   {func(r *rig) { r.parentAt = "b" }, 3},
+		"who has room by gossip": {func(r *rig) {
+			r.pl.PeerLoads(&msg.PeerLoads{List: []msg.PeerLoad{{Peer: "b", Free: room}, {Peer: "a"}, {Peer: "gone"}}})
+		}, 3},
+	} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.many()
+		r.push(1)
+		c.set(r)
+		if asked := sent[*msg.Call](r); len(asked) != c.asked || !slices.Contains(asked, "b") {
+			t.Errorf("%s: %v were asked, want %d with b", name, asked, c.asked)
+		}
+	}
+}
+
+func TestGossipAddsNobodyWhereManyHaveRoom(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	for _, p := range r.pl.peerOrder {
+		p.free = p.totals
+	}
+	r.push(1)
+	if asked := sent[*msg.Call](r); len(asked) != 2 {
+		t.Errorf("%v were asked", asked)
+	}
+}
+
+func TestRoundsPauseAndStandingCallsAreCalledOff(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	r.push(1)
+	sent[*msg.Call](r) // briefly
+	r.pass(2 * answerFirst)
+	r.expect("-", "")
+	r.pass(backoffFirst)
+	standing := sent[*msg.Call](r)
+	r.cl.Remove(&r.tasks[0].Ticket)
+	r.expect("-", "") // its round is open
+	r.pass(2 * answerFirst)
+	slices.Sort(standing)
+	if freed := sent[*msg.Free](r); len(standing) != 2 || !slices.Equal(freed, standing) {
+		t.Errorf("calls stood at %v, and were called off at %v", standing, freed)
+	}
+}
+
+func TestARoundDoesNotWaitForAPeerThatIsGone(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.pl.PeerDown("b")
+	r.pl.PeerDown("unknown")
+	r.distance("unknown", ms, 1)
+	r.cl.Stand("unknown", msg.Stand{Slots: 1})
+	r.expect("a", "Assign:a")
+}
+
+func TestARoundWaitsLongerForWhoHoldsTheArguments(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"b"}})
+	r.expect("-", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.pass(answerMost - ms)
+	r.expect("-", "")
+	r.pass(ms)
+	r.expect("a", "Assign:a")
+}
+
+func TestAnOverdueClassClaimsUntilItHasAPlace(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(2)
+	r.expect("- -", "Call:a Call:b")
+	r.bid("a", 0, 1)
+	r.bid("b", 0, 1)
+	r.pass(overdueAfter - ms)
+	r.expect("- -", "")
+	if due := r.step.Next(); !due.Equal(r.step.Now.Add(ms)) || r.claimed {
+		t.Fatalf("the next step is due at %s; claimed: %v", due, r.claimed)
+	}
+	r.pass(ms)
+	if asked := sent[*msg.Call](r); len(asked) != 2 || !r.claimed {
+		t.Fatalf("claims at %v, and here: %v", asked, r.claimed)
+	}
+	r.bid("a", 2, 0)
+	r.expect("a a", "Assign:a Free:b")
+	if r.claimed {
+		t.Error("its claim here still stands")
+	}
+}
+
+// running has one task of 10 ms run at peer a, while its call stands there.
+func running(t *testing.T, set func(r *rig)) *rig {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.cl.mean = 10 * ms
+	set(r)
+	r.push(9)
+	r.expect("- - - - - - - - -", "Call:a Call:b")
+	r.bid("a", 1, 0)
+	r.bid("b", 0, 1)
+	return r
+}
+
+func TestWhatIsSentAhead(t *testing.T) {
+	const one, two = "a - - - - - - - -", "a a - - - - - - -"
+	running(t, func(*rig) {}).expect(two, "Assign:a")
+	running(t, func(r *rig) { r.cl.mean = 3 * ms }).expect("a a a a - - - - -", "Assign:a")
+	running(t, func(r *rig) { r.cl.mean = time.Second }).expect(one, "Assign:a")
+	running(t, func(r *rig) { r.cl.opts.MaxCalls = 1 }).expect(one, "Assign:a")
+
+	r := running(t, func(*rig) {})
+	r.expect(two, "Assign:a")
+	back := r.tasks[1]
+	r.cl.Left(&back.Ticket, back.id, "a", &msg.TaskResult{Status: raygo.StatusNotStarted})
+	back.fate = "-"
+	r.cl.Push(&back.Ticket, true)
+	r.expect(one, "") // it would only come back again
+}
+
+func TestAFarPeerGetsTheEndOfALongQueue(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.distance("b", 100*ms, 0)
+	r.cl.mean = 2 * time.Second // eight run at a time near by, so the next task waits 250 ms, and the last 750
+	r.push(3)
+	r.expect("- - -", "Call:a Call:b")
+	r.bid("a", 0, 1)
+	r.cl.Bid("b", &msg.Bid{Slots: 1, Program: true, Used: 0.5})
+	r.expect("- - b", "Assign:b")
+}

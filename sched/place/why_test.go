@@ -1,0 +1,45 @@
+package place
+
+import (
+	"strings"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func TestWhy(t *testing.T) {
+	define := func(r *rig, o raygo.Options, builds ...string) {
+		r.refuses = "not here"
+		r.cl = r.pl.Define(&msg.ClassOf{Class: 2, Options: o}, builds, false, r, r)
+	}
+	for want, set := range map[string]func(r *rig){
+		"3 peers could run it (its own and 2 more)":     func(*rig) {},
+		"2 peers could run it (not counting its owner)": func(r *rig) { r.pl.Leaving("self") },
+		"1 of them are so far away":                     func(r *rig) { r.distance("b", 100*ms, 0) },
+		"infeasible: it asks for CPU 5, of which no peer has more than 4": func(r *rig) {
+			define(r, raygo.Options{CPU: 5 * raygo.Unit})
+		},
+		"infeasible: it asks for x 1, of which no peer has more than 0": func(r *rig) {
+			define(r, raygo.Options{Custom: map[string]raygo.Quantity{"x": raygo.Unit}})
+		},
+		"infeasible: not here": func(r *rig) {
+			define(r, raygo.Options{Strategy: raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}})
+		},
+		"infeasible: there is no build of the program for linux/arm64": func(r *rig) {
+			r.pl.peers["a"].platform, r.pl.peers["b"].platform = "linux/arm64", "linux/arm64"
+			define(r, raygo.Options{}, "linux/amd64")
+		},
+		"tried again later: peer a and 1 more: no python": func(r *rig) {
+			r.push(1)
+			r.cl.Refuse(&r.tasks[0].Ticket, Refusal{Peer: "a", Reason: "no python"})
+			r.cl.Refuse(&r.tasks[0].Ticket, Refusal{Peer: "b", Reason: "no python"})
+		},
+	} {
+		r := newRig(t, 4, raygo.Strategy{})
+		set(r)
+		if got := r.cl.Why(); !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
