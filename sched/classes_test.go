@@ -73,6 +73,23 @@ func TestManyClasses(t *testing.T) {
 	}
 }
 
+// Only some classes of a size get turns, but not at the cost of those that can run elsewhere.
+func TestManyClassesThatWaitForOnePeerHoldUpNoOthers(t *testing.T) {
+	for full := range 3 {
+		tw := newCluster(t, 3, 1)
+		owner := tw.sites[0].start()
+		at := func(s *site) raygo.Options {
+			return opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+		}
+		for i := range 2 * rank.MaxActive {
+			owner.submit(owner.define(fmt.Sprint("long", i), &kind{run: time.Hour}, at(tw.sites[full])))
+		}
+		id := owner.submit(owner.define("short", &kind{run: time.Millisecond}, at(tw.sites[(full+1)%3])))
+		tw.run(100 * time.Millisecond)
+		owner.all([]raygo.ObjectID{id})
+	}
+}
+
 func cpuTime(b *testing.B) time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/simnet/world"
 )
 
-var report = flag.Bool("report", false, "measure placement at full size and write docs/placement.md")
+var report = flag.Bool("report", false, "measure placement at full size and write the table in docs/placement.md")
 
 // loads are what is measured: at full size, or at one that fits into a test run.
 func loads(full bool) (names []string, ls []world.Load) {
@@ -27,18 +27,18 @@ func loads(full bool) (names []string, ls []world.Load) {
 		Seed: 1, Peers: peers, CPUs: 4, Owners: owners, Tasks: tasks, Shortest: 100 * time.Millisecond,
 		Longest: time.Second, Share: 0.8, Burst: 40, Latency: 500 * time.Microsecond,
 	}
-	add("bursts of 40 on average, 80 % load", l)
+	add("bursts of 40, 80 % load", l)
 	l.Burst = 0
 	add("all tasks at once", l)
 	l.Burst, l.Share, l.Longest = 40, 0.8, 100*time.Millisecond
-	add("bursts of 40, tasks of 100 ms, 80 % load", l)
+	add("bursts of equal tasks", l)
 	l.Start = ms
-	add("the same with workers that start in 1 ms: what cold workers cost", l)
+	add("the same, workers start in 1 ms", l)
 	l.Start = 0
 	l.Burst, l.Peers, l.Owners, l.Tasks, l.Share = 200, peers/10, 1, tasks/4, 0.95
-	add("one owner, a tenth of the peers, 95 % load: leases are reused", l)
+	add("one owner, 95 % load", l)
 	l.Shortest, l.Longest, l.Tasks = 5*time.Millisecond, 5*time.Millisecond, tasks
-	add("the same with tasks of 5 ms", l)
+	add("the same, short tasks", l)
 	return names, ls
 }
 
@@ -46,11 +46,6 @@ func loads(full bool) (names []string, ls []world.Load) {
 // messages.
 func TestReport(t *testing.T) {
 	var text strings.Builder
-	text.WriteString(reportHead)
-	missed := t.Errorf
-	if *report { // what is missed is said where it is read
-		missed = func(format string, args ...any) { fmt.Fprintf(&text, "\nMissed: "+format+".\n", args...) }
-	}
 	names, ls := loads(*report)
 	for i := range ls {
 		l := &ls[i]
@@ -61,40 +56,50 @@ func TestReport(t *testing.T) {
 		if len(m.Waits) < m.Tasks {
 			t.Fatalf("%s: %d of %d tasks began", names[i], len(m.Waits), m.Tasks)
 		}
-		s := section(names[i], l, m)
-		t.Log(s)
-		text.WriteString(s)
+		t.Log(section(names[i], l, m))
+		text.WriteString(row(names[i], l, m))
 		if over := float64(m.Makespan)/float64(m.Best) - 1; over > 0.1 {
-			missed("%s: makespan is %.1f %% over the omniscient one, 10 are allowed", names[i], 100*over)
+			t.Errorf("%s: makespan is %.1f %% over the omniscient one, 10 are allowed", names[i], 100*over)
 		}
 		if place, carry := messages(m, aboutPlace), messages(m, carrying); place+carry > 4.5 || place > 2.7 {
-			missed("%s: %.2f messages a task about places and %.2f with tasks and results: "+
+			t.Errorf("%s: %.2f messages a task about places and %.2f with tasks and results: "+
 				"2.7 and 4.5 together are allowed", names[i], place, carry)
 		}
 	}
 	if *report {
-		if err := os.WriteFile(filepath.Join("..", "docs", "placement.md"), []byte(text.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		writeTable(t, text.String())
 	}
 }
 
-const reportHead = `# Placement in simulation
-
-This page compares raygo's task placement with an omniscient scheduler. That one sees every CPU and task at no
-cost, and starts tasks in order of arrival, each on the CPU that is free first.
-
-The real scheduler (package sched) runs in virtual time. Links take 0.5 to 0.75 ms one way. No worker exists at the
-start, and one takes 40 ms to start unless a section says otherwise.
-
-- The *makespan* is the time until the last task ends.
-- A *wait* lasts from a task's submission until it starts in a worker. It includes the worker's start.
-- *Bytes* are the size of the messages as CBOR, with frame headers.
-
-To regenerate this page:
-
-    go test ./simnet -run Report -report
+// tableHead begins the table with which docs/placement.md ends.
+const tableHead = `| load | peers | tasks | makespan | wait p50 | wait p99 | messages a task |
+|---|---|---|---|---|---|---|
 `
+
+func writeTable(t *testing.T, rows string) {
+	path := filepath.Join("..", "docs", "placement.md")
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	prose, _, _ := strings.Cut(string(page), tableHead)
+	if err := os.WriteFile(path, []byte(prose+tableHead+rows), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func row(name string, l *world.Load, m *world.Measured) string {
+	tasks := l.Longest.String()
+	if l.Shortest < l.Longest {
+		tasks = l.Shortest.String() + " to " + tasks
+	}
+	wait := func(share float64) string {
+		return fmt.Sprintf("%d ms (%d)",
+			world.Percentile(m.Waits, share).Milliseconds(), world.Percentile(m.BestWaits, share).Milliseconds())
+	}
+	return fmt.Sprintf("| %s | %d | %d of %s | %+.1f %% | %s | %s | %.1f |\n", name, l.Peers, m.Tasks, tasks,
+		100*(float64(m.Makespan)/float64(m.Best)-1), wait(0.5), wait(0.99), messages(m, nil))
+}
 
 // Messages that settle where tasks go, and those that take them there and bring
 // their results back. The rest is of jobs, classes and processes.

@@ -33,9 +33,10 @@ func Contest(seed uint64) *World {
 
 	longest := []time.Duration{300 * time.Millisecond, time.Second, 10 * time.Second}[d.n(0, 2)]
 	within := 2*time.Second + 4*longest
-	programs := make([]*Program, d.n(1, 3))
-	for i := range programs {
-		programs[i] = d.flood(2*within*time.Duration(cpus)/time.Duration(len(programs)), longest)
+	var programs []*Program
+	floods := d.n(1, 3)
+	for range floods {
+		programs = append(programs, d.flood(2*within*time.Duration(cpus)/time.Duration(floods), longest))
 	}
 	for range d.n(1, 2) {
 		g := programs[0]
