@@ -39,7 +39,9 @@ func TestWhoIsInASample(t *testing.T) {
 		set   func(r *rig)
 		asked int
 	}{
-		"the holder":          {func(r *rig) { r.tasks[0].inputs = []msg.Source{{Size: 1, Holders: []string{"b"}}} }, 2},
+		"the holder": {func(r *rig) {
+			r.tasks[0].inputs = []msg.Source{{Size: 1, Holders: []string{"b"}}}
+		}, 2},
 		"where it ran lately": {func(r *rig) { r.cl.targetAt(r.pl.peers["b"]).used = r.step.Now }, 2},
 		"the parent's peer":   {func(r *rig) { r.parentAt = "b" }, 3},
 		"who has room by gossip": {func(r *rig) {
