@@ -224,3 +224,15 @@ func TestAViewDoesNotTakeBackWhoLeavesIt(t *testing.T) {
 		t.Errorf("the page is at %s", at)
 	}
 }
+
+func TestAnUnhealthyPeerIsShownWithItsReason(t *testing.T) {
+	url, source := serve(t, "broken")
+	p := browsertest.Open(t, url)
+	const reason = "workers do not start: write <b>/var/lib"
+	for _, view := range [][2]string{
+		{"#/", reason}, {"#/peers", "is unhealthy"}, {"#/peers/" + source.peers[0].PeerID, reason},
+	} {
+		browsertest.Value[string](p, `location.hash = "`+view[0]+`"`)
+		p.Wait(`document.querySelector("main")?.innerText.includes("` + view[1] + `")`)
+	}
+}

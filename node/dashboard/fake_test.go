@@ -49,6 +49,10 @@ func newFake(name string, age time.Duration) (*fake, error) {
 		f.cpus, f.peers, f.jobs = 4, makePeers(3, 4, f.origin), []fakeJob{brokenJob(), indexJob(20*time.Second, 10)}
 		f.peers[2].Alive, f.peers[2].State, f.peers[2].Hostname = false, "UNREACHABLE", ""
 		f.peers[1].State = "SUSPECTED"
+		f.peers[0].Unhealthy = []ipc.Fault{{
+			JobID: f.jobs[0].id.String(), What: "workers do not start", Since: f.origin,
+			Reason: "write <b>/var/lib/raygo/programs/" + strings.Repeat("bafy", 15) + ": no space left on device",
+		}}
 		f.demands = []ipc.Demand{
 			{
 				Shape: map[string]float64{"CPU": 1, "GPU": 4}, FuncName: "main.train", Count: 12,

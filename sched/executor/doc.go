@@ -35,4 +35,7 @@
 // else (blocked.go, child.go). Very short tasks are sent to a worker several ahead, and are recalled if the
 // one in front turns out to be long (ahead.go). When memory runs short, the worker that uses most
 // beyond what it asked for is killed (memory.go).
+//
+// When workers do not start, their tasks go back and the class gets no room until a probe has started
+// (setup.go). Why this machine cannot run some tasks is kept for raygo status (health.go).
 package executor

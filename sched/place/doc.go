@@ -26,6 +26,7 @@
 //  6. A peer that is more than 10 ms farther than the nearest is not waited for. It gets a task
 //     only if the way there takes less than half of the wait near by (far.go).
 //  7. A class that has placed nothing for a second has a few peers set room aside (overdue.go).
+//  8. A peer that could not set a task up is left out for a while, unless no other is left (refusal.go).
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 package place
