@@ -180,7 +180,7 @@ func (c *Config) complete() error {
 	switch {
 	case c.JobLog != "" && c.JobLog != JobLogWrite && c.JobLog != JobLogSync && c.JobLog != JobLogOff:
 		return fmt.Errorf("job log %q: choose write, sync or off", c.JobLog)
-	case c.Private || c.Simulation != nil:
+	case c.Private:
 		c.JobLog = JobLogOff
 	}
 	if c.Logger == nil {

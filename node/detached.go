@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -22,7 +21,7 @@ import (
 // them, finds them for programs that attach, and hands them over when this peer leaves.
 type detachedJobs struct {
 	n          *Node
-	publishing sync.Mutex // held while a record of a job's owner is put
+	publishing chan struct{} // held while a job's owner is published; a mutex would stop virtual time
 }
 
 // jobTook makes another peer's job one of this peer's. The loop is held.
@@ -63,8 +62,8 @@ func (d *detachedJobs) jobFollowed(e *msg.JobFollowed) {
 func (d *detachedJobs) publish(id raygo.JobID) {
 	n := d.n
 	m := n.mesh
-	d.publishing.Lock()
-	defer d.publishing.Unlock()
+	d.publishing <- struct{}{}
+	defer func() { <-d.publishing }()
 	now := func() *msg.JobFollowed {
 		n.mu.Lock()
 		defer n.mu.Unlock()

@@ -131,6 +131,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.socket.n, n.detached.n, n.jobLogs.n = n, n, n
+	n.detached.publishing = make(chan struct{}, 1)
 	return n, n.open()
 }
 

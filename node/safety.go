@@ -127,6 +127,9 @@ func (d *detachedJobs) safetyHere(ctx context.Context, j *job, proc raygo.ProcID
 	case d.withProgram(ctx, j, u.Keepers) < min(u.Want, len(u.Keepers)):
 		a.Lacks = "its program is not yet " + where
 		a.Bytes = programGuess
+	case u.InMemory:
+		a.Problem = "some of its peers keep large values in memory only: they run an older release, " +
+			"or with --job-log off"
 	default:
 		a.Problem = ""
 	}

@@ -105,17 +105,21 @@ func (h *handle) latest() *handle {
 // long as Reconnect allows.
 func (s *Session) attachFirst(ctx context.Context) (*attachment, error) {
 	until := time.Now().Add(s.conf.reconnect)
-	for said := false; ; said = true {
+	var unknown error // the peer's last answer
+	for {
 		a, err := s.attach(ctx, nil)
-		if !errors.Is(err, ErrNotKnownYet) || time.Now().After(until) {
+		switch {
+		case err != nil && unknown != nil && ctx.Err() != nil:
+			return nil, fmt.Errorf("%w; %w", unknown, context.Cause(ctx))
+		case !errors.Is(err, ErrNotKnownYet) || time.Now().After(until):
 			return a, err
-		}
-		if !said {
+		case unknown == nil:
 			say("%v; waiting up to %s", err, s.conf.reconnect)
 		}
+		unknown = err
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w; %w", err, context.Cause(ctx))
+			return nil, fmt.Errorf("%w; %w", unknown, context.Cause(ctx))
 		case <-time.After(returnFirst):
 		}
 	}

@@ -11,7 +11,8 @@
 // A killed process is found sooner (probe.go). When a link breaks, the mesh dials the addresses at
 // which it has seen that peer accept connections. If the machine refuses there, the peer is dead
 // 0.5 s after the break. A refusal anywhere else proves nothing: it may come from a router or a
-// relay. A paused peer refuses nothing.
+// relay. A paused peer refuses nothing. A firewall can refuse too, so a detached job takes only a
+// goodbye as proof that a process has ended.
 //
 // # Roles
 //

@@ -12,11 +12,3 @@ func (m *Mesh) FeaturesOf(peer string) msg.Features {
 	}
 	return 0
 }
-
-// features are those that this peer has.
-func (m *Mesh) features() msg.Features {
-	if m.cfg.Saved == nil {
-		return msg.AllFeatures &^ msg.FeatureKeep
-	}
-	return msg.AllFeatures
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // newLinks prepares the links to other peers.
@@ -26,7 +27,7 @@ func (m *Mesh) hello() link.Hello {
 	advert := m.roster.ownAdvert()
 	return link.Hello{
 		Versions: [2]uint16{wire.Version, wire.Version}, Cluster: m.membership.ClusterID(),
-		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs, Features: uint64(m.features()),
+		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs, Features: uint64(msg.AllFeatures),
 	}
 }
 

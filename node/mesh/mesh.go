@@ -44,7 +44,7 @@ type Config struct {
 	Known      *Known   // peers of earlier runs
 	Bootstrap  []string // multiaddrs with /p2p/ID, dialled for as long as the peer runs
 
-	// Saved has the objects of detached jobs on disk. Without it the peer lacks msg.FeatureKeep.
+	// Saved has the objects of detached jobs on disk. It may be nil.
 	Saved swarm.Saved
 
 	// Advert is what the peer is and offers. The mesh adds addresses, numbers and the signature.

@@ -320,7 +320,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)
-	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & w.m.features()}
+	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & msg.AllFeatures}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)

@@ -79,7 +79,7 @@ type SafeAnswer struct {
 	Lacks   string `cbor:"1,keyasint,omitempty"` // what the job could still lose; empty if the driver may leave
 	Objects int    `cbor:"2,keyasint,omitempty"` // that remain to be saved
 	Bytes   uint64 `cbor:"3,keyasint,omitempty"` // that remain to be moved
-	Problem string `cbor:"4,keyasint,omitempty"` // the last failure to save
+	Problem string `cbor:"4,keyasint,omitempty"` // the last failure to save, or a warning
 }
 
 // ClockAnswer is what time it is at a peer, in Unix nanoseconds.

@@ -282,8 +282,10 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 // save passes on what a job's owner asks of this peer's disk. Files are kept only beside a log.
 func (f *Jobs) save(from string, m *msg.Save) {
 	switch c := f.copies[m.Job]; {
-	case c == nil || !f.disk:
-		f.send(from, &msg.Saved{Job: m.Job, Problem: "it does not keep the job's log on disk"})
+	case !f.disk:
+		f.send(from, &msg.Saved{Job: m.Job, NoDisk: true})
+	case c == nil:
+		f.send(from, &msg.Saved{Job: m.Job, Problem: "it does not keep the job's log"})
 	case c.log.Leader() != from:
 		f.send(from, &msg.Saved{Job: m.Job, Problem: "it does not know yet who owns the job"})
 	default:

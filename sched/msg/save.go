@@ -21,6 +21,7 @@ type Saved struct {
 	All     bool             `cbor:"3,keyasint,omitempty"` // and no others are
 	Gone    []raygo.ObjectID `cbor:"4,keyasint,omitempty"` // were deleted, are damaged, or could not be written
 	Problem string           `cbor:"5,keyasint,omitempty"` // why the Save, or a part of it, failed
+	NoDisk  bool             `cbor:"6,keyasint,omitempty"` // the peer keeps detached jobs in memory only
 }
 
 func (*Save) message()  {}

@@ -29,7 +29,7 @@ type saves struct {
 	timed    bool
 
 	voters   []string         // the other peers that have the whole log
-	disks    map[string]*disk // of those in reach that can save, and of this peer
+	disks    map[string]*disk // of those in reach that are no clients, and of this peer
 	inMemory bool             // some cannot save, so stores keep copies as well
 	pending  map[copyAt]bool  // written, but the log has not committed that
 }
@@ -44,6 +44,7 @@ type copyAt struct {
 type disk struct {
 	peer    string
 	link    *peer // nil for this peer
+	none    bool  // it is of an older release, or keeps detached jobs in memory only
 	listed  bool  // it has said what it has
 	resting bool  // after a failure
 	problem string
@@ -70,24 +71,24 @@ func (o *Owner) Keepers(voters []string) {
 	maps.DeleteFunc(s.disks, func(id string, d *disk) bool {
 		return d.link != nil && (d.link != g.peers[id] || !slices.Contains(voters, id))
 	})
-	inMemory := !g.cfg.Disk
 	for _, id := range voters {
-		switch p := g.peers[id]; {
-		case p == nil || !p.offers:
-		case !g.cfg.Disk || !p.features.Has(msg.FeatureKeep):
-			inMemory = true
-		default:
-			s.open(id, p)
+		if p := g.peers[id]; p != nil && p.offers {
+			s.open(id, p, p.features.Has(msg.FeatureKeep))
 		}
 	}
-	if g.cfg.Disk && !g.isClient() {
-		s.open(g.cfg.Self, nil)
+	if !g.isClient() {
+		s.open(g.cfg.Self, nil, g.cfg.Disk)
 	}
-	changed := inMemory != s.inMemory
-	s.inMemory = inMemory
-	if changed {
+	s.checkDisks()
+}
+
+// checkDisks has stores keep copies too, while some peer with the log cannot save.
+func (s *saves) checkDisks() {
+	was := s.inMemory
+	s.inMemory = slices.ContainsFunc(slices.Collect(maps.Values(s.disks)), func(d *disk) bool { return d.none })
+	if s.inMemory && !was {
 		for _, id := range s.sorted() {
-			s.keepInMemory(o.State.Object(id))
+			s.keepInMemory(s.o.State.Object(id))
 		}
 	}
 }
@@ -107,9 +108,12 @@ func (s *saves) sorted() []raygo.ObjectID {
 	return slices.SortedFunc(maps.Keys(s.precious), job.ByObjectID)
 }
 
-func (s *saves) open(id string, link *peer) {
-	if s.disks[id] == nil {
-		s.disks[id] = &disk{peer: id, link: link}
+func (s *saves) open(id string, link *peer, canSave bool) {
+	if s.disks[id] != nil {
+		return
+	}
+	s.disks[id] = &disk{peer: id, link: link, none: !canSave}
+	if canSave {
 		s.list(s.disks[id])
 	}
 }
@@ -125,6 +129,7 @@ func (s *saves) send(d *disk, m *msg.Save) {
 	g := s.o.g
 	m.Job = s.o.State.ID
 	switch {
+	case d.none:
 	case d.link == nil:
 		g.step.Emit(m)
 	case g.peers[d.peer] == d.link:
@@ -227,8 +232,13 @@ func (s *saves) ask(d *disk) {
 func (o *Owner) Saved(peer string, m *msg.Saved) {
 	s, holder := &o.copies.saves, job.DiskOf(peer)
 	d := s.disks[peer]
-	if d == nil {
+	if d == nil || d.none {
 		return // it is asked for a list when it counts again
+	}
+	if m.NoDisk {
+		d.none = true
+		s.checkDisks()
+		return
 	}
 	gone := m.Gone
 	if m.All {
@@ -313,11 +323,12 @@ func (o *Owner) FreeSaved(peer string, id raygo.ObjectID) {
 
 // Unsaved describes what a detached job could lose with a single peer.
 type Unsaved struct {
-	Objects int
-	Bytes   uint64
-	Keepers []string // the peers that stay and have the log, this one included
-	Want    int      // how many such peers there are to be
-	Problem string   // the last failure of a disk
+	Objects  int
+	Bytes    uint64
+	Keepers  []string // the peers that stay and have the log, this one included
+	Want     int      // how many such peers there are to be
+	Problem  string   // the last failure of a disk
+	InMemory bool     // it has such objects, and some peer with its log cannot save them
 }
 
 // Unsaved counts the irreplaceable objects that are not yet on two peers that stay, or on the only one.
@@ -328,6 +339,7 @@ func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
 		return Unsaved{Want: 1}
 	}
 	u.Keepers, u.Want = s.keepers()
+	u.InMemory = s.inMemory && len(s.precious) > 0
 	for _, ids := range []map[raygo.ObjectID]bool{s.precious, s.unjudged} {
 		for id := range ids {
 			obj := o.State.Object(id)
@@ -386,9 +398,12 @@ func (s *saves) count(obj *job.Object) (n int) {
 		case !s.counts(peer):
 		case isDisk && !s.pending[copyAt{obj.ID, peer}]:
 			n++
-		case !isDisk && s.inMemory && s.disks[peer] == nil && slices.Contains(obj.Copies.Keepers, peer):
+		case !isDisk && s.inMemory && !obj.IsAt(job.DiskOf(peer)) && !s.canSave(peer) &&
+			slices.Contains(obj.Copies.Keepers, peer):
 			n++
 		}
 	}
 	return n
 }
+
+func (s *saves) canSave(peer string) bool { return s.disks[peer] != nil && !s.disks[peer].none }

@@ -36,6 +36,7 @@ type peer struct {
 	state  []byte
 	disk   []Record
 	off    bool
+	short  bool // its disk may lack records
 	health map[string]Health
 	links  map[string]int // how often each has broken
 	busy   map[string]time.Time
@@ -98,7 +99,8 @@ func (c *cluster) run(d time.Duration) {
 func (p *peer) turn() {
 	p.log.Run(p.now)
 	if err := p.log.Err(); err != nil {
-		if !errors.Is(err, ErrEnded) && !errors.Is(err, ErrDismissed) {
+		// A leader that counts on lost entries makes a short log contradict itself. It is then replaced.
+		if !errors.Is(err, ErrEnded) && !errors.Is(err, ErrDismissed) && !p.short {
 			p.t.Fatalf("%s: %v", p.name, err)
 		}
 		p.log, p.disk = nil, nil
@@ -154,7 +156,7 @@ func (p *peer) Write(r *Record) bool {
 		if r.Snapshot != nil {
 			p.disk = nil
 		}
-		p.disk = append(p.disk, *r)
+		p.disk, p.short = append(p.disk, *r), r.Doubt
 		l.Written()
 		p.turn()
 	})
@@ -197,6 +199,9 @@ func (p *peer) restart() {
 	}
 	if p.disk != nil {
 		p.log = Restore(p, p.disk)
+		if p.short {
+			p.log.Doubt()
+		}
 		p.turn()
 	}
 	p.link(Up)

@@ -92,7 +92,7 @@ type Log struct {
 	written bool
 
 	doubt        bool   // the log may lack entries that it has acknowledged: see doubt.go
-	leaderCommit uint64 // the highest commit that a leader has named in an append
+	leaderCommit uint64 // the highest commit that a leader has named in an append that fitted
 
 	group
 	owner

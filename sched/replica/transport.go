@@ -174,8 +174,11 @@ func (l *Log) receiveRaft(m *Message) {
 	switch t := pb.MessageType(m.Type); {
 	case asksForVote(m) && !l.mayElect(position{m.LogTerm, m.Index}), t == pb.MsgTimeoutNow && l.doubt:
 		return
-	case t == pb.MsgApp && m.Term >= l.hard.GetTerm():
-		l.leaderCommit = max(l.leaderCommit, m.Commit)
+	case t == pb.MsgApp && l.doubt && m.Term >= l.hard.GetTerm():
+		// A leader that counts on a lost entry sends only appends that do not fit.
+		if term, err := l.store.Term(m.Index); err == nil && term == m.LogTerm {
+			l.leaderCommit = max(l.leaderCommit, m.Commit)
+		}
 	}
 	in := m.raft()
 	// A leader that commits its own removal deletes its log, and may never get to say so. What both of
