@@ -1,12 +1,14 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -17,7 +19,7 @@ import (
 func (n *Node) secrets() []string {
 	hide := []string{n.dir.path, n.cfg.Socket}
 	// Hide only the store's own subdirectory: tasks may keep data in the spill directory.
-	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.LoopbackDir, n.store.SpillPath()} {
+	for _, path := range []string{n.cfg.ClusterKeyFile, n.cfg.JoinFile, n.cfg.LoopbackDir, n.store.SpillPath()} {
 		if path != "" {
 			hide = append(hide, path)
 		}
@@ -54,7 +56,10 @@ func (n *Node) noteSecrets() {
 			notes = append(notes, note{Path: rawjson.String(path), While: filepath.Join(keysDir, keyName)})
 		}
 	}
-	if err := addNotes(notes); err != nil {
+	switch err := addNotes(notes); {
+	case errors.Is(err, errNotesLost), errors.Is(err, format.ErrNewer):
+		n.log.Warn("the list of paths to hide from tasks", "err", err)
+	case err != nil:
 		n.log.Info("this user's other peers cannot hide this one's files from their tasks", "err", err)
 	}
 }

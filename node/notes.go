@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/rawjson"
 )
 
@@ -21,12 +22,16 @@ import (
 // its peer, because the keys do.
 
 const (
-	notesName = "hidden.json"
+	notesName    = "hidden.json"
+	notesVersion = 1
 	// maxNotes bounds the file, and so the mounts of a job. A peer that finds it full adds nothing.
 	maxNotes = 256
 	// A peer waits this long for another one to finish writing. That one may be frozen.
 	notesWait = 5 * time.Second
 )
+
+// errNotesLost says that addNotes has replaced a damaged file.
+var errNotesLost = errors.New("the file was replaced, so other peers are hidden only once they start again")
 
 // note is one path to hide.
 type note struct {
@@ -51,6 +56,9 @@ func readNotes() ([]note, error) {
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR) {
 		return nil, nil // nor could the user's other peers write any
+	}
+	if err := format.CheckJSON(path, b, "hidden", notesVersion); err != nil {
+		return nil, err
 	}
 	var notes []note
 	if err == nil {
@@ -79,7 +87,10 @@ func addNotes(more []note) error {
 		return err
 	}
 	defer lock.Close()
-	notes, _ := readNotes() // a damaged file is replaced
+	notes, unread := readNotes()
+	if errors.Is(unread, format.ErrNewer) {
+		return unread
+	}
 	for _, n := range more {
 		// Note where links lead, because a task could change them.
 		target, err := filepath.EvalSymlinks(absolute(string(n.Path)))
@@ -96,7 +107,10 @@ func addNotes(more []note) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(path, b)
+	if err := atomicfile.Write(path, b); err != nil || unread == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errNotesLost, unread)
 }
 
 // lockNotes keeps other writers out until the result is closed.

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/rawjson"
 )
 
@@ -40,5 +42,24 @@ func TestNotesAreBoundedAndNoneIsLost(t *testing.T) {
 	}
 	if got, err := readNotes(); err != nil || len(got) != maxNotes {
 		t.Errorf("%d notes, want %d: %v", len(got), maxNotes, err)
+	}
+}
+
+func TestNewerNotesAreLeftAloneAndDamagedOnesAreReported(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("XDG_DATA_HOME", home)
+	path := filepath.Join(home, "raygo", notesName)
+	for text, want := range map[string]error{
+		`{"version": 2, "paths": []}`: format.ErrNewer, "raygo hidden 2\n[]": format.ErrNewer, `[{"pa`: errNotesLost,
+	} {
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = addNotes([]note{{Path: rawjson.String(home)}})
+		b, _ := os.ReadFile(path)
+		if !errors.Is(err, want) || (string(b) == text) != errors.Is(want, format.ErrNewer) {
+			t.Errorf("%s became %s: %v", text, b, err)
+		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 
 	"github.com/spf13/cobra"
 
@@ -84,17 +83,13 @@ func newCommand(in io.Reader, out, errOut io.Writer) (cmd *cobra.Command, starte
 	}
 	cmd.SetOut(out)
 	cmd.SetErr(errOut)
-	cmd.SetVersionTemplate(versionText())
+	cmd.SetVersionTemplate(node.VersionText("raygo-peer"))
 	s.flags(cmd.Flags())
 	cmd.AddCommand(newDoctor(), completion.Command(cmd), &cobra.Command{
 		Use:   "version",
-		Short: "Print the version",
+		Short: "Print the version, the commit, and the versions of protocols and formats",
 		Args:  cobra.NoArgs,
-		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), versionText()) },
+		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), node.VersionText("raygo-peer")) },
 	})
 	return cmd, func() bool { return ran }
-}
-
-func versionText() string {
-	return fmt.Sprintf("raygo-peer %s (%s, %s/%s)\n", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -105,7 +105,7 @@ var (
 	jobColumns = []show.Column[ipc.JobRow]{
 		{Head: "job_id", Cell: func(r ipc.JobRow) string { return r.JobID }},
 		{Head: "name", Cell: func(r ipc.JobRow) string { return r.Name }},
-		{Head: "state", Cell: func(r ipc.JobRow) string { return r.State }},
+		{Head: "state", Cell: jobState},
 		{Head: "program", Cell: func(r ipc.JobRow) string { return r.Program }},
 		{Head: "driver_pid", Cell: func(r ipc.JobRow) string { return show.Int(r.PID) }},
 		{Head: "tasks", Cell: func(r ipc.JobRow) string { return show.Count(r.Tasks) }},
@@ -134,4 +134,12 @@ func linksText(links []ipc.LinkRow) string {
 			show.ID(l.PeerID), way, l.RTT.Round(10*time.Microsecond), show.Bytes(l.Fetched), show.Bytes(l.Served))
 	}
 	return strings.Join(parts, "; ")
+}
+
+// jobState also says if a job's counts cannot be trusted.
+func jobState(r ipc.JobRow) string {
+	if r.Cut {
+		return r.State + " (history cut)"
+	}
+	return r.State
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -79,7 +78,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	}
 	root.SetOut(out)
 	root.SetErr(errOut)
-	root.SetVersionTemplate(versionText())
+	root.SetVersionTemplate(node.VersionText("raygo"))
 	root.PersistentFlags().StringVar(&s.address, "address", "",
 		"`ADDRESS` of the peer, as unix:///PATH or a multiaddr (default $RAYGO_ADDRESS, else the default socket)")
 	root.PersistentFlags().StringVar(&s.clusterKey, "cluster-key", "",
@@ -105,15 +104,11 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	group("act", newCancel(s), newRecover(s), newReplay(s), newDebug(s), newCluster(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",
-		Short: "Print the version",
+		Short: "Print the version, the commit, and the versions of protocols and formats",
 		Args:  cobra.NoArgs,
-		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), versionText()) },
+		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), node.VersionText("raygo")) },
 	})
 	return root, func() bool { return ran }
-}
-
-func versionText() string {
-	return fmt.Sprintf("raygo %s (%s, %s/%s)\n", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // subcommandNeeded is the RunE of a command that only groups others.

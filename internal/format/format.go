@@ -4,6 +4,7 @@ package format
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -28,4 +29,15 @@ func Body(file string, b []byte, kind string, newest int) ([]byte, error) {
 			"it is left as it is: run the newer release, or move the file away", file, ErrNewer, version, newest)
 	}
 	return body, nil
+}
+
+// CheckJSON refuses the contents b of a JSON file if they are of a version above newest. Version 1 has no
+// marker. A later one is an object with a field "version", or begins with a header.
+func CheckJSON(file string, b []byte, kind string, newest int) error {
+	var later struct{ Version int }
+	if json.Unmarshal(b, &later) == nil && later.Version > 0 {
+		b = Header(kind, later.Version)
+	}
+	_, err := Body(file, b, kind, newest)
+	return err
 }

@@ -28,6 +28,7 @@ var ErrFull = errors.New("the history may have too few bytes")
 type Files struct {
 	dir   string
 	limit int64
+	cut   []raygo.JobID // see Cut
 
 	mu      sync.Mutex // guards all below
 	jobs    map[raygo.JobID]*kept
@@ -67,12 +68,15 @@ func (a *Files) path(s *segment) string {
 }
 
 // Open opens the archive in dir, limited to limit bytes. It cuts off damaged ends and removes
-// segments with no readable state.
+// segments with no readable state: see Cut. The archive of a later release is refused and left as it is.
 func Open(dir string, limit int64) (*Files, error) {
 	if limit < 2*leastOnDisk {
 		return nil, fmt.Errorf("%w: %d", ErrFull, limit)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("open the history: %w", err)
+	}
+	if err := checkVersion(dir); err != nil {
 		return nil, fmt.Errorf("open the history: %w", err)
 	}
 	names, err := os.ReadDir(dir) // sorted, so by number
@@ -110,9 +114,16 @@ func (a *Files) enter(id raygo.JobID, number uint64) error {
 		return fmt.Errorf("open the history: %w", err)
 	}
 	defer f.Close()
-	st, size, err := lastState(f)
+	info, err := f.Stat()
 	if err != nil {
 		return fmt.Errorf("open the history: %w", err)
+	}
+	st, size, err := lastState(f, info.Size())
+	if err != nil {
+		return fmt.Errorf("open the history: %w", err)
+	}
+	if (size == 0 || size < info.Size()) && !slices.Contains(a.cut, id) {
+		a.cut = append(a.cut, id)
 	}
 	if size == 0 {
 		if err := os.Remove(a.path(s)); err != nil {
@@ -134,12 +145,7 @@ func (a *Files) add(s *segment) {
 
 // lastState returns the job's state from a segment, and cuts off a damaged end. A size of 0 means
 // that nothing usable is left.
-func lastState(f *os.File) (st state, size int64, err error) {
-	info, err := f.Stat()
-	if err != nil {
-		return st, 0, err
-	}
-	size = info.Size()
+func lastState(f *os.File, size int64) (st state, _ int64, err error) {
 	last := func(kind byte, body []byte) bool { return kind == kindState && ipc.Unmarshal(body, &st) == nil }
 	kind, body, err := lastRecord(f, size)
 	if err == nil && last(kind, body) {
@@ -286,6 +292,9 @@ func (a *Files) Jobs() []ipc.JobRow {
 	}
 	return rows
 }
+
+// Cut lists the jobs of which Open has found a damaged segment.
+func (a *Files) Cut() []raygo.JobID { return a.cut }
 
 // Size is how many bytes the archive takes on disk.
 func (a *Files) Size() int64 {

@@ -18,6 +18,9 @@ type Running struct {
 	Time  time.Time
 	Jobs  map[string]Unfinished // by ID
 	Peers map[string]uint64     // incarnations of the others
+	// Open has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
+	// nil in the archives of the first release.
+	Open []string
 }
 
 // Unfinished are the tasks of a job that have not ended.

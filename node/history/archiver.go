@@ -44,6 +44,7 @@ type Archiver struct {
 	jobs    map[raygo.JobID]*keeping
 	records []Attempt         // scratch space for attempts copied from the book
 	ended   []archive.Attempt // and for their archived form
+	ran     archive.Running   // the last that was written
 	failed  bool              // the last write failed
 }
 
@@ -78,16 +79,14 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 				"since it could not be written as fast as they ended.",
 		}),
 	}
-	ran := files.Ran()
+	p.wrote(files.Mark())
+	if err := p.mend(files); err != nil {
+		return nil, err
+	}
 	for _, row := range files.Jobs() {
 		id, err := raygo.ParseJobID(row.JobID)
 		if err != nil {
 			continue
-		}
-		if row.Ended.IsZero() {
-			if err := p.lost(id, &row, &ran); err != nil {
-				return nil, err
-			}
 		}
 		row.Past = true
 		p.book.Belongs(id, row.BelongsTo)
@@ -170,17 +169,31 @@ func (p *Archiver) writeRunning() {
 	ran.Peers = maps.Clone(p.book.runs)
 	p.book.mu.Unlock()
 	p.write()
-	p.wrote(p.archive.Runs(ran))
+	p.ran = *ran
+	p.writeOpen()
+}
+
+// writeOpen writes the last snapshot of unfinished tasks, with the jobs that are open now.
+func (p *Archiver) writeOpen() {
+	p.ran.Open = make([]string, 0, len(p.jobs))
+	for id := range p.jobs {
+		p.ran.Open = append(p.ran.Open, id.String())
+	}
+	p.wrote(p.archive.Runs(&p.ran))
 }
 
 // write writes what is new in the book.
 func (p *Archiver) write() {
 	jobs, ever := p.book.news()
-	for i := range jobs {
-		if jobs[i].row.Ended.IsZero() {
-			p.jobs[jobs[i].id] = &keeping{classes: map[*Class]*archive.Class{}}
-			p.wrote(p.archive.Job(&jobs[i].row))
-		}
+	begun := slices.DeleteFunc(slices.Clone(jobs), func(j jobNews) bool { return !j.row.Ended.IsZero() })
+	for i := range begun {
+		p.jobs[begun[i].id] = &keeping{classes: map[*Class]*archive.Class{}}
+	}
+	if len(begun) > 0 {
+		p.writeOpen()
+	}
+	for i := range begun {
+		p.wrote(p.archive.Job(&begun[i].row))
 	}
 	for p.written < ever {
 		p.records, p.written = p.book.since(p.written, min(ever-p.written, pastPart), p.records[:0])
@@ -197,6 +210,9 @@ func (p *Archiver) write() {
 		}
 		p.wrote(p.archive.Job(&jobs[i].row, jobs[i].counts...))
 		delete(p.jobs, jobs[i].id)
+	}
+	if len(begun) < len(jobs) {
+		p.writeOpen()
 	}
 }
 

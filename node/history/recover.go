@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -28,6 +29,48 @@ const (
 func MayGoOn(r *ipc.JobRow) bool {
 	lostItsPeer := r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";")
 	return r.State == ipc.JobUnknown || r.Past && lostItsPeer
+}
+
+// cutReason is the Reason of a job whose end is missing from a damaged archive.
+const cutReason = "its history on disk is cut short: how it ended is not known, and its counts are too low"
+
+// mend gives an end to each archived job that has none, and marks those whose history is cut.
+func (p *Archiver) mend(files *archive.Files) error {
+	ran, rows := files.Ran(), files.Jobs()
+	for _, id := range files.Cut() {
+		if !slices.ContainsFunc(rows, func(r ipc.JobRow) bool { return r.JobID == id.String() }) {
+			rows = append(rows, ipc.JobRow{JobID: id.String(), PeerID: p.self, Started: time.Now()})
+		}
+	}
+	for i := range rows {
+		row := &rows[i]
+		id, err := raygo.ParseJobID(row.JobID)
+		if err != nil {
+			continue
+		}
+		endless := row.Ended.IsZero()
+		wasOpen := slices.Contains(ran.Open, row.JobID)
+		cut := slices.Contains(files.Cut(), id)
+		lostEnd := endless && !wasOpen && (cut || ran.Open != nil)
+		if cut || lostEnd {
+			row.Cut = true
+			p.log.Warn("the history of a job is cut short; lists of its tasks are incomplete", "job", id)
+		}
+		switch {
+		case lostEnd:
+			row.State, row.Reason = ipc.JobUnknown, cutReason
+			err = errors.Join(p.archive.Job(row), p.lost(id, row, &archive.Running{}))
+		case endless:
+			err = p.lost(id, row, &ran)
+		case cut:
+			counts, _ := files.Counts(id) // without them they are made from the attempts
+			err = p.archive.Job(row, counts...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lost marks as failed a job that was running when this peer died. Its end is the last sign of life
@@ -85,9 +128,11 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 			row.Stopped+t.stopped
 	}
 	row.Tasks = row.Finished + row.Failed + missing
-	row.State, row.Reason = ipc.JobFailed, peerKilled
-	if detached {
+	switch {
+	case detached:
 		row.State, row.Reason = ipc.JobUnknown, "its owner was killed, or the machine stopped; its log may go on"
+	case row.State != ipc.JobUnknown:
+		row.State, row.Reason = ipc.JobFailed, peerKilled
 	}
 	return p.archive.Job(row, b.countsOf(id)...)
 }

@@ -98,7 +98,7 @@ func (in *Inspector) openArchived(id raygo.JobID) (*Inspector, error) {
 	}
 	l.job, l.past = id, &Inspector{
 		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b,
-		core: sched.New(sched.Config{Self: in.id}), archived: true,
+		core: sched.New(sched.Config{Self: in.id}), archived: true, cut: row.Cut || b.Tallies(nil).Missing > 0,
 	}
 	if l.end != nil {
 		l.end.Stop()

@@ -182,7 +182,9 @@ func (g *gathering) responsive() []string {
 }
 
 // alone is the ipc.Asked of an answer that comes from this peer only.
-func (in *Inspector) alone() ipc.Asked { return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived} }
+func (in *Inspector) alone() ipc.Asked {
+	return ipc.Asked{Asked: 1, Answered: 1, Kept: in.archived, Cut: in.cut}
+}
 
 // gatherRows joins the rows of all peers. merge, if not nil, sorts them and removes duplicates.
 func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([]R) []R) (*ipc.Rows[R], error) {

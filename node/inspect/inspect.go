@@ -11,6 +11,7 @@ package inspect
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/probe"
@@ -119,6 +121,7 @@ type Inspector struct {
 	archiver *history.Archiver // nil without an archive
 	lookback lookback
 	archived bool // it knows one archived job and nothing else: see openArchived
+	cut      bool // and the history of that job is damaged
 }
 
 // New returns an Inspector. It fails if the archive cannot be opened.
@@ -136,7 +139,9 @@ func New(cfg Config) (in *Inspector, err error) {
 			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
 			Registerer: cfg.Registerer, Logger: cfg.Logger,
 		})
-		if err != nil {
+		if errors.Is(err, format.ErrNewer) {
+			in.log.Error("this run keeps no history on disk", "err", err)
+		} else if err != nil {
 			return nil, err
 		}
 	}

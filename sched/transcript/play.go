@@ -18,6 +18,22 @@ import (
 // batch at most.
 const maxLine = 64 << 20
 
+// Version is the version of the recordings that this release writes. It rises with each release that adds
+// events or fields. A transcript that does not begin with versionLine is of version 1.
+const Version = 2
+
+const versionLine = "# raygo recording "
+
+// checkVersion refuses the first line of a later release's recording.
+func checkVersion(line string) error {
+	number, named := strings.CutPrefix(strings.TrimSpace(line), versionLine)
+	if version, err := strconv.Atoi(number); named && err == nil && version > Version {
+		return fmt.Errorf("the recording was written by a newer release of raygo: it has version %d, "+
+			"and this release reads up to %d; play it with the release that made it", version, Version)
+	}
+	return nil
+}
+
 // Step is one line of a transcript, and what the core made of it.
 type Step struct {
 	Line    int
@@ -44,6 +60,8 @@ func Play(r io.Reader, see func(*Step) error) error {
 		s.Event, s.Effects, s.Text = nil, nil, text
 		var err error
 		switch name, rest, _ := strings.Cut(text, " "); {
+		case s.Line == 1 && strings.HasPrefix(text, "#"):
+			err = checkVersion(text)
 		case text == "" || strings.HasPrefix(text, "#"):
 		case name == "core":
 			s.Core, err = newCore(rest)

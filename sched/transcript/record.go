@@ -25,6 +25,7 @@ type Recorder struct {
 // What comes after those is left out, and the transcript says so.
 func NewRecorder(w io.Writer, limit int64, cfg sched.Config) *Recorder {
 	r := &Recorder{w: w, left: limit}
+	r.write(fmt.Appendf(nil, "%s%d", versionLine, Version))
 	r.write(appendFields([]byte("core"), reflect.ValueOf(cfg), true))
 	return r
 }

@@ -25,6 +25,8 @@ type Asked struct {
 	// Kept is set if the answer came from the stored history of an ended job. It is then complete,
 	// although only one peer gave it.
 	Kept bool `cbor:"4,keyasint,omitempty" json:"kept,omitempty"`
+	// Cut is set with Kept if a part of that history is missing.
+	Cut bool `cbor:"5,keyasint,omitempty" json:"cut,omitempty"`
 }
 
 // MaxMissing bounds Asked's Missing.
@@ -210,6 +212,8 @@ type JobRow struct {
 	Stopped int `cbor:"17,keyasint,omitempty" json:"stopped"`
 	// Past is set if the job ended before its peer last started. Its history is read from disk.
 	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
+	// Cut is set if its history on disk was damaged, so that its counts and lists may be too short.
+	Cut bool `cbor:"24,keyasint,omitempty" json:"history_cut,omitempty"`
 }
 
 // Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The

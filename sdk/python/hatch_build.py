@@ -23,6 +23,14 @@ FILES = (
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 
+def commit_flag(checkout: Path) -> str:
+    """Return the linker's flag that tells `raygo version` its commit, or nothing outside a git checkout."""
+    if shutil.which("git") is None or not (checkout / ".git").exists():
+        return ""
+    asked = subprocess.run(["git", "rev-parse", "HEAD"], cwd=checkout, capture_output=True, text=True, check=False)
+    return "" if asked.returncode else f" -X github.com/raygo/raygo/node.commit={asked.stdout.strip()}"
+
+
 class GoCommands(BuildHookInterface):
     """GOARCH=arm64 in the environment makes the wheel for that machine."""
 
@@ -55,7 +63,7 @@ class GoCommands(BuildHookInterface):
         if system != "linux":
             raise RuntimeError(f"raygo's peer runs on Linux, and this is {system}")
         self.built = tempfile.TemporaryDirectory(prefix="raygo-wheel-")
-        go("build", "-buildvcs=false", "-ldflags=-s -w", "-o", self.built.name, *PACKAGES)
+        go("build", "-buildvcs=false", "-ldflags=-s -w" + commit_flag(checkout), "-o", self.built.name, *PACKAGES)
         build_data["shared_scripts"] = {os.path.join(self.built.name, c): c for c in COMMANDS}
         build_data["extra_metadata"] = {str(checkout / "LICENSE"): "LICENSE"}
         # Without cgo the commands need no C library, so one wheel fits every Linux and every Python.

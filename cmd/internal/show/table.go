@@ -99,6 +99,9 @@ func Footer(what string, shown, total int, truncated bool, peers ipc.Asked) stri
 
 // Answered says how many of the peers answered, and which did not.
 func Answered(peers ipc.Asked) string {
+	if peers.Cut {
+		return "from the history that its peer keeps, which is cut short: some are missing"
+	}
 	if peers.Kept {
 		return "from the history that its peer keeps"
 	}

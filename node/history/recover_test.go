@@ -1,0 +1,104 @@
+package history
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func openArchiver(dir string) (*Archiver, error) {
+	return OpenArchiver(ArchiveConfig{
+		Self: "self", Dir: dir, Size: 1 << 20, Book: NewBook(100), Registerer: prometheus.NewRegistry(),
+		Logger: slog.New(slog.DiscardHandler),
+	})
+}
+
+// archived returns the directory of a peer that was killed after a job's five tasks, and its segment.
+func archived(t *testing.T, job raygo.JobID, state string, ended bool) (dir, segment string) {
+	dir = t.TempDir()
+	p, err := openArchiver(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := ipc.JobRow{JobID: job.String(), State: state, Started: time.Now()}
+	p.book.JobChanged(job, row)
+	cl := &Class{Job: job}
+	for i := range 5 {
+		p.book.Ended(endedTask(job, i), cl)
+		p.write()
+	}
+	if ended {
+		row.State, row.Ended, row.Tasks, row.Finished = ipc.JobFinished, time.Now(), 5, 5
+		p.book.JobChanged(job, row)
+		p.write()
+	}
+	return dir, filepath.Join(dir, "0000000000000000-"+job.String())
+}
+
+func reopened(t *testing.T, dir string, job raygo.JobID) *ipc.JobRow {
+	t.Helper()
+	p, err := openArchiver(dir)
+	if err != nil || p.book.Job(job) == nil {
+		t.Fatalf("the job is not in the history: %v", err)
+	}
+	return p.book.Job(job)
+}
+
+func TestOnlyAnOrdinaryJobFailsWithItsPeer(t *testing.T) {
+	for state, want := range map[string]string{ipc.JobRunning: ipc.JobFailed, ipc.JobDetached: ipc.JobUnknown} {
+		job := raygo.NewJobID()
+		dir, _ := archived(t, job, state, false)
+		if r := reopened(t, dir, job); r.State != want || r.Finished != 5 || r.Failed != 0 || r.Cut {
+			t.Errorf("a job that was %s: %+v", state, r)
+		}
+	}
+}
+
+func TestACutHistorySaysSo(t *testing.T) {
+	job := raygo.NewJobID()
+	dir, segment := archived(t, job, ipc.JobRunning, true)
+	whole, err := os.ReadFile(segment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := reopened(t, dir, job); r.Cut || r.State != ipc.JobFinished {
+		t.Fatalf("a whole history: %+v", r)
+	}
+	for size := range len(whole) { // some sizes end between two records
+		files, _ := filepath.Glob(filepath.Join(dir, "*-"+job.String()))
+		for _, name := range files {
+			_ = os.Remove(name)
+		}
+		if err := os.WriteFile(segment, whole[:size], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for start := range 2 {
+			if r := reopened(t, dir, job); !r.Cut || r.State != ipc.JobUnknown {
+				t.Fatalf("%d of %d bytes, start %d: %+v", size, len(whole), start, r)
+			}
+		}
+	}
+}
+
+func TestANewerHistoryIsLeftAlone(t *testing.T) {
+	dir, segment := archived(t, raygo.NewJobID(), ipc.JobRunning, true)
+	err := errors.Join(
+		os.WriteFile(filepath.Join(dir, "format"), format.Header("history", 2), 0o600),
+		os.WriteFile(segment, []byte("of another layout"), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = openArchiver(dir)
+	if b, _ := os.ReadFile(segment); !errors.Is(err, format.ErrNewer) || string(b) != "of another layout" {
+		t.Errorf("%v; the segment has %q", err, b)
+	}
+}
