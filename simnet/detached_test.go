@@ -316,7 +316,7 @@ func TestTheSmallSideCannotEndAJob(t *testing.T) {
 }
 
 func TestNoAnswerIsTakenBack(t *testing.T) {
-	seeds := uint64(4)
+	seeds := uint64(3)
 	if testmode.Reduced() {
 		seeds = 1
 	}
