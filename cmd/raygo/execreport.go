@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ type execReport struct {
 
 	rows                  []execRow
 	total, failed, halted int
-	missesFile            bool // a command seems to have failed for want of a file
+	hint                  string // about the first failure that has one
 }
 
 func (e *execReport) note(text string) { fmt.Fprintf(e.Notes, "raygo: %s\n", text) }
@@ -79,11 +80,11 @@ func (e *execReport) add(r *shell.Result) error {
 		e.halted++
 	case !r.OK():
 		e.failed++
-		e.missesFile = e.missesFile || r.MissesFile()
+		e.hint = cmp.Or(e.hint, r.Hint())
 	}
 	input, why, notes := strings.Join(r.Input, " "), reason(r), r.Notes
-	if r.Orphans {
-		notes = append(notes, "it left processes in the background, which were stopped; end it with 'wait'")
+	if r.Orphans && !r.TimedOut {
+		notes = append(notes, "it left processes in the background, whose work is lost; end it with 'wait'")
 	}
 	var err error
 	if e.Format == show.Table {
@@ -115,9 +116,8 @@ func (e *execReport) end(err error) error {
 		}
 		err = errors.Join(err, outputError(e.Value(all, nil)))
 	}
-	if e.missesFile {
-		e.note("a command gets only the files that it names; --basefile sends others, " +
-			"and --workdir . runs it in this directory")
+	if e.hint != "" {
+		e.note(e.hint)
 	}
 	switch {
 	case err != nil:

@@ -63,11 +63,11 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	}
 	args := rooted(c.Args, root)
 	args[0] = findProgram(args[0], dir)
-	began := time.Now()
+	e.Began = time.Now()
 	if err = run(args); errors.Is(err, syscall.ENOEXEC) { // a script without #!, as a shell would run it
 		err = run(append([]string{"sh"}, args...))
 	}
-	e.Took = time.Since(began)
+	e.Took = time.Since(e.Began)
 	e.TimedOut = e.TimedOut || errors.Is(err, context.Canceled)
 	e.describe(err, c.Args[0])
 

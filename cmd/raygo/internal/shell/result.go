@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"strings"
-	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -17,7 +18,6 @@ type Result struct {
 	Input   []string
 	Command string // as a line for a shell
 	Ended
-	Began time.Time
 	Tries int
 	Fault error    // why it did not run to its end, or why its files did not come back
 	Files []string // that came back
@@ -39,14 +39,22 @@ func (r *Result) CopyOut(w io.Writer) error { return r.received.copyTo(w, r.out)
 // CopyErr writes the command's standard error to w.
 func (r *Result) CopyErr(w io.Writer) error { return r.received.copyTo(w, r.errOut) }
 
-// MissesFile reports whether the command ran in a copy of the user's files, and complains of a missing one.
-func (r *Result) MissesFile() bool {
+var missingFile = regexp.MustCompile(`No such file|No module named|/.*: not found`)
+
+// Hint says how raygo may have caused the error that a command printed. It returns "" if it has no idea.
+func (r *Result) Hint() string {
 	var text strings.Builder
-	if r.shipment.scope == nil || len(r.errOut) == 0 {
-		return false
+	if len(r.errOut) == 0 || r.received.copyTo(&text, r.errOut[len(r.errOut)-1:]) != nil {
+		return ""
 	}
-	err := r.received.copyTo(&text, r.errOut[len(r.errOut)-1:])
-	return err == nil && strings.Contains(text.String(), "No such file")
+	switch inCopy := r.shipment.scope != nil; {
+	case inCopy && missingFile.MatchString(text.String()):
+		return "a command gets only the files that its input names, or its words by relative paths; " +
+			"--basefile sends others, and --workdir . runs it in this directory"
+	case r.User != os.Getuid() && strings.Contains(text.String(), "Permission denied"):
+		return fmt.Sprintf("the peer ran the command as user %d, not as you; see 'raygo-peer doctor' there", r.User)
+	}
+	return ""
 }
 
 // errMixedRuns means that a peer was lost while it sent an outcome. raygo continues a stream with the

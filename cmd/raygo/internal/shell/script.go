@@ -195,7 +195,7 @@ func (c *command) analyze(code string) (map[string]position, error) {
 		}
 		return true
 	})
-	for _, script := range scripts {
+	for _, script := range slices.DeleteFunc(scripts, isMarker) {
 		inner, err := c.analyze(script)
 		if err != nil && marker.MatchString(script) {
 			return nil, fmt.Errorf("in the script inside it: %w", err)

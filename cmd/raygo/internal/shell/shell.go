@@ -189,7 +189,7 @@ func (r *runner) hasRoom() bool {
 // begin submits the command for an input, unless the job log has it.
 func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []string) {
 	r.seq++
-	p := &pending{Result: Result{Seq: r.seq, Input: input, Began: time.Now(), shipment: &shipment{}}}
+	p := &pending{Result: Result{Seq: r.seq, Input: input, shipment: &shipment{}}}
 	p.received.dir = r.o.TempDir
 	if p.slot = slices.Index(r.slots, nil); p.slot < 0 {
 		p.slot, r.slots = len(r.slots), append(r.slots, nil)
@@ -209,7 +209,7 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 		call.Dir, call.InPlace = r.o.WorkDir, true
 	default:
 		if p.shipment, err = r.shipper.ship(ctx, c, values); err != nil {
-			p.Fault = fmt.Errorf("ship the input: %w", err)
+			p.Fault = fmt.Errorf("ship the input (--as text sends none): %w", err)
 		}
 		call.Files, p.shipment.files, p.sent = p.shipment.files, nil, p.shipment.size
 	}

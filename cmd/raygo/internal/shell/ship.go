@@ -89,6 +89,8 @@ func (s *shipper) values(input []string) ([]value, error) {
 			values[i].shipped = true
 		case err == nil && info.IsDir():
 			values[i].shipped = s.as == AsFile || !filepath.IsAbs(text) && !s.contains(text)
+		case err != nil && s.as == AsAuto && text != strings.TrimSpace(text) && isRegular(strings.TrimSpace(text)):
+			s.note(fmt.Sprintf("the input %q is text; without the spaces around it, it would name a file", text))
 		case s.as == AsFile && err == nil:
 			problem = fmt.Errorf("ship the input: %s is neither a regular file nor a directory", text)
 		case s.as == AsFile:

@@ -78,10 +78,12 @@ type Ended struct {
 	Signal   int
 	Why      string // details of an abnormal end
 	Peer     string
+	User     int // the ID that it ran as
+	Began    time.Time
 	Took     time.Duration
 	Cutoff   bool // it wrote more than is kept
 	TimedOut bool
-	Orphans  bool // processes that it left in the background were stopped
+	Orphans  bool // it left processes in the background
 }
 
 // runCommand runs one command in a worker, and then yields its output and files. A failed command is
@@ -128,7 +130,7 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 	if err = errors.Join(err, out.rest(), errOut.rest()); err != nil {
 		return err
 	}
-	ended.Peer = raygo.Info(ctx).Peer
+	ended.Peer, ended.User = raygo.Info(ctx).Peer, os.Getuid()
 	for stream, from := range []*spool{streamOut: out, streamErr: errOut} {
 		err := from.read([]extent{{0, from.size}}, func(r io.Reader) error { return s.send(stream, nil, r) })
 		if err != nil {

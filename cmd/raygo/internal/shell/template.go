@@ -79,6 +79,10 @@ func markerOf(hole int) string { return fmt.Sprintf("RAYGOHOLE%dX", hole) }
 
 var marker = regexp.MustCompile(`RAYGOHOLE([0-9]+)X`)
 
+// isMarker reports whether a script is nothing but a placeholder. With "sh -c {}" the user asks to run
+// the inputs, and there is no code for them to be data in.
+func isMarker(script string) bool { return script != "" && marker.FindString(script) == script }
+
 // command is a template that is filled with one input.
 type command struct {
 	args  []string
@@ -118,7 +122,7 @@ func (t *Template) fill(input []value, seq, slot int) (*command, error) {
 	}
 	var shown []string
 	for i, word := range words {
-		if i != script {
+		if i != script || !t.line && isMarker(word) {
 			for _, arg := range c.split(word, func(h hole) []string { return h.values }) {
 				c.args = append(c.args, arg)
 				c.names = append(c.names, name{path: arg, fromInput: marker.MatchString(word)})
