@@ -65,6 +65,10 @@ func TestExecFiles(t *testing.T) {
 			`raygo exec --overwrite -- 'echo new > link; mv {} moved' ::: ../u.txt; cat a.txt moved; ls ..`,
 			"new\nu\nwork\n",
 		},
+		"a directory is removed only with overwrite": {
+			`raygo exec -- rmdir ::: out; raygo exec --overwrite -- rm -r ::: d; ls -d d out 2> /dev/null`,
+			"raygo: out: out stays, although the command removed its copy; --overwrite removes it\nout\n",
+		},
 		"append":  {`raygo exec -- 'echo {} >> a.txt' ::: 1 2 3; cat a.txt`, "a\n1\n2\n3\n"},
 		"discard": {`raygo exec --discard-files -- touch out/{} ::: 1; ls out`, ""},
 		"resume": {
@@ -116,7 +120,7 @@ func TestExecFiles(t *testing.T) {
 		first, _ := bufio.NewReader(out).ReadString('\n')
 		out.Close()
 		in.Write([]byte("2\n"))
-		if cmd.Wait(); first != "1\n" || cmd.ProcessState.ExitCode() != int(exitBrokenPipe) || errOut.Len() > 0 {
+		if cmd.Wait(); first != "1\n" || cmd.ProcessState.ExitCode() != exitBrokenPipe || errOut.Len() > 0 {
 			t.Errorf("printed %q, and ended with %v: %s", first, cmd.ProcessState, &errOut)
 		}
 	})

@@ -183,7 +183,7 @@ func (f *execFlags) openJobLog(t *shell.Template) (*shell.JobLog, error) {
 }
 
 // exitBrokenPipe is how a shell reports a program that SIGPIPE ended.
-const exitBrokenPipe = exitCode(128 + syscall.SIGPIPE)
+const exitBrokenPipe = 128 + int(syscall.SIGPIPE)
 
 func (f *execFlags) run(cmd *cobra.Command, s *shared, args []string) error {
 	end := slices.IndexFunc(args, isListSeparator)
@@ -218,7 +218,7 @@ func (f *execFlags) run(cmd *cobra.Command, s *shared, args []string) error {
 		err = f.execute(cmd, s, args[0], t, inputs, report)
 	}
 	if errors.Is(err, errOutputClosed) {
-		return exitBrokenPipe
+		return exitCode(exitBrokenPipe)
 	}
 	return err
 }

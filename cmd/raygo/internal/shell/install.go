@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -74,7 +75,7 @@ func (in *installer) allows(sh *shipment, path string) bool {
 	return sh.sent[path] != nil || slices.ContainsFunc(sh.scope, func(dir string) bool { return within(path, dir) })
 }
 
-// remove removes a file whose copy the command has removed, if that is allowed and loses nothing else.
+// remove removes a file or directory whose copy the command has removed, if that is allowed and loses nothing else.
 func (in *installer) remove(r *Result, path string, succeeded bool) error {
 	info, err := os.Stat(path)
 	sent := r.shipment.sent[path]
@@ -82,6 +83,7 @@ func (in *installer) remove(r *Result, path string, succeeded bool) error {
 	case err != nil:
 	case !in.overwrite:
 		r.Notes = append(r.Notes, in.name(path)+" stays, although the command removed its copy; --overwrite removes it")
+	case succeeded && info.IsDir() && syscall.Rmdir(path) == nil: // which fails unless it is empty
 	case !succeeded || sent == nil || !unchanged(sent, info):
 		r.Notes = append(r.Notes, in.name(path)+" stays, although the command removed its copy")
 	default:

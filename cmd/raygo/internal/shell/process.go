@@ -32,12 +32,12 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	if err != nil {
 		return Ended{}, err
 	}
-	defer stdout.close()
+	defer func() { _ = stdout.close() }() // its error is reported below
 	stderr, err := newCapture(errOut, c.Most)
 	if err != nil {
 		return Ended{}, err
 	}
-	defer stderr.close()
+	defer func() { _ = stderr.close() }()
 
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -225,7 +225,7 @@ func (s *shipper) addName(m manifest, sh *shipment, n name) error {
 			if n.use == useAppend {
 				sh.appends[abs] = true
 			}
-			if n.use != useAppend && n.use != useWrite && !(n.fromInput && s.as == AsText) {
+			if n.use != useAppend && n.use != useWrite && (!n.fromInput || s.as != AsText) {
 				s.addNamed(m, sh, abs, n.fromInput && n.use != usePattern)
 			}
 		}

@@ -115,6 +115,7 @@ func TestPlaceholders(t *testing.T) {
 		{"printf [%s] x{}y; echo", "a,b", "[xa][by]"},
 		{`echo ${} "${}" $(({} * 2))`, "21", "$21 $21 42"},
 		{`echo "${unset:-{}}"`, "$a  b", "$a  b"},
+		{"echo \"`echo {} \"{}\" '{}'`\"", "$a  *", "$a  * $a  * $a  *"},
 		{"sh -c {}", "echo a; echo b", "a\nb"},
 		{"echo [0-9]{3} {0} {a} {}", "x", "[0-9]{3} {0} {a} x"},
 	} {

@@ -83,7 +83,7 @@ func (w *workspace) walk(visit func(path string, info fs.FileInfo) error) error 
 	})
 }
 
-// changes visits what the command has made or changed, and then the files that it has removed.
+// changes visits what the command has made or changed, and then what it has removed.
 func (w *workspace) changes(visit func(*Entry) error) error {
 	err := w.walk(func(path string, info fs.FileInfo) error {
 		old := w.before[path]
@@ -101,8 +101,8 @@ func (w *workspace) changes(visit func(*Entry) error) error {
 		}
 		return visit(e)
 	})
-	for _, path := range slices.Sorted(maps.Keys(w.before)) {
-		if err == nil && !w.before[path].IsDir() {
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(w.before))) { // directories after their content
+		if err == nil {
 			err = visit(&Entry{Path: path, Removed: true})
 		}
 	}

@@ -36,7 +36,11 @@ def install(worker: Session) -> None:
 
     def answer(_payload: bytes) -> None:
         task = worker.task
-        stack = {1: task.id.hex(), 2: encodable(_describe(main)[:_MOST])} if task else {}
+        try:
+            text = _describe(main)
+        except Exception as error:  # from a module's loader, say; it must not end the reader
+            text = f"The stack cannot be read: {error!r}"
+        stack = {1: task.id.hex(), 2: encodable(text[:_MOST])} if task else {}
         worker.send(_wire.frame(_wire.STACK, _cbor.dumps(stack)))
 
     worker.handlers[_wire.STACK] = answer
