@@ -66,10 +66,11 @@ DOUBLE = """
 
 @pytest.mark.parametrize("stop", ["breakpoint()", "pdb.set_trace()", "raygo.util.pdb.set_trace()"])
 def test_a_breakpoint_is_reached_left_and_reached_again(home, tmp_path, stop):
+    stop = "os.unlink(sys._getframe().f_code.co_filename); " + stop  # as on another machine
     with started(script(tmp_path, DOUBLE.format(stop=stop)), home.env) as driver:
-        first = debug(home, "p y + 1000\nwhere\nprint('é' * 100_000)\n")
+        first = debug(home, "p y + 1000\nwhere\nlist\nprint('é' * 100_000)\n")
         assert "(Pdb) 1042\n" in first and "double()" in first and "é" * 100_000 in first
-        assert "_worker" not in first
+        assert "_worker/" not in first and "return y" in first
         debug(home, "!y = 100\n" + "step\n" * 9)  # off the end of the task
         out, err = driver.communicate(timeout=PATIENCE)
     assert out.startswith("result 101 False")

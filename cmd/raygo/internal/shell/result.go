@@ -39,7 +39,10 @@ func (r *Result) CopyOut(w io.Writer) error { return r.received.copyTo(w, r.out)
 // CopyErr writes the command's standard error to w.
 func (r *Result) CopyErr(w io.Writer) error { return r.received.copyTo(w, r.errOut) }
 
-var missingFile = regexp.MustCompile(`No such file|No module named|/.*: not found`)
+var (
+	missingFile = regexp.MustCompile(`No such file|No module named|/.*: not found`)
+	deniedFile  = regexp.MustCompile(`Permission denied|Read-only file system`)
+)
 
 // Hint says how raygo may have caused the error that a command printed. It returns "" if it has no idea.
 func (r *Result) Hint() string {
@@ -51,8 +54,15 @@ func (r *Result) Hint() string {
 	case inCopy && missingFile.MatchString(text.String()):
 		return "a command gets only the files that its input names, or its words by relative paths; " +
 			"--basefile sends others, and --workdir . runs it in this directory"
-	case r.User != os.Getuid() && strings.Contains(text.String(), "Permission denied"):
-		return fmt.Sprintf("the peer ran the command as user %d, not as you; see 'raygo-peer doctor' there", r.User)
+	case !deniedFile.MatchString(text.String()):
+	case r.Tier == "user":
+		return fmt.Sprintf("the peer isolates commands as user %d, which may have denied the file: "+
+			"name it by a relative path, or start the peer with --isolation namespaces", r.User)
+	case r.Tier != "":
+		return fmt.Sprintf("the peer's isolation (%s) hides raygo's keys and the user's sockets from commands; "+
+			"if the file is one of those, start the peer with --isolation process-group", r.Tier)
+	case r.User != os.Getuid():
+		return fmt.Sprintf("the peer ran the command as user %d, not as you", r.User)
 	}
 	return ""
 }

@@ -18,7 +18,10 @@ import (
 )
 
 // runTask runs one command in a worker, which is this same binary.
-var runTask = raygo.Gen1(runCommand, raygo.Name("exec"), raygo.Backpressure(4, 4*chunkSize))
+//
+// It has no backpressure: a generator that waits lends its CPU to the next command, and then its output
+// would wait until that has ended. The object store spills what the driver has not fetched yet.
+var runTask = raygo.Gen1(runCommand, raygo.Name("exec"), raygo.Backpressure(1<<20, 1<<50))
 
 // chunkSize bounds the bytes of files and output in one object.
 const chunkSize = 4 << 20
@@ -78,7 +81,8 @@ type Ended struct {
 	Signal   int
 	Why      string // details of an abnormal end
 	Peer     string
-	User     int // the ID that it ran as
+	User     int    // the ID that it ran as
+	Tier     string // of its isolation; "" for none
 	Began    time.Time
 	Took     time.Duration
 	Cutoff   bool // it wrote more than is kept
@@ -131,6 +135,7 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 		return err
 	}
 	ended.Peer, ended.User = raygo.Info(ctx).Peer, os.Getuid()
+	ended.Tier = os.Getenv("RAYGO_TASK_ISOLATION")
 	for stream, from := range []*spool{streamOut: out, streamErr: errOut} {
 		err := from.read([]extent{{0, from.size}}, func(r io.Reader) error { return s.send(stream, nil, r) })
 		if err != nil {

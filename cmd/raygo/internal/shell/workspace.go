@@ -56,7 +56,7 @@ func (w *workspace) write(ctx context.Context, f *File) error {
 	for _, chunk := range f.Chunks {
 		var data []byte
 		if err == nil {
-			data, err = raygo.Get(ctx, chunk)
+			data, err = fetch(ctx, chunk)
 		}
 		if err == nil {
 			_, err = file.Write(data)
@@ -64,6 +64,19 @@ func (w *workspace) write(ctx context.Context, f *File) error {
 		raygo.Release(chunk) // so that a file may be larger than the object store
 	}
 	return errors.Join(err, file.Chmod(f.Mode.Perm()), file.Close(), os.Chtimes(path, time.Time{}, f.Modified))
+}
+
+// fetch gets a chunk by polling. A Get that waits would lend the CPU to another command, and this one
+// would queue behind that although other peers are idle.
+func fetch(ctx context.Context, chunk raygo.Ref[[]byte]) ([]byte, error) {
+	poll, cancel := context.WithTimeout(ctx, 0)
+	defer cancel()
+	for {
+		data, err := raygo.Get(poll, chunk) // each poll waits a moment
+		if !errors.Is(err, raygo.ErrGetTimeout) || ctx.Err() != nil {
+			return data, err
+		}
+	}
 }
 
 // walk visits everything under the root, parents first.

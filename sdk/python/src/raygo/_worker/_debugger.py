@@ -87,6 +87,8 @@ class _TaskDebugger(pdb.Pdb):
 
     def get_stack(self, f: FrameType | None, t: Any) -> tuple[list[tuple[FrameType, int]], int]:
         stack, index = super().get_stack(f, t)
+        for frame, _ in stack:
+            _stacks.find_source(frame)
         worker_frames = next((i for i, (frame, _) in enumerate(stack) if not _stacks.is_own(frame)), 0)
         return stack[worker_frames:], max(index - worker_frames, 0)
 

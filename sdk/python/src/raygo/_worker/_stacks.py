@@ -6,12 +6,14 @@ import _thread
 import contextlib
 import faulthandler
 import fcntl
+import linecache
 import os
 import select
 import signal
 import struct
 import sys
 import threading
+import tokenize
 import traceback
 from collections.abc import Iterator
 from types import FrameType
@@ -70,6 +72,24 @@ def callers(frame: FrameType | None) -> Iterator[FrameType]:
         frame = frame.f_back
 
 
+def find_source(frame: FrameType) -> None:
+    """Let linecache show a frame's lines also if its file is on the driver's machine only.
+
+    A function that came by value keeps the name of that file. Its copy is among the modules that came with the job.
+    """
+    name = frame.f_code.co_filename
+    if name in linecache.cache or not os.path.isabs(name) or os.access(name, os.R_OK):
+        return
+    folders = [folder for folder in sys.path if not folder.startswith((sys.prefix + "/lib", sys.base_prefix + "/lib"))]
+    parts = name.split(os.sep)
+    for start in range(1, len(parts)):  # the longest ending of the name first
+        for folder in folders:
+            with contextlib.suppress(OSError, SyntaxError, ValueError):
+                with tokenize.open(os.path.join(folder, *parts[start:])) as file:
+                    linecache.cache[name] = (0, None, file.readlines(), name)  # without a time it never expires
+                return
+
+
 def _describe(main: int) -> str:
     names = {thread.ident: thread.name for thread in threading.enumerate()}
     text = ""
@@ -79,6 +99,8 @@ def _describe(main: int) -> str:
             continue
         # Of raygo's frames, only the call that the user's code made is of interest.
         shown = [frame for frame in frames if not is_own(frame) or frame.f_back and not is_own(frame.f_back)]
+        for frame in shown:
+            find_source(frame)
         lines = traceback.StackSummary.extract((frame, frame.f_lineno or 0) for frame in reversed(shown or frames))
         text += f"{names.get(ident, f'Thread {ident:#x}')} (most recent call last):\n" + "".join(lines.format())
     return text
