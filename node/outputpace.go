@@ -34,11 +34,11 @@ func (j *job) outputQueued() (most int) {
 		if j.pace.paused() {
 			return math.MaxInt
 		}
-		return int(j.n.mesh.Links.Queued(owner, link.Task))
+		return j.n.mesh.Links.Queued(owner, link.Task)
 	}
 	for _, p := range j.drivers {
 		if p.hello.LogToDriver {
-			most = max(most, int(p.conn.Backlog()))
+			most = max(most, p.conn.Backlog())
 		}
 	}
 	return most

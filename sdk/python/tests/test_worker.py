@@ -127,12 +127,21 @@ def test_the_next_task_has_its_directory_signals_and_loop(tmp_path):
     def look():
         ignored = signal.getsignal(signal.SIGCHLD), signal.getsignal(signal.SIGPIPE)
         mask, timer = signal.pthread_sigmask(signal.SIG_BLOCK, ()), signal.getitimer(signal.ITIMER_REAL)
-        return os.getpid(), os.getcwd(), ignored, mask, timer, subprocess.call("false")
+        return (
+            os.getpid(),
+            os.getcwd(),
+            ignored,
+            mask,
+            timer,
+            signal.getitimer(signal.ITIMER_VIRTUAL),
+            subprocess.call("false"),
+        )
 
     def spoil():
         os.chdir(tmp_path)
         asyncio.run(asyncio.sleep(0))
         signal.alarm(3600)
+        signal.setitimer(signal.ITIMER_VIRTUAL, 3600)
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         signal.signal(signal.SIGINT, signal.SIG_IGN)

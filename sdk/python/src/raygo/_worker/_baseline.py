@@ -40,6 +40,7 @@ class Baseline:
     def restore(self, nanoseconds: int) -> None:
         """Undo what a task has left behind that ran for so long."""
         _signal.setitimer(_signal.ITIMER_REAL, 0)
+        _signal.setitimer(_signal.ITIMER_VIRTUAL, 0)
         long = nanoseconds > _commands.START
         for number, handler in self._handlers:
             if long or _signal.getsignal(number) is not handler:  # a native library sets its own unseen
