@@ -154,7 +154,7 @@ def _bridge_to_joined_cluster(place: Place, nobody: ConnectionError) -> tuple[so
     try:
         peer = _peer.PrivatePeer(["--bridge", "auto"], place.temp_dir)
     except OSError as error:
-        raise ConnectionError(f"{nobody}\nNor does a cluster: {error}") from None
+        raise ConnectionError(f"no cluster can be reached ({error}),\nand {nobody}") from None
     return _peer.dial(peer.address), peer
 
 
