@@ -51,6 +51,21 @@ func (cl *Class) dropClaim() {
 	cl.x.ranking.Retry()
 }
 
+// claimMet ends the class's claim because it has a slot. If that was the oldest of its job, the job's
+// other claims go behind those of other jobs, so that a job gains nothing by having many classes.
+func (cl *Class) claimMet() {
+	if cl.claim == nil {
+		return
+	}
+	x := cl.x
+	ofJob := func(c *claim) bool { return c.class.job == cl.job }
+	if x.claims[slices.IndexFunc(x.claims, ofJob)] == cl.claim {
+		own := slices.DeleteFunc(slices.Clone(x.claims), func(c *claim) bool { return !ofJob(c) })
+		x.claims = append(slices.DeleteFunc(x.claims, ofJob), own...)
+	}
+	cl.dropClaim()
+}
+
 // slotWasHeld learns how long a task of the class may be in the way of a claim.
 func (cl *Class) slotWasHeld(d time.Duration) {
 	cl.longest = max(cl.longest, d)

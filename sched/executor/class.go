@@ -133,19 +133,18 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	if cl.awaitsWorker() {
 		return cl.probe(next)
 	}
-	if !hasSlot {
-		if fits, lacks := x.makeRoom(&cl.demand, cl); !fits {
-			return lacks
-		}
-		if cl.yields(next, false) {
-			return whyClaimed
-		}
-		if cl.delaysChild(next) {
-			return "CPU (that of a blocked task is kept for its child)"
-		}
+	if hasSlot { // even a task that was blocked waits for an offer to be used, and cannot take it
+		return ""
 	}
-	if len(x.resume) > 0 && cl.demand.cpu > 0 {
+	switch fits, lacks := x.makeRoom(&cl.demand, cl); {
+	case !fits:
+		return lacks
+	case len(x.resume) > 0 && cl.demand.cpu > 0:
 		return "CPU (tasks that were blocked go on first)"
+	case cl.yields(next, false):
+		return whyClaimed
+	case cl.delaysChild(next):
+		return "CPU (that of a blocked task is kept for its child)"
 	}
 	return ""
 }
@@ -159,7 +158,7 @@ func (cl *Class) Start(from msg.Backlog) bool {
 		cl.childCame(next)
 	}
 	slot := cl.takeSlot()
-	cl.Unclaim() // it is met, or no resource is what the class lacks
+	cl.claimMet() // also if no worker is to be had: no resource is what the class lacks then
 	if cl.refusesTasks() {
 		slot.release()
 		cl.take(from).refuse()

@@ -44,7 +44,7 @@ type Executor struct {
 	order   []*worker  // by age, so that no choice depends on the order of a map
 	resume  []*attempt // were blocked, and wait for their CPU
 
-	claims   []*claim // the oldest first
+	claims   []*claim // the oldest first, but see claimMet
 	leased   []*Class // have leases; at most maxLeased
 	bidding  []*Class // owe a Bid at the end of the step
 	standing []*Class // owe a Stand

@@ -88,6 +88,21 @@ func TestABlockedTaskLendsItsCPUAndGoesOnFirst(t *testing.T) {
 	r.expect("begun last", r.last().Task, child)
 }
 
+func TestAnOfferIsUsedThoughABlockedTaskWaitsForItsCPU(t *testing.T) {
+	r := newRig(t, 1)
+	cl := r.class()
+	r.assign(cl, 0)
+	parent := r.last()
+	r.block(parent)
+	r.wait(childWait)
+	r.call(cl, 1)
+	r.event(&msg.Unblocked{Worker: parent.Worker, Task: parent.Task, Award: parent.Award})
+	offered := r.assign(cl, 0)
+	r.expect("begun last", r.last().Task, offered)
+	r.finish(r.last(), time.Millisecond)
+	r.expect("resumed", len(effects[*msg.Resume](r)), 1)
+}
+
 func TestWhatIsRecalledRunsAgainAndLateNewsIsDropped(t *testing.T) {
 	r := newRig(t, 1)
 	cl := r.class()

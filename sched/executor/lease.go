@@ -31,7 +31,7 @@ func (cl *Class) offer() {
 	cl.childCame(cl.next())
 	cl.call.Want--
 	cl.call.Overdue = false
-	cl.Unclaim()
+	cl.claimMet()
 	cl.rerank()
 	cl.newOffers++
 	if cl.newOffers > 1 {
