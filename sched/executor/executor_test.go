@@ -35,6 +35,17 @@ func TestASlotIsLeasedForAWhile(t *testing.T) {
 	r.expect("free afterwards", r.freeCPUs(), 1)
 }
 
+func TestATaskTakesAnOfferBeforeALease(t *testing.T) {
+	r := newRig(t, 2)
+	cl := r.class()
+	r.assign(cl, 0)
+	r.call(cl, 1)
+	r.finish(r.last(), time.Second)
+	r.assign(cl, 0)
+	r.wait(msg.LeaseIdle)
+	r.expect("free", r.freeCPUs(), 1)
+}
+
 func TestTasksWithoutRoomGoBack(t *testing.T) {
 	for name, cause := range map[string]func(*rig, *Class){
 		"after a while": func(r *rig, _ *Class) { r.wait(msg.ReturnAfter) },

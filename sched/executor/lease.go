@@ -112,16 +112,17 @@ func (cl *Class) dismissOwner() {
 
 func (cl *Class) hasSlot() bool { return len(cl.leases)+len(cl.offers) > 0 }
 
-// takeSlot takes a lease, else an offer, else free resources.
+// takeSlot takes an offer, else a lease, else free resources. The owner may have meant the other kind.
+// A lease that is left over gives way, but an offer would be idle until it runs out.
 func (cl *Class) takeSlot() reservation {
 	switch {
+	case len(cl.offers) > 0:
+		return cl.offers.pop()
 	case len(cl.leases) > 0:
 		if len(cl.leases) == 1 {
 			cl.x.leased = without(cl.x.leased, cl)
 		}
 		return cl.leases.pop()
-	case len(cl.offers) > 0:
-		return cl.offers.pop()
 	}
 	return cl.x.led.reserve(&cl.demand, &cl.job.share)
 }
