@@ -73,8 +73,6 @@ func (d *detachedJobs) whatOf(id raygo.JobID, asker member.Caller) (*wire.ShowAn
 	logs := n.core.Logs()
 	if i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == id }); i >= 0 {
 		a.Heard, a.Why = true, waitingFor(n.id, logs[i].WaitsFor)
-	} else if err := n.jobLogs.refused[id]; err != nil {
-		a.Heard, a.Why = true, fmt.Sprintf("peer %s cannot use its log: %v", n.id, err)
 	}
 	r := n.book.Job(id)
 	switch {
@@ -83,6 +81,9 @@ func (d *detachedJobs) whatOf(id raygo.JobID, asker member.Caller) (*wire.ShowAn
 		a.Last = lastSeen(r, asker).Message
 	default:
 		return a, jobOver(r, asker)
+	}
+	if err := n.jobLogs.refused[id]; err != nil && !a.Heard {
+		a.Heard, a.Why = true, fmt.Sprintf("peer %s cannot use its log: %v", n.id, err)
 	}
 	return a, nil
 }
@@ -231,10 +232,10 @@ func (s *search) expect(peers ...string) {
 func (s *search) verdict() error {
 	maps.DeleteFunc(s.missing, func(_ string, missing bool) bool { return !missing })
 	switch {
+	case s.over != nil: // a peer that missed the end may still have the log
+		return s.over
 	case s.heard:
 		return notKnownYet(s.id, cmp.Or(s.why, "no owner of it is in reach"))
-	case s.over != nil:
-		return s.over
 	case len(s.missing) > 0:
 		return notKnownYet(s.id, "no peer in reach has it, but there is no answer from "+
 			somePeers(slices.Sorted(maps.Keys(s.missing))))
