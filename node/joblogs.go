@@ -123,6 +123,13 @@ func knownRules(first []byte) error {
 	return nil
 }
 
+// ignores reports whether a message is meant for a log that was refused. The core would answer that it has
+// none, and the job's last other peer would then give up its own.
+func (l *jobLogs) ignores(m msg.Message) bool {
+	r, ok := m.(*msg.Replica)
+	return ok && l.refused[r.Job] != nil
+}
+
 // add queues a write. The loop is held.
 func (l *jobLogs) add(e *msg.WriteLog) {
 	if e.Record == nil && l.refused[e.Job] == nil {

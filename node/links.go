@@ -139,6 +139,7 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 		case m != nil && r.client && ofExecutor(m):
 			n.do(evs...)
 			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
+		case n.jobLogs.ignores(m):
 		case m != nil && r.client:
 			if m = r.heed(m); m != nil {
 				evs = append(evs, &msg.Received{From: peer, Msg: m})
