@@ -38,6 +38,8 @@ def test_dask_gets_all_items_of_a_lazy_partition():
     bag = dask.bag.from_sequence(range(6), npartitions=2).map_partitions(lambda part: (-n for n in part))
     assert bag.compute(scheduler=ray_dask_get) == [0, -1, -2, -3, -4, -5]
     assert bag.repartition(1).count().compute(scheduler=ray_dask_get) == 6
+    assert len(set(bag.product(bag).compute(scheduler=ray_dask_get))) == 36
+    assert bag.product(bag).count().compute(scheduler=ray_dask_get) == 36
 
 
 def test_an_arrow_slice_travels_alone():

@@ -6,12 +6,12 @@ from __future__ import annotations
 
 import functools
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import GeneratorType
 from typing import Any, ClassVar
 
 import dask
-from dask._task_spec import Alias, convert_legacy_graph, cull
+from dask._task_spec import Alias, Task, TaskRef, _execute_subgraph, convert_legacy_graph, cull
 from dask.core import flatten
 from dask.local import nested_get
 from dask.order import order
@@ -21,6 +21,7 @@ import raygo
 from raygo._calls import _notices
 
 _HOOKS = ("ray_presubmit", "ray_postsubmit", "ray_pretask", "ray_posttask", "ray_postsubmit_all", "ray_finish")
+_LIST_ITERATOR: type = type(iter([]))
 
 dataframe_optimize = None  # dask's data frames optimize themselves
 ray_dask_persist = dask.base.persist  # the values come to the driver
@@ -79,8 +80,25 @@ def _annotated(graph: Any) -> Mapping[Any, Mapping[str, Any]]:
     return {key: layer.annotations.get("ray_remote_args", {}) for layer in layers for key in layer}
 
 
+def _reads(node: Any) -> Iterator[Any]:
+    """Yield a key for each place where a node reads it."""
+    if isinstance(node, TaskRef):
+        yield node.key
+    elif isinstance(node, Alias):
+        yield node.target
+    elif isinstance(node, Task):
+        fused = node.func is _execute_subgraph and isinstance(node.args[0], dict)
+        for part in node.args[0].values() if fused else (*node.args, *node.kwargs.values()):
+            yield from _reads(part)
+
+
 def _compute(node: Any, keys: list[Any], *values: Any) -> Any:
-    result = node(dict(zip(keys, values, strict=True)))
+    given = dict(zip(keys, values, strict=True))
+    if iterators := [key for key, value in given.items() if type(value) is _LIST_ITERATOR]:
+        # A node that reads one twice, as the product of a bag with itself does, would find it used up.
+        reads = Counter(_reads(node))
+        given |= {key: list(given[key]) for key in iterators if reads[key] > 1}
+    result = node(given)
     # A bag's partitions are lazy. Their items are made here, and each reader gets an iterator of its own.
     lazy = isinstance(result, (GeneratorType, map, filter, zip, enumerate)) or type(result).__module__ == "itertools"
     return iter(list(result)) if lazy else result
