@@ -1,7 +1,10 @@
 """Repeated lines and progress bars in the output of tasks."""
 
 import io
+import re
 import time
+
+from waiting import eventually
 
 import raygo
 from raygo._objects import _repeats
@@ -49,3 +52,25 @@ def test_a_task_waits_for_a_driver_that_reads_slowly(no_session, monkeypatch):
     finally:
         raygo.shutdown()
         cluster.shutdown()
+
+
+def test_only_failures_that_nobody_read_are_shown(no_session, monkeypatch):
+    @raygo.remote
+    def fail(why):
+        raise KeyError(why)
+
+    monkeypatch.delenv("RAY_IGNORE_UNHANDLED_ERRORS", raising=False)
+    monkeypatch.setattr("sys.stderr", screen := io.StringIO())
+    raygo.init(num_cpus=1)
+    try:
+        fail.remote("dropped at once")
+        fail.options(num_returns=2).remote("two results")
+        kept, dropped, read = (fail.remote(why) for why in ("kept", "dropped later", "read"))
+        raygo.wait([kept, dropped, read], num_returns=3)
+        del dropped
+        assert read.future().exception()
+        eventually(lambda: screen.getvalue().count("Unhandled error") == 3)
+    finally:
+        raygo.shutdown()
+    shown = re.findall(r"KeyError: '(.*)'", screen.getvalue())
+    assert sorted(shown) == ["dropped at once", "dropped later", "kept", "two results"]

@@ -67,7 +67,7 @@ def is_redefined(session: Session, function: object, digest: str) -> bool:
 
 def pack(session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None) -> Arguments:
     """Encode the arguments for a pickled function."""
-    if not kwargs and code is None and SCALARS.issuperset(map(type, args)):
+    if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
         data = pickle.dumps((args, kwargs, ()), 5)
         if len(data) <= session.inline:
             return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + NO_IDS, ()
@@ -124,7 +124,10 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
         whole = ObjectRefGenerator(session, task)
     elif returns:
         entry = session.own(task + FIRST)
-        entry.call = call = Call(1 if returns == 1 else 1 + returns)
+        if returns == 1:
+            entry.unread = True
+        else:
+            entry.call = Call(1 + returns)
         whole = ObjectRef(entry)
     session.send_soon(HEADER.pack(len(payload) + 1, SUBMIT) + payload)
     if returns in (1, 0, "streaming"):
@@ -133,5 +136,5 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
         return ObjectRef(session.borrow(task + _wire.COMPLETED))
     parts = [session.borrow(_wire.object_id(task, 1 + i)) for i in range(returns)]
     for part in parts:
-        part.call = call
+        part.call = entry.call
     return [ObjectRef(part) for part in parts]

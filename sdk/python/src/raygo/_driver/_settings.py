@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import pkgutil
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -89,6 +88,8 @@ def place(
 def runtime_env(given: Mapping[str, Any] | None, skip_hook: bool) -> dict[str, Any]:
     """Check the job's runtime_env, after the function that $RAY_RUNTIME_ENV_HOOK names has had its say."""
     if (hook := os.environ.get("RAY_RUNTIME_ENV_HOOK")) and not skip_hook:
+        import pkgutil  # programs start faster without it
+
         given = pkgutil.resolve_name(hook)(given)
     return _runtime_env.checked(given)
 

@@ -29,20 +29,23 @@ STORE_ABOVE = "RAY_max_direct_call_object_size"
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "call", "callbacks", "coming", "id", "refs", "session", "value")
+    __slots__ = ("asked", "call", "callbacks", "coming", "id", "refs", "session", "unread", "value")
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
         self.id = id
         self.asked = asked  # the peer will say when it is ready
         self.refs = 1  # 0 while it is held only to learn whether its call fails
-        self.call: Call | None = None  # if this process made the call
+        # If this process made the call. Most calls have one ref, and `unread` spares those a Call.
+        self.unread = False
+        self.call: Call | None = None
         self.coming = False  # the peer was asked to bring its bytes to this machine
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
 
     def mark_read(self) -> None:
         """Note that the failure of its call, if there is one, need not be shown."""
+        self.unread = False
         if self.call:
             self.call.read = True
 
@@ -159,10 +162,14 @@ class Session(Connection, abc.ABC):
             entry.refs -= 1
             if entry.refs:
                 continue
-            if call := entry.call:
+            call, value = entry.call, entry.value
+            if value is None:
                 # The peer tells only holders how a call ended. A detached job would keep what a driver holds.
-                if entry.value is None and entry.asked and not call.read and not self.detached:
+                if (entry.unread or (call and not call.read)) and entry.asked and not self.detached:
                     continue
+            elif value[0] == FAILED and entry.unread:
+                self.unread.report(Call(0, value[2]))
+            if call:
                 call.refs -= 1
                 if call.failure and not call.refs:
                     self.unread.report(call)
@@ -176,6 +183,9 @@ class Session(Connection, abc.ABC):
             for entry in list(self.entries.values()):
                 if entry.call:
                     self.unread.report(entry.call)
+                elif entry.unread and entry.value and entry.value[0] == FAILED:
+                    entry.unread = False
+                    self.unread.report(Call(0, entry.value[2]))
             self.unread.finish()
 
     def keep_process_state(self) -> None:

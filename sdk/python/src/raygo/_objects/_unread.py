@@ -13,7 +13,7 @@ _HEAD = "Unhandled error (suppress with 'RAY_IGNORE_UNHANDLED_ERRORS=1'): "
 
 
 class Call:
-    """What the refs of one call share."""
+    """What the refs of a call with several results share."""
 
     __slots__ = ("failure", "read", "refs")
 

@@ -23,7 +23,7 @@ class Baseline:
         self._streams = _streams.Stream("stdout", 1), _streams.Stream("stderr", 2)
         self._handlers = tuple(handlers.items())
         self.earlier = _commands.Mark.now()  # processes started before it are not the running task's
-        self._directory = ""
+        self._directory = b""
         self.keep()
         self.restore(0)
 
@@ -32,13 +32,16 @@ class Baseline:
         for stream in self._streams:
             stream.keep()
         try:
-            self._directory = os.getcwd()
+            self._directory = os.getcwdb()
         except OSError:  # it was removed
             pass
         self.earlier = _commands.Mark.now()
 
     def restore(self, nanoseconds: int) -> None:
-        """Undo what a task has left behind that ran for so long."""
+        """Undo what a task has left behind that ran for so long.
+
+        Native code can change all of this unseen, and asking the kernel costs as much as telling it.
+        """
         _signal.setitimer(_signal.ITIMER_REAL, 0)
         _signal.setitimer(_signal.ITIMER_VIRTUAL, 0)
         long = nanoseconds > _commands.START

@@ -5,7 +5,6 @@ from __future__ import annotations
 import array
 import functools
 from collections.abc import Callable
-from importlib.util import find_spec
 from typing import Any
 
 from raygo._objects import _values
@@ -35,6 +34,8 @@ class Caller:
         """Return a slice as an array. A nil one arrives as None, a gathered one as a list, others as memory."""
         if not isinstance(memory, (bytes, memoryview)):
             memory = array.array(_FORMATS[element], memory or ()).tobytes()
+        from importlib.util import find_spec  # workers start faster without it
+
         if not find_spec("numpy"):
             return memoryview(memory).cast(_FORMATS[element])
         import numpy

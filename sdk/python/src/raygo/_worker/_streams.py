@@ -24,34 +24,34 @@ class _Pipe(io.FileIO):
     def __init__(self, fd: int, name: str) -> None:
         super().__init__(fd, "w", closefd=False)
         self.name = name
-        self._in_line = False  # the last byte was no newline
+        self.in_line = False  # the last byte was no newline
         self._forked = False
-        self._held: dict[int, bytes] = {}  # by thread
+        self.held: dict[int, bytes] = {}  # by thread
         os.register_at_fork(after_in_child=self._after_fork)
 
     def _after_fork(self) -> None:
-        self._forked, self._held = True, {}
+        self._forked, self.held = True, {}
 
     def write(self, data: Any) -> int:
         given = memoryview(data).tobytes()
-        text = self._held.pop(threading.get_ident(), b"") + given
+        text = self.held.pop(threading.get_ident(), b"") + given
         if self._forked or threading.active_count() > 1:
             end = max(text.rfind(b"\n"), text.rfind(b"\r")) + 1
             if 0 < len(text) - end < io.DEFAULT_BUFFER_SIZE:
-                text, self._held[threading.get_ident()] = text[:end], text[end:]
+                text, self.held[threading.get_ident()] = text[:end], text[end:]
         self._send(text)
         return len(given)
 
     def flush(self) -> None:
-        if self._held:
-            self._send(self._held.pop(threading.get_ident(), b""))
+        if self.held:
+            self._send(self.held.pop(threading.get_ident(), b""))
 
     def end_lines(self) -> None:
         """Send what any thread holds back, and end the last line."""
-        for thread in list(self._held):
-            if text := self._held.pop(thread, b""):
+        for thread in list(self.held):
+            if text := self.held.pop(thread, b""):
                 self._send(text + b"\n")
-        if self._in_line:
+        if self.in_line:
             self._send(b"\n")
 
     def close(self) -> None:
@@ -59,7 +59,7 @@ class _Pipe(io.FileIO):
 
     def _send(self, text: bytes) -> None:
         if text:
-            self._in_line = not text.endswith(b"\n")
+            self.in_line = not text.endswith(b"\n")
         while text:
             written = super().write(text)
             if written is None:  # a child process has made the pipe non-blocking
@@ -91,6 +91,21 @@ class Stream:
 
     def restore(self) -> None:
         """Send what a task has written, end its last line, and undo what it did to the stream."""
+        own = self._own
+        try:
+            untouched = getattr(sys, self._name, None) is own is self._kept and own.write_through and not own.closed
+        except ValueError:  # it was detached
+            untouched = False
+        if not untouched:
+            self._restore_object()
+        try:
+            os.dup2(self._saved, self._fd)
+            if self._pipe.in_line or self._pipe.held:
+                self._pipe.end_lines()
+        except OSError:  # the peer is gone, or the task has closed every descriptor
+            pass
+
+    def _restore_object(self) -> None:
         if (current := getattr(sys, self._name, None)) is not self._own or self._kept is not self._own:
             with contextlib.suppress(Exception):
                 current.flush()  # type: ignore[union-attr]
@@ -103,11 +118,6 @@ class Stream:
             self._kept = self._own if self._kept is detached else self._kept
             setattr(sys, self._name, self._kept)
         except OSError:  # the descriptor was closed
-            pass
-        try:
-            os.dup2(self._saved, self._fd)
-            self._pipe.end_lines()
-        except OSError:  # the peer is gone, or the task has closed every descriptor
             pass
 
 

@@ -22,7 +22,7 @@ from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
 from raygo._objects._unread import Call
 from raygo._protocol import _failures, _wire
-from raygo._protocol._wire import ARG_INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
+from raygo._protocol._wire import ARG_INLINE, INLINE, NO_IDS, OBJECT_ID, STORED, U32, Value
 from raygo._worker._baseline import Baseline
 from raygo._worker._from_go import Caller
 from raygo._worker._functions import Functions
@@ -30,6 +30,7 @@ from raygo.exceptions import ObjectStoreFullError, RayError, TaskTimeoutError
 
 _EXECUTE = struct.Struct("<20sI4sI")  # task, attempt, award, class
 RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items, outcomes
+_INLINE = struct.Struct("<IBBI")  # an outcome's index, kind, format and length
 _ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
 _PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
@@ -220,8 +221,10 @@ class Task(Attempt):
         return function
 
     def _outcome(self, index: int, value: Any, crowded: bool = False) -> bytes:
-        encoded = self.cls.encode(value)
-        self._refs += encoded[3]
+        form, parts, size, refs = encoded = self.cls.encode(value)
+        if size <= self._worker.inline and not refs and not crowded:  # most results need no more than this
+            return _INLINE.pack(index, INLINE, form, size) + b"".join(parts) + NO_IDS
+        self._refs += refs
         return U32.pack(index) + _store.place(self._worker, _wire.object_id(self.id, index), encoded, crowded)
 
     def _return_each(self, function: Function, result: Any) -> None:
