@@ -35,7 +35,7 @@ linters:
     - usestdlibvars
 
   # Off, for a reason:
-  #   depguard, funlen, gocyclo, godox    arch_test.go checks imports, sizes and unfinished work, and says what to do
+  #   depguard, funlen, gocyclo, godox    arch_test.go checks imports; sizes are for a reader to judge
   #   containedctx                        a task's session and a loop's life are contexts in structs on purpose
   #   contextcheck, noctx                 clean-up after the end of a context needs another one
   #   err113                              an error that nobody tells apart needs no name
@@ -46,7 +46,7 @@ linters:
   #   gosec                               reads memory maps and starts processes for a living: all noise here
   #   ireturn                             the sealed types of events and effects are interfaces
   #   mnd                                 constants stand beside their reason, not above every use
-  #   nestif, cyclop, gocognit            a size says it better, and arch_test.go has that
+  #   nestif, cyclop, gocognit            the same
   #   nlreturn, wsl, whitespace           taste
   #   paralleltest, tparallel             tests of processes share two cores; parallel ones time out
   #   prealloc                            a slice that is short and rare needs no capacity; hot ones are measured

@@ -6,14 +6,10 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
-
-// generated is the line that says a file is written by a program.
-var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
 // source is one parsed file.
 type source struct {
@@ -23,8 +19,6 @@ type source struct {
 	file *ast.File
 	test bool
 }
-
-func (s source) generated() bool { return generated.Match(s.text) }
 
 // sources parses every file of the module.
 func sources(t *testing.T) (*token.FileSet, []source) {
@@ -77,6 +71,26 @@ func TestEveryPackageHasAComment(t *testing.T) {
 		if !strings.HasPrefix(first, "Package "+name) && !strings.HasPrefix(first, "Command "+name) {
 			t.Errorf("package %s has no package comment: begin it with 'Package %s' or 'Command %s'",
 				p.short(), name, name)
+		}
+	}
+}
+
+// stable are the packages that programs may import.
+var stable = []string{"sdk", "sdk/p2p", "sdk/otelraygo", "sdk/lint", "simnet"}
+
+const notForPrograms = "This package is a part of the peer, and not for programs to import."
+
+// Import paths stay once they are released, so these cannot move under internal.
+func TestOtherPackagesSayThatTheyAreNotStable(t *testing.T) {
+	_, all := sources(t)
+	for _, s := range all {
+		path := s.pkg.short()
+		importable := s.pkg.Name != "main" && !strings.Contains("/"+path+"/", "/internal/")
+		if s.test || s.file.Doc == nil || !importable || slices.Contains(stable, path) {
+			continue
+		}
+		if doc := s.file.Doc.Text(); !strings.Contains(doc, notForPrograms) && !strings.Contains(doc, "only tests") {
+			t.Errorf("end the package comment in %s with: %s", s.path, notForPrograms)
 		}
 	}
 }

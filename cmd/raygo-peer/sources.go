@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -91,7 +92,14 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 		if given[name] {
 			continue
 		}
-		if err := setFromNode(fs, f.Name, value); err != nil {
+		var err error
+		if slices.Contains(pathKeys, name) {
+			err = expandVariables(value)
+		}
+		if err == nil {
+			err = setFromNode(fs, f.Name, value)
+		}
+		if err != nil {
 			return usagef("%s:%d: %s: %w", path, value.Line, key.Value, cause(err))
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // respell turns paths and addresses as people write them into what the peer takes.
@@ -35,21 +37,31 @@ func (s *settings) respell() error {
 	return nil
 }
 
-// expandPath replaces ~ and $NAME, since no shell does so in a config file, in a systemd unit or
-// after --flag=. A path that exists with its dollar sign is taken as it is.
-func expandPath(path string) (string, error) {
-	var err error
-	if _, missing := os.Lstat(path); missing != nil {
-		path = os.Expand(path, func(name string) string {
-			value := os.Getenv(name)
-			if value == "" {
+// pathKeys are the keys of a config file whose values are paths.
+var pathKeys = []string{"data-dir", "socket", "spill-dir", "record", "cluster-key", "join-file", "python", "hide"}
+
+// expandVariables replaces $NAME in a config file's paths, which no shell has seen. A path that
+// exists with its dollar sign is taken as it is.
+func expandVariables(value *yaml.Node) (err error) {
+	for _, path := range append([]*yaml.Node{value}, value.Content...) {
+		if _, missing := os.Lstat(path.Value); missing == nil {
+			continue
+		}
+		path.Value = os.Expand(path.Value, func(name string) string {
+			text := os.Getenv(name)
+			if text == "" {
 				err = fmt.Errorf("$%s is not set", name)
 			}
-			return value
+			return text
 		})
 	}
-	if err != nil || !strings.HasPrefix(path, "~") {
-		return path, err
+	return err
+}
+
+// expandPath replaces ~, since no shell does so in a config file, in a systemd unit or after --flag=.
+func expandPath(path string) (string, error) {
+	if !strings.HasPrefix(path, "~") {
+		return path, nil
 	}
 	name, _, _ := strings.Cut(path[1:], "/")
 	rest := path[1+len(name):]

@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/internal/browsertest"
 )
 
-// The way of README.md's "Watch it": the demo's page, why something waits, a peer that is killed
+// The way of a newcomer: the demo's page, why something waits, a peer that is killed
 // while the work goes on, and a report of it.
 func TestANewcomersWay(t *testing.T) {
 	dir := home(t)

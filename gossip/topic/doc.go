@@ -22,5 +22,5 @@
 //
 // History:
 //
-//	1  2026-11-23  the first
+//	1  the first
 package topic

@@ -35,9 +35,9 @@ func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 			found, variable = o.underROCr(amd)
 		}
 	}
-	ids := make([]string, len(found))
-	for i, g := range found {
-		ids[i] = g.id
+	var ids []string
+	for _, g := range found {
+		ids = append(ids, g.id)
 	}
 	if visible, set := o.Env(variable); set {
 		allowed := allowedGPUs(visible)

@@ -12,9 +12,9 @@
 //
 // History:
 //
-//	1  2026-11-23  the first
-//	2  2026-12-17  what processes ask, and are told, has kinds of its own
-//	3  2026-12-24  detached jobs are logs that raft keeps; kinds 23 to 29 have new meanings
+//	1  the first
+//	2  what processes ask, and are told, has kinds of its own
+//	3  detached jobs are logs that raft keeps; kinds 23 to 29 have new meanings
 package wire
 
 import (

@@ -63,5 +63,5 @@
 // The blocks of a request are answered in its order, each by Block or in a
 // refusal. Requests of one stream are answered by priority and in order.
 //
-// 2026-11: version 1.
+// This is version 1.
 package swarm

@@ -144,5 +144,5 @@
 //
 // # Versions
 //
-//	1  2026-11-23  first
+//	1  first
 package ipc

@@ -1,0 +1,13 @@
+package main
+
+import (
+	"io"
+	"testing"
+
+	"github.com/raygo/raygo/cmd/internal/reference"
+)
+
+func TestReference(t *testing.T) {
+	root, _ := newCommand(io.Discard, io.Discard)
+	reference.Check(t, root)
+}
