@@ -4,4 +4,6 @@
 //
 // It does nothing: no I/O, no goroutines, standard library only. Programs
 // import the SDK, github.com/raygo/raygo/sdk, and rarely need this package.
+//
+// This package is a part of the peer, and not for programs to import.
 package raygo

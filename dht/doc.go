@@ -19,4 +19,6 @@
 // Every table has a limit: this peer's announcements, its queue, and the records that it keeps for
 // others, in total and per peer. At a limit, a local caller gets [ErrFull] and a remote record is
 // refused. Both are counted.
+//
+// This package is a part of the peer, and not for programs to import.
 package dht

@@ -35,4 +35,6 @@
 //
 // The socket belongs to the peer's user (mode 0600), and refuses processes that a task started. The
 // HTTP port is on loopback and needs a token (package door).
+//
+// This package is a part of the peer, and not for programs to import.
 package node

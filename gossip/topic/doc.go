@@ -23,4 +23,6 @@
 // History:
 //
 //	1  the first
+//
+// This package is a part of the peer, and not for programs to import.
 package topic

@@ -6,6 +6,8 @@
 // or half-written end. When the archive exceeds its limit, the oldest segments are removed.
 //
 // Writes are not synced. They survive the end of the process, but a power cut may lose the latest.
+//
+// This package is a part of the peer, and not for programs to import.
 package archive
 
 import (

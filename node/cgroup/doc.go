@@ -5,4 +5,6 @@
 // of its group into one child, and gives each limited worker another. systemd expects this of a
 // service with Delegate=, and nested container engines do the same. A group that was not delegated
 // is left alone.
+//
+// This package is a part of the peer, and not for programs to import.
 package cgroup

@@ -1,5 +1,7 @@
 // Package dashboard owns the page that shows a cluster in a browser: its files and its queries. The
 // data comes from a Source. The caller checks who may look.
+//
+// This package is a part of the peer, and not for programs to import.
 package dashboard
 
 import (

@@ -5,6 +5,8 @@
 //
 // A task's arguments are pinned all together or not at all, so no two tasks evict each other's by
 // turns. The core, not this package, decides what happens when no holder has an object.
+//
+// This package is a part of the peer, and not for programs to import.
 package fetch
 
 import (

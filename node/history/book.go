@@ -4,6 +4,8 @@
 // The [Book] is in memory, and everything in it is bounded: the oldest goes first. Counts ([Tally])
 // stay exact when the attempts behind them are gone. An [Archiver] copies the book to disk in the
 // background (package archive), so that it outlives a restart.
+//
+// This package is a part of the peer, and not for programs to import.
 package history
 
 import (

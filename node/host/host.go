@@ -3,6 +3,8 @@
 // Libp2p's defaults are made for strangers on the internet. They are too tight for a cluster, where
 // many members may share a machine or an address. limits.go raises the limits. This file sets
 // the timeouts and turns off services that a private network does not need.
+//
+// This package is a part of the peer, and not for programs to import.
 package host
 
 import (

@@ -7,6 +7,8 @@
 // once: by the peer that ran it while that peer is linked, and by the job's owner afterwards.
 //
 // Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
+//
+// This package is a part of the peer, and not for programs to import.
 package inspect
 
 import (

@@ -8,6 +8,8 @@
 // A crash can leave the last record unfinished. Nobody was told that it was stored, so Read cuts it
 // off. Damage anywhere else is an error: a log with a hole must not vote. A log that lost
 // unsynced writes with its machine may be used, with care: see MayBeShort.
+//
+// This package is a part of the peer, and not for programs to import.
 package joblog
 
 import (

@@ -20,4 +20,6 @@
 // advertise their tier, and owners can demand one. That tier is for other members' jobs. A job
 // of the peer's own user keeps that user, so it may get a weaker one. In the weakest a cell hides
 // nothing, but still cleans up.
+//
+// This package is a part of the peer, and not for programs to import.
 package launch

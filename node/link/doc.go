@@ -30,4 +30,6 @@
 // Send only appends to a buffer. Flush writes the whole buffer to the stream, so many frames share
 // one TLS record. The other end's acknowledgements tell whether a write could block (out.go). If it
 // cannot, Flush writes in the caller's goroutine; otherwise it starts a writer goroutine.
+//
+// This package is a part of the peer, and not for programs to import.
 package link

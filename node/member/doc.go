@@ -42,4 +42,6 @@
 //
 // The peers of one user on one machine need no setup. They share the [LoopbackAuthority], a key
 // made on first use.
+//
+// This package is a part of the peer, and not for programs to import.
 package member

@@ -1,4 +1,6 @@
 // Package memo owns the results of pure functions, kept by what they were computed from.
+//
+// This package is a part of the peer, and not for programs to import.
 package memo
 
 import (

@@ -25,4 +25,6 @@
 // With --relay, members that can be dialled relay for those that cannot. With --hole-punch, two
 // relayed peers connect directly by libp2p's DCUtR. Streams do not move by themselves, so the
 // relayed connection is closed a second later and the link comes up again on the direct one.
+//
+// This package is a part of the peer, and not for programs to import.
 package mesh

@@ -1,6 +1,8 @@
 // Package otlp owns the sending of spans to an OpenTelemetry collector, by OTLP over HTTP. Its
 // queue is bounded and never blocks a task. We do not use the official exporter, because it makes a
 // peer 3 MB larger.
+//
+// This package is a part of the peer, and not for programs to import.
 package otlp
 
 import (

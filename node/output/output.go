@@ -1,5 +1,7 @@
 // Package output owns what workers write to stdout and stderr: a bounded set of files, and an index
 // of which task wrote which lines. Both outlive a restart of the peer.
+//
+// This package is a part of the peer, and not for programs to import.
 package output
 
 import (

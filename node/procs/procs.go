@@ -5,6 +5,8 @@
 // CPUs, most of these wake-ups also wake a thread on another CPU, which finds nothing to do. That
 // takes longer than the work itself: on one CPU, such a call takes a quarter to a third less time.
 // Tasks are not affected, because they run in their own processes.
+//
+// This package is a part of the peer, and not for programs to import.
 package procs
 
 import (

@@ -1,5 +1,7 @@
 // Package programs owns the directory of programs that a peer keeps for replays, for other peers and
 // for detached jobs. Each file is named by the CID of its bytes.
+//
+// This package is a part of the peer, and not for programs to import.
 package programs
 
 import (

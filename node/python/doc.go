@@ -6,4 +6,6 @@
 // into a cache that workers can only read.
 //
 // The bundle's layout and what a driver says of itself are in sdk/ipc, at Python.
+//
+// This package is a part of the peer, and not for programs to import.
 package python

@@ -1,6 +1,8 @@
 // Package timeline owns the pictures of when tasks ran where. A [Scene] is the dashboard's stream: a
 // lane for each worker, with a bounded number of bars however many tasks ran. [Trace] is the same
 // history in Chrome's trace format, with an event for each attempt.
+//
+// This package is a part of the peer, and not for programs to import.
 package timeline
 
 import (

@@ -1,4 +1,6 @@
 // Package tracing owns what an attempt looks like as an OpenTelemetry span. Package otlp sends it.
+//
+// This package is a part of the peer, and not for programs to import.
 package tracing
 
 import (

@@ -1,5 +1,7 @@
 // Package usage owns the measurements of a peer's machine: its current load, and an hour's history
 // of that and of the peer's own counters.
+//
+// This package is a part of the peer, and not for programs to import.
 package usage
 
 import (

@@ -15,6 +15,8 @@
 //	1  the first
 //	2  what processes ask, and are told, has kinds of its own
 //	3  detached jobs are logs that raft keeps; kinds 23 to 29 have new meanings
+//
+// This package is a part of the peer, and not for programs to import.
 package wire
 
 import (

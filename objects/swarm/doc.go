@@ -64,4 +64,6 @@
 // refusal. Requests of one stream are answered by priority and in order.
 //
 // This is version 1.
+//
+// This package is a part of the peer, and not for programs to import.
 package swarm

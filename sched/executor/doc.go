@@ -38,4 +38,6 @@
 //
 // When workers do not start, their tasks go back and the class gets no room until a probe has started
 // (setup.go). Why this machine cannot run some tasks is kept for raygo status (health.go).
+//
+// This package is a part of the peer, and not for programs to import.
 package executor

@@ -51,4 +51,6 @@
 // A new fact is an exported field of a record, or a new entry in entry.go and at the end of the kinds
 // in codec.go. Logs and snapshots then carry it without further work. What the next owner could learn
 // again does not belong here, but in package owner.
+//
+// This package is a part of the peer, and not for programs to import.
 package job

@@ -15,4 +15,6 @@
 //	                  <-------   Bid       slots, reserved for a while
 //	Assign            ------->             tasks, each under a new award
 //	                  <-------   Done      results, and the slots that the owner may keep
+//
+// This package is a part of the peer, and not for programs to import.
 package msg

@@ -16,4 +16,6 @@
 //   - which peers were asked for copies (copies.go);
 //   - which processes must slow down, because the jobs of a [Group] share its memory (load.go);
 //   - which peers have lost tasks or objects without saying so (trust.go).
+//
+// This package is a part of the peer, and not for programs to import.
 package owner

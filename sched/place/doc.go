@@ -29,4 +29,6 @@
 //  8. A peer that could not set a task up is left out for a while, unless no other is left (refusal.go).
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
+//
+// This package is a part of the peer, and not for programs to import.
 package place

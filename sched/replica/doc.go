@@ -37,4 +37,6 @@
 // owner reads that [Mark], and the sender repeats the rest.
 //
 // Like the rest of the core, the package has no clock, goroutine or I/O.
+//
+// This package is a part of the peer, and not for programs to import.
 package replica

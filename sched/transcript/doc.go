@@ -16,4 +16,6 @@
 //
 // The entries of a job's log are such bytes too, but a follower reads them. So a recording of a
 // follower does not play. A story that is written by hand can spell them out: 0x1f03.
+//
+// This package is a part of the peer, and not for programs to import.
 package transcript

@@ -145,4 +145,6 @@
 // # Versions
 //
 //	1  first
+//
+// This package is a part of the peer, and not for programs to import.
 package ipc

@@ -16,4 +16,6 @@
 // late, as if retransmitted. During a partition, bytes wait until one end gives up (yamux pings
 // every 30 s). The seed fixes the peers' identities, but runs are not exactly repeatable: libp2p
 // depends on the Go scheduler, map order and crypto/rand.
+//
+// This package is a part of the peer, and not for programs to import.
 package hosts

@@ -11,4 +11,6 @@
 // A World is one goroutine and reads no clock: the same Config gives the same run. A core sees the
 // links that sched expects: reliable, ordered sessions in which loss shows as delay. When a session
 // breaks, both ends get PeerDown before a new one starts.
+//
+// This package is a part of the peer, and not for programs to import.
 package world

@@ -1,4 +1,6 @@
 // Package historytest owns a made-up book for the tests of packages that read one.
+//
+// This package is a part of the peer, and not for programs to import.
 package historytest
 
 import (

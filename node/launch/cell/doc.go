@@ -20,4 +20,6 @@
 // new privileges, no capabilities, a Landlock domain and a system call filter. With Plan.Namespaces
 // they see only their own job's processes, shared memory and semaphores, and the paths in Plan.Hide
 // are empty. A worker cannot undo these mounts, not even from a user namespace of its own.
+//
+// This package is a part of the peer, and not for programs to import.
 package cell
