@@ -34,11 +34,12 @@ type output struct {
 	buf   []byte      // the beginning of a line
 	ended bool        // the last line was passed on before its newline came
 	stale *time.Timer // runs while buf is not empty
+	grown time.Time   // when buf last grew
 }
 
 func newOutput(f *os.File, stderr bool, each func(bool, []byte), base, ext string, log *slog.Logger) *output {
 	o := &output{file: f, stderr: stderr, each: each, done: make(chan struct{})}
-	o.stale = time.AfterFunc(lineWait, o.endLine)
+	o.stale = time.AfterFunc(lineWait, o.endStaleLine)
 	o.stale.Stop()
 	o.raw, _ = f.SyscallConn() // only a closed file has none
 	if base != "" {
@@ -116,6 +117,7 @@ func (o *output) readOnce(fd int) (n int, again, end bool) {
 	}
 	o.buf = o.lines(o.buf[:len(o.buf)+n])
 	if len(o.buf) > 0 {
+		o.grown = time.Now()
 		o.stale.Reset(lineWait)
 	} else {
 		o.stale.Stop()
@@ -160,6 +162,18 @@ func (o *output) cut(b []byte) (rest []byte) {
 		o.ended = true
 	}
 	return b[end:]
+}
+
+// endStaleLine ends a line that the worker has left unfinished. The timer also fires when it was the
+// peer that stood still, as it does for a driver that reads slowly; then the line goes on.
+func (o *output) endStaleLine() {
+	_ = o.raw.Control(func(fd uintptr) { // if the stream has ended, run has passed the line on
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if time.Since(o.grown) >= lineWait && nowait.Unread(fd) == 0 {
+			o.buf = o.buf[:copy(o.buf, o.cut(o.buf))]
+		}
+	})
 }
 
 // endLine passes on a line that has no end yet.
