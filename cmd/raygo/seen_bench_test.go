@@ -15,7 +15,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// These benchmarks give the page's figures in docs/benchmarks.md:
+// These benchmarks time the page's questions:
 //
 //	go test ./cmd/raygo -run '^$' -bench Page -benchtime 21x
 
