@@ -78,7 +78,7 @@ func newCommand(in io.Reader, out, errOut io.Writer) (cmd *cobra.Command, starte
 			if err != nil {
 				return err
 			}
-			return serve(cmd.Context(), cfg, in, out)
+			return serve(cmd.Context(), cfg, s.leave, in, out)
 		},
 	}
 	cmd.SetOut(out)

@@ -21,7 +21,7 @@ import (
 
 // serve runs a peer until it is told to stop and everything it started has
 // ended.
-func serve(ctx context.Context, cfg node.Config, in io.Reader, out io.Writer) error {
+func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, out io.Writer) error {
 	// Catch signals before starting anything, so that an early signal leaves nothing behind.
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, hangup.And(syscall.SIGINT, syscall.SIGTERM)...)
@@ -49,6 +49,7 @@ func serve(ctx context.Context, cfg node.Config, in io.Reader, out io.Writer) er
 	}
 	var beside sync.WaitGroup
 	beside.Go(func() { stopOnSignal(ctx, n, signals, stop, cfg.Logger) })
+	beside.Go(func() { leave.run(ctx, n, in, stop, cfg.Logger) })
 	beside.Go(func() { procs.Adapt(ctx) })
 	err = n.Run(ctx, func(r node.Ready) { announce(out, r, cfg.Logger, stop) })
 	stop()

@@ -25,6 +25,7 @@ type settings struct {
 	logFormat string
 
 	bridge string
+	leave  leaving
 }
 
 // newSettings are the defaults.
@@ -93,6 +94,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"how detached jobs are stored: write survives a kill of all peers, sync also a power cut")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,
 		"how long running tasks may take to finish when the peer is asked to stop")
+	s.leave.flags(fs)
 
 	fs.StringVar(&n.HTTP, "http", n.HTTP, "loopback `ADDR` of the dashboard and metrics, "+
 		"protected by a token, or off (default a free port of 127.0.0.1)")
@@ -149,6 +151,9 @@ func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	}
 	if cfg.DrainTimeout < 0 {
 		return cfg, usagef("--drain-timeout %v is negative", cfg.DrainTimeout)
+	}
+	if err := s.leave.check(); err != nil {
+		return cfg, err
 	}
 	return cfg, s.network(&cfg)
 }

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	p2ppeer "github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/pflag"
+
+	"github.com/raygo/raygo/node"
+)
+
+const (
+	// keptByInput is the value of --kept-by that stands for the process that holds stdin open.
+	keptByInput = "stdin"
+	// idleLook is how often a peer with --idle-timeout looks whether it has work.
+	idleLook = 250 * time.Millisecond
+	// handOverTries bounds the drains of an idle peer whose objects or jobs no other peer takes.
+	handOverTries = 10
+)
+
+// leaving says when a peer leaves by itself.
+type leaving struct {
+	idle   time.Duration // 0 is never
+	keptBy string
+}
+
+func (l *leaving) flags(fs *pflag.FlagSet) {
+	fs.DurationVar(&l.idle, "idle-timeout", 0, "drain and exit after this long without a task or a driver (default never)")
+	fs.StringVar(&l.keptBy, "kept-by", "",
+		"with --idle-timeout, stay while there is a link to the peer with this `ID`; stdin: while stdin is open")
+}
+
+func (l *leaving) check() error {
+	switch {
+	case l.idle < 0:
+		return usagef("--idle-timeout %v is negative", l.idle)
+	case l.keptBy == "":
+		return nil
+	case l.idle == 0:
+		return usagef("--kept-by needs --idle-timeout: without that a peer stays anyway")
+	case l.keptBy == keptByInput:
+		return nil
+	}
+	if _, err := p2ppeer.Decode(l.keptBy); err != nil {
+		return usagef("--kept-by %q is neither a peer's ID nor %s", l.keptBy, keptByInput)
+	}
+	return nil
+}
+
+// run drains and stops the peer when it has been idle for long enough.
+func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func(), log *slog.Logger) {
+	if l.idle == 0 {
+		return
+	}
+	kept := func() bool { return slices.Contains(n.Linked(), l.keptBy) }
+	if l.keptBy == keptByInput {
+		var closed atomic.Bool
+		go endWithInput(in, func() { closed.Store(true) }) // a read of stdin cannot be cancelled
+		kept = func() bool { return !closed.Load() }
+	}
+	if !waitIdle(ctx, l.idle, n.Activity, kept) {
+		return
+	}
+	log.Info("leaving, because this peer is idle", "for", l.idle)
+	// Nobody is in a hurry, so a task that came at the last moment may take as long as it needs.
+	for tries := 0; tries < handOverTries && ctx.Err() == nil; {
+		err := n.Drain(ctx)
+		if err == nil {
+			break
+		}
+		log.Warn("drain", "err", err)
+		if !n.Activity().Busy {
+			tries++
+		}
+	}
+	stop()
+}
+
+// waitIdle returns true when nothing has happened and nobody has kept the peer for a whole timeout.
+func waitIdle(ctx context.Context, timeout time.Duration, activity func() node.Activity, kept func() bool) bool {
+	tick := time.NewTicker(idleLook)
+	defer tick.Stop()
+	for since, calls := time.Now(), 0; time.Since(since) < timeout; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-tick.C:
+		}
+		a := activity()
+		if a.Busy || a.Calls > calls || kept() {
+			since = time.Now()
+		}
+		calls = a.Calls
+	}
+	return true
+}
