@@ -1,0 +1,106 @@
+// Package provider adds and removes machines: by SSH, by Slurm, or by the user's own two commands.
+//
+// A provider knows nothing of peers or tokens. It gets a shell script to run on the machine, and keeps
+// that off all command lines, because it holds a secret. A machine is known by the name that the caller
+// chose. So the caller can write the name down first, and remove the machine after a crash at any point.
+package provider
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Provider is a source of machines. Its methods may be called at once for different machines.
+type Provider interface {
+	// Add has a machine run a POSIX shell script, and does not wait for the script. $peer is set for
+	// it if the provider knows where raygo-peer is on that machine.
+	Add(ctx context.Context, m Machine, script string) error
+	// Look returns the state of each of the machines, by name.
+	Look(ctx context.Context, machines []Machine) (map[string]State, error)
+	// Remove ends a machine's script, waits for that, and returns the end of its output if that
+	// is known. It is no error if the machine has ended or was never added.
+	Remove(ctx context.Context, m Machine) (said string, err error)
+}
+
+// Machine names one run of the script.
+type Machine struct {
+	Name string `json:"name"`           // letters, digits and dashes; never used twice
+	Host string `json:"host,omitempty"` // for SSH
+}
+
+// String is what messages call the machine.
+func (m Machine) String() string {
+	if m.Host != "" {
+		return m.Host
+	}
+	return m.Name
+}
+
+// State is what a provider knows of a machine.
+type State string
+
+// The states of a machine.
+const (
+	Unknown State = ""
+	Queued  State = "queued"
+	Running State = "running"
+	Ended   State = "ended"
+)
+
+// Quote makes text one word for a POSIX shell.
+func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// command prepares a program that the terminal's signals do not reach, and that ends with its children
+// when ctx does.
+func command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, name, args...)
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGTERM) }
+	c.WaitDelay = 2 * time.Second
+	return c
+}
+
+// output runs a program and returns its stdout. An error has the end of its stderr.
+func output(ctx context.Context, stdin io.Reader, name string, args ...string) (string, error) {
+	var out, errOut bytes.Buffer
+	c := command(ctx, name, args...)
+	c.Stdin, c.Stdout, c.Stderr = stdin, &out, &errOut
+	// Success counts also if a child, such as ssh's ControlMaster, keeps the pipes open.
+	if err := c.Run(); err != nil && (c.ProcessState == nil || !c.ProcessState.Success()) {
+		return "", failed(name, err, lastLines(errOut.String()))
+	}
+	return out.String(), nil
+}
+
+func failed(what string, err error, said string) error {
+	if said == "" {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return fmt.Errorf("%s: %w: %s", what, err, said)
+}
+
+// lastLines joins the last two lines of a text: programs tend to put advice after their error.
+func lastLines(text string) string {
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
+	return strings.Join(lines[max(0, len(lines)-2):], "; ")
+}
+
+// Tail returns the last lines of a file as one, or "" if it cannot be read.
+func Tail(path string) string {
+	const most = 1024
+	f, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	_, _ = f.Seek(-most, io.SeekEnd) // a shorter file is read from its start
+	b, _ := io.ReadAll(io.LimitReader(f, most))
+	return lastLines(string(b))
+}

@@ -1,0 +1,268 @@
+// Package scaler decides which machines a cluster should get and lose. It does no I/O and has no clock.
+//
+// It never takes away a machine that works. Peers leave by themselves when they are idle, so they do that
+// also when the scaler is dead. Only the first Min machines are kept: they stay while the scaler's own peer does.
+//
+// What a machine offers is learnt from the first of its pool that joins. Until then a pool gets one
+// machine for the tasks that wait.
+package scaler
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+)
+
+const (
+	// Patience is how long tasks must have waited before they get machines.
+	Patience = 2 * time.Second
+	// JoinTimeout is how long a machine that is not queued may stay outside the cluster.
+	JoinTimeout = 5 * time.Minute
+	// After a failure a pool pauses for firstPause, and twice as long after each further one.
+	firstPause, longestPause = 10 * time.Second, 10 * time.Minute
+)
+
+// Resources are amounts by name.
+type Resources = map[string]float64
+
+// Pool is a source of machines that are alike: one SSH host, or all the jobs of Slurm.
+type Pool struct {
+	Host  string    `json:"host,omitempty"`
+	Size  int       `json:"size"`            // how many machines it can give at once
+	Offer Resources `json:"offer,omitempty"` // of one machine; nil until one has joined
+
+	Failures int       `json:"failures,omitempty"` // since a machine last joined
+	Failure  string    `json:"failure,omitempty"`  // the latest
+	Retry    time.Time `json:"retry,omitzero"`
+}
+
+// Failed notes that a machine did not start. Machines that fail in one pause count once.
+func (p *Pool) Failed(now time.Time, why string) {
+	p.Failure = why
+	if now.Before(p.Retry) {
+		return
+	}
+	p.Retry = now.Add(min(firstPause<<min(p.Failures, 10), longestPause))
+	p.Failures++
+}
+
+// Joined notes that a machine has started, and what it offers.
+func (p *Pool) Joined(offer Resources) {
+	p.Offer, p.Failures, p.Failure, p.Retry = offer, 0, "", time.Time{}
+}
+
+// Machine is a machine that was asked for and is not removed yet.
+type Machine struct {
+	provider.Machine
+	Pool  int            `json:"pool"` // an index of Cluster.Pools
+	Kept  bool           `json:"kept"`
+	State provider.State `json:"state,omitempty"`
+
+	Peer    string    `json:"peer_id,omitempty"` // set when it joins
+	Present bool      `json:"present"`           // its peer is in the cluster
+	Left    bool      `json:"left,omitempty"`    // its peer has said goodbye
+	Free    Resources `json:"-"`                 // nil if it takes no tasks
+	Seen    time.Time `json:"-"`                 // when it was last added, queued or present
+
+	Adding   bool `json:"adding,omitempty"`
+	Removing bool `json:"removing,omitempty"`
+	// Unstarted says that the provider could not add it. Then it is no failure if it cannot remove it either.
+	Unstarted bool `json:"unstarted,omitempty"`
+}
+
+// Demand is a number of waiting tasks that each need the same.
+type Demand struct {
+	Shape Resources
+	Count int
+	// Refused says that no peer can run them, whether for their size or for another reason.
+	Refused bool
+}
+
+// Cluster is all that a decision depends on.
+type Cluster struct {
+	Min      int           `json:"min"`
+	Max      int           `json:"max"`
+	Idle     time.Duration `json:"idle_timeout_ns"`
+	Pools    []Pool        `json:"pools"`
+	Machines []*Machine    `json:"machines"`
+
+	Demands []Demand  `json:"-"`
+	Since   time.Time `json:"-"` // since when there have been demands, or none, without a break
+}
+
+// Plan is a decision.
+type Plan struct {
+	Add    []Addition
+	Remove []Removal
+	Unfit  []Resources // shapes of waiting tasks that no pool's machines fit
+}
+
+// Addition asks for a machine.
+type Addition struct {
+	Pool int
+	Kept bool
+}
+
+// Removal gives a machine up.
+type Removal struct {
+	Machine *Machine
+	Why     string
+	Failure bool // it did not start
+}
+
+// Decide returns what to do. It changes nothing.
+func Decide(now time.Time, c *Cluster) Plan {
+	d := decision{Cluster: c, now: now, used: make([]int, len(c.Pools)), starting: make([]int, len(c.Pools))}
+	kept := 0
+	for _, m := range c.Machines {
+		r, goes := d.removal(m)
+		if goes {
+			d.Remove = append(d.Remove, r)
+		}
+		d.count++
+		d.used[m.Pool]++
+		if m.Kept {
+			kept++
+		}
+		switch {
+		case m.Peer == "" && (goes || m.Removing):
+			d.starting[m.Pool]++ // whether it has failed is not known yet
+		case m.Peer == "":
+			d.expect(m.Pool)
+		case m.Present && m.Free != nil:
+			d.room = append(d.room, maps.Clone(m.Free))
+		}
+	}
+	for pool := range c.Pools {
+		for ; kept < c.Min && d.open(pool); kept++ {
+			d.add(pool, true)
+		}
+	}
+	if now.Sub(c.Since) >= Patience {
+		for _, demand := range c.Demands {
+			d.serve(demand)
+		}
+	}
+	return d.Plan
+}
+
+// decision is a plan in the making.
+type decision struct {
+	*Cluster
+	Plan
+	now            time.Time
+	count          int
+	used, starting []int       // machines by pool
+	room           []Resources // what is free, on each machine that is there or will be
+	probing        bool        // a machine of unknown size is on its way
+}
+
+func (d *decision) removal(m *Machine) (r Removal, goes bool) {
+	r = Removal{Machine: m, Failure: m.Peer == ""}
+	overdue := d.now.Sub(m.Seen) >= JoinTimeout
+	switch {
+	case m.Adding || m.Removing || m.Present:
+	case m.Left && m.State != provider.Running:
+		r.Why = "has left"
+	case m.State == provider.Ended && m.Peer == "":
+		r.Why = "ended before it joined"
+	case m.State == provider.Ended:
+		r.Why = "has ended"
+	case m.State == provider.Queued:
+		if !m.Kept && len(d.Demands) == 0 && d.now.Sub(d.Since) >= d.Idle {
+			r.Why, r.Failure = "is not needed any more", false
+		}
+	case overdue && m.Peer == "":
+		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", JoinTimeout)
+	case overdue && m.State == provider.Unknown && m.Host == "":
+		// One that is known to run may be at work behind a partition. So may a host, which costs nothing.
+		r.Why = fmt.Sprintf("has been silent for %s", JoinTimeout)
+	}
+	return r, r.Why != ""
+}
+
+// open reports whether a pool may give another machine. After a failure it gives one at a time.
+func (d *decision) open(pool int) bool {
+	p := &d.Pools[pool]
+	return d.count < d.Max && d.used[pool] < p.Size && !d.now.Before(p.Retry) &&
+		(p.Failures == 0 || d.starting[pool] == 0)
+}
+
+func (d *decision) add(pool int, kept bool) {
+	d.Add = append(d.Add, Addition{Pool: pool, Kept: kept})
+	d.count++
+	d.used[pool]++
+	d.expect(pool)
+}
+
+// expect counts on a machine that has not joined yet.
+func (d *decision) expect(pool int) {
+	d.starting[pool]++
+	if offer := d.Pools[pool].Offer; offer != nil {
+		d.room = append(d.room, maps.Clone(offer))
+	} else if d.Pools[pool].Failures == 0 { // others do not wait for one that will probably fail again
+		d.probing = true
+	}
+}
+
+// serve packs tasks into the room that there is, and adds machines for the rest.
+func (d *decision) serve(demand Demand) {
+	left := demand.Count
+	for _, room := range d.room {
+		left -= take(room, demand.Shape, left)
+	}
+	possible := false
+	for pool := range d.Pools {
+		offer := d.Pools[pool].Offer
+		if offer == nil || !fits(offer, demand.Shape) {
+			continue
+		}
+		possible = true
+		if demand.Refused && d.present(pool) {
+			continue // it is refused for a label or a Python, and more of the same would not help
+		}
+		for left > 0 && d.open(pool) {
+			d.add(pool, false)
+			left -= take(d.room[len(d.room)-1], demand.Shape, left)
+		}
+	}
+	for pool := range d.Pools {
+		if d.Pools[pool].Offer != nil {
+			continue
+		}
+		possible = true
+		if left > 0 && !d.probing && d.open(pool) {
+			d.add(pool, false)
+		}
+	}
+	if !possible && demand.Refused {
+		d.Unfit = append(d.Unfit, demand.Shape)
+	}
+}
+
+func (d *decision) present(pool int) bool {
+	return slices.ContainsFunc(d.Machines, func(m *Machine) bool { return m.Pool == pool && m.Present && m.Free != nil })
+}
+
+// rounding is less than the smallest amount that a task can ask for.
+const rounding = 1e-6
+
+func fits(room, shape Resources) bool { return take(maps.Clone(room), shape, 1) == 1 }
+
+// take puts up to n tasks into room, and returns how many fit.
+func take(room, shape Resources, n int) int {
+	for name, need := range shape {
+		if need > 0 {
+			n = int(min(float64(n), max(0, room[name]+rounding)/need))
+		}
+	}
+	for name, need := range shape {
+		if n > 0 {
+			room[name] -= float64(n) * need
+		}
+	}
+	return n
+}

@@ -1,0 +1,200 @@
+package scaler
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+)
+
+// world plays providers and peers, second by second. Tasks never start, so demand stays as it is set.
+type world struct {
+	Cluster
+	t      *testing.T
+	now    time.Time
+	offers []Resources    // by pool; machines of a pool without one end before they join
+	state  provider.State // if set, machines stay in it and do not join
+	added  []time.Duration
+	unfit  []Resources
+}
+
+var (
+	epoch = time.Unix(1e9, 0)
+	cpu   = Resources{"CPU": 1}
+	gpu   = Resources{"CPU": 1, "GPU": 1}
+	four  = Resources{"CPU": 4}
+)
+
+// newWorld has one pool of any size for one offer, and a host for each of several.
+func newWorld(t *testing.T, least, most int, offers ...Resources) *world {
+	w := &world{t: t, now: epoch, offers: offers}
+	w.Cluster = Cluster{Min: least, Max: most, Idle: time.Minute, Pools: []Pool{{Size: most}}, Since: epoch}
+	if len(offers) > 1 {
+		w.Pools = slices.Repeat([]Pool{{Host: "host", Size: 1}}, len(offers))
+	}
+	return w
+}
+
+func (w *world) wait(demands ...Demand) { w.Demands, w.Since = demands, w.now }
+
+func (w *world) run(d time.Duration) {
+	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(time.Second) {
+		for _, m := range w.Machines {
+			w.advance(m)
+		}
+		plan := Decide(w.now, &w.Cluster)
+		for _, r := range plan.Remove {
+			if r.Failure {
+				w.Pools[r.Machine.Pool].Failed(w.now, r.Why)
+			}
+			w.Machines = slices.DeleteFunc(w.Machines, func(m *Machine) bool { return m == r.Machine })
+		}
+		for _, a := range plan.Add {
+			w.Machines = append(w.Machines, &Machine{Pool: a.Pool, Kept: a.Kept, Seen: w.now})
+			w.added = append(w.added, w.now.Sub(epoch))
+		}
+		w.unfit = plan.Unfit
+		if len(w.Machines) > w.Max {
+			w.t.Fatalf("%d machines, and the limit is %d", len(w.Machines), w.Max)
+		}
+	}
+}
+
+func (w *world) advance(m *Machine) {
+	switch offer := w.offers[m.Pool]; {
+	case m.Present:
+		m.Seen = w.now
+	case m.Peer != "":
+	case w.state != provider.Unknown:
+		m.State = w.state
+	case w.now.Sub(m.Seen) < 5*time.Second:
+	case offer == nil:
+		m.State = provider.Ended
+	default:
+		m.Peer, m.Present, m.Free = "peer", true, maps.Clone(offer)
+		w.Pools[m.Pool].Joined(offer)
+	}
+}
+
+func (w *world) expect(machines, added int) {
+	w.t.Helper()
+	if len(w.Machines) != machines || len(w.added) != added {
+		w.t.Fatalf("%d machines, added at %v; want %d machines of %d added", len(w.Machines), w.added, machines, added)
+	}
+}
+
+func TestWaitingTasksGetAsManyMachinesAsTheyFill(t *testing.T) {
+	for name, c := range map[string]struct {
+		demands []Demand
+		want    int
+	}{
+		"none":          {nil, 0},
+		"whole CPUs":    {[]Demand{{Shape: cpu, Count: 9}}, 3},
+		"fractions":     {[]Demand{{Shape: Resources{"CPU": 0.1}, Count: 80}}, 2},
+		"no splitting":  {[]Demand{{Shape: Resources{"CPU": 3}, Count: 4}}, 4},
+		"shapes share":  {[]Demand{{Shape: Resources{"CPU": 3}, Count: 2}, {Shape: cpu, Count: 2}}, 2},
+		"no resources":  {[]Demand{{Shape: Resources{"CPU": 0}, Count: 1000}}, 1},
+		"up to the max": {[]Demand{{Shape: cpu, Count: 1e6}}, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 0, 10, four)
+			w.wait(c.demands...)
+			w.run(time.Hour)
+			w.expect(c.want, c.want)
+		})
+	}
+}
+
+func TestAShortWaitGetsNoMachine(t *testing.T) {
+	w := newWorld(t, 0, 10, four)
+	w.wait(Demand{Shape: cpu, Count: 100})
+	w.run(Patience)
+	w.wait()
+	w.run(time.Hour)
+	w.expect(0, 0)
+}
+
+func TestTasksThatFitNoMachineCostOneAndAreReported(t *testing.T) {
+	w := newWorld(t, 0, 10, four)
+	w.wait(Demand{Shape: gpu, Count: 100, Refused: true})
+	w.run(time.Minute)
+	w.Machines[0].Present, w.Machines[0].Left = false, true
+	w.run(time.Hour)
+	w.expect(0, 1)
+	if len(w.unfit) != 1 {
+		t.Errorf("reported as unfit: %v", w.unfit)
+	}
+}
+
+func TestTasksThatPeersRefuseGetNoMoreOfTheSame(t *testing.T) {
+	w := newWorld(t, 1, 10, four)
+	w.wait(Demand{Shape: cpu, Count: 100, Refused: true})
+	w.run(time.Hour)
+	w.expect(1, 1)
+}
+
+func TestTheHostThatFitsIsFoundAndRemembered(t *testing.T) {
+	w := newWorld(t, 0, 4, four, nil, gpu, four)
+	w.wait(Demand{Shape: gpu, Count: 1, Refused: true})
+	w.run(time.Minute)
+	w.expect(2, 3)
+	w.Machines = nil
+	w.run(time.Minute)
+	if len(w.Machines) != 1 || w.Machines[0].Pool != 2 {
+		t.Errorf("%d machines, want only the host with a GPU", len(w.Machines))
+	}
+}
+
+func TestFailuresSlowDownUntilAMachineJoins(t *testing.T) {
+	w := newWorld(t, 3, 10, nil)
+	w.run(2 * time.Hour)
+	var pauses []time.Duration
+	for i := 3; i < len(w.added); i++ {
+		pauses = append(pauses, (w.added[i]-w.added[i-1])/time.Second-5)
+	}
+	if want := []time.Duration{10, 20, 40, 80, 160, 320, 600, 600}; !slices.Equal(pauses[:len(want)], want) {
+		t.Errorf("pauses of %d seconds, want %d", pauses, want)
+	}
+	w.offers[0] = four
+	w.run(longestPause + time.Minute)
+	if len(w.Machines) != 3 || w.Pools[0].Failures != 0 {
+		t.Errorf("%d machines and %d failures after the repair", len(w.Machines), w.Pools[0].Failures)
+	}
+}
+
+func TestQueuedMachinesWaitAsLongAsTheyAreNeeded(t *testing.T) {
+	w := newWorld(t, 1, 5, four)
+	w.Pools[0].Joined(four)
+	w.state = provider.Queued
+	w.wait(Demand{Shape: cpu, Count: 12})
+	w.run(time.Hour)
+	w.expect(3, 3)
+	w.wait()
+	w.run(w.Idle + time.Second)
+	w.expect(1, 3)
+	if !w.Machines[0].Kept || w.Pools[0].Failures > 0 {
+		t.Errorf("left: %+v, with %d failures", w.Machines[0], w.Pools[0].Failures)
+	}
+}
+
+func TestAMachineThatRunsAndDoesNotJoinIsAFailure(t *testing.T) {
+	w := newWorld(t, 1, 1, four)
+	w.state = provider.Running
+	w.run(JoinTimeout + time.Second)
+	w.expect(0, 1)
+	if w.Pools[0].Failures != 1 {
+		t.Errorf("%d failures", w.Pools[0].Failures)
+	}
+}
+
+func TestASilentMachineIsReplacedUnlessItIsKnownToRun(t *testing.T) {
+	for state, added := range map[provider.State]int{provider.Running: 1, provider.Ended: 2, provider.Unknown: 2} {
+		w := newWorld(t, 1, 1, four)
+		w.run(time.Minute)
+		w.Machines[0].Present, w.Machines[0].State = false, state
+		w.run(time.Hour)
+		w.expect(1, added)
+	}
+}
