@@ -32,6 +32,8 @@ stays until Ctrl-C, so you can also inspect a program that fails at once.
 
 --address MULTIADDR runs the job on the cluster of a remote peer.
 
+Under srun, the nodes of the step become one cluster and the program runs once.
+
 The program is built for this platform and, without cgo, for the platforms of all
 other peers. Use --platform to add one for peers that will join later.
 
@@ -62,7 +64,7 @@ raygo. The script may say "import ray".`,
 			if strings.HasSuffix(args[0], ".py") && len(b.flags)+len(named) > 0 {
 				return usagef("--tags, --race and --platform are for Go programs, and %s is Python", args[0])
 			}
-			return b.run(cmd.Context(), s, args, named, show)
+			return inStep(cmd.Context(), s, b.notes, func() error { return b.run(cmd.Context(), s, args, named, show) })
 		},
 	}
 	cmd.Flags().SetInterspersed(false) // what follows PACKAGE is the program's

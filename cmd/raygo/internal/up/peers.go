@@ -1,0 +1,158 @@
+package up
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// machineLabel is the label by which a peer says which machine it is.
+const machineLabel = "raygo-machine"
+
+// AnyAddress is where peers listen unless the user says otherwise.
+const AnyAddress = "/ip4/0.0.0.0/tcp/0"
+
+// otherCluster are variables that would make a peer a member of another cluster.
+var otherCluster = []string{"RAYGO_CLUSTER_KEY", "RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_BOOTSTRAP", "RAYGO_BRIDGE"}
+
+// machineScript runs a peer in a folder of its own, and deletes that afterwards. The shell outlives a
+// signal to all processes, to clean up. The peer drains for less than the 30 s that Slurm usually grants.
+const machineScript = `[ -x "${peer:-}" ] || peer=raygo-peer
+unset %s
+[ -w "${TMPDIR:-}" ] || unset TMPDIR
+dir=$(mktemp -d "${TMPDIR:-/tmp}/%s.XXXXXX") || exit
+trap : TERM INT HUP
+cat >"$dir/token" <<'RAYGO_TOKEN'
+%s
+RAYGO_TOKEN
+"$peer" --data-dir "$dir/data" --socket "$dir/peer.sock" --join-file "$dir/token" --drain-timeout 25s %s </dev/null
+code=$?
+trap '' TERM INT HUP
+rm -rf "$dir"
+exit $code
+`
+
+// script is what a machine runs. A kept one stays while the peer of this machine does.
+func (s *State) script(name string, kept bool, token string) string {
+	flags := []string{"--labels=" + machineLabel + "=" + name}
+	if s.Idle > 0 {
+		flags = append(flags, "--idle-timeout="+s.Idle.String())
+	}
+	if s.Idle > 0 && kept {
+		flags = append(flags, "--kept-by="+s.Peer)
+	}
+	if !slices.ContainsFunc(s.Config.PeerFlags, func(f string) bool { return strings.HasPrefix(f, "--listen") }) {
+		flags = append(flags, "--listen="+AnyAddress)
+	}
+	flags = append(flags, s.Config.PeerFlags...)
+	for i := range flags {
+		flags[i] = provider.Quote(flags[i])
+	}
+	return fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
+}
+
+// localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
+type localPeer struct {
+	node.Ready
+	keep  io.Closer // its stdin: once that is closed, it leaves when it is idle
+	ended chan struct{}
+	log   string
+}
+
+func startLocalPeer(d Dir, c *Config, keyFile string) (*localPeer, error) {
+	log, err := os.Create(filepath.Join(d.Logs(), "peer.log"))
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()
+	cmd := exec.Command(c.Peer, "--data-dir", d.path("peer"), "--socket", ipc.DefaultSocket(), "--cluster-key", keyFile,
+		"--listen", c.Listen, "--num-cpus", fmt.Sprint(c.LocalCPUs))
+	if c.LocalCPUs == 0 {
+		cmd.Args = append(cmd.Args, "--num-gpus", "0")
+	}
+	if c.Idle > 0 {
+		cmd.Args = append(cmd.Args, "--idle-timeout", c.Idle.String(), "--kept-by", "stdin")
+	}
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(otherCluster, name)
+	})
+	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
+	p := &localPeer{ended: make(chan struct{}), log: log.Name()}
+	if p.keep, err = cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	line, _ := bufio.NewReader(out).ReadBytes('\n') // an error leaves a line that is not JSON
+	go func() {
+		_ = cmd.Wait()
+		close(p.ended)
+	}()
+	if json.Unmarshal(line, &p.Ready) != nil {
+		_ = cmd.Process.Kill()
+		<-p.ended
+		return nil, fmt.Errorf("the peer of this machine did not start: %s", provider.Tail(p.log))
+	}
+	return p, nil
+}
+
+// stopLocalPeer ends the peer on this machine, and with it the jobs that it owns. It asks the peer for
+// its process, because a saved process ID may have gone to another.
+func (s *State) stopLocalPeer(ctx context.Context) error {
+	if s.Peer == "" {
+		return nil
+	}
+	c, err := ask.Dial(ctx, "unix://"+s.Socket)
+	if errors.Is(err, ask.ErrNoPeer) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer c.Close()
+	if c.Peer != s.Peer {
+		return nil
+	}
+	own, err := ask.One[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryResources})
+	if err != nil {
+		return err
+	}
+	process, err := os.FindProcess(own.PID)
+	if err != nil {
+		return err
+	}
+	// The first signal drains, and the second stops at once.
+	for _, step := range []struct {
+		signal syscall.Signal
+		wait   time.Duration
+	}{{syscall.SIGTERM, time.Second}, {syscall.SIGTERM, 20 * time.Second}, {syscall.SIGKILL, 5 * time.Second}} {
+		_ = process.Signal(step.signal) // it may have ended
+		for until := time.Now().Add(step.wait); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
+			// A process that has ended has no program, even if nobody has waited for it.
+			if _, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", own.PID)); errors.Is(err, os.ErrNotExist) {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("process %d does not end", own.PID)
+}

@@ -1,0 +1,343 @@
+package up
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const (
+	keyName = "cluster.key"
+
+	decideEvery = time.Second
+	lookEvery   = 5 * time.Second // a provider is asked only while some machine is not in the cluster
+	callTimeout = 10 * time.Minute
+	removePause = 30 * time.Second // before a removal that failed is tried again
+	atOnce      = 32               // calls of the provider
+	tokenTTL    = 30 * 24 * time.Hour
+)
+
+// loop carries out the scaler's decisions. Only the goroutine of run touches the state: calls of the
+// provider hand their results back as functions.
+type loop struct {
+	*State
+	dir   Dir
+	notes io.Writer
+	from  provider.Provider
+	key   *member.Authority
+	local *localPeer
+
+	results chan func()
+	turns   chan struct{}
+	calls   sync.WaitGroup
+
+	named    int
+	looking  bool
+	looked   time.Time
+	lastNote string // not repeated
+}
+
+// Run starts the cluster and scales it. When ctx ends, it ends the cluster.
+func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
+	lock, err := d.lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	l := &loop{
+		State: &State{Version: stateVersion, Config: *c, PID: os.Getpid()},
+		dir:   d, notes: notes, from: c.provider(d), results: make(chan func()), turns: make(chan struct{}, atOnce),
+	}
+	l.Cluster = scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Pools: c.pools(), Since: time.Now()}
+	if err := l.open(ctx); err != nil {
+		return err
+	}
+	defer l.local.keep.Close()
+	err = l.run(ctx)
+	l.note("ending the cluster")
+	return errors.Join(err, l.end(context.WithoutCancel(ctx), d))
+}
+
+// open makes a new cluster, with the peer of this machine.
+func (l *loop) open(ctx context.Context) (err error) {
+	if err := l.dir.Vacant(); err != nil {
+		return err
+	}
+	if c, err := ask.Dial(ctx, ask.Local); err == nil {
+		_ = c.Close()
+		return fmt.Errorf("a peer runs at %s, where the new cluster's belongs: stop it first", c.Socket)
+	}
+	if slurm, ok := l.from.(*provider.Slurm); ok {
+		if err := slurm.Check(ctx); err != nil {
+			return err
+		}
+	}
+	old, _ := os.ReadDir(l.dir.Logs()) // there may be none
+	for _, e := range old {
+		if path := filepath.Join(l.dir.Logs(), e.Name()); path != l.dir.Log() {
+			_ = os.Remove(path)
+		}
+	}
+	if err := errors.Join(l.dir.clear(), os.MkdirAll(l.dir.Logs(), 0o700)); err != nil {
+		return err
+	}
+	if l.key, err = member.NewAuthority(); err != nil {
+		return err
+	}
+	if err := l.key.Save(l.dir.path(keyName)); err != nil {
+		return err
+	}
+	if l.local, err = startLocalPeer(l.dir, &l.Config, l.dir.path(keyName)); err != nil {
+		return errors.Join(err, l.dir.clear())
+	}
+	l.Peer, l.Socket = l.local.ID, l.local.Socket
+	return nil
+}
+
+func (l *loop) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer l.calls.Wait()
+	defer cancel()
+	tick := time.NewTicker(decideEvery)
+	defer tick.Stop()
+	for err := l.step(ctx); ; {
+		if err != nil {
+			l.note("%s", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-l.local.ended:
+			return fmt.Errorf("the peer of this machine has ended: %s", provider.Tail(l.local.log))
+		case apply := <-l.results:
+			apply()
+			err = nil
+		case <-tick.C:
+			err = l.step(ctx)
+		}
+	}
+}
+
+// step looks at the cluster, decides, and begins what was decided.
+func (l *loop) step(ctx context.Context) error {
+	if err := l.observe(ctx); err != nil {
+		return fmt.Errorf("ask the peer of this machine: %w", err)
+	}
+	l.look(ctx)
+	plan := scaler.Decide(time.Now(), &l.Cluster)
+	for _, r := range plan.Remove {
+		l.remove(ctx, r)
+	}
+	l.reportUnfit(plan.Unfit)
+	known := len(l.Machines)
+	for _, a := range plan.Add {
+		l.named++
+		name := fmt.Sprintf("raygo-%.8s-%d", l.key.ClusterID(), l.named)
+		l.Machines = append(l.Machines, &scaler.Machine{
+			Machine: provider.Machine{Name: name, Host: l.Pools[a.Pool].Host}, Pool: a.Pool, Kept: a.Kept, Adding: true,
+		})
+	}
+	if err := l.dir.save(l.State); err != nil {
+		l.Machines = l.Machines[:known]
+		return fmt.Errorf("no machine is added while it cannot be written down: %w", err)
+	}
+	for _, m := range l.Machines[known:] {
+		l.add(ctx, m)
+	}
+	return nil
+}
+
+func (l *loop) observe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	c, err := ask.Dial(ctx, "unix://"+l.Socket)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	status, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
+	if err != nil {
+		return err
+	}
+	now, waited := time.Now(), len(l.Demands) > 0
+	for _, m := range l.Machines {
+		l.update(now, m, status.Nodes.Rows)
+	}
+	l.Demands = nil
+	for _, d := range status.Demands {
+		if d.Waits == "" {
+			l.Demands = append(l.Demands, scaler.Demand{Shape: d.Shape, Count: d.Count, Refused: d.Infeasible != ""})
+		}
+	}
+	if waited != (len(l.Demands) > 0) {
+		l.Since = now
+	}
+	return nil
+}
+
+// update notes what the cluster says of a machine.
+func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
+	m.Present, m.Free = false, nil
+	i := slices.IndexFunc(rows, func(r ipc.NodeRow) bool {
+		return r.PeerID == m.Peer || m.Peer == "" && r.Alive && r.Labels[machineLabel] == m.Name
+	})
+	if i < 0 {
+		return
+	}
+	row := &rows[i]
+	if m.Peer == "" {
+		m.Peer = row.PeerID
+		l.Pools[m.Pool].Joined(row.Total)
+		l.note("%s has joined with %s", m.Machine, show.Quantities(row.Total))
+	}
+	m.Present, m.Left = row.Alive, row.State == "LEFT"
+	if m.Present {
+		m.Seen, m.State = now, provider.Unknown
+	}
+	if row.State == "ALIVE" {
+		m.Free = row.Free
+	}
+}
+
+// look asks the provider about the machines that are not in the cluster.
+func (l *loop) look(ctx context.Context) {
+	var absent []provider.Machine
+	for _, m := range l.Machines {
+		if !m.Present && !m.Adding && !m.Removing {
+			absent = append(absent, m.Machine)
+		}
+	}
+	if len(absent) == 0 || l.looking || time.Since(l.looked) < lookEvery {
+		return
+	}
+	l.looking = true
+	l.call(ctx, func(ctx context.Context) func() {
+		states, err := l.from.Look(ctx, absent)
+		return func() {
+			l.looking, l.looked = false, time.Now()
+			if err != nil {
+				l.note("%s", err)
+				return
+			}
+			for _, m := range l.Machines {
+				if !slices.Contains(absent, m.Machine) {
+					continue
+				}
+				if m.State == provider.Queued { // its time to join begins when it leaves the queue
+					m.Seen = l.looked
+				}
+				m.State = states[m.Name]
+			}
+		}
+	})
+}
+
+func (l *loop) add(ctx context.Context, m *scaler.Machine) {
+	l.note("adding %s", m.Machine)
+	token, err := l.key.NewToken("", member.RolePeer, tokenTTL, time.Now(), l.local.Addrs)
+	script := l.script(m.Name, m.Kept, token.String())
+	l.call(ctx, func(limited context.Context) func() {
+		if err == nil {
+			err = l.from.Add(limited, m.Machine, script)
+		}
+		return func() {
+			m.Adding, m.Seen = false, time.Now()
+			if err != nil { // it may be half there
+				m.Unstarted = true
+				l.failed(m, "could not be added: "+err.Error())
+				l.remove(ctx, scaler.Removal{Machine: m})
+			}
+		}
+	})
+}
+
+func (l *loop) failed(m *scaler.Machine, why string) {
+	pool := &l.Pools[m.Pool]
+	pool.Failed(time.Now(), m.String()+" "+why)
+	l.note("%s; failure %d in a row, the next try is in %s at the earliest",
+		pool.Failure, pool.Failures, time.Until(pool.Retry).Round(time.Second))
+}
+
+// remove gives a machine up. It counts towards the maximum until the provider has confirmed that.
+func (l *loop) remove(ctx context.Context, r scaler.Removal) {
+	m := r.Machine
+	m.Removing = true
+	l.call(ctx, func(limited context.Context) func() {
+		said, err := l.from.Remove(limited, m.Machine)
+		return func() {
+			switch {
+			case r.Failure && said != "":
+				l.failed(m, r.Why+": "+said)
+			case r.Failure:
+				l.failed(m, r.Why)
+			case r.Why != "":
+				l.note("%s %s", m.Machine, r.Why)
+			}
+			if err != nil && !m.Unstarted {
+				l.note("remove %s: %s; trying again in %s", m.Machine, err, removePause)
+				l.later(ctx, removePause, func() { l.remove(ctx, scaler.Removal{Machine: m}) })
+				return
+			}
+			l.Machines = slices.DeleteFunc(l.Machines, func(other *scaler.Machine) bool { return other == m })
+		}
+	})
+}
+
+// call runs work beside the loop, and then has the loop run the function that it returns.
+func (l *loop) call(ctx context.Context, work func(context.Context) func()) {
+	l.calls.Go(func() {
+		l.turns <- struct{}{}
+		limited, cancel := context.WithTimeout(ctx, callTimeout)
+		apply := work(limited)
+		cancel()
+		<-l.turns
+		l.hand(ctx, apply)
+	})
+}
+
+// later has the loop run a function after a pause.
+func (l *loop) later(ctx context.Context, pause time.Duration, apply func()) {
+	time.AfterFunc(pause, func() { l.hand(ctx, apply) })
+}
+
+func (l *loop) hand(ctx context.Context, apply func()) {
+	if ctx.Err() != nil {
+		return
+	}
+	select {
+	case l.results <- apply:
+	case <-ctx.Done():
+	}
+}
+
+func (l *loop) reportUnfit(shapes []scaler.Resources) {
+	reported := l.Unfit
+	l.Unfit = nil
+	for _, shape := range shapes {
+		text := show.Quantities(shape)
+		if !slices.Contains(reported, text) {
+			l.note("tasks wait for {%s}, which none of these machines has", text)
+		}
+		l.Unfit = append(l.Unfit, text)
+	}
+}
+
+func (l *loop) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); text != l.lastNote {
+		l.lastNote = text
+		fmt.Fprintln(l.notes, time.Now().Format(time.DateTime), text)
+	}
+}

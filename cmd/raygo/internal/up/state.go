@@ -1,0 +1,191 @@
+// Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the
+// machines that package scaler asks for. What it starts is first written down in a folder, so Down can end
+// it all whatever has happened to the scaler.
+package up
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/internal/atomicfile"
+)
+
+// Config is what the user has asked for. One of Hosts, Slurm and Add says where machines come from.
+type Config struct {
+	Hosts      []string `json:"ssh,omitempty"`
+	Slurm      bool     `json:"slurm,omitempty"`
+	SbatchArgs []string `json:"sbatch_args,omitempty"`
+	Add        string   `json:"add,omitempty"`
+	Remove     string   `json:"remove,omitempty"`
+	WorkDir    string   `json:"work_dir"`
+
+	Peer      string   `json:"raygo_peer"`
+	PeerFlags []string `json:"peer_flags,omitempty"`
+	Listen    string   `json:"listen"`
+	LocalCPUs float64  `json:"local_cpus"`
+
+	Min  int           `json:"-"`
+	Max  int           `json:"-"`
+	Idle time.Duration `json:"-"` // 0: peers stay until Down
+}
+
+// stateVersion is that of state.json.
+const stateVersion = 1
+
+// State is what is known of the cluster.
+type State struct {
+	Version int    `json:"version"`
+	Config  Config `json:"config"`
+	PID     int    `json:"scaler_pid"`
+	// Peer and Socket are those of the peer on this machine.
+	Peer   string `json:"peer_id"`
+	Socket string `json:"socket"`
+	// Unfit are the needs of waiting tasks that no machine meets.
+	Unfit []string `json:"unfit,omitempty"`
+	scaler.Cluster
+}
+
+// Dir is the folder of the cluster that was started on one machine.
+type Dir string
+
+// dataDir is raygo's default data directory, which peers hide from tasks.
+func dataDir() (string, error) {
+	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "raygo"), nil
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, ".local", "share", "raygo"), err
+}
+
+// Here returns this machine's folder. Machines may share a home, so it has the machine's name.
+func Here() (Dir, error) {
+	data, err := dataDir()
+	if err != nil {
+		return "", err
+	}
+	host, err := os.Hostname()
+	return Dir(filepath.Join(data, "up", host)), err
+}
+
+func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
+
+// Logs is the folder of all logs. It stays until the next cluster starts.
+func (d Dir) Logs() string { return d.path("logs") }
+
+// Log is the file of the scaler's messages, if it runs in the background.
+func (d Dir) Log() string { return filepath.Join(d.Logs(), "scaler.log") }
+
+// Others names the other machines with this home that have started a cluster.
+func (d Dir) Others() (hosts []string) {
+	parent := filepath.Dir(string(d))
+	entries, _ := os.ReadDir(parent) // this only adds to a message
+	for _, e := range entries {
+		other := Dir(filepath.Join(parent, e.Name()))
+		if _, err := other.Load(); err == nil && other != d {
+			hosts = append(hosts, e.Name())
+		}
+	}
+	return hosts
+}
+
+// Load reads the state. The error is fs.ErrNotExist if no cluster is up.
+func (d Dir) Load() (*State, error) {
+	path := d.path("state.json")
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	s := new(State)
+	if err := json.Unmarshal(b, s); err != nil {
+		return nil, fmt.Errorf("%s is damaged (%w): end the machines that it names by hand, and delete it", path, err)
+	}
+	if s.Version != stateVersion {
+		return nil, fmt.Errorf("%s is of version %d: use the raygo that wrote it", path, s.Version)
+	}
+	return s, nil
+}
+
+func (d Dir) save(s *State) error {
+	b, err := json.MarshalIndent(s, "", " ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(d.path("state.json"), b)
+}
+
+// errLocked says that a scaler runs, or another Down.
+var errLocked = errors.New("another raygo up or raygo down runs on this machine")
+
+// lock makes the caller the only one that changes the folder, until it closes the file.
+func (d Dir) lock() (*os.File, error) {
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(d.path("lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	// Unlike flock, this lock tells who holds it.
+	err = unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+	if err == nil {
+		return f, nil
+	}
+	_ = f.Close()
+	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
+		return nil, errLocked
+	}
+	return nil, fmt.Errorf("lock %s: %w", f.Name(), err)
+}
+
+// Scaling reports whether the scaler of s runs. The scaler itself must not ask: it would lose its lock.
+func (d Dir) Scaling(s *State) bool {
+	f, err := os.Open(d.path("lock"))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	holder := unix.Flock_t{Type: unix.F_WRLCK}
+	err = unix.FcntlFlock(f.Fd(), unix.F_GETLK, &holder)
+	return err == nil && holder.Type != unix.F_UNLCK && int(holder.Pid) == s.PID
+}
+
+// Vacant fails if a cluster is up.
+func (d Dir) Vacant() error {
+	_, err := d.Load()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return errors.New("this machine has started a cluster already: 'raygo up' shows it, and 'raygo down' ends it")
+}
+
+func (c *Config) provider(d Dir) provider.Provider {
+	switch {
+	case c.Slurm:
+		return &provider.Slurm{Args: c.SbatchArgs, Peer: c.Peer, Logs: d.Logs()}
+	case len(c.Hosts) > 0:
+		return &provider.SSH{Peer: c.Peer}
+	}
+	return &provider.Commands{AddCommand: c.Add, RemoveCommand: c.Remove, Dir: c.WorkDir, Logs: d.Logs()}
+}
+
+func (c *Config) pools() (pools []scaler.Pool) {
+	for _, host := range c.Hosts {
+		pools = append(pools, scaler.Pool{Host: host, Size: 1})
+	}
+	if pools == nil {
+		return []scaler.Pool{{Size: c.Max}}
+	}
+	return pools
+}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
+)
+
+// inStep calls run. If srun has started this command several times and no peer is named, only the first
+// does, with the peers of all nodes as its cluster.
+func inStep(ctx context.Context, s *shared, notes io.Writer, run func() error) error {
+	step := up.FindStep(os.Getenv)
+	named := s.place != place{} || os.Getenv(ask.Variable)+os.Getenv(joinVariable)+os.Getenv(joinFileVariable) != ""
+	switch {
+	case step == nil || named:
+		return run()
+	case !step.FirstOnNode:
+		return nil
+	case !step.First:
+		return step.Follow(ctx)
+	}
+	if step.Tasks > step.Nodes {
+		fmt.Fprintln(notes, "raygo: one task on each node runs a peer, which Slurm may bind to that task's CPUs: "+
+			"ask for --ntasks-per-node 1 --cpus-per-task N")
+	}
+	return step.Lead(ctx, notes, func(address string) error {
+		s.address = address
+		return run()
+	})
+}

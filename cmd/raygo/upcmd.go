@@ -1,0 +1,201 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
+)
+
+const upHelp = `Start a cluster: a peer on this machine, which 'raygo run' and the other commands
+find, and peers on machines from one of three sources.
+
+  --ssh      hosts that your own ssh reaches without asking; raygo-peer is copied
+  --slurm    one batch job for each machine; what follows -- goes to sbatch
+  --add      your own command, which gets a name in $RAYGO_MACHINE and has a machine
+             run the script on its stdin (also the file $RAYGO_SCRIPT); --remove
+             gets the same name
+
+The machines must be able to connect to this one and to each other.
+
+A scaler stays in the background. It keeps --min machines, and adds more, up to
+--max, while tasks wait that fit them. Those leave after --idle-timeout without
+work. If the scaler dies, all peers finish their work and leave that way. With --ssh
+and none of these three flags, all hosts stay until 'raygo down'.
+
+Without flags, the command shows the machines and the latest failures.`
+
+func newUp(s *shared) *cobra.Command {
+	var c up.Config
+	foreground := false
+	cmd := &cobra.Command{
+		Use:   "up [--ssh HOSTS | --slurm | --add COMMAND --remove COMMAND] [flags] [-- SBATCH_ARGUMENT...]",
+		Short: "Start a cluster by SSH, Slurm or your own commands, and scale it with its work",
+		Long:  upHelp,
+		Example: `  raygo up --ssh host1,host2,host3
+  raygo up --slurm --min 0 --max 20 -- --partition gpu --time 2:00:00
+  raygo up --add ./add-vm --remove ./remove-vm --max 8 --peer-flag=--resources=licence=1`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dir, err := up.Here()
+			if err != nil {
+				return err
+			}
+			if !asksForMachines(cmd) && len(args) == 0 {
+				return showUp(cmd, s, dir)
+			}
+			if s.place != (place{}) {
+				return usagef("raygo up makes a new cluster: it takes no --address, --cluster-key or --join")
+			}
+			if len(args) > 0 && (!c.Slurm || cmd.ArgsLenAtDash() != 0) {
+				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas", args[0])
+			}
+			c.SbatchArgs = args
+			if err := completeUp(&c, cmd.Flags()); err != nil {
+				return err
+			}
+			if foreground {
+				return up.Run(cmd.Context(), dir, &c, cmd.ErrOrStderr())
+			}
+			return upInBackground(cmd, dir, args)
+		},
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringSliceVar(&c.Hosts, "ssh", nil, "`HOSTS` as ssh takes them, separated by commas")
+	f.BoolVar(&c.Slurm, "slurm", false, "get machines by sbatch")
+	f.StringVar(&c.Add, "add", "", "shell `COMMAND` that adds a machine")
+	f.StringVar(&c.Remove, "remove", "", "shell `COMMAND` that removes one; it must succeed if that is gone already")
+	f.IntVar(&c.Min, "min", 0, "machines to keep without work (default 0 with --max, else all hosts, or 1)")
+	f.IntVar(&c.Max, "max", 0, "limit of machines (default all hosts, or --min)")
+	f.DurationVar(&c.Idle, "idle-timeout", 5*time.Minute, "how long a machine stays without work")
+	f.StringArrayVar(&c.PeerFlags, "peer-flag", nil, "`FLAG` for the machines' peers, as --num-cpus=4 (repeatable)")
+	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
+	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
+	f.BoolVar(&foreground, "foreground", false, "run the scaler in this process; Ctrl-C ends the cluster")
+	return cmd
+}
+
+// asksForMachines reports whether any of the command's own flags was given.
+func asksForMachines(cmd *cobra.Command) (given bool) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { given = given || f.Changed })
+	return given
+}
+
+// completeUp checks the flags, and fills in what depends on other flags or on this machine.
+func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
+	if err := checkSource(c); err != nil {
+		return err
+	}
+	hasMin, hasMax := flags.Changed("min"), flags.Changed("max")
+	if !hasMin && !hasMax {
+		c.Min = max(len(c.Hosts), 1)
+	}
+	if !hasMax {
+		c.Max = max(len(c.Hosts), c.Min)
+	}
+	switch {
+	case c.Min < 0 || c.Max < max(c.Min, 1):
+		return usagef("--min %d and --max %d: want 0 <= min <= max, and a --max of at least 1", c.Min, c.Max)
+	case len(c.Hosts) > 0 && c.Max > len(c.Hosts):
+		return usagef("%d machines are asked for, but --ssh names %d", c.Max, len(c.Hosts))
+	case c.Idle < time.Second:
+		return usagef("--idle-timeout %s: want at least 1s", c.Idle)
+	case c.LocalCPUs < 0:
+		return usagef("--local-cpus %v is negative", c.LocalCPUs)
+	}
+	if len(c.Hosts) > 0 && !hasMin && !hasMax && !flags.Changed("idle-timeout") {
+		c.Idle = 0
+	}
+	if c.WorkDir, err = os.Getwd(); err != nil {
+		return err
+	}
+	c.Peer, err = findPeerProgram()
+	return err
+}
+
+func checkSource(c *up.Config) error {
+	sources := []bool{len(c.Hosts) > 0, c.Slurm, c.Add+c.Remove != ""}
+	if len(slices.DeleteFunc(sources, func(given bool) bool { return !given })) != 1 {
+		return usagef("say where machines come from, by one of --ssh, --slurm and --add")
+	}
+	if (c.Add == "") != (c.Remove == "") {
+		return usagef("--add and --remove: give both")
+	}
+	for i, host := range c.Hosts {
+		host = strings.TrimSpace(host)
+		if host == "" || host[0] == '-' || strings.ContainsFunc(host, unicode.IsSpace) {
+			return usagef("--ssh: %q is not a host; separate hosts by commas, and put options into ~/.ssh/config", host)
+		}
+		if slices.Contains(c.Hosts[:i], host) {
+			return usagef("--ssh names %s twice", host)
+		}
+		c.Hosts[i] = host
+	}
+	if err := provider.CheckArgs(c.SbatchArgs); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// findPeerProgram prefers the raygo-peer that was installed with this command.
+func findPeerProgram() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	for _, name := range []string{filepath.Join(filepath.Dir(self), "raygo-peer"), "raygo-peer"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return filepath.Abs(path)
+		}
+	}
+	return "", fmt.Errorf("there is no raygo-peer beside %s or on PATH: install both commands", self)
+}
+
+func newDown() *cobra.Command {
+	forget := false
+	cmd := &cobra.Command{
+		Use:   "down",
+		Short: "End the cluster that 'raygo up' has started on this machine",
+		Long: `End the cluster that 'raygo up' has started on this machine: its jobs, its scaler and
+all its machines. The cluster's key and the history of its jobs are deleted, and the
+logs stay until the next 'raygo up'. This works also if the scaler has died.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			dir, err := up.Here()
+			if err != nil {
+				return err
+			}
+			if _, err := dir.Load(); errors.Is(err, fs.ErrNotExist) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo:", nothingUp(dir))
+				return nil
+			}
+			if err := up.Down(cmd.Context(), dir, forget, cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			fmt.Fprintln(cmd.OutOrStdout(), "the cluster is down")
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&forget, "forget", false, "give up machines that cannot be removed")
+	return cmd
+}
+
+func nothingUp(dir up.Dir) string {
+	text := "'raygo up' has started no cluster on this machine"
+	if others := dir.Others(); len(others) > 0 {
+		text += ", but on " + strings.Join(others, ", ")
+	}
+	return text
+}

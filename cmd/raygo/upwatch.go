@@ -1,0 +1,184 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/cmd/raygo/internal/up"
+)
+
+// queueWait is how long raygo up waits for machines that are queued.
+const queueWait = 15 * time.Second
+
+// upInBackground starts this command again with --foreground, in a session of its own. It shows that
+// one's messages until the first machines have joined or failed.
+func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
+	if err := errors.Join(dir.Vacant(), os.MkdirAll(dir.Logs(), 0o700)); err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	log, err := os.Create(dir.Log())
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	messages, err := os.Open(dir.Log())
+	if err != nil {
+		return err
+	}
+	defer messages.Close()
+	child := exec.Command(self, slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--foreground", "--"}, sbatchArgs)...)
+	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
+	if err := child.Start(); err != nil {
+		return fmt.Errorf("start the scaler: %w", err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- child.Wait() }()
+	for begin := time.Now(); ; {
+		select {
+		case <-cmd.Context().Done():
+			return errors.New("the cluster goes on starting: 'raygo up' shows it, and 'raygo down' ends it")
+		case <-ended:
+			_, _ = io.Copy(cmd.ErrOrStderr(), messages)
+			return exitCode(exitFailed)
+		case <-time.After(100 * time.Millisecond):
+		}
+		state, err := dir.Load()
+		_, _ = io.Copy(cmd.ErrOrStderr(), messages)
+		if err == nil && state.PID == child.Process.Pid && settled(state, time.Since(begin)) {
+			return reportStart(cmd, dir, state)
+		}
+	}
+}
+
+// givenFlags spells the flags that a command was given.
+func givenFlags(cmd *cobra.Command) (args []string) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, v := range values {
+			args = append(args, "--"+f.Name+"="+v)
+		}
+	})
+	return args
+}
+
+// settled reports whether no machine is on its first try, except in a queue that takes long.
+func settled(s *up.State, waited time.Duration) bool {
+	return !slices.ContainsFunc(s.Machines, func(m *scaler.Machine) bool {
+		queued := m.State == provider.Queued && waited > queueWait
+		return m.Kept && m.Peer == "" && !queued && s.Pools[m.Pool].Failures == 0
+	})
+}
+
+// reportStart says how the start went. A cluster of which no machine could start is ended.
+func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State) error {
+	joined := 0
+	for _, m := range s.Machines {
+		if m.Peer != "" {
+			joined++
+		}
+	}
+	failed := joined < s.Min && slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
+	switch {
+	case failed && joined == 0:
+		return errors.Join(errors.New("no machine has started, so there is no cluster"),
+			up.Down(cmd.Context(), dir, false, cmd.ErrOrStderr()))
+	case failed:
+		return fmt.Errorf("the cluster is up with only %d of %d machines, and the scaler keeps trying: "+
+			"'raygo up' shows it, and 'raygo down' ends it", joined, s.Min)
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "the cluster is up with %d of at most %d machines: "+
+		"'raygo run' uses it, 'raygo up' shows it, and 'raygo down' ends it\n", joined, s.Max)
+	return nil
+}
+
+// upReport is what raygo up shows without flags.
+type upReport struct {
+	Scaling  bool         `json:"scaler_runs"`
+	Min      int          `json:"min"`
+	Max      int          `json:"max"`
+	Machines []machineRow `json:"machines"`
+	Problems []string     `json:"problems"`
+	Logs     string       `json:"logs"`
+}
+
+type machineRow struct {
+	Name  string `json:"name"`
+	Host  string `json:"host,omitempty"`
+	State string `json:"state"`
+	Peer  string `json:"peer_id,omitempty"`
+}
+
+func showUp(cmd *cobra.Command, s *shared, dir up.Dir) error {
+	state, err := dir.Load()
+	if errors.Is(err, fs.ErrNotExist) {
+		return usagef("%s; start one with --ssh, --slurm or --add", nothingUp(dir))
+	} else if err != nil {
+		return err
+	}
+	r := upReport{
+		Scaling: dir.Scaling(state), Min: state.Min, Max: state.Max,
+		Machines: []machineRow{}, Problems: []string{}, Logs: dir.Logs(),
+	}
+	if !r.Scaling {
+		r.Problems = append(r.Problems, "the scaler has ended, and this is what it saw last; 'raygo down' cleans up")
+	}
+	for _, m := range state.Machines {
+		r.Machines = append(r.Machines, machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer})
+	}
+	for _, p := range state.Pools {
+		if p.Failures > 0 {
+			r.Problems = append(r.Problems, fmt.Sprintf("%s (failure %d in a row; no try before %s)",
+				p.Failure, p.Failures, show.Time(p.Retry)))
+		}
+	}
+	for _, shape := range state.Unfit {
+		r.Problems = append(r.Problems, "tasks wait for {"+shape+"}, which none of these machines has")
+	}
+	return s.printer(cmd).Value(r, func(w io.Writer) {
+		fmt.Fprintf(w, "Machines: %d (min %d, max %d)\nLogs: %s\n", len(r.Machines), r.Min, r.Max, r.Logs)
+		show.Rows(w, r.Machines, []show.Column[machineRow]{
+			{Head: "name", Cell: func(m machineRow) string { return m.Name }},
+			{Head: "state", Cell: func(m machineRow) string { return m.State }},
+			{Head: "host", Cell: func(m machineRow) string { return m.Host }},
+			{Head: "peer_id", Cell: func(m machineRow) string { return m.Peer }},
+		}, false)
+		for _, problem := range r.Problems {
+			fmt.Fprintln(w, strings.Map(printable, problem))
+		}
+	})
+}
+
+func machineState(m *scaler.Machine) string {
+	switch {
+	case m.Removing || m.Left:
+		return "LEAVING"
+	case m.Present:
+		return "JOINED"
+	case m.Peer != "":
+		return "SILENT"
+	case m.State == provider.Queued:
+		return "QUEUED"
+	}
+	return "STARTING"
+}
