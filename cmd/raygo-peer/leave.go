@@ -30,7 +30,8 @@ type leaving struct {
 }
 
 func (l *leaving) flags(fs *pflag.FlagSet) {
-	fs.DurationVar(&l.idle, "idle-timeout", 0, "drain and exit after this long without a task or a driver (default never)")
+	fs.DurationVar(&l.idle, "idle-timeout", 0,
+		"drain and exit after this long without a task or a driver (default never)")
 	fs.StringVar(&l.keptBy, "kept-by", "",
 		"with --idle-timeout, stay while there is a link to the peer with this `ID`; stdin: while stdin is open")
 }

@@ -59,7 +59,8 @@ func newUp(s *shared) *cobra.Command {
 				return usagef("raygo up makes a new cluster: it takes no --address, --cluster-key or --join")
 			}
 			if len(args) > 0 && (!c.Slurm || cmd.ArgsLenAtDash() != 0) {
-				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas", args[0])
+				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
+					args[0])
 			}
 			c.SbatchArgs = args
 			if err := completeUp(&c, cmd.Flags()); err != nil {

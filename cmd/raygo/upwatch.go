@@ -44,7 +44,8 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 		return err
 	}
 	defer messages.Close()
-	child := exec.Command(self, slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--foreground", "--"}, sbatchArgs)...)
+	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--foreground", "--"}, sbatchArgs)
+	child := exec.Command(self, args...)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {
 		return fmt.Errorf("start the scaler: %w", err)

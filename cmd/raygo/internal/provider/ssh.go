@@ -101,7 +101,8 @@ func (s *SSH) install(ctx context.Context, m Machine) (string, error) {
 	}
 	// A connection that breaks looks like the end of the file, so the size is checked.
 	receive := fmt.Sprintf(`cd && mkdir -p %[1]s && part=$(mktemp %[1]s/part.XXXXXX) && cat >$part && `+
-		`[ $(wc -c <$part) -eq %[3]d ] && chmod 755 $part && mv $part %[2]s || { rm -f $part; exit 1; }`, dir, path, size)
+		`[ $(wc -c <$part) -eq %[3]d ] && chmod 755 $part && mv $part %[2]s || { rm -f $part; exit 1; }`,
+		dir, path, size)
 	if _, err := ssh(ctx, m.Host, io.NewSectionReader(f, 0, size), "sh -c "+Quote(receive)); err != nil {
 		return "", fmt.Errorf("copy raygo-peer to ~/%s: %w", dir, err)
 	}

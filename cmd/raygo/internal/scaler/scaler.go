@@ -244,7 +244,7 @@ func (d *decision) serve(demand Demand) {
 }
 
 func (d *decision) present(pool int) bool {
-	return slices.ContainsFunc(d.Machines, func(m *Machine) bool { return m.Pool == pool && m.Present && m.Free != nil })
+	return slices.ContainsFunc(d.Machines, func(m *Machine) bool { return m.Pool == pool && m.Free != nil })
 }
 
 // rounding is less than the smallest amount that a task can ask for.
