@@ -204,6 +204,9 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 // Drain stops new tasks and waits for the running ones, at most Config.DrainTimeout. It may be
 // called more than once.
 func (n *Node) Drain(ctx context.Context) error {
+	if n.launcher != nil {
+		n.launcher.Drain()
+	}
 	n.turn(func() {
 		if !n.draining {
 			n.draining = true

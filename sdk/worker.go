@@ -13,6 +13,7 @@ import (
 	"time"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/draining"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -71,13 +72,23 @@ func (w *worker) serve() {
 	if runtime.GOMAXPROCS(0) < 2 {
 		runtime.GOMAXPROCS(2) // so that the socket is read while a task computes
 	}
-	// The kernel sends this when the peer is gone, however it went.
+	// The kernel sends this when the peer is gone, however it went. So does Slurm or systemd, to all.
 	term := make(chan os.Signal, 1)
 	signal.Notify(term, syscall.SIGTERM)
 	go w.execute()
-	<-term
-	w.s.lost(io.EOF)
-	select {} // until leave ends the process
+	for range term {
+		if !w.peerDrains() {
+			w.s.lost(io.EOF)
+		}
+	}
+}
+
+// peerDrains reports whether a SIGTERM was meant for the peer. No task ends or begins until that is
+// known, or else the signal might end a later task than the one that it met.
+func (w *worker) peerDrains() bool {
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	return draining.Await()
 }
 
 // execute is the executor: the goroutine that runs tasks. If a task calls runtime.Goexit, a new

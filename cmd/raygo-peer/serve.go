@@ -48,8 +48,16 @@ func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, ou
 		go endWithInput(in, stop)
 	}
 	var beside sync.WaitGroup
-	beside.Go(func() { stopOnSignal(ctx, n, signals, stop, cfg.Logger) })
 	beside.Go(func() { leave.run(ctx, n, in, stop, cfg.Logger) })
+	timeUp := make(chan struct{})
+	if a := slurmAllocation(); a != nil && !cfg.Private && !cfg.Client { // those have nobody to hand over to
+		beside.Go(func() {
+			if a.awaitEnd(ctx, cfg.DrainTimeout, cfg.Logger) {
+				close(timeUp)
+			}
+		})
+	}
+	beside.Go(func() { stopOnSignal(ctx, n, signals, timeUp, stop, cfg.Logger) })
 	beside.Go(func() { procs.Adapt(ctx) })
 	err = n.Run(ctx, func(r node.Ready) { announce(out, r, cfg.Logger, stop) })
 	stop()
@@ -72,15 +80,19 @@ func announce(out io.Writer, r node.Ready, log *slog.Logger, stop func()) {
 	}
 }
 
-// stopOnSignal drains at the first signal and stops at the second, or when the
-// drain is over. After that signals have their usual effect.
-func stopOnSignal(ctx context.Context, n *node.Node, signals chan os.Signal, stop func(), log *slog.Logger) {
+// stopOnSignal drains at the first signal or when the time is up, and stops at the next signal or when
+// the drain is over. After that signals have their usual effect.
+func stopOnSignal(
+	ctx context.Context, n *node.Node, signals chan os.Signal, timeUp <-chan struct{}, stop func(), log *slog.Logger,
+) {
 	defer stop()
 	select {
 	case <-ctx.Done():
 		return
 	case s := <-signals:
 		log.Info("draining; a second signal stops at once", "signal", s.String())
+	case <-timeUp:
+		log.Info("draining, because the Slurm allocation is about to end")
 	}
 	drained := make(chan struct{})
 	var drain sync.WaitGroup

@@ -9,11 +9,13 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/draining"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
@@ -26,6 +28,8 @@ type Launcher struct {
 	dir    *ownDir
 	links  *ownDir // short paths to the temporary directories of jobs; nil if they need none
 	report Report
+
+	draining atomic.Bool
 
 	mu       sync.Mutex // guards the fields below
 	running  bool
@@ -167,6 +171,8 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	if s.Memory > 0 && l.cfg.Groups != nil {
 		s = s.withLimit()
 	}
+	s = s.withVariable(draining.Variable, r.drainFile())
+	l.announceDrain(r)
 	worker := &cell.Worker{
 		Dir: s.Dir, Args: append([]string{s.Name}, s.Args...), Env: environ(os.Environ(), s, r.tmp, l.cfg.HasGPUs),
 		Program: s.Program.file, Files: w.theirs(),

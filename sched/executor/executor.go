@@ -121,6 +121,9 @@ func (x *Executor) Handle(ev msg.Event) bool {
 // Drain ends all offers, hands back what has not begun, and takes no more from other peers.
 func (x *Executor) Drain() {
 	x.draining = true
+	for _, w := range x.order {
+		w.sawDrain = true
+	}
 	byID := func(a, b *Job) int { return slices.Compare(a.id[:], b.id[:]) }
 	for _, j := range slices.SortedFunc(maps.Values(x.jobs), byID) {
 		for _, cl := range j.classes {

@@ -240,3 +240,13 @@ func TestADrainingExecutorHandsTasksBack(t *testing.T) {
 	id := r.assign(cl, 0)
 	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
 }
+
+func TestAWorkerThatDiesInADrainCostsNoRetry(t *testing.T) {
+	for retries, want := range map[int]any{3: raygo.StatusNotStarted, 0: raygo.StatusDied} {
+		r := newRig(t, 1)
+		r.assign(r.class(func(o *raygo.Options) { o.MaxRetries = retries }), 0)
+		r.do(r.x.Drain)
+		r.event(&msg.WorkerGone{Worker: 1})
+		r.expect("status", r.results[0].Status, want)
+	}
+}

@@ -57,6 +57,7 @@ type worker struct {
 	recalled    bool
 	awaitsStore bool // it is blocked for want of room in the object store
 	cancelled   bool // it is killed to cancel a task
+	sawDrain    bool // it was there when the peer began to drain
 	killedFor   *raygo.Failure
 
 	childUntil time.Time // while it is blocked, its CPU is kept for a child until then
@@ -273,6 +274,8 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 		case w.cancelled: // the task that was meant has ended just in time
 			a.giveBack()
+		case w.preempted(a, e):
+			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
 		default:
 			f := w.causeOfDeath(a, e)
 			f.PID = w.pid
@@ -281,6 +284,12 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	}
 	x.host.Detach(w.proc)
 	w.forget()
+}
+
+// preempted reports whether a worker's death is put down to the signal that drains the peer, so that its
+// task runs again at no cost to its retries. A task without retries must not run twice.
+func (w *worker) preempted(a *attempt, e *msg.WorkerGone) bool {
+	return w.sawDrain && w.killedFor == nil && e.OOM == "" && a.class.opts.MaxRetries != 0
 }
 
 func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {

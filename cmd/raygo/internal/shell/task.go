@@ -130,7 +130,9 @@ func (s *sender) run(ctx context.Context, c *Call) error {
 		}
 	}
 	out, errOut := &spool{dir: tmp}, &spool{dir: tmp}
+	preempted := watchPreemption()
 	ended, err := execute(ctx, c, w.root, dir, out, errOut)
+	preempted.settle(&ended)
 	if err = errors.Join(err, out.rest(), errOut.rest()); err != nil {
 		return err
 	}

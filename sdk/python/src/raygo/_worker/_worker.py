@@ -27,7 +27,7 @@ from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _breakpoints, _commands, _script, _stacks, _title
+from raygo._worker import _breakpoints, _commands, _draining, _script, _stacks, _title
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -235,6 +235,8 @@ class Worker(FutureSession):
             raise KeyboardInterrupt
 
     def _on_sigterm(self, *_: object) -> None:
+        if _draining.begins():
+            return
         with contextlib.suppress(OSError):  # the exit status will not tell: see _vanish
             os.write(2, b"raygo: this worker got SIGTERM\n")
         with contextlib.suppress(OSError):

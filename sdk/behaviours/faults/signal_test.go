@@ -1,0 +1,45 @@
+package faults
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/peertest"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// descendants lists the processes below one.
+func descendants(pid int) (all []int) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, list := range lists {
+		b, _ := os.ReadFile(list)
+		for field := range strings.FieldsSeq(string(b)) {
+			child, _ := strconv.Atoi(field)
+			all = append(append(all, child), descendants(child)...)
+		}
+	}
+	return all
+}
+
+// Slurm and systemd signal all processes of a peer, in any order.
+func TestATaskOutlivesSIGTERMToAllProcesses(t *testing.T) {
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1})
+	ctx, leaving := c.Peer(0).Driver(), c.Peer(1)
+	ref := whereAfter.Options(peertest.On(c.IDs()[1]), raygo.MaxRetries(0)).Remote(ctx, 3*time.Second)
+	for !strings.Contains(leaving.Metrics(), `raygo_tasks{state="RUNNING"} 1`) && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	for _, pid := range descendants(leaving.PID()) {
+		_ = syscall.Kill(pid, syscall.SIGTERM)
+	}
+	leaving.Drain()
+	if at, err := raygo.Get(ctx, ref); err != nil || at != c.IDs()[1] {
+		t.Errorf("it ended on %q: %v", at, err)
+	}
+}
