@@ -53,7 +53,7 @@ func Remembered(join string) (addrs []string, err error) {
 // dataDir is the default one.
 func KeptMembership(dataDir string) (_ member.Certificate, err error) {
 	if dataDir == "" {
-		if dataDir, err = defaultDataDir(); err != nil {
+		if dataDir, err = hostDataDir(); err != nil {
 			return member.Certificate{}, os.ErrNotExist
 		}
 	}

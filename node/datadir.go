@@ -4,65 +4,74 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // dataDir is the peer's directory, locked against other peers.
 type dataDir struct {
 	path    string
-	lock    *os.File
+	lock    *dataLock // nil if path is temporary
 	private bool
 	user    userDirs
+
+	// scratch has the spill files and the tasks' temporary files. It is path, unless hosts share that.
+	scratch  string
+	tempLock *os.File // held if scratch is temporary
 
 	removeSocketDir func() error // nil unless the peer is private or a bridge
 	// delegator is the data directory of the client that this peer acts as, or "".
 	delegator string
 }
 
-const lockName = "lock"
-
-// lockDataDir makes the directory that c names, and locks it.
-func lockDataDir(c *Config) (_ *dataDir, err error) {
-	d := &dataDir{path: c.DataDir, private: c.Private}
-	defer func() {
-		if err != nil {
-			d.user.close()
+// take makes the directory that c names, and locks it.
+func (d *dataDir) take(c *Config) (err error) {
+	if c.Private && c.DataDir == "" {
+		if d.path, d.tempLock, err = d.user.makePrivate(); err != nil {
+			return fmt.Errorf("choose a data directory: %w", err)
 		}
-	}()
-	switch {
-	case c.Private && c.DataDir == "":
-		d.path, d.lock, err = d.user.makePrivate()
-	case c.DataDir == "":
-		d.path, err = defaultDataDir()
-	default: // absolute, because workers have other working directories
-		d.path, err = filepath.Abs(c.DataDir)
+		d.scratch = d.path
+		return nil
+	}
+	named, err := filepath.Abs(c.DataDir) // because workers have other working directories
+	if c.DataDir == "" {
+		named, err = defaultDataDir()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("choose a data directory: %w", err)
+		return fmt.Errorf("choose a data directory: %w", err)
 	}
-	if err := os.MkdirAll(d.path, 0o700); err != nil {
-		return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
+	here := siteOf(named)
+	if c.DataDir != "" {
+		d.path, d.scratch = named, named
+		d.lock, err = here.lock(named, true)
+		return err
 	}
-	if d.lock == nil {
-		d.lock, err = os.OpenFile(filepath.Join(d.path, lockName), os.O_CREATE|os.O_RDWR, 0o600)
+	if d.path, d.lock, err = here.lockDefault(named); err != nil {
+		return err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: the data directory is not ours to write: %w", ErrConfig, err)
+	d.scratch = d.path
+	if here.network || d.path != named {
+		if d.scratch, d.tempLock, err = d.user.makePrivate(); err != nil {
+			d.lock.release()
+			return fmt.Errorf("make scratch space outside the shared home: %w", err)
+		}
 	}
-	if err := unix.Flock(int(d.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		holder, _ := io.ReadAll(io.LimitReader(d.lock, 32))
-		_ = d.lock.Close()
-		return nil, fmt.Errorf("data directory %s is %w (process %s): stop that one, or choose another with --data-dir",
-			d.path, ErrInUse, holder)
+	return nil
+}
+
+// lockDataDir takes the directory that c names, and furnishes it.
+func lockDataDir(c *Config) (_ *dataDir, err error) {
+	d := &dataDir{private: c.Private}
+	if err := d.take(c); err != nil {
+		d.user.close()
+		return nil, err
 	}
 	switch {
 	case c.Socket != "":
@@ -74,10 +83,8 @@ func lockDataDir(c *Config) (_ *dataDir, err error) {
 			return nil, err
 		}
 	}
-	_ = d.lock.Truncate(0)
-	_, _ = d.lock.WriteAt([]byte(fmt.Sprint(os.Getpid())), 0)
-	for _, sub := range []string{"keys", "tmp", "logs", "programs"} {
-		if err := os.MkdirAll(filepath.Join(d.path, sub), 0o700); err != nil {
+	for _, dir := range []string{d.keys(), d.tmp(), filepath.Join(d.path, "logs"), filepath.Join(d.path, "programs")} {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			d.close()
 			return nil, fmt.Errorf("%w: make the data directory: %w", ErrConfig, err)
 		}
@@ -90,8 +97,11 @@ func (c *Config) Dirs() ([]string, error) {
 	dirs := []string{c.DataDir}
 	if c.DataDir == "" {
 		var err error
-		if dirs[0], err = defaultDataDir(); err != nil {
+		if dirs[0], err = hostDataDir(); err != nil {
 			return nil, fmt.Errorf("choose a data directory: %w", err)
+		}
+		if lockdir.OnNetwork(dirs[0]) {
+			dirs = append(dirs, os.TempDir())
 		}
 	}
 	if c.SpillDir != "" && c.SpillDir != "off" {
@@ -111,12 +121,14 @@ const keyName = "peer.key"
 
 func (d *dataDir) keys() string { return filepath.Join(d.path, keysDir) }
 
+func (d *dataDir) tmp() string { return filepath.Join(d.scratch, "tmp") }
+
 func (d *dataDir) spill(configured string) (string, error) {
 	switch configured {
 	case "off":
 		return "", nil
 	case "":
-		configured = filepath.Join(d.path, "spill")
+		configured = filepath.Join(d.scratch, "spill")
 		if err := os.MkdirAll(configured, 0o700); err != nil {
 			return "", fmt.Errorf("%w: make the spill directory: %w", ErrConfig, err)
 		}
@@ -168,6 +180,10 @@ func (d *dataDir) close() {
 	if d.removeSocketDir != nil {
 		_ = d.removeSocketDir()
 	}
-	_ = d.lock.Close()
+	if d.tempLock != nil {
+		_ = os.RemoveAll(d.scratch)
+		_ = d.tempLock.Close()
+	}
+	d.lock.release()
 	d.user.close()
 }

@@ -37,7 +37,7 @@ func (c *Config) InCluster() bool {
 	}
 	dir := c.DataDir
 	if dir == "" && !c.Private {
-		dir, _ = defaultDataDir() // without one there is nothing kept
+		dir, _ = hostDataDir() // without one there is nothing kept
 	}
 	return member.HasJoined(membershipIn(dir))
 }

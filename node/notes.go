@@ -14,6 +14,7 @@ import (
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/internal/rawjson"
 )
 
@@ -46,9 +47,19 @@ func (n note) stale() bool {
 	return !filepath.IsAbs(string(n.Path)) || err != nil && !errors.Is(err, fs.ErrPermission)
 }
 
+// notesDir is the directory of the file. Paths mean something on one host only, so hosts that share a
+// home have one each.
+func notesDir() (string, error) {
+	base, err := defaultDataDir()
+	if here := siteOf(base); err == nil && here.network {
+		return here.choose(base), nil
+	}
+	return base, err
+}
+
 // readNotes returns the notes that are not stale.
 func readNotes() ([]note, error) {
-	dir, err := defaultDataDir()
+	dir, err := notesDir()
 	if err != nil {
 		return nil, nil // a user without a home has no notes
 	}
@@ -75,7 +86,7 @@ func addNotes(more []note) error {
 	if len(more) == 0 {
 		return nil
 	}
-	dir, err := defaultDataDir()
+	dir, err := notesDir()
 	if err == nil {
 		err = makeInHome(dir)
 	}
@@ -121,7 +132,7 @@ func lockNotes(dir string) (*os.File, error) {
 	}
 	for end := time.Now().Add(notesWait); ; time.Sleep(time.Millisecond) {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil {
+		if err == nil || lockdir.Unsupported(err) {
 			return f, nil
 		}
 		if !errors.Is(err, unix.EWOULDBLOCK) || time.Now().After(end) {

@@ -97,7 +97,7 @@ func (n *Node) open() (err error) {
 	n.cfg.ObjectStoreMemory = n.store.Usage().Limit // in whole pages
 	if n.cfg.Simulation == nil {
 		n.launcher, err = launch.New(launch.Config{
-			TempDir: filepath.Join(n.dir.path, "tmp"), MaxTier: n.cfg.maxTier(),
+			TempDir: n.dir.tmp(), MaxTier: n.cfg.maxTier(),
 			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
 			Hide: append(n.secrets(), n.cfg.Hide...), HideAlso: n.othersSecrets,
 		})

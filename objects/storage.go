@@ -6,9 +6,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/lockdir"
 )
 
 // storage is where spill files are.
@@ -50,31 +51,35 @@ func openSpillDir(parent string) (d *spillDir, err error) {
 		return nil, fmt.Errorf("lock spill directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, all.Close()) }()
-	if err := flock(all, unix.LOCK_EX); err != nil {
+	if err := flock(all, unix.LOCK_EX); err != nil && !lockdir.Unsupported(err) {
 		return nil, fmt.Errorf("lock spill directory %s: %w", parent, err)
 	}
-	if err := removeStale(parent); err != nil {
+	names := lockdir.NamesIn(parent, spillPrefix)
+	if err := removeStale(parent, names); err != nil {
 		return nil, err
 	}
-	path, err := os.MkdirTemp(parent, spillPrefix)
+	path, err := os.MkdirTemp(parent, names.Prefix())
 	if err != nil {
 		return nil, fmt.Errorf("make spill directory: %w", err)
 	}
 	lock, err := lockDir(path)
+	if lockdir.Unsupported(err) { // then nobody removes it either
+		lock, err = os.Open(path)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lock spill directory %s: %w", path, err)
 	}
 	return &spillDir{path: path, lock: lock}, nil
 }
 
-// removeStale removes the directories that nobody holds a lock of.
-func removeStale(parent string) error {
+// removeStale removes this host's directories that nobody holds a lock of.
+func removeStale(parent string, names lockdir.Names) error {
 	found, err := os.ReadDir(parent)
 	if err != nil {
 		return fmt.Errorf("look for old spill files: %w", err)
 	}
 	for _, f := range found {
-		if !f.IsDir() || !strings.HasPrefix(f.Name(), spillPrefix) {
+		if !f.IsDir() || !names.Own(f.Name()) {
 			continue
 		}
 		path := filepath.Join(parent, f.Name())

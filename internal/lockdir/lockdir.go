@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,13 +20,13 @@ type Kind struct {
 // Make sweeps parent and makes a directory there, with mode 0700. It is in use until lock is closed.
 func (k Kind) Make(parent string) (path string, lock *os.File, err error) {
 	k.Sweep(parent)
-	if path, err = os.MkdirTemp(parent, k.Prefix); err != nil {
+	if path, err = os.MkdirTemp(parent, NamesIn(parent, k.Prefix).Prefix()); err != nil {
 		return "", nil, err
 	}
 	// Lock the file before giving it its name, or another's sweep could remove the directory.
 	early := filepath.Join(path, ".locking")
 	if lock, err = os.OpenFile(early, os.O_CREATE|os.O_RDWR, 0o600); err == nil {
-		if err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
+		if err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil || Unsupported(err) {
 			err = os.Rename(early, filepath.Join(path, k.Lock))
 		}
 	}
@@ -38,12 +37,13 @@ func (k Kind) Make(parent string) (path string, lock *os.File, err error) {
 	return path, lock, nil
 }
 
-// Sweep removes directories of processes that are gone. Those of other users and
-// those in use stay.
+// Sweep removes directories of processes that are gone. Those of other users and hosts stay, and
+// so do those in use. Where there are no locks, all stay.
 func (k Kind) Sweep(parent string) {
 	entries, _ := os.ReadDir(parent) // what cannot be listed cannot be swept
+	names := NamesIn(parent, k.Prefix)
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), k.Prefix) {
+		if !names.Own(e.Name()) {
 			continue
 		}
 		dir := filepath.Join(parent, e.Name())

@@ -50,7 +50,7 @@ func (s *Shared) hold() error {
 	if int(st.Uid) != os.Geteuid() || st.Mode&0o077 != 0 {
 		return fmt.Errorf("it has owner %d and mode %o, want %d and 700", st.Uid, st.Mode&0o777, os.Geteuid())
 	}
-	if err := unix.Flock(int(s.dir.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
+	if err := unix.Flock(int(s.dir.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil && !Unsupported(err) {
 		return err
 	}
 	if !s.There() {
