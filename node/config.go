@@ -120,7 +120,7 @@ type Config struct {
 	Listen []string
 	// Announce are the multiaddrs to tell others in place of those listened on.
 	Announce []string
-	// Bootstrap are multiaddrs with /p2p/ID of peers to join.
+	// Bootstrap are peers to join: multiaddrs, with or without /p2p/ID, or host:port.
 	Bootstrap []string
 	// ClusterKeyFile is the cluster's key: a peer that has it admits itself.
 	ClusterKeyFile string

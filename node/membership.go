@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/raygo/raygo/internal/hostport"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -42,19 +43,18 @@ func (c *Config) InCluster() bool {
 	return member.HasJoined(membershipIn(dir))
 }
 
-// Met reports whether the peer at an address, a multiaddr with /p2p/ID, is one that
-// an earlier run with this data directory met.
+// Met reports whether the peer at a multiaddr is one that an earlier run with this data directory met.
 func (c *Config) Met(addr string) bool {
+	known, _ := mesh.OpenKnown(filepath.Join(c.DataDir, mesh.KnownFile), time.Now()) // a bad file names nobody
+	joined, _ := member.Kept(membershipIn(c.DataDir))
 	info, err := peer.AddrInfoFromString(addr)
 	if err != nil {
-		return false
+		return slices.ContainsFunc(slices.Concat(known.Addrs(), joined.Addrs), func(a string) bool {
+			return strings.HasPrefix(a, addr+"/p2p/")
+		})
 	}
-	known, err := mesh.OpenKnown(filepath.Join(c.DataDir, mesh.KnownFile), time.Now())
-	if err == nil && known.Has(info.ID.String()) {
-		return true
-	}
-	joined, _ := member.Kept(membershipIn(c.DataDir))
-	return slices.ContainsFunc(joined.Addrs, func(a string) bool { return strings.HasSuffix(a, info.ID.String()) })
+	id := info.ID.String()
+	return known.Has(id) || slices.ContainsFunc(joined.Addrs, func(a string) bool { return strings.HasSuffix(a, id) })
 }
 
 // membershipIn is where a data directory keeps the peer's membership: among its keys.
@@ -89,13 +89,18 @@ func JoinText(text, file string) (string, error) {
 	return string(b), nil
 }
 
-// completeMembership reads JoinFile, and gives a bridge this machine's membership.
+// completeMembership reads JoinFile, makes multiaddrs of Bootstrap, and gives a bridge this machine's
+// membership.
 func (c *Config) completeMembership() (err error) {
 	if c.CertificateTTL < 0 || c.CertificateTTL > member.MaxTTL {
 		return fmt.Errorf("certificates last at most %d days, not %s", member.MaxTTL/(24*time.Hour), c.CertificateTTL)
 	}
 	if c.Join, err = JoinText(c.Join, c.JoinFile); err != nil {
 		return err
+	}
+	c.Bootstrap = slices.Clone(c.Bootstrap)
+	for i, addr := range c.Bootstrap {
+		c.Bootstrap[i] = hostport.Peer(addr)
 	}
 	c.useClientDir()
 	return nil
@@ -180,9 +185,9 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 // checkBootstrap rejects malformed bootstrap addresses.
 func checkBootstrap(addrs []string) error {
 	for _, s := range addrs {
-		if _, err := peer.AddrInfoFromString(s); err != nil {
+		if _, err := peer.AddrInfoFromString(s); err != nil && !member.WithoutID(s) {
 			return fmt.Errorf("%w: find other peers at %q: want a multiaddr with the peer's ID, "+
-				"as /ip4/10.0.0.1/tcp/4001/p2p/12D3…: %w", ErrConfig, s, err)
+				"as /ip4/10.0.0.1/tcp/4001/p2p/12D3…, or host:port: %w", ErrConfig, s, err)
 		}
 	}
 	return nil

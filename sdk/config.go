@@ -56,7 +56,7 @@ func newConfig(opts []InitOption) (config, error) {
 }
 
 // Address names the peer to attach to: unix:///path of its socket, or a libp2p
-// multiaddr that ends in /p2p/ID.
+// multiaddr that ends in /p2p/ID, or host:port.
 func Address(address string) InitOption {
 	return func(c *config) error { c.address = address; return nil }
 }

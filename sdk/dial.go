@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/internal/hostport"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -108,8 +109,9 @@ func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func(
 			return conn, nil, nil
 		}
 	}
-	if address != autoAddress && (!strings.HasPrefix(address, "/") || !strings.Contains(address, "/p2p/")) {
-		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, auto, "+
+	multiaddr := strings.HasPrefix(address, "/") && strings.Contains(address, "/p2p/")
+	if address != autoAddress && !multiaddr && hostport.Peer(address) == address {
+		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, auto, host:port, "+
 			"or a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3…", address)
 	}
 	socket, stop, err := startPeer(ctx, c.cleanup, "--private", "--bridge", address)

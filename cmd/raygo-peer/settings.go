@@ -109,7 +109,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
 		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
-	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil, "`MULTIADDR` of a peer to connect to first (repeatable)")
+	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil,
+		"`MULTIADDR` or host:port of a peer to connect to first; a DNS name may stand for many (repeatable)")
 	fs.StringVar(&n.ClusterKeyFile, "cluster-key", "", "`FILE` of the cluster's key, made by 'raygo cluster create'")
 	fs.StringVar(&n.Join, "join", "", "`INVITE` or token of a cluster, made by 'raygo cluster invite' or 'token'")
 	fs.StringVar(&n.JoinFile, "join-file", "", "`FILE` that has one, since other users can read a command line")
@@ -202,7 +203,8 @@ func (s *settings) network(cfg *node.Config) error {
 func isLoopback(flag, multiaddr string) (bool, error) {
 	parts := strings.Split(multiaddr, "/")
 	if len(parts) < 3 || parts[0] != "" {
-		return false, usagef("--%s %q is not a multiaddr, such as /ip4/127.0.0.1/tcp/4001", flag, multiaddr)
+		return false, usagef("--%s %q is not a multiaddr or host:port, such as /ip4/127.0.0.1/tcp/4001 or node1:4001",
+			flag, multiaddr)
 	}
 	switch parts[1] {
 	case "ip4", "ip6":

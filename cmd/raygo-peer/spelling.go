@@ -1,16 +1,14 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"net"
-	"net/netip"
 	"os"
 	"os/user"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/raygo/raygo/internal/hostport"
 )
 
 // respell turns paths and addresses as people write them into what the peer takes.
@@ -31,9 +29,13 @@ func (s *settings) respell() error {
 	}
 	for _, list := range [][]string{n.Listen, n.Announce} {
 		for i := range list {
-			list[i] = asMultiaddr(list[i])
+			list[i] = hostport.Multiaddr(list[i])
 		}
 	}
+	for i := range n.Bootstrap {
+		n.Bootstrap[i] = hostport.Peer(n.Bootstrap[i])
+	}
+	s.bridge = hostport.Peer(s.bridge)
 	return nil
 }
 
@@ -74,27 +76,4 @@ func expandPath(path string) (string, error) {
 		return "", fmt.Errorf("%w; write ./%s for a folder of that name", err, path)
 	}
 	return owner.HomeDir + rest, nil
-}
-
-// asMultiaddr turns host:port into a multiaddr, and returns anything else as it is. As for other
-// servers, :port is all interfaces.
-func asMultiaddr(address string) string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || strings.Contains(address, "/") {
-		return address
-	}
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return address
-	}
-	if host == "localhost" {
-		host = "127.0.0.1"
-	}
-	ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0"))
-	switch {
-	case err != nil:
-		return "/dns/" + host + "/tcp/" + port
-	case ip.Is4():
-		return "/ip4/" + ip.String() + "/tcp/" + port
-	}
-	return "/ip6/" + ip.String() + "/tcp/" + port
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -96,9 +97,12 @@ func (q *tokenRequest) make(cmd *cobra.Command, s *shared) (ipc.Token, error) {
 }
 
 func (q *tokenRequest) sign(ctx context.Context, s *shared) (ipc.Token, error) {
-	a, err := member.LoadAuthority(s.keyFile())
+	a, warning, err := member.LoadGivenAuthority(s.keyFile())
 	if err != nil {
 		return ipc.Token{}, err
+	}
+	if warning != "" {
+		fmt.Fprintln(os.Stderr, "raygo:", warning)
 	}
 	if len(q.addrs) == 0 {
 		q.addrs = addrsForToken(s.peersOf(ctx, a.ClusterID()))

@@ -60,11 +60,27 @@ func NewAuthority() (*Authority, error) {
 }
 
 // LoadAuthority reads a cluster key file. It refuses a file that other users can access.
-func LoadAuthority(file string) (*Authority, error) {
-	b, err := readSecret(file, maxKeyFile)
+func LoadAuthority(file string) (*Authority, error) { return loadAuthority(file, 0o077) }
+
+// LoadGivenAuthority reads a cluster key file that the user has named. Others may be able to read it,
+// because secrets are mounted into containers that way. warning then says so.
+func LoadGivenAuthority(file string) (a *Authority, warning string, err error) {
+	if a, err = loadAuthority(file, 0o022); err != nil {
+		return nil, "", err
+	}
+	if info, err := os.Stat(file); err == nil && info.Mode()&0o044 != 0 {
+		warning = fmt.Sprintf("the cluster key %s has mode %v, and whoever reads it controls the cluster; "+
+			"unless it is a secret mounted into a container, chmod 600 it", file, info.Mode())
+	}
+	return a, warning, nil
+}
+
+func loadAuthority(file string, forbidden fs.FileMode) (*Authority, error) {
+	b, err := readUnless(file, maxKeyFile, forbidden)
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster key: %w", err)
 	}
+	b = bytes.TrimPrefix(b, []byte("\ufeff")) // the byte order mark of editors on Windows
 	if b, err = format.Body(file, b, keyKind, 1); err != nil {
 		return nil, fmt.Errorf("read the cluster key: %w", err)
 	}

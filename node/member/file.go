@@ -13,7 +13,10 @@ import (
 )
 
 // readSecret reads a file that nobody but its owner may read or write.
-func readSecret(file string, limit int64) ([]byte, error) {
+func readSecret(file string, limit int64) ([]byte, error) { return readUnless(file, limit, 0o077) }
+
+// readUnless reads a regular file that has none of the forbidden permissions.
+func readUnless(file string, limit int64, forbidden os.FileMode) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, err
@@ -23,7 +26,7 @@ func readSecret(file string, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m := info.Mode(); !m.IsRegular() || m.Perm()&0o077 != 0 {
+	if m := info.Mode(); !m.IsRegular() || m.Perm()&forbidden != 0 {
 		return nil, fmt.Errorf("%s has mode %v, others may read or change it: make it your own with chmod 600 %s",
 			file, m, file)
 	}

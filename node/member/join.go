@@ -155,6 +155,9 @@ func (j joiner) ask(ctx context.Context, addrs []string) (Certificate, error) {
 
 func (j joiner) askAt(ctx context.Context, s string) (Certificate, error) {
 	a, err := parseMemberAddr(s)
+	if WithoutID(s) { // any member will do, and the handshake checks that it is one
+		a, err = ma.NewMultiaddr(s)
+	}
 	if err != nil {
 		return Certificate{}, err
 	}

@@ -138,7 +138,10 @@ func (o *Opened) open(ctx context.Context, cfg OpenConfig) error {
 
 // holdKey makes the peer a holder of the cluster's key.
 func (o *Opened) holdKey(cfg OpenConfig) error {
-	a, err := LoadAuthority(cfg.KeyFile)
+	a, warning, err := LoadGivenAuthority(cfg.KeyFile)
+	if warning != "" {
+		cfg.Logger.Warn(warning)
+	}
 	if errors.Is(err, fs.ErrNotExist) && HasJoined(cfg.Dir) {
 		return fmt.Errorf("%w; if the key was put away, leave out --cluster-key: this peer is a member without it", err)
 	}

@@ -44,7 +44,9 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 	s := &dialer{m: m, kept: map[string]*target{}}
 	now := time.Now()
 	for _, addr := range slices.Concat(m.cfg.Bootstrap, m.membership.Addrs) {
-		s.configured(addr)
+		if !member.WithoutID(addr) { // seekNamed has those
+			s.configured(addr)
+		}
 	}
 	for id := range s.kept {
 		m.Links.Alive(id) // dial at once: it has not heard of this peer, so it will not dial first
@@ -194,8 +196,11 @@ func (m *Mesh) whyNot() string {
 	defer cancel()
 	var why []string
 	for _, addr := range m.cfg.Bootstrap {
-		err := m.Links.Connect(ctx, addr)
-		why = append(why, dialFailure(err))
+		if member.WithoutID(addr) {
+			why = append(why, dialFailure(m.connectNamed(ctx, addr)))
+		} else {
+			why = append(why, dialFailure(m.Links.Connect(ctx, addr)))
+		}
 	}
 	return strings.Join(slices.Compact(why), "; ")
 }

@@ -42,7 +42,7 @@ type Config struct {
 	KeepPort   bool        // listen on loopback, at the port of the last run if it is free
 	Membership *member.Opened
 	Known      *Known   // peers of earlier runs
-	Bootstrap  []string // multiaddrs with /p2p/ID, dialled for as long as the peer runs
+	Bootstrap  []string // multiaddrs, dialled for as long as the peer runs
 
 	// Saved has the objects of detached jobs on disk. It may be nil.
 	Saved swarm.Saved
@@ -175,7 +175,7 @@ func (m *Mesh) serveBulk(peer string, s network.Stream) {
 func (m *Mesh) Run(ctx context.Context) error {
 	parts := []func(context.Context) error{
 		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.search,
-		m.dropLinks,
+		m.seekNamed, m.dropLinks,
 	}
 	errs := make([]error, len(parts))
 	var wg sync.WaitGroup

@@ -61,7 +61,7 @@ type Config struct {
 	Listen []string
 	// Announce lists the multiaddrs to advertise instead of Listen.
 	Announce []string
-	// Bootstrap lists peers to connect to first, as multiaddrs that end in /p2p/ID.
+	// Bootstrap lists peers to connect to first, as multiaddrs or host:port.
 	Bootstrap []string
 	// ClusterKeyFile is the path of the cluster's key. Without it or Join, the peer can only join
 	// this user's peers on this machine.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/hostport"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -47,20 +48,20 @@ func Socket(address string) (path string, explicit bool, err error) {
 	switch {
 	case isURL && path != "", !isURL && filepath.IsAbs(path) && !isMultiaddr(path):
 		return path, true, nil
-	case isMultiaddr(address):
+	case Elsewhere(address) != "":
 		return "", true, fmt.Errorf("%w %s: a peer elsewhere is reached through a bridge", ErrAddress, address)
 	}
-	return "", true, fmt.Errorf("%w %q: write unix:///PATH, the socket that raygo-peer printed, or its multiaddr",
-		ErrAddress, address)
+	return "", true, fmt.Errorf("%w %q: write unix:///PATH, the socket that raygo-peer printed, or its multiaddr "+
+		"or host:port", ErrAddress, address)
 }
 
-// Elsewhere returns address if it is a multiaddr, else "". An empty address stands for
+// Elsewhere returns the multiaddr that address is or stands for, else "". An empty address stands for
 // $RAYGO_ADDRESS.
 func Elsewhere(address string) string {
 	if address == "" {
 		address = os.Getenv(Variable)
 	}
-	if isMultiaddr(address) {
+	if address = hostport.Peer(address); isMultiaddr(address) {
 		return address
 	}
 	return ""

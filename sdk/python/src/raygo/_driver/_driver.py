@@ -303,7 +303,7 @@ def init(
     If the peer dies, what was under way fails with NodeDiedError. The next call begins a new job.
 
     Args:
-        address: unix:///path of a peer's socket, or the multiaddr of a peer on another machine.
+        address: unix:///path of a peer's socket, or the multiaddr or host:port of a peer on another machine.
             "auto" is this user's peer, else the cluster that this machine has joined.
             "local" is a private peer, which ends with this program.
             The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a

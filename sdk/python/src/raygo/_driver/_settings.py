@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -11,7 +12,11 @@ from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _peer
 from raygo._env import _runtime_env
 
-ADDRESSES = "'auto', 'local', unix:///path/to/socket and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
+ADDRESSES = (
+    "'auto', 'local', unix:///path/to/socket, a raygo peer's host:port "
+    "and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
+)
+_HOST_PORT = re.compile(r"([\w.-]+|\[[\da-fA-F:.]+\]):(?!6379$)\d+")  # 6379 is the port of Ray's head node
 
 
 class Place(NamedTuple):
@@ -42,7 +47,8 @@ class Settings(NamedTuple):
 def is_address(address: str) -> bool:
     """Say whether this is one of the ADDRESSES."""
     multiaddr = address.startswith("/") and "/p2p/" in address
-    return multiaddr or address in ("auto", "local") or address.startswith("unix://")
+    remote = multiaddr or _HOST_PORT.fullmatch(address) is not None
+    return remote or address in ("auto", "local") or address.startswith("unix://")
 
 
 def from_variables(address: str | None) -> tuple[str | None, str]:
@@ -51,7 +57,7 @@ def from_variables(address: str | None) -> tuple[str | None, str]:
         return address, ""
     for variable in ("RAYGO_ADDRESS", "RAY_ADDRESS"):
         if named := os.environ.get(variable):
-            if not is_address(named):
+            if not is_address(named) or variable == "RAY_ADDRESS" and _HOST_PORT.fullmatch(named):
                 raise ConnectionError(
                     f"${variable} is {named!r}, which is none of {ADDRESSES} raygo cannot join a cluster of Ray. "
                     "Unset the variable, or set RAYGO_ADDRESS, which counts first: 'local' runs on this machine."

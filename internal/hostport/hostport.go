@@ -1,0 +1,48 @@
+// Package hostport turns addresses as people write them into multiaddrs.
+package hostport
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// DefaultPort is that of a peer whose DNS name is given without one.
+const DefaultPort = "4001"
+
+// Multiaddr turns host:port into a multiaddr, and returns anything else as it is. As for other servers,
+// :port is all interfaces.
+func Multiaddr(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || strings.Contains(address, "/") {
+		return address
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return address
+	}
+	if host == "localhost" {
+		host = "127.0.0.1"
+	}
+	ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0"))
+	switch {
+	case err != nil:
+		return "/dns/" + host + "/tcp/" + port
+	case ip.Is4():
+		return "/ip4/" + ip.String() + "/tcp/" + port
+	}
+	return "/ip6/" + ip.String() + "/tcp/" + port
+}
+
+// dottedName matches a DNS name with a dot. A single word is more likely a mistake than a host.
+var dottedName = regexp.MustCompile(`^([\w-]+\.)+[A-Za-z][\w-]*\.?$`)
+
+// Peer is Multiaddr for the address of another peer, which may also be a DNS name without a port.
+func Peer(address string) string {
+	if dottedName.MatchString(address) && !strings.HasSuffix(address, ".sock") {
+		address = net.JoinHostPort(address, DefaultPort)
+	}
+	return Multiaddr(address)
+}
