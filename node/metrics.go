@@ -9,8 +9,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/executor"
 )
 
 // Names follow Prometheus: they end in the base unit, and counters in _total. Each metric measures
@@ -56,7 +58,7 @@ func (m *metrics) core(s scrape.Sink) {
 	n.mu.Lock()
 	jobs, workers, counts, programs := n.core.Jobs(), n.core.Workers(), n.core.Counts(), len(n.procs)
 	total, free := n.core.Capacity()
-	faults := n.core.Faults(time.Now())
+	faults, demands := n.core.Faults(time.Now()), n.core.Demands()
 	late := 0
 	for p := range n.late {
 		late += len(p.missed)
@@ -102,6 +104,21 @@ func (m *metrics) core(s scrape.Sink) {
 	s.Gauge("programs", "Attached processes.", float64(programs))
 	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.", float64(n.packages.Bytes()))
 	jobTasks(s, jobs, named)
+	unmetDemand(s, demands)
+}
+
+// unmetDemand sums what waiting tasks ask for. Its series are there at zero too, for autoscalers.
+func unmetDemand(s scrape.Sink, demands []executor.Demand) {
+	for _, resource := range []string{raygo.CPU, raygo.GPU, raygo.Memory} {
+		sum := 0.0
+		for _, d := range demands {
+			if d.Waits == "" {
+				sum += d.Shape[resource] * float64(d.Count)
+			}
+		}
+		s.Gauge("unmet_demand", "What the tasks that wait here for room ask for; memory in bytes.", sum,
+			"resource", resource)
+	}
 }
 
 // maxJobNames limits the job names used as label values. Further jobs get scrape.Other.

@@ -1,0 +1,103 @@
+# The name of this Service resolves to all peers. That is how they find each other.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raygo
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: raygo
+  ports:
+    - name: peers
+      port: 4001
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: raygo
+spec:
+  replicas: 3
+  strategy:
+    rollingUpdate: # a peer hands its objects and jobs over, so another must be there first
+      maxSurge: 1
+      maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raygo
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: raygo
+    spec:
+      terminationGracePeriodSeconds: 120 # above --drain-timeout
+      automountServiceAccountToken: false # tasks run in this pod
+      enableServiceLinks: false # the peer reads variables that begin with RAYGO_
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+      containers:
+        - name: peer
+          image: raygo:0.1.0 # built from deploy/Containerfile
+          command: [raygo-peer]
+          args:
+            - --listen=:4001
+            - --bootstrap=raygo:4001
+            - --join-file=/etc/raygo/token
+            - --http=127.0.0.1:7421
+            - --drain-timeout=100s
+            - --log-format=json
+          ports:
+            - name: peers
+              containerPort: 4001
+          resources: # the peer offers its limits
+            limits:
+              cpu: "2"
+              memory: 4Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
+          # The HTTP port is on loopback, so the probes ask through the peer's socket.
+          startupProbe:
+            exec:
+              command: [raygo, metrics]
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 60
+          readinessProbe:
+            exec:
+              command: [raygo, metrics]
+            periodSeconds: 15
+            timeoutSeconds: 10
+          livenessProbe:
+            exec:
+              command: [raygo, metrics]
+            periodSeconds: 30
+            timeoutSeconds: 20
+            failureThreshold: 4
+          volumeMounts:
+            - name: token
+              mountPath: /etc/raygo
+              readOnly: true
+            - name: home
+              mountPath: /var/lib/raygo
+      volumes:
+        - name: token
+          secret:
+            secretName: raygo
+            defaultMode: 288 # 0440
+        - name: home
+          emptyDir: {}
+---
+# Evictions take one peer at a time, so a detached job keeps a majority of its three.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: raygo
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raygo
