@@ -22,8 +22,8 @@ var networkLocks = map[string]func(fd, how int) error{
 
 func putKey(t *testing.T, dir string) {
 	t.Helper()
-	keys := filepath.Join(dir, keysDir)
-	if err := errors.Join(os.MkdirAll(keys, 0o700), os.WriteFile(filepath.Join(keys, keyName), nil, 0o600)); err != nil {
+	key := filepath.Join(dir, keysDir, keyName)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(key), 0o700), os.WriteFile(key, nil, 0o600)); err != nil {
 		t.Error(err)
 	}
 }

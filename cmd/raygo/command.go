@@ -80,7 +80,8 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	root.SetErr(errOut)
 	root.SetVersionTemplate(node.VersionText("raygo"))
 	root.PersistentFlags().StringVar(&s.address, "address", "",
-		"`ADDRESS` of the peer, as unix:///PATH, host:port or a multiaddr (default $RAYGO_ADDRESS, else the default socket)")
+		"`ADDRESS` of the peer, as unix:///PATH, host:port or a multiaddr "+
+			"(default $RAYGO_ADDRESS, else the default socket)")
 	root.PersistentFlags().StringVar(&s.clusterKey, "cluster-key", "",
 		"`FILE` of the cluster's key, to reach a remote peer (default $RAYGO_CLUSTER_KEY)")
 	root.PersistentFlags().StringVar(&s.join, "join", "",

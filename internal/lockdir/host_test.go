@@ -8,7 +8,7 @@ func TestAHostOwnsOnlyItsDirectories(t *testing.T) {
 		for _, maker := range hosts {
 			for _, sweeper := range hosts {
 				if name := maker.Prefix() + "123"; sweeper.Own(name) != (maker == sweeper) {
-					t.Errorf("%s made %s; %s takes it for its own: %v", maker.host, name, sweeper.host, maker != sweeper)
+					t.Errorf("%s made %s; %s would sweep it: %v", maker.host, name, sweeper.host, maker != sweeper)
 				}
 			}
 		}
