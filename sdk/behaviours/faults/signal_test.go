@@ -29,9 +29,11 @@ func descendants(pid int) (all []int) {
 
 // Slurm and systemd signal all processes of a peer, in any order.
 func TestATaskOutlivesSIGTERMToAllProcesses(t *testing.T) {
-	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1})
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 1, Args: []string{"--http", "127.0.0.1:0"}})
 	ctx, leaving := c.Peer(0).Driver(), c.Peer(1)
-	ref := whereAfter.Options(peertest.On(c.IDs()[1]), raygo.MaxRetries(0)).Remote(ctx, 3*time.Second)
+	there := whereAfter.Options(peertest.On(c.IDs()[1]), raygo.MaxRetries(0))
+	peertest.Await(ctx, t, there.Remote(ctx, 0)) // so that the worker has started
+	ref := there.Remote(ctx, 3*time.Second)
 	for !strings.Contains(leaving.Metrics(), `raygo_tasks{state="RUNNING"} 1`) && ctx.Err() == nil {
 		time.Sleep(10 * time.Millisecond)
 	}
