@@ -36,6 +36,7 @@ func (d *detachedJobs) jobTook(e *msg.JobTook) {
 	n.book.JobChanged(e.Job, j.row(&sched.JobView{}))
 	n.metrics.jobsTaken.Inc()
 	n.log.Warn("took a job over", "job", e.Job, "from", e.From, "term", e.Term)
+	j.endIfScriptEnded()
 }
 
 // jobMoved notes who owns another peer's job now. The loop is held.

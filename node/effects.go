@@ -1,10 +1,7 @@
 package node
 
 import (
-	"cmp"
-
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -62,7 +59,7 @@ func (n *Node) carryRare(e msg.Effect) {
 	case *msg.Memo:
 		n.memoLookup(e)
 	case *msg.MemoKeep:
-		n.memos.Keep(e.Task, e.Value)
+		n.memoKeep(e)
 	case *msg.Cancelled:
 		n.cancelled(e)
 	case *msg.Warn:
@@ -128,6 +125,9 @@ func (n *Node) execute(e *msg.Execute) {
 	cl := n.classes[e.Class]
 	if cl != nil && cl.Def.Options.NoEvents != w.quiet.Load() {
 		w.quiet.Store(cl.Def.Options.NoEvents)
+	}
+	if w.job.Script != nil && cl != nil && cl.Def.Options.Name == ipc.ScriptName {
+		w.script.Store(&ipc.Mark{Task: e.Task, Award: e.Award})
 	}
 	if cl != nil && !p.sent[e.Class] {
 		p.sent[e.Class] = true
@@ -199,28 +199,9 @@ func (n *Node) ended(e *msg.Ended) {
 	if n.spans != nil && cl != nil {
 		n.spans.Attempt(e, cl)
 	}
-}
-
-// memoLookup answers whether the result of a call is known. Hashing stored arguments can be slow,
-// so it runs in the background. The loop is held.
-func (n *Node) memoLookup(e *msg.Memo) {
-	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
-	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
-	args, err := ipc.ParseArgs(e.Args)
-	if cl == nil || j == nil || err != nil || len(args.Nested) > 0 {
-		n.later(answer) // a ref inside has no content yet
-		return
+	if e.Final && e.Function == ipc.ScriptName && e.Parent.IsZero() {
+		if j := n.jobs[e.Job]; j != nil && j.Script != nil {
+			j.scriptEnded(&e.Failure)
+		}
 	}
-	n.wg.Go(func() {
-		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
-		call.Program = cmp.Or(j.programName(n.ctx), j.id.String()) // without a CID no other job shares results
-		key, ok := call.Key(n.ctx, n.store)
-		exists := func(id raygo.ObjectID) bool { _, ok := n.core.Object(id); return ok }
-		n.turn(func() {
-			if ok {
-				answer.Value = n.memos.Find(e.Task, key, exists)
-			}
-			n.step(answer)
-		})
-	})
 }

@@ -23,7 +23,7 @@ func (n *Node) newProc(c *ipc.Conn) *proc {
 	return &proc{
 		n: n, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
 		sent: map[msg.ClassID]bool{}, pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
-		waiting: map[raygo.ObjectID]context.CancelFunc{},
+		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
 	}
 }
 

@@ -42,6 +42,7 @@ type job struct {
 	ended     bool
 	left      bool                   // it closes here, and may go on elsewhere
 	end       *ipc.Goodbye           // how it ends, once that is known
+	exitCode  *int                   // of its script, with end
 	binaries  map[string]string      // paths of builds for other platforms
 	kept      chan struct{}          // closed once cid is set, or cannot be
 	keepNow   context.CancelFunc     // ends the wait of keepProgram; nil if there is none
@@ -124,6 +125,9 @@ func (p *proc) findJob(uid int) (*job, error) {
 		j.python, j.Platforms, j.binaries = h.Python, python.Builds(h.Python), nil
 		j.Python = ipc.Marshal(h.Python)
 	}
+	if h.Script != nil && h.Detached {
+		j.Script = &wire.Script{Restarts: h.Script.Restarts}
+	}
 	j.Isolation = n.cfg.RequireIsolation
 	j.own = uid == os.Getuid() || uid == 0
 	if j.own {
@@ -200,6 +204,9 @@ func (n *Node) jobDone(e *msg.JobDone) {
 		}
 		end := j.howEnded()
 		row.State, row.Reason, row.Ended = end.State, end.Reason, time.Now()
+		if !j.left {
+			row.ExitCode = j.exitCode
+		}
 		n.book.JobEnded(row)
 		n.book.JobChanged(id, row)
 	}

@@ -152,6 +152,8 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 			r.readsLogs(body)
 		case k == wire.KindPauseLogs:
 			r.pauseLogs(body)
+		case k == wire.KindMemo:
+			r.sharedMemo(body)
 		}
 	}
 	r.do(evs)

@@ -252,6 +252,9 @@ func (p *proc) drainOutput(coming int) {
 
 // keepStack puts the stack of a task's panic where the task's output is.
 func (w *worker) keepStack(r *ipc.Result) {
+	if w.script.Load() != nil { // it has printed its own error
+		return
+	}
 	for i := range r.Outcomes {
 		v := &r.Outcomes[i].Value
 		var f raygo.Failure
@@ -269,7 +272,7 @@ func (w *worker) keepStack(r *ipc.Result) {
 
 // source names the worker as a writer of output. The loop is held, or the process has started.
 func (w *worker) source() output.Worker {
-	s := output.Worker{ID: w.id, Job: w.job.id, Identity: w.job.BelongsTo}
+	s := output.Worker{ID: w.id, Job: w.job.id, Identity: w.job.BelongsTo, Script: w.script.Load() != nil}
 	if w.process != nil {
 		s.PID = w.process.PID()
 	}

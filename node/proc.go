@@ -35,6 +35,7 @@ type proc struct {
 	version uint16 // of the protocol, as agreed
 
 	classes map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
+	keeps   map[uint32]bool        // classes whose results the job keeps, for a script that starts again
 	defined int                    // classes so far, also under one number; the reader's
 	batch   batch                  // likewise
 
@@ -253,6 +254,10 @@ func (p *proc) decodeSubmit(b []byte) (msg.Event, error) {
 			ev.Streams = append(ev.Streams, a.Stream)
 		}
 	}
+	if p.keeps[s.Class] {
+		p.batch.events = append(p.batch.events, ev)
+		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
+	}
 	return ev, nil
 }
 
@@ -419,6 +424,9 @@ func (p *proc) defineClass(b []byte) error {
 		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
 	}
 	p.n.turn(func() { p.classes[local] = p.job.internClass(&def) })
+	if def.Options.Memoize && p.job.mayRestart() {
+		p.keeps[local] = true
+	}
 	return nil
 }
 

@@ -110,13 +110,13 @@ func (j *job) row(v *sched.JobView) ipc.JobRow {
 		JobID: j.id.String(), Name: j.Name, State: ipc.JobRunning, Program: j.Binary, PID: j.PID,
 		Started: time.Unix(0, j.Started), PeerID: j.n.id, Tasks: v.Pending + v.Finished + v.Failed,
 		Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
-		BelongsTo: j.BelongsTo,
+		BelongsTo: j.BelongsTo, Submitted: j.Script != nil,
 	}
 	if v.Halted > 0 {
 		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, "+
 			"or bytes of arguments, as it may", v.Halted)
 	}
-	if j.Detached {
+	if j.Detached && !r.Submitted {
 		r.State = ipc.JobDetached
 	}
 	if id := j.cid.Load(); id != nil {

@@ -42,6 +42,8 @@ type worker struct {
 	leaves  bool         // its job is over, and its task has a moment to clean up
 
 	probe *probe.Worker // set with proc
+
+	script atomic.Pointer[ipc.Mark] // its task, if that is the script of a submitted job
 }
 
 // startWorker starts a process and serves it to its end. The loop is held.
@@ -103,6 +105,7 @@ func (w *worker) run(env map[string]string) {
 		return
 	}
 	p.serve()
+	w.awaitScriptExit()
 	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
 	// already covers it.
 	n.mu.Lock()
@@ -112,6 +115,7 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 	}
 	<-process.Done()
+	n.turn(func() { w.scriptExited(process.Exit()) })
 	n.mu.Lock()
 	delete(n.workers, w.id)
 	n.inspector.WorkerEnded(w.id, w.lastRow())

@@ -32,6 +32,7 @@ type config struct {
 	pythonDir   string
 	detached    bool
 	attach      string
+	script      *ipc.Script   // set if the program submits itself
 	private     []string      // patterns of variables that tasks do not get
 	cleanup     time.Duration // as in ipc.Hello
 	reconnect   time.Duration // as in Reconnect

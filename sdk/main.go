@@ -35,6 +35,9 @@ const (
 // context is also cancelled when the session is over; see Session.Done.
 func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
+		if isScript() {
+			mainOfScript(driver, fd, opts)
+		}
 		serveWorker(fd, opts)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -115,8 +118,13 @@ func clip(text string, most int) string {
 // worker should not do.
 func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, error) {
 	if fd := os.Getenv(WorkerEnv); fd != "" {
+		if isScript() {
+			ctx, s := beginScript(ctx, fd, opts)
+			return ctx, s, nil
+		}
 		serveWorker(fd, opts)
 	}
+	submitIfAsked(opts)
 	conf, err := newConfig(opts)
 	if err != nil {
 		return nil, nil, err

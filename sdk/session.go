@@ -64,6 +64,9 @@ func (s *Session) Close() error { return s.end(&ipc.Goodbye{State: ipc.JobFinish
 func (s *Session) end(g *ipc.Goodbye) (err error) {
 	s.closeOnce.Do(func() {
 		s.over(ErrSessionClosed)
+		if s.now.Load().task != nil { // that of a submitted program, whose job ends with its process
+			return
+		}
 		s.keeper.Wait()
 		a := s.now.Load().s
 		if a.welcome.Detached && !s.jobEnded.Load() {
@@ -159,7 +162,7 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		Role: role, PID: os.Getpid(), Program: filepath.Base(os.Args[0]), OS: runtime.GOOS, Arch: runtime.GOARCH,
 		JobName: cmp.Or(c.jobName, filepath.Base(os.Args[0])), Functions: functionHashes(), LogToDriver: c.logToDriver,
 		Detached: c.detached, Attach: c.attach, Binaries: c.binaries, Dir: dir, Cleanup: c.cleanup, Expire: c.expire,
-		Waits: true,
+		Waits: true, Script: c.script,
 	}
 	if role != ipc.RoleDriver {
 		h.Spool = true

@@ -112,6 +112,7 @@ var (
 		{Head: "finished", Cell: func(r ipc.JobRow) string { return show.Count(r.Finished) }},
 		{Head: "failed", Cell: func(r ipc.JobRow) string { return show.Count(r.Failed) }},
 		{Head: "took", Cell: func(r ipc.JobRow) string { return show.Took(r.Started, r.Ended) }},
+		{Head: "exit_code", Detail: true, Cell: jobExitCode},
 		{Head: "reason", Detail: true, Cell: func(r ipc.JobRow) string { return r.Reason }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.JobRow) string { return show.Time(r.Started) }},
 		{Head: "end_time", Detail: true, Cell: func(r ipc.JobRow) string { return show.Time(r.Ended) }},
@@ -142,4 +143,12 @@ func jobState(r ipc.JobRow) string {
 		return r.State + " (history cut)"
 	}
 	return r.State
+}
+
+// jobExitCode is empty unless the program of a submitted job has ended by itself.
+func jobExitCode(r ipc.JobRow) string {
+	if r.ExitCode == nil {
+		return ""
+	}
+	return fmt.Sprint(*r.ExitCode)
 }

@@ -76,7 +76,7 @@ func (p *Archiver) mend(files *archive.Files) error {
 // lost marks as failed a job that was running when this peer died. Its end is the last sign of life
 // in the archive. Of a detached job it knows nothing more: neither the job nor its tasks have failed.
 func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
-	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached
+	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached || row.Submitted
 	if detached {
 		left = archive.Unfinished{}
 	}

@@ -391,18 +391,17 @@ func addUsage(to, u *ipc.StoreUsage) {
 
 // logs passes on what the workers of every peer wrote, as it comes.
 func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
+	if g.q.Follow {
+		return g.followLogs(ctx, a)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wait := gatherWait
-	if g.q.Follow {
-		wait = followWait
-	}
 	known := false
 	ran := map[string]bool{}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		each(ctx, g, wait, func(_ string, part *ipc.LogChunk) {
+		each(ctx, g, gatherWait, func(_ string, part *ipc.LogChunk) {
 			known = true
 			for _, peer := range part.Ran {
 				ran[peer] = true

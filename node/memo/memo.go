@@ -23,30 +23,39 @@ const (
 
 // Table holds results by key and drops the least recently used. It is not safe for concurrent use.
 type Table struct {
-	byKey  map[Key]*list.Element
+	byKey  map[scoped]*list.Element
 	recent *list.List // of *entry, most recently used first
 	bytes  int
-	asked  map[raygo.TaskID]Key // tasks that run because nothing was found
+	asked  map[raygo.TaskID]scoped // tasks that run because nothing was found
 }
 
 // Key is the hash of a program, a function and its arguments' content.
 type Key [32]byte
 
+// scoped is a key that holds for one job, or for all if job is zero.
+type scoped struct {
+	Key
+	job raygo.JobID
+}
+
 type entry struct {
-	key   Key
+	key   scoped
 	value msg.Value
 }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{byKey: map[Key]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]Key{}}
+	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]scoped{}}
 }
 
 // Find returns the result kept under a key. A stored result counts only within its own job, and
 // while it exists. Without a result Find returns the zero Value and remembers the key for Keep.
 func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) msg.Value {
-	el := m.byKey[key]
-	if el != nil {
+	for _, job := range [...]raygo.JobID{task.Job(), {}} {
+		el := m.byKey[scoped{key, job}]
+		if el == nil {
+			continue
+		}
 		v := el.Value.(*entry).value
 		usable := v.Kind == msg.Inline
 		if v.Kind == msg.Stored && v.Store.Job() == task.Job() {
@@ -57,6 +66,20 @@ func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) boo
 			return v
 		}
 	}
+	m.ask(task, scoped{Key: key})
+	return msg.Value{}
+}
+
+// Learn takes what another peer's table has for a task: its key, and its result unless v is zero. That
+// peer is believed for the task's job alone.
+func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
+	m.ask(task, scoped{key, task.Job()})
+	if v.Kind != msg.None {
+		m.Keep(task, v)
+	}
+}
+
+func (m *Table) ask(task raygo.TaskID, key scoped) {
 	if len(m.asked) >= maxMemos {
 		for t := range m.asked { // most likely of a task that failed
 			delete(m.asked, t)
@@ -64,15 +87,14 @@ func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) boo
 		}
 	}
 	m.asked[task] = key
-	return msg.Value{}
 }
 
-// Keep keeps the result of a task that Find found nothing for.
-func (m *Table) Keep(task raygo.TaskID, v msg.Value) {
+// Keep keeps the result of a task that Find found nothing for, and returns its key.
+func (m *Table) Keep(task raygo.TaskID, v msg.Value) (_ Key, kept bool) {
 	key, ok := m.asked[task]
 	delete(m.asked, task)
 	if !ok || v.Kind != msg.Inline && v.Kind != msg.Stored {
-		return
+		return Key{}, false
 	}
 	if el := m.byKey[key]; el != nil {
 		m.drop(el)
@@ -82,6 +104,7 @@ func (m *Table) Keep(task raygo.TaskID, v msg.Value) {
 	for m.recent.Len() > maxMemos || m.bytes > maxMemoBytes {
 		m.drop(m.recent.Back())
 	}
+	return key.Key, true
 }
 
 func (m *Table) drop(el *list.Element) {

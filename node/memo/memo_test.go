@@ -127,3 +127,17 @@ func TestMemosAreBounded(t *testing.T) {
 		t.Errorf("%d questions of a job that ended", len(m.asked))
 	}
 }
+
+func TestWhatAnotherPeerSaysHoldsForOneJob(t *testing.T) {
+	m, job, key := New(), raygo.NewJobID(), Key{1}
+	value := msg.Value{Kind: msg.Inline, Bytes: []byte("x")}
+	running := raygo.NewTaskID(job, 1, 1)
+	m.Learn(running, key, msg.Value{})
+	m.Keep(running, value) // it ends after this peer has taken the job over
+	if v := m.Find(raygo.NewTaskID(job, 1, 2), key, nil); string(v.Bytes) != "x" {
+		t.Errorf("its own job finds %v", v)
+	}
+	if v := m.Find(raygo.NewTaskID(raygo.NewJobID(), 1, 1), key, nil); v.Kind != msg.None {
+		t.Errorf("another job finds %v", v)
+	}
+}

@@ -23,6 +23,7 @@ import (
 const (
 	maxLogFile  = 4 << 20
 	maxLogFiles = 256
+	maxSpared   = 32 // files of scripts that outlast younger ones
 	maxSegments = 100_000
 	maxBursts   = 200_000
 	burstTime   = 100 * time.Millisecond // after which a line begins another burst
@@ -34,6 +35,7 @@ type Worker struct {
 	PID      int
 	Job      raygo.JobID
 	Identity string // that the job belongs to
+	Script   bool   // it runs the program of a submitted job
 }
 
 // Files holds the output of a peer's workers. It is safe for concurrent use.
@@ -52,6 +54,7 @@ type Files struct {
 // logFile is a part of a worker's output. When it is full the next one begins.
 type logFile struct {
 	worker msg.WorkerID
+	script bool
 	part   int
 	path   string
 	job    raygo.JobID
@@ -191,7 +194,7 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 		}
 		part = f.part + 1
 	}
-	f := &logFile{worker: w.ID, job: w.Job, pid: w.PID}
+	f := &logFile{worker: w.ID, job: w.Job, pid: w.PID, script: w.Script}
 	var err error
 	for f.part = part; ; f.part++ { // workers of an earlier run had the same numbers
 		f.path = filepath.Join(l.dir, fmt.Sprintf("%s-worker-%d.%d.log", w.Job, w.ID, f.part))
@@ -208,8 +211,9 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 	}
 	l.files[w.ID] = f
 	if l.order = append(l.order, f); len(l.order) > maxLogFiles {
-		old := l.order[0]
-		l.order = l.order[1:]
+		i := l.firstToGo()
+		old := l.order[i]
+		l.order = slices.Delete(l.order, i, i+1)
 		if l.files[old.worker] == old {
 			delete(l.files, old.worker)
 		}
@@ -218,6 +222,17 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 		_ = removeLog(old.path)
 	}
 	return f, nil
+}
+
+// firstToGo is the index of the oldest file. It spares the latest files of scripts, since a script
+// outlives the many workers of its tasks.
+func (l *Files) firstToGo() int {
+	for i, f := range l.order[:maxSpared] {
+		if !f.script || l.files[f.worker] != f {
+			return i
+		}
+	}
+	return 0
 }
 
 // Close closes all files.

@@ -164,3 +164,14 @@ func TestOutputOfAnEarlierRunIsKept(t *testing.T) {
 		l.Close()
 	}
 }
+
+func TestAScriptsOutputOutlastsThatOfItsTasks(t *testing.T) {
+	l := someLogs(t)
+	j := raygo.NewJobID()
+	for i := range maxLogFiles + 3 {
+		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Script: i == 0}, raygo.TaskID{}, fmt.Sprint("worker ", i))
+	}
+	if got := l.OfJob(j).all(t); !strings.HasPrefix(got, "worker 0\nworker 4\n") {
+		t.Errorf("it begins with %.80q", got)
+	}
+}

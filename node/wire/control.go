@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Op is what an Ask wants to know.
@@ -130,6 +131,20 @@ type JobInfo struct {
 	Python    []byte            `cbor:"20,keyasint,omitempty"` // likewise, in CBOR
 	Isolation string            `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
 	Origin    *Origin           `cbor:"25,keyasint,omitempty"`
+	Script    *Script           `cbor:"30,keyasint,omitempty"` // set if the job was submitted
+}
+
+// Script describes the program of a submitted job, which runs as one of its tasks.
+type Script struct {
+	Restarts int `cbor:"1,keyasint,omitempty"`
+}
+
+// Memo tells a follower of a job that a task makes a memoized call. Without a Value its result is not
+// known yet.
+type Memo struct {
+	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Key   [32]byte     `cbor:"2,keyasint"`
+	Value msg.Value    `cbor:"3,keyasint"`
 }
 
 // Origin proves that the user of a peer submitted a job. It stays valid when the job gets another

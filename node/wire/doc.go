@@ -104,6 +104,7 @@ const (
 	KindLog       Kind = 65 // Log
 	KindReadsLogs Kind = 66 // ReadsLogs
 	KindPauseLogs Kind = 67 // PauseLogs
+	KindMemo      Kind = 68 // Memo
 	KindGossip    Kind = 96 // the gossip package's bytes
 	KindAsk       Kind = 97 // Ask
 	KindAnswer    Kind = 98 // Answer

@@ -47,6 +47,8 @@ type Hello struct {
 	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
 	Waits bool `cbor:"23,keyasint,omitempty"`
 	Dumps bool `cbor:"24,keyasint,omitempty"` // a worker asks for the socket that Stack describes
+	// Script is set by a driver that submits its program: see ScriptName. The job must be Detached.
+	Script *Script `cbor:"30,keyasint,omitempty"`
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every

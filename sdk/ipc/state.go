@@ -214,6 +214,10 @@ type JobRow struct {
 	Past bool `cbor:"16,keyasint,omitempty" json:"past,omitempty"`
 	// Cut is set if its history on disk was damaged, so that its counts and lists may be too short.
 	Cut bool `cbor:"24,keyasint,omitempty" json:"history_cut,omitempty"`
+	// Submitted is set if its program runs on the cluster. Such a job is RUNNING until that has ended.
+	Submitted bool `cbor:"30,keyasint,omitempty" json:"submitted,omitempty"`
+	// ExitCode is that of a submitted program, once it has ended by itself.
+	ExitCode *int `cbor:"31,keyasint,omitempty" json:"exit_code,omitempty"`
 }
 
 // Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The

@@ -11,7 +11,7 @@ import { to } from './route.js';
 // What people call the states of a job.
 const states = {
   RUNNING: ['running', 'runs'], DETACHED: ['running', 'goes on without its program'],
-  FINISHED: ['finished', 'finished'], FAILED: ['failed', 'failed'], STOPPED: ['finished', 'stopped'],
+  FINISHED: ['finished', 'finished'], FAILED: ['failed', 'failed'], STOPPED: ['stopped', 'stopped'],
   UNKNOWN: ['waiting', 'not known yet'],
 };
 

@@ -252,4 +252,5 @@ def get_gpu_ids() -> list[int | str]:
 
 def is_initialized() -> bool:
     """Say whether this process is part of a job."""
-    return _session.active() is not None
+    session = _session.active()
+    return session is not None and not session.awaits_init

@@ -233,6 +233,7 @@ def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
         16: _UNUSED_FOR,
         17: program,
         23: True,
+        30: None if settings.restarts is None else {1: settings.restarts},
     }
 
 
@@ -350,6 +351,11 @@ def init(
     offer |= {"object_store_memory": object_store_memory, "spill_dir": object_spilling_directory, "memory": _memory}
     with _lock:
         session = _session.active()
+        if session and session.awaits_init:
+            if attach:
+                raise ValueError("a submitted script has a job of its own, and cannot attach to another")
+            _join_own_job(session, runtime_env or job.runtime_env, namespace, logging_config or job.py_logging_config)
+            return RayContext(session)
         if session and (session.is_worker or not session.error):
             if ignore_reinit_error:
                 return RayContext(session)
@@ -370,6 +376,36 @@ def init(
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)
     return RayContext(session)
+
+
+def begin_submitted(runtime_env: Mapping[str, Any], restarts: int) -> Driver:
+    """Begin a detached job that will end with its script."""
+    settings = Settings(
+        place=_settings.place(None, {}, {}, None, stays=True),
+        runtime_env=_settings.runtime_env(runtime_env, skip_hook=False),
+        log_to_driver=False,
+        namespace="",
+        logging_config=_settings.logging_config(None),
+        variables={},
+        local_mode=False,
+        detached=True,
+        attach="",
+        restarts=restarts,
+    )
+    with _lock:
+        return _begin(settings, JobConfig())
+
+
+def _join_own_job(
+    session: Session, runtime_env: Mapping[str, Any] | None, namespace: str, logging_config: LoggingConfig | None
+) -> None:
+    """Do what is left of `init` in a submitted script, whose job and cluster are chosen already."""
+    _runtime_env.extend(runtime_env)
+    session.epoch = object()  # classes have the runtime_env in them
+    session.namespace = namespace
+    if config := _settings.logging_config(logging_config):
+        config._apply()
+    session.awaits_init = False
 
 
 def _configure_logger(level: int | str, layout: str | None) -> None:
@@ -432,6 +468,8 @@ def shutdown(_exiting_interpreter: bool = False) -> None:
         if isinstance(session, Driver):
             _session.activate(None)
             session.close(_exiting_interpreter)
+        elif session and session.runs_script:
+            session.awaits_init = True
 
 
 def _on_sigterm(number: int, _frame: object) -> None:

@@ -42,6 +42,7 @@ class Settings(NamedTuple):
     local_mode: bool
     detached: bool
     attach: str
+    restarts: int | None = None  # of the script that this driver submits
 
 
 def is_address(address: str) -> bool:

@@ -99,6 +99,18 @@ def begin_worker(setup: dict[str, Any]) -> None:
             sys.exit(f"Failed to execute the setup hook method: {error!r}")
 
 
+def extend(env: Mapping[str, Any] | None) -> None:
+    """Adds env to what the calls of a submitted script inherit. The job's bundle has travelled already."""
+    global inherited
+    env = checked(env)
+    if "working_dir" in env and os.path.realpath(env["working_dir"]) == os.getcwd():
+        del env["working_dir"]
+    try:
+        inherited = json.loads(of_class(env)[VARIABLE])
+    except ValueError as error:
+        raise ValueError(f"{error}. A submitted script gets its files from raygo submit --runtime-env") from None
+
+
 def site_flags(flags: Any) -> dict[str, str]:
     """The options by which an interpreter hides packages, by their names in sys.flags. Workers get them too."""
     return {name: option for name, option in (("no_site", "-S"), ("no_user_site", "-s")) if getattr(flags, name)}

@@ -75,6 +75,8 @@ class Session(Connection, abc.ABC):
     """The connection of a driver or a worker, with the state that both have."""
 
     is_worker = False
+    runs_script = False  # it is the worker of a submitted script
+    awaits_init = False  # and that has not called `init`, or has called `shutdown` since
 
     def __init__(self, sock: socket.socket, hello: dict[int, Any]) -> None:
         welcome, self.descriptors = handshake(sock, hello)

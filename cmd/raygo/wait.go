@@ -1,0 +1,202 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Exit codes of raygo wait that are not the program's. They are those of timeout(1), and of Ctrl-C.
+const (
+	exitTimedOut = 124
+	exitStopped  = 130
+)
+
+// Times of raygo wait.
+const (
+	firstLook = 50 * time.Millisecond
+	lastLook  = time.Second
+	// A job is in no list while it changes owners, and a peer does not answer while it restarts.
+	handOverWait = 2 * time.Second
+	absentWait   = 5 * time.Minute
+)
+
+func newWait(s *shared) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "wait JOB",
+		Short: "Wait until a job has ended, and end with its program's exit code",
+		Long: `Wait until a job has ended, and say how. Ctrl-C ends the wait, not the job.
+
+The exit code is that of the program that 'raygo submit' ran. If there is none, it
+is 0 for a job that finished, 1 for one that failed, and 130 for one that was
+stopped. It is 124 if --timeout passes first.`,
+		Example: "  raygo wait 4f1b… && echo done\n  raygo wait 4f1b… --timeout 10m --format json",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if timeout < 0 {
+				return usagef("--timeout %s: want a positive duration, or 0 for none", timeout)
+			}
+			w := &jobWatch{dial: func() (*ask.Client, error) { return s.dial(cmd) }, notes: cmd.ErrOrStderr()}
+			defer w.hangUp()
+			ctx, cancel := cmd.Context(), func() {}
+			if timeout > 0 {
+				ctx, cancel = context.WithTimeout(ctx, timeout)
+			}
+			defer cancel()
+			row, err := w.await(ctx, args[0])
+			switch {
+			case err != nil && cmd.Context().Err() != nil:
+				return exitCode(exitStopped)
+			case err != nil && ctx.Err() != nil:
+				fmt.Fprintf(w.notes, "raygo: job %s has not ended within %s\n", args[0], timeout)
+				return exitCode(exitTimedOut)
+			case err != nil:
+				return err
+			}
+			err = s.printer(cmd).Value(row, func(out io.Writer) {
+				fmt.Fprintln(out, strings.TrimSuffix(fmt.Sprintf("job %s %s: %s", row.JobID, row.State, row.Reason), ": "))
+			})
+			return cmp.Or(err, exitOf(row))
+		},
+	}
+	cmd.Flags().DurationVar(&timeout, "timeout", 0, "give up after `DURATION`, such as 90s or 2h (default never)")
+	return cmd
+}
+
+// exitOf is the exit code that stands for the end of a job, or nil for 0.
+func exitOf(row *ipc.JobRow) error {
+	switch {
+	case row.State == ipc.JobFinished:
+		return nil
+	case row.State == ipc.JobStopped:
+		return exitCode(exitStopped)
+	case row.ExitCode != nil && *row.ExitCode != 0:
+		return exitCode(*row.ExitCode)
+	}
+	return exitCode(exitFailed)
+}
+
+// jobWatch asks for a job until it has ended. It connects again when it loses its peer.
+type jobWatch struct {
+	dial   func() (*ask.Client, error)
+	client *ask.Client // nil while it is not connected
+	notes  io.Writer
+	said   string // the last note
+}
+
+var errNoSuchJob = errors.New("no peer of the cluster knows it")
+
+// await returns the last row of the job whose ID begins with prefix.
+func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, err error) {
+	if w.client, err = w.dial(); err != nil {
+		return nil, err
+	}
+	id, err := resolve(ctx, w.client, prefix, jobIDs)
+	if err != nil {
+		return nil, err
+	}
+	seen, patience := time.Now(), handOverWait
+	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+		row, err := w.look(ctx, id)
+		if !errors.Is(err, errNoSuchJob) {
+			patience = absentWait
+		}
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && time.Since(seen) > patience:
+			return nil, fmt.Errorf("wait for job %s: %w", id, err)
+		case err != nil:
+			if time.Since(seen) > handOverWait {
+				w.note(fmt.Sprintf("still looking for job %s: %v", id, err))
+			}
+		case hasEnded(row):
+			return row, nil
+		default:
+			seen = time.Now()
+			if row.State == ipc.JobUnknown {
+				w.note(fmt.Sprintf("the state of job %s is not known yet: %s", id, row.Reason))
+			}
+		}
+		if !beat.Sleep(ctx, pause) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func hasEnded(row *ipc.JobRow) bool {
+	return slices.Contains([]string{ipc.JobFinished, ipc.JobFailed, ipc.JobStopped}, row.State)
+}
+
+// look asks for the job once.
+func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err error) {
+	if w.client == nil {
+		if w.client, err = w.dial(); err != nil {
+			return nil, err
+		}
+	}
+	jobs, err := ask.List[ipc.JobRow](ctx, w.client, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
+	switch {
+	case err != nil:
+		w.hangUp()
+		return nil, err
+	case len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0:
+		return nil, fmt.Errorf("no peer that answers knows it, and these do not: %s", strings.Join(jobs.Peers.Missing, ", "))
+	case len(jobs.Rows) == 0:
+		return nil, errNoSuchJob
+	}
+	row = &jobs.Rows[0]
+	if !row.Submitted && (row.State == ipc.JobDetached || row.State == ipc.JobFinished) {
+		err = w.readScript(ctx, row)
+	}
+	return row, err
+}
+
+// readScript completes a row from the task of the job's script, if it has one that has ended. An owner
+// of the first release runs that task, but does not end the job with it.
+func (w *jobWatch) readScript(ctx context.Context, row *ipc.JobRow) error {
+	q := ipc.Query{Op: ipc.QueryTasks, Filters: []string{"job_id=" + row.JobID, "func_name=" + ipc.ScriptName}}
+	attempts, err := ask.List[ipc.TaskRow](ctx, w.client, q)
+	if err != nil || len(attempts.Rows) == 0 {
+		return err
+	}
+	last := slices.MaxFunc(attempts.Rows, func(a, b ipc.TaskRow) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	var failure *words.Failure
+	switch last.State {
+	case words.Finished.String():
+	case words.Failed.String():
+		failure = words.Fail(words.CodeApp, "%s", last.ErrorMessage)
+	default:
+		return nil
+	}
+	end, code := ipc.ScriptEnd(failure)
+	row.State, row.Reason, row.ExitCode = end.State, end.Reason, code
+	return nil
+}
+
+// note tells the user why the wait goes on, unless it has just said so.
+func (w *jobWatch) note(text string) {
+	if text != w.said {
+		w.said = text
+		fmt.Fprintln(w.notes, "raygo:", text)
+	}
+}
+
+func (w *jobWatch) hangUp() {
+	if w.client != nil {
+		_ = w.client.Close()
+		w.client = nil
+	}
+}

@@ -1,0 +1,79 @@
+package node
+
+import (
+	"cmp"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// memoLookup answers whether the result of a call is known. Hashing stored arguments can be slow,
+// so it runs in the background. The loop is held.
+func (n *Node) memoLookup(e *msg.Memo) {
+	cl, j := n.classes[e.Class], n.jobs[e.Task.Job()]
+	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
+	args, err := ipc.ParseArgs(e.Args)
+	if cl == nil || j == nil || err != nil || len(args.Nested) > 0 {
+		n.later(answer) // a ref inside has no content yet
+		return
+	}
+	n.wg.Go(func() {
+		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
+		call.Program = cmp.Or(j.programName(n.ctx), j.id.String()) // without a CID no other job shares results
+		key, ok := call.Key(n.ctx, n.store)
+		exists := func(id raygo.ObjectID) bool { _, ok := n.core.Object(id); return ok }
+		n.turn(func() {
+			if ok {
+				answer.Value = n.memos.Find(e.Task, key, exists)
+				j.shareMemo(&wire.Memo{Task: e.Task, Key: key, Value: answer.Value})
+			}
+			n.step(answer)
+		})
+	})
+}
+
+// memoKeep keeps the result of a memoized call. The loop is held.
+func (n *Node) memoKeep(e *msg.MemoKeep) {
+	key, kept := n.memos.Keep(e.Task, e.Value)
+	if j := n.jobs[e.Task.Job()]; kept && j != nil {
+		j.shareMemo(&wire.Memo{Task: e.Task, Key: key, Value: e.Value})
+	}
+}
+
+// mayRestart reports whether the job's program may start again, and then repeat its calls.
+func (j *job) mayRestart() bool { return j.Script != nil && j.Script.Restarts != 0 }
+
+// shareMemo tells a job's followers of a memoized call, since the owner may die with the script. A
+// follower that does not get it runs the call again at worst. The loop is held.
+func (j *job) shareMemo(m *wire.Memo) {
+	if !j.mayRestart() || j.followed == nil || j.owner() != "" {
+		return
+	}
+	n := j.n
+	for _, peer := range j.followed.Followers {
+		r := n.remotes[peer]
+		if r == nil || r.full {
+			continue
+		}
+		if err := r.send(wire.KindMemo, m); err != nil {
+			n.log.Debug("share a memoized result", "job", j.id, "peer", peer, "err", err)
+		}
+	}
+}
+
+// sharedMemo takes what the owner of a job says of a memoized call.
+func (r *remote) sharedMemo(body []byte) {
+	var m wire.Memo
+	if wire.Decoded(body, &m) != nil || len(m.Value.Bytes) > raygo.InlineLimit {
+		return
+	}
+	n := r.n
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if j := n.jobs[m.Task.Job()]; j != nil && j.mayRestart() && j.owner() == r.id {
+		n.memos.Learn(m.Task, m.Key, m.Value)
+	}
+}

@@ -1,0 +1,102 @@
+"""raygo submit and raygo wait. Jobs are submitted through a client that leaves, as from a laptop."""
+
+import json
+import os
+import subprocess
+
+import pytest
+from peers import PATIENCE, Cluster, run, until, write
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as cluster:
+        for _ in range(3):
+            cluster.add()
+        yield cluster
+
+
+def submit(cluster, *args, **options):
+    peer = cluster.peers[-1]
+    private = {name: str(cluster.dir / name) for name in ("XDG_RUNTIME_DIR", "XDG_DATA_HOME")}
+    command = ["raygo", f"--address={peer.ready['addrs'][0]}", "submit", *args]
+    return run(*command, env=os.environ | private, **options)
+
+
+def wait(peer, job, *flags):
+    command = ["raygo", "wait", "--format=json", *flags, job]
+    done = subprocess.run(command, env=peer.env, capture_output=True, text=True, timeout=PATIENCE)
+    return done.returncode, json.loads(done.stdout or "{}")
+
+
+def test_a_script_runs_with_its_folder_and_its_calls_are_its_jobs(cluster, tmp_path):
+    script = """
+        import atexit, os, sys, ray, helper
+        atexit.register(print, "bye")
+        assert not ray.is_initialized()
+        ray.init(num_cpus=4, runtime_env={"working_dir": ".", "env_vars": {"UNIT": "kg"}})
+
+        @ray.remote
+        def weigh(n):
+            return f"{helper.twice(n)}{os.environ['UNIT']}{open('data.txt').read()}"
+
+        if __name__ == "__main__":
+            print(*sys.argv, ray.get(weigh.remote(2)), ray.get_runtime_context().get_job_id())
+            ray.shutdown()
+    """
+    write(tmp_path, {"train.py": script, "helper.py": "def twice(n): return 2 * n", "data.txt": "!"})
+    job = submit(cluster, tmp_path / "train.py", "--epochs", "3").stdout.strip()
+    peer = cluster.peers[0]
+    assert peer.raygo("logs", job, "-f", "--raw") == f"train.py --epochs 3 4kg! {job}\nbye\n"
+    code, row = wait(peer, job)
+    assert (code, row["state"], row["exit_code"], row["name"], row["finished"]) == (0, "FINISHED", 0, "train.py", 2)
+
+
+@pytest.mark.parametrize(("line", "code"), [("sys.exit(3)", 3), ("1 / 0", 1), ("os._exit(4)", 4)])
+def test_a_script_that_ends_by_itself_gives_its_exit_code_and_runs_once(cluster, tmp_path, line, code):
+    write(tmp_path, {"main.py": f"import os, sys\nprint('began', flush=True)\n{line}"})
+    job = submit(cluster, "--restarts=2", tmp_path / "main.py").stdout.strip()
+    got, row = wait(cluster.peers[0], job)
+    assert (got, row["exit_code"], row["state"]) == (code, code, "FAILED")
+    output = cluster.peers[0].raygo("logs", job, "--raw")
+    assert output.count("began") == 1
+    assert ("ZeroDivisionError" in output) == ("ZeroDivisionError" in row.get("reason", "")) == (code == 1)
+
+
+def test_a_job_runs_until_it_is_cancelled(cluster, tmp_path):
+    write(tmp_path, {"main.py": "import time\nprint('began')\ntime.sleep(600)"})
+    job, peer = submit(cluster, tmp_path / "main.py").stdout.strip(), cluster.peers[0]
+    until(lambda: "began" in peer.raygo("logs", job))
+    assert peer.rows("jobs", f"--filter=job_id={job}")[0]["state"] == "RUNNING"
+    assert wait(peer, job, "--timeout=100ms") == (124, {})
+    peer.raygo("cancel", job)
+    code, row = wait(peer, job)
+    assert (code, row["state"], row.get("exit_code")) == (130, "STOPPED", None)
+
+
+def test_a_script_that_does_not_compile_is_not_submitted(cluster, tmp_path):
+    write(tmp_path, {"main.py": "def"})
+    done = submit(cluster, tmp_path / "main.py", ok=False)
+    assert not done.stdout and "line 1" in done.stderr
+
+
+def test_a_script_starts_again_when_its_machine_dies_and_memoized_calls_do_not(cluster, tmp_path):
+    """This is the last test, since it kills a peer. The owner is what has the memoized results."""
+    script = """
+        import sys, time, uuid, raygo
+
+        @raygo.remote(memoize=True)
+        def step(n):
+            return uuid.uuid4().hex
+
+        print("steps", *raygo.get([step.remote(n) for n in range(3)]))
+        if raygo.get_runtime_context().get_node_id() == sys.argv[1]:
+            time.sleep(600)
+    """
+    write(tmp_path, {"main.py": script})
+    owner, other = cluster.peers[:2]
+    job = owner.raygo("submit", "--restarts=1", tmp_path / "main.py", owner.ready["addrs"][0].split("/")[-1]).strip()
+    first = until(lambda: other.raygo("logs", job, "--raw"))
+    owner.kill()
+    assert wait(other, job)[0] == 0
+    assert other.raygo("logs", job, "--raw") == first
