@@ -142,7 +142,8 @@ func (sub *submission) command(ctx context.Context, dir, address string) (*exec.
 		if err != nil {
 			return nil, err
 		}
-		c := exec.CommandContext(ctx, python[0], append([]string{"-m", "raygo._submit", sub.runtimeEnv}, sub.args...)...)
+		args := append([]string{"-m", "raygo._submit", sub.runtimeEnv}, sub.args...)
+		c := exec.CommandContext(ctx, python[0], args...)
 		c.Env = os.Environ()
 		return c, nil
 	}

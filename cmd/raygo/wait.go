@@ -67,7 +67,7 @@ stopped. It is 124 if --timeout passes first.`,
 				return err
 			}
 			err = s.printer(cmd).Value(row, func(out io.Writer) {
-				fmt.Fprintln(out, strings.TrimSuffix(fmt.Sprintf("job %s %s: %s", row.JobID, row.State, row.Reason), ": "))
+				fmt.Fprintln(out, "job", row.JobID, strings.TrimSuffix(row.State+": "+row.Reason, ": "))
 			})
 			return cmp.Or(err, exitOf(row))
 		},
@@ -153,7 +153,8 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 		w.hangUp()
 		return nil, err
 	case len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0:
-		return nil, fmt.Errorf("no peer that answers knows it, and these do not: %s", strings.Join(jobs.Peers.Missing, ", "))
+		return nil, fmt.Errorf("no peer that answers knows it, and these do not answer: %s",
+			strings.Join(jobs.Peers.Missing, ", "))
 	case len(jobs.Rows) == 0:
 		return nil, errNoSuchJob
 	}
