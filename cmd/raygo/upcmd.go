@@ -66,7 +66,7 @@ func newUp(s *shared) *cobra.Command {
 			if err := completeUp(&c, cmd.Flags()); err != nil {
 				return err
 			}
-			if foreground {
+			if foreground || c.Background {
 				return up.Run(cmd.Context(), dir, &c, cmd.ErrOrStderr())
 			}
 			return upInBackground(cmd, dir, args)
@@ -85,6 +85,8 @@ func newUp(s *shared) *cobra.Command {
 	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
 	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
 	f.BoolVar(&foreground, "foreground", false, "run the scaler in this process; Ctrl-C ends the cluster")
+	f.BoolVar(&c.Background, "background", false, "be the scaler that raygo up leaves in the background")
+	f.Lookup("background").Hidden = true
 	return cmd
 }
 

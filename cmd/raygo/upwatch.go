@@ -24,7 +24,7 @@ import (
 // queueWait is how long raygo up waits for machines that are queued.
 const queueWait = 15 * time.Second
 
-// upInBackground starts this command again with --foreground, in a session of its own. It shows that
+// upInBackground starts this command again with --background, in a session of its own. It shows that
 // one's messages until the first machines have joined or failed.
 func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 	if err := errors.Join(dir.Vacant(), os.MkdirAll(dir.Logs(), 0o700)); err != nil {
@@ -44,7 +44,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 		return err
 	}
 	defer messages.Close()
-	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--foreground", "--"}, sbatchArgs)
+	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--background", "--"}, sbatchArgs)
 	child := exec.Command(self, args...)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {

@@ -21,6 +21,8 @@ const (
 	Patience = 2 * time.Second
 	// JoinTimeout is how long a machine that is not queued may stay outside the cluster.
 	JoinTimeout = 5 * time.Minute
+	// hostTimeout is that for an SSH host, which does not have to boot.
+	hostTimeout = time.Minute
 	// After a failure a pool pauses for firstPause, and twice as long after each further one.
 	firstPause, longestPause = 10 * time.Second, 10 * time.Minute
 )
@@ -162,7 +164,11 @@ type decision struct {
 
 func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	r = Removal{Machine: m, Failure: m.Peer == ""}
-	overdue := d.now.Sub(m.Seen) >= JoinTimeout
+	timeout := JoinTimeout
+	if m.Host != "" {
+		timeout = hostTimeout
+	}
+	overdue := d.now.Sub(m.Seen) >= timeout
 	switch {
 	case m.Adding || m.Removing || m.Present:
 	case m.Left && m.State != provider.Running:
@@ -176,10 +182,10 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 			r.Why, r.Failure = "is not needed any more", false
 		}
 	case overdue && m.Peer == "":
-		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", JoinTimeout)
+		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", timeout)
 	case overdue && m.State == provider.Unknown && m.Host == "":
 		// One that is known to run may be at work behind a partition. So may a host, which costs nothing.
-		r.Why = fmt.Sprintf("has been silent for %s", JoinTimeout)
+		r.Why = fmt.Sprintf("has been silent for %s", timeout)
 	}
 	return r, r.Why != ""
 }

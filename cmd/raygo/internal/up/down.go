@@ -34,12 +34,12 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	}
 	defer lock.Close()
 	switch s, err = d.Load(); {
-	case errors.Is(err, fs.ErrNotExist): // the scaler has done it all
+	case errors.Is(err, fs.ErrNotExist): // a scaler in the foreground has done it all
 		return nil
 	case err != nil:
 		return err
 	}
-	err = s.end(ctx, d)
+	err = s.end(ctx, d, notes)
 	if err != nil && forget {
 		fmt.Fprintf(notes, "raygo: these may still run:\n%s\n", err)
 		return d.clear()
@@ -51,9 +51,9 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 }
 
 // end stops all that the state names. The caller has the lock.
-func (s *State) end(ctx context.Context, d Dir) error {
+func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 	var failures []error
-	if err := s.stopLocalPeer(ctx); err != nil {
+	if err := s.stopLocalPeer(d); err != nil {
 		failures = append(failures, fmt.Errorf("stop the peer of this machine: %w", err))
 	}
 	from, turns := s.Config.provider(d), make(chan struct{}, atOnce)
@@ -71,7 +71,11 @@ func (s *State) end(ctx context.Context, d Dir) error {
 	removing.Wait()
 	var left []*scaler.Machine
 	for i, m := range s.Machines {
-		if errs[i] != nil && !m.Unstarted {
+		switch {
+		case errs[i] == nil:
+		case m.Unstarted, m.Adding && m.Host != "": // a host that is down must not keep the cluster up
+			fmt.Fprintf(notes, "raygo: %s has not started, and could not be removed: %s\n", m.Machine, errs[i])
+		default:
 			left = append(left, m)
 			failures = append(failures, fmt.Errorf("remove %s: %w", m.Machine, errs[i]))
 		}
@@ -85,5 +89,5 @@ func (s *State) end(ctx context.Context, d Dir) error {
 
 // clear deletes all of a cluster but its logs. Without the key, its tokens admit to nothing.
 func (d Dir) clear() error {
-	return errors.Join(os.RemoveAll(d.path("peer")), os.RemoveAll(d.path(keyName)), os.RemoveAll(d.path("state.json")))
+	return errors.Join(os.RemoveAll(d.path(peerDir)), os.RemoveAll(d.path(keyName)), os.RemoveAll(d.path(stateName)))
 }

@@ -69,19 +69,20 @@ func (s *State) script(name string, kept bool, token string) string {
 // localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
 type localPeer struct {
 	node.Ready
+	pid   int
 	keep  io.Closer // its stdin: once that is closed, it leaves when it is idle
 	ended chan struct{}
 	log   string
 }
 
-func startLocalPeer(d Dir, c *Config, keyFile string) (*localPeer, error) {
-	log, err := os.Create(filepath.Join(d.Logs(), "peer.log"))
+func startLocalPeer(d Dir, c *Config) (*localPeer, error) {
+	log, err := os.OpenFile(filepath.Join(d.Logs(), "peer.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	cmd := exec.Command(c.Peer, "--data-dir", d.path("peer"), "--socket", ipc.DefaultSocket(), "--cluster-key", keyFile,
-		"--listen", c.Listen, "--num-cpus", fmt.Sprint(c.LocalCPUs))
+	cmd := exec.Command(c.Peer, "--data-dir", d.path(peerDir), "--socket", ipc.DefaultSocket(),
+		"--cluster-key", d.path(keyName), "--listen", c.Listen, "--num-cpus", fmt.Sprint(c.LocalCPUs))
 	if c.LocalCPUs == 0 {
 		cmd.Args = append(cmd.Args, "--num-gpus", "0")
 	}
@@ -104,6 +105,7 @@ func startLocalPeer(d Dir, c *Config, keyFile string) (*localPeer, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
+	p.pid = cmd.Process.Pid
 	line, _ := bufio.NewReader(out).ReadBytes('\n') // an error leaves a line that is not JSON
 	go func() {
 		_ = cmd.Wait()
@@ -117,42 +119,37 @@ func startLocalPeer(d Dir, c *Config, keyFile string) (*localPeer, error) {
 	return p, nil
 }
 
-// stopLocalPeer ends the peer on this machine, and with it the jobs that it owns. It asks the peer for
-// its process, because a saved process ID may have gone to another.
-func (s *State) stopLocalPeer(ctx context.Context) error {
-	if s.Peer == "" {
-		return nil
+// dial tries the default socket too, because that moves when the user logs out or in.
+func (p *localPeer) dial(ctx context.Context) (c *ask.Client, err error) {
+	for _, address := range []string{"unix://" + p.Socket, ask.Local} {
+		if c, err = ask.Dial(ctx, address); err != nil {
+			continue
+		}
+		if c.Peer == p.ID {
+			return c, nil
+		}
+		err = errors.Join(fmt.Errorf("another peer has taken %s", c.Socket), c.Close())
 	}
-	c, err := ask.Dial(ctx, "unix://"+s.Socket)
-	if errors.Is(err, ask.ErrNoPeer) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	defer c.Close()
-	if c.Peer != s.Peer {
-		return nil
-	}
-	own, err := ask.One[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryResources})
-	if err != nil {
-		return err
-	}
-	process, err := os.FindProcess(own.PID)
-	if err != nil {
-		return err
+	return nil, err
+}
+
+// stopLocalPeer ends the peer on this machine, and with it the jobs that it owns.
+func (s *State) stopLocalPeer(d Dir) error {
+	runs := func() bool { // its process ID may have gone to another process
+		args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", s.PeerPID))
+		return slices.Contains(strings.Split(string(args), "\x00"), d.path(peerDir))
 	}
 	// The first signal drains, and the second stops at once.
 	for _, step := range []struct {
 		signal syscall.Signal
 		wait   time.Duration
 	}{{syscall.SIGTERM, time.Second}, {syscall.SIGTERM, 20 * time.Second}, {syscall.SIGKILL, 5 * time.Second}} {
-		_ = process.Signal(step.signal) // it may have ended
-		for until := time.Now().Add(step.wait); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
-			// A process that has ended has no program, even if nobody has waited for it.
-			if _, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", own.PID)); errors.Is(err, os.ErrNotExist) {
-				return nil
-			}
+		if runs() {
+			_ = syscall.Kill(s.PeerPID, step.signal) // it may have ended since
+		}
+		if poll(context.Background(), step.wait, func() bool { return !runs() }) {
+			return nil
 		}
 	}
-	return fmt.Errorf("process %d does not end", own.PID)
+	return fmt.Errorf("process %d does not end", s.PeerPID)
 }

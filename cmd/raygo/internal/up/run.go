@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	keyName = "cluster.key"
-
 	decideEvery = time.Second
 	lookEvery   = 5 * time.Second // a provider is asked only while some machine is not in the cluster
 	callTimeout = 10 * time.Minute
@@ -50,7 +48,7 @@ type loop struct {
 	lastNote string // not repeated
 }
 
-// Run starts the cluster and scales it. When ctx ends, it ends the cluster.
+// Run starts the cluster and scales it. When ctx ends, it ends the cluster, unless c.Background is set.
 func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	lock, err := d.lock()
 	if err != nil {
@@ -65,10 +63,14 @@ func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	defer l.local.keep.Close()
-	err = l.run(ctx)
+	err = errors.Join(l.run(ctx), d.save(l.State))
+	_ = l.local.keep.Close()
+	if c.Background {
+		l.note("the scaler ends")
+		return err
+	}
 	l.note("ending the cluster")
-	return errors.Join(err, l.end(context.WithoutCancel(ctx), d))
+	return errors.Join(err, l.end(context.WithoutCancel(ctx), d, notes))
 }
 
 // open makes a new cluster, with the peer of this machine.
@@ -100,10 +102,19 @@ func (l *loop) open(ctx context.Context) (err error) {
 	if err := l.key.Save(l.dir.path(keyName)); err != nil {
 		return err
 	}
-	if l.local, err = startLocalPeer(l.dir, &l.Config, l.dir.path(keyName)); err != nil {
+	if err := l.startPeer(); err != nil {
 		return errors.Join(err, l.dir.clear())
 	}
-	l.Peer, l.Socket = l.local.ID, l.local.Socket
+	return nil
+}
+
+// startPeer starts the peer of this machine. After a crash it has the same ID, and finds the others again.
+func (l *loop) startPeer() error {
+	p, err := startLocalPeer(l.dir, &l.Config)
+	if err != nil {
+		return err
+	}
+	l.local, l.Peer, l.PeerPID = p, p.ID, p.pid
 	return nil
 }
 
@@ -114,14 +125,21 @@ func (l *loop) run(ctx context.Context) error {
 	tick := time.NewTicker(decideEvery)
 	defer tick.Stop()
 	for err := l.step(ctx); ; {
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			l.note("%s", err)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-l.local.ended:
-			return fmt.Errorf("the peer of this machine has ended: %s", provider.Tail(l.local.log))
+			l.note("the peer of this machine has ended, and is started again: %s", provider.Tail(l.local.log))
+			time.Sleep(decideEvery) // when the machine shuts down, this process gets its signal meanwhile
+			if ctx.Err() != nil {
+				return nil
+			}
+			if err = l.startPeer(); err != nil {
+				return err
+			}
 		case apply := <-l.results:
 			apply()
 			err = nil
@@ -134,7 +152,7 @@ func (l *loop) run(ctx context.Context) error {
 // step looks at the cluster, decides, and begins what was decided.
 func (l *loop) step(ctx context.Context) error {
 	if err := l.observe(ctx); err != nil {
-		return fmt.Errorf("ask the peer of this machine: %w", err)
+		return errors.Join(fmt.Errorf("ask the peer of this machine: %w", err), l.dir.save(l.State))
 	}
 	l.look(ctx)
 	plan := scaler.Decide(time.Now(), &l.Cluster)
@@ -163,7 +181,7 @@ func (l *loop) step(ctx context.Context) error {
 func (l *loop) observe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	c, err := ask.Dial(ctx, "unix://"+l.Socket)
+	c, err := l.local.dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -290,6 +308,9 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 				l.note("remove %s: %s; trying again in %s", m.Machine, err, removePause)
 				l.later(ctx, removePause, func() { l.remove(ctx, scaler.Removal{Machine: m}) })
 				return
+			}
+			if err != nil && m.Host == "" {
+				l.note("%s has not started, and could not be removed: %s", m.Machine, err)
 			}
 			l.Machines = slices.DeleteFunc(l.Machines, func(other *scaler.Machine) bool { return other == m })
 		}

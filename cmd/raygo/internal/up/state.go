@@ -4,6 +4,7 @@
 package up
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,7 +37,17 @@ type Config struct {
 	Min  int           `json:"-"`
 	Max  int           `json:"-"`
 	Idle time.Duration `json:"-"` // 0: peers stay until Down
+
+	// Background leaves the cluster up when the scaler is stopped, as it is when its machine shuts down.
+	Background bool `json:"-"`
 }
+
+// What a Dir has, besides logs and a lock.
+const (
+	stateName = "state.json"
+	keyName   = "cluster.key"
+	peerDir   = "peer"
+)
 
 // stateVersion is that of state.json.
 const stateVersion = 1
@@ -46,12 +57,14 @@ type State struct {
 	Version int    `json:"version"`
 	Config  Config `json:"config"`
 	PID     int    `json:"scaler_pid"`
-	// Peer and Socket are those of the peer on this machine.
-	Peer   string `json:"peer_id"`
-	Socket string `json:"socket"`
+	// Peer and PeerPID are those of the peer on this machine.
+	Peer    string `json:"peer_id"`
+	PeerPID int    `json:"peer_pid"`
 	// Unfit are the needs of waiting tasks that no machine meets.
 	Unfit []string `json:"unfit,omitempty"`
 	scaler.Cluster
+
+	saved []byte
 }
 
 // Dir is the folder of the cluster that was started on one machine.
@@ -99,7 +112,7 @@ func (d Dir) Others() (hosts []string) {
 
 // Load reads the state. The error is fs.ErrNotExist if no cluster is up.
 func (d Dir) Load() (*State, error) {
-	path := d.path("state.json")
+	path := d.path(stateName)
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -116,10 +129,14 @@ func (d Dir) Load() (*State, error) {
 
 func (d Dir) save(s *State) error {
 	b, err := json.MarshalIndent(s, "", " ")
-	if err != nil {
+	if err != nil || bytes.Equal(b, s.saved) {
 		return err
 	}
-	return atomicfile.Write(d.path("state.json"), b)
+	if err := atomicfile.Write(d.path(stateName), b); err != nil {
+		return err
+	}
+	s.saved = b
+	return nil
 }
 
 // errLocked says that a scaler runs, or another Down.

@@ -134,8 +134,6 @@ func (s *Step) gather(ctx context.Context, key *member.Authority, p *stepPeer) e
 			"read %s and connect to this node; with --address local every task runs the program by itself",
 			len(p.Linked())+1, s.Nodes, meetTimeout, file))
 	}
-	// A node that the program outruns would not know that it has met the first.
-	time.Sleep(2 * stepLook)
 	return nil
 }
 
@@ -166,7 +164,11 @@ func (s *Step) Follow(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, p.stop()) }()
 	first := filepath.Base(token.Addrs[0]) // a multiaddr ends in the peer's ID
 	linked := func() bool { return slices.Contains(p.Linked(), first) }
-	if !poll(ctx, meetTimeout, linked) {
+	met := func() bool { // a short program can end between two looks at the link, but the token goes before
+		_, err := os.Stat(file)
+		return linked() || errors.Is(err, os.ErrNotExist)
+	}
+	if !poll(ctx, meetTimeout, met) {
 		return cmp.Or(ctx.Err(), fmt.Errorf("the first node does not answer at %v within %s", token.Addrs, meetTimeout))
 	}
 	for seen := time.Now(); ctx.Err() == nil && time.Since(seen) < silenceTimeout; time.Sleep(stepLook) {
