@@ -64,6 +64,9 @@ func readNotes() ([]note, error) {
 		return nil, nil // a user without a home has no notes
 	}
 	path := filepath.Join(dir, notesName)
+	if base, _ := defaultDataDir(); dir != base && !exists(path) { // earlier releases had one for all hosts
+		path = filepath.Join(base, notesName)
+	}
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR) {
 		return nil, nil // nor could the user's other peers write any
