@@ -207,14 +207,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	if n.launcher != nil {
 		n.launcher.Drain()
 	}
-	n.turn(func() {
-		if !n.draining {
-			n.draining = true
-			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
-			n.step(&msg.Drain{})
-		}
-	})
-	n.mesh.Advertise(true)
+	n.announceDrain()
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DrainTimeout)
 	defer cancel()
 	select {
@@ -225,6 +218,18 @@ func (n *Node) Drain(ctx context.Context) error {
 		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
 	}
 	return n.detached.handOver(ctx)
+}
+
+// announceDrain tells the core and the other peers that this one is about to leave.
+func (n *Node) announceDrain() {
+	n.turn(func() {
+		if !n.draining {
+			n.draining = true
+			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
+			n.step(&msg.Drain{})
+		}
+	})
+	n.mesh.Advertise(true)
 }
 
 // endAll ends every job and waits until no process and no connection is left.

@@ -223,6 +223,15 @@ func (d *detachedJobs) passAllOn() {
 	for _, j := range jobs {
 		d.passOn(ctx, j, true)
 	}
+	// A client that left as a voter would count as the one failure that its job survives, until it was
+	// found dead and replaced.
+	n.mu.Lock()
+	votes := slices.ContainsFunc(n.core.Logs(), func(l sched.LogView) bool { return l.CanMove || l.Owner != n.id })
+	n.mu.Unlock()
+	if votes && ctx.Err() == nil {
+		n.announceDrain()
+		_ = d.leaveJobs(ctx) // it fails only when ctx ends
+	}
 	if ctx.Err() != nil && n.ctx.Err() == nil {
 		n.log.Warn("this client stops before its detached jobs are safe at other peers", "waited", passOnWait)
 	}

@@ -239,6 +239,22 @@ func TestSubmitAndGoHome(t *testing.T) {
 	}
 }
 
+// A laptop that has left in order is not the one failure that a job survives.
+func TestAPeerDiesJustAfterTheLaptopLeft(t *testing.T) {
+	for _, victim := range []string{"first", "b", "c"} {
+		t.Run(victim, func(t *testing.T) {
+			runSite(t, hosts.Config{Link: hosts.Link{Latency: 5 * time.Millisecond}}, func(s *site) {
+				s.cluster("b", "c")
+				s.laptop("laptop")
+				a := s.submit(s.mustSession("laptop", raygo.Detached()))
+				s.exit["laptop"]()
+				s.Crash(victim)
+				s.check(s.read(s.names()[0], a, 4*time.Minute))
+			})
+		})
+	}
+}
+
 func TestADriverThatWasOfflineGoesOn(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("b", "c")

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,12 +27,14 @@ type site struct {
 	*hosts.World
 	dir, key string
 	running  map[string]*node.Node
+	exit     map[string]func() // ends a peer in order, while its network works
 }
 
 func runSite(t *testing.T, cfg hosts.Config, f func(s *site)) {
 	t.Helper()
 	hosts.Run(t, cfg, func(w *hosts.World) {
 		s := &site{World: w, dir: w.T.TempDir(), running: map[string]*node.Node{}}
+		s.exit = map[string]func(){}
 		var err error
 		s.key, _, err = node.CreateCluster(filepath.Join(s.dir, "cluster.key"))
 		s.check(err)
@@ -81,11 +84,12 @@ func (s *site) try(name string, cfg node.Config) error {
 	case <-ready:
 	}
 	s.running[name] = n
-	p.OnStop(func() {
+	s.exit[name] = sync.OnceFunc(func() {
 		delete(s.running, name)
 		stop()
 		<-ended
 	})
+	p.OnStop(s.exit[name])
 	return nil
 }
 
