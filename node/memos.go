@@ -20,9 +20,15 @@ func (n *Node) memoLookup(e *msg.Memo) {
 		n.later(answer) // a ref inside has no content yet
 		return
 	}
+	mayRestart := j.mayRestart()
 	n.wg.Go(func() {
 		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
-		call.Program = cmp.Or(j.programName(n.ctx), j.id.String()) // without a CID no other job shares results
+		// Without a CID no other job shares results. A job that may restart needs the same keys at a later
+		// owner, which may not have the program.
+		call.Program = j.id.String()
+		if !mayRestart {
+			call.Program = cmp.Or(j.programName(n.ctx), call.Program)
+		}
 		key, ok := call.Key(n.ctx, n.store)
 		exists := func(id raygo.ObjectID) bool { _, ok := n.core.Object(id); return ok }
 		n.turn(func() {

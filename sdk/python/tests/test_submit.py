@@ -83,19 +83,24 @@ def test_a_script_that_does_not_compile_is_not_submitted(cluster, tmp_path):
 def test_a_script_starts_again_when_its_machine_dies_and_memoized_calls_do_not(cluster, tmp_path):
     """This is the last test, since it kills a peer. The owner is what has the memoized results."""
     script = """
-        import sys, time, uuid, raygo
+        import os, sys, time, uuid, raygo
 
         @raygo.remote(memoize=True)
         def step(n):
             return uuid.uuid4().hex
 
+        while not os.path.exists(sys.argv[2]):
+            time.sleep(0.05)
         print("steps", *raygo.get([step.remote(n) for n in range(3)]))
         if raygo.get_runtime_context().get_node_id() == sys.argv[1]:
             time.sleep(600)
     """
     write(tmp_path, {"main.py": script})
     owner, other = cluster.peers[:2]
-    job = owner.raygo("submit", "--restarts=1", tmp_path / "main.py", owner.ready["addrs"][0].split("/")[-1]).strip()
+    begin = tmp_path / "begin"
+    job = owner.raygo("submit", "--restarts=1", tmp_path / "main.py", owner.ready["id"], begin).strip()
+    until(lambda: len(owner.rows("jobs", f"--filter=job_id={job}", "--detail")[0].get("followers", [])) == 2)
+    begin.touch()
     first = until(lambda: other.raygo("logs", job, "--raw"))
     owner.kill()
     assert wait(other, job)[0] == 0
