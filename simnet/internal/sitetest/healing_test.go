@@ -1,4 +1,4 @@
-package simnet_test
+package sitetest
 
 import (
 	"flag"
