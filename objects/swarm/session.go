@@ -240,6 +240,7 @@ func (c *session) Read(p []byte) (int, error) {
 			until = time.Now().Add(c.patience())
 		}
 		_ = c.st.SetReadDeadline(until)
+		lastID := c.nextID
 		c.mu.Unlock()
 		n, err := c.st.Read(p)
 		if n > 0 || err == nil || !isTimeout(err) {
@@ -247,9 +248,13 @@ func (c *session) Read(p []byte) (int, error) {
 		}
 		c.mu.Lock()
 		waiting := c.waiting
+		hadDeadline := !until.IsZero() || c.nextID != lastID
 		c.mu.Unlock()
 		if waiting > 0 {
 			return 0, fmt.Errorf("it sent nothing for %v: %w", c.s.cfg.Stall, err)
+		}
+		if !hadDeadline { // the connection itself timed out, and every further read would say so at once
+			return 0, err
 		}
 	}
 }
