@@ -17,7 +17,7 @@ func (n *Node) Activity() Activity {
 	a := Activity{Busy: !maps.Equal(total, free)}
 	for _, w := range n.core.Workers() {
 		a.Busy = a.Busy || !w.Task.IsZero()
-		a.Calls += int(w.Calls)
+		a.Calls += w.Calls
 	}
 	for _, p := range n.procs {
 		a.Busy = a.Busy || p.worker == 0

@@ -50,8 +50,11 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 	if err := child.Start(); err != nil {
 		return fmt.Errorf("start the scaler: %w", err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- child.Wait() }()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = child.Wait() // its messages say why it ended
+	}()
 	for begin := time.Now(); ; {
 		select {
 		case <-cmd.Context().Done():
