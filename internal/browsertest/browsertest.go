@@ -43,6 +43,9 @@ func Open(t testing.TB, url string) *Page {
 			path = found
 		}
 	}
+	if testing.Short() {
+		t.Skip("-short starts no browser")
+	}
 	if path == "" {
 		t.Skip("there is no browser on PATH: install Debian's package chromium")
 	}
