@@ -322,6 +322,7 @@ func TestTheSmallSideCannotEndAJob(t *testing.T) {
 		s.listsTruly("first", a.job)
 
 		s.check(session.EndJob(ctx))
+		time.Sleep(time.Second) // EndJob waits for a majority; the others learn of it a message later
 		for _, at := range s.names() {
 			_, _, err := s.session(context.Background(), at, raygo.Attach(a.job))
 			if !errors.Is(err, raygo.ErrSessionClosed) || !strings.Contains(err.Error(), "STOPPED") {
