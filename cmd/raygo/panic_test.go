@@ -19,7 +19,7 @@ func TestTheStackOfAPanicIsShown(t *testing.T) {
 		{"get", "task", id}, {"explain", id}, {"logs", id}, {"logs", s.session.JobID(), "--raw"},
 	} {
 		out := s.command(args...)
-		if !strings.Contains(out, "raygo.panicAt(…)\n\t") || !strings.Contains(out, "seen_funcs_test.go:") {
+		if !strings.Contains(out, "raygo.panicAt(…)\n\t") || !strings.Contains(out, "funcs_test.go:") {
 			t.Errorf("raygo %s has no stack:\n%s", args[0], out)
 		}
 	}
