@@ -8,33 +8,38 @@ type Code uint8
 
 // The failure codes, each with the SDK error it becomes.
 const (
-	CodeNone           Code = iota
-	CodeApp                 // *TaskError: the function returned an error or panicked
-	CodeCancelled           // ErrTaskCancelled
-	CodeTaskTimeout         // ErrTaskTimeout: Timeout ran out
-	CodeUnschedulable       // ErrUnschedulable
-	CodeWorkerCrashed       // ErrWorkerCrashed
-	CodePeerDied            // ErrPeerDied
-	CodeOwnerDied           // ErrOwnerDied
-	CodeObjectLost          // ErrObjectLost
-	CodeObjectFreed         // ErrObjectFreed
-	CodeOutOfMemory         // ErrOutOfMemory
-	CodeStoreFull           // ErrStoreFull
-	CodeOutOfDisk           // ErrOutOfDisk
-	CodeCountMismatch       // *CountMismatchError
-	CodeSetup               // the worker could not be started or lacks the function
-	CodeRefused             // the request itself is not acceptable
-	CodeQueueFull           // a bound was met; the message names it
-	CodeJobEnded            // the job is over
-	CodePendingTimeout      // PendingTimeout ran out: ErrTaskTimeout and ErrUnschedulable
-	CodeNotYours            // the job belongs to somebody else
-	CodeNotKnownYet         // ErrNotKnownYet: a detached job is out of reach, and may well go on
+	CodeNone             Code = iota
+	CodeApp                   // *TaskError: the function returned an error or panicked
+	CodeCancelled             // ErrTaskCancelled
+	CodeTaskTimeout           // ErrTaskTimeout: Timeout ran out
+	CodeUnschedulable         // ErrUnschedulable
+	CodeWorkerCrashed         // ErrWorkerCrashed
+	CodePeerDied              // ErrPeerDied
+	CodeOwnerDied             // ErrOwnerDied
+	CodeObjectLost            // ErrObjectLost
+	CodeObjectFreed           // ErrObjectFreed
+	CodeOutOfMemory           // ErrOutOfMemory
+	CodeStoreFull             // ErrStoreFull
+	CodeOutOfDisk             // ErrOutOfDisk
+	CodeCountMismatch         // *CountMismatchError
+	CodeSetup                 // the worker could not be started or lacks the function
+	CodeRefused               // the request itself is not acceptable
+	CodeQueueFull             // a bound was met; the message names it
+	CodeJobEnded              // the job is over
+	CodePendingTimeout        // PendingTimeout ran out: ErrTaskTimeout and ErrUnschedulable
+	CodeNotYours              // the job belongs to somebody else
+	CodeNotKnownYet           // ErrNotKnownYet: a detached job is out of reach, and may well go on
+	CodeActorDied             // ErrActorDied: the actor is dead for good; the message has the cause
+	CodeActorUnavailable      // ErrActorUnavailable: it restarts, and the call may or may not have run
+	CodeNoActor               // ErrNoActor: no living actor has the name
+	CodeNameTaken             // ErrNameTaken: a living actor has the name
 )
 
 var codeNames = [...]string{
 	"NONE", "TASK_ERROR", "TASK_CANCELLED", "TASK_TIMEOUT", "UNSCHEDULABLE", "WORKER_DIED", "PEER_DIED", "OWNER_DIED",
 	"OBJECT_LOST", "OBJECT_FREED", "OUT_OF_MEMORY", "STORE_FULL", "OUT_OF_DISK", "COUNT_MISMATCH", "SETUP_FAILED",
 	"REFUSED", "QUEUE_FULL", "JOB_ENDED", "PENDING_TIMEOUT", "NOT_YOURS", "NOT_KNOWN_YET",
+	"ACTOR_DIED", "ACTOR_UNAVAILABLE", "NO_ACTOR", "NAME_TAKEN",
 }
 
 // String is the code's name in lists and JSON.
@@ -69,6 +74,10 @@ type Failure struct {
 	Got      int    `cbor:"10,keyasint,omitempty"` // CodeCountMismatch
 	// Causes are the user's registered errors in the chain, outermost first.
 	Causes []Cause `cbor:"11,keyasint,omitempty"`
+	// Actor is the ID of the actor that has died or restarts. Inner is the encoded failure that killed it, if
+	// that came from a worker.
+	Actor string `cbor:"12,keyasint,omitempty"`
+	Inner []byte `cbor:"13,keyasint,omitempty"`
 	// The keys 30 and 31 are taken: see ipc.RefusalOf.
 }
 

@@ -114,6 +114,11 @@ type Options struct {
 	Memoize  bool              `cbor:"23,keyasint,omitempty"`
 
 	OnePart bool `cbor:"24,keyasint,omitempty"` // NumReturns is 1, and that is a part of a composite
+
+	// At most one of these is set. With none, the class is of ordinary tasks.
+	Actor   *ActorOptions  `cbor:"25,keyasint,omitempty"`
+	Method  *MethodOptions `cbor:"26,keyasint,omitempty"`
+	Request *Request       `cbor:"27,keyasint,omitempty"`
 }
 
 // Parts is of how many objects besides its own the result of a task is composed.
@@ -159,5 +164,6 @@ func (o *Options) InRange() bool {
 			return false
 		}
 	}
-	return o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0 && o.NumReturns >= 0 && o.NumReturns <= MaxReturns
+	amountsFit := o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0
+	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange()
 }

@@ -21,7 +21,8 @@ func (n *Node) carry(e msg.Effect) {
 	case *msg.Limits:
 		if p := n.procs[e.Proc]; p != nil {
 			p.halted.Store(e.Halt)
-			p.send(func(b []byte) []byte { return ipc.AppendLimits(b, ipc.Limits{Halt: e.Halt, Inline: e.Inline}) })
+			limits := ipc.Limits{Halt: e.Halt, Inline: e.Inline, Full: e.Full}
+			p.send(func(b []byte) []byte { return ipc.AppendLimits(b, limits) })
 		}
 	case *msg.Delete:
 		n.store.Delete(e.Object)

@@ -140,7 +140,7 @@ func (p *proc) welcome() error {
 	n := p.n
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: n.id, Socket: n.cfg.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
-		Reads: n.reads,
+		Reads: n.reads, Actors: true,
 	}
 	if n.spans != nil {
 		w.Spans, w.Sampled = true, n.spans.Sampled()

@@ -121,6 +121,8 @@ type Limits struct {
 	Proc   raygo.ProcID `cbor:"1,keyasint"`
 	Halt   bool         `cbor:"2,keyasint,omitempty"` // no calls
 	Inline uint32       `cbor:"3,keyasint,omitempty"` // larger values go to the object store; 0: raygo.InlineLimit
+
+	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"` // actors that it is not to call
 }
 
 // Delete frees the bytes of a stored object.

@@ -20,12 +20,15 @@ const (
 	FeatureKeep Features = 1 << iota
 	// FeatureClaims says that the peer sets room aside for a Call that is Overdue.
 	FeatureClaims
+	// FeatureActors says that the peer runs actors, and can read the log of a job that has some.
+	FeatureActors
 )
 
 // featureNames has the name of each feature, in the order of their bits.
 var featureNames = [...]string{
 	"keep",
 	"claims",
+	"actors",
 }
 
 // AllFeatures is what this build has.

@@ -109,6 +109,8 @@ type Welcome struct {
 	// share of new traces to report, from 0 to 1.
 	Spans   bool    `cbor:"16,keyasint,omitempty"`
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
+
+	Actors bool `cbor:"18,keyasint,omitempty"` // the peer knows actors: see actor.go
 }
 
 // Class is a function with the options of its calls.

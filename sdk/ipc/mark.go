@@ -139,10 +139,12 @@ func ParseCancelled(p []byte) (request uint32, o CancelOutcome, err error) {
 
 // Limits says what a process may send, until the next Limits frame.
 //
-//	flags uint8 (1 halt) · inline uint32
+//	flags uint8 (1 halt) · inline uint32 · [count uint32 · count × actor (20)]
 type Limits struct {
 	Halt   bool   // no Submit
 	Inline uint32 // larger values go to the store; 0: the Welcome's InlineLimit
+
+	Full []raygo.TaskID // actors that have as many unfinished calls of this process as they may
 }
 
 // AppendLimits writes a Limits frame.
@@ -152,13 +154,25 @@ func AppendLimits(b []byte, l Limits) []byte {
 	if l.Halt {
 		flags |= 1
 	}
-	return End(u32(append(b, flags), l.Inline), at)
+	b = u32(append(b, flags), l.Inline)
+	if len(l.Full) > 0 {
+		b = u32(b, uint32(len(l.Full)))
+		for i := range l.Full {
+			b = append(b, l.Full[i][:]...)
+		}
+	}
+	return End(b, at)
 }
 
 // ParseLimits reads a Limits payload.
 func ParseLimits(p []byte) (Limits, error) {
 	c := cursor{b: p}
 	l := Limits{Halt: c.u8()&1 != 0, Inline: c.u32()}
+	if len(c.b) > 0 {
+		for n := c.u32(); n > 0 && c.err == nil; n-- {
+			l.Full = append(l.Full, c.task())
+		}
+	}
 	return l, c.end("limits")
 }
 

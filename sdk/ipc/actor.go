@@ -1,0 +1,94 @@
+package ipc
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// Actors use the frames of tasks. A process may do what follows only if Welcome.Actors is set: an older
+// peer would take a constructor for an ordinary function.
+//
+// # Creating
+//
+// An actor is a Submit of a class with Options.Actor, and has that task's ID. The submitter holds the
+// object raygo.HandleIndex from then on, and may call at once. A handle is counted as any ref is: nested in
+// values, with Borrow and Release. It is never an ArgRef, and nobody sends Want for it.
+//
+// With NumReturns 1, result 0 says at once what became of the request. It is a [FoundActor] with that
+// actor's handle nested in it, or fails with CodeNameTaken. With GetIfExists it may name another actor.
+// In those two cases no actor is made. Without a name, NumReturns can be 0.
+//
+// # Calling
+//
+// A call is a Submit of a class with Options.Method, whose first nested ref is the actor's handle. The
+// process need not hold that. Results, streams, retries and Cancel are as for tasks, but Force is ignored.
+// Options.Timeout counts from the Submit, and the peer enforces it. A call fails with CodeActorDied, or with
+// CodeActorUnavailable if the actor restarts. Failure.Actor names the actor, and Failure.Inner is the
+// encoded failure of its constructor or of one of the constructor's arguments, if that was the cause.
+//
+// A process must make no call of an actor that its last Limits list as Full.
+//
+// # Requests
+//
+// A Submit of a class with Options.Request has no arguments but nested refs. Its result 0 is in FormatRaw:
+//
+//	OpFindActor     a FoundActor, with the handle nested in it; or CodeNoActor
+//	OpKillActor     empty, and so is that of OpRestartActor
+//	OpNamedActors   see ParseNamedActors
+//
+// # In the worker
+//
+// A worker that has run nothing yet gets the Execute of the constructor. Its attempt counts the restarts.
+// That task lasts as long as the actor, so its stored arguments stay pinned. When the constructor has
+// returned, the worker sends a Yield with index 0 for it. The value is inline: empty, or what to call the
+// actor in lists. If the constructor fails, the worker sends an ordinary failed Result instead.
+//
+// Then come the Executes of calls, many ahead and of any classes, but none of ordinary tasks. The worker runs
+// each concurrency group's in the order of arrival, as many at once as the actor's options say, and sends
+// Results in any order. With one at a time, it must not begin a call while a crash could lose the last
+// Result. Stop is for one call, queued or running. An actor keeps its CPU while it waits, so the worker sends
+// no Blocked, and it gets no Recall. The parent of what it submits is the call, or else the constructor's task.
+//
+// Stop for the constructor's task asks for an orderly end, within raygo.ActorShutdown:
+// the worker lets the constructor and running calls finish, cleans up, and sends that task's Result. To
+// end the actor by itself, it does the same but with a failure whose code is CodeActorDied and whose
+// message says why. Calls without a Result fail. The process ends after that Result.
+
+// FoundActor is the answer about an actor's name.
+//
+//	actor (20) · meta
+type FoundActor struct {
+	Actor raygo.TaskID
+	Meta  []byte // as in its raygo.ActorOptions
+}
+
+// ParseFoundActor reads a FoundActor; the result points into b.
+func ParseFoundActor(b []byte) (FoundActor, error) {
+	c := cursor{b: b}
+	found := FoundActor{Actor: c.task()}
+	found.Meta = c.b
+	return found, c.end("the answer about an actor")
+}
+
+// ActorName is the name of a living actor.
+type ActorName struct{ Namespace, Name string }
+
+// ParseNamedActors reads the answer to OpNamedActors. For each actor it has
+//
+//	length uint16 · namespace · length uint16 · name
+func ParseNamedActors(b []byte) (names []ActorName, err error) {
+	c := cursor{b: b}
+	text := func() string {
+		length := c.take(2)
+		if length == nil {
+			return ""
+		}
+		return string(c.take(int(binary.LittleEndian.Uint16(length))))
+	}
+	for len(c.b) > 0 && c.err == nil {
+		names = append(names, ActorName{Namespace: text(), Name: text()})
+	}
+	return names, c.end(fmt.Sprintf("the names of %d actors", len(names)))
+}
