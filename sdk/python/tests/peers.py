@@ -63,6 +63,10 @@ class Peer:
         self.process.kill()
         self.process.communicate()
 
+    def stop(self):
+        self.process.terminate()
+        self.process.communicate()
+
     def raygo(self, *args, ok=True):
         return run("raygo", *args, env=self.env, ok=ok).stdout
 

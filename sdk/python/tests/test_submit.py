@@ -80,28 +80,69 @@ def test_a_script_that_does_not_compile_is_not_submitted(cluster, tmp_path):
     assert not done.stdout and "line 1" in done.stderr
 
 
-def test_a_script_starts_again_when_its_machine_dies_and_memoized_calls_do_not(cluster, tmp_path):
-    """This is the last test, since it kills a peer. The owner is what has the memoized results."""
+def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(tmp_path):
+    """The calls have all that could make them look new, and the last owner joins only after them."""
     script = """
-        import os, sys, time, uuid, raygo
+        import dataclasses, os, sys, time, uuid, raygo, helper
+        from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+        @dataclasses.dataclass
+        class Model:
+            name: str
 
         @raygo.remote(memoize=True)
-        def step(n):
-            return uuid.uuid4().hex
+        def step(given):
+            return Model(uuid.uuid4().hex)
 
-        while not os.path.exists(sys.argv[2]):
-            time.sleep(0.05)
-        print("steps", *raygo.get([step.remote(n) for n in range(3)]))
-        if raygo.get_runtime_context().get_node_id() == sys.argv[1]:
-            time.sleep(600)
+        @raygo.remote(num_cpus=0)
+        def leave_a_used_worker():
+            sys.used = True
+
+        assert not hasattr(sys, "used")
+        here = raygo.get_runtime_context().get_node_id()
+        if here == sys.argv[1]:
+            for node in raygo.nodes():
+                there = NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)
+                raygo.get(leave_a_used_worker.options(scheduling_strategy=there).remote())
+        first = raygo.get(step.remote(0))
+        assert type(first) is Model
+        later = raygo.get([step.remote(first), step.remote(set("abcdefgh")), helper.step.remote()])
+        print(here, first, *later, flush=True)
+        time.sleep(600)
     """
-    write(tmp_path, {"main.py": script})
-    owner, other = cluster.peers[:2]
-    begin = tmp_path / "begin"
-    job = owner.raygo("submit", "--restarts=1", tmp_path / "main.py", owner.ready["id"], begin).strip()
-    until(lambda: len(owner.rows("jobs", f"--filter=job_id={job}", "--detail")[0].get("followers", [])) == 2)
-    begin.touch()
-    first = until(lambda: other.raygo("logs", job, "--raw"))
-    owner.kill()
-    assert wait(other, job)[0] == 0
-    assert other.raygo("logs", job, "--raw") == first
+    helper = """
+        import os, uuid, raygo
+
+        @raygo.remote(memoize=True)
+        def step():
+            return os.path.exists(__file__) and uuid.uuid4().hex
+    """
+    write(tmp_path, {"main.py": script, "helper.py": helper})
+
+    def printed_at(peers):
+        """Returns the peer that runs the script, and what the script has printed there."""
+        lines = peers[0].raygo("logs", job, "--raw").splitlines()
+        assert not any("Error" in line for line in lines), lines
+        found = [(peer, line.split()[1:]) for peer in peers for line in lines if line.startswith(peer.ready["id"])]
+        return found[0] if found else None
+
+    def followers():
+        return sum(len(row.get("followers", [])) for row in alive[0].rows("jobs", "--detail"))
+
+    with Cluster() as cluster:
+        alive = [cluster.add("--drain-timeout=1s") for _ in range(3)]
+        job = alive[0].raygo("submit", "--restarts=9", tmp_path / "main.py", alive[0].ready["id"]).strip()
+        _, first = until(lambda: printed_at(alive))
+        until(lambda: followers() == 2)
+        alive.pop(0).kill()
+        owner, second = until(lambda: printed_at(alive))
+        assert second == first
+
+        last = cluster.add()
+        until(lambda: followers() == 2)
+        alive.remove(owner)
+        alive.pop().stop()
+        alive.append(owner)
+        until(lambda: followers() == 1)
+        owner.stop()
+        assert until(lambda: printed_at([last]))[1] == first

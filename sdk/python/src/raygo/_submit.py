@@ -14,6 +14,7 @@ from typing import Any
 from raygo._calls._detached import keep
 from raygo._driver import _driver
 from raygo._env import _alias
+from raygo._objects import _repeatable
 from raygo._worker import _submitted
 from raygo.exceptions import RayError
 from raygo.remote_function import remote
@@ -34,6 +35,7 @@ def submit(runtime_env: dict[str, Any], script: Path, arguments: list[str], rest
     _alias.install()
     session = _driver.begin_submitted({**runtime_env, "working_dir": str(folder)}, restarts)
     task = remote(_submitted.run).options(name=_SCRIPT_NAME, num_cpus=0, max_retries=restarts, max_calls=1)
+    task._source.variables = _repeatable.variables(session.job, restarts)
     keep(task.remote(source, sys.argv))
     answer.write_text(session.job)
     _driver.shutdown()

@@ -55,6 +55,7 @@ class _Source:
         self.wraps_generator = _yields(inspect.unwrap(function))
         self.decorator: Callable[..., Any] | None = getattr(function, "__ray_invocation_decorator__", None)
         self.shapes: set[object] = set()  # of the arguments that were found to fit
+        self.variables: dict[str, str] = {}  # of its workers; the calls that it makes do not inherit them
         self._codes: dict[object, _Code] = {}
 
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
@@ -191,7 +192,7 @@ class RemoteFunction(Generic[Handle]):
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,
             _wire.CLASS_SIGNATURE: code.digest,
-            _wire.CLASS_OPTIONS: _options.encode(self._options, self._returns, env),
+            _wire.CLASS_OPTIONS: _options.encode(self._options, self._returns, env | self._source.variables),
             _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
             _wire.CLASS_CODE: code.data,
         }

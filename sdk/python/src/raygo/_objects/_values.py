@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 import cloudpickle
 
-from raygo._objects import _reducers
+from raygo._objects import _reducers, _repeatable
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._protocol import _cbor, _failures
 from raygo._protocol._arena import ALIGNMENT, aligned
@@ -39,9 +39,12 @@ Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
 
 def _reduce_code(code: CodeType) -> tuple[Any, ...]:
     """Keep the name of the code's file, for tracebacks. Some versions of cloudpickle drop it."""
-    _failures.sources.add(code.co_filename)
+    file = _repeatable.path(code.co_filename)
+    _failures.sources.add(file)
+    if file != code.co_filename:
+        code = code.replace(co_filename=file)
     make, args = cloudpickle.Pickler.dispatch_table[CodeType](code)
-    return make, tuple(code.co_filename if isinstance(a, str) and a == "<dynamic-code>" else a for a in args)
+    return make, tuple(file if isinstance(a, str) and a == "<dynamic-code>" else a for a in args)
 
 
 class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
@@ -54,7 +57,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         cls: Any = type(value)
         if cls is FunctionType:
             reduced = _reducers.of_function(value)
-            return super().reducer_override(value) if reduced is NotImplemented else reduced
+            return _repeatable.of_function(super().reducer_override(value)) if reduced is NotImplemented else reduced
         if issubclass(cls, type):
             return _reducers.of_class(value, super().reducer_override(value))
         reducer = _reducers.reducer_of(cls)

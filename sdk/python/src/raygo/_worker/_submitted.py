@@ -11,7 +11,7 @@ import threading
 import traceback
 from types import ModuleType
 
-from raygo._objects import _session
+from raygo._objects import _repeatable, _session
 from raygo._protocol import _failures
 
 
@@ -23,9 +23,9 @@ def run(source: bytes, argv: list[str]) -> None:
     """Do what `python SCRIPT` does. argv[0] is the script's path in the working directory."""
     session, pid = _session.current(), os.getpid()
     session.runs_script = session.awaits_init = True
-    # The path stays relative. Pickled functions contain it, and memoized calls must be equal on every peer.
+    _repeatable.begin(session.job)
     main = ModuleType("__main__")
-    main.__file__ = argv[0]
+    main.__file__ = argv[0]  # relative, so it is the same at every peer
     sys.modules["__main__"], sys.argv = main, argv
     sys.path.insert(0, os.path.dirname(os.path.abspath(argv[0])))
     code, why = _execute(source, main)
