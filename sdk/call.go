@@ -66,6 +66,7 @@ func (c *call) begin() error {
 	}
 	c.task = s.nextTask()
 	c.enc = newEncoder(s)
+	c.enc.sorted = c.enc.sorted || c.co.words.Memoize
 	b, at := ipc.Begin(c.enc.buf, ipc.TypeSubmit)
 	c.frame = at
 	b = append(b, c.task[:]...)

@@ -19,12 +19,17 @@ import (
 // The CBOR modes for values. Times keep their type and nanoseconds. Only the size of the input
 // limits decoding.
 var (
-	encMode = must(cbor.EncOptions{
-		Time: cbor.TimeRFC3339Nano, TimeTag: cbor.EncTagRequired, NilContainers: cbor.NilContainerAsNull,
-	}.UserBufferEncMode())
+	encMode    = encModeOf(cbor.SortNone)
+	sortedMode = encModeOf(cbor.SortBytewiseLexical)
 	decMode    = must(decOptions(reflect.TypeFor[map[string]any]()).DecMode())
 	decModeAny = must(decOptions(nil).DecMode())
 )
+
+func encModeOf(order cbor.SortMode) cbor.UserBufferEncMode {
+	return must(cbor.EncOptions{
+		Time: cbor.TimeRFC3339Nano, TimeTag: cbor.EncTagRequired, NilContainers: cbor.NilContainerAsNull, Sort: order,
+	}.UserBufferEncMode())
+}
 
 func decOptions(mapType reflect.Type) cbor.DecOptions {
 	return cbor.DecOptions{
@@ -166,6 +171,7 @@ func (c *codec) isRaw(p unsafe.Pointer) bool {
 // encoder gathers encoded values and the objects inside them.
 type encoder struct {
 	s      *attachment // whose refs may be inside; nil outside of a session
+	sorted bool        // equal maps must give equal bytes, since a memoized call is known by them
 	buf    []byte
 	nested []words.ObjectID
 	slow   bytes.Buffer
@@ -175,9 +181,12 @@ type encoder struct {
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
+var inScript = isScript()
+
 func newEncoder(s *attachment) *encoder {
 	e := encoders.Get().(*encoder)
 	e.s, e.buf, e.nested = s, e.buf[:0], e.nested[:0]
+	e.sorted = inScript // what it puts may be an argument
 	return e
 }
 
@@ -212,7 +221,11 @@ func (e *encoder) appendSlow(c *codec, p unsafe.Pointer) error {
 		}
 	}
 	e.slow.Reset()
-	err := encMode.MarshalToBuffer(v.Interface(), &e.slow)
+	mode := encMode
+	if e.sorted {
+		mode = sortedMode
+	}
+	err := mode.MarshalToBuffer(v.Interface(), &e.slow)
 	e.letGo()
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", c.typ, err)

@@ -1,0 +1,36 @@
+package behaviours
+
+import (
+	"context"
+	"crypto/rand"
+	"strconv"
+	"testing"
+
+	"github.com/raygo/raygo/internal/peertest"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+var draw = raygo.Func1(drawFn, raygo.Memoize())
+
+func drawFn(context.Context, map[string]int) (string, error) { return rand.Text(), nil }
+
+// Go iterates over a map in another order each time.
+func TestAMemoizedCallWithAnEqualMapRunsOnce(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{CPUs: 1})
+	settings := map[string]int{}
+	for i := range 100 {
+		settings[strconv.Itoa(i)] = i
+	}
+	results := map[string]bool{}
+	for range 3 {
+		result, err := raygo.Get(ctx, draw.Remote(ctx, settings))
+		if err != nil {
+			t.Fatal(err)
+		}
+		results[result] = true
+	}
+	if len(results) != 1 {
+		t.Errorf("it ran %d times", len(results))
+	}
+}
