@@ -54,7 +54,13 @@ func (d *detachedJobs) jobFollowed(e *msg.JobFollowed) {
 	if n.mesh == nil || n.stopped || j == nil {
 		return
 	}
+	was := j.followed
 	j.followed = e
+	for _, peer := range e.Followers {
+		if was == nil || !slices.Contains(was.Followers, peer) {
+			j.shareMemos(peer)
+		}
+	}
 	n.wg.Go(func() { d.publish(e.Job) })
 }
 

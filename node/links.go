@@ -145,6 +145,9 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 				evs = append(evs, &msg.Received{From: peer, Msg: m})
 			}
 		case m != nil:
+			if rejoin, ok := m.(*msg.Rejoin); ok {
+				r.rejoined(rejoin)
+			}
 			evs = append(evs, &msg.Received{From: peer, Msg: m})
 		case k == wire.KindLog:
 			r.foreignLog(body)
@@ -153,6 +156,8 @@ func (h meshHandler) Frames(peer string, frames [][]byte) error {
 		case k == wire.KindPauseLogs:
 			r.pauseLogs(body)
 		case k == wire.KindMemo:
+			r.do(evs) // they may open its job here, or name its owner
+			evs = evs[:0]
 			r.sharedMemo(body)
 		}
 	}

@@ -2,8 +2,10 @@ package node
 
 import (
 	"cmp"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -68,6 +70,46 @@ func (j *job) shareMemo(m *wire.Memo) {
 			n.log.Debug("share a memoized result", "job", j.id, "peer", peer, "err", err)
 		}
 	}
+}
+
+// shareMemos tells a follower all that shareMemo has said so far. That is due when it becomes a follower,
+// and when it rejoins: it may have missed some, or not have believed this peer yet. The loop is held.
+func (j *job) shareMemos(peer string) {
+	n, r := j.n, j.n.remotes[peer]
+	if !j.mayRestart() || j.followed == nil || j.owner() != "" || r == nil ||
+		!slices.Contains(j.followed.Followers, peer) {
+		return
+	}
+	var rest []wire.Memo
+	n.memos.Of(j.id, func(task raygo.TaskID, key memo.Key, v msg.Value) {
+		rest = append(rest, wire.Memo{Task: task, Key: key, Value: v})
+	})
+	send := func() { // as many as the link has room for
+		for len(rest) > 0 && !n.behind(peer) {
+			if n.remotes[peer] != r || r.full || r.send(wire.KindMemo, &rest[0]) != nil {
+				rest = nil // it rejoins on its next link
+				return
+			}
+			rest = rest[1:]
+		}
+	}
+	if send(); len(rest) == 0 {
+		return
+	}
+	n.wg.Go(func() {
+		for len(rest) > 0 && beat.Sleep(n.ctx, latePeriod) {
+			n.turn(send)
+		}
+	})
+}
+
+// rejoined sees to a peer that has accepted this one as the owner of a job.
+func (r *remote) rejoined(m *msg.Rejoin) {
+	r.n.turn(func() {
+		if j := r.n.jobs[m.Job]; j != nil && m.Session != 0 {
+			j.shareMemos(r.id)
+		}
+	})
 }
 
 // sharedMemo takes what the owner of a job says of a memoized call.

@@ -40,6 +40,7 @@ type scoped struct {
 
 type entry struct {
 	key   scoped
+	task  raygo.TaskID
 	value msg.Value
 }
 
@@ -99,7 +100,7 @@ func (m *Table) Keep(task raygo.TaskID, v msg.Value) (_ Key, kept bool) {
 	if el := m.byKey[key]; el != nil {
 		m.drop(el)
 	}
-	m.byKey[key] = m.recent.PushFront(&entry{key, v})
+	m.byKey[key] = m.recent.PushFront(&entry{key, task, v})
 	m.bytes += len(v.Bytes)
 	for m.recent.Len() > maxMemos || m.bytes > maxMemoBytes {
 		m.drop(m.recent.Back())
@@ -111,6 +112,21 @@ func (m *Table) drop(el *list.Element) {
 	old := m.recent.Remove(el).(*entry)
 	delete(m.byKey, old.key)
 	m.bytes -= len(old.value.Bytes)
+}
+
+// Of calls f with what Learn needs to know of a job: its results, least recently used first, and then
+// the keys of its tasks that have none yet.
+func (m *Table) Of(job raygo.JobID, f func(raygo.TaskID, Key, msg.Value)) {
+	for el := m.recent.Back(); el != nil; el = el.Prev() {
+		if e := el.Value.(*entry); e.task.Job() == job {
+			f(e.task, e.key.Key, e.value)
+		}
+	}
+	for task, key := range m.asked {
+		if task.Job() == job {
+			f(task, key.Key, msg.Value{})
+		}
+	}
 }
 
 // EndJob drops what was asked for by tasks of a job that ended.
