@@ -151,6 +151,7 @@ func (s *attachment) confirm(hurried bool) error {
 // releaseAll releases what the process does not leave to its job.
 func (s *attachment) releaseAll() {
 	s.sendReleases()
+	s.closeStreams()
 	if s.conf.detached {
 		s.releaseUnnamed()
 	}

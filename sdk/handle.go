@@ -165,16 +165,25 @@ func (s *attachment) releaseUnnamed() {
 			e.claims = 0
 		}
 	}
-	streams := make([]*streamCore, 0, len(s.streams))
+	s.mu.Unlock()
+	for part := range slices.Chunk(ids, ipc.MaxIDs) {
+		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeRelease, part))
+	}
+}
+
+// closeStreams closes the streams that a detached job would keep for its first driver. Those of an
+// attachment that was lost stay open, for the next one.
+func (s *attachment) closeStreams() {
+	var streams []*streamCore
+	s.mu.Lock()
 	for _, st := range s.streams {
-		streams = append(streams, st)
+		if s.dead == nil && (s.conf.detached || st.resumed) {
+			streams = append(streams, st)
+		}
 	}
 	s.mu.Unlock()
 	for _, st := range streams {
 		st.close()
-	}
-	for part := range slices.Chunk(ids, ipc.MaxIDs) {
-		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeRelease, part))
 	}
 }
 

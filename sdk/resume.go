@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -99,6 +100,49 @@ func (h *handle) latest() *handle {
 		}
 	}
 	return h
+}
+
+// adoptStream is adopt for a stream. It goes on after the last item that was consumed.
+func (s *attachment) adoptStream(st *streamCore) *streamCore {
+	for st.later.Load() != nil {
+		st = st.later.Load()
+	}
+	if st.err != nil || st.s == s || st.s.successor() != s || st.task.Job() != s.welcome.Job {
+		return st
+	}
+	st.adopting.Do(func() {
+		next := &streamCore{s: s, task: st.task, items: map[uint32]*outcome{}, resumed: true}
+		var items []*entry
+		st.s.mu.Lock()
+		next.next, next.produced, next.closed = st.next, st.next, st.closed
+		for e := range st.s.table.all() {
+			if e.id.Task() == st.task {
+				items = append(items, e)
+			}
+		}
+		st.s.mu.Unlock()
+		for _, e := range items { // the job may not have heard of these refs, and frees items that are taken
+			s.adopt(&handle{e: e})
+		}
+		if !next.closed {
+			s.mu.Lock()
+			s.streams[st.task] = next
+			s.touch()
+			s.mu.Unlock()
+			s.borrow(st.task.Object(words.StreamIndex))
+			_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, st.task, 0))
+		}
+		st.later.Store(next)
+	})
+	return s.adoptStream(st)
+}
+
+// latest returns the stream as it goes on in its session's last attachment.
+func (st *streamCore) latest() *streamCore {
+	if next := st.s.successor(); next != nil {
+		return next.adoptStream(st)
+	}
+	return st
 }
 
 // attachFirst is attach for a new session. While the state of its job is not known, it asks again for as

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"reflect"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	words "github.com/raygo/raygo"
@@ -26,6 +28,11 @@ type streamCore struct {
 	task words.TaskID
 	err  error // the call could not be made
 
+	// A stream of a detached job goes on in the session's next attachment: see adoptStream.
+	resumed  bool // this is how it goes on
+	adopting sync.Once
+	later    atomic.Pointer[streamCore]
+
 	// Guarded by s.mu.
 	next     uint32 // index of the next item
 	produced uint32
@@ -44,7 +51,7 @@ func (st *Stream[T]) link() link {
 	if st == nil {
 		return link{}
 	}
-	return link{st: st.core}
+	return link{st: st.core.latest()}
 }
 
 // ID names the stream, "" when its call could not be made.
@@ -90,7 +97,7 @@ func (st *streamCore) usable(s *attachment) error {
 	switch {
 	case st.err != nil:
 		return st.err
-	case st.s != s:
+	case s.adoptStream(st).s != s:
 		return fmt.Errorf("the stream: %w", st.s.apart())
 	}
 	return nil
@@ -194,12 +201,29 @@ func (st *streamCore) stash(index uint32, o *outcome) {
 
 var errStreamClosed = errors.New("the stream is closed")
 
-// await waits for the next item and gives its index; false is the end.
-func (st *streamCore) await(ctx context.Context) (uint32, bool, error) {
+// consume waits for the next item, and moves past it once read has succeeded. It returns false at the end.
+func (st *streamCore) consume(ctx context.Context, read func(*scope, *streamCore, uint32) error) (bool, error) {
 	sc, err := scopeOf(ctx)
+	for err == nil {
+		st = sc.s.adoptStream(st)
+		i, more, failure := st.await(ctx, sc)
+		if more {
+			failure = read(sc, st, i)
+		}
+		if failure == nil {
+			if more {
+				st.taken(i)
+			}
+			return more, nil
+		}
+		sc, err = sc.resume(ctx, failure)
+	}
+	return false, err
+}
+
+// await waits for the next item and gives its index; false is the end.
+func (st *streamCore) await(ctx context.Context, sc *scope) (uint32, bool, error) {
 	switch {
-	case err != nil:
-		return 0, false, err
 	case st.err != nil:
 		return 0, false, st.err
 	case st.s != sc.s:
@@ -298,17 +322,15 @@ func (st *Stream[T]) Refs(ctx context.Context) iter.Seq2[Ref[T], error] {
 	return func(yield func(Ref[T], error) bool) {
 		defer runtime.KeepAlive(st)
 		for {
-			i, ok, err := st.core.await(ctx)
+			var ref Ref[T]
+			more, err := st.core.consume(ctx, func(_ *scope, core *streamCore, i uint32) error {
+				ref.h = core.take(i)
+				return nil
+			})
 			if err != nil {
-				yield(Ref[T]{}, err)
-				return
+				yield(ref, err)
 			}
-			if !ok {
-				return
-			}
-			h := st.core.take(i)
-			st.core.taken(i)
-			if !yield(Ref[T]{h: h}, nil) {
+			if !more || !yield(ref, nil) {
 				return
 			}
 		}
@@ -321,20 +343,14 @@ func (st *Stream[T]) Values(ctx context.Context) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		defer runtime.KeepAlive(st)
 		for {
-			i, ok, err := st.core.await(ctx)
-			if err == nil && !ok {
-				return
-			}
 			var v T
-			if err == nil {
-				err = st.core.value(ctx, i, c, unsafe.Pointer(&v))
-			}
+			more, err := st.core.consume(ctx, func(sc *scope, core *streamCore, i uint32) error {
+				return core.value(ctx, sc, i, c, unsafe.Pointer(&v))
+			})
 			if err != nil {
 				yield(v, err)
-				return
 			}
-			st.core.taken(i)
-			if !yield(v, nil) {
+			if !more || !yield(v, nil) {
 				return
 			}
 		}
@@ -343,7 +359,7 @@ func (st *Stream[T]) Values(ctx context.Context) iter.Seq2[T, error] {
 
 // value stores item i at p. The stream itself keeps the item alive until it is
 // taken, so nobody else need hold it.
-func (st *streamCore) value(ctx context.Context, i uint32, c *codec, p unsafe.Pointer) error {
+func (st *streamCore) value(ctx context.Context, sc *scope, i uint32, c *codec, p unsafe.Pointer) error {
 	st.s.mu.Lock()
 	o := st.items[i]
 	if o != nil && o.kind == ipc.ValueInline {
@@ -356,10 +372,6 @@ func (st *streamCore) value(ctx context.Context, i uint32, c *codec, p unsafe.Po
 	}
 	st.s.mu.Unlock()
 	defer st.s.unuse(e)
-	sc, err := scopeOf(ctx)
-	if err != nil {
-		return err
-	}
 	own := *sc
 	own.copy = true
 	return own.get(ctx, e, c, p)
@@ -369,7 +381,7 @@ func (st *streamCore) value(ctx context.Context, i uint32, c *codec, p unsafe.Po
 // after them.
 func (st *Stream[T]) Take(n int) []Ref[T] {
 	refs := make([]Ref[T], max(n, 0))
-	core := st.core
+	core := st.core.latest()
 	for i := range refs {
 		if core.err != nil {
 			refs[i] = Ref[T]{h: failedHandle(core.s, core.err)}
@@ -391,7 +403,7 @@ func (st *Stream[T]) Completed() Ref[[]Ref[T]] {
 		return Ref[[]Ref[T]]{h: failedHandle(st.core.s, st.core.err)}
 	}
 	defer runtime.KeepAlive(st)
-	return Ref[[]Ref[T]]{h: st.core.s.intern(st.core.task.Object(words.CompletedIndex))}
+	return Ref[[]Ref[T]]{h: st.core.latest().s.intern(st.core.task.Object(words.CompletedIndex))}
 }
 
 // Close stops the producer, unless another process consumes the stream too, and
@@ -402,6 +414,7 @@ func (st *streamCore) close() {
 	if st.err != nil {
 		return
 	}
+	st = st.latest()
 	s := st.s
 	s.mu.Lock()
 	was := st.closed
@@ -415,7 +428,12 @@ func (st *streamCore) close() {
 		delete(s.streams, st.task)
 	}
 	s.mu.Unlock()
-	if !was {
-		_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamClose, st.task, 0))
+	if was {
+		return
 	}
+	frames := ipc.AppendStreamMark(nil, ipc.TypeStreamClose, st.task, 0)
+	if st.resumed { // the job has kept what its first driver held
+		frames = ipc.AppendIDs(frames, ipc.TypeLetGo, []words.ObjectID{st.task.Object(words.StreamIndex)})
+	}
+	_ = s.out.soon(frames)
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"iter"
 	mathrand "math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -29,7 +30,22 @@ var (
 	pause   = raygo.Func1(pauseFn)
 	echo    = raygo.Func2(echoFn)
 	drawLot = raygo.Func1(drawLotFn)
+	countUp = raygo.Gen1(countUpFn, raygo.Backpressure(4, 1<<20))
 )
+
+// countUpFn yields for ever. The first byte of each item is its number, and every third one is large.
+func countUpFn(_ context.Context, every time.Duration) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for i := 0; ; i++ {
+			time.Sleep(every)
+			item := make([]byte, 1+i%3/2*largeSize)
+			item[0] = byte(i)
+			if !yield(item, nil) {
+				return
+			}
+		}
+	}
+}
 
 func pauseFn(ctx context.Context, d time.Duration) (time.Duration, error) {
 	select {
@@ -281,6 +297,36 @@ func TestADriverThatWasOfflineGoesOn(t *testing.T) {
 				s.T.Fatal("other bytes")
 			}
 			s.listsTruly("laptop", session.JobID())
+		}
+		s.check(session.Close())
+	})
+}
+
+func TestAStreamGoesOnAfterItsDriverWasOffline(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("b", "c")
+		s.laptop("laptop")
+		ctx, session := s.mustSession("laptop", raygo.Detached())
+		stream, next := countUp.Remote(ctx, time.Second), 0
+		for item, err := range stream.Values(ctx) {
+			s.check(err)
+			if int(item[0]) != next {
+				s.T.Fatalf("item %d comes in the place of %d", item[0], next)
+			}
+			if next++; next == 30 {
+				break
+			}
+			if next%10 == 0 { // first as the job's owner, then attached to another
+				s.Partition([]string{"laptop"})
+				time.AfterFunc(2*time.Minute, s.Heal)
+			}
+		}
+		stream.Close()
+		time.Sleep(10 * time.Second)
+		var running ipc.Rows[ipc.TaskRow]
+		s.ask("b", ipc.Query{Op: ipc.QueryTasks, Filters: []string{"state=RUNNING"}}, &running)
+		if len(running.Rows) > 0 {
+			s.T.Errorf("the stream is closed, and these run: %+v", running.Rows)
 		}
 		s.check(session.Close())
 	})
