@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import threading
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from raygo._objects import _store
+from raygo._objects import _reach, _store
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
+from raygo.exceptions import NotKnownYetError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
@@ -31,6 +32,11 @@ class FutureSession(Session):
         from concurrent.futures import Future  # workers start faster without it
 
         future: Future[T] = Future()
+        self.complete(ref, future)
+        return future
+
+    def complete(self, ref: ObjectRef[T], future: Future[T]) -> None:
+        """Give the future the ref's value or error, once there is one."""
         entry = ref._entry
         with self.lock:
             if not self.error:
@@ -41,9 +47,8 @@ class FutureSession(Session):
                     entry.callbacks += (lambda: ready.put((ref, future)),)
                     if not entry.asked:
                         self.ask([entry])
-                return future
+                return
         _complete(ref, future)
-        return future
 
     def _start_completing(self) -> _Ready:
         ready: _Ready = SimpleQueue()
@@ -60,10 +65,33 @@ def _serve(ready: _Ready) -> None:
 
 
 def _complete(ref: ObjectRef[T], future: Future[T]) -> None:
-    if future.set_running_or_notify_cancel():
-        try:
-            (value,) = _store.get(ref._entry.session, [ref], None)
-        except BaseException as error:
-            future.set_exception(error.with_traceback(None))
+    session = ref._entry.session
+    if future.cancelled():
+        future.set_running_or_notify_cancel()
+        return
+    if ref._entry.value is None and not session.error:  # the ref has moved on to a later session
+        _resume(ref, future)
+        return
+    try:
+        (value,) = _store.get(session, [ref], None)
+    except BaseException as error:
+        if isinstance(error, NotKnownYetError) and _reach.is_suspended(session):
+            _reach.in_background(session).add_done_callback(lambda back: _resume(ref, future, back.exception()))
         else:
+            _fail(future, error)
+    else:
+        if future.set_running_or_notify_cancel():
             future.set_result(value)
+
+
+def _resume(ref: ObjectRef[T], future: Future[T], error: BaseException | None = None) -> None:
+    """Go on in the session that has the ref, unless the wait for its job has ended with an error."""
+    if error:
+        _fail(future, error)
+    else:
+        cast(FutureSession, ref._entry.session).complete(ref, future)
+
+
+def _fail(future: Future[T], error: BaseException) -> None:
+    if future.set_running_or_notify_cancel():
+        future.set_exception(error.with_traceback(None))

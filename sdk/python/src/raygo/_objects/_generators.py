@@ -5,11 +5,13 @@ from __future__ import annotations
 import contextlib
 from typing import Generic, NoReturn, TypeVar
 
+from raygo._objects import _reach
 from raygo._objects._refs import CompletionRef, ObjectRef
 from raygo._objects._session import Session, Stream
 from raygo._objects._unread import Call
 from raygo._protocol import _wire
 from raygo._protocol._ids import TaskID
+from raygo.exceptions import GetTimeoutError
 
 T = TypeVar("T", covariant=True)
 
@@ -28,16 +30,20 @@ class ObjectRefGenerator(Generic[T]):
     """
 
     def __init__(self, session: Session, task: bytes) -> None:
-        self._session = session
         self._task = task
         self._close = _wire.frame(_wire.STREAM_CLOSE, task + _wire.U32.pack(0))
-        self._stream = session.streams[task] = Stream()
-        self._taken = 0
+        self._stream = session.streams[task] = Stream(session)
         self._call = Call(1)
+
+    @property
+    def _session(self) -> Session:
+        return self._stream.session
 
     def __del__(self) -> None:
         self._session.streams.pop(self._task, None)
         self._session.send_later(self._close)
+        if self._stream.resumed:  # the job has kept what its first driver held
+            self._session.send_later(_wire.id_frames(_wire.LET_GO, [self._task + _wire.STREAM]))
         if self._stream.failure and not self.is_finished() and not self._session.forked:
             self._call.failure = self._stream.failure[2]
             self._session.unread.report(self._call)
@@ -49,12 +55,20 @@ class ObjectRefGenerator(Generic[T]):
         while (ref := self._take()) is None:
             if self.is_finished():
                 raise StopIteration
-            self._session.block(self._ready)
+            self._block(None)
         return ref
+
+    def _block(self, timeout: float | None) -> bool:
+        if not self._session.detached:
+            return self._session.block(self._ready, timeout)
+        try:
+            return _reach.repeating(self._session, timeout, lambda _, left: self._session.block(self._ready, left))
+        except GetTimeoutError:
+            return False
 
     def _next_sync(self, timeout_s: float | None = None) -> ObjectRef[T]:
         """Do what `next` does, but return a nil ref after `timeout_s`. Libraries use this name of Ray's."""
-        if timeout_s is not None and timeout_s >= 0 and not self._session.block(self._ready, timeout_s):
+        if timeout_s is not None and timeout_s >= 0 and not self._block(timeout_s):
             return ObjectRef.nil()
         return next(self)
 
@@ -73,6 +87,9 @@ class ObjectRefGenerator(Generic[T]):
         while (ref := self._take()) is None:
             if self.is_finished():
                 raise StopAsyncIteration
+            if _reach.is_suspended(self._session):
+                await asyncio.wrap_future(_reach.in_background(self._session))
+                continue
             self._session.check()
             changed.clear()
             try:
@@ -95,7 +112,7 @@ class ObjectRefGenerator(Generic[T]):
 
     def next_ready(self) -> bool:
         """Say whether `next` would return a ref without waiting."""
-        return self._taken < self._stream.produced + (self._stream.failure is not None)
+        return self._stream.taken < self._stream.produced + (self._stream.failure is not None)
 
     def is_finished(self) -> bool:
         """Say whether the task has ended and every ref was taken."""
@@ -106,7 +123,7 @@ class ObjectRefGenerator(Generic[T]):
         return TaskID(self._task)
 
     def __repr__(self) -> str:
-        return f"ObjectRefGenerator({self._task.hex()}, {self._taken} taken)"
+        return f"ObjectRefGenerator({self._task.hex()}, {self._stream.taken} taken)"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("an ObjectRefGenerator cannot leave its process: pass the refs that it gives")
@@ -117,14 +134,14 @@ class ObjectRefGenerator(Generic[T]):
     def _take(self) -> ObjectRef[T] | None:
         session, stream = self._session, self._stream
         with session.lock:
-            if not self.next_ready():
+            if not self.next_ready() or stream.session is not session:
                 return None
-            entry = session.borrow(_wire.object_id(self._task, self._taken))
+            entry = session.borrow(_wire.object_id(self._task, stream.taken))
             ref: ObjectRef[T] = ObjectRef(entry)
-            announced = stream.items.pop(entry.id, None) if self._taken < stream.produced else stream.failure
+            announced = stream.items.pop(entry.id, None) if stream.taken < stream.produced else stream.failure
             entry.value = entry.value or announced
             if announced and announced is stream.failure:
                 entry.call, self._call.failure = self._call, announced[2]
-            self._taken += 1
-        session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(self._taken)))
+            stream.taken += 1
+        session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(stream.taken)))
         return ref

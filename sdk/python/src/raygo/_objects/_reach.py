@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from raygo._objects import _session
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 from raygo.exceptions import GetTimeoutError, NodeDiedError, NotKnownYetError
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
 
 T = TypeVar("T")
 
@@ -67,8 +71,42 @@ def repeating(session: Session, timeout: float | None, wait: Callable[[Session, 
                 raise
 
 
+def is_suspended(session: Session) -> bool:
+    """Say whether a session has ended because its detached job is out of reach."""
+    return session.detached and isinstance(session.error, NotKnownYetError)
+
+
+def in_background(session: Session) -> Future[Session]:
+    """Return a future of the session that follows a suspended one. All who ask share one thread."""
+    from concurrent.futures import Future  # workers start faster without it
+
+    def attach(future: Future[Session]) -> None:
+        try:
+            future.set_result(_successor(session))
+        except Exception as error:
+            session.successor = None
+            future.set_exception(error)
+
+    with session.lock:
+        if (future := session.successor) is None:
+            future = session.successor = Future()
+            future.set_running_or_notify_cancel()  # so nobody can cancel it for the others
+            threading.Thread(target=attach, args=(future,), name="raygo-attach", daemon=True).start()
+    return future
+
+
+def _successor(session: Session) -> Session:
+    """Attach again in single tries, so that `shutdown` does not wait for the last one."""
+    until = time.monotonic() + _PATIENCE
+    while time.monotonic() < until and (active := _session.active()) and active.job_id == session.job_id:
+        with contextlib.suppress(GetTimeoutError):
+            return repeating(active, 0, lambda now, _: now)
+        time.sleep(_PAUSE)
+    raise NotKnownYetError(str(session.error))
+
+
 def carry_over(earlier: Session, session: Session) -> None:
-    """Make the refs of an earlier session of a detached job those of a new one."""
+    """Make the refs and streams of an earlier session of a detached job those of a new one."""
     with earlier.lock, session.lock:
         entries, earlier.entries = earlier.entries, {}
         for entry in entries.values():
@@ -80,3 +118,11 @@ def carry_over(earlier: Session, session: Session) -> None:
         session.dropped.extend(earlier.dropped)
         earlier.dropped.clear()
         session.send_later(_wire.id_frames(_wire.BORROW, list(entries)))
+        for task, stream in earlier.streams.copy().items():
+            stream.session, stream.resumed, session.streams[task] = session, True, stream
+            # What is not in the new peer's store is announced again.
+            stream.items = {id: value for id, value in stream.items.items() if value[0] != _wire.ELSEWHERE}
+            session.send_later(_wire.id_frames(_wire.BORROW, [task + _wire.STREAM]))
+            session.send_later(_wire.frame(_wire.STREAM_TAKEN, task + _wire.U32.pack(stream.taken)))
+            session.send_later(_wire.frame(_wire.STREAM_OPEN, task + _wire.U32.pack(0)))
+        earlier.streams.clear()

@@ -53,8 +53,11 @@ class Entry:
 class Stream:
     """How far a generator has come."""
 
-    def __init__(self) -> None:
+    def __init__(self, session: Session) -> None:
+        self.session = session  # a later one, once a detached job has been out of reach
+        self.resumed = False  # in such a one
         self.produced = 0
+        self.taken = 0
         self.ended = False
         self.failure: Value | None = None
         self.items: dict[bytes, Value] = {}  # announced and not yet taken
@@ -100,6 +103,7 @@ class Session(Connection, abc.ABC):
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
         self.task: Attempt | None = None  # what a worker runs
+        self.successor: Future[Session] | None = None  # see `_reach.in_background`
         self.unread = Reporter()
         self.variants: dict[object, set[str]] = {}  # digests of pickled functions, by where they were written
         self.dropped: deque[Entry] = deque()  # one for each ref that was collected
