@@ -64,10 +64,14 @@ type Request struct {
 	Op        Op     `cbor:"1,keyasint"`
 	Name      string `cbor:"2,keyasint,omitempty"`
 	Namespace string `cbor:"3,keyasint,omitempty"`
+
+	Group *GroupOptions `cbor:"16,keyasint,omitempty"` // OpCreateGroup
 }
 
 // Plain reports whether the options are those of an ordinary task, which peers of every release can run.
-func (o *Options) Plain() bool { return o.Actor == nil && o.Method == nil && o.Request == nil }
+func (o *Options) Plain() bool {
+	return o.Actor == nil && o.Method == nil && o.Request == nil && o.Group == nil
+}
 
 func (o *Options) actorsInRange() bool {
 	switch {

@@ -33,13 +33,14 @@ const (
 	CodeActorUnavailable      // ErrActorUnavailable: it restarts, and the call may or may not have run
 	CodeNoActor               // ErrNoActor: no living actor has the name
 	CodeNameTaken             // ErrNameTaken: a living actor has the name
+	CodeGroupRemoved          // ErrGroupRemoved: the placement group was removed, or never was
 )
 
 var codeNames = [...]string{
 	"NONE", "TASK_ERROR", "TASK_CANCELLED", "TASK_TIMEOUT", "UNSCHEDULABLE", "WORKER_DIED", "PEER_DIED", "OWNER_DIED",
 	"OBJECT_LOST", "OBJECT_FREED", "OUT_OF_MEMORY", "STORE_FULL", "OUT_OF_DISK", "COUNT_MISMATCH", "SETUP_FAILED",
 	"REFUSED", "QUEUE_FULL", "JOB_ENDED", "PENDING_TIMEOUT", "NOT_YOURS", "NOT_KNOWN_YET",
-	"ACTOR_DIED", "ACTOR_UNAVAILABLE", "NO_ACTOR", "NAME_TAKEN",
+	"ACTOR_DIED", "ACTOR_UNAVAILABLE", "NO_ACTOR", "NAME_TAKEN", "GROUP_REMOVED",
 }
 
 // String is the code's name in lists and JSON.

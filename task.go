@@ -119,6 +119,8 @@ type Options struct {
 	Actor   *ActorOptions  `cbor:"25,keyasint,omitempty"`
 	Method  *MethodOptions `cbor:"26,keyasint,omitempty"`
 	Request *Request       `cbor:"27,keyasint,omitempty"`
+
+	Group *Membership `cbor:"28,keyasint,omitempty"` // nil: it takes its resources from a peer directly
 }
 
 // Parts is of how many objects besides its own the result of a task is composed.
@@ -165,5 +167,5 @@ func (o *Options) InRange() bool {
 		}
 	}
 	amountsFit := o.CPU >= 0 && o.GPU >= 0 && o.Memory >= 0
-	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange()
+	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange() && o.groupsInRange()
 }

@@ -99,6 +99,11 @@ const (
 	KindSave
 	KindSaved
 	KindGoodbye
+	KindSurvey
+	KindRoom
+	KindReserve
+	KindReserved
+	KindUnreserve
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

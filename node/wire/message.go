@@ -56,6 +56,11 @@ var messages = [...]func() msg.Message{
 	KindSave:        func() msg.Message { return new(msg.Save) },
 	KindSaved:       func() msg.Message { return new(msg.Saved) },
 	KindGoodbye:     func() msg.Message { return new(msg.Goodbye) },
+	KindSurvey:      func() msg.Message { return new(msg.Survey) },
+	KindRoom:        func() msg.Message { return new(msg.Room) },
+	KindReserve:     func() msg.Message { return new(msg.Reserve) },
+	KindReserved:    func() msg.Message { return new(msg.Reserved) },
+	KindUnreserve:   func() msg.Message { return new(msg.Unreserve) },
 }
 
 // kinds are the kinds of the cores' messages.

@@ -93,8 +93,18 @@ func samples() map[Kind]any {
 		KindFreeObjects: &msg.FreeObjects{Objects: []raygo.ObjectID{obj, obj}},
 		KindCopyObject:  &msg.CopyObject{Source: source},
 		KindLeaving:     &msg.Leaving{},
-		KindRollCall:    &msg.RollCall{Number: 3},
-		KindPresent:     &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
+		KindSurvey:      &msg.Survey{Job: job, Round: 2, Patience: time.Second},
+		KindRoom: &msg.Room{
+			Job: job, Round: 2, Free: msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: 1}},
+			Soon: msg.Space{GPUs: []raygo.Quantity{raygo.Unit, 0}},
+		},
+		KindReserve: &msg.Reserve{Holding: msg.Holding{Group: task, Award: 3}, Patience: time.Second, Bundles: []msg.Bundle{
+			{Index: 1, Bundle: raygo.Bundle{CPU: 1, GPU: 2, Memory: 3, Custom: map[string]raygo.Quantity{"a": 4}}},
+		}},
+		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
+		KindUnreserve: &msg.Unreserve{Group: task, Award: 3},
+		KindRollCall:  &msg.RollCall{Number: 3},
+		KindPresent:   &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
 		KindOwns: &msg.Owns{
 			Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4,
 		},

@@ -37,12 +37,14 @@ type Awaits struct {
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
-// Inventory is what an executor has of a job. It comes in parts, and the last one has all tasks.
+// Inventory is what an executor has of a job. It comes in parts, and the last one has all tasks
+// and bundles.
 type Inventory struct {
 	Job     raygo.JobID      `cbor:"1,keyasint"`
 	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"` // whose bytes it has
 	Tasks   []Mark           `cbor:"3,keyasint,omitempty"`
 	Last    bool             `cbor:"4,keyasint,omitempty"`
+	Bundles []Holding        `cbor:"5,keyasint,omitempty"`
 }
 
 // Numbered gives the number of the sender's next message.

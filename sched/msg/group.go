@@ -1,0 +1,67 @@
+package msg
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// What is said about placement groups, to peers with FeatureActors. Package sched/internal/gang has the
+// protocol.
+
+// Survey asks a peer how much room it has. The answer is Room.
+type Survey struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Round uint64      `cbor:"2,keyasint"`
+	// Patience is how long a task may have run and still be expected to end soon.
+	Patience time.Duration `cbor:"3,keyasint,omitempty"`
+}
+
+// Room is a peer's bid for bundles. It promises nothing.
+type Room struct {
+	Job   raygo.JobID `cbor:"1,keyasint"`
+	Round uint64      `cbor:"2,keyasint"`
+	Free  Space       `cbor:"3,keyasint"`
+	Soon  Space       `cbor:"4,keyasint"` // all that no bundle, actor or long-running task holds
+}
+
+// Space is some of one peer's resources.
+type Space struct {
+	Amounts map[string]raygo.Quantity `cbor:"1,keyasint,omitempty"` // all but GPUs; memory in bytes
+	GPUs    []raygo.Quantity          `cbor:"2,keyasint,omitempty"` // of each
+}
+
+// Holding names the bundles that one try to place a group has put on a peer.
+type Holding struct {
+	Group raygo.TaskID `cbor:"1,keyasint"`
+	Award uint64       `cbor:"2,keyasint"` // of the try; no owner of the job uses it again
+}
+
+// Bundle is one of a group's bundles.
+type Bundle struct {
+	Index  int          `cbor:"1,keyasint,omitempty"`
+	Bundle raygo.Bundle `cbor:"2,keyasint"`
+}
+
+// Reserve asks a peer for some bundles, all or none. The answer is Reserved.
+type Reserve struct {
+	Holding Holding  `cbor:"1,keyasint"`
+	Bundles []Bundle `cbor:"2,keyasint"` // they choose their GPUs in this order
+	// Patience lets the peer wait for tasks to end, as in Survey. With none it answers at once.
+	Patience time.Duration `cbor:"3,keyasint,omitempty"`
+}
+
+// Reserved says that a peer holds the bundles until Unreserve or the job's end there, or why it does not.
+type Reserved struct {
+	Holding Holding `cbor:"1,keyasint"`
+	Refusal string  `cbor:"2,keyasint,omitempty"`
+}
+
+// Unreserve gives bundles back, or withdraws the request for them. What runs in them is killed.
+type Unreserve Holding
+
+func (*Survey) message()    {}
+func (*Room) message()      {}
+func (*Reserve) message()   {}
+func (*Reserved) message()  {}
+func (*Unreserve) message() {}
