@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 )
@@ -31,10 +32,10 @@ func Remembered(join string) (addrs []string, err error) {
 		}
 	}
 	dir := ClientDir()
-	if dir == "" || !member.HasJoined(membershipIn(dir)) || join != "" && !(&Config{Join: join}).joinedIn(dir) {
+	if dir == "" || !member.HasJoined(datadir.MembershipIn(dir)) || join != "" && !(&Config{Join: join}).joinedIn(dir) {
 		return named, nil
 	}
-	joined, err := member.Kept(membershipIn(dir))
+	joined, err := member.Kept(datadir.MembershipIn(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -53,11 +54,11 @@ func Remembered(join string) (addrs []string, err error) {
 // dataDir is the default one.
 func KeptMembership(dataDir string) (_ member.Certificate, err error) {
 	if dataDir == "" {
-		if dataDir, err = hostDataDir(); err != nil {
+		if dataDir, err = datadir.OfHost(); err != nil {
 			return member.Certificate{}, os.ErrNotExist
 		}
 	}
-	joined, err := member.Kept(membershipIn(dataDir))
+	joined, err := member.Kept(datadir.MembershipIn(dataDir))
 	return joined.Cert, err
 }
 
@@ -80,12 +81,12 @@ func (c *Config) sharesDataDir() bool {
 
 // joinedIn reports whether a data directory has the membership that the configuration asks for.
 func (c *Config) joinedIn(dir string) bool {
-	if dir == "" || !member.HasJoined(membershipIn(dir)) {
+	if dir == "" || !member.HasJoined(datadir.MembershipIn(dir)) {
 		return false
 	}
 	if c.Join != "" {
 		cluster, _, err := member.Destination(c.Join)
-		joined, keptErr := member.Kept(membershipIn(dir))
+		joined, keptErr := member.Kept(datadir.MembershipIn(dir))
 		return err == nil && keptErr == nil && joined.Cert.Cluster == cluster
 	}
 	// A loopback address may also be that of this user's own peers, which share another key.
@@ -99,7 +100,7 @@ func isLoopback(addr string) bool {
 
 // openDataDir opens the peer's directory. A bridge that finds ClientDir in use becomes a private peer
 // with that membership. If the other bridge is still joining, it waits for that.
-func openDataDir(c *Config) (*dataDir, error) {
+func openDataDir(c *Config) (*datadir.Dir, error) {
 	for begin := time.Now(); ; {
 		d, err := lockDataDir(c)
 		if !errors.Is(err, ErrInUse) || !c.sharesDataDir() {
@@ -118,31 +119,31 @@ func openDataDir(c *Config) (*dataDir, error) {
 
 // mayBorrow reports whether the data directory has a valid membership of the wanted cluster.
 func (c *Config) mayBorrow() bool {
-	joined, err := member.Kept(membershipIn(c.DataDir))
+	joined, err := member.Kept(datadir.MembershipIn(c.DataDir))
 	return err == nil && time.Now().Before(joined.Cert.NotAfter) && (c.Join == "" || c.joinedIn(c.DataDir))
 }
 
 // borrowDataDir makes c that of a private peer which acts as the client in c.DataDir.
-func borrowDataDir(c *Config) (*dataDir, error) {
+func borrowDataDir(c *Config) (*datadir.Dir, error) {
 	client := c.DataDir
 	c.DataDir, c.Private, c.JobLog = "", true, JobLogOff
 	d, err := lockDataDir(c)
 	if err != nil {
 		return nil, err
 	}
-	d.delegator = client
+	d.Delegator = client
 	if b, err := os.ReadFile(filepath.Join(client, mesh.KnownFile)); err == nil {
-		_ = os.WriteFile(filepath.Join(d.path, mesh.KnownFile), b, 0o600) // without it Bootstrap has to do
+		_ = os.WriteFile(filepath.Join(d.Path, mesh.KnownFile), b, 0o600) // without it Bootstrap has to do
 	}
 	return d, nil
 }
 
 // leaveHistory gives the history of a bridge's jobs to the client that it acted as.
 func (n *Node) leaveHistory() {
-	if n.dir.delegator == "" {
+	if n.dir.Delegator == "" {
 		return
 	}
-	err := archive.HandOver(filepath.Join(n.dir.path, historyDir), filepath.Join(n.dir.delegator, historyDir))
+	err := archive.HandOver(datadir.HistoryIn(n.dir.Path), datadir.HistoryIn(n.dir.Delegator))
 	if err != nil {
 		n.log.Warn("the jobs of this bridge will not be listed", "err", err)
 	}

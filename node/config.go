@@ -2,14 +2,26 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p"
+
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/cgroup"
+	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/workers"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config says what a peer is and may use. The zero value, completed by New, is a peer that only
@@ -157,6 +169,26 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+// The values of Config.JobLog.
+const (
+	JobLogWrite = "write" // a job outlives the processes of all its peers
+	JobLogSync  = "sync"  // and a power cut on all of them: each batch waits for fsync
+	JobLogOff   = "off"   // the log is in memory only
+)
+
+// Simulation replaces a peer's network, worker processes and socket. Programs connect by
+// Node.Attach, and every job runs the current binary. Everything else is real. Package simnet
+// builds clusters of such peers.
+type Simulation struct {
+	// Transport carries connections, in place of TCP and the handshake on it.
+	Transport libp2p.Option
+	// Dial opens the connections by which a newcomer asks to be admitted. Default: they fail.
+	Dial member.Dialer
+	// Worker serves tasks on conn as a worker process does, until the peer ends
+	// it or ctx ends.
+	Worker func(ctx context.Context, conn *ipc.Conn) error
+}
+
 // Ready is what a peer says when it serves: the line raygo-peer prints.
 type Ready struct {
 	Ready  bool     `json:"ready"`
@@ -216,4 +248,68 @@ func (c *Config) complete() error {
 		return fmt.Errorf("%d workers", c.MaxWorkers)
 	}
 	return c.checkHide()
+}
+
+// checkHide makes the paths in Hide absolute. It refuses those that no mount can cover.
+func (c *Config) checkHide() error {
+	c.Hide = slices.Clone(c.Hide)
+	for i, path := range c.Hide {
+		c.Hide[i] = datadir.Absolute(path)
+		switch real, err := filepath.EvalSymlinks(c.Hide[i]); {
+		case path == "" || real == "/":
+			return fmt.Errorf("hide %q from tasks: name a file, or a directory other than /", path)
+		case err != nil:
+			return fmt.Errorf("hide %s from tasks: %w; make it before the peer starts", path, err)
+		}
+	}
+	return nil
+}
+
+func (c *Config) isolation() workers.Isolation {
+	return workers.Isolation{
+		Most: c.Isolation, Required: c.RequireIsolation, Hide: c.Hide, Private: c.Private, Alone: c.alone(),
+	}
+}
+
+// resources are what the peer offers.
+func (c *Config) resources(m *machine.Machine) (r msg.Resources, err error) {
+	cpus := c.CPUs
+	switch {
+	case c.Client:
+		return msg.Resources{Custom: map[string]raygo.Quantity{}}, nil
+	case cpus < 0:
+		cpus = m.CPUs
+	}
+	if r.CPU, err = raygo.QuantityOf(cpus); err != nil {
+		return r, fmt.Errorf("CPUs: %w", err)
+	}
+	r.GPUIDs = m.GPUIDs
+	r.Memory = c.Memory
+	if r.Memory == 0 {
+		r.Memory = m.Memory / 10 * 7
+	}
+	r.Custom = map[string]raygo.Quantity{}
+	for name, v := range c.Resources {
+		if name == raygo.CPU || name == raygo.GPU || name == raygo.Memory || name == "" {
+			return r, fmt.Errorf("custom resource %q: the name is taken; there are flags for CPUs, GPUs and memory",
+				name)
+		}
+		if r.Custom[name], err = raygo.QuantityOf(v); err != nil {
+			return r, fmt.Errorf("resource %s: %w", name, err)
+		}
+	}
+	return r, nil
+}
+
+// acceleratorLabel is the label that Python's accelerator_type selects.
+const acceleratorLabel = "ray.io/accelerator-type"
+
+// labelGPUs adds the model of the machine's GPUs to the labels, unless the user has named one.
+func (c *Config) labelGPUs(m *machine.Machine) {
+	if m.GPUModel == "" || c.Client {
+		return
+	}
+	labels := map[string]string{acceleratorLabel: m.GPUModel}
+	maps.Copy(labels, c.Labels)
+	c.Labels = labels
 }

@@ -1,35 +1,36 @@
-// Package node owns a running peer. It turns what arrives from programs and peers into events for
-// the core (package sched), and carries out the core's effects.
+// Package node makes a running peer out of its parts. It turns what arrives from programs and peers into
+// events for the core (package sched), and carries out the core's effects.
 //
-// # The loop
+// This package only opens the parts (open.go), connects them (parts.go), gives each effect to the part
+// that carries it out (effects.go), and starts and stops them (node.go).
 //
-// One mutex, called the loop, guards the core and the tables beside it. A goroutine that has events
-// takes a turn (Node.turn): it locks, steps the core, appends frames to connections, unlocks and
-// flushes. Nothing in a turn blocks. Slow work runs in a goroutine and takes another turn with its
-// result.
+// # The parts
 //
-// A queue with its own goroutine would be tidier. But a hand-off between goroutines costs 10 to 20
-// µs on an idle machine, and a call would need four.
+// These are in node/internal. Each owns its tables, and imports only those above it. One mutex guards
+// the core and all those tables.
 //
-// # Files
+//	loop      that mutex, and the turns in which the core is stepped
+//	remotes   the linked peers, and what is sent to them
+//	logstore  the logs of detached jobs, to disk and back
+//	jobs      jobs, with their programs, classes and drivers
+//	memos     the results of memoized calls
+//	detached  finding and handing over jobs that outlive their driver
+//	conns     the connections of drivers, workers and commands
+//	workers   worker processes, their isolation and their output
+//	queries   questions and commands
+//	router    what arrives from other peers
 //
-//	node.go, open.go      start and stop; open.go wires all parts together
-//	loop.go, effects.go   the turn, and what each effect does
-//	socket.go, proc.go    programs: their frames become events (also handshake.go, alloc.go)
-//	notify.go, backlog.go results for programs, and what happens when somebody reads too slowly
-//	jobs.go, foreign.go   jobs that started here, and jobs of other peers
-//	detached.go           finding and handing over jobs that outlive their driver
-//	workers.go, output.go worker processes and what they print
-//	links.go, remote.go   messages from and to other cores, through package mesh
-//	questions.go          queries, which package inspect answers from state.go
-//	commands.go           queries that do something: cancel, replay, invite, revoke
+// # What the parts use
 //
-// # Limits
+// The other packages below node know nothing of those tables. They come in four families.
 //
-// A program that does not read fills only its own bounded buffer. Further notices are kept as small
-// marks and sent when it reads again, so nobody else waits. A job with too many unfinished calls is
-// told to stop. A driver that ignores this is no longer read. A worker always is, because its
-// results free room.
+//	network      mesh, host, link, wire, member, fetch; internal/identity, internal/socket
+//	workers      launch, cgroup, python, machine, procs; internal/probe
+//	storage      programs, memo, joblog; internal/datadir, internal/saved
+//	observation  inspect, history, archive, output, timeline, usage, tracing, otlp, dashboard;
+//	             internal/httpport
+//
+// Package internal/startup has the errors that all of them refuse to start with.
 //
 // # Access
 //

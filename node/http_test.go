@@ -1,34 +1,18 @@
 package node
 
 import (
-	"errors"
 	"io"
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// The endpoint is for this machine only.
-func TestHTTPOnLoopbackOnly(t *testing.T) {
-	for _, addr := range []string{"0.0.0.0:0", ":0", "192.0.2.1:80", "example.org:80", "nonsense", "[::]:0"} {
-		n := &Node{cfg: Config{HTTP: addr}, metrics: &metrics{}, dir: &dataDir{path: t.TempDir()}}
-		if err := n.listenHTTP(); !errors.Is(err, ErrConfig) {
-			t.Errorf("%q: %v", addr, err)
-		}
-	}
-	n := &Node{cfg: Config{HTTP: "off"}, metrics: &metrics{}}
-	if err := n.listenHTTP(); err != nil || n.http != "" {
-		t.Errorf("off: %q, %v", n.http, err)
-	}
-}
-
 // get asks a peer's HTTP port under a name of its machine, with a token or "".
 func get(t *testing.T, n *Node, path, host, token string) (status int, body string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.http+path, nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.port.Addr+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,16 +58,16 @@ func TestHTTPAnswersItsOwner(t *testing.T) {
 		path, host, token string
 		status            int
 	}{
-		{"/metrics", n.http, n.token, http.StatusOK},
-		{"/metrics", "localhost:7421", n.token, http.StatusOK},
-		{"/metrics", "[::1]:7421", n.token, http.StatusOK},
-		{"/metrics", "127.0.0.1", n.token, http.StatusOK},
-		{"/metrics", n.http, "", http.StatusUnauthorized},
-		{"/metrics", n.http, n.token + "x", http.StatusUnauthorized},
-		{"/metrics", "example.org", n.token, http.StatusMisdirectedRequest},
-		{"/metrics", "127.0.0.1.example.org:7421", n.token, http.StatusMisdirectedRequest},
-		{"/nothing", n.http, "", http.StatusUnauthorized},
-		{"/nothing", n.http, n.token, http.StatusNotFound},
+		{"/metrics", n.port.Addr, n.port.Token, http.StatusOK},
+		{"/metrics", "localhost:7421", n.port.Token, http.StatusOK},
+		{"/metrics", "[::1]:7421", n.port.Token, http.StatusOK},
+		{"/metrics", "127.0.0.1", n.port.Token, http.StatusOK},
+		{"/metrics", n.port.Addr, "", http.StatusUnauthorized},
+		{"/metrics", n.port.Addr, n.port.Token + "x", http.StatusUnauthorized},
+		{"/metrics", "example.org", n.port.Token, http.StatusMisdirectedRequest},
+		{"/metrics", "127.0.0.1.example.org:7421", n.port.Token, http.StatusMisdirectedRequest},
+		{"/nothing", n.port.Addr, "", http.StatusUnauthorized},
+		{"/nothing", n.port.Addr, n.port.Token, http.StatusNotFound},
 		{"/healthz", "10.0.0.1", "", http.StatusOK},
 	} {
 		status, body := get(t, n, c.path, c.host, c.token)
@@ -91,11 +75,11 @@ func TestHTTPAnswersItsOwner(t *testing.T) {
 			t.Errorf("%+v: %d: %.200s", c, status, body)
 		}
 	}
-	st, err := os.Stat(filepath.Join(n.dir.keys(), tokenFile))
+	st, err := os.Stat(n.port.TokenFile)
 	if err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("the token's file: %v, %v", st, err)
 	}
-	if again, err := n.dir.token(); err != nil || again != n.token {
+	if again, err := os.ReadFile(n.port.TokenFile); err != nil || string(again) != n.port.Token+"\n" {
 		t.Errorf("after a restart the token is another: %v", err)
 	}
 }
@@ -104,14 +88,14 @@ func TestHTTPAnswersItsOwner(t *testing.T) {
 func TestHTTPIdleConnectionsKeepNobodyOut(t *testing.T) {
 	n := running(t, Config{Private: true, CPUs: 1})
 	for range 300 {
-		c, err := net.Dial("tcp", n.http)
+		c, err := net.Dial("tcp", n.port.Addr)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
 		_, _ = io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: peer\r\n\r\n")
 	}
-	if status, _ := get(t, n, "/metrics", n.http, n.token); status != http.StatusOK {
+	if status, _ := get(t, n, "/metrics", n.port.Addr, n.port.Token); status != http.StatusOK {
 		t.Errorf("its owner is told %d", status)
 	}
 }

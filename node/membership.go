@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/internal/hostport"
+	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -38,15 +38,15 @@ func (c *Config) InCluster() bool {
 	}
 	dir := c.DataDir
 	if dir == "" && !c.Private {
-		dir, _ = hostDataDir() // without one there is nothing kept
+		dir, _ = datadir.OfHost() // without one there is nothing kept
 	}
-	return member.HasJoined(membershipIn(dir))
+	return member.HasJoined(datadir.MembershipIn(dir))
 }
 
 // Met reports whether the peer at a multiaddr is one that an earlier run with this data directory met.
 func (c *Config) Met(addr string) bool {
 	known, _ := mesh.OpenKnown(filepath.Join(c.DataDir, mesh.KnownFile), time.Now()) // a bad file names nobody
-	joined, _ := member.Kept(membershipIn(c.DataDir))
+	joined, _ := member.Kept(datadir.MembershipIn(c.DataDir))
 	info, err := peer.AddrInfoFromString(addr)
 	if err != nil {
 		return slices.ContainsFunc(slices.Concat(known.Addrs(), joined.Addrs), func(a string) bool {
@@ -56,9 +56,6 @@ func (c *Config) Met(addr string) bool {
 	id := info.ID.String()
 	return known.Has(id) || slices.ContainsFunc(joined.Addrs, func(a string) bool { return strings.HasSuffix(a, id) })
 }
-
-// membershipIn is where a data directory keeps the peer's membership: among its keys.
-func membershipIn(dataDir string) string { return filepath.Join(dataDir, keysDir, "cluster") }
 
 // maxJoinFile bounds what is read of a file with an invite or a token.
 const maxJoinFile = 64 << 10
@@ -111,18 +108,18 @@ const joinWait = 30 * time.Second
 
 // joinCluster makes the peer a member unless it works alone. A client's or reader's certificate
 // overrides the configuration: such a peer offers nothing.
-func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
+func (n *Node) joinCluster() (*mesh.Known, error) {
 	if n.cfg.alone() {
 		return nil, nil
 	}
 	if err := checkBootstrap(n.cfg.Bootstrap); err != nil {
 		return nil, err
 	}
-	known, err := mesh.OpenKnown(filepath.Join(n.dir.path, mesh.KnownFile), time.Now())
+	known, err := mesh.OpenKnown(filepath.Join(n.dir.Path, mesh.KnownFile), time.Now())
 	if err != nil {
 		n.log.Warn("start without the peers of the last run", "err", err)
 	}
-	stand, err := n.enroll(n.ctx, key, known.Addrs())
+	stand, err := n.enroll(n.ctx, known.Addrs())
 	if err != nil {
 		return nil, err
 	}
@@ -130,14 +127,14 @@ func (n *Node) joinCluster(key crypto.PrivKey) (*mesh.Known, error) {
 		n.log.Info("this peer offers no resources, because its role does not run tasks", "role", role)
 		n.cfg.Client = true
 	}
-	n.reads = stand.Role() == member.RoleRead
-	n.membership = stand
+	n.self.Reads = stand.Role() == member.RoleRead
+	n.self.Membership = stand
 	return known, nil
 }
 
 // enroll loads or obtains the peer's certificate. If it has expired, the members at the known
 // addresses are asked to renew it.
-func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (*member.Opened, error) {
+func (n *Node) enroll(ctx context.Context, known []string) (*member.Opened, error) {
 	c := &n.cfg
 	loopback := c.LoopbackDir
 	if loopback == "" {
@@ -153,7 +150,7 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
 	cfg := member.OpenConfig{
-		Key: key, Dir: membershipIn(n.dir.path), LoopbackDir: loopback,
+		Key: n.self.Key, Dir: datadir.MembershipIn(n.dir.Path), LoopbackDir: loopback,
 		KeyFile: c.ClusterKeyFile, Invite: c.Join, Bootstrap: slices.Concat(c.Bootstrap, known),
 		Role: role, TTL: c.CertificateTTL, Logger: n.log,
 	}
@@ -162,12 +159,12 @@ func (n *Node) enroll(ctx context.Context, key crypto.PrivKey, known []string) (
 	} else if s != nil { // its addresses are made up, and must not be dialled on the real network
 		cfg.Dial = func(context.Context, ma.Multiaddr) (net.Conn, error) { return nil, errors.ErrUnsupported }
 	}
-	if client := n.dir.delegator; client != "" {
+	if client := n.dir.Delegator; client != "" {
 		var err error
-		if cfg.Delegator, err = readKey(client); err != nil {
+		if cfg.Delegator, err = datadir.ReadKey(client); err != nil {
 			return nil, fmt.Errorf("read the key of this machine's membership: %w", err)
 		}
-		cfg.DelegatorDir = membershipIn(client)
+		cfg.DelegatorDir = datadir.MembershipIn(client)
 	}
 	o, err := member.Open(ctx, cfg)
 	switch {
@@ -198,7 +195,7 @@ func checkBootstrap(addrs []string) error {
 // cluster's ID. It replaces no file.
 func CreateCluster(file string) (path, id string, err error) {
 	if file == "" {
-		dir, err := defaultDataDir()
+		dir, err := datadir.Default()
 		if err != nil {
 			return "", "", err
 		}

@@ -2,15 +2,16 @@ package node
 
 import (
 	"cmp"
-	"net"
 	"runtime"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/tracing"
+	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/executor"
 )
@@ -19,63 +20,38 @@ import (
 // one thing, so sums over its labels make sense. Functions and jobs beyond a limit share one label
 // value.
 
-// metrics are what the peer counts, in a registry of its own.
-type metrics struct {
-	n           *Node
-	registry    *prometheus.Registry
-	logsDropped prometheus.Counter
-	jobsTaken   prometheus.Counter
-	deaf        prometheus.Counter
-	listener    net.Listener
-}
-
-func newMetrics(n *Node) *metrics {
-	m := &metrics{
-		n: n, registry: prometheus.NewRegistry(),
-		logsDropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_log_lines_dropped_total",
-			Help: "Lines of output not passed on to a driver that does not read.",
-		}),
-		jobsTaken: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone.",
-		}),
-		deaf: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_programs_cut_off_total",
-			Help: "Programs that were disconnected since they did not read what they had asked for.",
-		}),
-	}
-	m.registry.MustRegister(m.logsDropped, m.jobsTaken, m.deaf,
-		scrape.Func(m.core), scrape.Func(m.store),
+// openMetrics prepares the peer's own metrics, and its spans. The parts register theirs.
+func (n *Node) openMetrics() {
+	n.registry.MustRegister(scrape.Func(n.coreMetrics), scrape.Func(n.storeMetrics),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return m
+	n.meter = usage.New(cmp.Or(n.store.SpillPath(), n.dir.Path), len(n.res.GPUIDs) > 0, n.log)
+	if n.cfg.Simulation != nil {
+		return
+	}
+	n.registry.MustRegister(scrape.Func(n.meter.Metrics))
+	if n.spans = tracing.New(n.self.ID, Version, n.log); n.spans != nil {
+		n.registry.MustRegister(scrape.Func(n.spans.Metrics))
+	}
 }
 
-// core reads what the core counts.
-func (m *metrics) core(s scrape.Sink) {
-	n := m.n
+// coreMetrics reads what the core counts.
+func (n *Node) coreMetrics(s scrape.Sink) {
 	s.Gauge("detached_saved_bytes", "Bytes on disk of objects that detached jobs cannot compute again.",
-		float64(n.jobLogs.objects.Bytes()))
-	n.mu.Lock()
-	jobs, workers, counts, programs := n.core.Jobs(), n.core.Workers(), n.core.Counts(), len(n.procs)
-	total, free := n.core.Capacity()
-	faults, demands := n.core.Faults(time.Now()), n.core.Demands()
-	late := 0
-	for p := range n.late {
-		late += len(p.missed)
-	}
-	held := 0
-	for _, r := range n.remotes {
-		held += len(r.held)
-	}
-	named := make([]string, len(jobs))
-	for i := range jobs {
-		if j := n.jobs[jobs[i].ID]; j != nil {
+		float64(n.saved.Bytes()))
+	n.loop.Lock()
+	running, workers, counts := n.loop.Core().Jobs(), n.loop.Core().Workers(), n.loop.Core().Counts()
+	total, free := n.loop.Core().Capacity()
+	faults, demands := n.loop.Core().Faults(time.Now()), n.loop.Core().Demands()
+	attached, held := n.conns.Counts(), n.remotes.Held()
+	named := make([]string, len(running))
+	for i := range running {
+		if j := n.jobs.Get(running[i].ID); j != nil {
 			named[i] = j.Name
 		}
 	}
-	n.mu.Unlock()
+	n.loop.Unlock()
 	s.Gauge("build_info", "Always 1; labels give the version.", 1, "version", Version, "go_version", runtime.Version(),
-		"platform", platform)
+		"platform", jobs.Platform)
 	states := map[string]int{}
 	for _, state := range sched.WorkerStates() {
 		states[state] = 0
@@ -97,13 +73,14 @@ func (m *metrics) core(s scrape.Sink) {
 		"the job, any more or yet; bound, jobs and processes past what one peer may have here."
 	s.Counter("peer_requests_refused_total", refused, float64(counts.Impostors), "reason", "not_owner")
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
-	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(late))
+	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
 	if n.mesh != nil {
 		s.Gauge("held_answers", "Answers that wait for a peer that does not read.", float64(held))
 	}
-	s.Gauge("programs", "Attached processes.", float64(programs))
-	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.", float64(n.packages.Bytes()))
-	jobTasks(s, jobs, named)
+	s.Gauge("programs", "Attached processes.", float64(attached.Procs))
+	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.",
+		float64(n.pythons.Packages.Bytes()))
+	jobTasks(s, running, named)
 	unmetDemand(s, demands)
 }
 
@@ -152,8 +129,8 @@ func jobTasks(s scrape.Sink, jobs []sched.JobView, names []string) {
 		float64(halted))
 }
 
-func (m *metrics) store(s scrape.Sink) {
-	u := m.n.store.Usage()
+func (n *Node) storeMetrics(s scrape.Sink) {
+	u := n.store.Usage()
 	s.Gauge("object_store_limit_bytes", "Memory that objects may take.", float64(u.Limit))
 	s.Gauge("object_store_used_bytes", "Memory used by objects, including free memory kept for reuse.",
 		float64(u.Used))

@@ -5,108 +5,91 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
-	"sync"
+	"net/http"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/httpport"
+	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/internal/saved"
+	"github.com/raygo/raygo/node/internal/socket"
+	"github.com/raygo/raygo/node/internal/startup"
+	"github.com/raygo/raygo/node/internal/workers"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/programs"
-	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ErrInUse is wrapped when another peer serves the socket or the data
 // directory.
-var ErrInUse = errors.New("in use by another peer")
+var ErrInUse = startup.ErrInUse
 
 // ErrConfig is wrapped by errors about the configuration.
-var ErrConfig = errors.New("bad configuration")
+var ErrConfig = startup.ErrConfig
 
-// Node is a peer.
+// Node is a peer. Its fields do not change after New: the parts have the state.
 type Node struct {
-	cfg      Config
-	log      *slog.Logger
-	dir      *dataDir
-	key      crypto.PrivKey
-	id       string
-	tag      uint32
-	born     time.Time
-	machine  machine.Machine
-	res      msg.Resources
-	store    *objects.Store
-	launcher *launch.Launcher
-	programs programs.Dir
-	pythons  []python.Interpreter
-	packages *python.Cache
-	socket   socket
-	http     string
-	token    string // that the HTTP port wants
-	metrics  *metrics
-	fetcher  *fetch.Fetcher
-	detached detachedJobs
-	jobLogs  jobLogs
-
-	membership *member.Opened // nil, like mesh, for a peer that works alone
-	mesh       *mesh.Mesh
-
-	inspector *inspect.Inspector
-	book      *history.Book
-	logs      *output.Files
-	meter     *usage.Meter
-	spans     *tracing.Tracer // nil if nobody wants them
-	paging    chan struct{}   // semaphore for long answers to the dashboard
-	reads     bool            // this peer is a member that may only look
+	cfg  Config
+	log  *slog.Logger
+	born time.Time
+	self identity.Peer
+	tag  uint32 // see mesh.TagOf
 
 	ctx    context.Context // ends when the peer stops at once
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // connections, workers and everything they start
 
-	mu sync.Mutex // the loop: guards core and all fields below
+	// What the peer has of its machine: see open.go.
+	dir      *datadir.Dir
+	machine  machine.Machine
+	res      msg.Resources
+	store    *objects.Store
+	saved    *saved.Dir       // nil if the logs of detached jobs are in memory only
+	launcher *launch.Launcher // nil in a simulation, like socket
+	pythons  *workers.Pythons
+	programs *programs.Dir
+	output   *output.Files
+	port     *httpport.Port
+	socket   *socket.Socket
 
-	core         *sched.Core
-	record       recording // of the core's events
-	procs        map[raygo.ProcID]*proc
-	jobs         map[raygo.JobID]*job
-	keeping      map[raygo.JobID]*job // running or ended, whose programs are still being copied
-	classes      map[msg.ClassID]*history.Class
-	workers      map[msg.WorkerID]*worker
-	memos        *memo.Table
-	pending      []msg.Event              // what effects gave rise to; stepped in the same turn
-	dirty        []*proc                  // connections with unflushed frames
-	remotes      map[string]*remote       // peers to which there is a link
-	dead         map[string]*msg.PeerDead // linked peers that have been declared dead
-	dirtyRemotes []*remote                // those with unflushed frames
-	late         map[*proc]struct{}
-	commands     map[uint32]chan raygo.CancelOutcome // cancels asked for by commands
-	timer        *time.Timer
-	armed        time.Time
-	lateTimer    *time.Timer // triggers pushLate
-	lookAt       time.Time   // when it fires; zero: nothing waits
-	nextProc     uint32
-	nextClass    msg.ClassID
-	nextAsk      uint32
-	endedHere    uint64 // attempts that ended at this peer
-	failedHere   uint64 // those that failed
-	draining     bool
-	stopped      bool
-	idle         chan struct{} // closed when draining and nothing runs
-	ballast      []byte
+	// What only watches.
+	book     *history.Book
+	meter    *usage.Meter
+	spans    *tracing.Tracer // nil if nobody wants them
+	registry *prometheus.Registry
+
+	// The parts, each after those that it uses: see parts.go.
+	loop     *loop.Loop
+	mesh     *mesh.Mesh // nil for a peer that works alone
+	fetcher  *fetch.Fetcher
+	remotes  *remotes.Table
+	jobLogs  *logstore.Store
+	jobs     *jobs.Table
+	memos    *memos.Cache
+	detached *detached.Keeper
+	conns    *conns.Table
+	workers  *workers.Pool
+	queries  *queries.Server
+
+	ballast []byte
 }
 
 // ballastSize is an allocation that makes garbage collections rarer. It is never touched, so it
@@ -120,56 +103,49 @@ func New(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	n := &Node{
-		paging: make(chan struct{}, pageLists), book: history.NewBook(cfg.MaxEvents),
-		cfg: cfg, log: cfg.Logger, born: time.Now(),
-		procs: map[raygo.ProcID]*proc{}, jobs: map[raygo.JobID]*job{}, classes: map[msg.ClassID]*history.Class{},
-		keeping: map[raygo.JobID]*job{},
-		remotes: map[string]*remote{}, dead: map[string]*msg.PeerDead{},
-		workers: map[msg.WorkerID]*worker{}, memos: memo.New(),
-		late: map[*proc]struct{}{}, commands: map[uint32]chan raygo.CancelOutcome{}, idle: make(chan struct{}),
-		ballast: make([]byte, ballastSize),
+		cfg: cfg, log: cfg.Logger, born: time.Now(), book: history.NewBook(cfg.MaxEvents),
+		registry: prometheus.NewRegistry(), ballast: make([]byte, ballastSize),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.socket.n, n.detached.n, n.jobLogs.n = n, n, n
-	n.detached.publishing = make(chan struct{}, 1)
 	return n, n.open()
 }
 
 // ID is the peer's libp2p peer ID.
-func (n *Node) ID() string { return n.id }
+func (n *Node) ID() string { return n.self.ID }
 
 // Reads reports whether the peer is a member that may only look.
-func (n *Node) Reads() bool { return n.reads }
+func (n *Node) Reads() bool { return n.self.Reads }
 
 // Run serves until ctx ends and everything the peer started has ended too. ready
 // is called once, when programs can connect.
 func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	defer n.close()
-	if err := n.jobLogs.open(); err != nil {
+	if err := n.jobLogs.Open(); err != nil {
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() {
-		n.detached.passAllOn()
+		n.detached.PassAllOn()
 		n.cancel()
 	})
 	defer stop()
-	parts := []func(context.Context) error{
-		n.store.Run, n.serveHTTP, memoryGuard{n}.run, n.inspector.Run, n.keepTime,
+	parts := []func(context.Context) error{n.store.Run, n.guardMemory, n.queries.Run, n.loop.Run}
+	if n.port.Addr != "" {
+		parts = append(parts, n.serveHTTP)
 	}
-	if n.jobLogs.dir != nil {
-		parts = append(parts, n.jobLogs.run)
+	if n.cfg.JobLog != JobLogOff {
+		parts = append(parts, n.jobLogs.Run)
 	}
 	if n.mesh != nil {
-		parts = append(parts, n.mesh.Run, n.measure)
+		parts = append(parts, n.mesh.Run, n.remotes.Measure)
 	}
 	if !n.cfg.Client && n.cfg.Simulation == nil { // a client is not listed, and a simulation has no machine
-		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, state{n}.counts) })
+		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, n.queries.Counts) })
 	}
 	if n.spans != nil {
 		parts = append(parts, n.spans.Run)
 	}
 	if n.cfg.Simulation == nil {
-		parts = append(parts, n.launcher.Run, n.socket.accept)
+		parts = append(parts, n.launcher.Run, n.socket.Run)
 	}
 	errs := make(chan error, len(parts))
 	inner, cancelParts := context.WithCancel(context.WithoutCancel(ctx))
@@ -180,14 +156,17 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	ended := 0
 	first := n.mesh.Meet()
 	if first == nil {
-		ready(Ready{Ready: true, ID: n.id, Addrs: n.mesh.Addrs(), Socket: absolute(n.cfg.Socket), HTTP: n.http})
+		ready(Ready{
+			Ready: true, ID: n.self.ID, Addrs: n.mesh.Addrs(), Socket: datadir.Absolute(n.cfg.Socket),
+			HTTP: n.port.Addr,
+		})
 		select {
 		case <-n.ctx.Done():
 		case first = <-errs:
 			ended++
 		}
 	}
-	n.do(&msg.Stopping{}) // before Leave, which others take as proof that this peer commits no more
+	n.loop.Do(&msg.Stopping{}) // before Leave, which others take as proof that this peer commits no more
 	n.mesh.Leave()
 	n.cancel()
 	n.endAll()
@@ -211,52 +190,66 @@ func (n *Node) Drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DrainTimeout)
 	defer cancel()
 	select {
-	case <-n.idle:
+	case <-n.loop.Idle():
 	case <-n.ctx.Done():
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
 	}
-	return n.detached.handOver(ctx)
+	return n.detached.HandOver(ctx)
 }
 
 // announceDrain tells the core and the other peers that this one is about to leave.
 func (n *Node) announceDrain() {
-	n.turn(func() {
-		if !n.draining {
-			n.draining = true
+	n.loop.Turn(func() {
+		if !n.loop.Draining() {
 			n.log.Info("draining: no new tasks", "timeout", n.cfg.DrainTimeout)
-			n.step(&msg.Drain{})
+			n.loop.Drain()
 		}
 	})
 	n.mesh.Advertise(true)
 }
 
+func (n *Node) guardMemory(ctx context.Context) error {
+	return n.workers.GuardMemory(ctx,
+		workers.MemoryGuard{High: n.cfg.MemoryHigh, Every: n.cfg.MemoryCheck, Probe: n.cfg.MemoryProbe})
+}
+
+func (n *Node) serveHTTP(ctx context.Context) error {
+	var page http.Handler
+	if n.cfg.Page != nil {
+		page = n.cfg.Page(n)
+	}
+	return n.port.Serve(ctx, n.registry, page)
+}
+
 // endAll ends every job and waits until no process and no connection is left.
 func (n *Node) endAll() {
-	var procs []*proc
-	n.turn(func() {
-		n.stopped = true
-		for id, j := range n.jobs {
-			if j.owner() == "" && !j.Detached {
-				n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
+	n.loop.Turn(func() {
+		n.loop.Stop()
+		for j := range n.jobs.All() {
+			if j.Owner() == "" && !j.Detached {
+				n.loop.Step(&msg.JobEnded{Job: j.ID, Reason: "the peer stopped"})
 			}
 		}
-		for id, r := range n.remotes { // what runs here for others ends too
-			r.full = true // send it nothing more
-			n.step(&msg.PeerDown{Peer: id, Reason: "this peer stopped"})
-			delete(n.remotes, id)
+		n.remotes.Stop()
+		for j := range n.jobs.All() { // the remaining jobs go on elsewhere, so they end only here
+			n.loop.Step(&msg.JobEnded{Job: j.ID, Reason: "the peer stopped"})
 		}
-		for id := range n.jobs { // the remaining jobs go on elsewhere, so they end only here
-			n.step(&msg.JobEnded{Job: id, Reason: "the peer stopped"})
-		}
-		procs = slices.Collect(maps.Values(n.procs))
 	})
-	n.socket.close()
-	for _, p := range procs {
-		if p.worker == 0 {
-			p.hangUp(raygo.Fail(raygo.CodePeerDied, "the peer stopped"))
-		}
-	}
-	n.wg.Wait()
+	n.socket.Close()
+	n.conns.Stop()
+	n.loop.Wait()
 }
+
+// Attach serves a program over a connection inside this process, to its end.
+func (n *Node) Attach(conn *ipc.Conn) { n.loop.Go(func() { n.conns.Serve(conn) }) }
+
+// Ask answers a question with the rights of a local raygo command, for the page on the HTTP port.
+// It calls fn with each part of the answer, one call at a time.
+func (n *Node) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error) error {
+	return n.queries.AnswerPage(ctx, q, fn)
+}
+
+// Linked lists the peers that this one has a link to.
+func (n *Node) Linked() []string { return n.mesh.Linked() }

@@ -32,7 +32,7 @@ func startPeer(t *testing.T, cfg Config) Ready {
 		if err := <-ended; err != nil {
 			t.Errorf("the peer ended with: %v", err)
 		}
-		if _, err := os.Stat(n.dir.path); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(n.dir.Path); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the private directory is still there: %v", err)
 		}
 	})
@@ -146,6 +146,15 @@ func TestHelloOfAnotherVersionIsRefused(t *testing.T) {
 	}
 }
 
+func TestACommandThatNamesAJobGetsNone(t *testing.T) {
+	conn := ipc.NewConn(dial(t, startPeer(t, Config{}).Socket), 0)
+	t.Cleanup(func() { _ = conn.Close() })
+	w, _, err := conn.Handshake(t.Context(), &ipc.Hello{Role: ipc.RoleCommand, Attach: raygo.NewJobID().String()})
+	if err != nil || !w.Job.IsZero() {
+		t.Errorf("the welcome is %+v: %v", w, err)
+	}
+}
+
 func TestNotARaygoProgramIsRefused(t *testing.T) {
 	r := startPeer(t, Config{})
 	conn := ipc.NewConn(dial(t, r.Socket), 0)
@@ -232,8 +241,8 @@ func TestRelativePaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.close()
-	if n.dir.path != filepath.Join(here, "other") {
-		t.Errorf("the data directory is %s", n.dir.path)
+	if n.dir.Path != filepath.Join(here, "other") {
+		t.Errorf("the data directory is %s", n.dir.Path)
 	}
 }
 
@@ -303,7 +312,7 @@ func TestKeyIsKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids[i] = n.id
+		ids[i] = n.self.ID
 		n.close()
 	}
 	if ids[0] != ids[1] || !strings.HasPrefix(ids[0], "12D3") {

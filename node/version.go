@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/joblog"
 	"github.com/raygo/raygo/node/link"
@@ -53,6 +54,6 @@ func VersionText(program string) string {
 		link.ControlProtocol, link.TaskProtocol, link.BulkProtocol, member.Protocol, member.JoinProtocol)
 	fmt.Fprintf(&b, "features:  %s\n", msg.AllFeatures)
 	fmt.Fprintf(&b, "formats:   job log %d (rules %d), object %d, history %d, hidden %d, recording %d\n",
-		joblog.Version, jobstate.Rules, saved.Version, archive.Version, notesVersion, transcript.Version)
+		joblog.Version, jobstate.Rules, saved.Version, archive.Version, datadir.NotesVersion, transcript.Version)
 	return b.String()
 }

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"maps"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+)
+
+// Account is what a peer has and holds at one moment.
+type Account struct {
+	Jobs     int
+	Tasks    int                 // unfinished
+	Objects  int                 // refs that somebody can still ask for, with or without a value
+	Programs int                 // attached processes, workers included
+	PIDs     map[int]raygo.JobID // of the workers
+	Total    map[string]float64
+	Free     map[string]float64
+	Backlog  int // bytes that wait for processes to read them
+	Store    objects.Usage
+}
+
+// Account returns a snapshot of what the peer holds.
+func (n *Node) Account() Account {
+	a := Account{PIDs: map[int]raygo.JobID{}, Store: n.store.Usage()}
+	n.loop.Lock()
+	defer n.loop.Unlock()
+	attached := n.conns.Counts()
+	a.Jobs, a.Programs, a.Backlog = len(n.loop.Core().Jobs()), attached.Procs, attached.Backlog
+	a.Tasks = n.loop.Core().Counts().Unfinished
+	a.Total, a.Free = n.loop.Core().Capacity()
+	n.loop.Core().Objects(func(*sched.ObjectView) bool { a.Objects++; return true })
+	for _, w := range n.loop.Core().Workers() {
+		if w.PID > 0 {
+			a.PIDs[w.PID] = w.Job
+		}
+	}
+	return a
+}
+
+// Activity says whether a peer has work.
+type Activity struct {
+	Busy  bool // a driver is attached, or a task runs or has resources
+	Calls int  // of the living workers; it shows tasks that began and ended between two looks
+}
+
+// Activity returns what the peer does at this moment. Tasks that only wait do not count: they may
+// wait for ever.
+func (n *Node) Activity() Activity {
+	n.loop.Lock()
+	defer n.loop.Unlock()
+	total, free := n.loop.Core().Capacity()
+	attached := n.conns.Counts()
+	a := Activity{Busy: !maps.Equal(total, free) || attached.Procs > attached.Workers}
+	for _, w := range n.loop.Core().Workers() {
+		a.Busy = a.Busy || !w.Task.IsZero()
+		a.Calls += w.Calls
+	}
+	return a
+}

@@ -1,0 +1,100 @@
+package conns
+
+import (
+	"context"
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// room is space in which a process writes an object. It has a draft name, because the object itself
+// may already be here, on its way, or being written by another attempt.
+type room struct {
+	draft raygo.ObjectID
+	size  uint64
+}
+
+// alloc answers a process that asks for room in the arena.
+func (p *Proc) alloc(b []byte) error {
+	id, size, err := ipc.ParseAlloc(b)
+	if err != nil {
+		return err
+	}
+	if p.job == nil || id.Job() != p.job.ID {
+		return p.bad("alloc of object %s of another job", id)
+	}
+	t := p.table
+	r := room{t.Store.Draft(id.Job()), size}
+	t.Loop.Turn(func() {
+		if last, ok := p.allocs[p.part]; ok && p.part.Task() == id.Task() {
+			t.Store.Written(last.draft) // results of a task are written one after another
+		}
+		p.part = id
+		if p.held() {
+			p.allocLater(id, r)
+		} else if x, ok := t.Store.TryAlloc(r.draft, size); ok {
+			p.allocated(id, r, x, nil)
+		} else {
+			p.allocLater(id, r)
+		}
+	})
+	return nil
+}
+
+// held reports whether the process is a worker with a memory limit.
+func (p *Proc) held() bool { return p.self != nil && p.self.HasMemoryLimit() }
+
+// allocLater waits for room. The loop is held.
+func (p *Proc) allocLater(id raygo.ObjectID, r room) {
+	t := p.table
+	ctx, cancel := context.WithCancel(t.Loop.Context())
+	p.waiting[r.draft] = cancel
+	t.Loop.Go(func() {
+		defer cancel()
+		x, err := t.Store.Alloc(ctx, r.draft, r.size)
+		if err == nil && p.held() {
+			err = t.Store.Back(r.draft) // or it would count as the task's memory
+		}
+		t.Loop.Turn(func() {
+			delete(p.waiting, r.draft)
+			p.allocated(id, r, x, err)
+		})
+	})
+}
+
+func (p *Proc) allocated(id raygo.ObjectID, r room, x objects.Extent, err error) {
+	if _, has := p.allocs[id]; err == nil && (has || p.gone) {
+		p.table.Store.Abort(r.draft)
+		err = fmt.Errorf("room to write it was given already: %w", objects.ErrExists)
+	}
+	if p.gone {
+		return
+	}
+	v := ipc.Value{Kind: ipc.ValueStored, ID: id, Offset: x.Offset, Size: r.size}
+	if err != nil {
+		v = failedValue(fetch.Failure("store", id, err))
+	} else {
+		p.allocs[id] = r
+	}
+	p.Send(func(b []byte) []byte { return ipc.AppendAlloced(b, id, &v) })
+}
+
+func (p *Proc) seal(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
+	p.table.Loop.Lock()
+	r, ok := p.allocs[id]
+	delete(p.allocs, id)
+	p.table.Loop.Unlock()
+	if !ok || v.ID != id || v.Size != r.size {
+		return msg.Value{}, p.bad("object %s: stored value %s of %d bytes, for which no room was given",
+			id, v.ID, v.Size)
+	}
+	size, err := p.table.Store.SealAs(r.draft, id)
+	if err != nil {
+		return msg.Value{}, p.bad("object %s: %v", id, err)
+	}
+	return msg.Value{Kind: msg.Stored, Format: v.Format, Size: size, Store: id}, nil
+}

@@ -1,0 +1,46 @@
+package conns
+
+import (
+	"time"
+
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// How often the peer looks whether it may read a process again.
+const (
+	backlogLook = time.Millisecond
+	haltLook    = 20 * time.Millisecond
+)
+
+// waitForOwner stops reading a process while the link to its job's owner is backed up. Its socket
+// fills, so the process waits too.
+func (p *Proc) waitForOwner() {
+	if p.job == nil || p.job.Owner() == "" {
+		return
+	}
+	p.pause(backlogLook, func() bool { return p.table.Remotes.Behind(p.job.Owner()) })
+}
+
+// waitForJob stops reading a driver that ignores the order to stop making calls. Workers are always
+// read, because their results free room. Their calls past the limit fail.
+func (p *Proc) waitForJob() {
+	switch {
+	case !p.halted.Load():
+		p.heedless = 0
+	case p.worker == 0 && p.heedless > 2*ipc.MaxUnread:
+		p.table.Logger.Warn("a program makes calls although its job has too many: it is not read until some have ended",
+			"proc", p.id, "pid", p.pid)
+		p.pause(haltLook, p.halted.Load)
+		p.heedless = 0
+	}
+}
+
+// pause blocks while wait is true and the process is still connected.
+func (p *Proc) pause(look time.Duration, wait func() bool) {
+	for wait() && !p.conn.HungUp() {
+		if !beat.Sleep(p.table.Loop.Context(), look) {
+			return
+		}
+	}
+}

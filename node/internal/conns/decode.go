@@ -1,0 +1,326 @@
+package conns
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// decode turns a frame into an event, copying what outlives the frame. Frames
+// that are not the core's business are handled here and give none.
+func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
+	if p.hello.Role == ipc.RoleCommand && t != ipc.TypeQuery {
+		return nil, p.bad("a command may only ask questions, this is a frame of type %d", t)
+	}
+	switch t {
+	case ipc.TypeSubmit:
+		return p.decodeSubmit(b)
+	case ipc.TypeResult:
+		return p.decodeResult(b)
+	case ipc.TypeYield:
+		return p.decodeYield(b)
+	case ipc.TypePut:
+		return p.decodePut(b)
+	case ipc.TypeRelease, ipc.TypeBorrow, ipc.TypeUnpin, ipc.TypeAbandon, ipc.TypeKeep, ipc.TypeLetGo:
+		return p.decodeIDs(t, b)
+	case ipc.TypeWant:
+		mode, ids, err := ipc.ParseWant(b)
+		return &msg.Want{Proc: p.id, Mode: mode, Objects: ids}, err
+	case ipc.TypeBlocked, ipc.TypeUnblocked, ipc.TypeStarted:
+		return p.decodeMark(t, b)
+	case ipc.TypeReturned:
+		return p.decodeReturned(b)
+	case ipc.TypeStreamOpen, ipc.TypeStreamTaken, ipc.TypeStreamClose:
+		return p.decodeStream(t, b)
+	case ipc.TypeReplicate:
+		id, copies, err := ipc.ParseReplicate(b)
+		return &msg.Replicate{Proc: p.id, Object: id, Copies: int(copies)}, err
+	case ipc.TypeCancel:
+		r, err := ipc.ParseCancel(b)
+		return &msg.Cancel{Request: r.Request, Proc: p.id, Task: r.Task, Force: r.Force, Recursive: r.Recursive}, err
+	case ipc.TypeAlloc:
+		p.batch.do(p.table.Loop) // a release before it frees memory that is quicker to fill than fresh pages
+		return nil, p.alloc(b)
+	case ipc.TypeClass:
+		return nil, p.defineClass(b)
+	case ipc.TypeNote:
+		return nil, p.note(b)
+	case ipc.TypeContextOver:
+		return p.contextOver(b)
+	case ipc.TypeGoodbye:
+		return nil, p.farewell(b)
+	case ipc.TypeQuery:
+		return nil, p.query(b)
+	case ipc.TypeStack, ipc.TypeDebug:
+		if p.self == nil {
+			return nil, p.bad("a frame of type %d from a process that is no worker", t)
+		}
+		return nil, p.self.Probed(t, b)
+	case ipc.TypeHello:
+		return nil, p.bad("a second hello")
+	}
+	return nil, nil // of a later minor version
+}
+
+func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
+	s := &p.batch.submitFrame
+	if err := s.Parse(b); err != nil {
+		return nil, err
+	}
+	if p.halted.Load() {
+		p.heedless += len(b)
+	}
+	cl, ok := p.classes[s.Class]
+	if !ok {
+		return nil, p.bad("submit of class %d, which was not defined", s.Class)
+	}
+	if s.Task.Job() != p.job.ID || s.Task.Proc() != p.id {
+		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
+	}
+	ev := p.batch.submit()
+	*ev = msg.Submit{
+		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested,
+	}
+	for i := range s.Args.List {
+		switch a := &s.Args.List[i]; a.Kind {
+		case ipc.ArgRef, ipc.ArgGather:
+			ev.Deps = append(ev.Deps, a.Refs...)
+		case ipc.ArgStream:
+			ev.Streams = append(ev.Streams, a.Stream)
+		}
+	}
+	if p.keeps[s.Class] {
+		p.batch.events = append(p.batch.events, ev)
+		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
+	}
+	return ev, nil
+}
+
+func (p *Proc) decodeResult(b []byte) (msg.Event, error) {
+	r := &p.batch.resultFrame
+	err := r.Parse(b)
+	if err != nil {
+		return nil, err
+	}
+	if p.worker == 0 {
+		return nil, p.bad("a result from a process that is no worker")
+	}
+	if r.Status != ipc.StatusOK {
+		p.self.KeepStack(r)
+	}
+	ev := p.batch.result(len(r.Outcomes))
+	ev.Worker, ev.Task, ev.Award, ev.Status = p.worker, r.Task, r.Award, r.Status
+	ev.Run, ev.Items = time.Duration(r.RunNanos), r.Items
+	for i := range r.Outcomes {
+		if ev.Outcomes[i], err = p.outcome(r.Task, &r.Outcomes[i]); err != nil {
+			return nil, err
+		}
+	}
+	if failed := r.Status == ipc.StatusFailed || r.Status == ipc.StatusRetry; failed && len(r.Outcomes) > 0 {
+		ev.Refusal = ipc.RefusalOf(r.Outcomes[0].Value.Bytes)
+	}
+	return ev, nil
+}
+
+func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
+	y, err := ipc.ParseYield(b)
+	if err != nil {
+		return nil, err
+	}
+	if p.worker == 0 {
+		return nil, p.bad("an item from a process that is no worker")
+	}
+	out, err := p.outcome(y.Task, &y.Outcome)
+	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
+}
+
+func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
+	if o.Value.Kind == ipc.ValueFailed {
+		o.Value.Bytes = p.self.Explain(o.Value.Code, o.Value.Bytes)
+	}
+	v, err := p.take(task.Object(o.Index), &o.Value)
+	return msg.Outcome{Index: o.Index, Value: v, Nested: o.Nested}, err
+}
+
+func (p *Proc) decodePut(b []byte) (msg.Event, error) {
+	r, nested, err := ipc.ParsePut(b)
+	if err != nil {
+		return nil, err
+	}
+	if r.ID.Job() != p.job.ID || r.ID.Task().Proc() != p.id {
+		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
+	}
+	v, err := p.take(r.ID, &r.Value)
+	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: nested}, err
+}
+
+// take copies a value out of a frame; a stored one is sealed.
+func (p *Proc) take(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
+	switch v.Kind {
+	case ipc.ValueInline:
+		return msg.Value{
+			Kind: msg.Inline, Format: v.Format, Bytes: bytes.Clone(v.Bytes), Size: uint64(len(v.Bytes)),
+		}, nil
+	case ipc.ValueFailed:
+		return msg.Value{Kind: msg.Failed, Code: v.Code, Bytes: bytes.Clone(v.Bytes)}, nil
+	case ipc.ValueComposite:
+		return msg.Value{Kind: msg.Composite, Parts: v.Parts}, nil
+	case ipc.ValueStored:
+		return p.seal(id, v)
+	}
+	return msg.Value{}, p.bad("object %s: a value of kind %d where one is given", id, v.Kind)
+}
+
+func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
+	ids, err := ipc.ParseIDs(b)
+	if err != nil {
+		return nil, err
+	}
+	switch t {
+	case ipc.TypeRelease:
+		return &msg.Release{Proc: p.id, Objects: ids}, nil
+	case ipc.TypeBorrow:
+		return &msg.Borrow{Proc: p.id, Objects: ids}, nil
+	case ipc.TypeKeep:
+		return &msg.Borrow{Proc: p.id, Objects: ids, ForJob: true}, nil
+	case ipc.TypeLetGo:
+		return &msg.Release{Proc: p.id, Objects: ids, ForJob: true}, nil
+	}
+	p.table.Loop.Lock()
+	defer p.table.Loop.Unlock()
+	for _, id := range ids {
+		if t == ipc.TypeAbandon {
+			if r, ok := p.allocs[id]; ok {
+				delete(p.allocs, id)
+				p.table.Store.Abort(r.draft)
+			}
+		} else if p.pins[id] > 0 {
+			if p.pins[id]--; p.pins[id] == 0 {
+				delete(p.pins, id)
+			}
+			p.table.Store.Unpin(id)
+		}
+	}
+	return nil, nil
+}
+
+func (p *Proc) decodeMark(t ipc.Type, b []byte) (msg.Event, error) {
+	m, err := ipc.ParseMark(b)
+	if err != nil || p.worker == 0 {
+		return nil, err
+	}
+	switch t {
+	case ipc.TypeBlocked:
+		p.self.Blocked()
+		kind := ipc.BlockKind(m.Arg)
+		return &msg.Blocked{
+			Worker: p.worker, Task: m.Task, Award: m.Award, InWait: kind == ipc.BlockWait,
+			InRoom: kind == ipc.BlockRoom,
+		}, nil
+	case ipc.TypeUnblocked:
+		return &msg.Unblocked{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
+	default:
+		return &msg.Started{Worker: p.worker, Task: m.Task, Award: m.Award}, nil
+	}
+}
+
+func (p *Proc) decodeReturned(b []byte) (msg.Event, error) {
+	ms, err := ipc.ParseReturned(b)
+	ev := &msg.Returned{Worker: p.worker}
+	for _, m := range ms {
+		ev.Tasks = append(ev.Tasks, msg.Mark{Task: m.Task, Award: m.Award})
+	}
+	return ev, err
+}
+
+func (p *Proc) decodeStream(t ipc.Type, b []byte) (msg.Event, error) {
+	task, k, err := ipc.ParseStreamMark(b)
+	switch t {
+	case ipc.TypeStreamOpen:
+		return &msg.StreamOpen{Proc: p.id, Task: task}, err
+	case ipc.TypeStreamTaken:
+		return &msg.StreamTaken{Proc: p.id, Task: task, N: k}, err
+	default:
+		return &msg.StreamClose{Proc: p.id, Task: task}, err
+	}
+}
+
+func (p *Proc) defineClass(b []byte) error {
+	var def ipc.Class
+	local, err := ipc.ParseNumbered(b, &def)
+	if err != nil {
+		return err
+	}
+	if !def.Options.InRange() {
+		return p.bad("%.100s asks for a negative amount, or for a number of results outside 0 to %d",
+			def.Function, raygo.MaxReturns)
+	}
+	if p.defined++; p.defined > maxClasses {
+		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
+	}
+	p.table.Loop.Turn(func() { p.classes[local] = p.job.InternClass(&def) })
+	if def.Options.Memoize && p.job.MayRestart() {
+		p.keeps[local] = true
+	}
+	return nil
+}
+
+// note decodes what a worker says of its task.
+func (p *Proc) note(b []byte) error {
+	var note ipc.Note
+	if err := ipc.Unmarshal(b, &note); err != nil {
+		return err
+	}
+	if p.self != nil && p.self.Quiet() {
+		return nil
+	}
+	if len(note.Span) > 256 {
+		note.Span = note.Span[:256]
+	}
+	p.table.Book.Note(p.pid, &note)
+	if p.table.Spans != nil && note.Span != "" && note.In != nil {
+		p.table.Spans.Part(&note)
+	}
+	return nil
+}
+
+// contextOver makes the event that cancels calls whose context has ended.
+func (p *Proc) contextOver(b []byte) (msg.Event, error) {
+	var m ipc.ContextOver
+	if err := ipc.Unmarshal(b, &m); err != nil {
+		return nil, err
+	}
+	if m.Why == nil || m.Why.Code != raygo.CodeCancelled || len(m.Calls)%2 != 0 {
+		return nil, p.bad("the end of a context without a reason, or with half a range of calls")
+	}
+	if n := len(ipc.Marshal(m.Why)); n > ipc.MaxWhy {
+		return nil, p.bad("the end of a context for a reason of %d bytes, the limit is %d", n, ipc.MaxWhy)
+	}
+	ev := &msg.Cancel{Proc: p.id, Why: m.Why}
+	for i := 0; i < len(m.Calls); i += 2 {
+		ev.Calls = append(ev.Calls, msg.Span{From: m.Calls[i], To: m.Calls[i+1]})
+	}
+	return ev, nil
+}
+
+// farewell handles a driver's Goodbye.
+func (p *Proc) farewell(b []byte) error {
+	var g ipc.Goodbye
+	if err := ipc.Unmarshal(b, &g); err != nil {
+		return err
+	}
+	switch g.State {
+	case ipc.JobFinished, ipc.JobFailed, ipc.JobStopped:
+	default:
+		return p.bad("a goodbye of a job that is %.20q", g.State)
+	}
+	if len(g.Reason) > ipc.MaxReason {
+		g.Reason = strings.ToValidUTF8(g.Reason[:ipc.MaxReason], "")
+	}
+	p.goodbye = &g
+	return nil
+}

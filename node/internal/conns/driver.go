@@ -1,0 +1,48 @@
+package conns
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The Proc of a driver is a jobs.Driver. The loop is held for all of this file.
+
+// WantsOutput reports whether the process shows what tasks print.
+func (p *Proc) WantsOutput() bool { return p.hello.LogToDriver }
+
+// Backlog is how many bytes wait for the process to read them.
+func (p *Proc) Backlog() int { return p.conn.Backlog() }
+
+// Show sends lines of output. If the process is far behind, they are dropped and counted.
+func (p *Proc) Show(l *ipc.Log) {
+	if p.conn.Backlog() < softBacklog {
+		p.tellUnshown()
+		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
+		return
+	}
+	p.table.LinesDropped.Add(float64(len(l.Lines)))
+	p.unshown += len(l.Lines)
+	p.table.late[p] = struct{}{}
+	p.table.Loop.CatchUpIn(loop.CatchUpPeriod)
+}
+
+// tellUnshown tells a driver how many lines it has missed, if any.
+func (p *Proc) tellUnshown() {
+	if p.unshown > 0 {
+		l := remotes.DroppedLines(p.table.Self.ID, p.job.ID, p.unshown)
+		p.unshown = 0
+		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
+	}
+}
+
+// Dismiss tells the process that its job is over at this peer.
+func (p *Proc) Dismiss(why *raygo.Failure) {
+	p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, p.forProgram(why)) })
+}
+
+// ForgetObjects drops the process's pins and drafts, which go with the arena of its job.
+func (p *Proc) ForgetObjects() {
+	p.pins, p.allocs = map[raygo.ObjectID]int{}, map[raygo.ObjectID]room{}
+}

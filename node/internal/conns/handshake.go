@@ -1,0 +1,225 @@
+package conns
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Bounds on attached programs.
+const (
+	helloTimeout = 10 * time.Second
+	maxConns     = 4096
+)
+
+// Accept serves a process that connected to the socket, to its end.
+func (t *Table) Accept(c *net.UnixConn) {
+	conn := ipc.NewConn(c, 0)
+	if err := closedToWorkers(conn); err != nil {
+		t.Logger.Warn("refused a program", "err", err)
+		t.NewProc(conn).hangUp(raygo.Fail(raygo.CodeRefused, "%v", err))
+		return
+	}
+	t.Serve(conn)
+}
+
+// closedToWorkers refuses connections from tasks, because the socket grants the rights of the
+// peer's user. It checks at once, before the process ID can be reused.
+func closedToWorkers(c *ipc.Conn) error {
+	pid, _, err := c.PeerCred()
+	if err != nil {
+		return err
+	}
+	within, err := launch.IsWorker(pid)
+	if err == nil && within {
+		err = fmt.Errorf("process %d belongs to a task: tasks reach the cluster by the context that they are given, "+
+			"not by the peer's socket", pid)
+	}
+	return err
+}
+
+// Serve speaks the handshake on a connection and serves the process at its other
+// end.
+func (t *Table) Serve(c *ipc.Conn) {
+	p := t.NewProc(c)
+	defer func() { _ = p.conn.Close() }()
+	err := p.greet()
+	if err == nil {
+		err = p.admit()
+	}
+	if err != nil {
+		if !errors.Is(err, io.EOF) {
+			t.Logger.Info("refused a program", "pid", p.pid, "err", err)
+		}
+		p.hangUp(p.forProgram(asFailure(err)))
+		return
+	}
+	p.Serve()
+	if p.job == nil {
+		t.Loop.Do(&msg.ProcGone{Proc: p.id})
+		return
+	}
+	t.Loop.Turn(func() {
+		p.job.DriverEnded(p.goodbye)
+		t.Loop.Step(&msg.ProcGone{Proc: p.id})
+	})
+	t.Loop.Turn(func() {
+		p.job.Detach(p)
+		t.Detached.DriverLeft(p.job)
+	})
+}
+
+// greet reads the Hello.
+func (p *Proc) greet() error {
+	_ = p.conn.SetReadDeadline(time.Now().Add(helloTimeout))
+	defer func() { _ = p.conn.SetReadDeadline(time.Time{}) }()
+	t, b, err := p.conn.Read()
+	if err != nil {
+		return fmt.Errorf("read hello: %w", err)
+	}
+	_, err = p.ParseHello(t, b)
+	return err
+}
+
+// ParseHello takes the first frame of a connection.
+func (p *Proc) ParseHello(t ipc.Type, b []byte) (_ *ipc.Hello, err error) {
+	if t != ipc.TypeHello {
+		return nil, fmt.Errorf("%w: the first frame is of type %d, not hello", ipc.ErrFrame, t)
+	}
+	p.hello, p.version, err = ipc.ParseHello(b)
+	return &p.hello, err
+}
+
+// admit checks who has connected, and welcomes a driver or a command.
+func (p *Proc) admit() error {
+	t := p.table
+	pid, uid, err := p.conn.PeerCred()
+	if err != nil {
+		return err
+	}
+	if uid != os.Getuid() && os.Getuid() != 0 && uid != 0 {
+		return raygo.Fail(raygo.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
+	}
+	p.pid = pid
+	switch p.hello.Role {
+	case ipc.RoleCommand:
+		t.Loop.Turn(func() { err = p.enter(nil) })
+		return err
+	case ipc.RoleDriver:
+		if t.Self.Reads {
+			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it may look, and run nothing; "+
+				"'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for "+
+				"programs")
+		}
+		j, err := p.findJob(uid)
+		if err != nil {
+			return err
+		}
+		t.Loop.Turn(func() { err = p.enter(j) })
+		return err
+	}
+	return raygo.Fail(raygo.CodeRefused, "a process of role %q may not connect here", p.hello.Role)
+}
+
+// findJob makes a new job for a driver that runs as the user uid, or finds the one it attaches to.
+func (p *Proc) findJob(uid int) (*jobs.Job, error) {
+	if p.hello.Attach != "" {
+		return p.table.Detached.JobToAttach(&p.hello)
+	}
+	return p.table.Jobs.NewJob(&p.hello, p.pid, uid)
+}
+
+// enter registers a driver of j, or a command if j is nil, and welcomes it. The loop is held.
+func (p *Proc) enter(j *jobs.Job) error {
+	attaches := j != nil && p.hello.Attach != ""
+	f := p.barred(j)
+	if f == nil && attaches && !j.IsOpen() {
+		f = jobs.NotKnownYet(j.ID, "it has just closed at this peer")
+	}
+	if f != nil {
+		if j != nil && !attaches {
+			j.Discard()
+		}
+		return f
+	}
+	p.job = j
+	p.register()
+	if j != nil {
+		j.Attach(p, p.id, p.hello.Expire)
+	}
+	err := p.welcome()
+	if err != nil {
+		p.table.Loop.Step(&msg.ProcGone{Proc: p.id})
+	}
+	return err
+}
+
+// EnterWorker registers the process as a worker of j, and welcomes it. The loop is held.
+func (p *Proc) EnterWorker(w Worker, id msg.WorkerID, pid int, j *jobs.Job) (raygo.ProcID, error) {
+	p.self, p.worker, p.pid, p.job = w, id, pid, j
+	p.register()
+	return p.id, p.welcome()
+}
+
+// register gives the process its ID. The loop is held.
+func (p *Proc) register() {
+	t := p.table
+	t.nextProc++
+	p.id = raygo.ProcID(uint64(t.Tag)<<32 | uint64(t.nextProc))
+	t.procs[p.id] = p
+}
+
+// barred says why no process may enter now. The loop is held.
+func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
+	if p.table.Loop.Stopped() || p.table.Loop.Draining() && j != nil {
+		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+	}
+	if len(p.table.procs) >= maxConns {
+		return raygo.Fail(raygo.CodeQueueFull, "%d programs are attached to this peer, its limit", maxConns)
+	}
+	return nil
+}
+
+// welcome answers the Hello of a registered process. The loop is held, so that nothing is written
+// before it.
+func (p *Proc) welcome() error {
+	t := p.table
+	w := &ipc.Welcome{
+		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
+		Reads: t.Self.Reads, Actors: true,
+	}
+	if t.Spans != nil {
+		w.Spans, w.Sampled = true, t.Spans.Sampled()
+	}
+	var arena *os.File
+	if j := p.job; j != nil {
+		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
+		w.Job, w.Detached = j.ID, j.Detached
+	}
+	if p.self != nil {
+		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup
+	}
+	err := p.conn.SendWelcome(w, arena)
+	if err != nil {
+		p.forget()
+	}
+	return err
+}
+
+// forProgram puts a failure in the words of a process's SDK. One that does not know the answer "not
+// known yet" tries again after it has lost its peer.
+func (p *Proc) forProgram(f *raygo.Failure) *raygo.Failure {
+	if f.Code == raygo.CodeNotKnownYet && !p.hello.Waits {
+		return raygo.Fail(raygo.CodePeerDied, "%s", f.Message)
+	}
+	return f
+}

@@ -1,0 +1,115 @@
+package conns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// An answer takes memory until it is read, so answers are made no faster than a program reads.
+const (
+	maxQueries = 16               // under way at once for one process
+	answerRoom = 4 << 20          // unread bytes after which the next part of an answer waits
+	unreadMost = 4 * softBacklog  // unread bytes after which the peer stops reading a program
+	unreadLook = 64               // reads between checks of unreadMost
+	readWait   = 10 * time.Minute // for the program to read; somebody may page through a log
+)
+
+// query answers a question in its own goroutine, so that a slow one does not hold up the process's
+// other frames.
+func (p *Proc) query(b []byte) error {
+	var q ipc.Query
+	id, err := ipc.ParseNumbered(b, &q)
+	if err != nil {
+		return err
+	}
+	t := p.table
+	if p.asking.Add(1) > maxQueries {
+		p.asking.Add(-1)
+		p.answer(id, &ipc.Answer{
+			Failure: raygo.Fail(raygo.CodeQueueFull, "%d questions are under way on this connection, its limit",
+				maxQueries),
+		})
+		return nil
+	}
+	t.Loop.Go(func() {
+		defer p.asking.Add(-1)
+		ctx, cancel := context.WithCancel(t.Loop.Context())
+		defer cancel()
+		if q.Op == ipc.QuerySafe {
+			p.answerSafety(ctx, id)
+			return
+		}
+		asks := &inspect.Asker{
+			Wide: true, Governs: p.hello.Role == ipc.RoleCommand, Gone: p.hungUp.Load,
+			Caller: p.caller(), Lists: p.listing,
+			Part: func(b []byte) { p.answer(id, &ipc.Answer{Body: b, More: true}) },
+		}
+		err := t.Answer(ctx, asks, &q, func(b []byte) error {
+			if len(b) > ipc.MaxFrame-1024 {
+				return fmt.Errorf("the answer has %d bytes, a frame takes %d: ask for fewer rows with a limit",
+					len(b), ipc.MaxFrame)
+			}
+			p.answer(id, &ipc.Answer{Body: b})
+			return nil
+		})
+		if err != nil {
+			p.answer(id, &ipc.Answer{Failure: asFailure(err)})
+		}
+	})
+	return nil
+}
+
+// answer sends a part of an answer once the earlier ones have been read.
+func (p *Proc) answer(id uint32, a *ipc.Answer) {
+	if !p.reads(answerRoom) {
+		return
+	}
+	_ = p.conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeAnswer, id, a) })
+}
+
+// reads waits until the unread bytes are within the given limit. It disconnects a process that
+// takes too long.
+func (p *Proc) reads(but int) bool {
+	if p.conn.Room(but, readWait) {
+		return true
+	}
+	if !p.hungUp.Swap(true) {
+		p.table.cutOff.Inc()
+		p.hangUp(raygo.Fail(raygo.CodeRefused,
+			"this program does not read: more than %d bytes have waited for it for %s", but, readWait))
+	}
+	return false
+}
+
+// asFailure converts an error to the Failure that a program receives.
+func asFailure(err error) *raygo.Failure {
+	if f, ok := errors.AsType[*raygo.Failure](err); ok {
+		return f
+	}
+	return raygo.Fail(raygo.CodeRefused, "%v", err)
+}
+
+// caller returns the identity that a local process asks as. A task has none, so it can read no
+// job's data.
+func (p *Proc) caller() member.Caller {
+	if p.hello.Role == ipc.RoleWorker {
+		return member.Caller{}
+	}
+	return p.table.Self.Caller()
+}
+
+// answerSafety answers ipc.QuerySafe.
+func (p *Proc) answerSafety(ctx context.Context, question uint32) {
+	if s, err := p.table.Detached.AwaitSafety(ctx, p.job, p.id, &p.leaving); err != nil {
+		p.answer(question, &ipc.Answer{Failure: asFailure(err)})
+	} else {
+		p.answer(question, &ipc.Answer{Body: ipc.Marshal(s)})
+	}
+}

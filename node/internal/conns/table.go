@@ -1,0 +1,121 @@
+// Package conns serves the processes that are connected to a peer: drivers, workers and commands. Their
+// frames (package ipc) become events for the core, and the core's answers become frames.
+//
+//	handshake.go          who may connect, and to which job
+//	proc.go, batch.go     reading a connection
+//	decode.go             what each frame means
+//	alloc.go              room in shared memory
+//	notify.go, driver.go  results and output for a process
+//	questions.go          queries, and their answers
+//	backlog.go            when a process is not read
+//
+// A program that does not read fills only its own bounded buffer. Further notices are kept as small
+// marks and sent when it reads again, so nobody else waits. A job with too many unfinished calls is
+// told to stop. A driver that ignores this is not read. A worker always is, because its results free room.
+package conns
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	mathrand "math/rand/v2"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/tracing"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Table works with.
+type Config struct {
+	Self     *identity.Peer
+	Tag      uint32 // the upper half of the IDs of this peer's processes
+	Socket   string // as programs are told
+	Loop     *loop.Loop
+	Store    *objects.Store
+	Fetcher  *fetch.Fetcher
+	Remotes  *remotes.Table
+	Jobs     *jobs.Table
+	Detached *detached.Keeper
+	Book     *history.Book
+	Spans    *tracing.Tracer // nil if nobody wants them
+
+	// ViewBudget is ipc.Welcome.ViewBudget.
+	ViewBudget uint64
+	// Answer answers a question, as inspect.Inspector.Answer does.
+	Answer func(ctx context.Context, a *inspect.Asker, q *ipc.Query, last func([]byte) error) error
+
+	LinesDropped prometheus.Counter
+	Registerer   prometheus.Registerer
+	Logger       *slog.Logger
+}
+
+// Table has the processes that are attached to a peer.
+type Table struct {
+	Config
+	cutOff prometheus.Counter
+
+	// The loop guards the rest.
+	procs    map[raygo.ProcID]*Proc
+	late     map[*Proc]struct{} // those for which something waits until they read
+	nextProc uint32
+}
+
+// New makes an empty table.
+func New(cfg Config) *Table {
+	t := &Table{
+		Config: cfg, procs: map[raygo.ProcID]*Proc{}, late: map[*Proc]struct{}{},
+		// Other peers' jobs outlive a restart, so process IDs must not repeat.
+		nextProc: mathrand.Uint32(),
+		cutOff: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_programs_cut_off_total",
+			Help: "Programs that were disconnected since they did not read what they had asked for.",
+		}),
+	}
+	cfg.Registerer.MustRegister(t.cutOff)
+	return t
+}
+
+// Counts describe the attached processes.
+type Counts struct {
+	Procs   int
+	Workers int // among them
+	Backlog int // bytes that wait for them to read
+	Missed  int // notices and answers that wait behind those
+}
+
+// Counts sums up the table. The loop is held.
+func (t *Table) Counts() Counts {
+	c := Counts{Procs: len(t.procs)}
+	for _, p := range t.procs {
+		if p.worker != 0 {
+			c.Workers++
+		}
+		c.Backlog += p.conn.Backlog()
+		c.Missed += len(p.missed)
+	}
+	return c
+}
+
+// Stop disconnects the drivers and commands. Workers end with their jobs.
+func (t *Table) Stop() {
+	t.Loop.Lock()
+	procs := slices.Collect(maps.Values(t.procs))
+	t.Loop.Unlock()
+	for _, p := range procs {
+		if p.worker == 0 {
+			p.hangUp(raygo.Fail(raygo.CodePeerDied, "the peer stopped"))
+		}
+	}
+}

@@ -1,0 +1,199 @@
+// Package datadir has the directories of a peer and of its user: the data directory and its lock, the
+// temporary ones of private peers, and the list of paths that the user's peers hide from their tasks.
+package datadir
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/node/internal/startup"
+)
+
+// Dir is a peer's directory, locked against other peers.
+type Dir struct {
+	Path    string
+	Private bool // it is removed at Close
+	// Delegator is the data directory of the client that this peer acts as, or "".
+	Delegator string
+
+	named bool      // the user chose Path
+	lock  *dataLock // nil if Path is temporary
+	user  userDirs
+
+	// scratch has the spill files and the tasks' temporary files. It is Path, unless hosts share that.
+	scratch  string
+	tempLock *os.File // held if scratch is temporary
+
+	removeSocketDir func() error // nil unless OwnSocket was called
+}
+
+// Open takes a data directory, and furnishes it. Without a path that is the default one, or a
+// temporary one if it is private.
+func Open(path string, private bool) (*Dir, error) {
+	d := &Dir{Private: private, named: path != ""}
+	if err := d.take(path); err != nil {
+		d.user.close()
+		return nil, err
+	}
+	for _, dir := range []string{d.Keys(), d.Tmp(), d.Logs(), d.Programs()} {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			d.Close()
+			return nil, fmt.Errorf("%w: make the data directory: %w", startup.ErrConfig, err)
+		}
+	}
+	return d, nil
+}
+
+// take makes the directory that path names, and locks it.
+func (d *Dir) take(path string) (err error) {
+	if d.Private && path == "" {
+		if d.Path, d.tempLock, err = d.user.makePrivate(); err != nil {
+			return fmt.Errorf("choose a data directory: %w", err)
+		}
+		d.scratch = d.Path
+		return nil
+	}
+	named, err := filepath.Abs(path) // because workers have other working directories
+	if path == "" {
+		named, err = Default()
+	}
+	if err != nil {
+		return fmt.Errorf("choose a data directory: %w", err)
+	}
+	here := siteOf(named)
+	if path != "" {
+		d.Path, d.scratch = named, named
+		d.lock, err = here.lock(named, true)
+		return err
+	}
+	if d.Path, d.lock, err = here.lockDefault(named); err != nil {
+		return err
+	}
+	d.scratch = d.Path
+	if here.network || d.Path != named {
+		if d.scratch, d.tempLock, err = d.user.makePrivate(); err != nil {
+			d.lock.release()
+			return fmt.Errorf("make scratch space outside the shared home: %w", err)
+		}
+	}
+	return nil
+}
+
+// OwnSocket returns a path for a socket that goes with the directory.
+func (d *Dir) OwnSocket() (path string, err error) {
+	path, d.removeSocketDir, err = socketIn(d.Path)
+	return path, err
+}
+
+// keysDir is the directory of the peer's keys in its data directory.
+const keysDir = "keys"
+
+// keyName is the file of the peer's own key in keysDir.
+const keyName = "peer.key"
+
+// Keys has the peer's secrets.
+func (d *Dir) Keys() string { return filepath.Join(d.Path, keysDir) }
+
+// Tmp has the temporary files of tasks.
+func (d *Dir) Tmp() string { return filepath.Join(d.scratch, "tmp") }
+
+// Logs has the output of workers.
+func (d *Dir) Logs() string { return filepath.Join(d.Path, "logs") }
+
+// Programs has the programs that the peer keeps.
+func (d *Dir) Programs() string { return filepath.Join(d.Path, "programs") }
+
+// JobLogs has the logs and the saved objects of detached jobs.
+func (d *Dir) JobLogs() string { return filepath.Join(d.Path, "detached") }
+
+// Packages has the Python packages that the peer has installed.
+func (d *Dir) Packages() string { return filepath.Join(d.Path, "python") }
+
+// HistoryIn is where a data directory keeps the archive of ended jobs.
+func HistoryIn(dataDir string) string { return filepath.Join(dataDir, "history") }
+
+// MembershipIn is where a data directory keeps the peer's membership: among its keys.
+func MembershipIn(dataDir string) string { return filepath.Join(dataDir, keysDir, "cluster") }
+
+// Spill returns the directory for the object store to spill to, or "" for none.
+func (d *Dir) Spill(configured string) (string, error) {
+	switch configured {
+	case "off":
+		return "", nil
+	case "":
+		configured = filepath.Join(d.scratch, "spill")
+		if err := os.MkdirAll(configured, 0o700); err != nil {
+			return "", fmt.Errorf("%w: make the spill directory: %w", startup.ErrConfig, err)
+		}
+	}
+	return configured, nil
+}
+
+// ReadKey reads the Ed25519 key of the peer that has a data directory.
+func ReadKey(dataDir string) (crypto.PrivKey, error) {
+	path := filepath.Join(dataDir, keysDir, keyName)
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if b, err = format.Body(path, b, "peer key", 1); err != nil {
+		return nil, err
+	}
+	key, err := crypto.UnmarshalPrivateKey(b)
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged (%w); move it away, and the peer makes another: "+
+			"it has a new ID then, and needs a new invite if it was in a cluster", path, err)
+	}
+	return key, nil
+}
+
+// Key reads the peer's key, or makes one.
+func (d *Dir) Key() (crypto.PrivKey, error) {
+	if key, err := ReadKey(d.Path); !errors.Is(err, os.ErrNotExist) {
+		return key, err
+	}
+	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	b, err := crypto.MarshalPrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	return key, atomicfile.Write(filepath.Join(d.Keys(), keyName), b) // a half-written key would be unusable
+}
+
+// Close lets another peer have the directory, and removes what is temporary. It does nothing for nil.
+func (d *Dir) Close() {
+	if d == nil {
+		return
+	}
+	if d.Private {
+		_ = os.RemoveAll(d.Path)
+	}
+	if d.removeSocketDir != nil {
+		_ = d.removeSocketDir()
+	}
+	if d.tempLock != nil {
+		_ = os.RemoveAll(d.scratch)
+		_ = d.tempLock.Close()
+	}
+	d.lock.release()
+	d.user.close()
+}
+
+// Absolute makes a path usable from any directory. The listener keeps the relative one, because
+// socket paths must be short.
+func Absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
+}

@@ -1,0 +1,309 @@
+package detached
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A program that attaches to a detached job gets the job, or one of three answers. "It is over" needs a
+// peer that saw the job's log end. "There is none" needs an answer from every peer. All else is "not
+// known yet".
+
+// Times of attaching to a job.
+const (
+	attachWait  = 15 * time.Second // for a job that changes hands
+	attachBrief = 3 * time.Second  // likewise, if the program asks again by itself
+	attachRetry = 200 * time.Millisecond
+	shownLook   = 2 * time.Millisecond
+)
+
+// maxNamed bounds the peers that an answer names.
+const maxNamed = 5
+
+// Show introduces a detached job to a peer at which a program wants to attach. If this peer does not own
+// the job, the answer says what it knows.
+func (k *Keeper) Show(peer string, id raygo.JobID) (*wire.ShowAnswer, error) {
+	asker := k.Mesh.CallerAt(peer)
+	var a *wire.ShowAnswer
+	var err error
+	k.Loop.Turn(func() {
+		j := k.Jobs.Get(id)
+		switch {
+		case j == nil || j.Left() || j.Owner() != "":
+			a, err = k.whatOf(id, asker)
+		case !j.Detached:
+			err = notDetached(id)
+		case !asker.MayUse(j.BelongsTo):
+			err = history.NotYours(id, j.BelongsTo)
+		case j.Ending(): // its end is on the way
+			a = &wire.ShowAnswer{Heard: true}
+		default:
+			a = &wire.ShowAnswer{Shown: true}
+			k.Loop.Step(&msg.JobShown{Job: id, Peer: peer})
+		}
+	})
+	if a != nil && !a.Shown {
+		absent := k.Mesh.Absent()
+		a.Absent = absent[:min(len(absent), maxNamed)]
+	}
+	return a, err
+}
+
+// whatOf says what this peer knows of a job that it does not own. The error says that the job is over.
+// The loop is held.
+func (k *Keeper) whatOf(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+	a := &wire.ShowAnswer{Heard: k.Jobs.Get(id) != nil}
+	logs := k.Loop.Core().Logs()
+	if i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == id }); i >= 0 {
+		a.Heard, a.Why = true, waitingFor(k.Self.ID, logs[i].WaitsFor)
+	}
+	r := k.Book.Job(id)
+	switch {
+	case a.Heard || r == nil:
+	case history.MayGoOn(r):
+		a.Last = lastSeen(r, asker).Message
+	default:
+		return a, jobOver(r, asker)
+	}
+	if err := k.JobLogs.Refused(id); err != nil && !a.Heard {
+		a.Heard, a.Why = true, fmt.Sprintf("peer %s cannot use its log: %v", k.Self.ID, err)
+	}
+	return a, nil
+}
+
+// waitingFor says why a job has no owner, as a peer with its log sees it.
+func waitingFor(peer string, missing []string) string {
+	if len(missing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("it waits for %s; if they are gone for good, run raygo recover at peer %s",
+		somePeers(missing), peer)
+}
+
+func somePeers(ids []string) string {
+	switch {
+	case len(ids) == 1:
+		return "peer " + ids[0]
+	case len(ids) > maxNamed:
+		return "peers " + strings.Join(ids[:maxNamed], ", ") + " and others"
+	}
+	return "peers " + strings.Join(ids, ", ")
+}
+
+// jobOver says how a job ended. The reason may quote the driver's error, so strangers do not get it.
+func jobOver(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
+	how := r.State
+	if asker.MayUse(r.BelongsTo) {
+		how += ": " + cmp.Or(r.Reason, "its driver returned")
+	}
+	return raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s", r.JobID, how)
+}
+
+// lastSeen is the answer about a job that left a peer, if it turns out to be at no other.
+func lastSeen(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
+	if r.State != ipc.JobUnknown {
+		return jobOver(r, asker)
+	}
+	return raygo.Fail(raygo.CodeJobEnded, "job %s is over: no peer of the cluster has its log any more", r.JobID)
+}
+
+func notDetached(id raygo.JobID) *raygo.Failure {
+	return raygo.Fail(raygo.CodeRefused, "job %s is not detached: only its own driver may use it", id)
+}
+
+// JobToAttach finds the job that a driver attaches to, at any peer.
+func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
+	id, err := raygo.ParseJobID(h.Attach)
+	if err != nil {
+		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+	}
+	wait := attachWait
+	if h.Waits {
+		wait = attachBrief
+	}
+	j, err := k.jobHere(k.Loop.Context(), id, time.Now().Add(wait))
+	if err != nil {
+		return nil, err
+	}
+	if diff := registryDiff(j.Functions, h.Functions); diff != "" {
+		return nil, raygo.Fail(raygo.CodeRefused, "this program is not the job's: %s", diff)
+	}
+	return j, nil
+}
+
+// jobHere returns a detached job once it is known here. While its state is not known, it asks again
+// until the given time.
+func (k *Keeper) jobHere(ctx context.Context, id raygo.JobID, until time.Time) (*jobs.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, attachWait)
+	defer cancel()
+	for {
+		j := k.usable(id)
+		if j != nil && j.Owner() == "" {
+			if !j.Detached {
+				return nil, notDetached(id)
+			}
+			return j, k.Book.MayUse(k.Self.Caller(), id)
+		}
+		err := k.seekJob(ctx, id, j)
+		if err == nil {
+			if j, err = k.jobShown(ctx, id); err == nil {
+				return j, nil
+			}
+		}
+		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || time.Now().After(until) || !beat.Sleep(ctx, attachRetry) {
+			return nil, err
+		}
+	}
+}
+
+// usable returns a job that is open here and does not close, or nil.
+func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	if j := k.Jobs.Get(id); j != nil && !j.Left() {
+		return j
+	}
+	return nil
+}
+
+// search collects what the peers say about a job.
+type search struct {
+	id      raygo.JobID
+	missing map[string]bool // peers that may have the job; false once they have answered
+	heard   bool            // some peer has the job or its log
+	why     string          // it has no owner
+	over    error           // the word of a peer that saw it end
+	last    error           // of one that only saw it leave
+}
+
+// add takes the answer of a peer.
+func (s *search) add(peer string, a *wire.ShowAnswer, over error) {
+	s.missing[peer] = false
+	s.heard, s.why = s.heard || a.Heard, cmp.Or(s.why, a.Why)
+	s.expect(a.Absent...)
+	if over != nil {
+		s.over = over
+	}
+	if a.Last != "" {
+		s.last = raygo.Fail(raygo.CodeJobEnded, "%s", a.Last)
+	}
+}
+
+func (s *search) expect(peers ...string) {
+	for _, peer := range peers {
+		if _, listed := s.missing[peer]; !listed {
+			s.missing[peer] = true
+		}
+	}
+}
+
+// verdict is the answer if no peer has shown the job.
+func (s *search) verdict() error {
+	maps.DeleteFunc(s.missing, func(_ string, missing bool) bool { return !missing })
+	switch {
+	case s.over != nil: // a peer that missed the end may still have the log
+		return s.over
+	case s.heard:
+		return jobs.NotKnownYet(s.id, cmp.Or(s.why, "no owner of it is in reach"))
+	case len(s.missing) > 0:
+		return jobs.NotKnownYet(s.id, "no peer in reach has it, but there is no answer from "+
+			somePeers(slices.Sorted(maps.Keys(s.missing))))
+	case s.last != nil:
+		return s.last
+	}
+	return raygo.Fail(raygo.CodeRefused,
+		"there is no job %s on this peer or on others that it knows of; list jobs shows those there are", s.id)
+}
+
+// seekJob asks the owner of a job to make it known here. It returns nil if the owner will.
+func (k *Keeper) seekJob(ctx context.Context, id raygo.JobID, known *jobs.Job) error {
+	s := &search{id: id, missing: map[string]bool{}}
+	k.Loop.Lock()
+	own, over := k.whatOf(id, k.Self.Caller())
+	k.Loop.Unlock()
+	s.add(k.Self.ID, own, over)
+	if k.Mesh == nil {
+		return s.verdict()
+	}
+	var peers []string // the likely owners come first
+	if known != nil {
+		peers = append(peers, known.Owner())
+	}
+	if record, err := k.Mesh.DHT.Owner(ctx, id); err == nil {
+		peers = append(peers, record.Peer.String())
+	}
+	peers = append(peers, k.Mesh.Linked()...)
+	s.expect(k.Mesh.Absent()...)
+	asked := map[string]bool{}
+	for _, p := range peers {
+		if asked[p] || !k.Mesh.IsLinked(p) {
+			continue
+		}
+		asked[p] = true
+		var a wire.ShowAnswer
+		switch err := k.Mesh.Ask(ctx, p, wire.OpShow, &wire.ShowAsk{Job: id}, &a); {
+		case a.Shown:
+			return nil
+		case remotes.FailedWith(err, raygo.CodeRefused, raygo.CodeNotYours):
+			return err
+		case remotes.FailedWith(err, raygo.CodeJobEnded) && k.Mesh.FeaturesOf(p) == 0:
+			// The first release also says so of a job that has only left it.
+			s.add(p, &wire.ShowAnswer{Last: err.Error()}, nil)
+		case err == nil || remotes.FailedWith(err, raygo.CodeJobEnded):
+			s.add(p, &a, err)
+		case k.Mesh.RoleOf(p) == member.RolePeer:
+			s.expect(p)
+		}
+	}
+	return s.verdict()
+}
+
+// jobShown waits until a job that its owner has introduced is known here.
+func (k *Keeper) jobShown(ctx context.Context, id raygo.JobID) (*jobs.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, mesh.AskWait)
+	defer cancel()
+	for {
+		if j := k.usable(id); j != nil {
+			return j, nil
+		}
+		if !beat.Sleep(ctx, shownLook) {
+			return nil, jobs.NotKnownYet(id, "its owner has not opened it at this peer")
+		}
+	}
+}
+
+// registryDiff compares what two programs register; "" when the same.
+func registryDiff(want, have map[string]string) string {
+	var d []string
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		switch sig, ok := have[name]; {
+		case !ok:
+			d = append(d, "- "+name)
+		case sig != want[name]:
+			d = append(d, "~ "+name+" (other parameters or results)")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(have)) {
+		if _, ok := want[name]; !ok {
+			d = append(d, "+ "+name)
+		}
+	}
+	return strings.Join(d, ", ")
+}

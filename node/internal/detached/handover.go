@@ -1,0 +1,114 @@
+package detached
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// soleEvery is how often a peer that leaves asks whether it is still needed.
+const soleEvery = 50 * time.Millisecond
+
+// HandOver waits until no needed object exists only at this peer. Owners start to copy them when
+// they learn that it drains. A job may change owners between two questions, so all peers must
+// confirm twice in a row. Silence does not count.
+func (k *Keeper) HandOver(ctx context.Context) error {
+	tick := time.NewTicker(soleEvery)
+	defer tick.Stop()
+	for said, sure := -1, false; ; {
+		k.Loop.Lock()
+		left := k.Loop.Core().SoleHere()
+		k.Loop.Unlock()
+		for _, peer := range k.Mesh.Linked() {
+			var a wire.SoleAnswer
+			if err := k.Mesh.Ask(ctx, peer, wire.OpSole, struct{}{}, &a); err != nil {
+				k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
+				var refused *raygo.Failure
+				if !errors.As(err, &refused) {
+					left++
+				}
+				continue
+			}
+			left += a.Objects
+		}
+		if left != said {
+			said = left
+			k.Logger.Debug("handing over what only this peer has", "objects", left)
+		}
+		if left == 0 && sure {
+			return k.leaveJobs(ctx)
+		}
+		sure = left == 0
+		select {
+		case <-k.Loop.Context().Done():
+			return nil
+		case <-ctx.Done():
+			return fmt.Errorf("drain: objects that only this peer has are still needed, %d of them, after %s: %w",
+				left, k.DrainTimeout, ctx.Err())
+		case <-tick.C:
+		}
+	}
+}
+
+// leaveWait is how long a draining peer waits for others: for a majority for its own jobs, and to
+// be replaced as a follower.
+const leaveWait = 5 * time.Second
+
+// leaveJobs hands this peer's detached jobs over, and waits until no log counts on its vote.
+func (k *Keeper) leaveJobs(ctx context.Context) error {
+	for until := time.Now().Add(leaveWait); time.Now().Before(until); {
+		k.Loop.Lock()
+		logs := k.Loop.Core().Logs()
+		k.Loop.Unlock()
+		owned, followed := 0, 0
+		for _, l := range logs {
+			switch {
+			case l.Owner == k.Self.ID && l.CanMove:
+				if owned++; !l.Stalled {
+					k.offer(ctx, l.Job, l.Successors)
+					until = time.Now().Add(leaveWait)
+				}
+			case l.Owner != k.Self.ID && (l.Owner != "" || len(l.Successors) > 0):
+				followed++
+			}
+		}
+		if owned+followed == 0 {
+			return nil
+		}
+		select {
+		case <-k.Loop.Context().Done():
+			return nil
+		case <-ctx.Done():
+			if owned == 0 {
+				return nil
+			}
+			return fmt.Errorf("drain: no other peer has the log and the program of %d detached jobs after %s: %w",
+				owned, k.DrainTimeout, ctx.Err())
+		case <-time.After(soleEvery):
+		}
+	}
+	k.Logger.Warn("detached jobs still count on this peer; they may have to wait until it is back")
+	return nil
+}
+
+// offer hands a job to a follower that has the whole program, since this peer may be its only other
+// source. If none of them can ever run it, any will do.
+func (k *Keeper) offer(ctx context.Context, id raygo.JobID, followers []string) {
+	unable := 0
+	for _, peer := range followers {
+		err := k.Mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: id}, &wire.ProgramAnswer{})
+		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
+			unable++
+		}
+		if err == nil || unable == len(followers) || k.Simulated {
+			k.Loop.Do(&msg.HandOver{Job: id, To: peer})
+			return
+		}
+	}
+}

@@ -1,0 +1,144 @@
+// Package detached looks after the jobs that outlive their driver and their owner. It publishes who owns
+// them, finds them for programs that attach, tells a driver when it may leave, and hands them over when
+// this peer leaves.
+package detached
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/dht"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Keeper works with.
+type Config struct {
+	Self    *identity.Peer
+	Loop    *loop.Loop
+	Jobs    *jobs.Table
+	JobLogs *logstore.Store
+	Mesh    *mesh.Mesh // nil for a peer that works alone
+	Book    *history.Book
+
+	Client       bool // the peer's machine may go at any time
+	Simulated    bool // every peer has every program
+	DrainTimeout time.Duration
+	// AnnounceDrain tells the core and the other peers that this one is about to leave.
+	AnnounceDrain func()
+	// NewFollower is told when a peer begins to follow one of this peer's jobs. The loop is held.
+	NewFollower func(j *jobs.Job, peer string)
+	Logger      *slog.Logger
+}
+
+// Keeper looks after the detached jobs at one peer.
+type Keeper struct {
+	Config
+	publishing chan struct{} // held while a job's owner is published; a mutex would stop virtual time
+}
+
+// New makes a Keeper.
+func New(cfg Config) *Keeper { return &Keeper{Config: cfg, publishing: make(chan struct{}, 1)} }
+
+// Followed publishes a job's owner and followers in the background. The loop is held.
+func (k *Keeper) Followed(e *msg.JobFollowed) {
+	j := k.Jobs.Get(e.Job)
+	if k.Mesh == nil || k.Loop.Stopped() || j == nil {
+		return
+	}
+	was := j.Followed
+	j.Followed = e
+	for _, peer := range e.Followers {
+		if was == nil || !slices.Contains(was.Followers, peer) {
+			k.NewFollower(j, peer)
+		}
+	}
+	k.Loop.Go(func() { k.publish(e.Job) })
+}
+
+// publish puts a job's current owner into the DHT. Calls run one at a time, so the latest state
+// wins. If the job ended meanwhile, the record is dropped again.
+func (k *Keeper) publish(id raygo.JobID) {
+	m := k.Mesh
+	k.publishing <- struct{}{}
+	defer func() { <-k.publishing }()
+	now := func() *msg.JobFollowed {
+		k.Loop.Lock()
+		defer k.Loop.Unlock()
+		if j := k.Jobs.Get(id); j != nil && j.Owner() == "" {
+			return j.Followed
+		}
+		return nil
+	}
+	e := now()
+	if e == nil {
+		return
+	}
+	r := dht.OwnerRecord{Job: id, Epoch: uint64(e.Term), Peer: k.Self.Membership.Certificate().Peer}
+	for _, g := range e.Followers {
+		if p, err := peer.Decode(g); err == nil {
+			r.Followers = append(r.Followers, p)
+		}
+	}
+	if err := m.DHT.PutOwner(k.Loop.Context(), r); err != nil && k.Loop.Context().Err() == nil {
+		k.Logger.Warn("publish where a job is", "job", id, "err", err)
+	}
+	if now() == nil {
+		m.DHT.DropOwner(id)
+	}
+}
+
+// Waiting describes the jobs that have a log here and no owner in reach. The loop must not be held.
+func (k *Keeper) Waiting() (rows []ipc.JobRow) {
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	for _, l := range k.Loop.Core().Logs() {
+		var info wire.JobInfo
+		if l.Owner != "" || wire.Decoded(l.Info, &info) != nil {
+			continue
+		}
+		row := k.Jobs.RowOf(l.Job, &info, &sched.JobView{Pending: l.Pending, Finished: l.Finished, Failed: l.Failed})
+		row.State, row.Reason = ipc.JobUnknown, cmp.Or(waitingFor(k.Self.ID, l.WaitsFor), "no owner of it is in reach")
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// AwaitEnd waits until the end of a detached job is in its log, so that no later owner goes on with it.
+func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
+	ctx, cancel := context.WithTimeout(ctx, endWait)
+	defer cancel()
+	for pause := time.Millisecond; ; pause = min(2*pause, soleEvery) {
+		k.Loop.Lock()
+		logs, left := k.Loop.Core().Logs(), j.Left()
+		k.Loop.Unlock()
+		i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == j.ID })
+		switch {
+		case left:
+			return jobs.NotKnownYet(j.ID, "it changed its owner before it could be ended; try again")
+		case i < 0:
+			return nil
+		case !beat.Sleep(ctx, pause):
+			return jobs.NotKnownYet(j.ID, "it ends once most peers with its log agree, unless they have a new owner; "+
+				cmp.Or(waitingFor(k.Self.ID, logs[i].WaitsFor), "try again"))
+		}
+	}
+}
+
+// endWait is how long a command waits for the end of a detached job.
+const endWait = 4 * time.Second

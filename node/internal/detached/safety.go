@@ -1,0 +1,228 @@
+package detached
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A driver may leave a detached job once the job's log, its program and the objects that it cannot
+// compute again are at two peers that stay, or at the only one.
+
+const (
+	safeWait     = 2 * time.Second       // one question waits so long for the job to be safe
+	safeLook     = 5 * time.Millisecond  // between the first looks
+	safeLookMost = 50 * time.Millisecond // and between later ones
+	safePatience = 30 * time.Second      // without progress, besides the time for the bytes
+	safeRate     = 100e3                 // bytes a second that even a slow link moves
+	passOnWait   = 10 * time.Second      // a client that stops waits so long to give its jobs away
+)
+
+// Progress is how far the wait of a driver for its job's safety has come. The loop guards it.
+type Progress struct {
+	least   wire.SafeAnswer // the best answer so far
+	since   time.Time       // of that answer
+	problem time.Time       // when a disk first failed after it
+}
+
+// AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
+// for too long.
+func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID, l *Progress) (*ipc.Safety, error) {
+	if j == nil || !j.Detached {
+		return &ipc.Safety{Safe: true}, nil
+	}
+	var a *wire.SafeAnswer
+	until := time.Now().Add(safeWait)
+	for pause := safeLook; ; pause = min(2*pause, safeLookMost) {
+		a = k.safety(ctx, j, proc)
+		if a.Lacks == "" {
+			return &ipc.Safety{Safe: true, Text: a.Problem}, nil
+		}
+		if time.Now().After(until) || !beat.Sleep(ctx, pause) {
+			break
+		}
+	}
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	now := time.Now()
+	if l.since.IsZero() || a.Objects < l.least.Objects {
+		*l = Progress{least: *a, since: now}
+	}
+	text := a.Lacks
+	if a.Problem != "" {
+		text += "; " + a.Problem
+		l.problem = cmp.Or(l.problem, now)
+	}
+	patience := safePatience + time.Duration(float64(a.Bytes)/safeRate*float64(time.Second))
+	if now.Sub(l.since) > patience || a.Problem != "" && now.Sub(l.problem) > safePatience/2 {
+		return nil, raygo.Fail(raygo.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
+	}
+	return &ipc.Safety{Text: text}, nil
+}
+
+// safety asks a job's owner what is missing of what a process brought into the job.
+func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
+	owner := j.Owner()
+	if owner == "" {
+		return k.safetyHere(ctx, j, proc)
+	}
+	a := &wire.SafeAnswer{}
+	switch err := k.Mesh.Ask(ctx, owner, wire.OpSafe, &wire.SafeAsk{Job: j.ID, Proc: proc}, a); {
+	case remotes.FailedWith(err, raygo.CodeRefused):
+		a.Problem = fmt.Sprintf("its owner, peer %s, runs a release that keeps large values in one place only", owner)
+	case err != nil:
+		a.Lacks = fmt.Sprintf("its owner, peer %s, does not answer: %v", owner, err)
+	}
+	return a
+}
+
+// AnswerSafe is safety for a driver at another peer.
+func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (*wire.SafeAnswer, error) {
+	j := k.usable(q.Job)
+	if j == nil {
+		return &wire.SafeAnswer{Lacks: "it changes its owner"}, nil
+	}
+	if err := k.Book.MayUse(k.Mesh.CallerAt(peer), q.Job); err != nil {
+		return nil, err
+	}
+	return k.safetyHere(ctx, j, q.Proc), nil
+}
+
+// safetyHere is safety at the owner. With process 0 it is about the whole job.
+func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
+	k.Loop.Lock()
+	u, owns := k.Loop.Core().Unsaved(j.ID, proc)
+	k.Loop.Unlock()
+	a := &wire.SafeAnswer{Objects: u.Objects, Bytes: u.Bytes, Problem: u.Problem}
+	where := "on a peer's disk"
+	if u.Want > 1 {
+		where = "at two peers"
+	}
+	switch {
+	case !owns:
+		a.Lacks = "it changes its owner"
+	case len(u.Keepers) < u.Want && !k.isDraining():
+		a.Lacks = "its log is not yet " + where
+	case u.Objects > 0:
+		a.Lacks = fmt.Sprintf("large values are not yet %s: %d of them, %d bytes", where, u.Objects, u.Bytes)
+	case k.withProgram(ctx, j, u.Keepers) < min(u.Want, len(u.Keepers)):
+		a.Lacks = "its program is not yet " + where
+		a.Bytes = programGuess
+	case u.InMemory:
+		a.Problem = "some of its peers keep large values in memory only: they run an older release, " +
+			"or with --job-log off"
+	default:
+		a.Problem = ""
+	}
+	return a
+}
+
+// programGuess stands for the size of a program, when its transfer is given time.
+const programGuess = 30 << 20
+
+func (k *Keeper) isDraining() bool {
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	return k.Loop.Draining()
+}
+
+// withProgram counts the peers that have a job's program, or could never run it.
+func (k *Keeper) withProgram(ctx context.Context, j *jobs.Job, peers []string) (count int) {
+	if k.Simulated {
+		return len(peers)
+	}
+	ctx, cancel := context.WithTimeout(ctx, safeWait)
+	defer cancel()
+	answers := make(chan bool, len(peers))
+	for _, peer := range peers {
+		k.Loop.Go(func() {
+			if peer == k.Self.ID {
+				answers <- j.ProgramName(ctx) != ""
+				return
+			}
+			err := k.Mesh.Ask(ctx, peer, wire.OpProgram, &wire.ProgramAsk{Job: j.ID}, &wire.ProgramAnswer{})
+			answers <- err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable)
+		})
+	}
+	for range peers {
+		if <-answers {
+			count++
+		}
+		if count == 2 { // a frozen third must not hold the driver up
+			break
+		}
+	}
+	return count
+}
+
+// passOn gives a job of this client to a peer that stays, once that loses nothing. It returns when the
+// job has moved or ended, or when a driver has attached to it again.
+func (k *Keeper) passOn(ctx context.Context, j *jobs.Job, evenIfUsed bool) {
+	for pause := safeLook; k.Mesh.Joined(); pause = min(2*pause, time.Second) {
+		k.Loop.Lock()
+		logs := k.Loop.Core().Logs()
+		done := !j.IsOpen() || j.Owner() != "" || j.HasDrivers() && !evenIfUsed
+		k.Loop.Unlock()
+		i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == j.ID })
+		if done || i < 0 || !logs[i].CanMove {
+			return
+		}
+		if !logs[i].Stalled && k.safetyHere(ctx, j, 0).Lacks == "" {
+			k.offer(ctx, j.ID, logs[i].Successors)
+		}
+		if !beat.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+// DriverLeft has a client give a detached job away, since its machine may go at any time from now on.
+func (k *Keeper) DriverLeft(j *jobs.Job) {
+	if k.Client && j.Detached {
+		k.Loop.Go(func() { k.passOn(k.Loop.Context(), j, false) })
+	}
+}
+
+// PassAllOn is the last that a client does before it stops.
+func (k *Keeper) PassAllOn() {
+	if !k.Client {
+		return
+	}
+	ctx, cancel := context.WithTimeout(k.Loop.Context(), passOnWait)
+	defer cancel()
+	var detached []*jobs.Job
+	k.Loop.Lock()
+	for j := range k.Jobs.All() {
+		if j.Detached {
+			detached = append(detached, j)
+		}
+	}
+	k.Loop.Unlock()
+	for _, j := range detached {
+		k.passOn(ctx, j, true)
+	}
+	// A client that left as a voter would count as the one failure that its job survives, until it was
+	// found dead and replaced.
+	k.Loop.Lock()
+	votes := slices.ContainsFunc(k.Loop.Core().Logs(), func(l sched.LogView) bool {
+		return l.CanMove || l.Owner != k.Self.ID
+	})
+	k.Loop.Unlock()
+	if votes && ctx.Err() == nil {
+		k.AnnounceDrain()
+		_ = k.leaveJobs(ctx) // it fails only when ctx ends
+	}
+	if ctx.Err() != nil && k.Loop.Context().Err() == nil {
+		k.Logger.Warn("this client stops before its detached jobs are safe at other peers", "waited", passOnWait)
+	}
+}

@@ -1,0 +1,78 @@
+// Package identity says who a peer is, and which jobs are its own. Those run as its user: the jobs that
+// this user submitted, and those of holders of the cluster's key.
+package identity
+
+import (
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// Peer is who a peer is. It does not change once the peer has joined its cluster.
+type Peer struct {
+	ID         string
+	Key        crypto.PrivKey
+	Membership *member.Opened // nil for a peer that works alone
+	Reads      bool           // it is a member that may only look
+}
+
+// Caller is this machine's user.
+func (p *Peer) Caller() member.Caller {
+	if p.Membership == nil {
+		return member.Caller{Identity: p.ID, HasKey: true}
+	}
+	return p.Membership.Certificate().Caller()
+}
+
+// originText is what the Origin of a job signs.
+func originText(id raygo.JobID, detached bool) []byte {
+	text := "raygo origin of a job 1\x00" + id.String()
+	if detached {
+		text += " detached"
+	}
+	return []byte(text)
+}
+
+// SignOrigin states that this peer's user submitted a job.
+func (p *Peer) SignOrigin(id raygo.JobID, detached bool) (*wire.Origin, error) {
+	signature, err := p.Key.Sign(originText(id, detached))
+	if err != nil {
+		return nil, err
+	}
+	o := &wire.Origin{Peer: p.ID, Signature: signature}
+	if p.Membership != nil {
+		o.Certificate = p.Membership.Certificate().Bytes()
+	}
+	return o, nil
+}
+
+// IsOwn reports whether a job that owner has described is one of this peer's own.
+func (p *Peer) IsOwn(id raygo.JobID, info *wire.JobInfo, owner string) bool {
+	o := info.Origin
+	if o == nil || o.Peer != owner && !info.Detached { // only a detached job changes its owner
+		return false
+	}
+	signer, err := peer.Decode(o.Peer)
+	if err != nil {
+		return false
+	}
+	key, err := signer.ExtractPublicKey()
+	if err != nil {
+		return false
+	}
+	if valid, err := key.Verify(originText(id, info.Detached), o.Signature); err != nil || !valid {
+		return false
+	}
+	if o.Peer == p.ID {
+		return true
+	}
+	cert, err := member.ParseCertificate(o.Certificate)
+	if err != nil || cert.Peer != signer || p.Membership == nil || p.Membership.Denied(signer) {
+		return false
+	}
+	// A job may run for longer than the certificate that it began with.
+	return cert.Verify(p.Membership.ClusterPublic(), cert.NotBefore) == nil && cert.Caller().MayUse(p.Caller().Identity)
+}

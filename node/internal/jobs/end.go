@@ -1,0 +1,121 @@
+package jobs
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// EndsAs records how a job ends. The first reason wins, because later ones follow from it. The loop
+// is held.
+func (j *Job) EndsAs(state, reason string) {
+	if j.end == nil {
+		j.end = &ipc.Goodbye{State: state, Reason: reason}
+	}
+}
+
+// Ending reports whether it is known how the job ends. The loop is held.
+func (j *Job) Ending() bool { return j.end != nil }
+
+// Ended reports whether the job's last task here has stopped. The loop is held.
+func (j *Job) Ended() bool { return j.ended }
+
+// DriverEnded records how a job ends when its driver disconnects, with a goodbye or nil. A detached job
+// keeps running. The loop is held.
+func (j *Job) DriverEnded(g *ipc.Goodbye) {
+	switch {
+	case j.Detached || j.table.Loop.Stopped():
+	case g != nil:
+		j.EndsAs(g.State, g.Reason)
+	default:
+		j.EndsAs(ipc.JobFailed, "the connection to its driver ended without a goodbye: "+
+			"the process was killed, crashed, or ended without closing its session")
+	}
+}
+
+// howEnded returns the final state of a job that has stopped running. The loop is held.
+func (j *Job) howEnded() *ipc.Goodbye {
+	if j.table.Loop.Stopped() {
+		j.EndsAs(ipc.JobStopped, history.PeerStopped)
+	}
+	j.EndsAs(ipc.JobFinished, "")
+	return j.end
+}
+
+// Done forgets a job after its last task has stopped, and returns it. It returns nil for a job that it
+// does not know. The loop is held.
+func (t *Table) Done(e *msg.JobDone) *Job {
+	id := e.Job
+	j := t.running[id]
+	if j == nil || j.ended {
+		return nil
+	}
+	if e.Expired != "" {
+		j.EndsAs(ipc.JobFinished, e.Expired)
+	}
+	if j.Owner() == "" {
+		row := j.Row(&sched.JobView{ID: id, Finished: e.Finished, Failed: e.Failed})
+		row.Stopped = e.Stopped
+		if j.left { // its unfinished tasks have not failed
+			row.Failed, row.Stopped = e.Failed-e.Stopped, 0
+		}
+		end := j.howEnded()
+		row.State, row.Reason, row.Ended = end.State, end.Reason, time.Now()
+		if !j.left {
+			row.ExitCode = j.exitCode
+		}
+		t.Book.JobEnded(row)
+		t.Book.JobChanged(id, row)
+	}
+	j.ended = true
+	delete(t.running, id)
+	t.Book.Left(id)
+	for _, cl := range j.classes {
+		delete(t.classes, cl)
+	}
+	t.Fetcher.EndJob(id)
+	why := raygo.Fail(raygo.CodeJobEnded, "the job was ended")
+	switch {
+	case t.Loop.Stopped():
+		why = raygo.Fail(raygo.CodePeerDied, "the peer stopped")
+	case j.left:
+		why = NotKnownYet(id, j.end.Reason)
+	}
+	for _, d := range j.drivers {
+		d.ForgetObjects()
+	}
+	j.Dismiss(why)
+	j.Discard()
+	if t.Mesh != nil && j.Detached {
+		t.Mesh.DHT.DropOwner(id)
+	}
+	return j
+}
+
+// Dismiss tells the drivers of a job that it is over here. The loop is held.
+func (j *Job) Dismiss(why *raygo.Failure) {
+	for _, d := range j.drivers {
+		d.Dismiss(why)
+	}
+}
+
+// Discard releases the job's resources.
+func (j *Job) Discard() {
+	t := j.table
+	j.WantProgram() // the file can be overwritten once nothing runs it
+	t.Store.CloseJob(j.ID)
+	t.Mesh.WithdrawJob(j.ID)
+	if j.cancel != nil {
+		j.cancel()
+	}
+	if j.takeBackProgram != nil {
+		j.takeBackProgram()
+	}
+	if j.program != nil {
+		_ = j.program.Close()
+	}
+}

@@ -1,0 +1,258 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The pause before another try to bring a program. It is longer if the program could not be written.
+const (
+	programRetry = 500 * time.Millisecond
+	diskRetry    = 5 * time.Second
+	fetchLook    = 50 * time.Millisecond // how often a worker that waits for it looks at the last try
+)
+
+// Opened prepares to run tasks of another peer's job. The loop is held.
+func (t *Table) Opened(e *msg.JobOpened) {
+	if t.running[e.Job] != nil || t.Loop.Stopped() {
+		return
+	}
+	j := &Job{table: t, ID: e.Job, Guest: true, interned: map[string]msg.ClassID{}, kept: make(chan struct{})}
+	err := wire.Decoded(e.Info, &j.JobInfo)
+	if err == nil && j.Python != nil {
+		err = ipc.Unmarshal(j.Python, &j.PythonCode)
+	}
+	if err != nil {
+		t.Logger.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
+	}
+	j.of.Store(&e.Owner)
+	j.Own = t.Self.IsOwn(j.ID, &j.JobInfo, e.Owner)
+	if e.Owner != t.Self.ID { // not for a job from this peer's own log
+		j.BelongsTo = t.Mesh.Submitter(e.Owner, j.BelongsTo)
+	}
+	t.running[e.Job] = j
+	t.Book.Returned(e.Job)
+	t.Book.Belongs(e.Job, j.BelongsTo)
+	var ctx context.Context
+	ctx, j.cancel = context.WithCancel(t.Loop.Context())
+	if j.Arena, j.ArenaSize, err = t.Store.OpenJob(j.ID); err != nil {
+		j.unusable = fmt.Sprintf("open the job's arena: %v", err)
+		close(j.kept)
+		return
+	}
+	t.Loop.Go(func() { j.bringProgram(ctx) })
+}
+
+// errForGood marks errors about a program that a retry cannot fix.
+var errForGood = errors.New("cannot be had")
+
+// bringProgram gets the program of another peer's job, trying until the job
+// ends.
+func (j *Job) bringProgram(ctx context.Context) {
+	for {
+		prog, name, err := j.programFrom(ctx)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
+			j.table.Logger.Warn("bring a program", "job", j.ID, "owner", j.Owner(), "err", err)
+			j.lastFetch.Store(&err)
+			pause := programRetry
+			if blamesDisk(err) {
+				pause = diskRetry
+			}
+			if beat.Sleep(ctx, pause) {
+				continue
+			}
+		}
+		if err == nil && j.Detached {
+			j.table.JobLogs.NoteProgram(j.ID, name)
+		}
+		j.table.Loop.Turn(func() {
+			switch {
+			case err != nil:
+				j.unusable = err.Error()
+			case j.ended:
+				_ = prog.Close()
+				j.unusable = "the job has ended"
+			default:
+				if st, err := os.Stat(j.Dir); err != nil || !st.IsDir() {
+					j.Dir = "" // the driver's directory is on its own machine
+				}
+				j.program = prog
+				j.cid.Store(&name)
+				j.table.Loop.Step(&msg.ProgramHere{Job: j.ID})
+			}
+			close(j.kept)
+		})
+		return
+	}
+}
+
+// programFrom asks for the program's CID and fetches the program.
+func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) {
+	t := j.table
+	if t.Simulated {
+		prog, err := launch.OpenProgram(os.Getpid())
+		return prog, "", err
+	}
+	if j.PythonCode == nil && len(j.Platforms) > 0 && !slices.Contains(j.Platforms, Platform) {
+		return nil, "", fmt.Errorf("program %s of job %s %w: there is no build of it for %s, only for %v; "+
+			"add one with: raygo run --platform %s",
+			j.Binary, j.ID, errForGood, Platform, j.Platforms, Platform)
+	}
+	if name := t.JobLogs.Program(j.ID); name != "" {
+		if prog, err := t.Programs.Open(name); err == nil {
+			return prog, name, nil
+		}
+	}
+	a, from, err := j.askForProgram(ctx)
+	if err != nil {
+		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
+			err = fmt.Errorf("%w: %w", errForGood, err)
+		}
+		return nil, "", fmt.Errorf("ask for the program of job %s: %w", j.ID, err)
+	}
+	c, err := cid.Decode(a.CID)
+	if err != nil {
+		return nil, "", fmt.Errorf("the program of job %s is called %q: %w", j.ID, a.CID, err)
+	}
+	name := c.String()
+	if prog, err := t.Programs.Open(name); err == nil {
+		t.Programs.Used(name)
+		return prog, name, nil
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		t.Logger.Warn("a kept program is fetched anew", "job", j.ID, "err", err)
+	}
+	if err := t.Fetcher.Program(ctx, c, a.Size, from); err != nil {
+		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.ID, err)
+	}
+	prog, err := launch.OpenFile(t.Programs.File(name))
+	if err == nil {
+		t.Programs.Used(name)
+	}
+	return prog, name, err
+}
+
+// askForProgram asks the job's owner for the program's CID. If the owner is gone it asks the other
+// peers.
+func (j *Job) askForProgram(ctx context.Context) (a wire.ProgramAnswer, from string, err error) {
+	t := j.table
+	q := &wire.ProgramAsk{Job: j.ID, Platform: Platform}
+	from = j.Owner()
+	err = mesh.ErrPeerGone
+	if from != "" && from != t.Self.ID && t.Mesh.IsLinked(from) {
+		err = t.Mesh.Ask(ctx, from, wire.OpProgram, q, &a)
+		if err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable) {
+			return a, from, err
+		}
+	}
+	for _, other := range t.Mesh.Linked() {
+		if other != from && t.Mesh.Ask(ctx, other, wire.OpProgram, q, &a) == nil {
+			return a, other, nil
+		}
+	}
+	return a, from, err
+}
+
+// AnswerProgram names the build of a job's program for a platform.
+func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.ProgramAnswer, error) {
+	t.Loop.Lock()
+	j := t.running[q.Job]
+	unusable := j != nil && j.unusable != ""
+	t.Loop.Unlock()
+	if q.Platform == "" { // an owner that drains asks whether this peer has its own build
+		if q.Platform = Platform; unusable {
+			return nil, raygo.Fail(raygo.CodeUnschedulable, "this peer cannot run job %s", q.Job)
+		}
+	}
+	if j == nil || j.Guest && j.cid.Load() == nil {
+		name := t.JobLogs.Program(q.Job)
+		if st, err := os.Stat(t.Programs.File(name)); err == nil && name != "" &&
+			q.Platform == Platform {
+			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
+		}
+		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is not of this peer, which does not have its program either",
+			q.Job)
+	}
+	name := j.ProgramName(ctx)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if q.Platform != Platform && j.PythonCode == nil { // a bundle is for all platforms
+		name = j.builds[q.Platform]
+	}
+	switch {
+	case name != "":
+	case j.PythonCode == nil && !slices.Contains(j.Platforms, q.Platform):
+		return nil, raygo.Fail(raygo.CodeUnschedulable,
+			"there is no build of %s for %s; add one with: raygo run --platform %s", j.Binary, q.Platform, q.Platform)
+	default:
+		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
+	}
+	if own := j.cid.Load(); j.lentSize > 0 && name == *own {
+		return &wire.ProgramAnswer{CID: name, Size: j.lentSize}, nil
+	}
+	st, err := os.Stat(t.Programs.File(name))
+	if err != nil {
+		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is not kept any more: %v", q.Job, err)
+	}
+	return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
+}
+
+// Launchable returns the job's program, and waits if it is still being fetched.
+func (j *Job) Launchable(ctx context.Context) (*launch.Program, error) {
+	if !j.Guest {
+		return j.program, nil
+	}
+	if err := j.awaitProgram(ctx); err != nil {
+		return nil, err
+	}
+	if j.program == nil {
+		return nil, errors.New(j.unusable)
+	}
+	return j.program, nil
+}
+
+// awaitProgram waits until the fetch of the program is over. It gives up early if this peer's disk is at
+// fault, since other peers can then do better. The fetch goes on.
+func (j *Job) awaitProgram(ctx context.Context) error {
+	limit := time.After(j.table.WorkerStart)
+	for {
+		select {
+		case <-j.kept:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-limit:
+			err := fmt.Errorf("the program of job %s did not arrive within %s", j.ID, j.table.WorkerStart)
+			if last := j.lastFetch.Load(); last != nil {
+				err = fmt.Errorf("%w: %w", err, *last)
+			}
+			return err
+		case <-time.After(fetchLook):
+			if last := j.lastFetch.Load(); last != nil && blamesDisk(*last) {
+				return *last
+			}
+		}
+	}
+}
+
+// blamesDisk reports whether an error is one of this machine's files.
+func blamesDisk(err error) bool {
+	_, ok := errors.AsType[*fs.PathError](err)
+	return ok
+}

@@ -1,0 +1,200 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Platform is what programs of this peer are built for.
+const Platform = runtime.GOOS + "/" + runtime.GOARCH
+
+// Job is one run of a driver, as the peer keeps it.
+type Job struct {
+	wire.JobInfo // what other peers are told of it
+
+	ID         raygo.JobID
+	Guest      bool        // it was another peer's when it came here
+	Own        bool        // it runs as this peer's user: see package identity
+	PythonCode *ipc.Python // JobInfo.Python, decoded; if set, the program is a bundle
+	Arena      *os.File
+	ArenaSize  uint64
+
+	// Followed is what to publish in the DHT, or nil. The loop guards it.
+	Followed *msg.JobFollowed
+
+	table    *Table
+	of       atomic.Pointer[string] // its owner; nil for this peer
+	program  *launch.Program
+	drivers  []Driver
+	readers  map[string]bool // peers with drivers of this peer's job
+	pace     outputPace
+	reads    string // the owner that was told of drivers here
+	interned map[string]msg.ClassID
+	classes  []msg.ClassID // those in interned, and those that other peers defined
+	ended    bool
+	left     bool                   // it closes here, and may go on elsewhere
+	end      *ipc.Goodbye           // how it ends, once that is known
+	exitCode *int                   // of its script, with end
+	binaries map[string]string      // paths of builds for other platforms
+	kept     chan struct{}          // closed once cid is set, or cannot be
+	keepNow  context.CancelFunc     // ends the wait of keepProgram; nil if there is none
+	cid      atomic.Pointer[string] // of the program, once it is kept
+	builds   map[string]string      // CIDs of binaries; complete when kept is closed
+	unusable string                 // why another peer's job cannot run here; likewise
+	cancel   context.CancelFunc     // stops background work for another peer's job
+
+	// These are set before kept is closed, if the program could not be kept: see lendProgram.
+	takeBackProgram func()
+	lentSize        uint64
+
+	// lastFetch is why the last try to bring another peer's program failed.
+	lastFetch atomic.Pointer[error]
+}
+
+// A Driver is a program that is attached to a job at this peer. The loop is held for all its methods.
+type Driver interface {
+	// WantsOutput reports whether it shows what tasks print.
+	WantsOutput() bool
+	// Backlog is how many bytes wait for it to read them.
+	Backlog() int
+	// Show sends it lines of output. If it is far behind, they are dropped and counted.
+	Show(*ipc.Log)
+	// Dismiss tells it that the job is over at this peer.
+	Dismiss(why *raygo.Failure)
+	// ForgetObjects tells it that its pins and drafts go with the job's arena.
+	ForgetObjects()
+}
+
+// NewJob makes a job for a driver, the process pid of the user uid. It begins with Attach. Otherwise it must
+// be discarded.
+func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
+	if err := h.CheckInvocation(); err != nil {
+		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+	}
+	prog, err := openProgram(pid, h.Python)
+	if err != nil {
+		return nil, fmt.Errorf("open the program of process %d: %w", pid, err)
+	}
+	j := &Job{
+		table: t, ID: raygo.NewJobID(), program: prog, binaries: h.Binaries, builds: map[string]string{},
+		interned: map[string]msg.ClassID{}, kept: make(chan struct{}),
+		JobInfo: wire.JobInfo{
+			Name: h.JobName, Binary: h.Program, Functions: h.Functions, Dir: h.Dir, Args: h.Args, Env: h.Env,
+			PID: pid, Cleanup: h.Cleanup, Started: time.Now().UnixNano(), Detached: h.Detached, Logs: h.LogToDriver,
+			Platforms: append(slices.Sorted(maps.Keys(h.Binaries)), Platform), BelongsTo: t.Self.Caller().Identity,
+		},
+	}
+	if h.Python != nil {
+		j.PythonCode, j.Platforms, j.binaries = h.Python, python.Builds(h.Python), nil
+		j.Python = ipc.Marshal(h.Python)
+	}
+	if h.Script != nil && h.Detached {
+		j.Script = &wire.Script{Restarts: h.Script.Restarts}
+	}
+	j.Isolation = t.RequireIsolation
+	j.Own = uid == os.Getuid() || uid == 0
+	if j.Own {
+		if j.Origin, err = t.Self.SignOrigin(j.ID, j.Detached); err != nil {
+			_ = prog.Close()
+			return nil, fmt.Errorf("sign the job: %w", err)
+		}
+	}
+	if j.Arena, j.ArenaSize, err = t.Store.OpenJob(j.ID); err != nil {
+		_ = prog.Close()
+		return nil, fmt.Errorf("open the job's arena: %w", err)
+	}
+	j.keepProgram()
+	return j, nil
+}
+
+// openProgram opens a driver's executable, or its bundle.
+func openProgram(pid int, py *ipc.Python) (*launch.Program, error) {
+	if py == nil {
+		return launch.OpenProgram(pid)
+	}
+	path := fmt.Sprintf("/proc/%d/fd/%d", pid, py.Bundle)
+	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() {
+		return nil, fmt.Errorf("its bundle, descriptor %d, is no file", py.Bundle)
+	}
+	return launch.OpenFile(path)
+}
+
+// Attach adds a driver to the job. A job from NewJob begins with that. The loop is held.
+func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
+	t := j.table
+	j.drivers = append(j.drivers, d)
+	if t.running[j.ID] != nil {
+		t.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
+		j.tellReads()
+		return
+	}
+	t.running[j.ID] = j
+	t.Book.Belongs(j.ID, j.BelongsTo)
+	t.Book.JobChanged(j.ID, j.Row(&sched.JobView{}))
+	t.Loop.Step(&msg.JobStarted{
+		Job: j.ID, Driver: proc, Detached: j.Detached, Expire: max(expire, 0),
+		Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
+	})
+}
+
+// Detach removes a driver whose connection has ended. The loop is held.
+func (j *Job) Detach(d Driver) {
+	j.drivers = slices.DeleteFunc(j.drivers, func(other Driver) bool { return other == d })
+	j.tellReads()
+}
+
+// HasDrivers reports whether any program is attached to the job here. The loop is held.
+func (j *Job) HasDrivers() bool { return len(j.drivers) > 0 }
+
+// IsOpen reports whether the job runs here and does not close. The loop is held.
+func (j *Job) IsOpen() bool { return j.table.running[j.ID] == j && !j.left }
+
+// Owner returns the peer that owns the job, or "" for this one.
+func (j *Job) Owner() string {
+	if p := j.of.Load(); p != nil {
+		return *p
+	}
+	return ""
+}
+
+// MayRestart reports whether the job's program may start again, and then repeat its calls.
+func (j *Job) MayRestart() bool { return j.Script != nil && j.Script.Restarts != 0 }
+
+// Row describes the job for a list. The loop is held.
+func (j *Job) Row(v *sched.JobView) ipc.JobRow {
+	r := j.table.RowOf(j.ID, &j.JobInfo, v)
+	r.CID = j.CID()
+	return r
+}
+
+// RowOf describes a job that need not run here.
+func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.JobRow {
+	r := ipc.JobRow{
+		JobID: id.String(), Name: info.Name, State: ipc.JobRunning, Program: info.Binary, PID: info.PID,
+		Started: time.Unix(0, info.Started), PeerID: t.Self.ID, Tasks: v.Pending + v.Finished + v.Failed,
+		Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
+		BelongsTo: info.BelongsTo, Submitted: info.Script != nil,
+	}
+	if v.Halted > 0 {
+		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, "+
+			"or bytes of arguments, as it may", v.Halted)
+	}
+	if info.Detached && !r.Submitted {
+		r.State = ipc.JobDetached
+	}
+	return r
+}

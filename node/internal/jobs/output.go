@@ -1,0 +1,122 @@
+package jobs
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Print passes on what a task of the job has written here. The loop is held.
+func (j *Job) Print(l *ipc.Log) {
+	switch owner := j.Owner(); {
+	case !j.Logs:
+	case owner != "":
+		j.table.Remotes.SendLog(owner, j.ID, l)
+	default:
+		j.logToDrivers(l)
+	}
+}
+
+// Warn tells the job's drivers and the log. The loop is held.
+func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
+	if !hint {
+		t.Logger.Warn(text, "job", id)
+	}
+	j := t.running[id]
+	if j == nil || !j.Logs {
+		return
+	}
+	j.logToDrivers(&ipc.Log{Peer: t.Self.ID, Warning: !hint, Hint: hint, Lines: []string{text}})
+}
+
+// ReceiveLog passes output from another peer to the job's drivers. The owner accepts it from
+// executors, and other peers from the owner only.
+func (t *Table) ReceiveLog(from string, body []byte) {
+	var m wire.Log
+	var l ipc.Log
+	if wire.Decoded(body, &m) != nil || ipc.Unmarshal(m.Body, &l) != nil {
+		return
+	}
+	t.Loop.Turn(func() {
+		switch j := t.running[m.Job]; {
+		case j == nil || !j.Logs:
+		case j.Owner() == "":
+			l.Peer = from
+			j.logToDrivers(&l)
+			j.pauseIfBehind(from)
+		case j.Owner() == from:
+			j.logToDrivers(&l)
+		}
+	})
+}
+
+// logToDrivers sends lines to the local drivers that want them. The owner also forwards them to
+// peers with such drivers. The loop is held.
+func (j *Job) logToDrivers(l *ipc.Log) {
+	for _, d := range j.drivers {
+		if d.WantsOutput() {
+			d.Show(l)
+		}
+	}
+	if j.Owner() == "" {
+		for peer := range j.readers {
+			j.table.Remotes.SendLog(peer, j.ID, l)
+		}
+	}
+}
+
+// tellReads tells the owner of a job whether there are drivers of it here. The loop
+// is held.
+func (j *Job) tellReads() {
+	owner := j.Owner()
+	reads := ""
+	if slices.ContainsFunc(j.drivers, Driver.WantsOutput) {
+		reads = owner
+	}
+	if owner == "" || j.ended || !j.Logs || reads == j.reads {
+		return
+	}
+	r := j.table.Remotes.Usable(owner)
+	if r == nil {
+		return
+	}
+	if err := r.Send(wire.KindReadsLogs, &wire.ReadsLogs{Job: j.ID, Reads: reads != ""}); err != nil {
+		j.table.Logger.Warn("ask for a job's output", "job", j.ID, "owner", owner, "err", err)
+		return
+	}
+	j.reads = reads
+}
+
+// ReceiveReadsLogs notes who is to be sent a job's output.
+func (t *Table) ReceiveReadsLogs(from string, body []byte) {
+	var m wire.ReadsLogs
+	if wire.Decoded(body, &m) != nil {
+		return
+	}
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	j := t.running[m.Job]
+	switch {
+	case j == nil || j.Owner() != "" || !j.Detached:
+	case !m.Reads:
+		delete(j.readers, from)
+	case !t.Mesh.CallerAt(from).MayUse(j.BelongsTo):
+	case t.Remotes.Get(from) != nil: // ignore it if the link has ended
+		if j.readers == nil {
+			j.readers = map[string]bool{}
+		}
+		j.readers[from] = true
+	}
+}
+
+// LinkDown forgets what was agreed with a peer about output. The loop is held.
+func (t *Table) LinkDown(peer string) {
+	for _, j := range t.running {
+		delete(j.readers, peer)
+		if j.reads == peer {
+			j.reads = ""
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package jobs
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Took makes another peer's job one of this peer's. The loop is held.
+func (t *Table) Took(e *msg.JobTook) {
+	j := t.running[e.Job]
+	if j == nil {
+		return
+	}
+	j.of.Store(nil)
+	j.reads = ""
+	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
+	t.taken.Inc()
+	t.Logger.Warn("took a job over", "job", e.Job, "from", e.From, "term", e.Term)
+	j.endIfScriptEnded()
+}
+
+// Moved notes who owns another peer's job now. The loop is held.
+func (t *Table) Moved(e *msg.JobMoved) {
+	if j := t.running[e.Job]; j != nil {
+		j.of.Store(&e.Owner)
+		j.tellReads()
+	}
+}
+
+// Left notes that a job closes here and may go on elsewhere. Its drivers attach again. The loop is
+// held.
+func (t *Table) Left(e *msg.JobLeft) {
+	j := t.running[e.Job]
+	if j == nil {
+		return
+	}
+	j.left = true
+	j.end = &ipc.Goodbye{State: ipc.JobUnknown, Reason: "it has left this peer: " + e.Reason}
+	if !t.Loop.Stopped() {
+		j.Dismiss(NotKnownYet(j.ID, j.end.Reason))
+	}
+}
+
+// Left reports whether the job closes here and may go on elsewhere. The loop is held.
+func (j *Job) Left() bool { return j.left }
+
+// NotKnownYet is the answer about a detached job while nobody can say whether it goes on.
+func NotKnownYet(id raygo.JobID, why string) *raygo.Failure {
+	return raygo.Fail(raygo.CodeNotKnownYet, "the state of job %s is not known yet: %s", id, why)
+}

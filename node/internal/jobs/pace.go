@@ -1,0 +1,105 @@
+package jobs
+
+import (
+	"math"
+	"time"
+
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// A task that prints faster than its driver reads has to wait. If the driver is stuck, tasks go on:
+// lines are dropped and counted, and the driver is told so.
+const (
+	OutputAhead = 1 << 20         // bytes queued for a reader, above which tasks wait
+	OutputWait  = 5 * time.Second // without any progress, after which a reader counts as stuck
+	pauseRepeat = 100 * time.Millisecond
+	pauseLapse  = 2 * time.Second
+)
+
+// outputPace is how a job's owner slows down the output of other peers. The loop guards it.
+type outputPace struct {
+	until   time.Time       // at an executor: when the owner's request lapses
+	writers map[string]bool // at the owner: the peers that are asked to pause; nil if none is
+	stuck   bool            // at the owner: it has given up on a driver that has not caught up since
+}
+
+func (p *outputPace) paused() bool { return !p.until.IsZero() && time.Now().Before(p.until) }
+
+// OutputQueued is how many bytes wait for the slowest reader of the job's output. While its owner has
+// asked for a pause, that is math.MaxInt. The loop is held.
+func (j *Job) OutputQueued() (most int) {
+	if owner := j.Owner(); owner != "" && j.Logs {
+		if j.pace.paused() {
+			return math.MaxInt
+		}
+		return j.table.Remotes.Queued(owner)
+	}
+	for _, d := range j.drivers {
+		if d.WantsOutput() {
+			most = max(most, d.Backlog())
+		}
+	}
+	return most
+}
+
+// pauseIfBehind asks a peer that has sent output to pause, if a driver is behind. The loop is held.
+func (j *Job) pauseIfBehind(peer string) {
+	pace := &j.pace
+	if j.OutputQueued() <= OutputAhead {
+		pace.stuck = false
+		return
+	}
+	if pace.stuck || pace.writers[peer] || j.table.Loop.Stopped() {
+		return
+	}
+	if pace.writers == nil {
+		pace.writers = map[string]bool{}
+		j.table.Loop.Go(j.keepPaused)
+	}
+	pace.writers[peer] = true
+	j.askPause(peer, true)
+}
+
+// keepPaused repeats the request until the job's drivers have caught up or are stuck.
+func (j *Job) keepPaused() {
+	queued, since := 0, time.Now()
+	for pause := true; pause && beat.Sleep(j.table.Loop.Context(), pauseRepeat); {
+		j.table.Loop.Turn(func() {
+			before := queued
+			if queued = j.OutputQueued(); queued < before {
+				since = time.Now()
+			}
+			j.pace.stuck = time.Since(since) > OutputWait
+			pause = queued > OutputAhead && !j.pace.stuck && !j.ended && j.Owner() == ""
+			for peer := range j.pace.writers {
+				j.askPause(peer, pause)
+			}
+			if !pause {
+				j.pace.writers = nil
+			}
+		})
+	}
+}
+
+func (j *Job) askPause(peer string, pause bool) {
+	if r := j.table.Remotes.Usable(peer); r != nil {
+		_ = r.Send(wire.KindPauseLogs, &wire.PauseLogs{Job: j.ID, Pause: pause}) // it is repeated, or lapses
+	}
+}
+
+// ReceivePauseLogs takes the request of a job's owner.
+func (t *Table) ReceivePauseLogs(from string, body []byte) {
+	var m wire.PauseLogs
+	if wire.Decoded(body, &m) != nil {
+		return
+	}
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	if j := t.running[m.Job]; j != nil && j.Owner() == from {
+		j.pace.until = time.Time{}
+		if m.Pause {
+			j.pace.until = time.Now().Add(pauseLapse)
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/objects"
+)
+
+// keepAfter is how long the copy of a program waits if nobody needs it. Hashing a binary costs more CPU
+// than starting a worker, and the job's first result should not wait behind that.
+const keepAfter = 200 * time.Millisecond
+
+// keepProgram copies a program into the data directory in the background, under its CID. Replays
+// and other peers need it there.
+func (j *Job) keepProgram() {
+	t := j.table
+	if t.Simulated {
+		close(j.kept)
+		return
+	}
+	held := j.program.Hold()
+	wait, now := t.keepWait()
+	if j.keepNow = now; j.Detached || len(j.binaries) > 0 { // other builds are known only by their paths
+		now()
+	}
+	t.Loop.Lock()
+	t.keeping[j.ID] = j
+	t.Loop.Unlock()
+	t.Loop.Go(func() {
+		defer j.keepingEnded()
+		<-wait.Done()
+		ctx := t.Loop.Context()
+		if !t.Private { // the job can be replayed after a restart, so a stop waits for the copy
+			ctx = context.WithoutCancel(ctx)
+		}
+		id, err := t.Programs.Keep(ctx, held)
+		switch {
+		case err == nil:
+			if j.Detached {
+				t.JobLogs.NoteProgram(j.ID, id)
+			}
+			j.cid.Store(&id)
+			t.Programs.Used(id)
+		case ctx.Err() == nil:
+			t.Logger.Warn("keep the program for replay", "err", err)
+			j.lendProgram(held)
+		}
+		_ = held.Close()
+		j.keepBuilds()
+	})
+}
+
+// lendProgram lets other peers fetch a program from the driver's own file while its job runs. So a job
+// whose owner has a full disk still runs on them.
+func (j *Job) lendProgram(p *launch.Program) {
+	t := j.table
+	m, err := objects.ManifestOf(p, p.Size())
+	if err != nil {
+		t.Logger.Warn("read the program", "job", j.ID, "err", err)
+		return
+	}
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	if t.Mesh != nil && !j.ended {
+		j.takeBackProgram = t.Mesh.Swarm.LendProgram(m, p.Path())
+		j.lentSize = m.Size
+		j.cid.Store(new(m.CID().String()))
+	}
+}
+
+// keepWait ends when a program should be copied although nobody has asked for it. A private peer
+// that works alone has neither other peers nor a later run to prepare for.
+func (t *Table) keepWait() (context.Context, context.CancelFunc) {
+	if t.Private && t.Mesh == nil {
+		return context.WithCancel(t.Loop.Context())
+	}
+	return context.WithTimeout(t.Loop.Context(), keepAfter)
+}
+
+// WantProgram has the program copied now, if that has not begun.
+func (j *Job) WantProgram() {
+	if j.keepNow != nil {
+		j.keepNow()
+	}
+}
+
+// keepingEnded wakes those who wait for the program. A short job has ended by now, so its record
+// still lacks the CID.
+func (j *Job) keepingEnded() {
+	j.table.Loop.Lock()
+	defer j.table.Loop.Unlock()
+	if id := j.cid.Load(); id != nil && j.ended {
+		j.table.Book.SetProgram(j.ID, *id)
+	}
+	delete(j.table.keeping, j.ID)
+	close(j.kept)
+}
+
+// keepBuilds keeps the builds that peers of other platforms run.
+func (j *Job) keepBuilds() {
+	t := j.table
+	for platform, path := range j.binaries {
+		prog, err := launch.OpenFile(path)
+		if err != nil {
+			t.Logger.Warn("open a build of the program", "platform", platform, "err", err)
+			continue
+		}
+		id, err := t.Programs.Keep(t.Loop.Context(), prog)
+		if err != nil && t.Loop.Context().Err() == nil {
+			t.Logger.Warn("keep a build of the program", "platform", platform, "err", err)
+		}
+		j.builds[platform] = id
+		_ = prog.Close()
+	}
+}
+
+// ProgramName waits for the CID of a running job's program. It returns "" if there is none.
+func (j *Job) ProgramName(ctx context.Context) string {
+	j.WantProgram()
+	select {
+	case <-j.kept:
+	case <-ctx.Done():
+	}
+	return j.CID()
+}
+
+// ProgramOf finds the kept program of a job, running or ended. It waits for a copy that is
+// still being made.
+func (t *Table) ProgramOf(ctx context.Context, id raygo.JobID) (path, cid string) {
+	t.Loop.Lock()
+	j := cmp.Or(t.running[id], t.keeping[id])
+	t.Loop.Unlock()
+	if j != nil {
+		cid = j.ProgramName(ctx)
+	}
+	if r := t.Book.Job(id); r != nil {
+		cid = r.CID
+	}
+	if cid == "" {
+		return "", ""
+	}
+	path = t.Programs.File(cid)
+	if _, err := os.Stat(path); err != nil {
+		return "", ""
+	}
+	return path, cid
+}
+
+// CID names the job's program. It is "" until that is kept.
+func (j *Job) CID() string {
+	if id := j.cid.Load(); id != nil {
+		return *id
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package jobs
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A submitted job is a detached job whose program runs as one of its tasks, the script. The core treats
+// that task like any other: a restart is a retry. This file ends the job with it.
+
+// scriptEnded ends a job that this peer owns, as its script did. The loop is held.
+func (j *Job) scriptEnded(result *msg.Value) {
+	// A client is about to hand the job over, and what it recorded would leave with it.
+	if j.Owner() != "" || j.end != nil || j.table.Client || result.Code == raygo.CodeJobEnded {
+		return
+	}
+	var failure *raygo.Failure
+	if result.Kind == msg.Failed {
+		failure = result.Failure
+		if failure == nil && ipc.Unmarshal(result.Bytes, &failure) != nil || failure == nil {
+			failure = raygo.Fail(result.Code, "its failure cannot be read")
+		}
+	}
+	end, code := ipc.ScriptEnd(failure)
+	j.end, j.exitCode = &end, code
+	j.table.Loop.Later(&msg.JobEnded{Job: j.ID, Reason: "its program has ended"})
+}
+
+// endIfScriptEnded ends a job whose script ended under an earlier owner. The job keeps the script's
+// result for this. The loop is held.
+func (j *Job) endIfScriptEnded() {
+	if j.Script == nil {
+		return
+	}
+	j.table.Loop.Core().Objects(func(v *sched.ObjectView) bool {
+		found := v.Function == ipc.ScriptName && v.ID.Job() == j.ID
+		if found && v.Value.Kind != msg.None {
+			j.scriptEnded(&v.Value)
+		}
+		return !found
+	})
+}

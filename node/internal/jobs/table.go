@@ -1,0 +1,161 @@
+// Package jobs keeps what a peer knows of a job and its core does not: the job's program, its classes, its
+// drivers, and how it ends.
+//
+//	table.go, job.go     the jobs at this peer, and how one begins
+//	guest.go             jobs of other peers, and bringing their programs
+//	programs.go          keeping the program of a job that began here
+//	ownership.go         a detached job changes its owner
+//	end.go, script.go    how a job ends
+//	output.go, pace.go   what tasks print, on its way to the drivers
+package jobs
+
+import (
+	"iter"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/programs"
+	"github.com/raygo/raygo/node/tracing"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Table works with.
+type Config struct {
+	Self     *identity.Peer
+	Loop     *loop.Loop
+	Store    *objects.Store
+	Mesh     *mesh.Mesh // nil for a peer that works alone
+	Remotes  *remotes.Table
+	Fetcher  *fetch.Fetcher
+	Programs *programs.Dir
+	JobLogs  *logstore.Store
+	Book     *history.Book
+	Spans    *tracing.Tracer // nil if nobody wants them
+
+	RequireIsolation string        // of the jobs that begin here
+	WorkerStart      time.Duration // how long a worker may wait for its program
+	Client           bool          // the peer runs no tasks, and gives its detached jobs away
+	Private          bool          // its data directory goes with it
+	Simulated        bool          // every job runs the current binary
+
+	Registerer prometheus.Registerer
+	Logger     *slog.Logger
+}
+
+// Table has the jobs that run at a peer: its own, and those of other peers.
+type Table struct {
+	Config
+	taken prometheus.Counter
+
+	// The loop guards the rest.
+	running    map[raygo.JobID]*Job
+	keeping    map[raygo.JobID]*Job // running or ended, whose programs are still being copied
+	classes    map[msg.ClassID]*history.Class
+	nextClass  msg.ClassID
+	endedHere  uint64 // attempts that ended at this peer
+	failedHere uint64 // those that failed
+}
+
+// New makes an empty table.
+func New(cfg Config) *Table {
+	t := &Table{
+		Config: cfg, running: map[raygo.JobID]*Job{}, keeping: map[raygo.JobID]*Job{},
+		classes: map[msg.ClassID]*history.Class{},
+		taken: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over from owners that were gone.",
+		}),
+	}
+	cfg.Registerer.MustRegister(t.taken)
+	return t
+}
+
+// Get returns a running job, or nil. The loop is held.
+func (t *Table) Get(id raygo.JobID) *Job { return t.running[id] }
+
+// Find returns a running job, or nil. The loop must not be held.
+func (t *Table) Find(id raygo.JobID) *Job {
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	return t.running[id]
+}
+
+// All yields the running jobs. The loop is held.
+func (t *Table) All() iter.Seq[*Job] { return maps.Values(t.running) }
+
+// Class returns a class of a running job, or nil. The loop is held.
+func (t *Table) Class(id msg.ClassID) *history.Class { return t.classes[id] }
+
+// InternClass gives equal classes of a job one number. The loop is held.
+func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
+	t := j.table
+	key := string(ipc.Marshal(def))
+	if id, ok := j.interned[key]; ok {
+		return id
+	}
+	t.nextClass++
+	id := t.nextClass
+	j.addClass(id, def)
+	j.interned[key] = id
+	t.Loop.Step(&msg.ClassDefined{Class: id, Job: j.ID, Function: def.Function, Options: def.Options, Def: []byte(key)})
+	return id
+}
+
+// addClass keeps a class until its job ends. The loop is held.
+func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
+	j.classes = append(j.classes, id)
+	j.table.classes[id] = &history.Class{
+		ID: id, Job: j.ID, Command: j.Args, Python: j.PythonCode, Def: *def, Demand: sched.Shape(&def.Options),
+	}
+}
+
+// ClassKnown notes a class that another peer defined. The loop is held.
+func (t *Table) ClassKnown(e *msg.ClassKnown) {
+	var def ipc.Class
+	if err := ipc.Unmarshal(e.Def, &def); err != nil {
+		t.Logger.Warn("a peer's description of a function", "job", e.Job, "err", err)
+	} else if j := t.running[e.Job]; j != nil {
+		j.addClass(e.Class, &def)
+	}
+}
+
+// AttemptEnded records the end of an attempt. The loop is held.
+func (t *Table) AttemptEnded(e *msg.Ended) {
+	if e.Failure.Code == raygo.CodeJobEnded {
+		if j := t.running[e.Job]; j != nil && j.left { // the task goes on with its job
+			return
+		}
+	}
+	if e.Peer == "" {
+		t.endedHere++
+		if e.State == raygo.Failed {
+			t.failedHere++
+		}
+	}
+	cl := t.classes[e.Class]
+	t.Book.Ended(e, cl)
+	if t.Spans != nil && cl != nil {
+		t.Spans.Attempt(e, cl)
+	}
+	if e.Final && e.Function == ipc.ScriptName && e.Parent.IsZero() {
+		if j := t.running[e.Job]; j != nil && j.Script != nil {
+			j.scriptEnded(&e.Failure)
+		}
+	}
+}
+
+// Attempts counts the attempts that have ended at this peer, and those of them that failed. The loop is held.
+func (t *Table) Attempts() (ended, failed uint64) { return t.endedHere, t.failedHere }

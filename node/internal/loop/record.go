@@ -1,0 +1,41 @@
+package loop
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/transcript"
+)
+
+// maxRecord bounds the file of Config.Record.
+const maxRecord = 1 << 30
+
+// recording is the file of Config.Record; without one it has no Recorder.
+type recording struct {
+	*transcript.Recorder
+	file *os.File
+}
+
+func startRecording(path string, cfg sched.Config) (recording, error) {
+	if path == "" {
+		return recording{}, nil
+	}
+	// The file is private, because it names functions and their settings.
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return recording{}, fmt.Errorf("make the recording: %w", err)
+	}
+	return recording{transcript.NewRecorder(f, maxRecord, cfg), f}, nil
+}
+
+// Close ends the recording, if there is one.
+func (l *Loop) Close() {
+	if l.record.Recorder == nil {
+		return
+	}
+	if err := cmp.Or(l.record.Err(), l.record.file.Close()); err != nil {
+		l.cfg.Logger.Warn("the recording has ended early", "file", l.cfg.Record, "err", err)
+	}
+}

@@ -1,0 +1,150 @@
+// Package memos answers the core's questions about memoized calls, and shares their results with the
+// followers of a job. Package memo has the keys and the table.
+package memos
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Cache works with.
+type Config struct {
+	Loop    *loop.Loop
+	Jobs    *jobs.Table
+	Remotes *remotes.Table
+	Store   *objects.Store
+	Logger  *slog.Logger
+}
+
+// Cache has the results of a peer's memoized calls.
+type Cache struct {
+	Config
+	table *memo.Table // guarded by the loop
+}
+
+// New makes an empty cache.
+func New(cfg Config) *Cache { return &Cache{Config: cfg, table: memo.New()} }
+
+// Lookup answers whether the result of a call is known. Hashing stored arguments can be slow,
+// so it runs in the background. The loop is held.
+func (c *Cache) Lookup(e *msg.Memo) {
+	cl, j := c.Jobs.Class(e.Class), c.Jobs.Get(e.Task.Job())
+	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
+	args, err := ipc.ParseArgs(e.Args)
+	if cl == nil || j == nil || err != nil || len(args.Nested) > 0 {
+		c.Loop.Later(answer) // a ref inside has no content yet
+		return
+	}
+	mayRestart := j.MayRestart()
+	c.Loop.Go(func() {
+		call := memo.Call{Identity: j.BelongsTo, Class: &cl.Def, Args: args.List, Values: e.Values}
+		// Without a CID no other job shares results. A job that may restart needs the same keys at a later
+		// owner, which may not have the program.
+		call.Program = j.ID.String()
+		if !mayRestart {
+			call.Program = cmp.Or(j.ProgramName(c.Loop.Context()), call.Program)
+		}
+		key, ok := call.Key(c.Loop.Context(), c.Store)
+		exists := func(id raygo.ObjectID) bool { _, ok := c.Loop.Core().Object(id); return ok }
+		c.Loop.Turn(func() {
+			if ok {
+				answer.Value = c.table.Find(e.Task, key, exists)
+				c.share(j, &wire.Memo{Task: e.Task, Key: key, Value: answer.Value})
+			}
+			c.Loop.Step(answer)
+		})
+	})
+}
+
+// Keep keeps the result of a memoized call. The loop is held.
+func (c *Cache) Keep(e *msg.MemoKeep) {
+	key, kept := c.table.Keep(e.Task, e.Value)
+	if j := c.Jobs.Get(e.Task.Job()); kept && j != nil {
+		c.share(j, &wire.Memo{Task: e.Task, Key: key, Value: e.Value})
+	}
+}
+
+// share tells a job's followers of a memoized call, since the owner may die with the script. A
+// follower that does not get it runs the call again at worst. The loop is held.
+func (c *Cache) share(j *jobs.Job, m *wire.Memo) {
+	if !j.MayRestart() || j.Followed == nil || j.Owner() != "" {
+		return
+	}
+	for _, peer := range j.Followed.Followers {
+		r := c.Remotes.Usable(peer)
+		if r == nil {
+			continue
+		}
+		if err := r.Send(wire.KindMemo, m); err != nil {
+			c.Logger.Debug("share a memoized result", "job", j.ID, "peer", peer, "err", err)
+		}
+	}
+}
+
+// ShareAll tells a follower all that share has said so far. That is due when it becomes a follower,
+// and when it rejoins: it may have missed some, or not have believed this peer yet. The loop is held.
+func (c *Cache) ShareAll(j *jobs.Job, peer string) {
+	r := c.Remotes.Get(peer)
+	if !j.MayRestart() || j.Followed == nil || j.Owner() != "" || r == nil ||
+		!slices.Contains(j.Followed.Followers, peer) {
+		return
+	}
+	var rest []wire.Memo
+	c.table.Of(j.ID, func(task raygo.TaskID, key memo.Key, v msg.Value) {
+		rest = append(rest, wire.Memo{Task: task, Key: key, Value: v})
+	})
+	send := func() { // as many as the link has room for
+		for len(rest) > 0 && !c.Remotes.Behind(peer) {
+			if c.Remotes.Usable(peer) != r || r.Send(wire.KindMemo, &rest[0]) != nil {
+				rest = nil // it rejoins on its next link
+				return
+			}
+			rest = rest[1:]
+		}
+	}
+	if send(); len(rest) == 0 {
+		return
+	}
+	c.Loop.Go(func() {
+		for len(rest) > 0 && beat.Sleep(c.Loop.Context(), loop.CatchUpPeriod) {
+			c.Loop.Turn(send)
+		}
+	})
+}
+
+// Rejoined sees to a peer that has accepted this one as the owner of a job.
+func (c *Cache) Rejoined(peer string, m *msg.Rejoin) {
+	c.Loop.Turn(func() {
+		if j := c.Jobs.Get(m.Job); j != nil && m.Session != 0 {
+			c.ShareAll(j, peer)
+		}
+	})
+}
+
+// Receive takes what the owner of a job says of a memoized call.
+func (c *Cache) Receive(from string, body []byte) {
+	var m wire.Memo
+	if wire.Decoded(body, &m) != nil || len(m.Value.Bytes) > raygo.InlineLimit {
+		return
+	}
+	c.Loop.Lock()
+	defer c.Loop.Unlock()
+	if j := c.Jobs.Get(m.Task.Job()); j != nil && j.MayRestart() && j.Owner() == from {
+		c.table.Learn(m.Task, m.Key, m.Value)
+	}
+}
+
+// EndJob drops what goes with a job. The loop is held.
+func (c *Cache) EndJob(id raygo.JobID) { c.table.EndJob(id) }

@@ -1,0 +1,169 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// command carries out the queries that do more than look.
+func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
+	switch q.Op {
+	case ipc.QueryCancel:
+		return s.cancel(ctx, a, q)
+	case ipc.QueryRecover:
+		return s.recoverJob(a, q)
+	case ipc.QueryReplay:
+		return s.replay(ctx, a, q)
+	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
+		return s.govern(ctx, a, q)
+	case ipc.QueryHTTP:
+		return s.httpAccess(a)
+	}
+	return nil, fmt.Errorf("this peer (raygo %s) does not know the question %q", s.Version, q.Op)
+}
+
+// cancel cancels a task, or every task of a job and the job with it.
+func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*ipc.CancelReport, error) {
+	report := &ipc.CancelReport{}
+	job, running, err := s.inspector.FindJob(q.ID)
+	if err != nil {
+		id, err := s.inspector.FindTask(q.ID)
+		if err != nil || !s.owns(id.Job()) {
+			return nil, raygo.Fail(raygo.CodeRefused, "there is no task or job %s here", q.ID)
+		}
+		if err := s.Book.MayUse(a.Caller, id.Job()); err != nil {
+			return nil, err
+		}
+		return s.cancelTask(ctx, id, q.Force), nil
+	}
+	if r := s.Book.Job(job); !running && r != nil && r.State == ipc.JobUnknown {
+		return nil, jobs.NotKnownYet(job, r.Reason)
+	}
+	if !s.owns(job) {
+		return nil, raygo.Fail(raygo.CodeRefused, "job %s is another peer's", q.ID)
+	}
+	if err := s.Book.MayUse(a.Caller, job); err != nil {
+		return nil, err
+	}
+	if !running {
+		return report, nil
+	}
+	s.Loop.Lock()
+	s.Loop.Core().Tasks(func(v *sched.TaskView) bool {
+		if v.Job == job {
+			if v.State >= raygo.Running || v.Peer != "" { // another peer may have begun it
+				report.Stopped++
+			} else {
+				report.NeverStarted++
+			}
+		}
+		return true
+	})
+	j := s.Jobs.Get(job)
+	if j != nil {
+		j.EndsAs(ipc.JobStopped, "it was cancelled")
+	}
+	s.Loop.Unlock()
+	s.Loop.Do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
+	if j != nil && j.Detached {
+		if err := s.Detached.AwaitEnd(ctx, j); err != nil {
+			return nil, err
+		}
+	}
+	s.Loop.Turn(func() {
+		if j := s.Jobs.Get(job); j != nil { // its tasks clean up; its drivers need not wait for that
+			j.Dismiss(raygo.Fail(raygo.CodeJobEnded, "the job was cancelled"))
+		}
+	})
+	return report, nil
+}
+
+// recoverJob lists the detached jobs that wait here for a majority. It lets the job in q.ID go on
+// without one.
+func (s *Server) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
+	if !a.Governs {
+		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
+	}
+	waiting := []ipc.WaitingJob{}
+	s.Loop.Turn(func() {
+		for _, l := range s.Loop.Core().Logs() {
+			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {
+				if waiting = append(waiting, ipc.WaitingJob{JobID: l.Job.String(), Peers: l.WaitsFor}); q.ID != "" {
+					s.Loop.Step(&msg.Recover{Job: l.Job})
+				}
+			}
+		}
+	})
+	if q.ID != "" && len(waiting) == 0 {
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"job %s does not wait at this peer; 'raygo recover' lists those that do", q.ID)
+	}
+	return waiting, nil
+}
+
+// owns reports whether this peer owns a job, or owned it when it ended.
+func (s *Server) owns(id raygo.JobID) bool {
+	if j := s.Jobs.Find(id); j != nil {
+		return j.Owner() == ""
+	}
+	return s.Book.Job(id) != nil
+}
+
+func (s *Server) cancelTask(ctx context.Context, id raygo.TaskID, force bool) *ipc.CancelReport {
+	ctx, cancel := context.WithTimeout(ctx, inspect.CancelWait)
+	defer cancel()
+	answer := make(chan raygo.CancelOutcome, 1)
+	var ask uint32
+	s.Loop.Turn(func() {
+		s.nextCancel++
+		ask = s.nextCancel
+		s.cancels[ask] = answer
+		s.Loop.Step(&msg.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
+	})
+	select {
+	case <-ctx.Done():
+		s.Loop.Turn(func() { delete(s.cancels, ask) })
+	case outcome := <-answer:
+		switch outcome {
+		case raygo.CancelNeverStarted:
+			return &ipc.CancelReport{NeverStarted: 1}
+		case raygo.CancelStopped:
+			return &ipc.CancelReport{Stopped: 1}
+		case raygo.CancelAlreadyDone:
+			return &ipc.CancelReport{AlreadyDone: 1}
+		}
+	}
+	return &ipc.CancelReport{Unreachable: 1}
+}
+
+// Cancelled wakes the command that waits to hear what became of a task. The loop is held.
+func (s *Server) Cancelled(e *msg.Cancelled) {
+	if ch := s.cancels[e.Request]; ch != nil {
+		delete(s.cancels, e.Request)
+		ch <- e.Outcome // buffered by its maker
+	}
+}
+
+// httpAccess tells a command of this machine's user how to reach the port.
+func (s *Server) httpAccess(a *inspect.Asker) (*ipc.HTTPAccess, error) {
+	switch {
+	case !a.Governs:
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"the token of the HTTP port is for the raygo command on the peer's machine")
+	case s.Port.Addr == "":
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"this peer has no HTTP port: it was started with --http off, or is inside a program")
+	}
+	at := &ipc.HTTPAccess{Addr: s.Port.Addr, Token: s.Port.Token, File: s.Port.TokenFile}
+	if s.HasPage {
+		at.Page = "http://" + s.Port.Addr + "/" + s.Port.Token + "/"
+	}
+	return at, nil
+}

@@ -1,0 +1,66 @@
+package queries
+
+import (
+	"context"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// govern handles queries about membership. Only local commands may invite or expel. Otherwise any
+// member or task could admit whom it likes.
+func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
+	switch {
+	case q.Op == ipc.QueryMembers:
+		return s.Mesh.Members()
+	case q.Op == ipc.QueryMembership:
+		return s.Mesh.Membership(), nil
+	case !a.Governs:
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"who is a member is decided by the raygo command on the machine of a peer with the cluster's key")
+	case q.Op == ipc.QueryInvite:
+		return s.Mesh.Invite(q)
+	case q.Op == ipc.QueryToken:
+		return s.Mesh.Token(q)
+	case q.Op == ipc.QueryRenew:
+		return s.Mesh.Renew(ctx)
+	}
+	return s.revoke(ctx, q)
+}
+
+// revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
+func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
+	if s.Mesh == nil || s.Self.Membership.Loopback {
+		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster from which others could be expelled: "+
+			"the peers of one user on one machine share a key")
+	}
+	if member.IsTokenID(q.ID) {
+		return s.Mesh.Revoke(ctx, q.ID, slices.Contains(q.Filters, "members"))
+	}
+	p, err := peer.Decode(q.ID)
+	if err != nil {
+		rows, err := s.Mesh.Members()
+		if err != nil {
+			return nil, err
+		}
+		var ids []string
+		for _, r := range rows.Rows {
+			if r.PeerID != "" {
+				ids = append(ids, r.PeerID)
+			}
+		}
+		id, err := inspect.Resolve("node", q.ID, ids)
+		if err != nil {
+			return nil, err
+		}
+		if p, err = peer.Decode(id); err != nil {
+			return nil, err
+		}
+	}
+	return s.Mesh.Expel(ctx, p)
+}

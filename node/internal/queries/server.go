@@ -1,0 +1,151 @@
+// Package queries answers the questions of programs, commands, other peers and the page. It shows the peer's
+// tables to package inspect, which answers those that only look. Those that do something are carried out
+// here: cancel, recover, replay, invite and revoke.
+package queries
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/httpport"
+	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/internal/workers"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/node/usage"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Server works with.
+type Config struct {
+	Self     *identity.Peer
+	Loop     *loop.Loop
+	Jobs     *jobs.Table
+	Workers  *workers.Pool
+	Remotes  *remotes.Table
+	Detached *detached.Keeper
+	Mesh     *mesh.Mesh // nil for a peer that works alone
+	Store    *objects.Store
+	Book     *history.Book
+	Output   *output.Files
+	Meter    *usage.Meter
+	Port     *httpport.Port
+
+	// What the peer says of itself.
+	Version string
+	Started time.Time
+	Labels  map[string]string
+	Pythons []string
+	Tier    string
+
+	Client    bool // the peer offers nothing, and is not listed as a node
+	Simulated bool // it has no machine to measure
+	HasPage   bool // Port serves the dashboard
+
+	HistoryDir  string // where the book is archived; "" for nowhere
+	HistorySize int64
+
+	Registerer prometheus.Registerer
+	Logger     *slog.Logger
+}
+
+// pageLists bounds the long answers that are under way for the HTTP port.
+const pageLists = 4
+
+// Server answers the questions that reach a peer.
+type Server struct {
+	Config
+	inspector *inspect.Inspector
+	paging    chan struct{} // semaphore of pageLists
+
+	// The loop guards these.
+	cancels    map[uint32]chan raygo.CancelOutcome // those that commands wait for
+	nextCancel uint32
+}
+
+// New makes a Server, and opens the archive of ended jobs.
+func New(cfg Config) (_ *Server, err error) {
+	s := &Server{Config: cfg, paging: make(chan struct{}, pageLists), cancels: map[uint32]chan raygo.CancelOutcome{}}
+	ic := inspect.Config{
+		Self: s.Self.ID, Started: s.Started, Client: s.Client, Reader: s.Self.Reads,
+		Core: s.Loop.Core(), State: &state{Locker: s.Loop, jobs: s.Jobs, workers: s.Workers, remotes: s.Remotes},
+		Book: s.Book, Store: s.Store, Output: s.Output, Meter: s.Meter,
+		Waiting: s.Detached.Waiting, Row: s.nodeRow, Command: s.command,
+		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
+	}
+	if s.Mesh != nil {
+		ic.Peers = s.Mesh
+	}
+	if s.inspector, err = inspect.New(ic); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Run does the background work of package inspect until ctx ends.
+func (s *Server) Run(ctx context.Context) error { return s.inspector.Run(ctx) }
+
+// WorkerEnded keeps the last row of a worker. The loop is held.
+func (s *Server) WorkerEnded(id msg.WorkerID, row *ipc.WorkerRow) { s.inspector.WorkerEnded(id, row) }
+
+// Answer answers a process of this machine.
+func (s *Server) Answer(ctx context.Context, a *inspect.Asker, q *ipc.Query, last func([]byte) error) error {
+	return s.inspector.Answer(ctx, a, q, last)
+}
+
+// AnswerPage answers a question with the rights of a local raygo command, for the page on the HTTP port.
+// It calls fn with each part of the answer, one call at a time.
+func (s *Server) AnswerPage(ctx context.Context, q *ipc.Query, fn func(body []byte) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	turn := make(chan struct{}, 1) // parts may come from several peers at once
+	a := &inspect.Asker{
+		Wide: true, Governs: true, Caller: s.Self.Caller(), Lists: s.paging,
+		Gone: func() bool { return ctx.Err() != nil },
+		Part: func(b []byte) {
+			turn <- struct{}{}
+			defer func() { <-turn }()
+			if ctx.Err() == nil {
+				if err := fn(b); err != nil {
+					cancel(err)
+				}
+			}
+		},
+	}
+	err := s.inspector.Answer(ctx, a, q, func(b []byte) error { a.Part(b); return nil })
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// AnswerPeer answers what a command asked of another peer.
+func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) (last []byte, err error) {
+	var q ipc.Query
+	if err := ipc.Unmarshal(ask.Body, &q); err != nil {
+		return nil, err
+	}
+	if err := s.Mesh.MayQuery(ask.From, q.Op); err != nil {
+		return nil, err
+	}
+	a := &inspect.Asker{
+		Wide: ask.Op == wire.OpQueryAll, Lists: ask.Lists, Part: ask.Part,
+		Gone: func() bool { return ctx.Err() != nil },
+	}
+	if ask.Op == wire.OpQuery {
+		a.Caller = s.Mesh.CallerAt(ask.From)
+	}
+	err = s.inspector.Answer(ctx, a, &q, func(b []byte) error { last = b; return nil })
+	return last, err
+}

@@ -1,0 +1,92 @@
+package queries
+
+import (
+	"os"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/internal/workers"
+	"github.com/raygo/raygo/node/usage"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// state shows the peer's tables to package inspect: it is an inspect.State.
+type state struct {
+	sync.Locker // the loop
+	jobs        *jobs.Table
+	workers     *workers.Pool
+	remotes     *remotes.Table
+}
+
+func (s *state) Class(id msg.ClassID) *history.Class { return s.jobs.Class(id) }
+
+func (s *state) Worker(id msg.WorkerID) (inspect.Worker, bool) { return s.workers.Describe(id) }
+
+func (s *state) Linked() map[string]bool { return s.remotes.Linked() }
+
+func (s *state) Jobs() map[raygo.JobID]bool {
+	own := map[raygo.JobID]bool{}
+	for j := range s.jobs.All() {
+		own[j.ID] = j.Owner() == ""
+	}
+	return own
+}
+
+func (s *state) JobRow(v *sched.JobView) (ipc.JobRow, bool) {
+	if j := s.jobs.Get(v.ID); j != nil && j.Owner() == "" {
+		j.WantProgram() // a later list has its CID
+		return j.Row(v), true
+	}
+	return ipc.JobRow{}, false
+}
+
+// Counts reads the figures that package usage keeps an hour of.
+func (s *Server) Counts() usage.Counts {
+	in, out := s.Mesh.Moved()
+	store := inspect.StoreUsage(s.Store)
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	counts := s.Loop.Core().Counts()
+	ended, failed := s.Jobs.Attempts()
+	return usage.Counts{
+		At: time.Now(), Ended: float64(ended), Failed: float64(failed),
+		Received: float64(in), Sent: float64(out), Running: counts.Running, Waiting: counts.Ready,
+		Stored: store.Used, Spilled: store.Spilled,
+	}
+}
+
+// nodeRow is this peer in a list of peers.
+func (s *Server) nodeRow() ipc.NodeRow {
+	r := s.ownRow()
+	s.Mesh.DescribeLinks(&r)
+	if !s.Simulated {
+		r.Use = s.Meter.Now()
+	}
+	return r
+}
+
+// ownRow is nodeRow without the network.
+func (s *Server) ownRow() ipc.NodeRow {
+	host, _ := os.Hostname()
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	counts := s.Loop.Core().Counts()
+	r := ipc.NodeRow{
+		PeerID: s.Self.ID, Alive: true, State: "ALIVE", Addrs: s.Mesh.Addrs(), Labels: s.Labels,
+		Platform: jobs.Platform, Pythons: s.Pythons, Version: s.Version, Tier: s.Tier,
+		Workers: s.Workers.Len(), Pending: counts.Ready, Running: counts.Running,
+		Store: inspect.StoreUsage(s.Store), Started: s.Started, Hostname: host, PID: os.Getpid(),
+	}
+	r.Total, r.Free = s.Loop.Core().Capacity()
+	if s.Loop.Draining() {
+		r.State = "DRAINING"
+	}
+	return r
+}

@@ -1,0 +1,111 @@
+package remotes
+
+import (
+	"errors"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/link"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Remote is a linked peer.
+type Remote struct {
+	Client bool        // it has jobs, and runs no tasks
+	Reader wire.Reader // the link's goroutine owns it
+
+	table *Table
+	id    string
+
+	// The loop guards the rest.
+	outbox  loop.Outbox
+	full    bool // its queue overflowed: the link is being dropped, and nothing more is sent
+	logs    []jobLog
+	logged  int                 // bytes of logs
+	unshown map[raygo.JobID]int // lines that were dropped, of which it was not told
+	held    []msg.Message       // answers to its processes, while it does not keep up
+}
+
+// Send sends a message to another core. If the queue is full the link is dropped, so both cores
+// know that messages were lost. The loop is held.
+func (t *Table) Send(e *msg.Send) {
+	r := t.linked[e.To]
+	if r == nil || r.full {
+		return // the core is about to learn that the link is down
+	}
+	if !r.hold(e.Msg) {
+		r.say(e.Msg)
+	}
+}
+
+// say sends one message. The loop is held.
+func (r *Remote) say(m msg.Message) {
+	if len(r.logs) > 0 {
+		r.flushLogs()
+	}
+	err := wire.Encode(m, func(frame []byte) error { return r.table.Mesh.Links.Send(r.id, link.Task, frame) })
+	switch large, ok := errors.AsType[*wire.TooLargeError](err); {
+	case ok:
+		for _, part := range large.Unsent {
+			r.tooLarge(part, err)
+		}
+	case err != nil:
+		r.table.Logger.Warn("a message to a peer was not sent: its link is dropped", "peer", r.id, "err", err)
+		r.drop("messages to it were not sent: " + err.Error())
+		return
+	}
+	r.table.Loop.FlushLink(&r.outbox)
+}
+
+// drop ends the link, and sends nothing more on it. The loop is held.
+func (r *Remote) drop(reason string) {
+	r.full = true
+	r.table.Mesh.Drop(r.id, reason)
+}
+
+// Send sends a frame that is not the core's, in order with the core's messages. The loop is held.
+func (r *Remote) Send(k wire.Kind, body any) error {
+	frame, err := wire.Frame(k, body)
+	if err != nil {
+		return err
+	}
+	r.table.Loop.FlushLink(&r.outbox)
+	return r.table.Mesh.Links.Send(r.id, link.Task, frame)
+}
+
+// tooLarge handles a message that exceeds the frame limit. It fails the tasks in it if it can, and
+// drops the link otherwise. The loop is held.
+func (r *Remote) tooLarge(m msg.Message, err error) {
+	t := r.table
+	f := raygo.Fail(raygo.CodeRefused, "its values are too large to travel between peers in one piece: %v", err)
+	switch m := m.(type) {
+	case *msg.Assign:
+		d := &msg.Done{}
+		for i := range m.Tasks {
+			d.Results = append(d.Results,
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusDied, Failure: f})
+		}
+		t.Loop.Later(&msg.Received{From: r.id, Msg: d})
+	case *msg.Done:
+		short := &msg.Done{Stands: m.Stands}
+		for i := range m.Results {
+			short.Results = append(short.Results, msg.TaskResult{
+				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: raygo.StatusDied, Failure: f,
+			})
+		}
+		t.Send(&msg.Send{To: r.id, Msg: short})
+	default:
+		t.Logger.Error("a message is too large to be sent", "peer", r.id, "err", err)
+		r.drop(err.Error())
+	}
+}
+
+// Do steps a link's events, unless the link has ended meanwhile. It takes a turn.
+func (r *Remote) Do(evs []msg.Event) {
+	r.table.Loop.Turn(func() {
+		if r.table.linked[r.id] == r {
+			r.table.Loop.StepAll(evs)
+		}
+	})
+}

@@ -1,0 +1,105 @@
+// Package remotes keeps what a peer knows of each peer that it has a link to, and sends to them: the core's
+// messages, and the output of tasks. What a slow peer does not read is held back here, within bounds.
+package remotes
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Config is what a Table works with.
+type Config struct {
+	Self  string     // this peer's ID
+	Mesh  *mesh.Mesh // nil for a peer that works alone
+	Loop  *loop.Loop
+	Store *objects.Store
+	// HasJob reports whether a job runs here. The loop is held.
+	HasJob       func(raygo.JobID) bool
+	LinesDropped prometheus.Counter
+	Logger       *slog.Logger
+}
+
+// Table has the peers to which there is a link. The loop is held for all its methods but Behind, Queued
+// and Measure.
+type Table struct {
+	Config
+	linked map[string]*Remote
+	dead   map[string]*msg.PeerDead // linked peers that have been declared dead
+}
+
+// New makes an empty table.
+func New(cfg Config) *Table {
+	return &Table{Config: cfg, linked: map[string]*Remote{}, dead: map[string]*msg.PeerDead{}}
+}
+
+// Get returns a linked peer, or nil.
+func (t *Table) Get(peer string) *Remote { return t.linked[peer] }
+
+// Usable is Get, but nil too if the link is being dropped.
+func (t *Table) Usable(peer string) *Remote {
+	if r := t.linked[peer]; r != nil && !r.full {
+		return r
+	}
+	return nil
+}
+
+// Linked returns a new set of the linked peers.
+func (t *Table) Linked() map[string]bool {
+	linked := make(map[string]bool, len(t.linked))
+	for id := range t.linked {
+		linked[id] = true
+	}
+	return linked
+}
+
+// Up makes a new link known to the core.
+func (t *Table) Up(peer string, client bool, up *msg.PeerUp) {
+	r := &Remote{table: t, id: peer, Client: client}
+	r.outbox.Flush = func() { t.Mesh.Links.Flush(peer) }
+	t.linked[peer] = r
+	delete(t.dead, peer)
+	t.Loop.Step(up)
+}
+
+// Down tells the core that a link has ended.
+func (t *Table) Down(peer, reason string) {
+	delete(t.linked, peer)
+	t.Loop.Step(&msg.PeerDown{Peer: peer, Reason: reason})
+	if death, dead := t.dead[peer]; dead {
+		delete(t.dead, peer)
+		t.Loop.Step(death)
+	}
+}
+
+// Dead makes a peer's death known to the core, once its link is down.
+func (t *Table) Dead(death *msg.PeerDead) {
+	if t.linked[death.Peer] != nil {
+		t.dead[death.Peer] = death
+	} else {
+		t.Loop.Step(death)
+	}
+}
+
+// Stop ends all links for the core, and so what runs here for others.
+func (t *Table) Stop() {
+	for id, r := range t.linked {
+		r.full = true // send it nothing more
+		t.Loop.Step(&msg.PeerDown{Peer: id, Reason: "this peer stopped"})
+		delete(t.linked, id)
+	}
+}
+
+// FailedWith reports whether another peer refused with one of these codes.
+func FailedWith(err error, codes ...raygo.Code) bool {
+	f, ok := errors.AsType[*raygo.Failure](err)
+	return ok && slices.Contains(codes, f.Code)
+}

@@ -1,0 +1,87 @@
+package router
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/objects/swarm"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A client may speak only about its own jobs: see member.Caller. This file enforces that.
+
+// MayFetch lets peers fetch anything, because they run any job's tasks. A client may fetch only
+// from its own jobs.
+func (h *Handler) MayFetch(id string, k swarm.Key) bool {
+	if h.Mesh.RoleOf(id) == member.RolePeer {
+		return true
+	}
+	w := h.Mesh.CallerAt(id)
+	if !k.Object.IsZero() {
+		return w.MayUse(h.Book.IdentityOf(k.Object.Job()))
+	}
+	if w.HasKey {
+		return true
+	}
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	for j := range h.Jobs.All() {
+		if j.CID() == k.CID.String() && w.MayUse(j.BelongsTo) {
+			return true
+		}
+	}
+	return false
+}
+
+// heed filters a client's message. About another identity's job, a client may only say that it has
+// no part in it, which a new owner waits to hear.
+func (h *Handler) heed(client string, m msg.Message) msg.Message {
+	if holds, ok := m.(*msg.Holds); ok {
+		for _, id := range holds.Objects {
+			if !h.heeds(client, id.Job()) {
+				return nil
+			}
+		}
+		return m
+	}
+	if id := aboutJob(m); id.IsZero() || h.heeds(client, id) {
+		return m
+	}
+	if m, ok := m.(*msg.Rejoin); ok {
+		return &msg.Rejoin{Job: m.Job, Term: m.Term}
+	}
+	return nil
+}
+
+func (h *Handler) heeds(client string, id raygo.JobID) bool {
+	j := h.Jobs.Find(id)
+	return j == nil || h.Mesh.CallerAt(client).MayUse(j.BelongsTo)
+}
+
+// aboutJob returns the job that a message would give its sender a part in. It returns zero for
+// other messages, which have no effect without such a part.
+func aboutJob(m msg.Message) raygo.JobID {
+	switch m := m.(type) {
+	case *msg.ProcJoined:
+		return m.Job
+	case *msg.ClassOf:
+		return m.Job
+	case *msg.Rejoin:
+		return m.Job
+	case *msg.Replica:
+		return m.Job
+	case *msg.Owns:
+		return m.Job
+	case *msg.NamedAs:
+		return m.Object.Job()
+	}
+	return raygo.JobID{}
+}
+
+// ofExecutor reports whether only an executor sends this message.
+func ofExecutor(m msg.Message) bool {
+	switch m.(type) {
+	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Room, *msg.Reserved:
+		return true
+	}
+	return false
+}

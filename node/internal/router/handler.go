@@ -1,0 +1,160 @@
+// Package router takes what arrives from other peers to the part of this peer that handles it. It keeps
+// clients to their own jobs.
+package router
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Handler is the peer as the mesh sees it: a mesh.Handler. The mesh needs it to be made, and its parts need
+// the mesh, so its fields are set in between, before the mesh runs.
+type Handler struct {
+	Self     string // this peer's ID
+	Version  string
+	Loop     *loop.Loop
+	Mesh     *mesh.Mesh
+	Remotes  *remotes.Table
+	Jobs     *jobs.Table
+	JobLogs  *logstore.Store
+	Memos    *memos.Cache
+	Detached *detached.Keeper
+	Queries  *queries.Server
+	Book     *history.Book
+}
+
+// LinkUp makes a link known to the core.
+func (h *Handler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
+	h.Loop.Turn(func() {
+		if h.Remotes.Get(peer) != nil || h.Loop.Stopped() {
+			return
+		}
+		h.Remotes.Up(peer, role != member.RolePeer, up)
+		h.Book.PeerUp(peer, up.Incarnation) // after the step, which may end attempts of its last incarnation
+	})
+}
+
+// PeerChanged tells the core what a linked peer offers now.
+func (h *Handler) PeerChanged(up *msg.PeerUp) {
+	h.Loop.Turn(func() {
+		if h.Remotes.Get(up.Peer) != nil {
+			h.Loop.Step(up)
+		}
+	})
+}
+
+// LinkDown tells the core that a link has ended.
+func (h *Handler) LinkDown(peer, reason string) {
+	h.Loop.Turn(func() {
+		if h.Remotes.Get(peer) != nil {
+			h.Jobs.LinkDown(peer)
+			h.Remotes.Down(peer, reason)
+		}
+	})
+}
+
+// PeerDead makes a peer's death known to the core, once its link is down.
+func (h *Handler) PeerDead(peer, reason string, exited bool) {
+	h.Loop.Turn(func() { h.Remotes.Dead(&msg.PeerDead{Peer: peer, Reason: reason, Exited: exited}) })
+}
+
+// Frames decodes another core's messages and steps them all in one turn.
+func (h *Handler) Frames(peer string, frames [][]byte) error {
+	h.Loop.Lock()
+	r := h.Remotes.Get(peer)
+	h.Loop.Unlock()
+	if r == nil {
+		return nil
+	}
+	evs := make([]msg.Event, 0, len(frames))
+	for _, frame := range frames {
+		k, m, body, err := r.Reader.Read(frame)
+		switch {
+		case err != nil:
+			h.Loop.Do(evs...)
+			return err
+		case m != nil && r.Client && ofExecutor(m):
+			h.Loop.Do(evs...)
+			return fmt.Errorf("%T from a member whose role is not to run tasks", m)
+		case h.JobLogs.Ignores(m):
+		case m != nil && r.Client:
+			if m = h.heed(peer, m); m != nil {
+				evs = append(evs, &msg.Received{From: peer, Msg: m})
+			}
+		case m != nil:
+			if rejoin, ok := m.(*msg.Rejoin); ok {
+				h.Memos.Rejoined(peer, rejoin)
+			}
+			evs = append(evs, &msg.Received{From: peer, Msg: m})
+		case k == wire.KindLog:
+			h.Jobs.ReceiveLog(peer, body)
+		case k == wire.KindReadsLogs:
+			h.Jobs.ReceiveReadsLogs(peer, body)
+		case k == wire.KindPauseLogs:
+			h.Jobs.ReceivePauseLogs(peer, body)
+		case k == wire.KindMemo:
+			r.Do(evs) // they may open its job here, or name its owner
+			evs = evs[:0]
+			h.Memos.Receive(peer, body)
+		}
+	}
+	r.Do(evs)
+	return nil
+}
+
+// Reply answers another peer's question.
+func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
+	peer := q.From
+	switch q.Op {
+	case wire.OpQuery, wire.OpLook, wire.OpQueryAll:
+		return h.Queries.AnswerPeer(ctx, q)
+	case wire.OpProgram:
+		var ask wire.ProgramAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		if h.Mesh.RoleOf(peer) != member.RolePeer {
+			if err := h.Book.MayUse(h.Mesh.CallerAt(peer), ask.Job); err != nil {
+				return nil, err
+			}
+		}
+		a, err := h.Jobs.AnswerProgram(ctx, &ask)
+		return wire.Encoded(a), err
+	case wire.OpShow:
+		var ask wire.ShowAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := h.Detached.Show(peer, ask.Job)
+		return wire.Encoded(a), err
+	case wire.OpSafe:
+		var ask wire.SafeAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := h.Detached.AnswerSafe(ctx, peer, &ask)
+		return wire.Encoded(a), err
+	case wire.OpClock:
+		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
+	case wire.OpSole:
+		h.Loop.Lock()
+		defer h.Loop.Unlock()
+		return wire.Encoded(&wire.SoleAnswer{Objects: h.Loop.Core().SoleAt(peer)}), nil
+	}
+	return nil, raygo.Fail(raygo.CodeRefused, "peer %s (raygo %s) does not know question %d", h.Self, h.Version, q.Op)
+}

@@ -1,0 +1,41 @@
+package workers
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The keys of Message and Stack in an encoded raygo.Failure.
+const (
+	failureMessageKey = 2
+	failureStackKey   = 6
+)
+
+// Explain adds to a task's error why it may not have got at a file. The kernel only says
+// "permission denied" or "no such file", and only the peer knows what it keeps from the task.
+func (w *worker) Explain(code raygo.Code, failure []byte) []byte {
+	process, isolated := w.process.(*launch.Process)
+	var f raygo.Failure
+	if !isolated || code != raygo.CodeApp || ipc.Unmarshal(failure, &f) != nil {
+		return failure
+	}
+	why := cmp.Or(python.LeftBehind(f.Message), process.Denial(f.Message))
+	var fields map[uint64]cbor.RawMessage // keeps those that a later SDK has added
+	if why == "" || ipc.Unmarshal(failure, &fields) != nil {
+		return failure
+	}
+	fields[failureMessageKey] = ipc.Marshal(f.Message + "\nraygo: " + why)
+	// Python shows its traceback in place of the message.
+	if slices.ContainsFunc(f.Causes, func(c raygo.Cause) bool { return c.Name == "python" }) {
+		fields[failureStackKey] = ipc.Marshal(strings.TrimSuffix(f.Stack, "\n") + "\nraygo: " + why + "\n")
+	}
+	return ipc.Marshal(fields)
+}

@@ -1,0 +1,82 @@
+package workers
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/startup"
+	"github.com/raygo/raygo/node/launch"
+)
+
+// Isolation is what a peer's user has asked for, as the fields of node.Config have it.
+type Isolation struct {
+	Most     string // Isolation
+	Required string // RequireIsolation
+	Hide     []string
+	Private  bool
+	Alone    bool // no other peer can join
+}
+
+// oneProgram reports whether the peer serves only the program that it belongs to.
+func (i *Isolation) oneProgram() bool { return i.Private && i.Alone }
+
+// MaxTier is the strongest tier that jobs here need.
+func (i *Isolation) MaxTier() launch.Tier {
+	if i.oneProgram() && i.Most == "" {
+		return launch.TierProcessGroup
+	}
+	return launch.Tier(i.Most)
+}
+
+// Check warns if tasks are weakly isolated here. It fails if the machine does not allow what is
+// required, or Hide cannot be kept from tasks.
+func (i *Isolation) Check(l *launch.Launcher, log *slog.Logger) error {
+	if i.oneProgram() {
+		return nil
+	}
+	r := l.Report()
+	if least := launch.Tier(i.Required); !r.Tier.AtLeast(least) {
+		return fmt.Errorf("%w: isolation %q is required, but this machine allows only %q: %v",
+			startup.ErrConfig, least, r.Tier, r.Missing)
+	}
+	if len(i.Hide) > 0 && (r.Tier == launch.TierProcessGroup || !r.Namespaces && r.LandlockABI == 0) {
+		return fmt.Errorf("%w: hide %s from tasks: that takes namespaces or Landlock, and this peer's isolation %q "+
+			"has neither; see raygo-peer doctor", startup.ErrConfig, i.Hide[0], r.Tier)
+	}
+	if !r.Tier.AtLeast(launch.TierNamespaces) {
+		log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)
+	}
+	return nil
+}
+
+// leastTier is the weakest tier that one of this peer's own jobs may get. It is the strongest of
+// those that anybody has asked for.
+func (i *Isolation) leastTier(ofJob string) launch.Tier {
+	asked := []string{i.Most, i.Required, ofJob}
+	if len(i.Hide) > 0 {
+		asked = append(asked, string(launch.TierLandlock))
+	}
+	for _, tier := range launch.Tiers {
+		if slices.Contains(asked, string(tier)) {
+			return tier
+		}
+	}
+	return launch.TierProcessGroup
+}
+
+// trusts reports whether the job's driver is the program that this peer belongs to. Isolating its
+// tasks would protect nothing.
+func (i *Isolation) trusts(j *jobs.Job) bool {
+	return !j.Guest && (i.Private || j.PID == os.Getpid())
+}
+
+// Tier names how workers are isolated by a launcher, which is nil in a simulation.
+func Tier(l *launch.Launcher) string {
+	if l == nil {
+		return "simulated"
+	}
+	return string(l.Tier())
+}

@@ -1,0 +1,109 @@
+package workers
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// output writes a worker's line to its log file, under its current task, and sends it to the job's
+// drivers.
+func (w *worker) output(stderr bool, line []byte) {
+	pool := w.pool
+	w.talks.Store(true)
+	var task raygo.TaskID
+	var function string
+	var source output.Worker
+	var queued int
+	text := output.Text(line)
+	pool.Loop.Turn(func() {
+		if task, function, _ = pool.Loop.Core().RunsNow(w.id); task != w.printer {
+			w.printer = task
+			pool.Loop.Step(&msg.Printed{Worker: w.id})
+		}
+		source = w.source()
+		w.job.Print(&ipc.Log{
+			Function: function, Peer: pool.Self, PID: source.PID, Stderr: stderr, Lines: []string{text},
+		})
+		queued = w.job.OutputQueued()
+	})
+	if err := pool.Output.Write(source, task, function, line); err != nil {
+		pool.Logger.Warn("keep a worker's output", "worker", w.id, "err", err)
+	}
+	w.waitForReader(queued)
+}
+
+// waitForReader leaves the worker's pipe unread while its output piles up, so that the task waits as
+// it would for a slow terminal. A reader that is stuck is not waited for until it has caught up.
+func (w *worker) waitForReader(queued int) {
+	pool := w.pool
+	if queued <= jobs.OutputAhead {
+		w.unheard.Store(false)
+	}
+	since := time.Now()
+	for queued > jobs.OutputAhead && !w.unheard.Load() && beat.Sleep(pool.Loop.Context(), loop.CatchUpPeriod) {
+		before := queued
+		pool.Loop.Lock()
+		queued = w.job.OutputQueued()
+		ending := w.asked
+		pool.Loop.Unlock()
+		if queued < before || queued == math.MaxInt { // the owner judges its own drivers
+			since = time.Now()
+		}
+		if ending || time.Since(since) > jobs.OutputWait {
+			w.unheard.Store(true)
+		}
+	}
+}
+
+// DrainOutput passes on what a worker has written. A line without an end goes too, unless another
+// task follows, which may be in the middle of it.
+func (w *worker) DrainOutput(results int) {
+	w.process.DrainOutput()
+	if !w.process.InLine() {
+		return
+	}
+	w.pool.Loop.Lock()
+	idle := w.pool.Loop.Core().QueuedAt(w.id) <= results
+	w.pool.Loop.Unlock()
+	if idle {
+		w.process.EndLines()
+	}
+}
+
+// KeepStack puts the stack of a task's panic where the task's output is.
+func (w *worker) KeepStack(r *ipc.Result) {
+	if w.script.Load() != nil { // it has printed its own error
+		return
+	}
+	for i := range r.Outcomes {
+		v := &r.Outcomes[i].Value
+		var f raygo.Failure
+		if v.Kind != ipc.ValueFailed || v.Code != raygo.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil || f.Stack == "" {
+			continue
+		}
+		for line := range strings.Lines(f.Message + "\n" + f.Stack) {
+			if err := w.pool.Output.Write(w.source(), r.Task, "", []byte(strings.TrimSuffix(line, "\n"))); err != nil {
+				w.pool.Logger.Warn("keep a task's stack", "worker", w.id, "err", err)
+				return
+			}
+		}
+	}
+}
+
+// source names the worker as a writer of output. The loop is held, or the process has started.
+func (w *worker) source() output.Worker {
+	s := output.Worker{ID: w.id, Job: w.job.ID, Identity: w.job.BelongsTo, Script: w.script.Load() != nil}
+	if w.process != nil {
+		s.PID = w.process.PID()
+	}
+	return s
+}

@@ -1,0 +1,207 @@
+// Package workers starts the worker processes that the core asks for, gives them their tasks, and tells
+// the core of their end. Package launch makes and isolates the processes; package conns reads what they send.
+//
+//	pool.go                   the core's effects on workers
+//	worker.go, simulated.go   the life of one process
+//	isolation.go, denial.go   how strongly tasks are isolated, and explaining that to them
+//	python.go, gpus.go        interpreters, packages and GPUs
+//	output.go                 what tasks print
+//	script.go                 the process of a submitted job's program
+//	memory.go                 the guard against running out of memory
+package workers
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Config is what a Pool works with.
+type Config struct {
+	Self    string // this peer's ID
+	Loop    *loop.Loop
+	Jobs    *jobs.Table
+	Conns   *conns.Table
+	Fetcher *fetch.Fetcher
+	Book    *history.Book
+	Output  *output.Files
+
+	Launcher *launch.Launcher // nil in a simulation
+	// Simulate takes the place of a worker process in a simulation.
+	Simulate func(context.Context, *ipc.Conn) error
+
+	Isolation   Isolation
+	Pythons     *Pythons
+	Machine     *machine.Machine
+	GPUIDs      []string      // that the peer offers
+	WorkerStart time.Duration // how long a worker may take to its first message
+
+	// Ended is told of each worker whose process has ended. The loop is held.
+	Ended  func(msg.WorkerID, *ipc.WorkerRow)
+	Logger *slog.Logger
+}
+
+// Pool has the worker processes of a peer. The loop is held for all its methods but GuardMemory.
+type Pool struct {
+	Config
+	workers    map[msg.WorkerID]*worker
+	pythonJobs map[*jobs.Job]*pythonJob
+}
+
+// New makes an empty pool.
+func New(cfg Config) *Pool {
+	pool := &Pool{Config: cfg, workers: map[msg.WorkerID]*worker{}, pythonJobs: map[*jobs.Job]*pythonJob{}}
+	if pool.Launcher != nil && !pool.Isolation.oneProgram() {
+		pool.Loop.Go(pool.prunePackages) // it also measures what an earlier run left
+	}
+	return pool
+}
+
+// Start starts a process and serves it to its end.
+func (pool *Pool) Start(e *msg.StartWorker) {
+	j := pool.Jobs.Get(e.Job)
+	if j == nil || pool.Loop.Stopped() {
+		pool.Loop.Later(&msg.WorkerFailed{Worker: e.Worker, Reason: "the peer is stopping"})
+		return
+	}
+	w := &worker{
+		pool: pool, id: e.Worker, job: j, memory: e.Memory, started: time.Now(), sent: map[msg.ClassID]bool{},
+	}
+	w.gpus, w.byBus = pool.gpuNames(e)
+	pool.workers[w.id] = w
+	pool.Loop.Go(func() { w.run(e.Env) })
+}
+
+// Stop asks a worker to end, or ends it.
+func (pool *Pool) Stop(e *msg.StopWorker) {
+	w := pool.workers[e.Worker]
+	if w == nil {
+		return
+	}
+	w.asked = true
+	switch {
+	case w.process == nil:
+		w.doomed = true
+	case e.Over != "" && w.proc != nil && pool.Launcher != nil:
+		w.leaves = true
+		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
+		w.proc.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
+		w.killAfter(ipc.CleanupOf(w.job.Cleanup))
+	case e.Kill || w.proc == nil:
+		w.doomed = true
+		w.process.Kill()
+	default:
+		w.proc.Signal(ipc.TypeShutdown)
+		w.killAfter(stopGrace)
+	}
+}
+
+// Execute sends a task to its worker, with the class if the worker is new to it.
+func (pool *Pool) Execute(e *msg.Execute) {
+	w := pool.workers[e.Worker]
+	if w == nil || w.proc == nil {
+		return
+	}
+	p := w.proc
+	cl := pool.Jobs.Class(e.Class)
+	if cl != nil && cl.Def.Options.NoEvents != w.quiet.Load() {
+		w.quiet.Store(cl.Def.Options.NoEvents)
+	}
+	if w.job.Script != nil && cl != nil && cl.Def.Options.Name == ipc.ScriptName {
+		w.script.Store(&ipc.Mark{Task: e.Task, Award: e.Award})
+	}
+	if cl != nil && !w.sent[e.Class] {
+		w.sent[e.Class] = true
+		p.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, uint32(e.Class), &cl.Def) })
+	}
+	x := ipc.Execute{
+		Task: e.Task, Attempt: e.Attempt, Award: e.Award, Class: uint32(e.Class), Args: ipc.Args{Raw: e.Args},
+	}
+	if len(e.Values) > 0 {
+		x.Values = make([]ipc.Resolved, len(e.Values))
+		pinned := pool.Fetcher.Extents(e.Task)
+		for i := range e.Values {
+			r := &e.Values[i]
+			x.Values[i] = ipc.Resolved{ID: r.ID, Value: conns.ValueOf(&r.Value)}
+			if r.Value.Kind == msg.Stored && pinned != nil {
+				x.Values[i].Value = conns.StoredAt(&r.Value, pinned[r.Value.Store])
+			}
+		}
+	}
+	p.Send(func(b []byte) []byte {
+		if e.Stream && (e.From > 0 || e.Taken > 0) {
+			b = ipc.AppendStreamState(b, &ipc.StreamState{Task: e.Task, Produced: e.From})
+			b = ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.Taken)
+		}
+		return ipc.AppendExecute(b, &x)
+	})
+}
+
+// Resume lets a task that has waited go on.
+func (pool *Pool) Resume(e *msg.Resume) {
+	w := pool.workers[e.Worker]
+	if w == nil || w.proc == nil {
+		return
+	}
+	if since := w.waitsSince.Swap(0); since != 0 && !w.quiet.Load() {
+		pool.Book.Waited(e.Task, w.process.PID(), since)
+	}
+	w.proc.Mark(ipc.TypeResume, ipc.Mark{Task: e.Task, Award: e.Award})
+}
+
+// StopTask asks a worker to stop one of its tasks.
+func (pool *Pool) StopTask(e *msg.Stop) {
+	pool.procOf(e.Worker).Mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
+}
+
+// Credit lets a generator yield more items.
+func (pool *Pool) Credit(e *msg.Credit) {
+	pool.procOf(e.Worker).Send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
+}
+
+// Recall asks a worker to give back the tasks that it has not begun.
+func (pool *Pool) Recall(e *msg.Recall) { pool.procOf(e.Worker).Signal(ipc.TypeRecall) }
+
+// procOf returns a worker's process, or nil if it has gone or not registered yet.
+func (pool *Pool) procOf(id msg.WorkerID) *conns.Proc {
+	if w := pool.workers[id]; w != nil {
+		return w.proc
+	}
+	return nil
+}
+
+// EndJob gives back what the workers of an ended job had in common.
+func (pool *Pool) EndJob(j *jobs.Job) {
+	pool.endPython(j)
+	if pool.Launcher != nil {
+		pool.Launcher.EndJob(j.ID)
+	}
+}
+
+// Len counts the workers, also those that are starting.
+func (pool *Pool) Len() int { return len(pool.workers) }
+
+// Describe returns what the core does not know of a living worker.
+func (pool *Pool) Describe(id msg.WorkerID) (inspect.Worker, bool) {
+	w := pool.workers[id]
+	if w == nil {
+		return inspect.Worker{}, false
+	}
+	return inspect.Worker{
+		Program: w.job.Binary, GPUs: w.gpus, Started: w.started,
+		Quiet: w.quiet.Load(), WaitsSince: w.waitsSince.Load(), Probe: w.probe,
+	}, true
+}

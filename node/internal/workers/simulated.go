@@ -1,0 +1,89 @@
+package workers
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// process is a worker process, or what stands for one.
+type process interface {
+	PID() int
+	Kill()
+	Done() <-chan struct{}
+	Exit() launch.Exit
+	DrainOutput()
+	InLine() bool
+	EndLines()
+}
+
+// startProcess starts a worker process and gives the connection with it.
+func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
+	if w.pool.Launcher != nil {
+		p, err := w.pool.launch(w.job, spec)
+		if err != nil {
+			return nil, nil, err
+		}
+		return p, ipc.NewConn(p.Conn(), 0), nil
+	}
+	ours, theirs := ipc.Pipe(0)
+	ctx, cancel := context.WithCancel(w.pool.Loop.Context())
+	p := &simulated{cancel: cancel, conn: theirs, done: make(chan struct{})}
+	w.pool.Loop.Go(func() {
+		err := w.pool.Simulate(ctx, theirs)
+		cancel()
+		p.end(err)
+	})
+	return p, ours, nil
+}
+
+// simulated is a worker in this process. It cannot be killed: Kill only disconnects it, so that its
+// results are lost.
+type simulated struct {
+	cancel context.CancelFunc
+	conn   *ipc.Conn
+	once   sync.Once
+	done   chan struct{}
+	exit   launch.Exit
+}
+
+func (p *simulated) end(err error) {
+	p.once.Do(func() {
+		if err != nil && !errors.Is(err, context.Canceled) {
+			p.exit = launch.Exit{Code: 1, StderrTail: []string{err.Error()}}
+		}
+		close(p.done)
+	})
+}
+
+// PID is this process.
+func (p *simulated) PID() int { return os.Getpid() }
+
+// Kill cuts the worker off.
+func (p *simulated) Kill() {
+	p.once.Do(func() {
+		p.exit = launch.Exit{Code: -1, Signal: "SIGKILL"}
+		close(p.done)
+	})
+	p.cancel()
+	_ = p.conn.Close()
+}
+
+// Done is closed when the worker has ended or was cut off.
+func (p *simulated) Done() <-chan struct{} { return p.done }
+
+// Exit is how it ended.
+func (p *simulated) Exit() launch.Exit { return p.exit }
+
+// DrainOutput does nothing: the worker writes to this process's own output.
+func (p *simulated) DrainOutput() {}
+
+// InLine is false, for the same reason.
+func (p *simulated) InLine() bool { return false }
+
+// EndLines does nothing.
+func (p *simulated) EndLines() {}

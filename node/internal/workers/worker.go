@@ -1,0 +1,213 @@
+package workers
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/probe"
+	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// stopGrace is how long a worker that was asked to end may take.
+const stopGrace = 5 * time.Second
+
+// worker is a worker process of this peer. It is a conns.Worker.
+type worker struct {
+	pool    *Pool
+	id      msg.WorkerID
+	job     *jobs.Job
+	gpus    []string
+	byBus   bool  // see gpuNames
+	memory  int64 // its limit in bytes; 0: none
+	started time.Time
+	talks   atomic.Bool // it has written to its output
+	unheard atomic.Bool // the reader of its output is stuck
+	quiet   atomic.Bool // what it runs leaves no events
+
+	waitsSince atomic.Int64 // when its task began to wait, in Unix nanoseconds; 0: it does not
+
+	// The loop guards the rest.
+	process process
+	printer raygo.TaskID         // the last task that wrote output
+	proc    *conns.Proc          // once it registered
+	sent    map[msg.ClassID]bool // the classes that it knows
+	asked   bool                 // it was asked to end
+	doomed  bool                 // to be killed as soon as it is there
+	leaves  bool                 // its job is over, and its task has a moment to clean up
+
+	probe *probe.Worker // set with proc
+
+	script atomic.Pointer[ipc.Mark] // its task, if that is the script of a submitted job
+}
+
+func (w *worker) run(env map[string]string) {
+	pool := w.pool
+	program, err := w.job.Launchable(pool.Loop.Context())
+	if err != nil {
+		w.failed(err.Error())
+		return
+	}
+	spec := launch.Spec{
+		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
+		Driver: w.job.Env, Away: w.job.Guest, PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: w.byBus,
+		AMD:     pool.Machine.GPUVendor == machine.AMD,
+		Trusted: pool.Isolation.trusts(w.job), Own: w.job.Own, Least: pool.Isolation.leastTier(w.job.Isolation),
+		Name:    fmt.Sprintf("worker-%d", w.id),
+		Cleanup: ipc.CleanupOf(w.job.Cleanup),
+		Output:  w.output,
+	}
+	if len(w.job.Args) > 0 {
+		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]
+	}
+	process, conn, err := w.startProcess(spec)
+	if err != nil {
+		w.failed(err.Error())
+		return
+	}
+	pool.Loop.Lock()
+	w.process = process
+	doomed := w.doomed
+	pool.Loop.Unlock()
+	if doomed {
+		process.Kill()
+	}
+	p := pool.Conns.NewProc(conn)
+	err = w.welcome(p, conn)
+	defer w.probe.Close()
+	if err != nil {
+		process.Kill()
+		<-process.Done()
+		_ = conn.Close()
+		if process.Exit().OutOfMemory {
+			err = fmt.Errorf("the program was killed while it started: %s", w.overLimit())
+		}
+		w.failed(fmt.Sprintf("%v (%s)", err, process.Exit().Report()))
+		return
+	}
+	p.Serve()
+	w.awaitScriptExit()
+	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
+	// already covers it.
+	pool.Loop.Lock()
+	leaves := w.leaves
+	pool.Loop.Unlock()
+	if !leaves {
+		process.Kill()
+	}
+	<-process.Done()
+	pool.Loop.Turn(func() { w.scriptExited(process.Exit()) })
+	pool.Loop.Lock()
+	delete(pool.workers, w.id)
+	pool.Ended(w.id, w.lastRow())
+	pool.Loop.Unlock()
+	gone := &msg.WorkerGone{Worker: w.id, Reason: process.Exit().Report()}
+	if process.Exit().OutOfMemory {
+		gone.OOM = w.overLimit()
+	}
+	pool.Loop.Do(gone)
+}
+
+// overLimit says why the kernel killed a worker in its control group.
+func (w *worker) overLimit() string {
+	return fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
+}
+
+// lastRow describes a worker whose process has ended. The loop is held.
+func (w *worker) lastRow() *ipc.WorkerRow {
+	exit := w.process.Exit()
+	tail := exit.StderrTail
+	r := &ipc.WorkerRow{
+		PID: w.process.PID(), JobID: w.job.ID.String(), Program: w.job.Binary, GPUIDs: w.gpus,
+		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exit.String(),
+	}
+	if r.Crashed && len(tail) > 0 {
+		r.Exit += "; the last it wrote on stderr: " + tail[len(tail)-1]
+	}
+	return r
+}
+
+func (w *worker) failed(reason string) {
+	pool := w.pool
+	pool.Loop.Lock()
+	delete(pool.workers, w.id)
+	wanted := !w.doomed && !pool.Loop.Stopped()
+	pool.Loop.Unlock()
+	if wanted {
+		pool.Logger.Warn("worker did not start", "worker", w.id, "program", w.job.Binary, "err", reason)
+	}
+	pool.Loop.Do(&msg.WorkerFailed{Worker: w.id, Reason: reason})
+}
+
+// welcome speaks the handshake with a fresh worker.
+func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
+	_ = conn.SetReadDeadline(time.Now().Add(w.pool.WorkerStart))
+	t, b, err := conn.Read()
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded) && w.job.PythonCode != nil:
+		return fmt.Errorf("the worker did not register within %s", w.pool.WorkerStart)
+	case err != nil && w.job.PythonCode != nil:
+		return fmt.Errorf("the worker did not register: %w", err)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?",
+			w.pool.WorkerStart)
+	case err != nil:
+		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? %w",
+			err)
+	}
+	_ = conn.SetReadDeadline(time.Time{})
+	hello, err := p.ParseHello(t, b)
+	if err != nil {
+		return err
+	}
+	if hello.Role != ipc.RoleWorker {
+		return fmt.Errorf("the process says it is a %s", hello.Role)
+	}
+	if hello.Spool {
+		if err := conn.OfferSpool(); err != nil {
+			return err
+		}
+	}
+	inside, err := probe.New(conn, hello.Dumps)
+	if err != nil {
+		return err
+	}
+	defer inside.Welcomed()
+	pid := w.process.PID()
+	w.pool.Loop.Turn(func() {
+		w.proc, w.probe = p, inside
+		var id raygo.ProcID
+		if id, err = p.EnterWorker(w, w.id, pid, w.job); err == nil {
+			w.pool.Loop.Step(&msg.WorkerStarted{Worker: w.id, Proc: id, PID: pid})
+		}
+	})
+	return err
+}
+
+// killAfter kills a process that has not ended by itself after a while.
+func (w *worker) killAfter(d time.Duration) {
+	p := w.process
+	w.pool.Loop.Go(func() {
+		select {
+		case <-p.Done():
+		case <-time.After(d):
+			p.Kill()
+		}
+	})
+}
+
+func (w *worker) GPUs() []string       { return w.gpus }
+func (w *worker) HasMemoryLimit() bool { return w.memory > 0 }
+func (w *worker) Quiet() bool          { return w.quiet.Load() }
+func (w *worker) Talks() bool          { return w.talks.Load() }
+func (w *worker) Blocked()             { w.waitsSince.Store(time.Now().UnixNano()) }
+
+func (w *worker) Probed(t ipc.Type, payload []byte) error { return w.probe.Handle(t, payload) }

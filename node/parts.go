@@ -1,0 +1,227 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"time"
+
+	"github.com/libp2p/go-libp2p"
+	"github.com/prometheus/client_golang/prometheus"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/node/host"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/logstore"
+	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/queries"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/internal/router"
+	"github.com/raygo/raygo/node/internal/saved"
+	"github.com/raygo/raygo/node/internal/startup"
+	"github.com/raygo/raygo/node/internal/workers"
+	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/node/programs"
+	"github.com/raygo/raygo/node/python"
+	"github.com/raygo/raygo/objects"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The parts of a peer know each other only as this file tells them. A part is made after those that it
+// uses. Where it needs a later one, it gets a function, which is not called before Run.
+
+func (n *Node) openLoop() (err error) {
+	core := sched.Config{
+		Self: n.self.ID, Seed: uint64(n.tag), Resources: n.res, Labels: n.cfg.Labels,
+		Alone:      n.cfg.GiveUp && n.cfg.alone(),
+		MaxWorkers: n.cfg.MaxWorkers, MaxTasks: n.cfg.MaxTasks, NoLineage: n.cfg.NoLineage,
+		MaxArgs:    min(max(n.cfg.ObjectStoreMemory/4, 64<<20), 256<<20),
+		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
+		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
+		Platform: python.Platform(jobs.Platform, n.pythons.Versions()),
+	}
+	n.loop, err = loop.New(n.ctx, loop.Config{
+		Core: core, Record: n.cfg.Record, Carry: n.carry, Logger: n.log,
+		CatchUp: func() bool {
+			forConns, forRemotes := n.conns.CatchUp(), n.remotes.CatchUp()
+			return forConns || forRemotes
+		},
+	})
+	return err
+}
+
+// openParts makes all that works with the loop.
+func (n *Node) openParts(known *mesh.Known) error {
+	n.openDisk()
+	n.openMetrics()
+	handler := &router.Handler{}
+	if err := n.openMesh(handler, known); err != nil {
+		return err
+	}
+	linesDropped := prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "raygo_log_lines_dropped_total", Help: "Lines of output not passed on to a driver that does not read.",
+	})
+	n.registry.MustRegister(linesDropped)
+	n.fetcher = fetch.New(n.ctx, fetch.Config{
+		Self: n.self.ID, Store: n.store, Mesh: n.mesh, Loop: n.loop, Brought: n.book.Brought, Logger: n.log,
+		Disk: n.saved,
+	})
+	n.remotes = remotes.New(remotes.Config{
+		Self: n.self.ID, Mesh: n.mesh, Loop: n.loop, Store: n.store, LinesDropped: linesDropped, Logger: n.log,
+		HasJob: func(id raygo.JobID) bool { return n.jobs.Get(id) != nil },
+	})
+	n.openJobs()
+	n.openProcesses(linesDropped)
+	if err := n.openQueries(); err != nil {
+		return err
+	}
+	*handler = router.Handler{
+		Self: n.self.ID, Version: Version, Loop: n.loop, Mesh: n.mesh, Remotes: n.remotes, Jobs: n.jobs,
+		JobLogs: n.jobLogs, Memos: n.memos, Detached: n.detached, Queries: n.queries, Book: n.book,
+	}
+	return nil
+}
+
+// diskHigh is the default of Config.DiskHigh.
+const diskHigh = 0.95
+
+// openDisk makes the places for programs, and for the objects that are saved beside the logs of detached jobs.
+func (n *Node) openDisk() {
+	n.programs = &programs.Dir{
+		Path: n.dir.Programs(), Logger: n.log,
+		Needed: func(now time.Time) ([]string, error) { return n.jobLogs.NeededPrograms(now) },
+		Checked: func(m objects.Manifest) {
+			if n.mesh != nil {
+				n.mesh.Swarm.HasProgram(m)
+			}
+		},
+	}
+	if n.cfg.JobLog == JobLogOff {
+		return
+	}
+	n.saved = saved.New(saved.Config{
+		Path: n.dir.JobLogs(), DiskHigh: cmp.Or(n.cfg.DiskHigh, diskHigh),
+		Damaged: func(id raygo.ObjectID, err error) {
+			n.log.Error("a saved object is damaged; another peer's copy replaces it", "object", id, "err", err)
+			n.loop.Go(func() { n.loop.Do(&msg.Saved{Job: id.Job(), Gone: []raygo.ObjectID{id}}) })
+		},
+	})
+}
+
+// openMesh prepares the links to other peers. Nothing is sent before Run.
+func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
+	if n.self.Membership == nil {
+		return nil
+	}
+	c := &n.cfg
+	cfg := mesh.Config{
+		Dir: n.dir.Path, Membership: n.self.Membership, Known: known, Bootstrap: c.Bootstrap,
+		Client: c.Client, KeepPort: len(c.Listen) == 0 && !c.Private && !c.Client,
+		RequireIsolation: c.RequireIsolation, Store: n.store, Programs: n.programs.Path,
+		Handler: handler, Registerer: n.registry, Logger: n.log,
+		Host: host.Config{
+			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,
+			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS,
+		},
+		Advert: gossip.Advert{
+			Peer: n.self.ID, Labels: c.Labels, Platform: jobs.Platform, Tier: workers.Tier(n.launcher),
+			Version: Version, HTTP: n.port.Addr, Pythons: n.pythons.Versions(),
+		},
+	}
+	if n.saved != nil {
+		cfg.Saved = n.saved
+	}
+	if !c.Client {
+		cfg.Advert.Totals = map[string]raygo.Quantity{
+			raygo.CPU:    n.res.CPU,
+			raygo.Memory: raygo.Quantity(n.res.Memory),
+			raygo.GPU:    raygo.Quantity(len(n.res.GPUIDs)) * raygo.Unit,
+		}
+		maps.Copy(cfg.Advert.Totals, n.res.Custom)
+	}
+	if s := c.Simulation; s != nil {
+		cfg.Host.Transport = libp2p.ChainOptions(s.Transport, n.self.Membership.Security())
+	}
+	n.mesh, err = mesh.New(n.ctx, cfg)
+	return startup.OrChoose(err, "--listen")
+}
+
+// openJobs makes the parts that keep jobs.
+func (n *Node) openJobs() {
+	c := &n.cfg
+	logs := logstore.Config{
+		Sync: c.JobLog == JobLogSync, Objects: n.saved, Loop: n.loop, Fetcher: n.fetcher, Programs: n.programs,
+		Logger: n.log,
+		ProgramOf: func(id raygo.JobID) string {
+			if j := n.jobs.Find(id); j != nil {
+				return j.CID()
+			}
+			return ""
+		},
+	}
+	if c.JobLog != JobLogOff {
+		logs.Path = n.dir.JobLogs()
+	}
+	n.jobLogs = logstore.New(logs)
+	n.jobs = jobs.New(jobs.Config{
+		Self: &n.self, Loop: n.loop, Store: n.store, Mesh: n.mesh, Remotes: n.remotes, Fetcher: n.fetcher,
+		Programs: n.programs, JobLogs: n.jobLogs, Book: n.book, Spans: n.spans,
+		RequireIsolation: c.RequireIsolation, WorkerStart: c.WorkerStart,
+		Client: c.Client, Private: n.dir.Private, Simulated: c.Simulation != nil,
+		Registerer: n.registry, Logger: n.log,
+	})
+	n.memos = memos.New(memos.Config{Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log})
+	n.detached = detached.New(detached.Config{
+		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
+		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,
+		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
+	})
+}
+
+// openProcesses makes the parts that serve programs and start workers.
+func (n *Node) openProcesses(linesDropped prometheus.Counter) {
+	c := &n.cfg
+	n.conns = conns.New(conns.Config{
+		Self: &n.self, Tag: n.tag, Socket: c.Socket, Loop: n.loop, Store: n.store, Fetcher: n.fetcher,
+		Remotes: n.remotes, Jobs: n.jobs, Detached: n.detached, Book: n.book, Spans: n.spans,
+		ViewBudget: uint64(c.ObjectStoreMemory) / 4, LinesDropped: linesDropped, Registerer: n.registry, Logger: n.log,
+		Answer: func(ctx context.Context, a *inspect.Asker, q *ipc.Query, last func([]byte) error) error {
+			return n.queries.Answer(ctx, a, q, last)
+		},
+	})
+	pool := workers.Config{
+		Self: n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
+		Output: n.output, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
+		Machine: &n.machine, GPUIDs: n.res.GPUIDs, WorkerStart: c.WorkerStart, Logger: n.log,
+		Ended: func(id msg.WorkerID, row *ipc.WorkerRow) { n.queries.WorkerEnded(id, row) },
+	}
+	if c.Simulation != nil {
+		pool.Simulate = c.Simulation.Worker
+	}
+	n.workers = workers.New(pool)
+}
+
+func (n *Node) openQueries() (err error) {
+	c := &n.cfg
+	cfg := queries.Config{
+		Self: &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
+		Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
+		Version: Version, Started: n.born, Labels: c.Labels, Pythons: n.pythons.Versions(),
+		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,
+		Registerer: n.registry, Logger: n.log,
+	}
+	if c.Simulation == nil && c.HistorySize > 0 && (!n.dir.Private || n.dir.Delegator != "") {
+		cfg.HistoryDir, cfg.HistorySize = datadir.HistoryIn(n.dir.Path), c.HistorySize
+	}
+	n.queries, err = queries.New(cfg)
+	return err
+}
