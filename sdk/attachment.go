@@ -41,6 +41,8 @@ type attachment struct {
 	halted atomic.Bool   // calls wait: see limits.go
 	inline atomic.Uint32 // larger values go to the store
 
+	full atomic.Pointer[[]words.TaskID] // calls of these actors wait
+
 	defining sync.Mutex // guards classes, and that a class is sent before its use
 	classes  map[string]uint32
 
@@ -190,8 +192,10 @@ func (s *attachment) fail(err error) {
 	for w := range s.deaths {
 		w.wake()
 	}
-	if w := s.worker; w != nil && w.current != nil {
-		defer w.current.cancel(err)
+	if s.worker != nil {
+		for _, r := range s.worker.begun() {
+			defer r.cancel(err)
+		}
 	}
 	s.mu.Unlock()
 	s.cancel(err)

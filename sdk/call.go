@@ -108,6 +108,9 @@ func (co *callOptions) classIn(s *attachment) (uint32, error) {
 		return 0, err
 	}
 	opts.RetryOn = names
+	if err := s.completeActors(&opts); err != nil {
+		return 0, err
+	}
 	if co.f.python {
 		opts.Env = co.pythonEnv()
 	}

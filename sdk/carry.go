@@ -24,7 +24,7 @@ var (
 	typeLinked          = reflect.TypeFor[linked]()
 )
 
-// linked is a type that stands for an object: Ref and Stream.
+// linked is a type that stands for an object: Ref, Stream and Actor.
 type linked interface{ linkedType() }
 
 func isLinked(t reflect.Type) bool {

@@ -43,6 +43,8 @@ func init() {
 		"raygo.ErrOutOfMemory": ErrOutOfMemory, "raygo.ErrStoreFull": ErrStoreFull,
 		"raygo.ErrOutOfDisk": ErrOutOfDisk, "raygo.ErrSetup": ErrSetup,
 		"raygo.ErrRefused": ErrRefused, "raygo.ErrSessionClosed": ErrSessionClosed,
+		"raygo.ErrActorDied": ErrActorDied, "raygo.ErrActorUnavailable": ErrActorUnavailable,
+		"raygo.ErrNoActor": ErrNoActor, "raygo.ErrNameTaken": ErrNameTaken,
 	} {
 		_ = RegisterSentinel(name, err)
 	}

@@ -26,6 +26,7 @@ type config struct {
 	own         Dialer // starts the embedded peer, if no address is given
 	place       string // where the program runs, for the user; "" if it named its peer
 	jobName     string
+	namespace   string
 	logToDriver bool
 	binaries    map[string]string
 	python      *ipc.Python // what bundle made of pythonDir

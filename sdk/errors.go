@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Errors that come from raygo itself. They are wrapped with details, so test for them with
@@ -53,6 +54,16 @@ var (
 	ErrNotKnownYet = errors.New("not known yet")
 	// ErrSessionClosed is the error of calls on a session that has ended.
 	ErrSessionClosed = errors.New("session closed")
+	// ErrActorDied is the outcome of a call whose actor is dead for good. The text has the cause. If the
+	// constructor failed, the error also wraps that failure. The call may or may not have run.
+	ErrActorDied = errors.New("actor died")
+	// ErrActorUnavailable is the outcome of a call whose actor restarts. The call may or may not have run,
+	// and later ones may succeed.
+	ErrActorUnavailable = errors.New("actor unavailable")
+	// ErrNoActor means that no living actor has the name.
+	ErrNoActor = errors.New("no such actor")
+	// ErrNameTaken means that a living actor has the name already.
+	ErrNameTaken = errors.New("name taken")
 )
 
 // TaskError is the failure of a remote function itself: the error it returned,
@@ -119,6 +130,11 @@ var codeErrors = map[words.Code][]error{
 	words.CodeNotYours:       {ErrRefused},
 	words.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
 	words.CodeJobEnded:       {ErrSessionClosed},
+
+	words.CodeActorDied:        {ErrActorDied},
+	words.CodeActorUnavailable: {ErrActorUnavailable},
+	words.CodeNoActor:          {ErrNoActor},
+	words.CodeNameTaken:        {ErrNameTaken},
 }
 
 // errorOf is the Go error that a failure becomes in the process that gets it.
@@ -139,6 +155,13 @@ func errorOf(f *words.Failure) error {
 	}
 	if len(f.Causes) > 0 {
 		kinds = append(slices.Clip(kinds), causesOf(f.Causes)...)
+	}
+	var inner words.Failure
+	if len(f.Inner) > 0 && ipc.Unmarshal(f.Inner, &inner) == nil {
+		kinds = append(slices.Clip(kinds), errorOf(&inner))
+		if !strings.Contains(text, inner.Message) {
+			text += ": " + inner.Message
+		}
 	}
 	return &systemError{kinds: kinds, text: text}
 }

@@ -24,6 +24,8 @@ type function struct {
 	result  *codec
 	yields  bool // a generator
 	python  bool // it is declared here, and written in Python
+	role    role
+	state   reflect.Type // of the actor that it makes, or whose method it is
 	prepare func(in *inbound) (body, error)
 }
 
@@ -57,12 +59,17 @@ func functionHashes() map[string]string {
 func register(
 	fn any, yields bool, result reflect.Type, params []reflect.Type, opts []Option,
 ) (*function, *callOptions) {
-	f := &function{yields: yields, caller: callerLine()}
+	f := &function{yields: yields}
+	return f, f.register(fn, result, params, opts)
+}
+
+func (f *function) register(fn any, result reflect.Type, params []reflect.Type, opts []Option) *callOptions {
+	f.caller = callerLine()
 	if reflect.ValueOf(fn).IsNil() {
 		panic(fmt.Sprintf("raygo: %s: the function is nil", f.caller))
 	}
 	f.full = runtime.FuncForPC(reflect.ValueOf(fn).Pointer()).Name()
-	name, err := shortName(f.full)
+	name, err := f.shortName()
 	if err != nil {
 		panic(fmt.Sprintf("raygo: %s: %v", f.caller, err))
 	}
@@ -78,7 +85,7 @@ func register(
 	}
 	f.result = codecFor(result)
 	kind := "func"
-	if yields {
+	if f.yields {
 		kind = "gen"
 	}
 	f.sig = signatureOf(kind, append([]reflect.Type{result}, params...)...)
@@ -87,7 +94,7 @@ func register(
 		panic(fmt.Sprintf("raygo: %s: %s: %v", f.caller, name, co.err))
 	}
 	f.enter()
-	return f, co
+	return co
 }
 
 // enter adds f to the registry, under its full name if another package has a
@@ -155,6 +162,7 @@ type callOptions struct {
 	class atomic.Pointer[class]
 
 	packages *ipc.Packages // of PythonPackages
+	cpuGiven bool          // by NumCPUs
 }
 
 // class is the number of a set of options in one attachment.

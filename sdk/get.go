@@ -44,7 +44,7 @@ func getInto(ctx context.Context, h *handle, c *codec, p unsafe.Pointer) error {
 		return errZeroRef
 	}
 	if o := h.e.out.Load(); o != nil && o.kind == ipc.ValueInline {
-		return c.decode(p, o.format, o.bytes, false)
+		return sc.s.decode(c, p, o.format, o.bytes)
 	}
 	for sc != nil {
 		sc, err = sc.resume(ctx, sc.get(ctx, sc.s.adoptLost(h).e, c, p))
@@ -162,7 +162,7 @@ func (sc *scope) fromEntry(ctx context.Context, e *entry, c *codec, p unsafe.Poi
 	}
 	switch o.kind {
 	case ipc.ValueInline:
-		return true, c.decode(p, o.format, o.bytes, false)
+		return true, sc.s.decode(c, p, o.format, o.bytes)
 	case ipc.ValueFailed:
 		return true, o.failure(e.id)
 	case ipc.ValueStored:
@@ -265,7 +265,7 @@ func (s *attachment) copyOut(o *outcome, c *codec, p unsafe.Pointer) error {
 	if err := s.arena.read(o.stored, b); err != nil {
 		return err
 	}
-	return c.decode(p, o.format, b, false)
+	return s.decode(c, p, o.format, b)
 }
 
 // dropView takes back the view of e that was given out.

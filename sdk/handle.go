@@ -12,8 +12,15 @@ import (
 // newEntry makes the entry of an object that this process made, without a
 // handle.
 func (s *attachment) newEntry(id words.ObjectID) *entry {
-	return &entry{s: s, id: id, asked: askedNothing}
+	e := &entry{s: s, id: id, asked: askedNothing}
+	if id.Index() == words.HandleIndex {
+		e.out.Store(noValue)
+	}
+	return e
 }
+
+// noValue is the outcome of an actor's handle, so that nobody asks the peer for it.
+var noValue = &outcome{kind: ipc.ValueInline, format: ipc.FormatCBOR, bytes: []byte{cborNull}}
 
 // found makes the entry of an object that is known by its ID. s.mu is held.
 func (s *attachment) found(id words.ObjectID) *entry {

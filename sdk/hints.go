@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -33,6 +34,8 @@ type hints struct {
 	last  uint32 // sequence number of the last call that was waited for
 	waits int    // how many were, one by one, without another call between
 	since time.Time
+
+	method atomic.Uint32 // sequence number of the last call of an actor, which may well be waited for at once
 
 	data  uintptr // address of the last large argument; never dereferenced
 	size  int
@@ -74,7 +77,7 @@ func (h *hints) waiting(id words.ObjectID, own words.ProcID, next uint32) {
 	t := id.Task()
 	seq := t.Seq()
 	switch {
-	case t.Proc() != own || seq+1 != next || seq != h.last+1:
+	case t.Proc() != own || seq+1 != next || seq != h.last+1 || seq == h.method.Load():
 		h.waits = 0
 	default:
 		if h.waits++; h.waits == 1 {

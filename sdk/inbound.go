@@ -35,7 +35,7 @@ func (in *inbound) into(i int, p unsafe.Pointer) error {
 	var err error
 	switch a.Kind {
 	case ipc.ArgInline:
-		err = c.decode(p, a.Format, a.Bytes, false)
+		err = in.r.w.s.decode(c, p, a.Format, a.Bytes)
 	case ipc.ArgRef:
 		err = in.object(a.Refs[0], c, p)
 	case ipc.ArgGather:
@@ -80,7 +80,7 @@ func (in *inbound) object(id words.ObjectID, c *codec, p unsafe.Pointer) error {
 	}
 	switch v.Kind {
 	case ipc.ValueInline:
-		return c.decode(p, v.Format, v.Bytes, false)
+		return in.r.w.s.decode(c, p, v.Format, v.Bytes)
 	case ipc.ValueStored:
 		return in.stored(v, c, p)
 	case ipc.ValueFailed:
@@ -94,11 +94,12 @@ func (in *inbound) object(id words.ObjectID, c *codec, p unsafe.Pointer) error {
 	}
 }
 
-// stored reads a value from the arena. Raw memory is mapped, and stays valid until the task ends.
+// stored reads a value from the arena. Unless the task gets copies, raw memory is mapped, and stays valid
+// until the task ends.
 func (in *inbound) stored(v *ipc.Value, c *codec, p unsafe.Pointer) error {
 	s := in.r.w.s
 	st := &stored{offset: v.Offset, size: v.Size}
-	if v.Format != ipc.FormatRaw || c.raw == 0 {
+	if v.Format != ipc.FormatRaw || c.raw == 0 || in.r.scope.copy {
 		return s.copyOut(&outcome{format: v.Format, stored: st}, c, p)
 	}
 	b, err := s.arena.view(st)

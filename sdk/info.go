@@ -17,7 +17,10 @@ type TaskInfo struct {
 	Attempt   int // from 0
 	PID       int
 	GPUIDs    []string
-	Resources map[string]float64
+	Resources map[string]float64 // in an actor, the actor's
+
+	ActorID  string // "" outside of an actor
+	Restarts int    // of the actor
 }
 
 // Info describes the task that ctx belongs to. In a driver, only JobID, Peer and PID are set.
@@ -35,6 +38,10 @@ func Info(ctx context.Context) TaskInfo {
 	}
 	in.TaskID, in.Function, in.Attempt = r.id.String(), r.class.class.Function, int(r.attempt)
 	in.GPUIDs = append([]string(nil), w.GPUIDs...)
+	if r.actor != nil {
+		r = r.actor.task
+		in.ActorID, in.Restarts = r.id.String(), int(r.attempt)
+	}
 	in.Resources = resourcesOf(&r.class.class.Options)
 	return in
 }

@@ -3,6 +3,8 @@ package raygo
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -17,6 +19,7 @@ func (s *attachment) limit(l ipc.Limits) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.halted.Store(l.Halt)
+	s.full.Store(&l.Full)
 	if l.Halt {
 		return
 	}
@@ -43,6 +46,34 @@ func (sc *scope) mayCall(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// mayCallActor waits while the actor has as many unfinished calls of this process as it may.
+func (sc *scope) mayCallActor(ctx context.Context, actor words.TaskID) error {
+	s := sc.s
+	for s.isFull(actor) {
+		if r := sc.task; r != nil && r.actor != nil && r.actor.task.id == actor {
+			return fmt.Errorf("%w: the actor's mailbox is full of its own calls, and it cannot wait for itself: "+
+				"make fewer calls at once", ErrRefused)
+		}
+		w := &waiter{left: 1, bad: -1}
+		s.mu.Lock()
+		if !s.isFull(actor) {
+			s.mu.Unlock()
+			return nil
+		}
+		s.callers = append(s.callers, w)
+		s.mu.Unlock()
+		if err := sc.wait(ctx, ipc.BlockCall, w, pollGrace); err != nil {
+			return waitError(ctx, "wait to call actor "+actor.String()+", whose mailbox is full", err)
+		}
+	}
+	return nil
+}
+
+func (s *attachment) isFull(actor words.TaskID) bool {
+	full := s.full.Load()
+	return full != nil && slices.Contains(*full, actor)
 }
 
 // travels reports whether a value that could not be stored should go in a frame instead. That is so

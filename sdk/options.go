@@ -23,6 +23,7 @@ type settings struct {
 	retry []error
 
 	packages *ipc.Packages
+	cpuGiven bool
 }
 
 func newCallOptions(f *function, opts []Option) *callOptions {
@@ -34,12 +35,13 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 	if n := len(f.result.parts); n > 0 && !f.yields {
 		base.NumReturns = n
 	}
+	f.defaults(&base)
 	return (&callOptions{f: f, words: base}).with(opts)
 }
 
 // with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
-	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages}
+	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -49,7 +51,10 @@ func (co *callOptions) with(opts []Option) *callOptions {
 			out.err = fmt.Errorf("option: %w", err)
 		}
 	}
-	out.words, out.retry, out.packages = st.words, st.retry, st.packages
+	if err := st.settle(); err != nil && out.err == nil {
+		out.err = fmt.Errorf("option: %w", err)
+	}
+	out.words, out.retry, out.packages, out.cpuGiven = st.words, st.retry, st.packages, st.cpuGiven
 	return out
 }
 
@@ -63,9 +68,13 @@ func quantity(name string, v float64, into *words.Quantity) error {
 }
 
 // NumCPUs sets how many CPUs the task reserves, in steps of 0.0001. The default is 1, and 0 is
-// allowed.
+// allowed. An actor holds its CPUs for life. By default it holds none, or 1 if it has a GPU or a custom
+// resource.
 func NumCPUs(n float64) Option {
-	return func(s *settings) error { return quantity("NumCPUs", n, &s.words.CPU) }
+	return func(s *settings) error {
+		s.cpuGiven = true
+		return quantity("NumCPUs", n, &s.words.CPU)
+	}
 }
 
 // NumGPUs sets how many GPUs the task reserves: a fraction of one, or a whole number. The default
@@ -126,8 +135,13 @@ func Resource(name string, qty float64) Option {
 // MaxRetries sets how often a task is retried after a system failure, such as a crash or a lost
 // peer. With RetryExceptions or RetryOn, the task's own errors get the same number of retries,
 // counted separately. The default is 3; -1 means no limit.
+//
+// For a method the default is 0, so that a call runs at most once.
 func MaxRetries(n int) Option {
 	return func(s *settings) error {
+		if s.f.role == roleConstructor {
+			return errors.New("MaxRetries: give it to a method to repeat its calls; MaxRestarts restarts an actor")
+		}
 		if n < -1 {
 			return fmt.Errorf("MaxRetries: %d: want -1 (no limit), 0 or more", n)
 		}
@@ -170,7 +184,8 @@ func RetryBackoff(base, most time.Duration) Option {
 }
 
 // Timeout limits how long one attempt may run. Then its context is cancelled, and it fails with
-// ErrTaskTimeout. The default, 0, means no limit.
+// ErrTaskTimeout. The default, 0, means no limit. For a method it counts from the call, so it includes the
+// wait for the actor.
 func Timeout(d time.Duration) Option {
 	return func(s *settings) error {
 		if d < 0 {
@@ -206,6 +221,8 @@ func Priority(n int) Option {
 func NumReturns(n int) Option {
 	return func(s *settings) error {
 		switch {
+		case s.f.role == roleConstructor:
+			return errors.New("NumReturns: a constructor returns one actor")
 		case n < 0 || n > words.MaxReturns:
 			return fmt.Errorf("NumReturns: %d: want 0 to %d", n, words.MaxReturns)
 		case s.f.yields:

@@ -105,7 +105,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 func (w *worker) credit(task words.TaskID, n uint32) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
-	if r := w.current; r != nil && r.id == task {
+	if r := w.find(task); r != nil {
 		r.credit = max(r.credit, n)
 		if r.creditor != nil {
 			r.creditor.fired(0, false)

@@ -185,7 +185,7 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 
 // Release gives up refs at once, without waiting for the garbage collector. Afterwards this process
 // must not use any ref to the same objects, nor slices that Get returned as views of them.
-// Releasing a stream closes it.
+// Releasing a stream closes it. Releasing the last handle of an actor ends that, after its unfinished calls.
 func Release(refs ...AnyRef) {
 	for _, r := range refs {
 		l := linkOf(r)

@@ -1,12 +1,17 @@
 package raygo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
+	"unsafe"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Ref stands for a value of type T that may not exist yet. It is small and comparable: two refs to
@@ -19,7 +24,7 @@ type Ref[T any] struct {
 	h *handle
 }
 
-// AnyRef is implemented by every Ref and by *Stream.
+// AnyRef is implemented by every Ref, *Stream and Actor.
 type AnyRef interface {
 	// ID is the object's ID in hexadecimal, "" when there is none.
 	ID() string
@@ -112,7 +117,7 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 		return fmt.Errorf("decode a ref: want %d bytes, have %x", len(id), b)
 	}
 	copy(id[:], b[at:])
-	s := sessionOfJob(id.Job())
+	s := sessionFor(id)
 	if s == nil {
 		return fmt.Errorf("decode ref %s: this process has no session of its job", id)
 	}
@@ -149,15 +154,44 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 var sessions struct {
 	sync.RWMutex
 	open []*attachment
+
+	decoding sync.Mutex                 // held while decoder is set
+	decoder  atomic.Pointer[attachment] // which of several decodes a value now
 }
 
-func sessionOfJob(job words.JobID) *attachment {
+// decode reads a copy of a value, and gives the refs in it to s. That matters where one process has several
+// sessions of a job, as the driver and the workers of a simulation are.
+func (s *attachment) decode(c *codec, p unsafe.Pointer, f ipc.Format, b []byte) error {
+	if c.traits.links && severalSessions() {
+		sessions.decoding.Lock()
+		defer sessions.decoding.Unlock()
+		sessions.decoder.Store(s)
+		defer sessions.decoder.Store(nil)
+	}
+	return c.decode(p, f, b, false)
+}
+
+func severalSessions() bool {
 	sessions.RLock()
 	defer sessions.RUnlock()
-	for i := len(sessions.open) - 1; i >= 0; i-- {
-		if s := sessions.open[i]; s.welcome.Job == job {
+	return len(sessions.open) > 1
+}
+
+// sessionFor returns the session that gets a decoded ref, or nil. Only an actor's handle may be of another job.
+func sessionFor(id words.ObjectID) *attachment {
+	isActor := id.Index() == words.HandleIndex
+	if s := sessions.decoder.Load(); s != nil && (isActor || s.welcome.Job == id.Job()) {
+		return cmp.Or(s.successor(), s)
+	}
+	sessions.RLock()
+	defer sessions.RUnlock()
+	for _, s := range slices.Backward(sessions.open) {
+		if s.welcome.Job == id.Job() {
 			return s
 		}
+	}
+	if n := len(sessions.open); isActor && n > 0 {
+		return sessions.open[n-1]
 	}
 	return nil
 }

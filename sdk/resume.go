@@ -49,7 +49,7 @@ func (s *attachment) adopt(h *handle) *handle {
 		return h
 	}
 	e, earlier := h.e, h.e.s
-	if earlier.successor() != s || e.id.Job() != s.welcome.Job || e.out.Load() == freed {
+	if earlier.successor() != s || e.id.Job() != s.welcome.Job && !h.isActor() || e.out.Load() == freed {
 		return h
 	}
 	next := s.intern(e.id)

@@ -26,6 +26,7 @@ type running struct {
 	award   uint32
 	attempt uint32
 	class   *classHere
+	actor   *instance // that it makes, or is a call of; nil for an ordinary task
 	body    body
 	refused *words.Failure  // it cannot run: what to answer
 	span    ipc.SpanContext // parent of the task's calls; at first the caller's span
@@ -64,15 +65,17 @@ func (w *worker) begin(frame []byte) *running {
 	r := &running{w: w, id: e.Task, award: e.Award, attempt: e.Attempt, span: ipc.SpanOf(e.Args.Raw)}
 	r.ctx, r.cancel = context.WithCancelCause(context.Background()) // attachment.fail ends it
 	w.s.mu.Lock()
-	if w.current = r; w.s.dead != nil {
+	r.class = w.classes[e.Class]
+	w.admit(r)
+	if w.s.dead != nil {
 		r.cancel(w.s.dead)
 	}
-	r.class = w.classes[e.Class]
 	if at, ok := w.resume[e.Task]; ok {
 		r.from, r.credit = at.from, at.credit
 		delete(w.resume, e.Task)
 	}
 	w.s.mu.Unlock()
+	r.scope = scope{s: w.s, task: r, copy: r.actor != nil} // an actor may keep and change what it is given
 	switch {
 	case r.class == nil:
 		r.refused = words.Fail(words.CodeSetup, "the peer sent a task of class %d and never said what that is", e.Class)
@@ -90,12 +93,18 @@ func (w *worker) begin(frame []byte) *running {
 	return r
 }
 
+// runTask is run on the executor.
+func (w *worker) runTask(r *running) { w.run(r, &w.out) }
+
 // run runs a task and sends its result.
-func (w *worker) run(r *running) {
-	s := w.s
-	out := &w.out
-	out.r, out.enc = r, newEncoder(s)
+func (w *worker) run(r *running, out *outbound) {
 	defer w.ended(r, out)
+	w.invoke(r, out)
+}
+
+// invoke calls the task's function, and leaves the result in out.
+func (w *worker) invoke(r *running, out *outbound) {
+	out.r, out.enc = r, newEncoder(w.s)
 	r.start = time.Now()
 	if r.refused != nil {
 		out.fail(r.refused)
@@ -105,7 +114,7 @@ func (w *worker) run(r *running) {
 	if d := r.class.class.Options.Timeout; d > 0 {
 		ctx, r.stopTimer = context.WithTimeoutCause(r.ctx, d, ErrTaskTimeout)
 	}
-	r.scope = scope{s: s, task: r, base: ctx}
+	r.scope.base = ctx
 	ctx = context.WithValue(ctx, scopeKey{}, &r.scope)
 	if !r.span.IsZero() {
 		ctx = r.enterSpan(ctx, r.span)
@@ -139,21 +148,27 @@ func (w *worker) ended(r *running, out *outbound) {
 	for _, st := range r.streams {
 		st.close()
 	}
-	mark := w.earlier // only this goroutine writes it
-	if w.hosted == nil && time.Since(r.start) > commandStart {
+	var mark startMark
+	marked := w.ownsCommands(r) && time.Since(r.start) > commandStart
+	if marked {
 		mark = markNow()
 	}
 	s.mu.Lock()
-	w.earlier = mark
+	if marked {
+		w.earlier = mark
+	}
 	views := r.views
-	w.current, r.views = nil, nil
+	r.views = nil
+	idle := w.dismiss(r)
 	s.mu.Unlock()
 	for _, e := range views {
 		s.dropView(e)
 	}
 	w.ran.Store(true)
 	if w.leaving.Load() {
-		w.cleaned <- struct{}{}
+		if idle {
+			w.cleaned <- struct{}{}
+		}
 		return // the process ends now
 	}
 	out.send()
@@ -191,9 +206,12 @@ func (s *attachment) pid() int {
 }
 
 // blocked gives up the task's CPU while it waits for w. If several goroutines of a task block, the
-// first gives up the CPU, and the last to wake takes it back.
+// first gives up the CPU, and the last to wake takes it back. An actor keeps its CPU.
 func (r *running) blocked(ctx context.Context, kind ipc.BlockKind, w *waiter) error {
 	s := r.w.s
+	if r.actor != nil {
+		return s.await(ctx, w)
+	}
 	s.mu.Lock()
 	if w.done.Load() {
 		s.mu.Unlock()

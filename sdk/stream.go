@@ -90,6 +90,7 @@ func streamAt(c *codec, p unsafe.Pointer) (*streamCore, bool) {
 type streamLike interface {
 	coreOf() *streamCore
 	setCore(*streamCore)
+	closeWhenDropped()
 }
 
 // usable says whether the stream can be passed on in s.
@@ -105,12 +106,15 @@ func (st *streamCore) usable(s *attachment) error {
 
 // startStream sends the call of a generator.
 func startStream[R any](c *call) *Stream[R] {
-	core := c.submitStream()
-	st := &Stream[R]{core: core}
-	if core.err == nil && !core.s.conf.inside {
-		runtime.AddCleanup(st, (*streamCore).close, core)
-	}
+	st := &Stream[R]{core: c.submitStream()}
+	st.closeWhenDropped()
 	return st
+}
+
+func (st *Stream[T]) closeWhenDropped() {
+	if st.core.err == nil && !st.core.s.conf.inside {
+		runtime.AddCleanup(st, (*streamCore).close, st.core)
+	}
 }
 
 func (c *call) submitStream() *streamCore {
@@ -138,18 +142,24 @@ func (s *attachment) openStream(task words.TaskID) *streamCore {
 }
 
 // stream makes the stream that a task gets as an argument. It is closed when
-// the task ends.
+// the task ends, or when the actor that got it has dropped it.
 func (in *inbound) stream(task words.TaskID, c *codec, p unsafe.Pointer) error {
 	s := in.r.w.s
 	s.borrow(task.Object(words.StreamIndex))
 	st := s.openStream(task)
 	_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, task, 0))
-	in.r.streams = append(in.r.streams, st)
+	keepable := in.r.actor != nil && c.stream
+	if !keepable {
+		in.r.streams = append(in.r.streams, st)
+	}
 	if !c.stream {
 		return fmt.Errorf("cannot pass a stream as a %s", c.typ)
 	}
 	v := reflect.New(c.typ.Elem())
 	v.Interface().(streamLike).setCore(st)
+	if keepable {
+		v.Interface().(streamLike).closeWhenDropped()
+	}
 	reflect.NewAt(c.typ, p).Elem().Set(v)
 	return nil
 }
@@ -364,7 +374,7 @@ func (st *streamCore) value(ctx context.Context, sc *scope, i uint32, c *codec, 
 	o := st.items[i]
 	if o != nil && o.kind == ipc.ValueInline {
 		st.s.mu.Unlock()
-		return c.decode(p, o.format, o.bytes, false)
+		return st.s.decode(c, p, o.format, o.bytes)
 	}
 	e := st.s.useLocked(st.task.Object(i))
 	if o != nil && e.out.Load() == nil {

@@ -1041,3 +1041,1224 @@ func (t *Generator5[A, B, C, D, E, R]) Options(opts ...Option) *Generator5[A, B,
 func (t *Generator5[A, B, C, D, E, R]) Local(ctx context.Context, a A, b B, c C, d D, e E) iter.Seq2[R, error] {
 	return t.fn(ctx, a, b, c, d, e)
 }
+
+// Constructor0 makes actors whose state is an S, from 0 parameters.
+type Constructor0[S any] struct {
+	options *callOptions
+}
+
+// Actor0 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func0 apply.
+func Actor0[S any](
+	fn func(context.Context) (S, error), opts ...Option,
+) *Constructor0[S] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor0[S]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor0[S]) Remote(ctx context.Context) Actor[S] {
+	x := t.options.call(ctx)
+
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor0[S]) RemoteArgs(
+	ctx context.Context,
+) Actor[S] {
+	x := t.options.call(ctx)
+
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor0[S]) Options(opts ...Option) *Constructor0[S] {
+	return &Constructor0[S]{options: t.options.with(opts)}
+}
+
+// Constructor1 makes actors whose state is an S, from 1 parameters.
+type Constructor1[S, A any] struct {
+	options *callOptions
+}
+
+// Actor1 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func1 apply.
+func Actor1[S, A any](
+	fn func(context.Context, A) (S, error), opts ...Option,
+) *Constructor1[S, A] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{
+		reflect.TypeFor[A](),
+	}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx, a)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor1[S, A]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor1[S, A]) Remote(ctx context.Context, a A) Actor[S] {
+	x := t.options.call(ctx)
+	addValue(x, a)
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor1[S, A]) RemoteArgs(
+	ctx context.Context, a Arg[A],
+) Actor[S] {
+	x := t.options.call(ctx)
+	addArg(x, a)
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor1[S, A]) Options(opts ...Option) *Constructor1[S, A] {
+	return &Constructor1[S, A]{options: t.options.with(opts)}
+}
+
+// Constructor2 makes actors whose state is an S, from 2 parameters.
+type Constructor2[S, A, B any] struct {
+	options *callOptions
+}
+
+// Actor2 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func2 apply.
+func Actor2[S, A, B any](
+	fn func(context.Context, A, B) (S, error), opts ...Option,
+) *Constructor2[S, A, B] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+	}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx, a, b)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor2[S, A, B]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor2[S, A, B]) Remote(ctx context.Context, a A, b B) Actor[S] {
+	x := t.options.call(ctx)
+	addValue(x, a)
+	addValue(x, b)
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor2[S, A, B]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B],
+) Actor[S] {
+	x := t.options.call(ctx)
+	addArg(x, a)
+	addArg(x, b)
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor2[S, A, B]) Options(opts ...Option) *Constructor2[S, A, B] {
+	return &Constructor2[S, A, B]{options: t.options.with(opts)}
+}
+
+// Constructor3 makes actors whose state is an S, from 3 parameters.
+type Constructor3[S, A, B, C any] struct {
+	options *callOptions
+}
+
+// Actor3 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func3 apply.
+func Actor3[S, A, B, C any](
+	fn func(context.Context, A, B, C) (S, error), opts ...Option,
+) *Constructor3[S, A, B, C] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+	}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx, a, b, c)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor3[S, A, B, C]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor3[S, A, B, C]) Remote(ctx context.Context, a A, b B, c C) Actor[S] {
+	x := t.options.call(ctx)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor3[S, A, B, C]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C],
+) Actor[S] {
+	x := t.options.call(ctx)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor3[S, A, B, C]) Options(opts ...Option) *Constructor3[S, A, B, C] {
+	return &Constructor3[S, A, B, C]{options: t.options.with(opts)}
+}
+
+// Constructor4 makes actors whose state is an S, from 4 parameters.
+type Constructor4[S, A, B, C, D any] struct {
+	options *callOptions
+}
+
+// Actor4 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func4 apply.
+func Actor4[S, A, B, C, D any](
+	fn func(context.Context, A, B, C, D) (S, error), opts ...Option,
+) *Constructor4[S, A, B, C, D] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+	}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx, a, b, c, d)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor4[S, A, B, C, D]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor4[S, A, B, C, D]) Remote(ctx context.Context, a A, b B, c C, d D) Actor[S] {
+	x := t.options.call(ctx)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor4[S, A, B, C, D]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D],
+) Actor[S] {
+	x := t.options.call(ctx)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor4[S, A, B, C, D]) Options(opts ...Option) *Constructor4[S, A, B, C, D] {
+	return &Constructor4[S, A, B, C, D]{options: t.options.with(opts)}
+}
+
+// Constructor5 makes actors whose state is an S, from 5 parameters.
+type Constructor5[S, A, B, C, D, E any] struct {
+	options *callOptions
+}
+
+// Actor5 registers fn, a named package-level function, as the constructor of an actor. What fn
+// returns is the actor's state, which stays in its worker. fn's context lasts until the actor ends. The
+// rules of Func5 apply.
+func Actor5[S, A, B, C, D, E any](
+	fn func(context.Context, A, B, C, D, E) (S, error), opts ...Option,
+) *Constructor5[S, A, B, C, D, E] {
+	f, co := registerConstructor(fn, reflect.TypeFor[S](), []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+		reflect.TypeFor[E](),
+	}, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		e, err := argument[E](in, 4)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := fn(ctx, a, b, c, d, e)
+			if err == nil {
+				keepState(out, state)
+			}
+			return err
+		}, nil
+	}
+	return &Constructor5[S, A, B, C, D, E]{options: co}
+}
+
+// Remote starts an actor and returns its handle, without waiting for a place or for the constructor. With
+// [Named] it waits to learn whether the name is free. The end of ctx does not end the actor.
+//
+// If the constructor fails, calls fail with ErrActorDied. Other errors are in [Actor.Err], and calls fail
+// with those too.
+func (t *Constructor5[S, A, B, C, D, E]) Remote(ctx context.Context, a A, b B, c C, d D, e E) Actor[S] {
+	x := t.options.call(ctx)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	addValue(x, e)
+	return Actor[S]{h: x.create()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the constructor gets.
+func (t *Constructor5[S, A, B, C, D, E]) RemoteArgs(
+	ctx context.Context, a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
+) Actor[S] {
+	x := t.options.call(ctx)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	addArg(x, e)
+	return Actor[S]{h: x.create()}
+}
+
+// Options returns a copy of the constructor with options overridden. A bad option is the error of the
+// handles that the copy returns.
+func (t *Constructor5[S, A, B, C, D, E]) Options(opts ...Option) *Constructor5[S, A, B, C, D, E] {
+	return &Constructor5[S, A, B, C, D, E]{options: t.options.with(opts)}
+}
+
+// ActorMethod0 is a method of 0 parameters, of actors whose state is an S.
+type ActorMethod0[S, R any] struct {
+	options *callOptions
+}
+
+// Method0 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func0 apply.
+func Method0[S, R any](
+	fn func(S, context.Context) (R, error), opts ...Option,
+) *ActorMethod0[S, R] {
+	params := []reflect.Type{}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod0[S, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task0.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod0[S, R]) Remote(
+	ctx context.Context, actor Actor[S],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod0[S, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod0[S, R]) Options(opts ...Option) *ActorMethod0[S, R] {
+	return &ActorMethod0[S, R]{options: t.options.with(opts)}
+}
+
+// ActorMethod1 is a method of 1 parameters, of actors whose state is an S.
+type ActorMethod1[S, A, R any] struct {
+	options *callOptions
+}
+
+// Method1 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func1 apply.
+func Method1[S, A, R any](
+	fn func(S, context.Context, A) (R, error), opts ...Option,
+) *ActorMethod1[S, A, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+	}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx, a)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod1[S, A, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task1.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod1[S, A, R]) Remote(
+	ctx context.Context, actor Actor[S], a A,
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod1[S, A, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod1[S, A, R]) Options(opts ...Option) *ActorMethod1[S, A, R] {
+	return &ActorMethod1[S, A, R]{options: t.options.with(opts)}
+}
+
+// ActorMethod2 is a method of 2 parameters, of actors whose state is an S.
+type ActorMethod2[S, A, B, R any] struct {
+	options *callOptions
+}
+
+// Method2 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func2 apply.
+func Method2[S, A, B, R any](
+	fn func(S, context.Context, A, B) (R, error), opts ...Option,
+) *ActorMethod2[S, A, B, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+	}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx, a, b)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod2[S, A, B, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task2.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod2[S, A, B, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B,
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod2[S, A, B, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod2[S, A, B, R]) Options(opts ...Option) *ActorMethod2[S, A, B, R] {
+	return &ActorMethod2[S, A, B, R]{options: t.options.with(opts)}
+}
+
+// ActorMethod3 is a method of 3 parameters, of actors whose state is an S.
+type ActorMethod3[S, A, B, C, R any] struct {
+	options *callOptions
+}
+
+// Method3 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func3 apply.
+func Method3[S, A, B, C, R any](
+	fn func(S, context.Context, A, B, C) (R, error), opts ...Option,
+) *ActorMethod3[S, A, B, C, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+	}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx, a, b, c)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod3[S, A, B, C, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task3.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod3[S, A, B, C, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C,
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod3[S, A, B, C, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod3[S, A, B, C, R]) Options(opts ...Option) *ActorMethod3[S, A, B, C, R] {
+	return &ActorMethod3[S, A, B, C, R]{options: t.options.with(opts)}
+}
+
+// ActorMethod4 is a method of 4 parameters, of actors whose state is an S.
+type ActorMethod4[S, A, B, C, D, R any] struct {
+	options *callOptions
+}
+
+// Method4 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func4 apply.
+func Method4[S, A, B, C, D, R any](
+	fn func(S, context.Context, A, B, C, D) (R, error), opts ...Option,
+) *ActorMethod4[S, A, B, C, D, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+	}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx, a, b, c, d)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod4[S, A, B, C, D, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task4.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod4[S, A, B, C, D, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C, d D,
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod4[S, A, B, C, D, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod4[S, A, B, C, D, R]) Options(opts ...Option) *ActorMethod4[S, A, B, C, D, R] {
+	return &ActorMethod4[S, A, B, C, D, R]{options: t.options.with(opts)}
+}
+
+// ActorMethod5 is a method of 5 parameters, of actors whose state is an S.
+type ActorMethod5[S, A, B, C, D, E, R any] struct {
+	options *callOptions
+}
+
+// Method5 registers a method expression, such as (*Counter).Add, for calls of actors. fn may also be a
+// named function whose first parameter is the state. The rules of Func5 apply.
+func Method5[S, A, B, C, D, E, R any](
+	fn func(S, context.Context, A, B, C, D, E) (R, error), opts ...Option,
+) *ActorMethod5[S, A, B, C, D, E, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+		reflect.TypeFor[E](),
+	}
+	f, co := registerMethod(fn, false, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		e, err := argument[E](in, 4)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			r, err := fn(state, ctx, a, b, c, d, e)
+			if err != nil {
+				return err
+			}
+			return result(out, r)
+		}, nil
+	}
+	return &ActorMethod5[S, A, B, C, D, E, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns a ref to its result. It is like [Task5.Remote], but
+// the call runs at most once unless it has MaxRetries. An error or a panic of the method is a *TaskError,
+// and the actor lives on. Remote blocks while the actor's mailbox is full.
+func (t *ActorMethod5[S, A, B, C, D, E, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C, d D, e E,
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	addValue(x, e)
+	return Ref[R]{h: x.submit()}
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets. Until they are
+// ready, this process's later calls of the actor wait too.
+func (t *ActorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
+) Ref[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	addArg(x, e)
+	return Ref[R]{h: x.submit()}
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the refs
+// that the copy's calls return.
+func (t *ActorMethod5[S, A, B, C, D, E, R]) Options(opts ...Option) *ActorMethod5[S, A, B, C, D, E, R] {
+	return &ActorMethod5[S, A, B, C, D, E, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod0 is a method of 0 parameters that yields a stream.
+type GeneratorMethod0[S, R any] struct {
+	options *callOptions
+}
+
+// GenMethod0 is Method0 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod0[S, R any](
+	fn func(S, context.Context) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod0[S, R] {
+	params := []reflect.Type{}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx))
+		}, nil
+	}
+	return &GeneratorMethod0[S, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod0.Remote].
+func (t *GeneratorMethod0[S, R]) Remote(
+	ctx context.Context, actor Actor[S],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod0[S, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod0[S, R]) Options(opts ...Option) *GeneratorMethod0[S, R] {
+	return &GeneratorMethod0[S, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod1 is a method of 1 parameters that yields a stream.
+type GeneratorMethod1[S, A, R any] struct {
+	options *callOptions
+}
+
+// GenMethod1 is Method1 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod1[S, A, R any](
+	fn func(S, context.Context, A) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod1[S, A, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+	}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx, a))
+		}, nil
+	}
+	return &GeneratorMethod1[S, A, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod1.Remote].
+func (t *GeneratorMethod1[S, A, R]) Remote(
+	ctx context.Context, actor Actor[S], a A,
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod1[S, A, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod1[S, A, R]) Options(opts ...Option) *GeneratorMethod1[S, A, R] {
+	return &GeneratorMethod1[S, A, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod2 is a method of 2 parameters that yields a stream.
+type GeneratorMethod2[S, A, B, R any] struct {
+	options *callOptions
+}
+
+// GenMethod2 is Method2 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod2[S, A, B, R any](
+	fn func(S, context.Context, A, B) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod2[S, A, B, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+	}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx, a, b))
+		}, nil
+	}
+	return &GeneratorMethod2[S, A, B, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod2.Remote].
+func (t *GeneratorMethod2[S, A, B, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B,
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod2[S, A, B, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod2[S, A, B, R]) Options(opts ...Option) *GeneratorMethod2[S, A, B, R] {
+	return &GeneratorMethod2[S, A, B, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod3 is a method of 3 parameters that yields a stream.
+type GeneratorMethod3[S, A, B, C, R any] struct {
+	options *callOptions
+}
+
+// GenMethod3 is Method3 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod3[S, A, B, C, R any](
+	fn func(S, context.Context, A, B, C) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod3[S, A, B, C, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+	}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx, a, b, c))
+		}, nil
+	}
+	return &GeneratorMethod3[S, A, B, C, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod3.Remote].
+func (t *GeneratorMethod3[S, A, B, C, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C,
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod3[S, A, B, C, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod3[S, A, B, C, R]) Options(opts ...Option) *GeneratorMethod3[S, A, B, C, R] {
+	return &GeneratorMethod3[S, A, B, C, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod4 is a method of 4 parameters that yields a stream.
+type GeneratorMethod4[S, A, B, C, D, R any] struct {
+	options *callOptions
+}
+
+// GenMethod4 is Method4 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod4[S, A, B, C, D, R any](
+	fn func(S, context.Context, A, B, C, D) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod4[S, A, B, C, D, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+	}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx, a, b, c, d))
+		}, nil
+	}
+	return &GeneratorMethod4[S, A, B, C, D, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod4.Remote].
+func (t *GeneratorMethod4[S, A, B, C, D, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C, d D,
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod4[S, A, B, C, D, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod4[S, A, B, C, D, R]) Options(opts ...Option) *GeneratorMethod4[S, A, B, C, D, R] {
+	return &GeneratorMethod4[S, A, B, C, D, R]{options: t.options.with(opts)}
+}
+
+// GeneratorMethod5 is a method of 5 parameters that yields a stream.
+type GeneratorMethod5[S, A, B, C, D, E, R any] struct {
+	options *callOptions
+}
+
+// GenMethod5 is Method5 for a method that yields. A call lasts until its last item, and it
+// pauses while its consumer is behind. An actor that runs one call at a time runs no other meanwhile.
+func GenMethod5[S, A, B, C, D, E, R any](
+	fn func(S, context.Context, A, B, C, D, E) iter.Seq2[R, error], opts ...Option,
+) *GeneratorMethod5[S, A, B, C, D, E, R] {
+	params := []reflect.Type{
+		reflect.TypeFor[A](),
+		reflect.TypeFor[B](),
+		reflect.TypeFor[C](),
+		reflect.TypeFor[D](),
+		reflect.TypeFor[E](),
+	}
+	f, co := registerMethod(fn, true, reflect.TypeFor[S](), reflect.TypeFor[R](), params, opts)
+	f.prepare = func(in *inbound) (body, error) {
+		a, err := argument[A](in, 0)
+		if err != nil {
+			return nil, err
+		}
+		b, err := argument[B](in, 1)
+		if err != nil {
+			return nil, err
+		}
+		c, err := argument[C](in, 2)
+		if err != nil {
+			return nil, err
+		}
+		d, err := argument[D](in, 3)
+		if err != nil {
+			return nil, err
+		}
+		e, err := argument[E](in, 4)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, out *outbound) error {
+			state, err := stateOf[S](out)
+			if err != nil {
+				return err
+			}
+			return produce(ctx, out, fn(state, ctx, a, b, c, d, e))
+		}, nil
+	}
+	return &GeneratorMethod5[S, A, B, C, D, E, R]{options: co}
+}
+
+// Remote calls the method of an actor, and returns its stream. See [ActorMethod5.Remote].
+func (t *GeneratorMethod5[S, A, B, C, D, E, R]) Remote(
+	ctx context.Context, actor Actor[S], a A, b B, c C, d D, e E,
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addValue(x, a)
+	addValue(x, b)
+	addValue(x, c)
+	addValue(x, d)
+	addValue(x, e)
+	return startStream[R](x)
+}
+
+// RemoteArgs is Remote with arguments that may be refs, whose values the method gets.
+func (t *GeneratorMethod5[S, A, B, C, D, E, R]) RemoteArgs(
+	ctx context.Context, actor Actor[S], a Arg[A], b Arg[B], c Arg[C], d Arg[D], e Arg[E],
+) *Stream[R] {
+	x := t.options.method(ctx, actor.h)
+	addArg(x, a)
+	addArg(x, b)
+	addArg(x, c)
+	addArg(x, d)
+	addArg(x, e)
+	return startStream[R](x)
+}
+
+// Options returns a copy of the method with options overridden. A bad option is the error of the streams
+// that the copy's calls return.
+func (t *GeneratorMethod5[S, A, B, C, D, E, R]) Options(opts ...Option) *GeneratorMethod5[S, A, B, C, D, E, R] {
+	return &GeneratorMethod5[S, A, B, C, D, E, R]{options: t.options.with(opts)}
+}

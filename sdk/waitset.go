@@ -98,6 +98,9 @@ func (sc *scope) newWaitSet(n int, linkAt func(int) link, elsewhere bool) (*wait
 			if l.h == nil {
 				return nil, fmt.Errorf("wait: ref %d: %w", i, errZeroRef)
 			}
+			if l.h.isActor() {
+				return nil, fmt.Errorf("wait: ref %d is an actor's handle: wait for a call of the actor", i)
+			}
 			k = l.h.e
 			if s := l.h.e.s; s != nil && s != sc.s && s.failure() == nil {
 				return nil, fmt.Errorf("wait: ref %d: %w", i, s.apart())

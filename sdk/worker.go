@@ -31,6 +31,7 @@ type worker struct {
 	// Guarded by s.mu.
 	queue    []queued
 	current  *running
+	actor    *instance // set for good once a constructor has begun
 	classes  map[uint32]*classHere
 	resume   map[words.TaskID]resume
 	shutdown bool
@@ -55,6 +56,7 @@ type classHere struct {
 	class ipc.Class
 	f     *function
 	err   *words.Failure // the program lacks the function
+	run   func(*worker, *running)
 }
 
 func newWorker(s *attachment) *worker {
@@ -96,26 +98,35 @@ func (w *worker) peerDrains() bool {
 func (w *worker) execute() {
 	clean := false
 	defer func() {
-		switch {
-		case clean:
-		case w.hosted != nil:
-			w.s.routines.Go(w.execute)
-		default:
-			go w.execute()
+		if !clean {
+			w.spawn(w.execute)
 		}
 	}()
 	debug.SetPanicOnFault(true)
-	for {
-		r := w.next()
-		if r == nil {
-			clean = true
-			return
+	for r := w.next(); r != nil; r = w.next() {
+		if r.class == nil {
+			w.runTask(r)
+		} else {
+			r.class.run(w, r)
 		}
-		w.run(r)
+	}
+	w.retire()
+	clean = true
+	if w.s.failure() == nil {
+		w.exit()
 	}
 }
 
-// next returns the next task.
+// spawn starts a goroutine. A hosted worker waits for those at its end.
+func (w *worker) spawn(f func()) {
+	if w.hosted != nil {
+		w.s.routines.Go(f)
+		return
+	}
+	go f()
+}
+
+// next returns the next task, or nil if the worker is to end.
 func (w *worker) next() *running {
 	s := w.s
 	for {
@@ -141,7 +152,6 @@ func (w *worker) next() *running {
 		wake := w.wakeup
 		s.mu.Unlock()
 		if end {
-			w.exit()
 			return nil
 		}
 		if !s.pump.take() {
@@ -264,11 +274,14 @@ func (w *worker) handle(t ipc.Type, p []byte) error {
 }
 
 func resolveClass(c ipc.Class) *classHere {
-	k := &classHere{class: c, f: functionNamed(c.Function)}
+	k := &classHere{class: c, f: functionNamed(c.Function), run: roleOf(&c.Options).runner()}
 	switch {
 	case k.f == nil:
 		k.err = words.Fail(words.CodeSetup, "the worker's program has no function %q: register it in a package-level "+
 			"variable of a package that the program always imports, not after the start", c.Function)
+	case k.f.role != roleOf(&c.Options):
+		k.err = words.Fail(words.CodeSetup, "%s is %s, and was called as %s", c.Function, k.f.role, roleOf(&c.Options))
+		k.f = nil
 	case c.Signature == "":
 		k.f, k.err = k.f.forPython(&c.Options)
 	case k.f.sig != c.Signature:
@@ -288,7 +301,7 @@ func (w *worker) enqueue(p []byte) error {
 	}
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
-	if w.current != nil && w.current.state != stateRunning {
+	if w.shutdown || w.current != nil && w.current.state != stateRunning {
 		return nil
 	}
 	w.queue = append(w.queue, queued{frame: append([]byte(nil), p...), mark: ipc.Mark{Task: e.Task, Award: e.Award}})
@@ -310,15 +323,21 @@ func (w *worker) giveBack() {
 	_ = w.s.out.now(ipc.AppendReturned(nil, ms))
 }
 
-// stop cancels the task's context, or takes it out of the queue.
+// stop cancels the task's context, or takes it out of the queue. For a constructor's task it begins the
+// orderly end of the actor.
 func (w *worker) stop(m ipc.Mark) {
 	s := w.s
 	s.mu.Lock()
-	if r := w.current; r != nil && r.id == m.Task && r.award == m.Award {
+	if r := w.find(m.Task); r != nil && r.award == m.Award {
+		if r.actor != nil && r.actor.task == r {
+			w.takeNoMore()
+			s.mu.Unlock()
+			return
+		}
 		first := !r.stopped.Swap(true)
 		cancel, mark := r.cancel, w.earlier
 		s.mu.Unlock()
-		if first && w.hosted == nil {
+		if first && w.ownsCommands(r) {
 			// They are listed before the task learns of its end, so that commands which clean up are spared.
 			go endCommands(mark.commands())
 		}
@@ -337,6 +356,10 @@ func (w *worker) stop(m ipc.Mark) {
 	}
 	s.mu.Unlock()
 }
+
+// ownsCommands reports whether the commands that start while r runs are its own. Those of an actor's call
+// may be the actor's, or another call's.
+func (w *worker) ownsCommands(r *running) bool { return w.hosted == nil && r.actor == nil }
 
 // free wakes the executor, which can read for itself again.
 func (w *worker) free() {

@@ -206,7 +206,7 @@ func (t *Generator{{.N}}[{{.Types}}]) Local(ctx context.Context{{.Params}}) iter
 func Source() ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteString(head)
-	for _, t := range []*template.Template{taskText, generatorText} {
+	for _, t := range []*template.Template{taskText, generatorText, constructorText, methodText, genMethodText} {
 		for n := range most + 1 {
 			if err := t.Execute(&b, arity{n}); err != nil {
 				return nil, fmt.Errorf("generate: %w", err)

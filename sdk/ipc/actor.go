@@ -3,6 +3,7 @@ package ipc
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	raygo "github.com/raygo/raygo"
 )
@@ -55,6 +56,20 @@ import (
 // the worker lets the constructor and running calls finish, cleans up, and sends that task's Result. To
 // end the actor by itself, it does the same but with a failure whose code is CodeActorDied and whose
 // message says why. Calls without a Result fail. The process ends after that Result.
+
+// NamespaceVariable has the namespace of a job's actor names, in its first driver's Hello.Env. The peer
+// tells every process of the job in Welcome.Namespace, and they put it into their options and requests.
+const NamespaceVariable = "RAYGO_NAMESPACE"
+
+// NamespaceOf finds NamespaceVariable in a driver's environment.
+func NamespaceOf(env []string) string {
+	for _, variable := range env {
+		if name, ok := strings.CutPrefix(variable, NamespaceVariable+"="); ok {
+			return name
+		}
+	}
+	return ""
+}
 
 // FoundActor is the answer about an actor's name.
 //

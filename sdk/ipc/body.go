@@ -111,6 +111,8 @@ type Welcome struct {
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
 
 	Actors bool `cbor:"18,keyasint,omitempty"` // the peer knows actors: see actor.go
+
+	Namespace string `cbor:"19,keyasint,omitempty"` // the job's: see NamespaceVariable
 }
 
 // Class is a function with the options of its calls.

@@ -4,25 +4,31 @@ import (
 	"go/ast"
 	"go/types"
 	"reflect"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
 )
 
 // hiddenFields reports unexported fields in a remote function's parameters and results, because
-// they arrive empty. It ignores fields that a tag excludes.
-func hiddenFields(pass *analysis.Pass, fn ast.Expr) {
+// they arrive empty. It ignores fields that a tag excludes, and an actor's state, which never travels.
+func hiddenFields(pass *analysis.Pass, fn ast.Expr, kind string) {
 	sig, ok := pass.TypesInfo.TypeOf(fn).(*types.Signature)
 	if !ok {
 		return
 	}
 	seen := map[types.Type]bool{}
-	for _, vars := range []*types.Tuple{sig.Params(), sig.Results()} {
-		for v := range vars.Variables() {
-			if owner, field := hidden(v.Type(), seen); field != "" {
-				pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it "+
-					"`cbor:\"-\"` if that is intended", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
-			}
+	params, results := slices.Collect(sig.Params().Variables()), slices.Collect(sig.Results().Variables())
+	switch {
+	case kind == "Actor":
+		results = nil
+	case strings.HasSuffix(kind, "Method") && len(params) > 0:
+		params = params[1:]
+	}
+	for _, v := range slices.Concat(params, results) {
+		if owner, field := hidden(v.Type(), seen); field != "" {
+			pass.Reportf(fn.Pos(), "field %s of %s is not exported, so it arrives empty: export it, or tag it "+
+				"`cbor:\"-\"` if that is intended", field, types.TypeString(owner, types.RelativeTo(pass.Pkg)))
 		}
 	}
 }

@@ -5,6 +5,7 @@ package lint
 import (
 	"go/ast"
 	"go/types"
+	"strings"
 
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/analysis/passes/inspect"
@@ -43,11 +44,14 @@ func run(pass *analysis.Pass) (any, error) {
 	bodies := functionBodies(pass)
 	in.Preorder([]ast.Node{(*ast.CallExpr)(nil)}, func(n ast.Node) {
 		call := n.(*ast.CallExpr)
-		if registers(pass, call) && len(call.Args) > 0 {
-			hiddenFields(pass, call.Args[0])
-			if id, ok := ast.Unparen(call.Args[0]).(*ast.Ident); ok {
-				strayGoroutines(pass, bodies[pass.TypesInfo.Uses[id]])
-			}
+		kind := registers(pass, call)
+		if kind == "" || len(call.Args) == 0 {
+			return
+		}
+		hiddenFields(pass, call.Args[0], kind)
+		id, ok := ast.Unparen(call.Args[0]).(*ast.Ident)
+		if ok && (kind == "Func" || kind == "Gen") { // an actor's goroutines may well outlive a call
+			strayGoroutines(pass, bodies[pass.TypesInfo.Uses[id]])
 		}
 	})
 	return nil, nil
@@ -193,24 +197,30 @@ func isSDK(pass *analysis.Pass, call *ast.CallExpr, name string) bool {
 }
 
 // isRemote reports whether an expression is a call of a task's Remote or
-// RemoteArgs.
+// RemoteArgs. Calls of an actor are left out: they often have to run one after the other.
 func isRemote(pass *analysis.Pass, e ast.Expr) bool {
 	call, ok := ast.Unparen(e).(*ast.CallExpr)
 	if !ok {
 		return false
 	}
 	f := callee(pass, call)
-	return f != nil && f.Signature().Recv() != nil && (f.Name() == "Remote" || f.Name() == "RemoteArgs")
-}
-
-// registers reports whether a call is Func0 to Func5 or Gen0 to Gen5.
-func registers(pass *analysis.Pass, call *ast.CallExpr) bool {
-	f := callee(pass, call)
-	if f == nil || f.Signature().Recv() != nil {
+	if f == nil || f.Signature().Recv() == nil || f.Name() != "Remote" && f.Name() != "RemoteArgs" {
 		return false
 	}
-	n := f.Name()
-	return len(n) == 5 && n[:4] == "Func" || len(n) == 4 && n[:3] == "Gen"
+	return !strings.Contains(f.Origin().Signature().Recv().Type().String(), "Method")
+}
+
+// registers returns the name without its number if a call is one of Func0 to Func5 or their kin, else "".
+func registers(pass *analysis.Pass, call *ast.CallExpr) (kind string) {
+	f := callee(pass, call)
+	if f == nil || f.Signature().Recv() != nil {
+		return ""
+	}
+	switch kind = strings.TrimRight(f.Name(), "012345"); kind {
+	case "Func", "Gen", "Actor", "Method", "GenMethod":
+		return kind
+	}
+	return ""
 }
 
 // isRefs reports whether t is a slice of refs.

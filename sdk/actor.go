@@ -1,0 +1,204 @@
+package raygo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"runtime"
+	"unsafe"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Actor is a handle of an actor: a value of type S that lives in a worker of its own, and whose methods
+// are called remotely. A handle is small and comparable. It can be an argument, a result or a part of one.
+//
+// The actor ends when no process has a handle and no call is unfinished. The garbage collector finds
+// dropped handles; [Release] gives one up at once. If S is an io.Closer, it is closed at such an end.
+type Actor[S any] struct {
+	_ [0]*S
+	h *handle
+}
+
+var errZeroActor = errors.New("this is the zero Actor: get one from a constructor's Remote, or from GetActor")
+
+// ID returns the actor's ID in hexadecimal, as in lists. It is "" if Err is not nil.
+func (a Actor[S]) ID() string {
+	if a.h == nil || a.h.e.id.IsZero() {
+		return ""
+	}
+	return a.h.e.id.Task().String()
+}
+
+// String returns a.ID().
+func (a Actor[S]) String() string { return a.ID() }
+
+// Err returns why Remote could not ask for the actor, such as a bad option or ErrNameTaken. Calls fail with
+// the same error. It does not wait for the constructor, and says nothing of the actor's health.
+func (a Actor[S]) Err() error {
+	switch {
+	case a.h == nil:
+		return errZeroActor
+	case a.h.e.id.IsZero():
+		return a.h.localError()
+	}
+	return nil
+}
+
+func (a Actor[S]) link() link     { return link{h: a.h.adopted()} }
+func (a Actor[S]) linkedType()    {}
+func (a Actor[S]) argOf(Actor[S]) {}
+func (a Actor[S]) add(c *call)    { c.value(unsafe.Pointer(&a)) }
+
+// MarshalCBOR writes the handle as [Ref.MarshalCBOR] writes a ref. A handle that you encode yourself keeps
+// its actor alive until Release, Kill or the end of the job.
+func (a Actor[S]) MarshalCBOR() ([]byte, error) { return Ref[S](a).MarshalCBOR() }
+
+// UnmarshalCBOR reads what MarshalCBOR wrote.
+func (a *Actor[S]) UnmarshalCBOR(b []byte) error {
+	var r Ref[S]
+	if err := r.UnmarshalCBOR(b); err != nil {
+		return err
+	}
+	if r.h != nil && !r.h.isActor() {
+		return fmt.Errorf("decode an actor's handle: %s is the ref of a value", r.h.e.id)
+	}
+	a.h = r.h
+	return nil
+}
+
+func (h *handle) isActor() bool { return h.e.id.Index() == words.HandleIndex }
+
+// GetActor returns the living actor that was made with Named(name) in the job's namespace. If there is
+// none, the error is ErrNoActor. It is an error, too, if the actor's type is not S.
+func GetActor[S any](ctx context.Context, name string) (Actor[S], error) {
+	if err := checkName("GetActor", name); err != nil {
+		return Actor[S]{}, err
+	}
+	sc, err := scopeOf(ctx)
+	if err != nil {
+		return Actor[S]{}, err
+	}
+	find := &words.Request{Op: words.OpFindActor, Name: name, Namespace: sc.s.namespace()}
+	h, err := awaitActor(ctx, request("raygo.GetActor", find).call(ctx).submit(), reflect.TypeFor[S]())
+	if err != nil {
+		return Actor[S]{}, fmt.Errorf("get actor %q: %w", name, err)
+	}
+	return Actor[S]{h: h}, nil
+}
+
+// Kill ends an actor at once and for good, and frees its name. The actor is not closed. Its unfinished and
+// later calls fail with ErrActorDied. It is no error to kill an actor that is dead.
+func Kill[S any](ctx context.Context, a Actor[S]) error {
+	c := killRequest.call(ctx)
+	c.nestActor(a.h)
+	answer := Ref[[]byte]{h: c.submit()}
+	defer Release(answer)
+	if _, err := Get(ctx, answer); err != nil {
+		return fmt.Errorf("kill actor %s: %w", a.ID(), err)
+	}
+	return nil
+}
+
+var killRequest = request("raygo.Kill", &words.Request{Op: words.OpKillActor})
+
+// request returns the options of a call that the job's owner answers itself.
+func request(name string, r *words.Request) *callOptions {
+	return &callOptions{
+		f:     &function{name: name, result: codecOf[[]byte]()},
+		words: words.Options{NumReturns: 1, NoEvents: true, Request: r},
+	}
+}
+
+// metaOf is what an actor's options say of its type, so that a handle of another type is never made.
+func metaOf(state reflect.Type) []byte { return []byte("go:" + state.String()) }
+
+// awaitActor waits for the owner's answer about a name, and returns the handle in it.
+func awaitActor(ctx context.Context, answer *handle, state reflect.Type) (*handle, error) {
+	ref := Ref[[]byte]{h: answer}
+	defer Release(ref) // after the Borrow of the handle, which the answer holds until then
+	raw, err := Get(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	found, err := ipc.ParseFoundActor(raw)
+	if err != nil {
+		return nil, err
+	}
+	if string(found.Meta) != string(metaOf(state)) {
+		return nil, fmt.Errorf("the actor of that name is %s, not a %s", describeMeta(found.Meta), state)
+	}
+	return answer.latest().e.s.intern(found.Actor.Object(words.HandleIndex)), nil
+}
+
+func describeMeta(meta []byte) string {
+	if len(meta) > 3 && string(meta[:3]) == "go:" {
+		return "a " + string(meta[3:])
+	}
+	return "written in another language"
+}
+
+// create sends the call of a constructor, and returns the actor's handle.
+func (c *call) create() *handle {
+	defer c.free()
+	frame, err := c.finish()
+	if err != nil {
+		return failedHandle(c.session(), err)
+	}
+	s, name := c.sc.s, c.co.words.Actor.Name
+	own := s.made(s.newEntry(c.task.Object(words.HandleIndex)))
+	own.escape()
+	var answer *handle
+	if name != "" {
+		e := s.newEntry(c.task.Object(0))
+		e.pushed = true
+		answer = s.made(e)
+	}
+	if err := s.out.soon(frame); err != nil {
+		return failedHandle(s, s.sendError(err))
+	}
+	if answer == nil {
+		return own
+	}
+	found, err := awaitActor(c.ctx, answer, c.co.f.state)
+	if err != nil || found.e.id != own.e.id {
+		Release(Ref[any]{h: own})
+	}
+	runtime.KeepAlive(own)
+	if err != nil {
+		return failedHandle(s, fmt.Errorf("make actor %q: %w", name, err))
+	}
+	return found
+}
+
+// method begins a call of a method of the actor.
+func (co *callOptions) method(ctx context.Context, actor *handle) *call {
+	c := co.call(ctx)
+	if id := c.nestActor(actor); c.err == nil {
+		c.sc.s.hints.method.Store(c.task.Seq())
+		c.err = c.sc.mayCallActor(ctx, id)
+	}
+	return c
+}
+
+// nestActor makes a handle the first nested ref of the call, and returns its actor.
+func (c *call) nestActor(h *handle) (actor words.TaskID) {
+	if c.err != nil {
+		return actor
+	}
+	switch h = c.sc.s.adopt(h); {
+	case h == nil:
+		c.fail(errZeroActor)
+	case h.localError() != nil:
+		c.fail(h.failureAsArgument())
+	case h.e.s != c.sc.s:
+		c.fail(fmt.Errorf("actor %s: %w", h.e.id.Task(), h.e.s.apart()))
+	default:
+		c.enc.keep = append(c.enc.keep, h)
+		c.enc.nested = append(c.enc.nested, h.e.id)
+		actor = h.e.id.Task()
+	}
+	return actor
+}
