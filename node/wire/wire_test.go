@@ -98,9 +98,11 @@ func samples() map[Kind]any {
 			Job: job, Round: 2, Free: msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: 1}},
 			Soon: msg.Space{GPUs: []raygo.Quantity{raygo.Unit, 0}},
 		},
-		KindReserve: &msg.Reserve{Holding: msg.Holding{Group: task, Award: 3}, Patience: time.Second, Bundles: []msg.Bundle{
-			{Index: 1, Bundle: raygo.Bundle{CPU: 1, GPU: 2, Memory: 3, Custom: map[string]raygo.Quantity{"a": 4}}},
-		}},
+		KindReserve: &msg.Reserve{
+			Holding: msg.Holding{Group: task, Award: 3}, Patience: time.Second, Bundles: []msg.Bundle{
+				{Index: 1, Bundle: raygo.Bundle{CPU: 1, GPU: 2, Memory: 3, Custom: map[string]raygo.Quantity{"a": 4}}},
+			},
+		},
 		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
 		KindUnreserve: &msg.Unreserve{Group: task, Award: 3},
 		KindRollCall:  &msg.RollCall{Number: 3},
