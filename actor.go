@@ -77,7 +77,8 @@ func (o *Options) actorsInRange() bool {
 	switch {
 	case o.Actor != nil:
 		oneResult := !o.Generator && o.Parts() == 0
-		return o.Method == nil && o.Request == nil && oneResult && !o.Memoize && o.Actor.inRange()
+		lasts := !o.Memoize && o.Timeout == 0
+		return o.Method == nil && o.Request == nil && oneResult && lasts && o.Actor.inRange()
 	case o.Method != nil:
 		return o.Request == nil && !o.Memoize && len(o.Method.Group) <= MaxName
 	case o.Request != nil:

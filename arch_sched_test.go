@@ -38,6 +38,7 @@ var seeded = []string{"New", "NewPCG", "Rand", "PCG", "Source"}
 var anyOrder = map[string]string{
 	"Check":        "the check of the laws: whichever broken law is named first, the test has failed",
 	"checkRefs":    "the same",
+	"checkActors":  "the same",
 	"checkLedger":  "the same",
 	"checkWorkers": "the same",
 	"fits":         "it reports whether all of them fit",

@@ -98,10 +98,11 @@ func (c *Core) Next() time.Time { return timers.Earlier(c.step.Next(), c.detache
 
 // schedule starts all that can start.
 func (c *Core) schedule() {
-	for again := true; again; again = len(c.reports) > 0 {
+	for again := true; again; {
 		c.deliver()
 		c.exec.Resume()
 		c.ranking.Run()
+		again = len(c.reports) > 0 || c.owners.Deliver()
 	}
 }
 

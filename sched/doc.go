@@ -17,6 +17,7 @@
 //	place      where ready tasks go: calls and bids; it can all be learnt again
 //	executor   this machine: resources, workers, leases
 //	rank       whose turn it is, among the classes of owners here and elsewhere (in internal)
+//	mailbox    the order of an actor's calls (in internal)
 //	replica    one log at three peers, by Raft
 //	failover   how a detached job changes its owner
 //

@@ -93,6 +93,8 @@ func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 
 func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.jobs[id]) }
 
+func (h ownerHost) Introduce(peer string, class msg.ClassID) { failoverHost(h).Introduce(peer, class) }
+
 func (h ownerHost) Expire(id raygo.JobID, why string) {
 	j := h.c.jobs[id]
 	j.done.Expired = why

@@ -17,12 +17,13 @@ import (
 
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.
 type jobHere struct {
-	c     *Core
-	id    raygo.JobID
-	run   *executor.Job
-	own   *owner.Owner // set while this peer owns it
-	owner *peer        // set if another peer does
-	began bool         // its driver started it here
+	c         *Core
+	id        raygo.JobID
+	run       *executor.Job
+	own       *owner.Owner // set while this peer owns it
+	owner     *peer        // set if another peer does
+	hasActors bool         // some class of it is not plain
+	began     bool         // its driver started it here
 
 	// A detached job has one of these.
 	log     *failover.Copy    // if this peer owns it
@@ -46,9 +47,8 @@ type class struct {
 	job  *jobHere
 	run  *executor.Class
 
-	// Both are set if this peer owns the job.
-	own    *owner.Class
-	placed *place.Class // own's dispatcher
+	own    *owner.Class // set if this peer owns the job
+	placed *place.Class // own's dispatcher, if that calls for bids
 }
 
 // ownClass is set in the numbers that the core gives to classes, so that they differ from its caller's.
@@ -117,11 +117,11 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 		if cl == nil || cl.own != nil {
 			cl = j.learn(msg.ClassOf{Job: j.id, Function: known.Function, Options: known.Options, Def: known.Def})
 		}
-		cl.own = o.Bind(known, cl.spec.Class, cl.byBids(state))
+		cl.own = o.Bind(known, cl.spec.Class, cl.dispatcher(state))
 	}
 	for _, cl := range j.classes {
 		if cl.own == nil {
-			cl.own = o.Define(&cl.spec, cl.byBids(state))
+			cl.defineAtOwner(o)
 		}
 	}
 	j.own = o
@@ -136,16 +136,33 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 		j.byDef[string(spec.Def)] = cl
 	}
 	cl.run = j.run.Define(&cl.spec)
+	if !spec.Options.Plain() {
+		j.noteActors()
+	}
 	if j.own != nil {
-		cl.own = j.own.Define(&cl.spec, cl.byBids(j.own.State))
+		cl.defineAtOwner(j.own)
 	}
 	return cl
+}
+
+// dispatcher chooses how the class's tasks reach executors.
+func (cl *class) dispatcher(state *job.State) owner.NewDispatcher {
+	switch o := &cl.spec.Options; {
+	case o.Method != nil:
+		return owner.ToActors(cl.run)
+	case o.Request != nil:
+		return owner.Nowhere(nil)
+	}
+	return cl.byBids(state)
 }
 
 // byBids has the class's tasks dispatched by calls for bids.
 func (cl *class) byBids(state *job.State) owner.NewDispatcher {
 	return func(tasks place.Owner) owner.Dispatcher {
 		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, !cl.job.began, tasks, cl.run)
+		if cl.job.hasActors {
+			cl.placed.PreferActors()
+		}
 		return cl.placed
 	}
 }

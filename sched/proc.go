@@ -105,6 +105,8 @@ func (p *proc) submit(cl *class, r *msg.Submit) {
 	case cl == nil || cl.job != p.job:
 	case cl.own != nil:
 		cl.own.Submit(r)
+	case !cl.spec.Options.Plain() && !p.job.owner.features.Has(msg.FeatureActors):
+		p.refuseForOlderOwner(cl, r)
 	default:
 		p.job.owner.introduce(cl)
 		p.relay(r)

@@ -91,12 +91,19 @@ func (p *peer) asOwner(message msg.Message) {
 }
 
 func (p *peer) assign(m *msg.Assign) {
-	if cl := p.itsClass(m.Class); cl != nil {
+	switch cl := p.itsClass(m.Class); {
+	case cl != nil && len(m.Actor) > 0:
+		cl.AssignCalls(m)
+	case cl != nil:
 		cl.Assign(m)
-		return
-	}
-	for i := range m.Tasks {
-		p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
+	case len(m.Actor) > 0:
+		for i := range m.Tasks {
+			p.report(executor.Undeliverable(p.c.cfg.Self, &m.Tasks[i]))
+		}
+	default:
+		for i := range m.Tasks {
+			p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
+		}
 	}
 }
 
@@ -116,7 +123,7 @@ func (p *peer) asExecutor(message msg.Message) {
 	switch c := p.c; m := message.(type) {
 	case *msg.Bid:
 		switch cl := c.classes[m.Class]; {
-		case cl == nil || cl.own == nil || !p.defined[m.Class] || p.down:
+		case cl == nil || cl.placed == nil || !p.defined[m.Class] || p.down:
 		case cl.job.log.Admitting(p.id):
 			cl.job.log.Later(func() { p.asExecutor(m) })
 		default:
@@ -170,7 +177,7 @@ func (c *Core) done(from string, m *msg.Done) {
 		}
 	}
 	for _, s := range m.Stands {
-		if cl := c.classes[s.Class]; cl != nil && cl.own != nil {
+		if cl := c.classes[s.Class]; cl != nil && cl.placed != nil {
 			cl.placed.Stand(from, s)
 		}
 	}

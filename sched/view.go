@@ -43,7 +43,12 @@ func (j *jobHere) view() JobView {
 		v.Followers = j.log.View().Voters
 	}
 	s := j.own.State
-	v.Detached, v.Pending, v.Running = s.Detached, s.Load.Calls, len(s.Given())
+	v.Detached, v.Pending, v.Running = s.Detached, s.Load.Calls, 0
+	for _, t := range s.Given() {
+		if !t.Serves {
+			v.Running++
+		}
+	}
 	v.Finished, v.Failed = s.Finished, s.Failed
 	for _, p := range s.Procs() {
 		if j.own.Halted(p.ID) {
@@ -77,7 +82,7 @@ func (c *Core) Demands() (all []executor.Demand) {
 				continue
 			}
 			d.Shape = Shape(&cl.spec.Options)
-			if cl.own != nil {
+			if cl.placed != nil {
 				d.Infeasible = cl.placed.Infeasible()
 			}
 			all = append(all, d)
@@ -88,7 +93,7 @@ func (c *Core) Demands() (all []executor.Demand) {
 
 // backlog is the class's ready tasks if this peer owns them, else nil.
 func (cl *class) backlog() msg.Backlog {
-	if cl.own == nil {
+	if cl.placed == nil {
 		return nil
 	}
 	return cl.placed
@@ -113,6 +118,7 @@ func Shape(o *raygo.Options) map[string]float64 {
 type Counts struct {
 	Unfinished, Ready, Running, OOMKills int
 
+	Actors    int // processes of actors here
 	Impostors int // requests of peers that had no right to them
 	PastBound int // jobs, processes and holds that there was no room for
 	Away      int // tasks of ours that other peers have
@@ -121,7 +127,7 @@ type Counts struct {
 
 // Counts returns the totals.
 func (c *Core) Counts() Counts {
-	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound()}
+	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(), Actors: c.exec.Actors()}
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, j := range c.jobs {
 		n.Ready += j.run.Waiting()

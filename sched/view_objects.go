@@ -36,7 +36,8 @@ func (c *Core) Objects(f func(*ObjectView) bool) {
 	for _, j := range c.ownJobs() {
 		for o := range j.own.State.Objects {
 			v.show(o)
-			if o.ID.Index() != raygo.StreamIndex && o.Needed() && !f(&v) {
+			isValue := o.ID.Index() != raygo.StreamIndex && o.ID.Index() != raygo.HandleIndex
+			if isValue && o.Needed() && !f(&v) {
 				return
 			}
 		}

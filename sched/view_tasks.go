@@ -28,7 +28,7 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 	if j.own == nil {
 		for _, a := range j.run.Attempts() {
 			v, _ = j.run.Attempt(a.Task)
-			if !yield(&v) {
+			if !v.Serves && !yield(&v) {
 				return
 			}
 		}
@@ -36,7 +36,7 @@ func (j *jobHere) given(yield func(*TaskView) bool) {
 	}
 	for _, t := range j.own.State.Given() {
 		v = j.own.View(t)
-		if !t.Settled && !yield(&v) {
+		if !t.Settled && !v.Serves && !yield(&v) {
 			return
 		}
 	}
@@ -50,7 +50,7 @@ func (j *jobHere) tasks(yield func(*TaskView) bool) {
 	var v TaskView
 	for t := range j.own.State.Tasks {
 		v = j.own.View(t)
-		if !yield(&v) {
+		if !v.Serves && !yield(&v) {
 			return
 		}
 	}

@@ -22,6 +22,13 @@ func (w *fastWriter) assign(m *msg.Assign) {
 		w.key(at, 3)
 		w.bool(m.More)
 	}
+	if len(m.Actor) > 0 {
+		w.key(at, 4)
+		w.head(majorArray, uint64(len(m.Actor)))
+		for i := range m.Actor {
+			w.mark(&m.Actor[i])
+		}
+	}
 }
 
 func (r *fastReader) assign(m *msg.Assign) {
@@ -36,6 +43,11 @@ func (r *fastReader) assign(m *msg.Assign) {
 			}
 		case 3:
 			m.More = r.bool()
+		case 4:
+			m.Actor = make([]msg.Mark, r.count(25))
+			for i := range m.Actor {
+				r.mark(&m.Actor[i])
+			}
 		default:
 			r.fail()
 		}
@@ -164,6 +176,27 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Stream = r.bool()
 		case 12:
 			m.Created = signed[int64](r)
+		default:
+			r.fail()
+		}
+	}
+}
+
+func (w *fastWriter) mark(m *msg.Mark) {
+	at := w.open()
+	w.key(at, 1)
+	w.bytes(m.Task[:])
+	w.key(at, 2)
+	w.head(majorUint, uint64(m.Award))
+}
+
+func (r *fastReader) mark(m *msg.Mark) {
+	for f := r.open(); r.next(&f); {
+		switch f.key {
+		case 1:
+			r.fill(m.Task[:])
+		case 2:
+			m.Award = unsigned[uint32](r)
 		default:
 			r.fail()
 		}

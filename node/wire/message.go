@@ -131,8 +131,8 @@ func halves(m msg.Message) (left, right msg.Message) {
 	switch m := m.(type) {
 	case *msg.Assign:
 		if n := len(m.Tasks) / 2; n > 0 {
-			return &msg.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true}, &msg.Assign{
-				Class: m.Class, Tasks: m.Tasks[n:], More: m.More,
+			return &msg.Assign{Class: m.Class, Tasks: m.Tasks[:n], More: true, Actor: m.Actor}, &msg.Assign{
+				Class: m.Class, Tasks: m.Tasks[n:], More: m.More, Actor: m.Actor,
 			}
 		}
 	case *msg.Done:

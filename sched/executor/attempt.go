@@ -37,6 +37,7 @@ type attempt struct {
 	pinned    bool // a Fetch is out
 	cancelled bool
 	forced    bool // see killSoon
+	serves    bool // it is an actor's life, and was recorded as finished when its constructor returned
 	over      bool // it was reported, or its job ended; it may still be on a worker
 }
 
@@ -98,8 +99,19 @@ func (w *worker) give(a *attempt) {
 		w.execute(a)
 		return
 	}
+	a.fetch()
+}
+
+func (a *attempt) fetch() {
 	a.state, a.pinned = raygo.PendingArgsFetch, true
-	w.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
+	a.class.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
+}
+
+func (a *attempt) unpin() {
+	if a.pinned {
+		a.pinned = false
+		a.class.x.step.Emit(&msg.Unpin{Task: a.Task, Award: a.mark, Objects: a.stored})
+	}
 }
 
 func (w *worker) execute(a *attempt) {
@@ -107,6 +119,13 @@ func (w *worker) execute(a *attempt) {
 	if w.queue[0] == a {
 		w.begin()
 	}
+	w.send(a)
+	if a.class.opts.Actor != nil {
+		w.becomeActor()
+	}
+}
+
+func (w *worker) send(a *attempt) {
 	e := w.x.executes.New()
 	e.Worker, e.Task, e.Attempt, e.Award, e.Class = w.id, a.Task, a.Attempt, a.mark, a.class.id
 	e.Args, e.Values, e.Stream, e.From, e.Taken = a.Args, a.Values, a.Stream, a.From, a.Taken
@@ -181,9 +200,13 @@ func (x *Executor) argsFailed(e *msg.ArgsFailed) {
 	w := a.worker
 	w.detach(a)
 	a.worker = nil
-	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be brought"))
-	a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied})
+	a.end(fetchFailure(e))
 	w.next()
+}
+
+func fetchFailure(e *msg.ArgsFailed) msg.TaskResult {
+	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be brought"))
+	return msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied}
 }
 
 func (x *Executor) started(e *msg.Started) {
@@ -220,18 +243,28 @@ func (x *Executor) result(e *msg.Result) {
 		x.host.Discard(e.Task, e.Outcomes)
 		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 	default:
-		r := msg.TaskResult{Status: e.Status, Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
+		r := msg.TaskResult{Status: ofWorker(e.Status), Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
 		r.Failure = a.class.noteHealth(e)
-		if r.Status > raygo.StatusRetry { // only an executor says that a task was cancelled or died
-			r.Status = raygo.StatusFailed
-		}
 		a.end(r)
-		if len(x.spare) < spareMost { // nothing points to it any more
-			*a = attempt{}
-			x.spare = append(x.spare, a)
-		}
+		a.recycle()
 	}
 	w.next()
+}
+
+// ofWorker is a status as a worker may give it. Only an executor says that a task was cancelled or died.
+func ofWorker(status raygo.Status) raygo.Status {
+	if status > raygo.StatusRetry {
+		return raygo.StatusFailed
+	}
+	return status
+}
+
+// recycle keeps a record to which nothing points any more.
+func (a *attempt) recycle() {
+	if x := a.class.x; len(x.spare) < spareMost {
+		*a = attempt{}
+		x.spare = append(x.spare, a)
+	}
 }
 
 // ran is how long an attempt took. Results come in batches, so a worker's own figure is believed
@@ -281,10 +314,7 @@ func (a *attempt) release() {
 		a.reservedAt = 0
 	}
 	cl.freeSlot(&a.slot)
-	if a.pinned {
-		a.pinned = false
-		cl.x.step.Emit(&msg.Unpin{Task: a.Task, Award: a.mark, Objects: a.stored})
-	}
+	a.unpin()
 	cl.job.running--
 	cl.active--
 	cl.x.resume = without(cl.x.resume, a)
@@ -344,6 +374,9 @@ func failureOf(r *msg.TaskResult) msg.Value {
 }
 
 func (a *attempt) forget() {
+	if a.serves && !a.over {
+		a.class.job.serving--
+	}
 	a.over = true
 	setCounted(&a.guest, &a.class.x.guests, false)
 	if a.ticket.Queued() {
@@ -356,6 +389,9 @@ func (a *attempt) forget() {
 // record adds another peer's attempt to this peer's history. An owner records its own.
 func (a *attempt) record(state raygo.TaskState, failure msg.Value, final bool) {
 	cl := a.class
+	if a.serves {
+		return
+	}
 	if state == raygo.Finished {
 		cl.job.finished++
 	} else {
@@ -368,7 +404,7 @@ func (a *attempt) record(state raygo.TaskState, failure msg.Value, final bool) {
 		Created: msg.When(a.Created), Started: msg.When(a.started), Ended: cl.x.step.Now,
 	}
 	if w := a.worker; w != nil {
-		e.PID, e.Worker = w.pid, w.id
+		e.PID, e.Worker, e.Actor = w.pid, w.id, w.actorID()
 	}
 	cl.x.step.Emit(e)
 }

@@ -34,7 +34,7 @@ func (x *Executor) checkLedger() error {
 			}
 		}
 	}
-	for _, w := range x.order {
+	for w := range x.allWorkers {
 		if a := w.holder(); a != nil {
 			back(a.slot)
 		}
@@ -74,7 +74,10 @@ func (x *Executor) checkWorkers() error {
 			unplaced--
 		}
 	}
-	for _, w := range x.order {
+	for _, w := range x.actors {
+		unplaced -= w.actor.unreported()
+	}
+	for w := range x.allWorkers {
 		if x.workers[w.id] != w || w.state != stopping && w.executes() != (len(w.queue) > 0) {
 			return fmt.Errorf("worker %d is %s with %d tasks", w.id, WorkerStates()[w.state], len(w.queue))
 		}
@@ -89,7 +92,8 @@ func (x *Executor) checkWorkers() error {
 		}
 	}
 	awaitsStore := x.storeWaiters - x.count(func(w *worker) bool { return w.awaitsStore })
-	if off := [...]int{unplaced, running, guests, awaitsStore, len(x.workers) - len(x.order)}; off != [5]int{} {
+	workers := len(x.workers) - len(x.order) - len(x.actors)
+	if off := [...]int{unplaced, running, guests, awaitsStore, workers}; off != [5]int{} {
 		return fmt.Errorf("the counts of attempts, running ones, guests, store waiters and workers are off by %v", off)
 	}
 	return nil

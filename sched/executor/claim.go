@@ -114,7 +114,7 @@ func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
 	}
 	longAgo := x.step.Now.Add(-max(backfillFactor*longest, backfillLeast)).UnixNano()
 	later := x.led.emptied()
-	for _, w := range x.order {
+	for w := range x.allWorkers {
 		a := w.holder()
 		if a == nil {
 			continue

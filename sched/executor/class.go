@@ -90,6 +90,9 @@ func (cl *Class) Refuses(selector string) (why string, never bool) {
 	if cl.x.led.offersNothing() {
 		return "this peer offers no resources, and runs no tasks", false
 	}
+	if a := cl.opts.Actor; a != nil && a.NeedsCPU && cl.x.led.total[cpu] == 0 {
+		return "an actor needs a peer that has a CPU, unless it asks for 0", false
+	}
 	if g := cl.demand.gpu; g > raygo.Unit && g%raygo.Unit != 0 {
 		return fmt.Sprintf("it asks for GPU %s: above 1 only whole ones are given", g), true
 	}
@@ -130,6 +133,9 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	if cl.crowded(next) {
 		return whyCrowded
 	}
+	if cl.opts.Actor != nil && len(x.actors) >= MaxActors {
+		return whyActors
+	}
 	if cl.awaitsWorker() {
 		return cl.probe(next)
 	}
@@ -165,7 +171,7 @@ func (cl *Class) Start(from msg.Backlog) bool {
 		return true
 	}
 	gpus := slot.gpuNames()
-	w := x.findWorker(cl.pool(gpus))
+	w := cl.findWorker(cl.pool(gpus))
 	if w == nil {
 		if !x.canStartWorker(next.Depth) {
 			slot.release()

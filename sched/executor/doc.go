@@ -36,6 +36,8 @@
 // one in front turns out to be long (ahead.go). When memory runs short, the worker that uses most
 // beyond what it asked for is killed (memory.go).
 //
+// A worker that is sent a constructor becomes an actor, and leaves the pool with its slot (actor.go).
+//
 // When workers do not start, their tasks go back and the class gets no room until a probe has started
 // (setup.go). Why this machine cannot run some tasks is kept for raygo status (health.go).
 //

@@ -42,6 +42,7 @@ type Executor struct {
 	jobs    map[raygo.JobID]*Job
 	workers map[msg.WorkerID]*worker
 	order   []*worker  // by age, so that no choice depends on the order of a map
+	actors  []*worker  // by age; they are not in order
 	resume  []*attempt // were blocked, and wait for their CPU
 
 	claims   []*claim // the oldest first, but see claimMet
@@ -77,6 +78,9 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Execut
 // Handle takes an event about this machine, and reports false for any other. An event about
 // something unknown or outdated changes nothing.
 func (x *Executor) Handle(ev msg.Event) bool {
+	if len(x.actors) > 0 && x.handleForActor(ev) {
+		return true
+	}
 	switch e := ev.(type) {
 	case *msg.Result:
 		x.result(e)

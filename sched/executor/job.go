@@ -22,6 +22,7 @@ type Job struct {
 	share            rank.Share
 	workers          int
 	running          int // attempts that have a slot or were sent ahead
+	serving          int // of the attempts, the actors whose constructor has returned
 	finished, failed int // attempts for other peers
 
 	local   bool // this peer owns it
@@ -78,7 +79,7 @@ func (j *Job) End(reason string, force bool) {
 		a.forget()
 	}
 	j.x.resume = slices.DeleteFunc(j.x.resume, func(a *attempt) bool { return a.class.job == j })
-	for _, w := range j.x.order {
+	for w := range j.x.allWorkers {
 		switch {
 		case w.job != j:
 		case force || !w.executes():
@@ -112,6 +113,8 @@ func (a *attempt) stop(force bool) {
 	case w == nil:
 		a.unbind()
 		a.giveBack()
+	case w.actor != nil:
+		w.actor.stop(a, force)
 	case a.state == raygo.PendingArgsFetch:
 		w.detach(a)
 		a.giveBack()

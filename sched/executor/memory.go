@@ -18,7 +18,7 @@ const (
 func (x *Executor) killForMemory(e *msg.KillForMemory) {
 	var running []*worker
 	most := int64(0)
-	for _, w := range x.order {
+	for w := range x.allWorkers {
 		if w.executes() {
 			running = append(running, w)
 			most = max(most, w.excess(e.Used))

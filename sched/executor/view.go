@@ -29,6 +29,9 @@ type TaskView struct {
 	Reason   string
 	Peer     string // the peer that has it, "" for this one or none
 	Foreign  bool   // another peer's task
+
+	Actor  raygo.TaskID // that it creates or calls; zero for other tasks
+	Serves bool         // it is an actor whose constructor has returned, and no task for lists
 }
 
 // Placed reports whether a worker or another peer has the task.
@@ -42,7 +45,7 @@ func (a *attempt) view() TaskView {
 		Created: msg.When(a.Created), Started: msg.When(a.started), Given: msg.When(a.started),
 	}
 	if w := a.worker; w != nil {
-		v.Worker, v.PID = w.id, w.pid
+		v.Worker, v.PID, v.Actor, v.Serves = w.id, w.pid, w.actorID(), a.serves
 	}
 	return v
 }
@@ -85,6 +88,8 @@ func (j *Job) Why(id raygo.TaskID) string {
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "its arguments")
 	case a.worker.awaitsStore:
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "a value that it makes")
+	case a.serves:
+		return fmt.Sprintf("it is alive in process %d", a.worker.pid)
 	case a.state == raygo.PendingArgsFetch:
 		return "it has a place and its resources; its argument bytes are being brought"
 	case a.state == raygo.SubmittedToWorker:
@@ -133,17 +138,27 @@ func (j *Job) Waiting() int { return j.share.Waiting() }
 
 // Counts counts the job's attempts: not reported yet, with a slot or sent ahead, and ended for others.
 func (j *Job) Counts() (pending, running, finished, failed int) {
-	return len(j.attempts), j.running, j.finished, j.failed
+	return len(j.attempts) - j.serving, max(0, j.running-j.serving), j.finished, j.failed
 }
 
 // Counts counts unreported attempts of other peers, workers that execute a task, and kills for memory.
 func (x *Executor) Counts() (guests, running, oomKills int) {
-	return x.guests, x.count((*worker).executes), x.oomKills
+	running = x.count((*worker).executes)
+	for _, w := range x.actors {
+		if !w.current().serves {
+			running++
+		}
+	}
+	return x.guests, running, x.oomKills
 }
+
+// Actors counts the processes of actors.
+func (x *Executor) Actors() int { return len(x.actors) }
 
 // IsWorker reports whether a process is one of the workers.
 func (x *Executor) IsWorker(id raygo.ProcID) bool {
-	return slices.ContainsFunc(x.order, func(w *worker) bool { return w.proc == id })
+	has := func(w *worker) bool { return w.proc == id }
+	return slices.ContainsFunc(x.order, has) || slices.ContainsFunc(x.actors, has)
 }
 
 // WorkerStates are all that a WorkerView can have.
@@ -159,6 +174,7 @@ type WorkerView struct {
 	Task  raygo.TaskID
 	Func  string
 	Calls int
+	Actor raygo.TaskID // that it is; zero for a worker of the pool
 
 	// Of the task that it executes.
 	Class   msg.ClassID
@@ -166,14 +182,13 @@ type WorkerView struct {
 	Began   time.Time
 }
 
-// Workers lists the worker processes by age.
+// Workers lists the workers of the pool by age, and then the actors.
 func (x *Executor) Workers() []WorkerView {
-	vs := make([]WorkerView, 0, len(x.order))
-	for _, w := range x.order {
+	vs := make([]WorkerView, 0, len(x.workers))
+	for w := range x.allWorkers {
 		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, GPUs: w.key.gpus, Calls: w.calls}
-		v.State = WorkerStates()[w.state]
-		if len(w.queue) > 0 {
-			t := w.queue[0]
+		v.State, v.Actor = WorkerStates()[w.state], w.actorID()
+		if t := w.current(); t != nil {
 			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
 			v.Began = msg.When(t.started)
 		}
@@ -184,8 +199,8 @@ func (x *Executor) Workers() []WorkerView {
 
 // RunsNow is the task that a worker executes, if any.
 func (x *Executor) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, attempt uint32) {
-	if w := x.workers[id]; w != nil && len(w.queue) > 0 {
-		t := w.queue[0]
+	if w := x.workers[id]; w != nil && w.current() != nil {
+		t := w.current()
 		return t.Task, t.class.function, t.Attempt
 	}
 	return raygo.TaskID{}, "", 0

@@ -47,6 +47,7 @@ type worker struct {
 	startedFor *Class
 	gpus       []string
 
+	actor *actor     // nil while it is in the pool
 	bound *attempt   // waits for its start, and has a slot already
 	queue []*attempt // it executes the first; the rest were sent ahead
 
@@ -109,10 +110,10 @@ func (cl *Class) warmUp() {
 }
 
 // findWorker prefers the worker that became idle last, then one that is starting.
-func (x *Executor) findWorker(key poolKey) (found *worker) {
-	for _, w := range x.order {
+func (cl *Class) findWorker(key poolKey) (found *worker) {
+	for _, w := range cl.x.order {
 		switch {
-		case w.state > idle || w.key != key:
+		case w.state > idle || w.key != key || !cl.suits(w):
 		case w.state == idle && (found == nil || found.state == starting || w.since.After(found.since)):
 			found = w
 		case w.state == starting && w.bound == nil && found == nil:
@@ -191,7 +192,7 @@ func (w *worker) next() {
 		return
 	}
 	for _, o := range x.order { // a task need not wait for another worker's start
-		if a := o.bound; a != nil && o.key == w.key {
+		if a := o.bound; a != nil && o.key == w.key && a.class.suits(w) {
 			o.bound = nil
 			w.give(a)
 			return

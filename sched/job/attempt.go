@@ -100,10 +100,17 @@ func (e *End) apply(s *State) {
 // ended settles the task as its executor reports, or has it tried again.
 func (t *Task) ended(e *End) {
 	t.takeBack()
-	switch {
-	case t.Settled || t.Cancel != nil:
+	if t.Settled || t.Cancel != nil {
 		t.job.discard(e.Peer, t.ID, e.Outcomes...)
 		t.stopped(&e.TaskResult)
+		return
+	}
+	t.role().ended(t, e)
+}
+
+// reported acts on the status of an attempt.
+func (t *Task) reported(e *End) {
+	switch {
 	case e.Status == raygo.StatusOK:
 		t.succeed(e.Peer, e.Outcomes)
 	case e.Status == raygo.StatusNotStarted, e.Status == raygo.StatusCancelled:
@@ -136,6 +143,9 @@ func (e *Yield) apply(s *State) {
 		return
 	}
 	t.Reached = item.Index + 1
+	if e.PID != 0 && t.actor != nil {
+		t.actor.PID = e.PID
+	}
 	item.Value = msg.Sound(t.ID.Object(item.Index), item.Value)
 	t.results().yield(t, e.Peer, item)
 }
@@ -218,7 +228,7 @@ func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
 	t.attemptOver(v)
 	if t.child != nil {
 		why := raygo.Fail(raygo.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
-		t.cancelChildren(why, false)
+		t.abandonChildren(why)
 	}
 	t.recovery().dropAttempt(t)
 	*used++

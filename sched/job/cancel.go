@@ -34,16 +34,13 @@ func (e *Cancel) apply(s *State) {
 	if e.Why != nil {
 		for _, t := range e.calls(s) {
 			if !t.Rebuilt {
-				t.cancel(e.Why, false, true)
+				t.role().cancel(t, e)
 			}
 		}
 		return
 	}
 	if t := s.Task(e.Task); t != nil && !t.Rebuilt {
-		c := t.cancellation()
-		c.Alone, c.Closed = !e.Recursive, false
-		c.ask(e)
-		t.cancel(raygo.Fail(raygo.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
+		t.role().cancel(t, e)
 		return
 	}
 	switch i := slices.IndexFunc(s.lingering, func(t *Task) bool { return t.ID == e.Task }); {
@@ -55,6 +52,18 @@ func (e *Cancel) apply(s *State) {
 	default:
 		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelUnreachable})
 	}
+}
+
+// cancelFor cancels the task as a process has asked.
+func (t *Task) cancelFor(e *Cancel) {
+	if e.Why != nil {
+		t.cancel(e.Why, false, true)
+		return
+	}
+	c := t.cancellation()
+	c.Alone, c.Closed = !e.Recursive, false
+	c.ask(e)
+	t.cancel(raygo.Fail(raygo.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
 }
 
 // calls are the unfinished tasks among e.Calls. It walks the spans or the job's tasks, whichever are
@@ -105,6 +114,19 @@ func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 func (t *Task) cancelChildren(why *raygo.Failure, force bool) {
 	for _, k := range t.children() {
 		k.cancel(why, force, true)
+	}
+}
+
+// abandonChildren cancels the children whose results nobody can get after a failed attempt.
+func (t *Task) abandonChildren(why *raygo.Failure) {
+	if !t.role().tied() {
+		return
+	}
+	for _, k := range t.children() {
+		if !k.Settled && k.role().tied() {
+			k.abandonChildren(why)
+			k.cancel(why, false, false)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -13,8 +14,10 @@ import (
 func (s *State) Check() error {
 	load, given := Load{Lineage: s.Load.Lineage}, len(s.lingering)
 	for _, t := range s.tasks.all() {
-		load.Calls++
-		load.Args += int64(len(t.Args))
+		if !t.Serves {
+			load.Calls++
+			load.Args += int64(len(t.Args))
+		}
 		if t.At != "" {
 			given++
 		}
@@ -44,7 +47,22 @@ func (s *State) Check() error {
 	case given != len(s.given):
 		return fmt.Errorf("job %s lists %d tasks at executors, there are %d", s.ID, len(s.given), given)
 	}
-	return s.checkRefs()
+	return cmp.Or(s.checkRefs(), s.checkActors())
+}
+
+// checkActors verifies that calls are only at the living incarnation of their actor.
+func (s *State) checkActors() error {
+	for _, a := range s.actors {
+		if a.life == nil && (a.Death == nil || a.handle() == nil) || a.Death != nil && len(a.calls) > 0 {
+			return fmt.Errorf("%s is neither living nor dead: %+v", a, *a)
+		}
+		for t := range a.calls {
+			if t.Settled || t.At != "" && (!a.Alive() || t.At != a.life.At) {
+				return fmt.Errorf("call %s is at peer %q, and %s is not alive there", t.ID, t.At, a)
+			}
+		}
+	}
+	return nil
 }
 
 // checkRefs is law 6: each object counts exactly what holds it. Every hold is weighed with a hash of

@@ -28,11 +28,12 @@
 //
 // # Kinds of class
 //
-// That life is the same for every class. Two choices are not, and each is an interface that [Define]
-// fills in from the options. The kind of result says which objects a task makes and how they get their
-// values: one, several parts, or a stream (resultkind.go). The recovery says where another attempt
-// begins, and what happens when an object is lost (recovery.go). All that is special about generators is
-// one of each (generator.go).
+// That life is the same for every class. Three choices are not, and each is an interface that [Define]
+// fills in from the options. The role says what a task is for: a value, an actor, a call of one, or a
+// request that the state answers itself (role.go). The kind of result says which objects a task makes
+// and how they get their values: one, several parts, or a stream (resultkind.go). The recovery says where
+// another attempt begins, and what happens when an object is lost (recovery.go). All that is special about
+// generators is one of each of the last two (generator.go).
 //
 // # Objects
 //

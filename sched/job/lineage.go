@@ -159,6 +159,7 @@ func (o *Object) rebuild() {
 			"object %s was lost, and an argument of the task that made it is gone", o.ID))
 		return
 	}
+	t.role().rerun(t)
 	s.rebuilt = append(s.rebuilt, t)
 }
 

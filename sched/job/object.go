@@ -25,6 +25,7 @@ type Object struct {
 	Untaken     bool  // an item that no consumer has taken
 	Kept        bool  // the job itself holds it
 	Put         bool  // a process made it, not a task
+	Anchored    bool  // the handle of a living actor that needs none
 
 	listed     bool // in State.unneeded
 	job        *State
@@ -38,7 +39,9 @@ type Waiter struct {
 }
 
 // Needed reports whether anything but lineage keeps the object.
-func (o *Object) Needed() bool { return o.Refs > 0 || o.TaskPins > 0 || o.Contained > 0 || o.Untaken }
+func (o *Object) Needed() bool {
+	return o.Refs > 0 || o.TaskPins > 0 || o.Contained > 0 || o.Untaken || o.Anchored
+}
 
 // Function names the function that makes the object; "" if none does.
 func (o *Object) Function() string {
@@ -76,7 +79,7 @@ func (s *State) referToSettled(id raygo.ObjectID) *Object {
 	}
 	// Who asks late for a part of a failed result is told the same as who asked early.
 	whole := s.Object(id.Task().Object(0))
-	if id.Index() >= raygo.StreamIndex || whole == nil || whole.Value.Kind != msg.Failed {
+	if id.Index() >= raygo.HandleIndex || whole == nil || whole.Value.Kind != msg.Failed {
 		return nil
 	}
 	o := s.newObject(id, whole.Maker)
@@ -212,6 +215,10 @@ func (o *Object) collect() {
 	o.listed = false
 	if o.Needed() || s.Object(o.ID) != o {
 		return
+	}
+	if a := s.actorBehind(o.ID); a != nil {
+		a.unwanted()
+		defer a.mayGo()
 	}
 	if o.retain() {
 		return

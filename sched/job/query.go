@@ -20,6 +20,9 @@ func (s *State) Proc(id raygo.ProcID) *Proc { return s.procs[id] }
 // Classes are the job's classes, by number.
 func (s *State) Classes() []*Class { return s.classes }
 
+// Plain reports whether peers of every release can read the job's log.
+func (s *State) Plain() bool { return s.plain }
+
 func (s *State) class(number uint32) *Class {
 	if number == 0 || int(number) > len(s.classes) {
 		return nil
@@ -130,7 +133,9 @@ func (p Part) Tasks(yield func(*Task) bool) {
 }
 
 // Records counts the records of a job.
-type Records struct{ Objects, Streams, Lineage int }
+type Records struct{ Objects, Streams, Lineage, Actors int }
 
 // Records counts what is kept besides the unfinished tasks.
-func (s *State) Records() Records { return Records{s.objects.n, len(s.streams), len(s.lineage)} }
+func (s *State) Records() Records {
+	return Records{s.objects.n, len(s.streams), len(s.lineage), len(s.actors)}
+}

@@ -55,6 +55,19 @@ type (
 	}
 )
 
+// Results about actors.
+type (
+	// Called says that a task is a call of a living actor. It comes before the task's Ready.
+	Called struct{ Task *Task }
+
+	// ActorChanged says that an actor has come alive, restarts, or has died.
+	ActorChanged struct{ Actor *Actor }
+
+	// Unwanted says that an actor lost its last handle before its constructor returned. The owner appends
+	// Abort if that takes long.
+	Unwanted struct{ Life *Task }
+)
+
 // Results about objects.
 type (
 	// Free says that a peer can delete an object's bytes.

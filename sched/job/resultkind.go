@@ -28,6 +28,8 @@ type resultKind interface {
 // kindsOf chooses what kind of result a class has, and how it recovers.
 func kindsOf(o *raygo.Options) (resultKind, recovery) {
 	switch {
+	case o.Actor != nil:
+		return lifeResult{}, runAgain{}
 	case o.Generator:
 		return streamResult{}, resumeStream{}
 	case o.Parts() > 0:

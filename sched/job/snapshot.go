@@ -29,6 +29,9 @@ func (s *State) snapshotRecords(add func(Entry)) {
 	for _, o := range s.objects.sorted() {
 		add(o)
 	}
+	for _, a := range s.Actors() {
+		add(a)
+	}
 	for t := range s.Tasks {
 		add(t)
 	}

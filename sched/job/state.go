@@ -18,11 +18,16 @@ type State struct {
 	Excess Load // of Load, the calls that came when the job had too many already
 
 	classes []*Class // by number, from 1
+	plain   bool     // all of them are
 	procs   map[raygo.ProcID]*Proc
 	tasks   *index[*Task] // unfinished
 	objects *index[*Object]
 	streams map[raygo.TaskID]*stream
 	lineage map[raygo.TaskID]*lineage
+
+	actors  map[raygo.TaskID]*Actor
+	named   map[actorName]*Actor      // living ones
+	created map[raygo.TaskID][]*Actor // living ones, by Creator
 
 	given []*Task // tasks that an executor has, in no order
 	// of them, those that are settled: their executors have yet to stop them
@@ -73,6 +78,7 @@ type Class struct {
 	Pending int    // its unfinished tasks
 	Soft    any    // the owner's own notes; no part of the state
 
+	role     role
 	results  resultKind
 	recovery recovery
 }
@@ -80,9 +86,11 @@ type Class struct {
 // New returns the state before the first entry.
 func New(id raygo.JobID) *State {
 	return &State{
-		ID: id, procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
+		ID: id, plain: true,
+		procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
 		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
 		copiesAt: map[string]map[raygo.ObjectID]*Object{}, rebuilding: map[raygo.TaskID]map[uint32]bool{},
+		actors: map[raygo.TaskID]*Actor{}, named: map[actorName]*Actor{}, created: map[raygo.TaskID][]*Actor{},
 	}
 }
 
@@ -151,6 +159,8 @@ func (*Share) apply(s *State) { s.Shared = true }
 
 func (e *Define) apply(s *State) {
 	cl := &Class{Define: *e, Number: uint32(len(s.classes) + 1)}
+	cl.role = roleOf(&cl.Options)
+	s.plain = s.plain && cl.Options.Plain()
 	cl.results, cl.recovery = kindsOf(&cl.Options)
 	s.classes = append(s.classes, cl)
 }
@@ -167,7 +177,10 @@ func (e *PeerLost) apply(s *State) {
 			s.leave(p)
 		}
 	}
-	for _, t := range s.GivenTo(e.Peer) {
+	// Actors go first, since their end decides what becomes of their calls.
+	given := s.GivenTo(e.Peer)
+	lives := slices.DeleteFunc(slices.Clone(given), func(t *Task) bool { return t.options().Actor == nil })
+	for _, t := range slices.Concat(lives, given) {
 		if t.At == e.Peer { // else it has ended with one before it
 			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{
 				Status:  raygo.StatusDied,

@@ -42,11 +42,14 @@ type Task struct {
 
 	Excess  bool // see Submit
 	Settled bool // its outcome is decided
+	// Serves marks an actor's life whose constructor has returned. It counts as finished until it restarts.
+	Serves bool
 
 	Soft any // the owner's own notes; no part of the state
 
 	job     *State
 	stream  *stream // of an unsettled generator that is not Regen; else it may be nil
+	actor   *Actor  // that it is or calls; it may be nil once the task is settled
 	waiting int32   // arguments without a value
 	slot    int32   // in State.given
 
@@ -93,6 +96,11 @@ func (e *Submit) apply(s *State) {
 	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID || s.knows(e.Task) {
 		return
 	}
+	s.class(uint32(e.Class)).role.submit(s, e, p)
+}
+
+// accept makes the record of a call, and keeps its arguments.
+func (s *State) accept(e *Submit, p *Proc) *Task {
 	t := &Task{Excess: e.Excess, Call: Call{
 		ID: e.Task, Parent: e.Parent, Args: e.Args, Pins: e.Nested, Created: e.Created, Number: uint32(e.Class),
 	}}
@@ -109,6 +117,11 @@ func (e *Submit) apply(s *State) {
 		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))
 	}
 	t.Deps, t.Pins = s.pin(e.Deps), s.pin(t.Pins)
+	return t
+}
+
+// begin has an accepted call wait for its arguments, unless it is to fail at once.
+func (t *Task) begin(e *Submit) {
 	switch {
 	case e.Refused != nil:
 		t.fail(e.Refused)
@@ -121,17 +134,21 @@ func (e *Submit) apply(s *State) {
 
 // knows reports whether a task or a put has that ID already.
 func (s *State) knows(id raygo.TaskID) bool {
-	return s.Task(id) != nil || s.objects.task(&id) != nil || s.streams[id] != nil
+	return s.Task(id) != nil || s.objects.task(&id) != nil || s.streams[id] != nil || s.actors[id] != nil
 }
 
 func (s *State) addTask(t *Task) {
 	t.job = s
 	s.tasks.setTask(&t.ID, t)
 	t.count(1)
+	t.role().link(t)
 }
 
 // count adds the task to the job's totals, or with -1 takes it away.
 func (t *Task) count(n int) {
+	if t.Serves {
+		return
+	}
 	s, args := t.job, int64(n*len(t.Args))
 	t.Class().Pending += n
 	s.Load.Calls += n
@@ -223,6 +240,9 @@ func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	r.Task, r.Parent, r.Job, r.Function = t.ID, t.Parent, t.job.ID, t.Class().Function
 	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), msg.When(t.Created), t.Args
 	r.State, r.Final = raygo.Finished, t.Settled
+	if t.actor != nil {
+		r.Actor = t.actor.ID
+	}
 	if v.Kind != msg.None {
 		r.State, r.Failure = raygo.Failed, v
 	}
@@ -231,11 +251,14 @@ func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	}
 }
 
-func (t *Task) attemptOver(v msg.Value) {
-	if !t.job.quiet {
+func (t *Task) attemptOver(v msg.Value) { t.recordEnd(v, t.Settled) }
+
+func (t *Task) recordEnd(v msg.Value, final bool) {
+	if !t.job.quiet && !t.Serves {
 		r := t.job.overs.New()
 		r.Task = t
 		t.Record(&r.Record, v)
+		r.Record.Final = final
 		t.job.emit(r)
 	}
 }
@@ -271,7 +294,7 @@ func (t *Task) failWith(v msg.Value) {
 	t.job.Failed++
 	t.results().fail(t, v)
 	if t.child != nil && (t.Cancel == nil || !t.Cancel.Alone) {
-		t.cancelChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function), false)
+		t.abandonChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function))
 	}
 	t.leaveTree()
 }
@@ -292,6 +315,7 @@ func (t *Task) settle(v msg.Value) {
 	if ln := s.lineage[t.ID]; ln != nil { // its next run must not be taken for this one
 		ln.Attempt, ln.Award = t.Attempt, t.Award
 	}
+	t.role().settled(t, v)
 }
 
 func (t *Task) link(parent *Task) {
@@ -327,11 +351,11 @@ func (t *Task) children() (all []*Task) {
 	return all
 }
 
-// leaveTree hands the task's unfinished children to its parent.
+// leaveTree hands the task's unfinished children to its parent, if they were tied to it.
 func (t *Task) leaveTree() {
 	for k := t.child; k != nil; k = t.child {
 		k.unlink()
-		if t.parent != nil {
+		if t.parent != nil && t.role().tied() {
 			k.link(t.parent)
 		}
 	}

@@ -132,6 +132,7 @@ type Delete struct{ Object raygo.ObjectID }
 type Ended struct {
 	Task     raygo.TaskID
 	Parent   raygo.TaskID
+	Actor    raygo.TaskID // that it creates or calls; zero for other tasks
 	Job      raygo.JobID
 	Function string
 	Class    ClassID

@@ -70,6 +70,10 @@ type Assign struct {
 	Class ClassID    `cbor:"1,keyasint"`
 	Tasks []Assigned `cbor:"2,keyasint"`
 	More  bool       `cbor:"3,keyasint,omitempty"`
+
+	// Actor is empty, or has the incarnation that the tasks are calls of. That needs FeatureActors. It is a
+	// list because the generated codec leaves messages with a pointer to the slow one.
+	Actor []Mark `cbor:"4,keyasint,omitempty"`
 }
 
 // Assigned is one task with all it needs.
@@ -140,6 +144,7 @@ type Yielded struct {
 	Task    raygo.TaskID `cbor:"1,keyasint"`
 	Award   uint32       `cbor:"2,keyasint"`
 	Outcome Outcome      `cbor:"3,keyasint"`
+	PID     int          `cbor:"4,keyasint,omitempty"` // of an actor whose constructor has returned
 }
 
 // StopTask cancels an execution; Force ends its process.

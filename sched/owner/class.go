@@ -109,9 +109,13 @@ func (ts tickets) Rebuild(tk *ready.Ticket) { ts.o.Apply(&job.Stall{Task: ts.ID(
 func (tickets) Fail(tk *ready.Ticket, why *raygo.Failure) { taskOf(tk).abort(why) }
 
 func (ts tickets) Award(tk *ready.Ticket, peer string, a *msg.Assigned) {
-	o, t := ts.o, taskOf(tk)
+	t := taskOf(tk)
+	ts.o.giveTo(t, peer)
+	t.state.Assignment(a)
+}
+
+func (o *Owner) giveTo(t *task, peer string) {
 	o.give = job.Give{Task: t.state.ID, Peer: peer}
 	o.Apply(&o.give)
 	t.sent()
-	t.state.Assignment(a)
 }

@@ -43,5 +43,11 @@ type Rerouter interface {
 	GiveUp(why *raygo.Failure)
 }
 
+// Explainer is a Dispatcher whose tasks wait for different reasons.
+type Explainer interface {
+	// WhyTask says in a sentence why one of them waits.
+	WhyTask(t *ready.Ticket) string
+}
+
 // NewDispatcher makes the dispatcher of a class, which takes its tasks from tasks.
 type NewDispatcher func(tasks place.Owner) Dispatcher

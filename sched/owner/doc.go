@@ -8,7 +8,8 @@
 // answers to processes and the deletion of bytes wait for the [Log], because they cannot be taken
 // back. A job that is not detached has no log, and runs the same code without waiting.
 //
-// How the ready tasks of a class reach executors is up to its [Dispatcher].
+// How the ready tasks of a class reach executors is up to its [Dispatcher]. Calls of actors take
+// no bids: they wait in mailboxes (actors.go) and go to where their actor is (calls.go).
 //
 // All that an owner keeps beside the state can be lost. [Owner.Resume] derives it again:
 //

@@ -20,6 +20,8 @@ type Host interface {
 	Free(peer string, id raygo.ObjectID)
 	// Open makes a job known to another peer, unless it is.
 	Open(id raygo.JobID, peer string)
+	// Introduce tells another peer about a class, unless it knows it.
+	Introduce(peer string, class msg.ClassID)
 	// Expire ends a detached job that nobody uses.
 	Expire(id raygo.JobID, why string)
 }
@@ -41,6 +43,11 @@ type Group struct {
 	load      job.Load // of all jobs, without their Excess
 	halts     []halt
 	pastBound int
+
+	dirty     []*actor    // may have calls to send
+	committed []*delivery // have waited for their log
+	delivery  delivery    // is used again
+	linkCount uint64
 
 	rolls     uint64
 	rollTimed bool
@@ -99,6 +106,7 @@ func (g *Group) PeerDown(id string) {
 	delete(g.peers, id)
 	g.order = slices.DeleteFunc(g.order, func(p *peer) bool { return p.id == id })
 	for _, o := range g.owners {
+		delete(o.links, id)
 		if o.log != nil { // it loses the peer later, but need not wait for copies from there
 			o.copies.retry()
 		}

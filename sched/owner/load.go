@@ -130,7 +130,7 @@ func (o *Owner) Halted(proc raygo.ProcID) bool {
 // TellLimits tells a process what it may send. Limits are no fact of the job, so they wait for no
 // commit.
 func (o *Owner) TellLimits(proc raygo.ProcID) {
-	l := &msg.Limits{Proc: proc, Halt: o.Halted(proc)}
+	l := &msg.Limits{Proc: proc, Halt: o.Halted(proc), Full: slices.Clone(o.full[proc])}
 	if o.tight {
 		l.Inline = SmallInline
 	}

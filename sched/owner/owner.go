@@ -18,6 +18,8 @@ type Log interface {
 	Append(e job.Entry)
 	// Hold calls f once all entries so far are committed.
 	Hold(f func())
+	// Later is Hold for something after which the core has to schedule again.
+	Later(f func())
 	// Serves reports whether a peer surely takes this one for the job's owner.
 	Serves(peer string) bool
 	// Repeats reports whether an earlier owner may have heard what a peer says now.
@@ -41,8 +43,11 @@ type Owner struct {
 	counted job.Load // its part of the group's load
 	tight   bool     // its processes use the object store for all but the smallest values
 
-	warnedHalt, warnedKept bool
-	warnedRefusal          map[string]bool // by peer
+	full  map[raygo.ProcID][]raygo.TaskID // the actors that a process is not to call
+	links map[string]uint64               // by peer: tells apart the links on which it has sent its Inventory
+
+	warnedHalt, warnedKept, warnedFull bool
+	warnedRefusal                      map[string]bool // by peer
 
 	// The entries of a task's short way are used again, so that they cost no allocation.
 	submit job.Submit
@@ -58,6 +63,7 @@ const maxResults = 1 << 12
 // state's classes and calls Resume.
 func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
+	o.full, o.links = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}
 	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
 	g.owners = append(g.owners, o)
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
@@ -71,6 +77,7 @@ func (o *Owner) Resume() {
 		o.task(t).sent()
 		classOf(t).dispatcher.Adopt(t.At)
 	}
+	o.resumeActors()
 	for _, t := range slices.Collect(o.State.Tasks) {
 		o.task(t).inherited = true
 		o.task(t).enqueue(false)
@@ -138,6 +145,12 @@ func (o *Owner) act(result job.Result) {
 		} else {
 			o.g.send(r.Peer, &r.CreditTask)
 		}
+	case job.Called:
+		o.task(r.Task).called()
+	case job.ActorChanged:
+		o.actor(r.Actor).changed()
+	case job.Unwanted:
+		o.task(r.Life).unwanted()
 	case job.Free:
 		o.free(r)
 	case job.Moved:
@@ -276,7 +289,11 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	// A task that had no place says why. All others share the failure under nil.
 	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
 	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
+	o.endActors(reason)
 	for t := range s.Tasks {
+		if t.Serves {
+			continue
+		}
 		var waitsIn *Class
 		if o.task(t).Queued() {
 			waitsIn = classOf(t)

@@ -163,3 +163,6 @@ func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
 		}
 	}
 }
+
+func (b *bench) Introduce(string, msg.ClassID) {}
+func (b *bench) Later(f func())                { b.Hold(f) }

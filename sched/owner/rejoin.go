@@ -56,6 +56,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 			o.TellLimits(p.ID)
 		}
 	}
+	o.inventoried(peer)
 }
 
 // noteStray remembers an attempt of which the log does not know, until its end is reported. A task

@@ -19,6 +19,7 @@ type task struct {
 	state     *job.Task
 	class     *Class
 	peer      string // that has the current attempt, or had it until now
+	call      *call  // nil unless it is an unfinished call of an actor
 	memo      memo
 	inherited bool   // an earlier owner may have started it without a trace in the log
 	stray     uint32 // the award of such an attempt, while it is being stopped

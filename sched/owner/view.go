@@ -15,7 +15,10 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 	cl := classOf(t)
 	v := executor.TaskView{
 		ID: t.ID, Parent: t.Parent, Job: o.State.ID, Function: cl.state.Function, Class: cl.id, Attempt: t.Attempt,
-		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents,
+		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents, Serves: t.Serves,
+	}
+	if a := t.Actor(); a != nil {
+		v.Actor = a.ID
 	}
 	switch notes, ok := t.Soft.(*task); {
 	case !ok:
@@ -42,11 +45,18 @@ func (o *Owner) Why(t *job.Task) string {
 	case o.task(t).memo == asked:
 		return "its result is being looked up among those of equal calls"
 	case !classOf(t).backingOff[o.task(t)]:
-		return classOf(t).dispatcher.Why()
+		return o.task(t).whyQueued()
 	case t.Attempt == 0:
 		return "its arguments could not be brought; the next try waits for its backoff"
 	}
 	return fmt.Sprintf("attempt %d failed; the next one waits for its backoff", t.Attempt-1)
+}
+
+func (t *task) whyQueued() string {
+	if e, ok := t.class.dispatcher.(Explainer); ok && t.Queued() {
+		return e.WhyTask(&t.Ticket)
+	}
+	return t.class.dispatcher.Why()
 }
 
 // Counts says how many tasks of the class are unfinished, and how many of them wait for a place.

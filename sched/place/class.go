@@ -64,6 +64,7 @@ type Class struct {
 	opts      raygo.Options
 	builds    []string // platforms that the program runs on; none means all
 	inherited bool     // the job began at another peer
+	mayCall   bool     // its job has actors: see PreferActors
 	closed    bool
 
 	queue ready.Queue
@@ -121,6 +122,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	if cl.selects && cl.opts.Strategy.Spread {
 		cl.opts.Strategy.Kind = raygo.StrategySpread
 	}
+	spreadIdleActors(&cl.opts)
 	cl.refused, cl.never = cl.homeRefuses()
 	cl.here = target{peer: &pl.self, class: cl}
 	pl.classes = append(pl.classes, cl)

@@ -63,6 +63,7 @@ func (cl *Class) feasible() []*peer {
 			cl.peers = nil
 		}
 	}
+	cl.dropOlderPeers()
 	cl.peersHash = cl.size
 	for _, p := range cl.peers {
 		cl.peersHash = rank.Mix(cl.peersHash, p.serial)
@@ -105,7 +106,7 @@ func (cl *Class) hasFor(p *peer) bool { return p.fits(&cl.opts) && meets(cl, p.l
 
 // fits reports whether a peer's totals are enough for one task. One that offers nothing runs not even
 // what asks for nothing.
-func (p *peer) fits(o *raygo.Options) bool { return p.offers && covers(p.totals, o) }
+func (p *peer) fits(o *raygo.Options) bool { return p.offers && covers(p.totals, o) && p.hosts(o) }
 
 // covers reports whether resources are enough for one task.
 func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {

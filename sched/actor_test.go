@@ -1,0 +1,237 @@
+package sched
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/owner"
+)
+
+func actorOpts(restarts int, a raygo.ActorOptions) raygo.Options {
+	a.Class = "Counter"
+	return raygo.Options{CPU: raygo.Unit, MaxRetries: restarts, NumReturns: 1, Actor: &a}
+}
+
+func methodOpts(retries int) raygo.Options {
+	return raygo.Options{MaxRetries: retries, NumReturns: 1, Method: &raygo.MethodOptions{}}
+}
+
+func handleOf(actor raygo.TaskID) raygo.ObjectID { return actor.Object(raygo.HandleIndex) }
+
+func on(actor raygo.TaskID) func(*msg.Submit) {
+	return func(e *msg.Submit) { e.Nested = []raygo.ObjectID{handleOf(actor)} }
+}
+
+func (s *sim) constructed(actor raygo.TaskID) {
+	s.t.Helper()
+	e := s.exec(actor)
+	s.one(&msg.Yield{Worker: e.Worker, Task: actor, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
+}
+
+// actor makes one that is alive, and of which the driver has only the handle.
+func (s *sim) actor(restarts int, a raygo.ActorOptions, set ...func(*msg.Submit)) raygo.TaskID {
+	s.t.Helper()
+	id := s.submit(s.define(actorOpts(restarts, a)), set...)
+	s.release(id.Object(0))
+	s.constructed(id)
+	return id
+}
+
+func (s *sim) ask(r raygo.Request, set ...func(*msg.Submit)) raygo.ObjectID {
+	return s.submit(s.define(raygo.Options{NumReturns: 1, Request: &r}), set...).Object(0)
+}
+
+func (s *sim) says(call raygo.TaskID, code raygo.Code, text string) {
+	s.t.Helper()
+	if f := s.failed(call.Object(0), code).Failure; !strings.Contains(f.Message, text) {
+		s.t.Fatalf("the failure says %q, want %q in it", f.Message, text)
+	}
+}
+
+func (s *sim) actorState(id raygo.TaskID) string {
+	v, _ := s.c.Actor(id)
+	return v.State
+}
+
+func TestAnActorLivesAsLongAsItsHandleAndItsCalls(t *testing.T) {
+	s := newSim(t, 2)
+	a, add := s.submit(s.define(actorOpts(0, raygo.ActorOptions{}))), s.define(methodOpts(0))
+	call := s.submit(add, on(a))
+	s.release(a.Object(0), handleOf(a))
+	s.expect("calls before the constructor has returned", len(s.order), 1)
+	s.constructed(a)
+	s.expect("free CPUs", freeCPU(s.c), 1.0)
+	s.expect("unfinished tasks", s.c.Jobs()[0].Pending, 1)
+	s.ok(call, "1")
+	s.value(call.Object(0), "1")
+	s.expect("asked to end", len(find[*msg.Stop](s.last)), 1)
+	s.result(a, raygo.StatusOK)
+	s.release(call.Object(0))
+	s.free()
+	s.expect("records", s.c.jobs[s.job].records(), job.Records{})
+	s.expect("finished and failed", [2]int{s.c.Jobs()[0].Finished, s.c.Jobs()[0].Failed}, [2]int{2, 0})
+	s.says(s.submit(add, on(a)), raygo.CodeActorDied, "no handle")
+}
+
+func TestAnActorWithoutAHandleRunsItsConstructor(t *testing.T) {
+	s := newSim(t, 1)
+	cl := s.define(actorOpts(0, raygo.ActorOptions{}))
+	quick, unplaced := s.submit(cl), s.submit(cl)
+	s.release(quick.Object(0), handleOf(quick), unplaced.Object(0), handleOf(unplaced))
+	s.expect("stopped early", len(find[*msg.Stop](s.all)), 0)
+	s.constructed(quick)
+	s.expect("stopped", len(find[*msg.Stop](s.last)), 1)
+	s.tick(owner.UnwantedWait)
+	s.tick(raygo.ActorShutdown) // it has ignored the request
+	s.free()
+	s.expect("constructors", s.order, []raygo.TaskID{quick})
+}
+
+func TestAnUnreadyArgumentHoldsBackOnlyItsCaller(t *testing.T) {
+	s := newSim(t, 3)
+	a, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	slow := s.submit(s.define(opts()))
+	first, second := s.submit(add, on(a), deps(slow)), s.submit(add, on(a))
+	other := s.submit(add, on(a), s.child(slow), func(e *msg.Submit) { e.Task = raygo.NewTaskID(s.job, e.Proc, 1) })
+	s.ok(slow, "x")
+	s.expect("order", s.order, []raygo.TaskID{a, slow, other, first, second})
+}
+
+func TestACrashRestartsAnActorAndRunsNoCallTwice(t *testing.T) {
+	s := newSim(t, 1)
+	a := s.actor(1, raygo.ActorOptions{})
+	once, again := s.define(methodOpts(0)), s.define(methodOpts(1))
+	dying, behind := s.submit(once, on(a)), s.submit(again, on(a))
+	s.crash(s.exec(a).Worker, "signal: killed")
+	s.says(dying, raygo.CodeActorUnavailable, "signal: killed")
+	s.expect("state", s.actorState(a), msg.ActorRestarting)
+	s.expect("attempt", s.exec(a).Attempt, uint32(1))
+
+	impatient := s.submit(once, on(a))
+	s.tick(owner.RestartWait)
+	s.says(impatient, raygo.CodeActorUnavailable, "has not run")
+	late := s.submit(once, on(a))
+	s.order = nil
+	s.constructed(a)
+	s.expect("order", s.order, []raygo.TaskID{behind, late})
+	s.expect("tries of a call that had not begun", s.exec(behind).Attempt, uint32(0))
+
+	s.crash(s.exec(a).Worker, "exit status 3")
+	s.says(behind, raygo.CodeActorDied, "exit status 3")
+	s.says(s.submit(once, on(a)), raygo.CodeActorDied, "used up its 1 restart")
+	s.free()
+}
+
+func TestAFailedConstructorIsTheCauseOfDeath(t *testing.T) {
+	s := newSim(t, 1)
+	a := s.submit(s.define(actorOpts(3, raygo.ActorOptions{})))
+	call := s.submit(s.define(methodOpts(-1)), on(a))
+	s.fail(a, "traceback")
+	s.expect("inner", string(s.failed(call.Object(0), raygo.CodeActorDied).Failure.Inner), "traceback")
+	s.free()
+}
+
+func TestNamesAndKills(t *testing.T) {
+	s := newSim(t, 2)
+	named := raygo.ActorOptions{Name: "n", KeepAlive: true, Meta: []byte("meta")}
+	a := s.actor(1, named)
+	s.release(handleOf(a))
+	s.failed(s.submit(s.define(actorOpts(0, named))).Object(0), raygo.CodeNameTaken)
+	named.GetIfExists = true
+	same, found := s.submit(s.define(actorOpts(0, named))), s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n"})
+	s.value(same.Object(0), string(a[:])+"meta")
+	s.value(found, string(a[:])+"meta")
+	s.failed(s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n", Namespace: "other"}), raygo.CodeNoActor)
+	s.value(s.ask(raygo.Request{Op: raygo.OpNamedActors}), "\x00\x00\x01\x00n")
+
+	s.ask(raygo.Request{Op: raygo.OpRestartActor}, on(a))
+	s.constructed(a)
+	call := s.submit(s.define(methodOpts(-1)), on(a))
+	s.ask(raygo.Request{Op: raygo.OpKillActor}, on(a))
+	s.says(call, raygo.CodeActorDied, "killed by the driver")
+	s.failed(s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n"}), raygo.CodeNoActor)
+	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 1)
+	s.free()
+}
+
+func TestAnActorEndsWithTheActorThatMadeIt(t *testing.T) {
+	s := newSim(t, 3)
+	parent := s.actor(1, raygo.ActorOptions{})
+	child := s.actor(5, raygo.ActorOptions{}, s.child(parent))
+	kept := s.actor(0, raygo.ActorOptions{KeepAlive: true}, s.child(parent))
+	s.borrow(handleOf(child))
+	s.crash(s.exec(parent).Worker, "exit status 1")
+	s.expect("child", s.actorState(child), msg.ActorDead)
+	s.expect("the one that is kept alive", s.actorState(kept), msg.ActorAlive)
+}
+
+func TestAFailureCancelsNeitherCallsNorWhatTheyStarted(t *testing.T) {
+	s := newSim(t, 3)
+	a, f := s.actor(0, raygo.ActorOptions{}), s.define(opts())
+	caller := s.submit(f)
+	call := s.submit(s.define(methodOpts(0)), on(a), s.child(caller))
+	s.submit(f, s.child(call))
+	s.fail(caller, "oops")
+	s.fail(call, "oops")
+	s.expect("stops", len(find[*msg.Stop](s.all)), 0)
+}
+
+func TestCancelAndTimeoutLeaveTheActorAlive(t *testing.T) {
+	s := newSim(t, 1)
+	a, timed := s.actor(0, raygo.ActorOptions{}), methodOpts(0)
+	timed.Timeout = time.Second
+	stuck, queued := s.submit(s.define(timed), on(a)), s.submit(s.define(methodOpts(0)), on(a))
+	s.cancel(1, queued, true, true)
+	s.result(queued, raygo.StatusNotStarted)
+	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.tick(time.Minute)
+	s.failed(stuck.Object(0), raygo.CodeTaskTimeout)
+	s.ok(stuck, "late")
+	s.expect("state", s.actorState(a), msg.ActorAlive)
+	s.cancel(2, a, false, false)
+	s.expect("outcome of cancelling the actor", s.outcome[2], raygo.CancelStopped)
+	s.free()
+}
+
+func TestAFullMailboxHoldsBackOnlyCallsOfThatActor(t *testing.T) {
+	s := newSim(t, 2)
+	stuck, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	args := bytes.Repeat([]byte{1}, owner.MailboxBytes/4)
+	var calls []raygo.TaskID
+	for range 4 {
+		calls = append(calls, s.submit(add, on(stuck), func(e *msg.Submit) { e.Args = args }))
+	}
+	s.expect("full", s.limits(s.driver), msg.Limits{Proc: s.driver, Full: []raygo.TaskID{stuck}})
+	s.expect("calls at the worker", len(s.order)-1, 2)
+	s.ok(calls[0], "")
+	s.ok(calls[1], "")
+	s.expect("full at half", len(s.limits(s.driver).Full), 0)
+}
+
+func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
+	s := newSim(t, 1, func(c *Config) { c.MaxWorkers = 2 })
+	f, idle := s.define(opts()), actorOpts(0, raygo.ActorOptions{})
+	first := s.submit(f)
+	used := s.exec(first).Worker
+	s.ok(first, "")
+	idle.CPU = 0
+	cl := s.define(idle)
+	for range 10 {
+		a := s.submit(cl)
+		if s.exec(a).Worker == used {
+			t.Fatal("an actor has the process of an earlier task")
+		}
+		s.constructed(a)
+	}
+	s.ok(s.submit(f), "")
+	s.expect("actors", s.c.Counts().Actors, 10)
+	s.one(&msg.ProcGone{Proc: s.driver})
+	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 10)
+	s.expect("failed tasks", slices.ContainsFunc(s.ended, func(e *msg.Ended) bool { return e.State == raygo.Failed }), false)
+}

@@ -1,0 +1,370 @@
+package executor
+
+import (
+	"cmp"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// MaxActors bounds the actors on one machine. Further ones wait, or go elsewhere.
+const MaxActors = 4096
+
+const whyActors = "room for another actor (limit reached)"
+
+// actor is a worker that has been sent a constructor. That attempt, its life, keeps the slot until the
+// process has gone. The worker has left the pool: it does not count against MaxWorkers, and no choice of a
+// worker looks at it.
+//
+// Calls need no slot. They go to the worker as they come, since their owner has put them in order.
+type actor struct {
+	w        *worker
+	life     *attempt
+	fetching []*attempt // calls whose arguments are on their way
+	groups   []*callGroup
+}
+
+// callGroup has the calls of one concurrency group that the worker has, the oldest first.
+type callGroup struct {
+	name  string
+	limit int // the first so many run
+	calls []*attempt
+}
+
+// suits reports whether a worker may run the class. An actor gets a process in which nothing has run.
+func (cl *Class) suits(w *worker) bool { return cl.opts.Actor == nil || w.calls == 0 }
+
+// becomeActor takes the worker out of the pool, once it has been sent a constructor.
+func (w *worker) becomeActor() {
+	x, life := w.x, w.queue[0]
+	w.leaveClass()
+	w.actor = &actor{w: w, life: life}
+	x.order, x.actors = without(x.order, w), append(x.actors, w)
+	life.reservedAt = 0 // how long an actor lives says nothing about tasks
+}
+
+// actorID is the actor that the worker is; zero for a worker of the pool.
+func (w *worker) actorID() raygo.TaskID {
+	if w.actor == nil {
+		return raygo.TaskID{}
+	}
+	return w.actor.life.Task
+}
+
+// current is the attempt that a worker executes; nil if there is none.
+func (w *worker) current() *attempt {
+	switch {
+	case w.actor != nil:
+		return w.actor.running()
+	case len(w.queue) > 0:
+		return w.queue[0]
+	}
+	return nil
+}
+
+// allWorkers yields the pool and then the actors.
+func (x *Executor) allWorkers(yield func(*worker) bool) {
+	for _, list := range [...][]*worker{x.order, x.actors} {
+		for _, w := range list {
+			if !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+// AssignCalls takes calls of an actor from another peer.
+func (cl *Class) AssignCalls(m *msg.Assign) {
+	cl.number = m.Class
+	for i := range m.Tasks {
+		if m.Tasks[i].Task.Job() == cl.job.id {
+			cl.Call(m.Actor[0], &m.Tasks[i])
+		}
+	}
+}
+
+// Call passes a call to an incarnation of an actor. If that has ended, its owner hears of the end first,
+// and has taken the call back by the time of this one's report.
+func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
+	x, j := cl.x, cl.job
+	life := j.attempts[to.Task]
+	here := life != nil && life.Award == to.Award && life.worker != nil && life.worker.actor != nil
+	if !here || life.worker.actor.life != life || cl.opts.Method == nil || x.guests >= x.cfg.MaxTasks {
+		x.host.Report(Undeliverable(x.cfg.Self, call))
+		return
+	}
+	if old := j.attempts[call.Task]; old != nil { // a generator begins anew
+		old.forget()
+		old.stop(false)
+	}
+	h, a := life.worker.actor, cl.newAttempt()
+	a.Assigned = *call
+	a.admit()
+	a.worker = h.w
+	if len(a.stored) == 0 {
+		h.execute(a)
+		return
+	}
+	h.fetching = append(h.fetching, a)
+	a.fetch()
+}
+
+// Undeliverable is the report of a call that a peer cannot pass to its actor.
+func Undeliverable(self string, call *msg.Assigned) msg.TaskResult {
+	return msg.TaskResult{
+		Task: call.Task, Award: call.Award, Status: raygo.StatusDied,
+		Failure: raygo.Fail(raygo.CodeActorUnavailable, "peer %s has no such actor, or no room for the call", self),
+	}
+}
+
+func (h *actor) group(a *attempt) *callGroup {
+	name := a.class.opts.Method.Group
+	for _, g := range h.groups {
+		if g.name == name {
+			return g
+		}
+	}
+	g := &callGroup{name: name, limit: h.life.class.opts.Actor.ConcurrencyOf(name)}
+	h.groups = append(h.groups, g)
+	return g
+}
+
+func (h *actor) execute(a *attempt) {
+	g := h.group(a)
+	a.state = raygo.SubmittedToWorker
+	g.calls = append(g.calls, a)
+	if len(g.calls) <= g.limit {
+		a.state, a.started = raygo.Running, h.w.x.step.Now.UnixNano()
+	}
+	h.w.calls++
+	h.w.send(a)
+}
+
+// find returns the life or the call that the worker speaks of; nil if the news is stale.
+func (h *actor) find(task raygo.TaskID, mark uint32) *attempt {
+	for _, g := range h.groups {
+		for _, a := range g.calls {
+			if a.Task == task && a.mark == mark {
+				return a
+			}
+		}
+	}
+	if h.life.Task == task && h.life.mark == mark {
+		return h.life
+	}
+	return nil
+}
+
+// remove takes a call off the actor.
+func (h *actor) remove(a *attempt) {
+	a.unpin()
+	if a.state == raygo.PendingArgsFetch {
+		h.fetching = without(h.fetching, a)
+		return
+	}
+	g := h.group(a)
+	if g.calls[0] == a && len(g.calls) > 1 {
+		g.calls[0], g.calls = nil, g.calls[1:]
+	} else {
+		g.calls = without(g.calls, a)
+	}
+	if len(g.calls) >= g.limit && g.calls[g.limit-1].state != raygo.Running {
+		g.calls[g.limit-1].state, g.calls[g.limit-1].started = raygo.Running, h.w.x.step.Now.UnixNano()
+	}
+}
+
+// running is the oldest call that runs, or else the life.
+func (h *actor) running() *attempt {
+	for _, g := range h.groups {
+		if len(g.calls) > 0 {
+			return g.calls[0]
+		}
+	}
+	return h.life
+}
+
+// handleForActor takes an event if it is about an actor's worker or one of its calls.
+func (x *Executor) handleForActor(ev msg.Event) bool {
+	switch e := ev.(type) {
+	case *msg.Result:
+		return x.atActor(e.Worker, func(h *actor) { h.result(e) })
+	case *msg.Yield:
+		return x.atActor(e.Worker, func(h *actor) { h.yield(e) })
+	case *msg.WorkerGone:
+		return x.atActor(e.Worker, func(h *actor) { h.gone(e) })
+	case *msg.Blocked: // an actor keeps its CPU
+		return x.atActor(e.Worker, func(*actor) {})
+	case *msg.Returned:
+		return x.atActor(e.Worker, func(*actor) {})
+	case *msg.ArgsWait:
+		return x.atFetchingCall(e.Task, e.Award, func(*actor, *attempt) {})
+	case *msg.ArgsReady:
+		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {
+			h.fetching = without(h.fetching, a)
+			h.execute(a)
+		})
+	case *msg.ArgsFailed:
+		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {
+			h.remove(a)
+			a.end(fetchFailure(e))
+		})
+	}
+	return false
+}
+
+func (x *Executor) atActor(id msg.WorkerID, do func(*actor)) bool {
+	w := x.workers[id]
+	if w == nil || w.actor == nil {
+		return false
+	}
+	do(w.actor)
+	return true
+}
+
+func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor, *attempt)) bool {
+	a := x.fetching(task, mark)
+	if a == nil || a.worker.actor == nil {
+		return false
+	}
+	do(a.worker.actor, a)
+	return true
+}
+
+func (h *actor) yield(e *msg.Yield) {
+	x, a := h.w.x, h.find(e.Task, e.Award)
+	if a == nil || a.over || a.serves {
+		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
+		return
+	}
+	item := &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome}
+	if a == h.life {
+		if a.guest {
+			a.record(raygo.Finished, msg.Value{}, true)
+		}
+		a.serves, item.PID = true, h.w.pid
+		a.class.job.serving++
+	}
+	x.host.Send(a.class.job.id, item)
+}
+
+func (h *actor) result(e *msg.Result) {
+	x, a := h.w.x, h.find(e.Task, e.Award)
+	switch {
+	case a == nil:
+		x.host.Discard(e.Task, e.Outcomes)
+	case a == h.life:
+		h.ended(e)
+	case e.Status == raygo.StatusNotStarted && a.cancelled:
+		h.dropUnbegun(a)
+	case e.Status == raygo.StatusNotStarted: // the actor is ending, and the call will fail with the cause
+	default:
+		h.remove(a)
+		ran := a.ran(e.Run)
+		if a.over || a.cancelled {
+			x.host.Discard(e.Task, e.Outcomes)
+			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+			return
+		}
+		a.end(msg.TaskResult{Status: ofWorker(e.Status), Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes})
+		a.recycle()
+	}
+}
+
+// dropUnbegun ends a cancelled call that the worker has not run.
+func (h *actor) dropUnbegun(a *attempt) {
+	h.remove(a)
+	a.started = 0
+	a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
+}
+
+// ended handles the Result of the life: the constructor has failed, or the actor has ended in order.
+func (h *actor) ended(e *msg.Result) {
+	x, life := h.w.x, h.life
+	switch failed := e.Status == raygo.StatusFailed || e.Status == raygo.StatusRetry; {
+	case life.over || life.cancelled:
+		x.host.Discard(e.Task, e.Outcomes)
+		life.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+	case failed && life.serves:
+		life.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes})
+	case failed:
+		r := msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes}
+		if e.Refusal != nil && e.Refusal.Code == raygo.CodeSetup { // a constructor that began is not run again
+			r.Failure = life.class.noteHealth(e)
+		}
+		life.end(r)
+	default:
+		x.host.Discard(e.Task, e.Outcomes)
+		why := msg.Fail(raygo.Fail(raygo.CodeActorDied, "its worker ended it without being asked to"))
+		why.Failure.TaskID = life.Task.String()
+		life.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
+	}
+	if h.w.state != stopping {
+		h.w.stop(false)
+	}
+}
+
+// stop cancels a call, which never kills the process, or ends the actor.
+func (h *actor) stop(a *attempt, force bool) {
+	w, x := h.w, h.w.x
+	switch {
+	case a == h.life && force:
+		w.stop(true)
+	case a.state == raygo.PendingArgsFetch:
+		h.dropUnbegun(a)
+	default:
+		x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
+		if a == h.life {
+			x.step.AfterIf(raygo.ActorShutdown, w.executes, func() { w.stop(true) })
+		}
+	}
+}
+
+// gone handles the end of the process. The owner takes the calls back when it hears of the life's end,
+// and counts a try for each. So those with retries that surely have not begun are returned before.
+func (h *actor) gone(e *msg.WorkerGone) {
+	w, x, life := h.w, h.w.x, h.life
+	calls, unbegun := slices.Clone(h.fetching), slices.Clone(h.fetching)
+	for _, g := range h.groups {
+		calls = append(calls, g.calls...)
+		if g.limit == 1 && len(g.calls) > 0 && !life.class.opts.Actor.Unordered {
+			unbegun = append(unbegun, g.calls[1:]...)
+		}
+	}
+	for _, a := range unbegun {
+		if a.class.opts.MaxRetries != 0 {
+			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+		}
+	}
+	w.queue, w.state = nil, stopping
+	life.release()
+	if life.over || life.cancelled {
+		life.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+	} else {
+		f := *w.causeOfDeath(life, e)
+		f.PID, f.Message = w.pid, f.Message+", at peer "+x.cfg.Self
+		life.end(msg.TaskResult{Status: raygo.StatusDied, Failure: &f})
+	}
+	why := raygo.Fail(raygo.CodeActorUnavailable, "the process of its actor has ended")
+	for _, a := range calls {
+		a.unpin()
+		a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
+	}
+	x.host.Detach(w.proc)
+	x.actors = without(x.actors, w)
+	w.forget()
+}
+
+// unreported counts the calls that are not over, for Check.
+func (h *actor) unreported() (n int) {
+	lists := [][]*attempt{h.fetching}
+	for _, g := range h.groups {
+		lists = append(lists, g.calls)
+	}
+	for _, a := range slices.Concat(lists...) {
+		if !a.over {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,409 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// An actor is a task that does not end when its constructor returns. That task is the actor's life. Each of
+// its attempts is one incarnation, so awards fence old incarnations as they do old attempts, and a restart
+// is a retry. The actor's handle is an object without content, so handles are counted as refs are.
+
+// How long an actor waits for its next start after it has crashed in its constructor.
+const (
+	restartBackoff    = 100 * time.Millisecond
+	restartBackoffMax = 10 * time.Second
+)
+
+// Actor is the record of an actor. It stays while its life is unfinished or its handle has a record, so
+// that late calls are told the cause of death.
+type Actor struct {
+	ID       raygo.TaskID
+	Number   uint32       // of its class
+	Creator  raygo.TaskID // the actor with whose incarnation it ends; zero for none
+	Created  int64        // Unix nanoseconds
+	Restarts uint32
+
+	// Of the last incarnation whose constructor has returned.
+	Peer string
+	PID  int
+	Repr string
+
+	Crash *raygo.Failure // why it last restarted, or is about to
+	Dying bool           // its incarnation is being killed for a restart
+	Death *raygo.Failure // what its calls fail with; nil while it lives
+
+	Soft any // the owner's own notes; no part of the state
+
+	job   *State
+	life  *Task // nil once that is settled
+	calls map[*Task]struct{}
+}
+
+type actorName struct{ namespace, name string }
+
+// maxRepr bounds what an actor calls itself.
+const maxRepr = 256
+
+// Class is the class of the actor's constructor.
+func (a *Actor) Class() *Class { return a.job.class(a.Number) }
+
+// Options are the actor's own.
+func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
+
+// Life is the task that the actor is. It is nil only for a dead one.
+func (a *Actor) Life() *Task { return a.life }
+
+// Alive reports whether an incarnation takes calls.
+func (a *Actor) Alive() bool { return a.Death == nil && !a.Dying && a.life.Serves }
+
+// Restarting reports whether the actor is between two incarnations.
+func (a *Actor) Restarting() bool { return a.Death == nil && a.Crash != nil && !a.Alive() }
+
+// Pending counts the actor's unfinished calls.
+func (a *Actor) Pending() int { return len(a.calls) }
+
+// Calls are the actor's unfinished calls, each caller's from the oldest on.
+func (a *Actor) Calls() []*Task {
+	return slices.SortedFunc(maps.Keys(a.calls), func(x, y *Task) int { return byTaskID(x.ID, y.ID) })
+}
+
+// String names the actor in messages.
+func (a *Actor) String() string {
+	o := a.Options()
+	if o.Name != "" {
+		return fmt.Sprintf("actor %s %q (%s)", o.Class, o.Name, a.ID)
+	}
+	return fmt.Sprintf("actor %s (%s)", cmp.Or(o.Class, a.Class().Function), a.ID)
+}
+
+func (a *Actor) name() actorName { return actorName{a.Options().Namespace, a.Options().Name} }
+
+func (a *Actor) handle() *Object { return a.job.Object(a.ID.Object(raygo.HandleIndex)) }
+
+// Actor finds an actor's record; nil if there is none.
+func (s *State) Actor(id raygo.TaskID) *Actor { return s.actors[id] }
+
+// actorBehind is the actor whose handle an object is; nil for other objects.
+func (s *State) actorBehind(id raygo.ObjectID) *Actor {
+	if id.Index() != raygo.HandleIndex {
+		return nil
+	}
+	return s.actors[id.Task()]
+}
+
+// Actors are the job's actors by ID, with the dead ones that still have a record.
+func (s *State) Actors() []*Actor {
+	return slices.SortedFunc(maps.Values(s.actors), func(a, b *Actor) int { return byTaskID(a.ID, b.ID) })
+}
+
+// Actor is the actor that the task is or calls; nil for other tasks.
+func (t *Task) Actor() *Actor { return t.actor }
+
+// addActor enters a record into the tables. It is also how a snapshot restores one.
+func (s *State) addActor(record Actor) *Actor {
+	a := &record
+	a.job, a.calls = s, map[*Task]struct{}{}
+	s.actors[a.ID] = a
+	if a.Death != nil {
+		return a
+	}
+	if a.Options().Name != "" {
+		s.named[a.name()] = a
+	}
+	if !a.Creator.IsZero() {
+		s.created[a.Creator] = append(s.created[a.Creator], a)
+	}
+	return a
+}
+
+func (a *Actor) apply(s *State) {
+	if cl := s.class(a.Number); cl != nil && cl.Options.Actor != nil && s.actors[a.ID] == nil {
+		s.addActor(*a)
+	}
+}
+
+// mayGo drops the record if nothing leads to it.
+func (a *Actor) mayGo() {
+	if a.life == nil && a.handle() == nil {
+		delete(a.job.actors, a.ID)
+	}
+}
+
+// constructor is the role of an actor's life.
+type constructor struct{}
+
+func (constructor) submit(s *State, e *Submit, from *Proc) {
+	opts := s.class(uint32(e.Class)).Options.Actor
+	switch other := s.named[actorName{opts.Namespace, opts.Name}]; {
+	case other != nil && opts.GetIfExists:
+		s.answerWith(e, from, other)
+		return
+	case other != nil:
+		s.answer(e, from, failure(raygo.CodeNameTaken, "the name %q is taken by %s", opts.Name, other))
+		return
+	}
+	record := Actor{ID: e.Task, Number: uint32(e.Class), Created: e.Created}
+	if parent := s.Task(e.Parent); parent != nil && parent.actor != nil && !opts.KeepAlive {
+		record.Creator = parent.actor.ID
+	}
+	a := s.addActor(record)
+	handle := s.newObject(a.ID.Object(raygo.HandleIndex), 0)
+	handle.set(msg.Value{Kind: msg.Inline})
+	handle.Anchored = opts.KeepAlive
+	from.hold(handle, 1)
+
+	t := s.accept(e, from)
+	t.unlink() // cancelling its creator does not kill it
+	s.answerWith(e, from, a)
+	t.begin(e)
+}
+
+func (constructor) link(t *Task) {
+	t.actor = t.job.actors[t.ID]
+	t.actor.life = t
+}
+
+func (constructor) rerun(*Task) {}
+func (constructor) tied() bool  { return false }
+
+// cancel kills the actor. The end of the context in which it was made does not.
+func (constructor) cancel(t *Task, e *Cancel) {
+	if e.Why != nil {
+		return
+	}
+	t.cancellation().ask(e)
+	t.actor.kill("it was killed by " + t.job.whoAsks(e.Proc, raygo.TaskID{}))
+	if t.At == "" {
+		t.answerCancels(raygo.CancelNeverStarted)
+	}
+}
+
+func (constructor) ended(t *Task, e *End) {
+	a, f := t.actor, e.Failure
+	switch {
+	case a.Dying:
+		a.crashed(a.Crash)
+	case a.Death != nil:
+		t.finishLife(msg.Fail(a.Death))
+	case e.Status == raygo.StatusDied && f != nil && f.Code.Retriable() && len(e.Missing) == 0:
+		a.crashed(f)
+	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
+		t.finishLife(e.Outcomes[0].Value)
+	case t.Serves:
+		a.crashed(raygo.Fail(raygo.CodePeerDied, "peer %s does not have it any more", e.Peer))
+	default:
+		t.reported(e)
+	}
+}
+
+// settled is the actor's death, unless that came first.
+func (constructor) settled(t *Task, why msg.Value) {
+	a := t.actor
+	switch {
+	case why.Failure != nil && why.Failure.Actor == "" && why.Failure.TaskID == t.ID.String():
+		a.die(why.Failure.Message, nil)
+	case t.Serves:
+		a.die("it ended itself", encoded(why))
+	case why.Failure != nil:
+		a.die("an argument of its constructor failed: "+why.Failure.Error(), nil)
+	case why.Code == raygo.CodeActorDied:
+		a.die("it ended itself in its constructor, or an argument came from a dead actor", encoded(why))
+	default:
+		a.die("its constructor, or an argument of it, failed", encoded(why))
+	}
+	a.life = nil
+	a.mayGo()
+}
+
+// encoded is a failure as a worker has sent it; nil for one that a peer has made.
+func encoded(v msg.Value) []byte {
+	if v.Failure != nil {
+		return nil
+	}
+	return v.Bytes
+}
+
+// finishLife settles a life. As a task it has failed only if its constructor never returned.
+func (t *Task) finishLife(why msg.Value) {
+	if t.Serves {
+		t.settle(why)
+		t.leaveTree()
+	} else {
+		t.failWith(why)
+	}
+}
+
+// serve takes the task out of the job's load while it only keeps a worker, or puts it back.
+func (t *Task) serve(on bool) {
+	t.count(-1)
+	t.Serves = on
+	t.count(1)
+}
+
+// constructed notes that the constructor of the current incarnation has returned.
+func (a *Actor) constructed(repr []byte) {
+	s, t := a.job, a.life
+	t.recordEnd(msg.Value{}, true)
+	s.Finished++
+	t.serve(true)
+	a.Peer, a.Repr = t.At, string(repr[:min(len(repr), maxRepr)])
+	if t.options().MaxRetries == 0 { // the worker has borrowed what it keeps
+		s.unpin(t.Pins)
+		t.Pins = nil
+	}
+	if a.Death != nil {
+		a.stopLife(false)
+	}
+	s.emit(ActorChanged{a})
+}
+
+func (a *Actor) mayRestart() bool { return within(a.Restarts, a.Class().Options.MaxRetries) }
+
+// crashed handles the end of an incarnation that its executor has reported.
+func (a *Actor) crashed(why *raygo.Failure) {
+	t := a.life
+	if a.Death != nil || !a.mayRestart() {
+		a.die(why.Message+a.restartsUsed(), nil)
+		t.finishLife(msg.Fail(t.blame(why)))
+		return
+	}
+	if !a.Dying {
+		a.interrupt(why)
+	}
+	a.Dying = false
+	a.Restarts++
+	var wait time.Duration
+	if !t.Serves {
+		wait = restartBackoff
+	}
+	t.retry(msg.Fail(why), &t.Crashes, wait, restartBackoffMax)
+	t.serve(false)
+}
+
+func (a *Actor) restartsUsed() string {
+	if a.Restarts == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; it had used up its %s", msg.Many(int(a.Restarts), "restart"))
+}
+
+// restart kills the current incarnation, and the actor only if it has no restart left.
+func (a *Actor) restart(cause string) {
+	switch {
+	case a.Death != nil || a.Dying:
+	case !a.mayRestart():
+		a.kill(cause + a.restartsUsed())
+	case a.life.At != "":
+		a.Dying = true
+		a.interrupt(raygo.Fail(raygo.CodeWorkerCrashed, "%s", cause))
+		a.life.stop(true)
+	}
+}
+
+// interrupt ends what the current incarnation has, and what it made. Calls that it never got go on waiting.
+func (a *Actor) interrupt(why *raygo.Failure) {
+	a.Crash = why
+	for _, t := range a.Calls() {
+		if t.At != "" {
+			t.interrupt(a.Unavailable("the call may or may not have run"))
+		}
+	}
+	a.killCreated()
+	a.job.emit(ActorChanged{a})
+}
+
+// Unavailable is the failure of a call that met a restart.
+func (a *Actor) Unavailable(what string) *raygo.Failure {
+	f := raygo.Fail(raygo.CodeActorUnavailable, "%s is restarting, and %s; the cause: %s", a, what, a.Crash.Message)
+	f.Actor, f.PID = a.ID.String(), a.Crash.PID
+	return f
+}
+
+// kill ends the actor and its process at once.
+func (a *Actor) kill(cause string) {
+	a.die(cause, nil)
+	a.stopLife(true)
+}
+
+// unwanted ends an actor whose last handle has gone. One that was made for the sake of its constructor
+// still gets to run that, unless the owner loses patience: see Unwanted.
+func (a *Actor) unwanted() {
+	if a.Death != nil {
+		return
+	}
+	wasAlive := a.Alive()
+	a.die("no handle to it was left", nil)
+	if wasAlive || a.Crash != nil {
+		a.stopLife(false)
+	} else {
+		a.job.emit(Unwanted{a.life})
+	}
+}
+
+// stopLife settles the life of a dead actor. The task lingers until its executor has stopped it.
+func (a *Actor) stopLife(force bool) {
+	if t := a.life; t != nil {
+		t.stop(force)
+		t.finishLife(msg.Fail(t.blame(a.Death)))
+	}
+}
+
+// die makes the actor a dead one, once. Its name is free, and its calls fail.
+func (a *Actor) die(cause string, inner []byte) {
+	if a.Death != nil {
+		return
+	}
+	s := a.job
+	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause)
+	a.Death.Actor, a.Death.PID, a.Death.Inner = a.ID.String(), a.PID, inner
+	delete(s.named, a.name())
+	if rest := without(s.created[a.Creator], a); len(rest) > 0 {
+		s.created[a.Creator] = rest
+	} else {
+		delete(s.created, a.Creator)
+	}
+	if handle := a.handle(); handle != nil {
+		handle.Anchored = false
+		handle.mayGo()
+	}
+	s.emit(ActorChanged{a})
+	for _, t := range a.Calls() {
+		t.interrupt(a.Death)
+	}
+	a.killCreated()
+}
+
+func (a *Actor) killCreated() {
+	created := slices.Clone(a.job.created[a.ID])
+	slices.SortFunc(created, func(x, y *Actor) int { return byTaskID(x.ID, y.ID) })
+	for _, child := range created {
+		child.kill(fmt.Sprintf("the process of %s, which created it, has ended", a))
+	}
+}
+
+// lifeResult is the result of a life. Its result 0 and its handle have their values from the start, and
+// its one item says that the constructor has returned.
+type lifeResult struct{}
+
+func (lifeResult) promise(*Task, *Proc)                {}
+func (lifeResult) refer(*Task, raygo.ObjectID) *Object { return nil }
+func (lifeResult) finish(*Task, string, []msg.Outcome) {}
+func (lifeResult) fail(*Task, msg.Value)               {}
+
+func (lifeResult) yield(t *Task, from string, item msg.Outcome) {
+	t.job.discard(from, t.ID, item)
+	if !t.Serves && !t.actor.Dying {
+		t.actor.constructed(item.Value.Bytes)
+	}
+}
+
+func (lifeResult) check(*Task, []msg.Outcome) *raygo.Failure {
+	return raygo.Fail(raygo.CodeRefused, "its worker ran the constructor as an ordinary task")
+}

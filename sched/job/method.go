@@ -1,0 +1,78 @@
+package job
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// method is the role of a call of an actor. Its first pin is the actor's handle, so the actor lasts as long
+// as the call. It is given to the peer of the current incarnation, and comes back when that ends.
+type method struct{ function }
+
+func (m method) submit(s *State, e *Submit, from *Proc) {
+	t := s.accept(e, from)
+	if e.Refused != nil || m.admit(t, e.Nested) {
+		t.begin(e)
+	}
+}
+
+// admit fails a call whose actor is dead, and reports whether it has not. nested begins with the handle.
+func (method) admit(t *Task, nested []raygo.ObjectID) bool {
+	id := actorOf(nested)
+	switch a := t.job.actors[id]; {
+	case id.IsZero():
+		t.fail(raygo.Fail(raygo.CodeRefused, "the call names no actor"))
+	case a == nil:
+		t.fail(&raygo.Failure{
+			Code: raygo.CodeActorDied, Actor: id.String(),
+			Message: "actor " + id.String() + " has died and no handle to it was left, or it is of another job",
+		})
+	case a.Death != nil:
+		t.fail(a.Death)
+	default:
+		t.job.emit(Called{t})
+		return true
+	}
+	return false
+}
+
+// actorOf is the actor whose handle is the first of some refs; zero if that is no handle.
+func actorOf(nested []raygo.ObjectID) raygo.TaskID {
+	if len(nested) == 0 || nested[0].Index() != raygo.HandleIndex {
+		return raygo.TaskID{}
+	}
+	return nested[0].Task()
+}
+
+func (method) link(t *Task) {
+	t.actor = t.job.actors[actorOf(t.Pins)]
+	if t.actor != nil {
+		t.actor.calls[t] = struct{}{}
+	}
+}
+
+func (m method) rerun(t *Task) { m.admit(t, t.Pins) }
+
+func (method) settled(t *Task, _ msg.Value) {
+	if t.actor != nil {
+		delete(t.actor.calls, t)
+	}
+}
+
+func (method) tied() bool { return false }
+
+// interrupt takes a call away from an incarnation that has ended. If the actor restarts, the call is tried
+// again out of the same budget as for its errors.
+func (t *Task) interrupt(why *raygo.Failure) {
+	if t.At != "" {
+		t.takeBack()
+	}
+	switch {
+	case t.Cancel != nil:
+		t.cancelled("cancelled; "+why.Message, raygo.CancelStopped)
+	case why.Code == raygo.CodeActorUnavailable && within(t.Errors, t.options().MaxRetries):
+		t.retry(msg.Fail(why), &t.Errors, 0, 0)
+	default:
+		t.fail(why)
+	}
+}

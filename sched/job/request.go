@@ -1,0 +1,95 @@
+package job
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// request is the role of a class whose calls the state answers itself. They make no task.
+type request struct{ function }
+
+// maxAnswer keeps an answer within a frame.
+const maxAnswer = 8 << 20
+
+func (request) submit(s *State, e *Submit, from *Proc) {
+	switch r := s.class(uint32(e.Class)).Options.Request; r.Op {
+	case raygo.OpFindActor:
+		if a := s.named[actorName{r.Namespace, r.Name}]; a != nil {
+			s.answerWith(e, from, a)
+		} else {
+			s.answer(e, from, failure(raygo.CodeNoActor, "no living actor has the name %q", r.Name))
+		}
+	case raygo.OpKillActor, raygo.OpRestartActor:
+		cause := "it was killed by " + s.whoAsks(e.Proc, e.Parent)
+		switch a := s.actors[actorOf(e.Nested)]; {
+		case a == nil:
+		case r.Op == raygo.OpKillActor:
+			a.kill(cause)
+		default:
+			a.restart(cause)
+		}
+		s.answer(e, from, raw(nil))
+	case raygo.OpNamedActors:
+		s.answer(e, from, s.actorNames())
+	default:
+		s.answer(e, from, failure(raygo.CodeRefused, "the job's owner does not know request %d: upgrade it", r.Op))
+	}
+}
+
+func raw(b []byte) msg.Value {
+	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
+}
+
+// answer gives result 0 of a Submit its value at once, if the class has such a result.
+func (s *State) answer(e *Submit, to *Proc, v msg.Value, nested ...raygo.ObjectID) {
+	if s.class(uint32(e.Class)).Options.NumReturns == 0 {
+		return
+	}
+	o := s.newObject(e.Task.Object(0), uint32(e.Class))
+	o.Submitter = to.ID
+	to.hold(o, 1)
+	s.resolve(s.Owner, o.ID, v, nested)
+}
+
+// answerWith answers with an actor, in the form of ipc.FoundActor.
+func (s *State) answerWith(e *Submit, to *Proc, a *Actor) {
+	s.answer(e, to, raw(slices.Concat(a.ID[:], a.Options().Meta)), a.ID.Object(raygo.HandleIndex))
+}
+
+// actorNames lists the names in the form that ipc.ParseNamedActors reads.
+func (s *State) actorNames() msg.Value {
+	var b []byte
+	for _, n := range slices.SortedFunc(maps.Keys(s.named), func(x, y actorName) int {
+		return cmp.Or(cmp.Compare(x.namespace, y.namespace), cmp.Compare(x.name, y.name))
+	}) {
+		for _, text := range []string{n.namespace, n.name} {
+			b = append(binary.LittleEndian.AppendUint16(b, uint16(len(text))), text...)
+		}
+	}
+	if len(b) > maxAnswer {
+		return failure(raygo.CodeQueueFull, "the names of %d actors do not fit one answer: use raygo list actors",
+			len(s.named))
+	}
+	return raw(b)
+}
+
+// whoAsks names the source of a request for people.
+func (s *State) whoAsks(proc raygo.ProcID, parent raygo.TaskID) string {
+	switch t := s.Task(parent); {
+	case t != nil:
+		return fmt.Sprintf("task %s (%s)", t.Class().Function, t.ID)
+	case !parent.IsZero():
+		return "task " + parent.String()
+	case s.procs[proc] == nil:
+		return "raygo cancel"
+	case proc == s.Driver:
+		return "the driver"
+	}
+	return "a program at peer " + s.procs[proc].Peer
+}

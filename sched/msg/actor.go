@@ -1,0 +1,45 @@
+package msg
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// The states of an actor. The names are those of Ray's state API.
+const (
+	ActorAwaitsArgs = "DEPENDENCIES_UNREADY"
+	ActorPending    = "PENDING_CREATION"
+	ActorAlive      = "ALIVE"
+	ActorRestarting = "RESTARTING"
+	ActorDead       = "DEAD"
+)
+
+// Actor describes an actor, as the owner of its job knows it.
+type Actor struct {
+	ID                     raygo.TaskID
+	Class, Name, Namespace string
+	KeepAlive              bool
+	Options                *raygo.Options // of its constructor; to read
+	Created                time.Time
+
+	State  string
+	Reason string         // why it is not alive yet, or again
+	Death  *raygo.Failure // nil unless it is dead
+
+	// Of its last incarnation.
+	Peer string
+	PID  int
+	Repr string
+
+	Restarts int
+	Calls    int // unfinished
+}
+
+// ActorEnded is the record of an actor that has died.
+type ActorEnded struct {
+	Actor Actor
+	Ended time.Time
+}
+
+func (*ActorEnded) effect() {}

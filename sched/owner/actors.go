@@ -1,0 +1,247 @@
+package owner
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/mailbox"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	// RestartWait is how long a call without retries waits for an actor that restarts.
+	RestartWait = 5 * time.Second
+	// UnwantedWait is how long an actor may take to start once its last handle has gone.
+	UnwantedWait = 5 * time.Second
+)
+
+// What one process may have unfinished at one actor. It then waits until half is left, so a stuck actor
+// holds up only those who call it.
+const (
+	MailboxCalls = 1 << 17
+	MailboxBytes = 32 << 20
+)
+
+// actor is what an owner notes about an actor beside the state.
+type actor struct {
+	o       *Owner
+	state   *job.Actor
+	groups  []group
+	callers map[raygo.ProcID]*caller
+	dirty   bool // it is in Group.dirty
+	ended   bool // its death was recorded
+}
+
+// group is a concurrency group with its calls.
+type group struct {
+	name string
+	box  *mailbox.Box
+}
+
+// caller is what one process has unfinished at an actor.
+type caller struct {
+	calls, bytes int
+	full         bool
+}
+
+// call is what an owner notes about a call of an actor, until it is settled.
+type call struct {
+	mailbox.Call
+	actor  *actor
+	box    *mailbox.Box
+	caller *caller
+}
+
+func (o *Owner) actor(state *job.Actor) *actor {
+	a, ok := state.Soft.(*actor)
+	if !ok {
+		a = &actor{o: o, state: state, callers: map[raygo.ProcID]*caller{}}
+		state.Soft = a
+	}
+	return a
+}
+
+func (a *actor) box(name string) *mailbox.Box {
+	for _, g := range a.groups {
+		if g.name == name {
+			return g.box
+		}
+	}
+	opts := a.state.Options()
+	box := mailbox.New(opts.ConcurrencyOf(name), !opts.Unordered)
+	a.groups = append(a.groups, group{name, box})
+	return box
+}
+
+// touch has the actor's mailboxes looked at before the step ends.
+func (a *actor) touch() {
+	if g := a.o.g; !a.dirty {
+		a.dirty = true
+		g.dirty = append(g.dirty, a)
+	}
+}
+
+// called gives a new call its place in its actor's mailbox.
+func (t *task) called() {
+	s, o, opts := t.state, t.class.o, &t.class.state.Options
+	if s.Settled {
+		return
+	}
+	a, proc := o.actor(s.Actor()), s.ID.Proc()
+	if a.callers[proc] == nil {
+		a.callers[proc] = &caller{}
+	}
+	t.call = &call{actor: a, box: a.box(opts.Method.Group), caller: a.callers[proc]}
+	t.call.Task, t.call.Caller, t.call.Seq = t, proc, s.ID.Seq()
+	if s.At == "" {
+		t.call.box.Add(&t.call.Call)
+	} else {
+		t.call.box.Adopt(&t.call.Call, readsStored(s), inlineBytes(s))
+	}
+	t.countCall(1)
+	if opts.Timeout > 0 && !s.Rebuilt {
+		t.watchTimeout(opts.Timeout)
+	}
+	if a.state.Restarting() {
+		t.awaitRestart()
+	}
+}
+
+// countCall adds the call to its caller's, or with -1 takes it away.
+func (t *task) countCall(n int) {
+	c, a, proc := t.call.caller, t.call.actor, t.call.Caller
+	o := a.o
+	c.calls += n
+	c.bytes += n * len(t.state.Args)
+	switch {
+	case !c.full && (c.calls >= MailboxCalls || c.bytes >= MailboxBytes):
+		c.full = true
+		o.full[proc] = append(o.full[proc], a.state.ID)
+		o.TellLimits(proc)
+		o.warnOnce(&o.warnedFull, "%s has %d unfinished calls of one process, with %d bytes of arguments: "+
+			"further calls wait until half of them have ended", a.state, c.calls, c.bytes)
+	case c.full && c.calls <= MailboxCalls/2 && c.bytes <= MailboxBytes/2:
+		c.full = false
+		o.full[proc] = slices.DeleteFunc(o.full[proc], func(id raygo.TaskID) bool { return id == a.state.ID })
+		if len(o.full[proc]) == 0 {
+			delete(o.full, proc)
+		}
+		o.TellLimits(proc)
+	}
+	if c.calls == 0 {
+		delete(a.callers, proc)
+	}
+}
+
+// watchTimeout ends a call that is unfinished so long after it was submitted, whatever its attempt.
+func (t *task) watchTimeout(limit time.Duration) {
+	o := t.class.o
+	rest := limit - o.g.step.Now.Sub(msg.When(t.state.Created))
+	o.g.step.AfterIf(min(max(rest, 0), limit), func() bool { return !o.ended && !t.state.Settled }, func() {
+		t.abort(raygo.Fail(raygo.CodeTaskTimeout, "the call has not ended within %s: %s", limit, o.Why(t.state)))
+	})
+}
+
+// awaitRestart bounds the wait of a call without retries.
+func (t *task) awaitRestart() {
+	a := t.state.Actor()
+	if t.class.state.Options.MaxRetries != 0 {
+		return
+	}
+	crash := a.Crash
+	t.later(RestartWait, func() {
+		if a.Restarting() && (a.Crash == crash || !a.Life().Serves) {
+			t.abort(a.Unavailable("the call has waited " + RestartWait.String() + " and has not run"))
+		}
+	})
+}
+
+func (a *actor) changed() {
+	switch s := a.state; {
+	case s.Death != nil:
+		a.recordEnd(s.Death)
+	case s.Alive():
+		a.touch()
+	case s.Restarting():
+		for _, t := range s.Calls() {
+			a.o.task(t).awaitRestart()
+		}
+	}
+}
+
+func (a *actor) recordEnd(death *raygo.Failure) {
+	if !a.ended {
+		a.ended = true
+		v := a.o.ActorView(a.state)
+		v.State, v.Death, v.Reason = msg.ActorDead, death, ""
+		a.o.g.step.Emit(&msg.ActorEnded{Actor: v, Ended: a.o.g.step.Now})
+	}
+}
+
+// unwanted gives up the life of a dead actor if its constructor does not return soon.
+func (t *task) unwanted() {
+	o := t.class.o
+	o.g.step.AfterIf(UnwantedWait, func() bool { return !o.ended && !t.state.Settled }, func() {
+		t.abort(t.state.Actor().Death)
+	})
+}
+
+// resumeActors derives the mailboxes from the state.
+func (o *Owner) resumeActors() {
+	for _, a := range o.State.Actors() {
+		o.actor(a).ended = a.Death != nil
+		if a.Death != nil && a.Life() != nil {
+			o.task(a.Life()).unwanted()
+		}
+		for _, t := range inOrderOfArrival(a.Calls()) {
+			o.task(t).called()
+		}
+	}
+}
+
+// inOrderOfArrival merges the calls of all callers, which come sorted by ID. The clocks of earlier owners may
+// differ, so a call counts as no older than the one before it.
+func inOrderOfArrival(calls []*job.Task) []*job.Task {
+	arrived := make(map[*job.Task]int64, len(calls))
+	for i, t := range calls {
+		arrived[t] = t.Created
+		if i > 0 && calls[i-1].ID.Proc() == t.ID.Proc() {
+			arrived[t] = max(t.Created, arrived[calls[i-1]])
+		}
+	}
+	slices.SortStableFunc(calls, func(a, b *job.Task) int { return cmp.Compare(arrived[a], arrived[b]) })
+	return calls
+}
+
+// endActors records the death of the living actors with their job.
+func (o *Owner) endActors(reason string) {
+	for _, a := range o.State.Actors() {
+		o.actor(a).recordEnd(raygo.Fail(raygo.CodeActorDied, "%s died: its job has ended: %s", a, reason))
+	}
+}
+
+// ActorView describes an actor.
+func (o *Owner) ActorView(a *job.Actor) msg.Actor {
+	opts, life := a.Options(), a.Life()
+	v := msg.Actor{
+		ID: a.ID, Class: opts.Class, Name: opts.Name, Namespace: opts.Namespace, KeepAlive: opts.KeepAlive,
+		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,
+		Restarts: int(a.Restarts), Calls: a.Pending(), Death: a.Death,
+	}
+	switch {
+	case a.Death != nil:
+		v.State = msg.ActorDead
+	case a.Alive():
+		v.State = msg.ActorAlive
+	case a.Restarting():
+		v.State, v.Reason = msg.ActorRestarting, o.Why(life)+"; it restarts because "+a.Crash.Message
+	case life.Awaits() > 0:
+		v.State, v.Reason = msg.ActorAwaitsArgs, o.Why(life)
+	default:
+		v.State, v.Reason, v.Peer = msg.ActorPending, o.Why(life), life.At
+	}
+	return v
+}

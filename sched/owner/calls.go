@@ -1,0 +1,222 @@
+package owner
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// A call of an actor runs at most once, and in its caller's order. Two rules keep that across a change of
+// owner and a broken link, in a job with a log:
+//
+//   - A call leaves only when its Give is committed. So the next owner knows of every call that may have run.
+//   - Calls leave for a peer only after its Inventory on the present link. So those that were lost on the
+//     way are back in their mailbox before a later one leaves.
+
+// toActors is the Dispatcher of a method. The order of calls is not a matter of one class, so it only
+// passes them on to the mailboxes of their actors.
+type toActors struct {
+	here    *executor.Class
+	waiting ready.Queue
+}
+
+// ToActors has the tasks of a class sent to the actors that they call. here is the class at this
+// peer's executor.
+func ToActors(here *executor.Class) NewDispatcher {
+	return func(place.Owner) Dispatcher { return &toActors{here: here} }
+}
+
+func (d *toActors) Push(tk *ready.Ticket, _ bool) {
+	t := taskOf(tk)
+	d.waiting.Push(tk, false)
+	t.call.box.Ready(&t.call.Call, tk.Reads, inlineBytes(t.state))
+	t.call.actor.touch()
+}
+
+// Remove is called when an attempt is over, also for a call that does not wait.
+func (d *toActors) Remove(tk *ready.Ticket) {
+	d.waiting.Remove(tk)
+	if t := taskOf(tk); t.call != nil && t.state.Settled {
+		t.call.box.End(&t.call.Call)
+		t.call.actor.touch()
+		t.countCall(-1)
+		t.call = nil
+	}
+}
+
+func (d *toActors) Left(tk *ready.Ticket, _ raygo.TaskID, _ string, _ *msg.TaskResult) {
+	if t := taskOf(tk); t.call != nil && !t.state.Settled {
+		t.call.box.Return(&t.call.Call)
+		t.call.actor.touch()
+	}
+}
+
+func (d *toActors) Len() int                    { return d.waiting.Len() }
+func (*toActors) Why() string                   { return "it waits for its actor" }
+func (*toActors) Unschedulable() *raygo.Failure { return nil }
+func (*toActors) Adopt(string)                  {}
+func (*toActors) Close()                        {}
+
+// WhyTask says why a call that has its arguments has not been sent.
+func (*toActors) WhyTask(tk *ready.Ticket) string {
+	a := taskOf(tk).call.actor
+	if v := a.o.ActorView(a.state); v.State != msg.ActorAlive {
+		return "its actor is " + v.State + ": " + v.Reason
+	}
+	if !a.o.reaches(a.state.Life().At) {
+		return "its actor is at peer " + a.state.Life().At + ", which is out of reach"
+	}
+	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
+}
+
+// inlineBytes is about the size of a task's message to its executor.
+func inlineBytes(t *job.Task) int {
+	n := len(t.Args)
+	for obj := range t.Arguments {
+		n += len(obj.Value.Bytes)
+	}
+	return n
+}
+
+// delivery is calls that were given to one incarnation of an actor.
+type delivery struct {
+	o      *Owner
+	to     msg.Mark // the life and its award
+	peer   string
+	link   uint64 // Owner.links of the peer when they were given
+	tasks  []*task
+	awards []uint32
+}
+
+// Deliver sends the calls that may leave. It reports whether it did anything, which may have made
+// other tasks ready.
+func (g *Group) Deliver() (did bool) {
+	did = len(g.dirty)+len(g.committed) > 0
+	for i := 0; i < len(g.dirty); i++ { // it may grow
+		a := g.dirty[i]
+		g.dirty[i], a.dirty = nil, false
+		a.give()
+	}
+	g.dirty = g.dirty[:0]
+	for i, d := range g.committed {
+		g.committed[i] = nil
+		d.send()
+	}
+	g.committed = g.committed[:0]
+	return did
+}
+
+// reaches reports whether calls may leave for a peer.
+func (o *Owner) reaches(peer string) bool {
+	return peer == o.g.cfg.Self || o.g.peers[peer] != nil && (o.log == nil || o.links[peer] != 0)
+}
+
+// inventoried notes that a peer has said what it has, on its present link.
+func (o *Owner) inventoried(peer string) {
+	o.g.linkCount++
+	o.links[peer] = o.g.linkCount
+	for _, a := range o.State.Actors() {
+		switch life := a.Life(); {
+		case life == nil || life.At != peer:
+		case a.Dying: // the word may have been lost
+			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: life.ID, Award: life.Award, Force: true}})
+		default:
+			o.actor(a).touch()
+		}
+	}
+}
+
+// give awards to the actor's incarnation all the calls that its mailboxes let go.
+func (a *actor) give() {
+	o, g := a.o, a.o.g
+	if o.ended || !a.state.Alive() || !o.reaches(a.state.Life().At) {
+		return
+	}
+	life, d := a.state.Life(), &g.delivery
+	*d = delivery{
+		o: o, to: msg.Mark{Task: life.ID, Award: life.Award}, peer: life.At, link: o.links[life.At],
+		tasks: d.tasks[:0], awards: d.awards[:0],
+	}
+	for _, group := range a.groups {
+		for c := group.box.Next(); c != nil; c = group.box.Next() {
+			t, _ := c.Task.(*task)
+			t.class.dispatcher.Remove(&t.Ticket)
+			if (tickets{o}).Lost(&t.Ticket) {
+				group.box.Return(c)
+				tickets{o}.Rebuild(&t.Ticket)
+				continue
+			}
+			o.giveTo(t, d.peer)
+			d.tasks, d.awards = append(d.tasks, t), append(d.awards, t.state.Award)
+		}
+	}
+	switch {
+	case len(d.tasks) == 0:
+	case o.log == nil:
+		d.send()
+	default:
+		held := *d
+		held.tasks, held.awards = slices.Clone(d.tasks), slices.Clone(d.awards)
+		o.log.Later(func() { g.committed = append(g.committed, &held) })
+	}
+	clear(d.tasks)
+}
+
+// send hands the calls to the executor, in one message for each run of one class.
+func (d *delivery) send() {
+	o := d.o
+	if o.ended || !o.reaches(d.peer) || o.links[d.peer] != d.link {
+		return // the peer's next Inventory, or its loss, brings them back
+	}
+	var run *msg.Assign
+	for i, t := range d.tasks {
+		s := t.state
+		switch {
+		case s.At != d.peer || s.Award != d.awards[i]:
+		case s.Settled || s.Cancel != nil || o.log != nil && s.LacksArgs(): // while it waited for the log
+			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: raygo.StatusNotStarted})
+		case d.peer == o.g.cfg.Self:
+			var call msg.Assigned
+			s.Assignment(&call)
+			dispatcher, _ := t.class.dispatcher.(*toActors)
+			dispatcher.here.Call(d.to, &call)
+		default:
+			if run == nil || run.Class != t.class.id {
+				d.flush(run)
+				run = &msg.Assign{Class: t.class.id, Actor: []msg.Mark{d.to}}
+			}
+			run.Tasks = append(run.Tasks, msg.Assigned{})
+			s.Assignment(&run.Tasks[len(run.Tasks)-1])
+		}
+	}
+	d.flush(run)
+}
+
+func (d *delivery) flush(run *msg.Assign) {
+	if run != nil {
+		d.o.g.host.Introduce(d.peer, run.Class)
+		d.o.g.send(d.peer, run)
+	}
+}
+
+// nowhere is the Dispatcher of a class whose tasks never wait for a place.
+type nowhere struct{ why *raygo.Failure }
+
+// Nowhere is for a class of requests, or with a failure for one whose calls are refused.
+func Nowhere(why *raygo.Failure) NewDispatcher {
+	return func(place.Owner) Dispatcher { return nowhere{why} }
+}
+
+func (n nowhere) Unschedulable() *raygo.Failure                           { return n.why }
+func (nowhere) Push(*ready.Ticket, bool)                                  {}
+func (nowhere) Remove(*ready.Ticket)                                      {}
+func (nowhere) Len() int                                                  { return 0 }
+func (nowhere) Why() string                                               { return "it runs nowhere" }
+func (nowhere) Adopt(string)                                              {}
+func (nowhere) Left(*ready.Ticket, raygo.TaskID, string, *msg.TaskResult) {}
+func (nowhere) Close()                                                    {}
