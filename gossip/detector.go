@@ -8,7 +8,7 @@ import (
 
 // Times are the failure detector's timeouts. Zero fields take defaults that suit a local network.
 type Times struct {
-	Ping    time.Duration // silence before a peer is pinged (1 s)
+	Ping    time.Duration // silence before a peer is pinged, in a small cluster (1 s)
 	Suspect time.Duration // silence before it is suspected (2.5 s)
 	Dead    time.Duration // silence before it is declared dead (5 s)
 	Broken  time.Duration // the same once the link has broken (1.5 s)
@@ -30,8 +30,12 @@ func (t Times) withDefaults() Times {
 	return t
 }
 
-// Limits that keep the detector's traffic independent of the cluster's size.
+// Limits of the detector's traffic.
 const (
+	// For every pingShare peers, a peer may be silent for one more Times.Ping before it is pinged, up to
+	// pingSlowest in all. That is below the silence after which links and connections ping by themselves.
+	pingShare, pingSlowest = 32, 4
+
 	pingsARound = 64 // peers pinged in one period
 	askOthers   = 3  // peers asked about one that is suspected
 	vouchMost   = 2  // after this many times Dead of silence, others can no longer vouch for a peer
@@ -53,6 +57,7 @@ type watched struct {
 	incarnation uint64
 	heard       time.Time
 	asked       time.Time // when its timeouts started; zero: they are not running
+	pinged      time.Time // of the latest ping
 	health      Health
 	broken      bool
 	refused     bool // its addresses refuse connections
@@ -140,6 +145,13 @@ func (d *Detector) Vouch(now time.Time, peer string, incarnation uint64) {
 	w.asked = now
 }
 
+// pingDue reports whether a peer has been silent for long enough. Repeated pings slow down with the first
+// ones: they would burden a peer that is late because it is overloaded.
+func (d *Detector) pingDue(now time.Time, w *watched) bool {
+	silence := d.times.Ping * time.Duration(min((len(d.order)+pingShare-1)/pingShare, pingSlowest))
+	return !w.broken && now.Sub(w.heard) >= silence && now.Sub(w.pinged) >= silence/4
+}
+
 // Knows reports whether this peer has heard from another lately, and from which
 // incarnation.
 func (d *Detector) Knows(now time.Time, peer string) (incarnation uint64, ok bool) {
@@ -172,12 +184,13 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 		}
 		d.next = (d.next + 1) % len(d.order)
 		w := d.peers[d.order[d.next]]
-		if w.broken || now.Sub(w.heard) < d.times.Ping {
+		if !d.pingDue(now, w) {
 			continue
 		}
 		if w.asked.IsZero() {
 			w.asked = now.Add(-d.times.Ping) // not w.heard: this machine may have been stalled since then
 		}
+		w.pinged = now
 		ping = append(ping, w.peer)
 		pinged++
 	}

@@ -15,17 +15,7 @@ func newCluster(t testing.TB, n int, full bool) *world {
 	t.Helper()
 	w := newWorld(t, 0)
 	for i := range n {
-		m := &member{w: w, id: fmt.Sprintf("12D3KooW%s%04d", strings.Repeat("x", 40), i)}
-		m.c = New(Config{
-			Self: m.id, Incarnation: 1, Seed: uint64(i), Verify: func(string, []byte, []byte) bool { return true },
-		})
-		m.step(&SelfAdvert{
-			Advert{
-				Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001/p2p/" + m.id},
-				Platform: "linux/amd64", Sig: make([]byte, 64),
-			},
-		})
-		w.peers, w.by[m.id] = append(w.peers, m), m
+		w.add(i)
 	}
 	for i, m := range w.peers {
 		for k := i + 1; full && k < n; k++ {
@@ -36,6 +26,22 @@ func newCluster(t testing.TB, n int, full bool) *world {
 		}
 	}
 	return w
+}
+
+// add starts peer i, with a name as long as a real one, and without links.
+func (w *world) add(i int) *member {
+	m := &member{w: w, id: fmt.Sprintf("12D3KooW%s%04d", strings.Repeat("x", 40), i)}
+	m.c = New(Config{
+		Self: m.id, Incarnation: 1, Seed: uint64(i), Verify: func(string, []byte, []byte) bool { return true },
+	})
+	m.step(&SelfAdvert{
+		Advert{
+			Peer: m.id, Incarnation: 1, Seq: 1, Addrs: []string{"/ip4/127.0.0.1/tcp/4001/p2p/" + m.id},
+			Platform: "linux/amd64", Sig: make([]byte, 64),
+		},
+	})
+	w.peers, w.by[m.id] = append(w.peers, m), m
+	return m
 }
 
 // busy has every peer change its load every so often.

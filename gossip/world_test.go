@@ -20,6 +20,7 @@ type world struct {
 	lag   time.Duration
 	loss  float64
 	bytes int
+	sent  int                             // messages
 	dead  map[string]map[string]time.Time // who was judged dead by whom, when
 }
 
@@ -30,6 +31,7 @@ type member struct {
 	gone   bool
 	asleep bool
 	alarm  time.Time
+	moved  int // bytes sent and received
 }
 
 type occasion struct {
@@ -112,6 +114,9 @@ func (m *member) step(ev Event) {
 		switch e := e.(type) {
 		case *Send:
 			w.bytes += len(e.Bytes)
+			w.sent++
+			m.moved += len(e.Bytes)
+			w.by[e.To].moved += len(e.Bytes)
 			lag := w.lag
 			if w.rng.Float64() < w.loss {
 				lag += 200 * time.Millisecond // sent again

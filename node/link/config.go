@@ -106,7 +106,7 @@ type Config struct {
 	MaxBulk   int          // bulk streams with one peer, each way (64)
 	// frames a second that a peer may send, beyond a burst of twice that (200,000, 4,000,000)
 	MaxRate [classes]int
-	Ping    time.Duration // how often the round trip is measured (2 s)
+	Ping    time.Duration // how often the round trip is measured, with few links (2 s)
 	// a link ends when nothing was heard for that long, or a write or a frame made no progress (15 s)
 	Silence      time.Duration
 	Handshake    time.Duration    // the longest that a link takes to come up once there is a connection (10 s)

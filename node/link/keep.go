@@ -160,12 +160,16 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		if ping {
 			nextPing = now.Add(m.cfg.Ping)
 		}
-		for _, l := range m.links() {
+		links := m.links()
+		for _, l := range links {
 			if err := l.health(now, awake); err != nil {
 				l.end(err.Error(), true)
 			} else if ping {
-				l.outs[Control].sendNote(notePing, l.trip.out(now))
-				l.outs[Control].flush()
+				if len(links) <= manyLinks || l.needsPing(now) {
+					l.pinged = now
+					l.outs[Control].sendNote(notePing, l.trip.out(now))
+					l.outs[Control].flush()
+				}
 				for _, o := range l.outs {
 					o.trim()
 				}
@@ -177,6 +181,18 @@ func (m *Mesh) keepUp(ctx context.Context) {
 		}
 		m.begin(ctx, now)
 	}
+}
+
+// With more than manyLinks, a link's round trip is measured in its first firstPings periods, and then
+// once in rarePing periods. An idle peer would otherwise spend most of its CPU time on that.
+const manyLinks, firstPings, rarePing = 32, 3, 15
+
+// needsPing reports whether one of many links must be pinged: for its round trip, or to keep it from
+// ending as silent.
+func (l *link) needsPing(now time.Time) bool {
+	silent := time.Duration(now.UnixNano() - l.heard.Load())
+	period := l.m.cfg.Ping
+	return now.Sub(l.since) < firstPings*period || now.Sub(l.pinged) >= rarePing*period || silent >= l.m.cfg.Silence/3
 }
 
 // links returns the links that are up.

@@ -25,9 +25,10 @@ type link struct {
 	ins     [classes]in
 	wait    sync.WaitGroup // readers and writers
 
-	heard atomic.Int64 // when something last arrived, in nanoseconds
-	trip  trip
-	bulk  bulks
+	heard  atomic.Int64 // when something last arrived, in nanoseconds
+	pinged time.Time    // only keepUp uses it
+	trip   trip
+	bulk   bulks
 
 	once   sync.Once
 	reason string        // why it ended; written before gone is closed
