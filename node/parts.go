@@ -11,6 +11,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/host"
 	"github.com/raygo/raygo/node/inspect"
@@ -21,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/internal/queries"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/router"
@@ -198,9 +200,11 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 			return n.queries.Answer(ctx, a, q, last)
 		},
 	})
+	probes := new(probe.Counts)
+	n.registry.MustRegister(scrape.Func(probes.Scrape))
 	pool := workers.Config{
 		Self: n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
-		Output: n.output, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
+		Output: n.output, Probes: probes, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
 		Machine: &n.machine, GPUIDs: n.res.GPUIDs, WorkerStart: c.WorkerStart, Logger: n.log,
 		Ended: func(id msg.WorkerID, row *ipc.WorkerRow) { n.queries.WorkerEnded(id, row) },
 	}

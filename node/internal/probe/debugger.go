@@ -27,16 +27,19 @@ type debugger struct {
 	changed chan struct{} // closed and replaced at each prompt
 }
 
-func (d *debugger) add(m *ipc.Debug) {
+// add takes what the debugger says, and returns how many bytes of older output that pushes out.
+func (d *debugger) add(m *ipc.Debug) (dropped int) {
 	if task := cut(m.Task, maxLabel); task != d.task {
 		d.task, d.output = task, nil
 	}
 	d.output, d.end = append(d.output, m.Output...), d.end+int64(len(m.Output))
-	d.output = d.output[max(0, len(d.output)-maxOutput):]
+	dropped = max(0, len(d.output)-maxOutput)
+	d.output = d.output[dropped:]
 	if d.prompt, d.where = cut(m.Prompt, maxLabel), cut(m.Where, maxLabel); d.prompt != "" {
 		close(d.changed)
 		d.changed = make(chan struct{})
 	}
+	return dropped
 }
 
 // since returns the output from an offset on. For a negative one, it says where the task has stopped.

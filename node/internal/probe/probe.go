@@ -17,6 +17,7 @@ import (
 // keeps a bounded amount and blocks nobody.
 type Worker struct {
 	conn   *ipc.Conn
+	counts *Counts
 	dump   *os.File       // our end of the socket that ipc.Stack describes; may be nil
 	theirs *os.File       // until the Welcome is sent
 	turn   chan struct{}  // held by the one who asks for the stack
@@ -24,12 +25,13 @@ type Worker struct {
 
 	mu       sync.Mutex
 	debugger debugger
+	closed   bool
 }
 
 // New prepares to look into the worker at conn, which has not been welcomed yet. dumps is its
 // Hello.Dumps. Call Welcomed after the Welcome, and Close when the worker has ended.
-func New(conn *ipc.Conn, dumps bool) (*Worker, error) {
-	w := &Worker{conn: conn, turn: make(chan struct{}, 1), stacks: make(chan ipc.Stack, 1)}
+func New(conn *ipc.Conn, dumps bool, counts *Counts) (*Worker, error) {
+	w := &Worker{conn: conn, counts: counts, turn: make(chan struct{}, 1), stacks: make(chan ipc.Stack, 1)}
 	w.debugger.changed = make(chan struct{})
 	if !dumps {
 		return w, nil
@@ -52,8 +54,15 @@ func (w *Worker) Welcomed() { _ = w.theirs.Close() }
 
 // Close frees what New made. A nil Worker has nothing.
 func (w *Worker) Close() {
-	if w != nil {
-		_ = w.dump.Close()
+	if w == nil {
+		return
+	}
+	_ = w.dump.Close()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.closed { // a terminal may still read the end of the output, which goes with the Worker
+		w.closed = true
+		w.counts.kept.Add(-int64(len(w.debugger.output)))
 	}
 }
 
@@ -66,14 +75,18 @@ func (w *Worker) Handle(t ipc.Type, payload []byte) error {
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.debugger.add(&d)
+		had := len(w.debugger.output)
+		w.counts.outputCut.Add(int64(w.debugger.add(&d)))
+		if !w.closed {
+			w.counts.kept.Add(int64(len(w.debugger.output) - had))
+		}
 		return nil
 	}
 	var s ipc.Stack
 	if err := ipc.Unmarshal(payload, &s); err != nil {
 		return err
 	}
-	s.Task, s.Text = cut(s.Task, maxLabel), cut(s.Text, maxStack)
+	s.Task, s.Text = cut(s.Task, maxLabel), w.counts.cutStack(s.Text)
 	select {
 	case w.stacks <- s:
 	default: // nobody asked

@@ -72,7 +72,7 @@ func (w *Worker) readDump(ctx context.Context) string {
 			break
 		}
 	}
-	return cut(string(text), maxStack)
+	return w.counts.cutStack(string(text))
 }
 
 // withoutOwnFrames takes raygo's frames out of what Python's faulthandler wrote, and then the threads

@@ -22,6 +22,7 @@ import (
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/node/output"
@@ -38,6 +39,7 @@ type Config struct {
 	Fetcher *fetch.Fetcher
 	Book    *history.Book
 	Output  *output.Files
+	Probes  *probe.Counts
 
 	Launcher *launch.Launcher // nil in a simulation
 	// Simulate takes the place of a worker process in a simulation.

@@ -176,7 +176,7 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
 			return err
 		}
 	}
-	inside, err := probe.New(conn, hello.Dumps)
+	inside, err := probe.New(conn, hello.Dumps, w.pool.Probes)
 	if err != nil {
 		return err
 	}

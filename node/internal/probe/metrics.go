@@ -1,0 +1,27 @@
+package probe
+
+import (
+	"sync/atomic"
+
+	"github.com/raygo/raygo/internal/scrape"
+)
+
+// Counts is what the Workers of one peer keep and drop. The zero value is ready for use.
+type Counts struct {
+	kept                 atomic.Int64
+	outputCut, stacksCut atomic.Int64
+}
+
+// Scrape reports the counts as metrics.
+func (c *Counts) Scrape(s scrape.Sink) {
+	s.Gauge("debugger_output_bytes", "Output of debuggers that is kept for their terminals.", float64(c.kept.Load()))
+	const cut = "Bytes dropped at a bound, by buffer: debugger, the oldest output; stack, the end of a long one."
+	s.Counter("probe_dropped_bytes_total", cut, float64(c.outputCut.Load()), "buffer", "debugger")
+	s.Counter("probe_dropped_bytes_total", cut, float64(c.stacksCut.Load()), "buffer", "stack")
+}
+
+// cutStack bounds the text of a stack.
+func (c *Counts) cutStack(text string) string {
+	c.stacksCut.Add(int64(max(0, len(text)-maxStack)))
+	return cut(text, maxStack)
+}
