@@ -129,6 +129,9 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 			if row.State == ipc.JobUnknown {
 				w.note(fmt.Sprintf("the state of job %s is not known yet: %s", id, row.Reason))
 			}
+			if row.State == ipc.JobDetached && row.Reason != "" {
+				w.note(fmt.Sprintf("job %s goes on, but %s", id, row.Reason))
+			}
 		}
 		if !beat.Sleep(ctx, pause) {
 			return nil, ctx.Err()

@@ -38,6 +38,7 @@ type Book struct {
 	waits     ring[Wait]
 	transfers ring[Transfer]
 	jobs      ring[ipc.JobRow]
+	elsewhere ring[ipc.JobRow] // jobs that this peer followed, as their owners said they ended
 	progress  map[raygo.TaskID]ipc.Note
 	peers     map[string]*string // interned peer names
 	runs      map[string]uint64  // incarnations of peers
@@ -64,7 +65,8 @@ func NewBook(attempts int) *Book {
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
 		attempts: newAttempts(attempts), spans: ring[Span]{limit: maxSpans},
 		waits: ring[Wait]{limit: maxWaits}, transfers: ring[Transfer]{limit: maxTransfers},
-		jobs: ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
+		elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
+		jobs:      ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
 	}
 }

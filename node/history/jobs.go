@@ -68,6 +68,21 @@ func (b *Book) JobEnded(row ipc.JobRow) {
 	b.jobs.add(row)
 }
 
+// EndedElsewhere keeps the last state of another peer's job, in memory only.
+func (b *Book) EndedElsewhere(row ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.elsewhere.add(row)
+}
+
+// JobsElsewhere lists what EndedElsewhere was given.
+func (b *Book) JobsElsewhere() (rows []ipc.JobRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.elsewhere.each(func(r *ipc.JobRow) { rows = append(rows, *r) })
+	return rows
+}
+
 // Returned forgets what was recorded of a detached job when it left this peer, since it is here again.
 func (b *Book) Returned(id raygo.JobID) {
 	b.mu.Lock()

@@ -167,6 +167,7 @@ func (in *Inspector) jobRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.JobRow], err
 		rows = append(rows, in.cfg.Waiting()...)
 	}
 	rows = append(rows, in.book.Jobs()...)
+	rows = append(rows, in.book.JobsElsewhere()...)
 	return filtered(q, mergeJobs(rows), in.redactJobs(a))
 }
 
@@ -205,6 +206,7 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	for _, d := range in.core.Demands() {
 		s.Demands = append(s.Demands, ipc.Demand{
 			Shape: d.Shape, FuncName: d.Function, Count: d.Count, Infeasible: d.Infeasible, Waits: d.Waits,
+			Selector: msg.Required(&d.Strategy),
 		})
 	}
 	for _, own := range in.state.Jobs() {

@@ -22,6 +22,7 @@ const (
 	OpShow                   // Body is a ShowAsk; answered by a ShowAnswer: a job is made known to the asker
 	OpLook                   // as OpQuery, for a caller with no access to any job
 	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
+	OpJobNews                // Body is a JobNews; the answer is empty
 )
 
 // Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
@@ -67,6 +68,13 @@ type ShowAnswer struct {
 	Why    string   `cbor:"3,keyasint,omitempty"` // with Heard: why the job has no owner, if that is known
 	Last   string   `cbor:"4,keyasint,omitempty"` // the job was here: what to say if no other peer has it
 	Absent []string `cbor:"5,keyasint,omitempty"` // some peers that the answering one knows and cannot reach
+}
+
+// JobNews says how a detached job or its program ended. One of Driver and Row is set.
+type JobNews struct {
+	Job    raygo.JobID `cbor:"1,keyasint"`
+	Driver []byte      `cbor:"2,keyasint,omitempty"` // an ipc.Goodbye
+	Row    []byte      `cbor:"3,keyasint,omitempty"` // an ipc.JobRow
 }
 
 // SafeAsk asks the owner of a detached job whether a driver may leave.

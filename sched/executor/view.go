@@ -118,6 +118,7 @@ type Demand struct {
 	Class      msg.ClassID
 	Function   string
 	Shape      map[string]float64
+	Strategy   raygo.Strategy
 	Count      int
 	Infeasible string // only its owner can tell
 	Waits      string // for what, if that is not a resource
@@ -126,7 +127,7 @@ type Demand struct {
 // Demand describes the tasks of a backlog, but for Shape and Infeasible. from is as in Start.
 func (cl *Class) Demand(from msg.Backlog) Demand {
 	waiting, next := cl.waiting(from)
-	d := Demand{Class: cl.id, Function: cl.function, Count: waiting}
+	d := Demand{Class: cl.id, Function: cl.function, Strategy: cl.opts.Strategy, Count: waiting}
 	if waiting > 0 && cl.crowded(next) {
 		d.Waits = whyCrowded
 	}

@@ -98,3 +98,15 @@ func Selectors(s *raygo.Strategy) (first string, all []string) {
 	}
 	return first, all
 }
+
+// Required returns the selectors, joined by semicolons, of which a peer must match one to run tasks of a
+// strategy. It is "" if any peer will do.
+func Required(s *raygo.Strategy) string {
+	switch {
+	case s.Kind == raygo.StrategyLabels:
+		return s.Selector
+	case s.Kind == raygo.StrategyAffinity && !s.Soft:
+		return PeerLabel + "=" + s.Peer
+	}
+	return ""
+}

@@ -251,6 +251,8 @@ type Demand struct {
 	Count      int                `cbor:"3,keyasint" json:"count"`
 	Infeasible string             `cbor:"4,keyasint,omitempty" json:"infeasible,omitempty"`
 	Waits      string             `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"` // a wait not for resources
+	// Selector is what the labels of a peer must match. Others to fall back on follow after semicolons.
+	Selector string `cbor:"6,keyasint,omitempty" json:"label_selector,omitempty"`
 }
 
 // Summary is the answer to QuerySummary.

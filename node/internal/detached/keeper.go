@@ -68,6 +68,7 @@ func (k *Keeper) Followed(e *msg.JobFollowed) {
 			k.NewFollower(j, peer)
 		}
 	}
+	j.ShareLastDriver()
 	k.Loop.Go(func() { k.publish(e.Job) })
 }
 

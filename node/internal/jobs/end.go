@@ -27,13 +27,16 @@ func (j *Job) Ended() bool { return j.ended }
 // DriverEnded records how a job ends when its driver disconnects, with a goodbye or nil. A detached job
 // keeps running. The loop is held.
 func (j *Job) DriverEnded(g *ipc.Goodbye) {
+	if g == nil {
+		g = &ipc.Goodbye{State: ipc.JobFailed, Reason: "the connection to its driver ended without a goodbye: " +
+			"the process was killed, crashed, or ended without closing its session"}
+	}
 	switch {
-	case j.Detached || j.table.Loop.Stopped():
-	case g != nil:
-		j.EndsAs(g.State, g.Reason)
+	case j.table.Loop.Stopped():
+	case j.Detached:
+		j.noteDriver(g)
 	default:
-		j.EndsAs(ipc.JobFailed, "the connection to its driver ended without a goodbye: "+
-			"the process was killed, crashed, or ended without closing its session")
+		j.EndsAs(g.State, g.Reason)
 	}
 }
 
@@ -54,6 +57,9 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	if j == nil || j.ended {
 		return nil
 	}
+	if cut := j.cutOff(); e.Expired != "" && cut != nil {
+		j.EndsAs(cut.State, cut.Reason)
+	}
 	if e.Expired != "" {
 		j.EndsAs(ipc.JobFinished, e.Expired)
 	}
@@ -70,6 +76,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		}
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
+		j.shareEnd(&row)
 	}
 	j.ended = true
 	delete(t.running, id)

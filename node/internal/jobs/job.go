@@ -57,6 +57,9 @@ type Job struct {
 	unusable string                 // why another peer's job cannot run here; likewise
 	cancel   context.CancelFunc     // stops background work for another peer's job
 
+	// lastDriver is how the latest program of a detached job ended; nil if that is not known.
+	lastDriver *ipc.Goodbye
+
 	// These are set before kept is closed, if the program could not be kept: see lendProgram.
 	takeBackProgram func()
 	lentSize        uint64
@@ -140,6 +143,9 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 	if t.running[j.ID] != nil {
 		t.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
 		j.tellReads()
+		if j.Detached { // it makes up for an earlier program that was cut off
+			j.noteDriver(&ipc.Goodbye{State: ipc.JobFinished})
+		}
 		return
 	}
 	t.running[j.ID] = j
@@ -178,6 +184,9 @@ func (j *Job) MayRestart() bool { return j.Script != nil && j.Script.Restarts !=
 func (j *Job) Row(v *sched.JobView) ipc.JobRow {
 	r := j.table.RowOf(j.ID, &j.JobInfo, v)
 	r.CID = j.CID()
+	if cut := j.cutOff(); cut != nil {
+		r.Reason = cut.Reason
+	}
 	return r
 }
 

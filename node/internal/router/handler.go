@@ -149,6 +149,12 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		}
 		a, err := h.Detached.AnswerSafe(ctx, peer, &ask)
 		return wire.Encoded(a), err
+	case wire.OpJobNews:
+		var news wire.JobNews
+		if err := wire.Decoded(q.Body, &news); err != nil {
+			return nil, err
+		}
+		return wire.Encoded(struct{}{}), h.Jobs.Hear(peer, &news)
 	case wire.OpClock:
 		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
 	case wire.OpSole:

@@ -1,0 +1,106 @@
+package jobs
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A detached job's log does not say how its program or the job itself ended. Its owner tells the
+// followers beside the log, so that lists stay right when the owner is gone. Nothing waits for that, and
+// a peer of the first release refuses it.
+
+// noteDriver notes how a program of a detached job ended. The job goes on. The loop is held.
+func (j *Job) noteDriver(g *ipc.Goodbye) {
+	if j.ended || j.left || j.Script != nil {
+		return
+	}
+	j.lastDriver = g
+	if owner := j.Owner(); owner != "" {
+		j.table.tell([]string{owner}, &wire.JobNews{Job: j.ID, Driver: ipc.Marshal(g)})
+		return
+	}
+	j.ShareLastDriver()
+}
+
+// ShareLastDriver tells the followers of this peer's job how its last program ended. The loop is held.
+func (j *Job) ShareLastDriver() {
+	if j.Followed != nil && j.lastDriver != nil {
+		j.table.tell(j.Followed.Followers, &wire.JobNews{Job: j.ID, Driver: ipc.Marshal(j.lastDriver)})
+	}
+}
+
+// shareEnd gives the followers the last row of this peer's job. The loop is held.
+func (j *Job) shareEnd(row *ipc.JobRow) {
+	if j.Followed != nil && !j.left && !j.table.Loop.Stopped() {
+		j.table.tell(j.Followed.Followers, &wire.JobNews{Job: j.ID, Row: ipc.Marshal(row)})
+	}
+}
+
+// cutOff says how the last program of a detached job ended, if that was before its end and no other
+// has attached since. Else it is nil. The loop is held.
+func (j *Job) cutOff() *ipc.Goodbye {
+	g := j.lastDriver
+	if g == nil || g.State == ipc.JobFinished {
+		return nil
+	}
+	return &ipc.Goodbye{State: g.State, Reason: "its program did not run to its end: " + g.Reason}
+}
+
+// tell sends news in the background. The loop is held.
+func (t *Table) tell(peers []string, news *wire.JobNews) {
+	for _, peer := range peers {
+		t.Loop.Go(func() {
+			if err := t.Mesh.Ask(t.Loop.Context(), peer, wire.OpJobNews, news, &struct{}{}); err != nil {
+				t.Logger.Debug("tell a peer of a job", "job", news.Job, "peer", peer, "err", err)
+			}
+		})
+	}
+}
+
+// Hear takes another peer's news. The loop must not be held.
+func (t *Table) Hear(peer string, news *wire.JobNews) error {
+	if t.Mesh.RoleOf(peer) != member.RolePeer {
+		if err := t.Book.MayUse(t.Mesh.CallerAt(peer), news.Job); err != nil {
+			return err
+		}
+	}
+	if news.Row != nil {
+		return t.hearEnd(peer, news)
+	}
+	var g ipc.Goodbye
+	if err := ipc.Unmarshal(news.Driver, &g); err != nil {
+		return err
+	}
+	if !isEnd(g.State) || len(g.Reason) > ipc.MaxReason {
+		return raygo.Fail(raygo.CodeRefused, "this is not how a program ends")
+	}
+	t.Loop.Lock()
+	defer t.Loop.Unlock()
+	if j := t.running[news.Job]; j != nil && j.Detached {
+		j.lastDriver = &g
+		if j.Owner() == "" {
+			j.ShareLastDriver()
+		}
+	}
+	return nil
+}
+
+// maxJobRow bounds the encoded row of another peer's job.
+const maxJobRow = 16 << 10
+
+func (t *Table) hearEnd(peer string, news *wire.JobNews) error {
+	var row ipc.JobRow
+	if len(news.Row) > maxJobRow || ipc.Unmarshal(news.Row, &row) != nil || row.JobID != news.Job.String() ||
+		row.PeerID != peer || !isEnd(row.State) {
+		return raygo.Fail(raygo.CodeRefused, "this is not the last row of a job of peer %s", peer)
+	}
+	t.Book.EndedElsewhere(row)
+	return nil
+}
+
+// isEnd reports whether a job in this state has ended.
+func isEnd(state string) bool {
+	return state == ipc.JobFinished || state == ipc.JobFailed || state == ipc.JobStopped
+}
