@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"io"
+	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	p2ppeer "github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/pflag"
+	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/node"
 )
@@ -62,7 +65,7 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 	if l.keptBy == keptByInput {
 		var closed atomic.Bool
 		go endWithInput(in, func() { closed.Store(true) }) // a read of stdin cannot be cancelled
-		kept = func() bool { return !closed.Load() }
+		kept = func() bool { return !closed.Load() || hasWriter(in) }
 	}
 	if !waitIdle(ctx, l.idle, n.Activity, kept) {
 		return
@@ -80,6 +83,27 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 		}
 	}
 	stop()
+}
+
+// hasWriter reports whether in is a pipe that a process holds open. A new scaler opens its peer's again.
+func hasWriter(in io.Reader) bool {
+	f, ok := in.(*os.File)
+	if !ok {
+		return false
+	}
+	if info, err := f.Stat(); err != nil || info.Mode().Type() != fs.ModeNamedPipe {
+		return false
+	}
+	raw, err := f.SyscallConn()
+	if err != nil {
+		return false
+	}
+	pipe := make([]unix.PollFd, 1)
+	_ = raw.Control(func(fd uintptr) { // fails only if f is closed
+		pipe[0].Fd = int32(fd)
+		_, err = unix.Poll(pipe, 0)
+	})
+	return err == nil && pipe[0].Revents&unix.POLLHUP == 0
 }
 
 // waitIdle returns true when nothing has happened and nobody has kept the peer for a whole timeout.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -32,14 +33,16 @@ The machines must be able to connect to this one and to each other.
 
 A scaler stays in the background. It keeps --min machines, and adds more, up to
 --max, while tasks wait that fit them. Those leave after --idle-timeout without
-work. If the scaler dies, all peers finish their work and leave that way. With --ssh
-and none of these three flags, all hosts stay until 'raygo down'.
+work. With --ssh and none of these three flags, all hosts stay until 'raygo down'.
+
+If the scaler dies, all peers finish their work and leave when they are idle, and
+--remove is still run. The same command starts a new scaler for the cluster.
 
 Without flags, the command shows the machines and the latest failures.`
 
 func newUp(s *shared) *cobra.Command {
 	var c up.Config
-	foreground := false
+	foreground, cleaner := false, ""
 	cmd := &cobra.Command{
 		Use:   "up [--ssh HOSTS | --slurm | --add COMMAND --remove COMMAND] [flags] [-- SBATCH_ARGUMENT...]",
 		Short: "Start a cluster by SSH, Slurm or your own commands, and scale it with its work",
@@ -48,6 +51,9 @@ func newUp(s *shared) *cobra.Command {
   raygo up --slurm --min 0 --max 20 -- --partition gpu --time 2:00:00
   raygo up --add ./add-vm --remove ./remove-vm --max 8 --peer-flag=--resources=licence=1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cleaner != "" {
+				return up.Clean(cmd.Context(), up.Dir(cleaner), cmd.ErrOrStderr())
+			}
 			dir, err := up.Here()
 			if err != nil {
 				return err
@@ -62,14 +68,14 @@ func newUp(s *shared) *cobra.Command {
 				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
 					args[0])
 			}
-			c.SbatchArgs = args
+			c.SbatchArgs, c.Command = args, upCommand(cmd, args)
 			if err := completeUp(&c, cmd.Flags()); err != nil {
 				return err
 			}
 			if foreground || c.Background {
 				return up.Run(cmd.Context(), dir, &c, cmd.ErrOrStderr())
 			}
-			return upInBackground(cmd, dir, args)
+			return upInBackground(cmd, dir, &c)
 		},
 	}
 	f := cmd.Flags()
@@ -86,9 +92,27 @@ func newUp(s *shared) *cobra.Command {
 	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
 	f.BoolVar(&foreground, "foreground", false, "run the scaler in this process; Ctrl-C ends the cluster")
 	f.BoolVar(&c.Background, "background", false, "be the scaler that raygo up leaves in the background")
-	f.Lookup("background").Hidden = true
+	f.StringVar(&cleaner, up.CleanerFlag, "", "be the process that removes machines after the scaler's death")
+	f.Lookup("background").Hidden, f.Lookup(up.CleanerFlag).Hidden = true, true
 	return cmd
 }
+
+// upCommand spells the command for a user to run again.
+func upCommand(cmd *cobra.Command, sbatchArgs []string) string {
+	words := slices.DeleteFunc(givenFlags(cmd), func(f string) bool { return f == "--background=true" })
+	if len(sbatchArgs) > 0 {
+		words = slices.Concat(words, []string{"--"}, sbatchArgs)
+	}
+	for i, word := range words {
+		if !plainWord.MatchString(word) {
+			words[i] = provider.Quote(word)
+		}
+	}
+	return "raygo up " + strings.Join(words, " ")
+}
+
+// plainWord matches what needs no quotes in a shell.
+var plainWord = regexp.MustCompile(`^[\w./:,=@+-]+$`)
 
 // asksForMachines reports whether any of the command's own flags was given.
 func asksForMachines(cmd *cobra.Command) (given bool) {
@@ -172,8 +196,9 @@ func newDown() *cobra.Command {
 		Use:   "down",
 		Short: "End the cluster that 'raygo up' has started on this machine",
 		Long: `End the cluster that 'raygo up' has started on this machine: its jobs, its scaler and
-all its machines. The cluster's key and the history of its jobs are deleted, and the
-logs stay until the next 'raygo up'. This works also if the scaler has died.`,
+all its machines. The cluster's key is deleted, and what the machines had. This
+machine's history of jobs is kept for the next cluster, and the logs stay until then.
+This works also if the scaler has died.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			dir, err := up.Here()

@@ -26,15 +26,19 @@ const queueWait = 15 * time.Second
 
 // upInBackground starts this command again with --background, in a session of its own. It shows that
 // one's messages until the first machines have joined or failed.
-func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
-	if err := errors.Join(dir.Vacant(), os.MkdirAll(dir.Logs(), 0o700)); err != nil {
+func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
+	orphaned, err := dir.Orphaned(c)
+	if err := errors.Join(err, os.MkdirAll(dir.Logs(), 0o700)); err != nil {
 		return err
+	}
+	if orphaned == nil {
+		_ = os.Remove(dir.Log()) // it is the last cluster's, if there is one
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	log, err := os.Create(dir.Log())
+	log, err := os.OpenFile(dir.Log(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
@@ -44,7 +48,10 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 		return err
 	}
 	defer messages.Close()
-	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--background", "--"}, sbatchArgs)
+	if _, err := messages.Seek(0, io.SeekEnd); err != nil {
+		return err
+	}
+	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--background", "--"}, c.SbatchArgs)
 	child := exec.Command(self, args...)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {
@@ -67,7 +74,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, sbatchArgs []string) error {
 		state, err := dir.Load()
 		_, _ = io.Copy(cmd.ErrOrStderr(), messages)
 		if err == nil && state.PID == child.Process.Pid && settled(state, time.Since(begin)) {
-			return reportStart(cmd, dir, state)
+			return reportStart(cmd, dir, state, orphaned == nil)
 		}
 	}
 }
@@ -94,8 +101,8 @@ func settled(s *up.State, waited time.Duration) bool {
 	})
 }
 
-// reportStart says how the start went. A cluster of which no machine could start is ended.
-func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State) error {
+// reportStart says how the start went. A new cluster of which no machine could start is ended.
+func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error {
 	joined := 0
 	for _, m := range s.Machines {
 		if m.Peer != "" {
@@ -104,7 +111,7 @@ func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State) error {
 	}
 	failed := joined < s.Min && slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
 	switch {
-	case failed && joined == 0:
+	case failed && joined == 0 && isNew:
 		return errors.Join(errors.New("no machine has started, so there is no cluster"),
 			up.Down(cmd.Context(), dir, false, cmd.ErrOrStderr()))
 	case failed:
@@ -145,7 +152,8 @@ func showUp(cmd *cobra.Command, s *shared, dir up.Dir) error {
 		Machines: []machineRow{}, Problems: []string{}, Logs: dir.Logs(),
 	}
 	if !r.Scaling {
-		r.Problems = append(r.Problems, "the scaler has ended, and this is what it saw last; 'raygo down' cleans up")
+		r.Problems = append(r.Problems, "the scaler has ended, and this is what was seen last; "+
+			"'raygo down' ends the cluster, and this starts a new scaler: "+state.Config.Command)
 	}
 	for _, m := range state.Machines {
 		r.Machines = append(r.Machines, machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer})

@@ -3,7 +3,7 @@
 // It never takes away a machine that works. Peers leave by themselves when they are idle, so they do that
 // also when the scaler is dead. Only the first Min machines are kept: they stay while the scaler's own peer does.
 //
-// What a machine offers is learnt from the first of its pool that joins. Until then a pool gets one
+// What a machine offers, and its labels, are learnt from the first of its pool that joins. Until then a pool gets one
 // machine for the tasks that wait.
 package scaler
 
@@ -11,9 +11,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 const (
@@ -30,11 +32,15 @@ const (
 // Resources are amounts by name.
 type Resources = map[string]float64
 
+// Labels are those of a peer.
+type Labels = map[string]string
+
 // Pool is a source of machines that are alike: one SSH host, or all the jobs of Slurm.
 type Pool struct {
-	Host  string    `json:"host,omitempty"`
-	Size  int       `json:"size"`            // how many machines it can give at once
-	Offer Resources `json:"offer,omitempty"` // of one machine; nil until one has joined
+	Host   string    `json:"host,omitempty"`
+	Size   int       `json:"size"`             // how many machines it can give at once
+	Offer  Resources `json:"offer,omitempty"`  // of one machine; nil until one has joined
+	Labels Labels    `json:"labels,omitempty"` // that its next machine will have
 
 	Failures int       `json:"failures,omitempty"` // since a machine last joined
 	Failure  string    `json:"failure,omitempty"`  // the latest
@@ -52,8 +58,8 @@ func (p *Pool) Failed(now time.Time, why string) {
 }
 
 // Joined notes that a machine has started, and what it offers.
-func (p *Pool) Joined(offer Resources) {
-	p.Offer, p.Failures, p.Failure, p.Retry = offer, 0, "", time.Time{}
+func (p *Pool) Joined(offer Resources, labels Labels) {
+	p.Offer, p.Labels, p.Failures, p.Failure, p.Retry = offer, labels, 0, "", time.Time{}
 }
 
 // Machine is a machine that was asked for and is not removed yet.
@@ -67,6 +73,7 @@ type Machine struct {
 	Present bool      `json:"present"`           // its peer is in the cluster
 	Left    bool      `json:"left,omitempty"`    // its peer has said goodbye
 	Free    Resources `json:"-"`                 // nil if it takes no tasks
+	Labels  Labels    `json:"-"`                 // with Free
 	Seen    time.Time `json:"-"`                 // when it was last added, queued or present
 
 	Adding   bool `json:"adding,omitempty"`
@@ -78,7 +85,9 @@ type Machine struct {
 // Demand is a number of waiting tasks that each need the same.
 type Demand struct {
 	Shape Resources
-	Count int
+	// Selector is what a machine's labels must match, with others to fall back on after semicolons.
+	Selector string
+	Count    int
 	// Refused says that no peer can run them, whether for their size or for another reason.
 	Refused bool
 }
@@ -99,7 +108,7 @@ type Cluster struct {
 type Plan struct {
 	Add    []Addition
 	Remove []Removal
-	Unfit  []Resources // shapes of waiting tasks that no pool's machines fit
+	Unfit  []Demand // waiting tasks that no pool's machines fit
 }
 
 // Addition asks for a machine.
@@ -135,7 +144,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 		case m.Peer == "":
 			d.expect(m.Pool)
 		case m.Present && m.Free != nil:
-			d.room = append(d.room, maps.Clone(m.Free))
+			d.room = append(d.room, room{maps.Clone(m.Free), msg.LabelsOf(m.Peer, m.Labels)})
 		}
 	}
 	for pool := range c.Pools {
@@ -157,10 +166,19 @@ type decision struct {
 	Plan
 	now            time.Time
 	count          int
-	used, starting []int       // machines by pool
-	room           []Resources // what is free, on each machine that is there or will be
-	probing        bool        // a machine of unknown size is on its way
+	used, starting []int  // machines by pool
+	room           []room // of each machine that is there or will be
+	probing        bool   // a machine of unknown size is on its way
 }
+
+// room is what is free on a machine, and for whom.
+type room struct {
+	free   Resources
+	labels Labels
+}
+
+// nextLabels are the labels of the pool's next machine. Nobody can have asked for its ID.
+func (p *Pool) nextLabels() Labels { return msg.LabelsOf("(new)", p.Labels) }
 
 func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	r = Removal{Machine: m, Failure: m.Peer == ""}
@@ -208,7 +226,7 @@ func (d *decision) add(pool int, kept bool) {
 func (d *decision) expect(pool int) {
 	d.starting[pool]++
 	if offer := d.Pools[pool].Offer; offer != nil {
-		d.room = append(d.room, maps.Clone(offer))
+		d.room = append(d.room, room{maps.Clone(offer), d.Pools[pool].nextLabels()})
 	} else if d.Pools[pool].Failures == 0 { // others do not wait for one that will probably fail again
 		d.probing = true
 	}
@@ -216,27 +234,28 @@ func (d *decision) expect(pool int) {
 
 // serve packs tasks into the room that there is, and adds machines for the rest.
 func (d *decision) serve(demand Demand) {
-	left := demand.Count
+	left, selector := demand.Count, d.selector(demand)
 	for _, room := range d.room {
-		left -= take(room, demand.Shape, left)
+		if matches(selector, room.labels) {
+			left -= take(room.free, demand.Shape, left)
+		}
 	}
 	possible := false
 	for pool := range d.Pools {
-		offer := d.Pools[pool].Offer
-		if offer == nil || !fits(offer, demand.Shape) {
+		if !d.Pools[pool].suits(demand.Shape, selector) {
 			continue
 		}
 		possible = true
 		if demand.Refused && d.present(pool) {
-			continue // it is refused for a label or a Python, and more of the same would not help
+			continue // it is refused for another reason, such as its Python, and more of the same would not help
 		}
 		for left > 0 && d.open(pool) {
 			d.add(pool, false)
-			left -= take(d.room[len(d.room)-1], demand.Shape, left)
+			left -= take(d.room[len(d.room)-1].free, demand.Shape, left)
 		}
 	}
 	for pool := range d.Pools {
-		if d.Pools[pool].Offer != nil {
+		if d.Pools[pool].Offer != nil || namesPeers(demand.Selector) {
 			continue
 		}
 		possible = true
@@ -245,8 +264,52 @@ func (d *decision) serve(demand Demand) {
 		}
 	}
 	if !possible && demand.Refused {
-		d.Unfit = append(d.Unfit, demand.Shape)
+		d.Unfit = append(d.Unfit, demand)
 	}
+}
+
+// selector chooses as the tasks' owner does: the first that a machine meets. Failing that it is the first
+// that a new machine would meet.
+func (d *decision) selector(demand Demand) string {
+	all := strings.Split(demand.Selector, ";")
+	for _, s := range all {
+		meets := func(m *Machine) bool {
+			return m.Free != nil && fits(d.Pools[m.Pool].Offer, demand.Shape) && matches(s, msg.LabelsOf(m.Peer, m.Labels))
+		}
+		if slices.ContainsFunc(d.Machines, meets) {
+			return s
+		}
+	}
+	for _, s := range all {
+		if slices.ContainsFunc(d.Pools, func(p Pool) bool { return p.suits(demand.Shape, s) }) {
+			return s
+		}
+	}
+	return all[0]
+}
+
+// suits reports whether the pool's next machine is known to fit a task.
+func (p *Pool) suits(shape Resources, selector string) bool {
+	return p.Offer != nil && fits(p.Offer, shape) && matches(selector, p.nextLabels())
+}
+
+func matches(selector string, labels Labels) bool {
+	if selector == "" {
+		return true
+	}
+	ok, _ := msg.Match(selector, labels) // a malformed one matches nothing
+	return ok
+}
+
+// namesPeers reports whether tasks can run only on peers that they name, and so on no new machine.
+func namesPeers(selectors string) bool {
+	for s := range strings.SplitSeq(selectors, ";") {
+		byID := strings.HasPrefix(s, msg.PeerLabel+" in ") || strings.HasPrefix(s, msg.PeerLabel+"=")
+		if !byID || strings.HasPrefix(s, msg.PeerLabel+"=*") {
+			return false
+		}
+	}
+	return true
 }
 
 func (d *decision) present(pool int) bool {

@@ -17,7 +17,8 @@ type world struct {
 	offers []Resources    // by pool; machines of a pool without one end before they join
 	state  provider.State // if set, machines stay in it and do not join
 	added  []time.Duration
-	unfit  []Resources
+	unfit  []Demand
+	labels map[int]Labels // by pool
 }
 
 var (
@@ -74,7 +75,8 @@ func (w *world) advance(m *Machine) {
 		m.State = provider.Ended
 	default:
 		m.Peer, m.Present, m.Free = "peer", true, maps.Clone(offer)
-		w.Pools[m.Pool].Joined(offer)
+		m.Labels = w.labels[m.Pool]
+		w.Pools[m.Pool].Joined(offer, m.Labels)
 	}
 }
 
@@ -135,6 +137,52 @@ func TestTasksThatPeersRefuseGetNoMoreOfTheSame(t *testing.T) {
 	w.expect(1, 1)
 }
 
+func TestOnlyMachinesWithTheRightLabelsAreAdded(t *testing.T) {
+	for selector, want := range map[string]int{
+		"zone=eu":                3,
+		"zone=us":                0,
+		"zone=us;zone in (a,eu)": 3,
+		"zone!=eu":               0,
+		"ray.io/node-id=gone":    0,
+		"ray.io/node-id!=gone":   3,
+	} {
+		t.Run(selector, func(t *testing.T) {
+			w := newWorld(t, 0, 10, four)
+			w.labels = map[int]Labels{0: {"zone": "eu"}}
+			w.Pools[0].Joined(four, w.labels[0]) // and has left
+			w.wait(Demand{Shape: cpu, Selector: selector, Count: 12, Refused: true})
+			w.run(time.Hour)
+			w.expect(want, want)
+			if (len(w.unfit) > 0) != (want == 0) {
+				t.Errorf("reported as unfit: %v", w.unfit)
+			}
+		})
+	}
+}
+
+func TestTasksThatWaitForOnePeerGetNoMachine(t *testing.T) {
+	for least := range 2 {
+		w := newWorld(t, least, 10, four)
+		w.wait(Demand{Shape: cpu, Selector: "ray.io/node-id=peer", Count: 100})
+		w.run(time.Hour)
+		w.expect(least, least)
+	}
+}
+
+func TestRoomWithOtherLabelsDoesNotCount(t *testing.T) {
+	w := newWorld(t, 1, 3, four, four, four)
+	w.labels = map[int]Labels{2: {"disk": "ssd"}}
+	for pool := range w.Pools {
+		w.Pools[pool].Joined(four, w.labels[pool])
+	}
+	w.wait(Demand{Shape: cpu, Selector: "disk=ssd", Count: 1, Refused: true})
+	w.run(time.Hour)
+	w.expect(2, 2)
+	if w.Machines[1].Pool != 2 {
+		t.Errorf("host %d was added", w.Machines[1].Pool)
+	}
+}
+
 func TestTheHostThatFitsIsFoundAndRemembered(t *testing.T) {
 	w := newWorld(t, 0, 4, four, nil, gpu, four)
 	w.wait(Demand{Shape: gpu, Count: 1, Refused: true})
@@ -166,7 +214,7 @@ func TestFailuresSlowDownUntilAMachineJoins(t *testing.T) {
 
 func TestQueuedMachinesWaitAsLongAsTheyAreNeeded(t *testing.T) {
 	w := newWorld(t, 1, 5, four)
-	w.Pools[0].Joined(four)
+	w.Pools[0].Joined(four, nil)
 	w.state = provider.Queued
 	w.wait(Demand{Shape: cpu, Count: 12})
 	w.run(time.Hour)

@@ -7,11 +7,14 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Down ends the scaler, the peer of this machine and all machines. The error is fs.ErrNotExist if no
@@ -24,11 +27,11 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	if d.Scaling(s) {
 		_ = syscall.Kill(s.PID, syscall.SIGTERM) // it may have ended since
 	}
-	lock, err := d.lock()
-	for errors.Is(err, errLocked) && ctx.Err() == nil {
-		time.Sleep(50 * time.Millisecond)
-		lock, err = d.lock()
-	}
+	lock, err := d.awaitLock(ctx, 50*time.Millisecond, func() {
+		if s, err := d.Load(); err == nil {
+			_ = s.stopCleaner(d) // end reports if it stays
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -53,7 +56,11 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 // end stops all that the state names. The caller has the lock.
 func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 	var failures []error
-	if err := s.stopLocalPeer(d); err != nil {
+	if err := s.stopCleaner(d); err != nil {
+		failures = append(failures, fmt.Errorf("stop the cleaner: %w", err))
+	}
+	s.stopJobs(ctx)
+	if err := stopProcess(s.PeerPID, d.path(peerDir)); err != nil {
 		failures = append(failures, fmt.Errorf("stop the peer of this machine: %w", err))
 	}
 	from, turns := s.Config.provider(d), make(chan struct{}, atOnce)
@@ -87,7 +94,36 @@ func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 	return d.clear()
 }
 
-// clear deletes all of a cluster but its logs. Without the key, its tokens admit to nothing.
+// stopJobs cancels the jobs that run, so that the history has their end. Those that it misses end with their
+// peers.
+func (s *State) stopJobs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	c, err := s.localPeer().dial(ctx)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	jobs, err := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Limit: 10_000})
+	if err != nil {
+		return
+	}
+	for _, job := range jobs.Rows {
+		if job.State == ipc.JobRunning || job.State == ipc.JobDetached {
+			_, _ = ask.One[ipc.CancelReport](ctx, c, ipc.Query{Op: ipc.QueryCancel, ID: job.JobID})
+		}
+	}
+}
+
+// clear deletes all of a cluster but its logs, and what the peer of this machine remembers of jobs: the
+// next cluster's shows that. Without the key, the tokens admit to nothing.
 func (d Dir) clear() error {
-	return errors.Join(os.RemoveAll(d.path(peerDir)), os.RemoveAll(d.path(keyName)), os.RemoveAll(d.path(stateName)))
+	var errs []error
+	entries, _ := os.ReadDir(d.path(peerDir)) // there may be none
+	for _, e := range entries {
+		if e.Name() != "history" && e.Name() != "logs" {
+			errs = append(errs, os.RemoveAll(filepath.Join(d.path(peerDir), e.Name())))
+		}
+	}
+	return errors.Join(append(errs, os.RemoveAll(d.path(keyName)), os.RemoveAll(d.path(stateName)))...)
 }

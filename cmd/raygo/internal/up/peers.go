@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -76,7 +76,7 @@ type localPeer struct {
 }
 
 func startLocalPeer(d Dir, c *Config) (*localPeer, error) {
-	log, err := os.OpenFile(filepath.Join(d.Logs(), "peer.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	log, err := os.OpenFile(d.peerLog(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -133,23 +133,38 @@ func (p *localPeer) dial(ctx context.Context) (c *ask.Client, err error) {
 	return nil, err
 }
 
-// stopLocalPeer ends the peer on this machine, and with it the jobs that it owns.
-func (s *State) stopLocalPeer(d Dir) error {
-	runs := func() bool { // its process ID may have gone to another process
-		args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", s.PeerPID))
-		return slices.Contains(strings.Split(string(args), "\x00"), d.path(peerDir))
-	}
-	// The first signal drains, and the second stops at once.
-	for _, step := range []struct {
-		signal syscall.Signal
-		wait   time.Duration
-	}{{syscall.SIGTERM, time.Second}, {syscall.SIGTERM, 20 * time.Second}, {syscall.SIGKILL, 5 * time.Second}} {
-		if runs() {
-			_ = syscall.Kill(s.PeerPID, step.signal) // it may have ended since
-		}
-		if poll(context.Background(), step.wait, func() bool { return !runs() }) {
-			return nil
-		}
-	}
-	return fmt.Errorf("process %d does not end", s.PeerPID)
+// localPeer is the peer on this machine as far as the state knows it, which is enough to dial it.
+func (s *State) localPeer() *localPeer {
+	return &localPeer{Ready: node.Ready{ID: s.Peer, Socket: s.PeerSocket, Addrs: s.PeerAddrs}, pid: s.PeerPID}
 }
+
+// adoptLocalPeer takes over the peer of an earlier scaler. It returns nil if that has ended.
+func adoptLocalPeer(ctx context.Context, d Dir, s *State) *localPeer {
+	if !runs(s.PeerPID, d.path(peerDir)) {
+		return nil
+	}
+	p := s.localPeer()
+	p.ended, p.log = make(chan struct{}), d.peerLog()
+	// If its stdin cannot be held, the peer leaves once it is idle, and is started again.
+	if in, err := os.OpenFile(fmt.Sprintf("/proc/%d/fd/0", p.pid), os.O_WRONLY|syscall.O_NONBLOCK, 0); err == nil {
+		p.keep = in
+	}
+	go func() {
+		for beat.Sleep(ctx, decideEvery/4) {
+			if !runs(p.pid, d.path(peerDir)) {
+				close(p.ended)
+				return
+			}
+		}
+	}()
+	return p
+}
+
+// release lets the peer leave when it is idle.
+func (p *localPeer) release() {
+	if p.keep != nil {
+		_ = p.keep.Close()
+	}
+}
+
+func (d Dir) peerLog() string { return filepath.Join(d.Logs(), "peer.log") }

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -42,80 +41,17 @@ type loop struct {
 	turns   chan struct{}
 	calls   sync.WaitGroup
 
-	named    int
+	cleaning bool // this is the cleaner: it adds no machine, and ends with the last one
 	looking  bool
 	looked   time.Time
 	lastNote string // not repeated
 }
 
-// Run starts the cluster and scales it. When ctx ends, it ends the cluster, unless c.Background is set.
-func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
-	lock, err := d.lock()
-	if err != nil {
-		return err
+func newLoop(d Dir, s *State, notes io.Writer) *loop {
+	return &loop{
+		State: s, dir: d, notes: notes, from: s.Config.provider(d),
+		results: make(chan func()), turns: make(chan struct{}, atOnce),
 	}
-	defer lock.Close()
-	l := &loop{
-		State: &State{Version: stateVersion, Config: *c, PID: os.Getpid()},
-		dir:   d, notes: notes, from: c.provider(d), results: make(chan func()), turns: make(chan struct{}, atOnce),
-	}
-	l.Cluster = scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Pools: c.pools(), Since: time.Now()}
-	if err := l.open(ctx); err != nil {
-		return err
-	}
-	err = errors.Join(l.run(ctx), d.save(l.State))
-	_ = l.local.keep.Close()
-	if c.Background {
-		l.note("the scaler ends")
-		return err
-	}
-	l.note("ending the cluster")
-	return errors.Join(err, l.end(context.WithoutCancel(ctx), d, notes))
-}
-
-// open makes a new cluster, with the peer of this machine.
-func (l *loop) open(ctx context.Context) (err error) {
-	if err := l.dir.Vacant(); err != nil {
-		return err
-	}
-	if c, err := ask.Dial(ctx, ask.Local); err == nil {
-		_ = c.Close()
-		return fmt.Errorf("a peer runs at %s, where the new cluster's belongs: stop it first", c.Socket)
-	}
-	if slurm, ok := l.from.(*provider.Slurm); ok {
-		if err := slurm.Check(ctx); err != nil {
-			return err
-		}
-	}
-	old, _ := os.ReadDir(l.dir.Logs()) // there may be none
-	for _, e := range old {
-		if path := filepath.Join(l.dir.Logs(), e.Name()); path != l.dir.Log() {
-			_ = os.Remove(path)
-		}
-	}
-	if err := errors.Join(l.dir.clear(), os.MkdirAll(l.dir.Logs(), 0o700)); err != nil {
-		return err
-	}
-	if l.key, err = member.NewAuthority(); err != nil {
-		return err
-	}
-	if err := l.key.Save(l.dir.path(keyName)); err != nil {
-		return err
-	}
-	if err := l.startPeer(); err != nil {
-		return errors.Join(err, l.dir.clear())
-	}
-	return nil
-}
-
-// startPeer starts the peer of this machine. After a crash it has the same ID, and finds the others again.
-func (l *loop) startPeer() error {
-	p, err := startLocalPeer(l.dir, &l.Config)
-	if err != nil {
-		return err
-	}
-	l.local, l.Peer, l.PeerPID = p, p.ID, p.pid
-	return nil
 }
 
 func (l *loop) run(ctx context.Context) error {
@@ -124,7 +60,8 @@ func (l *loop) run(ctx context.Context) error {
 	defer cancel()
 	tick := time.NewTicker(decideEvery)
 	defer tick.Stop()
-	for err := l.step(ctx); ; {
+	l.carryOn(ctx)
+	for err := l.step(ctx); !l.cleaning || len(l.Machines) > 0; {
 		if err != nil && ctx.Err() == nil {
 			l.note("%s", err)
 		}
@@ -140,6 +77,7 @@ func (l *loop) run(ctx context.Context) error {
 			if err = l.startPeer(); err != nil {
 				return err
 			}
+			err = l.stopCleaner(l.dir) // the next one gets the new addresses
 		case apply := <-l.results:
 			apply()
 			err = nil
@@ -147,6 +85,8 @@ func (l *loop) run(ctx context.Context) error {
 			err = l.step(ctx)
 		}
 	}
+	l.note("no machine is left")
+	return nil
 }
 
 // step looks at the cluster, decides, and begins what was decided.
@@ -159,11 +99,17 @@ func (l *loop) step(ctx context.Context) error {
 	for _, r := range plan.Remove {
 		l.remove(ctx, r)
 	}
+	if l.cleaning {
+		return l.dir.save(l.State)
+	}
+	if err := l.keepCleaner(); err != nil {
+		return fmt.Errorf("no machine is added while the cleaner cannot be started: %w", err)
+	}
 	l.reportUnfit(plan.Unfit)
 	known := len(l.Machines)
 	for _, a := range plan.Add {
-		l.named++
-		name := fmt.Sprintf("raygo-%.8s-%d", l.key.ClusterID(), l.named)
+		l.Named++
+		name := fmt.Sprintf("raygo-%.8s-%d", l.key.ClusterID(), l.Named)
 		l.Machines = append(l.Machines, &scaler.Machine{
 			Machine: provider.Machine{Name: name, Host: l.Pools[a.Pool].Host}, Pool: a.Pool, Kept: a.Kept, Adding: true,
 		})
@@ -197,7 +143,9 @@ func (l *loop) observe(ctx context.Context) error {
 	l.Demands = nil
 	for _, d := range status.Demands {
 		if d.Waits == "" {
-			l.Demands = append(l.Demands, scaler.Demand{Shape: d.Shape, Count: d.Count, Refused: d.Infeasible != ""})
+			l.Demands = append(l.Demands, scaler.Demand{
+				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "",
+			})
 		}
 	}
 	if waited != (len(l.Demands) > 0) {
@@ -218,7 +166,9 @@ func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
 	row := &rows[i]
 	if m.Peer == "" {
 		m.Peer = row.PeerID
-		l.Pools[m.Pool].Joined(row.Total)
+		alike := maps.Clone(row.Labels)
+		delete(alike, machineLabel)
+		l.Pools[m.Pool].Joined(row.Total, alike)
 		l.note("%s has joined with %s", m.Machine, show.Quantities(row.Total))
 	}
 	m.Present, m.Left = row.Alive, row.State == "LEFT"
@@ -226,7 +176,7 @@ func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
 		m.Seen, m.State = now, provider.Unknown
 	}
 	if row.State == "ALIVE" {
-		m.Free = row.Free
+		m.Free, m.Labels = row.Free, row.Labels
 	}
 }
 
@@ -344,11 +294,14 @@ func (l *loop) hand(ctx context.Context, apply func()) {
 	}
 }
 
-func (l *loop) reportUnfit(shapes []scaler.Resources) {
+func (l *loop) reportUnfit(demands []scaler.Demand) {
 	reported := l.Unfit
 	l.Unfit = nil
-	for _, shape := range shapes {
-		text := show.Quantities(shape)
+	for _, d := range demands {
+		text := show.Quantities(d.Shape)
+		if d.Selector != "" {
+			text += "; labels " + d.Selector
+		}
 		if !slices.Contains(reported, text) {
 			l.note("tasks wait for {%s}, which none of these machines has", text)
 		}

@@ -5,10 +5,10 @@ package up
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -18,6 +18,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // Config is what the user has asked for. One of Hosts, Slurm and Add says where machines come from.
@@ -28,6 +29,7 @@ type Config struct {
 	Add        string   `json:"add,omitempty"`
 	Remove     string   `json:"remove,omitempty"`
 	WorkDir    string   `json:"work_dir"`
+	Command    string   `json:"command,omitempty"` // that asks for all this, for messages
 
 	Peer      string   `json:"raygo_peer"`
 	PeerFlags []string `json:"peer_flags,omitempty"`
@@ -57,9 +59,15 @@ type State struct {
 	Version int    `json:"version"`
 	Config  Config `json:"config"`
 	PID     int    `json:"scaler_pid"`
-	// Peer and PeerPID are those of the peer on this machine.
-	Peer    string `json:"peer_id"`
-	PeerPID int    `json:"peer_pid"`
+	// CleanerPID is that of the process that removes machines after the scaler's death, if there is one.
+	CleanerPID int `json:"cleaner_pid,omitempty"`
+	// These are of the peer on this machine.
+	Peer       string   `json:"peer_id"`
+	PeerPID    int      `json:"peer_pid"`
+	PeerSocket string   `json:"peer_socket,omitempty"`
+	PeerAddrs  []string `json:"peer_addrs,omitempty"`
+	// Named counts the names that machines were given.
+	Named int `json:"named,omitempty"`
 	// Unfit are the needs of waiting tasks that no machine meets.
 	Unfit []string `json:"unfit,omitempty"`
 	scaler.Cluster
@@ -163,6 +171,16 @@ func (d Dir) lock() (*os.File, error) {
 	return nil, fmt.Errorf("lock %s: %w", f.Name(), err)
 }
 
+// awaitLock tries the lock until it gets it or ctx ends. It calls between after each pause.
+func (d Dir) awaitLock(ctx context.Context, pause time.Duration, between func()) (*os.File, error) {
+	lock, err := d.lock()
+	for errors.Is(err, errLocked) && beat.Sleep(ctx, pause) {
+		between()
+		lock, err = d.lock()
+	}
+	return lock, err
+}
+
 // Scaling reports whether the scaler of s runs. The scaler itself must not ask: it would lose its lock.
 func (d Dir) Scaling(s *State) bool {
 	f, err := os.Open(d.path("lock"))
@@ -173,18 +191,6 @@ func (d Dir) Scaling(s *State) bool {
 	holder := unix.Flock_t{Type: unix.F_WRLCK}
 	err = unix.FcntlFlock(f.Fd(), unix.F_GETLK, &holder)
 	return err == nil && holder.Type != unix.F_UNLCK && int(holder.Pid) == s.PID
-}
-
-// Vacant fails if a cluster is up.
-func (d Dir) Vacant() error {
-	_, err := d.Load()
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	}
-	return errors.New("this machine has started a cluster already: 'raygo up' shows it, and 'raygo down' ends it")
 }
 
 func (c *Config) provider(d Dir) provider.Provider {

@@ -63,16 +63,22 @@ func (s *Step) tokenFile() (string, error) {
 	return filepath.Join(dir, s.Name), os.MkdirAll(dir, 0o700)
 }
 
-// stepPeer is a peer in this process.
-type stepPeer struct {
+// ownPeer is a peer in this process.
+type ownPeer struct {
 	*node.Node
 	ready node.Ready
 	stop  func() error
 }
 
 // startStepPeer starts a peer that offers what Slurm has given to this node, and keeps nothing.
-func startStepPeer(cfg node.Config) (*stepPeer, error) {
-	cfg.Private, cfg.CPUs, cfg.GPUs, cfg.HTTP, cfg.Listen = true, -1, -1, "off", []string{AnyAddress}
+func startStepPeer(cfg node.Config) (*ownPeer, error) {
+	cfg.CPUs, cfg.GPUs, cfg.Listen = -1, -1, []string{AnyAddress}
+	return startOwnPeer(cfg)
+}
+
+// startOwnPeer starts a private peer in this process.
+func startOwnPeer(cfg node.Config) (*ownPeer, error) {
+	cfg.Private, cfg.HTTP = true, "off"
 	n, err := node.New(cfg)
 	if err != nil {
 		return nil, err
@@ -82,7 +88,7 @@ func startStepPeer(cfg node.Config) (*stepPeer, error) {
 	go func() { ended <- n.Run(ctx, func(r node.Ready) { ready <- r }) }()
 	select {
 	case r := <-ready:
-		return &stepPeer{Node: n, ready: r, stop: func() error { cancel(); return <-ended }}, nil
+		return &ownPeer{Node: n, ready: r, stop: func() error { cancel(); return <-ended }}, nil
 	case err := <-ended:
 		cancel()
 		return nil, cmp.Or(err, errors.New("the peer ended before it was ready"))
@@ -116,7 +122,7 @@ func (s *Step) Lead(ctx context.Context, notes io.Writer, run func(address strin
 }
 
 // gather offers a token until all nodes have joined.
-func (s *Step) gather(ctx context.Context, key *member.Authority, p *stepPeer) error {
+func (s *Step) gather(ctx context.Context, key *member.Authority, p *ownPeer) error {
 	token, err := key.NewToken("", member.RolePeer, 0, time.Now(), p.ready.Addrs)
 	if err != nil {
 		return err
@@ -181,7 +187,7 @@ func (s *Step) Follow(ctx context.Context) (err error) {
 	return nil
 }
 
-func (p *stepPeer) sawLeave(ctx context.Context, peer string) bool {
+func (p *ownPeer) sawLeave(ctx context.Context, peer string) bool {
 	c, err := ask.Dial(ctx, "unix://"+p.ready.Socket)
 	if err != nil {
 		return false

@@ -1,0 +1,34 @@
+package up
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// runs reports whether a process runs that has this argument. Its ID may have gone to another process.
+func runs(pid int, arg string) bool {
+	args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return slices.Contains(strings.Split(string(args), "\x00"), arg)
+}
+
+// stopProcess ends the process if it runs with this argument. For a peer the first signal drains, and the
+// second stops at once.
+func stopProcess(pid int, arg string) error {
+	for _, step := range []struct {
+		signal syscall.Signal
+		wait   time.Duration
+	}{{syscall.SIGTERM, time.Second}, {syscall.SIGTERM, 20 * time.Second}, {syscall.SIGKILL, 5 * time.Second}} {
+		if runs(pid, arg) {
+			_ = syscall.Kill(pid, step.signal) // it may have ended since
+		}
+		if poll(context.Background(), step.wait, func() bool { return !runs(pid, arg) }) {
+			return nil
+		}
+	}
+	return fmt.Errorf("process %d does not end", pid)
+}

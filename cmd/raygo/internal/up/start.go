@@ -1,0 +1,163 @@
+package up
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/node/member"
+)
+
+// Run starts the cluster, or goes on with one whose scaler has died, and scales it. When ctx ends, it ends
+// the cluster, unless c.Background is set.
+func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
+	s, err := d.Orphaned(c)
+	if err != nil {
+		return err
+	}
+	if s != nil {
+		if err := s.stopCleaner(d); err != nil {
+			return fmt.Errorf("stop the cleaner: %w", err)
+		}
+	}
+	lock, err := d.lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	var l *loop
+	switch s, err = d.Load(); { // it may have changed before the lock was taken
+	case errors.Is(err, fs.ErrNotExist):
+		l, err = begin(ctx, d, c, notes)
+	case err == nil:
+		l, err = resume(ctx, d, s, c, notes)
+	}
+	if err != nil {
+		return err
+	}
+	l.PID, l.Since = os.Getpid(), time.Now()
+	err = errors.Join(l.run(ctx), d.save(l.State))
+	l.local.release()
+	if c.Background {
+		l.note("the scaler ends")
+		return err
+	}
+	l.note("ending the cluster")
+	return errors.Join(err, l.end(context.WithoutCancel(ctx), d, notes))
+}
+
+// Orphaned returns the cluster that c asks for if that is up without a scaler, and nil if no cluster is up.
+// Any other cluster is an error.
+func (d Dir) Orphaned(c *Config) (*State, error) {
+	s, err := d.Load()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case d.Scaling(s):
+		return nil, errors.New("this machine has started a cluster already: 'raygo up' shows it, and 'raygo down' ends it")
+	}
+	return s, s.askedFor(c)
+}
+
+// askedFor fails unless c describes this cluster. Its machines were started with the flags of that time.
+func (s *State) askedFor(c *Config) error {
+	was := &s.Config
+	if slices.Equal(was.Hosts, c.Hosts) && was.Slurm == c.Slurm && slices.Equal(was.SbatchArgs, c.SbatchArgs) &&
+		was.Add == c.Add && was.Remove == c.Remove && slices.Equal(was.PeerFlags, c.PeerFlags) &&
+		was.Listen == c.Listen && was.LocalCPUs == c.LocalCPUs && s.Min == c.Min && s.Max == c.Max && s.Idle == c.Idle {
+		return nil
+	}
+	return fmt.Errorf("this machine has started a cluster already, with other flags, and its scaler has ended: "+
+		"'raygo down' ends the cluster, and this goes on with it: %s", was.Command)
+}
+
+// begin makes a new cluster, with the peer of this machine.
+func begin(ctx context.Context, d Dir, c *Config, notes io.Writer) (_ *loop, err error) {
+	l := newLoop(d, &State{
+		Version: stateVersion, Config: *c,
+		Cluster: scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Pools: c.pools()},
+	}, notes)
+	if err := socketIsFree(ctx); err != nil {
+		return nil, err
+	}
+	if slurm, ok := l.from.(*provider.Slurm); ok {
+		if err := slurm.Check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	old, _ := os.ReadDir(d.Logs()) // there may be none
+	for _, e := range old {
+		if path := filepath.Join(d.Logs(), e.Name()); path != d.Log() {
+			_ = os.Remove(path)
+		}
+	}
+	if err := errors.Join(d.clear(), os.MkdirAll(d.Logs(), 0o700)); err != nil {
+		return nil, err
+	}
+	if l.key, err = member.NewAuthority(); err != nil {
+		return nil, err
+	}
+	if err := l.key.Save(d.path(keyName)); err != nil {
+		return nil, err
+	}
+	if err := l.startPeer(); err != nil {
+		return nil, errors.Join(err, d.clear())
+	}
+	return l, nil
+}
+
+// resume goes on with a cluster. It takes the peer of this machine over if that still runs.
+func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_ *loop, err error) {
+	if err := s.askedFor(c); err != nil {
+		return nil, err
+	}
+	workDir := s.Config.WorkDir // the user's commands may name files in it
+	s.Config = *c
+	s.Config.WorkDir = workDir
+	l := newLoop(d, s, notes)
+	if l.key, err = member.LoadAuthority(d.path(keyName)); err != nil {
+		return nil, fmt.Errorf("go on with the cluster: %w; 'raygo down' ends it", err)
+	}
+	l.note("going on with the cluster whose scaler had ended")
+	if l.local = adoptLocalPeer(ctx, d, s); l.local != nil {
+		return l, nil
+	}
+	if err = socketIsFree(ctx); err == nil {
+		err = l.startPeer()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; no machine is removed until this command succeeds, or 'raygo down'", err)
+	}
+	return l, nil
+}
+
+func socketIsFree(ctx context.Context) error {
+	c, err := ask.Dial(ctx, ask.Local)
+	if err != nil {
+		return nil
+	}
+	_ = c.Close()
+	return fmt.Errorf("a peer runs at %s, where the cluster's belongs: stop it first", c.Socket)
+}
+
+// startPeer starts the peer of this machine. After a crash it has the same ID, and finds the others again.
+func (l *loop) startPeer() error {
+	p, err := startLocalPeer(l.dir, &l.Config)
+	if err != nil {
+		return err
+	}
+	l.local = p
+	l.Peer, l.PeerPID, l.PeerSocket, l.PeerAddrs = p.ID, p.pid, p.Socket, p.Addrs
+	return nil
+}
