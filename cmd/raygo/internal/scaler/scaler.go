@@ -274,7 +274,8 @@ func (d *decision) selector(demand Demand) string {
 	all := strings.Split(demand.Selector, ";")
 	for _, s := range all {
 		meets := func(m *Machine) bool {
-			return m.Free != nil && fits(d.Pools[m.Pool].Offer, demand.Shape) && matches(s, msg.LabelsOf(m.Peer, m.Labels))
+			return m.Free != nil && fits(d.Pools[m.Pool].Offer, demand.Shape) &&
+				matches(s, msg.LabelsOf(m.Peer, m.Labels))
 		}
 		if slices.ContainsFunc(d.Machines, meets) {
 			return s

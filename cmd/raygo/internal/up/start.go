@@ -65,7 +65,8 @@ func (d Dir) Orphaned(c *Config) (*State, error) {
 	case err != nil:
 		return nil, err
 	case d.Scaling(s):
-		return nil, errors.New("this machine has started a cluster already: 'raygo up' shows it, and 'raygo down' ends it")
+		return nil, errors.New("this machine has started a cluster already: " +
+			"'raygo up' shows it, and 'raygo down' ends it")
 	}
 	return s, s.askedFor(c)
 }
