@@ -22,6 +22,8 @@ import sys
 import tempfile
 import time
 
+MEMORY = "memory of an idle actor"
+
 
 def repeat(work, seconds):
     """Return the seconds that one run of `work` takes, after one run to warm up."""
@@ -33,8 +35,52 @@ def repeat(work, seconds):
     return (time.perf_counter() - start) / runs
 
 
+def pss(pid):
+    """Return the memory of a process, with its share of what it shares: its PSS."""
+    with open(f"/proc/{pid}/smaps_rollup") as file:
+        return next(int(line.split()[1]) << 10 for line in file if line.startswith("Pss:"))
+
+
+def actor_cases(ray, seconds):
+    """Measure actors."""
+
+    @ray.remote
+    class Plain:
+        def echo(self, x):
+            return x
+
+        def pid(self):
+            return os.getpid()
+
+    @ray.remote
+    class Async:
+        async def echo(self, x):
+            return x
+
+    def in_flight(actors, n=5000):
+        assert ray.get([actors[i % len(actors)].echo.remote(i) for i in range(n)]) == list(range(n))
+
+    def start(n):
+        actors = [Plain.remote() for _ in range(n)]
+        pids = ray.get([actor.pid.remote() for actor in actors])
+        sizes.append(statistics.median(map(pss, pids)))
+        for actor in actors:
+            ray.kill(actor)
+
+    four, awaiting, sizes = [Plain.remote() for _ in range(4)], Async.remote(), []
+    cases = {
+        "5,000 in flight, an actor": (lambda: in_flight(four[:1]), 5000),
+        "5,000 in flight, an async actor": (lambda: in_flight([awaiting]), 5000),
+        "5,000 in flight, four actors": (lambda: in_flight(four), 5000),
+        "one at a time, an actor": (lambda: ray.get(four[0].echo.remote(0)), 1),
+        "actors started, 20 at a time": (lambda: start(20), 20),
+    }
+    results = {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
+    return results | {MEMORY: (statistics.median(sizes), 0)}
+
+
 def turn(args):
-    """Measure one system. Return, for each case, its seconds and how many calls it makes."""
+    """Measure one system. Return, for each case, its seconds (or bytes) and how many calls it makes."""
     start = time.perf_counter()
     ray = importlib.import_module(args.turn)
     ray.init(
@@ -75,6 +121,7 @@ def turn(args):
     refs = [echo.remote(i) for i in range(1000)]
     measure("wait for each of 1,000 ready refs", lambda: wait_for_each(refs))
     measure("make 1,000 calls, wait for each", lambda: wait_for_each([echo.remote(i) for i in range(1000)]))
+    results |= actor_cases(ray, args.seconds)
     if args.mib and importlib.util.find_spec("numpy"):
         array = importlib.import_module("numpy").ones(args.mib << 17)
         measure(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
@@ -110,6 +157,15 @@ def run_turn(system, prefix):
         return json.load(out)
 
 
+def figure(case, amount, calls):
+    """Return what a case measured, as text."""
+    if case == MEMORY:
+        return f"{amount / (1 << 20):,.1f} MiB"
+    if calls:
+        return f"{calls / amount:,.{1 if calls / amount < 100 else 0}f} a second"
+    return f"{amount * 1000:,.1f} ms"
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
@@ -133,9 +189,9 @@ def main():
     print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>18}" for name in systems))
     for case, (_, calls) in turns[0]["raygo"].items():
         seconds = [statistics.median(each[system][case][0] for each in turns) for system in systems]
-        figures = [f"{calls / s:,.0f} calls/s" if calls else f"{s * 1000:,.1f} ms" for s in seconds]
+        figures = [figure(case, each, calls) for each in seconds]
         ratio = f"{seconds[1] / seconds[0]:9.1f}x" if len(systems) > 1 else ""
-        print(f"{case:36}" + "".join(f"{figure:>18}" for figure in figures) + ratio)
+        print(f"{case:36}" + "".join(f"{text:>18}" for text in figures) + ratio)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """Runs Ray's own tests on raygo, from the checkout of Ray in $RAY_SOURCE, and counts.
 
 A test passes if every one of its cases does. A skip is no pass. The exit code is 0 if
-docs/ray-compatibility.md names every test of tests.txt that does not pass.
+docs/ray-compatibility.md names every test of the chosen list that does not pass.
 """
 
 import argparse
@@ -16,7 +16,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-TESTS = [line for line in (HERE / "tests.txt").read_text().splitlines() if not line.startswith("#")]
+LISTS = {
+    subject: [line for line in (HERE / file).read_text().splitlines() if not line.startswith("#")]
+    for subject, file in (("tasks", "tests.txt"), ("actors", "actors.txt"))
+}
+TESTS = list(dict.fromkeys(test for tests in LISTS.values() for test in tests))
 ALONE = "test_ray_shutdown.py"  # it wants no worker to be left on the whole machine
 
 
@@ -47,7 +51,7 @@ def failures(results: Path) -> dict[str, str]:
     cases: dict[str, dict[str, tuple[str, str]]] = {test: {} for test in TESTS}
     for record in results.glob("*.jsonl"):
         for case, outcome, why in map(json.loads, record.read_text().splitlines()):
-            cases[case.partition("[")[0]][case] = outcome, why
+            cases.setdefault(case.partition("[")[0], {})[case] = outcome, why
     found = {}
     for test, ended in cases.items():
         bad = [f"{outcome}: {' '.join(why.split())[:240]}" for outcome, why in ended.values() if outcome != "passed"]
@@ -60,6 +64,7 @@ def main() -> int:
     """Runs the chosen tests and reports on all."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", help="run only tests that this regular expression finds")
+    parser.add_argument("--list", choices=LISTS, default="tasks", help="the tests to run (default tasks)")
     parser.add_argument("--failed", action="store_true", help="run only tests that have not passed yet")
     parser.add_argument("--results", type=Path, default=HERE / "results", help="folder for outcomes and logs")
     parser.add_argument("--jobs", type=int, default=1, help="files of tests at a time (default 1)")
@@ -71,22 +76,25 @@ def main() -> int:
     results = args.results.resolve()
     results.mkdir(parents=True, exist_ok=True)
 
+    lists = {args.list: LISTS[args.list]}
+    chosen = {test for tests in lists.values() for test in tests}
     files: dict[str, list[str]] = {}
     for test in failures(results) if args.failed else TESTS:
-        if re.search(args.pattern, test):
+        if test in chosen and re.search(args.pattern, test):
             files.setdefault(test.partition("::")[0], []).append(test)
     if ALONE in files:
         run_file(ALONE, files.pop(ALONE), results, args.timeout)
     with ThreadPoolExecutor(args.jobs) as threads:
         list(threads.map(lambda file: run_file(file, files[file], results, args.timeout), files))
 
-    failed = failures(results)
+    failed = {test: why for test, why in failures(results).items() if test in chosen}
     listed = (HERE.parents[2] / "docs/ray-compatibility.md").read_text()
     new = [test for test in failed if f"`{test}`" not in listed]
     for test, why in failed.items():
         print(f"{'NEW  ' if test in new else 'known'} {test}: {why}")
-    passed = len(TESTS) - len(failed)
-    print(f"{passed} of {len(TESTS)} tests pass ({passed / len(TESTS):.1%})")
+    for subject, tests in lists.items():
+        passed = sum(test not in failed for test in tests)
+        print(f"{passed} of {len(tests)} tests of {subject} pass ({passed / len(tests):.1%})")
     return int(bool(new))
 
 

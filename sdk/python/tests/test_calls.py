@@ -37,8 +37,6 @@ def test_a_wrong_call_fails_where_it_is_made(session):
         add.remote(threading.Lock())
     with pytest.raises(TypeError, match=r"add\.remote"):
         add(1)
-    with pytest.raises(NotImplementedError, match="no actors"):
-        raygo.remote(max_restarts=1)(dict).remote()
 
 
 @pytest.mark.parametrize(

@@ -1,12 +1,10 @@
 """What Ray's tests import from its private modules, made of raygo's public surface."""
 
+import asyncio
 import os
 import subprocess
 import sys
-import tempfile
 import time
-from pathlib import Path
-from types import SimpleNamespace
 
 import raygo
 from raygo.runtime_context import Process
@@ -40,13 +38,15 @@ def get_node_ip_address():
     return raygo.util.get_node_ip_address()
 
 
-def wait_for_condition(condition, timeout=10, retry_interval_ms=100, **kwargs):
+def wait_for_condition(condition, timeout=10, retry_interval_ms=100, raise_exceptions=False, **kwargs):
     deadline, last = time.monotonic() + timeout, None
     while time.monotonic() < deadline:
         try:
             if condition(**kwargs):
                 return
         except Exception as error:
+            if raise_exceptions:
+                raise
             last = error
         time.sleep(retry_interval_ms / 1000)
     raise RuntimeError(f"the condition did not hold within {timeout} s: {last!r}") from last
@@ -88,44 +88,43 @@ def verify_failed_task(name, error_type, error_message):
     return True
 
 
-@raygo.remote(num_cpus=0, enable_task_events=False)
-def _wait_until_gone(ticket):
-    while ticket.exists():
-        time.sleep(0.02)
-
-
+@raygo.remote(num_cpus=0)
 class SignalActor:
-    """An event in a folder. Each waiter has a file there, and a task that ends when it is gone."""
+    """An event that tasks wait for."""
 
     def __init__(self):
-        self._folder = Path(tempfile.mkdtemp(prefix="signal"))
-        self.wait = SimpleNamespace(remote=self._wait)
-        self.send = SimpleNamespace(remote=self._send)
-        self.cur_num_waiters = SimpleNamespace(remote=self._count)
+        self._event = asyncio.Event()
+        self._waiting = 0
 
-    @classmethod
-    def options(cls, **_):
-        return cls
-
-    @classmethod
-    def remote(cls):
-        return cls()
-
-    def _wait(self, should_wait=True):
-        ticket = self._folder / f"waiter-{os.urandom(8).hex()}"
-        ticket.touch()
-        if not should_wait or (self._folder / "sent").exists():
-            ticket.unlink(missing_ok=True)
-            return raygo.put(None)
-        return _wait_until_gone.remote(ticket)
-
-    def _send(self, clear=False):
-        (self._folder / "sent").touch()
-        for ticket in self._folder.glob("waiter-*"):
-            ticket.unlink(missing_ok=True)
+    def send(self, clear=False):
+        self._event.set()
         if clear:
-            (self._folder / "sent").unlink()
-        return raygo.put(None)
+            self._event = asyncio.Event()
 
-    def _count(self):
-        return raygo.put(len(list(self._folder.glob("waiter-*"))))
+    async def wait(self, should_wait=True):
+        self._waiting += 1
+        try:
+            if should_wait:
+                await self._event.wait()
+        finally:
+            self._waiting -= 1
+
+    def cur_num_waiters(self):
+        return self._waiting
+
+
+@raygo.remote(num_cpus=0)
+class Semaphore:
+    """asyncio's, for tasks."""
+
+    def __init__(self, value=1):
+        self._semaphore = asyncio.Semaphore(value)
+
+    async def acquire(self):
+        await self._semaphore.acquire()
+
+    def release(self):
+        self._semaphore.release()
+
+    def locked(self):
+        return self._semaphore.locked()

@@ -1,4 +1,4 @@
-"""Ray's tasks without a head node. Write `import raygo as ray`; there are no actors.
+"""Ray's tasks and actors without a head node. Write `import raygo as ray`.
 
 >>> import raygo as ray
 >>> @ray.remote

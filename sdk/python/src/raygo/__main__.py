@@ -23,7 +23,7 @@ def _report(kind: type[BaseException], error: BaseException, trace: TracebackTyp
         trace = trace.tb_next
     _earlier_hook(kind, error.with_traceback(trace), trace)
     if isinstance(error, (ImportError, AttributeError)) and re.search(r"(module|named|from) 'ray(go)?[.']", str(error)):
-        print("raygo has Ray's tasks only: no actors, placement groups, Data, Train, Tune or Serve.", file=sys.stderr)
+        print("raygo has Ray's core only: no Data, Train, Tune or Serve.", file=sys.stderr)
 
 
 def main() -> None:

@@ -1,64 +1,353 @@
-"""raygo has no actors. These names let a library that defines some be imported for its tasks."""
+"""Actors: instances of a class that live in a process of their own, and whose methods are called like tasks.
+
+>>> @raygo.remote
+... class Counter:
+...     def __init__(self, start):
+...         self.count = start
+...     def add(self, n):
+...         self.count += n
+...         return self.count
+>>> counter = Counter.remote(10)
+>>> raygo.get([counter.add.remote(1), counter.add.remote(2)])
+[11, 13]
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import NoReturn, TypeVar
+import functools
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, overload
 
-from raygo._calls._notices import NO_ACTORS
+from raygo._calls import _actor_options, _actors, _interface
+from raygo._calls._actors import Actor
+from raygo._calls._source import Source, yields
+from raygo._protocol._ids import ActorID
 
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from raygo._calls._dag import ClassNode
+    from raygo._calls._options import Returns
+    from raygo._objects._generators import ObjectRefGenerator
+    from raygo._objects._refs import ObjectRef
+    from raygo._typed import ActorProxy as ActorProxy
+    from raygo._typed import AnyResultMethodDecorator, MethodDecorator, TypedMethod
+
+P = ParamSpec("P")
 T = TypeVar("T")
 
 
-def _refuse(what: str) -> NoReturn:
-    raise NotImplementedError(f"{what}: {NO_ACTORS}")
+class ActorMethod:
+    """A method of an actor. It keeps the actor alive as the handle does that it came from."""
+
+    __slots__ = ("_method", "_target")
+
+    def __init__(self, target: Actor, method: _actors.Method) -> None:
+        self._target = target
+        self._method = method
+
+    def remote(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Call the method, and return the ref of its result without waiting.
+
+        An argument that is a ref arrives as its value. Raises TypeError if the arguments do not fit the method or
+        cannot be pickled. If the actor's mailbox is full, this waits for room.
+        """
+        method = self._method
+        if method.decorator:
+            return method.decorator(lambda args, kwargs: method.call(self._target, tuple(args), kwargs))(args, kwargs)
+        return method.call(self._target, args, kwargs)
+
+    def options(self, **options: Unpack[_actor_options.MethodOptions]) -> ActorMethod:
+        """Return the same method with some options changed. `raygo.method` lists them."""
+        return ActorMethod(self._target, self._method.changed(options))
+
+    def bind(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Describe a call without making it: see `raygo.dag`."""
+        from raygo._calls._dag import bind_method  # workers start faster without it
+
+        self._method.check(args, kwargs)
+        return bind_method(self._actor, self._method.name, self._changed(), self._method.returns, args, kwargs)
+
+    @property
+    def _actor(self) -> ActorHandle[Any]:
+        return ActorHandle(self._target)
+
+    @property
+    def _method_name(self) -> str:
+        return self._method.name
+
+    def _changed(self) -> dict[str, Any]:
+        return {name: value for name, value in self._method.options.items() if name != _interface.DECORATOR}
+
+    def _remote(
+        self, args: Sequence[Any] | None = None, kwargs: Mapping[str, Any] | None = None, **options: Any
+    ) -> Any:
+        return self.options(**options).remote(*(args or ()), **(kwargs or {}))
+
+    def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
+        raise TypeError(f"Actor methods cannot be called directly: use actor.{self._method.name}.remote()")
+
+    def __repr__(self) -> str:
+        return f"<method {self._method.name} of {self._actor!r}>"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _method_of, (self._target, self._method.name, self._changed())
 
 
-class ActorHandle:
-    """For annotations only: nothing returns one."""
+def _method_of(target: Actor, name: str, options: dict[str, Any]) -> ActorMethod:
+    return ActorMethod(target, _actors.method(target.meta, name).changed(options))
 
-    def __class_getitem__(cls, _item: object) -> type[ActorHandle]:
-        return cls
+
+class ActorHandle(Generic[T]):
+    """Names an actor. Its attributes are the actor's methods.
+
+    A handle can be an argument, a result or part of any value. The actor ends when no handle and no call is left.
+    """
+
+    def __init__(self, target: Actor) -> None:
+        self._ray_target = target
+
+    def __getattr__(self, name: str) -> Any:
+        target = vars(self).get("_ray_target")
+        if target is None or name not in target.interface.methods or name in _OF_HANDLES:
+            owner = f" The actor {target.interface.name} has no such method." if target else ""
+            raise AttributeError(f"'ActorHandle' object has no attribute {name!r}.{owner}")
+        method = vars(self)[name] = ActorMethod(target, _actors.method(target.meta, name))
+        return method
+
+    @property
+    def _actor_id(self) -> ActorID:
+        return ActorID(self._ray_target.id)
+
+    _ray_actor_id = _actor_id
+
+    @property
+    def _ray_actor_creation_function_descriptor(self) -> SimpleNamespace:
+        return SimpleNamespace(class_name=self._ray_target.interface.name, function_name="__init__")
+
+    def __dir__(self) -> list[str]:
+        return list(self._ray_target.interface.methods)
+
+    def __repr__(self) -> str:
+        return f"Actor({self._ray_target.interface.name}, {self._ray_target.id.hex()})"
+
+    def __hash__(self) -> int:
+        return hash(self._ray_target.id)
+
+    def __eq__(self, other: object) -> bool:
+        return self._ray_target.id == other._ray_target.id if isinstance(other, ActorHandle) else NotImplemented
+
+    def __deepcopy__(self, _memo: object) -> ActorHandle[T]:
+        return self
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return ActorHandle, (self._ray_target,)
+
+
+if not TYPE_CHECKING:
+    ActorProxy = ActorHandle  # for annotations: with it, type checkers see the methods that `method` has decorated
+
+# Libraries look for these on any object, and call what they find.
+_OF_HANDLES = frozenset({"__array__", "__getnewargs__", "__getnewargs_ex__", "__setstate__"})
 
 
 class ActorClassInheritanceException(TypeError):
-    """Never raised."""
+    """A class was derived from what `remote` made of another."""
 
 
-class ActorMethod:
-    """For annotations only: nothing returns one."""
-
-
-class ActorClass:
-    """What `remote` makes of a class."""
+class _Template:
+    """A class, and what its actors share whatever their options."""
 
     def __init__(self, cls: type) -> None:
-        self.__name__ = cls.__name__
+        self.cls = cls
 
-    def options(self, **_options: object) -> ActorClass:
-        """Return this class."""
-        return self
+    # Both are made late: while the class is unpickled, its methods may need this object before it has any.
+    @functools.cached_property
+    def source(self) -> Source:
+        return Source(self.cls)
 
-    def remote(self, *_args: object, **_kwargs: object) -> NoReturn:
-        """Raise NotImplementedError."""
-        _refuse(f"{self.__name__}.remote()")
+    @functools.cached_property
+    def interface(self) -> _interface.Interface:
+        return _interface.describe(self.cls)
 
-
-def method(**_options: object) -> Callable[[T], T]:
-    """Leave a method as it is."""
-    return lambda function: function
-
-
-def get_actor(name: str, namespace: str | None = None) -> NoReturn:
-    """Raise NotImplementedError."""
-    _refuse(f"get_actor({name!r})")
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _Template, (self.cls,)
 
 
-def kill(actor: object, *, no_restart: bool = True) -> NoReturn:
-    """Raise NotImplementedError. `cancel` stops a task."""
-    _refuse("kill()")
+class ActorClass(Generic[T]):
+    """What `remote` makes of a class. The attributes of that class can be read through it.
+
+    These are the options of `remote` and `options`, beside those that place a task (`num_cpus`, `num_gpus`,
+    `memory`, `resources`, `label_selector`, `scheduling_strategy`, `runtime_env` and so on). An actor holds its
+    resources for life. One that names none holds none, and one that names a GPU or a custom resource holds a CPU too.
+
+    Args:
+        name: Lets `get_actor` find it. It is unique in its namespace among living actors.
+        namespace: That of the name; by default the job's.
+        get_if_exists: If a living actor has the name, return it, and ignore the arguments.
+        lifetime: "detached" lets it live without a handle, until it is killed.
+        max_concurrency: Calls that run at once: 1 by default, and more means threads. With an `async def` method the
+            default is 1000, and all run in one event loop.
+        concurrency_groups: Further limits by name, as in {"io": 2}. `method` assigns them. Only for `remote`.
+        allow_out_of_order_execution: A call need not wait for its caller's earlier ones, whose arguments may be late.
+        max_restarts: How often to run the constructor again after its process died; 0 by default, -1 for ever.
+        max_task_retries: How often a call is repeated after that; 0 by default, so it runs at most once.
+        max_pending_calls: Unfinished calls of one handle, beyond which a call raises PendingCallsLimitExceeded.
+    """
+
+    def __init__(self, cls: type[T], options: Mapping[str, Any] | None = None) -> None:
+        self._ray_template = _Template(cls)
+        self._default_options = dict(options or {})
+        _actor_options.check(self._default_options)
+        self.__name__ = self.__qualname__ = f"ActorClass({cls.__name__})"
+        self.__module__, self.__doc__ = cls.__module__, cls.__doc__
+
+    def remote(self, /, *args: Any, **kwargs: Any) -> ActorProxy[T]:
+        """Start an actor, and return its handle without waiting for the constructor.
+
+        Raises TypeError if the arguments do not fit the constructor or cannot be pickled, and
+        ActorAlreadyExistsError if the name is taken.
+        """
+        template, options = self._ray_template, self._default_options
+        interface = template.interface._replace(options=_actor_options.of_calls(options))
+        for group in template.interface.groups():
+            _actor_options.check_group(interface, group)
+        handle: Any = ActorHandle(_actors.create(template.source, interface, options, args, kwargs))
+        return handle  # type: ignore[no-any-return]
+
+    def options(self, **options: Unpack[_actor_options.ActorOptions]) -> ActorClass[T]:
+        """Return the same class with some options changed."""
+        if "concurrency_groups" in options:
+            raise ValueError("Setting 'concurrency_groups' is not supported in '.options()': give them to remote()")
+        variant: ActorClass[T] = ActorClass(self._ray_template.cls, {**self._default_options, **options})
+        variant._ray_template = self._ray_template
+        return variant
+
+    def bind(self, /, *args: Any, **kwargs: Any) -> ClassNode:
+        """Describe an actor without starting it: see `raygo.dag`."""
+        from raygo._calls._dag import ClassNode  # workers start faster without it
+
+        return ClassNode(self, args, kwargs)
+
+    def _remote(
+        self, args: Sequence[Any] | None = None, kwargs: Mapping[str, Any] | None = None, **options: Any
+    ) -> ActorProxy[T]:
+        return self.options(**options).remote(*(args or ()), **(kwargs or {}))
+
+    @property
+    def __ray_actor_class__(self) -> type[T]:
+        return self._ray_template.cls
+
+    @property
+    def __ray_metadata__(self) -> SimpleNamespace:
+        cls = self._ray_template.cls
+        options = dict.fromkeys(_actor_options.ActorOptions.__annotations__) | self._default_options
+        return SimpleNamespace(modified_class=cls, class_name=cls.__name__, **options)
+
+    def __getattr__(self, name: str) -> Any:
+        if name == "_ray_template" or (name.startswith("__") and name.endswith("__")):
+            raise AttributeError(f"'ActorClass' object has no attribute {name!r}")
+        return getattr(self._ray_template.cls, name)
+
+    def __dir__(self) -> list[str]:
+        return list({*super().__dir__(), *dir(self._ray_template.cls)})
+
+    def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
+        raise TypeError(f"Actors cannot be instantiated directly: use {self._ray_template.cls.__name__}.remote()")
+
+    def __mro_entries__(self, _bases: object) -> NoReturn:
+        raise ActorClassInheritanceException(
+            f"Inheriting from actor classes is not currently supported. Derive from the class that {self.__name__} "
+            "was made of, its __ray_actor_class__, and decorate the new class with remote."
+        )
+
+    def __repr__(self) -> str:
+        return f"<{self.__name__}>"
+
+
+@overload
+def method(  # type: ignore[overload-overlap]
+    function: Callable[Concatenate[Any, P], NoReturn], /
+) -> TypedMethod[ObjectRef[Any], Callable[P, Any]]: ...
+@overload
+def method(  # type: ignore[overload-overlap]
+    function: Callable[Concatenate[Any, P], Iterator[T]], /
+) -> TypedMethod[ObjectRefGenerator[T], Callable[P, Iterator[T]]]: ...
+@overload
+def method(  # type: ignore[overload-overlap]
+    function: Callable[Concatenate[Any, P], AsyncIterator[T]], /
+) -> TypedMethod[ObjectRefGenerator[T], Callable[P, AsyncIterator[T]]]: ...
+@overload
+def method(
+    function: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]], /
+) -> TypedMethod[ObjectRef[T], Callable[P, Coroutine[Any, Any, T]]]: ...
+@overload
+def method(function: Callable[Concatenate[Any, P], T], /) -> TypedMethod[ObjectRef[T], Callable[P, T]]: ...
+@overload
+def method(**options: Unpack[_actor_options.SameResult]) -> MethodDecorator: ...
+@overload
+def method(*, num_returns: Returns, **options: Unpack[_actor_options.SameResult]) -> AnyResultMethodDecorator: ...
+def method(function: Any = None, /, **options: Any) -> Any:
+    """Set the options of an actor's method. `actor.method.options(...)` changes them for one call.
+
+    Args:
+        num_returns: As for `remote`.
+        concurrency_group: One of the class's `concurrency_groups`.
+        max_task_retries: Overrides the actor's.
+        retry_exceptions: True, or a list of classes, to use those retries after such exceptions too.
+        timeout: Seconds from the call until `get` raises TaskTimeoutError. The call is cancelled then.
+        name: What logs and lists name the call. Only for `options`.
+        enable_task_events: False keeps the calls out of lists and timelines.
+        _generator_backpressure_num_objects: Items that a generator may be ahead; by default there is no limit.
+    """
+
+    def annotate(function: Callable[..., Any]) -> Callable[..., Any]:
+        inner = getattr(function, "__func__", function)  # of a staticmethod or a classmethod
+        _actor_options.check_method(options, yields(inner) or yields(getattr(inner, "__wrapped__", inner)))
+        for name, attribute in _interface.ATTRIBUTES.items():
+            if name in options:
+                setattr(inner, attribute, options[name])
+        return function
+
+    if "name" in options:
+        raise ValueError("name is an option of one call: use actor.method.options(name=...)")
+    return annotate if function is None else annotate(function)
+
+
+def get_actor(name: str, namespace: str | None = None) -> ActorHandle[Any]:
+    """Return a handle of the living actor with this name. It does not keep the actor alive.
+
+    Raises ValueError if there is none.
+    """
+    if not name:
+        raise ValueError("get_actor() needs a name: please supply a non-empty value")
+    _actor_options.check_name("name", name)
+    if namespace is not None:
+        _actor_options.check_name("namespace", namespace)
+    found = _actors.find(name, namespace)
+    if found is None:
+        raise ValueError(
+            f"Failed to look up actor with name {name!r}{f' in namespace {namespace!r}' if namespace else ''}. "
+            "It was never created, has died or has lost its last handle, or it is in another namespace."
+        )
+    return ActorHandle(found)
+
+
+def kill(actor: object, *, no_restart: bool = True) -> None:
+    """Kill an actor's process at once: no exit handler runs, and its unfinished calls fail.
+
+    With `no_restart=False` that counts as a crash, so the actor restarts if `max_restarts` allows.
+    """
+    if not isinstance(actor, ActorHandle):
+        raise ValueError(f"kill() only supports actors, got {type(actor).__name__}: cancel() stops a task")
+    _actors.kill(actor._ray_target, may_restart=not no_restart)
 
 
 def exit_actor() -> NoReturn:
-    """Raise NotImplementedError."""
-    _refuse("exit_actor()")
+    """End the actor that calls this, for good.
+
+    Calls that run beside this one finish, and those that wait fail. `__ray_shutdown__` and `atexit` handlers run.
+    Raises TypeError outside an actor.
+    """
+    _interface.resident().exit()

@@ -8,6 +8,24 @@
 12
 """
 
-from raygo._calls._dag import DAGInputData, DAGNode, FunctionNode, InputAttributeNode, InputNode, MultiOutputNode
+from raygo._calls._dag import (
+    ClassMethodNode,
+    ClassNode,
+    DAGInputData,
+    DAGNode,
+    FunctionNode,
+    InputAttributeNode,
+    InputNode,
+    MultiOutputNode,
+)
 
-__all__ = ["DAGInputData", "DAGNode", "FunctionNode", "InputAttributeNode", "InputNode", "MultiOutputNode"]
+__all__ = [
+    "ClassMethodNode",
+    "ClassNode",
+    "DAGInputData",
+    "DAGNode",
+    "FunctionNode",
+    "InputAttributeNode",
+    "InputNode",
+    "MultiOutputNode",
+]

@@ -225,17 +225,54 @@ class OufOfBandObjectRefSerializationException(RayError):
 
 
 class RayActorError(RayError):
-    """Never raised, as there are no actors. Programs may name it in an except clause."""
+    """The actor could not answer a call. The call may or may not have run.
 
+    `actor_id` is the actor's ID as text. `actor_init_failed` says that its constructor raised, and then `cause`
+    is that error.
+    """
 
-# Nothing raises the classes below either. They are about parts of Ray that raygo does not have.
+    preempted = False
+
+    def __init__(
+        self,
+        actor_id: str | None = None,
+        error_msg: str = "The actor experienced an error before finishing this task.",
+        actor_init_failed: bool = False,
+    ) -> None:
+        super().__init__(error_msg)
+        self.actor_id = actor_id
+        self.error_msg = error_msg
+        self.actor_init_failed = actor_init_failed
+        self.cause: BaseException | None = None
+
+    def __str__(self) -> str:
+        return self.error_msg
 
 
 class ActorDiedError(RayActorError):
-    """Never raised."""
+    """The actor is dead for good. The text says why."""
 
 
 class ActorUnavailableError(RayActorError):
+    """The actor restarts. A later call may succeed."""
+
+
+class ActorAlreadyExistsError(ValueError, RayError):
+    """A living actor has that name in that namespace."""
+
+
+class AsyncioActorExit(RayError):
+    """What `exit_actor` raises in an async actor."""
+
+
+class PendingCallsLimitExceeded(RayError):
+    """The handle has `max_pending_calls` unfinished calls, or an actor has called itself with its mailbox full."""
+
+
+# Nothing raises the classes below. They are about parts of Ray that raygo does not have.
+
+
+class ActorHandleNotFoundError(ValueError, RayError):
     """Never raised."""
 
 
@@ -244,10 +281,6 @@ class ActorUnschedulableError(RayError):
 
 
 class ActorPlacementGroupRemoved(RayError):
-    """Never raised."""
-
-
-class AsyncioActorExit(RayError):
     """Never raised."""
 
 
@@ -260,10 +293,6 @@ class CrossLanguageError(RayError):
 
 
 class LocalRayletDiedError(RayError):
-    """Never raised."""
-
-
-class PendingCallsLimitExceeded(RayError):
     """Never raised."""
 
 
@@ -280,10 +309,6 @@ class TaskPlacementGroupRemoved(RayError):
 
 
 class UserCodeException(RayError):
-    """Never raised."""
-
-
-class ActorAlreadyExistsError(ValueError, RayError):
     """Never raised."""
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, overload
 
 from raygo._calls import _call, _options
+from raygo._calls._source import Source
 from raygo._env import _late, _runtime_env, _threads
-from raygo._objects import _session, _store, _values
+from raygo._objects import _session, _values
 from raygo._objects._generators import ObjectRefGenerator
-from raygo._objects._refs import ObjectRef, check_out_of_band
+from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 from raygo.actor import ActorClass
@@ -19,95 +20,19 @@ from raygo.actor import ActorClass
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from raygo._calls._actor_options import ActorOptions
     from raygo._calls._dag import FunctionNode
-    from raygo._typed import AnyResultDecorator, Decorator, Typed
+    from raygo._typed import AnyResultDecorator, Class, ClassDecorator, Decorator, Typed, TypedClass
 
 P = ParamSpec("P")
 T = TypeVar("T")
 Handle = TypeVar("Handle")
 
-_MAX_REDEFINED_INLINE = 16 << 10  # peers keep inline arguments for `raygo replay`; stored ones go with their ref
-_MAX_CLASS_CODE = 32 << 10  # a class is kept until its job ends, so a larger function is an object
-
-
-class _Code(NamedTuple):
-    """A pickled function: `data` if it travels in its class, else `ref`."""
-
-    epoch: object
-    pickled: tuple[bytes, list[ObjectRef[Any]]]  # the function alone, and the refs in it
-    additions: bytes  # the modules that travel with it: see `_late`
-    digest: str
-    data: bytes
-    ref: ObjectRef[Any] | None
-
-
-def _yields(function: Callable[..., Any]) -> bool:
-    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
-
-
-class _Source:
-    """A function, and what calls of it share whatever their options."""
-
-    def __init__(self, function: Callable[..., Any]) -> None:
-        self.function = function
-        self.name: str = getattr(function, "__name__", type(function).__name__)
-        self.yields = _yields(function)
-        self.wraps_generator = _yields(inspect.unwrap(function))
-        self.decorator: Callable[..., Any] | None = getattr(function, "__ray_invocation_decorator__", None)
-        self.shapes: set[object] = set()  # of the arguments that were found to fit
-        self.variables: dict[str, str] = {}  # of its workers; the calls that it makes do not inherit them
-        self._codes: dict[object, _Code] = {}
-
-    def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
-        """Raise TypeError if the function cannot be called with these arguments."""
-        try:
-            inspect.signature(self.function, follow_wrapped=False).bind(*args, **kwargs)
-        except ValueError:
-            pass  # some built-in functions have no signature
-        except TypeError as error:
-            raise TypeError(f"{self.name}(): {error}") from None
-        if len(self.shapes) < 256:
-            self.shapes.add(shape)
-
-    def code(self, session: Session, retry_on: tuple[type, ...], dynamic: bool) -> _Code:
-        """Pickle the function, with the options that only its worker understands."""
-        code = self._codes.get((retry_on, dynamic))
-        if code is None or code.epoch is not session.epoch:
-            pickled, additions = self._pickle(retry_on, dynamic), _late.additions(thorough=True)
-        elif code.additions is not _late.additions():
-            pickled, additions = code.pickled, _late.additions()
-        else:
-            return code
-        import hashlib  # workers start faster without it
-
-        data, refs = _late.carrying(additions, pickled[0]), pickled[1]
-        code = _Code(session.epoch, pickled, additions, hashlib.sha256(data).hexdigest(), data, None)
-        inline = session.inline
-        if _call.is_redefined(session, self.function, code.digest):
-            code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
-            inline = min(inline, _MAX_REDEFINED_INLINE)
-        if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
-            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
-        self._codes[retry_on, dynamic] = code
-        return code
-
-    def _pickle(self, retry_on: tuple[type, ...], dynamic: bool) -> tuple[bytes, list[ObjectRef[Any]]]:
-        try:
-            data, refs = _values.pickled((self.function, retry_on, dynamic))
-        except TypeError as error:
-            raise TypeError(
-                f"Could not serialize the function {self.name}: {error}. "
-                "raygo.util.inspect_serializability shows which variable has it."
-            ) from error
-        if refs:
-            check_out_of_band(refs[0])
-        return data, refs
-
 
 class RemoteFunction(Generic[Handle]):
     """A function whose calls run as tasks. `remote` makes one."""
 
-    def __init__(self, source: _Source, options: Mapping[str, Any]) -> None:
+    def __init__(self, source: Source, options: Mapping[str, Any]) -> None:
         returns = options.get("num_returns")
         _options.check(options, source.yields or (source.wraps_generator and returns is not None))
         functools.update_wrapper(self, source.function, updated=())
@@ -208,9 +133,11 @@ class RemoteFunction(Generic[Handle]):
         return self._function, self._options
 
     def __setstate__(self, state: tuple[Any, ...]) -> None:
-        RemoteFunction.__init__(self, _Source(state[0]), state[1])
+        RemoteFunction.__init__(self, Source(state[0]), state[1])
 
 
+@overload
+def remote(function: Class[P, T], /) -> TypedClass[T, Callable[P, Any]]: ...  # type: ignore[overload-overlap]
 @overload  # also for a result of type Any, which would else count as a generator
 def remote(function: Callable[P, NoReturn], /) -> Typed[ObjectRef[Any], Callable[P, Any]]: ...  # type: ignore[overload-overlap]
 @overload
@@ -225,8 +152,10 @@ def remote(function: Callable[P, T], /) -> Typed[ObjectRef[T], Callable[P, Any]]
 def remote(**options: Unpack[_options.SameResult]) -> Decorator: ...
 @overload
 def remote(*, num_returns: _options.Returns, **options: Unpack[_options.SameResult]) -> AnyResultDecorator: ...
+@overload
+def remote(**options: Unpack[ActorOptions]) -> ClassDecorator: ...
 def remote(function: Any = None, /, **options: Any) -> Any:
-    """Make a function callable as a task, with `function.remote(...)`.
+    """Make a function callable as a task, with `function.remote(...)`. Of a class it makes an `ActorClass`.
 
     >>> @raygo.remote(num_cpus=0.5)
     ... def square(x):
@@ -267,7 +196,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
     if function is None:
         return functools.partial(remote, **options)
     if inspect.isclass(function):
-        return ActorClass(function)
+        return ActorClass(function, options)
     if not callable(function) or isinstance(function, RemoteFunction):
-        raise TypeError(f"remote() takes a plain function, or options as keywords; got {function!r}")
-    return RemoteFunction(_Source(function), options)
+        raise TypeError(f"remote() takes a plain function or a class, or options as keywords; got {function!r}")
+    return RemoteFunction(Source(function), options)

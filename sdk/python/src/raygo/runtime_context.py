@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import warnings
 from types import SimpleNamespace
-from typing import Any, NoReturn
+from typing import Any
 
 from raygo._calls import _cluster
+from raygo._calls._actors import Actor
 from raygo._env import _runtime_env
 from raygo._objects import _session
 from raygo._protocol import _wire
 from raygo._protocol._ids import ActorID, JobID, NodeID, PlacementGroupID, TaskID
+from raygo.actor import ActorHandle
 
 SCRIPT_MODE, WORKER_MODE, SPILL_WORKER_MODE, RESTORE_WORKER_MODE = 0, 1, 3, 4
 
@@ -18,8 +20,13 @@ SCRIPT_MODE, WORKER_MODE, SPILL_WORKER_MODE, RESTORE_WORKER_MODE = 0, 1, 3, 4
 class Process:
     """This process, under the names of Ray's `global_worker`. Libraries read them, though they are private."""
 
-    actor_id = ActorID.nil()
     placement_group_id = PlacementGroupID.nil()
+
+    @property
+    def actor_id(self) -> ActorID:
+        """The ID of the actor that this process is; else nil."""
+        session = _session.active()
+        return ActorID(session.actor.constructor.id) if session and session.actor else ActorID.nil()
 
     @property
     def mode(self) -> int | None:
@@ -87,7 +94,6 @@ class RuntimeContext:
     """Describes this process and the task that it runs. In a driver, what is about a task is None."""
 
     worker = Process()
-    was_current_actor_reconstructed = False
     should_capture_child_tasks_in_placement_group = False
 
     def get_job_id(self) -> str:
@@ -133,11 +139,21 @@ class RuntimeContext:
         task = _session.current().task
         return task.attempt if task else None
 
-    def get_actor_id(self) -> None:
-        """Return None: there are no actors."""
+    def get_actor_id(self) -> str | None:
+        """Return the actor's ID. A restart has the same."""
+        actor = _session.current().actor
+        return actor.constructor.id.hex() if actor else None
 
-    def get_actor_name(self) -> None:
-        """Return None: there are no actors."""
+    def get_actor_name(self) -> str | None:
+        """Return the actor's name, which is "" if it has none."""
+        actor = _session.current().actor
+        return actor.constructor.cls.options[_wire.ACTOR].get(_wire.ACTOR_NAME, "") if actor else None
+
+    @property
+    def was_current_actor_reconstructed(self) -> bool:
+        """Whether this process is an actor that has restarted."""
+        actor = _session.current().actor
+        return bool(actor and actor.constructor.attempt)
 
     def get_placement_group_id(self) -> None:
         """Return None: there are no placement groups."""
@@ -145,7 +161,7 @@ class RuntimeContext:
     def get_assigned_resources(self) -> dict[str, float]:
         """Return what the task takes, as in {"CPU": 1.0}. A driver takes nothing."""
         task = _session.current().task
-        options = task.cls.options if task else {}
+        options = task.host.cls.options if task else {}
         amounts = {"CPU": options.get(_wire.CPU), "GPU": options.get(_wire.GPU), **options.get(_wire.CUSTOM, {})}
         amounts["memory"] = options.get(_wire.MEMORY, 0) * _wire.UNIT
         return {name: amount / _wire.UNIT for name, amount in amounts.items() if amount}
@@ -159,8 +175,10 @@ class RuntimeContext:
         return _cluster.labels_of(_cluster.own_row())
 
     def is_canceled(self) -> bool:
-        """Say whether the task was cancelled."""
+        """Say whether the task or call was cancelled. Raises RuntimeError in an async actor, as Ray does."""
         session = _session.active()
+        if session and session.actor and session.actor.is_async:
+            raise RuntimeError("This method is not supported in an async actor. Catch asyncio.CancelledError instead.")
         return bool(session and session.task and session.task.cancelled)
 
     def get_runtime_env_string(self) -> str:
@@ -185,15 +203,19 @@ class RuntimeContext:
         return _session.current().address
 
     @property
-    def current_actor(self) -> NoReturn:
-        """Raises RuntimeError, as in any task of Ray."""
-        raise RuntimeError("current_actor is only available in an actor, and raygo has none")
+    def current_actor(self) -> ActorHandle[Any]:
+        """A handle of this actor, which does not keep it alive. Raises RuntimeError outside an actor."""
+        actor = _session.current().actor
+        if actor is None:
+            raise RuntimeError("This method is only available in an actor.")
+        return ActorHandle(Actor(actor.constructor.id, actor.constructor.cls.options[_wire.ACTOR][_wire.META], None))
 
     def get(self) -> dict[str, Any]:
-        """Return job_id, node_id, namespace, and in a task task_id. Deprecated."""
+        """Return job_id, node_id, namespace, and task_id and actor_id where there are such. Deprecated."""
         _deprecated("get_job_id() and its kin")
         worker = self.worker
         ids = {"job_id": worker.current_job_id, "node_id": worker.current_node_id, "task_id": worker.current_task_id}
+        ids["actor_id"] = worker.actor_id
         return {name: id for name, id in ids.items() if not id.is_nil()} | {"namespace": self.namespace}
 
     def get_resource_ids(self) -> dict[str, list[str]]:
@@ -220,9 +242,10 @@ class RuntimeContext:
         return self.worker.current_task_id if self.get_task_id() else None
 
     @property
-    def actor_id(self) -> None:
+    def actor_id(self) -> ActorID | None:
         """Deprecated."""
         _deprecated("get_actor_id()")
+        return self.worker.actor_id if self.get_actor_id() else None
 
     @property
     def current_placement_group_id(self) -> PlacementGroupID:

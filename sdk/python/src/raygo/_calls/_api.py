@@ -19,12 +19,12 @@ Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
 _MAX_REPLICAS = 1024
 
 
-def put(value: T, *, replicas: int = 1, _owner: None = None, _tensor_transport: None = None) -> ObjectRef[T]:
+def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport: None = None) -> ObjectRef[T]:
     """Store a value once, so that any number of tasks can read it.
 
     A value that was put cannot be computed again. With `replicas`, a large one is copied in the
     background until so many peers hold it, and again when one of them dies. Values of up to
-    100 KiB stay with the job's owner.
+    100 KiB stay with the job's owner. `_owner` has no effect: a value outlives the process that put it.
 
     Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
     OutOfDiskError if there is no room for it.
@@ -34,8 +34,8 @@ def put(value: T, *, replicas: int = 1, _owner: None = None, _tensor_transport: 
     """
     if isinstance(value, ObjectRef):
         raise TypeError("put() of an ObjectRef is not allowed: pass the ref as it is, or put a list that holds it")
-    if _owner is not None or _tensor_transport is not None:
-        raise TypeError("put(): _owner and _tensor_transport need an actor, and raygo has none; the job owns a value")
+    if _tensor_transport is not None:
+        raise TypeError("put(): raygo has no _tensor_transport; values travel through the object store")
     if not isinstance(replicas, int) or not 0 <= replicas <= _MAX_REPLICAS:
         raise ValueError(f"replicas must be a whole number up to {_MAX_REPLICAS}, got {replicas!r}")
     session = _session.current()
@@ -276,6 +276,9 @@ def cancel(
     A task that runs gets a KeyboardInterrupt; with `force` its process is killed. It is not
     retried, and `get` raises TaskCancelledError. A task that has finished keeps its result.
 
+    A call of an actor is dropped if it has not begun. An async method gets asyncio's cancellation; any other
+    runs on, and can ask `get_runtime_context().is_canceled()`.
+
     >>> import time
     >>> ref = raygo.remote(time.sleep).remote(3600)
     >>> raygo.cancel(ref)
@@ -287,5 +290,7 @@ def cancel(
     session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session
     if session.forked:
         session.check()
+    if force and (ray_waitable._entry.of_method if isinstance(ray_waitable, ObjectRef) else ray_waitable._of_method):
+        raise ValueError("force=True is not supported for the call of an actor's method: kill() ends the actor")
     flags = bytes([bool(force) | bool(recursive) << 1])
     session.send(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

@@ -29,6 +29,7 @@ from raygo.exceptions import RaySystemError
 _MAX_CLASSES = 131_072  # the peer hangs up on a process that defines more
 _MAX_VARIANTS = 8  # of a function that get classes of their own
 _MAX_ARGUMENTS = 254  # a byte counts them, and one may be the trace
+_ONE_ID = _wire.U32.pack(1)
 
 # The argument section of a call, and the refs that must live until the call is queued.
 Arguments = tuple[bytes, Sequence[ObjectRef[Any]]]
@@ -65,19 +66,21 @@ def is_redefined(session: Session, function: object, digest: str) -> bool:
     return digest not in variants
 
 
-def pack(session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None) -> Arguments:
-    """Encode the arguments for a pickled function."""
+def pack(
+    session: Session, args: tuple[Any, ...], kwargs: dict[str, Any], code: ObjectRef[Any] | None, first: bytes = b""
+) -> Arguments:
+    """Encode the arguments for a pickled function. The object `first` goes before the refs nested in them."""
     if not kwargs and code is None and (not args or SCALARS.issuperset(map(type, args))):
         data = pickle.dumps((args, kwargs, ()), 5)
         if len(data) <= session.inline:
-            return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + NO_IDS, ()
+            return b"\1" + SIZED.pack(ARG_INLINE, PICKLE, len(data)) + data + (_ONE_ID + first if first else NO_IDS), ()
     refs = {slot: arg for slot, arg in (*enumerate(args), *kwargs.items()) if isinstance(arg, ObjectRef)}
     positional = [None if i in refs else arg for i, arg in enumerate(args)]
     named = {name: None if name in refs else arg for name, arg in kwargs.items()}
     encoded = _values.encode((positional, named, list(refs)))
     if not refs and not code:
-        return _section(session, [encoded])
-    return _section(session, [encoded, list(refs.values()), *([code] if code else [])])
+        return _section(session, [encoded], first)
+    return _section(session, [encoded, list(refs.values()), *([code] if code else [])], first)
 
 
 def pack_plain(session: Session, args: Sequence[Any]) -> Arguments:
@@ -87,7 +90,9 @@ def pack_plain(session: Session, args: Sequence[Any]) -> Arguments:
     return _section(session, [arg if isinstance(arg, ObjectRef) else _values.encode_plain(arg) for arg in args])
 
 
-def _section(session: Session, args: list[Encoded | ObjectRef[Any] | list[ObjectRef[Any]]]) -> Arguments:
+def _section(
+    session: Session, args: list[Encoded | ObjectRef[Any] | list[ObjectRef[Any]]], first: bytes = b""
+) -> Arguments:
     parts: list[bytes | memoryview] = [bytes([len(args)])]
     needed: list[ObjectRef[Any]] = []
     nested: list[ObjectRef[Any]] = []
@@ -106,16 +111,16 @@ def _section(session: Session, args: list[Encoded | ObjectRef[Any] | list[Object
             nested += refs
     if len(needed) + len(nested) > _wire.MAX_REFS:
         raise ValueError(f"a call has {len(needed) + len(nested)} refs in its arguments; the limit is {_wire.MAX_REFS}")
-    parts.append(_wire.id_list(ids_in(session, nested)))
+    parts.append(_wire.id_list(([first] if first else []) + ids_in(session, nested)))
     return b"".join(parts), needed + nested
 
 
-def submit(session: Session, number: bytes, returns: int | str, arguments: Arguments) -> Any:
-    """Call the class `number`. Return what stands for its results: see `num_returns`."""
+def submit(session: Session, number: bytes, returns: int | str, arguments: Arguments, task: bytes = b"") -> Any:
+    """Call the class `number`, as `task` or with a new ID. Return what stands for its results: see `num_returns`."""
     if session.halted:
         session.block(lambda: not session.halted, why=_wire.IN_CALL)
     _store.drain(session)
-    task, parent, section = session.new_task_id(), session.task, arguments[0]
+    task, parent, section = task or session.new_task_id(), session.task, arguments[0]
     if session.traced or (parent and parent.span):
         section = bytes([section[0] + 1]) + _trace.argument(session) + section[1:]
     payload = task + number + (b"\1" + parent.id if parent else b"\0") + section

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn
 
-from raygo._calls._notices import NO_ACTORS
-
 
 class DAGInputData(NamedTuple):
     """What `execute` was called with."""
@@ -50,8 +48,8 @@ class DAGNode:
         return results[self]
 
     def experimental_compile(self, *_args: object, **_kwargs: object) -> NoReturn:
-        """Raise NotImplementedError: compiled graphs are made of actors."""
-        raise NotImplementedError(f"experimental_compile(): {NO_ACTORS}")
+        """Raise NotImplementedError."""
+        raise NotImplementedError("experimental_compile(): raygo has no compiled graphs. Use execute().")
 
     def _inputs(self) -> Iterator[DAGNode]:
         found: list[DAGNode] = []
@@ -78,6 +76,94 @@ class FunctionNode(DAGNode):
 
     def _run(self, args: tuple[Any, ...], kwargs: dict[str, Any], given: DAGInputData) -> Any:
         return self._function.remote(*args, **kwargs)
+
+
+class ClassNode(DAGNode):
+    """An actor, which each `execute` starts. `Class.bind(...)` makes one, and `node.method.bind(...)` a call of it."""
+
+    def __init__(self, cls: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        super().__init__(args, kwargs)
+        if any(isinstance(node, (InputNode, InputAttributeNode)) for node in self._inputs()):
+            raise ValueError("InputNode handles user dynamic input, so it cannot be an argument of a constructor")
+        self._cls = cls
+        self._last_call: DAGNode | None = None
+
+    def get_options(self) -> dict[str, Any]:
+        """Return the options of the actor."""
+        return dict(self._cls._default_options)
+
+    def __getattr__(self, name: str) -> _UnboundMethod:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        getattr(self._cls, name)  # raises if there is no such method
+        return _UnboundMethod(self, name, {})
+
+    def _run(self, args: tuple[Any, ...], kwargs: dict[str, Any], given: DAGInputData) -> Any:
+        return self._cls.remote(*args, **kwargs)
+
+
+class _UnboundMethod:
+    """A method of a ClassNode."""
+
+    def __init__(self, actor: ClassNode, name: str, options: dict[str, Any]) -> None:
+        self._actor, self._name, self._options = actor, name, options
+
+    def options(self, **options: Any) -> _UnboundMethod:
+        return _UnboundMethod(self._actor, self._name, self._options | options)
+
+    def bind(self, /, *args: Any, **kwargs: Any) -> ClassMethodNode:
+        node = ClassMethodNode(self._actor, self._name, self._options, args, kwargs, after=self._actor._last_call)
+        self._actor._last_call = node
+        return node
+
+
+class ClassMethodNode(DAGNode):
+    """A call of a method. Those of a ClassNode are made in the order in which they were bound."""
+
+    def __init__(
+        self,
+        actor: Any,
+        name: str,
+        options: dict[str, Any],
+        args: Sequence[Any],
+        kwargs: Mapping[str, Any],
+        after: DAGNode | None = None,
+    ) -> None:
+        super().__init__((actor, after, *args), kwargs)
+        self._name = name
+        self._options = options
+
+    def get_args(self) -> tuple[Any, ...]:
+        """Return the positional arguments that were bound."""
+        return self._args[2:]
+
+    def get_method_name(self) -> str:
+        """Return the name of the method."""
+        return self._name
+
+    def get_options(self) -> dict[str, Any]:
+        """Return the options of the call."""
+        return dict(self._options)
+
+    def _run(self, args: tuple[Any, ...], kwargs: dict[str, Any], given: DAGInputData) -> Any:
+        actor, _, *rest = args
+        return getattr(actor, self._name).options(**self._options).remote(*rest, **kwargs)
+
+
+class _PartNode(DAGNode):
+    """One of the several results of a call."""
+
+    def _run(self, args: tuple[Any, ...], kwargs: dict[str, Any], given: DAGInputData) -> Any:
+        refs, index = args
+        return refs[index]
+
+
+def bind_method(
+    actor: Any, name: str, options: dict[str, Any], returns: int | str, args: Sequence[Any], kwargs: Mapping[str, Any]
+) -> Any:
+    """Return the node of a call of a living actor, or a node for each of its several results."""
+    node = ClassMethodNode(actor, name, options, args, kwargs)
+    return node if isinstance(returns, str) or returns <= 1 else tuple(_PartNode((node, i)) for i in range(returns))
 
 
 class InputNode(DAGNode):

@@ -6,18 +6,21 @@ import contextlib
 import os
 from typing import Any
 
+from raygo._env import _runtime_env
 from raygo._objects._session import Session
 
 VARIABLE = "RAYGO_PYTHON_JOB"
+_NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
 
 
-def encode(namespace: str, logging_config: dict[str, Any] | None) -> dict[str, str]:
+def encode(namespace: str, logging_config: dict[str, Any] | None, actor_lifetime: str) -> dict[str, str]:
     """Return the variables that tell workers of these settings."""
-    if not namespace and not logging_config:
+    if not namespace and not logging_config and actor_lifetime != "detached":
         return {}
     import json
 
-    return {VARIABLE: json.dumps({"namespace": namespace, "logging": logging_config})}
+    settings = {"namespace": namespace, "logging": logging_config, "actor_lifetime": actor_lifetime}
+    return {VARIABLE: json.dumps(settings), **({_NAMESPACE: namespace} if namespace else {})}
 
 
 def adopt(worker: Session) -> None:
@@ -25,12 +28,14 @@ def adopt(worker: Session) -> None:
     # When memory runs out, the kernel should kill a task, which is retried, before its peer or the user's program.
     with contextlib.suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
         file.write(os.environ.get("RAY_worker_oom_score_adjustment", "1000"))
+    worker.namespace = _runtime_env.inherited.get("namespace") or worker.namespace
     if VARIABLE not in os.environ:
         return
     import json
 
     settings = json.loads(os.environ[VARIABLE])
-    worker.namespace = settings["namespace"]
+    worker.namespace = worker.namespace or settings["namespace"]
+    worker.actor_lifetime = settings.get("actor_lifetime", worker.actor_lifetime)
     if settings["logging"]:
         from raygo._calls._logging import LoggingConfig
 

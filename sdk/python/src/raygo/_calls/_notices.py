@@ -6,7 +6,6 @@ import functools
 from collections.abc import Callable
 from typing import NoReturn
 
-NO_ACTORS = "raygo has no actors. Keep the state in an object, and pass its ref to tasks."
 NO_GROUPS = "raygo has no placement groups. Use resources, label_selector or scheduling_strategy."
 
 

@@ -15,7 +15,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any
 
-from raygo._calls import _cluster, _job, _notices
+from raygo._calls import _actor_options, _cluster, _job, _notices
 from raygo._calls._logging import LoggingConfig
 from raygo._driver import _config, _leave, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
@@ -59,7 +59,8 @@ class Driver(FutureSession):
             raise
         if self.detached:  # if the peer dies, the next session goes on with the same job
             self.settings = settings._replace(attach=self.job)
-        self.namespace, self.local_mode = settings.namespace, settings.local_mode
+        self.namespace, self.local_mode = settings.namespace or self.namespace, settings.local_mode
+        self.actor_lifetime = settings.actor_lifetime
         if self.private:
             os.environ[_PARENT_ADDRESS] = self.address
         self._shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
@@ -215,7 +216,8 @@ def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
     hidden = {name for pattern in private for name in fnmatch.filter(os.environ, pattern)}
     hidden -= {"RAYGO_HINTS", _alias.VARIABLE}
     variables = {name: value for name, value in os.environ.items() if name not in hidden}
-    variables |= _job.encode(settings.namespace, settings.logging_config.to_dict() if settings.logging_config else None)
+    logging_config = settings.logging_config.to_dict() if settings.logging_config else None
+    variables |= _job.encode(settings.namespace, logging_config, settings.actor_lifetime)
     name, machine = valid(os.path.basename(sys.argv[0] if sys.argv else "")) or "python", os.uname().machine
     return {  # Hello of sdk/ipc
         1: "driver",
@@ -321,7 +323,7 @@ def init(
         ignore_reinit_error: Do nothing if there is a job already.
         configure_logging, logging_level, logging_format: Set up the logger "raygo".
         logging_config: Sets up the root logger here and in workers: see `LoggingConfig`.
-        namespace: Has no effect but on the runtime context.
+        namespace: Where the job's actors have their names. Without one, no other job finds them.
         local_mode: Run each call at once in this process, for debugging.
         detached: Let the job go on when this program ends; see `keep`. It needs a peer that stays.
         attach: The ID of a detached job to go on with.
@@ -342,8 +344,8 @@ def init(
         raise ValueError("When connecting to an existing cluster, _system_config must not be provided")
     job = job_config or JobConfig()
     namespace = namespace or job.ray_namespace or ""
-    if not isinstance(namespace, str):
-        raise TypeError(f"namespace must be a str, got {namespace!r}")
+    if namespace:
+        _actor_options.check_name("namespace", namespace)
     if log_to_driver is None:
         log_to_driver = _config.is_on(os.environ.get("RAY_LOG_TO_DRIVER", True))
     config, variables = _config.translate(_system_config)
@@ -371,6 +373,7 @@ def init(
             local_mode=local_mode,
             detached=detached,
             attach=attach,
+            actor_lifetime=job.default_actor_lifetime,
         )
         session = _begin(settings, job)
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
@@ -402,7 +405,8 @@ def _join_own_job(
     """Do what is left of `init` in a submitted script, whose job and cluster are chosen already."""
     _runtime_env.extend(runtime_env)
     session.epoch = object()  # classes have the runtime_env in them
-    session.namespace = namespace
+    if namespace:  # the job began without it, so workers learn it as they do their runtime_env
+        session.namespace = _runtime_env.inherited["namespace"] = namespace
     if config := _settings.logging_config(logging_config):
         config._apply()
     session.awaits_init = False

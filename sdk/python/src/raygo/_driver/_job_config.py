@@ -13,11 +13,12 @@ class JobConfig:
     """For `init(job_config=...)`. What `init` is given as a keyword of its own counts first.
 
     Args:
-        jvm_options, default_actor_lifetime: Unused, as there is no Java and there are no actors.
+        jvm_options: Unused, as there is no Java.
         code_search_path: Folders that the driver and its tasks import from.
         runtime_env: As for `init`.
         metadata: Stays in this object: peers keep no notes on a job.
         ray_namespace: The `namespace` of `init`.
+        default_actor_lifetime: The `lifetime` of the job's actors that name none.
     """
 
     def __init__(
@@ -61,6 +62,7 @@ class JobConfig:
         self.py_logging_config = logging_config
 
     def set_default_actor_lifetime(self, default_actor_lifetime: str) -> None:
-        """Check the value, and nothing more."""
+        """Replace `default_actor_lifetime`."""
         if default_actor_lifetime not in ("detached", "non_detached"):
             raise ValueError(f"the lifetime must be 'detached' or 'non_detached', got {default_actor_lifetime!r}")
+        self.default_actor_lifetime = default_actor_lifetime

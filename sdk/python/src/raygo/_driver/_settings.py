@@ -43,6 +43,7 @@ class Settings(NamedTuple):
     detached: bool
     attach: str
     restarts: int | None = None  # of the script that this driver submits
+    actor_lifetime: str = "non_detached"
 
 
 def is_address(address: str) -> bool:

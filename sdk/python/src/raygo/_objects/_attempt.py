@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, NoReturn, Protocol
 
 from raygo._protocol import _wire
 
@@ -35,6 +35,12 @@ class Attempt:
     function: Function | None = None  # None until it is unpickled
     span = b""
     cancelled = False
+    over = False  # its Result is on its way
+
+    @property
+    def host(self) -> Attempt:
+        """The task that holds the resources: for a call of a method, that of the actor's constructor."""
+        return self
 
     @property
     def function_name(self) -> str:
@@ -42,3 +48,19 @@ class Attempt:
         if self.function and self.cls.signature:
             return f"{self.function.call.__module__}.{self.cls.function}"
         return self.cls.function
+
+
+class Resident(Protocol):
+    """The actor that lives in this process."""
+
+    is_async: bool
+
+    @property
+    def constructor(self) -> Attempt:
+        """The task that lasts as long as the actor. Its ID is the actor's, and its attempt counts the restarts."""
+
+    def method(self, name: str) -> Callable[..., Any]:
+        """Return a method, bound to the instance."""
+
+    def exit(self) -> NoReturn:
+        """Begin the actor's orderly end, and leave the calling code by an exception."""

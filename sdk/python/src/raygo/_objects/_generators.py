@@ -29,6 +29,8 @@ class ObjectRefGenerator(Generic[T]):
     [0, 1, 2]
     """
 
+    _of_method = False
+
     def __init__(self, session: Session, task: bytes) -> None:
         self._task = task
         self._close = _wire.frame(_wire.STREAM_CLOSE, task + _wire.U32.pack(0))

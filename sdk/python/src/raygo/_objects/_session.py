@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
-from raygo._objects._attempt import Attempt
+from raygo._objects._attempt import Attempt, Resident
 from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _queries, _wire
 from raygo._protocol._arena import Arena
@@ -29,7 +29,7 @@ STORE_ABOVE = "RAY_max_direct_call_object_size"
 class Entry:
     """What this process knows of an object. It stands for one hold on the object at the peer."""
 
-    __slots__ = ("asked", "call", "callbacks", "coming", "id", "refs", "session", "unread", "value")
+    __slots__ = ("asked", "call", "callbacks", "coming", "id", "of_method", "refs", "session", "unread", "value")
 
     def __init__(self, session: Session, id: bytes, asked: bool) -> None:
         self.session = session
@@ -39,6 +39,7 @@ class Entry:
         # If this process made the call. Most calls have one ref, and `unread` spares those a Call.
         self.unread = False
         self.call: Call | None = None
+        self.of_method = False
         self.coming = False  # the peer was asked to bring its bytes to this machine
         self.value: Value | None = None  # never STORED, which would pin the bytes
         self.callbacks: tuple[Callable[[], object], ...] = ()
@@ -98,11 +99,13 @@ class Session(Connection, abc.ABC):
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
+        self.has_actors: bool = welcome.get(18, False)
 
-        self.namespace = ""
+        self.namespace: str = welcome.get(19, "")
+        self.actor_lifetime = "non_detached"  # of actors that name none
+        self.actor: Resident | None = None  # if this process is one
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
-        self.task: Attempt | None = None  # what a worker runs
         self.successor: Future[Session] | None = None  # see `_reach.in_background`
         self.unread = Reporter()
         self.variants: dict[object, set[str]] = {}  # digests of pickled functions, by where they were written
@@ -119,6 +122,7 @@ class Session(Connection, abc.ABC):
         self.arrivals = 0  # these two let a condition skip its scan when nothing has changed
         self.failures = 0
         self.halted = False
+        self.full: frozenset[bytes] = frozenset()  # actors that take no more calls of this process for now
         self.inline = _lowered(self.inline_limit)  # larger values should go to the store
 
         self.handlers |= {
@@ -130,6 +134,11 @@ class Session(Connection, abc.ABC):
             _wire.LOG: _logs.show,
         }
         self.when(lambda: False, self._on_end)
+
+    @property
+    def task(self) -> Attempt | None:
+        """What the calling code is part of, in a worker."""
+        return None
 
     @abc.abstractmethod
     def future(self, ref: Any) -> Future[Any]:
@@ -312,6 +321,7 @@ class Session(Connection, abc.ABC):
     def _on_limits(self, payload: bytes) -> None:
         self.halted = bool(payload[0] & 1)
         self.inline = _lowered(U32.unpack_from(payload, 1)[0] or self.inline_limit)
+        self.full = frozenset(payload[at : at + TASK_ID] for at in range(9, len(payload), TASK_ID))
 
     def _on_answer(self, payload: bytes) -> None:
         parts = self._answers.get(payload[:4], [])

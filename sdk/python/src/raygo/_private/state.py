@@ -28,7 +28,7 @@ __all__ = [
 
 
 def actors(actor_id: str | None = None, job_id: object = None, actor_state_name: str | None = None) -> dict[str, Any]:
-    """Return an empty table: there are no actors."""
+    """Return an empty table: this API does not list actors."""
     return {}
 
 

@@ -86,11 +86,12 @@ class Connection:
         self._poller.register(sock, select.EPOLLIN)
         self._poller.register(self._ear, select.EPOLLIN)
         self._readable.register(sock, select.POLLIN)
-        self._relieved = False  # another thread reads in the reader's place; guarded by the lock
+        self._reader = 0
+        self._relief = 0  # the thread that reads in the reader's place, if any; guarded by the lock
 
     def start(self) -> None:
         """Start the reader. It ends with the connection, and tasks do not see it in `threading`."""
-        _thread.start_new_thread(self._run, ())
+        self._reader = _thread.start_new_thread(self._run, ())
 
     def send(self, frames: bytes) -> None:
         """Send frames now."""
@@ -157,6 +158,8 @@ class Connection:
         """Wait for a condition. Return False after `timeout` seconds; raise if the connection ends."""
         gate = _thread.allocate_lock()
         gate.acquire()
+        if self._relief and self._relief == _thread.get_ident():  # in a signal handler or a finalizer
+            self._end_relief()
         try:
             self.when(condition, gate.release)
             if self.unsent:
@@ -167,6 +170,11 @@ class Connection:
         if self.error and not condition():
             self.check()
         return met
+
+    def may_wait(self) -> bool:
+        """Say whether this thread can wait for the peer. A finalizer cannot if it has interrupted the reader's work."""
+        locks: Any = (self.lock, self._writing)
+        return _thread.get_ident() != self._reader and not any(lock._is_owned() for lock in locks)
 
     def check(self) -> None:
         """Raise if the connection is over."""
@@ -225,7 +233,7 @@ class Connection:
                     due = 0.0
                 else:
                     with self.lock:
-                        if not self._relieved:
+                        if not self._relief:
                             self._read()
             if self._ticking and (now := monotonic()) >= due:
                 self._ticking = now - self._last_send < _TICK  # while calls keep coming, none need ring
@@ -246,16 +254,21 @@ class Connection:
             with self.lock:
                 if condition():
                     return
-                self._relieved = True
+                self._relief = _thread.get_ident()
             self._poller.modify(self._sock, 0)
             self._readable.poll(timeout * 1000)
             with self.lock:
-                self._relieved = False
+                self._relief = 0
                 self._read()
             self._poller.modify(self._sock, select.EPOLLIN)
         except (OSError, ValueError, RayError):
             self.hang_up()
         self._notify()
+
+    def _end_relief(self) -> None:
+        self._relief = 0
+        with contextlib.suppress(OSError, ValueError):  # the connection is over
+            self._poller.modify(self._sock, select.EPOLLIN)
 
     def _read(self) -> None:
         """Handle the frames that have arrived. The lock is held."""

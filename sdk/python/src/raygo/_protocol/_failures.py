@@ -15,8 +15,10 @@ from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancell
 
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
+_ACTOR, _INNER = 12, 13
 _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
+ACTOR_DIED, ACTOR_UNAVAILABLE, NO_ACTOR, NAME_TAKEN = range(21, 25)
 _CLASSES: dict[int, type[RayError]] = {
     _CANCELLED: TaskCancelledError,
     _TIMEOUT: exceptions.TaskTimeoutError,
@@ -32,9 +34,10 @@ _CLASSES: dict[int, type[RayError]] = {
     14: exceptions.RuntimeEnvSetupError,
     18: exceptions.TaskUnschedulableError,
     20: exceptions.NotKnownYetError,
+    NAME_TAKEN: exceptions.ActorAlreadyExistsError,
 }
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
-_OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py")  # tracebacks leave their frames out
+_OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py", f"{_PACKAGE}/actor.py")  # not in tracebacks
 _MAX_TEXT = 32 << 10
 _MAX_REASON = 240  # characters, of up to four bytes
 
@@ -81,6 +84,12 @@ def encode_timeout(interrupt: BaseException, origin: Origin, seconds: float) -> 
     failure[_MESSAGE] = text(f"ran longer than its timeout of {seconds:g} s\n{traceback_of(interrupt).rstrip()}")
     body = _cbor.dumps(failure)
     return _wire.SIZED.pack(_wire.FAILED, _TIMEOUT, len(body)) + body
+
+
+def encode_exit(why: str) -> bytes:
+    """Encode that an actor ends by its own will, as a FAILED value."""
+    body = _cbor.dumps({_CODE: ACTOR_DIED, _MESSAGE: why})
+    return _wire.SIZED.pack(_wire.FAILED, ACTOR_DIED, len(body)) + body
 
 
 def cause_of(error: BaseException) -> BaseException:
@@ -158,6 +167,8 @@ def explained(cls: type[RayError] | None, message: str) -> str:
 def error_of(failure: dict[int, Any]) -> RayError:
     """Make the exception of a failure."""
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
+    if failure[_CODE] in (ACTOR_DIED, ACTOR_UNAVAILABLE):
+        return _actor_error(failure)
     if failure[_CODE] != _APP:
         cls = _CLASSES.get(failure[_CODE], RaySystemError)
         return cls(f"{function}: {explained(cls, message)}" if function else message)
@@ -172,3 +183,19 @@ def error_of(failure: dict[int, Any]) -> RayError:
         except Exception:
             cause = UnserializableException(message)
     return RayTaskError(function, stack, cause, failure.get(_PID, 0), failure.get(_PEER, "")).as_instanceof_cause()
+
+
+def _actor_error(failure: dict[int, Any]) -> RayError:
+    actor, message = failure.get(_ACTOR), failure.get(_MESSAGE, "")
+    if failure[_CODE] == ACTOR_UNAVAILABLE:
+        return exceptions.ActorUnavailableError(actor, f"The actor is unavailable: {message}")
+    inner = _cbor.loads(failure[_INNER]) if failure.get(_INNER) else None
+    if inner and inner[_CODE] != _APP:
+        return exceptions.ActorDiedError(actor, f"{message}: {inner.get(_MESSAGE, '')}")
+    cause = error_of(inner) if inner else None
+    if not isinstance(cause, RayTaskError):
+        return exceptions.ActorDiedError(actor, message)
+    text = f"The actor died because of an error raised in its creation task, {cause}"
+    error = exceptions.ActorDiedError(actor, text, actor_init_failed=True)
+    error.cause = cause
+    return error

@@ -103,9 +103,14 @@ class NodeID(UniqueID):
 
 
 class ActorID(UniqueID):
-    """Nothing has one: there are no actors."""
+    """The ID of an actor, which is that of the task that creates it."""
 
-    _SIZE = 16
+    _SIZE = _wire.TASK_ID
+
+    @property
+    def job_id(self) -> JobID:
+        """The ID of the actor's job."""
+        return JobID(self[: JobID.size()])
 
 
 class PlacementGroupID(UniqueID):
@@ -115,7 +120,7 @@ class PlacementGroupID(UniqueID):
 
 
 class ActorClassID(UniqueID):
-    """Nothing has one: there are no actors."""
+    """Nothing has one: a class is known by the hash of its pickle."""
 
 
 class FunctionID(UniqueID):

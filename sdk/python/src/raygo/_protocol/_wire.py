@@ -31,12 +31,19 @@ CPU, GPU, MEMORY, CUSTOM, STRATEGY, MAX_RETRIES, RETRY_EXCEPTIONS = range(1, 8)
 RETRY_BASE, RETRY_MAX, TIMEOUT, PENDING_TIMEOUT, PRIORITY = range(9, 14)
 NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME, ENV, MAX_CALLS = range(14, 23)
 MEMOIZE = 23
+ACTOR, METHOD, REQUEST = range(25, 28)
 CODE_IN_ARGUMENT = "redefined"  # the signature of a class whose calls each bring their function
 UNIT = 10_000  # one CPU, or one of any other resource
+
+# Fields of the options ACTOR and METHOD: see actor.go.
+ACTOR_CLASS, ACTOR_NAME, ACTOR_NAMESPACE, GET_IF_EXISTS, KEEP_ALIVE = range(1, 6)
+CONCURRENCY, GROUPS, UNORDERED, NEEDS_CPU, META = range(6, 11)
+METHOD_GROUP = 1
 
 # An object's ID is its task's ID and an index.
 TASK_ID, OBJECT_ID = 20, 24  # lengths
 FIRST, STREAM, COMPLETED = b"\0\0\0\0", b"\xff\xff\xff\xfe", b"\xff\xff\xff\xff"
+HANDLE = b"\xff\xff\xff\xfd"  # whoever holds this object of a constructor's task keeps the actor alive
 NO_IDS = b"\0\0\0\0"
 
 HEADER = struct.Struct("<IB")

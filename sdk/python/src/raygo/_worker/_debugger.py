@@ -54,7 +54,7 @@ class _Terminal(io.TextIOBase):
         self._worker.handlers[_wire.DEBUG] = lambda payload: lines.append(_cbor.loads(payload)[_INPUT])
         prompt, self._unfinished = self._unfinished[-_CHUNK:], ""
         self._send({_PROMPT: prompt or " ", _WHERE: _stacks.encodable(self.where)})
-        self._worker.until(lambda: lines or self._task.cancelled or self._worker.task is not self._task)
+        self._worker.until(lambda: lines or self._task.cancelled or self._task.over)
         return lines[0] if lines else ""
 
     def _send(self, message: dict[int, str]) -> None:
@@ -79,7 +79,7 @@ class _TaskDebugger(pdb.Pdb):
         return inside and not _stacks.is_own(frame) and super().stop_here(frame)
 
     def trace_dispatch(self, frame: FrameType, event: str, arg: Any) -> Any:
-        if self._worker.task is self._task:
+        if not self._task.over:
             return super().trace_dispatch(frame, event, arg)
         self.clear_all_breaks()
         sys.settrace(None)

@@ -45,6 +45,8 @@ class Class(Definition):
         self.returns: int = self.options[_wire.NUM_RETURNS]
         self.streams: bool = self.options.get(_wire.GENERATOR, False)
         self.cpus: float = self.options.get(_wire.CPU, 0) / _wire.UNIT
+        self.constructs = _wire.ACTOR in self.options
+        self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
         self.go: Caller | None = None
         if self.signature.startswith("go:"):
@@ -69,6 +71,8 @@ class Task(Attempt):
     items = 0  # that a generator has yielded
     sent = 0  # items that earlier attempts have sent
     credit = 0  # items that the consumer has taken
+    _ahead: deque[int]  # sizes of the items that the consumer has not taken
+    _ahead_bytes = 0
 
     def __init__(self, worker: Session, frame: bytes, classes: dict[int, Class], functions: Functions) -> None:
         id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
@@ -77,7 +81,7 @@ class Task(Attempt):
         self.cls = classes[number]
         self._functions = functions
         self._worker = worker
-        self._frame = frame
+        self.frame = frame
         self._outcomes: list[bytes] = []
         self._refs: list[ObjectRef[Any]] = []  # inside the outcomes; they live until the Result is queued
         self._stored: list[tuple[bytes, weakref.ref[_wire.Extent]]] = []  # arguments in the arena
@@ -104,6 +108,9 @@ class Task(Attempt):
             if self._worker.forked:
                 raise
             status = self._fail(error)
+        return self._result(status, start)
+
+    def _result(self, status: int, start: int) -> bytes:
         if self._stored:
             self._pin_survivors()
         head = RESULT.pack(self.mark, status, monotonic_ns() - start, self.items, len(self._outcomes))
@@ -121,16 +128,23 @@ class Task(Attempt):
         return timer
 
     def _call(self) -> None:
-        cls = self.cls
-        function = self.function = self._functions.by_signature.get(cls.signature)
-        if function and self._frame.startswith(_ONE_PICKLE, _EXECUTE.size):
-            args, kwargs, _ = pickle.loads(self._frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
+        function, args, kwargs = self._begin()
+        self._return(function, function.call(*args, **kwargs))
+
+    def _begin(self) -> tuple[Function, Any, Any]:
+        """Return the function, its positional arguments and its keywords."""
+        function = self.function = self._functions.by_signature.get(self.cls.signature)
+        if function and self.frame.startswith(_ONE_PICKLE, _EXECUTE.size):
+            args, kwargs, _ = pickle.loads(self.frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
         else:
             function, args, kwargs = self._prepare()
         if self.cancelled:  # while a module was imported
             raise KeyboardInterrupt
         self.begun = True
-        result = function.call(*args, **kwargs)
+        return function, args, kwargs
+
+    def _return(self, function: Function, result: Any) -> None:
+        cls = self.cls
         if cls.streams:
             self._stream(result)
         elif cls.returns == 1 and not isinstance(result, LAZY):
@@ -139,7 +153,6 @@ class Task(Attempt):
             self._return_each(function, result)
 
     def _prepare(self) -> tuple[Function, Any, Any]:
-        """Return the function, its positional arguments and its keywords."""
         cls = self.cls
         given, values = self._parse()
         function = self.function = self.function or self._import(given, values)
@@ -154,7 +167,7 @@ class Task(Attempt):
 
     def _parse(self) -> tuple[list[Any], dict[bytes, Value]]:
         """Return the arguments, each (format, bytes) or an ID or a list of IDs, and the IDs' values."""
-        frame, at = self._frame, _EXECUTE.size + 1
+        frame, at = self.frame, _EXECUTE.size + 1
         given: list[Any] = []
         for _ in range(frame[at - 1]):
             kind, start = frame[at], at
@@ -237,33 +250,37 @@ class Task(Attempt):
             del value  # a generator makes the next one without this one in memory
 
     def _stream(self, result: Any) -> None:
-        options = self.cls.options
-        ahead: deque[int] = deque()  # sizes of the items that the consumer has not taken
-        ahead_bytes = 0
-        most = int(os.environ.get("RAY_max_num_generator_returns", -1))
-
-        def may_go_on() -> bool:
-            nonlocal ahead_bytes
-            while ahead and self.items - len(ahead) < self.credit:
-                ahead_bytes -= ahead.popleft()
-            if not ahead or options.get(_wire.FIXED_YIELDS):
-                return True
-            return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and ahead_bytes < options[_wire.AHEAD_BYTES])
-
+        self._begin_stream()
         with contextlib.closing(items_of(result)) as items:
             for item in items:
-                if self.items < self.sent:
-                    self.items += 1
-                    continue
-                if self.items == most:
-                    raise ValueError(f"the generator yields more than the {most} of RAY_max_num_generator_returns")
-                outcome = self._outcome(self.items, item)
+                self._send_item(item)
                 del item
-                self._yield(outcome)
-                ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
-                ahead_bytes += ahead[-1]
-                if not may_go_on() and not self._worker.until(may_go_on, _PATIENCE):
-                    self._worker.block(may_go_on)
+                if not self._may_go_on() and not self._worker.until(self._may_go_on, _PATIENCE):
+                    self._worker.block(self._may_go_on)
+
+    def _begin_stream(self) -> None:
+        self._ahead = deque()
+        self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
+
+    def _send_item(self, item: Any) -> None:
+        if self.items < self.sent:
+            self.items += 1
+            return
+        if self.items == self._most:
+            raise ValueError(f"the generator yields more than the {self._most} of RAY_max_num_generator_returns")
+        outcome = self._outcome(self.items, item)
+        self._yield(outcome)
+        self._ahead.append(_wire.PLACED.unpack_from(outcome, 4)[4] if outcome[4] == STORED else len(outcome))
+        self._ahead_bytes += self._ahead[-1]
+
+    def _may_go_on(self) -> bool:
+        """Say whether the generator's consumer is near enough for one more item."""
+        options, ahead = self.cls.options, self._ahead
+        while ahead and self.items - len(ahead) < self.credit:
+            self._ahead_bytes -= ahead.popleft()
+        if not ahead or options.get(_wire.FIXED_YIELDS):
+            return True
+        return bool(len(ahead) < options[_wire.AHEAD_ITEMS] and self._ahead_bytes < options[_wire.AHEAD_BYTES])
 
     def _yield(self, outcome: bytes) -> None:
         self._worker.send(_wire.frame(_wire.YIELD, self.mark + outcome))

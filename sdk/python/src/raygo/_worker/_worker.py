@@ -1,7 +1,8 @@
 """A process that a peer started to run tasks. `raygo/_boot.py` calls `main`.
 
 Tasks run one at a time in the main thread. The reader queues those that come ahead, and stops the
-one that runs with SIGINT, which also ends a sleep or a system call.
+one that runs with SIGINT, which also ends a sleep or a system call. A worker whose first task is an
+actor's constructor hands its main thread, and the frames about calls, to `_actor` for good.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 from types import FrameType
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from raygo._calls import _job
 from raygo._env import _threads
@@ -32,6 +33,9 @@ from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
 
+if TYPE_CHECKING:
+    from raygo._worker._actor import Host
+
 _IDLE = 0.5  # seconds without a task after which a worker counts as idle
 _IMPORT = 5.0  # seconds that an import may delay a cancel; then the worker ends
 _LOOK = 0.01
@@ -43,7 +47,6 @@ class Worker(FutureSession):
     """The session of a worker."""
 
     is_worker = True
-    task: Task | None
 
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock, {1: "worker", 2: os.getpid(), 24: True})
@@ -52,7 +55,9 @@ class Worker(FutureSession):
         self._has_run = False
         self._title = _title.Title()
         self._main = threading.get_ident()
-        # Guarded by the lock, as `task` is.
+        self._host: Host | None = None
+        # Guarded by the lock.
+        self._running: Task | None = None
         self.known: dict[int, Class] = {}
         self._queue: deque[Task] = deque()
         self._resumed: dict[bytes, tuple[int, int]] = {}  # sent and credit of a generator about to come
@@ -68,6 +73,11 @@ class Worker(FutureSession):
             _wire.CREDIT: self._on_credit,
             _wire.SHUTDOWN: self._on_shutdown,
         }
+
+    @property
+    def task(self) -> Task | None:
+        """The task that runs, or in an actor the call that the calling code is part of."""
+        return self._host.task() if self._host else self._running
 
     def serve(self) -> None:
         """Run tasks until the peer dismisses this worker."""
@@ -103,15 +113,21 @@ class Worker(FutureSession):
         with self.lock:
             if not self._queue:
                 return
-            task = self.task = self._queue.popleft()
+            task = self._queue.popleft()
+            if task.cls.constructs:
+                self._become_actor(task)
+            else:
+                self._running = task
         if task.cls.name is not self._title.name:
             self._title.set(task.cls.name)
         if not self._has_run:
             self._has_run = True
             _threads.limit(task.cls.cpus)
+        if self._host:
+            self._host.serve()
         result = task.run(self._baseline, self._interrupt)
         with self.lock:
-            self.task, self._waiting = None, 0
+            self._running, self._waiting, task.over = None, 0, True
         if self._cpu != _HELD:  # a thread of the task still waits
             self._take_cpu_back(task)
             self._cpu = _HELD
@@ -120,18 +136,28 @@ class Worker(FutureSession):
         if self.unsent:  # the socket is full
             self.until(lambda: not self.unsent)
 
+    def _become_actor(self, constructor: Task) -> None:
+        from raygo._worker._actor import Host  # workers of tasks start faster without it
+
+        self.actor = self._host = host = Host(self, constructor, self.known, self.functions, self._title)
+        self.handlers |= {
+            _wire.EXECUTE: lambda payload: host.on_execute(payload, self._resume),
+            _wire.STOP: host.on_stop,
+            _wire.SHUTDOWN: host.on_shutdown,
+        }
+
     @contextlib.contextmanager
     def blocked(self, why: int = _wire.IN_GET) -> Iterator[None]:
         """Lend the task's CPU out. The first thread to block does so, and the last takes it back."""
         with self.lock:
-            if task := self.task:
+            if task := self._running:
                 self._waiting += 1
                 self._lend_cpu(task, why)
         try:
             yield
         finally:
             with self.lock:
-                mine = task is not None and self.task is task
+                mine = task is not None and self._running is task
                 self._waiting -= mine
                 last = mine and not self._waiting
             if task and last:
@@ -153,24 +179,27 @@ class Worker(FutureSession):
     def _on_resume(self, payload: bytes) -> None:
         if self._cpu == _ASKED_BACK:
             self._cpu = _HELD
-            if self.task and self._waiting:  # another thread has blocked meanwhile
-                self._lend_cpu(self.task, _wire.IN_GET)
+            if self._running and self._waiting:  # another thread has blocked meanwhile
+                self._lend_cpu(self._running, _wire.IN_GET)
 
     def _on_class(self, payload: bytes) -> None:
         self.known[U32.unpack_from(payload)[0]] = Class(_cbor.loads(payload[4:]), replay=self.peer == "replay")
 
     def _on_execute(self, payload: bytes) -> None:
         task = Task(self, payload, self.known, self.functions)
-        if self._resumed:
-            task.sent, task.credit = self._resumed.get(task.id, (0, 0))
-            self._resumed.clear()
+        self._resume(task)
         if self._cpu == _HELD:
             self._queue.append(task)
 
+    def _resume(self, task: Task) -> None:
+        if self._resumed:
+            task.sent, task.credit = self._resumed.get(task.id, (0, 0))
+            self._resumed.clear()
+
     def _on_stop(self, payload: bytes) -> None:
         mark = payload[:_MARK]
-        if self.task and self.task.mark == mark:
-            self._interrupt(self.task)
+        if self._running and self._running.mark == mark:
+            self._interrupt(self._running)
         for task in [task for task in self._queue if task.mark == mark]:
             self._queue.remove(task)
             self.send(_wire.frame(_wire.RESULT, RESULT.pack(mark, _wire.STATUS_NOT_STARTED, 0, 0, 0)))
@@ -187,7 +216,7 @@ class Worker(FutureSession):
 
     def _on_credit(self, payload: bytes) -> None:
         id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
-        for task in (self.task, *self._queue):
+        for task in (self._host.generators.get(id),) if self._host else (self._running, *self._queue):
             if task and task.id == id:
                 task.credit = max(task.credit, credit)
         if id in self._resumed:
@@ -205,7 +234,7 @@ class Worker(FutureSession):
         """Do to a task and its commands what Ctrl-C would, but not in the middle of an import."""
         commands = self._baseline.earlier.commands()
         with self.lock:
-            if self.task is not task:
+            if self._running is not task:
                 return
             if commands:
                 _thread.interrupt_main()  # os.system ignores the signal itself
@@ -226,7 +255,7 @@ class Worker(FutureSession):
                     _vanish()
 
     def _on_sigint(self, _number: int, frame: FrameType | None) -> None:
-        task = self.task
+        task = self._running
         if task and task.cancelled and task.interruptible:
             if _is_importing(frame):  # a package that is left half imported may never load in this process
                 task.interrupt_later = True
@@ -245,7 +274,7 @@ class Worker(FutureSession):
     def _run(self) -> None:
         """Read until the job or the peer is gone. Then give the task its time to clean up."""
         super()._run()
-        if task := self.task:
+        if task := self._running:
             self._interrupt(task)
         time.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
         _vanish()

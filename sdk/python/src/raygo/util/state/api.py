@@ -144,7 +144,7 @@ list_jobs = _List(JobState, "jobs", "Jobs, past ones included.")
 
 
 def list_actors(*_args: object, **_options: object) -> list[Any]:
-    """An empty list: there are no actors."""
+    """An empty list: this API does not list actors."""
     return []
 
 
@@ -187,7 +187,7 @@ def get_objects(id: str, address: str | None = None, timeout: float = 30, _expla
 
 
 def get_actor(id: str, *_args: object, **_options: object) -> None:
-    """None: there are no actors."""
+    """None: this API does not list actors."""
 
 
 def get_placement_group(id: str, *_args: object, **_options: object) -> None:
@@ -231,7 +231,7 @@ def summarize_objects(
 
 
 def summarize_actors(*_args: object, **_options: object) -> dict[str, Any]:
-    """An empty summary: there are no actors."""
+    """An empty summary: this API does not list actors."""
     return {"cluster": {"summary": {}, "total_actors": 0, "summary_by": "class"}}
 
 

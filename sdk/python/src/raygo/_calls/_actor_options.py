@@ -1,0 +1,217 @@
+"""Checks the options of actors and of their methods, and encodes them as raygo.Options."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal, TypedDict
+
+from raygo._calls import _options, _strategies
+from raygo._calls._interface import Interface
+from raygo._env import _runtime_env, _threads
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+
+_ASYNC_CONCURRENCY = 1000
+_MAX_CONCURRENCY = 1 << 20  # raygo.MaxConcurrency
+_MAX_NAME = 1 << 10  # raygo.MaxName
+_MAX_COUNT = (1 << 31) - 1  # of restarts and retries
+_SYSTEM_GROUPS = "_ray_system"  # how the names of concurrency groups begin that need no declaration
+
+
+class ActorOptions(TypedDict, total=False):
+    """The keywords of `remote` for a class, and of its `options`. `ActorClass` explains them."""
+
+    num_cpus: float | None
+    num_gpus: float | None
+    memory: float | None
+    resources: Mapping[str, float] | None
+    accelerator_type: str | None
+    priority: int | None
+    scheduling_strategy: _strategies.SchedulingStrategyT
+    label_selector: Mapping[str, str] | None
+    fallback_strategy: Sequence[Mapping[str, Mapping[str, str]]] | None
+    runtime_env: Mapping[str, Any] | None
+    enable_task_events: bool
+    name: str | None
+    namespace: str | None
+    get_if_exists: bool
+    lifetime: Literal["detached", "non_detached"] | None
+    max_concurrency: int | None
+    concurrency_groups: Mapping[str, int] | None
+    allow_out_of_order_execution: bool | None
+    max_restarts: int | None
+    max_task_retries: int | None
+    max_pending_calls: int | None
+
+
+class SameResult(TypedDict, total=False):
+    """The options of a method that leave the type of what a call returns as it is."""
+
+    name: str | None
+    concurrency_group: str | None
+    max_task_retries: int | None
+    retry_exceptions: bool | Sequence[type[BaseException]] | None
+    timeout: float | None
+    enable_task_events: bool | None
+    _generator_backpressure_num_objects: int | None
+
+
+class MethodOptions(SameResult, total=False):
+    """The keywords of `method`, and of a method's `options`."""
+
+    num_returns: _options.Returns
+
+
+# The options that tasks have not, or not with this meaning.
+_TYPES: dict[str, type] = {
+    "name": str,
+    "namespace": str,
+    "get_if_exists": bool,
+    "lifetime": str,
+    "max_concurrency": int,
+    "concurrency_groups": Mapping,
+    "concurrency_group": str,
+    "allow_out_of_order_execution": bool,
+    "max_restarts": int,
+    "max_task_retries": int,
+    "max_pending_calls": int,
+    "enable_tensor_transport": bool,
+    "object_store_memory": object,
+}
+_LEAST = {"max_concurrency": 1, "max_restarts": -1, "max_task_retries": -1, "max_pending_calls": -1}
+_UNLISTED = (
+    "placement_group",
+    "placement_group_bundle_index",
+    "placement_group_capture_child_tasks",
+    "object_store_memory",
+    "enable_tensor_transport",
+    "_labels",
+    "_metadata",
+)
+_OF_CALLS = ("max_task_retries", "max_pending_calls", "enable_task_events")
+
+
+def _check_each(options: Mapping[str, Any], known: Mapping[str, Any], unlisted: Sequence[str], what: str) -> None:
+    for name, value in options.items():
+        if name not in known and name not in unlisted:
+            raise ValueError(f"Invalid option keyword {name} for {what}. There are: {', '.join(known)}")
+        if value is None:
+            continue
+        if not isinstance(value, _TYPES.get(name, object)):
+            raise TypeError(f"{name} must be of type {_TYPES[name].__name__}, got {value!r}")
+        if name in _LEAST and options[name] < _LEAST[name]:
+            raise ValueError(f"{name} must be at least {_LEAST[name]}, got {value}")
+
+
+def _shared(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options that mean what they do for a task."""
+    return {name: value for name, value in options.items() if name not in _TYPES}
+
+
+def check_name(what: str, name: object) -> None:
+    """Raise TypeError or ValueError unless this can be a name or a namespace."""
+    if not isinstance(name, str):
+        raise TypeError(f"{what} must be None or a string, got {name!r}")
+    if not name:
+        raise ValueError(f"{what} cannot be an empty string: use None for none")
+    if len(name.encode()) > _MAX_NAME:
+        raise ValueError(f"{what} has {len(name.encode())} bytes; the limit is {_MAX_NAME}")
+
+
+def check(options: Mapping[str, Any]) -> None:
+    """Raise ValueError or TypeError for a bad option of an actor."""
+    _check_each(options, ActorOptions.__annotations__, _UNLISTED, "actors")
+    for key, what in (("name", "Actor name"), ("namespace", "namespace")):
+        if options.get(key) is not None:
+            check_name(what, options[key])
+    if options.get("get_if_exists") and not options.get("name"):
+        raise ValueError("The actor name must be specified to use `get_if_exists`.")
+    if options.get("lifetime") not in (None, "detached", "non_detached"):
+        raise ValueError(f"lifetime must be 'detached', 'non_detached' or None, got {options['lifetime']!r}")
+    for group, limit in (options.get("concurrency_groups") or {}).items():
+        check_name("the name of a concurrency group", group)
+        if not isinstance(limit, int) or limit < 1:
+            raise ValueError(f"max_concurrency must be greater than 0, but concurrency group {group!r} has {limit!r}")
+    if options.get("enable_tensor_transport"):
+        raise ValueError("raygo has no tensor transport: tensors travel through the object store")
+    if options.get("object_store_memory") is not None:
+        warnings.warn(
+            "Setting 'object_store_memory' for actors is deprecated: it reserves nothing",
+            DeprecationWarning,
+            stacklevel=4,
+        )
+    _options.check(_shared(options), yields=False)
+
+
+def of_calls(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of an actor that its handles need."""
+    return {name: options[name] for name in _OF_CALLS if options.get(name) is not None} | (
+        {"concurrency_groups": list(options["concurrency_groups"])} if options.get("concurrency_groups") else {}
+    )
+
+
+def namespace_of(session: Session, given: str | None) -> str:
+    """Return a namespace as peers know it. A job's anonymous one is "" to them, and its ID to the program."""
+    namespace = given or session.namespace
+    return "" if namespace == session.job else namespace
+
+
+def encode(session: Session, options: Mapping[str, Any], interface: Interface, meta: bytes) -> dict[int, Any]:
+    """Encode the checked options of an actor."""
+    given = {name: value for name, value in options.items() if value is not None}
+    concurrency = given.get("max_concurrency", _ASYNC_CONCURRENCY if interface.is_async else 1)
+    concurrent = interface.is_async or concurrency > 1
+    if concurrent and given.get("allow_out_of_order_execution") is False:
+        kind = "async" if interface.is_async else "multi-threaded"
+        raise ValueError(
+            f"If you're using {kind} actors, Ray can't execute actor tasks in order. "
+            "Set `allow_out_of_order_execution=True` to allow out-of-order execution."
+        )
+    # As in Ray: an actor that names no resource holds none, and one that names any holds a CPU too.
+    names_any = given.keys() & {"num_cpus", "num_gpus", "accelerator_type"} or given.get("resources")
+    cpus = given.get("num_cpus", 1 if names_any else 0)
+    shared = _shared(options) | {"num_cpus": cpus, "max_calls": 0}
+    shared["max_retries"] = min(given.get("max_restarts", 0), _MAX_COUNT)
+    env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
+    encoded = _options.encode(shared, 1 if "name" in given else 0, env)
+    encoded[_wire.ACTOR] = {
+        _wire.ACTOR_CLASS: interface.name,
+        _wire.ACTOR_NAME: given.get("name", ""),
+        _wire.ACTOR_NAMESPACE: namespace_of(session, given.get("namespace")),
+        _wire.GET_IF_EXISTS: given.get("get_if_exists", False),
+        _wire.KEEP_ALIVE: given.get("lifetime", session.actor_lifetime) == "detached",
+        _wire.CONCURRENCY: min(concurrency, _MAX_CONCURRENCY),
+        _wire.GROUPS: {name: min(n, _MAX_CONCURRENCY) for name, n in given.get("concurrency_groups", {}).items()},
+        _wire.UNORDERED: given.get("allow_out_of_order_execution", concurrent),
+        _wire.NEEDS_CPU: not names_any,
+        _wire.META: meta,
+    }
+    return encoded
+
+
+def check_method(options: Mapping[str, Any], yields: bool) -> None:
+    """Raise ValueError or TypeError for a bad option of a method. `yields` says that it is a generator."""
+    _check_each(options, MethodOptions.__annotations__, ("_labels", "tensor_transport"), "actor methods")
+    shared = _shared(options)
+    if shared.pop("tensor_transport", None) not in (None, "object_store", "OBJECT_STORE"):
+        raise ValueError("raygo has no tensor_transport: tensors travel through the object store")
+    _options.check(shared, yields)
+
+
+def check_group(interface: Interface, group: str | None) -> None:
+    """Raise ValueError unless an actor has this concurrency group."""
+    known = interface.options.get("concurrency_groups", [])
+    if group and group not in known and not group.startswith(_SYSTEM_GROUPS):
+        raise ValueError(f"{interface.name} has no concurrency group {group!r}: its concurrency_groups are {known}")
+
+
+def encode_method(options: Mapping[str, Any], returns: int | str) -> dict[int, Any]:
+    """Encode the checked options of a call."""
+    shared = _shared(options) | {"num_cpus": 0, "name": options.get("name"), "scheduling_strategy": "DEFAULT"}
+    shared["max_retries"] = min(options.get("max_task_retries") or 0, _MAX_COUNT)
+    # A generator that waited for its consumer would hold up the actor's other calls, which that consumer may need.
+    shared.setdefault("_generator_backpressure_num_objects", -1)
+    return _options.encode(shared, returns, {}) | {
+        _wire.METHOD: {_wire.METHOD_GROUP: options.get("concurrency_group") or ""}
+    }

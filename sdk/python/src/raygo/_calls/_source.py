@@ -1,0 +1,93 @@
+"""Pickles what a class of calls runs: a function, an actor's class, or the name of a method."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from raygo._calls import _call
+from raygo._env import _late
+from raygo._objects import _store, _values
+from raygo._objects._refs import ObjectRef, check_out_of_band
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+
+_MAX_REDEFINED_INLINE = 16 << 10  # peers keep inline arguments for `raygo replay`; stored ones go with their ref
+_MAX_CLASS_CODE = 32 << 10  # a class is kept until its job ends, so a larger function is an object
+
+
+class Code(NamedTuple):
+    """A pickled function: `data` if it travels in its class, else `ref`."""
+
+    epoch: object
+    pickled: tuple[bytes, list[ObjectRef[Any]]]  # the function alone, and the refs in it
+    additions: bytes  # the modules that travel with it: see `_late`
+    digest: str
+    data: bytes
+    ref: ObjectRef[Any] | None
+
+
+def yields(function: Callable[..., Any]) -> bool:
+    """Say whether a function is a generator, async or not."""
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
+class Source:
+    """A function, and what calls of it share whatever their options."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.function = function
+        self.name: str = getattr(function, "__name__", type(function).__name__)
+        self.yields = yields(function)
+        self.wraps_generator = yields(inspect.unwrap(function))
+        self.decorator: Callable[..., Any] | None = getattr(function, "__ray_invocation_decorator__", None)
+        self.shapes: set[object] = set()  # of the arguments that were found to fit
+        self.variables: dict[str, str] = {}  # of its workers; the calls that it makes do not inherit them
+        self._codes: dict[object, Code] = {}
+
+    def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+        """Raise TypeError if the function cannot be called with these arguments."""
+        try:
+            inspect.signature(self.function, follow_wrapped=False).bind(*args, **kwargs)
+        except ValueError:
+            pass  # some built-in functions have no signature
+        except TypeError as error:
+            raise TypeError(f"{self.name}(): {error}") from None
+        if len(self.shapes) < 256:
+            self.shapes.add(shape)
+
+    def code(self, session: Session, retry_on: tuple[type, ...], dynamic: bool) -> Code:
+        """Pickle the function, with the options that only its worker understands."""
+        code = self._codes.get((retry_on, dynamic))
+        if code is None or code.epoch is not session.epoch:
+            pickled, additions = self._pickle(retry_on, dynamic), _late.additions(thorough=True)
+        elif code.additions is not _late.additions():
+            pickled, additions = code.pickled, _late.additions()
+        else:
+            return code
+        import hashlib  # workers start faster without it
+
+        data, refs = _late.carrying(additions, pickled[0]), pickled[1]
+        code = Code(session.epoch, pickled, additions, hashlib.sha256(data).hexdigest(), data, None)
+        inline = session.inline
+        if _call.is_redefined(session, self.function, code.digest):
+            code = code._replace(digest=_wire.CODE_IN_ARGUMENT)
+            inline = min(inline, _MAX_REDEFINED_INLINE)
+        if refs or len(data) > _MAX_CLASS_CODE or code.digest == _wire.CODE_IN_ARGUMENT:
+            code = code._replace(data=b"", ref=_store.put(session, (_values.PICKLE, [data], len(data), refs), inline))
+        self._codes[retry_on, dynamic] = code
+        return code
+
+    def _pickle(self, retry_on: tuple[type, ...], dynamic: bool) -> tuple[bytes, list[ObjectRef[Any]]]:
+        try:
+            data, refs = _values.pickled((self.function, retry_on, dynamic))
+        except TypeError as error:
+            kind = "actor class" if isinstance(self.function, type) else "function"
+            raise TypeError(
+                f"Could not serialize the {kind} {self.name}: {error}. "
+                "raygo.util.inspect_serializability shows which variable has it."
+            ) from error
+        if refs:
+            check_out_of_band(refs[0])
+        return data, refs

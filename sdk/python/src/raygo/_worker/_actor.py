@@ -1,0 +1,320 @@
+"""The actor in a worker: makes the instance, gives each call to its lane, and ends the process.
+
+sdk/ipc/actor.go has the protocol. The main thread runs the constructor, the default group of a plain or an async
+actor, and what cleans up.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import gc
+import inspect
+import os
+import sys
+import time
+from collections.abc import Callable
+from types import CoroutineType
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from raygo._calls import _interface
+from raygo._objects._session import Session
+from raygo._protocol import _failures, _wire
+from raygo._worker._functions import Functions
+from raygo._worker._lanes import Lane, MainLane, ThreadLane
+from raygo._worker._method import Call, Constructor, current
+from raygo._worker._task import RESULT, Class, Task
+from raygo._worker._title import Title
+from raygo.exceptions import AsyncioActorExit
+
+if TYPE_CHECKING:
+    from raygo._worker._async_lane import AsyncLane
+
+_IDLE = 0.5  # seconds without a call after which an actor counts as idle
+_SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShutdown
+_COLLECTING = 0.01  # the share of its time that an actor may spend collecting garbage while idle
+_MAX_TITLE = 200  # characters
+_MARK = _wire.TASK_ID + 4
+_EXIT_ACTOR = "exit_actor() was called"
+
+
+class Host:
+    """Runs one actor."""
+
+    def __init__(self, worker: Session, task: Task, classes: dict[int, Class], functions: Functions, title: Title):
+        self._worker = worker
+        self._classes = classes
+        self._functions = functions
+        self._title = title
+        self.constructor = Constructor(worker, task.frame, classes, functions)
+        self._options: dict[int, Any] = task.cls.options[_wire.ACTOR]
+        self.is_async = _interface.parse(self._options[_wire.META]).is_async
+        self._instance: Any = None
+        self._kind = Call
+        self._main = MainLane()
+        self._loop: AsyncLane | None = None  # the main thread's, in an async actor
+        self._next_collection = 0.0
+        # Guarded by the worker's lock.
+        self._lanes: dict[str, Lane] = {}
+        self._calls: dict[bytes, Call] = {}  # queued or running, by mark
+        self.generators: dict[bytes, Call] = {}  # those of them that stream, by ID
+        self._running = 0
+        self._ending = False  # no more calls begin
+        self._deadline = 0.0  # for those that run
+        self._last_word = b""  # the failure that tells of an end by the actor's own will
+
+    def task(self) -> Call:
+        """Return the call that the calling code is part of, or else the constructor's task."""
+        call = current.get()
+        return self.constructor if call is None or call.over else call
+
+    def method(self, name: str) -> Callable[..., Any]:
+        """Return a method of the class, even if an attribute of the instance has its name."""
+        instance = self._instance
+        found = inspect.getattr_static(type(instance), name, None) or _interface.BUILT_IN[name]
+        bound: Callable[..., Any] = found.__get__(instance, type(instance)) if hasattr(found, "__get__") else found
+        return bound
+
+    def serve(self) -> NoReturn:
+        """Live until the peer or the actor itself ends it, and then end the process."""
+        if self.is_async:
+            from raygo._worker._async_lane import AsyncCall, AsyncLane  # asyncio takes long to import
+
+            self._kind = AsyncCall
+            self._lanes[""] = self._loop = AsyncLane(self, self._limit(""))
+        elif self._limit("") == 1:
+            self._lanes[""] = self._main
+        result = self._construct()
+        if not result:
+            self._title.set(self._options[_wire.ACTOR_CLASS])
+            self._serve_calls()
+            self._clean_up()
+            result = self.constructor.farewell(self._last_word)
+        self._worker.check()
+        _flush()
+        self._worker.send(result)
+        self._worker.until(lambda: not self._worker.unsent, _SHUTDOWN)
+        raise SystemExit(0)
+
+    def _limit(self, group: str) -> int:
+        limit: int = (
+            self._options.get(_wire.GROUPS, {}).get(group, 1) if group else self._options.get(_wire.CONCURRENCY, 1)
+        )
+        return max(limit, 1)
+
+    def _construct(self) -> bytes:
+        """Make the instance. Return the Result frame if that fails."""
+        start, construction = time.monotonic_ns(), self._initialize()
+        error = self._loop.run(construction) if self._loop else _without_loop(construction)
+        if self._last_word:
+            return b""
+        if error is not None:
+            return self.constructor.outcome(start, error)
+        self.constructor.announce(_title_of(self._instance))
+        return b""
+
+    async def _initialize(self) -> BaseException | None:
+        try:
+            cls, args, kwargs = self.constructor.prepare()
+            instance = cls.__new__(cls)
+            pending = instance.__init__(*args, **kwargs)
+            if type(pending) is CoroutineType:
+                await pending
+            self._instance = instance
+        except SystemExit as exit:
+            self.on_system_exit(exit)
+        except BaseException as error:
+            return error
+        return None
+
+    def _serve_calls(self) -> None:
+        worker, queue = self._worker, self._main.queue
+        while not self._is_done():
+            try:
+                if self._loop:
+                    self._loop.run_until(lambda stop: worker.when(self._is_done, stop))
+                elif queue:
+                    self._run_in_main(queue.popleft())
+                else:
+                    self._await_news()
+            except SystemExit as exit:  # of a signal handler
+                self.on_system_exit(exit)
+
+    def _is_done(self) -> bool:
+        return bool(self._worker.error) or (self._ending and (not self._running or time.monotonic() > self._deadline))
+
+    def _has_news(self) -> object:
+        return self._main.queue or self._is_done()
+
+    def _await_news(self) -> None:
+        worker = self._worker
+        worker.read_here(self._has_news, _IDLE)
+        if not self._has_news() and not worker.until(self._has_news, _IDLE):
+            self._title.set(self._options[_wire.ACTOR_CLASS])
+            if worker.entries and not worker.until(self._has_news, self._next_collection - time.monotonic()):
+                start = time.monotonic()
+                gc.collect()  # an idle interpreter never would, and garbage may hold objects and handles
+                self._next_collection = start + (time.monotonic() - start) / _COLLECTING
+            worker.until(self._has_news)
+
+    def _run_in_main(self, call: Call) -> None:
+        if call.cls.name is not self._title.name:
+            self._title.set(call.cls.name)
+        self._run(call)
+
+    def _run(self, call: Call) -> None:
+        if not self.begin(call):
+            return
+        current.set(call)
+        try:
+            result = call.execute()
+        except SystemExit as exit:
+            call.exits, result = True, b""
+            self.on_system_exit(exit)
+        current.set(None)
+        self.finish(call, result)
+        if self._worker.unsent:  # the socket is full, and a crash in the next call must not lose this Result
+            self._worker.until(lambda: not self._worker.unsent or self._worker.error)
+
+    def begin(self, call: Call) -> bool:
+        """Say whether a call may begin, and count it as running if so."""
+        with self._worker.lock:
+            if call.cancelled or self._ending:
+                return False
+            call.taken = True
+            self._running += 1
+        return True
+
+    def finish(self, call: Call, result: bytes, more: bool = False) -> None:
+        """Send the Result of a call. With `more`, others may follow at once, and it may wait for them."""
+        worker = self._worker
+        with worker.lock:
+            self._forget(call)
+            if not call.exits:
+                worker.unsent += result
+            self._running -= 1
+        call.release()
+        if more or self._ending:
+            worker.tick_soon()
+        if not more:
+            worker.flush()
+
+    def _forget(self, call: Call) -> None:
+        call.over = True
+        del self._calls[call.mark]
+        if self.generators and self.generators.get(call.id) is call:
+            del self.generators[call.id]
+
+    def on_execute(self, payload: bytes, resume: Callable[[Task], None]) -> None:
+        """Queue a call. `resume` tells a generator how far earlier attempts came."""
+        call = self._kind(self._worker, payload, self._classes, self._functions)
+        call.constructor = self.constructor
+        self._calls[call.mark] = call
+        if call.cls.streams:
+            resume(call)
+            self.generators[call.id] = call
+        (self._lanes.get(call.cls.group) or self._new_lane(call.cls.group)).add(call)
+
+    def _new_lane(self, group: str) -> Lane:
+        lane: Lane
+        if self._loop:
+            lane = other = type(self._loop)(self, self._limit(group))
+            other.start(group)
+        else:
+            lane = ThreadLane(group, self._limit(group), self._run)
+        self._lanes[group] = lane
+        return lane
+
+    def on_stop(self, payload: bytes) -> None:
+        """Cancel a call, or begin the orderly end that the peer asks for."""
+        mark = payload[:_MARK]
+        if mark == self.constructor.mark:
+            self._end(b"")
+        elif (call := self._calls.get(mark)) and not call.cancelled:
+            call.cancelled = True
+            if call.taken:
+                self._lanes[call.cls.group].cancel(call)
+            else:
+                self._forget(call)
+                self._worker.send(_wire.frame(_wire.RESULT, RESULT.pack(mark, _wire.STATUS_NOT_STARTED, 0, 0, 0)))
+
+    def on_shutdown(self, _payload: bytes) -> None:
+        """End, since the peer dismisses this worker."""
+        self._end(b"")
+
+    def exit(self) -> NoReturn:
+        """Begin the actor's orderly end, and leave the calling code by an exception."""
+        self.task().exits = True
+        self._end(_failures.encode_exit(_EXIT_ACTOR))
+        raise AsyncioActorExit(_EXIT_ACTOR) if self.is_async else SystemExit(0)
+
+    def on_system_exit(self, exit: SystemExit) -> None:
+        """End in order after `sys.exit(0)`. Any other status is a crash, after which the actor may restart."""
+        if self._worker.forked:
+            raise exit
+        if exit.code == 0:
+            self._end(_failures.encode_exit("sys.exit(0) was called"))
+            return
+        if exit.code is not None and not isinstance(exit.code, int):
+            print(exit.code, file=sys.stderr)
+        atexit._run_exitfuncs()
+        _flush()
+        self._worker.flush()
+        os._exit(exit.code if isinstance(exit.code, int) else int(exit.code is not None))
+
+    def _end(self, last_word: bytes) -> None:
+        worker = self._worker
+        with worker.lock:
+            if self._ending:
+                return
+            self._ending, self._last_word, self._deadline = True, last_word, time.monotonic() + _SHUTDOWN
+        if last_word and self._running:  # the peer does not know of this end, so it sets no limit
+            _later(_SHUTDOWN, worker.tick_soon)
+        worker.tick_soon()  # has the reader look at what the main thread waits for
+
+    def _clean_up(self) -> None:
+        """Do what the end of an interpreter does, after the actor's own hook."""
+        try:
+            pending = self.method("__ray_shutdown__")() if hasattr(type(self._instance), "__ray_shutdown__") else None
+            if self._loop and type(pending) is CoroutineType:
+                self._loop.run(pending)
+        except BaseException as error:
+            print(f"__ray_shutdown__ failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
+        atexit._run_exitfuncs()
+        self._instance = None
+        self._functions.by_signature.clear()  # they are bound to it
+        self._functions.redefined.clear()
+        gc.collect()  # closes the files that it has left open
+
+
+def _without_loop(coroutine: Any) -> Any:
+    """Run a coroutine that never waits, and return its result."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return end.value
+    return TypeError("the constructor awaits something, but no method of this actor is defined with `async def`")
+
+
+def _title_of(instance: object) -> str:
+    """Return what the actor calls itself, if its class has a __repr__."""
+    if type(instance).__repr__ is object.__repr__:
+        return ""
+    try:
+        return " ".join(repr(instance).split())[:_MAX_TITLE]
+    except Exception:
+        return ""
+
+
+def _later(seconds: float, action: Callable[[], None]) -> None:
+    import threading
+
+    timer = threading.Timer(seconds, action)
+    timer.daemon = True
+    timer.start()
+
+
+def _flush() -> None:
+    for stream in (sys.stdout, sys.stderr):
+        with contextlib.suppress(Exception):
+            stream.flush()

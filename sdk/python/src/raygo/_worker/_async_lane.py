@@ -1,0 +1,191 @@
+"""Runs the calls of one concurrency group of an async actor, as tasks of an event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import threading
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterator
+from time import monotonic_ns
+from types import AsyncGeneratorType, CoroutineType
+from typing import Any, Protocol
+
+from raygo._worker._lanes import allow_signals
+from raygo._worker._method import Call, current
+
+
+class Host(Protocol):
+    """What a lane needs of its actor: see `_actor.Host`."""
+
+    def begin(self, call: Call) -> bool:
+        """Say whether a call may begin, and count it as running if so."""
+
+    def finish(self, call: Call, result: bytes, more: bool = False) -> None:
+        """Send the Result of a call."""
+
+    def on_system_exit(self, exit: SystemExit) -> None:
+        """End the actor."""
+
+
+class AsyncCall(Call):
+    """A call that is awaited. A method that is not async runs in the loop too, and holds it up."""
+
+    async def execute_async(self) -> bytes:
+        """Run the method, and return the Result frame. SystemExit passes."""
+        start = monotonic_ns()
+        try:
+            await self._await_method()
+        except SystemExit:
+            raise
+        except BaseException as error:
+            return self.outcome(start, error)
+        return self.outcome(start, None)
+
+    async def _await_method(self) -> None:
+        function, args, kwargs = self._begin()
+        result = function.call(*args, **kwargs)
+        if type(result) is CoroutineType:
+            result = await result
+        if self.cls.streams:
+            await self._stream_async(result)
+        elif type(result) is AsyncGeneratorType:
+            self._return(function, await _gathered(result, self.cls.returns + 1))
+        else:
+            self._return(function, result)
+
+    async def _stream_async(self, result: Any) -> None:
+        self._begin_stream()
+        async with contextlib.aclosing(result if type(result) is AsyncGeneratorType else _each(result)) as items:
+            async for item in items:
+                self._send_item(item)
+                del item
+                if not self._may_go_on():
+                    await self._await_consumer()
+
+    async def _await_consumer(self) -> None:
+        loop, near = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            loop.call_soon_threadsafe(near.set)
+
+        try:
+            self._worker.when(self._may_go_on, wake)
+            await near.wait()
+        finally:
+            self._worker.forget(wake)
+        self._worker.check()
+
+
+async def _each(items: Any) -> Any:
+    for item in items:
+        yield item
+        del item
+        await asyncio.sleep(0)  # other calls run between its items
+
+
+async def _gathered(generator: Any, most: int) -> Iterator[Any]:
+    """Run an async generator for up to `most` items. Return a generator that yields and raises what it did."""
+    items: deque[Any] = deque()
+    failure: Exception | None = None
+    try:
+        async with contextlib.aclosing(generator):
+            async for item in generator:
+                items.append(item)
+                if len(items) == most:
+                    break
+    except Exception as error:
+        failure = error
+
+    def replay() -> Iterator[Any]:
+        while items:
+            yield items.popleft()
+        if failure is not None:
+            raise failure
+
+    return replay()
+
+
+class AsyncLane:
+    """An event loop that runs up to `limit` calls at once. Only `add`, `cancel` and `stop` are for other threads."""
+
+    def __init__(self, host: Host, limit: int) -> None:
+        self._host = host
+        self._limit = limit
+        self._loop = asyncio.new_event_loop()
+        self._queue: deque[AsyncCall] = deque()
+        self._tasks: dict[Call, asyncio.Task[None]] = {}
+        self._unbegun = 0  # of those tasks
+        self._woken = False  # the loop is about to look at the queue
+
+    def add(self, call: Any) -> None:
+        """Queue an AsyncCall."""
+        self._queue.append(call)
+        if not self._woken:
+            self._woken = True
+            self._loop.call_soon_threadsafe(self._on_wake)
+
+    def cancel(self, call: Call) -> None:
+        """Raise CancelledError in a call that has begun."""
+        self._loop.call_soon_threadsafe(self._cancel, call)
+
+    def start(self, name: str) -> None:
+        """Run the loop in a thread of its own, for good."""
+
+        def serve() -> None:
+            allow_signals()
+            self.run(asyncio.Event().wait())
+
+        threading.Thread(target=serve, name=f"raygo-{name}", daemon=True).start()
+
+    def run(self, until: Awaitable[Any]) -> Any:
+        """Run the loop in this thread until something is done, and return its result."""
+        loop = self._loop
+        asyncio.set_event_loop(loop)
+        done = asyncio.ensure_future(until, loop=loop)
+        while not done.done():
+            try:
+                loop.run_until_complete(done)
+            except SystemExit as exit:  # of a task or a callback that is no call
+                self._host.on_system_exit(exit)
+            except RuntimeError:
+                if done.done():
+                    raise
+                # A method has stopped the loop.
+        return done.result()
+
+    def run_until(self, when: Callable[[Callable[[], object]], None]) -> None:
+        """Run the loop in this thread. `when` gets a function that ends that, which any thread may call."""
+        over = self._loop.create_future()
+        when(lambda: self._loop.call_soon_threadsafe(over.set_result, None))
+        self.run(over)
+
+    def _cancel(self, call: Call) -> None:
+        if task := self._tasks.get(call):
+            task.cancel()
+
+    def _on_wake(self) -> None:
+        self._woken = False
+        self._fill()
+
+    def _fill(self) -> None:
+        while self._queue and len(self._tasks) < self._limit:
+            call = self._queue.popleft()
+            self._tasks[call] = self._loop.create_task(self._run(call))
+            self._unbegun += 1
+
+    async def _run(self, call: AsyncCall) -> None:
+        self._unbegun -= 1
+        try:
+            if self._host.begin(call):
+                current.set(call)
+                try:
+                    result = await call.execute_async()
+                except SystemExit as exit:
+                    call.exits, result = True, b""
+                    self._host.on_system_exit(exit)
+                self._host.finish(call, result, more=self._unbegun > 0)
+        finally:
+            del self._tasks[call]
+            if self._queue:
+                self._fill()

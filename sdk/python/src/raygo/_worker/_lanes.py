@@ -1,0 +1,73 @@
+"""Lanes run the calls of one concurrency group of an actor. `_async_lane` has those of async actors."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections import deque
+from collections.abc import Callable
+from queue import SimpleQueue
+from typing import Protocol
+
+from raygo._worker._method import Call
+
+
+class Lane(Protocol):
+    """The reader calls these with the lock held, so they must not block."""
+
+    def add(self, call: Call) -> None:
+        """Run a call after those that came before it have begun."""
+
+    def cancel(self, call: Call) -> None:
+        """Interrupt a call that has begun, if that can be done."""
+
+
+class MainLane:
+    """Calls that the main thread runs one at a time. Only there can a method set signal handlers."""
+
+    def __init__(self) -> None:
+        self.queue: deque[Call] = deque()
+
+    def add(self, call: Call) -> None:
+        """Queue a call."""
+        self.queue.append(call)
+
+    def cancel(self, call: Call) -> None:
+        """Let the call run on: an interrupt could leave the actor's state half changed."""
+
+
+class ThreadLane:
+    """Calls that threads run. A thread is started when none is idle, and stays, with its thread-local data."""
+
+    def __init__(self, name: str, limit: int, run: Callable[[Call], None]) -> None:
+        self._name = name
+        self._limit = limit
+        self._run = run
+        self._queue: SimpleQueue[Call] = SimpleQueue()
+        self._threads = 0
+        self._added = 0
+        self._finished: list[int] = []  # by thread, so that each number has one writer
+
+    def add(self, call: Call) -> None:
+        """Queue a call."""
+        self._queue.put(call)
+        self._added += 1
+        if self._threads < self._limit and self._added - sum(self._finished) > self._threads:
+            self._finished.append(0)
+            name = f"raygo-{self._name or 'actor'}-{self._threads}"
+            threading.Thread(target=self._serve, args=(self._threads,), name=name, daemon=True).start()
+            self._threads += 1
+
+    def cancel(self, call: Call) -> None:
+        """Let the call run on: a thread cannot be interrupted."""
+
+    def _serve(self, number: int) -> None:
+        allow_signals()
+        while True:
+            self._run(self._queue.get())
+            self._finished[number] += 1
+
+
+def allow_signals() -> None:
+    """Undo the mask that a thread inherits from the reader. Commands that methods start would inherit it too."""
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
