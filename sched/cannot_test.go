@@ -20,15 +20,15 @@ func TestWhatNoPeerHas(t *testing.T) {
 	}{
 		{
 			"too many CPUs",
-			func(o *raygo.Options) { o.CPU = cpu(8) }, "it asks for CPU 8, of which no peer has more than 4",
+			func(o *raygo.Options) { o.CPU = cpu(8) }, "needs 8 CPUs, and no peer has more than 4",
 		},
 		{
 			"too much memory",
-			func(o *raygo.Options) { o.Memory = 1 << 31 }, "memory 2 GiB, of which no peer has more than 1 GiB",
+			func(o *raygo.Options) { o.Memory = 1 << 31 }, "needs 2 GiB of memory, and no peer has more than 1 GiB",
 		},
 		{
 			"a resource of nobody", func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"y": cpu(1)} },
-			"y 1, of which no peer has more than 0",
+			`needs 1 of resource "y", and no peer has any`,
 		},
 		{
 			"each has one of them", func(o *raygo.Options) {
@@ -37,7 +37,7 @@ func TestWhatNoPeerHas(t *testing.T) {
 		},
 		{"among those with the label", func(o *raygo.Options) {
 			o.CPU, o.Strategy = cpu(4), raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=a"}
-		}, "CPU 4, of which no peer has more than 1"},
+		}, "needs 4 CPUs, and no peer has more than 1"},
 		{"at home only", func(o *raygo.Options) {
 			o.CPU, o.Strategy = cpu(8), raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "here"}
 		}, "it asks for CPU 8 of 2"},

@@ -56,7 +56,7 @@ func newFake(name string, age time.Duration) (*fake, error) {
 		f.demands = []ipc.Demand{
 			{
 				Shape: map[string]float64{"CPU": 1, "GPU": 4}, FuncName: "main.train", Count: 12,
-				Infeasible: "no peer has more than 0 GPU, and it asks for 4",
+				Infeasible: "needs 4 GPUs, and no peer has any",
 			},
 			{
 				Shape: map[string]float64{"CPU": 1}, FuncName: "main.load", Count: 31,

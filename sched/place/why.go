@@ -77,8 +77,7 @@ func (cl *Class) tooLarge() string {
 			most = max(most, p.totals[name])
 		}
 		if want > most {
-			why = append(why, fmt.Sprintf("%s %s, of which no peer has more than %s",
-				name, msg.Amount(name, want), msg.Amount(name, most)))
+			why = append(why, shortage(name, want, most))
 		}
 	}
 	look(raygo.CPU, o.CPU)
@@ -87,7 +86,27 @@ func (cl *Class) tooLarge() string {
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
 		look(name, o.Custom[name])
 	}
-	return "it asks for " + cmp.Or(strings.Join(why, ", "), "resources that no single peer has together")
+	return "needs " + cmp.Or(strings.Join(why, "; needs "), "resources that no single peer has together")
+}
+
+// shortage says that a task wants more of a resource than the most that any peer has.
+func shortage(name string, want, most raygo.Quantity) string {
+	what := fmt.Sprintf("%s of resource %q", want, name)
+	switch name {
+	case raygo.Memory:
+		what = msg.Amount(name, want) + " of memory"
+	case raygo.CPU, raygo.GPU:
+		if what = want.String() + " " + name; want > raygo.Unit {
+			what += "s"
+		}
+	}
+	switch {
+	case most > 0:
+		return what + ", and no peer has more than " + msg.Amount(name, most)
+	case name == raygo.GPU && want <= raygo.Unit:
+		return what + ", and no peer has one"
+	}
+	return what + ", and no peer has any"
 }
 
 // whoHasNoRoom counts the peers that could run a shared class's tasks, this one,

@@ -17,10 +17,10 @@ func TestWhy(t *testing.T) {
 		"3 peers could run it (its own and 2 more)":     func(*rig) {},
 		"2 peers could run it (not counting its owner)": func(r *rig) { r.pl.Leaving("self") },
 		"1 of them are so far away":                     func(r *rig) { r.distance("b", 100*ms, 0) },
-		"infeasible: it asks for CPU 5, of which no peer has more than 4": func(r *rig) {
+		"infeasible: needs 5 CPUs, and no peer has more than 4": func(r *rig) {
 			define(r, raygo.Options{CPU: 5 * raygo.Unit})
 		},
-		"infeasible: it asks for x 1, of which no peer has more than 0": func(r *rig) {
+		`infeasible: needs 1 of resource "x", and no peer has any`: func(r *rig) {
 			define(r, raygo.Options{Custom: map[string]raygo.Quantity{"x": raygo.Unit}})
 		},
 		"infeasible: not here": func(r *rig) {
@@ -41,5 +41,11 @@ func TestWhy(t *testing.T) {
 		if got := r.cl.Why(); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}
+	}
+}
+
+func TestAMissingGPUIsNamedPlainly(t *testing.T) {
+	if got := shortage(raygo.GPU, raygo.Unit, 0); got != "1 GPU, and no peer has one" {
+		t.Errorf("it says %q", got)
 	}
 }
