@@ -56,6 +56,9 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	p.features = e.Features
 	client := e.Totals == nil // it may go at any time, so no log should count on it
 	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining || client)
+	if !e.Features.Has(msg.FeatureActors) {
+		c.detached.Older(p.id)
+	}
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)
 	if c.draining {

@@ -340,11 +340,22 @@ func (c *Copy) accept(peer string, n uint64) bool {
 // host is a Copy as its log sees it.
 type host struct{ *Copy }
 
-func (h host) Candidates() []string { return h.f.candidates(h.id) }
 func (h host) Reset()               { h.state = job.New(h.id) }
 func (h host) Apply(b []byte) error { return h.state.Replay(b) }
 func (h host) Lead()                { h.elected = true }
 func (h host) MembersChanged()      { h.recheck = true }
+
+// Candidates leaves out the peers that could not read the log.
+func (h host) Candidates() []string {
+	peers := h.f.candidates(h.id)
+	if h.state == nil || h.state.Plain() {
+		return peers
+	}
+	return slices.DeleteFunc(peers, func(peer string) bool { return h.f.links[peer].older })
+}
+
+// Older says that a peer in reach lacks msg.FeatureActors.
+func (f *Jobs) Older(peer string) { f.links[peer].older = true }
 
 func (h host) Health(peer string) replica.Health {
 	switch l := h.f.links[peer]; {

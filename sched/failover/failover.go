@@ -78,6 +78,7 @@ type Jobs struct {
 type link struct {
 	leaving bool
 	stops   bool          // it has said goodbye
+	older   bool          // it can read only the logs of jobs without actors
 	follows bool          // it can keep a log
 	number  *msg.Numbered // of its next message
 }
