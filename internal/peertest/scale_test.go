@@ -1,0 +1,134 @@
+package peertest_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/raygo/raygo/internal/peertest"
+)
+
+var (
+	scaleSizes = flag.String("scale", "", "measure idle clusters of these rising sizes, such as 10,50,150")
+	scaleSpan  = flag.Duration("scale-span", 20*time.Second, "how long each size of -scale is watched")
+)
+
+// measured is how many peers are measured at each size. They are those that join last.
+const measured = 3
+
+// TestScale measures what the full mesh costs a peer, and prints the table of docs/scale.md. One cluster
+// grows through all the sizes.
+func TestScale(t *testing.T) {
+	if *scaleSizes == "" {
+		t.Skip("it is a measurement: say -scale 10,50,150")
+	}
+	c := peertest.Cluster(t, 1, peertest.Options{Args: []string{"--http", "127.0.0.1:0"}})
+	peers := 1
+	join := func() *peertest.Process {
+		begin, p := time.Now(), c.Add()
+		for peers++; sumOfSeries(t, p.Metrics(), "raygo_links ") < float64(peers-1); {
+			if time.Since(begin) > 2*time.Minute {
+				t.Fatalf("peer %d has no link to some others after %s", peers, time.Since(begin))
+			}
+			time.Sleep(10*time.Millisecond + time.Since(begin)/20)
+		}
+		return p
+	}
+	t.Log("| peers | PSS | of that, private | idle CPU | frames sent | bytes sent | join | its CPU | load |")
+	for size := range strings.SplitSeq(*scaleSizes, ",") {
+		n, err := strconv.Atoi(size)
+		if err != nil || n < peers+measured {
+			t.Fatalf("-scale %s: give numbers of peers that rise by %d or more", *scaleSizes, measured)
+		}
+		for peers < n-measured {
+			join()
+		}
+		var last []*peertest.Process
+		var joins, joinCPUs []float64
+		for range measured {
+			begin, p := time.Now(), join()
+			last = append(last, p)
+			joins, joinCPUs = append(joins, time.Since(begin).Seconds()), append(joinCPUs, cpuSeconds(t, p))
+		}
+		time.Sleep(*scaleSpan / 2) // for what the joins have set off
+		idle := watchIdle(t, last, n)
+		load, _ := os.ReadFile("/proc/loadavg") // it only describes the run
+		lastMinute, _, _ := strings.Cut(string(load), " ")
+		t.Logf("| %d | %s | %.1f s | %.1f s | %s |", n, idle, middle(joins), middle(joinCPUs), lastMinute)
+	}
+}
+
+// watchIdle returns the cells of a row: what the median peer holds, and spends in a second.
+func watchIdle(t *testing.T, peers []*peertest.Process, n int) string {
+	var pss, private []float64
+	series := func(name string) func(*peertest.Process) float64 {
+		return func(p *peertest.Process) float64 { return sumOfSeries(t, p.Metrics(), name, `direction="out"`) }
+	}
+	// Each figure has a span of its own, so that the CPU time is without the answers to these questions.
+	cpu := rates(peers, *scaleSpan, func(p *peertest.Process) float64 { return cpuSeconds(t, p) })
+	frames := rates(peers, *scaleSpan/2, series("raygo_link_frames_total"))
+	bytes := rates(peers, *scaleSpan/2, series("raygo_link_bytes_total"))
+	for _, p := range peers {
+		rollup, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", p.PID()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := strings.ReplaceAll(string(rollup), " kB", "")
+		pss = append(pss, sumOfSeries(t, text, "Pss:")/1024)
+		private = append(private, sumOfSeries(t, text, "Pss_Anon:")/1024)
+		if opened := sumOfSeries(t, p.Metrics(), "raygo_links_opened_total"); opened != float64(n-1) {
+			t.Errorf("%d peers: one has opened %.0f links, so the cluster was not at rest", n, opened)
+		}
+	}
+	return fmt.Sprintf("%.0f MiB | %.0f MiB | %.1f ms/s | %.0f /s | %.1f kB/s",
+		middle(pss), middle(private), 1000*middle(cpu), middle(frames), middle(bytes)/1000)
+}
+
+// rates returns by how much a counter of each peer rises in a second.
+func rates(peers []*peertest.Process, span time.Duration, read func(*peertest.Process) float64) []float64 {
+	values, begins := make([]float64, len(peers)), make([]time.Time, len(peers))
+	for i, p := range peers {
+		values[i], begins[i] = read(p), time.Now()
+	}
+	time.Sleep(span)
+	for i, p := range peers {
+		values[i] = (read(p) - values[i]) / time.Since(begins[i]).Seconds()
+	}
+	return values
+}
+
+// cpuSeconds reads a process's CPU clock, which is finer than the ticks in /proc.
+func cpuSeconds(t *testing.T, p *peertest.Process) float64 {
+	const cpuClockSched = 2 // as clock_getcpuclockid(3) has it
+	var spent unix.Timespec
+	if err := unix.ClockGettime(int32(^p.PID()<<3|cpuClockSched), &spent); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(spent.Nano()).Seconds()
+}
+
+// sumOfSeries adds up the last words of the lines that have the prefix and all the labels.
+func sumOfSeries(t *testing.T, text, prefix string, labels ...string) (sum float64) {
+	for line := range strings.Lines(text) {
+		lacks := func(label string) bool { return !strings.Contains(line, label) }
+		if !strings.HasPrefix(line, prefix) || slices.ContainsFunc(labels, lacks) {
+			continue
+		}
+		words := strings.Fields(line)
+		value, err := strconv.ParseFloat(words[len(words)-1], 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum += value
+	}
+	return sum
+}
+
+func middle(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
