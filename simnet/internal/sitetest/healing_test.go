@@ -10,6 +10,7 @@ import (
 
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/simnet/hosts"
 )
 
@@ -17,6 +18,7 @@ var (
 	longestFault = flag.Duration("longest-fault", 3*time.Minute,
 		"how long one fault of TestWholeAMinuteAfterTheFaultsStop may last while peers run")
 	healingSeeds = flag.Int("healing-seeds", 2, "how many seeds TestWholeAMinuteAfterTheFaultsStop tries")
+	longPartition = flag.Duration("long-partition", 0, "how long TestAPartitionOfDaysHeals keeps running peers apart")
 )
 
 func TestAnOutageOfMinutesHeals(t *testing.T) {
@@ -30,6 +32,28 @@ func TestAnOutageOfMinutesHeals(t *testing.T) {
 		s.whole()
 		if got := s.warnings("a"); got != "" {
 			s.T.Errorf("after the outage: %s", got)
+		}
+	})
+}
+
+// Peers that run cost CPU time for each virtual second, so this needs a flag. The key's holder is gone,
+// and a detached job has its owner on the small side.
+func TestAPartitionOfDaysHeals(t *testing.T) {
+	if *longPartition == 0 {
+		t.Skip("it needs -long-partition, such as 26h")
+	}
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.found("a", "b", "c")
+		s.Crash("first")
+		job := s.submit(s.mustSession("a", raygo.Detached()))
+		s.Partition([]string{"a"}, []string{"b", "c"})
+		time.Sleep(*longPartition)
+		s.warns("a", "it is alone", "[a]")
+		s.Heal()
+		s.whole()
+		s.check(s.read("a", job, time.Minute))
+		for _, at := range s.names() {
+			s.listsTruly(at, job.job)
 		}
 	})
 }
