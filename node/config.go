@@ -126,8 +126,8 @@ type Config struct {
 	// place of the machine. Default: the machine and its control groups.
 	MemoryProbe func() (total, available int64)
 
-	// Listen are the multiaddrs to listen on. Default: 127.0.0.1, at the port of
-	// the last run if that is free, and none with Private. Anything but loopback
+	// Listen are the multiaddrs to listen on. Default: in a cluster, those that were last given; else
+	// 127.0.0.1, at the port of the last run if that is free; none with Private. Anything but loopback
 	// needs a membership.
 	Listen []string
 	// Announce are the multiaddrs to tell others in place of those listened on.

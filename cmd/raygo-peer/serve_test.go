@@ -140,6 +140,56 @@ func TestThePeersIDStays(t *testing.T) {
 	second.exit(t, exitStopped)
 }
 
+func TestAMemberListensWhereItDidLastTime(t *testing.T) {
+	key := filepath.Join(home(t), "cluster.key")
+	create(t, key)
+	run := func(args ...string) (addrs, log string) {
+		p := startReady(t, append(args, "--cluster-key", key)...)
+		_ = p.Process.Signal(os.Interrupt)
+		p.exit(t, exitStopped)
+		return strings.Join(p.ready.Addrs, " "), p.stderr.String()
+	}
+	taken, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = taken.Close()
+	first, _ := run("--listen", taken.Addr().String())
+	if second, _ := run(); second != first {
+		t.Errorf("it listened at %s, and then at %s", first, second)
+	}
+	if taken, err = net.Listen("tcp", taken.Addr().String()); err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	if addrs, log := run(); !strings.Contains(addrs, "127.0.0.1") || !strings.Contains(log, "start it with --listen") {
+		t.Errorf("with its port taken it listens at %s, and says: %s", addrs, log)
+	}
+}
+
+func TestKeysOfANewerReleaseAreRefusedAndLeftAlone(t *testing.T) {
+	for file, kind := range map[string]string{"keys/peer.key": "peer key", "keys/cluster/invites": "invites"} {
+		dir := home(t)
+		key, path, newer := filepath.Join(dir, "cluster.key"), filepath.Join(dir, "d", file), "raygo "+kind+" 2\n?"
+		create(t, key)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(newer), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p := start(t, "--data-dir", filepath.Join(dir, "d"), "--cluster-key", key)
+		_ = p.Wait()
+		said := p.stderr.String()
+		if p.ProcessState.Success() || !strings.Contains(said, path+" was written by a newer") {
+			t.Errorf("%s: %s: %s", file, p.ProcessState, said)
+		}
+		if b, _ := os.ReadFile(path); string(b) != newer {
+			t.Errorf("%s became %q", file, b)
+		}
+	}
+}
+
 // behaviour 239
 func TestAPrivatePeerEndsWithItsInputAndLeavesNothing(t *testing.T) {
 	dir := home(t)

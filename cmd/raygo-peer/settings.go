@@ -106,7 +106,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.StringVar(&s.config, "config", "", "YAML `FILE` with any of these flags as keys")
 
 	fs.StringArrayVar(&n.Listen, "listen", nil, "`MULTIADDR` or host:port to listen on; "+
-		"only loopback without a cluster (repeatable; default 127.0.0.1 at the last run's port)")
+		"only loopback without a cluster (repeatable; default as last given in a cluster, else 127.0.0.1)")
 	fs.StringArrayVar(&n.Announce, "announce", nil,
 		"`MULTIADDR` to advertise instead of --listen, for example behind a router (repeatable)")
 	fs.StringArrayVar(&n.Bootstrap, "bootstrap", nil,

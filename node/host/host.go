@@ -103,6 +103,8 @@ const protectTag = "raygo"
 // Host is a libp2p host.
 type Host struct {
 	host.Host
+	ListenErr error // why it listens at OrListen, if it does
+
 	cfg   Config
 	reach *reach
 	mdns  mdns.Service // or nil
@@ -129,14 +131,15 @@ func New(cfg Config) (*Host, error) {
 		return nil, fmt.Errorf("host: start libp2p: %w", err)
 	}
 	self.set(inner)
-	err = listen(inner, cfg.Listen)
+	listenErr := listen(inner, cfg.Listen)
+	err = listenErr
 	if err != nil && len(cfg.OrListen) > 0 {
 		err = listen(inner, cfg.OrListen)
 	}
 	if err != nil {
 		return nil, errors.Join(err, inner.Close())
 	}
-	h := &Host{Host: inner, cfg: cfg}
+	h := &Host{Host: inner, ListenErr: listenErr, cfg: cfg}
 	if h.reach, err = watch(h); err != nil {
 		_ = inner.Close()
 		return nil, err

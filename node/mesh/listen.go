@@ -1,7 +1,10 @@
 package mesh
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/node/host"
 )
 
@@ -25,17 +29,79 @@ func (m *Mesh) openHost() error {
 		cfg.Listen = []string{"/ip4/127.0.0.1/tcp/" + lastPort(port)}
 		cfg.OrListen = []string{"/ip4/127.0.0.1/tcp/0"}
 	}
+	remembers := m.cfg.KeepListen && !m.membership.Loopback
+	again := usual && remembers && m.asBefore(&cfg)
 	h, err := host.New(cfg)
 	if err != nil {
 		return fmt.Errorf("listen for other peers: %w", err)
 	}
 	m.host = h
-	if usual {
-		if err := keepPort(port, h.Addrs()); err != nil {
-			m.log.Warn("keep the port", "err", err)
-		}
+	switch {
+	case again && h.ListenErr != nil:
+		m.log.Warn("this peer cannot listen where it did last time, so it listens on loopback only: "+
+			"start it with --listen", "err", h.ListenErr)
+	case again:
+		m.cfg.KeepPort = false
+	case usual:
+		err = keepPort(port, h.Addrs())
+	case remembers:
+		err = m.keepListen(listening{Listen: cfg.Listen, Announce: cfg.Announce})
+	}
+	if err != nil {
+		m.log.Warn("keep where this peer listens, for its next start", "err", err)
 	}
 	return nil
+}
+
+// listening is the addresses that a member of a cluster was last given. Its peers know it by them.
+type listening struct {
+	Listen   []string `json:"listen"`
+	Announce []string `json:"announce,omitempty"`
+}
+
+// lastListen returns no addresses if none were ever given.
+func (m *Mesh) lastListen() (last listening, err error) {
+	path := filepath.Join(m.cfg.Dir, listenFile)
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return last, nil
+	}
+	if err == nil {
+		err = format.CheckJSON(path, b, "listen", 1)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &last)
+	}
+	return last, err
+}
+
+func (m *Mesh) keepListen(now listening) error {
+	if _, err := m.lastListen(); errors.Is(err, format.ErrNewer) {
+		return err
+	}
+	b, err := json.Marshal(now)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(m.cfg.Dir, listenFile), append(b, '\n'))
+}
+
+// asBefore puts the addresses that a member was last given before the default ones, and reports whether
+// there are any.
+func (m *Mesh) asBefore(cfg *host.Config) bool {
+	last, err := m.lastListen()
+	if err != nil {
+		m.log.Warn("this peer cannot tell where it listened last time, so it listens on loopback only: "+
+			"start it with --listen", "err", err)
+	}
+	if err != nil || len(last.Listen) == 0 {
+		return false
+	}
+	cfg.Listen = last.Listen
+	if len(cfg.Announce) == 0 {
+		cfg.Announce = last.Announce
+	}
+	return true
 }
 
 // foundNear queues a peer that mDNS found. If the queue is full, the peer is skipped until it is

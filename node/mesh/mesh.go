@@ -32,6 +32,7 @@ import (
 const (
 	KnownFile       = "peers.json"
 	portFile        = "port"
+	listenFile      = "listen.json"
 	incarnationFile = "incarnation"
 )
 
@@ -40,6 +41,7 @@ type Config struct {
 	Dir        string      // the data directory: the last port and incarnation are kept there
 	Host       host.Config // key, addresses and transports; New fills in the rest
 	KeepPort   bool        // listen on loopback, at the port of the last run if it is free
+	KeepListen bool        // remember Host.Listen; with KeepPort, a member of a cluster listens there again
 	Membership *member.Opened
 	Known      *Known   // peers of earlier runs
 	Bootstrap  []string // multiaddrs, dialled for as long as the peer runs
