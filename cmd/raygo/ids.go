@@ -16,8 +16,11 @@ type idKind struct {
 	what  string
 	key   string
 	whole int // characters of a whole ID; 0: they vary
-	list  func(ctx context.Context, c *ask.Client) ([]string, error)
+	list  lister
 }
+
+// lister returns IDs, and the peers that did not answer.
+type lister func(ctx context.Context, c *ask.Client) (ids, missing []string, err error)
 
 // prefixRows limits how many rows are searched for an ID prefix.
 const prefixRows = 10_000
@@ -31,18 +34,18 @@ var (
 	jobIDs  = idKind{"job", "job_id", 16, idsOf(ipc.QueryJobs, func(r ipc.JobRow) string { return r.JobID })}
 )
 
-func idsOf[R any](op string, id func(R) string) func(context.Context, *ask.Client) ([]string, error) {
-	return func(ctx context.Context, c *ask.Client) ([]string, error) {
+func idsOf[R any](op string, id func(R) string) lister {
+	return func(ctx context.Context, c *ask.Client) ([]string, []string, error) {
 		rows, err := ask.List[R](ctx, c, ipc.Query{Op: op, Limit: prefixRows})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		ids := make([]string, 0, len(rows.Rows))
 		for _, r := range rows.Rows {
 			ids = append(ids, id(r))
 		}
 		slices.Sort(ids)
-		return slices.Compact(ids), nil
+		return slices.Compact(ids), rows.Peers.Missing, nil
 	}
 }
 
@@ -53,9 +56,9 @@ func resolve(ctx context.Context, c *ask.Client, id string, kinds ...idKind) (st
 			return strings.ToLower(id), nil
 		}
 	}
-	var names []string
+	var names, absent []string
 	for _, k := range kinds {
-		ids, err := k.list(ctx, c)
+		ids, missing, err := k.list(ctx, c)
 		if err != nil {
 			return "", err
 		}
@@ -65,7 +68,11 @@ func resolve(ctx context.Context, c *ask.Client, id string, kinds ...idKind) (st
 		case len(found) > 1:
 			return "", ambiguous(k.what, id, found)
 		}
-		names = append(names, k.what)
+		names, absent = append(names, k.what), missing
+	}
+	if len(absent) > 0 {
+		return "", fmt.Errorf("no %s whose ID begins with %q is known to the peers that answer, "+
+			"but these do not answer and may have it: %s", strings.Join(names, " or "), id, strings.Join(absent, ", "))
 	}
 	return "", fmt.Errorf("no %s whose ID begins with %q is known here", strings.Join(names, " or "), id)
 }

@@ -31,6 +31,8 @@ const (
 	// A job is in no list while it changes owners, and a peer does not answer while it restarts.
 	handOverWait = 2 * time.Second
 	absentWait   = 5 * time.Minute
+	// A job that was never listed most likely has a wrong ID. An election takes less.
+	unlistedWait = 5 * time.Second
 )
 
 func newWait(s *shared) *cobra.Command {
@@ -97,7 +99,10 @@ type jobWatch struct {
 	said   string // the last note
 }
 
-var errNoSuchJob = errors.New("no peer of the cluster knows it")
+var (
+	errNoSuchJob    = errors.New("no peer of the cluster knows it")
+	errNotAllAnswer = errors.New("it is not known to the peers that answer")
+)
 
 // await returns the last row of the job whose ID begins with prefix.
 func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, err error) {
@@ -109,9 +114,14 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 		return nil, err
 	}
 	seen, patience := time.Now(), handOverWait
+	_, limited := ctx.Deadline()
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		row, err := w.look(ctx, id)
-		if !errors.Is(err, errNoSuchJob) {
+		switch {
+		case errors.Is(err, errNoSuchJob):
+		case errors.Is(err, errNotAllAnswer) && !limited:
+			patience = max(patience, unlistedWait)
+		default:
 			patience = absentWait
 		}
 		switch {
@@ -156,8 +166,8 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 		w.hangUp()
 		return nil, err
 	case len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0:
-		return nil, fmt.Errorf("no peer that answers knows it, and these do not answer: %s",
-			strings.Join(jobs.Peers.Missing, ", "))
+		return nil, fmt.Errorf("%w; check the ID, or ask again when these are back: %s",
+			errNotAllAnswer, strings.Join(jobs.Peers.Missing, ", "))
 	case len(jobs.Rows) == 0:
 		return nil, errNoSuchJob
 	}

@@ -45,7 +45,15 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	g := &gathering{
 		in: in, peers: peers, q: q, op: a.op(), asked: ipc.Asked{Asked: self + len(peers), Answered: self},
 	}
-	switch q.Op {
+	answer, err := g.answer(ctx, a)
+	if err != nil && q.ID != "" {
+		err = g.withAbsent(err)
+	}
+	return answer, err
+}
+
+func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
+	switch g.q.Op {
 	case ipc.QueryStatus:
 		return g.status(ctx, a)
 	case ipc.QueryTasks:
@@ -59,7 +67,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	case ipc.QueryWorkers:
 		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
 	case ipc.QueryJobs:
-		return gatherRows(ctx, g, a, mergeJobs)
+		return g.jobs(ctx, a)
 	case ipc.QuerySummary:
 		return g.summary(ctx, a)
 	case ipc.QueryExplain:
@@ -81,7 +89,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	case ipc.QueryStacks, ipc.QueryBreakpoints:
 		return g.stacks(ctx, a), nil
 	}
-	return in.askHere(ctx, a, q)
+	return g.in.askHere(ctx, a, g.q)
 }
 
 // gathering is one question to all peers.

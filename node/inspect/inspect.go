@@ -70,6 +70,8 @@ type Peers interface {
 	AskParts(ctx context.Context, peer string, op wire.Op, body []byte, each func([]byte) error) error
 	// Silent describes the known peers that are not among those that answered.
 	Silent(answered []ipc.NodeRow) []ipc.NodeRow
+	// Absent lists the peers that this one remembers and has no link to.
+	Absent() []string
 	// Warnings says what is wrong with this peer's membership and links.
 	Warnings() []ipc.Warning
 }

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from peers import PATIENCE, Cluster, until, write
+from peers import PATIENCE, Cluster, run, until, write
 
 
 @pytest.fixture(scope="module")
@@ -87,3 +87,7 @@ def test_a_job_that_no_peer_has_is_refused_or_not_known_yet(cluster, tmp_path):
     gone.kill()
     answer = here.drive(tmp_path, script).stdout
     assert answer.startswith("NotKnownYetError") and gone.ready["id"] in answer
+    until(lambda: not all(row["alive"] for row in here.rows("nodes")))
+    for command in ("logs 0123456789abcdef", "cancel 0123456789abcdef", "logs 0123", "wait 0123456789abcdef"):
+        said = run("raygo", *command.split(), env=here.env, ok=False).stderr
+        assert "known to the peers that answer" in said and gone.ready["id"] in said
