@@ -17,7 +17,7 @@ import (
 var (
 	longestFault = flag.Duration("longest-fault", 3*time.Minute,
 		"how long one fault of TestWholeAMinuteAfterTheFaultsStop may last while peers run")
-	healingSeeds = flag.Int("healing-seeds", 2, "how many seeds TestWholeAMinuteAfterTheFaultsStop tries")
+	healingSeeds  = flag.Int("healing-seeds", 2, "how many seeds TestWholeAMinuteAfterTheFaultsStop tries")
 	longPartition = flag.Duration("long-partition", 0, "how long TestAPartitionOfDaysHeals keeps running peers apart")
 )
 
