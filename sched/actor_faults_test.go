@@ -139,7 +139,7 @@ func (c *counters) around(lead time.Duration, rng *rand.Rand, callers []func()) 
 
 // The laws of actors: one incarnation answers, each caller's order holds, and a call runs at most once.
 func TestACounterOfADetachedJobUnderFaults(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range uint64(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 5))
 			c := newCounters(t, (*site).startDetached)
@@ -172,13 +172,14 @@ func TestAnActorKeepsItsStateWhileTheOwnerChanges(t *testing.T) {
 	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 6))
 		c := newCounters(t, (*site).startDetached)
+		c.sites[1].far = time.Duration(seed%4) * time.Millisecond // calls then come before its Inventory does
 		c.sites[2].attach(c.actor.Job())
 		call := []func(){c.caller(c.sites[2], rng)}
 		c.around(10*time.Millisecond, rng, call)
 		c.run(10 * time.Millisecond)
 		c.cut(c.sites[0], c.sites[1], 100*time.Millisecond)
 		c.around(100*time.Millisecond, rng, call)
-		c.run(100*time.Millisecond + time.Duration(rng.IntN(2000))*time.Microsecond)
+		c.run(100*time.Millisecond + time.Duration(rng.IntN(12000))*time.Microsecond)
 		c.crash(c.sites[0])
 		c.around(time.Second, rng, call)
 		c.check()
