@@ -96,7 +96,8 @@ func (cl *Class) pool(gpus []string) poolKey {
 // peer's job shows that with its first task, since most peers that are called get none.
 func (cl *Class) warmUp() {
 	x, j := cl.x, cl.job
-	if j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" || x.draining {
+	needsNoWorker := cl.opts.Method != nil || cl.opts.Request != nil
+	if needsNoWorker || j.warmed || cl.env != "" || cl.demand.gpu > 0 || cl.refusal != "" || x.draining {
 		return
 	}
 	j.warmed = true
