@@ -34,6 +34,10 @@ def is_named_tuple(cls):
     return issubclass(cls, tuple) and hasattr(cls, "_fields")
 
 
+def get_or_create_event_loop():
+    return asyncio.get_event_loop()
+
+
 def get_node_ip_address():
     return raygo.util.get_node_ip_address()
 

@@ -159,6 +159,8 @@ def explained(cls: type[RayError] | None, message: str) -> str:
         )
     if cls is exceptions.TaskTimeoutError:
         return message.replace("ignored its context", "did not end at a KeyboardInterrupt, so its worker was killed")
+    if cls is TaskCancelledError:
+        return re.sub("^cancelled", "it was cancelled", message)
     if cls is RaySystemError:
         return re.sub("^job finished", "Job finishes before this task", message)
     return message
