@@ -172,7 +172,7 @@ def test_a_crash_restarts_the_actor_and_repeats_only_calls_with_retries():
     before = log.add.remote("lost")
     assert raygo.get(log.__ray_call__.options(max_task_retries=1).remote(crash_once)) == ["start"]
     assert raygo.get(before) == 2
-    with pytest.raises(ActorDiedError, match="(?i)SIGKILL|killed"):
+    with pytest.raises(ActorDiedError, match="worker process has died.*(SIGKILL|killed)"):
         run(log, lambda _: os.kill(os.getpid(), signal.SIGKILL))
 
 

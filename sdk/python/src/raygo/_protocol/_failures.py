@@ -36,6 +36,13 @@ _CLASSES: dict[int, type[RayError]] = {
     20: exceptions.NotKnownYetError,
     NAME_TAKEN: exceptions.ActorAlreadyExistsError,
 }
+# The phrases by which Ray's users and programs know why an actor died, by the peer's words.
+_DEATHS = {
+    "died: it was killed by": "The actor is dead because it was killed by `ray.kill`: ",
+    "which created it, has ended": "The actor is dead because its owner has died: ",
+    "died: its worker process": "The actor is dead because its worker process has died: ",
+    "which had it, is gone": "The actor died because its node has died. ",
+}
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py", f"{_PACKAGE}/actor.py")  # not in tracebacks
 _MAX_TEXT = 32 << 10
@@ -196,7 +203,8 @@ def _actor_error(failure: dict[int, Any]) -> RayError:
         return exceptions.ActorDiedError(actor, f"{message}: {inner.get(_MESSAGE, '')}")
     cause = error_of(inner) if inner else None
     if not isinstance(cause, RayTaskError):
-        return exceptions.ActorDiedError(actor, message)
+        phrase = next((phrase for words, phrase in _DEATHS.items() if words in message), "")
+        return exceptions.ActorDiedError(actor, f"{phrase}{message}")
     text = f"The actor died because of an error raised in its creation task, {cause}"
     error = exceptions.ActorDiedError(actor, text, actor_init_failed=True)
     error.cause = cause
