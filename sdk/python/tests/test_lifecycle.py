@@ -99,7 +99,7 @@ def test_an_uncaught_error_shows_only_the_program_and_says_what_raygo_lacks(tmp_
         _, err = process.communicate(timeout=DEADLINE)
     assert process.returncode == 1
     assert re.findall('File "(.*)"', err) == [str(tmp_path / "main.py")]
-    assert "Ray's tasks only" in err
+    assert "Ray's core only" in err
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
