@@ -31,11 +31,18 @@ type ActorOptions struct {
 
 	NeedsCPU bool   `cbor:"9,keyasint,omitempty"`  // it holds no CPU, but goes only to a peer that has some
 	Meta     []byte `cbor:"10,keyasint,omitempty"` // what an SDK needs to make a handle; peers do not read it
+
+	// ProxyOf is set by a peer, for an actor that passes calls on to this one of another job. Programs
+	// never see a proxy: their handles name the actor itself.
+	ProxyOf *TaskID `cbor:"11,keyasint,omitempty"`
 }
+
+// IsProxy reports whether the actor stands for one of another job.
+func (o *ActorOptions) IsProxy() bool { return o.ProxyOf != nil }
 
 // ConcurrencyOf is how many calls of a concurrency group run at once.
 func (o *ActorOptions) ConcurrencyOf(group string) int {
-	if group == "" {
+	if group == "" || o.IsProxy() {
 		return max(1, o.Concurrency)
 	}
 	return max(1, o.Groups[group])
@@ -72,6 +79,9 @@ type Request struct {
 func (o *Options) Plain() bool {
 	return o.Actor == nil && o.Method == nil && o.Request == nil && o.Group == nil
 }
+
+// Outlives reports whether a call of the class makes something that outlives its program.
+func (o *Options) Outlives() bool { return o.Actor != nil && o.Actor.KeepAlive }
 
 func (o *Options) actorsInRange() bool {
 	switch {

@@ -78,6 +78,13 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.jobLogs.Save(e)
 	case *msg.JobTook:
 		n.jobs.Took(e)
+		n.names.TookJob()
+	case *msg.JobHosts:
+		n.jobs.Hosts(e)
+	case *msg.JobNeedsLog:
+		n.jobs.NeedsLog(e)
+	case *msg.JobLogged:
+		n.jobs.Logged(e)
 	case *msg.JobLeft:
 		n.jobs.Left(e)
 	case *msg.JobMoved:

@@ -21,6 +21,7 @@ import (
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/queries"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/saved"
@@ -85,6 +86,7 @@ type Node struct {
 	jobs     *jobs.Table
 	memos    *memos.Cache
 	detached *detached.Keeper
+	names    *names.Service
 	conns    *conns.Table
 	workers  *workers.Pool
 	queries  *queries.Server
@@ -228,7 +230,7 @@ func (n *Node) endAll() {
 	n.loop.Turn(func() {
 		n.loop.Stop()
 		for j := range n.jobs.All() {
-			if j.Owner() == "" && !j.Detached {
+			if j.Owner() == "" && !j.HasLog() {
 				n.loop.Step(&msg.JobEnded{Job: j.ID, Reason: "the peer stopped"})
 			}
 		}

@@ -18,10 +18,12 @@ import (
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/internal/queries"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -88,7 +90,7 @@ func (n *Node) openParts(known *mesh.Known) error {
 	}
 	*handler = router.Handler{
 		Self: n.self.ID, Version: Version, Loop: n.loop, Mesh: n.mesh, Remotes: n.remotes, Jobs: n.jobs,
-		JobLogs: n.jobLogs, Memos: n.memos, Detached: n.detached, Queries: n.queries, Book: n.book,
+		JobLogs: n.jobLogs, Memos: n.memos, Detached: n.detached, Names: n.names, Queries: n.queries, Book: n.book,
 	}
 	return nil
 }
@@ -188,6 +190,13 @@ func (n *Node) openJobs() {
 		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,
 		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
+	n.names = names.New(names.Config{
+		Self: n.self.ID, Client: c.Client, Joins: len(c.Bootstrap) > 0 || c.Join != "",
+		Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh, Registerer: n.registry, Logger: n.log,
+		Kill: func(ctx context.Context, user string, actor raygo.TaskID) error {
+			return gateway.Kill(ctx, n.conns.GuestOf(user), actor, raygo.OpKillActor)
+		},
+	})
 }
 
 // openProcesses makes the parts that serve programs and start workers.
@@ -195,7 +204,7 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 	c := &n.cfg
 	n.conns = conns.New(conns.Config{
 		Self: &n.self, Tag: n.tag, Socket: c.Socket, Loop: n.loop, Store: n.store, Fetcher: n.fetcher,
-		Remotes: n.remotes, Jobs: n.jobs, Detached: n.detached, Book: n.book, Spans: n.spans,
+		Remotes: n.remotes, Jobs: n.jobs, Detached: n.detached, Names: n.names, Book: n.book, Spans: n.spans,
 		ViewBudget: uint64(c.ObjectStoreMemory) / 4, LinesDropped: linesDropped, Registerer: n.registry, Logger: n.log,
 		Answer: func(ctx context.Context, a *inspect.Asker, q *ipc.Query, last func([]byte) error) error {
 			return n.queries.Answer(ctx, a, q, last)
@@ -219,7 +228,7 @@ func (n *Node) openQueries() (err error) {
 	c := &n.cfg
 	cfg := queries.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
-		Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
+		Names: n.names, Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
 		Version: Version, Started: n.born, Labels: c.Labels, Pythons: n.pythons.Versions(),
 		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,
 		Registerer: n.registry, Logger: n.log,

@@ -180,12 +180,18 @@ func (c *Core) routeNews(ev msg.Event) {
 			j.attach(e.Driver, nil)
 		}
 	case *msg.JobShown:
-		if o, p := c.ownerOf(e.Job), c.peers[e.Peer]; o != nil && p != nil && o.State.Detached {
+		if o, p := c.ownerOf(e.Job), c.peers[e.Peer]; o != nil && p != nil && (o.State.Detached || !o.State.Plain()) {
 			p.open(c.jobs[e.Job])
 		}
 	case *msg.JobEnded:
 		if j := c.jobs[e.Job]; j != nil {
 			j.finish(e)
+		}
+	case *msg.ProgramEnded:
+		c.programEnded(e)
+	case *msg.StartLog:
+		if j := c.liveJob(e.Job); j != nil {
+			j.startLog(e.Info)
 		}
 	case *msg.ProcGone:
 		c.detach(e.Proc)

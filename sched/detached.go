@@ -196,12 +196,16 @@ func (j detachedOwner) Joined(peer string, open bool) {
 	}
 }
 
-func (j detachedOwner) Lose(peer, reason string) {
+func (j *jobHere) forgetProcsAt(peer string) {
 	for _, p := range j.c.sortedProcs() {
-		if p.job == j.jobHere && p.peer != nil && p.peer.id == peer {
+		if p.job == j && p.peer != nil && p.peer.id == peer {
 			p.forget()
 		}
 	}
+}
+
+func (j detachedOwner) Lose(peer, reason string) {
+	j.forgetProcsAt(peer)
 	if len(j.own.State.GivenTo(peer)) > 0 {
 		j.c.step.Warn(j.id, peerGone, peer, reason)
 	}

@@ -142,6 +142,9 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 	if j.own != nil {
 		cl.defineAtOwner(j.own)
 	}
+	if spec.Options.Outlives() {
+		j.askForLog()
+	}
 	return cl
 }
 

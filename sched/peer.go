@@ -89,6 +89,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 		switch {
 		case j.owner == p && j.session != nil: // what runs goes on, for the next owner
 			j.run.SetOwner(p.id)
+			j.killUntracked()
 		case j.owner == p:
 			j.end(fmt.Sprintf("its owner, peer %s, is gone: %s", p.id, e.Reason), false)
 		case j.own != nil && j.log == nil:

@@ -20,6 +20,9 @@ type proc struct {
 	// What the relaying peer knows of it.
 	refs   int // about so many
 	halted bool
+
+	asked     bool // it has made a request
+	untracked bool // it did so before its job got a log
 }
 
 func (c *Core) sortedProcs() []*proc {
@@ -45,7 +48,7 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 	return true
 }
 
-// detach handles the end of a process. A job ends with its driver, unless it is detached.
+// detach handles the end of a process. A job ends with its driver, unless it is detached or a host.
 func (c *Core) detach(id raygo.ProcID) {
 	p := c.procs[id]
 	if p == nil {
@@ -56,7 +59,9 @@ func (c *Core) detach(id raygo.ProcID) {
 	case o == nil:
 		c.toOwner(p.job.id, &msg.ProcLeft{Proc: id})
 	case id == o.State.Driver && !o.State.Detached:
-		p.job.end("its driver ended", false)
+		if !p.job.becomeHost(&job.ProgramEnded{}) {
+			p.job.end("its driver ended", false)
+		}
 	default:
 		o.Apply(&job.Leave{Proc: id})
 	}
@@ -114,7 +119,7 @@ func (p *proc) submit(cl *class, r *msg.Submit) {
 }
 
 func (p *proc) relay(r msg.Request) {
-	p.refs = max(0, p.refs+refsAdded(r))
+	p.refs, p.asked = max(0, p.refs+refsAdded(r)), true
 	p.job.c.toOwner(p.job.id, r)
 }
 

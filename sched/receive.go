@@ -195,6 +195,8 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 			j.session = p.c.detached.Open(m.Job, p.id)
 		}
 		p.c.emit(&msg.JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
+	case !j.ended && j.owner == p && j.session == nil && m.Detached:
+		j.openLateSession()
 	case j.ended || j.owner != p:
 		if j.ended { // its last run here is in the way
 			j.end("", true)

@@ -14,6 +14,7 @@ import (
 type JobView struct {
 	ID        raygo.JobID
 	Detached  bool
+	KeptAlive int // its detached actors
 	Pending   int
 	Finished  int
 	Failed    int
@@ -49,7 +50,7 @@ func (j *jobHere) view() JobView {
 			v.Running++
 		}
 	}
-	v.Finished, v.Failed = s.Finished, s.Failed
+	v.Finished, v.Failed, v.KeptAlive = s.Finished, s.Failed, s.KeptAlive()
 	for _, p := range s.Procs() {
 		if j.own.Halted(p.ID) {
 			v.Halted++

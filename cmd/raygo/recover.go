@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -13,7 +14,7 @@ import (
 
 func newRecover(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "recover [JOB]",
+		Use:   "recover [JOB | names]",
 		Short: "Let a detached job go on without peers that are gone for good",
 		Long: `A detached job waits while it cannot reach a majority of the peers that keep its log.
 Without JOB, list the waiting jobs at this machine's peer, and the peers they miss.
@@ -21,7 +22,11 @@ Without JOB, list the waiting jobs at this machine's peer, and the peers they mi
 With JOB (the full ID), continue the job from this peer's copy of the log. Entries
 that only the missing peers had are lost. Do this at one peer only, and only if the
 others will never come back with their data directories. Otherwise the job can end
-up with two owners.`,
+up with two owners.
+
+A peer that has lost most of the others cannot know whether an actor's name is free.
+With "names", it stops counting the peers that it has lost. Do this at each peer
+that is left, and only if the others are not running.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)
@@ -38,6 +43,11 @@ up with two owners.`,
 				return err
 			}
 			return s.printer(cmd).Value(jobs, func(w io.Writer) {
+				if q.ID == ipc.RecoverNames && len(jobs) == 1 {
+					fmt.Fprintln(w, "Lost peers that no longer count for names:",
+						cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
+					return
+				}
 				if len(jobs) == 0 {
 					fmt.Fprintln(w, "No job waits at this peer.")
 				}

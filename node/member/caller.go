@@ -22,3 +22,12 @@ func (c Certificate) Caller() Caller {
 func (c Caller) MayUse(identity string) bool {
 	return c.HasKey || c.Identity != "" && c.Identity == identity
 }
+
+// User names whose actors' names the caller shares. The holders of the cluster's key may use each other's
+// jobs, so they are one user.
+func (c Caller) User() string {
+	if c.HasKey {
+		return "key holder" // no identity: a peer's ID has no space, and a user's begins with "user"
+	}
+	return c.Identity
+}

@@ -104,5 +104,13 @@ func nextIncarnation(path string, now time.Time) uint64 {
 	return next
 }
 
+// Incarnation tells this run of the peer from others. It is about the time of its start, and 0 without a mesh.
+func (m *Mesh) Incarnation() uint64 {
+	if m == nil {
+		return 0
+	}
+	return m.incarnation
+}
+
 // Leave tells the cluster that this peer stops, so that nobody waits to find it dead.
 func (m *Mesh) Leave() { m.tell(topic.Notice{Kind: topic.Leaving}) }

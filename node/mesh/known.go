@@ -205,6 +205,12 @@ func (k *Known) gone(peer string) {
 	}
 }
 
+func (k *Known) isGone(peer string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.byID[peer] != nil && k.byID[peer].Gone
+}
+
 // expected counts the peers that may still run.
 func (k *Known) expected() (n int) {
 	k.mu.Lock()

@@ -88,3 +88,6 @@ func (m *Mesh) Absent() (absent []string) {
 	}
 	return absent
 }
+
+// IsGone reports whether a remembered peer has taken leave, or its machine refuses connections.
+func (m *Mesh) IsGone(peer string) bool { return m.known.isGone(peer) }

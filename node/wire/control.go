@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -23,6 +24,7 @@ const (
 	OpLook                   // as OpQuery, for a caller with no access to any job
 	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
 	OpJobNews                // Body is a JobNews; the answer is empty
+	OpName                   // Body is a NameAsk; answered by a NameAnswer; needs msg.FeatureActors
 )
 
 // Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
@@ -56,7 +58,8 @@ type ProgramAnswer struct {
 // ShowAsk asks a job's owner to make the job known to the asker, where a program
 // attaches to it.
 type ShowAsk struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job    raygo.JobID `cbor:"1,keyasint"`
+	Actors bool        `cbor:"2,keyasint,omitempty"` // only to call its actors, so it need not be detached
 }
 
 // ShowAnswer answers a ShowAsk. Shown means success. Heard means that the peer knows the job, but
@@ -140,7 +143,14 @@ type JobInfo struct {
 	Isolation string            `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
 	Origin    *Origin           `cbor:"25,keyasint,omitempty"`
 	Script    *Script           `cbor:"30,keyasint,omitempty"` // set if the job was submitted
+
+	// Hosts says that the job is Detached only in that it has a log, for the sake of its detached actors.
+	Hosts bool `cbor:"31,keyasint,omitempty"`
+	ByKey bool `cbor:"32,keyasint,omitempty"` // its submitter holds the cluster's key
 }
+
+// User is whose names the job's actors have.
+func (j *JobInfo) User() string { return member.Caller{Identity: j.BelongsTo, HasKey: j.ByKey}.User() }
 
 // Script describes the program of a submitted job, which runs as one of its tasks.
 type Script struct {

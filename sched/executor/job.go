@@ -159,3 +159,13 @@ func (j *Job) sorted() []*attempt {
 func (j *Job) hint(format string, args ...any) {
 	j.x.step.Emit(&msg.Warn{Job: j.id, Hint: true, Text: fmt.Sprintf(format, args...)})
 }
+
+// KillWorker ends a process of the job at once, if it is a worker. What it runs fails with why.
+func (j *Job) KillWorker(proc raygo.ProcID, why *raygo.Failure) {
+	for w := range j.x.allWorkers {
+		if w.job == j && w.proc == proc && w.state != stopping {
+			w.killedFor = why
+			w.stop(true)
+		}
+	}
+}

@@ -95,6 +95,15 @@ func (c *Copy) Term() uint32 { return uint32(c.log.Term()) }
 // Stalled reports whether the owner cannot commit now.
 func (c *Copy) Stalled() bool { return c.announced.Stalled }
 
+// State returns the job as far as this copy knows it, which may be nil, and an owner in reach that is not
+// known to be stalled.
+func (c *Copy) State() (s *job.State, owner string) {
+	if c.Term() != 0 && !c.log.CanCommit() {
+		return c.state, ""
+	}
+	return c.state, c.log.Leader()
+}
+
 // View describes a copy of a log. Its lists leave this peer out.
 type View struct {
 	Job        raygo.JobID

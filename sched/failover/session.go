@@ -23,6 +23,10 @@ type Session struct {
 	until  time.Time            // without an owner that can commit, the job closes here then
 	offers map[string]*msg.Owns // of peers that are not believed yet
 
+	// late says that the job was open here before it had a log. What this peer said until then had no
+	// numbers, so the session can go on only with an owner whose log has its beginning.
+	late bool
+
 	said    uint64
 	outbox  replica.Outbox[msg.Message]
 	objects map[raygo.ObjectID]struct{} // whose bytes are here
@@ -37,6 +41,13 @@ func (f *Jobs) Open(id raygo.JobID, owner string) *Session {
 		objects: map[raygo.ObjectID]struct{}{}, procs: map[raygo.ProcID]*waits{},
 	}
 	return f.sessions[id]
+}
+
+// OpenLate begins the session of a job that is open here, and has just got a log.
+func (f *Jobs) OpenLate(id raygo.JobID, owner string) *Session {
+	s := f.Open(id, owner)
+	s.late = true
+	return s
 }
 
 // Close ends the session.
@@ -188,7 +199,12 @@ func (s *Session) accept(peer string) {
 	m := s.offers[peer]
 	delete(s.offers, peer)
 	known := s.joined && m.Term == s.last.Term
+	begins := s.late && s.last.Term == 0
 	if s.owner, s.last = peer, *m; known {
+		return
+	}
+	if begins {
+		s.begin()
 		return
 	}
 	mark := replica.Mark{Session: m.Session, N: m.Heard}
@@ -202,6 +218,17 @@ func (s *Session) accept(peer string) {
 	s.repeat(mark, s.send)
 }
 
+// begin accepts the first owner of a late session. The link has lost nothing, so there is nothing to mend.
+// An Inventory would even do harm: it would lack the tasks that are on their way.
+func (s *Session) begin() {
+	s.joined = true
+	s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id})
+	said, _ := s.outbox.After(0)
+	for i, m := range said {
+		s.send(1+uint64(i), m)
+	}
+}
+
 // heard is how many of this session's messages a mark covers.
 func (s *Session) heard(mark replica.Mark) uint64 {
 	if mark.Session != s.id {
@@ -212,7 +239,7 @@ func (s *Session) heard(mark replica.Mark) uint64 {
 
 func (s *Session) canResume(mark replica.Mark) bool {
 	_, ok := s.outbox.After(s.heard(mark))
-	return ok
+	return ok && (!s.late || mark.Session == s.id)
 }
 
 // repeat says all that an owner needs who has heard this peer up to mark.

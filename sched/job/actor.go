@@ -103,6 +103,14 @@ func (s *State) Actors() []*Actor {
 	return slices.SortedFunc(maps.Values(s.actors), func(a, b *Actor) int { return byTaskID(a.ID, b.ID) })
 }
 
+// Named finds the living actor that has a name; nil if there is none.
+func (s *State) Named(namespace, name string) *Actor { return s.named[actorName{namespace, name}] }
+
+// AllNamed are the living actors that have a name, by ID.
+func (s *State) AllNamed() []*Actor {
+	return slices.SortedFunc(maps.Values(s.named), func(a, b *Actor) int { return byTaskID(a.ID, b.ID) })
+}
+
 // Actor is the actor that the task is or calls; nil for other tasks.
 func (t *Task) Actor() *Actor { return t.actor }
 
@@ -116,6 +124,9 @@ func (s *State) addActor(record Actor) *Actor {
 	}
 	if a.Options().Name != "" {
 		s.named[a.name()] = a
+	}
+	if a.Options().KeepAlive {
+		s.keepAlive(1)
 	}
 	if !a.Creator.IsZero() {
 		s.created[a.Creator] = append(s.created[a.Creator], a)
@@ -378,6 +389,9 @@ func (a *Actor) die(cause string, inner []byte) {
 		t.interrupt(a.Death)
 	}
 	a.killCreated()
+	if a.Options().KeepAlive {
+		s.keepAlive(-1)
+	}
 }
 
 func (a *Actor) killCreated() {

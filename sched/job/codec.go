@@ -32,7 +32,7 @@ var kinds = []Entry{
 	&Give{}, &Yield{}, &End{}, &Reuse{}, &Stall{}, &Abort{}, &Overdue{},
 	&Copy{}, &Drop{}, &Damage{}, &Name{}, &Replicate{}, &Remind{},
 	&Progress{}, &Object{}, &Task{}, &stream{}, &lineage{}, &holds{}, &awaits{}, &childOf{},
-	&Actor{},
+	&Actor{}, &ProgramEnded{},
 }
 
 var shapes, kindOf = func() (all []*shape, byType map[reflect.Type]byte) {

@@ -42,13 +42,26 @@ func (e *Leave) apply(s *State) {
 	}
 }
 
-// leave forgets a process. The first driver's record stays: the job itself keeps what that one held,
-// for whoever goes on with the job.
+// leave handles the end of a process. The record of a detached job's first driver stays: the job itself
+// keeps what that one held, for whoever goes on with the job.
 func (s *State) leave(p *Proc) {
+	switch {
+	case p.ID != s.Driver:
+		s.forgetProc(p, true)
+	case s.Detached || s.plain:
+		s.forgetProc(p, false)
+		s.DriverLeft, p.Peer = true, ""
+	default:
+		driverLost.apply(s)
+	}
+}
+
+// forgetProc ends what a process waits for. With wholly, its holds and its record go too.
+func (s *State) forgetProc(p *Proc, wholly bool) {
 	for id, n := range p.refs.sorted() {
 		o := s.Object(id)
 		o.Waiters = slices.DeleteFunc(o.Waiters, func(w Waiter) bool { return w.Proc == p.ID })
-		if p.ID != s.Driver {
+		if wholly {
 			o.Refs -= n
 			o.mayGo()
 		}
@@ -56,9 +69,7 @@ func (s *State) leave(p *Proc) {
 	for _, st := range s.streams {
 		st.Consumers = without(st.Consumers, p.ID)
 	}
-	if p.ID == s.Driver {
-		s.DriverLeft, p.Peer = true, ""
-	} else {
+	if wholly {
 		delete(s.procs, p.ID)
 	}
 }

@@ -29,6 +29,8 @@ type State struct {
 	named   map[actorName]*Actor      // living ones
 	created map[raygo.TaskID][]*Actor // living ones, by Creator
 
+	keptAlive int // see KeptAlive
+
 	given []*Task // tasks that an executor has, in no order
 	// of them, those that are settled: their executors have yet to stop them
 	lingering []*Task
@@ -61,6 +63,8 @@ type Progress struct {
 	Kept             int    // objects that the job itself holds
 	LineageFull      bool   // some lineage was not kept for want of room
 	Retained         uint64 // stored bytes that are kept only for lineage
+
+	Program *ProgramEnded // how it has ended, if the job stays as a host; else nil
 }
 
 // Load is what a job takes of its owner's memory.

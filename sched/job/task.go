@@ -44,6 +44,8 @@ type Task struct {
 	Settled bool // its outcome is decided
 	// Serves marks an actor's life whose constructor has returned. It counts as finished until it restarts.
 	Serves bool
+	// Lasts says that the task goes on when the job's program ends: see ProgramEnded.
+	Lasts bool
 
 	Soft any // the owner's own notes; no part of the state
 
@@ -112,6 +114,7 @@ func (s *State) accept(e *Submit, p *Proc) *Task {
 		}
 	}
 	s.addTask(t)
+	t.inherit()
 	t.results().promise(t, p)
 	for _, id := range e.Streams {
 		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))

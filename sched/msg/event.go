@@ -281,8 +281,8 @@ type PeerDead struct {
 	Exited bool // it said goodbye; otherwise it may be frozen or cut off
 }
 
-// JobShown asks this peer to make a detached job of its own known to a peer, so
-// that a program there can attach to it.
+// JobShown asks this peer to make a job of its own known to a peer, so that a program there can attach to
+// it or call its actors. The job must be detached, or have actors.
 type JobShown struct {
 	Job  raygo.JobID
 	Peer string

@@ -123,11 +123,11 @@ func (c *copies) retry() {
 	}
 }
 
-// stays reports whether a peer will be there for as long as the job. A job that is not detached ends
+// stays reports whether a peer will be there for as long as the job. A job without a log ends
 // with its owner.
 func (c *copies) stays(peer string) bool {
 	if peer == c.g.cfg.Self {
-		return !c.g.draining || !c.o.State.Detached
+		return !c.g.draining || c.o.log == nil
 	}
 	p := c.g.peers[peer]
 	return p == nil || !p.draining

@@ -22,6 +22,8 @@ type Host interface {
 	Open(id raygo.JobID, peer string)
 	// Introduce tells another peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
+	// Vacate ends a job that has nothing left to host.
+	Vacate(id raygo.JobID)
 	// Expire ends a detached job that nobody uses.
 	Expire(id raygo.JobID, why string)
 }

@@ -87,6 +87,7 @@ func (o *Owner) Resume() {
 			o.copies.look(obj)
 		}
 	}
+	o.resumeHosting()
 	if o.State.Detached && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
@@ -151,6 +152,10 @@ func (o *Owner) act(result job.Result) {
 		o.actor(r.Actor).changed()
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
+	case job.Abandoned:
+		o.abandoned()
+	case job.Vacant:
+		o.endIfVacant()
 	case job.Free:
 		o.free(r)
 	case job.Moved:
@@ -271,7 +276,7 @@ func (o *Owner) watchUse(unused int) {
 	program := func(p *job.Proc) bool { return p.ID != s.Driver && !o.g.exec.IsWorker(p.ID) }
 	o.after(max(s.Expire, time.Second)/expiryLooks, func() {
 		switch {
-		case !s.DriverLeft || s.Load.Calls > 0 || slices.ContainsFunc(s.Procs(), program):
+		case !s.DriverLeft || s.Load.Calls+s.KeptAlive() > 0 || slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
 		case unused < expiryLooks:
 			o.watchUse(unused + 1)

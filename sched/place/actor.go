@@ -17,7 +17,7 @@ func (p *peer) hosts(o *raygo.Options) bool {
 // spreadIdleActors spreads actors that hold no CPU. Any number of them fit one peer, and they would all
 // start at their owner, to compete for its CPUs later.
 func spreadIdleActors(o *raygo.Options) {
-	if o.Actor == nil || o.CPU > 0 || o.GPU > 0 || o.Strategy.Prefer != "" {
+	if o.Actor == nil || o.Actor.IsProxy() || o.CPU > 0 || o.GPU > 0 || o.Strategy.Prefer != "" {
 		return
 	}
 	if o.Strategy.Kind == raygo.StrategyDefault || o.Strategy.Kind == raygo.StrategyLabels {

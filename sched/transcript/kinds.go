@@ -23,7 +23,7 @@ var (
 		&msg.HandOver{}, &msg.PeerStats{}, &msg.PeerLoads{}, &msg.Received{}, &msg.ProgramHere{},
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
-		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{},
+		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{}, &msg.ProgramEnded{}, &msg.StartLog{},
 	)
 	messages = named[msg.Message](
 		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},

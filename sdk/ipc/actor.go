@@ -39,6 +39,12 @@ import (
 //	OpKillActor     empty, and so is that of OpRestartActor
 //	OpNamedActors   see ParseNamedActors
 //
+// # Other jobs
+//
+// A name with a namespace is shared by the jobs of one user. So a FoundActor may be of another job. Its handle
+// is used as any other, but keeps nothing alive. A named creation, OpFindActor and OpNamedActors fail with
+// CodeNotKnownYet if too few peers answer. The peer keeps the highest sequence numbers of a process for itself.
+//
 // # In the worker
 //
 // A worker that has run nothing yet gets the Execute of the constructor. Its attempt counts the restarts.
@@ -89,6 +95,16 @@ func ParseFoundActor(b []byte) (FoundActor, error) {
 
 // ActorName is the name of a living actor.
 type ActorName struct{ Namespace, Name string }
+
+// AppendNamedActors writes what ParseNamedActors reads.
+func AppendNamedActors(b []byte, names []ActorName) []byte {
+	for _, n := range names {
+		for _, text := range [...]string{n.Namespace, n.Name} {
+			b = append(binary.LittleEndian.AppendUint16(b, uint16(len(text))), text...)
+		}
+	}
+	return b
+}
 
 // ParseNamedActors reads the answer to OpNamedActors. For each actor it has
 //

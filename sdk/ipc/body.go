@@ -222,6 +222,9 @@ const (
 	QuerySeries    = "series"    // Series; points after From
 )
 
+// RecoverNames, as the ID of QueryRecover, has lost peers cease to count for the names of actors.
+const RecoverNames = "names"
+
 // WaitingJob is a detached job that cannot go on until one of Peers is back.
 type WaitingJob struct {
 	JobID string   `cbor:"1,keyasint" json:"job_id"`

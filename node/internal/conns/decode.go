@@ -81,6 +81,9 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if s.Task.Job() != p.job.ID || s.Task.Proc() != p.id {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
+	if o := p.actorClasses[s.Class]; o != nil && p.beyondJob(s, o) {
+		return nil, nil
+	}
 	ev := p.batch.submit()
 	*ev = msg.Submit{
 		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested,
@@ -263,6 +266,10 @@ func (p *Proc) defineClass(b []byte) error {
 		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
 	}
 	p.table.Loop.Turn(func() { p.classes[local] = p.job.InternClass(&def) })
+	delete(p.actorClasses, local)
+	if !def.Options.Plain() && p.guest == nil {
+		p.actorClasses[local] = &def.Options
+	}
 	if def.Options.Memoize && p.job.MayRestart() {
 		p.keeps[local] = true
 	}

@@ -49,8 +49,11 @@ func closedToWorkers(c *ipc.Conn) error {
 
 // Serve speaks the handshake on a connection and serves the process at its other
 // end.
-func (t *Table) Serve(c *ipc.Conn) {
-	p := t.NewProc(c)
+func (t *Table) Serve(c *ipc.Conn) { t.NewProc(c).serveDriver() }
+
+// serveDriver serves any process but a worker.
+func (p *Proc) serveDriver() {
+	t := p.table
 	defer func() { _ = p.conn.Close() }()
 	err := p.greet()
 	if err == nil {
@@ -69,7 +72,9 @@ func (t *Table) Serve(c *ipc.Conn) {
 		return
 	}
 	t.Loop.Turn(func() {
-		p.job.DriverEnded(p.goodbye)
+		if p.guest == nil {
+			p.job.DriverEnded(p.goodbye)
+		}
 		t.Loop.Step(&msg.ProcGone{Proc: p.id})
 	})
 	t.Loop.Turn(func() {
@@ -101,6 +106,9 @@ func (p *Proc) ParseHello(t ipc.Type, b []byte) (_ *ipc.Hello, err error) {
 
 // admit checks who has connected, and welcomes a driver or a command.
 func (p *Proc) admit() error {
+	if p.guest != nil {
+		return p.admitGuest()
+	}
 	t := p.table
 	pid, uid, err := p.conn.PeerCred()
 	if err != nil {

@@ -18,6 +18,9 @@ func (t *Table) Notify(e *msg.Notify) {
 	if p == nil {
 		return
 	}
+	if len(p.claims) > 0 {
+		p.claimSettled(e.Object)
+	}
 	wantsValue := e.Wanted && e.Mode == ipc.WantValue
 	if p.conn.Backlog() > softBacklog {
 		p.miss(e)

@@ -40,6 +40,10 @@ type Proc struct {
 	defined int                    // classes so far, also under one number; the reader's
 	batch   batch                  // likewise
 
+	actorClasses map[uint32]*raygo.Options // of the classes that are not plain; the reader's
+	proxies      proxies
+	guest        *guest // nil unless it is one
+
 	undrained bool // its batch has a result, and its output was not read since; the reader's
 	unshown   int  // lines of output that it missed and was not told of; the loop guards it
 
@@ -59,6 +63,7 @@ type Proc struct {
 	part    raygo.ObjectID                        // the object of its last alloc
 	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
 	missed  []missed                              // notices and answers that wait until it reads
+	claims  map[raygo.ObjectID]func()             // ends the reservation of a name, by the answer that is awaited
 	leaving detached.Progress                     // its wait for the safety of a detached job
 	deaf    bool                                  // it missed too many and is being cut off
 	gone    bool
@@ -101,6 +106,7 @@ func (t *Table) NewProc(c *ipc.Conn) *Proc {
 		table: t, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
 		pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
 		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
+		actorClasses: map[uint32]*raygo.Options{}, claims: map[raygo.ObjectID]func(){},
 	}
 	p.outbox.Flush = func() { _ = c.Flush() } // its reader sees the end of a broken connection
 	return p

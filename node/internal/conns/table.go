@@ -7,6 +7,7 @@
 //	alloc.go              room in shared memory
 //	notify.go, driver.go  results and output for a process
 //	questions.go          queries, and their answers
+//	names.go, proxies.go  names and actors of other jobs
 //	backlog.go            when a process is not read
 //
 // A program that does not read fills only its own bounded buffer. Further notices are kept as small
@@ -31,6 +32,7 @@ import (
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/objects"
@@ -48,6 +50,7 @@ type Config struct {
 	Remotes  *remotes.Table
 	Jobs     *jobs.Table
 	Detached *detached.Keeper
+	Names    *names.Service
 	Book     *history.Book
 	Spans    *tracing.Tracer // nil if nobody wants them
 

@@ -39,8 +39,9 @@ const maxNamed = 5
 
 // Show introduces a detached job to a peer at which a program wants to attach. If this peer does not own
 // the job, the answer says what it knows.
-func (k *Keeper) Show(peer string, id raygo.JobID) (*wire.ShowAnswer, error) {
-	asker := k.Mesh.CallerAt(peer)
+func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
+	id, asker := q.Job, k.Mesh.CallerAt(peer)
+	forProxy := q.Actors && k.Mesh.RoleOf(peer) == member.RolePeer // a peer runs any user's, and checks whose it is
 	var a *wire.ShowAnswer
 	var err error
 	k.Loop.Turn(func() {
@@ -48,9 +49,9 @@ func (k *Keeper) Show(peer string, id raygo.JobID) (*wire.ShowAnswer, error) {
 		switch {
 		case j == nil || j.Left() || j.Owner() != "":
 			a, err = k.whatOf(id, asker)
-		case !j.Detached:
+		case !j.Detached && !q.Actors:
 			err = notDetached(id)
-		case !asker.MayUse(j.BelongsTo):
+		case !forProxy && !asker.MayUse(j.BelongsTo):
 			err = history.NotYours(id, j.BelongsTo)
 		case j.Ending(): // its end is on the way
 			a = &wire.ShowAnswer{Heard: true}
@@ -138,7 +139,7 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 	if h.Waits {
 		wait = attachBrief
 	}
-	j, err := k.jobHere(k.Loop.Context(), id, time.Now().Add(wait))
+	j, err := k.jobHere(k.Loop.Context(), &wire.ShowAsk{Job: id}, time.Now().Add(wait))
 	if err != nil {
 		return nil, err
 	}
@@ -148,20 +149,29 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 	return j, nil
 }
 
-// jobHere returns a detached job once it is known here. While its state is not known, it asks again
+// HostOfActors finds a job whose actors are to be called from this peer. It does not check by whom.
+func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
+	return k.jobHere(k.Loop.Context(), &wire.ShowAsk{Job: id, Actors: true}, time.Now().Add(attachWait))
+}
+
+// jobHere returns a job once it is known here. While its state is not known, it asks again
 // until the given time.
-func (k *Keeper) jobHere(ctx context.Context, id raygo.JobID, until time.Time) (*jobs.Job, error) {
+func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) (*jobs.Job, error) {
+	id := q.Job
 	ctx, cancel := context.WithTimeout(ctx, attachWait)
 	defer cancel()
 	for {
 		j := k.usable(id)
 		if j != nil && j.Owner() == "" {
+			if q.Actors {
+				return j, nil
+			}
 			if !j.Detached {
 				return nil, notDetached(id)
 			}
 			return j, k.Book.MayUse(k.Self.Caller(), id)
 		}
-		err := k.seekJob(ctx, id, j)
+		err := k.seekJob(ctx, q, j)
 		if err == nil {
 			if j, err = k.jobShown(ctx, id); err == nil {
 				return j, nil
@@ -233,7 +243,8 @@ func (s *search) verdict() error {
 }
 
 // seekJob asks the owner of a job to make it known here. It returns nil if the owner will.
-func (k *Keeper) seekJob(ctx context.Context, id raygo.JobID, known *jobs.Job) error {
+func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) error {
+	id := q.Job
 	s := &search{id: id, missing: map[string]bool{}}
 	k.Loop.Lock()
 	own, over := k.whatOf(id, k.Self.Caller())
@@ -258,7 +269,7 @@ func (k *Keeper) seekJob(ctx context.Context, id raygo.JobID, known *jobs.Job) e
 		}
 		asked[p] = true
 		var a wire.ShowAnswer
-		switch err := k.Mesh.Ask(ctx, p, wire.OpShow, &wire.ShowAsk{Job: id}, &a); {
+		switch err := k.Mesh.Ask(ctx, p, wire.OpShow, q, &a); {
 		case a.Shown:
 			return nil
 		case remotes.FailedWith(err, raygo.CodeRefused, raygo.CodeNotYours):

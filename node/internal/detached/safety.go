@@ -188,7 +188,7 @@ func (k *Keeper) passOn(ctx context.Context, j *jobs.Job, evenIfUsed bool) {
 
 // DriverLeft has a client give a detached job away, since its machine may go at any time from now on.
 func (k *Keeper) DriverLeft(j *jobs.Job) {
-	if k.Client && j.Detached {
+	if k.Client && j.HasLog() {
 		k.Loop.Go(func() { k.passOn(k.Loop.Context(), j, false) })
 	}
 }
@@ -203,7 +203,7 @@ func (k *Keeper) PassAllOn() {
 	var detached []*jobs.Job
 	k.Loop.Lock()
 	for j := range k.Jobs.All() {
-		if j.Detached {
+		if j.HasLog() {
 			detached = append(detached, j)
 		}
 	}

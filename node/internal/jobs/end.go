@@ -35,8 +35,8 @@ func (j *Job) DriverEnded(g *ipc.Goodbye) {
 	case j.table.Loop.Stopped():
 	case j.Detached:
 		j.noteDriver(g)
-	default:
-		j.EndsAs(g.State, g.Reason)
+	case j.end == nil:
+		j.table.Loop.Step(j.programEnded(*g, nil))
 	}
 }
 
@@ -44,6 +44,9 @@ func (j *Job) DriverEnded(g *ipc.Goodbye) {
 func (j *Job) howEnded() *ipc.Goodbye {
 	if j.table.Loop.Stopped() {
 		j.EndsAs(ipc.JobStopped, history.PeerStopped)
+	}
+	if end := j.programEnd; end != nil {
+		j.EndsAs(end.State, end.Reason)
 	}
 	j.EndsAs(ipc.JobFinished, "")
 	return j.end
@@ -97,7 +100,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	}
 	j.Dismiss(why)
 	j.Discard()
-	if t.Mesh != nil && j.Detached {
+	if t.Mesh != nil && j.HasLog() {
 		t.Mesh.DHT.DropOwner(id)
 	}
 	return j

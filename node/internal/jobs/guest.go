@@ -15,6 +15,7 @@ import (
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -45,7 +46,10 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	j.Own = t.Self.IsOwn(j.ID, &j.JobInfo, e.Owner)
 	if e.Owner != t.Self.ID { // not for a job from this peer's own log
 		j.BelongsTo = t.Mesh.Submitter(e.Owner, j.BelongsTo)
+		j.ByKey = j.ByKey && (t.Mesh.RoleOf(e.Owner) == member.RolePeer || t.Mesh.CallerAt(e.Owner).HasKey)
 	}
+	j.logged.Store(j.Hosts)
+	j.Detached = j.Detached && !j.Hosts
 	t.running[e.Job] = j
 	t.Book.Returned(e.Job)
 	t.Book.Belongs(e.Job, j.BelongsTo)
@@ -78,7 +82,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 				continue
 			}
 		}
-		if err == nil && j.Detached {
+		if err == nil && j.HasLog() {
 			j.table.JobLogs.NoteProgram(j.ID, name)
 		}
 		j.table.Loop.Turn(func() {

@@ -64,6 +64,9 @@ type Job struct {
 	takeBackProgram func()
 	lentSize        uint64
 
+	logged     atomic.Bool  // it has a log, and is not detached
+	programEnd *ipc.Goodbye // how its program has ended, if it stays as a host
+
 	// lastFetch is why the last try to bring another peer's program failed.
 	lastFetch atomic.Pointer[error]
 }
@@ -108,7 +111,7 @@ func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
 	if h.Script != nil && h.Detached {
 		j.Script = &wire.Script{Restarts: h.Script.Restarts}
 	}
-	j.Isolation = t.RequireIsolation
+	j.Isolation, j.ByKey = t.RequireIsolation, t.Self.Caller().HasKey
 	j.Own = uid == os.Getuid() || uid == 0
 	if j.Own {
 		if j.Origin, err = t.Self.SignOrigin(j.ID, j.Detached); err != nil {
@@ -187,6 +190,7 @@ func (j *Job) Row(v *sched.JobView) ipc.JobRow {
 	if cut := j.cutOff(); cut != nil {
 		r.Reason = cut.Reason
 	}
+	j.describeHost(&r, v.KeptAlive)
 	return r
 }
 

@@ -13,7 +13,7 @@ import (
 // scriptEnded ends a job that this peer owns, as its script did. The loop is held.
 func (j *Job) scriptEnded(result *msg.Value) {
 	// A client is about to hand the job over, and what it recorded would leave with it.
-	if j.Owner() != "" || j.end != nil || j.table.Client || result.Code == raygo.CodeJobEnded {
+	if j.Owner() != "" || j.end != nil || j.programEnd != nil || j.table.Client || result.Code == raygo.CodeJobEnded {
 		return
 	}
 	var failure *raygo.Failure
@@ -23,9 +23,7 @@ func (j *Job) scriptEnded(result *msg.Value) {
 			failure = raygo.Fail(result.Code, "its failure cannot be read")
 		}
 	}
-	end, code := ipc.ScriptEnd(failure)
-	j.end, j.exitCode = &end, code
-	j.table.Loop.Later(&msg.JobEnded{Job: j.ID, Reason: "its program has ended"})
+	j.table.Loop.Later(j.programEnded(ipc.ScriptEnd(failure)))
 }
 
 // endIfScriptEnded ends a job whose script ended under an earlier owner. The job keeps the script's

@@ -6,6 +6,7 @@
 //	programs.go          keeping the program of a job that began here
 //	ownership.go         a detached job changes its owner
 //	end.go, script.go    how a job ends
+//	hosting.go           a job that stays for its detached actors
 //	output.go, pace.go   what tasks print, on its way to the drivers
 package jobs
 

@@ -72,7 +72,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	}
 	s.Loop.Unlock()
 	s.Loop.Do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
-	if j != nil && j.Detached {
+	if j != nil && j.HasLog() {
 		if err := s.Detached.AwaitEnd(ctx, j); err != nil {
 			return nil, err
 		}
@@ -92,6 +92,11 @@ func (s *Server) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, e
 		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
 	}
 	waiting := []ipc.WaitingJob{}
+	if q.ID == ipc.RecoverNames {
+		s.Loop.Lock()
+		defer s.Loop.Unlock()
+		return []ipc.WaitingJob{{JobID: q.ID, Peers: s.Names.Recover()}}, nil
+	}
 	s.Loop.Turn(func() {
 		for _, l := range s.Loop.Core().Logs() {
 			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {

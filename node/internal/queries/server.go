@@ -19,6 +19,7 @@ import (
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/internal/workers"
 	"github.com/raygo/raygo/node/mesh"
@@ -38,6 +39,7 @@ type Config struct {
 	Workers  *workers.Pool
 	Remotes  *remotes.Table
 	Detached *detached.Keeper
+	Names    *names.Service
 	Mesh     *mesh.Mesh // nil for a peer that works alone
 	Store    *objects.Store
 	Book     *history.Book

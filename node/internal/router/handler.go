@@ -14,6 +14,7 @@ import (
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/memos"
+	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/queries"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
@@ -34,6 +35,7 @@ type Handler struct {
 	JobLogs  *logstore.Store
 	Memos    *memos.Cache
 	Detached *detached.Keeper
+	Names    *names.Service
 	Queries  *queries.Server
 	Book     *history.Book
 }
@@ -46,6 +48,7 @@ func (h *Handler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 		}
 		h.Remotes.Up(peer, role != member.RolePeer, up)
 		h.Book.PeerUp(peer, up.Incarnation) // after the step, which may end attempts of its last incarnation
+		h.Names.LinkUp(up, role)
 	})
 }
 
@@ -64,13 +67,19 @@ func (h *Handler) LinkDown(peer, reason string) {
 		if h.Remotes.Get(peer) != nil {
 			h.Jobs.LinkDown(peer)
 			h.Remotes.Down(peer, reason)
+			h.Names.LinkDown(peer)
 		}
 	})
 }
 
 // PeerDead makes a peer's death known to the core, once its link is down.
 func (h *Handler) PeerDead(peer, reason string, exited bool) {
-	h.Loop.Turn(func() { h.Remotes.Dead(&msg.PeerDead{Peer: peer, Reason: reason, Exited: exited}) })
+	h.Loop.Turn(func() {
+		h.Remotes.Dead(&msg.PeerDead{Peer: peer, Reason: reason, Exited: exited})
+		if exited {
+			h.Names.Left(peer)
+		}
+	})
 }
 
 // Frames decodes another core's messages and steps them all in one turn.
@@ -140,7 +149,7 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		a, err := h.Detached.Show(peer, ask.Job)
+		a, err := h.Detached.Show(peer, &ask)
 		return wire.Encoded(a), err
 	case wire.OpSafe:
 		var ask wire.SafeAsk
@@ -155,6 +164,13 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 			return nil, err
 		}
 		return wire.Encoded(struct{}{}), h.Jobs.Hear(peer, &news)
+	case wire.OpName:
+		var ask wire.NameAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := h.Names.Answer(ctx, peer, &ask)
+		return wire.Encoded(a), err
 	case wire.OpClock:
 		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
 	case wire.OpSole:

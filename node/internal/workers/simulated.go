@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -30,11 +31,22 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 		}
 		return p, ipc.NewConn(p.Conn(), 0), nil
 	}
+	return w.startGoroutine(os.Getpid(), w.pool.Simulate)
+}
+
+// startProxy starts the worker of a proxy. It has no process ID, since the peer's memory is not its own.
+func (w *worker) startProxy() (process, *ipc.Conn, error) {
+	return w.startGoroutine(0, func(ctx context.Context, conn *ipc.Conn) error {
+		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User()))
+	})
+}
+
+func (w *worker) startGoroutine(pid int, serve func(context.Context, *ipc.Conn) error) (process, *ipc.Conn, error) {
 	ours, theirs := ipc.Pipe(0)
 	ctx, cancel := context.WithCancel(w.pool.Loop.Context())
-	p := &simulated{cancel: cancel, conn: theirs, done: make(chan struct{})}
+	p := &simulated{pid: pid, cancel: cancel, conn: theirs, done: make(chan struct{})}
 	w.pool.Loop.Go(func() {
-		err := w.pool.Simulate(ctx, theirs)
+		err := serve(ctx, theirs)
 		cancel()
 		p.end(err)
 	})
@@ -44,6 +56,7 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 // simulated is a worker in this process. It cannot be killed: Kill only disconnects it, so that its
 // results are lost.
 type simulated struct {
+	pid    int
 	cancel context.CancelFunc
 	conn   *ipc.Conn
 	once   sync.Once
@@ -60,8 +73,8 @@ func (p *simulated) end(err error) {
 	})
 }
 
-// PID is this process.
-func (p *simulated) PID() int { return os.Getpid() }
+// PID is this process, or 0.
+func (p *simulated) PID() int { return p.pid }
 
 // Kill cuts the worker off.
 func (p *simulated) Kill() {

@@ -9,6 +9,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
@@ -49,12 +50,15 @@ type worker struct {
 	script atomic.Pointer[ipc.Mark] // its task, if that is the script of a submitted job
 }
 
-func (w *worker) run(env map[string]string) {
+// start starts the worker's process, or the goroutine of a proxy, and gives the connection with it.
+func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	pool := w.pool
+	if env[gateway.WorkerMark] != "" {
+		return w.startProxy()
+	}
 	program, err := w.job.Launchable(pool.Loop.Context())
 	if err != nil {
-		w.failed(err.Error())
-		return
+		return nil, nil, err
 	}
 	spec := launch.Spec{
 		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
@@ -68,7 +72,12 @@ func (w *worker) run(env map[string]string) {
 	if len(w.job.Args) > 0 {
 		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]
 	}
-	process, conn, err := w.startProcess(spec)
+	return w.startProcess(spec)
+}
+
+func (w *worker) run(env map[string]string) {
+	pool := w.pool
+	process, conn, err := w.start(env)
 	if err != nil {
 		w.failed(err.Error())
 		return

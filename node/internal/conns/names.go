@@ -1,0 +1,156 @@
+package conns
+
+import (
+	"cmp"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A job's owner knows only that job. So a process's own peer sees to the calls that concern others: those
+// about a name in a shared namespace, and those of another job's actor. The process is not read meanwhile,
+// since what it sends next may depend on the outcome.
+
+// maxAnswer keeps a list of names within a frame.
+const maxAnswer = 8 << 20
+
+// beyondJob looks at a Submit of a class that is not plain. It reports whether it has answered it. Otherwise
+// the Submit, which it may have changed, goes to the job's owner.
+func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
+	var actor raygo.TaskID
+	if nested := s.Args.Nested; len(nested) > 0 && nested[0].Index() == raygo.HandleIndex {
+		actor = nested[0].Task()
+	}
+	foreign := !actor.IsZero() && actor.Job() != p.job.ID
+	r := cmp.Or(o.Request, &raygo.Request{})
+	switch {
+	case o.Method != nil && foreign:
+		s.Args.Nested[0] = p.proxyOf(actor).Object(raygo.HandleIndex)
+	case o.Actor != nil && o.Actor.Name != "" && o.Actor.Namespace != "":
+		return p.claim(s.Task, o)
+	case r.Op == raygo.OpFindActor && r.Namespace != "":
+		return p.find(s.Task, o)
+	case r.Op == raygo.OpNamedActors:
+		p.answerCall(s.Task, o, p.listNames())
+		return true
+	case (r.Op == raygo.OpKillActor || r.Op == raygo.OpRestartActor) && foreign:
+		p.answerCall(s.Task, o, p.kill(actor, r.Op))
+		return true
+	}
+	return false
+}
+
+// claim gets the name for a new actor, or answers in its owner's place.
+func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
+	t := p.table
+	p.stepEarlier()
+	holder, release, err := t.Names.Claim(t.Loop.Context(), p.job, task, o.Actor)
+	switch {
+	case err != nil:
+		p.answerCall(task, o, msg.Fail(asFailure(err)))
+	case holder == nil:
+		t.Loop.Lock()
+		defer t.Loop.Unlock()
+		p.claims[task.Object(0)] = release
+		return false
+	case o.Actor.GetIfExists:
+		p.answerWith(task, o, holder)
+	default:
+		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
+			"the name %q is taken in namespace %q, by actor %s", holder.Name, holder.Namespace, holder.Actor)))
+	}
+	return true
+}
+
+// claimSettled ends the reservation of a name when the job's owner has answered. The loop is held.
+func (p *Proc) claimSettled(answer raygo.ObjectID) {
+	if release := p.claims[answer]; release != nil {
+		delete(p.claims, answer)
+		release()
+	}
+}
+
+// find answers unless the job itself has the actor. Its owner can tell whether that still lives.
+func (p *Proc) find(task raygo.TaskID, o *raygo.Options) (answered bool) {
+	t, r := p.table, o.Request
+	p.stepEarlier()
+	switch found, err := t.Names.Find(t.Loop.Context(), p.job, r.Namespace, r.Name); {
+	case err != nil:
+		p.answerCall(task, o, msg.Fail(asFailure(err)))
+	case found == nil:
+		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNoActor,
+			"no living actor has the name %q in namespace %q", r.Name, r.Namespace)))
+	case found.Actor.Job() == p.job.ID:
+		return false
+	default:
+		p.answerWith(task, o, found)
+	}
+	return true
+}
+
+func (p *Proc) listNames() msg.Value {
+	t := p.table
+	p.stepEarlier()
+	actors, err := t.Names.List(t.Loop.Context(), p.job)
+	if err != nil {
+		return msg.Fail(asFailure(err))
+	}
+	names := make([]ipc.ActorName, len(actors))
+	for i := range actors {
+		names[i] = ipc.ActorName{Namespace: actors[i].Namespace, Name: actors[i].Name}
+	}
+	slices.SortFunc(names, func(a, b ipc.ActorName) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+	list := ipc.AppendNamedActors(nil, slices.Compact(names))
+	if len(list) > maxAnswer {
+		return msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+			"the names of %d actors do not fit one answer: use raygo list actors", len(names)))
+	}
+	return rawValue(list)
+}
+
+func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
+	t := p.table
+	p.stepEarlier()
+	if err := gateway.Kill(t.Loop.Context(), t.GuestOf(p.job.User()), actor, op); err != nil {
+		return msg.Fail(asFailure(err))
+	}
+	return rawValue(nil)
+}
+
+func rawValue(b []byte) msg.Value {
+	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
+}
+
+// answerWith answers with an ipc.FoundActor.
+func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *wire.NamedActor) {
+	if a.Unordered {
+		p.proxies.noteUnordered(a.Actor)
+	}
+	p.answerCall(task, o, rawValue(slices.Concat(a.Actor[:], a.Meta)), a.Actor.Object(raygo.HandleIndex))
+}
+
+// answerCall gives result 0 of a call its value, if the class has such a result. For the job's owner that is
+// a Put of the process.
+func (p *Proc) answerCall(task raygo.TaskID, o *raygo.Options, v msg.Value, nested ...raygo.ObjectID) {
+	if o.NumReturns == 0 {
+		return
+	}
+	p.table.Loop.Turn(func() {
+		p.table.Loop.Step(&msg.Put{Object: task.Object(0), Proc: p.id, Value: v, Nested: nested})
+		p.ready(task.Object(0), ValueOf(&v))
+	})
+}
+
+// stepEarlier steps what the process has sent before the Submit that is being decoded, and keeps that one.
+func (p *Proc) stepEarlier() {
+	current := p.batch.submitFrame
+	p.batch.submitFrame = ipc.Submit{}
+	p.batch.do(p.table.Loop)
+	p.batch.submitFrame = current
+}

@@ -1,0 +1,30 @@
+package gateway
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// WorkerMark is the variable that a worker is started with if it is to be a proxy, and no process.
+const WorkerMark = "RAYGO_ACTOR_PROXY"
+
+// How many calls of each concurrency group a proxy has under way. Calls of an unordered actor may wait for
+// each other, so all of them have to reach it.
+const (
+	orderedCalls   = 1 << 10
+	unorderedCalls = raygo.MaxConcurrency
+)
+
+// ProxyClass is the class of the proxies of an actor. A proxy has no state of the user's, so it always restarts.
+func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
+	o := &raygo.ActorOptions{
+		Class: "proxy of " + actor.String(), ProxyOf: &actor, Unordered: unordered, Concurrency: orderedCalls,
+	}
+	if unordered {
+		o.Concurrency = unorderedCalls
+	}
+	return &ipc.Class{
+		Function: "raygo.proxy",
+		Options:  raygo.Options{MaxRetries: -1, NoEvents: true, Env: map[string]string{WorkerMark: "1"}, Actor: o},
+	}
+}

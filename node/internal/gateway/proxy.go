@@ -1,0 +1,274 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// proxy is the worker of one proxy actor. One goroutine owns it.
+type proxy struct {
+	dial    Dial
+	home    *session // the caller's job
+	life    ipc.Mark // the proxy's own task
+	actor   raygo.TaskID
+	classes map[uint32]*ipc.Class
+
+	// The peer sends only so many calls ahead, which bounds these.
+	calls map[raygo.TaskID]*call // by their ID at home
+	queue []*call                // not submitted yet
+	sent  map[raygo.TaskID]*call // by their ID at the host
+
+	early credit // came before the Execute of its call
+
+	host    *session        // the actor's job; nil until a call needs it
+	defined map[uint32]bool // classes that the host knows
+	held    bool            // the host takes no calls for now
+}
+
+type credit struct {
+	task raygo.TaskID
+	n    uint32
+}
+
+// call is one call of the actor.
+type call struct {
+	ipc.Execute
+	options *raygo.Options
+	stopped bool
+	arguments
+	results
+}
+
+// errOver ends a proxy in good order.
+var errOver = errors.New("the proxy is not needed any more")
+
+// Serve is the worker of a proxy actor on conn. It returns when the peer ends it, or ctx ends.
+func Serve(ctx context.Context, conn *ipc.Conn, dial Dial) error {
+	home, err := open(ctx, conn, ipc.RoleWorker)
+	if err != nil {
+		return err
+	}
+	p := &proxy{
+		dial: dial, home: home, classes: map[uint32]*ipc.Class{},
+		calls: map[raygo.TaskID]*call{}, sent: map[raygo.TaskID]*call{},
+	}
+	defer home.close()
+	defer p.leaveHost()
+	for err == nil {
+		err = p.step(ctx)
+	}
+	if errors.Is(err, errOver) {
+		home.flush()
+		_ = conn.Drain(ctx) // it fails if the peer has hung up
+		return nil
+	}
+	return err
+}
+
+// step waits for one frame and does all that follows from it.
+func (p *proxy) step(ctx context.Context) (err error) {
+	var fromHost chan frame
+	if p.host != nil {
+		fromHost = p.host.frames
+	}
+	if len(p.home.frames)+len(fromHost) == 0 {
+		p.home.flush()
+		if p.host != nil {
+			p.host.flush()
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case f, open := <-p.home.frames:
+		if !open {
+			return errOver
+		}
+		err = p.fromHome(f)
+	case f, open := <-fromHost:
+		lost := ipc.ErrClosed
+		if open {
+			lost = p.fromHost(f)
+		}
+		if lost != nil {
+			p.loseHost(ctx, lost)
+		}
+	}
+	if err == nil && len(p.queue) > 0 && p.reachHost(ctx) {
+		p.submitQueued()
+	}
+	return err
+}
+
+func (p *proxy) fromHome(f frame) error {
+	switch f.kind {
+	case ipc.TypeClass:
+		class := &ipc.Class{}
+		id, err := ipc.ParseNumbered(f.payload, class)
+		p.classes[id] = class
+		return err
+	case ipc.TypeExecute:
+		x, err := ipc.ParseExecute(f.payload)
+		if err == nil {
+			p.execute(&x)
+		}
+		return err
+	case ipc.TypeStop:
+		mark, err := ipc.ParseMark(f.payload)
+		if err != nil {
+			return err
+		}
+		return p.stop(mark.Task)
+	case ipc.TypeCredit:
+		task, n, err := ipc.ParseStreamMark(f.payload)
+		p.credited(credit{task, n})
+		return err
+	case ipc.TypeAlloced:
+		room, err := ipc.ParseAlloced(f.payload)
+		if err == nil {
+			p.roomForResult(&room)
+		}
+		return err
+	case ipc.TypeRefused, ipc.TypeShutdown:
+		return errOver
+	}
+	return nil
+}
+
+// fromHost returns an error if the connection ends.
+func (p *proxy) fromHost(f frame) error {
+	switch f.kind {
+	case ipc.TypeReady:
+		r, err := ipc.ParseReady(f.payload)
+		if err == nil {
+			p.ready(&r)
+		}
+		return err
+	case ipc.TypeStreamState:
+		s, err := ipc.ParseStreamState(f.payload)
+		if err == nil {
+			p.streamGrew(&s)
+		}
+		return err
+	case ipc.TypeAlloced:
+		room, err := ipc.ParseAlloced(f.payload)
+		if err == nil {
+			p.roomForArgument(&room)
+		}
+		return err
+	case ipc.TypeLimits:
+		limits, err := ipc.ParseLimits(f.payload)
+		p.held = limits.Halt || len(limits.Full) > 0
+		return err
+	case ipc.TypeRefused:
+		return refusal(f.payload)
+	}
+	return nil
+}
+
+// execute takes the proxy's constructor, or a call.
+func (p *proxy) execute(x *ipc.Execute) {
+	c := &call{Execute: *x, options: &p.classes[x.Class].Options}
+	switch o := c.options; {
+	case o.Actor != nil && o.Actor.IsProxy():
+		p.life, p.actor = ipc.Mark{Task: x.Task, Award: x.Award}, *o.Actor.ProxyOf
+		alive := ipc.Yield{Task: x.Task, Award: x.Award, Outcome: ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueInline}}}
+		p.home.send(func(b []byte) []byte { return ipc.AppendYield(b, &alive) })
+	case o.Method != nil:
+		if p.early.task == x.Task {
+			c.credit = p.early.n
+		}
+		p.calls[x.Task], p.queue = c, append(p.queue, c)
+	default:
+		p.fail(c, failed(raygo.Fail(raygo.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
+	}
+}
+
+// stop cancels a call, or ends the proxy.
+func (p *proxy) stop(task raygo.TaskID) error {
+	if task == p.life.Task {
+		end := ipc.Result{Task: task, Award: p.life.Award, Status: ipc.StatusOK}
+		p.home.send(func(b []byte) []byte { return ipc.AppendResult(b, &end) })
+		return errOver
+	}
+	switch c := p.calls[task]; {
+	case c == nil || c.stopped:
+	case c.atHost.IsZero():
+		p.end(c, ipc.StatusNotStarted, nil)
+	default:
+		c.stopped = true
+		cancel := ipc.CancelRequest{Task: c.atHost, Recursive: true}
+		p.host.send(func(b []byte) []byte { return ipc.AppendCancel(b, cancel) })
+	}
+	return nil
+}
+
+// reachHost attaches to the actor's job, unless the proxy is attached. If it cannot, all calls fail.
+func (p *proxy) reachHost(ctx context.Context) bool {
+	if p.host != nil {
+		return true
+	}
+	p.home.flush()
+	host, err := open(ctx, p.dial(p.actor.Job()), ipc.RoleDriver)
+	if err != nil {
+		p.failAll(p.calls, outOfReach(p.actor, err))
+		return false
+	}
+	p.host, p.defined, p.held = host, map[uint32]bool{}, false
+	return true
+}
+
+// loseHost fails the calls that were under way, since they may have run. The job closes at this peer
+// whether it has ended or a link has broken. Only another try to attach tells which.
+func (p *proxy) loseHost(ctx context.Context, why error) {
+	p.leaveHost()
+	for _, c := range p.queue {
+		c.arguments = arguments{}
+	}
+	if len(p.sent) > 0 && p.reachHost(ctx) {
+		p.failAll(p.sent, unavailable(p.actor, why))
+	}
+}
+
+func (p *proxy) leaveHost() {
+	if p.host != nil {
+		p.host.close()
+		p.host = nil
+	}
+}
+
+// failAll fails calls of which the present host, if there is one, knows nothing.
+func (p *proxy) failAll(calls map[raygo.TaskID]*call, why *raygo.Failure) {
+	for _, c := range slices.Collect(maps.Values(calls)) {
+		delete(p.sent, c.atHost)
+		c.arguments = arguments{}
+		p.fail(c, failed(why))
+	}
+}
+
+// outOfReach is the failure of a call whose actor's job cannot be attached to.
+func outOfReach(actor raygo.TaskID, err error) *raygo.Failure {
+	f, _ := errors.AsType[*raygo.Failure](err)
+	switch {
+	case f == nil:
+	case f.Code == raygo.CodeNotYours:
+		return f
+	case f.Code == raygo.CodeJobEnded, f.Code == raygo.CodeRefused:
+		return &raygo.Failure{
+			Code: raygo.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
+		}
+	}
+	return unavailable(actor, err)
+}
+
+func unavailable(actor raygo.TaskID, why error) *raygo.Failure {
+	f := raygo.Fail(raygo.CodeActorUnavailable,
+		"the actor's job is out of reach, and the call may or may not have run: %v", why)
+	f.Actor = actor.String()
+	return f
+}

@@ -1,0 +1,84 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// A job with detached actors stays as their host when its program has ended, and has a log as a detached
+// job does. Programs cannot attach to it, and its processes take it for an ordinary job.
+
+// HasLog reports whether the job can go on at another peer.
+func (j *Job) HasLog() bool { return j.Detached || j.logged.Load() }
+
+// NeedsLog gives a job of this peer a log, if there is a disk or another peer to keep it. The loop is held.
+func (t *Table) NeedsLog(e *msg.JobNeedsLog) {
+	j := t.running[e.Job]
+	if j == nil || t.Mesh == nil && t.Private {
+		return
+	}
+	info := j.JobInfo
+	info.Detached, info.Hosts = true, true
+	if info.Origin != nil {
+		var err error
+		if info.Origin, err = t.Self.SignOrigin(j.ID, true); err != nil {
+			t.Warn(j.ID, fmt.Sprintf("its detached actors will end with this peer: sign the job: %v", err), false)
+			return
+		}
+	}
+	t.Loop.Later(&msg.StartLog{Job: j.ID, Info: wire.Encoded(&info)})
+}
+
+// Logged notes that a job has got a log. Its program is kept beside that. The loop is held.
+func (t *Table) Logged(e *msg.JobLogged) {
+	j := t.running[e.Job]
+	if j == nil || t.Loop.Stopped() {
+		return
+	}
+	j.logged.Store(true)
+	t.Loop.Go(func() {
+		if name := j.ProgramName(t.Loop.Context()); name != "" {
+			t.JobLogs.NoteProgram(j.ID, name)
+		}
+	})
+}
+
+// programEnded ends the job as its program did, unless it hosts detached actors. The loop is held.
+func (j *Job) programEnded(end ipc.Goodbye, exitCode *int) *msg.ProgramEnded {
+	j.end, j.exitCode = &end, exitCode
+	return &msg.ProgramEnded{Job: j.ID, State: end.State, Reason: end.Reason, Exit: exitCode}
+}
+
+// Hosts notes that a job of this peer goes on without its program. The loop is held.
+func (t *Table) Hosts(e *msg.JobHosts) {
+	j := t.running[e.Job]
+	if j == nil {
+		return
+	}
+	j.programEnd, j.exitCode = &ipc.Goodbye{State: cmp.Or(e.State, ipc.JobFinished), Reason: e.Reason}, e.Exit
+	if j.end != nil && *j.end == *j.programEnd {
+		j.end = nil
+	}
+}
+
+// describeHost says in a job's row that its program has ended. Whoever waits for a submitted job waits for
+// its program.
+func (j *Job) describeHost(r *ipc.JobRow, keptAlive int) {
+	end := j.programEnd
+	if end == nil || keptAlive == 0 {
+		return
+	}
+	stays := fmt.Sprintf("the job stays for its detached actors: %d", keptAlive)
+	how := "its program has ended as " + end.State
+	if end.Reason != "" {
+		how += " (" + end.Reason + ")"
+	}
+	r.State, r.Reason = ipc.JobDetached, how+"; "+stays
+	if r.Submitted {
+		r.State, r.ExitCode = end.State, j.exitCode
+	}
+}

@@ -1,0 +1,78 @@
+package job
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// An actor with KeepAlive outlives the program that made it. It stays in that program's job, so that the
+// refs and handles that it has go on working. When the program ends, the job is left to host it: all else
+// ends as it would with the job, and the job ends with the last such actor.
+
+// ProgramEnded says that the job's program has ended, and that the job stays as a host.
+type ProgramEnded struct {
+	State  string // how the program ended, as lists name it
+	Reason string
+	Exit   *int // its exit code, if that is known
+}
+
+// Results about hosting.
+type (
+	// Abandoned says that the tasks of the job's program were cancelled.
+	Abandoned struct{}
+	// Vacant says that the job's program has ended and nothing keeps the job alive. Its owner ends it.
+	Vacant struct{}
+)
+
+// KeptAlive counts what needs the job after its program has ended.
+func (s *State) KeptAlive() int { return s.keptAlive }
+
+// IsVacant reports whether the job has nothing left to host.
+func (s *State) IsVacant() bool { return s.Program != nil && s.keptAlive == 0 }
+
+// keepAlive counts something that needs the job, or with -1 takes it away.
+func (s *State) keepAlive(n int) {
+	s.keptAlive += n
+	if s.IsVacant() {
+		s.emit(Vacant{})
+	}
+}
+
+// inherit marks a new task that goes on when the job's program ends. Calls of such an actor do, whoever
+// has made them: a program may well end with a call whose result it does not need.
+func (t *Task) inherit() {
+	switch o := t.options().Actor; {
+	case o != nil && (o.KeepAlive || o.IsProxy()), t.parent != nil && t.parent.Lasts:
+		t.Lasts = true
+	case o == nil && t.actor != nil && t.actor.life != nil:
+		t.Lasts = t.actor.life.Lasts
+	}
+}
+
+func (e *ProgramEnded) apply(s *State) {
+	if s.Program != nil {
+		return
+	}
+	s.Program = new(*e)
+	why := raygo.Fail(raygo.CodeCancelled, "the job's program has ended")
+	for _, a := range s.Actors() {
+		if a.life != nil && !a.life.Lasts {
+			a.kill("the program that created it has ended, and it was not detached")
+		}
+	}
+	for _, t := range slices.Collect(s.Tasks) {
+		if !t.Lasts && !t.Rebuilt {
+			t.cancel(why, false, false)
+		}
+	}
+	if p := s.procs[s.Driver]; p != nil {
+		s.forgetProc(p, true)
+		s.DriverLeft = true
+	}
+	s.emit(Abandoned{})
+	s.keepAlive(0)
+}
+
+// driverLost is how a program has ended whose peer is gone.
+var driverLost = ProgramEnded{State: "FAILED", Reason: "the peer of its driver is gone"}

@@ -1,0 +1,37 @@
+package msg
+
+import raygo "github.com/raygo/raygo"
+
+// What is said about a job whose actors outlive its program.
+
+// ProgramEnded says how the program of a job that this peer owns has ended. A job that hosts detached
+// actors goes on. Any other ends: a detached one at once, and the rest with the ProcGone of its driver.
+type ProgramEnded struct {
+	Job    raygo.JobID
+	State  string // as lists name it
+	Reason string
+	Exit   *int // its exit code, if that is known
+}
+
+// JobHosts says that the program of a job that this peer owns has ended, and how.
+type JobHosts ProgramEnded
+
+// JobNeedsLog says that a job that this peer owns may get an actor that is to outlive this peer. The answer,
+// if the peer can keep logs, is StartLog.
+type JobNeedsLog struct{ Job raygo.JobID }
+
+// StartLog gives a job a log, as a detached one has. Info replaces what other peers are told of it.
+type StartLog struct {
+	Job  raygo.JobID
+	Info []byte
+}
+
+// JobLogged says that a job that is open here has got a log.
+type JobLogged struct{ Job raygo.JobID }
+
+func (*ProgramEnded) event() {}
+func (*StartLog) event()     {}
+
+func (*JobHosts) effect()    {}
+func (*JobNeedsLog) effect() {}
+func (*JobLogged) effect()   {}

@@ -1,0 +1,56 @@
+package sched
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// NamedActor is a living actor with a name, in a job that this peer owns or has a copy of.
+type NamedActor struct {
+	ID      raygo.TaskID
+	Options *raygo.ActorOptions // to read
+	Created int64               // Unix nanoseconds
+	Owner   string              // of its job; empty if none is in reach that can go on with it
+	Info    []byte              // of its job
+}
+
+// ActorsNamed finds the actors that have a name, whoever they belong to.
+func (c *Core) ActorsNamed(namespace, name string) (all []NamedActor) {
+	for s, owner := range c.states {
+		if a := s.Named(namespace, name); a != nil {
+			all = append(all, NamedActor{a.ID, a.Options(), a.Created, owner, s.Info})
+		}
+	}
+	return all
+}
+
+// NamedActors lists all actors that have a name.
+func (c *Core) NamedActors() (all []NamedActor) {
+	for s, owner := range c.states {
+		for _, a := range s.AllNamed() {
+			all = append(all, NamedActor{a.ID, a.Options(), a.Created, owner, s.Info})
+		}
+	}
+	return all
+}
+
+// states yields the jobs whose state this peer has, each with its owner as in NamedActor.
+func (c *Core) states(yield func(*job.State, string) bool) {
+	for _, j := range c.ownJobs() {
+		if j.log == nil && !yield(j.own.State, c.cfg.Self) {
+			return
+		}
+	}
+	for _, log := range c.detached.Copies() {
+		s, owner := log.State()
+		if s == nil {
+			continue
+		}
+		if owner == c.cfg.Self && c.ownerOf(s.ID) == nil { // it has yet to take the job over
+			owner = ""
+		}
+		if !yield(s, owner) {
+			return
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package owner
+
+import (
+	"time"
+
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// cleanupWait is how long the tasks of a program that has ended may take to stop.
+const cleanupWait = 2 * time.Second
+
+// UseLog gives a job that had none a log, which begins with the present state. peers are those that have the
+// job open. Nothing was lost on their links, so they need not say what they have.
+func (o *Owner) UseLog(log Log, peers []string) {
+	o.log = log
+	for _, peer := range peers {
+		o.inventoried(peer)
+	}
+}
+
+// resumeHosting goes on with a job whose program has ended.
+func (o *Owner) resumeHosting() {
+	if o.State.Program != nil {
+		o.abandoned()
+		o.endIfVacant()
+	}
+}
+
+// abandoned tells this peer that the job's program has ended. Later it ends the processes of the program's
+// tasks that ignore their cancellation.
+func (o *Owner) abandoned() {
+	end := o.State.Program
+	o.g.step.Emit(&msg.JobHosts{Job: o.State.ID, State: end.State, Reason: end.Reason, Exit: end.Exit})
+	o.after(cleanupWait, func() {
+		for _, t := range o.State.Given() {
+			if !t.Lasts && t.Cancel != nil {
+				o.stop(&job.Stop{Peer: t.At, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: true}})
+			}
+		}
+	})
+}
+
+// endIfVacant ends a job that has nothing left to host, once the entry that led to that has been acted on.
+func (o *Owner) endIfVacant() {
+	o.after(0, func() {
+		if o.State.IsVacant() {
+			o.g.host.Vacate(o.State.ID)
+		}
+	})
+}
