@@ -27,7 +27,9 @@ func (p *peer) receive(message msg.Message) {
 		p.c.placer.Leaving(p.id)
 		p.c.owners.Leaving(p.id)
 	default:
-		p.asOwner(m)
+		if !p.aboutBundles(m) {
+			p.asOwner(m)
+		}
 	}
 }
 
@@ -150,6 +152,10 @@ func (c *Core) hear(from string, message msg.Message) {
 	case *msg.Yielded:
 		if o := c.ownerOf(m.Task.Job()); o != nil {
 			o.Yielded(from, m)
+		}
+	case *msg.Reserved:
+		if o := c.ownerOf(m.Holding.Group.Job()); o != nil {
+			o.Gangs.Reserved(from, m)
 		}
 	case *msg.Holds:
 		for _, id := range m.Objects {

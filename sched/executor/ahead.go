@@ -55,7 +55,7 @@ func (cl *Class) SendAhead(entry *rank.Entry, from msg.Backlog) {
 }
 
 func (cl *Class) goesAhead() bool {
-	if o := &cl.opts; o.MaxCalls > 0 || o.Generator || o.Timeout > 0 || !o.Plain() {
+	if o := &cl.opts; o.MaxCalls > 0 || o.Generator || o.Timeout > 0 || o.Actor != nil {
 		return false
 	}
 	short := cl.mean > 0 && cl.mean <= aheadLongest

@@ -59,19 +59,45 @@ func (x *Executor) unblocked(e *msg.Unblocked) {
 	}
 }
 
-// Resume lets blocked tasks go on in order, as CPUs are free. While one waits, no new task gets a CPU.
+// Resume lets blocked tasks go on in order, as CPUs are free. While one waits, no new task gets a CPU from
+// its ledger. Then it is the turn of bundles that wait.
 func (x *Executor) Resume() {
-	for ; len(x.resume) > 0; x.resume = x.resume[1:] {
-		a := x.resume[0]
+	if len(x.resume) > 0 {
+		x.resumeTasks()
+	}
+	if len(x.requests) > 0 {
+		x.tryRequests()
+	}
+}
+
+// resumesIn reports whether a blocked task waits for a CPU of a ledger.
+func (x *Executor) resumesIn(l *ledger) bool {
+	return slices.ContainsFunc(x.resume, func(a *attempt) bool { return a.slot.ledger == l })
+}
+
+// takeCPUBack reports whether a blocked task may go on. If bundles have taken its CPU, it goes on without
+// one, since it may be the task that is to remove them.
+func (a *attempt) takeCPUBack() bool {
+	x, l, lent := a.class.x, a.slot.ledger, a.class.demand.cpuOnly()
+	if fits, _ := x.makeRoom(l, &lent, nil); fits {
+		a.slot.reclaim()
+		return true
+	}
+	return l == x.led && len(x.bundles) > 0 && x.soon(time.Duration(x.step.Now.UnixNano())).free[cpu] < lent.cpu
+}
+
+func (x *Executor) resumeTasks() {
+	waiting := x.resume
+	x.resume = waiting[:0]
+	for _, a := range waiting {
 		w := a.worker
 		if w.state != blocked {
 			continue
 		}
-		lent := a.class.demand.cpuOnly()
-		if fits, _ := x.makeRoom(&lent, nil); !fits {
-			return
+		if x.resumesIn(a.slot.ledger) || !a.takeCPUBack() {
+			x.resume = append(x.resume, a)
+			continue
 		}
-		a.slot.reclaim()
 		w.state, w.noAhead = busy, true
 		setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 		a.class.workers = append(a.class.workers, w)

@@ -16,20 +16,12 @@ func (x *Executor) Check() error { return cmp.Or(x.checkLedger(), x.checkWorkers
 
 // checkLedger is law 3: what is free and what is held add up to the totals.
 func (x *Executor) checkLedger() error {
-	l := *x.led
-	l.gpuFree, l.free = slices.Clone(l.gpuFree), slices.Clone(l.free)
-	negative := func(q raygo.Quantity) bool { return q < 0 }
-	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), negative) {
-		return fmt.Errorf("more is held than there is: %+v", l)
-	}
 	slots := map[*rank.Share]int{}
+	held := map[*ledger][]reservation{}
 	back := func(all ...reservation) {
 		for _, r := range all {
-			if !r.held() {
-				continue
-			}
-			l.add(&r, 1)
-			if !r.lent {
+			held[r.ledger] = append(held[r.ledger], r)
+			if r.held() && !r.lent {
 				slots[r.share]++
 			}
 		}
@@ -48,9 +40,28 @@ func (x *Executor) checkLedger() error {
 			return fmt.Errorf("job %s counts %d slots and holds %d", j.id, j.share.Slots, slots[&j.share])
 		}
 	}
-	partial := func(q raygo.Quantity) bool { return q != raygo.Unit }
-	if !slices.Equal(l.free, l.total) || slices.ContainsFunc(l.gpuFree, partial) {
-		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", l)
+	for _, b := range x.bundles {
+		back(b.slot)
+		if b.closed && b.led.slots == 0 || !b.closed && b.job.ended {
+			return fmt.Errorf("bundle %d of group %s has outlived its use", b.index, b.holding.Group)
+		}
+		if err := b.led.check(held[b.led], b.led.unbundled.gpuFree); err != nil {
+			return err
+		}
+	}
+	return x.led.check(held[x.led], wholeGPUs(len(x.led.gpuIDs)))
+}
+
+func (l *ledger) check(held []reservation, gpuTotal []raygo.Quantity) error {
+	sum := l.clone()
+	if slices.ContainsFunc(slices.Concat(l.gpuFree, l.free), func(q raygo.Quantity) bool { return q < 0 }) {
+		return fmt.Errorf("more is held than there is: %+v", sum)
+	}
+	for i := range held {
+		sum.add(&held[i], 1)
+	}
+	if !slices.Equal(sum.free, l.total) || !slices.Equal(sum.gpuFree, gpuTotal) || len(held) != l.slots {
+		return fmt.Errorf("what is free and what is held do not add up to the totals: %+v", sum)
 	}
 	return nil
 }
@@ -104,7 +115,7 @@ func (x *Executor) checkWorkers() error {
 func (cl *Class) CheckBusy(from msg.Backlog) error {
 	x := cl.x
 	waiting, next := cl.waiting(from)
-	if waiting == 0 || cl.refusal != "" || cl.crowded(next) || cl.awaitsWorker() {
+	if waiting == 0 || cl.group != nil || cl.refusal != "" || cl.crowded(next) || cl.awaitsWorker() {
 		return nil
 	}
 	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {

@@ -38,12 +38,15 @@ func (cl *Class) delaysChild(next msg.NextTask) bool {
 	var kept raygo.Quantity
 	until := x.childUntil
 	for _, w := range x.order {
-		if w.awaitsChild() && !w.mayBeChild(cl, next) && cl.opts.Priority <= w.queue[0].class.opts.Priority {
+		if !w.awaitsChild() || w.queue[0].slot.ledger != cl.led {
+			continue
+		}
+		if !w.mayBeChild(cl, next) && cl.opts.Priority <= w.queue[0].class.opts.Priority {
 			kept += w.queue[0].class.demand.cpu
 			until = timers.Earlier(until, w.childUntil)
 		}
 	}
-	if x.led.free[cpu]-cl.demand.cpu >= kept {
+	if cl.led.free[cpu]-cl.demand.cpu >= kept {
 		return false
 	}
 	if !x.childAlarm.After(x.step.Now) {

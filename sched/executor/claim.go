@@ -83,7 +83,7 @@ func (cl *Class) yields(next msg.NextTask, held bool) bool {
 			older = false
 			continue
 		}
-		if c.binds(cl, next, older) && cl.x.led.deprives(&cl.demand, &c.class.demand, held) && !c.backfills(cl, next) {
+		if c.binds(cl, next, older) && cl.led.deprives(&cl.demand, &c.class.demand, held) && !c.backfills(cl, next) {
 			return true
 		}
 	}
@@ -95,6 +95,8 @@ func (cl *Class) yields(next msg.NextTask, held bool) bool {
 func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 	claimant := c.class
 	switch {
+	case cl.led != claimant.led:
+		return false
 	case cl.job == claimant.job && next.Depth > c.next.Depth:
 		return false
 	case claimant.crowded(c.next) || claimant.awaitsWorker():
@@ -113,10 +115,10 @@ func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
 		longest = c.longest
 	}
 	longAgo := x.step.Now.Add(-max(backfillFactor*longest, backfillLeast)).UnixNano()
-	later := x.led.emptied()
+	later := cl.led.emptied()
 	for w := range x.allWorkers {
 		a := w.holder()
-		if a == nil {
+		if a == nil || a.slot.ledger != cl.led {
 			continue
 		}
 		mayBeParent := w.state == blocked && w.job == cl.job && a.Depth < next.Depth
@@ -134,14 +136,6 @@ func (w *worker) holder() *attempt {
 		return w.queue[0]
 	}
 	return w.bound
-}
-
-// emptied is a copy of the ledger in which nothing is held.
-func (l *ledger) emptied() *ledger {
-	c := *l
-	c.free = slices.Clone(l.total)
-	c.gpuFree = wholeGPUs(len(l.gpuIDs))
-	return &c
 }
 
 // deprives reports whether a slot for d leaves too little for other, of a resource that both want.

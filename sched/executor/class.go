@@ -28,7 +28,9 @@ type Class struct {
 	function string
 	opts     raygo.Options
 	demand   demand
-	size     uint64 // rank.Size of opts
+	led      *ledger // that its next slot comes from
+	group    *group  // nil unless it runs in a placement group
+	size     uint64  // rank.Size of opts
 	env      string
 	refusal  string // why it cannot run here; "" if it can
 
@@ -63,8 +65,11 @@ type Class struct {
 // Define makes a class known. spec.Class is this peer's number for it.
 func (j *Job) Define(spec *msg.ClassOf) *Class {
 	cl := &Class{
-		x: j.x, job: j, id: spec.Class, function: spec.Function, opts: spec.Options,
+		x: j.x, job: j, led: j.x.led, id: spec.Class, function: spec.Function, opts: spec.Options,
 		env: raygo.EnvKey(spec.Options.Env), demand: j.x.led.demandOf(&spec.Options), size: rank.Size(&spec.Options),
+	}
+	if m := cl.opts.Group; m != nil {
+		cl.joinGroup(m)
 	}
 	cl.entry = rank.Entry{Demand: guest{cl}, Share: &j.share, Priority: cl.opts.Priority}
 	first, all := msg.Selectors(&cl.opts.Strategy)
@@ -142,10 +147,17 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 	if hasSlot { // even a task that was blocked waits for an offer to be used, and cannot take it
 		return ""
 	}
-	switch fits, lacks := x.makeRoom(&cl.demand, cl); {
+	if cl.group != nil {
+		return cl.lackingInBundles(next)
+	}
+	return cl.lackingInLedger(next)
+}
+
+func (cl *Class) lackingInLedger(next msg.NextTask) string {
+	switch fits, lacks := cl.x.makeRoom(cl.led, &cl.demand, cl); {
 	case !fits:
 		return lacks
-	case len(x.resume) > 0 && cl.demand.cpu > 0:
+	case cl.demand.cpu > 0 && cl.x.resumesIn(cl.led):
 		return "CPU (tasks that were blocked go on first)"
 	case cl.yields(next, false):
 		return whyClaimed

@@ -38,6 +38,8 @@
 //
 // A worker that is sent a constructor becomes an actor, and leaves the pool with its slot (actor.go).
 //
+// A bundle of a placement group is a reservation with a ledger of its own (bundle.go, subledger.go).
+//
 // When workers do not start, their tasks go back and the class gets no room until a probe has started
 // (setup.go). Why this machine cannot run some tasks is kept for raygo status (health.go).
 //

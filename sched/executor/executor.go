@@ -45,6 +45,10 @@ type Executor struct {
 	actors  []*worker  // by age; they are not in order
 	resume  []*attempt // were blocked, and wait for their CPU
 
+	bundles     []*bundle  // by age, with closed ones in which something still runs
+	requests    []*request // for bundles; they wait for tasks to end
+	bundleShare rank.Share // counts bundles, which take no turns
+
 	claims   []*claim // the oldest first, but see claimMet
 	leased   []*Class // have leases; at most maxLeased
 	bidding  []*Class // owe a Bid at the end of the step

@@ -18,6 +18,7 @@ type Job struct {
 	attempts map[raygo.TaskID]*attempt // the latest of each task, until it is reported
 
 	startFailures map[workerKind]*startFailure
+	groups        map[raygo.TaskID]*group
 
 	share            rank.Share
 	workers          int
@@ -49,6 +50,7 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 // Calls, offers and leases end.
 func (j *Job) SetOwner(owner string) {
 	j.local = owner == j.x.cfg.Self
+	j.withdrawRequests(everyHolding)
 	for _, cl := range j.classes {
 		cl.dismissOwner()
 		cl.number, cl.seen = 0, 0
@@ -68,6 +70,7 @@ func (j *Job) End(reason string, force bool) {
 		return
 	}
 	j.ended, j.hurried = true, force
+	j.closeBundles()
 	for _, cl := range j.classes {
 		cl.dismissOwner()
 	}

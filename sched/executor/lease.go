@@ -27,7 +27,7 @@ func (cl *Class) whyNoBid() string {
 // offer reserves one slot for the call, which the bid at the end of the step names.
 func (cl *Class) offer() {
 	x := cl.x
-	cl.offers = append(cl.offers, x.led.reserve(&cl.demand, &cl.job.share))
+	cl.offers = append(cl.offers, cl.led.reserve(&cl.demand, &cl.job.share))
 	cl.childCame(cl.next())
 	cl.call.Want--
 	cl.call.Overdue = false
@@ -124,7 +124,7 @@ func (cl *Class) takeSlot() reservation {
 		}
 		return cl.leases.pop()
 	}
-	return cl.x.led.reserve(&cl.demand, &cl.job.share)
+	return cl.led.reserve(&cl.demand, &cl.job.share)
 }
 
 // mayLease reports whether a slot that falls free stays with its owner. If anybody else wants it,
@@ -140,7 +140,7 @@ func (cl *Class) mayLease() bool {
 // freeSlot makes a lease of a slot whose task ended, or releases it.
 func (cl *Class) freeSlot(slot *reservation) {
 	x := cl.x
-	if !slot.held() || slot.lent || !cl.mayLease() {
+	if !slot.held() || slot.lent || slot.ledger.closed() || !cl.mayLease() {
 		slot.release()
 		return
 	}
@@ -172,8 +172,8 @@ func (cl *Class) leaseDue() {
 
 // makeRoom is how anybody finds out whether a demand fits, a new task or one that goes on: if it does
 // not, the leases in its way end first. Those of except are kept. It returns what is still lacking.
-func (x *Executor) makeRoom(d *demand, except *Class) (fits bool, lacks string) {
-	fits, lacks = x.led.fits(d)
+func (x *Executor) makeRoom(l *ledger, d *demand, except *Class) (fits bool, lacks string) {
+	fits, lacks = l.fits(d)
 	if fits || len(x.leased) == 0 {
 		return fits, lacks
 	}
@@ -182,7 +182,7 @@ func (x *Executor) makeRoom(d *demand, except *Class) (fits bool, lacks string) 
 			cl.revokeLeases()
 		}
 	}
-	return x.led.fits(d)
+	return l.fits(d)
 }
 
 // revokeLeases ends leases before the owner expects it.

@@ -29,13 +29,16 @@ type demand struct {
 // gpuBit stands for GPUs in demand.uses.
 const gpuBit = 1 << 63
 
+// bundleBit stands for all that bundles have. Their classes are no rivals of others.
+const bundleBit = 1 << 62
+
 // usesBit stands for another resource. The last ones of a machine with very many share a bit, and so
 // pass for rivals.
-func usesBit(index int) uint64 { return 1 << min(index, 62) }
+func usesBit(index int) uint64 { return 1 << min(index, 61) }
 
 // cpuOnly is the CPU of a demand.
 func (d *demand) cpuOnly() demand {
-	return demand{cpu: d.cpu, amounts: []amount{{cpu, d.cpu}}, uses: usesBit(cpu)}
+	return demand{cpu: d.cpu, amounts: []amount{{cpu, d.cpu}}, uses: usesBit(cpu) | d.uses&bundleBit}
 }
 
 type amount struct {
@@ -50,6 +53,10 @@ type ledger struct {
 	total, free []raygo.Quantity
 	gpuIDs      []string
 	gpuFree     []raygo.Quantity
+
+	slots     int     // reservations that it has given
+	unbundled *ledger // what would be free if only bundles held anything; nil in a copy
+	bundle    *bundle // whose ledger it is; nil for that of the machine
 }
 
 func newLedger(r msg.Resources) *ledger {
@@ -61,6 +68,7 @@ func newLedger(r msg.Resources) *ledger {
 		l.names, l.total = append(l.names, name), append(l.total, r.Custom[name])
 	}
 	l.free = slices.Clone(l.total)
+	l.unbundled = l.clone()
 	return l
 }
 
@@ -121,32 +129,7 @@ func (l *ledger) fits(d *demand) (bool, string) {
 	return d.missing == "", d.missing
 }
 
-// chooseGPUs picks GPUs for q: whole ones for 1 and more, the fullest one that
-// still has room for a fraction.
-func (l *ledger) chooseGPUs(q raygo.Quantity) []int {
-	var picked []int
-	if q >= raygo.Unit {
-		for i, free := range l.gpuFree {
-			if free == raygo.Unit {
-				picked = append(picked, i)
-				if raygo.Quantity(len(picked))*raygo.Unit == q {
-					return picked
-				}
-			}
-		}
-		return nil
-	}
-	best := -1
-	for i, free := range l.gpuFree {
-		if free >= q && (best < 0 || free < l.gpuFree[best]) {
-			best = i
-		}
-	}
-	if best < 0 {
-		return nil
-	}
-	return []int{best}
-}
+func (l *ledger) chooseGPUs(q raygo.Quantity) []int { return msg.ChooseGPUs(l.gpuFree, q) }
 
 func (d *demand) of(index int) raygo.Quantity {
 	for _, a := range d.amounts {

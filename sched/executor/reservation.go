@@ -23,6 +23,7 @@ func (l *ledger) reserve(d *demand, share *rank.Share) reservation {
 		r.gpus = l.chooseGPUs(d.gpu)
 	}
 	l.add(&r, -1)
+	l.slots++
 	share.Slots++
 	return r
 }
@@ -57,11 +58,19 @@ func (r *reservation) release() {
 	if !r.lent {
 		r.share.Slots--
 	}
+	l := r.ledger
 	*r = reservation{}
+	l.slots--
+	if l.bundle != nil {
+		l.bundle.mayGo()
+	}
 }
 
 // lend gives the CPU back and keeps all else.
 func (r *reservation) lend() {
+	if r.lent { // see Executor.Resume
+		return
+	}
 	r.ledger.free[cpu] += r.demand.cpu
 	r.share.Slots--
 	r.lent = true

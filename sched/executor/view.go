@@ -102,7 +102,7 @@ func (j *Job) Why(id raygo.TaskID) string {
 // Why says in a sentence why so many tasks of the class have not started.
 func (cl *Class) Why(waiting int) string {
 	why := "others come first"
-	switch ok, lacks := cl.x.led.fits(&cl.demand); {
+	switch ok, lacks := cl.led.fits(&cl.demand); {
 	case cl.refusal != "":
 		return "infeasible: " + cl.refusal
 	case !ok:
@@ -122,6 +122,7 @@ type Demand struct {
 	Count      int
 	Infeasible string // only its owner can tell
 	Waits      string // for what, if that is not a resource
+	Apart      bool   // they are bundles that each need a new peer
 }
 
 // Demand describes the tasks of a backlog, but for Shape and Infeasible. from is as in Start.

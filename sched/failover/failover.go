@@ -41,6 +41,8 @@ type Core interface {
 	Introduce(peer string, class msg.ClassID)
 	// Attempts lists the tasks of a job that this peer's executor has.
 	Attempts(id raygo.JobID) []msg.Mark
+	// Holdings lists the bundles of a job that it has.
+	Holdings(id raygo.JobID) []msg.Holding
 }
 
 // Owner is a job that this peer owns. Peers may be this one.

@@ -29,17 +29,18 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (*rig) Open(raygo.JobID, string)        {}
-func (*rig) Own(*Copy, *job.State) Owner     { return nil }
-func (*rig) Move(raygo.JobID, string)        {}
-func (*rig) Introduce(string, msg.ClassID)   {}
-func (*rig) Attempts(raygo.JobID) []msg.Mark { return nil }
-func (*rig) Joined(string, bool)             {}
-func (*rig) Keepers([]string)                {}
-func (*rig) End(raygo.JobID)                 {}
-func (*rig) Hear(string, msg.Message)        {}
-func (r *rig) Close(raygo.JobID, string)     { r.lost = append(r.lost, "job") }
-func (r *rig) Lose(peer, _ string)           { r.lost = append(r.lost, peer) }
+func (*rig) Open(raygo.JobID, string)           {}
+func (*rig) Own(*Copy, *job.State) Owner        { return nil }
+func (*rig) Move(raygo.JobID, string)           {}
+func (*rig) Introduce(string, msg.ClassID)      {}
+func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }
+func (*rig) Holdings(raygo.JobID) []msg.Holding { return nil }
+func (*rig) Joined(string, bool)                {}
+func (*rig) Keepers([]string)                   {}
+func (*rig) End(raygo.JobID)                    {}
+func (*rig) Hear(string, msg.Message)           {}
+func (r *rig) Close(raygo.JobID, string)        { r.lost = append(r.lost, "job") }
+func (r *rig) Lose(peer, _ string)              { r.lost = append(r.lost, peer) }
 
 // answers checks what is sent in answer to a message.
 func (r *rig) answers(from string, m msg.Message, want string) {

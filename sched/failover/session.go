@@ -257,5 +257,5 @@ func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
 	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(s.objects), job.ByObjectID), partSize) {
 		say(0, &msg.Inventory{Job: s.job, Objects: part})
 	}
-	say(0, &msg.Inventory{Job: s.job, Tasks: tasks, Last: true})
+	say(0, &msg.Inventory{Job: s.job, Tasks: tasks, Bundles: s.f.core.Holdings(s.job), Last: true})
 }

@@ -45,6 +45,7 @@ func (e *Leave) apply(s *State) {
 // leave handles the end of a process. The record of a detached job's first driver stays: the job itself
 // keeps what that one held, for whoever goes on with the job.
 func (s *State) leave(p *Proc) {
+	s.removeGroupsOf(p)
 	switch {
 	case p.ID != s.Driver:
 		s.forgetProc(p, true)

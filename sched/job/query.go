@@ -73,7 +73,7 @@ func (s *State) CopiesAt(peer string) []*Object {
 	return slices.SortedFunc(maps.Values(s.copiesAt[peer]), func(a, b *Object) int { return ByObjectID(a.ID, b.ID) })
 }
 
-// Peers are the peers that have a copy, a process or a task of the job, sorted.
+// Peers are the peers that have a copy, a process, a task or a bundle of the job, sorted.
 func (s *State) Peers() []string {
 	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(s.copiesAt)), func(holder string) bool {
 		_, isDisk := PeerOf(holder)
@@ -85,6 +85,7 @@ func (s *State) Peers() []string {
 	for _, t := range s.given {
 		peers = append(peers, t.At)
 	}
+	peers = append(peers, s.bundlePeers()...)
 	slices.Sort(peers)
 	return without(slices.Compact(peers), "")
 }

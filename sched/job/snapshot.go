@@ -26,6 +26,7 @@ func (s *State) snapshotRecords(add func(Entry)) {
 	for _, cl := range s.classes {
 		add(&cl.Define)
 	}
+	s.snapshotGroups(add)
 	for _, o := range s.objects.sorted() {
 		add(o)
 	}

@@ -31,6 +31,8 @@ type State struct {
 
 	keptAlive int // see KeptAlive
 
+	groups groups
+
 	given []*Task // tasks that an executor has, in no order
 	// of them, those that are settled: their executors have yet to stop them
 	lingering []*Task
@@ -93,6 +95,7 @@ func New(id raygo.JobID) *State {
 		ID: id, plain: true,
 		procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
 		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
+		groups:   newGroups(),
 		copiesAt: map[string]map[raygo.ObjectID]*Object{}, rebuilding: map[raygo.TaskID]map[uint32]bool{},
 		actors: map[raygo.TaskID]*Actor{}, named: map[actorName]*Actor{}, created: map[raygo.TaskID][]*Actor{},
 	}
@@ -167,9 +170,13 @@ func (e *Define) apply(s *State) {
 	s.plain = s.plain && cl.Options.Plain()
 	cl.results, cl.recovery = kindsOf(&cl.Options)
 	s.classes = append(s.classes, cl)
+	if m := cl.Options.Group; m != nil {
+		s.groups.classes[m.ID] = append(s.groups.classes[m.ID], cl)
+	}
 }
 
 func (e *PeerLost) apply(s *State) {
+	s.loseBundlesAt(e.Peer)
 	for _, o := range s.CopiesAt(e.Peer) {
 		o.dropCopy(e.Peer)
 		if o.Lost() && e.Peer == s.Former {

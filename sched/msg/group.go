@@ -65,3 +65,30 @@ func (*Room) message()      {}
 func (*Reserve) message()   {}
 func (*Reserved) message()  {}
 func (*Unreserve) message() {}
+
+// ChooseGPUs picks GPUs for q, given what is free of each: whole ones for 1 and more, the fullest one that
+// still has room for a fraction. It returns nil if q does not fit, or is zero.
+func ChooseGPUs(free []raygo.Quantity, q raygo.Quantity) []int {
+	var picked []int
+	if q >= raygo.Unit {
+		for i, has := range free {
+			if has == raygo.Unit {
+				picked = append(picked, i)
+				if raygo.Quantity(len(picked))*raygo.Unit == q {
+					return picked
+				}
+			}
+		}
+		return nil
+	}
+	best := -1
+	for i, has := range free {
+		if has >= q && (best < 0 || has < free[best]) {
+			best = i
+		}
+	}
+	if best < 0 || q == 0 {
+		return nil
+	}
+	return []int{best}
+}

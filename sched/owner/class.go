@@ -28,6 +28,7 @@ func (o *Owner) Bind(state *job.Class, id msg.ClassID, dispatch NewDispatcher) *
 	cl := &Class{o: o, id: id, state: state, backingOff: map[*task]bool{}}
 	cl.dispatcher = dispatch(tickets{o})
 	state.Soft = cl
+	cl.confine()
 	return cl
 }
 

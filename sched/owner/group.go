@@ -99,7 +99,9 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		o.share()
 		if takesMore {
 			o.copies.retry()
+			o.Gangs.Joined()
 		}
+		o.Gangs.MachinesChanged()
 	}
 }
 
@@ -109,6 +111,7 @@ func (g *Group) PeerDown(id string) {
 	g.order = slices.DeleteFunc(g.order, func(p *peer) bool { return p.id == id })
 	for _, o := range g.owners {
 		delete(o.links, id)
+		o.Gangs.Lost(id)
 		if o.log != nil { // it loses the peer later, but need not wait for copies from there
 			o.copies.retry()
 		}
@@ -126,6 +129,7 @@ func (g *Group) Leaving(id string) {
 		p.draining = true
 	}
 	for _, o := range g.owners {
+		o.Gangs.MachinesChanged()
 		for _, obj := range o.heldBy(id) {
 			o.copies.look(obj)
 		}

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/internal/gang"
 	"github.com/raygo/raygo/sched/internal/slab"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -30,7 +31,8 @@ type Log interface {
 
 // Owner drives one job.
 type Owner struct {
-	State *job.State // to read; Apply changes it
+	State *job.State   // to read; Apply changes it
+	Gangs *gang.Placer // wins the bundles of its placement groups
 
 	g      *Group
 	log    Log
@@ -65,6 +67,7 @@ func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) 
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}
 	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
+	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
 	o.share()
@@ -86,6 +89,9 @@ func (o *Owner) Resume() {
 		for _, obj := range o.State.CopiesAt(peer) {
 			o.copies.look(obj)
 		}
+	}
+	for _, g := range o.State.Groups() {
+		o.groupChanged(g)
 	}
 	o.resumeHosting()
 	if o.State.Detached && o.State.Expire > 0 {
@@ -152,6 +158,10 @@ func (o *Owner) act(result job.Result) {
 		o.actor(r.Actor).changed()
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
+	case job.GroupChanged:
+		o.groupChanged(r.Group)
+	case job.Unreserve:
+		gangHost{o}.Send(r.Peer, new(msg.Unreserve(r.Holding)))
 	case job.Abandoned:
 		o.abandoned()
 	case job.Vacant:
@@ -260,6 +270,7 @@ func (o *Owner) Request(request msg.Request) {
 
 // Lose gives up the tasks, bytes and processes at a peer.
 func (o *Owner) Lose(peer, reason string) {
+	o.Gangs.Lost(peer)
 	if slices.Contains(o.State.Peers(), peer) {
 		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})
 	}
@@ -317,6 +328,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	for cl := range o.classes {
 		cl.dispatcher.Close()
 	}
+	o.Gangs.Close()
 	o.ended, o.State = true, job.New(s.ID)
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.step.Sweep()

@@ -33,6 +33,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	if !m.Last {
 		return
 	}
+	o.compareBundles(peer, m.Bundles)
 	has := make(map[msg.Mark]bool, len(m.Tasks))
 	for _, held := range m.Tasks {
 		has[held] = true

@@ -74,12 +74,13 @@ type Class struct {
 	wait  wait
 
 	// Where it can run.
-	selects   bool     // by labels
-	selector  string   // of labels, in force
-	others    []string // all selectors, if there is a choice
-	chosenAt  uint64   // the topology for which selector was chosen
-	refused   string   // why it cannot run here
-	never     bool     // nor on any other peer
+	confined  *Confinement // nil unless it runs in a placement group
+	selects   bool         // by labels
+	selector  string       // of labels, in force
+	others    []string     // all selectors, if there is a choice
+	chosenAt  uint64       // the topology for which selector was chosen
+	refused   string       // why it cannot run here
+	never     bool         // nor on any other peer
 	warned    bool
 	peers     []*peer // see feasible
 	peersHash uint64  // of size and peers
@@ -147,6 +148,8 @@ func (cl *Class) Close() {
 // Unschedulable is why tasks of the class should fail and not wait; nil if they may find a place.
 func (cl *Class) Unschedulable() *raygo.Failure {
 	switch {
+	case cl.confined != nil:
+		return cl.confined.Never
 	case !cl.Refused():
 	case cl.never:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)

@@ -98,7 +98,7 @@ func (cl *Class) chooseSelector() {
 
 // suits reports whether a peer as a whole could run tasks of the class.
 func (cl *Class) suits(p *peer) bool {
-	return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) && !cl.avoids(p)
+	return p.takesTasks() && p.runs(cl.builds) && cl.hasFor(p) && !cl.avoids(p) && cl.confined.allows(p.id)
 }
 
 // hasFor reports whether a peer has what tasks of the class ask for.
@@ -125,7 +125,7 @@ func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {
 // atHome reports whether tasks of the class may run on this peer.
 func (cl *Class) atHome() bool {
 	cl.chooseSelector()
-	if cl.refused != "" || cl.pl.draining && len(cl.feasible()) > 0 {
+	if cl.refused != "" || !cl.confined.allows(cl.pl.cfg.Self) || cl.pl.draining && len(cl.feasible()) > 0 {
 		return false
 	}
 	s := &cl.opts.Strategy

@@ -16,6 +16,8 @@ func (cl *Class) Why() string { return cl.whyNoPlace() + cl.whoRefused() }
 
 func (cl *Class) whyNoPlace() string {
 	switch {
+	case cl.confined != nil && len(cl.confined.Peers) == 0:
+		return cl.confined.Why()
 	case cl.Shared() && cl.asking != nil:
 		return msg.Many(cl.asking.asked, "other peer") + " asked for room, not all have answered"
 	case cl.Shared():

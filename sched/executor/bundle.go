@@ -1,0 +1,325 @@
+package executor
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/rank"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A bundle of a placement group is a reservation that has a ledger of its own. The group's classes take
+// their slots from there, so offers, leases, claims and lent CPUs work inside it as they do outside.
+const (
+	maxBundles = 1 << 16                // on this machine, of all jobs
+	reviewWait = 100 * time.Millisecond // bundles that wait look so often whether that is still of use
+)
+
+// group is what this machine has of a placement group.
+type group struct {
+	classes []*Class
+	bundles []*bundle
+}
+
+// bundle is open until its holding ends. Its resources go back once nothing runs in it.
+type bundle struct {
+	job     *Job
+	holding msg.Holding
+	index   int
+	slot    reservation // from the machine's ledger
+	led     *ledger
+	closed  bool
+}
+
+// request is a Reserve that waits for tasks to end.
+type request struct {
+	msg.Reserve
+	class *Class // stands for all its bundles among the claims
+	timed bool   // a timer is set
+}
+
+func (j *Job) group(id raygo.TaskID) *group {
+	if j.groups[id] == nil {
+		if j.groups == nil {
+			j.groups = map[raygo.TaskID]*group{}
+		}
+		j.groups[id] = &group{}
+	}
+	return j.groups[id]
+}
+
+// joinGroup has a new class take its slots from bundles.
+func (cl *Class) joinGroup(m *raygo.Membership) {
+	cl.group = cl.job.group(m.ID)
+	for _, b := range m.ID { // it finds room where no other group's classes do
+		cl.size = rank.Mix(cl.size, uint64(b))
+	}
+	cl.size = rank.Mix(cl.size, uint64(m.Bundle))
+	cl.group.classes = append(cl.group.classes, cl)
+	if cl.demand.uses != 0 {
+		cl.demand.uses = bundleBit
+	}
+}
+
+// lackingInBundles points the class to a bundle that has room, or else to the one that it waits for.
+// It tries first those with the least that it has no use for, which other tasks of the group may need.
+func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
+	var suitable []*bundle
+	for _, b := range cl.group.bundles {
+		if cl.opts.Group.Allows(b.index) && b.led.couldHold(&cl.demand) {
+			suitable = append(suitable, b)
+		}
+	}
+	if len(suitable) == 0 {
+		return "a bundle of its placement group"
+	}
+	slices.SortStableFunc(suitable, func(a, b *bundle) int { return cmp.Compare(a.kinds(), b.kinds()) })
+	for _, b := range suitable {
+		cl.led = b.led
+		if lacks = cl.lackingInLedger(next); lacks == "" {
+			return ""
+		}
+	}
+	cl.led = suitable[0].led
+	return lacks + " in its bundle"
+}
+
+// kinds counts the resources that the bundle has some of.
+func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.slot.gpus)) }
+
+// Survey says how much room there is for bundles.
+func (x *Executor) Survey(m *msg.Survey) *msg.Room {
+	room := &msg.Room{Job: m.Job, Round: m.Round}
+	if x.draining {
+		return room
+	}
+	free := x.led.clone()
+	for _, cl := range x.leased {
+		for i := range cl.leases {
+			if cl.leases[i].ledger == x.led {
+				free.add(&cl.leases[i], 1)
+			}
+		}
+	}
+	room.Free, room.Soon = free.space(), x.soon(m.Patience).space()
+	return room
+}
+
+// soon is the ledger as it will be once the tasks have ended that have run for less than patience. The CPU
+// of one that is blocked counts as free, since it may be waiting for the very group.
+func (x *Executor) soon(patience time.Duration) *ledger {
+	later, longAgo := x.led.emptied(), x.step.Now.Add(-patience).UnixNano()
+	for w := range x.allWorkers {
+		a := w.holder()
+		if a != nil && a.slot.ledger == x.led && w.state != stopping && (a.reservedAt < longAgo || a.class.lasts()) {
+			later.add(&a.slot, -1)
+		}
+	}
+	return later
+}
+
+// lasts reports whether the class's tasks keep their slots until somebody ends them.
+func (cl *Class) lasts() bool { return cl.opts.Actor != nil }
+
+// Reserve takes an owner's request for bundles. It is answered at once, or by a later Resume.
+func (j *Job) Reserve(m *msg.Reserve) {
+	x := j.x
+	r := &request{Reserve: *m, class: &Class{x: x, job: j, led: x.led}}
+	var all raygo.Options
+	all.Custom = map[string]raygo.Quantity{}
+	for i := range m.Bundles {
+		b := &m.Bundles[i].Bundle
+		if !b.InRange() || len(x.bundles)+len(x.requests)+i >= maxBundles {
+			r.answer("it has as many bundles as it may, or one is out of range")
+			return
+		}
+		all.CPU, all.GPU, all.Memory = all.CPU+b.CPU, all.GPU+b.GPU, all.Memory+b.Memory
+		for name, q := range b.Custom {
+			all.Custom[name] += q
+		}
+	}
+	if all.GPU > raygo.Unit {
+		all.GPU = (all.GPU + raygo.Unit - 1) / raygo.Unit * raygo.Unit
+	}
+	r.class.demand = x.led.demandOf(&all)
+	j.closeReplaced(m)
+	x.requests = append(x.requests, r)
+	r.try()
+}
+
+// closeReplaced ends what an earlier try has left of the same bundles, when its Unreserve was lost.
+func (j *Job) closeReplaced(m *msg.Reserve) {
+	if j.groups[m.Holding.Group] == nil {
+		return
+	}
+	for _, old := range slices.Clone(j.groups[m.Holding.Group].bundles) {
+		if slices.ContainsFunc(m.Bundles, func(b msg.Bundle) bool { return b.Index == old.index }) {
+			j.Unreserve(old.holding)
+		}
+	}
+}
+
+// tryRequests lets the requests that wait have what has fallen free, the oldest first.
+func (x *Executor) tryRequests() {
+	for _, r := range slices.Clone(x.requests) {
+		if slices.Contains(x.requests, r) { // an answer to the owner here may have ended it
+			r.try()
+		}
+	}
+}
+
+func (r *request) try() {
+	cl, x := r.class, r.class.x
+	x.makeRoom(x.led, &cl.demand, nil)
+	switch {
+	case cl.job.ended || x.draining:
+		r.answer("it is draining, or the job has ended there")
+	case r.fits(x.led.clone()) && !cl.yields(msg.NextTask{}, false):
+		r.grant()
+	case r.Patience <= 0 || !r.fits(x.soon(r.Patience)):
+		r.answer("groups, actors or long-running tasks have the room")
+	default:
+		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // no task of the job is one that it waits for
+		if !r.timed {
+			r.timed = true
+			x.step.After(reviewWait, func() { r.timed = false })
+		}
+	}
+}
+
+// fits takes the bundles out of a copy of the ledger, and reports whether all of them fit.
+func (r *request) fits(l *ledger) bool {
+	for i := range r.Bundles {
+		d := l.demandOfBundle(&r.Bundles[i].Bundle)
+		if fits, _ := l.fits(d); !fits {
+			return false
+		}
+		l.add(&reservation{demand: d, gpus: l.chooseGPUs(d.gpu)}, -1)
+	}
+	return true
+}
+
+func (r *request) grant() {
+	j, x := r.class.job, r.class.x
+	g := j.group(r.Holding.Group)
+	for i := range r.Bundles {
+		b := &bundle{job: j, holding: r.Holding, index: r.Bundles[i].Index}
+		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle), &x.bundleShare)
+		x.led.unbundled.add(&b.slot, -1)
+		b.led = x.led.child(b)
+		g.bundles, x.bundles = append(g.bundles, b), append(x.bundles, b)
+	}
+	r.answer("")
+}
+
+func (r *request) answer(refusal string) {
+	r.withdraw()
+	r.class.x.host.Send(r.class.job.id, &msg.Reserved{Holding: r.Holding, Refusal: refusal})
+}
+
+func (r *request) withdraw() {
+	r.class.x.requests = without(r.class.x.requests, r)
+	r.class.Unclaim()
+}
+
+// withdrawRequests drops the job's requests that are chosen, without an answer.
+func (j *Job) withdrawRequests(chosen func(msg.Holding) bool) {
+	for _, r := range slices.Clone(j.x.requests) {
+		if r.class.job == j && chosen(r.Holding) {
+			r.withdraw()
+		}
+	}
+}
+
+func everyHolding(msg.Holding) bool { return true }
+
+// Unreserve ends a holding, or the request for it. Tasks that run in it are killed.
+func (j *Job) Unreserve(h msg.Holding) {
+	j.withdrawRequests(func(other msg.Holding) bool { return other == h })
+	g := j.groups[h.Group]
+	if g == nil {
+		return
+	}
+	for _, b := range slices.Clone(g.bundles) {
+		if b.holding == h {
+			b.close()
+		}
+	}
+	for _, w := range slices.Collect(j.x.allWorkers) {
+		a := w.holder()
+		if a != nil && a.slot.held() && a.slot.ledger.closed() && w.job == j && w.state != stopping {
+			a.stop(true)
+		}
+	}
+	if len(g.bundles) > 0 {
+		return
+	}
+	for _, cl := range g.classes {
+		cl.handBack(cl.queue.Len())
+	}
+	if len(g.classes) == 0 {
+		delete(j.groups, h.Group)
+	}
+}
+
+// closeBundles follows the end of the job.
+func (j *Job) closeBundles() {
+	j.withdrawRequests(everyHolding)
+	for _, b := range slices.Clone(j.x.bundles) {
+		if b.job == j && !b.closed {
+			b.close()
+		}
+	}
+}
+
+func (b *bundle) close() {
+	g := b.job.groups[b.holding.Group]
+	g.bundles = without(g.bundles, b)
+	for _, cl := range g.classes {
+		cl.dismissOwner()
+		if !b.job.local {
+			cl.oweStand()
+		}
+	}
+	b.closed = true
+	b.job.x.led.unbundled.add(&b.slot, 1)
+	b.mayGo()
+}
+
+// mayGo gives the resources of a closed bundle back, once its last slot is free.
+func (b *bundle) mayGo() {
+	if b.closed && b.led.slots == 0 {
+		b.slot.release()
+		b.job.x.bundles = without(b.job.x.bundles, b)
+	}
+}
+
+// Holdings names the job's open bundles.
+func (j *Job) Holdings() (all []msg.Holding) {
+	for _, b := range j.x.bundles {
+		if b.job == j && !b.closed {
+			all = append(all, b.holding)
+		}
+	}
+	return slices.Compact(all)
+}
+
+// BundleView is a bundle as lists show it.
+type BundleView struct {
+	Group       raygo.TaskID
+	Index       int
+	Total, Free map[string]float64
+}
+
+// Bundles lists the open bundles by age.
+func (x *Executor) Bundles() (all []BundleView) {
+	for _, b := range x.bundles {
+		if !b.closed {
+			all = append(all, BundleView{b.holding.Group, b.index, b.led.unbundled.amounts(), b.led.amounts()})
+		}
+	}
+	return all
+}

@@ -1,0 +1,68 @@
+package executor
+
+import (
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// child makes the ledger of a bundle, which has what the bundle's reservation holds. It numbers resources
+// and GPUs as the machine's does, so that a demand means the same in both.
+func (l *ledger) child(b *bundle) *ledger {
+	c := &ledger{
+		names: l.names, free: make([]raygo.Quantity, len(l.free)),
+		gpuIDs: l.gpuIDs, gpuFree: make([]raygo.Quantity, len(l.gpuFree)), bundle: b,
+	}
+	c.add(&b.slot, 1)
+	c.total, c.unbundled = slices.Clone(c.free), c.clone()
+	return c
+}
+
+// clone is a copy for trials.
+func (l *ledger) clone() *ledger {
+	return &ledger{
+		names: l.names, total: l.total, free: slices.Clone(l.free), gpuIDs: l.gpuIDs, gpuFree: slices.Clone(l.gpuFree),
+	}
+}
+
+// emptied is a copy of the ledger in which only bundles hold anything.
+func (l *ledger) emptied() *ledger { return l.unbundled.clone() }
+
+// couldHold reports whether a demand fits once all tasks have ended.
+func (l *ledger) couldHold(d *demand) bool {
+	fits, _ := l.unbundled.fits(d)
+	return fits
+}
+
+// closed reports whether the ledger is that of a bundle which gives no more slots.
+func (l *ledger) closed() bool { return l.bundle != nil && l.bundle.closed }
+
+func (l *ledger) demandOfBundle(b *raygo.Bundle) *demand {
+	return new(l.demandOf(&raygo.Options{CPU: b.CPU, GPU: b.GPU, Memory: b.Memory, Custom: b.Custom}))
+}
+
+// space is what is free, for an owner.
+func (l *ledger) space() msg.Space {
+	s := msg.Space{Amounts: map[string]raygo.Quantity{}, GPUs: slices.Clone(l.gpuFree)}
+	for i, name := range l.names {
+		s.Amounts[name] = l.free[i]
+	}
+	return s
+}
+
+// amounts is what is free, for people. It leaves out what is zero.
+func (l *ledger) amounts() map[string]float64 {
+	all := map[string]float64{}
+	for i, name := range l.names {
+		all[name] = l.free[i].Float()
+	}
+	var gpus raygo.Quantity
+	for _, q := range l.gpuFree {
+		gpus += q
+	}
+	all[raygo.GPU], all[raygo.Memory] = gpus.Float(), float64(l.free[memory])
+	maps.DeleteFunc(all, func(_ string, v float64) bool { return v == 0 })
+	return all
+}

@@ -1,0 +1,170 @@
+package sched
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func (s *site) askAbout(r *raygo.Request, group []byte) raygo.TaskID {
+	s.nextC++
+	s.seq++
+	id := raygo.NewTaskID(s.job, s.driver, s.seq)
+	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: raygo.Options{NumReturns: 1, Request: r}})
+	s.step(&msg.Submit{Task: id, Class: s.nextC, Proc: s.driver, Args: group})
+	return id
+}
+
+func (s *site) reserve(strategy raygo.GroupStrategy, n int, cpus float64) raygo.TaskID {
+	g := &raygo.GroupOptions{Strategy: strategy, Bundles: slices.Repeat([]raygo.Bundle{{CPU: q(cpus)}}, n)}
+	return s.askAbout(&raygo.Request{Op: raygo.OpCreateGroup, Group: g}, nil)
+}
+
+func (s *site) removeGroup(id raygo.TaskID) {
+	s.askAbout(&raygo.Request{Op: raygo.OpRemoveGroup}, id[:])
+}
+
+func (s *site) groupView(id raygo.TaskID) GroupView {
+	all := s.c.Groups()
+	return all[slices.IndexFunc(all, func(v GroupView) bool { return v.ID == id })]
+}
+
+func (s *site) defineIn(name string, run time.Duration, id raygo.TaskID, bundle int) msg.ClassID {
+	o := raygo.DefaultOptions()
+	o.Group = &raygo.Membership{ID: id, Bundle: bundle}
+	return s.define(name, &kind{run: run}, o)
+}
+
+func (tw *cluster) wantNothingReserved() {
+	tw.t.Helper()
+	for _, s := range tw.sites {
+		if total, free := s.c.Capacity(); !s.dead && !reflect.DeepEqual(total, free) {
+			tw.t.Fatalf("%s has %v of %v free", s.id, free, total)
+		}
+	}
+}
+
+func TestAGroupIsReservedRepairedAndRemoved(t *testing.T) {
+	tw := newCluster(t, 3, 2)
+	s := tw.sites[0].start()
+	id := s.reserve(raygo.GroupStrictSpread, 4, 2)
+	ready := s.askAbout(&raygo.Request{Op: raygo.OpAwaitGroup}, id[:]).Object(0)
+	early := s.submit(s.defineIn("f", time.Millisecond, id, 2))
+	tw.run(time.Second)
+	tw.wantNothingReserved()
+	if d := s.c.Demands(); !s.groupView(id).Infeasible || len(d) != 1 || d[0].Count != 1 || !d[0].Apart {
+		t.Fatalf("the group is %+v, and the demands are %+v", s.groupView(id), d)
+	}
+	tw.add("p3", 2, nil)
+	tw.run(time.Second)
+	at := s.groupView(id).At
+	if s.values[ready].Kind != msg.Inline || s.values[early].Kind != msg.Inline || tw.where[early.Task()].id != at[2] {
+		t.Fatalf("bundles at %v; ready is %+v, the task %+v", at, s.values[ready], s.values[early])
+	}
+
+	tw.kill(tw.sites[1])
+	tw.run(2 * time.Second)
+	if v := s.groupView(id); v.State != "RESCHEDULING" {
+		t.Fatalf("after a loss it is %+v", v)
+	}
+	tw.add("p4", 2, nil)
+	at[slices.Index(at, "p1")] = "p4"
+	long := s.defineIn("long", time.Hour, id, raygo.AnyBundle)
+	var inside []raygo.ObjectID
+	for range 10 {
+		inside = append(inside, s.submit(long))
+	}
+	tw.run(3 * time.Second)
+	if v := s.groupView(id); !slices.Equal(v.At, at) || len(tw.where) != 1+8 {
+		t.Fatalf("%d tasks have begun; repaired as %+v, want %v", len(tw.where), v, at)
+	}
+
+	s.removeGroup(id)
+	for _, ref := range append(inside, s.submit(long)) {
+		if v := s.values[ref]; v.Code != raygo.CodeGroupRemoved {
+			t.Fatalf("a task of a removed group is %+v", v)
+		}
+	}
+	tw.run(time.Second)
+	tw.wantNothingReserved()
+}
+
+// Owners that each want most of a busy cluster get it in turn, whatever links break meanwhile.
+func TestGroupsCompeteWithEachOtherAndWithSmallTasks(t *testing.T) {
+	for seed := range uint64(12) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		tw := newCluster(t, 4, 2)
+		busy := tw.sites[3].start()
+		small := busy.define("small", &kind{run: 300 * time.Millisecond}, raygo.DefaultOptions())
+		for range 600 {
+			busy.submit(small)
+		}
+		waiting := map[*site]raygo.TaskID{}
+		for _, s := range tw.sites[:3] {
+			tw.run(time.Duration(seed%2) * 70 * time.Millisecond)
+			waiting[s] = s.start().reserve(raygo.GroupStrategy(random.IntN(2)), 3, 2)
+		}
+		tw.run(time.Duration(random.IntN(400)) * time.Millisecond)
+		tw.cut(tw.sites[random.IntN(2)], tw.sites[2+random.IntN(2)], 100*time.Millisecond)
+		for range 150 {
+			tw.run(100 * time.Millisecond)
+			for _, s := range tw.sites[:3] {
+				id, waits := waiting[s]
+				if !waits {
+					continue
+				}
+				v := s.groupView(id)
+				if v.State == "PENDING" && slices.Max(v.At) != "" {
+					t.Fatalf("seed %d: a part of a group is placed: %+v", seed, v)
+				}
+				if v.State == "CREATED" {
+					delete(waiting, s)
+					s.step(&msg.ProcGone{Proc: s.driver})
+				}
+			}
+		}
+		if len(waiting) > 0 || busy.c.Counts().Ready == 0 {
+			t.Fatalf("seed %d: %d groups wait, and %d tasks", seed, len(waiting), busy.c.Counts().Ready)
+		}
+		busy.step(&msg.ProcGone{Proc: busy.driver})
+		tw.run(3 * time.Second)
+		tw.wantNothingReserved()
+	}
+}
+
+func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
+	for _, detached := range []bool{false, true} {
+		tw := newCluster(t, 4, 2)
+		s := tw.sites[0]
+		s.job, s.driver = raygo.JobID{1}, raygo.ProcID(uint64(s.tag)<<32|1000)
+		s.step(&msg.JobStarted{Job: s.job, Driver: s.driver, Detached: detached})
+		tw.run(time.Second)
+		id := s.reserve(raygo.GroupSpread, 4, 1)
+		tw.run(time.Second)
+		before := s.groupView(id).At
+		tw.kill(s)
+		tw.run(40 * time.Second)
+		if !detached {
+			tw.wantNothingReserved()
+			continue
+		}
+		var views []GroupView
+		bundles := 0
+		for _, other := range tw.sites[1:] {
+			views, bundles = append(views, other.c.Groups()...), bundles+len(other.c.Bundles())
+		}
+		if len(views) != 1 || views[0].State != "CREATED" || bundles != 4 {
+			t.Fatalf("the peers hold %d bundles of %+v", bundles, views)
+		}
+		for i, peer := range before {
+			if (views[0].At[i] == peer) == (peer == s.id) {
+				t.Errorf("the bundles were at %v, and are at %v", before, views[0].At)
+			}
+		}
+	}
+}

@@ -1,0 +1,21 @@
+// Package gang wins the bundles of placement groups. Its state is soft: which bundle is where is a fact of
+// the job's state, and a new owner begins again with the bundles that have no place.
+//
+// [Plan] lays bundles out over machines (plan.go, search.go). A [Placer] has the groups of one job that
+// wait, and talks to executors, the one on its own machine among them (placer.go):
+//
+//  1. It asks the peers that could hold a waiting bundle how much room they have (Survey, Room). One round
+//     serves all groups of the job. A group to be packed that fits this peer needs none.
+//  2. It plans each group on what is free, else on what will be free once short tasks have ended.
+//  3. It asks each peer of the plan for its bundles (Reserve). A peer that has to wait for tasks sets aside
+//     what falls free, so a stream of small tasks cannot starve a group.
+//  4. If all agree (Reserved), the group is placed. If one refuses or is lost, all give their bundles back
+//     (Unreserve), and the next round follows after a random pause.
+//
+// A peer waits for tasks only, and never for a bundle or an actor. So no group waits for another while it
+// holds anything, and two owners that each want most of the cluster cannot deadlock. The random pause lets
+// one of them win.
+//
+// A task counts as short until it has run for the patience, which is half as long as the oldest group has
+// waited, and at least a second. That bounds how long machines are kept idle for a try that fails.
+package gang

@@ -1,0 +1,435 @@
+package gang
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	patienceLeast = time.Second
+	answerWait    = 250 * time.Millisecond // a round ends then, with the answers that it has
+	reserveWait   = 5 * time.Second        // a peer may take so much longer than the patience to answer Reserve
+
+	pauseFirst   = 10 * time.Millisecond // between rounds; it doubles
+	pauseMost    = 500 * time.Millisecond
+	pausePerPeer = 2 * time.Millisecond // and is at least so long for each peer that was asked
+
+	askLeast     = 32 // peers in a first round; each further one asks twice as many
+	askPerBundle = 4
+)
+
+// Host is the job's owner, as a Placer needs it. In Send the peer may be this one, and then the answer
+// may come before Send returns.
+type Host interface {
+	// Machines are the peers that take bundles of the job, with all their resources.
+	Machines() []Machine
+	// Send gives a peer a Survey, a Reserve or an Unreserve.
+	Send(peer string, m msg.Message)
+	// Placed says that all bundles of a try are reserved. The Placer has forgotten the group.
+	Placed(h msg.Holding, spots []Spot)
+	// Infeasible says, once for each set of options, that no peers could hold a group even if they were idle.
+	Infeasible(group raygo.TaskID, why string)
+}
+
+// Placer has the groups of one job that lack bundles. It is not safe for concurrent use.
+type Placer struct {
+	step *msg.Step
+	host Host
+	job  raygo.JobID
+	self string
+
+	waiting []*want // those that are repaired first, then by age
+	byID    map[raygo.TaskID]*want
+	warned  map[*raygo.GroupOptions]bool
+
+	machines []Machine // nil: they have to be asked for
+	last     []Machine // what was free in the last round
+	round    *round    // nil: none is open
+	number   uint64    // of the last round or try
+	failures int       // rounds since there was news
+	nextAt   time.Time // a timer is set for the next round; zero: none is
+	busy     bool      // it is planning, and must not begin to again
+	due      bool      // there was news meanwhile
+}
+
+// want is a group that lacks bundles.
+type want struct {
+	id      raygo.TaskID
+	options *raygo.GroupOptions // shared by equal groups
+	at      []string
+	repair  bool
+	since   time.Time
+
+	judged     bool   // against the present machines
+	infeasible string // why they could not hold it
+	refusal    string // why its last try failed
+	try        *try
+}
+
+// round is a survey that is being answered.
+type round struct {
+	number     uint64
+	patience   time.Duration
+	asked      int
+	silent     map[string]Machine
+	free, soon []Machine
+}
+
+// try is a plan whose bundles are being reserved.
+type try struct {
+	holding msg.Holding
+	began   time.Time
+	spots   []Spot
+	peers   []string
+	silent  map[string]bool
+}
+
+// termShift puts the owner's term into the high bits of an award, so that the next owner uses none again.
+const termShift = 40
+
+// New makes a placer for the owner of a job in some term.
+func New(step *msg.Step, host Host, job raygo.JobID, self string, term uint64) *Placer {
+	return &Placer{
+		step: step, host: host, job: job, self: self, number: term << termShift,
+		byID: map[raygo.TaskID]*want{}, warned: map[*raygo.GroupOptions]bool{},
+	}
+}
+
+// Want has a group's bundles placed that have no peer in at. It replaces what was wanted for it before.
+func (p *Placer) Want(id raygo.TaskID, options *raygo.GroupOptions, at []string, repair bool) {
+	w := &want{id: id, options: options, at: slices.Clone(at), repair: repair, since: p.step.Now}
+	if old := p.byID[id]; old != nil {
+		w.since = old.since
+		p.drop(old)
+	}
+	place := len(p.waiting)
+	if repair {
+		place = max(0, slices.IndexFunc(p.waiting, func(w *want) bool { return !w.repair }))
+	}
+	p.byID[id], p.waiting = w, slices.Insert(p.waiting, place, w)
+	p.news()
+}
+
+// Forget stops the work for a group that was removed. Others may fit where it was.
+func (p *Placer) Forget(id raygo.TaskID) {
+	if w := p.byID[id]; w != nil {
+		p.drop(w)
+	}
+	p.news()
+}
+
+// Close forgets all groups and tells no peer, because the job has ended here.
+func (p *Placer) Close() {
+	for _, w := range p.waiting {
+		w.try = nil
+	}
+	p.waiting, p.round = nil, nil
+	clear(p.byID)
+}
+
+func (p *Placer) drop(w *want) {
+	delete(p.byID, w.id)
+	p.waiting = slices.DeleteFunc(p.waiting, func(other *want) bool { return other == w })
+	p.abort(w, "")
+}
+
+// MachinesChanged says that a peer has come, gone or changed.
+func (p *Placer) MachinesChanged() {
+	p.machines = nil
+	for _, w := range p.waiting {
+		w.judged = false
+	}
+	if len(p.waiting) > 0 {
+		p.failures = 0
+		p.nextRoundIn(0) // once all parts of the core know of it
+	}
+}
+
+// Joined says that a peer has come. Groups that have waited long for tasks to end may fit there at once.
+func (p *Placer) Joined() {
+	for _, w := range p.waiting {
+		if w.try != nil && p.step.Now.Sub(w.try.began) > patienceLeast {
+			p.abort(w, "")
+		}
+	}
+	p.MachinesChanged()
+}
+
+// Lost says that what was on its way to or from a peer is gone, and perhaps what it had reserved.
+func (p *Placer) Lost(peer string) {
+	for _, w := range p.waiting {
+		if w.try != nil && slices.Contains(w.try.peers, peer) {
+			p.abort(w, "peer "+peer+" was lost")
+		}
+	}
+	p.MachinesChanged()
+}
+
+// Tries reports whether bundles belong to a try that is still open.
+func (p *Placer) Tries(h msg.Holding) bool {
+	w := p.byID[h.Group]
+	return w != nil && w.try != nil && w.try.holding == h
+}
+
+// news begins a round at once, or as soon as the present one is over.
+func (p *Placer) news() {
+	p.failures, p.due = 0, true
+	p.run()
+}
+
+func (p *Placer) run() {
+	if p.busy {
+		return
+	}
+	p.busy = true
+	for {
+		if r := p.round; r != nil && len(r.silent) == 0 {
+			p.endRound(r)
+		}
+		if p.round != nil || !p.due {
+			break
+		}
+		p.due = false
+		p.beginRound()
+	}
+	p.busy = false
+}
+
+func (p *Placer) nextRoundIn(d time.Duration) {
+	at := p.step.Now.Add(d)
+	if !p.nextAt.IsZero() && !at.Before(p.nextAt) {
+		return
+	}
+	p.nextAt = at
+	p.step.AfterIf(d, func() bool { return p.nextAt.Equal(at) }, func() {
+		p.nextAt, p.due = time.Time{}, true
+		p.run()
+	})
+}
+
+// pause follows a round or a try that has left a group waiting.
+func (p *Placer) pause(asked int) {
+	d := max(min(pauseFirst<<min(p.failures, 16), pauseMost), time.Duration(asked)*pausePerPeer)
+	p.failures++
+	p.nextRoundIn(d/2 + time.Duration(p.step.Rand.Int64N(int64(d))))
+}
+
+// placeable are the groups that have no open try and could be placed.
+func (p *Placer) placeable() (all []*want) {
+	if p.machines == nil {
+		p.machines = p.host.Machines()
+	}
+	verdicts := map[*raygo.GroupOptions]string{}
+	for _, w := range p.waiting {
+		if !w.judged {
+			p.judge(w, verdicts)
+		}
+		if w.try == nil && w.infeasible == "" {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+func (p *Placer) judge(w *want, verdicts map[*raygo.GroupOptions]string) {
+	why, known := verdicts[w.options]
+	if !known || w.repair {
+		why = infeasible(w.options, w.at, p.machines)
+	}
+	if !w.repair {
+		verdicts[w.options] = why
+	}
+	w.judged, w.infeasible = true, why
+	if why != "" && !p.warned[w.options] {
+		p.warned[w.options] = true
+		p.host.Infeasible(w.id, why)
+	}
+}
+
+// beginRound asks peers for their room. A first round asks only this peer, if that will probably do.
+func (p *Placer) beginRound() {
+	wants := p.placeable()
+	if len(wants) == 0 {
+		return
+	}
+	oldest := slices.MinFunc(wants, func(a, b *want) int { return a.since.Compare(b.since) })
+	p.number++
+	r := &round{
+		number: p.number, patience: max(patienceLeast, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
+	}
+	p.round = r
+	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.patience}
+	ask := func(m Machine) {
+		r.silent[m.Peer] = m
+		r.asked++
+		p.host.Send(m.Peer, survey)
+	}
+	if i := slices.IndexFunc(p.machines, func(m Machine) bool { return m.Peer == p.self }); i >= 0 {
+		ask(p.machines[i])
+		if len(wants) == 1 && packsHere(wants[0], r.free) {
+			return
+		}
+	}
+	for _, m := range p.sample(wants) {
+		ask(m)
+	}
+	if len(r.silent) > 0 {
+		p.step.AfterIf(answerWait<<min(p.failures/4, 4), func() bool { return p.round == r }, func() {
+			clear(r.silent)
+			p.run()
+		})
+	}
+}
+
+func packsHere(w *want, here []Machine) bool {
+	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
+	firstTry := !w.repair && w.refusal == ""
+	return packs && firstTry && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
+}
+
+// sample chooses the other peers to ask, among those that could hold a bundle of some group.
+func (p *Placer) sample(wants []*want) []Machine {
+	useful, preferred, seen, bundles := map[string]bool{}, map[string]bool{}, map[*raygo.GroupOptions]bool{}, 0
+	for _, w := range wants {
+		bundles += len(w.at)
+		if seen[w.options] {
+			continue
+		}
+		seen[w.options], preferred[w.options.Prefer] = !w.repair, true
+		for _, b := range newProblem(w.options, w.at, p.machines).bins {
+			useful[b.peer] = true
+		}
+	}
+	all := slices.DeleteFunc(slices.Clone(p.machines), func(m Machine) bool {
+		return m.Peer == p.self || !useful[m.Peer]
+	})
+	p.step.Rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
+	most := max(askLeast, askPerBundle*bundles) << min(p.failures, 10)
+	var chosen []Machine
+	for i, m := range all {
+		if i < most || preferred[m.Peer] {
+			chosen = append(chosen, m)
+		}
+	}
+	return chosen
+}
+
+// Room takes a peer's answer to a survey.
+func (p *Placer) Room(peer string, m *msg.Room) {
+	r := p.round
+	if r == nil || r.number != m.Round {
+		return
+	}
+	machine, asked := r.silent[peer]
+	if !asked {
+		return
+	}
+	delete(r.silent, peer)
+	r.free = append(r.free, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Free, &machine.Room)})
+	r.soon = append(r.soon, Machine{Peer: peer, Labels: machine.Labels, Room: within(&m.Soon, &machine.Room)})
+	p.run()
+}
+
+// within is a copy of what a peer says it has, cut to what it could have.
+func within(said, total *msg.Space) msg.Space {
+	room := msg.Space{Amounts: map[string]raygo.Quantity{}}
+	for name, most := range total.Amounts {
+		room.Amounts[name] = max(0, min(said.Amounts[name], most))
+	}
+	for _, q := range said.GPUs[:min(len(said.GPUs), len(total.GPUs))] {
+		room.GPUs = append(room.GPUs, max(0, min(q, raygo.Unit)))
+	}
+	return room
+}
+
+// endRound plans the groups in their order, each on what those before it have left.
+func (p *Placer) endRound(r *round) {
+	p.round, p.last = nil, r.free
+	unplaced := map[*raygo.GroupOptions]bool{}
+	for _, w := range p.placeable() {
+		if p.byID[w.id] != w || unplaced[w.options] && !w.repair {
+			continue
+		}
+		spots := Plan(w.options, w.at, r.free)
+		if spots == nil {
+			spots = Plan(w.options, w.at, r.soon)
+		}
+		if spots == nil {
+			unplaced[w.options] = unplaced[w.options] || !w.repair
+			continue
+		}
+		for _, s := range spots {
+			i := slices.IndexFunc(r.free, func(m Machine) bool { return m.Peer == s.Peer })
+			deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
+			deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
+		}
+		p.reserve(w, spots, r.patience)
+	}
+	if len(unplaced) > 0 {
+		p.pause(r.asked)
+	}
+}
+
+// reserve asks each peer of a plan for its bundles.
+func (p *Placer) reserve(w *want, spots []Spot, patience time.Duration) {
+	p.number++
+	t := &try{
+		holding: msg.Holding{Group: w.id, Award: p.number}, began: p.step.Now, spots: spots, silent: map[string]bool{},
+	}
+	shares := map[string][]msg.Bundle{}
+	for _, s := range spots {
+		shares[s.Peer] = append(shares[s.Peer], msg.Bundle{Index: s.Bundle, Bundle: w.options.Bundles[s.Bundle]})
+		t.silent[s.Peer] = true
+	}
+	w.try = t
+	for _, peer := range slices.Sorted(maps.Keys(shares)) {
+		if w.try == t {
+			t.peers = append(t.peers, peer)
+			p.host.Send(peer, &msg.Reserve{Holding: t.holding, Bundles: shares[peer], Patience: patience})
+		}
+	}
+	if w.try != t {
+		return
+	}
+	p.step.AfterIf(patience+reserveWait, func() bool { return w.try == t }, func() {
+		p.abort(w, "peer "+slices.Min(slices.Collect(maps.Keys(t.silent)))+" did not make room in time")
+		p.pause(0)
+	})
+}
+
+// Reserved takes a peer's answer to Reserve. One for a try that is over needs no reply: its Unreserve
+// has been sent, or was lost with a link, and then the peer's inventory names the bundles.
+func (p *Placer) Reserved(peer string, m *msg.Reserved) {
+	w := p.byID[m.Holding.Group]
+	if !p.Tries(m.Holding) || !w.try.silent[peer] {
+		return
+	}
+	t := w.try
+	delete(t.silent, peer)
+	switch {
+	case m.Refusal != "":
+		p.abort(w, "peer "+peer+" refused: "+m.Refusal)
+		p.pause(0)
+	case len(t.silent) == 0:
+		w.try = nil
+		p.drop(w)
+		p.host.Placed(t.holding, t.spots)
+	}
+}
+
+// abort ends a group's try, if it has one, and gives back what that has won.
+func (p *Placer) abort(w *want, why string) {
+	t := w.try
+	if t == nil {
+		return
+	}
+	w.try, w.refusal = nil, cmp.Or(why, w.refusal)
+	for _, peer := range t.peers {
+		p.host.Send(peer, new(msg.Unreserve(t.holding)))
+	}
+}

@@ -1,0 +1,119 @@
+package gang
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Why says in a sentence why a group lacks bundles, and whether it would even if all peers were idle.
+func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
+	switch w := p.byID[id]; {
+	case w == nil:
+		return "", false
+	case w.infeasible != "":
+		return "infeasible: " + w.infeasible, true
+	case w.try != nil:
+		return "room is being set aside for it; it waits for peer " +
+			strings.Join(slices.Sorted(maps.Keys(w.try.silent)), ", "), false
+	case w.refusal != "":
+		return noRoom + "; at its last try, " + w.refusal, false
+	}
+	return noRoom, false
+}
+
+const noRoom = "the peers could hold it, but groups, actors or long-running tasks have the room"
+
+// infeasible says why idle machines could not hold the bundles that have no place, or "".
+func infeasible(group *raygo.GroupOptions, at []string, machines []Machine) string {
+	if Plan(group, at, machines) != nil {
+		return ""
+	}
+	p := newProblem(group, at, machines)
+	if it := p.items[0]; len(it.bins) == 0 {
+		return fmt.Sprintf("no peer has what bundle %d asks for: %s", it.index, describe(&group.Bundles[it.index]))
+	}
+	bundles := msg.Many(len(p.items), "bundle")
+	switch group.Strategy {
+	case raygo.GroupStrictPack:
+		return "no single peer has enough for its " + bundles
+	case raygo.GroupStrictSpread:
+		return fmt.Sprintf("each bundle needs a peer of its own, and there is none for %d of %d",
+			len(Unmatched(group, at, machines)), len(at))
+	default:
+		return fmt.Sprintf("the %s that could take part cannot hold its %s", msg.Many(len(p.bins), "peer"), bundles)
+	}
+}
+
+func describe(b *raygo.Bundle) string {
+	amounts := b.Amounts()
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(amounts)) {
+		parts = append(parts, name+" "+msg.Amount(name, amounts[name]))
+	}
+	if b.Selector != "" {
+		parts = append(parts, "labels "+b.Selector)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Need is equal bundles for which room is lacking.
+type Need struct {
+	Group      raygo.TaskID
+	Amounts    map[string]raygo.Quantity
+	Count      int
+	Apart      bool   // each needs a peer of its own, and none that is there will do
+	Infeasible string // why no peer could hold even one
+}
+
+// Needs says what the waiting groups lack. Bundles that must share a peer count as one.
+func (p *Placer) Needs() (all []Need) {
+	for _, w := range p.waiting {
+		group := w.options
+		var lacking []int
+		for i, peer := range w.at {
+			if peer == "" {
+				lacking = append(lacking, i)
+			}
+		}
+		apart := group.Strategy == raygo.GroupStrictSpread
+		switch {
+		case apart && w.infeasible != "":
+			lacking = Unmatched(group, w.at, p.machines)
+		case apart:
+			lacking = Unmatched(group, w.at, p.last)
+		}
+		first := len(all)
+		for _, i := range lacking {
+			amounts := group.Bundles[i].Amounts()
+			switch last := len(all) - 1; {
+			case last >= first && group.Strategy == raygo.GroupStrictPack:
+				for name, q := range amounts {
+					all[last].Amounts[name] += q
+				}
+			case last >= first && maps.Equal(all[last].Amounts, amounts):
+				all[last].Count++
+			default:
+				all = append(all, Need{Group: w.id, Amounts: amounts, Count: 1, Apart: apart})
+				all[last+1].Infeasible = p.fitsNowhere(w, i)
+			}
+		}
+	}
+	return all
+}
+
+// fitsNowhere says why no peer could hold a bundle and those that must be with it, or "".
+func (p *Placer) fitsNowhere(w *want, bundle int) string {
+	if w.infeasible == "" || w.options.Strategy == raygo.GroupStrictPack {
+		return w.infeasible
+	}
+	alone := &raygo.GroupOptions{Bundles: w.options.Bundles[bundle : bundle+1]}
+	if Plan(alone, []string{""}, p.machines) != nil {
+		return ""
+	}
+	return w.infeasible
+}

@@ -1,0 +1,352 @@
+package job
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Bounds on a job's placement groups.
+const (
+	MaxGroups   = 1 << 16 // that are not removed
+	keptRemoved = 1000    // records of removed ones; the oldest go
+)
+
+// PlacementGroup is the record of a placement group. Either all its bundles have a peer or none has, until
+// a peer is lost.
+type PlacementGroup struct {
+	ID      raygo.TaskID
+	Number  uint32 // of the class that created it
+	Meta    []byte
+	Keeper  raygo.ProcID // the process of a detached actor, with which it ends; 0 for none
+	Created int64        // Unix nanoseconds
+
+	At      []string // the peer of each bundle; "" for none
+	Awards  []uint64 // under which that peer holds it
+	Placed  bool     // it has been whole
+	Removed string   // why it was; "" if it is not
+	Waiters []GroupWaiter
+
+	job *State
+}
+
+// GroupWaiter is an object that gets a value once a group is whole.
+type GroupWaiter struct {
+	Object raygo.ObjectID
+	Value  msg.Value
+}
+
+// Entries about placement groups.
+type (
+	// PlaceBundles says that peers hold all the bundles that a group lacked.
+	PlaceBundles struct {
+		Holding msg.Holding
+		At      []string // by bundle; "" for those that had a peer
+	}
+
+	// LoseBundles says that a peer does not have the bundles of a holding.
+	LoseBundles struct {
+		Holding msg.Holding
+		Peer    string
+	}
+
+	// RemoveGroup ends a group, and all that runs or waits in it.
+	RemoveGroup struct {
+		ID  raygo.TaskID
+		Why string
+	}
+)
+
+// Results about placement groups.
+type (
+	// GroupChanged says that a group is new or removed, or that its bundles have other peers.
+	GroupChanged struct{ Group *PlacementGroup }
+
+	// Unreserve says that a peer can give bundles back.
+	Unreserve struct {
+		Peer    string
+		Holding msg.Holding
+	}
+)
+
+// groups are a job's placement groups.
+type groups struct {
+	byID    map[raygo.TaskID]*PlacementGroup
+	named   map[actorName]*PlacementGroup // that are not removed
+	classes map[raygo.TaskID][]*Class     // whose tasks run in each
+	removed []raygo.TaskID                // the oldest first
+}
+
+func newGroups() groups {
+	return groups{
+		byID: map[raygo.TaskID]*PlacementGroup{}, named: map[actorName]*PlacementGroup{},
+		classes: map[raygo.TaskID][]*Class{},
+	}
+}
+
+// Group finds a placement group's record; nil if there is none.
+func (s *State) Group(id raygo.TaskID) *PlacementGroup { return s.groups.byID[id] }
+
+// Groups are the job's placement groups by ID, with the removed ones that still have a record.
+func (s *State) Groups() []*PlacementGroup {
+	return slices.SortedFunc(maps.Values(s.groups.byID), func(a, b *PlacementGroup) int { return byTaskID(a.ID, b.ID) })
+}
+
+// Request is what the group was created with: its name and its options.
+func (g *PlacementGroup) Request() *raygo.Request { return g.job.class(g.Number).Options.Request }
+
+// Options are the group's bundles and its strategy.
+func (g *PlacementGroup) Options() *raygo.GroupOptions { return g.Request().Group }
+
+// Detached reports whether the group is to outlive the job's driver: it is detached itself, or a detached
+// actor has made it.
+func (g *PlacementGroup) Detached() bool {
+	return g.Removed == "" && (g.Options().KeepAlive || g.Keeper != 0)
+}
+
+// Whole reports whether all its bundles are reserved.
+func (g *PlacementGroup) Whole() bool { return !slices.Contains(g.At, "") }
+
+// Classes are those whose tasks run in the group.
+func (g *PlacementGroup) Classes() []*Class { return g.job.groups.classes[g.ID] }
+
+// Holding names the holding that a bundle is part of.
+func (g *PlacementGroup) Holding(bundle int) msg.Holding {
+	return msg.Holding{Group: g.ID, Award: g.Awards[bundle]}
+}
+
+func (g *PlacementGroup) name() actorName { return actorName{g.Request().Namespace, g.Request().Name} }
+
+// GroupGone is why nothing can run in a group; nil if it exists and is not removed.
+func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
+	switch g := s.Group(id); {
+	case g == nil:
+		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed, or is of another job", id)
+	case g.Removed != "":
+		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed: %s", id, g.Removed)
+	}
+	return nil
+}
+
+// apply enters a record into the tables. It is also how a snapshot restores one.
+func (g *PlacementGroup) apply(s *State) {
+	own := *g
+	own.job = s
+	s.groups.byID[g.ID] = &own
+	switch {
+	case g.Removed != "":
+		s.groups.removed = append(s.groups.removed, g.ID)
+	case own.Request().Name != "":
+		s.groups.named[own.name()] = &own
+	}
+}
+
+func (s *State) snapshotGroups(add func(Entry)) {
+	for _, g := range s.Groups() {
+		if g.Removed == "" {
+			add(g)
+		}
+	}
+	for _, id := range s.groups.removed {
+		add(s.Group(id))
+	}
+}
+
+// groupRequest answers a request about a group. Package sdk/ipc describes the arguments.
+func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
+	var id raygo.TaskID
+	rest := e.Args[copy(id[:], e.Args):]
+	switch r.Op {
+	case raygo.OpCreateGroup:
+		s.answer(e, from, s.createGroup(e, r))
+	case raygo.OpAwaitGroup:
+		value := raw(nil)
+		if len(rest) > 0 {
+			value = raw(rest[1:])
+			value.Format = raygo.Format(rest[0])
+		}
+		s.awaitGroup(e, from, id, value)
+	case raygo.OpRemoveGroup:
+		s.Group(id).remove("by " + s.whoAsks(e.Proc, e.Parent))
+		s.answer(e, from, raw(nil))
+	default:
+		g := s.Group(id)
+		if id.IsZero() {
+			g = s.groups.named[actorName{r.Namespace, r.Name}]
+		}
+		if g == nil {
+			s.answer(e, from, failure(raygo.CodeGroupRemoved, "the job has no such placement group"))
+			return
+		}
+		s.answer(e, from, raw(slices.Concat(g.ID[:], g.Meta)))
+	}
+}
+
+func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
+	switch other := s.groups.named[actorName{r.Namespace, r.Name}]; {
+	case s.Group(e.Task) != nil:
+		return raw(nil)
+	case e.Refused != nil:
+		return msg.Fail(e.Refused)
+	case other != nil:
+		return failure(raygo.CodeNameTaken, "the name %q is taken by placement group %s", r.Name, other.ID)
+	case len(s.groups.byID)-len(s.groups.removed) >= MaxGroups:
+		return failure(raygo.CodeQueueFull, "the job has %d placement groups, the limit: remove some", MaxGroups)
+	}
+	n := len(r.Group.Bundles)
+	g := &PlacementGroup{
+		ID: e.Task, Number: uint32(e.Class), Meta: e.Args, Created: e.Created,
+		At: make([]string, n), Awards: make([]uint64, n),
+	}
+	if t := s.Task(e.Parent); t != nil && t.actor != nil && t.actor.Options().KeepAlive && !r.Group.KeepAlive {
+		g.Keeper = e.Proc
+	}
+	g.apply(s)
+	s.emit(GroupChanged{s.Group(g.ID)})
+	return raw(nil)
+}
+
+func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Value) {
+	switch g, gone := s.Group(id), s.GroupGone(id); {
+	case gone != nil:
+		s.answer(e, from, msg.Fail(gone))
+	case g.Whole():
+		s.answer(e, from, value)
+	default:
+		o := s.newObject(e.Task.Object(0), uint32(e.Class))
+		o.Submitter = from.ID
+		from.hold(o, 1)
+		if len(g.Waiters)%64 == 0 { // a program that polls leaves many
+			g.Waiters = slices.DeleteFunc(g.Waiters, func(w GroupWaiter) bool { return s.Object(w.Object) == nil })
+		}
+		g.Waiters = append(g.Waiters, GroupWaiter{o.ID, value})
+	}
+}
+
+func (e *PlaceBundles) apply(s *State) {
+	g := s.Group(e.Holding.Group)
+	if g == nil || g.Removed != "" || len(e.At) != len(g.At) {
+		return
+	}
+	for i := range g.At {
+		if (g.At[i] == "") == (e.At[i] == "") {
+			return // a group is whole or absent
+		}
+	}
+	for i, peer := range e.At {
+		if peer != "" {
+			g.At[i], g.Awards[i] = peer, e.Holding.Award
+		}
+	}
+	g.Placed = true
+	s.emit(GroupChanged{g})
+	for _, w := range g.Waiters {
+		s.resolve(s.Owner, w.Object, w.Value, nil)
+	}
+	g.Waiters = nil
+}
+
+func (e *LoseBundles) apply(s *State) {
+	if g := s.Group(e.Holding.Group); g != nil {
+		g.lose(func(i int) bool { return g.At[i] == e.Peer && g.Awards[i] == e.Holding.Award })
+	}
+}
+
+// loseBundlesAt follows the loss of a peer.
+func (s *State) loseBundlesAt(peer string) {
+	for _, g := range s.Groups() {
+		g.lose(func(i int) bool { return g.At[i] == peer })
+	}
+}
+
+// lose takes some bundles from their peers, which are told in case they do have them.
+func (g *PlacementGroup) lose(chosen func(bundle int) bool) {
+	told := map[Unreserve]bool{}
+	for i, peer := range g.At {
+		if peer == "" || !chosen(i) {
+			continue
+		}
+		if u := (Unreserve{peer, g.Holding(i)}); !told[u] {
+			told[u] = true
+			g.job.emit(u)
+		}
+		g.At[i] = ""
+	}
+	if len(told) > 0 && g.Removed == "" {
+		g.job.emit(GroupChanged{g})
+	}
+}
+
+func (e *RemoveGroup) apply(s *State) { s.Group(e.ID).remove(e.Why) }
+
+// removeGroupsOf follows the end of a process.
+func (s *State) removeGroupsOf(p *Proc) {
+	if len(s.groups.byID) == len(s.groups.removed) {
+		return
+	}
+	for _, g := range s.Groups() {
+		if g.Keeper == p.ID {
+			g.remove("the process of the detached actor that made it has ended")
+		}
+	}
+}
+
+// remove ends a group, which may be nil or removed already.
+func (g *PlacementGroup) remove(why string) {
+	if g == nil || g.Removed != "" {
+		return
+	}
+	s := g.job
+	g.Removed = cmp.Or(why, "no reason was given")
+	delete(s.groups.named, g.name())
+	gone := s.GroupGone(g.ID)
+	for _, t := range g.tasks() {
+		if t.actor != nil {
+			t.actor.kill(gone.Message)
+		} else if !t.Settled {
+			t.stop(true)
+			t.fail(gone)
+		}
+	}
+	for _, w := range g.Waiters {
+		s.failObject(w.Object, msg.Fail(gone))
+	}
+	g.Waiters = nil
+	g.lose(func(int) bool { return true })
+	s.emit(GroupChanged{g})
+	s.groups.removed = append(s.groups.removed, g.ID)
+	if len(s.groups.removed) > keptRemoved {
+		delete(s.groups.byID, s.groups.removed[0])
+		s.groups.removed = s.groups.removed[1:]
+	}
+}
+
+// tasks are the unfinished tasks and living actors in the group.
+func (g *PlacementGroup) tasks() (all []*Task) {
+	if len(g.Classes()) == 0 {
+		return nil
+	}
+	among := slices.Values(slices.SortedFunc(slices.Values(g.job.given), func(a, b *Task) int {
+		return byTaskID(a.ID, b.ID)
+	}))
+	if slices.ContainsFunc(g.Classes(), func(cl *Class) bool { return cl.Pending > 0 }) {
+		among = g.job.Tasks // there may be millions, so only if some may wait
+	}
+	for t := range among {
+		if m := t.options().Group; m != nil && m.ID == g.ID && !t.Settled {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// bundlePeers are the peers that hold a bundle, some of them several times.
+func (s *State) bundlePeers() (peers []string) {
+	for _, g := range s.Groups() {
+		peers = append(peers, g.At...)
+	}
+	return peers
+}

@@ -1,0 +1,128 @@
+package owner
+
+import (
+	"fmt"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/gang"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+)
+
+// Confiner is a Dispatcher that can be limited to some peers, as the classes of a placement group are.
+type Confiner interface{ Confine(c *place.Confinement) }
+
+// groupChanged has a group's missing bundles placed, and its tasks sent to where the others are.
+func (o *Owner) groupChanged(g *job.PlacementGroup) {
+	for _, state := range g.Classes() {
+		if cl, ok := state.Soft.(*Class); ok {
+			cl.confine()
+		}
+	}
+	if g.Removed != "" || g.Whole() {
+		o.Gangs.Forget(g.ID)
+	} else {
+		o.Gangs.Want(g.ID, g.Options(), g.At, g.Placed)
+	}
+}
+
+// confine limits a class of a placement group to the peers of the bundles that it may run in.
+func (cl *Class) confine() {
+	o, opts := cl.o, &cl.state.Options
+	dispatcher, ok := cl.dispatcher.(Confiner)
+	if opts.Group == nil || !ok {
+		return
+	}
+	id := opts.Group.ID
+	c := &place.Confinement{Never: o.State.GroupGone(id), Why: func() string {
+		why, _ := o.Gangs.Why(id)
+		return fmt.Sprintf("it waits for its placement group %s: %s", id, why)
+	}}
+	if g := o.State.Group(id); c.Never == nil {
+		c.Never = raygo.Fail(raygo.CodeUnschedulable, "it fits no bundle of placement group %s that it may run in", id)
+		for i, peer := range g.At {
+			if opts.Group.Allows(i) && g.Options().Bundles[i].Holds(opts) {
+				c.Never, c.Peers = nil, append(c.Peers, peer)
+			}
+		}
+	}
+	slices.Sort(c.Peers)
+	c.Peers = slices.DeleteFunc(slices.Compact(c.Peers), func(peer string) bool { return peer == "" })
+	dispatcher.Confine(c)
+}
+
+// compareBundles mends the difference between the bundles that a peer holds and those that it should.
+func (o *Owner) compareBundles(peer string, held []msg.Holding) {
+	has, should := map[msg.Holding]bool{}, map[msg.Holding]bool{}
+	for _, h := range held {
+		has[h] = true
+	}
+	var lost []msg.Holding
+	for _, g := range o.State.Groups() {
+		for i, at := range g.At {
+			if h := g.Holding(i); at == peer && !should[h] {
+				should[h] = true
+				if !has[h] {
+					lost = append(lost, h)
+				}
+			}
+		}
+	}
+	for _, h := range held {
+		if !should[h] && !o.Gangs.Tries(h) {
+			gangHost{o}.Send(peer, new(msg.Unreserve(h)))
+		}
+	}
+	for _, h := range lost {
+		o.Apply(&job.LoseBundles{Holding: h, Peer: peer})
+	}
+}
+
+// gangHost is the owner as package gang sees it.
+type gangHost struct{ o *Owner }
+
+func (h gangHost) Machines() []gang.Machine {
+	return h.o.g.placer.Machines(h.o.State.Builds, h.o.State.Term > 1)
+}
+
+func (h gangHost) Send(peer string, message msg.Message) {
+	o, g := h.o, h.o.g
+	if peer != g.cfg.Self {
+		if _, ok := message.(*msg.Reserve); ok && g.peers[peer] != nil {
+			g.host.Open(o.State.ID, peer)
+		}
+		g.send(peer, message)
+		return
+	}
+	switch m := message.(type) {
+	case *msg.Survey:
+		o.Gangs.Room(peer, g.exec.Survey(m))
+	case *msg.Reserve:
+		o.here.Reserve(m)
+	case *msg.Unreserve:
+		o.here.Unreserve(msg.Holding(*m))
+	}
+}
+
+func (h gangHost) Placed(holding msg.Holding, spots []gang.Spot) {
+	g := h.o.State.Group(holding.Group)
+	e := &job.PlaceBundles{Holding: holding}
+	if g != nil {
+		e.At = make([]string, len(g.At))
+		for _, s := range spots {
+			e.At[s.Bundle] = s.Peer
+		}
+		h.o.Apply(e)
+	}
+	for _, s := range spots { // the group may have changed in an entry whose results are yet to be acted on
+		if g == nil || g.At[s.Bundle] != s.Peer || g.Holding(s.Bundle) != holding {
+			h.Send(s.Peer, new(msg.Unreserve(holding)))
+		}
+	}
+}
+
+func (h gangHost) Infeasible(id raygo.TaskID, why string) {
+	h.o.g.step.Warn(h.o.State.ID, "placement group %s cannot be placed as the cluster stands: %s; it waits", id, why)
+}
