@@ -15,6 +15,7 @@ const (
 	OpAwaitGroup  Op = 17 // is answered once all its bundles are reserved
 	OpRemoveGroup Op = 18
 	OpFindGroup   Op = 19 // by Name and Namespace, or by ID
+	OpListGroups  Op = 20
 )
 
 // GroupStrategy says how the bundles of a placement group are laid out over peers.
@@ -106,7 +107,7 @@ func (m *Membership) Allows(bundle int) bool { return m.Bundle == AnyBundle || m
 
 func (o *Options) groupsInRange() bool {
 	if m := o.Group; m != nil {
-		return m.Bundle >= AnyBundle && o.Method == nil && o.Request == nil && o.Strategy.Kind == StrategyDefault
+		return m.Bundle >= AnyBundle && o.Method == nil && o.Request == nil
 	}
 	if o.Request == nil || o.Request.Op != OpCreateGroup {
 		return true

@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"cmp"
 	"fmt"
 
 	raygo "github.com/raygo/raygo"
@@ -49,16 +50,9 @@ type GroupView struct {
 func (c *Core) Groups() (all []GroupView) {
 	for _, j := range c.ownJobs() {
 		for _, g := range j.own.State.Groups() {
-			v := GroupView{ID: g.ID, Request: g.Request(), State: "PENDING", At: append([]string{}, g.At...)}
+			v := GroupView{ID: g.ID, Request: g.Request(), State: g.State(), At: append([]string{}, g.At...)}
 			v.Reason, v.Infeasible = j.own.Gangs.Why(g.ID)
-			switch {
-			case g.Removed != "":
-				v.State, v.Reason = "REMOVED", g.Removed
-			case g.Whole():
-				v.State = "CREATED"
-			case g.Placed:
-				v.State = "RESCHEDULING"
-			}
+			v.Reason = cmp.Or(g.Removed, v.Reason)
 			all = append(all, v)
 		}
 	}

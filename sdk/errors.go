@@ -135,6 +135,7 @@ var codeErrors = map[words.Code][]error{
 	words.CodeActorUnavailable: {ErrActorUnavailable},
 	words.CodeNoActor:          {ErrNoActor},
 	words.CodeNameTaken:        {ErrNameTaken},
+	words.CodeGroupRemoved:     {ErrGroupRemoved},
 }
 
 // errorOf is the Go error that a failure becomes in the process that gets it.

@@ -2,8 +2,10 @@ package job
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -169,6 +171,8 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 			value.Format = raygo.Format(rest[0])
 		}
 		s.awaitGroup(e, from, id, value)
+	case raygo.OpListGroups:
+		s.answer(e, from, s.listGroups(id))
 	case raygo.OpRemoveGroup:
 		s.Group(id).remove("by " + s.whoAsks(e.Proc, e.Parent))
 		s.answer(e, from, raw(nil))
@@ -349,4 +353,32 @@ func (s *State) bundlePeers() (peers []string) {
 		peers = append(peers, g.At...)
 	}
 	return peers
+}
+
+// State is the name of the group's state in lists.
+func (g *PlacementGroup) State() string {
+	switch {
+	case g.Removed != "":
+		return "REMOVED"
+	case g.Whole():
+		return "CREATED"
+	case g.Placed:
+		return "RESCHEDULING"
+	}
+	return "PENDING"
+}
+
+// listGroups describes one group, or with a zero ID all, in the form that sdk/ipc gives.
+func (s *State) listGroups(id raygo.TaskID) msg.Value {
+	var b []byte
+	for _, g := range s.Groups() {
+		if id.IsZero() || id == g.ID {
+			b = fmt.Appendf(b, "%s %s %s %x %x %s\n",
+				g.ID, g.State(), g.Options().Strategy, g.Request().Name, g.Meta, strings.Join(g.At, " "))
+		}
+	}
+	if len(b) > maxAnswer {
+		return failure(raygo.CodeQueueFull, "the job's placement groups do not fit one answer: ask for one by one")
+	}
+	return raw(b)
 }

@@ -5,7 +5,7 @@ import raygo "github.com/raygo/raygo"
 // Placement groups use the frames of tasks, if Welcome.Actors is set. A task or an actor enters a group by
 // Options.Group. It fails with CodeGroupRemoved if the group is removed, or is none of its job.
 //
-// All else is a Submit of a class with Options.Request. Its arguments are plain bytes, and its result 0 is
+// All else is a Submit of a class with Options.Request. It has one inline argument, and its result 0 is
 // in FormatRaw unless said otherwise:
 //
 //	operation      arguments                    result
@@ -13,6 +13,10 @@ import raygo "github.com/raygo/raygo"
 //	OpAwaitGroup   group (20) · format · value  that value, once all bundles are reserved; or CodeGroupRemoved
 //	OpRemoveGroup  group (20)                   empty, also if there is no such group
 //	OpFindGroup    nothing, or group (20)       a FoundGroup, by name or by ID; or CodeGroupRemoved
+//	OpListGroups   nothing, or group (20)       a line of text for each group, or for that one
+//
+// A line has these words, each after one space: the ID, the state, the strategy, the name and the meta in
+// hexadecimal, and the peer of each bundle, which may be empty.
 //
 // Meta is what an SDK needs to make a handle. Peers do not read it.
 

@@ -96,6 +96,9 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 			ev.Streams = append(ev.Streams, a.Stream)
 		}
 	}
+	if len(s.Args.List) == 1 && p.requests[s.Class] { // the core reads this argument, and knows no frames
+		ev.Args = bytes.Clone(s.Args.List[0].Bytes)
+	}
 	if p.keeps[s.Class] {
 		p.batch.events = append(p.batch.events, ev)
 		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
@@ -265,6 +268,7 @@ func (p *Proc) defineClass(b []byte) error {
 	if p.defined++; p.defined > maxClasses {
 		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
 	}
+	p.requests[local] = def.Options.Request != nil
 	p.table.Loop.Turn(func() { p.classes[local] = p.job.InternClass(&def) })
 	delete(p.actorClasses, local)
 	if !def.Options.Plain() && p.guest == nil {

@@ -35,10 +35,11 @@ type Proc struct {
 	hello   ipc.Hello
 	version uint16 // of the protocol, as agreed
 
-	classes map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
-	keeps   map[uint32]bool        // classes whose results the job keeps, for a script that starts again
-	defined int                    // classes so far, also under one number; the reader's
-	batch   batch                  // likewise
+	classes  map[uint32]msg.ClassID // by the process's own numbers; only the reader uses it
+	keeps    map[uint32]bool        // classes whose results the job keeps, for a script that starts again
+	requests map[uint32]bool        // classes whose calls the owner answers itself
+	defined  int                    // classes so far, also under one number; the reader's
+	batch    batch                  // likewise
 
 	actorClasses map[uint32]*raygo.Options // of the classes that are not plain; the reader's
 	proxies      proxies
@@ -104,7 +105,8 @@ type Worker interface {
 func (t *Table) NewProc(c *ipc.Conn) *Proc {
 	p := &Proc{
 		table: t, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
-		pins: map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
+		requests: map[uint32]bool{},
+		pins:     map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]room{},
 		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
 		actorClasses: map[uint32]*raygo.Options{}, claims: map[raygo.ObjectID]func(){},
 	}

@@ -40,7 +40,6 @@ def test_an_id_survives_each_form(cls):
         "java_function('a', 'b')",
         "data.from_pandas_refs([])",
         "experimental.internal_kv._internal_kv_get('a')",
-        "util.placement_group([{'CPU': 1}])",
         "util.state.list_logs()",
     ],
 )

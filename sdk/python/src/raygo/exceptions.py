@@ -305,7 +305,7 @@ class RayDirectTransportError(RayError):
 
 
 class TaskPlacementGroupRemoved(RayError):
-    """Never raised."""
+    """The placement group of the task was removed."""
 
 
 class UserCodeException(RayError):

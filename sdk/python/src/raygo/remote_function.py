@@ -7,7 +7,7 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, overload
 
-from raygo._calls import _call, _options
+from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
 from raygo._env import _late, _runtime_env, _threads
 from raygo._objects import _session, _values
@@ -62,7 +62,10 @@ class RemoteFunction(Generic[Handle]):
         session = _session.current()
         epoch, number, code = self._class
         handle: Handle
-        if epoch is not session.epoch or self._additions is not _late.additions():
+        if session.task and _groups.current(session):  # the call may join the group, so its class is not kept
+            _, number, code = self._define(session)
+            self._class = (None, number, code)
+        elif epoch is not session.epoch or self._additions is not _late.additions():
             if session.local_mode:
                 from raygo._calls import _local
 

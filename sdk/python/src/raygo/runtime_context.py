@@ -6,7 +6,7 @@ import warnings
 from types import SimpleNamespace
 from typing import Any
 
-from raygo._calls import _cluster
+from raygo._calls import _cluster, _groups
 from raygo._calls._actors import Actor
 from raygo._env import _runtime_env
 from raygo._objects import _session
@@ -94,7 +94,11 @@ class RuntimeContext:
     """Describes this process and the task that it runs. In a driver, what is about a task is None."""
 
     worker = Process()
-    should_capture_child_tasks_in_placement_group = False
+
+    @property
+    def should_capture_child_tasks_in_placement_group(self) -> bool:
+        """Whether what this task or actor submits joins its placement group."""
+        return bool(_groups.current(_session.current()).get(_groups.CAPTURE))
 
     def get_job_id(self) -> str:
         """Return the job's ID."""
@@ -155,8 +159,10 @@ class RuntimeContext:
         actor = _session.current().actor
         return bool(actor and actor.constructor.attempt)
 
-    def get_placement_group_id(self) -> None:
-        """Return None: there are no placement groups."""
+    def get_placement_group_id(self) -> str | None:
+        """Return the ID of the placement group that this task or actor runs in, if any."""
+        membership = _groups.current(_session.current())
+        return str(membership[_groups.ID].hex()) if membership else None
 
     def get_assigned_resources(self) -> dict[str, float]:
         """Return what the task takes, as in {"CPU": 1.0}. A driver takes nothing."""

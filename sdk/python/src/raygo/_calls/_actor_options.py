@@ -6,7 +6,7 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
-from raygo._calls import _options, _strategies
+from raygo._calls import _groups, _options, _strategies
 from raygo._calls._interface import Interface
 from raygo._env import _runtime_env, _threads
 from raygo._objects._session import Session
@@ -175,6 +175,8 @@ def encode(session: Session, options: Mapping[str, Any], interface: Interface, m
     shared["max_retries"] = min(given.get("max_restarts", 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
     encoded = _options.encode(shared, 1 if "name" in given else 0, env)
+    if not names_any:
+        _groups.membership(shared, {"CPU": 1 / _wire.UNIT})  # in a group it needs a bundle that has some
     encoded[_wire.ACTOR] = {
         _wire.ACTOR_CLASS: interface.name,
         _wire.ACTOR_NAME: given.get("name", ""),

@@ -6,8 +6,6 @@ import functools
 from collections.abc import Callable
 from typing import NoReturn
 
-NO_GROUPS = "raygo has no placement groups. Use resources, label_selector or scheduling_strategy."
-
 
 @functools.lru_cache(256)
 def warn(text: str) -> None:

@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
-from raygo._calls import _cluster, _notices, _strategies
+from raygo._calls import _cluster, _groups, _notices, _strategies
 from raygo._env import _runtime_env
 from raygo._protocol import _wire
 
@@ -56,11 +56,9 @@ _TYPES = {
 _LEAST = {"max_retries": -1, "max_calls": 0, "_generator_backpressure_num_objects": -1}
 _IGNORED = ("_metadata", "_labels")
 _DEFAULT_ONLY = {
-    "placement_group": "default",
-    "placement_group_bundle_index": -1,
     "object_store_memory": 0,
 }
-_ONLY_IN_GROUPS = ("placement_group_capture_child_tasks",)
+_ONLY_IN_GROUPS = ("placement_group", "placement_group_bundle_index", "placement_group_capture_child_tasks")
 _LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
 _UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
@@ -99,6 +97,9 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
     returns = options.get("num_returns")
     if options.get("memoize") and (returns not in (None, 1) or (yields and returns is None)):
         raise ValueError("memoize needs a function with one result: it is not for generators or num_returns")
+    group = getattr(options.get("scheduling_strategy"), "placement_group", options.get("placement_group"))
+    if group not in (None, "default") and not isinstance(group, _groups.PlacementGroup):
+        raise ValueError(f"placement_group must be what placement_group() returns, got {group!r}")
     _resources(options)
     _strategies.encode(options)
     _runtime_env.checked(options.get("runtime_env"))
@@ -167,6 +168,10 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str]) 
         # Many libraries give a GPU's memory back only when their process ends.
         _wire.MAX_CALLS: given.get("max_calls", 1 if given.get("num_gpus") else 0),
     }
+    needs = {name: amount / _wire.UNIT for name, amount in encoded[_wire.CUSTOM].items()}
+    needs |= {"CPU": encoded[_wire.CPU] / _wire.UNIT, "GPU": encoded[_wire.GPU] / _wire.UNIT}
+    if membership := _groups.membership(options, needs | {"memory": encoded[_wire.MEMORY]}):
+        encoded[_groups.GROUP] = membership
     if timeout := given.get("timeout"):
         encoded[_wire.TIMEOUT] = math.ceil(min(timeout, _LONGEST) * 1e9)
     if priority := given.get("priority"):

@@ -6,7 +6,6 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from raygo._calls._notices import NO_GROUPS
 from raygo._protocol._ids import NodeID
 
 NODE_ID = "ray.io/node-id"
@@ -88,7 +87,7 @@ class NodeLabelSchedulingStrategy:
 
 
 class PlacementGroupSchedulingStrategy:
-    """raygo has no placement groups. A task accepts this only with `placement_group=None`."""
+    """Run in a bundle of a placement group, with -1 in any. With `placement_group=None`, run outside."""
 
     def __init__(
         self,
@@ -139,8 +138,6 @@ def encode(options: Mapping[str, Any], implied: Sequence[Mapping[str, object]] =
 def _strategy(options: Mapping[str, Any]) -> object:
     strategy = options.get("scheduling_strategy") or "DEFAULT"
     if isinstance(strategy, PlacementGroupSchedulingStrategy):
-        if strategy.placement_group is not None:
-            raise ValueError(f"scheduling_strategy: {NO_GROUPS}")
         return "DEFAULT"
     if isinstance(strategy, (NodeAffinitySchedulingStrategy, NodeLabelSchedulingStrategy)):
         return strategy

@@ -31,6 +31,7 @@ _CLASSES: dict[int, type[RayError]] = {
     10: exceptions.OutOfMemoryError,
     11: exceptions.ObjectStoreFullError,
     12: exceptions.OutOfDiskError,
+    25: exceptions.TaskPlacementGroupRemoved,
     14: exceptions.RuntimeEnvSetupError,
     18: exceptions.TaskUnschedulableError,
     20: exceptions.NotKnownYetError,

@@ -114,9 +114,9 @@ class ActorID(UniqueID):
 
 
 class PlacementGroupID(UniqueID):
-    """Nothing has one: there are no placement groups."""
+    """The ID of a placement group, which is that of the call that creates it."""
 
-    _SIZE = 18
+    _SIZE = _wire.TASK_ID
 
 
 class ActorClassID(UniqueID):

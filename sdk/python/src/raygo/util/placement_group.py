@@ -1,24 +1,156 @@
-"""raygo has no placement groups. These names let a library be imported for its tasks."""
+"""Placement groups: bundles of resources that are reserved all together or not at all."""
 
 from __future__ import annotations
 
+import pickle
+import warnings
 from typing import Any
 
-from raygo._calls._notices import NO_GROUPS, refusing
+from raygo._calls import _groups, _options, _strategies
+from raygo._calls._groups import Bundles, PlacementGroup
+from raygo._objects import _session
+from raygo._protocol import _wire
+from raygo._protocol._ids import PlacementGroupID
+from raygo.exceptions import RayError, RaySystemError
 
-placement_group = refusing("placement_group", NO_GROUPS)
-get_placement_group = refusing("get_placement_group", NO_GROUPS)
-remove_placement_group = refusing("remove_placement_group", NO_GROUPS)
+__all__ = [
+    "PlacementGroup",
+    "get_current_placement_group",
+    "get_placement_group",
+    "placement_group",
+    "placement_group_table",
+    "remove_placement_group",
+]
+
+_STRATEGIES = ("PACK", "SPREAD", "STRICT_PACK", "STRICT_SPREAD")  # by their numbers
+VALID_PLACEMENT_GROUP_STRATEGIES = set(_STRATEGIES)
+_BUNDLES, _STRATEGY, _KEEP_ALIVE, _PREFER = range(1, 5)  # fields of raygo.GroupOptions
+_SELECTOR = 5  # of raygo.Bundle, whose other fields are those of raygo.Options
+_MAX_BUNDLES, _MAX_CUSTOM, _MAX_NAME = 10_000, 32, 1024
 
 
-class PlacementGroup:
-    """For annotations only: nothing returns one."""
+def placement_group(
+    bundles: Bundles,
+    strategy: str = "PACK",
+    name: str = "",
+    lifetime: str | None = None,
+    _soft_target_node_id: str | None = None,
+    bundle_label_selector: list[dict[str, str]] | None = None,
+) -> PlacementGroup:
+    """Ask for a group, and return without waiting for its bundles: see `PlacementGroup.ready`."""
+    validate_placement_group(bundles, strategy, lifetime, _soft_target_node_id, bundle_label_selector)
+    if len((name or "").encode()) > _MAX_NAME:
+        raise ValueError(f"the name of a placement group can have at most {_MAX_NAME} bytes")
+    selectors = bundle_label_selector or [{}] * len(bundles)
+    options = {
+        _BUNDLES: [_encode(bundle, selector) for bundle, selector in zip(bundles, selectors, strict=True)],
+        _STRATEGY: _STRATEGIES.index(strategy),
+        _KEEP_ALIVE: lifetime == "detached",
+        _PREFER: _soft_target_node_id or "",
+    }
+    specs = [{resource: float(amount) for resource, amount in bundle.items() if amount} for bundle in bundles]
+    answer = _groups.ask({_groups.OP: _groups.CREATE, _groups.OPTIONS: options} | _named(name), pickle.dumps(specs))
+    try:
+        _groups.get(answer)
+    except (RayError, ValueError) as error:
+        raise RaySystemError(f"the placement group was not created: {error}") from None
+    return PlacementGroup(PlacementGroupID(answer.binary()[: _wire.TASK_ID]), specs)
 
 
-def get_current_placement_group() -> None:
-    """Return None, as for any task of Ray outside a group."""
+def remove_placement_group(placement_group: PlacementGroup) -> None:
+    """Give a group's bundles back, and kill what runs in them."""
+    _groups.get(_groups.ask({_groups.OP: _groups.REMOVE}, placement_group.id.binary()))
 
 
-def placement_group_table(placement_group: None = None) -> dict[str, Any]:
-    """Return an empty table."""
-    return {}
+def get_placement_group(placement_group_name: str) -> PlacementGroup:
+    """Return the job's group of this name. Raises ValueError if there is none."""
+    if not placement_group_name:
+        raise ValueError("Please supply a non-empty value to get_placement_group")
+    return _groups.find(_named(placement_group_name), b"")
+
+
+def get_current_placement_group() -> PlacementGroup | None:
+    """Return the group that this task or actor runs in, if any."""
+    membership = _groups.current(_session.current())
+    return PlacementGroup(PlacementGroupID(membership[_groups.ID])) if membership else None
+
+
+def placement_group_table(placement_group: PlacementGroup | None = None) -> dict[str, Any]:
+    """Describe one group, or all groups of the job by their IDs."""
+    wanted = placement_group.id.binary() if placement_group else b""
+    table = {}
+    for line in _groups.get(_groups.ask({_groups.OP: _groups.LIST}, wanted)).decode().splitlines():
+        id, state, strategy, name, meta, *peers = line.split(" ")
+        table[id] = {
+            "placement_group_id": id,
+            "name": bytes.fromhex(name).decode(),
+            "bundles": dict(enumerate(_groups.bundles_of(bytes.fromhex(meta)))),
+            "bundles_to_node_id": dict(enumerate(peers)),
+            "strategy": strategy,
+            "state": state,
+        }
+    return table.get(wanted.hex(), {}) if placement_group else table
+
+
+def validate_placement_group(
+    bundles: Bundles,
+    strategy: str = "PACK",
+    lifetime: str | None = None,
+    _soft_target_node_id: str | None = None,
+    bundle_label_selector: list[dict[str, str]] | None = None,
+) -> None:
+    """Raise ValueError for arguments that `placement_group` does not take."""
+    if _soft_target_node_id and strategy != "STRICT_PACK":
+        raise ValueError(f"_soft_target_node_id needs STRICT_PACK, got {strategy}")
+    _validate_bundles(bundles)
+    if bundle_label_selector is not None:
+        _validate_bundle_label_selector(bundle_label_selector)
+        if len(bundle_label_selector) != len(bundles):
+            raise ValueError("The length of `bundle_label_selector` should equal the length of `bundles`.")
+    if strategy not in _STRATEGIES:
+        raise ValueError(f"Invalid placement group strategy {strategy}. There are: {', '.join(_STRATEGIES)}")
+    if lifetime not in (None, "detached"):
+        raise ValueError(f"the `lifetime` of a placement group must be either `None` or 'detached', got {lifetime!r}")
+
+
+def _validate_bundles(bundles: Any) -> None:
+    if not isinstance(bundles, list):
+        raise ValueError(f"bundles must be a list, got {type(bundles)}")
+    if not 0 < len(bundles) <= _MAX_BUNDLES:
+        raise ValueError(f"bundles must be a non-empty list of at most {_MAX_BUNDLES} resource dictionaries")
+    for bundle in bundles:
+        if not _maps_text_to(bundle, (int, float)) or "bundle" in bundle or len(bundle) > _MAX_CUSTOM:
+            raise ValueError(f"bundles must be resource dictionaries such as {{'CPU': 1}}, got {bundle!r}")
+        if not any(bundle.values()):
+            raise ValueError(f"a bundle cannot be empty or have only 0 values, got {bundle!r}")
+        if "object_store_memory" in bundle:
+            text = "Setting 'object_store_memory' for bundles is deprecated: no peer offers it"
+            warnings.warn(text, DeprecationWarning, stacklevel=4)
+
+
+def _validate_bundle_label_selector(selectors: Any) -> None:
+    if not isinstance(selectors, list) or not all(_maps_text_to(selector, str) for selector in selectors):
+        raise ValueError(f"bundle_label_selector must be a list of string dictionary selectors, got {selectors!r}")
+    try:
+        for selector in selectors:
+            _strategies._terms(selector)
+    except ValueError as error:
+        raise ValueError(f"Invalid label selector provided in bundle_label_selector: {error}") from None
+
+
+def _maps_text_to(value: object, kind: type | tuple[type, ...]) -> bool:
+    return isinstance(value, dict) and all(isinstance(k, str) and isinstance(v, kind) for k, v in value.items())
+
+
+def _encode(bundle: dict[str, float], selector: dict[str, str]) -> dict[int, Any]:
+    custom = dict(bundle)
+    cpus, gpus, memory = (custom.pop(name, 0) for name in ("CPU", "GPU", "memory"))
+    encoded = _options._resources({"num_cpus": cpus, "num_gpus": gpus, "memory": memory, "resources": custom})
+    selectors = [selector, *_options._take_places(encoded[_wire.CUSTOM])]
+    if not any(encoded.values()):
+        raise ValueError(f"the bundle {bundle} only chooses a peer: add a resource to reserve there")
+    return encoded | {_SELECTOR: ",".join(term for each in selectors for term in _strategies._terms(each))}
+
+
+def _named(name: str | None) -> dict[int, Any]:
+    return {_groups.NAME: name, _groups.NAMESPACE: _session.current().namespace} if name else {}

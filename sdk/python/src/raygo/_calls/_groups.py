@@ -1,0 +1,133 @@
+"""Asks a job's owner about placement groups. `raygo.util.placement_group` has the public names around this."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Mapping
+from typing import Any
+
+from raygo._calls import _call, _strategies
+from raygo._objects import _session, _store
+from raygo._objects._refs import ObjectRef
+from raygo._objects._session import Session
+from raygo._protocol import _wire
+from raygo._protocol._ids import PlacementGroupID
+from raygo.exceptions import TaskPlacementGroupRemoved
+
+CREATE, AWAIT, REMOVE, FIND, LIST = range(16, 21)
+OP, NAME, NAMESPACE, OPTIONS = 1, 2, 3, 16  # fields of raygo.Request
+ID, BUNDLE, CAPTURE = range(1, 4)  # fields of raygo.Membership
+_REQUEST, GROUP = 27, 28  # fields of raygo.Options
+
+Bundles = list[dict[str, float]]
+
+
+class PlacementGroup:
+    """A handle of a placement group. It can be an argument or a result, and does not keep the group alive."""
+
+    __module__ = "raygo.util.placement_group"
+
+    def __init__(self, id: PlacementGroupID, bundle_cache: Bundles | None = None) -> None:
+        self.id = id
+        self.bundle_cache = bundle_cache
+
+    @staticmethod
+    def empty() -> PlacementGroup:
+        """Return the handle that stands for no group."""
+        return PlacementGroup(PlacementGroupID.nil())
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether this is the handle that stands for no group."""
+        return self.id.is_nil()
+
+    @property
+    def bundle_specs(self) -> Bundles:
+        """The resources of each bundle."""
+        if not self.bundle_cache:
+            self.bundle_cache = find({}, self.id.binary()).bundle_cache
+        return self.bundle_cache or []
+
+    @property
+    def bundle_count(self) -> int:
+        """The number of bundles."""
+        return len(self.bundle_specs)
+
+    def ready(self) -> ObjectRef[PlacementGroup]:
+        """Return a ref that resolves to this group once all its bundles are reserved."""
+        return ask({OP: AWAIT}, self.id.binary() + bytes([_wire.PICKLE]) + pickle.dumps(self, 5))
+
+    def wait(self, timeout_seconds: float = 30) -> bool:
+        """Return whether all bundles are reserved within this time. Raises if the group is removed."""
+        try:
+            _store.get(_session.current(), [ask({OP: AWAIT}, self.id.binary())], timeout_seconds)
+        except TimeoutError:
+            return False
+        return True
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, PlacementGroup) and self.id == other.id
+
+    def __hash__(self) -> int:
+        return hash(self.id)
+
+
+def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
+    """Send a request, and return the ref of its answer."""
+    session = _session.current()
+    options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
+    number = _call.define(session, {_wire.CLASS_FUNCTION: "placement_group", _wire.CLASS_OPTIONS: options})
+    section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _wire.RAW, len(argument)) + argument + _wire.NO_IDS
+    answer: ObjectRef[Any] = _call.submit(session, number, 1, (section, ()))
+    return answer
+
+
+def get(answer: ObjectRef[Any]) -> bytes:
+    """Wait for an answer."""
+    return bytes(_store.get(_session.current(), [answer], None)[0])
+
+
+def find(name: dict[int, Any], id: bytes) -> PlacementGroup:
+    """Return a group by its name or by its ID. Raises ValueError if there is none."""
+    try:
+        found = get(ask({OP: FIND} | name, id))
+    except TaskPlacementGroupRemoved:
+        raise ValueError(f"Failed to look up placement group with name: {name.get(NAME, id.hex())}") from None
+    return PlacementGroup(PlacementGroupID(found[: _wire.TASK_ID]), bundles_of(found[_wire.TASK_ID :]))
+
+
+def bundles_of(meta: bytes) -> Bundles:
+    """Decode the bundles that a group was created with. One that a Go program has made tells of none."""
+    bundles: Bundles = pickle.loads(meta) if meta else []
+    return bundles
+
+
+def current(session: Session) -> Mapping[int, Any]:
+    """Return the raygo.Membership of the running task or its actor; it is empty outside a group."""
+    task: Any = session.task
+    return (getattr(task, "host", task).cls.options.get(GROUP) or {}) if task else {}
+
+
+def membership(options: Mapping[str, Any], needs: Mapping[str, float]) -> dict[int, Any] | None:
+    """Return the raygo.Membership of a call that needs these resources, or None if it runs in no group."""
+    strategy = options.get("scheduling_strategy")
+    given = vars(strategy) if isinstance(strategy, _strategies.PlacementGroupSchedulingStrategy) else options
+    group, index = given.get("placement_group", "default"), given.get("placement_group_bundle_index")
+    capture = given.get("placement_group_capture_child_tasks")
+    index = -1 if index is None else index
+    session = _session.active()
+    around = current(session) if session else {}
+    if capture is None:
+        capture = around.get(CAPTURE, False)
+    if group == "default" and strategy is None and capture and around:
+        return {ID: around[ID], BUNDLE: index, CAPTURE: True}
+    if group in (None, "default") or group.is_empty:
+        if index != -1:
+            raise ValueError("If placement group is not set, the value of bundle index must be -1.")
+        return None
+    bundles = group.bundle_specs
+    if index < -1 or (bundles and index >= len(bundles)):
+        raise ValueError(f"placement group bundle index {index} is invalid: the group has {len(bundles)} bundles")
+    if bundles and not any(all(bundle.get(name, 0) >= amount for name, amount in needs.items()) for bundle in bundles):
+        raise ValueError(f"the resource request {dict(needs)} cannot fit into any bundles of the group: {bundles}")
+    return {ID: group.id.binary(), BUNDLE: index, CAPTURE: bool(capture)}

@@ -1,0 +1,81 @@
+"""Placement groups, on one peer with four CPUs."""
+
+import pytest
+from waiting import eventually
+
+import raygo
+from raygo.exceptions import ActorDiedError, RaySystemError, TaskPlacementGroupRemoved
+from raygo.util import (
+    get_current_placement_group,
+    get_placement_group,
+    placement_group,
+    placement_group_table,
+    remove_placement_group,
+)
+from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy as Inside
+
+pytestmark = pytest.mark.usefixtures("session")
+
+
+@raygo.remote
+def child():
+    return get_current_placement_group()
+
+
+@raygo.remote
+def parent():
+    return raygo.get(child.remote())
+
+
+@raygo.remote
+class Member:
+    def group_of_child(self):
+        return raygo.get(child.remote())
+
+
+def test_a_group_is_found_entered_and_removed():
+    group = placement_group([{"CPU": 1}, {"CPU": 1}], name="pair")
+    assert raygo.get(group.ready()) == group == get_placement_group("pair")
+    assert get_placement_group("pair").bundle_specs == [{"CPU": 1}, {"CPU": 1}]
+    assert placement_group_table(group)["state"] == "CREATED"
+    with pytest.raises(RaySystemError, match="is taken"):
+        placement_group([{"CPU": 1}], name="pair")
+
+    assert raygo.get(parent.options(scheduling_strategy=Inside(group, 0, True)).remote()) == group
+    assert raygo.get(parent.options(scheduling_strategy=Inside(group, 0)).remote()) is None
+    member = Member.options(placement_group=group, placement_group_capture_child_tasks=True).remote()
+    assert raygo.get(member.group_of_child.remote()) == group
+
+    remove_placement_group(group)
+    with pytest.raises(ActorDiedError, match="was removed"):
+        raygo.get(member.group_of_child.remote())
+    with pytest.raises(TaskPlacementGroupRemoved):
+        raygo.get(child.options(placement_group=group).remote())
+    with pytest.raises(ValueError, match="Failed to look up"):
+        get_placement_group("pair")
+    eventually(lambda: raygo.available_resources().get("CPU") == 4)
+
+
+def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls():
+    group = placement_group([{"CPU": 1}, {"CPU": 9}])
+    ready = group.ready()
+    assert not group.wait(0.05)
+    assert placement_group_table(group)["bundles_to_node_id"] == {0: "", 1: ""}
+    with pytest.raises(ValueError, match="bundle index 2 is invalid"):
+        child.options(scheduling_strategy=Inside(group, 2)).remote()
+    with pytest.raises(ValueError, match="cannot fit into any bundles"):
+        child.options(scheduling_strategy=Inside(group), num_gpus=1).remote()
+    remove_placement_group(group)
+    with pytest.raises(TaskPlacementGroupRemoved):
+        raygo.get(ready)
+
+
+def test_a_task_goes_on_when_its_group_has_taken_its_cpu():
+    @raygo.remote(num_cpus=4)
+    def reserve_all():
+        group = placement_group([{"CPU": 4}])
+        raygo.get(group.ready())
+        remove_placement_group(group)
+        return placement_group_table(group)["state"]
+
+    assert raygo.get(reserve_all.remote()) == "REMOVED"
