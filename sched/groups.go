@@ -75,9 +75,13 @@ func (j *jobHere) groupDemands() (all []executor.Demand) {
 		if q, ok := need.Amounts[raygo.Memory]; ok {
 			shape[raygo.Memory] = float64(q)
 		}
+		var where raygo.Strategy
+		if need.Selector != "" {
+			where = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: need.Selector}
+		}
 		all = append(all, executor.Demand{
 			Function: fmt.Sprint("placement group ", need.Group), Shape: shape, Count: need.Count,
-			Infeasible: need.Infeasible, Apart: need.Apart,
+			Infeasible: need.Infeasible, Apart: need.Apart, Strategy: where,
 		})
 	}
 	return all

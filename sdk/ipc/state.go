@@ -253,6 +253,8 @@ type Demand struct {
 	Waits      string             `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"` // a wait not for resources
 	// Selector is what the labels of a peer must match. Others to fall back on follow after semicolons.
 	Selector string `cbor:"6,keyasint,omitempty" json:"label_selector,omitempty"`
+	// Apart says that they are bundles of a placement group which each need a new peer of their own.
+	Apart bool `cbor:"7,keyasint,omitempty" json:"apart,omitempty"`
 }
 
 // Summary is the answer to QuerySummary.

@@ -65,6 +65,7 @@ func describe(b *raygo.Bundle) string {
 type Need struct {
 	Group      raygo.TaskID
 	Amounts    map[string]raygo.Quantity
+	Selector   string
 	Count      int
 	Apart      bool   // each needs a peer of its own, and none that is there will do
 	Infeasible string // why no peer could hold even one
@@ -89,16 +90,16 @@ func (p *Placer) Needs() (all []Need) {
 		}
 		first := len(all)
 		for _, i := range lacking {
-			amounts := group.Bundles[i].Amounts()
+			amounts, selector := group.Bundles[i].Amounts(), group.Bundles[i].Selector
 			switch last := len(all) - 1; {
 			case last >= first && group.Strategy == raygo.GroupStrictPack:
 				for name, q := range amounts {
 					all[last].Amounts[name] += q
 				}
-			case last >= first && maps.Equal(all[last].Amounts, amounts):
+			case last >= first && maps.Equal(all[last].Amounts, amounts) && all[last].Selector == selector:
 				all[last].Count++
 			default:
-				all = append(all, Need{Group: w.id, Amounts: amounts, Count: 1, Apart: apart})
+				all = append(all, Need{Group: w.id, Amounts: amounts, Selector: selector, Count: 1, Apart: apart})
 				all[last+1].Infeasible = p.fitsNowhere(w, i)
 			}
 		}

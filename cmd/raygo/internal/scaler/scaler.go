@@ -90,6 +90,8 @@ type Demand struct {
 	Count    int
 	// Refused says that no peer can run them, whether for their size or for another reason.
 	Refused bool
+	// Apart says that they are bundles which each need a new machine of their own.
+	Apart bool
 }
 
 // Cluster is all that a decision depends on.
@@ -144,7 +146,7 @@ func Decide(now time.Time, c *Cluster) Plan {
 		case m.Peer == "":
 			d.expect(m.Pool)
 		case m.Present && m.Free != nil:
-			d.room = append(d.room, room{maps.Clone(m.Free), msg.LabelsOf(m.Peer, m.Labels)})
+			d.room = append(d.room, room{maps.Clone(m.Free), msg.LabelsOf(m.Peer, m.Labels), true})
 		}
 	}
 	for pool := range c.Pools {
@@ -173,8 +175,9 @@ type decision struct {
 
 // room is what is free on a machine, and for whom.
 type room struct {
-	free   Resources
-	labels Labels
+	free    Resources
+	labels  Labels
+	present bool // its machine has joined
 }
 
 // nextLabels are the labels of the pool's next machine. Nobody can have asked for its ID.
@@ -226,7 +229,7 @@ func (d *decision) add(pool int, kept bool) {
 func (d *decision) expect(pool int) {
 	d.starting[pool]++
 	if offer := d.Pools[pool].Offer; offer != nil {
-		d.room = append(d.room, room{maps.Clone(offer), d.Pools[pool].nextLabels()})
+		d.room = append(d.room, room{maps.Clone(offer), d.Pools[pool].nextLabels(), false})
 	} else if d.Pools[pool].Failures == 0 { // others do not wait for one that will probably fail again
 		d.probing = true
 	}
@@ -235,9 +238,13 @@ func (d *decision) expect(pool int) {
 // serve packs tasks into the room that there is, and adds machines for the rest.
 func (d *decision) serve(demand Demand) {
 	left, selector := demand.Count, d.selector(demand)
+	perMachine := demand.Count
+	if demand.Apart {
+		perMachine = 1
+	}
 	for _, room := range d.room {
-		if matches(selector, room.labels) {
-			left -= take(room.free, demand.Shape, left)
+		if matches(selector, room.labels) && (!demand.Apart || !room.present) {
+			left -= take(room.free, demand.Shape, min(left, perMachine))
 		}
 	}
 	possible := false
@@ -251,7 +258,7 @@ func (d *decision) serve(demand Demand) {
 		}
 		for left > 0 && d.open(pool) {
 			d.add(pool, false)
-			left -= take(d.room[len(d.room)-1].free, demand.Shape, left)
+			left -= take(d.room[len(d.room)-1].free, demand.Shape, min(left, perMachine))
 		}
 	}
 	for pool := range d.Pools {

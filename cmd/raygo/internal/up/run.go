@@ -144,7 +144,7 @@ func (l *loop) observe(ctx context.Context) error {
 	for _, d := range status.Demands {
 		if d.Waits == "" {
 			l.Demands = append(l.Demands, scaler.Demand{
-				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "",
+				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "", Apart: d.Apart,
 			})
 		}
 	}
