@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from raygo._calls import _call, _strategies
-from raygo._objects import _session, _store
+from raygo._objects import _session, _store, _values
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -55,7 +55,7 @@ class PlacementGroup:
 
     def ready(self) -> ObjectRef[PlacementGroup]:
         """Return a ref that resolves to this group once all its bundles are reserved."""
-        return ask({OP: AWAIT}, self.id.binary() + bytes([_wire.PICKLE]) + pickle.dumps(self, 5))
+        return ask({OP: AWAIT}, self.id.binary() + bytes([_values.PICKLE]) + pickle.dumps(self, 5))
 
     def wait(self, timeout_seconds: float = 30) -> bool:
         """Return whether all bundles are reserved within this time. Raises if the group is removed."""
@@ -77,7 +77,7 @@ def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
     session = _session.current()
     options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
     number = _call.define(session, {_wire.CLASS_FUNCTION: "placement_group", _wire.CLASS_OPTIONS: options})
-    section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _wire.RAW, len(argument)) + argument + _wire.NO_IDS
+    section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _values.RAW, len(argument)) + argument + _wire.NO_IDS
     answer: ObjectRef[Any] = _call.submit(session, number, 1, (section, ()))
     return answer
 
