@@ -55,6 +55,11 @@ func (e *ProgramEnded) apply(s *State) {
 		return
 	}
 	s.Program = new(*e)
+	for _, g := range s.Groups() {
+		if !g.Detached() {
+			g.remove("the program that created it has ended, and it was not detached")
+		}
+	}
 	why := raygo.Fail(raygo.CodeCancelled, "the job's program has ended")
 	for _, a := range s.Actors() {
 		if a.life != nil && !a.life.Lasts {
