@@ -211,7 +211,7 @@ func (p *Proc) welcome() error {
 	var arena *os.File
 	if j := p.job; j != nil {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
-		w.Job, w.Detached = j.ID, j.Detached
+		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
 	}
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup
