@@ -52,6 +52,10 @@ func (o *ActorOptions) ConcurrencyOf(group string) int {
 // of the actor that runs it. A call takes no resources of its own.
 type MethodOptions struct {
 	Group string `cbor:"1,keyasint,omitempty"` // its concurrency group; "" is the default one
+
+	// Caller is set by a driver that has attached to its job again, to the ID that it had first. Its
+	// sequence numbers go on, so its calls stay behind those that it made before.
+	Caller ProcID `cbor:"2,keyasint,omitempty"`
 }
 
 // Op is what a Request asks for.

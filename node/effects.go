@@ -66,6 +66,10 @@ func (n *Node) carryRare(e msg.Effect) {
 			n.workers.EndJob(j)
 			n.memos.EndJob(j.ID)
 		}
+	case *msg.ActorEnded:
+		if j := n.jobs.Get(e.Actor.ID.Job()); j == nil || !j.HasLeft() { // else it lives on with its job
+			n.queries.ActorEnded(e)
+		}
 	case *msg.JobOpened:
 		n.jobs.Opened(e)
 	case *msg.ClassKnown:

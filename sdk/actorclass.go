@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -256,6 +257,16 @@ func (s *attachment) completeActors(o *words.Options) error {
 		own := *o.Actor
 		own.Namespace = s.namespace()
 		o.Actor = &own
+	case o.Method != nil:
+		o.Method = &words.MethodOptions{Caller: s.firstProc}
 	}
 	return nil
+}
+
+// continueAfter keeps the order of a driver's calls of actors when it attaches to the same job again.
+func (s *attachment) continueAfter(earlier *attachment) {
+	if earlier != nil && earlier.welcome.Job == s.welcome.Job {
+		s.firstProc = cmp.Or(earlier.firstProc, earlier.welcome.Proc)
+		s.seq.Store(max(s.seq.Load(), earlier.seq.Load()))
+	}
 }

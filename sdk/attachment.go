@@ -29,6 +29,7 @@ type attachment struct {
 	conf    config
 
 	followers followers
+	firstProc words.ProcID // what the driver was in its first attachment to the job; 0 in that one
 
 	ctx       context.Context // ends with the attachment
 	cancel    context.CancelCauseFunc
@@ -99,6 +100,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		s.worker = newWorker(s)
 	}
 	s.seq.Store(w.FirstSeq)
+	s.continueAfter(s.last.Load())
 	s.inline.Store(words.InlineLimit)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.out.init(conn)

@@ -180,7 +180,8 @@ func (w *worker) retire() {
 	for range cap(a.slots) {
 		a.slots <- struct{}{}
 	}
-	a.task.cancel(errReturned)                                     // first: Close may wait for goroutines that watch the constructor's context
+	// First, since Close may wait for goroutines that watch the constructor's context.
+	a.task.cancel(errReturned)
 	if a.close == nil || w.hosted != nil && w.s.failure() != nil { // in a simulation that is a kill
 		return
 	}

@@ -13,15 +13,16 @@ import (
 
 func newGet(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "get task|object|node|job ID",
-		Short: "Show everything about one task, object, node or job",
-		Long: "Show everything about one task (each of its attempts), object, node or job.\n" +
+		Use:   "get task|actor|object|node|job ID",
+		Short: "Show everything about one task, actor, object, node or job",
+		Long: "Show everything about one task (each of its attempts), actor, object, node or job.\n" +
 			"A unique prefix of an ID is enough.",
 		Example: "  raygo get task 4f1b…\n  raygo get job 4f1b… --format json",
 		RunE:    subcommandNeeded,
 	}
 	cmd.AddCommand(
 		getOne(s, "task", ipc.QueryTask, taskFields, taskIDs),
+		getOne(s, "actor", ipc.QueryActors, fields(actorColumns), actorIDs),
 		getOne(s, "object", ipc.QueryObject, fields(objectColumns), objectIDs),
 		getOne(s, "node", ipc.QueryNodes, fields(nodeColumns), nodeIDs),
 		getOne(s, "job", ipc.QueryJobs, fields(jobColumns), jobIDs),
@@ -49,7 +50,7 @@ func getOne[R any](s *shared, what, op string, print func(io.Writer, R), among i
 				return err
 			}
 			q := ipc.Query{Op: op, ID: id, Detail: true}
-			if op == ipc.QueryNodes || op == ipc.QueryJobs {
+			if op == ipc.QueryNodes || op == ipc.QueryJobs || op == ipc.QueryActors {
 				q.Filters, q.Limit = []string{among.key + "=" + id}, 1
 			}
 			rows, err := ask.List[R](cmd.Context(), c, q)

@@ -23,8 +23,8 @@ type listFlags struct {
 func newList(s *shared) *cobra.Command {
 	f := &listFlags{}
 	cmd := &cobra.Command{
-		Use:   "list tasks|objects|nodes|workers|jobs",
-		Short: "List tasks, objects, nodes, workers or jobs",
+		Use:   "list tasks|actors|objects|nodes|workers|jobs",
+		Short: "List tasks, actors, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
   raygo list objects --detail --limit 1000
   raygo list workers --filter state=DEAD --detail
@@ -40,6 +40,7 @@ func newList(s *shared) *cobra.Command {
 	tasks.Flags().StringVar(&f.page, "page", "", "continue at `PAGE`, as printed at the end of the previous list")
 	cmd.AddCommand(
 		tasks,
+		listOf(s, f, "actors", ipc.QueryActors, actorColumns),
 		listOf(s, f, "objects", ipc.QueryObjects, objectColumns),
 		listOf(s, f, "nodes", ipc.QueryNodes, nodeColumns),
 		listOf(s, f, "workers", ipc.QueryWorkers, workerColumns),

@@ -61,11 +61,18 @@ func summaryOf(s *shared, what string, print func(io.Writer, *ipc.Summary)) *cob
 
 const summaryRule = "------------------------------------"
 
-// printTaskSummary uses the layout of Ray's command, so that existing scripts can read it. The
-// actor counts are always 0.
+// printTaskSummary uses the layout of Ray's command, so that existing scripts can read it.
 func printTaskSummary(w io.Writer, sum *ipc.Summary) {
 	summaryHeader(w, "Tasks", sum.Time)
-	fmt.Fprintf(w, "total_actor_scheduled: 0\ntotal_actor_tasks: 0\ntotal_tasks: %d\n", sum.Total)
+	byType := map[string]int{}
+	for _, g := range sum.Groups {
+		for _, n := range g.States {
+			byType[g.Type] += n
+		}
+	}
+	actors, calls := byType[ipc.ActorCreationTask], byType[ipc.ActorTask]
+	fmt.Fprintf(w, "total_actor_scheduled: %d\ntotal_actor_tasks: %d\ntotal_tasks: %d\n",
+		actors, calls, sum.Total-actors-calls)
 	var rows [][]string
 	for _, g := range sum.Groups {
 		rows = append(rows, []string{g.FuncName, stateCounts(g.States), g.Type})

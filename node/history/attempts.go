@@ -12,6 +12,7 @@ import (
 // Attempt is one execution of a task. It is compact, because a book keeps hundreds of thousands.
 type Attempt struct {
 	Task, Parent raygo.TaskID
+	Actor        raygo.TaskID // that it creates or calls; the archive does not keep it
 	Class        *Class
 	Failure      *msg.Value
 	Function     string
@@ -30,6 +31,7 @@ func (r *Attempt) Fill(e *msg.Ended, cl *Class) {
 	*r = Attempt{
 		Task: e.Task, Parent: e.Parent, Class: cl, Function: e.Function, Number: e.Attempt, Depth: int32(e.Depth),
 		PID: int32(e.PID), State: e.State, Created: Nanos(e.Created), Started: Nanos(e.Started), Ended: Nanos(e.Ended),
+		Actor: e.Actor,
 	}
 	if e.Failure.Kind != msg.None {
 		v := e.Failure
@@ -153,19 +155,22 @@ func (h *attempts) each(task raygo.TaskID, f func(*Attempt)) {
 	}
 }
 
-// NormalTask is the type of every task in lists.
-const NormalTask = "NORMAL_TASK"
+// NormalTask is the type of an ordinary task in lists.
+const NormalTask = ipc.NormalTask
 
 // Row is the attempt as lists show it. self is this peer's ID.
 func (r *Attempt) Row(self string) ipc.TaskRow {
 	row := ipc.TaskRow{
 		TaskID: r.Task.String(), Number: int(r.Task.Seq()), Attempt: int(r.Number), JobID: r.Task.Job().String(),
-		FuncName: r.Function, Type: NormalTask, State: r.State.String(), Depth: int(r.Depth),
+		FuncName: r.Function, Type: TypeOf(r.Task, r.Actor), State: r.State.String(), Depth: int(r.Depth),
 		PeerID: cmp.Or(PeerID(r.At()), self), WorkerPID: int(r.PID), ErrorType: r.ErrorType(),
 		Created: FromNanos(r.Created), Started: FromNanos(r.Started), Ended: FromNanos(r.Ended),
 	}
 	if r.Class != nil {
 		row.Resources = r.Class.Demand
+	}
+	if !r.Actor.IsZero() {
+		row.ActorID = r.Actor.String()
 	}
 	if !r.Parent.IsZero() {
 		row.ParentTaskID = r.Parent.String()

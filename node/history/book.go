@@ -47,6 +47,9 @@ type Book struct {
 	whose     map[raygo.JobID]*belonging // identities of running and recently ended jobs
 	over      ring[raygo.JobID]          // the recently ended jobs
 
+	actors                     ring[ipc.ActorRow] // dead ones
+	actorDeaths, actorRestarts int                // of all that have died
+
 	wake    chan struct{} // wakes the archiver before attempts are dropped; nil without one
 	wakeAt  int           // the value of attempts.ever at which to wake it
 	jobNews []jobNews     // that the archive was not told of
@@ -68,6 +71,7 @@ func NewBook(attempts int) *Book {
 		elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
 		jobs:      ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
+		actors: ring[ipc.ActorRow]{limit: maxDeadActors},
 	}
 }
 
@@ -114,6 +118,7 @@ func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
 		w := b.whose[id]
 		return w == nil || !w.live
 	})
+	t.Type = cl.Type()
 	if e.Peer == "" {
 		cl.here = t
 	}

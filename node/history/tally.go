@@ -21,6 +21,7 @@ type tallyKey struct {
 // Tally counts attempts that ended.
 type Tally struct {
 	tallyKey
+	Type             string // of the tasks; "" if only their counts were kept
 	Finished, Failed int
 	retries          int // attempts that were not a task's first
 	stopped          int // attempts that failed because their job ended

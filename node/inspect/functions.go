@@ -29,8 +29,8 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	}
 	now := time.Now()
 	f := joined{}
-	live := func(job, function string, states map[string]int, ran time.Duration) {
-		f.add(&ipc.FunctionRow{JobID: job, FuncName: function, States: states, Ran: ran})
+	live := func(cl *history.Class, function string, states map[string]int, ran time.Duration) {
+		f.add(&ipc.FunctionRow{JobID: cl.Job.String(), FuncName: function, States: states, Ran: ran})
 	}
 	in.eachCount(job, live, func(t *history.Tally) {
 		row := t.Row(now)
@@ -56,7 +56,7 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 // eachCount calls live for the unfinished tasks of each class and done for each tally. It holds the
 // loop throughout, so the counts agree.
 func (in *Inspector) eachCount(
-	job raygo.JobID, live func(job, function string, states map[string]int, ran time.Duration),
+	job raygo.JobID, live func(cl *history.Class, function string, states map[string]int, ran time.Duration),
 	done func(*history.Tally),
 ) {
 	in.state.Lock()
@@ -68,7 +68,7 @@ func (in *Inspector) eachCount(
 			continue
 		}
 		if states := liveStates(&k, away); len(states) > 0 {
-			live(cl.Job.String(), k.Function, states, k.Ran)
+			live(cl, k.Function, states, k.Ran)
 		}
 	}
 	in.book.Tallies(func(t *history.Tally) {

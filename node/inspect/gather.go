@@ -66,6 +66,8 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 		return g.nodes(ctx, a)
 	case ipc.QueryWorkers:
 		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
+	case ipc.QueryActors:
+		return gatherRows(ctx, g, a, mergeActors)
 	case ipc.QueryJobs:
 		return g.jobs(ctx, a)
 	case ipc.QuerySummary:

@@ -149,7 +149,7 @@ func New(cfg Config) (in *Inspector, err error) {
 			return nil, err
 		}
 	}
-	cfg.Registerer.MustRegister(scrape.Func(in.metrics))
+	cfg.Registerer.MustRegister(scrape.Func(in.metrics), scrape.Func(in.actorMetrics))
 	return in, nil
 }
 
@@ -178,6 +178,9 @@ func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last fu
 	body, err := in.ask(ctx, a, q)
 	if err != nil {
 		return err
+	}
+	if x, ok := body.(*ipc.Explanation); ok && a.Wide {
+		in.explainActor(ctx, a, x)
 	}
 	return last(ipc.Marshal(a.rows(body)))
 }

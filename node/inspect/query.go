@@ -33,6 +33,8 @@ func (a *Asker) rows(body any) any {
 		sendRows(a, b)
 	case *ipc.Rows[ipc.ObjectRow]:
 		sendRows(a, b)
+	case *ipc.Rows[ipc.ActorRow]:
+		sendRows(a, b)
 	case *ipc.Functions:
 		for !a.Wide && len(b.Rows) > functionsSent { // the gathering peer joins the parts
 			a.Part(ipc.Marshal(&ipc.Functions{Rows: b.Rows[:functionsSent]}))
@@ -72,6 +74,8 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 		return filtered(q, in.nodeRows(a), nil)
 	case ipc.QueryWorkers:
 		return in.workerRows(a, q)
+	case ipc.QueryActors:
+		return in.actorRows(a, q)
 	case ipc.QueryJobs:
 		return in.jobRows(a, q)
 	case ipc.QuerySummary:
@@ -145,7 +149,7 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 		rows.Rows = append(rows.Rows, row)
 	}
 	in.state.Lock()
-	if v, ok := in.core.Task(id); ok && !v.NoEvents {
+	if v, ok := in.core.Task(id); ok && !v.NoEvents && !v.Serves {
 		live := attemptOf(&v, nil)
 		row := live.Row(in.id)
 		row.Resources, row.Reason, row.Progress = v.Demand, v.Reason, in.book.Progress(id)

@@ -35,9 +35,7 @@ func (in *Inspector) probedWorkers() []probed {
 			continue
 		}
 		row := ipc.StackRow{FuncName: v.Func, JobID: v.Job.String(), PeerID: in.id, WorkerPID: v.PID, Started: v.Began}
-		if !v.Task.IsZero() {
-			row.TaskID = v.Task.String()
-		}
+		row.TaskID, row.ActorID = idText(v.Task), idText(v.Actor)
 		all = append(all, probed{row, v.Job, w.Probe})
 	}
 	return all
@@ -51,7 +49,7 @@ func (in *Inspector) stacksHere(ctx context.Context, a *Asker, q *ipc.Query) *ip
 		w := &workers[i]
 		row, refusal := &w.row, in.book.MayUse(a.Caller, w.job)
 		switch {
-		case row.TaskID == "" || !strings.HasPrefix(row.TaskID, q.ID):
+		case !isAsked(row, q.ID):
 			row.TaskID = ""
 		case q.Op == ipc.QueryBreakpoints:
 			var stopped bool
@@ -64,6 +62,8 @@ func (in *Inspector) stacksHere(ctx context.Context, a *Asker, q *ipc.Query) *ip
 			asking.Go(func() {
 				if s, err := w.probe.Stack(ctx, row.TaskID); err != nil {
 					row.Error = err.Error()
+				} else if row.ActorID != "" { // the stack has all its calls
+					row.Stack = s.Text
 				} else { // the worker may have gone on to its next task
 					row.TaskID, row.Stack = s.Task, s.Text
 				}
@@ -73,12 +73,17 @@ func (in *Inspector) stacksHere(ctx context.Context, a *Asker, q *ipc.Query) *ip
 	asking.Wait()
 	rows := &ipc.Rows[ipc.StackRow]{Rows: []ipc.StackRow{}, Peers: in.alone()}
 	for i := range workers {
-		if row := workers[i].row; row.TaskID != "" && strings.HasPrefix(row.TaskID, q.ID) {
+		if row := workers[i].row; isAsked(&row, q.ID) {
 			rows.Rows = append(rows.Rows, row)
 		}
 	}
 	rows.Total = len(rows.Rows)
 	return boundStacks(rows)
+}
+
+// isAsked reports whether a worker runs a task or an actor whose ID has the prefix.
+func isAsked(row *ipc.StackRow, prefix string) bool {
+	return row.TaskID != "" && (strings.HasPrefix(row.TaskID, prefix) || strings.HasPrefix(row.ActorID, prefix))
 }
 
 // boundStacks orders rows by age, and keeps as many as fit an answer.

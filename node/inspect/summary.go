@@ -68,10 +68,14 @@ func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
 		in.sumObjects(s, job)
 		return s.answer(), nil
 	}
-	count := func(job, function string, states map[string]int, _ time.Duration) {
-		s.add(ipc.SummaryGroup{JobID: job, FuncName: function, Type: history.NormalTask, States: states})
+	live := func(cl *history.Class, function string, states map[string]int, _ time.Duration) {
+		s.add(ipc.SummaryGroup{JobID: cl.Job.String(), FuncName: function, Type: cl.Type(), States: states})
 	}
-	in.eachCount(job, count, func(t *history.Tally) { count(t.JobID(), t.Function, t.States(), 0) })
+	in.eachCount(job, live, func(t *history.Tally) {
+		s.add(ipc.SummaryGroup{
+			JobID: t.JobID(), FuncName: t.Function, Type: cmp.Or(t.Type, ipc.NormalTask), States: t.States(),
+		})
+	})
 	return s.answer(), nil
 }
 

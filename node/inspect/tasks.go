@@ -246,6 +246,7 @@ func attemptOf(v *sched.TaskView, cl *history.Class) history.Attempt {
 	r := history.Attempt{
 		Task: v.ID, Parent: v.Parent, Class: cl, Function: v.Function, Created: history.Nanos(v.Created),
 		Started: history.Nanos(v.Started), Number: v.Attempt, Depth: int32(v.Depth), PID: int32(v.PID), State: v.State,
+		Actor: v.Actor,
 	}
 	if v.Peer != "" {
 		peer := v.Peer

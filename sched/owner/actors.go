@@ -95,7 +95,7 @@ func (t *task) called() {
 		a.callers[proc] = &caller{}
 	}
 	t.call = &call{actor: a, box: a.box(opts.Method.Group), caller: a.callers[proc]}
-	t.call.Task, t.call.Caller, t.call.Seq = t, proc, s.ID.Seq()
+	t.call.Task, t.call.Caller, t.call.Seq = t, cmp.Or(opts.Method.Caller, proc), s.ID.Seq()
 	if s.At == "" {
 		t.call.box.Add(&t.call.Call)
 	} else {
@@ -112,7 +112,7 @@ func (t *task) called() {
 
 // countCall adds the call to its caller's, or with -1 takes it away.
 func (t *task) countCall(n int) {
-	c, a, proc := t.call.caller, t.call.actor, t.call.Caller
+	c, a, proc := t.call.caller, t.call.actor, t.state.ID.Proc()
 	o := a.o
 	c.calls += n
 	c.bytes += n * len(t.state.Args)

@@ -43,6 +43,7 @@ type StackRow struct {
 	Started   time.Time `cbor:"6,keyasint" json:"start_time"`
 	Stack     string    `cbor:"7,keyasint,omitempty" json:"stack"`
 	Error     string    `cbor:"8,keyasint,omitempty" json:"error"` // why there is no stack
+	ActorID   string    `cbor:"9,keyasint,omitempty" json:"actor_id,omitempty"`
 }
 
 // DebugRequest is a turn of a conversation with a debugger. The peer keeps no state about who asks, so

@@ -42,7 +42,7 @@ type TaskRow struct {
 	ParentTaskID string             `cbor:"6,keyasint,omitempty" json:"parent_task_id"`
 	PeerID       string             `cbor:"7,keyasint,omitempty" json:"peer_id"`
 	WorkerPID    int                `cbor:"8,keyasint,omitempty" json:"worker_pid"`
-	Type         string             `cbor:"9,keyasint,omitempty" json:"type"` // NORMAL_TASK
+	Type         string             `cbor:"9,keyasint,omitempty" json:"type"` // NormalTask or its kin
 	Resources    map[string]float64 `cbor:"10,keyasint,omitempty" json:"required_resources,omitempty"`
 	ErrorType    string             `cbor:"11,keyasint,omitempty" json:"error_type,omitempty"`
 	ErrorMessage string             `cbor:"12,keyasint,omitempty" json:"error_message,omitempty"`
@@ -59,6 +59,8 @@ type TaskRow struct {
 	CauseFuncName string `cbor:"21,keyasint,omitempty" json:"cause_func_name,omitempty"`
 	// its place among the calls of the process that made it
 	Number int `cbor:"22,keyasint,omitempty" json:"number"`
+	// ActorID is the actor that it creates or calls.
+	ActorID string `cbor:"23,keyasint,omitempty" json:"actor_id,omitempty"`
 }
 
 // ObjectRow is one object.

@@ -24,6 +24,9 @@ func (j *Job) Ending() bool { return j.end != nil }
 // Ended reports whether the job's last task here has stopped. The loop is held.
 func (j *Job) Ended() bool { return j.ended }
 
+// HasLeft reports whether the job only ends here, and may go on at another peer. The loop is held.
+func (j *Job) HasLeft() bool { return j.left }
+
 // DriverEnded records how a job ends when its driver disconnects, with a goodbye or nil. A detached job
 // keeps running. The loop is held.
 func (j *Job) DriverEnded(g *ipc.Goodbye) {

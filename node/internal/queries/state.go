@@ -90,3 +90,6 @@ func (s *Server) ownRow() ipc.NodeRow {
 	}
 	return r
 }
+
+// ActorEnded records the death of an actor. The loop is held.
+func (s *Server) ActorEnded(e *msg.ActorEnded) { s.inspector.ActorEnded(e) }

@@ -27,7 +27,7 @@ func TestCallsRunInTheirCallersOrder(t *testing.T) {
 	simulate(t, func(ctx context.Context, _ *simnet.Cluster, there raygo.Option) {
 		c := NewCounter.Options(there).RemoteArgs(ctx, later.Remote(ctx, time.Second, 10))
 		want(ctx, t, Add.Remote(ctx, c, 0), 10)
-		refs := []raygo.Ref[int]{Add.RemoteArgs(ctx, c, later.Remote(ctx, time.Minute, 1))}
+		refs := []raygo.Ref[int]{Add.RemoteArgs(ctx, c, later.Remote(ctx, 5*time.Second, 1))}
 		for range 500 {
 			refs = append(refs, Add.Remote(ctx, c, 1))
 		}
@@ -50,7 +50,7 @@ func TestHandlesTravel(t *testing.T) {
 			t.Errorf("handle %s came back as %s", c, got)
 		}
 		raygo.Release(c) // the object holds the actor
-		time.Sleep(time.Minute)
+		time.Sleep(5 * time.Second)
 		want(ctx, t, addInTask.RemoteArgs(ctx, order), 103)
 	})
 }
@@ -101,7 +101,7 @@ func TestAnActorKeepsItsArguments(t *testing.T) {
 		r := later.Remote(ctx, 0, 30)
 		want(ctx, t, Keep.Remote(ctx, c, bytes.Repeat([]byte{7}, 1<<20), r), true)
 		raygo.Release(r)
-		time.Sleep(time.Minute)
+		time.Sleep(5 * time.Second)
 		want(ctx, t, UseKept.Remote(ctx, c), 38)
 	})
 }
@@ -133,7 +133,7 @@ func TestMaxConcurrency(t *testing.T) {
 			room := NewRoom.Options(there, raygo.MaxConcurrency(n)).Remote(ctx, "")
 			var stays []raygo.Ref[int]
 			for range 9 {
-				stays = append(stays, Stay.Remote(ctx, room, time.Minute))
+				stays = append(stays, Stay.Remote(ctx, room, 5*time.Second))
 			}
 			most, err := raygo.GetAll(ctx, stays)
 			if err != nil || slices.Max(most) != n {
@@ -147,7 +147,7 @@ func TestResourcesAreHeldForLife(t *testing.T) {
 	simulate(t, func(ctx context.Context, c *simnet.Cluster, there raygo.Option) {
 		free := func(cpus float64) {
 			t.Helper()
-			c.Advance(time.Minute)
+			c.Advance(5 * time.Second)
 			if got, err := raygo.AvailableResources(ctx); got["CPU"] != cpus || err != nil {
 				t.Errorf("free: %v, %v; want %v CPUs", got, err, cpus)
 			}
@@ -167,7 +167,7 @@ func TestAnOrderlyEndClosesAndKillDoesNot(t *testing.T) {
 	dropped, killed := filepath.Join(t.TempDir(), "dropped"), filepath.Join(t.TempDir(), "killed")
 	simulate(t, func(ctx context.Context, c *simnet.Cluster, there raygo.Option) {
 		room := NewRoom.Options(there).Remote(ctx, dropped)
-		last := Stay.Remote(ctx, room, time.Minute)
+		last := Stay.Remote(ctx, room, 5*time.Second)
 		raygo.Release(room)
 		want(ctx, t, last, 1)
 		fails(ctx, t, Stay.Remote(ctx, room, 0), raygo.ErrObjectFreed)
@@ -180,7 +180,7 @@ func TestAnOrderlyEndClosesAndKillDoesNot(t *testing.T) {
 		}
 		fails(ctx, t, last, raygo.ErrActorDied, "killed")
 		fails(ctx, t, Stay.Remote(ctx, room, 0), raygo.ErrActorDied, "killed")
-		c.Advance(time.Minute)
+		c.Advance(5 * time.Second)
 		if !exists(dropped) || exists(killed) {
 			t.Errorf("closed: the dropped one %v, the killed one %v", exists(dropped), exists(killed))
 		}
@@ -212,7 +212,7 @@ func TestNames(t *testing.T) {
 			}
 			fails(ctx, t, addByName.Remote(ctx, "hits"), raygo.ErrNoActor, "hits")
 			raygo.Release(named.Options(raygo.GetIfExists(), raygo.KeepAlive()).Remote(ctx, 40))
-			c.Advance(time.Minute)
+			c.Advance(5 * time.Second)
 			want(ctx, t, addByName.Remote(ctx, "hits"), 41)
 		})
 	}
@@ -221,19 +221,16 @@ func TestNames(t *testing.T) {
 func TestAFullMailbox(t *testing.T) {
 	simulate(t, func(ctx context.Context, _ *simnet.Cluster, _ raygo.Option) {
 		c := NewCounter.Remote(ctx, 0)
-		Sleep.Remote(ctx, c, time.Minute)
-		began, calls := time.Now(), 0
-		var last raygo.Ref[int]
-		for ; time.Since(began) < time.Minute/2; calls++ {
-			last = Add.Remote(ctx, c, 1)
-			if calls%100 == 0 {
-				time.Sleep(10 * time.Millisecond)
-			}
-			if calls > 200_000 {
-				t.Fatal("the caller is not held back")
-			}
+		busy, began := Sleep.Remote(ctx, c, 10*time.Second), time.Now()
+		var last raygo.Ref[bool]
+		for range 600 { // 38 MiB
+			last = Keep.Remote(ctx, c, make([]byte, 64<<10), busy)
+			time.Sleep(time.Millisecond)
 		}
-		want(ctx, t, last, calls)
+		if took := time.Since(began); took < 10*time.Second {
+			t.Errorf("the caller was not held back: it took %s", took)
+		}
+		want(ctx, t, last, true)
 		if got := get(ctx, t, Flood.Remote(ctx, c, c)); !strings.Contains(got, "mailbox is full") {
 			t.Errorf("an actor that floods itself: %s", got)
 		}

@@ -23,6 +23,8 @@ func TestRealProcesses(t *testing.T) {
 	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
 	there := peertest.On(c.IDs()[1])
 
+	t.Run("lists, stacks and metrics", func(t *testing.T) { seenFromAnotherPeer(t, c) })
+
 	t.Run("a crash costs no finished call, and runs none twice", func(t *testing.T) {
 		ctx := c.Peer(0).DriverFor(t)
 		counter := NewCounter.Options(there).Remote(ctx, 0)
@@ -52,7 +54,7 @@ func TestRealProcesses(t *testing.T) {
 		if err := syscall.Kill(second.PID, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		fails(ctx, t, sleeps, raygo.ErrActorDied, "SIGKILL")
+		fails(ctx, t, sleeps, raygo.ErrActorDied, "signal")
 	})
 
 	t.Run("the collector and the end of the job close an actor, and Kill does not", func(t *testing.T) {

@@ -105,12 +105,12 @@ func (c *Counter) Count(_ context.Context, n int) iter.Seq2[int, error] {
 // flood calls its own actor until a call is refused.
 func flood(_ *Counter, ctx context.Context, self raygo.Actor[*Counter]) (string, error) { //nolint:revive // a method
 	for {
-		r := Add.Remote(ctx, self, 1)
+		r := Keep.Remote(ctx, self, make([]byte, 64<<10), raygo.Ref[int]{})
 		if r.ID() == "" {
 			_, err := raygo.Get(ctx, r)
 			return err.Error(), nil
 		}
-		time.Sleep(time.Microsecond) // so that a simulated worker reads what the peer says
+		time.Sleep(time.Millisecond) // so that a simulated worker reads what the peer says
 	}
 }
 

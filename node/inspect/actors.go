@@ -1,0 +1,141 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/place"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Only the owner of its job reports an actor: the core has the living ones, and the book the dead.
+
+// maxCauseBytes bounds a cause of death in a row.
+const maxCauseBytes = 1 << 10
+
+// ActorEnded records the death of an actor. The loop is held.
+func (in *Inspector) ActorEnded(e *msg.ActorEnded) {
+	row := actorRow(&e.Actor)
+	row.Ended, row.Calls = e.Ended, 0
+	in.book.ActorEnded(&row)
+}
+
+func actorRow(a *msg.Actor) ipc.ActorRow {
+	row := ipc.ActorRow{
+		ActorID: a.ID.String(), ClassName: a.Class, State: a.State, JobID: a.ID.Job().String(), Name: a.Name,
+		Namespace: a.Namespace, PeerID: a.Peer, PID: a.PID, Resources: sched.Shape(a.Options), Restarts: a.Restarts,
+		KeepAlive: a.KeepAlive, Repr: strings.ToValidUTF8(a.Repr, "?"), Calls: a.Calls, Reason: a.Reason,
+		Created: a.Created,
+	}
+	if a.Death != nil {
+		cause := a.Death.Message
+		inner := history.FailureOf(&msg.Value{Bytes: a.Death.Inner})
+		if inner != nil && !strings.Contains(cause, inner.Message) {
+			cause += ": " + inner.Message
+		}
+		row.DeathCause = strings.Clone(strings.ToValidUTF8(cause[:min(len(cause), maxCauseBytes)], ""))
+	}
+	return row
+}
+
+// actorRows lists the actors of this peer's jobs.
+func (in *Inspector) actorRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ActorRow], error) {
+	in.state.Lock()
+	living := in.core.Actors()
+	in.state.Unlock()
+	rows := in.book.DeadActors()
+	for i := range living {
+		rows = append(rows, actorRow(&living[i]))
+	}
+	return filtered(q, mergeActors(rows), in.redactActors(a))
+}
+
+// mergeActors lists each actor once: the living before the dead, and the newest first.
+func mergeActors(rows []ipc.ActorRow) []ipc.ActorRow {
+	rows = unique(rows, func(r *ipc.ActorRow) string { return r.ActorID }, func(a, b *ipc.ActorRow) bool {
+		return a.State != msg.ActorDead && b.State == msg.ActorDead || a.Ended.After(b.Ended) && b.State == a.State
+	})
+	rank := func(r *ipc.ActorRow) int {
+		if r.State == msg.ActorDead {
+			return 1
+		}
+		return 0
+	}
+	slices.SortFunc(rows, func(a, b ipc.ActorRow) int {
+		return cmp.Or(rank(&a)-rank(&b), b.Created.Compare(a.Created), strings.Compare(b.ActorID, a.ActorID))
+	})
+	return rows
+}
+
+func (in *Inspector) redactActors(a *Asker) func(*ipc.ActorRow) {
+	sees := in.seesInto(a.Caller)
+	return func(r *ipc.ActorRow) {
+		if !sees(r.JobID) {
+			r.DeathCause, r.Repr = "", ""
+			r.Reason, _, _ = strings.Cut(r.Reason, place.WhoRefused)
+			r.Reason, _, _ = strings.Cut(r.Reason, ";") // what follows is why it restarts
+		}
+	}
+}
+
+// explainActor adds a line about the actor that the explained task creates or calls.
+func (in *Inspector) explainActor(ctx context.Context, a *Asker, x *ipc.Explanation) {
+	if x.Task.ActorID == "" {
+		return
+	}
+	body, err := in.ask(ctx, a, &ipc.Query{Op: ipc.QueryActors, Filters: []string{"actor_id=" + x.Task.ActorID}})
+	rows, ok := body.(*ipc.Rows[ipc.ActorRow])
+	if err != nil || !ok || len(rows.Rows) == 0 {
+		return // its owner is gone, or has forgotten it
+	}
+	r := &rows.Rows[0]
+	text := fmt.Sprintf("actor %s (%s) is %s", r.ClassName, r.ActorID, r.State)
+	if r.State == msg.ActorAlive {
+		text += fmt.Sprintf(" on peer %s, in process %d, with %s", r.PeerID, r.PID, msg.Many(r.Calls, "unfinished call"))
+	}
+	if r.Restarts > 0 {
+		text += ", after " + msg.Many(r.Restarts, "restart")
+	}
+	if why := cmp.Or(r.DeathCause, r.Reason); why != "" {
+		text += ": " + why
+	}
+	x.Decisions = append(x.Decisions, text)
+}
+
+// actorMetrics reports the actors of this peer's jobs, and the processes of actors here.
+func (in *Inspector) actorMetrics(s scrape.Sink) {
+	in.state.Lock()
+	all, processes := in.core.Actors(), in.core.Counts().Actors
+	deaths, restarts := in.book.ActorTotals()
+	in.state.Unlock()
+	states, calls := map[string]int{}, 0
+	for i := range all {
+		if a := &all[i]; a.State != msg.ActorDead {
+			states[a.State]++
+			calls, restarts = calls+a.Calls, restarts+a.Restarts
+		}
+	}
+	for _, state := range []string{msg.ActorAwaitsArgs, msg.ActorPending, msg.ActorAlive, msg.ActorRestarting} {
+		s.Gauge("actors", "Living actors of this peer's jobs, by state.", float64(states[state]), "state", state)
+	}
+	s.Gauge("actor_calls", "Unfinished calls of the actors of this peer's jobs.", float64(calls))
+	s.Gauge("actor_processes", "Processes of actors at this peer, of at most 4,096.", float64(processes))
+	s.Counter("actor_deaths_total", "Actors of this peer's jobs that have ended for good.", float64(deaths))
+	s.Counter("actor_restarts_total", "Restarts of the actors of this peer's jobs.", float64(restarts))
+}
+
+// idText is a task's ID, or "" for the zero one.
+func idText(id raygo.TaskID) string {
+	if id.IsZero() {
+		return ""
+	}
+	return id.String()
+}
