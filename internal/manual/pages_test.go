@@ -47,7 +47,7 @@ func TestExamplesAreThoseThatRun(t *testing.T) {
 			run = append(run, plain(line))
 		}
 	}
-	for page, text := range files(t, "../../docs/go.md", "../../docs/testing.md") {
+	for page, text := range files(t, "../../docs/go.md", "../../docs/go-actors.md", "../../docs/testing.md") {
 		for _, block := range goBlock.FindAllStringSubmatch(text, -1) {
 			for line := range strings.Lines(block[1]) {
 				shown, _, shortened := strings.Cut(plain(line), "…")

@@ -99,7 +99,8 @@ func (in *Inspector) explainActor(ctx context.Context, a *Asker, x *ipc.Explanat
 	r := &rows.Rows[0]
 	text := fmt.Sprintf("actor %s (%s) is %s", r.ClassName, r.ActorID, r.State)
 	if r.State == msg.ActorAlive {
-		text += fmt.Sprintf(" on peer %s, in process %d, with %s", r.PeerID, r.PID, msg.Many(r.Calls, "unfinished call"))
+		text += fmt.Sprintf(" on peer %s, in process %d, with %s",
+			r.PeerID, r.PID, msg.Many(r.Calls, "unfinished call"))
 	}
 	if r.Restarts > 0 {
 		text += ", after " + msg.Many(r.Restarts, "restart")

@@ -133,7 +133,7 @@ func TestMaxConcurrency(t *testing.T) {
 			room := NewRoom.Options(there, raygo.MaxConcurrency(n)).Remote(ctx, "")
 			var stays []raygo.Ref[int]
 			for range 9 {
-				stays = append(stays, Stay.Remote(ctx, room, 5*time.Second))
+				stays = append(stays, Stay.Remote(ctx, room, time.Second))
 			}
 			most, err := raygo.GetAll(ctx, stays)
 			if err != nil || slices.Max(most) != n {
@@ -221,14 +221,16 @@ func TestNames(t *testing.T) {
 func TestAFullMailbox(t *testing.T) {
 	simulate(t, func(ctx context.Context, _ *simnet.Cluster, _ raygo.Option) {
 		c := NewCounter.Remote(ctx, 0)
-		busy, began := Sleep.Remote(ctx, c, 10*time.Second), time.Now()
+		Sleep.Remote(ctx, c, 30*time.Second)
 		var last raygo.Ref[bool]
-		for range 600 { // 38 MiB
-			last = Keep.Remote(ctx, c, make([]byte, 64<<10), busy)
-			time.Sleep(time.Millisecond)
-		}
-		if took := time.Since(began); took < 10*time.Second {
-			t.Errorf("the caller was not held back: it took %s", took)
+		for began, calls := time.Now(), 0; time.Since(began) < 25*time.Second; calls++ {
+			last = Keep.Remote(ctx, c, ballast, raygo.Ref[int]{})
+			if calls%100 == 0 {
+				time.Sleep(10 * time.Millisecond)
+			}
+			if calls > 200_000 {
+				t.Fatal("the caller is not held back")
+			}
 		}
 		want(ctx, t, last, true)
 		if got := get(ctx, t, Flood.Remote(ctx, c, c)); !strings.Contains(got, "mailbox is full") {

@@ -20,7 +20,7 @@ func answer(ctx context.Context, t *testing.T, c raygo.Actor[*Counter]) raygo.Ta
 }
 
 func TestRealProcesses(t *testing.T) {
-	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2})
+	c := peertest.Cluster(t, 2, peertest.Options{CPUs: 2, Args: []string{"--http", "127.0.0.1:0"}})
 	there := peertest.On(c.IDs()[1])
 
 	t.Run("lists, stacks and metrics", func(t *testing.T) { seenFromAnotherPeer(t, c) })

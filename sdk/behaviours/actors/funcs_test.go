@@ -102,15 +102,20 @@ func (c *Counter) Count(_ context.Context, n int) iter.Seq2[int, error] {
 	}
 }
 
+// ballast fills a mailbox sooner. It is small enough to stay out of the store.
+var ballast = make([]byte, 900)
+
 // flood calls its own actor until a call is refused.
 func flood(_ *Counter, ctx context.Context, self raygo.Actor[*Counter]) (string, error) { //nolint:revive // a method
-	for {
-		r := Keep.Remote(ctx, self, make([]byte, 64<<10), raygo.Ref[int]{})
+	for calls := 0; ; calls++ {
+		r := Keep.Remote(ctx, self, ballast, raygo.Ref[int]{})
 		if r.ID() == "" {
 			_, err := raygo.Get(ctx, r)
 			return err.Error(), nil
 		}
-		time.Sleep(time.Millisecond) // so that a simulated worker reads what the peer says
+		if calls%100 == 0 {
+			time.Sleep(10 * time.Millisecond) // so that a simulated worker reads what the peer says
+		}
 	}
 }
 
