@@ -233,5 +233,6 @@ func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
 	s.expect("actors", s.c.Counts().Actors, 10)
 	s.one(&msg.ProcGone{Proc: s.driver})
 	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 10)
-	s.expect("failed tasks", slices.ContainsFunc(s.ended, func(e *msg.Ended) bool { return e.State == raygo.Failed }), false)
+	failed := func(e *msg.Ended) bool { return e.State == raygo.Failed }
+	s.expect("failed tasks", slices.ContainsFunc(s.ended, failed), false)
 }
