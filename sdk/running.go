@@ -114,7 +114,7 @@ func (w *worker) invoke(r *running, out *outbound) {
 	if d := r.class.class.Options.Timeout; d > 0 {
 		ctx, r.stopTimer = context.WithTimeoutCause(r.ctx, d, ErrTaskTimeout)
 	}
-	r.scope.base = ctx
+	r.scope.base = ctx //nolint:fatcontext // it is set once for each attempt, and does not grow
 	ctx = context.WithValue(ctx, scopeKey{}, &r.scope)
 	if !r.span.IsZero() {
 		ctx = r.enterSpan(ctx, r.span)

@@ -110,12 +110,12 @@ func (t *Task) ended(e *End) {
 
 // reported acts on the status of an attempt.
 func (t *Task) reported(e *End) {
-	switch {
-	case e.Status == raygo.StatusOK:
+	switch e.Status {
+	case raygo.StatusOK:
 		t.succeed(e.Peer, e.Outcomes)
-	case e.Status == raygo.StatusNotStarted, e.Status == raygo.StatusCancelled:
+	case raygo.StatusNotStarted, raygo.StatusCancelled:
 		t.job.emit(Retry{Task: t})
-	case e.Status == raygo.StatusDied:
+	case raygo.StatusDied:
 		t.died(e)
 	default:
 		t.raised(e)

@@ -35,6 +35,9 @@ func (b *bench) Tell(_ string, a msg.Answer)      { b.told = append(b.told, a) }
 func (b *bench) Free(_ string, id raygo.ObjectID) { b.freed = append(b.freed, id) }
 func (b *bench) Open(raygo.JobID, string)         {}
 func (b *bench) Expire(raygo.JobID, string)       {}
+func (b *bench) Vacate(raygo.JobID)               {}
+func (b *bench) Introduce(string, msg.ClassID)    {}
+func (b *bench) Later(f func())                   { b.Hold(f) }
 
 func (b *bench) commit() {
 	for ; len(b.held) > 0; b.held = b.held[1:] {
@@ -163,6 +166,3 @@ func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
 		}
 	}
 }
-
-func (b *bench) Introduce(string, msg.ClassID) {}
-func (b *bench) Later(f func())                { b.Hold(f) }

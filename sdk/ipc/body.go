@@ -222,7 +222,7 @@ const (
 	QuerySeries    = "series"    // Series; points after From
 )
 
-// RecoverNames, as the ID of QueryRecover, has lost peers cease to count for the names of actors.
+// RecoverNames is the ID of a QueryRecover after which lost peers do not count for the names of actors.
 const RecoverNames = "names"
 
 // WaitingJob is a detached job that cannot go on until one of Peers is back.

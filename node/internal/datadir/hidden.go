@@ -25,6 +25,7 @@ import (
 // their tasks. The file is in the default data directory, which no task can reach. A note outlives
 // its peer, because the keys do.
 
+// The file of notes: its name, the version of its format, and its limits.
 const (
 	notesName    = "hidden.json"
 	NotesVersion = 1 // of the file's format

@@ -84,5 +84,5 @@ func TestAClosureIsNoMethod(t *testing.T) {
 			t.Errorf("panic: %s", p)
 		}
 	}()
-	raygo.Method0(func(c *Counter, _ context.Context) (int, error) { return c.n, nil }) //nolint:revive // a method
+	raygo.Method0(func(c *Counter, _ context.Context) (int, error) { return c.n, nil })
 }
