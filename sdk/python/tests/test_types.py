@@ -1,4 +1,4 @@
-"""Type checkers see the arguments and results of remote functions."""
+"""Type checkers see the arguments and results of remote functions and of actors."""
 
 import re
 import subprocess
@@ -7,13 +7,34 @@ from pathlib import Path
 
 import pytest
 
-PROGRAM = Path(__file__).parent / "testdata" / "typed.py"
+TASKS = Path(__file__).parent / "testdata" / "typed.py"
+ACTORS = TASKS.with_name("typed_actors.py")
+MYPY, PYRIGHT = ["mypy", "--strict"], ["pyright", "--pythonpath", sys.executable]
 
 
-@pytest.mark.parametrize("checker", [["mypy", "--strict"], ["pyright", "--pythonpath", sys.executable]])
-def test_the_faults_are_found_and_nothing_else(checker, tmp_path):
+def check(checker, directory):
     pytest.importorskip(checker[0])
-    said = subprocess.run([sys.executable, "-m", *checker, PROGRAM], cwd=tmp_path, capture_output=True, text=True)
-    found = {int(line) for line in re.findall(r"typed\.py:(\d+):(?:\d+ -)? error", said.stdout)}
-    marked = {number for number, line in enumerate(PROGRAM.read_text().splitlines(), 1) if line.endswith("# fault")}
-    assert found == marked, said.stdout + said.stderr
+    command = [sys.executable, "-m", *checker, TASKS, ACTORS]
+    said = subprocess.run(command, cwd=directory, capture_output=True, text=True)
+    return said.stdout + said.stderr
+
+
+def found(program, said):
+    return {int(line) for line in re.findall(rf"{program.stem}\.py:(\d+):(?:\d+ -)? error", said)}
+
+
+def lines(program, pattern):
+    return {number for number, line in enumerate(program.read_text().splitlines(), 1) if re.search(pattern, line)}
+
+
+def test_mypy_finds_the_faults_and_nothing_else(tmp_path):
+    said = check(MYPY, tmp_path)
+    for program in (TASKS, ACTORS):
+        assert found(program, said) == lines(program, "# fault$"), said
+
+
+def test_pyright_finds_the_faults_of_tasks_and_refuses_no_good_call_of_an_actor(tmp_path):
+    said = check(PYRIGHT, tmp_path)
+    assert found(TASKS, said) == lines(TASKS, "# fault$"), said
+    # It loses a constructor's parameters, and with them the type of a handle that has no annotation.
+    assert found(ACTORS, said) <= lines(ACTORS, r"# fault$|^assert_type\(model\."), said

@@ -135,7 +135,7 @@ class Class(Protocol[P, Instance]):
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Instance: ...
     @property
-    def __mro__(self) -> tuple[type, ...]: ...
+    def __mro__(self) -> Any: ...  # with a more exact type, pyright takes no class for one
 
 class CheckedHandle(ActorHandle[T]):
     def __getattr__(self, name: str) -> NoReturn: ...  # so that the other half of ActorProxy decides
