@@ -203,7 +203,7 @@ class ActorClass(Generic[T]):
         self.__name__ = self.__qualname__ = f"ActorClass({cls.__name__})"
         self.__module__, self.__doc__ = cls.__module__, cls.__doc__
 
-    def remote(self, /, *args: Any, **kwargs: Any) -> ActorProxy[T]:
+    def remote(self, *args: Any, **kwargs: Any) -> ActorProxy[T]:
         """Start an actor, and return its handle without waiting for the constructor.
 
         Raises TypeError if the arguments do not fit the constructor or cannot be pickled, and
