@@ -171,3 +171,159 @@ func TestAFarPeerGetsTheEndOfALongQueue(t *testing.T) {
 	r.cl.Bid("b", &msg.Bid{Slots: 1, Program: true, Used: 0.5})
 	r.expect("- - b", "Assign:b")
 }
+
+func TestASampleHasThePreferredPeers(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{Prefer: "zone=z"})
+	r.many()
+	r.label("b", "z", 0)
+	r.push(1)
+	if asked := sent[*msg.Call](r); !slices.Contains(asked, "b") {
+		t.Errorf("%v were asked", asked)
+	}
+}
+
+func TestASmallClusterIsAskedWhole(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.label("c", "z", 0)
+	r.push(1)
+	r.expect("-", "Call:a Call:b Call:c")
+}
+
+func TestEnoughOffersEndARoundUnlessAHolderIsSilent(t *testing.T) {
+	for want, inputs := range map[string][]msg.Source{"a": nil, "-": {{Size: 1 << 30, Holders: []string{"d"}}}} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.label("c", "z", 0)
+		r.label("d", "z", 0)
+		r.push(1, inputs...)
+		r.expect("-", "Call:a Call:b Call:c Call:d")
+		r.bid("a", 1, 0)
+		r.bid("b", 0, 1)
+		r.bid("c", 0, 1)
+		sent[*msg.Assign](r)
+		if got := r.tasks[0].fate; got != want {
+			t.Errorf("the task is at %s, want %s", got, want)
+		}
+	}
+}
+
+func TestRoundsTeachHowLongAndHowManyToAsk(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	r.push(1)
+	for _, p := range sent[*msg.Call](r) {
+		r.bid(p, 9, 0)
+	}
+	if r.pl.answerTime >= answerFirst || r.pl.offers != 2 {
+		t.Errorf("answers usually take %s and offer %g slots", r.pl.answerTime, r.pl.offers)
+	}
+	if r.cl.backoff != 0 {
+		t.Errorf("a round that brought enough is followed by a pause of %s", r.cl.backoff)
+	}
+}
+
+func TestShortTasksPauseBrieflyBetweenRounds(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	r.cl.mean = ms
+	r.push(1)
+	rounds := 0
+	for end := r.step.Now.Add(overdueAfter / 2); r.step.Now.Before(end); r.step.Now = r.step.Next() {
+		if asked := sent[*msg.Call](r); len(asked) > 0 {
+			rounds++
+			for _, p := range asked {
+				r.bid(p, 0, 1)
+			}
+			sent[*msg.Call](r)
+		}
+	}
+	if r.cl.backoff != backoffFirst || rounds < 2 {
+		t.Errorf("%d rounds, and then a pause of %s", rounds, r.cl.backoff)
+	}
+}
+
+func TestABriefCallSoonRunsOut(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	r.push(1)
+	to := r.cl.targets[r.pl.peers[sent[*msg.Call](r)[0]]]
+	r.pass(2 * msg.BriefFor)
+	if to.callStands() {
+		t.Error("the call stands")
+	}
+}
+
+func TestAPauseEndsWithAStep(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.cl.nextCall = r.step.Now.Add(7 * ms)
+	r.expect("-", "")
+	if due := r.step.Next().Sub(r.step.Now); due != 7*ms {
+		t.Errorf("the next step is due in %s", due)
+	}
+}
+
+func TestAClaimJoinsTheOpenRound(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+	r.cl.claim()
+	if call := r.step.Out[0].(*msg.Send).Msg.(*msg.Call); call.Round != r.cl.asking.id {
+		t.Errorf("its bid would answer round %d", call.Round)
+	}
+}
+
+func TestAnOfferInHandNeedsNoCall(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.cl.targetAt(r.pl.peers["a"])
+	r.cl.Stand("a", msg.Stand{Slots: 1})
+	r.push(1)
+	r.expect("a", "Assign:a")
+}
+
+func TestTheLastAssignEndsTheCall(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(2)
+	r.expect("- -", "Call:a Call:b")
+	r.cl.Remove(&r.tasks[1].Ticket)
+	r.bid("a", 1, 0)
+	r.bid("b", 0, 1)
+	r.expect("a -", "Assign:a")
+	r.push(1)
+	r.expect("a - -", "Call:a") // the one at b still stands
+}
+
+func TestOffersGoBackWhenTheTasksHaveGone(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.many()
+	r.push(1)
+	r.cl.backoff = backoffFirst // so that its calls are not brief
+	asked := sent[*msg.Call](r)
+	for _, p := range asked {
+		r.bid(p, 0, 1)
+	}
+	r.expect("-", "")
+	r.cl.Remove(&r.tasks[0].Ticket)
+	if freed := sent[*msg.Free](r); len(freed) != len(asked) {
+		t.Errorf("calls stood at %v, and were called off at %v", asked, freed)
+	}
+}
+
+func TestTheNextTaskIsDescribed(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.push(1)
+	r.tasks[0].Reads = true
+	if next := r.cl.Next(); !next.Reads {
+		t.Errorf("the next task is %+v", next)
+	}
+}
+
+func TestNothingIsRecalledThatHasStarted(t *testing.T) {
+	r := running(t, func(*rig) {})
+	for _, k := range r.tasks[2:] {
+		r.cl.Remove(&k.Ticket)
+	}
+	r.expect("a a - - - - - - -", "Assign:a")
+	r.cl.Stand("a", msg.Stand{Running: 2, Seen: 2})
+	r.used = 0
+	r.expect("a a - - - - - - -", "")
+}

@@ -108,9 +108,6 @@ func (to *target) worth(t *ready.Ticket, before int, wait time.Duration) bool {
 	turn := time.Duration(float64(cl.mean) * float64(before+1) / max(cl.near().slots, 1))
 	turn = max(turn, waited) // a task is expected to wait as long again
 	turn += cl.pl.moving(cl.inputs(t), &cl.pl.self)
-	if turn < to.peer.rtt {
-		return false
-	}
 	return farMargin*(to.detour(t)+wait) < turn
 }
 

@@ -26,6 +26,7 @@ type rig struct {
 	claimed  bool   // room here is set aside
 	parentAt string // of every task
 	refuses  string // why this machine cannot run the class
+	noWorker bool   // there is room here, but no worker may be started
 }
 
 type task struct {
@@ -62,6 +63,9 @@ func (r *rig) Bid() msg.Bid                       { return msg.Bid{Warm: 1, Used
 func (r *rig) Why(int) string                     { return "" }
 
 func (r *rig) Start(from msg.Backlog) bool {
+	if r.noWorker {
+		return false
+	}
 	r.used++
 	from.Take(new(msg.Assigned))
 	return true
@@ -78,6 +82,12 @@ func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
 	spec := &msg.ClassOf{Class: 1, Options: raygo.Options{CPU: raygo.Unit, Strategy: s}}
 	r.cl = r.pl.Define(spec, nil, false, r, r)
 	return r
+}
+
+// define puts a new class in place of the rig's.
+func (r *rig) define(o raygo.Options, builds ...string) *Class {
+	r.cl = r.pl.Define(&msg.ClassOf{Class: r.cl.id + 1, Options: o}, builds, false, r, r)
+	return r.cl
 }
 
 func (r *rig) push(n int, inputs ...msg.Source) {

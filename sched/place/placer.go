@@ -183,9 +183,6 @@ func (pl *Placer) topologyChanged() {
 // Flush ends a step. It recalls tasks for which there is room elsewhere, sends one Assign for each
 // target, and gives back offers that are of no use. It comes before the executor's Flush.
 func (pl *Placer) Flush() {
-	if len(pl.aheads)+len(pl.assigning)+len(pl.withOffers) == 0 {
-		return
-	}
 	pl.aheads = slices.DeleteFunc(pl.aheads, func(cl *Class) bool {
 		cl.aheadListed = !cl.closed && cl.away > 0
 		if cl.aheadListed && cl.Len() == 0 && cl.mean >= aheadRemoteIn/4 {

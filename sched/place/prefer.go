@@ -5,11 +5,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// prefers reports whether the class would rather run on this peer than on any.
+// prefers reports whether a class that has a preference would rather run on this peer than on any.
 func (cl *Class) prefers(p *peer) bool {
-	if cl.opts.Strategy.Prefer == "" {
-		return false
-	}
 	ok, err := msg.Match(cl.opts.Strategy.Prefer, p.labels)
 	return ok && err == nil
 }

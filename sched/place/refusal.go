@@ -110,9 +110,6 @@ func (cl *Class) endPauseLater(p *peer, r *refusal) {
 
 // avoids reports whether a peer, which may be this one, is left out because it has refused.
 func (cl *Class) avoids(p *peer) bool {
-	if len(cl.refusals) == 0 {
-		return false
-	}
 	r := cl.refusals[p]
 	return r != nil && r.avoided
 }

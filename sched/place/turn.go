@@ -43,10 +43,7 @@ func (cl *Class) rerank() {
 	if need.Tasks > 0 {
 		here := cl.atHome()
 		need.Wanted = here || cl.Shared()
-		need.Kind = cl.size
-		if len(cl.pl.peers) > 0 {
-			need.Kind = cl.placesHash()
-		}
+		need.Kind = cl.placesHash()
 		if here {
 			need.Uses = cl.uses
 			need.Kind++

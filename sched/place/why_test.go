@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestWhy(t *testing.T) {
 	define := func(r *rig, o raygo.Options, builds ...string) {
 		r.refuses = "not here"
-		r.cl = r.pl.Define(&msg.ClassOf{Class: 2, Options: o}, builds, false, r, r)
+		r.define(o, builds...)
 	}
 	for want, set := range map[string]func(r *rig){
 		"3 peers could run it (its own and 2 more)":     func(*rig) {},

@@ -1,0 +1,138 @@
+package place
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// label gives a peer of four CPUs a zone and features.
+func (r *rig) label(peer, zone string, features msg.Features) {
+	r.pl.PeerUp(&msg.PeerUp{
+		Peer: peer, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit},
+		Labels: map[string]string{"zone": zone}, Features: features,
+	})
+}
+
+func oneCPU(s raygo.Strategy) raygo.Options { return raygo.Options{CPU: raygo.Unit, Strategy: s} }
+
+func TestTheFirstSelectorThatSomePeerMeetsIsInForce(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.refuses = "not here"
+	r.label("a", "third", 0)
+	r.label("b", "second", 0)
+	r.define(oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=first;zone=second;zone=third"}))
+	r.push(1)
+	r.expect("-", "Call:b")
+}
+
+func TestAnInfeasibleTaskIsReportedOnceAndStartsWhenAPeerComes(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.refuses = "not here"
+	r.define(oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}))
+	r.push(2)
+	if len(r.step.Out) != 1 {
+		t.Fatalf("%d warnings", len(r.step.Out))
+	}
+	r.expect("- -", "")
+	r.label("b", "z", 0)
+	r.expect("- -", "Call:b")
+	if why := r.cl.Infeasible(); why != "" {
+		t.Errorf("it is still infeasible: %s", why)
+	}
+}
+
+func TestANewOwnerDoesNotRunAProgramOfAnotherPlatform(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.pl.self.platform = "linux/arm64"
+	r.cl = r.pl.Define(&msg.ClassOf{Class: 2, Options: oneCPU(raygo.Strategy{})}, []string{"linux/amd64"}, true, r, r)
+	r.push(1)
+	r.expect("-", "Call:a Call:b")
+}
+
+func TestTasksThatMayCallActorsKeepOffOlderPeers(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.label("b", "z", msg.FeatureActors)
+	r.push(1)
+	r.cl.PreferActors()
+	r.expect("-", "Call:b")
+}
+
+func TestWhoTakesBundles(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	r.label("b", "z", msg.FeatureActors)
+	for _, want := range [][]string{{"self", "b"}, {"b"}} {
+		var got []string
+		for _, m := range r.pl.Machines(nil, false) {
+			got = append(got, m.Peer)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%v take bundles, want %v", got, want)
+		}
+		r.pl.Leaving("self")
+	}
+}
+
+// Classes of one kind queue behind each other, so those that can use different room must differ.
+func TestClassesOfDifferentBundlesDoNotQueueBehindEachOther(t *testing.T) {
+	r := newRig(t, 0, raygo.Strategy{})
+	kinds := map[uint64]bool{}
+	for _, m := range []raygo.Membership{{}, {Bundle: 1}, {ID: raygo.TaskID{1}}} {
+		r.define(raygo.Options{CPU: raygo.Unit, Group: &m}).Confine(&Confinement{Peers: []string{"self"}})
+		kinds[r.cl.placesHash()] = true
+	}
+	if len(kinds) != 3 {
+		t.Errorf("three bundles make %d kinds", len(kinds))
+	}
+}
+
+func TestWhatIsMissingIsSaidOfThePeersThatCount(t *testing.T) {
+	bound := raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "self"}
+	for name, c := range map[string]struct {
+		options raygo.Options
+		set     func(r *rig)
+		want    string
+	}{
+		"bound to this peer": {raygo.Options{CPU: 5 * raygo.Unit, Strategy: bound}, func(*rig) {}, "not here"},
+		"bound, and the others have no build": {oneCPU(bound), func(r *rig) {
+			r.pl.peers["a"].platform = "linux/arm64"
+		}, "not here"},
+		"no other peer": {raygo.Options{CPU: 5 * raygo.Unit}, func(r *rig) {
+			r.pl.PeerDown("a")
+			r.pl.PeerDown("b")
+		}, "not here"},
+		"this peer is the largest": {raygo.Options{CPU: 9 * raygo.Unit}, func(r *rig) {
+			r.pl.self.totals[raygo.CPU] = 8 * raygo.Unit
+		}, "no peer has more than 8"},
+	} {
+		r := newRig(t, 0, raygo.Strategy{})
+		r.refuses = "not here"
+		c.set(r)
+		if got := r.define(c.options, "linux/amd64").Infeasible(); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%s: %q does not end with %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWhatComesTwiceOrLateChangesNothing(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	first := r.cl
+	r.define(oneCPU(raygo.Strategy{}))
+	first.Close()
+	first.Close()
+	if !slices.Equal(r.pl.classes, []*Class{r.cl}) {
+		t.Error("closing a class twice took another one away")
+	}
+	if !r.pl.Distrust("a") || r.pl.Distrust("a") || r.pl.Distrust("gone") {
+		t.Error("only the first distrust of a known peer is news")
+	}
+	r.pl.PeerDown("b") // the class has no target there
+	r.pl.PeerDown("b")
+	r.cl.Adopt("b")
+	if r.cl.away != 0 {
+		t.Errorf("%d tasks are at peers that have gone", r.cl.away)
+	}
+}
