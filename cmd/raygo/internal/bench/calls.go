@@ -87,6 +87,11 @@ func micros(n int, do func() error) (float64, error) {
 func taskCalls(ctx context.Context, n, window int) error { return callsOf(ctx, returnFunc, n, window) }
 
 func callsOf(ctx context.Context, f *raygo.Task1[Message, Message], n, window int) error {
+	return inFlight(ctx, n, window, func(m Message) raygo.Ref[Message] { return f.Remote(ctx, m) })
+}
+
+// inFlight makes n calls that return their argument, with up to window in flight, and checks the results.
+func inFlight(ctx context.Context, n, window int, call func(Message) raygo.Ref[Message]) error {
 	ring := make([]raygo.Ref[Message], window)
 	m := newMessage(0)
 	for i := range n + window {
@@ -102,7 +107,7 @@ func callsOf(ctx context.Context, f *raygo.Task1[Message, Message], n, window in
 		}
 		if i < n {
 			m.Count = int64(i)
-			ring[at] = f.Remote(ctx, m)
+			ring[at] = call(m)
 		}
 	}
 	return nil

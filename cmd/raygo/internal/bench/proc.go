@@ -83,8 +83,17 @@ func (st *stage) cpuTime() int64 {
 	if st.peer == nil {
 		return 0
 	}
+	return st.cpuOfPeerAndWorkers() + cpuOfAll(os.Getpid())
+}
+
+func (st *stage) cpuOfPeerAndWorkers() int64 {
+	return cpuOfAll(append(below(st.peer.pid()), st.peer.pid())...)
+}
+
+// cpuOfAll is what these processes have used, in nanoseconds.
+func cpuOfAll(pids ...int) int64 {
 	var sum int64
-	for _, pid := range append(below(st.peer.pid()), os.Getpid(), st.peer.pid()) {
+	for _, pid := range pids {
 		n, err := cpuOf(pid)
 		if err != nil {
 			continue // it ended

@@ -17,6 +17,7 @@ func clusterWorkloads(peers int, o *Options) []workload {
 			run: remoteSync, floor: streamSync,
 		},
 		remoteRate(2),
+		ownerOfActors(2),
 	}
 	if o.Quick {
 		two = append(two, transfer(16<<20, 0))
