@@ -1,6 +1,7 @@
 """Runs the same code on raygo and, if it is installed, on Ray, in turns, and prints the ratio.
 
-Each turn is a new process with a cluster of its own. A figure is the median of the turns.
+Each turn is a new process with a cluster of its own. A figure is the median of the turns, with the least and
+the most. The array and the sort need numpy, and the data frames pandas.
 Run it on a machine that does nothing else.
 
 At every start Ray asks the metadata addresses of the clouds, even with its usage statistics off. So turns run in a
@@ -8,9 +9,11 @@ network namespace that has only loopback. Where `unshare` cannot make one, Ray r
 """
 
 import argparse
+import collections
 import fcntl
 import importlib
 import importlib.util
+import itertools
 import json
 import os
 import shutil
@@ -21,6 +24,8 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
+from types import ModuleType
 
 MEMORY = "memory of an idle actor"
 
@@ -67,16 +72,101 @@ def actor_cases(ray, seconds):
         for actor in actors:
             ray.kill(actor)
 
+    def group() -> None:
+        reserved = ray.util.placement_group([{"CPU": 0.5}, {"CPU": 0.5}])
+        ray.get(reserved.ready())
+        ray.util.remove_placement_group(reserved)
+
     four, awaiting, sizes = [Plain.remote() for _ in range(4)], Async.remote(), []
     cases = {
         "5,000 in flight, an actor": (lambda: in_flight(four[:1]), 5000),
         "5,000 in flight, an async actor": (lambda: in_flight([awaiting]), 5000),
         "5,000 in flight, four actors": (lambda: in_flight(four), 5000),
         "one at a time, an actor": (lambda: ray.get(four[0].echo.remote(0)), 1),
+        "groups made, ready and removed": (group, 1),
         "actors started, 20 at a time": (lambda: start(20), 20),
     }
     results = {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
     return results | {MEMORY: (statistics.median(sizes), 0)}
+
+
+def small_programs(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+    """Measure whole programs of small tasks."""
+
+    @ray.remote
+    def leaf(i: int) -> int:
+        return sum(range(100 * i, 100 * (i + 1)))
+
+    @ray.remote
+    def add(a: int, b: int) -> int:
+        return a + b
+
+    @ray.remote
+    def compute(duration: float) -> None:
+        end = time.thread_time() + duration
+        while time.thread_time() < end:
+            pass
+
+    def tree(leaves: int) -> None:
+        refs = collections.deque(leaf.remote(i) for i in range(leaves))
+        while len(refs) > 1:
+            refs.append(add.remote(refs.popleft(), refs.popleft()))
+        assert ray.get(refs[0]) == sum(range(100 * leaves))
+
+    programs = {
+        "a tree of 4,000 small tasks": lambda: tree(2000),
+        "2,000 tasks of 1 ms": lambda: ray.get([compute.remote(0.001) for _ in range(2000)]),
+    }
+    return {case: (repeat(work, seconds), 0) for case, work in programs.items()}
+
+
+def sort_program(ray: ModuleType, mib: int) -> Callable[[], None]:
+    """Return a sort of random numbers: each part is cut into ranges, and each range is merged by one task."""
+    import numpy as np
+
+    parts, top = 8, 1 << 62
+    length = (mib << 17) // parts
+
+    @ray.remote(num_returns=parts)
+    def cut(seed: int) -> list[np.ndarray]:
+        numbers = np.sort(np.random.default_rng(seed).integers(top, size=length))
+        return np.split(numbers, numbers.searchsorted([top // parts * i for i in range(1, parts)]))
+
+    @ray.remote
+    def merge(*pieces: np.ndarray) -> np.ndarray:
+        return np.sort(np.concatenate(pieces))
+
+    def work() -> None:
+        ranges = zip(*(cut.remote(seed) for seed in range(parts)), strict=True)
+        merged = ray.get([merge.remote(*pieces) for pieces in ranges])
+        assert sum(map(len, merged)) == parts * length
+        assert all(a[-1] <= b[0] for a, b in itertools.pairwise(merged))
+
+    return work
+
+
+def frames_program(ray: ModuleType) -> Callable[[], None]:
+    """Return a program that makes data frames, joins each with a shared table, and sums them by group."""
+    import numpy as np
+    import pandas as pd
+
+    parts, rows, keys = 64, 100_000, 1000
+
+    @ray.remote
+    def load(seed: int) -> pd.DataFrame:
+        random = np.random.default_rng(seed)
+        return pd.DataFrame({"key": random.integers(keys, size=rows), "value": random.random(rows)})
+
+    @ray.remote
+    def summarize(frame: pd.DataFrame, table: pd.DataFrame) -> pd.DataFrame:
+        return frame.merge(table, on="key").groupby("group")["value"].agg(["sum", "count"])
+
+    def work() -> None:
+        table = ray.put(pd.DataFrame({"key": range(keys), "group": np.arange(keys) % 10}))
+        sums = ray.get([summarize.remote(load.remote(seed), table) for seed in range(parts)])
+        assert sum(sums)["count"].sum() == parts * rows
+
+    return work
 
 
 def turn(args):
@@ -121,10 +211,15 @@ def turn(args):
     refs = [echo.remote(i) for i in range(1000)]
     measure("wait for each of 1,000 ready refs", lambda: wait_for_each(refs))
     measure("make 1,000 calls, wait for each", lambda: wait_for_each([echo.remote(i) for i in range(1000)]))
-    results |= actor_cases(ray, args.seconds)
+    results |= small_programs(ray, args.seconds)
+    if importlib.util.find_spec("pandas"):
+        measure("join and sum 64 data frames", frames_program(ray))
     if args.mib and importlib.util.find_spec("numpy"):
         array = importlib.import_module("numpy").ones(args.mib << 17)
         measure(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
+        measure(f"sort {args.mib // 2:,} MiB", sort_program(ray, args.mib // 2))
+    # Last, because the actors' processes take a while to end.
+    results |= actor_cases(ray, args.seconds)
     ray.shutdown()
     return results
 
@@ -157,13 +252,17 @@ def run_turn(system, prefix):
         return json.load(out)
 
 
-def figure(case, amount, calls):
-    """Return what a case measured, as text."""
+def figure(case: str, amounts: list[float], calls: int) -> str:
+    """Return what the turns of a case measured, as text: the median, the least and the most."""
     if case == MEMORY:
-        return f"{amount / (1 << 20):,.1f} MiB"
-    if calls:
-        return f"{calls / amount:,.{1 if calls / amount < 100 else 0}f} a second"
-    return f"{amount * 1000:,.1f} ms"
+        values, unit = [amount / (1 << 20) for amount in amounts], "MiB"
+    elif calls:
+        values, unit = [calls / amount for amount in amounts], "/s"
+    else:
+        values, unit = [amount * 1000 for amount in amounts], "ms"
+    middle = statistics.median(values)
+    form = ",.1f" if middle < 100 else ",.0f"
+    return f"{middle:{form}} {unit} ({min(values):{form}}-{max(values):{form}})"
 
 
 def main():
@@ -171,7 +270,9 @@ def main():
     parser.add_argument("--turns", type=int, default=3, help="of each system (default 3)")
     parser.add_argument("--seconds", type=float, default=1.0, help="that a case is repeated for (default 1)")
     parser.add_argument("--cpus", type=int, default=len(os.sched_getaffinity(0)), help="(default all)")
-    parser.add_argument("--mib", type=int, default=1024, help="size of the array; 0 leaves it out (default 1024)")
+    parser.add_argument(
+        "--mib", type=int, default=1024, help="of the array, and twice the sort; 0: neither (default 1024)"
+    )
     parser.add_argument("--network", action="store_true", help="stay in this machine's network, which Ray then uses")
     parser.add_argument("--turn", help=argparse.SUPPRESS)
     parser.add_argument("--out", help=argparse.SUPPRESS)
@@ -186,12 +287,14 @@ def main():
     if "ray" in systems and not prefix and not args.network:
         sys.exit("unshare cannot make a network namespace here; with --network Ray runs, and asks metadata addresses")
     turns = [{system: run_turn(system, prefix) for system in systems} for _ in range(args.turns)]
-    print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>18}" for name in systems))
+    print(f"{f'{args.cpus} CPUs, Python {sys.version.split()[0]}':36}" + "".join(f"{name:>32}" for name in systems))
     for case, (_, calls) in turns[0]["raygo"].items():
-        seconds = [statistics.median(each[system][case][0] for each in turns) for system in systems]
-        figures = [figure(case, each, calls) for each in seconds]
-        ratio = f"{seconds[1] / seconds[0]:9.1f}x" if len(systems) > 1 else ""
-        print(f"{case:36}" + "".join(f"{text:>18}" for text in figures) + ratio)
+        amounts = [[each[system][case][0] for each in turns] for system in systems]
+        line = f"{case:36}" + "".join(f"{figure(case, each, calls):>32}" for each in amounts)
+        if "ray" in systems:
+            ours, theirs = map(statistics.median, amounts)
+            line += f"{theirs / ours:9.1f}x"
+        print(line)
 
 
 if __name__ == "__main__":
