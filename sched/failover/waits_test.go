@@ -1,0 +1,45 @@
+package failover
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func TestWhatTheNextOwnerIsAskedAgain(t *testing.T) {
+	task := raygo.NewTaskID(theJob, 1, 1)
+	objects := []raygo.ObjectID{task.Object(0)}
+	call, plain := &msg.Submit{Task: task}, raygo.Options{NumReturns: 1}
+	for name, test := range map[string]struct {
+		options  raygo.Options
+		requests []msg.Request
+		want     string
+	}{
+		"a call":                   {plain, []msg.Request{call}, "Awaits"},
+		"a call without a result":  {raygo.Options{}, []msg.Request{call}, ""},
+		"a generator":              {raygo.Options{Generator: true}, []msg.Request{call}, "StreamOpen"},
+		"a borrowed result":        {plain, []msg.Request{&msg.Borrow{Objects: objects}}, "Awaits"},
+		"a result lent to the job": {plain, []msg.Request{&msg.Borrow{Objects: objects, ForJob: true}}, ""},
+		"a released result":        {plain, []msg.Request{call, &msg.Release{Objects: objects}}, ""},
+		"a result that only the job has released": {
+			plain, []msg.Request{call, &msg.Release{Objects: objects, ForJob: true}}, "Awaits",
+		},
+		"a cancel":                   {plain, []msg.Request{&msg.Cancel{Request: 1}}, "Cancel"},
+		"a cancel without an answer": {plain, []msg.Request{&msg.Cancel{Why: &raygo.Failure{}}}, ""},
+	} {
+		w := newWaits()
+		for i, request := range test.requests {
+			w.asked(uint64(i+1), request, &test.options)
+		}
+		var got []string
+		for _, m := range w.again(theJob, 0, uint64(len(test.requests))) {
+			got = append(got, strings.TrimPrefix(fmt.Sprintf("%T", m), "*msg."))
+		}
+		if strings.Join(got, " ") != test.want {
+			t.Errorf("%s: asked again with %v, want %q", name, got, test.want)
+		}
+	}
+}
