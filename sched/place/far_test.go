@@ -17,7 +17,9 @@ func afar(t *testing.T, rtt, mean time.Duration) *rig {
 }
 
 func TestSlotsAreThoseOfTheScarcestResource(t *testing.T) {
-	p := peer{totals: map[string]raygo.Quantity{raygo.CPU: 8 * raygo.Unit, raygo.GPU: 2 * raygo.Unit, raygo.Memory: 300}}
+	p := peer{totals: map[string]raygo.Quantity{
+		raygo.CPU: 8 * raygo.Unit, raygo.GPU: 2 * raygo.Unit, raygo.Memory: 300,
+	}}
 	for want, o := range map[float64]raygo.Options{
 		8: {CPU: raygo.Unit}, 2: {CPU: raygo.Unit, GPU: raygo.Unit}, 3: {CPU: raygo.Unit, Memory: 100},
 	} {
