@@ -9,14 +9,16 @@ import (
 
 // showGPUs sets the variables by which a worker finds its GPUs. own is the peer's environment.
 func showGPUs(vars map[string]string, own []string, s *Spec, hasGPUs bool) {
-	if !hasGPUs && len(s.GPUIDs) == 0 {
+	_, isPython := s.Env[ipc.PythonVariable]
+	narrows := isPython && rayNarrows(vars, s)
+	if !hasGPUs && len(s.GPUIDs) == 0 && !narrows {
 		return
 	}
 	selectors := []string{"CUDA_VISIBLE_DEVICES"}
 	if s.AMD { // libraries that read both want them equal
 		selectors = append(selectors, "HIP_VISIBLE_DEVICES")
 	}
-	if _, isPython := s.Env[ipc.PythonVariable]; isPython && !rayNarrows(vars, s) {
+	if isPython && !narrows {
 		for _, kv := range own { // it stays within what the peer is allowed
 			name, allowed, _ := strings.Cut(kv, "=")
 			if _, set := vars[name]; !set && slices.Contains(selectors, name) {
