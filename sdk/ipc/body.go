@@ -166,6 +166,7 @@ type Log struct {
 	Lines    []string `cbor:"5,keyasint"`
 	Warning  bool     `cbor:"6,keyasint,omitempty"` // said by the peer itself
 	Hint     bool     `cbor:"7,keyasint,omitempty"` // advice on how the program is written
+	Actor    string   `cbor:"8,keyasint,omitempty"` // what the actor that wrote them calls itself, or its class
 }
 
 // Query is a question about the state of a peer or its cluster.

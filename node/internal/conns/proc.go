@@ -91,6 +91,8 @@ type Worker interface {
 	Talks() bool
 	// DrainOutput passes on what it has written. results counts those that the core has yet to get.
 	DrainOutput(results int)
+	// Yielded shows it the inline bytes of an item, before the core gets that.
+	Yielded(task raygo.TaskID, item []byte)
 	// Blocked notes that its task has begun to wait.
 	Blocked()
 	// KeepStack is given each result that is no success.

@@ -31,7 +31,8 @@ func (w *worker) output(stderr bool, line []byte) {
 		}
 		source = w.source()
 		w.job.Print(&ipc.Log{
-			Function: function, Peer: pool.Self, PID: source.PID, Stderr: stderr, Lines: []string{text},
+			Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,
+			Lines: []string{text},
 		})
 		queued = w.job.OutputQueued()
 	})

@@ -122,6 +122,9 @@ func (pool *Pool) Execute(e *msg.Execute) {
 	if cl != nil && cl.Def.Options.NoEvents != w.quiet.Load() {
 		w.quiet.Store(cl.Def.Options.NoEvents)
 	}
+	if cl != nil && cl.Def.Options.Actor != nil {
+		w.becomeActor(e.Task, cl.Def.Options.Actor)
+	}
 	if w.job.Script != nil && cl != nil && cl.Def.Options.Name == ipc.ScriptName {
 		w.script.Store(&ipc.Mark{Task: e.Task, Award: e.Award})
 	}

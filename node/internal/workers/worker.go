@@ -48,6 +48,7 @@ type worker struct {
 	probe *probe.Worker // set with proc
 
 	script atomic.Pointer[ipc.Mark] // its task, if that is the script of a submitted job
+	actor  atomic.Pointer[actor]    // nil unless it is one
 }
 
 // start starts the worker's process, or the goroutine of a proxy, and gives the connection with it.
@@ -113,7 +114,10 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 	}
 	<-process.Done()
-	pool.Loop.Turn(func() { w.scriptExited(process.Exit()) })
+	pool.Loop.Turn(func() {
+		w.scriptExited(process.Exit())
+		w.tellCrash()
+	})
 	pool.Loop.Lock()
 	delete(pool.workers, w.id)
 	pool.Ended(w.id, w.lastRow())

@@ -10,7 +10,7 @@ from raygo._objects._bars import BAR, draw
 from raygo._objects._repeats import Repeats, write
 from raygo._protocol import _cbor
 
-_FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT = range(1, 8)
+_FUNCTION, _PID, _PEER, _STDERR, _LINES, _WARNING, _HINT, _ACTOR = range(1, 9)
 
 BREAKPOINT = "raygo: this task waits at a breakpoint,"  # begins the line that a driver with a terminal acts on
 
@@ -32,7 +32,7 @@ def show(payload: bytes) -> None:
     elif log.get(_WARNING) or not log.get(_PID):
         source, out = f"raygo peer={log.get(_PEER, '')[-8:]}", sys.stderr
     else:
-        source = f"{log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
+        source = f"{log.get(_ACTOR) or log.get(_FUNCTION, 'worker')} pid={log[_PID]}"
         out = sys.stderr if log.get(_STDERR) else sys.stdout
     with contextlib.suppress(Exception):  # a bar that cannot be drawn must not end the session
         log[_LINES] = [line for line in log[_LINES] if not _drawn(line)]

@@ -1,0 +1,60 @@
+package workers
+
+import (
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/output"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// maxTitle bounds what stands before each line of an actor's output, in bytes.
+const maxTitle = 256
+
+// actor is what a worker has become by a constructor. It is never changed, only replaced.
+type actor struct {
+	id    raygo.TaskID
+	class string
+	title string // what it calls itself once its constructor has returned, or else its class
+}
+
+// becomeActor notes that the worker is sent a constructor.
+func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
+	if !opts.IsProxy() {
+		w.actor.Store(&actor{id: id, class: opts.Class, title: opts.Class})
+	}
+}
+
+// Yielded looks for the item by which a constructor says what to call its actor.
+func (w *worker) Yielded(task raygo.TaskID, item []byte) {
+	a := w.actor.Load()
+	if a == nil || a.id != task || len(item) == 0 {
+		return
+	}
+	w.process.DrainOutput() // the constructor's own lines keep the name of the class
+	w.actor.Store(&actor{id: a.id, class: a.class, title: output.Text(item[:min(len(item), maxTitle)])})
+}
+
+// actorTitle is what to call the worker's actor; "" if it is none.
+func (w *worker) actorTitle() string {
+	if a := w.actor.Load(); a != nil {
+		return a.title
+	}
+	return ""
+}
+
+// tellCrash warns the drivers if the process of an actor has ended unasked. No call need fail by that: the
+// actor may restart, or nobody may wait for it. The loop is held.
+func (w *worker) tellCrash() {
+	a := w.actor.Load()
+	if a == nil || w.asked {
+		return
+	}
+	exit := w.process.Exit()
+	cause := exit.String()
+	if exit.OutOfMemory {
+		cause = w.overLimit()
+	}
+	text := fmt.Sprintf("the process %d of actor %s (%s) has died: %s", w.process.PID(), a.class, a.id, cause)
+	w.job.Print(&ipc.Log{Peer: w.pool.Self, Warning: true, Lines: []string{text}})
+}
