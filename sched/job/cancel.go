@@ -161,7 +161,11 @@ func (e *Overdue) apply(s *State) {
 // cancelled settles a cancelled task with the program's reason, or else with how it ended.
 func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
 	if !t.Settled {
-		t.fail(cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how)))
+		why := cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how))
+		if t.options().Method != nil && !t.Cancel.Alone && !t.Cancel.Closed {
+			t.cancelChildren(why, false) // it may have submitted some before it heard of the cancel
+		}
+		t.fail(why)
 	}
 	t.answerCancels(outcome)
 }

@@ -123,7 +123,7 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
     task, parent, section = task or session.new_task_id(), session.task, arguments[0]
     if session.traced or (parent and parent.span):
         section = bytes([section[0] + 1]) + _trace.argument(session) + section[1:]
-    payload = task + number + (b"\1" + parent.id if parent else b"\0") + section
+    payload = task + number + (b"\1" + parent.parent_id if parent else b"\0") + section
     whole: object = None
     if isinstance(returns, str):
         whole = ObjectRefGenerator(session, task)

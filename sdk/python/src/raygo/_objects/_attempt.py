@@ -30,6 +30,7 @@ class Attempt:
     """One execution of a task."""
 
     id: bytes  # of the task
+    parent_id: bytes  # of the task whose children its calls are
     attempt: int  # 0 for the first
     cls: Definition
     function: Function | None = None  # None until it is unpickled

@@ -162,6 +162,7 @@ class AsyncLane:
 
     def _cancel(self, call: Call) -> None:
         if task := self._tasks.get(call):
+            call.note_cancel()
             task.cancel()
 
     def _on_wake(self) -> None:

@@ -34,6 +34,7 @@ class MainLane:
 
     def cancel(self, call: Call) -> None:
         """Let the call run on: an interrupt could leave the actor's state half changed."""
+        call.note_cancel()
 
 
 class ThreadLane:
@@ -60,6 +61,7 @@ class ThreadLane:
 
     def cancel(self, call: Call) -> None:
         """Let the call run on: a thread cannot be interrupted."""
+        call.note_cancel()
 
     def _serve(self, number: int) -> None:
         allow_signals()

@@ -46,6 +46,10 @@ class Call(Task):
             error = TaskCancelledError("the call was cancelled")
         return self._result(_wire.STATUS_OK if error is None or self.exits else self._fail(error), start)
 
+    def note_cancel(self) -> None:
+        """Let what the method calls from now on, to clean up, outlast this call's cancellation."""
+        self.parent_id = self.constructor.id
+
     def release(self) -> None:
         """Let go of the refs in the Result, which is queued. An asyncio task that the call began may keep the call."""
         self._refs.clear()

@@ -76,7 +76,7 @@ class Task(Attempt):
 
     def __init__(self, worker: Session, frame: bytes, classes: dict[int, Class], functions: Functions) -> None:
         id, self.attempt, award, number = _EXECUTE.unpack_from(frame)
-        self.id = id
+        self.id = self.parent_id = id
         self.mark: bytes = id + award
         self.cls = classes[number]
         self._functions = functions
@@ -223,7 +223,8 @@ class Task(Attempt):
                 function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
             self.unloadable = error
-            raise RuntimeError(f"The remote function failed to import on the worker: {error!r}") from error
+            what = f"actor with name {cls.function.partition('.')[0]}" if cls.constructs else "remote function"
+            raise RuntimeError(f"The {what} failed to import on the worker: {error!r}") from error
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.signature == _wire.CODE_IN_ARGUMENT:
