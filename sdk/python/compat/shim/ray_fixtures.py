@@ -11,12 +11,14 @@ from raygo._env import _runtime_env
 from raygo.cluster_utils import Cluster
 
 SMALL = {"num_cpus": 1, "object_store_memory": 150 << 20}
+NAMESPACE = "default_test_namespace"
 
 
 def _session(scope="function", **defaults):
     def fixture(request):
         raygo.shutdown()
-        with raygo.init("local", **{**SMALL, **defaults, **getattr(request, "param", {})}) as context:
+        options = {**SMALL, "namespace": NAMESPACE, **defaults, **getattr(request, "param", {})}
+        with raygo.init("local", **options) as context:
             yield context
 
     return pytest.fixture(scope=scope)(fixture)
@@ -26,11 +28,12 @@ def _cluster(**defaults):
     def fixture(request):
         raygo.shutdown()
         options = {**SMALL, **defaults, **getattr(request, "param", {})}
+        namespace, connect = options.pop("namespace", NAMESPACE), options.pop("do_init", True)
         with Cluster() as cluster:
             for _ in range(options.pop("num_nodes", 0)):
                 cluster.add_node(**options)
-            if cluster.head_node:
-                cluster.connect()
+            if cluster.head_node and connect:
+                cluster.connect(namespace)
             yield cluster
             raygo.shutdown()
         os.environ.pop("RAYGO_ADDRESS", None)  # of a further Cluster that the test left behind
@@ -49,6 +52,8 @@ def _spilling():
 
 ray_start_regular = _session()
 ray_start_regular_shared = _session("module")
+ray_start_regular_shared_2_cpus = _session("module", num_cpus=2)
+ray_start_with_dashboard = _session()
 ray_start_no_cpu = _session(num_cpus=0)
 ray_start_2_cpus = _session(num_cpus=2)
 ray_start_4_cpus = _session(num_cpus=4)
@@ -63,7 +68,6 @@ enable_mac_large_object_store = _nothing()
 error_pubsub = _nothing()
 event_routing_config = _nothing()
 propagate_logs = _nothing()
-set_enable_auto_connect = _nothing()
 object_spilling_config = _spilling()
 fs_only_object_spilling_config = _spilling()
 multi_node_object_spilling_config = _spilling()
@@ -74,6 +78,14 @@ def ray_start_object_store_memory(request):
     raygo.shutdown()
     with raygo.init("local", num_cpus=1, object_store_memory=request.param):
         yield request.param
+
+
+@pytest.fixture
+def set_enable_auto_connect(monkeypatch):
+    """Ray's turns it off whatever its parameter."""
+    raygo.shutdown()
+    monkeypatch.setenv("RAY_ENABLE_AUTO_CONNECT", "0")
+    return False
 
 
 @pytest.fixture

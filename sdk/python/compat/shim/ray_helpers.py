@@ -42,11 +42,27 @@ def get_node_ip_address():
     return raygo.util.get_node_ip_address()
 
 
-def wait_for_condition(condition, timeout=10, retry_interval_ms=100, raise_exceptions=False, **kwargs):
+def generate_system_config_map(**config):
+    return {"_system_config": config}
+
+
+def get_other_nodes(cluster, exclude_head=False):
+    """The driver is at the head, so that is never among them."""
+    return cluster.list_all_nodes()[1:]
+
+
+def kill_actor_and_wait_for_failure(actor, timeout=10, retry_interval_ms=100):
+    from raygo.util.state import get_actor
+
+    raygo.kill(actor)
+    wait_for_condition(lambda: get_actor(actor._actor_id.hex()).state == "DEAD", timeout, retry_interval_ms)
+
+
+def wait_for_condition(condition_predictor, timeout=10, retry_interval_ms=100, raise_exceptions=False, **kwargs):
     deadline, last = time.monotonic() + timeout, None
     while time.monotonic() < deadline:
         try:
-            if condition(**kwargs):
+            if condition_predictor(**kwargs):
                 return
         except Exception as error:
             if raise_exceptions:
