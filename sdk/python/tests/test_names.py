@@ -75,6 +75,7 @@ def test_the_imports_of_modin_hamilton_and_prefect_are_there(tmp_path):
         assert ray._raylet.ObjectRef is ray.ObjectID
         assert ray.ray_constants.REDIS_DEFAULT_PASSWORD == ""
         assert not ray._private.worker.global_worker.connected
+        assert not ray.util.client.ray.is_connected()
         assert PublicAPI(stability="beta")(DeveloperAPI(lambda: 1))() == 1
         assert pickle.loads(dumps(lambda: 2))() == 2
         ray.logger.debug("")

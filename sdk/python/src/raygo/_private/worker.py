@@ -1,5 +1,6 @@
 """This process, by the names that libraries know."""
 
+from raygo import cloudpickle as pickle
 from raygo._driver._driver import RayContext
 from raygo._driver._driver import RayContext as BaseContext
 from raygo.runtime_context import RESTORE_WORKER_MODE, SCRIPT_MODE, SPILL_WORKER_MODE, WORKER_MODE, RuntimeContext
@@ -12,6 +13,7 @@ __all__ = [
     "BaseContext",
     "RayContext",
     "global_worker",
+    "pickle",
 ]
 
 global_worker = RuntimeContext.worker

@@ -43,5 +43,5 @@ __all__ = [
 
 __getattr__ = _lazy.attributes(
     __name__,
-    ("annotations", "dask", "joblib", "metrics", "multiprocessing", "pdb", "queue", "rpdb", "serialization", "state"),
+    "actor_group annotations client dask joblib metrics multiprocessing pdb queue rpdb serialization state".split(),
 )
