@@ -2,20 +2,24 @@
 
 import atexit
 import copy
+import gc
+import io
 import os
 import pickle
+import re
 import signal
 import sys
 import time
 
 import pytest
-from waiting import eventually, is_gone, when_exists
+from waiting import DEADLINE, eventually, is_gone, when_exists
 
 import raygo
 from raygo.dag import InputNode
 from raygo.exceptions import (
     ActorAlreadyExistsError,
     ActorDiedError,
+    ActorUnschedulableError,
     PendingCallsLimitExceeded,
     RayActorError,
     TaskCancelledError,
@@ -50,6 +54,7 @@ class Log:
 
     def each(self, n):
         yield from range(n)
+        self.items.append(n)
 
     @raygo.method(num_returns=2)
     def ends(self):
@@ -104,7 +109,7 @@ def test_what_a_call_does_to_its_process_stays(tmp_path):
 
 def test_a_generator_does_not_hold_up_the_calls_that_its_consumer_makes():
     log = Log.remote()
-    assert [raygo.get(log.add.remote(ref)) for ref in log.each.remote(100)] == list(range(1, 101))
+    assert [raygo.get(log.add.remote(ref)) for ref in log.each.remote(100)] == list(range(2, 102))
 
 
 def test_an_actor_lives_as_long_as_a_handle_in_an_object_does(tmp_path):
@@ -261,3 +266,58 @@ def test_a_graph_calls_methods_in_the_order_of_their_binding():
         log.add.bind(item)
         graph = log.items.bind()
     assert raygo.get(graph.execute("second")) == ["first", "second"]
+
+
+def test_a_generator_runs_to_its_end_without_its_consumer():
+    log = Log.remote()
+    assert raygo.get(next(log.each.remote(1000))) == 0
+    log.each.remote(3)
+    assert raygo.get(log.items.remote()) == [1000, 3]
+    eventually(lambda: not raygo._objects._session.current().streams)
+
+
+def test_an_actor_that_no_peer_can_run_says_so():
+    with pytest.raises(ActorUnschedulableError, match="TPU") as raised:
+        raygo.get(Log.options(resources={"TPU": 1}).remote().pid.remote())
+    assert pickle.loads(pickle.dumps(raised.value)).actor_id == raised.value.actor_id is not None
+
+
+def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monkeypatch):
+    @raygo.remote
+    class Parrot:
+        def __init__(self, words):
+            print("hatching", file=sys.stderr)
+            self.name = words["name"]
+
+        def __repr__(self):
+            return self.name
+
+        def die(self):
+            print("last words", file=sys.stderr)
+            os._exit(7)
+
+    monkeypatch.setenv("RAY_DEDUP_LOGS", "0")
+    monkeypatch.setattr("sys.stderr", screen := io.StringIO())
+    parrots = Parrot.remote({"name": "Polly"}), Parrot.remote({})
+    parrots[0].die.remote()
+    for line in (
+        r"\(Parrot pid=\d+\) hatching",
+        r"\(Polly pid=\d+\) last words",
+        r"actor Parrot .* has died: exit code 7",
+        r"\(Parrot pid=\d+\) KeyError: 'name'",
+    ):
+        eventually(lambda line=line: re.search(line, screen.getvalue()))
+    assert screen.getvalue().count("has died") == 1 and not re.search("Polly.*hatching", screen.getvalue())
+
+
+def test_a_handle_in_garbage_does_not_keep_the_resources_that_its_program_waits_for():
+    whole = Log.options(num_cpus=raygo.cluster_resources()["CPU"])
+    gc.disable()
+    try:
+        cycle = [whole.remote()]
+        cycle.append(cycle)
+        first = raygo.get(cycle[0].pid.remote())
+        del cycle
+        assert raygo.get(whole.remote().pid.remote(), timeout=DEADLINE) != first
+    finally:
+        gc.enable()

@@ -1,13 +1,16 @@
 """Actors that run several calls at once: with threads, with asyncio, and in concurrency groups."""
 
 import asyncio
+import os
+import signal
 import threading
 
 import pytest
 from waiting import DEADLINE, eventually
 
 import raygo
-from raygo.exceptions import RayActorError, TaskCancelledError
+from raygo.exceptions import ActorDiedError, RayActorError, TaskCancelledError
+from raygo.util.actor_group import ActorGroup
 from raygo.util.queue import Empty, Full, Queue
 
 pytestmark = pytest.mark.usefixtures("session")
@@ -87,6 +90,46 @@ def test_an_async_call_is_cancelled_and_an_exit_lets_the_others_finish():
     assert raygo.get(other) == other.task_id().hex()
 
 
+def test_a_cancel_reaches_the_calls_that_came_after_it_but_not_those_that_clean_up(tmp_path):
+    @raygo.remote
+    class Parent:
+        async def run(self, gate):
+            (tmp_path / "begun").touch()
+            eventually((tmp_path / "cancelled").exists)
+            self.child = gate.wait.remote()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                self.cleanup = gate.wait.remote()
+
+    gate, parent = Gate.remote(), Parent.remote()
+    ref = parent.run.remote(gate)
+    eventually((tmp_path / "begun").exists)
+    raygo.cancel(ref)
+    raygo.get(gate.count.remote())  # the owner has seen the cancel
+    (tmp_path / "cancelled").touch()
+    raygo.wait([ref])
+    child, cleanup = raygo.get(parent.__ray_call__.remote(lambda self: (self.child, self.cleanup)))
+    with pytest.raises(TaskCancelledError):
+        raygo.get(child)
+    gate.release.remote()
+    assert raygo.get(cleanup) == cleanup.task_id().hex()
+
+
+def test_a_sigterm_lets_running_calls_finish_and_counts_as_a_crash():
+    def terminate(self):
+        os.kill(os.getpid(), signal.SIGTERM)
+        self.open.set()
+        return os.getpid()
+
+    gate = Gate.options(max_restarts=1, max_task_retries=1).remote()
+    running = gate.wait.options(max_task_retries=0).remote()
+    eventually(lambda: raygo.get(gate.count.remote()) == 1)
+    pid = raygo.get(gate.__ray_call__.remote(terminate))
+    assert raygo.get(running) == running.task_id().hex()
+    assert raygo.get(gate.__ray_call__.remote(lambda _: os.getpid())) != pid
+
+
 def test_a_queue_holds_back_its_producer_and_its_consumer():
     queue = Queue(maxsize=2)
     with pytest.raises(Empty):
@@ -99,3 +142,20 @@ def test_a_queue_holds_back_its_producer_and_its_consumer():
     raygo.get(producer)
     assert queue.get_nowait_batch(2) == [3, 4] and queue.empty()
     queue.shutdown()
+
+
+def test_a_group_calls_all_its_members_until_it_is_shut_down():
+    class Member:
+        def get_actor_metadata(self):
+            return os.getpid()
+
+    with pytest.warns(DeprecationWarning, match="ActorPool"):
+        group = ActorGroup(Member, num_actors=2, num_cpus_per_actor=0)
+    assert raygo.get(group.get_actor_metadata.remote()) == group.actor_metadata
+    assert len(set(group.actor_metadata)) == len(group) == 2
+    first = group[0].actor
+    group.shutdown()
+    with pytest.raises(ActorDiedError):
+        raygo.get(first.get_actor_metadata.remote())
+    with pytest.raises(RuntimeError, match="shut down"):
+        group.get_actor_metadata.remote()

@@ -17,14 +17,14 @@ def cluster():
         yield cluster
 
 
-def test_refs_futures_and_generators_go_on_when_the_drivers_peer_loses_the_job(cluster, tmp_path):
+def test_refs_futures_generators_and_actors_go_on_when_the_drivers_peer_loses_the_job(cluster, tmp_path):
     script = f"""
         import asyncio, os, time, raygo
         from concurrent.futures import ThreadPoolExecutor
         raygo.init(detached=True)
 
-        def gate():
-            while not os.path.exists("{cluster.shared}/go"):
+        def gate(name="go"):
+            while not os.path.exists("{cluster.shared}/" + name):
                 time.sleep(0.02)
 
         @raygo.remote(num_cpus=0.5)
@@ -38,11 +38,21 @@ def test_refs_futures_and_generators_go_on_when_the_drivers_peer_loses_the_job(c
             gate()
             yield from range(3, 200)
 
+        @raygo.remote
+        class Log:
+            items = ()
+
+            def add(self, item):
+                self.items += (item,)
+                return self.items
+
         async def awaiting():
             return len(await ref), [await item async for item in second]
 
         ref, put, first, second = slow.remote(), raygo.put(bytes(1 << 20)), count.remote(), count.remote()
         future, head = ref.future(), raygo.get(next(first))
+        log = Log.remote()
+        log.add.remote(raygo.remote(lambda _: gate("again") or "earlier").remote(ref))
         with ThreadPoolExecutor() as pool:
             got, waited = pool.submit(raygo.get, ref), pool.submit(raygo.wait, [ref])
             awaited = pool.submit(asyncio.run, awaiting())
@@ -51,7 +61,10 @@ def test_refs_futures_and_generators_go_on_when_the_drivers_peer_loses_the_job(c
         assert len(future.result()) == len(got.result()) == len(raygo.get(put)) == 1 << 20
         assert waited.result() == ([ref], [])
         assert awaited.result() == (1 << 20, list(range(200)))
+        both = log.add.remote("later")
         assert raygo.get(raygo.remote(len).remote(put)) == 1 << 20
+        open("{cluster.shared}/again", "w").close()
+        assert raygo.get(both) == ("earlier", "later")
     """
     write(tmp_path, {"main.py": script})
     home, other, _ = cluster.peers

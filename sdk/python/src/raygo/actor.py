@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec
 from raygo._calls import _actor_options, _actors, _interface
 from raygo._calls._actors import Actor
 from raygo._calls._source import Source, yields
+from raygo._objects import _session
 from raygo._protocol._ids import ActorID
 
 if TYPE_CHECKING:
@@ -340,6 +341,7 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
     With `no_restart=False` that counts as a crash, so the actor restarts if `max_restarts` allows.
     """
     if not isinstance(actor, ActorHandle):
+        _session.check_may_begin()
         raise ValueError(f"kill() only supports actors, got {type(actor).__name__}: cancel() stops a task")
     _actors.kill(actor._ray_target, may_restart=not no_restart)
 

@@ -92,11 +92,9 @@ class Cluster:
         return set(self._nodes[1:])
 
     @property
-    def address(self) -> str:
-        """The head's address, for raygo.init."""
-        if not self._nodes:
-            raise RuntimeError("the cluster has no peer: call add_node() first")
-        return self._nodes[0].address
+    def address(self) -> str | Any:
+        """The head's address, for raygo.init. Without a peer it is None, as in Ray."""
+        return self._nodes[0].address if self._nodes else None
 
     gcs_address = address
 
@@ -107,6 +105,8 @@ class Cluster:
 
     def connect(self, namespace: str | None = None) -> None:
         """Begins a job at the head."""
+        if not self._nodes:
+            raise RuntimeError("the cluster has no peer: call add_node() first")
         raygo.init(self.address, namespace=namespace)
 
     def add_node(self, wait: bool = True, **settings: Any) -> Node:

@@ -253,6 +253,13 @@ class ActorDiedError(RayActorError):
     """The actor is dead for good. The text says why."""
 
 
+class ActorUnschedulableError(ActorDiedError):
+    """The actor is dead because no peer can ever run it."""
+
+    def __init__(self, error_message: str = "The actor cannot be scheduled.", actor_id: str | None = None) -> None:
+        super().__init__(actor_id, error_message)
+
+
 class ActorUnavailableError(RayActorError):
     """The actor restarts. A later call may succeed."""
 
@@ -273,10 +280,6 @@ class PendingCallsLimitExceeded(RayError):
 
 
 class ActorHandleNotFoundError(ValueError, RayError):
-    """Never raised."""
-
-
-class ActorUnschedulableError(RayError):
     """Never raised."""
 
 

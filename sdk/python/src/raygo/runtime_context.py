@@ -135,7 +135,11 @@ class RuntimeContext:
 
     def get_task_function_name(self) -> str | None:
         """Return the function's name with its module."""
-        task = _session.current().task
+        session = _session.current()
+        task = session.task
+        if task and task.function and session.actor and session.actor.is_async and task is not task.host:
+            method = task.function.call  # for these alone, Ray tells where the class was defined
+            return f"{method.__module__}.{getattr(method, '__qualname__', task.cls.function)}"
         return task.function_name if task else None
 
     def get_attempt_number(self) -> int | None:

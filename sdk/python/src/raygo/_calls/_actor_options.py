@@ -208,12 +208,11 @@ def check_group(interface: Interface, group: str | None) -> None:
         raise ValueError(f"{interface.name} has no concurrency group {group!r}: its concurrency_groups are {known}")
 
 
-def encode_method(options: Mapping[str, Any], returns: int | str) -> dict[int, Any]:
+def encode_method(session: Session, options: Mapping[str, Any], returns: int | str) -> dict[int, Any]:
     """Encode the checked options of a call."""
     shared = _shared(options) | {"num_cpus": 0, "name": options.get("name"), "scheduling_strategy": "DEFAULT"}
     shared["max_retries"] = min(options.get("max_task_retries") or 0, _MAX_COUNT)
     # A generator that waited for its consumer would hold up the actor's other calls, which that consumer may need.
     shared.setdefault("_generator_backpressure_num_objects", -1)
-    return _options.encode(shared, returns, {}) | {
-        _wire.METHOD: {_wire.METHOD_GROUP: options.get("concurrency_group") or ""}
-    }
+    method = {_wire.METHOD_GROUP: options.get("concurrency_group") or "", _wire.METHOD_CALLER: session.first_process}
+    return _options.encode(shared, returns, {}) | {_wire.METHOD: method}

@@ -136,7 +136,7 @@ class Method:
         definition = {
             _wire.CLASS_FUNCTION: self._source.name,
             _wire.CLASS_SIGNATURE: code.digest,
-            _wire.CLASS_OPTIONS: _actor_options.encode_method(self.options, self.returns),
+            _wire.CLASS_OPTIONS: _actor_options.encode_method(session, self.options, self.returns),
             _wire.CLASS_CODE: code.data,
         }
         return code.epoch, code.additions, _call.define(session, definition), code.ref
@@ -200,7 +200,7 @@ def create(
         _wire.CLASS_CODE: code.data,
     }
     number, arguments = _call.define(session, definition), _call.pack(session, args, kwargs, code.ref)
-    id = session.new_task_id()
+    id, session.made_actor = session.new_task_id(), True
     answer = _call.submit(session, number, 1 if name else 0, arguments, id)
     actor = Actor(id, meta, ObjectRef(session.own(id + HANDLE)))
     if name:

@@ -285,6 +285,7 @@ def cancel(
     >>> type(ref.future().exception()).__name__
     'TaskCancelledError'
     """
+    _session.check_may_begin()
     if not isinstance(ray_waitable, (ObjectRef, ObjectRefGenerator)):
         raise TypeError(f"cancel() takes an ObjectRef or a generator, got {type(ray_waitable).__name__}")
     session = ray_waitable._entry.session if isinstance(ray_waitable, ObjectRef) else ray_waitable._session

@@ -88,6 +88,6 @@ class Source:
                 f"Could not serialize the {kind} {self.name}: {error}. "
                 "raygo.util.inspect_serializability shows which variable has it."
             ) from error
-        if refs:
-            check_out_of_band(refs[0])
+        for ref in refs:
+            check_out_of_band(ref)
         return data, refs

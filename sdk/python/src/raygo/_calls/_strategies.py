@@ -170,7 +170,7 @@ def _terms(selector: Mapping[str, object]) -> list[str]:
         if not isinstance(key, str) or not re.fullmatch(r"[\w./-]+", key):
             raise ValueError(f"{key!r} is not the name of a label: use letters, digits and . / - _")
         match = re.fullmatch(r"(!?)(?:in\(([\w./:, -]+)\)|([\w./:-]*|\*))", str(condition))
-        if not match:
+        if not match or (match[2] and not all(value.strip() for value in match[2].split(","))):
             raise ValueError(f"label {key!r}: {condition!r} is none of 'a', '!a', 'in(a,b)' and '!in(a,b)'")
         negation, several, one = match.groups()
         terms.append(f"{key} {negation}in ({several})" if several else f"{key}{negation}={one}")

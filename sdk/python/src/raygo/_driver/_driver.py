@@ -441,8 +441,7 @@ def ensure() -> Session:
     with _lock:
         session = _session.active()
         if session is None:
-            if not _config.is_on(os.environ.get("RAY_ENABLE_AUTO_CONNECT") or True):
-                raise RaySystemError("raygo has not been started yet, and RAY_ENABLE_AUTO_CONNECT=0: call init() first")
+            _session.check_may_begin()
             init()
         elif isinstance(session, Driver) and isinstance(session.error, NodeDiedError):
             # A bridge cannot start while its machine is offline.

@@ -20,7 +20,7 @@ class ObjectRefGenerator(Generic[T]):
     """Gives a ref for each item of a task, while the task runs. Use it with `for` or `async for`.
 
     If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB
-    ahead, and is stopped when this object is collected.
+    ahead, and is stopped when this object is collected. The method of an actor does neither.
 
     >>> @raygo.remote
     ... def count(n):
@@ -33,7 +33,6 @@ class ObjectRefGenerator(Generic[T]):
 
     def __init__(self, session: Session, task: bytes) -> None:
         self._task = task
-        self._close = _wire.frame(_wire.STREAM_CLOSE, task + _wire.U32.pack(0))
         self._stream = session.streams[task] = Stream(session)
         self._call = Call(1)
 
@@ -42,10 +41,12 @@ class ObjectRefGenerator(Generic[T]):
         return self._stream.session
 
     def __del__(self) -> None:
-        self._session.streams.pop(self._task, None)
-        self._session.send_later(self._close)
-        if self._stream.resumed:  # the job has kept what its first driver held
-            self._session.send_later(_wire.id_frames(_wire.LET_GO, [self._task + _wire.STREAM]))
+        if self._of_method and not self._stream.ended:  # a stop could leave the actor's state half changed
+            self._stream.unwanted = True
+            self._stream.items.clear()
+            self._session.skip_items(self._task, self._stream)
+            return
+        self._session.close_stream(self._task)
         if self._stream.failure and not self.is_finished() and not self._session.forked:
             self._call.failure = self._stream.failure[2]
             self._session.unread.report(self._call)

@@ -108,6 +108,7 @@ def _successor(session: Session) -> Session:
 def carry_over(earlier: Session, session: Session) -> None:
     """Make the refs and streams of an earlier session of a detached job those of a new one."""
     with earlier.lock, session.lock:
+        session.continue_after(earlier)
         entries, earlier.entries = earlier.entries, {}
         for entry in entries.values():
             entry.session = session

@@ -245,6 +245,8 @@ def keep_for_ever(ref: ObjectRef[Any]) -> None:
 
 def check_out_of_band(ref: ObjectRef[Any]) -> None:
     """Raise if the user has forbidden refs in places that keep their objects alive for long."""
+    if ref._entry.id.endswith(_wire.HANDLE):  # the rule is for values, not for actors
+        return
     if os.environ.get("RAY_allow_out_of_band_object_ref_serialization", "1").lower() in ("0", "false"):
         raise OufOfBandObjectRefSerializationException(
             f"{ref} is pickled by hand or captured by a remote function: pass it as an argument instead"

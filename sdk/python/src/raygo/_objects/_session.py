@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import abc
 import contextlib
+import gc
 import itertools
 import os
 import socket
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
@@ -18,12 +20,15 @@ from raygo._protocol import _cbor, _queries, _wire
 from raygo._protocol._arena import Arena
 from raygo._protocol._connection import Condition, Connection, handshake
 from raygo._protocol._wire import ELSEWHERE, FAILED, OBJECT_ID, STORED, TASK_ID, U32, Value
+from raygo.exceptions import RaySystemError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
 
 ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, whatever a timeout says
 STORE_ABOVE = "RAY_max_direct_call_object_size"
+_STUCK = 1.0  # seconds of waiting after which garbage may be the reason
+_COLLECTING = 0.01  # the share of its time that a process may spend collecting garbage while it waits
 
 
 class Entry:
@@ -60,6 +65,7 @@ class Stream:
         self.produced = 0
         self.taken = 0
         self.ended = False
+        self.unwanted = False  # nobody takes its items, but its producer runs on
         self.failure: Value | None = None
         self.items: dict[bytes, Value] = {}  # announced and not yet taken
 
@@ -103,7 +109,10 @@ class Session(Connection, abc.ABC):
 
         self.namespace: str = welcome.get(19, "")
         self.actor_lifetime = "non_detached"  # of actors that name none
+        self.first_process = 0  # the number that a driver had in its first session of this job; 0 in that one
         self.actor: Resident | None = None  # if this process is one
+        self.made_actor = False
+        self.next_collection = 0.0
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
         self.successor: Future[Session] | None = None  # see `_reach.in_background`
@@ -147,6 +156,11 @@ class Session(Connection, abc.ABC):
     def new_task_id(self) -> bytes:
         """Make the ID of a call or a put."""
         return self.process + next(self._sequence).to_bytes(4, "big")
+
+    def continue_after(self, earlier: Session) -> None:
+        """Keep the calls of actors behind those that this process made in an earlier session of the job."""
+        self.first_process = earlier.first_process or int.from_bytes(earlier.process[len(self.job_id) :], "big")
+        self._sequence = itertools.count(max(next(self._sequence), next(earlier._sequence)))
 
     def own(self, id: bytes) -> Entry:
         """Count the first ref to an object that this process is about to submit or put."""
@@ -235,11 +249,30 @@ class Session(Connection, abc.ABC):
     def block(self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET) -> bool:
         """Wait as `until` does. A task lends its CPU to others meanwhile."""
         if self.task is None or timeout == 0:
-            return self.until(condition, timeout)
+            return self._until_unstuck(condition, timeout)
         if self.until(condition, 0):
             return True
         with self.blocked(why):
+            return self._until_unstuck(condition, timeout)
+
+    def _until_unstuck(self, condition: Condition, timeout: float | None) -> bool:
+        """A long wait may be for the resources of an actor whose last handle is in a cycle of garbage."""
+        if not self.made_actor:
             return self.until(condition, timeout)
+        start = monotonic()
+        patience = max(_STUCK, self.next_collection - start)
+        if timeout is not None and timeout <= patience:
+            return self.until(condition, timeout)
+        if self.until(condition, patience):
+            return True
+        self.collect_garbage()
+        return self.until(condition, None if timeout is None else start + timeout - monotonic())
+
+    def collect_garbage(self) -> None:
+        """Do what a waiting interpreter never would. Callers wait for `next_collection`, which bounds the cost."""
+        start = monotonic()
+        gc.collect()
+        self.next_collection = start + (monotonic() - start) / _COLLECTING
 
     def blocked(self, why: int = _wire.IN_GET) -> contextlib.AbstractContextManager[None]:
         """Lend the task's CPU to others while it waits for them. A driver has none to lend."""
@@ -282,7 +315,7 @@ class Session(Connection, abc.ABC):
             value = (ELSEWHERE, value[1], value[2].size)
         entry = self.entries.get(id)
         if entry is None:
-            if stream := self.streams.get(id[:TASK_ID]):
+            if (stream := self.streams.get(id[:TASK_ID])) and not stream.unwanted:
                 stream.items[id] = value
         elif entry.value is None:
             entry.value = value
@@ -317,6 +350,23 @@ class Session(Connection, abc.ABC):
                 stream.failure, _ = _wire.read_value(payload, TASK_ID + 5)
             stream.ended |= ending > 0
             self.arrivals += 1
+            if stream.unwanted:
+                self.skip_items(payload[:TASK_ID], stream)
+
+    def skip_items(self, task: bytes, stream: Stream) -> None:
+        """Free what an unwanted stream has so far, and close it at its end. A finalizer may call this."""
+        if not stream.ended:
+            self.send_later(_wire.frame(_wire.STREAM_TAKEN, task + U32.pack(stream.produced)))
+        elif self.close_stream(task) and stream.failure:
+            self.unread.report(Call(0, stream.failure[2]))
+
+    def close_stream(self, task: bytes) -> bool:
+        """Let go of a stream, which stops its producer. Return False if it was closed before."""
+        stream = self.streams.pop(task, None)
+        self.send_later(_wire.frame(_wire.STREAM_CLOSE, task + U32.pack(0)))
+        if stream and stream.resumed:  # the job has kept what its first driver held
+            self.send_later(_wire.id_frames(_wire.LET_GO, [task + _wire.STREAM]))
+        return stream is not None
 
     def _on_limits(self, payload: bytes) -> None:
         self.halted = bool(payload[0] & 1)
@@ -368,6 +418,12 @@ def current() -> Session:
     if session is None or session.error:
         return _begin()
     return session
+
+
+def check_may_begin() -> None:
+    """Raise if there is no job, and the user has forbidden that calls begin one."""
+    if _active is None and (os.environ.get("RAY_ENABLE_AUTO_CONNECT") or "1").lower() not in ("1", "true"):
+        raise RaySystemError("Ray has not been started yet. With RAY_ENABLE_AUTO_CONNECT=0, call init() first")
 
 
 def of_object(id: bytes) -> Session:

@@ -37,13 +37,16 @@ _CLASSES: dict[int, type[RayError]] = {
     20: exceptions.NotKnownYetError,
     NAME_TAKEN: exceptions.ActorAlreadyExistsError,
 }
+_PEER_GONE = "which had it, is gone"
 # The phrases by which Ray's users and programs know why an actor died, by the peer's words.
 _DEATHS = {
     "died: it was killed by": "The actor is dead because it was killed by `ray.kill`: ",
     "which created it, has ended": "The actor is dead because its owner has died: ",
     "died: its worker process": "The actor is dead because its worker process has died: ",
-    "which had it, is gone": "The actor died because its node has died. ",
+    _PEER_GONE: "The actor died because its node has died. ",
+    "it is of another job": "It might be dead or it's from a different cluster: ",
 }
+_NO_PLACE = ("its affinity is to peer", "this peer is private", "it was not scheduled within")
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py", f"{_PACKAGE}/actor.py")  # not in tracebacks
 _MAX_TEXT = 32 << 10
@@ -139,6 +142,9 @@ def report_of(data: bytes) -> str:
     failure = _cbor.loads(data)
     if failure[_CODE] == _APP:
         return f"{failure.get(_FUNCTION)}() failed\n{failure.get(_STACK) or failure.get(_MESSAGE, '')}".rstrip()
+    if failure[_CODE] == ACTOR_DIED:  # its peer tells of a crash, and its worker of a constructor's error
+        untold = any(words in failure.get(_MESSAGE, "") for words in (_PEER_GONE, *_NO_PLACE))
+        return f"ActorDiedError: {failure[_MESSAGE]}" if untold else ""
     if failure[_CODE] == _CANCELLED or failure[_CODE] not in _CLASSES:
         return ""
     return f"{_CLASSES[failure[_CODE]].__name__}: {error_of(failure)}"
@@ -181,6 +187,8 @@ def error_of(failure: dict[int, Any]) -> RayError:
         return _actor_error(failure)
     if failure[_CODE] != _APP:
         cls = _CLASSES.get(failure[_CODE], RaySystemError)
+        if failure[_CODE] == NAME_TAKEN:
+            return cls(f"{message}. Please use a different name, or get_if_exists=True.")
         return cls(f"{function}: {explained(cls, message)}" if function else message)
     stack = _with_lines(failure.get(_STACK, ""))
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
@@ -198,7 +206,10 @@ def error_of(failure: dict[int, Any]) -> RayError:
 def _actor_error(failure: dict[int, Any]) -> RayError:
     actor, message = failure.get(_ACTOR), failure.get(_MESSAGE, "")
     if failure[_CODE] == ACTOR_UNAVAILABLE:
-        return exceptions.ActorUnavailableError(actor, f"The actor is unavailable: {message}")
+        state = "restarting" if " is restarting" in message else "unavailable"
+        return exceptions.ActorUnavailableError(actor, f"The actor is {state}: {message}")
+    if any(words in message for words in _NO_PLACE):
+        return exceptions.ActorUnschedulableError(explained(exceptions.TaskUnschedulableError, message), actor)
     inner = _cbor.loads(failure[_INNER]) if failure.get(_INNER) else None
     if inner and inner[_CODE] != _APP:
         return exceptions.ActorDiedError(actor, f"{message}: {inner.get(_MESSAGE, '')}")

@@ -11,6 +11,7 @@ import contextlib
 import gc
 import inspect
 import os
+import signal
 import sys
 import time
 from collections.abc import Callable
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 
 _IDLE = 0.5  # seconds without a call after which an actor counts as idle
 _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShutdown
-_COLLECTING = 0.01  # the share of its time that an actor may spend collecting garbage while idle
 _MAX_TITLE = 200  # characters
 _MARK = _wire.TASK_ID + 4
 _EXIT_ACTOR = "exit_actor() was called"
@@ -53,7 +53,6 @@ class Host:
         self._kind = Call
         self._main = MainLane()
         self._loop: AsyncLane | None = None  # the main thread's, in an async actor
-        self._next_collection = 0.0
         # Guarded by the worker's lock.
         self._lanes: dict[str, Lane] = {}
         self._calls: dict[bytes, Call] = {}  # queued or running, by mark
@@ -62,6 +61,7 @@ class Host:
         self._ending = False  # no more calls begin
         self._deadline = 0.0  # for those that run
         self._last_word = b""  # the failure that tells of an end by the actor's own will
+        self._terminated = False  # it ends because of a SIGTERM
 
     def task(self) -> Call:
         """Return the call that the calling code is part of, or else the constructor's task."""
@@ -89,6 +89,8 @@ class Host:
             self._title.set(self._options[_wire.ACTOR_CLASS])
             self._serve_calls()
             self._clean_up()
+            if self._terminated:
+                self._crash(128 + signal.SIGTERM)
             result = self.constructor.farewell(self._last_word)
         self._worker.check()
         _flush()
@@ -109,6 +111,8 @@ class Host:
         if self._last_word:
             return b""
         if error is not None:
+            # No call may ever tell of it.
+            print(f"The constructor failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
             return self.constructor.outcome(start, error)
         self.constructor.announce(_title_of(self._instance))
         return b""
@@ -151,10 +155,8 @@ class Host:
         worker.read_here(self._has_news, _IDLE)
         if not self._has_news() and not worker.until(self._has_news, _IDLE):
             self._title.set(self._options[_wire.ACTOR_CLASS])
-            if worker.entries and not worker.until(self._has_news, self._next_collection - time.monotonic()):
-                start = time.monotonic()
-                gc.collect()  # an idle interpreter never would, and garbage may hold objects and handles
-                self._next_collection = start + (time.monotonic() - start) / _COLLECTING
+            if worker.entries and not worker.until(self._has_news, worker.next_collection - time.monotonic()):
+                worker.collect_garbage()  # it may hold objects and handles
             worker.until(self._has_news)
 
     def _run_in_main(self, call: Call) -> None:
@@ -258,9 +260,20 @@ class Host:
         if exit.code is not None and not isinstance(exit.code, int):
             print(exit.code, file=sys.stderr)
         atexit._run_exitfuncs()
+        self._crash(exit.code if isinstance(exit.code, int) else int(exit.code is not None))
+
+    def terminate(self) -> bool:
+        """At a SIGTERM, let the calls of a concurrent actor finish before it crashes. Return False for a plain one."""
+        if not self._running or (self._lanes.get("") is self._main and len(self._lanes) == 1):
+            return False
+        self._terminated = not self._ending
+        self._end(b"")
+        return True
+
+    def _crash(self, status: int) -> NoReturn:
         _flush()
         self._worker.flush()
-        os._exit(exit.code if isinstance(exit.code, int) else int(exit.code is not None))
+        os._exit(status)
 
     def _end(self, last_word: bytes) -> None:
         worker = self._worker
@@ -268,7 +281,7 @@ class Host:
             if self._ending:
                 return
             self._ending, self._last_word, self._deadline = True, last_word, time.monotonic() + _SHUTDOWN
-        if last_word and self._running:  # the peer does not know of this end, so it sets no limit
+        if (last_word or self._terminated) and self._running:  # the peer does not know of this end, so it sets no limit
             _later(_SHUTDOWN, worker.tick_soon)
         worker.tick_soon()  # has the reader look at what the main thread waits for
 

@@ -268,6 +268,8 @@ class Worker(FutureSession):
             return
         with contextlib.suppress(OSError):  # the exit status will not tell: see _vanish
             os.write(2, b"raygo: this worker got SIGTERM\n")
+        if self._host and self._host.terminate():
+            return
         with contextlib.suppress(OSError):
             self._sock.shutdown(socket.SHUT_RD)
 
