@@ -15,7 +15,6 @@ const (
 	OpAwaitGroup  Op = 17 // is answered once all its bundles are reserved
 	OpRemoveGroup Op = 18
 	OpFindGroup   Op = 19 // by Name and Namespace, or by ID
-	OpListGroups  Op = 20
 )
 
 // GroupStrategy says how the bundles of a placement group are laid out over peers.

@@ -70,6 +70,10 @@ func (n *Node) carryRare(e msg.Effect) {
 		if j := n.jobs.Get(e.Actor.ID.Job()); j == nil || !j.HasLeft() { // else it lives on with its job
 			n.queries.ActorEnded(e)
 		}
+	case *msg.GroupsEnded:
+		if j := n.jobs.Get(e.Job); j == nil || !j.HasLeft() {
+			n.queries.GroupsEnded(e)
+		}
 	case *msg.JobOpened:
 		n.jobs.Opened(e)
 	case *msg.ClassKnown:

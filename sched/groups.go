@@ -1,7 +1,6 @@
 package sched
 
 import (
-	"cmp"
 	"fmt"
 
 	raygo "github.com/raygo/raygo"
@@ -37,26 +36,36 @@ func (p *peer) aboutBundles(message msg.Message) bool {
 func (h failoverHost) Holdings(id raygo.JobID) []msg.Holding { return h.c.jobs[id].run.Holdings() }
 
 // GroupView is a placement group as lists show it.
-type GroupView struct {
-	ID         raygo.TaskID
-	Request    *raygo.Request // its name and its options
-	State      string         // PENDING, CREATED, RESCHEDULING or REMOVED
-	At         []string       // the peer of each bundle; "" for none
-	Reason     string         // why it lacks bundles, or was removed
-	Infeasible bool
-}
+type GroupView = msg.Group
 
 // Groups lists the placement groups of the jobs that this peer owns.
 func (c *Core) Groups() (all []GroupView) {
 	for _, j := range c.ownJobs() {
 		for _, g := range j.own.State.Groups() {
-			v := GroupView{ID: g.ID, Request: g.Request(), State: g.State(), At: append([]string{}, g.At...)}
-			v.Reason, v.Infeasible = j.own.Gangs.Why(g.ID)
-			v.Reason = cmp.Or(g.Removed, v.Reason)
-			all = append(all, v)
+			all = append(all, j.own.GroupView(g))
 		}
 	}
 	return all
+}
+
+// Group is one of Groups.
+func (c *Core) Group(id raygo.TaskID) (v GroupView, ok bool) {
+	o := c.ownerOf(id.Job())
+	if o == nil || o.State.Group(id) == nil {
+		return v, false
+	}
+	return o.GroupView(o.State.Group(id)), true
+}
+
+// GroupCounts counts Groups by state, and the bundles that this peer holds.
+func (c *Core) GroupCounts() (states map[string]int, bundles int) {
+	states = map[string]int{}
+	for _, j := range c.ownJobs() {
+		for _, g := range j.own.State.Groups() {
+			states[g.State()]++
+		}
+	}
+	return states, c.exec.BundleCount()
 }
 
 // Bundles lists the bundles that this peer holds.
@@ -68,21 +77,26 @@ func (j *jobHere) groupDemands() (all []executor.Demand) {
 		return nil
 	}
 	for _, need := range j.own.Gangs.Needs() {
-		shape := map[string]float64{}
-		for name, q := range need.Amounts {
-			shape[name] = q.Float()
-		}
-		if q, ok := need.Amounts[raygo.Memory]; ok {
-			shape[raygo.Memory] = float64(q)
-		}
 		var where raygo.Strategy
 		if need.Selector != "" {
 			where = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: need.Selector}
 		}
 		all = append(all, executor.Demand{
-			Function: fmt.Sprint("placement group ", need.Group), Shape: shape, Count: need.Count,
+			Function: fmt.Sprint("placement group ", need.Group), Shape: ShapeOf(need.Amounts), Count: need.Count,
 			Infeasible: need.Infeasible, Apart: need.Apart, Strategy: where,
 		})
 	}
 	return all
+}
+
+// ShapeOf is the amounts of a bundle, for people.
+func ShapeOf(amounts map[string]raygo.Quantity) map[string]float64 {
+	shape := map[string]float64{}
+	for name, q := range amounts {
+		shape[name] = q.Float()
+	}
+	if q, ok := amounts[raygo.Memory]; ok {
+		shape[raygo.Memory] = float64(q)
+	}
+	return shape
 }

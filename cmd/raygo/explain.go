@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -14,11 +15,13 @@ import (
 
 func newExplain(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain TASK",
-		Short: "Say why a task is where it is, or why it waits",
+		Use:   "explain TASK|GROUP",
+		Short: "Say why a task or a placement group is where it is, or why it waits",
 		Long: `Say why a task is where it is, or why it waits. The output has a line for each
 attempt. If several peers bid for the task, a table shows how long each was
-expected to need.`,
+expected to need.
+
+For a placement group, show where its bundles are, or why it waits for them.`,
 		Example: "  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -27,17 +30,24 @@ expected to need.`,
 				return err
 			}
 			defer c.Close()
-			id, err := resolve(cmd.Context(), c, args[0], taskIDs)
-			if err != nil {
-				return err
+			e, err := explainTask(cmd.Context(), c, args[0])
+			if err == nil {
+				return s.printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })
 			}
-			e, err := ask.One[ipc.Explanation](cmd.Context(), c, ipc.Query{Op: ipc.QueryExplain, ID: id, Detail: true})
-			if err != nil {
-				return err
+			if group := explainGroup(cmd.Context(), c, args[0]); group != nil {
+				return s.printer(cmd).Value(group, group.print)
 			}
-			return s.printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })
+			return err
 		},
 	}
+}
+
+func explainTask(ctx context.Context, c *ask.Client, prefix string) (ipc.Explanation, error) {
+	id, err := resolve(ctx, c, prefix, taskIDs)
+	if err != nil {
+		return ipc.Explanation{}, err
+	}
+	return ask.One[ipc.Explanation](ctx, c, ipc.Query{Op: ipc.QueryExplain, ID: id, Detail: true})
 }
 
 func printExplanation(w io.Writer, e *ipc.Explanation) {

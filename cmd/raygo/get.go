@@ -13,16 +13,17 @@ import (
 
 func newGet(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "get task|actor|object|node|job ID",
-		Short: "Show everything about one task, actor, object, node or job",
-		Long: "Show everything about one task (each of its attempts), actor, object, node or job.\n" +
-			"A unique prefix of an ID is enough.",
+		Use:   "get task|actor|placement-group|object|node|job ID",
+		Short: "Show everything about one task, actor, placement group, object, node or job",
+		Long: "Show everything about one task (each of its attempts), actor, placement group, object,\n" +
+			"node or job. A unique prefix of an ID is enough.",
 		Example: "  raygo get task 4f1b…\n  raygo get job 4f1b… --format json",
 		RunE:    subcommandNeeded,
 	}
 	cmd.AddCommand(
 		getOne(s, "task", ipc.QueryTask, taskFields, taskIDs),
 		getOne(s, "actor", ipc.QueryActors, fields(actorColumns), actorIDs),
+		getOne(s, "placement-group", ipc.QueryGroups, groupFields, groupIDs),
 		getOne(s, "object", ipc.QueryObject, fields(objectColumns), objectIDs),
 		getOne(s, "node", ipc.QueryNodes, fields(nodeColumns), nodeIDs),
 		getOne(s, "job", ipc.QueryJobs, fields(jobColumns), jobIDs),
@@ -37,7 +38,7 @@ func fields[R any](columns []show.Column[R]) func(io.Writer, R) {
 func getOne[R any](s *shared, what, op string, print func(io.Writer, R), among idKind) *cobra.Command {
 	return &cobra.Command{
 		Use:   what + " ID",
-		Short: "Show one " + what,
+		Short: "Show one " + among.what,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)
@@ -50,7 +51,7 @@ func getOne[R any](s *shared, what, op string, print func(io.Writer, R), among i
 				return err
 			}
 			q := ipc.Query{Op: op, ID: id, Detail: true}
-			if op == ipc.QueryNodes || op == ipc.QueryJobs || op == ipc.QueryActors {
+			if op != ipc.QueryTask && op != ipc.QueryObject { // the others are lists
 				q.Filters, q.Limit = []string{among.key + "=" + id}, 1
 			}
 			rows, err := ask.List[R](cmd.Context(), c, q)
@@ -58,7 +59,7 @@ func getOne[R any](s *shared, what, op string, print func(io.Writer, R), among i
 				return err
 			}
 			if len(rows.Rows) == 0 {
-				return fmt.Errorf("no %s %s is known here; %s", what, args[0], show.Answered(rows.Peers))
+				return fmt.Errorf("no %s %s is known here; %s", among.what, args[0], show.Answered(rows.Peers))
 			}
 			return s.printer(cmd).Value(rows, func(w io.Writer) {
 				for i, r := range rows.Rows {

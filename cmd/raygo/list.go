@@ -23,8 +23,8 @@ type listFlags struct {
 func newList(s *shared) *cobra.Command {
 	f := &listFlags{}
 	cmd := &cobra.Command{
-		Use:   "list tasks|actors|objects|nodes|workers|jobs",
-		Short: "List tasks, actors, objects, nodes, workers or jobs",
+		Use:   "list tasks|actors|placement-groups|objects|nodes|workers|jobs",
+		Short: "List tasks, actors, placement groups, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
   raygo list objects --detail --limit 1000
   raygo list workers --filter state=DEAD --detail
@@ -41,6 +41,7 @@ func newList(s *shared) *cobra.Command {
 	cmd.AddCommand(
 		tasks,
 		listOf(s, f, "actors", ipc.QueryActors, actorColumns),
+		listOf(s, f, "placement-groups", ipc.QueryGroups, groupColumns),
 		listOf(s, f, "objects", ipc.QueryObjects, objectColumns),
 		listOf(s, f, "nodes", ipc.QueryNodes, nodeColumns),
 		listOf(s, f, "workers", ipc.QueryWorkers, workerColumns),
@@ -50,9 +51,10 @@ func newList(s *shared) *cobra.Command {
 }
 
 func listOf[R any](s *shared, f *listFlags, what, op string, columns []show.Column[R]) *cobra.Command {
+	things := strings.ReplaceAll(what, "-", " ")
 	return &cobra.Command{
 		Use:   what,
-		Short: "List " + what,
+		Short: "List " + things,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.limit < 1 {
@@ -71,7 +73,7 @@ func listOf[R any](s *shared, f *listFlags, what, op string, columns []show.Colu
 			if err != nil {
 				return err
 			}
-			return show.List(s.printer(cmd), what, rows, columns, f.detail)
+			return show.List(s.printer(cmd), things, rows, columns, f.detail)
 		},
 	}
 }

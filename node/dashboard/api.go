@@ -31,6 +31,7 @@ func (s *server) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/nodes", list[ipc.NodeRow](s, ipc.QueryNodes))
 	mux.HandleFunc("GET /api/workers", list[ipc.WorkerRow](s, ipc.QueryWorkers))
 	mux.HandleFunc("GET /api/actors", list[ipc.ActorRow](s, ipc.QueryActors))
+	mux.HandleFunc("GET /api/placement_groups", list[ipc.GroupRow](s, ipc.QueryGroups))
 	mux.HandleFunc("GET /api/jobs", list[ipc.JobRow](s, ipc.QueryJobs))
 	mux.HandleFunc("GET /api/tasks", list[ipc.TaskRow](s, ipc.QueryTasks))
 	mux.HandleFunc("GET /api/objects", list[ipc.ObjectRow](s, ipc.QueryObjects))

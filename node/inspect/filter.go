@@ -77,6 +77,7 @@ func filtered[R any](q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], err
 // case.
 var fixedWords = map[string]func(string) string{
 	"state": strings.ToUpper, "type": strings.ToUpper, "error_type": strings.ToUpper,
+	"strategy": strings.ToUpper, "scheduling_state": strings.ToUpper,
 	"reachability": strings.ToLower, "isolation_tier": strings.ToLower,
 }
 

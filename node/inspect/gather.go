@@ -68,6 +68,8 @@ func (g *gathering) answer(ctx context.Context, a *Asker) (any, error) {
 		return gatherRows[ipc.WorkerRow](ctx, g, a, nil)
 	case ipc.QueryActors:
 		return gatherRows(ctx, g, a, mergeActors)
+	case ipc.QueryGroups:
+		return g.groups(ctx, a)
 	case ipc.QueryJobs:
 		return g.jobs(ctx, a)
 	case ipc.QuerySummary:
@@ -285,7 +287,8 @@ func mergeJobs(rows []ipc.JobRow) []ipc.JobRow {
 // nodes lists all known peers, including those that do not answer.
 func (g *gathering) nodes(ctx context.Context, a *Asker) (*ipc.Rows[ipc.NodeRow], error) {
 	limited := *g.q
-	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows} // filters are for all rows, those of the dead too
+	// Filters are for all rows, those of the dead too.
+	g.q = &ipc.Query{Op: ipc.QueryNodes, Limit: maxRows, Detail: limited.Detail}
 	rows, err := gatherRows[ipc.NodeRow](ctx, g, a, nil)
 	if err != nil {
 		return nil, err

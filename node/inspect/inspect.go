@@ -118,6 +118,8 @@ type Inspector struct {
 	names functionNames
 	dead  []ipc.WorkerRow // guarded by the lock of state
 
+	endedGroups []msg.Group // likewise
+
 	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
 	// must not share a bound.
 	lists, parts lists
@@ -149,7 +151,7 @@ func New(cfg Config) (in *Inspector, err error) {
 			return nil, err
 		}
 	}
-	cfg.Registerer.MustRegister(scrape.Func(in.metrics), scrape.Func(in.actorMetrics))
+	cfg.Registerer.MustRegister(scrape.Func(in.metrics), scrape.Func(in.actorMetrics), scrape.Func(in.groupMetrics))
 	return in, nil
 }
 

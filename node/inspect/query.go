@@ -35,6 +35,8 @@ func (a *Asker) rows(body any) any {
 		sendRows(a, b)
 	case *ipc.Rows[ipc.ActorRow]:
 		sendRows(a, b)
+	case *ipc.Rows[ipc.GroupRow]:
+		sendRows(a, b)
 	case *ipc.Functions:
 		for !a.Wide && len(b.Rows) > functionsSent { // the gathering peer joins the parts
 			a.Part(ipc.Marshal(&ipc.Functions{Rows: b.Rows[:functionsSent]}))
@@ -71,11 +73,13 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryObjects:
 		return in.objectRows(a, q)
 	case ipc.QueryNodes:
-		return filtered(q, in.nodeRows(a), nil)
+		return filtered(q, in.withBundles(q, in.nodeRows(a)), nil)
 	case ipc.QueryWorkers:
 		return in.workerRows(a, q)
 	case ipc.QueryActors:
 		return in.actorRows(a, q)
+	case ipc.QueryGroups:
+		return in.groupRows(a, q)
 	case ipc.QueryJobs:
 		return in.jobRows(a, q)
 	case ipc.QuerySummary:

@@ -92,7 +92,7 @@ func (m *Mesh) MayQuery(peer, op string) error {
 		case ipc.QueryStatus, ipc.QueryTasks, ipc.QueryObjects, ipc.QueryNodes, ipc.QueryWorkers, ipc.QueryJobs,
 			ipc.QuerySummary, ipc.QueryTask, ipc.QueryObject, ipc.QueryExplain, ipc.QueryLogs, ipc.QueryTimeline,
 			ipc.QueryMemory, ipc.QueryResources, ipc.QueryMembers,
-			ipc.QueryFunctions, ipc.QueryStream, ipc.QuerySeries, ipc.QueryActors:
+			ipc.QueryFunctions, ipc.QueryStream, ipc.QuerySeries, ipc.QueryActors, ipc.QueryGroups:
 			return nil
 		}
 	}

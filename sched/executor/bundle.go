@@ -323,3 +323,6 @@ func (x *Executor) Bundles() (all []BundleView) {
 	}
 	return all
 }
+
+// BundleCount counts the bundles that hold resources.
+func (x *Executor) BundleCount() int { return len(x.bundles) }

@@ -2,10 +2,8 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
@@ -32,6 +30,9 @@ type PlacementGroup struct {
 	Removed string   // why it was; "" if it is not
 	Waiters []GroupWaiter
 
+	Latency int64 // nanoseconds until it was first whole
+	Repairs int   // times that lost bundles were placed again
+
 	job *State
 }
 
@@ -47,6 +48,7 @@ type (
 	PlaceBundles struct {
 		Holding msg.Holding
 		At      []string // by bundle; "" for those that had a peer
+		When    int64    // Unix nanoseconds
 	}
 
 	// LoseBundles says that a peer does not have the bundles of a holding.
@@ -171,8 +173,6 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 			value.Format = raygo.Format(rest[0])
 		}
 		s.awaitGroup(e, from, id, value)
-	case raygo.OpListGroups:
-		s.answer(e, from, s.listGroups(id))
 	case raygo.OpRemoveGroup:
 		s.Group(id).remove("by " + s.whoAsks(e.Proc, e.Parent))
 		s.answer(e, from, raw(nil))
@@ -245,7 +245,11 @@ func (e *PlaceBundles) apply(s *State) {
 			g.At[i], g.Awards[i] = peer, e.Holding.Award
 		}
 	}
-	g.Placed = true
+	if g.Placed {
+		g.Repairs++
+	} else {
+		g.Placed, g.Latency = true, max(1, e.When-g.Created) // one step may create and place it
+	}
 	s.emit(GroupChanged{g})
 	for _, w := range g.Waiters {
 		s.resolve(s.Owner, w.Object, w.Value, nil)
@@ -359,26 +363,11 @@ func (s *State) bundlePeers() (peers []string) {
 func (g *PlacementGroup) State() string {
 	switch {
 	case g.Removed != "":
-		return "REMOVED"
+		return msg.GroupRemoved
 	case g.Whole():
-		return "CREATED"
+		return msg.GroupCreated
 	case g.Placed:
-		return "RESCHEDULING"
+		return msg.GroupRescheduling
 	}
-	return "PENDING"
-}
-
-// listGroups describes one group, or with a zero ID all, in the form that sdk/ipc gives.
-func (s *State) listGroups(id raygo.TaskID) msg.Value {
-	var b []byte
-	for _, g := range s.Groups() {
-		if id.IsZero() || id == g.ID {
-			b = fmt.Appendf(b, "%s %s %s %x %x %s\n",
-				g.ID, g.State(), g.Options().Strategy, g.Request().Name, g.Meta, strings.Join(g.At, " "))
-		}
-	}
-	if len(b) > maxAnswer {
-		return failure(raygo.CodeQueueFull, "the job's placement groups do not fit one answer: ask for one by one")
-	}
-	return raw(b)
+	return msg.GroupPending
 }

@@ -37,7 +37,7 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 		s.answer(e, from, raw(nil))
 	case raygo.OpNamedActors:
 		s.answer(e, from, s.actorNames())
-	case raygo.OpCreateGroup, raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup, raygo.OpListGroups:
+	case raygo.OpCreateGroup, raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup:
 		s.groupRequest(e, from, r)
 	default:
 		s.answer(e, from, failure(raygo.CodeRefused, "the job's owner does not know request %d: upgrade it", r.Op))

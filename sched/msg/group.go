@@ -9,6 +9,38 @@ import (
 // What is said about placement groups, to peers with FeatureActors. Package sched/internal/gang has the
 // protocol.
 
+// The states of a placement group. The names are those of Ray's state API.
+const (
+	GroupPending      = "PENDING"
+	GroupCreated      = "CREATED"
+	GroupRescheduling = "RESCHEDULING"
+	GroupRemoved      = "REMOVED"
+)
+
+// Group describes a placement group, as the owner of its job knows it.
+type Group struct {
+	ID      raygo.TaskID
+	Request *raygo.Request // its name and its options; to read
+	State   string
+	At      []string // the peer of each bundle; "" for none
+
+	Reason     string // why it lacks bundles, or was removed
+	Infeasible bool   // the peers could not hold it even if they were idle
+	TooLarge   bool   // no peer could hold one of its bundles, with those that must be beside it
+
+	Created time.Time
+	Latency time.Duration // until it was first whole
+	Repairs int
+}
+
+// GroupsEnded is the record of the placement groups of a job that has ended.
+type GroupsEnded struct {
+	Job    raygo.JobID
+	Groups []Group
+}
+
+func (*GroupsEnded) effect() {}
+
 // Survey asks a peer how much room it has. The answer is Room.
 type Survey struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`

@@ -108,7 +108,7 @@ func (h gangHost) Send(peer string, message msg.Message) {
 
 func (h gangHost) Placed(holding msg.Holding, spots []gang.Spot) {
 	g := h.o.State.Group(holding.Group)
-	e := &job.PlaceBundles{Holding: holding}
+	e := &job.PlaceBundles{Holding: holding, When: h.o.g.step.Now.UnixNano()}
 	if g != nil {
 		e.At = make([]string, len(g.At))
 		for _, s := range spots {

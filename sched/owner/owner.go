@@ -306,6 +306,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
 	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
 	o.endActors(reason)
+	o.endGroups(reason)
 	for t := range s.Tasks {
 		if t.Serves {
 			continue

@@ -13,10 +13,6 @@ import raygo "github.com/raygo/raygo"
 //	OpAwaitGroup   group (20) · format · value  that value, once all bundles are reserved; or CodeGroupRemoved
 //	OpRemoveGroup  group (20)                   empty, also if there is no such group
 //	OpFindGroup    nothing, or group (20)       a FoundGroup, by name or by ID; or CodeGroupRemoved
-//	OpListGroups   nothing, or group (20)       a line of text for each group, or for that one
-//
-// A line has these words, each after one space: the ID, the state, the strategy, the name and the meta in
-// hexadecimal, and the peer of each bundle, which may be empty.
 //
 // Meta is what an SDK needs to make a handle. Peers do not read it.
 

@@ -117,6 +117,8 @@ type NodeRow struct {
 	Use *MachineUse `cbor:"22,keyasint,omitempty" json:"use,omitempty"`
 	// Unhealthy says why it cannot run tasks of some jobs, the oldest fault first.
 	Unhealthy []Fault `cbor:"40,keyasint,omitempty" json:"unhealthy,omitempty"`
+	// Bundles are the first raygo.MaxBundles of those that it holds, if the Query asked for detail.
+	Bundles []HeldBundle `cbor:"41,keyasint,omitempty" json:"bundles,omitempty"`
 }
 
 // LinkRow is one peer's link to another, as that one peer sees it.

@@ -93,3 +93,6 @@ func (s *Server) ownRow() ipc.NodeRow {
 
 // ActorEnded records the death of an actor. The loop is held.
 func (s *Server) ActorEnded(e *msg.ActorEnded) { s.inspector.ActorEnded(e) }
+
+// GroupsEnded records the placement groups of a job that has ended. The loop is held.
+func (s *Server) GroupsEnded(e *msg.GroupsEnded) { s.inspector.GroupsEnded(e) }

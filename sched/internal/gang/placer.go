@@ -65,10 +65,10 @@ type want struct {
 	repair  bool
 	since   time.Time
 
-	judged     bool   // against the present machines
-	infeasible string // why they could not hold it
-	refusal    string // why its last try failed
-	try        *try
+	verdict
+	judged  bool   // against the present machines
+	refusal string // why its last try failed
+	try     *try
 }
 
 // round is a survey that is being answered.
@@ -224,7 +224,7 @@ func (p *Placer) placeable() (all []*want) {
 	if p.machines == nil {
 		p.machines = p.host.Machines()
 	}
-	verdicts := map[*raygo.GroupOptions]string{}
+	verdicts := map[*raygo.GroupOptions]verdict{}
 	for _, w := range p.waiting {
 		if !w.judged {
 			p.judge(w, verdicts)
@@ -236,18 +236,18 @@ func (p *Placer) placeable() (all []*want) {
 	return all
 }
 
-func (p *Placer) judge(w *want, verdicts map[*raygo.GroupOptions]string) {
-	why, known := verdicts[w.options]
+func (p *Placer) judge(w *want, verdicts map[*raygo.GroupOptions]verdict) {
+	v, known := verdicts[w.options]
 	if !known || w.repair {
-		why = infeasible(w.options, w.at, p.machines)
+		v = verdictOn(w.options, w.at, p.machines)
 	}
 	if !w.repair {
-		verdicts[w.options] = why
+		verdicts[w.options] = v
 	}
-	w.judged, w.infeasible = true, why
-	if why != "" && !p.warned[w.options] {
+	w.judged, w.verdict = true, v
+	if v.infeasible != "" && !p.warned[w.options] {
 		p.warned[w.options] = true
-		p.host.Infeasible(w.id, why)
+		p.host.Infeasible(w.id, v.infeasible)
 	}
 }
 

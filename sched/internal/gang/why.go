@@ -28,25 +28,36 @@ func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
 
 const noRoom = "the peers could hold it, but groups, actors or long-running tasks have the room"
 
-// infeasible says why idle machines could not hold the bundles that have no place, or "".
-func infeasible(group *raygo.GroupOptions, at []string, machines []Machine) string {
+// TooLarge reports whether no peer could hold some bundle of a group, with those that must be beside it.
+func (p *Placer) TooLarge(id raygo.TaskID) bool { return p.byID[id] != nil && p.byID[id].tooLarge }
+
+// verdict is whether idle machines could hold the bundles of a group that have no place.
+type verdict struct {
+	infeasible string // why not; empty if they could
+	tooLarge   bool   // see TooLarge
+}
+
+func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v verdict) {
 	if Plan(group, at, machines) != nil {
-		return ""
+		return v
 	}
 	p := newProblem(group, at, machines)
-	if it := p.items[0]; len(it.bins) == 0 {
-		return fmt.Sprintf("no peer has what bundle %d asks for: %s", it.index, describe(&group.Bundles[it.index]))
-	}
 	bundles := msg.Many(len(p.items), "bundle")
-	switch group.Strategy {
-	case raygo.GroupStrictPack:
-		return "no single peer has enough for its " + bundles
-	case raygo.GroupStrictSpread:
-		return fmt.Sprintf("each bundle needs a peer of its own, and there is none for %d of %d",
+	switch it := p.items[0]; {
+	case len(it.bins) == 0:
+		v.tooLarge = true
+		v.infeasible = fmt.Sprintf("no peer has what bundle %d asks for: %s",
+			it.index, describe(&group.Bundles[it.index]))
+	case group.Strategy == raygo.GroupStrictPack:
+		v.tooLarge, v.infeasible = true, "no single peer has enough for its "+bundles
+	case group.Strategy == raygo.GroupStrictSpread:
+		v.infeasible = fmt.Sprintf("each bundle needs a peer of its own, and there is none for %d of %d",
 			len(Unmatched(group, at, machines)), len(at))
 	default:
-		return fmt.Sprintf("the %s that could take part cannot hold its %s", msg.Many(len(p.bins), "peer"), bundles)
+		v.infeasible = fmt.Sprintf("the %s that could take part cannot hold its %s",
+			msg.Many(len(p.bins), "peer"), bundles)
 	}
+	return v
 }
 
 func describe(b *raygo.Bundle) string {

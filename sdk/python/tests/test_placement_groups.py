@@ -38,6 +38,9 @@ def test_a_group_is_found_entered_and_removed():
     assert raygo.get(group.ready()) == group == get_placement_group("pair")
     assert get_placement_group("pair").bundle_specs == [{"CPU": 1}, {"CPU": 1}]
     assert placement_group_table(group)["state"] == "CREATED"
+    assert placement_group_table()[group.id.hex()]["stats"]["scheduling_state"] == "FINISHED"
+    total = raygo.cluster_resources()
+    assert [total[f"{name}_{group.id.hex()}"] for name in ("CPU_group", "CPU_group_1", "bundle_group")] == [2, 1, 2000]
     with pytest.raises(RaySystemError, match="is taken"):
         placement_group([{"CPU": 1}], name="pair")
 
@@ -45,6 +48,7 @@ def test_a_group_is_found_entered_and_removed():
     assert raygo.get(parent.options(scheduling_strategy=Inside(group, 0)).remote()) is None
     member = Member.options(placement_group=group, placement_group_capture_child_tasks=True).remote()
     assert raygo.get(member.group_of_child.remote()) == group
+    assert raygo.available_resources()["CPU"] == 2
 
     remove_placement_group(group)
     with pytest.raises(ActorDiedError, match="was removed"):
@@ -61,6 +65,7 @@ def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls():
     ready = group.ready()
     assert not group.wait(0.05)
     assert placement_group_table(group)["bundles_to_node_id"] == {0: "", 1: ""}
+    assert placement_group_table(group)["stats"]["scheduling_state"] == "INFEASIBLE"
     with pytest.raises(ValueError, match="bundle index 2 is invalid"):
         child.options(scheduling_strategy=Inside(group, 2)).remote()
     with pytest.raises(ValueError, match="cannot fit into any bundles"):

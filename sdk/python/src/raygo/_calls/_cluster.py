@@ -20,13 +20,16 @@ PLACES = ("node:", "accelerator_type:")  # how the names of such resources begin
 
 NodeRow = dict[int, Any]
 _ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 3, 4, 5, 6, 7, 14, 16
+_BUNDLES = 41
+_GROUP, _INDEX, _OF_BUNDLE = 1, 2, {_TOTAL: 3, _FREE: 4}  # of a HeldBundle
+_BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
 _OWNER = 12  # of a JobRow
 _LOOPBACK = ("127.0.0.1", "::1")
 _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "bp", "args"), 1))
 
 
-def _rows() -> list[NodeRow]:
-    return _session.current().query("nodes", limit=10_000)[1] or []
+def _rows(with_bundles: bool = False) -> list[NodeRow]:
+    return _session.current().query("nodes", limit=10_000, detail=with_bundles)[1] or []
 
 
 def own_row() -> NodeRow:
@@ -134,10 +137,20 @@ def nodes() -> list[dict[str, Any]]:
     ]
 
 
+def _reserved(row: NodeRow, which: int) -> dict[str, float]:
+    """Return the resources in a peer's bundles, as CPU_group_INDEX_ID for each and CPU_group_ID for all of a group."""
+    amounts: dict[str, float] = {}
+    for bundle in row.get(_BUNDLES) or ():
+        for name, amount in {"bundle": _BUNDLE_UNITS, **(bundle[_OF_BUNDLE[which]] or {})}.items():
+            for key in (f"{name}_group_{bundle[_INDEX]}_{bundle[_GROUP]}", f"{name}_group_{bundle[_GROUP]}"):
+                amounts[key] = round(amounts.get(key, 0.0) + amount, 4)
+    return amounts
+
+
 def _per_node(which: int) -> dict[str, dict[str, float]]:
-    rows = _rows()
+    rows = _rows(with_bundles=True)
     owner = head(rows)
-    return {row[_ID]: _resources(row, which, owner) for row in rows if row[_ALIVE]}
+    return {row[_ID]: _resources(row, which, owner) | _reserved(row, which) for row in rows if row[_ALIVE]}
 
 
 def total_resources_per_node() -> dict[str, dict[str, float]]:

@@ -14,12 +14,16 @@ from raygo._protocol import _wire
 from raygo._protocol._ids import PlacementGroupID
 from raygo.exceptions import TaskPlacementGroupRemoved
 
-CREATE, AWAIT, REMOVE, FIND, LIST = range(16, 21)
+CREATE, AWAIT, REMOVE, FIND = range(16, 20)
 OP, NAME, NAMESPACE, OPTIONS = 1, 2, 3, 16  # fields of raygo.Request
 ID, BUNDLE, CAPTURE = range(1, 4)  # fields of raygo.Membership
 _REQUEST, GROUP = 27, 28  # fields of raygo.Options
+_ROW_ID, _ROW_NAME, _STATE, _STRATEGY, _BUNDLES, _SCHEDULING, _LATENCY, _REPAIRS = 1, 2, 3, 6, 7, 10, 12, 13  # GroupRow
+_RESOURCES, _PEER = 1, 3  # fields of ipc.BundleRow
+_MAX_ROWS = 100_000
 
 Bundles = list[dict[str, float]]
+Row = Mapping[int, Any]
 
 
 class PlacementGroup:
@@ -93,13 +97,38 @@ def find(name: dict[int, Any], id: bytes) -> PlacementGroup:
         found = get(ask({OP: FIND} | name, id))
     except TaskPlacementGroupRemoved:
         raise ValueError(f"Failed to look up placement group with name: {name.get(NAME, id.hex())}") from None
-    return PlacementGroup(PlacementGroupID(found[: _wire.TASK_ID]), bundles_of(found[_wire.TASK_ID :]))
+    group, meta = PlacementGroupID(found[: _wire.TASK_ID]), found[_wire.TASK_ID :]
+    if meta:
+        return PlacementGroup(group, pickle.loads(meta))
+    return PlacementGroup(group, [bundle[_RESOURCES] for row in rows(group) for bundle in row[_BUNDLES]])  # of Go
 
 
-def bundles_of(meta: bytes) -> Bundles:
-    """Decode the bundles that a group was created with. One that a Go program has made tells of none."""
-    bundles: Bundles = pickle.loads(meta) if meta else []
-    return bundles
+def rows(id: PlacementGroupID | None = None) -> list[Row]:
+    """Return the ipc.GroupRow of one group, or those of all that the cluster knows."""
+    filters = [f"placement_group_id={id.hex()}"] if id else []
+    return _session.current().query("placement_groups", filters=filters, limit=_MAX_ROWS)[1] or []
+
+
+def entry_of(row: Row) -> dict[str, Any]:
+    """Describe a group as `placement_group_table` does."""
+    return {
+        "placement_group_id": row[_ROW_ID],
+        "name": row.get(_ROW_NAME, ""),
+        "bundles": {index: bundle[_RESOURCES] for index, bundle in enumerate(row[_BUNDLES])},
+        "bundles_to_node_id": {index: bundle.get(_PEER, "") for index, bundle in enumerate(row[_BUNDLES])},
+        "strategy": row[_STRATEGY],
+        "state": row[_STATE],
+        "stats": stats_of(row),
+    }
+
+
+def stats_of(row: Row) -> dict[str, Any]:
+    """Say how a group's placement has gone. It is one attempt to find all its bundles, and each repair another."""
+    return {
+        "end_to_end_creation_latency_ms": row.get(_LATENCY, 0.0),
+        "scheduling_attempt": 1 + row.get(_REPAIRS, 0),
+        "scheduling_state": row[_SCHEDULING],
+    }
 
 
 def current(session: Session) -> Mapping[int, Any]:

@@ -6,7 +6,7 @@ import pickle
 import warnings
 from typing import Any
 
-from raygo._calls import _groups, _options, _strategies
+from raygo._calls import _actor_options, _groups, _options, _strategies
 from raygo._calls._groups import Bundles, PlacementGroup
 from raygo._objects import _session
 from raygo._protocol import _wire
@@ -76,20 +76,14 @@ def get_current_placement_group() -> PlacementGroup | None:
 
 
 def placement_group_table(placement_group: PlacementGroup | None = None) -> dict[str, Any]:
-    """Describe one group, or all groups of the job by their IDs."""
-    wanted = placement_group.id.binary() if placement_group else b""
-    table = {}
-    for line in _groups.get(_groups.ask({_groups.OP: _groups.LIST}, wanted)).decode().splitlines():
-        id, state, strategy, name, meta, *peers = line.split(" ")
-        table[id] = {
-            "placement_group_id": id,
-            "name": bytes.fromhex(name).decode(),
-            "bundles": dict(enumerate(_groups.bundles_of(bytes.fromhex(meta)))),
-            "bundles_to_node_id": dict(enumerate(peers)),
-            "strategy": strategy,
-            "state": state,
-        }
-    return table.get(wanted.hex(), {}) if placement_group else table
+    """Describe one group, or by their IDs all that `raygo list placement-groups` shows, of other jobs too."""
+    if placement_group is None:
+        return {entry["placement_group_id"]: entry for entry in map(_groups.entry_of, _groups.rows())}
+    for entry in map(_groups.entry_of, _groups.rows(placement_group.id)):
+        if placement_group.bundle_cache:  # it also has the resources that only choose a peer
+            entry["bundles"] = dict(enumerate(map(dict, placement_group.bundle_cache)))
+        return entry
+    return {}
 
 
 def validate_placement_group(
@@ -153,4 +147,5 @@ def _encode(bundle: dict[str, float], selector: dict[str, str]) -> dict[int, Any
 
 
 def _named(name: str | None) -> dict[int, Any]:
-    return {_groups.NAME: name, _groups.NAMESPACE: _session.current().namespace} if name else {}
+    namespace = _actor_options.namespace_of(_session.current(), None)
+    return {_groups.NAME: name, _groups.NAMESPACE: namespace} if name else {}

@@ -1,0 +1,143 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Only the owner of its job reports a placement group.
+
+// maxEndedGroups bounds the groups that are kept of jobs that have ended. The oldest go first.
+const maxEndedGroups = 1000
+
+// GroupsEnded keeps the placement groups of a job that has ended. The loop is held.
+func (in *Inspector) GroupsEnded(e *msg.GroupsEnded) {
+	in.endedGroups = append(in.endedGroups, e.Groups...)
+	in.endedGroups = slices.Delete(in.endedGroups, 0, max(0, len(in.endedGroups)-maxEndedGroups))
+}
+
+func groupRow(g *msg.Group) ipc.GroupRow {
+	options := g.Request.Group
+	row := ipc.GroupRow{
+		GroupID: g.ID.String(), Name: g.Request.Name, State: g.State, JobID: g.ID.Job().String(),
+		Namespace: g.Request.Namespace, Strategy: options.Strategy.String(), KeepAlive: options.KeepAlive,
+		Reason: g.Reason, Scheduling: schedulingState(g), Created: g.Created, Repairs: g.Repairs,
+		Latency: float64(g.Latency) / float64(time.Millisecond),
+	}
+	for i, peer := range g.At {
+		b := &options.Bundles[i]
+		row.Bundles = append(row.Bundles, ipc.BundleRow{
+			Resources: sched.ShapeOf(b.Amounts()), Selector: b.Selector, PeerID: peer,
+		})
+	}
+	return row
+}
+
+func schedulingState(g *msg.Group) string {
+	switch {
+	case g.State == msg.GroupCreated:
+		return "FINISHED"
+	case g.State == msg.GroupRemoved:
+		return "REMOVED"
+	case g.TooLarge:
+		return "INFEASIBLE"
+	}
+	return "NO_RESOURCES"
+}
+
+// groupAsked is the one group that a question's filters allow; zero if they allow several.
+func groupAsked(q *ipc.Query) raygo.TaskID {
+	for _, filter := range q.Filters {
+		c, _ := parseCondition(filter) // newFilter reports a malformed one
+		if id, err := raygo.ParseTaskID(c.value); err == nil && c.column == "placement_group_id" && !c.not {
+			return id
+		}
+	}
+	return raygo.TaskID{}
+}
+
+// groupRows lists the placement groups of this peer's jobs.
+func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow], error) {
+	in.state.Lock()
+	var groups []msg.Group
+	if g, ok := in.core.Group(groupAsked(q)); ok {
+		groups = append(groups, g)
+	} else {
+		groups = append(in.core.Groups(), in.endedGroups...)
+	}
+	in.state.Unlock()
+	rows := make([]ipc.GroupRow, len(groups))
+	for i := range groups {
+		rows[i] = groupRow(&groups[i])
+	}
+	sees := in.seesInto(a.Caller)
+	return filtered(q, mergeGroups(rows), func(r *ipc.GroupRow) {
+		if r.State == msg.GroupRemoved && !sees(r.JobID) { // it may quote how the program ended
+			r.Reason = ""
+		}
+	})
+}
+
+// groups asks no other peer about a group of this one, since programs poll for the state of their own.
+func (g *gathering) groups(ctx context.Context, a *Asker) (*ipc.Rows[ipc.GroupRow], error) {
+	g.in.state.Lock()
+	own := g.in.state.Jobs()[groupAsked(g.q).Job()]
+	g.in.state.Unlock()
+	if own {
+		return g.in.groupRows(a, g.q)
+	}
+	return gatherRows(ctx, g, a, mergeGroups)
+}
+
+// mergeGroups lists each group once: the removed ones last, and the newest first.
+func mergeGroups(rows []ipc.GroupRow) []ipc.GroupRow {
+	rank := func(r *ipc.GroupRow) int {
+		if r.State == msg.GroupRemoved {
+			return 1
+		}
+		return 0
+	}
+	rows = unique(rows, func(r *ipc.GroupRow) string { return r.GroupID }, func(a, b *ipc.GroupRow) bool {
+		return rank(a) < rank(b)
+	})
+	slices.SortFunc(rows, func(a, b ipc.GroupRow) int {
+		return cmp.Or(rank(&a)-rank(&b), b.Created.Compare(a.Created), strings.Compare(b.GroupID, a.GroupID))
+	})
+	return rows
+}
+
+// withBundles adds to this peer's row the bundles that it holds, if the question asks for detail.
+func (in *Inspector) withBundles(q *ipc.Query, rows []ipc.NodeRow) []ipc.NodeRow {
+	if !q.Detail || len(rows) == 0 {
+		return rows
+	}
+	in.state.Lock()
+	held := in.core.Bundles()
+	in.state.Unlock()
+	for _, b := range held[:min(len(held), raygo.MaxBundles)] { // the row has to fit a frame
+		rows[0].Bundles = append(rows[0].Bundles,
+			ipc.HeldBundle{GroupID: b.Group.String(), Index: b.Index, Total: b.Total, Free: b.Free})
+	}
+	return rows
+}
+
+// groupMetrics reports the placement groups of this peer's jobs, and the bundles here.
+func (in *Inspector) groupMetrics(s scrape.Sink) {
+	in.state.Lock()
+	states, bundles := in.core.GroupCounts()
+	in.state.Unlock()
+	for _, state := range []string{msg.GroupPending, msg.GroupCreated, msg.GroupRescheduling} {
+		s.Gauge("placement_groups", "Placement groups of this peer's jobs that are not removed, by state.",
+			float64(states[state]), "state", state)
+	}
+	s.Gauge("placement_group_bundles", "Bundles that this peer holds, of at most 65,536.", float64(bundles))
+}
