@@ -85,7 +85,12 @@ func (o *Options) Plain() bool {
 }
 
 // Outlives reports whether a call of the class makes something that outlives its program.
-func (o *Options) Outlives() bool { return o.Actor != nil && o.Actor.KeepAlive }
+func (o *Options) Outlives() bool {
+	if r := o.Request; r != nil {
+		return r.Group != nil && r.Group.KeepAlive
+	}
+	return o.Actor != nil && o.Actor.KeepAlive
+}
 
 func (o *Options) actorsInRange() bool {
 	switch {

@@ -76,6 +76,11 @@ func (n *Node) carryRare(e msg.Effect) {
 		}
 	case *msg.JobOpened:
 		n.jobs.Opened(e)
+		if j := n.jobs.Get(e.Job); j != nil {
+			n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User()})
+		}
+	case *msg.WatchGroup:
+		n.names.Watch(e)
 	case *msg.ClassKnown:
 		n.jobs.ClassKnown(e)
 	case *msg.CopyHere:

@@ -196,6 +196,9 @@ func (n *Node) openJobs() {
 		Kill: func(ctx context.Context, user string, actor raygo.TaskID) error {
 			return gateway.Kill(ctx, n.conns.GuestOf(user), actor, raygo.OpKillActor)
 		},
+		RemoveGroup: func(ctx context.Context, user string, group raygo.TaskID) error {
+			return gateway.RemoveGroup(ctx, n.conns.GuestOf(user), group)
+		},
 	})
 }
 

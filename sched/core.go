@@ -193,6 +193,14 @@ func (c *Core) routeNews(ev msg.Event) {
 		if j := c.liveJob(e.Job); j != nil {
 			j.startLog(e.Info)
 		}
+	case *msg.JobBelongs:
+		if j := c.liveJob(e.Job); j != nil {
+			j.run.SetUser(e.User)
+		}
+	case *msg.GroupSeen:
+		if o := c.ownerOf(e.Job); o != nil {
+			o.SeeGroup(e)
+		}
 	case *msg.ProcGone:
 		c.detach(e.Proc)
 	case *msg.ClassDefined:

@@ -2,9 +2,11 @@ package sched
 
 import (
 	"fmt"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -68,8 +70,55 @@ func (c *Core) GroupCounts() (states map[string]int, bundles int) {
 	return states, c.exec.BundleCount()
 }
 
+// SharedGroup is a placement group that is not removed, in a job that this peer owns or has a copy of.
+type SharedGroup struct {
+	ID      raygo.TaskID
+	Request *raygo.Request // to read
+	Meta    []byte
+	At      []string
+	Created int64  // Unix nanoseconds
+	Owner   string // as in NamedActor
+	Info    []byte // of its job
+}
+
+// sharedGroups collects the groups that a function chooses of each job. It may choose nil.
+func (c *Core) sharedGroups(of func(*job.State) []*job.PlacementGroup) (all []SharedGroup) {
+	for s, owner := range c.states {
+		for _, g := range of(s) {
+			if g != nil && !g.Foreign() && g.Removed == "" {
+				all = append(all, SharedGroup{g.ID, g.Request(), g.Meta, slices.Clone(g.At), g.Created, owner, s.Info})
+			}
+		}
+	}
+	return all
+}
+
+// NamedGroups lists all groups that have a name, whoever they belong to.
+func (c *Core) NamedGroups() []SharedGroup { return c.sharedGroups((*job.State).NamedGroups) }
+
+// GroupsNamed finds the groups that have a name.
+func (c *Core) GroupsNamed(namespace, name string) []SharedGroup {
+	return c.sharedGroups(func(s *job.State) []*job.PlacementGroup {
+		return []*job.PlacementGroup{s.GroupNamed(namespace, name)}
+	})
+}
+
+// GroupsWithID finds the group that has an ID, or none.
+func (c *Core) GroupsWithID(id raygo.TaskID) []SharedGroup {
+	return c.sharedGroups(func(s *job.State) []*job.PlacementGroup { return []*job.PlacementGroup{s.Group(id)} })
+}
+
+// Watches reports whether a job of this peer still needs news of another job's group.
+func (c *Core) Watches(w *msg.WatchGroup) bool {
+	o := c.ownerOf(w.Job)
+	return o != nil && o.State.GroupGone(w.Group) == nil
+}
+
 // Bundles lists the bundles that this peer holds.
 func (c *Core) Bundles() []executor.BundleView { return c.exec.Bundles() }
+
+// Evicted reports whether a worker ends because its bundle was given back.
+func (c *Core) Evicted(id msg.WorkerID) bool { return c.exec.Evicted(id) }
 
 // groupDemands are the bundles that the job's groups lack.
 func (j *jobHere) groupDemands() (all []executor.Demand) {

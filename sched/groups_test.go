@@ -168,3 +168,21 @@ func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobEntersOnlyTheBundlesOfItsOwnUser(t *testing.T) {
+	for _, user := range []string{"ann", "bob"} {
+		tw := newCluster(t, 2, 1)
+		host, guest := tw.sites[0].start(), tw.sites[1].start()
+		host.step(&msg.JobBelongs{Job: host.job, User: "ann"})
+		id := host.reserve(raygo.GroupPack, 1, 1)
+		ref := guest.submit(guest.defineIn("f", time.Second, id, 0))
+		seen := host.groupView(id)
+		guest.step(&msg.GroupSeen{Job: guest.job, Group: id, Bundles: seen.Request.Group.Bundles, At: seen.At})
+		tw.run(100 * time.Millisecond) // the job opens at the host
+		host.step(&msg.JobBelongs{Job: guest.job, User: user})
+		tw.run(time.Minute)
+		if ran := guest.values[ref].Kind == msg.Inline; ran != (user == "ann") {
+			t.Errorf("a task of %s in a group of ann is %+v", user, guest.values[ref])
+		}
+	}
+}

@@ -6,8 +6,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A job that hosts detached actors outlives its program: see job.ProgramEnded. To outlive its owner too, it
-// gets a log when the first class of such an actor is defined.
+// A job that hosts detached actors or placement groups outlives its program: see job.ProgramEnded. To outlive
+// its owner too, it gets a log when the first class that makes one is defined.
 
 func (c *Core) programEnded(e *msg.ProgramEnded) {
 	if c.ownerOf(e.Job) == nil {
@@ -107,5 +107,6 @@ func (j *jobHere) killUntracked() {
 }
 
 func (h ownerHost) Vacate(id raygo.JobID) {
-	h.c.jobs[id].finish(&msg.JobEnded{Job: id, Reason: "its program has ended, and no detached actor is left"})
+	const why = "its program has ended, and no detached actor or placement group is left"
+	h.c.jobs[id].finish(&msg.JobEnded{Job: id, Reason: why})
 }

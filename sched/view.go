@@ -14,7 +14,7 @@ import (
 type JobView struct {
 	ID        raygo.JobID
 	Detached  bool
-	KeptAlive int // its detached actors
+	KeptAlive int // its detached actors and placement groups
 	Pending   int
 	Finished  int
 	Failed    int

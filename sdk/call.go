@@ -60,7 +60,7 @@ func (c *call) begin() error {
 	if err := c.sc.mayCall(c.ctx); err != nil {
 		return err
 	}
-	id, err := c.co.classIn(s)
+	id, err := c.co.capturedBy(c.sc.task).classIn(s)
 	if err != nil {
 		return err
 	}
@@ -108,6 +108,9 @@ func (co *callOptions) classIn(s *attachment) (uint32, error) {
 		return 0, err
 	}
 	opts.RetryOn = names
+	if opts.Group == outside {
+		opts.Group = nil
+	}
 	if err := s.completeActors(&opts); err != nil {
 		return 0, err
 	}

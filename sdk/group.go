@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,10 @@ import (
 	"unsafe"
 
 	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// ErrGroupRemoved means that a placement group was removed, or is of another job.
+// ErrGroupRemoved means that a placement group was removed, or that there is no such group.
 var ErrGroupRemoved = errors.New("placement group removed")
 
 // GroupStrategy says how the bundles of a placement group are laid out over peers.
@@ -29,24 +31,34 @@ const (
 type Bundle map[string]float64
 
 // Group is a placement group: bundles that are reserved all together or not at all. It lasts until Remove or
-// the end of its job. It can be an argument or a result of a task.
+// the end of its program. It can be an argument or a result of a task.
 type Group struct{ id words.TaskID }
+
+// GroupSpec describes a placement group in full.
+type GroupSpec struct {
+	Strategy GroupStrategy
+	Bundles  []Bundle
+	// Labels, unless empty, has for each bundle a selector as in [Labels], or "" for any peer.
+	Labels []string
+	// Name lets GetGroup find it. It is unique among the groups of the job's namespace.
+	Name string
+	// KeepAlive lets it outlive its program, until it is removed.
+	KeepAlive bool
+}
 
 // Reserve asks for a placement group, and does not wait for its bundles: see [Group.Ready].
 func Reserve(ctx context.Context, s GroupStrategy, bundles ...Bundle) (*Group, error) {
-	if s > GroupStrictSpread {
-		return nil, fmt.Errorf("reserve: %d is no GroupStrategy", s)
+	return GroupSpec{Strategy: s, Bundles: bundles}.Reserve(ctx)
+}
+
+// Reserve is [Reserve] for a group with labels, a name or a longer life. If the name is taken, the error is
+// ErrNameTaken.
+func (spec GroupSpec) Reserve(ctx context.Context) (*Group, error) {
+	r, err := spec.request(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reserve: %w", err)
 	}
-	if len(bundles) == 0 || len(bundles) > words.MaxBundles {
-		return nil, fmt.Errorf("reserve: %d bundles: want 1 to %d", len(bundles), words.MaxBundles)
-	}
-	options := &words.GroupOptions{Strategy: words.GroupStrategy(s), Bundles: make([]words.Bundle, len(bundles))}
-	for i, b := range bundles {
-		if err := b.convert(&options.Bundles[i]); err != nil {
-			return nil, fmt.Errorf("reserve: bundle %d: %w", i, err)
-		}
-	}
-	id, err := askAboutGroup(ctx, &words.Request{Op: words.OpCreateGroup, Group: options}, nil)
+	id, _, err := askAboutGroup(ctx, r, []byte{})
 	if err != nil {
 		if !id.IsZero() { // it may have been made all the same, and nobody has a handle
 			go func() { _ = (&Group{id}).Remove(context.WithoutCancel(ctx)) }()
@@ -54,6 +66,61 @@ func Reserve(ctx context.Context, s GroupStrategy, bundles ...Bundle) (*Group, e
 		return nil, fmt.Errorf("reserve: %w", err)
 	}
 	return &Group{id}, nil
+}
+
+func (spec *GroupSpec) request(ctx context.Context) (r *words.Request, err error) {
+	switch n := len(spec.Bundles); {
+	case spec.Strategy > GroupStrictSpread:
+		return nil, fmt.Errorf("%d is no GroupStrategy", spec.Strategy)
+	case n == 0 || n > words.MaxBundles:
+		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, words.MaxBundles)
+	case len(spec.Labels) > 0 && len(spec.Labels) != n:
+		return nil, fmt.Errorf("%d Labels for %d bundles: want one for each, or none", len(spec.Labels), n)
+	}
+	bundles := make([]words.Bundle, len(spec.Bundles))
+	for i, b := range spec.Bundles {
+		if len(spec.Labels) > 0 && spec.Labels[i] != "" {
+			bundles[i].Selector, err = spec.Labels[i], checkSelector(spec.Labels[i])
+		}
+		if err = cmp.Or(err, b.convert(&bundles[i])); err != nil {
+			return nil, fmt.Errorf("bundle %d: %w", i, err)
+		}
+	}
+	r = &words.Request{Op: words.OpCreateGroup, Group: &words.GroupOptions{
+		Strategy: words.GroupStrategy(spec.Strategy), Bundles: bundles, KeepAlive: spec.KeepAlive,
+	}}
+	if spec.Name != "" {
+		err = nameGroup(ctx, r, spec.Name)
+	}
+	return r, err
+}
+
+// nameGroup makes a request one about a name in the job's namespace.
+func nameGroup(ctx context.Context, r *words.Request, name string) error {
+	sc, err := scopeOf(ctx)
+	if err != nil {
+		return err
+	}
+	r.Name, r.Namespace = name, sc.s.namespace()
+	return checkName("placement group", name)
+}
+
+// GetGroup returns the placement group that has a name in the job's namespace. It may be of another job of
+// the same user. If there is none, the error is ErrGroupRemoved.
+func GetGroup(ctx context.Context, name string) (*Group, error) {
+	r := &words.Request{Op: words.OpFindGroup}
+	if err := nameGroup(ctx, r, name); err != nil {
+		return nil, err
+	}
+	_, answer, err := askAboutGroup(ctx, r, []byte{})
+	if err != nil {
+		return nil, fmt.Errorf("get placement group %q: %w", name, err)
+	}
+	found, err := ipc.ParseFoundGroup(answer)
+	if err != nil {
+		return nil, err
+	}
+	return &Group{found.Group}, nil
 }
 
 func (b Bundle) convert(to *words.Bundle) error {
@@ -80,8 +147,9 @@ func (b Bundle) convert(to *words.Bundle) error {
 	return nil
 }
 
-// askAboutGroup makes a request and waits for its answer. It returns the ID of the request.
-func askAboutGroup(ctx context.Context, r *words.Request, argument []byte) (words.TaskID, error) {
+// askAboutGroup makes a request and waits for its answer. It also returns the ID of the request. The
+// argument must not be nil: that travels as CBOR, and the peer reads raw bytes.
+func askAboutGroup(ctx context.Context, r *words.Request, argument []byte) (words.TaskID, []byte, error) {
 	co := request("raygo.Group", r)
 	co.f.params = []*codec{codecOf[[]byte]()}
 	c := co.call(ctx)
@@ -89,8 +157,8 @@ func askAboutGroup(ctx context.Context, r *words.Request, argument []byte) (word
 	id := c.task
 	answer := Ref[[]byte]{h: c.submit()}
 	defer Release(answer)
-	_, err := Get(ctx, answer)
-	return id, err
+	raw, err := Get(ctx, answer)
+	return id, slices.Clone(raw), err
 }
 
 // ID returns the group's ID in hexadecimal.
@@ -98,7 +166,7 @@ func (g *Group) ID() string { return g.id.String() }
 
 // Ready waits until all bundles are reserved. If the group is removed, the error is ErrGroupRemoved.
 func (g *Group) Ready(ctx context.Context) error {
-	if _, err := askAboutGroup(ctx, &words.Request{Op: words.OpAwaitGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &words.Request{Op: words.OpAwaitGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("wait for placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -107,7 +175,7 @@ func (g *Group) Ready(ctx context.Context) error {
 // Remove gives the bundles back and kills what runs in them. Its unfinished and later tasks fail with
 // ErrGroupRemoved. It is no error to remove a group again.
 func (g *Group) Remove(ctx context.Context) error {
-	if _, err := askAboutGroup(ctx, &words.Request{Op: words.OpRemoveGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &words.Request{Op: words.OpRemoveGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("remove placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -127,7 +195,7 @@ func (g *Group) UnmarshalCBOR(b []byte) error {
 }
 
 // InGroup has a task or an actor take its resources from a bundle of a placement group, or with -1 from any.
-// One that fits no such bundle fails with ErrUnschedulable. Its children stay outside unless they say InGroup too.
+// One that fits no such bundle fails with ErrUnschedulable. Its children stay outside: see CaptureChildren.
 func InGroup(g *Group, bundle int) Option {
 	return func(s *settings) error {
 		switch {
@@ -138,7 +206,47 @@ func InGroup(g *Group, bundle int) Option {
 		case s.f.role == roleMethod:
 			return errors.New("InGroup: a method runs where its actor does: give the option to the constructor")
 		}
-		s.words.Group = &words.Membership{ID: g.id, Bundle: bundle}
+		s.words.Group = &words.Membership{ID: g.id, Bundle: bundle, Capture: captures(s.words.Group)}
 		return nil
 	}
+}
+
+// CaptureChildren follows InGroup. What the task or the actor submits then enters any bundle of the same
+// group, and so on, unless it says InGroup or OutsideGroup itself.
+func CaptureChildren() Option {
+	return func(s *settings) error {
+		if s.words.Group == nil || s.words.Group == outside {
+			return errors.New("CaptureChildren: there is no group: give InGroup before it")
+		}
+		s.words.Group = &words.Membership{ID: s.words.Group.ID, Bundle: s.words.Group.Bundle, Capture: true}
+		return nil
+	}
+}
+
+// OutsideGroup has a task or an actor run in no placement group, even if its parent captures children.
+func OutsideGroup() Option {
+	return func(s *settings) error {
+		s.words.Group = outside
+		return nil
+	}
+}
+
+// outside is the membership of OutsideGroup. It is never sent.
+var outside = &words.Membership{}
+
+func captures(m *words.Membership) bool { return m != nil && m.Capture }
+
+// capturedBy returns the options of a call that a task makes, which may be nil.
+func (co *callOptions) capturedBy(parent *running) *callOptions {
+	if parent == nil {
+		return co
+	}
+	if parent.actor != nil {
+		parent = parent.actor.task
+	}
+	m, o := parent.class.class.Options.Group, &co.words
+	if !captures(m) || o.Group != nil || o.Method != nil || o.Request != nil {
+		return co
+	}
+	return co.with([]Option{InGroup(&Group{m.ID}, words.AnyBundle), CaptureChildren()})
 }

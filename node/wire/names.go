@@ -14,7 +14,7 @@ const (
 	NameHolds                       // the sender's jobs have the names in Keys
 )
 
-// NameAsk is a question about the names of actors.
+// NameAsk is a question about the names of actors, or of placement groups.
 type NameAsk struct {
 	Step      NameStep `cbor:"1,keyasint"`
 	User      string   `cbor:"2,keyasint,omitempty"` // see JobInfo.User
@@ -27,6 +27,11 @@ type NameAsk struct {
 
 	Keys []uint64 `cbor:"7,keyasint,omitempty"`
 	All  bool     `cbor:"8,keyasint,omitempty"` // of a client: the peer asks all others, and gives the outcome
+
+	// Group says that it is about placement groups, whose names are apart from those of actors. ID finds one
+	// in place of a name.
+	Group bool         `cbor:"9,keyasint,omitempty"`
+	ID    raygo.TaskID `cbor:"10,keyasint,omitempty"`
 }
 
 // NameAnswer is what one peer knows of a name.
@@ -38,7 +43,7 @@ type NameAnswer struct {
 	Unsure   string       `cbor:"5,keyasint,omitempty"` // why it cannot say that the name is free
 }
 
-// NamedActor is a living actor that has a name.
+// NamedActor is a living actor that has a name, or a placement group that is not removed.
 type NamedActor struct {
 	Actor     raygo.TaskID `cbor:"1,keyasint"`
 	Namespace string       `cbor:"2,keyasint,omitempty"`
@@ -46,4 +51,8 @@ type NamedActor struct {
 	Created   int64        `cbor:"4,keyasint,omitempty"` // Unix nanoseconds
 	Unordered bool         `cbor:"5,keyasint,omitempty"`
 	Meta      []byte       `cbor:"6,keyasint,omitempty"` // a list has none
+
+	// Of a placement group.
+	Bundles []raygo.Bundle `cbor:"7,keyasint,omitempty"`
+	At      []string       `cbor:"8,keyasint,omitempty"` // the peer of each bundle; "" for none
 }

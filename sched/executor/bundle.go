@@ -18,7 +18,7 @@ const (
 	reviewWait = 100 * time.Millisecond // bundles that wait look so often whether that is still of use
 )
 
-// group is what this machine has of a placement group.
+// group is what this machine has of a placement group. Its classes may be of several jobs.
 type group struct {
 	classes []*Class
 	bundles []*bundle
@@ -41,19 +41,26 @@ type request struct {
 	timed bool   // a timer is set
 }
 
-func (j *Job) group(id raygo.TaskID) *group {
-	if j.groups[id] == nil {
-		if j.groups == nil {
-			j.groups = map[raygo.TaskID]*group{}
-		}
-		j.groups[id] = &group{}
+func (x *Executor) group(id raygo.TaskID) *group {
+	if x.groups[id] == nil {
+		x.groups[id] = &group{}
 	}
-	return j.groups[id]
+	return x.groups[id]
 }
+
+// mayForget drops a group that has nothing here.
+func (x *Executor) mayForget(id raygo.TaskID) {
+	if g := x.groups[id]; g != nil && len(g.bundles)+len(g.classes) == 0 {
+		delete(x.groups, id)
+	}
+}
+
+// SetUser says whose job it is. Its tasks may run in the bundles of that user's other jobs.
+func (j *Job) SetUser(user string) { j.user = user }
 
 // joinGroup has a new class take its slots from bundles.
 func (cl *Class) joinGroup(m *raygo.Membership) {
-	cl.group = cl.job.group(m.ID)
+	cl.group = cl.x.group(m.ID)
 	for _, b := range m.ID { // it finds room where no other group's classes do
 		cl.size = rank.Mix(cl.size, uint64(b))
 	}
@@ -69,7 +76,7 @@ func (cl *Class) joinGroup(m *raygo.Membership) {
 func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	var suitable []*bundle
 	for _, b := range cl.group.bundles {
-		if cl.opts.Group.Allows(b.index) && b.led.couldHold(&cl.demand) {
+		if cl.opts.Group.Allows(b.index) && b.job.user == cl.job.user && b.led.couldHold(&cl.demand) {
 			suitable = append(suitable, b)
 		}
 	}
@@ -152,10 +159,11 @@ func (j *Job) Reserve(m *msg.Reserve) {
 
 // closeReplaced ends what an earlier try has left of the same bundles, when its Unreserve was lost.
 func (j *Job) closeReplaced(m *msg.Reserve) {
-	if j.groups[m.Holding.Group] == nil {
+	g := j.x.groups[m.Holding.Group]
+	if g == nil {
 		return
 	}
-	for _, old := range slices.Clone(j.groups[m.Holding.Group].bundles) {
+	for _, old := range slices.Clone(g.bundles) {
 		if slices.ContainsFunc(m.Bundles, func(b msg.Bundle) bool { return b.Index == old.index }) {
 			j.Unreserve(old.holding)
 		}
@@ -204,7 +212,7 @@ func (r *request) fits(l *ledger) bool {
 
 func (r *request) grant() {
 	j, x := r.class.job, r.class.x
-	g := j.group(r.Holding.Group)
+	g := x.group(r.Holding.Group)
 	for i := range r.Bundles {
 		b := &bundle{job: j, holding: r.Holding, index: r.Bundles[i].Index}
 		b.slot = x.led.reserve(x.led.demandOfBundle(&r.Bundles[i].Bundle), &x.bundleShare)
@@ -239,48 +247,60 @@ func everyHolding(msg.Holding) bool { return true }
 // Unreserve ends a holding, or the request for it. Tasks that run in it are killed.
 func (j *Job) Unreserve(h msg.Holding) {
 	j.withdrawRequests(func(other msg.Holding) bool { return other == h })
-	g := j.groups[h.Group]
-	if g == nil {
-		return
-	}
-	for _, b := range slices.Clone(g.bundles) {
-		if b.holding == h {
-			b.close()
-		}
-	}
-	for _, w := range slices.Collect(j.x.allWorkers) {
-		a := w.holder()
-		if a != nil && a.slot.held() && a.slot.ledger.closed() && w.job == j && w.state != stopping {
-			a.stop(true)
-		}
-	}
-	if len(g.bundles) > 0 {
-		return
-	}
-	for _, cl := range g.classes {
-		cl.handBack(cl.queue.Len())
-	}
-	if len(g.classes) == 0 {
-		delete(j.groups, h.Group)
+	if g := j.x.groups[h.Group]; g != nil {
+		j.close(slices.DeleteFunc(slices.Clone(g.bundles), func(b *bundle) bool { return b.holding != h }))
 	}
 }
 
-// closeBundles follows the end of the job.
+// closeBundles follows the end of the job. It also takes the job's classes out of the groups of other jobs.
 func (j *Job) closeBundles() {
 	j.withdrawRequests(everyHolding)
-	for _, b := range slices.Clone(j.x.bundles) {
-		if b.job == j && !b.closed {
-			b.close()
+	for _, cl := range j.classes {
+		if cl.group != nil {
+			cl.group.classes = without(cl.group.classes, cl)
+			j.x.mayForget(cl.opts.Group.ID)
+		}
+	}
+	j.close(slices.DeleteFunc(slices.Clone(j.x.bundles), func(b *bundle) bool { return b.job != j || b.closed }))
+}
+
+// close closes some of the job's bundles, and ends what runs in them or has no other bundle to wait for.
+func (j *Job) close(bundles []*bundle) {
+	if len(bundles) == 0 {
+		return
+	}
+	x := j.x
+	for _, b := range bundles {
+		b.close()
+	}
+	for _, w := range slices.Collect(x.allWorkers) {
+		a := w.holder()
+		switch {
+		case a == nil || !a.slot.held() || !a.slot.ledger.closed() || w.state == stopping || w.job.ended:
+		case w.job == j || !w.executes():
+			a.stop(true)
+		default: // its owner has not asked for it, and needs a cause
+			w.killedFor = raygo.Fail(raygo.CodeWorkerCrashed,
+				"its bundle of placement group %s was removed or lost", a.class.opts.Group.ID)
+			w.stop(true)
+		}
+	}
+	for _, b := range bundles {
+		if g := x.groups[b.holding.Group]; g != nil && len(g.bundles) == 0 {
+			for _, cl := range g.classes {
+				cl.handBack(cl.queue.Len())
+			}
+			x.mayForget(b.holding.Group)
 		}
 	}
 }
 
 func (b *bundle) close() {
-	g := b.job.groups[b.holding.Group]
+	g := b.job.x.groups[b.holding.Group]
 	g.bundles = without(g.bundles, b)
 	for _, cl := range g.classes {
 		cl.dismissOwner()
-		if !b.job.local {
+		if !cl.job.local {
 			cl.oweStand()
 		}
 	}
@@ -326,3 +346,9 @@ func (x *Executor) Bundles() (all []BundleView) {
 
 // BundleCount counts the bundles that hold resources.
 func (x *Executor) BundleCount() int { return len(x.bundles) }
+
+// Evicted reports whether a worker has a slot in a bundle that was given back.
+func (x *Executor) Evicted(id msg.WorkerID) bool {
+	w := x.workers[id]
+	return w != nil && w.holder() != nil && w.holder().slot.held() && w.holder().slot.ledger.closed()
+}

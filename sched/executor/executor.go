@@ -45,6 +45,7 @@ type Executor struct {
 	actors  []*worker  // by age; they are not in order
 	resume  []*attempt // were blocked, and wait for their CPU
 
+	groups      map[raygo.TaskID]*group
 	bundles     []*bundle  // by age, with closed ones in which something still runs
 	requests    []*request // for bundles; they wait for tasks to end
 	bundleShare rank.Share // counts bundles, which take no turns
@@ -75,7 +76,7 @@ type Executor struct {
 func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Executor {
 	return &Executor{
 		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
-		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{},
+		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*group{},
 	}
 }
 

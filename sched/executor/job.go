@@ -14,11 +14,11 @@ import (
 type Job struct {
 	x        *Executor
 	id       raygo.JobID
+	user     string
 	classes  []*Class
 	attempts map[raygo.TaskID]*attempt // the latest of each task, until it is reported
 
 	startFailures map[workerKind]*startFailure
-	groups        map[raygo.TaskID]*group
 
 	share            rank.Share
 	workers          int

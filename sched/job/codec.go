@@ -33,7 +33,7 @@ var kinds = []Entry{
 	&Copy{}, &Drop{}, &Damage{}, &Name{}, &Replicate{}, &Remind{},
 	&Progress{}, &Object{}, &Task{}, &stream{}, &lineage{}, &holds{}, &awaits{}, &childOf{},
 	&Actor{}, &ProgramEnded{},
-	&PlacementGroup{}, &PlaceBundles{}, &LoseBundles{}, &RemoveGroup{},
+	&PlacementGroup{}, &PlaceBundles{}, &LoseBundles{}, &RemoveGroup{}, &SeeGroup{},
 }
 
 var shapes, kindOf = func() (all []*shape, byType map[reflect.Type]byte) {

@@ -33,6 +33,8 @@ type PlacementGroup struct {
 	Latency int64 // nanoseconds until it was first whole
 	Repairs int   // times that lost bundles were placed again
 
+	Theirs []raygo.Bundle // of a foreign group, which has only ID, At, Removed and Waiters besides
+
 	job *State
 }
 
@@ -82,28 +84,53 @@ type groups struct {
 	named   map[actorName]*PlacementGroup // that are not removed
 	classes map[raygo.TaskID][]*Class     // whose tasks run in each
 	removed []raygo.TaskID                // the oldest first
+
+	foreign  map[raygo.TaskID]*PlacementGroup // they are not in byID
+	followed int                              // those of them that are not removed
 }
 
 func newGroups() groups {
 	return groups{
 		byID: map[raygo.TaskID]*PlacementGroup{}, named: map[actorName]*PlacementGroup{},
-		classes: map[raygo.TaskID][]*Class{},
+		classes: map[raygo.TaskID][]*Class{}, foreign: map[raygo.TaskID]*PlacementGroup{},
 	}
 }
 
-// Group finds a placement group's record; nil if there is none.
-func (s *State) Group(id raygo.TaskID) *PlacementGroup { return s.groups.byID[id] }
+// Group finds a placement group's record, which may be that of a foreign one; nil if there is none.
+func (s *State) Group(id raygo.TaskID) *PlacementGroup {
+	return cmp.Or(s.groups.byID[id], s.groups.foreign[id])
+}
+
+// GroupNamed finds the job's group that has a name and is not removed; nil if there is none.
+func (s *State) GroupNamed(namespace, name string) *PlacementGroup {
+	return s.groups.named[actorName{namespace, name}]
+}
+
+// NamedGroups are the job's groups that have a name and are not removed, by ID.
+func (s *State) NamedGroups() []*PlacementGroup {
+	return slices.SortedFunc(maps.Values(s.groups.named), byGroupID)
+}
 
 // Groups are the job's placement groups by ID, with the removed ones that still have a record.
 func (s *State) Groups() []*PlacementGroup {
-	return slices.SortedFunc(maps.Values(s.groups.byID), func(a, b *PlacementGroup) int { return byTaskID(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(s.groups.byID), byGroupID)
 }
+
+func byGroupID(a, b *PlacementGroup) int { return byTaskID(a.ID, b.ID) }
 
 // Request is what the group was created with: its name and its options.
 func (g *PlacementGroup) Request() *raygo.Request { return g.job.class(g.Number).Options.Request }
 
 // Options are the group's bundles and its strategy.
 func (g *PlacementGroup) Options() *raygo.GroupOptions { return g.Request().Group }
+
+// Bundles are the group's bundles. Those of a foreign one may not be known yet.
+func (g *PlacementGroup) Bundles() []raygo.Bundle {
+	if g.Foreign() {
+		return g.Theirs
+	}
+	return g.Options().Bundles
+}
 
 // Detached reports whether the group is to outlive the job's driver: it is detached itself, or a detached
 // actor has made it.
@@ -112,7 +139,7 @@ func (g *PlacementGroup) Detached() bool {
 }
 
 // Whole reports whether all its bundles are reserved.
-func (g *PlacementGroup) Whole() bool { return !slices.Contains(g.At, "") }
+func (g *PlacementGroup) Whole() bool { return len(g.At) > 0 && !slices.Contains(g.At, "") }
 
 // Classes are those whose tasks run in the group.
 func (g *PlacementGroup) Classes() []*Class { return g.job.groups.classes[g.ID] }
@@ -128,7 +155,7 @@ func (g *PlacementGroup) name() actorName { return actorName{g.Request().Namespa
 func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
 	switch g := s.Group(id); {
 	case g == nil:
-		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed, or is of another job", id)
+		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed", id)
 	case g.Removed != "":
 		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed: %s", id, g.Removed)
 	}
@@ -139,12 +166,20 @@ func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
 func (g *PlacementGroup) apply(s *State) {
 	own := *g
 	own.job = s
+	if own.Foreign() {
+		s.restoreForeign(&own)
+		return
+	}
 	s.groups.byID[g.ID] = &own
-	switch {
-	case g.Removed != "":
+	if g.Removed != "" {
 		s.groups.removed = append(s.groups.removed, g.ID)
-	case own.Request().Name != "":
+		return
+	}
+	if own.Request().Name != "" {
 		s.groups.named[own.name()] = &own
+	}
+	if own.Options().KeepAlive {
+		s.keepAlive(1)
 	}
 }
 
@@ -156,6 +191,9 @@ func (s *State) snapshotGroups(add func(Entry)) {
 	}
 	for _, id := range s.groups.removed {
 		add(s.Group(id))
+	}
+	for _, g := range s.ForeignGroups() {
+		add(g)
 	}
 }
 
@@ -172,14 +210,15 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 			value = raw(rest[1:])
 			value.Format = raygo.Format(rest[0])
 		}
+		s.follow(id)
 		s.awaitGroup(e, from, id, value)
 	case raygo.OpRemoveGroup:
 		s.Group(id).remove("by " + s.whoAsks(e.Proc, e.Parent))
 		s.answer(e, from, raw(nil))
 	default:
-		g := s.Group(id)
+		g := s.groups.byID[id]
 		if id.IsZero() {
-			g = s.groups.named[actorName{r.Namespace, r.Name}]
+			g = s.GroupNamed(r.Namespace, r.Name)
 		}
 		if g == nil {
 			s.answer(e, from, failure(raygo.CodeGroupRemoved, "the job has no such placement group"))
@@ -190,7 +229,7 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 }
 
 func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
-	switch other := s.groups.named[actorName{r.Namespace, r.Name}]; {
+	switch other := s.GroupNamed(r.Namespace, r.Name); {
 	case s.Group(e.Task) != nil:
 		return raw(nil)
 	case e.Refused != nil:
@@ -231,7 +270,7 @@ func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Val
 }
 
 func (e *PlaceBundles) apply(s *State) {
-	g := s.Group(e.Holding.Group)
+	g := s.groups.byID[e.Holding.Group]
 	if g == nil || g.Removed != "" || len(e.At) != len(g.At) {
 		return
 	}
@@ -251,14 +290,18 @@ func (e *PlaceBundles) apply(s *State) {
 		g.Placed, g.Latency = true, max(1, e.When-g.Created) // one step may create and place it
 	}
 	s.emit(GroupChanged{g})
+	g.answerWaiters()
+}
+
+func (g *PlacementGroup) answerWaiters() {
 	for _, w := range g.Waiters {
-		s.resolve(s.Owner, w.Object, w.Value, nil)
+		g.job.resolve(g.job.Owner, w.Object, w.Value, nil)
 	}
 	g.Waiters = nil
 }
 
 func (e *LoseBundles) apply(s *State) {
-	if g := s.Group(e.Holding.Group); g != nil {
+	if g := s.groups.byID[e.Holding.Group]; g != nil {
 		g.lose(func(i int) bool { return g.At[i] == e.Peer && g.Awards[i] == e.Holding.Award })
 	}
 }
@@ -307,28 +350,49 @@ func (g *PlacementGroup) remove(why string) {
 	if g == nil || g.Removed != "" {
 		return
 	}
-	s := g.job
 	g.Removed = cmp.Or(why, "no reason was given")
-	delete(s.groups.named, g.name())
-	gone := s.GroupGone(g.ID)
+	g.failWork()
+	if g.Foreign() {
+		g.unfollow()
+	} else {
+		g.giveBack()
+	}
+	g.job.emit(GroupChanged{g})
+}
+
+// failWork ends what runs in a removed group or waits for it.
+func (g *PlacementGroup) failWork() {
+	gone := g.job.GroupGone(g.ID)
 	for _, t := range g.tasks() {
-		if t.actor != nil {
+		switch {
+		case t.actor != nil:
 			t.actor.kill(gone.Message)
-		} else if !t.Settled {
-			t.stop(true)
+		case t.Settled:
+		case t.At == "":
 			t.fail(gone)
+		default:
+			t.stop(true)
+			t.fail(raygo.Fail(gone.Code, "it was killed, since %s", gone.Message))
 		}
 	}
 	for _, w := range g.Waiters {
-		s.failObject(w.Object, msg.Fail(gone))
+		g.job.failObject(w.Object, msg.Fail(gone))
 	}
 	g.Waiters = nil
+}
+
+// giveBack frees the bundles and the name of a removed group.
+func (g *PlacementGroup) giveBack() {
+	s := g.job
+	delete(s.groups.named, g.name())
 	g.lose(func(int) bool { return true })
-	s.emit(GroupChanged{g})
 	s.groups.removed = append(s.groups.removed, g.ID)
 	if len(s.groups.removed) > keptRemoved {
 		delete(s.groups.byID, s.groups.removed[0])
 		s.groups.removed = s.groups.removed[1:]
+	}
+	if g.Options().KeepAlive {
+		s.keepAlive(-1)
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 
 // An actor with KeepAlive outlives the program that made it. It stays in that program's job, so that the
 // refs and handles that it has go on working. When the program ends, the job is left to host it: all else
-// ends as it would with the job, and the job ends with the last such actor.
+// ends as it would with the job, and the job ends with the last such actor. A placement group with
+// KeepAlive keeps the job in the same way.
 
 // ProgramEnded says that the job's program has ended, and that the job stays as a host.
 type ProgramEnded struct {

@@ -172,6 +172,7 @@ func (e *Define) apply(s *State) {
 	s.classes = append(s.classes, cl)
 	if m := cl.Options.Group; m != nil {
 		s.groups.classes[m.ID] = append(s.groups.classes[m.ID], cl)
+		s.follow(m.ID)
 	}
 }
 

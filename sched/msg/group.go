@@ -39,7 +39,31 @@ type GroupsEnded struct {
 	Groups []Group
 }
 
+// WatchGroup says that a job that this peer owns uses a placement group of another job. The answer is a
+// GroupSeen every so often, for as long as sched.Core.Watches says so.
+type WatchGroup struct {
+	Job   raygo.JobID
+	Group raygo.TaskID
+}
+
+// GroupSeen says where the bundles of such a group are. With none, the job's user has no such group.
+type GroupSeen struct {
+	Job     raygo.JobID
+	Group   raygo.TaskID
+	Bundles []raygo.Bundle
+	At      []string // the peer of each; "" for none
+}
+
+// JobBelongs names the user of a job that is open here. Only jobs of one user share placement groups.
+type JobBelongs struct {
+	Job  raygo.JobID
+	User string
+}
+
 func (*GroupsEnded) effect() {}
+func (*WatchGroup) effect()  {}
+func (*GroupSeen) event()    {}
+func (*JobBelongs) event()   {}
 
 // Survey asks a peer how much room it has. The answer is Room.
 type Survey struct {

@@ -21,10 +21,24 @@ func (o *Owner) groupChanged(g *job.PlacementGroup) {
 			cl.confine()
 		}
 	}
-	if g.Removed != "" || g.Whole() {
+	switch {
+	case g.Foreign() && g.Removed == "":
+		o.g.step.Emit(&msg.WatchGroup{Job: o.State.ID, Group: g.ID})
+	case g.Removed != "" || g.Whole():
 		o.Gangs.Forget(g.ID)
-	} else {
+	default:
 		o.Gangs.Want(g.ID, g.Options(), g.At, g.Placed)
+	}
+}
+
+// SeeGroup takes news of another job's placement group.
+func (o *Owner) SeeGroup(e *msg.GroupSeen) {
+	switch g := o.State.Group(e.Group); {
+	case g == nil || !g.Foreign() || g.Removed != "":
+	case len(e.Bundles) == 0:
+		o.Apply(&job.RemoveGroup{ID: e.Group, Why: "no job of this user has it"})
+	case !slices.Equal(e.At, g.At):
+		o.Apply(&job.SeeGroup{ID: e.Group, Bundles: e.Bundles, At: e.At})
 	}
 }
 
@@ -38,12 +52,15 @@ func (cl *Class) confine() {
 	id := opts.Group.ID
 	c := &place.Confinement{Never: o.State.GroupGone(id), Why: func() string {
 		why, _ := o.Gangs.Why(id)
+		if id.Job() != o.State.ID {
+			why = "that is of another job, and raygo explain says why it lacks bundles"
+		}
 		return fmt.Sprintf("it waits for its placement group %s: %s", id, why)
 	}}
-	if g := o.State.Group(id); c.Never == nil {
+	if g := o.State.Group(id); c.Never == nil && len(g.Bundles()) > 0 {
 		c.Never = raygo.Fail(raygo.CodeUnschedulable, "it fits no bundle of placement group %s that it may run in", id)
 		for i, peer := range g.At {
-			if opts.Group.Allows(i) && g.Options().Bundles[i].Holds(opts) {
+			if opts.Group.Allows(i) && g.Bundles()[i].Holds(opts) {
 				c.Never, c.Peers = nil, append(c.Peers, peer)
 			}
 		}

@@ -90,7 +90,7 @@ func (o *Owner) Resume() {
 			o.copies.look(obj)
 		}
 	}
-	for _, g := range o.State.Groups() {
+	for _, g := range slices.Concat(o.State.Groups(), o.State.ForeignGroups()) {
 		o.groupChanged(g)
 	}
 	o.resumeHosting()

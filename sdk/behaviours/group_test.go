@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/internal/peertest"
 	"github.com/raygo/raygo/node"
@@ -13,6 +14,16 @@ import (
 var idOfGroup = raygo.Func1(idOfGroupFn)
 
 func idOfGroupFn(ctx context.Context, g *raygo.Group) (string, error) { return g.ID(), g.Ready(ctx) }
+
+var callsChild = raygo.Func1(callsChildFn)
+
+func callsChildFn(ctx context.Context, g *raygo.Group) (string, error) {
+	elsewhere := idOfGroup.Options(raygo.OutsideGroup(), raygo.PendingTimeout(10*time.Millisecond)).Remote(ctx, g)
+	if _, err := raygo.Get(ctx, elsewhere); err == nil {
+		return "", errors.New("a child outside the group found a CPU")
+	}
+	return raygo.Get(ctx, idOfGroup.Remote(ctx, g))
+}
 
 func TestTasksRunInAGroupUntilItIsRemoved(t *testing.T) {
 	ctx := peertest.Run(t, node.Config{CPUs: 1})
@@ -30,6 +41,10 @@ func TestTasksRunInAGroupUntilItIsRemoved(t *testing.T) {
 	inside := idOfGroup.Options(raygo.InGroup(g, -1))
 	if id, err := raygo.Get(ctx, inside.Remote(ctx, g)); err != nil || id != g.ID() {
 		t.Fatalf("a task in the group returns %q, %v", id, err)
+	}
+	captures := callsChild.Options(raygo.InGroup(g, 0), raygo.CaptureChildren())
+	if id, err := raygo.Get(ctx, captures.Remote(ctx, g)); err != nil || id != g.ID() {
+		t.Fatalf("a captured child returns %q, %v", id, err)
 	}
 	_, err = raygo.Get(ctx, idOfGroup.Options(raygo.InGroup(g, 1)).Remote(ctx, g))
 	if !errors.Is(err, raygo.ErrUnschedulable) {

@@ -12,8 +12,8 @@ import (
 )
 
 // A job's owner knows only that job. So a process's own peer sees to the calls that concern others: those
-// about a name in a shared namespace, and those of another job's actor. The process is not read meanwhile,
-// since what it sends next may depend on the outcome.
+// about a name in a shared namespace, and those of another job's actor or placement group. The process is
+// not read meanwhile, since what it sends next may depend on the outcome.
 
 // maxAnswer keeps a list of names within a frame.
 const maxAnswer = 8 << 20
@@ -40,15 +40,17 @@ func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	case (r.Op == raygo.OpKillActor || r.Op == raygo.OpRestartActor) && foreign:
 		p.answerCall(s.Task, o, p.kill(actor, r.Op))
 		return true
+	case o.Request != nil:
+		return p.groupBeyondJob(s, o)
 	}
 	return false
 }
 
-// claim gets the name for a new actor, or answers in its owner's place.
+// claim gets the name for a new actor or placement group, or answers in its owner's place.
 func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t := p.table
 	p.stepEarlier()
-	holder, release, err := t.Names.Claim(t.Loop.Context(), p.job, task, o.Actor)
+	holder, release, err := t.Names.Claim(t.Loop.Context(), p.job, task, o)
 	switch {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
@@ -57,6 +59,9 @@ func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
 		defer t.Loop.Unlock()
 		p.claims[task.Object(0)] = release
 		return false
+	case o.Actor == nil:
+		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
+			"the name %q is taken in namespace %q, by placement group %s", holder.Name, holder.Namespace, holder.Actor)))
 	case o.Actor.GetIfExists:
 		p.answerWith(task, o, holder)
 	default:

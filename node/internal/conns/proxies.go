@@ -98,8 +98,8 @@ func (p *Proc) admitGuest() error {
 		return err
 	}
 	if j.User() != p.guest.user {
-		return raygo.Fail(raygo.CodeNotYours, "the actor is of job %s, which belongs to %s: "+
-			"only that user's programs may call it", j.ID, j.BelongsTo)
+		return raygo.Fail(raygo.CodeNotYours, "it is of job %s, which belongs to %s: "+
+			"only that user's programs may use it", j.ID, j.BelongsTo)
 	}
 	p.hello.Attach = j.ID.String()
 	t.Loop.Turn(func() { err = p.enter(j) })

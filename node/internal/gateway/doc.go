@@ -8,7 +8,7 @@
 //	proxy.go       the life of a proxy, and of its connection to the actor's job
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
-//	kill.go        killing an actor of another job
+//	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //
 // A proxy serves one process and one actor. It submits calls in the order in which they reach it, and

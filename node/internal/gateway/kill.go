@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -10,7 +11,8 @@ import (
 // Kill kills an actor of any job, and waits until its owner has taken that in. op is raygo.OpKillActor or
 // raygo.OpRestartActor. An actor that is dead already is no error.
 func Kill(ctx context.Context, dial Dial, actor raygo.TaskID, op raygo.Op) error {
-	err := request(ctx, dial, actor, op)
+	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
+	err := request(ctx, dial(actor.Job()), op, ipc.AppendArgs(nil, nil, handle))
 	if err == nil {
 		return nil
 	}
@@ -20,15 +22,32 @@ func Kill(ctx context.Context, dial Dial, actor raygo.TaskID, op raygo.Op) error
 	return nil
 }
 
-func request(ctx context.Context, dial Dial, actor raygo.TaskID, op raygo.Op) error {
-	host, err := open(ctx, dial(actor.Job()), ipc.RoleDriver)
+// RemoveGroup removes a placement group of any job. One that is gone already is no error.
+func RemoveGroup(ctx context.Context, dial Dial, group raygo.TaskID) error {
+	args := ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: raygo.FormatRaw, Bytes: group[:]}}, nil)
+	err := request(ctx, dial(group.Job()), raygo.OpRemoveGroup, args)
+	if errors.Is(err, ipc.ErrClosed) { // the job may have ended with its last group, before it answered
+		err = request(ctx, dial(group.Job()), raygo.OpRemoveGroup, args)
+	}
+	switch f, _ := errors.AsType[*raygo.Failure](err); {
+	case err == nil, f != nil && jobIsGone(f):
+		return nil
+	case f != nil && f.Code == raygo.CodeNotYours:
+		return f
+	}
+	return raygo.Fail(raygo.CodeNotKnownYet,
+		"the job of placement group %s is out of reach, and the group may or may not be removed: %v", group, err)
+}
+
+// request has the owner of the job on conn answer a request.
+func request(ctx context.Context, conn *ipc.Conn, op raygo.Op, args []byte) error {
+	host, err := open(ctx, conn, ipc.RoleDriver)
 	if err != nil {
 		return err
 	}
 	defer host.close()
-	class := ipc.Class{Function: "kill", Options: raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: op}}}
-	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
-	call := ipc.Submit{Task: host.newTask(), Class: 1, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, handle)}}
+	class := ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: op}}}
+	call := ipc.Submit{Task: host.newTask(), Class: 1, Args: ipc.Args{Raw: args}}
 	host.send(func(b []byte) []byte {
 		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, &class), &call)
 	})

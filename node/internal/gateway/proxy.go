@@ -258,12 +258,17 @@ func outOfReach(actor raygo.TaskID, err error) *raygo.Failure {
 	case f == nil:
 	case f.Code == raygo.CodeNotYours:
 		return f
-	case f.Code == raygo.CodeJobEnded, f.Code == raygo.CodeRefused:
+	case jobIsGone(f):
 		return &raygo.Failure{
 			Code: raygo.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
 		}
 	}
 	return unavailable(actor, err)
+}
+
+// jobIsGone reports whether a failure to attach to a job says that it has ended, or never was.
+func jobIsGone(f *raygo.Failure) bool {
+	return f.Code == raygo.CodeJobEnded || f.Code == raygo.CodeRefused
 }
 
 func unavailable(actor raygo.TaskID, why error) *raygo.Failure {

@@ -72,7 +72,7 @@ func (j *Job) describeHost(r *ipc.JobRow, keptAlive int) {
 	if end == nil || keptAlive == 0 {
 		return
 	}
-	stays := fmt.Sprintf("the job stays for its detached actors: %d", keptAlive)
+	stays := fmt.Sprintf("the job stays for its detached actors and placement groups: %d", keptAlive)
 	how := "its program has ended as " + end.State
 	if end.Reason != "" {
 		how += " (" + end.Reason + ")"

@@ -158,6 +158,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 		Job: j.ID, Driver: proc, Detached: j.Detached, Expire: max(expire, 0),
 		Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
 	})
+	t.Loop.Step(&msg.JobBelongs{Job: j.ID, User: j.User()})
 }
 
 // Detach removes a driver whose connection has ended. The loop is held.

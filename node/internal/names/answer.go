@@ -24,8 +24,8 @@ const (
 // key stands for a name. Two names that share one only wait for each other.
 type key uint64
 
-func keyOf(user, namespace, name string) key {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q%q", user, namespace, name))
+func keyOf(q *wire.NameAsk) key {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q%q%t%s", q.User, q.Namespace, q.Name, q.Group, q.ID))
 	return key(binary.BigEndian.Uint64(sum[:]))
 }
 
@@ -59,7 +59,7 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 func (s *Service) answer(q *wire.NameAsk) *wire.NameAnswer {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
-	k, now := keyOf(q.User, q.Namespace, q.Name), time.Now()
+	k, now := keyOf(q), time.Now()
 	a := &wire.NameAnswer{}
 	if q.Step == wire.NameRelease {
 		if s.reserved[k].actor == q.Actor {
@@ -78,7 +78,11 @@ func (s *Service) answer(q *wire.NameAsk) *wire.NameAnswer {
 		return a
 	}
 	a.Holders = s.members.those(func(p *peer) bool { return p.mayHave(k) })
-	s.addActors(a, q, s.Loop.Core().ActorsNamed(q.Namespace, q.Name))
+	if q.Group {
+		s.addGroups(a, q)
+	} else {
+		s.addActors(a, q, s.Loop.Core().ActorsNamed(q.Namespace, q.Name))
+	}
 	if q.Step == wire.NameClaim && len(a.Actors) == 0 {
 		a.Reserved = !s.reserve(k, q, now)
 	}
@@ -98,34 +102,39 @@ func (s *Service) doubt(now time.Time) string {
 func (s *Service) addActors(a *wire.NameAnswer, q *wire.NameAsk, actors []sched.NamedActor) {
 	for i := range actors {
 		actor, o := &actors[i], actors[i].Options
-		switch {
-		case o.Namespace == "" && actor.ID.Job() != q.Actor.Job(), s.userOf(actor) != q.User:
-		case actor.Owner == "":
-			a.Unsure = fmt.Sprintf("job %s has had the name %q, and no owner of that job is in reach",
-				actor.ID.Job(), o.Name)
-		case actor.Owner != s.Self:
-			a.Holders = append(a.Holders, actor.Owner)
-		default:
-			found := wire.NamedActor{
-				Actor: actor.ID, Namespace: o.Namespace, Name: o.Name, Created: actor.Created, Unordered: o.Unordered,
-			}
-			if q.Step != wire.NameList {
-				found.Meta = o.Meta
-			}
-			a.Actors = append(a.Actors, found)
+		visible := o.Namespace != "" || actor.ID.Job() == q.Actor.Job()
+		if !visible || s.userOf(actor.ID, actor.Info) != q.User || !s.isHere(a, actor.ID, actor.Owner) {
+			continue
 		}
+		found := wire.NamedActor{
+			Actor: actor.ID, Namespace: o.Namespace, Name: o.Name, Created: actor.Created, Unordered: o.Unordered,
+		}
+		if q.Step != wire.NameList {
+			found.Meta = o.Meta
+		}
+		a.Actors = append(a.Actors, found)
 	}
-	slices.Sort(a.Holders)
-	a.Holders = slices.Compact(a.Holders)
 }
 
-// userOf returns whose name an actor has. The loop is held.
-func (s *Service) userOf(actor *sched.NamedActor) string {
-	if j := s.Jobs.Get(actor.ID.Job()); j != nil {
+// isHere reports whether this peer owns the job of an actor or a group. If not, the answer says who has to
+// be asked, or that nobody can be.
+func (s *Service) isHere(a *wire.NameAnswer, id raygo.TaskID, owner string) bool {
+	switch {
+	case owner == "":
+		a.Unsure = fmt.Sprintf("job %s has had it, and no owner of that job is in reach", id.Job())
+	case owner != s.Self && !slices.Contains(a.Holders, owner):
+		a.Holders = append(a.Holders, owner)
+	}
+	return owner == s.Self
+}
+
+// userOf returns the user of an actor or a group, given the description of its job. The loop is held.
+func (s *Service) userOf(id raygo.TaskID, described []byte) string {
+	if j := s.Jobs.Get(id.Job()); j != nil {
 		return j.User()
 	}
 	var info wire.JobInfo
-	_ = wire.Decoded(actor.Info, &info) // then it is nobody's
+	_ = wire.Decoded(described, &info) // then it is nobody's
 	return info.User()
 }
 
@@ -146,10 +155,18 @@ func (s *Service) reserve(k key, q *wire.NameAsk, now time.Time) bool {
 // ownNames returns a question for each name that a job of this peer has. The loop is held.
 func (s *Service) ownNames() map[key]*wire.NameAsk {
 	own := map[key]*wire.NameAsk{}
+	add := func(q *wire.NameAsk) {
+		q.Step = wire.NameFind
+		own[keyOf(q)] = q
+	}
 	for _, actor := range s.Loop.Core().NamedActors() {
 		if o := actor.Options; o.Namespace != "" && actor.Owner == s.Self {
-			q := &wire.NameAsk{Step: wire.NameFind, User: s.userOf(&actor), Namespace: o.Namespace, Name: o.Name}
-			own[keyOf(q.User, q.Namespace, q.Name)] = q
+			add(&wire.NameAsk{User: s.userOf(actor.ID, actor.Info), Namespace: o.Namespace, Name: o.Name})
+		}
+	}
+	for _, g := range s.Loop.Core().NamedGroups() {
+		if r := g.Request; r.Namespace != "" && g.Owner == s.Self {
+			add(&wire.NameAsk{User: s.userOf(g.ID, g.Info), Namespace: r.Namespace, Name: r.Name, Group: true})
 		}
 	}
 	return own

@@ -1,9 +1,11 @@
 // Package names finds actors by name across jobs, and gives each name to one of them. A name is a user, a
-// namespace and a text. The anonymous namespace of a job never comes here.
+// namespace and a text. The anonymous namespace of a job never comes here. Placement groups have names
+// of their own by the same rules, and can also be found by their IDs.
 //
 //	service.go   what the processes of this peer ask
 //	round.go     asking the other peers
 //	answer.go    what this peer answers
+//	groups.go    placement groups, and watching those that other jobs use
 //	members.go   which peers count, and for how long a lost one does
 //
 // # No table of names

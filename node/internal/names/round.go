@@ -83,7 +83,7 @@ func (r *round) objection() string {
 	}
 	for _, a := range r.answers {
 		if a.Reserved {
-			return "another actor is about to get it"
+			return "another is about to get it"
 		}
 	}
 	return ""
@@ -149,9 +149,21 @@ func (s *Service) try(ctx context.Context, q *wire.NameAsk) (actors []wire.Named
 		s.askEach(context.WithoutCancel(ctx), asked, releaseOf(q))
 	}
 	if len(actors) > 0 {
+		s.noteFound(q, r)
 		return actors, ""
 	}
 	return nil, doubt
+}
+
+// noteFound remembers who has what a round has found, so that the next lookup need not ask all peers.
+func (s *Service) noteFound(q *wire.NameAsk, r *round) {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	for id, a := range r.answers {
+		if len(a.Actors) > 0 {
+			s.members.note(id, keyOf(q))
+		}
+	}
 }
 
 func releaseOf(claim *wire.NameAsk) *wire.NameAsk {
@@ -165,7 +177,7 @@ func releaseOf(claim *wire.NameAsk) *wire.NameAsk {
 func (s *Service) whomToAsk(q *wire.NameAsk) (likely, peers, clients []string) {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
-	k := keyOf(q.User, q.Namespace, q.Name)
+	k := keyOf(q)
 	likely = append(s.members.those(func(p *peer) bool { return p.lost.IsZero() && p.mayHave(k) }), s.Self)
 	peers = append(s.members.those(func(p *peer) bool { return p.lost.IsZero() }), s.Self)
 	slices.Sort(peers)

@@ -37,7 +37,10 @@ type Config struct {
 	Mesh   *mesh.Mesh // nil for a peer that works alone
 
 	// Kill kills an actor of a user.
-	Kill       func(ctx context.Context, user string, actor raygo.TaskID) error
+	Kill func(ctx context.Context, user string, actor raygo.TaskID) error
+	// RemoveGroup removes a placement group of a user.
+	RemoveGroup func(ctx context.Context, user string, group raygo.TaskID) error
+
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
@@ -53,6 +56,7 @@ type Service struct {
 	members  members
 	clients  map[string]string // the user of each that is linked
 	reserved map[key]reservation
+	watched  map[msg.WatchGroup]bool // each has a goroutine
 }
 
 // New makes the service of a peer without links.
@@ -63,7 +67,7 @@ func New(cfg Config) *Service {
 			self:   peer{id: cfg.Self, born: cfg.Mesh.Incarnation()},
 			others: map[string]*peer{}, refuses: cfg.Mesh.IsGone,
 		},
-		clients: map[string]string{}, reserved: map[key]reservation{},
+		clients: map[string]string{}, reserved: map[key]reservation{}, watched: map[msg.WatchGroup]bool{},
 		unknown: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_names_not_known_total",
 			Help: "Lookups and claims of actors' names that failed since too few peers answered.",
@@ -117,14 +121,16 @@ func (s *Service) Find(ctx context.Context, j *jobs.Job, namespace, name string)
 	return first(s.resolve(ctx, &wire.NameAsk{Step: wire.NameFind, User: j.User(), Namespace: namespace, Name: name}))
 }
 
-// Claim reserves a name for a new actor of the job, or returns the actor that has it. release ends the
-// reservation, without blocking. Call it when the job's owner has the actor.
-func (s *Service) Claim(ctx context.Context, j *jobs.Job, actor raygo.TaskID, o *raygo.ActorOptions) (
+// Claim reserves the name in the options of a new actor or placement group of the job, or returns the one
+// that has it. release ends the reservation, without blocking. Call it when the job's owner has answered.
+func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, o *raygo.Options) (
 	holder *wire.NamedActor, release func(), err error,
 ) {
-	q := &wire.NameAsk{
-		Step: wire.NameClaim, User: j.User(), Namespace: o.Namespace, Name: o.Name,
-		Actor: actor, Owner: cmp.Or(j.Owner(), s.Self),
+	q := &wire.NameAsk{Step: wire.NameClaim, User: j.User(), Actor: id, Owner: cmp.Or(j.Owner(), s.Self)}
+	if o.Actor != nil {
+		q.Namespace, q.Name = o.Actor.Namespace, o.Actor.Name
+	} else {
+		q.Namespace, q.Name, q.Group = o.Request.Namespace, o.Request.Name, true
 	}
 	if holder, err = first(s.resolve(ctx, q)); holder != nil || err != nil {
 		return holder, nil, err
@@ -174,11 +180,22 @@ func (s *Service) resolve(ctx context.Context, q *wire.NameAsk) ([]wire.NamedAct
 }
 
 func notKnown(q *wire.NameAsk, why string) error {
-	if q.Step == wire.NameList {
+	switch {
+	case q.Step == wire.NameList:
 		return raygo.Fail(raygo.CodeNotKnownYet, "it is not known which actors have names: %s", why)
+	case !q.ID.IsZero():
+		return raygo.Fail(raygo.CodeNotKnownYet, "it is not known what became of placement group %s: %s", q.ID, why)
 	}
-	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known whether an actor has the name %q in namespace %q: %s",
-		q.Name, q.Namespace, why)
+	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known whether %s has the name %q in namespace %q: %s",
+		kindOf(q), q.Name, q.Namespace, why)
+}
+
+// kindOf is what a question is about, in words.
+func kindOf(q *wire.NameAsk) string {
+	if q.Group {
+		return "a placement group"
+	}
+	return "an actor"
 }
 
 // tryThroughPeer is try for a client, which has no links to other clients.
@@ -203,17 +220,21 @@ func (s *Service) tryThroughPeer(ctx context.Context, q *wire.NameAsk) (actors [
 	return a.Actors, ""
 }
 
-// killDoubles ends the older actors of one name. They were cut off for so long that it was given again.
+// killDoubles ends the older actors or groups of one name. They were cut off until it was given again.
 func (s *Service) killDoubles(q *wire.NameAsk, actors []wire.NamedActor) {
 	if q.Step == wire.NameList || s.Client || len(actors) < 2 {
 		return
 	}
+	end := s.Kill
+	if q.Group {
+		end = s.RemoveGroup
+	}
 	for _, old := range actors[1:] {
-		s.Logger.Warn("an actor is killed: its name was given to another while its peer was cut off",
-			"actor", old.Actor, "namespace", old.Namespace, "name", old.Name, "other", actors[0].Actor)
+		s.Logger.Warn(kindOf(q)+" is ended: its name was given to another while its peer was cut off",
+			"id", old.Actor, "namespace", old.Namespace, "name", old.Name, "other", actors[0].Actor)
 		s.Loop.Go(func() {
-			if err := s.Kill(s.Loop.Context(), q.User, old.Actor); err != nil {
-				s.Logger.Warn("kill an actor that has lost its name", "actor", old.Actor, "err", err)
+			if err := end(s.Loop.Context(), q.User, old.Actor); err != nil {
+				s.Logger.Warn("end "+kindOf(q)+" that has lost its name", "id", old.Actor, "err", err)
 			}
 		})
 	}

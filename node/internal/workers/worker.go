@@ -142,6 +142,9 @@ func (w *worker) lastRow() *ipc.WorkerRow {
 		PID: w.process.PID(), JobID: w.job.ID.String(), Program: w.job.Binary, GPUIDs: w.gpus,
 		Started: w.started, Ended: time.Now(), Crashed: !w.asked, Exit: exit.String(),
 	}
+	if w.asked && w.pool.Loop.Core().Evicted(w.id) {
+		r.Exit += "; its placement group was removed, or gave up its bundle here"
+	}
 	if r.Crashed && len(tail) > 0 {
 		r.Exit += "; the last it wrote on stderr: " + tail[len(tail)-1]
 	}

@@ -63,7 +63,7 @@ def remove_placement_group(placement_group: PlacementGroup) -> None:
 
 
 def get_placement_group(placement_group_name: str) -> PlacementGroup:
-    """Return the job's group of this name. Raises ValueError if there is none."""
+    """Return the group of this name in the job's namespace, whichever job made it. Raises ValueError if none has it."""
     if not placement_group_name:
         raise ValueError("Please supply a non-empty value to get_placement_group")
     return _groups.find(_named(placement_group_name), b"")

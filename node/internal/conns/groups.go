@@ -1,0 +1,57 @@
+package conns
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// groupBeyondJob is beyondJob for a request about a placement group.
+func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
+	var group raygo.TaskID
+	if len(s.Args.List) == 1 {
+		copy(group[:], s.Args.List[0].Bytes)
+	}
+	foreign := !group.IsZero() && group.Job() != p.job.ID
+	switch r := o.Request; {
+	case r.Op == raygo.OpCreateGroup && r.Name != "" && r.Namespace != "":
+		return p.claim(s.Task, o)
+	case r.Op == raygo.OpFindGroup && (foreign || group.IsZero() && r.Namespace != ""):
+		return p.findGroup(s.Task, o, group)
+	case r.Op == raygo.OpRemoveGroup && foreign:
+		return p.removeGroup(s.Task, o, group)
+	}
+	return false
+}
+
+// findGroup answers unless the job itself has the group.
+func (p *Proc) findGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
+	t := p.table
+	p.stepEarlier()
+	switch found, err := t.Names.FindGroup(t.Loop.Context(), p.job, o.Request, group); {
+	case err != nil:
+		p.answerCall(task, o, msg.Fail(asFailure(err)))
+	case found == nil:
+		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeGroupRemoved, "there is no such placement group")))
+	case found.Actor.Job() == p.job.ID:
+		return false
+	default:
+		p.answerCall(task, o, rawValue(slices.Concat(found.Actor[:], found.Meta)))
+	}
+	return true
+}
+
+// removeGroup removes a group of another job. Unless that fails, the request goes on to the process's own
+// job, whose tasks in the group then fail at once.
+func (p *Proc) removeGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
+	t := p.table
+	p.stepEarlier()
+	err := gateway.RemoveGroup(t.Loop.Context(), t.GuestOf(p.job.User()), group)
+	if err != nil {
+		p.answerCall(task, o, msg.Fail(asFailure(err)))
+	}
+	return err != nil
+}
