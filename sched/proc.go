@@ -174,7 +174,7 @@ func (p *peer) request(request msg.Request) {
 			asker.submit(cl, r)
 		}
 	case *msg.Put:
-		if r.Object.Task().Proc() == r.Proc {
+		if r.Object.Task().Proc() == r.Proc || asker.job.own.State.Promised(r.Object, r.Proc) {
 			asker.job.own.Request(r)
 		}
 	default:

@@ -170,6 +170,9 @@ func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
 
 	n := s.notes.New()
 	*n = msg.Notify{Proc: w.Proc, Object: o.ID, Value: o.Value, Wanted: wanted, Mode: w.Mode}
+	if !s.plain { // the reader may be a proxy
+		n.Nested = o.Nested
+	}
 	if b := o.Bytes(); b != nil && s.Shared {
 		if p := s.procs[w.Proc]; !b.onlyAtOwner() || p != nil && p.Peer != s.Owner {
 			src := b.Source()

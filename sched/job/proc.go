@@ -46,6 +46,7 @@ func (e *Leave) apply(s *State) {
 // keeps what that one held, for whoever goes on with the job.
 func (s *State) leave(p *Proc) {
 	s.removeGroupsOf(p)
+	s.breakPromises(p)
 	switch {
 	case p.ID != s.Driver:
 		s.forgetProc(p, true)
@@ -77,6 +78,10 @@ func (s *State) forgetProc(p *Proc, wholly bool) {
 
 func (e *Put) apply(s *State) {
 	p := s.procs[e.Proc]
+	if p != nil && s.Promised(e.Object, p.ID) {
+		s.keepPromise(cmp.Or(p.Peer, s.Owner), e.Object, msg.Sound(e.Object, e.Value), e.Nested)
+		return
+	}
 	if p == nil || e.Object.Job() != s.ID || s.knows(e.Object.Task()) || s.Object(e.Object) != nil {
 		return
 	}

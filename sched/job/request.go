@@ -39,6 +39,8 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 		s.answer(e, from, s.actorNames())
 	case raygo.OpCreateGroup, raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup:
 		s.groupRequest(e, from, r)
+	case raygo.OpPromise:
+		s.promise(e, from)
 	default:
 		s.answer(e, from, failure(raygo.CodeRefused, "the job's owner does not know request %d: upgrade it", r.Op))
 	}

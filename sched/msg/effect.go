@@ -91,6 +91,8 @@ type Notify struct {
 	Wanted bool           `cbor:"4,keyasint,omitempty"`
 	Mode   raygo.WantMode `cbor:"5,keyasint,omitempty"`
 	Source *Source        `cbor:"6,keyasint,omitempty"` // set if the value is stored, and not surely here
+
+	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"` // the refs inside the value, in a job with actors
 }
 
 // StreamState tells a process how far a stream is.

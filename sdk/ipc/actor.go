@@ -45,6 +45,9 @@ import (
 // is used as any other, but keeps nothing alive. A named creation, OpFindActor and OpNamedActors fail with
 // CodeNotKnownYet if too few peers answer. The peer keeps the highest sequence numbers of a process for itself.
 //
+// In the arguments and results of a call of such an actor, the peer replaces the ID of each nested ref by that of
+// a copy. So a value must have these IDs word for word.
+//
 // # In the worker
 //
 // A worker that has run nothing yet gets the Execute of the constructor. Its attempt counts the restarts.

@@ -72,6 +72,7 @@ const (
 	TypeLimits      Type = 42 // →P Limits: what the process may send from now on
 	TypeStack       Type = 43 // →P empty: say where the task is; P→ CBOR Stack
 	TypeDebug       Type = 44 // P→ and →P: CBOR Debug
+	TypeNested      Type = 45 // →P IDs, only to a proxy: the refs inside the value of the next Ready
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

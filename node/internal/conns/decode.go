@@ -86,7 +86,8 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	}
 	ev := p.batch.submit()
 	*ev = msg.Submit{
-		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw), Nested: s.Args.Nested,
+		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw),
+		Nested: p.counted(s.Args.Nested),
 	}
 	for i := range s.Args.List {
 		switch a := &s.Args.List[i]; a.Kind {
@@ -150,7 +151,7 @@ func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome) (msg.Outcome, error) {
 		o.Value.Bytes = p.self.Explain(o.Value.Code, o.Value.Bytes)
 	}
 	v, err := p.take(task.Object(o.Index), &o.Value)
-	return msg.Outcome{Index: o.Index, Value: v, Nested: o.Nested}, err
+	return msg.Outcome{Index: o.Index, Value: v, Nested: p.counted(o.Nested)}, err
 }
 
 func (p *Proc) decodePut(b []byte) (msg.Event, error) {
@@ -158,11 +159,11 @@ func (p *Proc) decodePut(b []byte) (msg.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.ID.Job() != p.job.ID || r.ID.Task().Proc() != p.id {
+	if r.ID.Job() != p.job.ID || r.ID.Task().Proc() != p.id && !p.copies {
 		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
 	}
 	v, err := p.take(r.ID, &r.Value)
-	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: nested}, err
+	return &msg.Put{Object: r.ID, Proc: p.id, Value: v, Nested: p.counted(nested)}, err
 }
 
 // take copies a value out of a frame; a stored one is sealed.
@@ -187,6 +188,7 @@ func (p *Proc) decodeIDs(t ipc.Type, b []byte) (msg.Event, error) {
 	if err != nil {
 		return nil, err
 	}
+	ids = p.counted(ids)
 	switch t {
 	case ipc.TypeRelease:
 		return &msg.Release{Proc: p.id, Objects: ids}, nil

@@ -29,6 +29,7 @@ func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	r := cmp.Or(o.Request, &raygo.Request{})
 	switch {
 	case o.Method != nil && foreign:
+		s.Args.Nested = append(s.Args.Nested, s.Args.Nested[0]) // the call still holds the actor itself
 		s.Args.Nested[0] = p.proxyOf(actor).Object(raygo.HandleIndex)
 	case o.Actor != nil && o.Actor.Name != "" && o.Actor.Namespace != "":
 		return p.claim(s.Task, o)

@@ -35,6 +35,7 @@ func (t *Table) Notify(e *msg.Notify) {
 	default:
 		v := ValueOf(&e.Value)
 		v.Away = away
+		p.tellNested(e)
 		p.ready(e.Object, v)
 	}
 }
@@ -79,6 +80,7 @@ func (p *Proc) deliver(e *msg.Notify) {
 func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
 	if e.Mode == ipc.WantValue {
 		p.pins[e.Value.Store]++
+		p.tellNested(e)
 		p.ready(e.Object, StoredAt(&e.Value, x))
 		return
 	}
@@ -103,7 +105,7 @@ func (p *Proc) miss(e *msg.Notify) {
 		})
 	default:
 		m := missed{id: e.Object, wanted: e.Wanted, mode: e.Mode}
-		if p.job != nil && p.job.Owner() != "" { // the local core cannot look it up later
+		if p.job != nil && p.job.Owner() != "" || p.copies { // the local core cannot look all of it up later
 			note := *e
 			m.note = &note
 		}

@@ -44,6 +44,7 @@ type Proc struct {
 	actorClasses map[uint32]*raygo.Options // of the classes that are not plain; the reader's
 	proxies      proxies
 	guest        *guest // nil unless it is one
+	copies       bool   // it is a proxy, as a worker or as a guest
 
 	undrained bool // its batch has a result, and its output was not read since; the reader's
 	unshown   int  // lines of output that it missed and was not told of; the loop guards it

@@ -73,6 +73,27 @@ func (x *proxies) evict() raygo.TaskID {
 	return oldest.id
 }
 
+// MarkProxy says that the process is the worker of a proxy. Call it before the process is served.
+func (p *Proc) MarkProxy() { p.copies = true }
+
+// tellNested precedes a Ready. A proxy reads no values, so it has to be told of the refs in them.
+func (p *Proc) tellNested(e *msg.Notify) {
+	if p.copies && len(e.Nested) > 0 {
+		p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeNested, e.Nested) })
+	}
+}
+
+// counted replaces each handle of another job's actor by the object that counts its holders in this job.
+// The job has that object if a proxy keeps the actor alive for it.
+func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
+	for i := range ids {
+		if ids[i].Index() == raygo.HandleIndex {
+			ids[i] = ids[i].In(p.job.ID)
+		}
+	}
+	return ids
+}
+
 // guest is a proxy's attachment to the job of its actor.
 type guest struct {
 	job  raygo.JobID
@@ -84,7 +105,7 @@ func (t *Table) GuestOf(user string) gateway.Dial {
 	return func(job raygo.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)
 		p := t.NewProc(ours)
-		p.guest = &guest{job, user}
+		p.guest, p.copies = &guest{job, user}, true
 		t.Loop.Go(p.serveDriver)
 		return theirs
 	}

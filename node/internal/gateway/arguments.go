@@ -9,10 +9,13 @@ import (
 
 // arguments is how far a call has come to the host.
 type arguments struct {
-	copies []raygo.ObjectID // of its first Values, at the host
-	room   raygo.ObjectID   // the copy for which room was asked; zero: none
+	begun  bool             // the objects that its refs name are being copied
+	copies []raygo.ObjectID // hold those at the host
 	atHost raygo.TaskID     // set once it is submitted
 }
+
+var severalResults = raygo.Fail(raygo.CodeRefused,
+	"the ref of several results cannot be passed to another job: pass its parts")
 
 // submitQueued submits calls in their order, until one has to wait.
 func (p *proxy) submitQueued() {
@@ -22,7 +25,10 @@ func (p *proxy) submitQueued() {
 			p.fail(c, failed(why))
 			continue
 		}
-		if !p.putValues(c) {
+		if !c.begun {
+			c.begun, c.copies = true, p.outward.begin(p.refsOf(c))
+		}
+		if len(c.copies) > 0 && !p.outward.idle() {
 			return
 		}
 		p.queue[0], p.queue = nil, p.queue[1:]
@@ -32,48 +38,26 @@ func (p *proxy) submitQueued() {
 
 // cannotCross says why a call's arguments cannot be given to another job, or is nil.
 func cannotCross(c *call) *raygo.Failure {
-	const toForeign = "cannot be passed to an actor of another job"
 	if slices.ContainsFunc(c.Args.List, func(a ipc.Arg) bool { return a.Kind == ipc.ArgStream }) {
-		return raygo.Fail(raygo.CodeRefused, "a stream %s: pass its items", toForeign)
+		return raygo.Fail(raygo.CodeRefused, "a stream cannot be passed to an actor of another job: pass its items")
 	}
 	if slices.ContainsFunc(c.Values, func(r ipc.Resolved) bool { return r.Value.Kind == ipc.ValueComposite }) {
-		return raygo.Fail(raygo.CodeRefused, "the ref of several results %s: pass its parts", toForeign)
+		return severalResults
 	}
 	return nil
 }
 
-// putValues copies the values of a call's refs to the host. It reports false while one waits for room.
-func (p *proxy) putValues(c *call) bool {
-	for len(c.copies) < len(c.Values) && c.room.IsZero() {
-		v, id := &c.Values[len(c.copies)].Value, p.host.newTask().Object(0)
-		if v.Kind == ipc.ValueStored {
-			c.room = id
-			p.host.send(func(b []byte) []byte { return ipc.AppendAlloc(b, id, v.Size) })
-		} else {
-			p.put(c, id, v)
+// refsOf returns the refs that are arguments of a call, or inside them, but for the actor's own handle.
+func (p *proxy) refsOf(c *call) (refs []raygo.ObjectID) {
+	for _, id := range c.Args.Nested {
+		if id != p.actor.Object(raygo.HandleIndex) {
+			refs = append(refs, id)
 		}
 	}
-	return c.room.IsZero()
-}
-
-func (p *proxy) put(c *call, id raygo.ObjectID, v *ipc.Value) {
-	c.copies = append(c.copies, id)
-	p.host.send(func(b []byte) []byte { return ipc.AppendPut(b, id, v, nil) })
-}
-
-// roomForArgument takes the host's answer to an Alloc.
-func (p *proxy) roomForArgument(room *ipc.Resolved) {
-	if len(p.queue) == 0 || p.queue[0].room != room.ID { // the call was cancelled
-		p.host.sendIDs(ipc.TypeAbandon, room.ID)
-		return
+	for i := range c.Values {
+		refs = append(refs, c.Values[i].ID)
 	}
-	c := p.queue[0]
-	c.room = raygo.ObjectID{}
-	if v := p.host.copyIn(room.Value, p.home, &c.Values[len(c.copies)].Value); v.Kind == ipc.ValueFailed {
-		p.fail(c, v)
-	} else {
-		p.put(c, room.ID, &v)
-	}
+	return refs
 }
 
 func (p *proxy) submit(c *call) {
@@ -91,30 +75,20 @@ func (p *proxy) submit(c *call) {
 }
 
 func (p *proxy) releaseCopies(c *call) {
-	if len(c.copies) > 0 {
-		p.host.sendIDs(ipc.TypeRelease, c.copies...)
-		c.copies = nil
-	}
+	p.host.sendIDs(ipc.TypeRelease, c.copies...)
+	c.copies = nil
 }
 
-// argsAtHost is a call's argument section with the copies in the place of its refs.
+// argsAtHost is a call's argument section with the copies in the place of its refs. The actor's handle is
+// the first nested ref in both jobs.
 func (p *proxy) argsAtHost(c *call) []byte {
-	copyOf := make(map[raygo.ObjectID]raygo.ObjectID, len(c.copies))
-	for i, id := range c.copies {
-		copyOf[c.Values[i].ID] = id
+	rename := newRenaming(p.home, p.host, c.Args.Nested[1:])
+	for i := range c.Args.List {
+		arg := &c.Args.List[i]
+		arg.Refs = p.outward.copiesOf(arg.Refs)
+		rename.apply(arg.Bytes)
 	}
-	for _, arg := range c.Args.List {
-		for i, id := range arg.Refs {
-			arg.Refs[i] = copyOf[id]
-		}
-	}
-	nested := []raygo.ObjectID{p.actor.Object(raygo.HandleIndex)}
-	for _, id := range c.Args.Nested {
-		if id.Job() == p.actor.Job() && id != nested[0] {
-			nested = append(nested, id)
-		}
-	}
-	raw := ipc.AppendArgs(nil, c.Args.List, nested)
+	raw := ipc.AppendArgs(nil, c.Args.List, p.outward.copiesOf(c.Args.Nested))
 	if span := ipc.SpanOf(c.Args.Raw); !span.IsZero() {
 		return append(ipc.AppendSpan([]byte{raw[0] + 1}, &span), raw[1:]...)
 	}

@@ -28,3 +28,7 @@ func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
 		Options:  raygo.Options{MaxRetries: -1, NoEvents: true, Env: map[string]string{WorkerMark: "1"}, Actor: o},
 	}
 }
+
+func requestClass(op raygo.Op) *ipc.Class {
+	return &ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: op}}}
+}

@@ -8,6 +8,8 @@
 //	proxy.go       the life of a proxy, and of its connection to the actor's job
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
+//	copier.go      the objects behind the refs in both
+//	value.go       the bytes of one value, and the IDs in them
 //	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //

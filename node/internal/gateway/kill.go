@@ -46,10 +46,9 @@ func request(ctx context.Context, conn *ipc.Conn, op raygo.Op, args []byte) erro
 		return err
 	}
 	defer host.close()
-	class := ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: op}}}
 	call := ipc.Submit{Task: host.newTask(), Class: 1, Args: ipc.Args{Raw: args}}
 	host.send(func(b []byte) []byte {
-		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, &class), &call)
+		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, requestClass(op)), &call)
 	})
 	host.flush()
 	for {

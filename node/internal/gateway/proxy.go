@@ -28,6 +28,11 @@ type proxy struct {
 	host    *session        // the actor's job; nil until a call needs it
 	defined map[uint32]bool // classes that the host knows
 	held    bool            // the host takes no calls for now
+
+	outward *copier   // to the host; nil without one
+	inward  *copier   // from the host; likewise
+	former  []*copier // from earlier hosts; they wait for an answer of home
+	waiting []*call   // for inward to be idle
 }
 
 type credit struct {
@@ -99,6 +104,7 @@ func (p *proxy) step(ctx context.Context) (err error) {
 			p.loseHost(ctx, lost)
 		}
 	}
+	p.bringWaiting()
 	if err == nil && len(p.queue) > 0 && p.reachHost(ctx) {
 		p.submitQueued()
 	}
@@ -130,8 +136,14 @@ func (p *proxy) fromHome(f frame) error {
 		return err
 	case ipc.TypeAlloced:
 		room, err := ipc.ParseAlloced(f.payload)
-		if err == nil {
+		if err == nil && (p.inward == nil || !p.inward.room(&room)) {
 			p.roomForResult(&room)
+		}
+		return err
+	case ipc.TypeReady:
+		r, err := ipc.ParseReady(f.payload)
+		if err == nil && !p.readyAtHome(r.ID, &value{r.Value, f.nested}) {
+			p.home.ignore(&r.Value)
 		}
 		return err
 	case ipc.TypeRefused, ipc.TypeShutdown:
@@ -140,13 +152,25 @@ func (p *proxy) fromHome(f frame) error {
 	return nil
 }
 
+// readyAtHome reports whether a copier has taken a Ready.
+func (p *proxy) readyAtHome(id raygo.ObjectID, v *value) bool {
+	for _, k := range p.former {
+		if k.readyAtTarget(id, v) {
+			p.former = slices.DeleteFunc(p.former, (*copier).idle)
+			return true
+		}
+	}
+	return p.host != nil && (p.inward.readyAtTarget(id, v) || p.outward.readyAtSource(id, v))
+}
+
 // fromHost returns an error if the connection ends.
 func (p *proxy) fromHost(f frame) error {
 	switch f.kind {
 	case ipc.TypeReady:
 		r, err := ipc.ParseReady(f.payload)
-		if err == nil {
-			p.ready(&r)
+		v := &value{r.Value, f.nested}
+		if err == nil && !p.ready(r.ID, v) && !p.outward.readyAtTarget(r.ID, v) && !p.inward.readyAtSource(r.ID, v) {
+			p.host.ignore(&r.Value)
 		}
 		return err
 	case ipc.TypeStreamState:
@@ -158,7 +182,7 @@ func (p *proxy) fromHost(f frame) error {
 	case ipc.TypeAlloced:
 		room, err := ipc.ParseAlloced(f.payload)
 		if err == nil {
-			p.roomForArgument(&room)
+			p.outward.room(&room)
 		}
 		return err
 	case ipc.TypeLimits:
@@ -220,12 +244,20 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 		return false
 	}
 	p.host, p.defined, p.held = host, map[uint32]bool{}, false
+	p.outward, p.inward = newCopier(p.home, host), newCopier(host, p.home)
 	return true
 }
 
 // loseHost fails the calls that were under way, since they may have run. The job closes at this peer
 // whether it has ended or a link has broken. Only another try to attach tells which.
 func (p *proxy) loseHost(ctx context.Context, why error) {
+	p.outward.loseTarget()
+	p.inward.loseSource(raygo.Fail(raygo.CodeObjectLost,
+		"the object is of job %s, which ended or went out of reach before it was copied", p.actor.Job()))
+	if !p.inward.idle() {
+		p.former = append(p.former, p.inward)
+	}
+	p.outward, p.inward, p.waiting = nil, nil, nil
 	p.leaveHost()
 	for _, c := range p.queue {
 		c.arguments = arguments{}

@@ -9,38 +9,38 @@ import (
 
 // results is how far the results of a call, or its items, have come back. They are brought one at a time.
 type results struct {
-	count    uint32               // that the host is known to have
-	complete bool                 // there will be no more
-	failure  ipc.Value            // with which a stream has ended
-	values   map[uint32]ipc.Value // by index, as the host has told them
-	next     uint32               // the index that is being brought
-	wanted   bool                 // its value was asked for
-	copying  bool                 // room for it was asked for at home
-	outcomes []ipc.Outcome        // those before it, unless they are items
+	count    uint32           // that the host is known to have
+	complete bool             // there will be no more
+	failure  ipc.Value        // with which a stream has ended
+	values   map[uint32]value // by index, as the host has told them
+	next     uint32           // the index that is being brought
+	wanted   bool             // its value was asked for
+	copying  bool             // it waits for room at home, or for the copies of its refs
+	holds    []raygo.ObjectID // keep the copies of the refs inside those, at home
+	nested   bool             // the objects that those of the next name are being copied, or have been
+	outcomes []ipc.Outcome    // those before it, unless they are items
 
 	credit uint32 // items that the caller has taken
 	taken  uint32 // as the host was told
 }
 
-// ready takes the host's word about an object.
-func (p *proxy) ready(r *ipc.Resolved) {
-	c, index := p.sent[r.ID.Task()], r.ID.Index()
+// ready takes a Ready of the host, and reports whether it was for a call.
+func (p *proxy) ready(id raygo.ObjectID, v *value) bool {
+	c, index := p.sent[id.Task()], id.Index()
 	if c == nil || index < c.next || index == c.next && c.copying {
-		if r.Value.Kind == ipc.ValueStored {
-			p.host.sendIDs(ipc.TypeUnpin, r.Value.ID)
-		}
-		return
+		return false
 	}
-	if r.Value.Kind != ipc.ValueElsewhere {
+	if v.Kind != ipc.ValueElsewhere {
 		if c.values == nil {
-			c.values = map[uint32]ipc.Value{}
+			c.values = map[uint32]value{}
 		}
-		c.values[index] = r.Value
+		c.values[index] = *v
 	}
 	if index == 0 && !c.options.Generator {
-		c.count, c.complete = 1+r.Value.Parts, true
+		c.count, c.complete = 1+v.Parts, true
 	}
 	p.bring(c)
+	return true
 }
 
 func (p *proxy) streamGrew(s *ipc.StreamState) {
@@ -59,16 +59,21 @@ func (p *proxy) bring(c *call) {
 			return
 		case !known:
 			c.wanted = true
-			ids := []raygo.ObjectID{c.atHost.Object(c.next)}
-			p.host.send(func(b []byte) []byte { return ipc.AppendWant(b, ipc.WantValue, ids) })
+			p.host.want(ipc.WantValue, c.atHost.Object(c.next))
 		case v.Kind == ipc.ValueFailed:
-			p.fail(c, v)
+			p.fail(c, v.Value)
 			return
+		case v.Kind == ipc.ValueComposite: // its parts come by themselves
+			p.brought(c, v.Value, nil)
+		case len(v.nested) > 0 && !c.nested:
+			c.nested, c.copying, c.holds = true, true, append(c.holds, p.inward.begin(v.nested)...)
+			p.waiting = append(p.waiting, c)
 		case v.Kind == ipc.ValueStored:
 			c.copying = true
 			p.home.send(func(b []byte) []byte { return ipc.AppendAlloc(b, c.Task.Object(c.next), v.Size) })
 		default:
-			p.brought(c, v)
+			newRenaming(p.host, p.home, v.nested).apply(v.Bytes)
+			p.brought(c, v.Value, v.nested)
 		}
 	}
 	switch {
@@ -77,6 +82,19 @@ func (p *proxy) bring(c *call) {
 		p.fail(c, c.failure)
 	default:
 		p.end(c, ipc.StatusOK, c.outcomes)
+	}
+}
+
+// bringWaiting goes on with the calls that wait for the copies of refs, once all that can be made are.
+func (p *proxy) bringWaiting() {
+	if len(p.waiting) == 0 || !p.inward.idle() {
+		return
+	}
+	waiting := p.waiting
+	p.waiting = nil
+	for _, c := range waiting {
+		c.copying = false
+		p.bring(c)
 	}
 }
 
@@ -95,22 +113,28 @@ func (p *proxy) roomForResult(room *ipc.Resolved) {
 		p.fail(c, v)
 		return
 	}
-	p.brought(c, v)
+	p.brought(c, v, atHost.nested)
 	p.bring(c)
 }
 
 // brought takes the next result or item, as it is at home.
-func (p *proxy) brought(c *call, v ipc.Value) {
-	out := ipc.Outcome{Index: c.next, Value: v}
+func (p *proxy) brought(c *call, v ipc.Value, nested []raygo.ObjectID) {
+	out := ipc.Outcome{Index: c.next, Value: v, Nested: p.inward.copiesOf(nested)}
 	delete(c.values, c.next)
-	c.next, c.wanted = c.next+1, false
+	c.next, c.wanted, c.nested = c.next+1, false, false
 	if !c.options.Generator {
 		c.outcomes = append(c.outcomes, out)
 		return
 	}
 	item := ipc.Yield{Task: c.Task, Award: c.Award, Outcome: out}
 	p.home.send(func(b []byte) []byte { return ipc.AppendYield(b, &item) })
+	p.releaseHolds(c)
 	p.passCredit(c)
+}
+
+func (p *proxy) releaseHolds(c *call) {
+	p.home.sendIDs(ipc.TypeRelease, c.holds...)
+	c.holds = nil
 }
 
 func (p *proxy) credited(taken credit) {
@@ -147,6 +171,7 @@ func (p *proxy) end(c *call, status ipc.Status, outcomes []ipc.Outcome) {
 		r.Items = c.next
 	}
 	p.home.send(func(b []byte) []byte { return ipc.AppendResult(b, &r) })
+	p.releaseHolds(c)
 	delete(p.calls, c.Task)
 	delete(p.sent, c.atHost)
 	switch {

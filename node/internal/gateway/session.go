@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"sync"
 
@@ -16,10 +15,8 @@ import (
 // as long as the search for that job.
 type Dial func(raygo.JobID) *ipc.Conn
 
-const (
-	readAhead = 64      // frames that were read and not handled
-	copyChunk = 1 << 20 // bytes of a stored value that are copied at once
-)
+// readAhead bounds the frames that were read and not handled.
+const readAhead = 64
 
 // session is a connection to one job.
 type session struct {
@@ -27,6 +24,8 @@ type session struct {
 	welcome *ipc.Welcome
 	arena   *os.File
 	seq     uint32
+
+	promises bool // the peer knows promiseClass
 
 	frames chan frame // closed when the connection ends
 	done   chan struct{}
@@ -36,6 +35,7 @@ type session struct {
 type frame struct {
 	kind    ipc.Type
 	payload []byte
+	nested  []raygo.ObjectID // in the value of a Ready
 }
 
 // open speaks the handshake. It closes conn if that fails.
@@ -55,13 +55,20 @@ func open(ctx context.Context, conn *ipc.Conn, role ipc.Role) (*session, error) 
 
 func (s *session) read() {
 	defer close(s.frames)
+	var nested []raygo.ObjectID
 	for {
 		kind, payload, err := s.conn.Read()
+		if err == nil && kind == ipc.TypeNested {
+			if nested, err = ipc.ParseIDs(payload); err == nil {
+				continue
+			}
+		}
 		if err != nil {
 			return
 		}
 		select {
-		case s.frames <- frame{kind, bytes.Clone(payload)}:
+		case s.frames <- frame{kind, bytes.Clone(payload), nested}:
+			nested = nil
 		case <-s.done:
 			return
 		}
@@ -81,29 +88,27 @@ func (s *session) send(fn func([]byte) []byte) { _ = s.conn.Append(fn) }
 func (s *session) flush() { _ = s.conn.Flush() }
 
 func (s *session) sendIDs(kind ipc.Type, ids ...raygo.ObjectID) {
-	s.send(func(b []byte) []byte { return ipc.AppendIDs(b, kind, ids) })
+	if len(ids) > 0 {
+		s.send(func(b []byte) []byte { return ipc.AppendIDs(b, kind, ids) })
+	}
+}
+
+func (s *session) want(mode ipc.WantMode, ids ...raygo.ObjectID) {
+	if len(ids) > 0 {
+		s.send(func(b []byte) []byte { return ipc.AppendWant(b, mode, ids) })
+	}
+}
+
+// ignore gives back the value of a Ready that nothing waits for.
+func (s *session) ignore(v *ipc.Value) {
+	if v.Kind == ipc.ValueStored {
+		s.sendIDs(ipc.TypeUnpin, v.ID)
+	}
 }
 
 func (s *session) newTask() raygo.TaskID {
 	s.seq++
 	return raygo.NewTaskID(s.welcome.Job, s.welcome.Proc, s.seq-1)
-}
-
-// copyIn writes a stored value of another session into room that this one was given. It returns the
-// value as it is here, or a failure.
-func (s *session) copyIn(room ipc.Value, from *session, v *ipc.Value) ipc.Value {
-	if room.Kind != ipc.ValueStored {
-		return room
-	}
-	source := io.NewSectionReader(from.arena, int64(v.Offset), int64(v.Size))
-	target := io.NewOffsetWriter(s.arena, int64(room.Offset))
-	if _, err := io.CopyBuffer(target, source, make([]byte, min(v.Size+1, copyChunk))); err != nil {
-		s.sendIDs(ipc.TypeAbandon, room.ID)
-		return failed(raygo.Fail(raygo.CodeStoreFull, "copy %d bytes from job %s to job %s: %v",
-			v.Size, from.welcome.Job, s.welcome.Job, err))
-	}
-	room.Format = v.Format
-	return room
 }
 
 func failed(f *raygo.Failure) ipc.Value {

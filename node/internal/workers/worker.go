@@ -91,6 +91,9 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 	}
 	p := pool.Conns.NewProc(conn)
+	if env[gateway.WorkerMark] != "" {
+		p.MarkProxy()
+	}
 	err = w.welcome(p, conn)
 	defer w.probe.Close()
 	if err != nil {

@@ -1,0 +1,16 @@
+package raygo
+
+// OpPromise makes an object without a value for each nested ID that the job does not have. The asking process
+// holds these, and gives each its value with a Put. Those that it leaves without one fail. An actor's handle gets
+// no value and no such hold. The answer has all the IDs nested in it, and a byte for each: 1 if it is new.
+const OpPromise Op = 24
+
+// In is the ID that an object has in a job: its own, or that of its copy there. It is the same by whichever
+// other jobs the copy has come, so a ref that returns to its job names the object that it did at first.
+func (o ObjectID) In(job JobID) ObjectID {
+	for i, b := range job {
+		o[len(job)+i] ^= o[i] ^ b
+		o[i] = b
+	}
+	return o
+}

@@ -1,0 +1,203 @@
+package gateway
+
+import (
+	"maps"
+	"math"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// promiseClass is the number of the class that asks for raygo.OpPromise. The peer counts its own from 1.
+const promiseClass = math.MaxUint32
+
+// copier copies objects of one job into the other, under the IDs that raygo.ObjectID.In gives. Each copy is
+// promised at once, so that its ref can be passed on, and gets its value when the original has one. The
+// copy of an actor's handle never gets a value: the copier holds the original for as long as that copy lasts.
+//
+// Its tables have only objects that it holds, so the limits of the two jobs bound them.
+type copier struct {
+	from, to *session
+	lost     *raygo.Failure // why the source cannot be read any more; nil while it can
+
+	asked   map[raygo.ObjectID][]raygo.ObjectID // originals, by the answer that says which of them are new
+	owed    map[raygo.ObjectID]bool             // originals of promised copies; true once they are in large
+	handles map[raygo.ObjectID]int              // holds on originals, by the copy
+	marks   map[raygo.ObjectID]bool             // no objects: the answer follows those to earlier Wants
+
+	large  []raygo.ObjectID // they have a value that must be fetched; only the first is, to pin little
+	pinned *value           // that of the first, while it waits for room
+}
+
+func newCopier(from, to *session) *copier {
+	return &copier{
+		from: from, to: to, asked: map[raygo.ObjectID][]raygo.ObjectID{}, owed: map[raygo.ObjectID]bool{},
+		handles: map[raygo.ObjectID]int{}, marks: map[raygo.ObjectID]bool{},
+	}
+}
+
+// idle reports whether all originals that had a value are copied.
+func (k *copier) idle() bool { return len(k.asked)+len(k.marks)+len(k.large) == 0 }
+
+// copiesOf returns the IDs that some objects have in the target.
+func (k *copier) copiesOf(ids []raygo.ObjectID) (copies []raygo.ObjectID) {
+	for _, id := range ids {
+		copies = append(copies, id.In(k.to.welcome.Job))
+	}
+	return copies
+}
+
+// begin promises copies of objects. Releasing holds at the target ends those that nothing else needs by then.
+func (k *copier) begin(ids []raygo.ObjectID) (holds []raygo.ObjectID) {
+	for some := range slices.Chunk(ids, ipc.PushLimit) { // so that the answer comes unasked
+		originals := make([]raygo.ObjectID, len(some))
+		for i, id := range some {
+			originals[i] = id.In(k.from.welcome.Job)
+		}
+		k.from.sendIDs(ipc.TypeBorrow, originals...)
+		answer := k.to.promise(k.copiesOf(some))
+		k.asked[answer], holds = originals, append(holds, answer)
+	}
+	return holds
+}
+
+// promise asks for raygo.OpPromise, and returns the ID of the answer.
+func (s *session) promise(ids []raygo.ObjectID) raygo.ObjectID {
+	if !s.promises {
+		s.promises = true
+		class := requestClass(raygo.OpPromise)
+		s.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, promiseClass, class) })
+	}
+	ask := ipc.Submit{Task: s.newTask(), Class: promiseClass, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, ids)}}
+	s.send(func(b []byte) []byte { return ipc.AppendSubmit(b, &ask) })
+	return ask.Task.Object(0)
+}
+
+// readyAtTarget takes a Ready of the target, and reports whether it was for the copier.
+func (k *copier) readyAtTarget(id raygo.ObjectID, v *value) bool {
+	if originals, ok := k.asked[id]; ok {
+		delete(k.asked, id)
+		k.promised(originals, v)
+		return true
+	}
+	holds := k.handles[id] // a Want of a handle is answered when nobody has that any more
+	delete(k.handles, id)
+	k.from.sendIDs(ipc.TypeRelease, slices.Repeat([]raygo.ObjectID{id.In(k.from.welcome.Job)}, holds)...)
+	return holds > 0
+}
+
+// promised asks for the originals whose copies are new.
+func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
+	var known, wanted, handles []raygo.ObjectID
+	for i, id := range originals {
+		switch {
+		case answer.Kind != ipc.ValueInline || i >= len(answer.Bytes) || answer.Bytes[i] == 0:
+			known = append(known, id)
+		case id.Index() == raygo.HandleIndex:
+			if k.lost == nil {
+				id = id.In(k.to.welcome.Job)
+				k.handles[id]++
+				handles = append(handles, id)
+			}
+		case k.lost != nil:
+			k.put(id, &value{Value: failed(k.lost)})
+		default:
+			k.owed[id], wanted = false, append(wanted, id)
+		}
+	}
+	k.from.sendIDs(ipc.TypeRelease, known...)
+	k.to.want(ipc.WantExists, handles...)
+	if len(wanted) > 0 {
+		mark := k.from.newTask().Object(0)
+		k.marks[mark] = true
+		k.from.want(ipc.WantExists, append(wanted, mark)...)
+	}
+}
+
+// readyAtSource takes a Ready of the source, and reports whether it was for the copier.
+func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
+	inLine, owed := k.owed[id]
+	switch {
+	case k.marks[id]:
+		delete(k.marks, id)
+	case !owed, inLine && (k.large[0] != id || k.pinned != nil), !inLine && v.Kind == ipc.ValueStored:
+		return false
+	case v.Kind == ipc.ValueElsewhere:
+		if !inLine {
+			k.owed[id], k.large = true, append(k.large, id)
+			if len(k.large) == 1 {
+				k.from.want(ipc.WantValue, id)
+			}
+		}
+	case v.Kind == ipc.ValueStored:
+		k.pinned = v
+		k.to.send(func(b []byte) []byte { return ipc.AppendAlloc(b, id.In(k.to.welcome.Job), v.Size) })
+	case v.Kind == ipc.ValueComposite:
+		k.put(id, &value{Value: failed(severalResults)})
+	default:
+		newRenaming(k.from, k.to, v.nested).apply(v.Bytes)
+		k.put(id, v)
+	}
+	return true
+}
+
+// room takes the target's answer to an Alloc, and reports whether it was for the copier.
+func (k *copier) room(room *ipc.Resolved) bool {
+	if k.pinned == nil || room.ID != k.large[0].In(k.to.welcome.Job) {
+		return false
+	}
+	v := value{k.to.copyIn(room.Value, k.from, k.pinned), k.pinned.nested}
+	k.unpin()
+	k.put(k.large[0], &v)
+	return true
+}
+
+func (k *copier) unpin() {
+	if k.pinned != nil {
+		k.from.sendIDs(ipc.TypeUnpin, k.pinned.ID)
+		k.pinned = nil
+	}
+}
+
+// put gives the copy of an object its value, and lets go of both.
+func (k *copier) put(original raygo.ObjectID, v *value) {
+	if v.Kind == ipc.ValueFailed {
+		v.nested = nil
+	}
+	id, holds := original.In(k.to.welcome.Job), k.begin(v.nested)
+	k.to.send(func(b []byte) []byte { return ipc.AppendPut(b, id, &v.Value, k.copiesOf(v.nested)) })
+	k.to.sendIDs(ipc.TypeRelease, append(holds, id)...)
+	k.from.sendIDs(ipc.TypeRelease, original)
+	if k.owed[original] {
+		k.large = k.large[1:]
+		k.from.want(ipc.WantValue, k.large[:min(1, len(k.large))]...)
+	}
+	delete(k.owed, original)
+}
+
+// loseSource fails the copies that have no value. Those that are being promised fail when they have been.
+func (k *copier) loseSource(why *raygo.Failure) {
+	owed := slices.Collect(maps.Keys(k.owed))
+	k.lost, k.large, k.pinned = why, nil, nil
+	clear(k.owed)
+	clear(k.marks)
+	clear(k.handles)
+	for _, id := range owed {
+		k.put(id, &value{Value: failed(why)})
+	}
+}
+
+// loseTarget lets go of all originals. The target itself fails what was promised.
+func (k *copier) loseTarget() {
+	k.unpin()
+	for _, originals := range k.asked {
+		k.from.sendIDs(ipc.TypeRelease, originals...)
+	}
+	for some := range slices.Chunk(slices.Collect(maps.Keys(k.owed)), ipc.PushLimit) {
+		k.from.sendIDs(ipc.TypeRelease, some...)
+	}
+	for id := range k.handles {
+		k.readyAtTarget(id, nil)
+	}
+}

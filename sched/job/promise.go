@@ -1,0 +1,52 @@
+package job
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A ref that comes from another job names a copy in this one. It may have to be passed on before the
+// original has a value, so a process promises the object first and puts its value later.
+
+// promise answers raygo.OpPromise.
+func (s *State) promise(e *Submit, from *Proc) {
+	isNew := make([]byte, len(e.Nested))
+	for i, id := range e.Nested {
+		if id.Job() != s.ID || id.Index() == raygo.StreamIndex || s.actorBehind(id) != nil || s.refer(id) != nil {
+			continue
+		}
+		isNew[i] = 1
+		o := s.newObject(id, 0)
+		if id.Index() != raygo.HandleIndex {
+			o.Put, o.Submitter = true, from.ID
+			from.hold(o, 1)
+		}
+		o.mayGo()
+	}
+	s.answer(e, from, raw(isNew), e.Nested...)
+}
+
+// Promised reports whether a process still has to put the value of an object.
+func (s *State) Promised(id raygo.ObjectID, by raygo.ProcID) bool {
+	o := s.Object(id)
+	return o != nil && o.Put && o.Submitter == by && o.Value.Kind == msg.None && o.Copies == nil
+}
+
+// keepPromise gives a promised object its value. from is the peer that has the bytes, if it is stored.
+func (s *State) keepPromise(from string, id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID) {
+	s.Object(id).Submitter = 0
+	s.resolve(from, id, v, nested)
+}
+
+// breakPromises fails what a process that ends has promised.
+func (s *State) breakPromises(p *Proc) {
+	if s.plain {
+		return
+	}
+	for id := range p.refs.sorted() {
+		if s.Promised(id, p.ID) {
+			s.keepPromise(s.Owner, id, failure(raygo.CodeObjectLost,
+				"object %s is of another job, and the process that passed it on ended before it had a value", id), nil)
+		}
+	}
+}

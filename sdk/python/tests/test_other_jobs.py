@@ -1,0 +1,54 @@
+"""What a program shares with the detached actor and the detached group of an earlier one."""
+
+from peers import Cluster
+
+LEAVE = """
+    raygo.init(namespace="shop")
+
+    @raygo.remote
+    class Counter:
+        def ping(self):
+            return "pong"
+
+    @raygo.remote
+    class Shelf:
+        kept = None
+
+        def swap(self, new):
+            old, self.kept = self.kept, new
+            return old
+
+        def length(self, key):
+            return len(raygo.get(self.kept[key]))
+
+        def parts(self):
+            yield [raygo.put(b"x" * 300_000)]
+            yield [Counter.remote()]
+
+    raygo.get(Shelf.options(name="shelf", lifetime="detached").remote().swap.remote(None))
+    raygo.util.placement_group([{"CPU": 0.5}], name="rack", lifetime="detached")
+"""
+
+USE = """
+    raygo.init(namespace="shop")
+    shelf, rack = raygo.get_actor("shelf"), raygo.util.get_placement_group("rack")
+    task = raygo.remote(lambda: "abc").options(num_cpus=0.5, placement_group=rack)
+    refs = {"large": raygo.put(bytes(1 << 20)), "task": task.remote(), "rack": rack}
+    shelf.swap.remote(refs)
+    assert raygo.get([shelf.length.remote("large"), shelf.length.remote("task")]) == [1 << 20, 3]
+    assert raygo.get(shelf.swap.remote(raygo.put(refs))) == refs
+
+    del refs  # only the copies are left
+    time.sleep(0.2)
+    assert raygo.get(raygo.get(shelf.swap.remote(None))["large"]) == bytes(1 << 20)
+    [large], [counter] = map(raygo.get, shelf.parts.remote())
+    assert raygo.get(raygo.remote(len).options(num_cpus=0).remote(large)) == 300_000
+    assert raygo.get(counter.ping.remote()) == "pong"
+"""
+
+
+def test_refs_handles_and_groups_cross_between_jobs():
+    with Cluster() as cluster:
+        peer = cluster.add()
+        peer.drive(cluster.shared, LEAVE)
+        peer.drive(cluster.shared, USE)
