@@ -55,8 +55,7 @@ func TestANewcomersWay(t *testing.T) {
 	}()
 
 	p := browsertest.Open(t, page)
-	p.Wait(`document.querySelector("main").innerText.includes("What ran") || ` +
-		`document.querySelector("main").innerText.includes("What runs")`)
+	p.Wait(`document.querySelector("main").innerText.includes("All functions")`)
 	browsertest.Value[string](p, `location.hash = "#/tasks"`)
 	p.Wait(`document.querySelector("main .pick.task")`)
 	browsertest.Value[bool](p, `document.querySelector("main .pick.task").click(); true`)

@@ -53,16 +53,16 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 	gate := filepath.Join(t.TempDir(), "go")
 	ctx, _ = begin(other, "meanwhile")
 	held := []raygo.Ref[int]{holdTask.Remote(ctx, gate), holdTask.Remote(ctx, gate)} // each peer has room for one
-	p.Wait(jobIs("meanwhile", "runs"))
+	p.Wait(jobIs("meanwhile", "running"))
 
 	own.Kill()
-	p.Wait(`document.querySelector(".problem")?.innerText.includes("goes on by itself")`)
+	p.Wait(`document.querySelector(".problem")?.innerText.includes("reconnects automatically")`)
 	own.Start()
 	p.Wait(`!document.querySelector(".problem")`)
 
 	after, _ := begin(own, "after")
 	last := sayTask.Remote(after, "a line", gate)
-	p.Wait(jobIs("before", "finished") + ` && ` + jobIs("meanwhile", "runs") + ` && ` + jobIs("after", "runs"))
+	p.Wait(jobIs("before", "finished") + ` && ` + jobIs("meanwhile", "running") + ` && ` + jobIs("after", "running"))
 	show("#/overview") // is of what goes on: the peers together know but a part of what ran before
 	p.Wait(`document.querySelector("main [title='raygo.hold']") && document.querySelector("main [title='raygo.say']")`)
 	if browsertest.Value[bool](p, `!!document.querySelector("main [title='raygo.add1']")`) {
@@ -82,7 +82,7 @@ func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
 		`[...document.querySelectorAll("nav a")].map((a) => a.hash.split("?")[0])`) {
 		show(view)
 		p.Wait(`document.querySelector("main.` + strings.TrimPrefix(view, "#/") +
-			`")?.innerText.length > 60 && !document.querySelector("main").innerText.includes("Asks the peers")`)
+			`")?.innerText.length > 60 && !document.querySelector("main").innerText.includes("Loading…")`)
 		wrong := browsertest.Value[string](p, `document.querySelector("main .note.bad")?.innerText ?? ""`)
 		if wrong != "" {
 			t.Errorf("%s shows %s", view, wrong)

@@ -81,7 +81,7 @@ func TestThePageAgreesWithTheCommands(t *testing.T) {
 	p.Wait(onPage + ` === ` + quoted(t, s.counted()))
 
 	browsertest.Value[string](p, `location.hash = "#/task/`+wish.ID()[:40]+`"`)
-	p.Wait(`document.querySelector("main").innerText.includes("It runs once a peer joins that can")`)
+	p.Wait(`document.querySelector("main").innerText.includes("until a suitable peer joins")`)
 	p.Wait(`document.querySelector(".title .danger")`)
 	browsertest.Value[bool](p, `document.querySelector(".title .danger").click(); `+
 		`document.querySelector("dialog[open] form .danger").click(); true`)

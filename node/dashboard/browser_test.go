@@ -33,7 +33,7 @@ func serve(t *testing.T, scenario string) (string, *fake) {
 
 // shown is true once the view has more to show than that it asks.
 const shown = `document.querySelector("main").innerText.length > 60 && ` +
-	`!document.querySelector("main").innerText.includes("Asks the peers")`
+	`!document.querySelector("main").innerText.includes("Loading…")`
 
 // Each view is there, complains of nothing, keeps nobody out, and fits on a phone.
 func TestViewsInABrowser(t *testing.T) {
@@ -58,7 +58,7 @@ func TestViewsInABrowser(t *testing.T) {
 				browsertest.Value[string](p, `location.hash = "`+view+`"`)
 				p.Wait(shown)
 				text := browsertest.Value[string](p, `document.querySelector("main").innerText`)
-				if strings.Contains(text, "This view broke") || strings.Contains(text, "undefined") ||
+				if strings.Contains(text, "This view crashed") || strings.Contains(text, "undefined") ||
 					strings.Contains(text, "NaN") {
 					t.Errorf("%s shows %s", view, text)
 				}
@@ -196,7 +196,7 @@ func TestThePageOutlivesItsPeer(t *testing.T) {
 	p.Wait(shown)
 	s.CloseClientConnections()
 	s.Close()
-	p.Wait(`document.querySelector(".problem")?.innerText.includes("goes on by itself")`)
+	p.Wait(`document.querySelector(".problem")?.innerText.includes("reconnects automatically")`)
 
 	if l, err = net.Listen("tcp", l.Addr().String()); err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestAnUnhealthyPeerIsShownWithItsReason(t *testing.T) {
 	p := browsertest.Open(t, url)
 	const reason = "workers do not start: write <b>/var/lib"
 	for _, view := range [][2]string{
-		{"#/", reason}, {"#/peers", "is unhealthy"}, {"#/peers/" + source.peers[0].PeerID, reason},
+		{"#/", reason}, {"#/peers", "(unhealthy)"}, {"#/peers/" + source.peers[0].PeerID, reason},
 	} {
 		browsertest.Value[string](p, `location.hash = "`+view[0]+`"`)
 		p.Wait(`document.querySelector("main")?.innerText.includes("` + view[1] + `")`)

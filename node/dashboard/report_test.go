@@ -92,12 +92,12 @@ func TestAReportOpensInABrowser(t *testing.T) {
 	}
 	_, shown, _ := strings.Cut(string(dom), "<body>")
 	shown = recordedTag.ReplaceAllString(shown, "")
-	for _, want := range []string{"<b>A report</b>", "&lt;img src=x onerror="} {
+	for _, want := range []string{"<b>Report</b>", "&lt;img src=x onerror="} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}
-	if strings.Contains(string(dom), "<title>owned") || strings.Contains(string(dom), "This view broke") {
+	if strings.Contains(string(dom), "<title>owned") || strings.Contains(string(dom), "This view crashed") {
 		t.Errorf("the page is %.2000s", dom)
 	}
 	for line := range strings.Lines(errOut.String()) {

@@ -83,11 +83,11 @@ function ThemeSwitch() {
 function Problem() {
   const since = old.value;
   if (!live.problem.value && !since) return null;
-  const says = !live.heard.value ? 'There is no answer yet.'
-    : since ? `No answer since ${clock(since)}, ${ago(since, Date.now())}: all that you see is from then.` : 'Something is missing here.';
+  const says = !live.heard.value ? 'No response yet.'
+    : since ? `No response since ${clock(since)} (${ago(since, Date.now())}). The data shown is from then.` : 'Some data is missing.';
   return html`<div class="problem">
     <b>${says}</b>
-    ${' '}<span role="alert">${(live.problem.value || 'The peer says nothing').replace(/\.$/, '')}. The page goes on by itself when there is an answer.</span>
+    ${' '}<span role="alert">${(live.problem.value || 'The peer is not responding').replace(/\.$/, '')}. The page reconnects automatically.</span>
   </div>`;
 }
 
@@ -96,7 +96,7 @@ function Report() {
   if (!recorded) return null;
   const { time } = recorded['api/status'] ?? {};
   return html`<div class="report">
-    <b>A report</b>${time && html` of <time title=${exact(time)}>${day(time)}</time>`}. Nothing in it changes.
+    <b>Report</b>${time && html` from <time title=${exact(time)}>${day(time)}</time>`}. It does not update.
     ${(recorded.left_out ?? []).map((text) => html` <span key=${text} class="warn">${text}.</span>`)}
   </div>`;
 }
@@ -126,7 +126,7 @@ class Guard extends Component {
 
   render({ children }, { error }) {
     if (!error) return children;
-    return html`<p class="note bad" role="alert">This view broke: ${error.message}. Reload the page to see it again.</p>`;
+    return html`<p class="note bad" role="alert">This view crashed: ${error.message}. Reload the page.</p>`;
   }
 }
 
@@ -136,13 +136,13 @@ function Page() {
   const view = views.find((v) => v.id === id);
   useEffect(() => handleKeys(views, () => dialog.current.showModal()), []);
   useEffect(() => {
-    document.title = `${view?.title ?? 'Nothing here'} · raygo`;
+    document.title = `${view?.title ?? 'Not found'} · raygo`;
     document.querySelector('nav [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
   }, [view]);
   return html`
-    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); document.querySelector('main').focus(); }}>To the content</a>
+    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); document.querySelector('main').focus(); }}>Skip to content</a>
     <header>
-      <h1 class="hidden">${view?.title ?? 'Nothing here'}</h1>
+      <h1 class="hidden">${view?.title ?? 'Not found'}</h1>
       <a class="name" href=${to('overview')}>raygo</a>
       <${Tabs} />
       <div class="tools">
@@ -153,7 +153,7 @@ function Page() {
     <${Problem} /><${Report} />
     <main id="main" tabindex="-1" class=${`${id} ${old.value ? 'old' : ''}`}>
       <${Guard} key=${id}>
-        ${view ? html`<${view.View} args=${args} />` : html`<p class="note">There is no view of this name. <a href=${to('overview')}>Overview</a></p>`}
+        ${view ? html`<${view.View} args=${args} />` : html`<p class="note">Page not found. <a href=${to('overview')}>Overview</a></p>`}
       <//>
     </main>
     <${Help} dialog=${dialog} />`;

@@ -9,10 +9,10 @@ function outcome(r) {
   const said = [
     r.stopped && `${plural(r.stopped, 'task')} stopped`,
     r.never_started && `${plural(r.never_started, 'task')} will not start`,
-    r.already_done && `${plural(r.already_done, 'task')} had ended before`,
+    r.already_done && `${plural(r.already_done, 'task')} had already ended`,
     r.unreachable && `${plural(r.unreachable, 'task')} could not be reached; they stop when their peers answer`,
   ].filter(Boolean);
-  return said.join(', ') || 'There was nothing to stop';
+  return said.join(', ') || 'Nothing to cancel';
 }
 
 /** Cancel is a button that ends what id names, after a question. */
@@ -39,8 +39,8 @@ export function Cancel({ id, what, children }) {
         <h2>Cancel ${what}?</h2>
         <p class="after">${children}</p>
         <form onSubmit=${cancel}>
-          <label class="force"><input type="checkbox" name="force" /> Kill processes that do not stop by themselves</label>
-          <button type="button" onClick=${() => dialog.current.close()}>Let it run</button>
+          <label class="force"><input type="checkbox" name="force" /> Force: kill the worker processes</label>
+          <button type="button" onClick=${() => dialog.current.close()}>Keep running</button>
           <button class="danger" disabled=${busy.value}>Cancel it</button>
         </form>`}
     </dialog>`;

@@ -30,8 +30,8 @@ const figures = {
   disk: ['Objects on disk', bytes, 'sum'],
   received: ['Data received', flow, 'sum'],
   sent: ['Data sent', flow, 'sum'],
-  raygo_cpu: ['CPUs that raygo uses', digits, 'sum'],
-  raygo_memory: ['Memory that raygo uses', bytes, 'sum'],
+  raygo_cpu: ['CPUs used by raygo', digits, 'sum'],
+  raygo_memory: ['Memory used by raygo', bytes, 'sum'],
 };
 const groups = [
   ['Work', ['running', 'waiting', 'ended', 'failed']],
@@ -96,10 +96,10 @@ export function Charts({ ids, chosen }) {
   if (!all) return html`<${Wrong} error=${seriesProblem.value} />`;
   const has = (name) => ids.some((id) => all.get(id)?.values[name]?.some((v) => v !== null));
   const seen = groups.map(([title, names]) => [title, names.filter(has)]).filter(([, names]) => names.length);
-  if (!seen.length) return html`<${Empty} title="No figures yet"><p>Peers note them every few seconds. The first are here soon.</p><//>`;
+  if (!seen.length) return html`<${Empty} title="No data yet"><p>Peers take a sample every few seconds.</p><//>`;
   return html`<${Wrong} error=${seriesProblem.value} />
     ${seen.map(([title, names]) => html`<section class="part" key=${title}>
-      <div class="head"><h2>${title}</h2>${title === 'Machines' && html`<span class="soft">whole ones, not only what tasks use</span>`}</div>
+      <div class="head"><h2>${title}</h2>${title === 'Machines' && html`<span class="soft">all processes, not only tasks</span>`}</div>
       <div class="plots">${names.map((name) => html`<${Figure} key=${name} name=${name} ids=${ids} chosen=${chosen} />`)}</div>
     </section>`)}`;
 }
@@ -109,10 +109,10 @@ function Lines({ ids, chosen }) {
   const turn = (id) => { chosen.value = chosen.value === id ? '' : id; };
   if (ids.length > few) {
     return html`<div class="chips">
-      <span><i class="sign band"></i>from the least to the most of ${count(ids.length)} peers, and a typical one</span>
-      <label class="signs"><i class="sign one"></i><select aria-label="A peer that stands out" value=${chosen.value}
+      <span><i class="sign band"></i>min, median and max of ${count(ids.length)} peers</span>
+      <label class="signs"><i class="sign one"></i><select aria-label="Highlight a peer" value=${chosen.value}
           onChange=${(event) => { chosen.value = event.target.value; }}>
-        <option value="">one peer…</option>${ids.map((id) => html`<option key=${id} value=${id}>${peerName(id)}</option>`)}
+        <option value="">highlight a peer…</option>${ids.map((id) => html`<option key=${id} value=${id}>${peerName(id)}</option>`)}
       </select></label>
     </div>`;
   }

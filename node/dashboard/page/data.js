@@ -16,11 +16,11 @@ export async function get(path, options) {
     answer = await fetch(path, options);
   } catch (err) {
     if (err.name === 'AbortError') throw err;
-    throw new Error('Nothing answers at this address any more. If that stays so, run raygo dashboard again.');
+    throw new Error('Connection lost. If it does not come back, run raygo dashboard again.');
   }
   const body = await answer.json().catch(() => null);
   if (answer.ok && body !== null) return body;
-  throw new Error(body?.error ?? `${path} was answered with ${answer.status} ${answer.statusText}`);
+  throw new Error(body?.error ?? `${path} returned ${answer.status} ${answer.statusText}`);
 }
 
 /** share is next with every part of old that is equal in its place, so that a view sees what changed. */

@@ -51,8 +51,8 @@ const Failure = memo(({ name, jobs, healed, group }) => {
   <span class="times" title=${plural(group.count, 'failed attempt')}>${count(group.count)}×</span>
   <${Func} name=${name} job=${of} />
   <span class="message">
-    ${healed && html`<span class="soft">went well when tried again: </span>`}
-    ${cause && html`<span class="soft">never ran, since <a href=${to('task', group.cause_task_id)}>${cause}</a> failed: </span>`}
+    ${healed && html`<span class="soft">succeeded on retry: </span>`}
+    ${cause && html`<span class="soft">never ran because <a href=${to('task', group.cause_task_id)}>${cause}</a> failed: </span>`}
     <a class="pick" href=${one} title=${`${group.error_type}: ${group.error_message}`}>
       ${group.error_type !== 'TASK_ERROR' && html`<span class="bad">${words(group.error_type)}:</span> `}${named(group.error_message)}</a></span>
   <span class="since" title=${`since ${past(group.first)}`}>

@@ -36,7 +36,7 @@ function Matrix({ ids, flows, over }) {
   const cut = (id, room) => (peerName(id).length > room ? `${peerName(id).slice(0, room - 1)}…` : peerName(id));
   const box = { width: left + ids.length * size + 2, height: above + ids.length * size + 2 };
   return html`<svg class="matrix" viewBox=${`0 0 ${box.width} ${box.height}`} width=${box.width} role="img"
-      aria-label="Data between peers: a row sends, a column receives. The list beside it has the most." onPointerLeave=${() => { over.value = null; }}>
+      aria-label="Data between peers: a row sends, a column receives. The table beside it lists the largest transfers." onPointerLeave=${() => { over.value = null; }}>
     ${ids.map((id, i) => html`<g key=${id}>
       ${(size >= 11 || i % 3 === 0) && html`<text x=${left - 6} y=${above + (i + 0.5) * size}
         text-anchor="end" dominant-baseline="central">${cut(id, 17)}</text>`}
@@ -67,13 +67,13 @@ export function Flows({ rows }) {
   const known = flows.filter((f) => ids.includes(f.from) && ids.includes(f.to));
   if (!flows.length) {
     return html`<section class="part">
-      <div class="head"><h2>What moves between peers</h2></div><p class="sheet quiet">Nothing has moved yet.</p>
+      <div class="head"><h2>Transfers between peers</h2></div><p class="sheet quiet">No transfers yet.</p>
     </section>`;
   }
   const f = over.value;
   const others = flows.slice(most).reduce((n, one) => n + one.bytes, 0);
   return html`<section class="part">
-    <div class="head"><h2>What moves between peers</h2><span class="soft">since they started</span></div>
+    <div class="head"><h2>Transfers between peers</h2><span class="soft">since they started</span></div>
     <div class="sheet flows">
       <div>
         <${Matrix} ids=${ids} flows=${known} over=${over} />
@@ -81,12 +81,12 @@ export function Flows({ rows }) {
       </div>
       <div class="scroll"><table>
         <thead><tr><th>From</th><th>To</th><th class="num">Data</th><th class="num">Round trip</th>
-          <th><span class="hidden">Way</span></th></tr></thead>
+          <th><span class="hidden">Route</span></th></tr></thead>
         <tbody>${flows.slice(0, most).map((one) => html`<tr key=${one.from + one.to}>
           <td><${Peer} id=${one.from} /></td><td><${Peer} id=${one.to} /></td><td class="num">${bytes(one.bytes)}</td>
           <td class="num">${one.link.rtt_ns ? duration(one.link.rtt_ns) : '–'}</td><td class="soft">${one.link.relayed ? 'relayed' : ''}</td></tr>`)}</tbody>
       </table>
-      ${flows.length > most && html`<p class="quiet">${most} of ${plural(flows.length, 'pair')}. The others moved ${bytes(others)}.</p>`}
+      ${flows.length > most && html`<p class="quiet">${most} of ${plural(flows.length, 'pair')}. The others transferred ${bytes(others)}.</p>`}
       </div>
     </div>
   </section>`;

@@ -18,12 +18,12 @@ const columns = [
   { id: 'waiting', title: 'Waiting', by: (r) => r.of.waiting },
   { id: 'finished', title: 'Finished', by: (r) => r.of.finished },
   { id: 'failed', title: 'Failed', by: (r) => r.of.failed },
-  { id: 'rate', title: 'Per second', by: (r) => r.rate },
-  { id: 'left', title: 'Time left', by: (r) => remaining(r)?.alone ?? -1, say: 'With the workers that it has now' },
-  { id: 'p50', title: 'Median run', by: (r) => r.run.p50_ns, say: 'Half of the attempts ran for at most this long' },
-  { id: 'p99', title: '99 % within', by: (r) => r.run.p99_ns, say: '99 of 100 attempts ran for at most this long' },
+  { id: 'rate', title: 'Tasks/s', by: (r) => r.rate },
+  { id: 'left', title: 'Time left', by: (r) => remaining(r)?.alone ?? -1, say: 'At the current number of workers' },
+  { id: 'p50', title: 'Median run', by: (r) => r.run.p50_ns, say: 'Median run time of an attempt' },
+  { id: 'p99', title: 'p99 run', by: (r) => r.run.p99_ns, say: '99th percentile of the run time' },
   { id: 'shape', title: '', said: 'How long attempts ran: ' },
-  { id: 'wait', title: 'Median wait', by: (r) => r.wait.p50_ns, say: 'Half of them started within this time of being submitted' },
+  { id: 'wait', title: 'Median wait', by: (r) => r.wait.p50_ns, say: 'Median time from submission to start' },
 ];
 
 /** Shape is how long attempts ran: from short to long, each row on the same scale. */
@@ -89,13 +89,13 @@ export function FunctionTable({ rows }) {
 function View() {
   const sought = useSignal('');
   const answer = live.functions.value;
-  if (!answer) return html`<p class="soft">Asks the peers …</p>`;
+  if (!answer) return html`<p class="soft">Loading…</p>`;
   const all = byFunction.value;
   if (all.length === 0) return html`<${NoTasks} />`;
   return html`
     <${Answered} peers=${answer.peers} />
     ${failures.value.length > 0 && html`<section class="part">
-      <div class="head"><h2>Failures</h2><span class="soft">of attempts; those that say the same but for numbers are one</span></div>
+      <div class="head"><h2>Failures</h2><span class="soft">failed attempts, grouped by message</span></div>
       <ul class="sheet"><${Failures} all=${failures.value} most=${5} /></ul>
     </section>`}
     <section class="part">
@@ -112,16 +112,16 @@ function View() {
 export function NoTasks() {
   if (job.value) {
     return html`<${Empty} title="This job has no tasks">
-      <p>It made none, or so long ago that nobody remembers. <a href=${to('overview', '', { job: '' })}>See all jobs</a></p><//>`;
+      <p>It submitted none, or its history has expired. <a href=${to('overview', '', { job: '' })}>See all jobs</a></p><//>`;
   }
   const before = live.jobs.value?.rows.some((j) => j.past);
   return html`<${Empty} title=${before ? 'Nothing has run since the peers were started' : 'Nothing has run yet'}>
-    ${before && html`<p>What ran before is kept: <a href=${to('jobs')}>choose its job</a>.</p>`}
-    <p>Tasks appear here as soon as a program makes some. In a checkout of raygo, the first program is</p>
+    ${before && html`<p>Earlier jobs are in the history: <a href=${to('jobs')}>choose one</a>.</p>`}
+    <p>Tasks appear here as soon as a program submits them. In a checkout of raygo, try</p>
     <${Line} text="raygo run ./sdk/examples/hello" />
-    <p>and one with much to see, which indexes Go's own source, is</p>
+    <p>or a larger demo, which indexes Go's own source:</p>
     <${Line} text="raygo demo" />
-    <p><code>raygo run PACKAGE</code> builds and runs a program of yours.</p>
+    <p><code>raygo run PACKAGE</code> builds and runs your own program.</p>
   <//>`;
 }
 

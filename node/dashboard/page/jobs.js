@@ -10,7 +10,7 @@ import { to } from './route.js';
 
 // What people call the states of a job.
 const states = {
-  RUNNING: ['running', 'runs'], DETACHED: ['running', 'goes on without its program'],
+  RUNNING: ['running', 'running'], DETACHED: ['running', 'running, detached'],
   FINISHED: ['finished', 'finished'], FAILED: ['failed', 'failed'], STOPPED: ['stopped', 'stopped'],
   UNKNOWN: ['waiting', 'not known yet'],
 };
@@ -39,8 +39,8 @@ export function JobHead({ id }) {
     <span class="soft">${known(j.end_time) ? html`ended <${Ago} time=${j.end_time} /> after <${RanFor} j=${j} />` : html`for <${RanFor} j=${j} />`}, by <${By} who=${j.belongs_to} /></span>
     <div class="tools">
       ${!recorded && html`<${Copy} text=${`raygo report ${j.job_id} -o ${(j.name || 'run').replace(/[^\w.-]+/g, '-')}.html`} label="Copy report command"
-        title="raygo report writes this job into one file that opens anywhere" />`}
-      ${!known(j.end_time) && html`<${Cancel} id=${j.job_id} what=${`job ${j.name || j.program}`}>All of its tasks end, and its program is told.<//>`}</div>
+        title="raygo report saves this job as one HTML file" />`}
+      ${!known(j.end_time) && html`<${Cancel} id=${j.job_id} what=${`job ${j.name || j.program}`}>All of its tasks are stopped, and its driver gets an error.<//>`}</div>
   </div>
   ${j.reason && html`<p class="note ${j.state === 'FAILED' ? 'bad' : 'warn'}">${j.reason}</p>`}`;
 }
@@ -60,16 +60,16 @@ const Row = memo(({ j, why }) => html`<tr>
 
 function View() {
   const answer = live.jobs.value;
-  if (!answer) return html`<p class="soft">Asks the peers …</p>`;
+  if (!answer) return html`<p class="soft">Loading…</p>`;
   if (answer.rows.length === 0) return html`<${NoTasks} />`;
   const why = answer.rows.some((j) => j.reason);
   return html`<${Answered} peers=${answer.peers} />
     <section class="part">
       <div class="head"><h2>${plural(answer.total, 'job')}</h2>
-        ${answer.total > answer.rows.length && html`<span class="warn">the newest ${count(answer.rows.length)} are here; <code>raygo list jobs --limit ${answer.total}</code> has all</span>`}</div>
+        ${answer.total > answer.rows.length && html`<span class="warn">showing the newest ${count(answer.rows.length)}; <code>raygo list jobs --limit ${answer.total}</code> shows all</span>`}</div>
       <div class="sheet scroll"><table>
         <thead><tr><th>Program</th><th>State</th><th><span class="hidden">Share of each state</span></th><th class="num">Tasks</th><th class="num">Failed</th>
-          <th>Began</th><th class="num">Ran for</th><th>Begun at</th><th>By</th>${why && html`<th>Why</th>`}</tr></thead>
+          <th>Started</th><th class="num">Duration</th><th>Peer</th><th>User</th>${why && html`<th>Reason</th>`}</tr></thead>
         <tbody>${answer.rows.map((j) => html`<${Row} key=${j.job_id} j=${j} why=${why} />`)}</tbody>
       </table></div>
     </section>`;

@@ -9,7 +9,7 @@ export const keys = [
   ['Enter', 'open it'],
   ['Esc', 'close, or go back'],
   ['←  →  +  -', 'move and zoom the stream'],
-  ['Home  End', 'its begin, and the present'],
+  ['Home  End', 'jump to its start, or to now'],
   ['?', 'this list'],
 ];
 

@@ -58,11 +58,11 @@ function Lines({ id }) {
   const { over, missing, error } = state.value;
   return html`<section class="part">
     <div class="head"><h2>Output</h2>
-      ${total > lines.length ? html`<span class="warn">the last ${count(lines.length)} of ${plural(total, 'line')}; <code>raygo logs ${id.slice(0, 20)}…</code> has all</span>`
-        : total > 0 && html`<span class="soft">${plural(total, 'line')}${over ? '' : ', more as they come'}</span>`}</div>
+      ${total > lines.length ? html`<span class="warn">the last ${count(lines.length)} of ${plural(total, 'line')}; <code>raygo logs ${id.slice(0, 20)}…</code> shows all</span>`
+        : total > 0 && html`<span class="soft">${plural(total, 'line')}${over ? '' : ', following'}</span>`}</div>
     ${error && html`<p class="note warn">${error}</p>`}
-    ${missing?.length > 0 && html`<p class="note warn">${plural(missing.length, 'peer')} that ran some of it did not answer: lines are missing.</p>`}
+    ${missing?.length > 0 && html`<p class="note warn">${plural(missing.length, 'peer')} did not respond, so some lines are missing.</p>`}
     ${total > 0 ? html`<pre class="sheet logs" ref=${box} onScroll=${scrolled} tabindex="0" aria-label="Output">${lines.join('\n')}</pre>`
-      : html`<p class="sheet quiet">${over ? 'It wrote nothing.' : 'It has written nothing so far.'}</p>`}
+      : html`<p class="sheet quiet">${over ? 'No output.' : 'No output yet.'}</p>`}
   </section>`;
 }

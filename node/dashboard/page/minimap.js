@@ -69,7 +69,7 @@ export function Minimap({ scope }) {
     scope.show({ from: at - scope.length / 2, to: at + scope.length / 2 });
   };
   const still = recorded || last < scope.now() - 1000; // nothing is added any more
-  const text = `${clock(shown.from)} to ${clock(shown.to)} is seen, of ${duration((last - first) * 1e6)}`;
+  const text = `Showing ${clock(shown.from)} to ${clock(shown.to)}, of ${duration((last - first) * 1e6)}`;
   return html`<div class="minimap" title=${text}>
     <canvas ref=${canvas} role="img" aria-label=${text} onPointerDown=${jump} onPointerMove=${jump}></canvas>
     <span>${still ? clock(first) : `${duration((last - first) * 1e6)} ago`}</span><span>${still ? clock(last) : 'now'}</span>

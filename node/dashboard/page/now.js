@@ -31,7 +31,7 @@ export function StreamNow({ job }) {
   }, [scene, colors]);
   if (!scene?.groups.some((group) => group.workers.some(({ runs }) => runs.n))) return null; // nothing ran
   const over = recorded || Date.parse(live.status.value?.time) - Date.parse(answer.to) > 20_000; // of a job that ended it is the whole time
-  const text = over ? 'What workers did' : 'The last minute';
+  const text = over ? 'Worker activity' : 'The last minute';
   return html`<section class="part">
     <div class="head"><h2>${text}</h2><span class="soft">each line is a ${each(scene)}, coloured by what it ran</span><a class="more" href=${to('stream')}>Stream</a></div>
     <a class="sheet minute" href=${to('stream')} aria-label=${`${text}: see the stream`}><canvas ref=${canvas}></canvas></a>

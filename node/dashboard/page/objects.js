@@ -7,7 +7,7 @@ import { Answered, Empty, Func, Level, Peer, Task, Wrong, number, percent } from
 import { job, to } from './route.js';
 
 const states = {
-  PENDING: 'not made yet', INLINE: 'in memory, small', IN_MEMORY: 'in memory', SPILLED: 'on disk', FAILED: 'failed',
+  PENDING: 'pending', INLINE: 'inline', IN_MEMORY: 'in memory', SPILLED: 'on disk', FAILED: 'failed',
 };
 
 const jobName = (id) => {
@@ -22,8 +22,8 @@ function Full({ rows }) {
   const full = rows.filter((n) => n.object_store?.waiting_puts > 0);
   return full.map((n) => {
     const { waiting_puts: puts, most_job: most, most_bytes: size } = n.object_store;
-    return html`<p class="note bad" key=${n.peer_id}><${Peer} id=${n.peer_id} /> has no room: ${plural(puts, 'value waits', 'values wait')} for memory.
-      ${most && html` <${JobLink} id=${most} /> has the most of what cannot leave it, ${bytes(size)}.`}</p>`;
+    return html`<p class="note bad" key=${n.peer_id}><${Peer} id=${n.peer_id} /> has a full object store: ${plural(puts, 'value is', 'values are')} waiting for memory.
+      ${most && html` <${JobLink} id=${most} /> has pinned the most, ${bytes(size)}.`}</p>`;
   });
 }
 
@@ -34,11 +34,11 @@ function Stores({ rows }) {
   const sorted = [...stores].sort((a, b) => b.object_store.used / b.object_store.limit - a.object_store.used / a.object_store.limit);
   const seen = 12;
   return html`<section class="part">
-    <div class="head"><h2>Memory for objects</h2>
+    <div class="head"><h2>Object stores</h2>
       <span class="soft">${bytes(all('used'))} of ${bytes(all('limit'))}${disk ? `, and ${bytes(disk)} on disk` : ''}</span></div>
     <div class="sheet scroll"><table>
       <thead><tr><th>Peer</th><th>In use</th><th class="num">Size</th>
-        <th class="num" title="Needed by unfinished tasks, or read by processes now">Needed now</th>
+        <th class="num" title="Needed by unfinished tasks, or read by processes now">Pinned</th>
         <th class="num">On disk</th><th class="num">Objects</th></tr></thead>
       <tbody>${sorted.slice(0, seen).map(({ peer_id: id, object_store: s }) => html`<tr key=${id}>
         <td><${Peer} id=${id} /></td>
@@ -56,9 +56,9 @@ function Holds({ answer }) {
   const seen = 25;
   const others = groups.slice(seen).reduce((n, g) => n + (g.bytes ?? 0), 0);
   return html`<section class="part">
-    <div class="head"><h2>What holds memory</h2><span class="soft">${plural(answer.total, 'object')}, ${bytes(answer.bytes)}</span></div>
+    <div class="head"><h2>Memory by function</h2><span class="soft">${plural(answer.total, 'object')}, ${bytes(answer.bytes)}</span></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>Made by</th><th>Job</th><th><span class="hidden">Share</span></th><th class="num">Size</th>
+      <thead><tr><th>Created by</th><th>Job</th><th><span class="hidden">Share</span></th><th class="num">Size</th>
         <th class="num">Objects</th><th class="num">On disk</th></tr></thead>
       <tbody>${groups.slice(0, seen).map((g) => html`<tr key=${`${g.job_id} ${g.func_name}`}>
         <td>${g.func_name ? html`<${Func} name=${g.func_name} job=${g.job_id} />` : html`<span class="soft">Put, by the program</span>`}</td>
@@ -77,14 +77,14 @@ const largest = 50; // objects that are listed
 function held({ refs, task_pins: pins, contained_in: inside, mapped }) {
   return [
     refs && `${plural(refs, 'process holds', 'processes hold')} it`, pins && `${plural(pins, 'task needs', 'tasks need')} it`,
-    inside && `inside of ${plural(inside, 'other')}`, mapped && `${plural(mapped, 'process reads', 'processes read')} it`,
+    inside && `inside ${plural(inside, 'other object')}`, mapped && `${plural(mapped, 'process reads', 'processes read')} it`,
   ].filter(Boolean).join(', ');
 }
 
 function Largest({ answer }) {
   const rows = answer.rows.slice(0, largest);
   return html`<section class="part">
-    <div class="head"><h2>The largest</h2><span class="soft">${count(rows.length)} of ${count(answer.total)}</span></div>
+    <div class="head"><h2>Largest objects</h2><span class="soft">${count(rows.length)} of ${count(answer.total)}</span></div>
     <div class="sheet scroll"><table>
       <thead><tr><th>Object</th><th class="num">Size</th><th>Where</th><th>State</th><th>Kept because</th></tr></thead>
       <tbody>${rows.map((o) => html`<tr key=${o.object_id}>
@@ -101,11 +101,11 @@ function View() {
   const holds = useAnswer(`api/holds${query}`, 3000).value;
   const memory = useAnswer(`api/memory${query ? `${query}&` : '?'}limit=${largest}`, 5000).value;
   const peers = live.status.value?.nodes.rows ?? [];
-  if (!holds.value) return html`<${Wrong} error=${holds.error} />${!holds.error && html`<p class="soft">Asks the peers …</p>`}`;
+  if (!holds.value) return html`<${Wrong} error=${holds.error} />${!holds.error && html`<p class="soft">Loading…</p>`}`;
   const empty = holds.value.total === 0;
   return html`
     <${Wrong} error=${holds.error || memory.error} /><${Answered} peers=${holds.value.peers} /><${Full} rows=${peers} />
-    ${empty ? html`<${Empty} title="No objects"><p>Results of tasks and values of Put are here while somebody needs them.</p><//>`
+    ${empty ? html`<${Empty} title="No objects"><p>Results of tasks and values of Put appear here while they are in use.</p><//>`
       : html`<${Holds} answer=${holds.value} />`}
     <${Stores} rows=${peers} />
     ${memory.value?.objects.total > 0 && html`<${Largest} answer=${memory.value.objects} />`}`;

@@ -54,8 +54,8 @@ function Figures() {
   return html`<section class="figures" aria-label="Tasks">
     <${Figure} n=${short(all.running)} exact=${count(all.running)} title="running" href=${tasks('running')} />
     <${Figure} n=${short(all.waiting)} exact=${count(all.waiting)} title="waiting" href=${tasks('waiting')} />
-    ${!recorded && html`<${Figure} n=${all.rate ? short(all.rate) : '0'} exact="over the last ten seconds" title="end each second" href=${to('functions')} />`}
-    ${left && html`<${Figure} n=${left} exact="by how long such tasks took, with the workers that run now" title="left" href=${to('functions')} />`}
+    ${!recorded && html`<${Figure} n=${all.rate ? short(all.rate) : '0'} exact="over the last ten seconds" title="tasks/s" href=${to('functions')} />`}
+    ${left && html`<${Figure} n=${left} exact="estimated from finished tasks and the current workers" title="left" href=${to('functions')} />`}
     <${Figure} n=${short(all.failed)} exact=${count(all.failed)} title="failed" href=${tasks('failed')} bad=${all.failed > 0} />
     <${Figure} n=${short(all.finished)} exact=${count(all.finished)} title="finished" href=${tasks('finished')} />
   </section>`;
@@ -68,14 +68,14 @@ const gone = ['LEFT', 'EXPELLED'];
 function troubleOf(n) {
   const all = [];
   const say = (urgent, text) => all.push({ peer: n.peer_id, urgent, text });
-  if (!n.alive && !gone.includes(n.state)) say(4, `${n.state === 'DEAD' ? 'is dead' : 'does not answer'}; what it ran runs again elsewhere`);
-  if (n.state === 'SUSPECTED') say(1, 'is slow to answer; the others find out whether it lives');
+  if (!n.alive && !gone.includes(n.state)) say(4, `${n.state === 'DEAD' ? 'is dead' : 'is unreachable'}; its tasks are retried on other peers`);
+  if (n.state === 'SUSPECTED') say(1, 'is slow to respond; other peers are checking it');
   n.unhealthy?.forEach((f) => say(3, faultText(f)));
   const { waiting_puts: puts, most_bytes: held, most_job: by } = n.object_store ?? {};
-  if (puts > 0) say(3, `has no room for ${plural(puts, 'value')}, which wait${puts === 1 ? 's' : ''} for memory${held ? `; ${jobName(by)} holds ${bytes(held)} of it` : ''}`);
+  if (puts > 0) say(3, `has a full object store: ${plural(puts, 'value is', 'values are')} waiting for memory${held ? `; ${jobName(by)} holds ${bytes(held)} of it` : ''}`);
   const { disk_total: disk, disk_used: onDisk, memory_total: memory, memory_used: inMemory } = n.use ?? {};
-  if (disk && onDisk / disk > 0.95) say(2, `has a disk that is almost full: ${bytes(disk - onDisk)} are left`);
-  if (memory && inMemory / memory > 0.95) say(2, `is short of memory: ${bytes(memory - inMemory)} are left`);
+  if (disk && onDisk / disk > 0.95) say(2, `is low on disk space: ${bytes(disk - onDisk)} free`);
+  if (memory && inMemory / memory > 0.95) say(2, `is low on memory: ${bytes(memory - inMemory)} free`);
   return all;
 }
 
@@ -96,7 +96,7 @@ const demands = computed(() => {
 /** Never is tasks that no peer can run. */
 const Never = memo(({ of }) => html`<li class="trouble">
   <span class="times">${count(of.count)}×</span><${Func} name=${of.func_name} />
-  <span class="message">can run nowhere: ${of.infeasible}</span></li>`);
+  <span class="message">cannot be scheduled: ${of.infeasible}</span></li>`);
 
 function Wrong() {
   const failed = failures.value.filter((f) => isCurrent(f.job));
@@ -104,7 +104,7 @@ function Wrong() {
   const never = [...demands.value.values()].flat().filter((d) => d.infeasible);
   if (failed.length + peers.length + never.length === 0) return null;
   return html`<section class="part">
-    <div class="head"><h2>${!recorded && peers.length + never.length + active.value.length > 0 ? 'What is wrong' : 'What went wrong'}</h2></div>
+    <div class="head"><h2>${!recorded && peers.length + never.length + active.value.length > 0 ? 'Problems' : 'Failures'}</h2></div>
     <ul class="sheet">
       ${peers.slice(0, most.list).map((t) => html`<li key=${t.peer + t.text} class="trouble"><span class="times">!</span><${Peer} id=${t.peer} /><span class="message">${t.text}</span></li>`)}
       ${peers.length > most.list && html`<li class="trouble"><span></span><a href=${to('peers')}>${plural(peers.length - most.list, 'more message')} about peers</a></li>`}
@@ -139,10 +139,10 @@ function Functions() {
   const runs = active.value.length > 0;
   const rows = runs ? active.value : [...byFunction.value].sort(busyFirst);
   return html`<section class="part">
-    <div class="head"><h2>${runs && !recorded ? 'What runs' : 'What ran'}</h2>
+    <div class="head"><h2>${runs && !recorded ? 'Running' : 'Functions'}</h2>
       <a class="more" href=${to('functions')}>${rows.length > most.functions ? `${most.functions} of ${plural(rows.length, 'function')}` : 'All functions'}</a></div>
-    ${rows.length === 0 ? html`<p class="sheet quiet">Nothing runs now.</p>` : html`<div class="sheet scroll"><table>
-      <thead><tr><th>Function</th><th><span class="hidden">Share of each state</span></th><th class="num">Ended</th><th class="num spare">${runs && 'Rate'}</th><th class="num">${runs ? !recorded && 'Left' : 'Median run'}</th><th class="rest">${runs && 'Waits for'}</th></tr></thead>
+    ${rows.length === 0 ? html`<p class="sheet quiet">Nothing is running.</p>` : html`<div class="sheet scroll"><table>
+      <thead><tr><th>Function</th><th><span class="hidden">Share of each state</span></th><th class="num">Ended</th><th class="num spare">${runs && 'Rate'}</th><th class="num">${runs ? !recorded && 'Left' : 'Median run'}</th><th class="rest">${runs && 'Waiting for'}</th></tr></thead>
       <tbody>${rows.slice(0, most.functions).map((row) => html`<${Now} key=${row.name} row=${row} runs=${runs} waits=${reasons(demands.value.get(row.name))} />`)}</tbody></table></div>`}
   </section>`;
 }
@@ -161,7 +161,7 @@ function Jobs() {
   return html`<section class="part">
     <div class="head"><h2>Jobs</h2><a class="more" href=${to('jobs')}>${answer.total > most.jobs ? `${most.jobs} of ${count(answer.total)}` : 'All jobs'}</a></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>Program</th><th><span class="hidden">Share of each state</span></th><th class="num">Tasks</th><th class="num">Failed</th><th>Runs</th></tr></thead>
+      <thead><tr><th>Program</th><th><span class="hidden">Share of each state</span></th><th class="num">Tasks</th><th class="num">Failed</th><th>Time</th></tr></thead>
       <tbody>${answer.rows.slice(0, most.jobs).map((j) => html`<${Job} key=${j.job_id} j=${j} />`)}</tbody></table></div>
   </section>`;
 }
@@ -188,10 +188,10 @@ function Peers() {
   if (!nodes) return null;
   const rows = nodes.rows.filter((n) => !gone.includes(n.state));
   return html`<section class="part">
-    <div class="head"><h2>Peers</h2><span class="soft">CPU and memory are those of whole machines</span><a class="more" href=${to('peers')}>All figures</a></div>
+    <div class="head"><h2>Peers</h2><span class="soft">CPU and memory include all processes</span><a class="more" href=${to('peers')}>Details</a></div>
     ${rows.length > most.list
       ? html`<div class="sheet"><ul class="cells">${rows.map((n) => html`<${Cell} key=${n.peer_id} n=${n} />`)}</ul>
-          <p class="say soft">Each is a peer, as full as its CPUs are busy. All together are ${percent(rows.reduce((all, n) => all + busy(n), 0) / rows.length)} busy.</p></div>`
+          <p class="say soft">Each square is a peer, filled by its CPU use. On average they are ${percent(rows.reduce((all, n) => all + busy(n), 0) / rows.length)} busy.</p></div>`
       : html`<div class="sheet scroll"><table>
           <thead><tr><th>Name</th><th>CPU</th><th>Memory</th><th class="num">Tasks</th></tr></thead>
           <tbody>${rows.map((n) => html`<${PeerRow} key=${n.peer_id} n=${n} />`)}</tbody></table></div>`}
@@ -207,7 +207,7 @@ const Warnings = () => (live.status.value.warnings ?? []).map(({ text, peer_ids:
 
 function View() {
   const of = live.functions.value;
-  if (!live.status.value || (!of && !live.problem.value)) return html`<p class="soft">Asks the peers …</p>`;
+  if (!live.status.value || (!of && !live.problem.value)) return html`<p class="soft">Loading…</p>`;
   const empty = of?.functions?.length === 0;
   const one = job.value || (recorded && live.jobs.value?.rows[0]?.job_id);
   return html`

@@ -24,13 +24,13 @@ export function Took({ ns }) {
 
 // Each state of a task: to which of four groups it belongs, and what people call it.
 const states = {
-  PENDING_ARGS_AVAIL: ['waiting', 'waits for a value'],
-  PENDING_NODE_ASSIGNMENT: ['waiting', 'waits for a place'],
-  PENDING_ARGS_FETCH: ['waiting', 'gets its arguments'],
+  PENDING_ARGS_AVAIL: ['waiting', 'waiting for arguments'],
+  PENDING_NODE_ASSIGNMENT: ['waiting', 'waiting for resources'],
+  PENDING_ARGS_FETCH: ['waiting', 'fetching arguments'],
   SUBMITTED_TO_WORKER: ['waiting', 'starts'],
   RUNNING: ['running', 'runs'],
-  RUNNING_IN_GET: ['running', 'waits in Get'],
-  RUNNING_IN_WAIT: ['running', 'waits inside'],
+  RUNNING_IN_GET: ['running', 'blocked in Get'],
+  RUNNING_IN_WAIT: ['running', 'blocked'],
   FINISHED: ['finished', 'finished'],
   FAILED: ['failed', 'failed'],
 };
@@ -46,7 +46,7 @@ export const statesOf = (group) => Object.keys(states).filter((name) => states[n
  * one followed: what became of the task is said there.
  */
 export function State({ state, again }) {
-  if (again) return html`<span class="soft" title=${state}>failed, tried again</span>`;
+  if (again) return html`<span class="soft" title=${state}>failed, retried</span>`;
   return html`<span class="state ${groupOf(state)}" title=${state}>${states[state]?.[1] ?? state}</span>`;
 }
 
@@ -112,7 +112,7 @@ export const Peer = ({ id }) => (id ? html`<a class="peer" href=${to('peers', id
 /** Answered says so if not every peer answered. */
 export function Answered({ peers }) {
   if (!peers || peers.answered >= peers.asked) return null;
-  return html`<p class="note warn">${peers.answered} of ${peers.asked} peers answered; what the others know is missing here.</p>`;
+  return html`<p class="note warn">${peers.answered} of ${peers.asked} peers responded, so this data is incomplete.</p>`;
 }
 
 /** Empty says why there is nothing to see, and what to do next. */

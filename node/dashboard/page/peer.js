@@ -28,18 +28,18 @@ function Machine({ n }) {
 
 function Facts({ n }) {
   const facts = [
-    ['Since', html`<${Ago} time=${n.start_time} />`],
-    ['Tasks', `${count(n.running_tasks)} run, ${count(n.pending_tasks)} wait`],
+    ['Started', html`<${Ago} time=${n.start_time} />`],
+    ['Tasks', `${count(n.running_tasks)} running, ${count(n.pending_tasks)} waiting`],
     ['Free', `${shape(n.resources_free) || 'nothing'}, of ${shape(n.resources_total)}`],
     ['Machine', `${n.hostname || 'unknown'}, ${n.platform}, process ${n.pid}`],
     ['Labels', Object.entries(n.labels ?? {}).map(([name, value]) => `${name}=${value}`).join(', ')],
-    ['raygo', `${n.version}; tasks are kept apart by ${n.isolation_tier}`],
+    ['raygo', `${n.version}; isolation: ${n.isolation_tier}`],
     ['Reached', [n.reachability, ...n.addrs ?? []].filter(Boolean).join(' · ')],
   ];
   return html`<dl class="facts">${facts.map(([name, value]) => value && html`<div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
 }
 
-const doing = { STARTING: 'starts', IDLE: 'is idle', BUSY: 'runs', BLOCKED: 'waits for other tasks', STOPPING: 'ends' };
+const doing = { STARTING: 'starting', IDLE: 'idle', BUSY: 'running', BLOCKED: 'waiting for other tasks', STOPPING: 'stopping' };
 
 function Workers({ id }) {
   const answer = useAnswer(`api/workers?filter=peer_id=${encodeURIComponent(id)}`, 2000).value;
@@ -63,8 +63,8 @@ function Links({ links }) {
   return html`<section class="part">
     <div class="head"><h2>${plural(rows.length, 'link')}</h2><span class="soft">data since the peer started</span></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>To</th><th>Way</th><th class="num">Round trip</th><th class="num">Received</th><th class="num">Sent</th>
-        <th class="num">Has carried</th><th>Address</th></tr></thead>
+      <thead><tr><th>To</th><th>Route</th><th class="num">Round trip</th><th class="num">Received</th><th class="num">Sent</th>
+        <th class="num">Throughput</th><th>Address</th></tr></thead>
       <tbody>${rows.map((l) => html`<tr key=${l.peer_id}>
         <td><${Peer} id=${l.peer_id} /></td><td class=${l.relayed ? 'warn' : ''}>${l.relayed ? 'relayed' : 'direct'}</td>
         <td class="num">${l.rtt_ns ? duration(l.rtt_ns) : '–'}</td><td class="num">${bytes(l.bytes_fetched)}</td>
@@ -78,7 +78,7 @@ function Links({ links }) {
 export function OnePeer({ id, n }) {
   if (!n) {
     return html`<div class="title"><h1>${peerName(id)}</h1></div>
-      <p class="note">Nobody knows a peer of this ID now. <a href=${to('peers')}>See those that are there</a></p>`;
+      <p class="note">No peer has this ID. <a href=${to('peers')}>See all peers</a></p>`;
   }
   return html`
     <div class="title"><h1>${peerName(id)}</h1><${PeerState} n=${n} /><code class="soft">${id}</code><${Copy} text=${id} /></div>

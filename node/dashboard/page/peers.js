@@ -13,8 +13,8 @@ const condition = (n) => (n.state === 'ALIVE' && n.unhealthy ? 'UNHEALTHY' : n.s
 const rank = (n) => (order.indexOf(condition(n)) + order.length + 1) % (order.length + 1);
 
 const says = {
-  UNREACHABLE: 'does not answer', DEAD: 'is dead', SUSPECTED: 'is slow to answer', DRAINING: 'takes no more tasks',
-  UNHEALTHY: 'is unhealthy', ALIVE: 'alive', LEFT: 'left', EXPELLED: 'expelled',
+  UNREACHABLE: 'unreachable', DEAD: 'dead', SUSPECTED: 'slow to respond', DRAINING: 'draining',
+  UNHEALTHY: 'unhealthy', ALIVE: 'alive', LEFT: 'left', EXPELLED: 'expelled',
 };
 
 /** faultText says why a peer is unhealthy. */
@@ -37,16 +37,16 @@ const use = {
 const rtt = (n) => middle((n.links ?? []).map((l) => l.rtt_ns).filter(Boolean));
 
 const columns = [
-  { id: 'name', title: 'Peer', by: rank, up: true, say: 'Those that are not well first' },
-  { id: 'running', title: 'Run', by: (n) => n.running_tasks, num: true },
-  { id: 'waiting', title: 'Wait', by: (n) => n.pending_tasks, num: true },
-  { id: 'cpu', title: 'CPU', by: use.cpu, say: 'Of the machine, with all that runs on it' },
-  { id: 'memory', title: 'Memory', by: use.memory, say: 'Of the machine, with all that runs on it' },
+  { id: 'name', title: 'Peer', by: rank, up: true, say: 'Peers with problems first' },
+  { id: 'running', title: 'Running', by: (n) => n.running_tasks, num: true },
+  { id: 'waiting', title: 'Waiting', by: (n) => n.pending_tasks, num: true },
+  { id: 'cpu', title: 'CPU', by: use.cpu, say: 'The whole machine, with all its processes' },
+  { id: 'memory', title: 'Memory', by: use.memory, say: 'The whole machine, with all its processes' },
   { id: 'gpu', title: 'GPU', by: use.gpu },
-  { id: 'store', title: 'Objects', by: use.store, say: 'Objects in memory, of the room for them' },
-  { id: 'disk', title: 'Disk', by: use.disk, say: 'The disk that objects are written to' },
+  { id: 'store', title: 'Objects', by: use.store, say: 'How full the object store is' },
+  { id: 'disk', title: 'Disk', by: use.disk, say: 'The disk that objects spill to' },
   { id: 'links', title: 'Links', by: (n) => n.links?.length, num: true, say: 'To other peers, and how many of them go through a relay' },
-  { id: 'rtt', title: 'Round trip', by: rtt, num: true, say: 'To a typical peer' },
+  { id: 'rtt', title: 'Round trip', by: rtt, num: true, say: 'Median over its links' },
   { id: 'own', title: 'raygo itself', by: (n) => n.use?.raygo_cpu, num: true, say: 'CPUs and memory of the peer\'s own process' },
 ];
 
@@ -55,14 +55,14 @@ const Use = ({ of, title, full }) => (of === undefined ? html`<td class="soft">�
   : html`<td class="use ${full && of > 0.95 ? 'full' : ''}" title=${title}><span>${percent(of)}</span><${Level} of=${of} /></td>`);
 
 const Name = ({ n }) => html`<span class="health" data-state=${condition(n)} title=${condition(n)}>
-  <${Peer} id=${n.peer_id} />${condition(n) !== 'ALIVE' && ` ${says[condition(n)] ?? n.state}`}</span>`;
+  <${Peer} id=${n.peer_id} />${condition(n) !== 'ALIVE' && ` (${says[condition(n)] ?? n.state})`}</span>`;
 
 const Row = memo(({ n, gpus }) => {
   const { use: u, object_store: store, links = [] } = n;
   const relayed = links.filter((l) => l.relayed).length;
   if (!n.alive) {
     return html`<tr><td><${Name} n=${n} /></td>
-      <td colspan=${columns.length - (gpus ? 1 : 2)} class="soft">its tasks run again elsewhere</td></tr>`;
+      <td colspan=${columns.length - (gpus ? 1 : 2)} class="soft">its tasks are retried on other peers</td></tr>`;
   }
   return html`<tr>
     <td><${Name} n=${n} /></td>
@@ -110,10 +110,10 @@ function States({ rows }) {
 function View({ args }) {
   const answer = useAnswer('api/nodes', 3000).value;
   const rows = answer.value?.rows ?? live.status.value?.nodes.rows;
-  if (!rows) return html`<${Wrong} error=${answer.error} />${!answer.error && html`<p class="soft">Asks the peers …</p>`}`;
+  if (!rows) return html`<${Wrong} error=${answer.error} />${!answer.error && html`<p class="soft">Loading…</p>`}`;
   if (args.id) return html`<${OnePeer} id=${args.id} n=${rows.find((n) => n.peer_id === args.id)} />`;
   return html`<${Wrong} error=${recorded ? '' : answer.error} /><${Answered} peers=${answer.value?.peers} />
-    <section class="part"><div class="head"><h2>${plural(rows.length, 'peer')}</h2><${States} rows=${rows} /><span class="soft">CPU, memory and disk are those of whole machines</span></div><${Table} rows=${rows} /></section>
+    <section class="part"><div class="head"><h2>${plural(rows.length, 'peer')}</h2><${States} rows=${rows} /><span class="soft">CPU, memory and disk include all processes</span></div><${Table} rows=${rows} /></section>
     ${rows.length > 1 && html`<${Flows} rows=${rows} />`}`;
 }
 

@@ -16,7 +16,7 @@ export function Perfetto({ job }) {
     // The window opens before anything is waited for: browsers block it otherwise.
     const there = window.open(site);
     if (!there) {
-      state.value = { busy: false, error: 'The browser blocked the window of Perfetto. Allow it, or download the timeline and open it there.' };
+      state.value = { busy: false, error: 'The browser blocked the Perfetto window. Allow pop-ups, or download the timeline and open it there.' };
       return;
     }
     state.value = { busy: true, error: '' };
@@ -29,7 +29,7 @@ export function Perfetto({ job }) {
   };
   return html`<div class="perfetto">
     <button type="button" onClick=${open} disabled=${state.value.busy} title="The trace goes from this page to the new window, and nowhere else">
-      ${state.value.busy ? 'Opens…' : 'Open in Perfetto'}</button>
+      ${state.value.busy ? 'Opening…' : 'Open in Perfetto'}</button>
     <a class="button" href=${path} download=${name} title="The timeline as a Chrome trace" aria-label="Download the timeline">↓</a>
     ${state.value.error && html`<p class="note bad" role="alert">${state.value.error}</p>`}
   </div>`;
@@ -37,7 +37,7 @@ export function Perfetto({ job }) {
 
 async function load(path) {
   const answer = await fetch(path);
-  if (!answer.ok) throw new Error((await answer.json().catch(() => null))?.error ?? `${path} was answered with ${answer.status}`);
+  if (!answer.ok) throw new Error((await answer.json().catch(() => null))?.error ?? `${path} returned ${answer.status}`);
   return answer.arrayBuffer();
 }
 
@@ -49,8 +49,8 @@ async function hand(there, trace, name) {
       if (event.origin === site && event.data === 'PONG') end(resolve);
     };
     const greet = setInterval(() => {
-      if (there.closed) end(reject, 'The window of Perfetto was closed before it had the timeline.');
-      else if (Date.now() - began > patience) end(reject, 'Perfetto does not answer. Without a way to ui.perfetto.dev, download the timeline.');
+      if (there.closed) end(reject, 'The Perfetto window was closed before the timeline loaded.');
+      else if (Date.now() - began > patience) end(reject, 'Perfetto is not responding. If you cannot reach ui.perfetto.dev, download the timeline.');
       else there.postMessage('PING', site);
     }, 100);
     const end = (done, why) => {

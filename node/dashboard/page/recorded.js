@@ -9,8 +9,8 @@ export function look(path) {
   if (name === 'api/tasks') return tasks(new URLSearchParams(query));
   if (name in recorded) return recorded[name];
   const row = name.startsWith('api/task/') && recorded['api/tasks']?.rows.findLast((r) => name.endsWith(r.task_id));
-  if (row) return { task: row, decisions: ['The report has no more of this task: only of some that failed, took long, or stand for others.'] };
-  throw new Error('This report does not have that. While the cluster runs, raygo dashboard does');
+  if (row) return { task: row, decisions: ['The report has no details of this task. It keeps them for a sample of failed, slow and typical tasks.'] };
+  throw new Error('This is not in the report. Use raygo dashboard while the cluster runs');
 }
 
 /** text is a column's value as filters have it. */

@@ -22,7 +22,7 @@ function Lengths({ scope }) {
     const stretch = scope.stretch();
     scope.show({ from: stretch.to - ms, to: stretch.to }, scope.follows.peek());
   };
-  return html`<div class="choice" role="group" aria-label="How much time is seen">
+  return html`<div class="choice" role="group" aria-label="Time range">
     ${lengths.map(([text, ms]) => html`<button key=${ms} type="button"
       aria-pressed=${Math.abs(length - ms) < 2} onClick=${() => pick(ms)}>${text}</button>`)}
     <button type="button" aria-label="Closer" title="Closer: +" onClick=${() => scope.closer(0.5)}>+</button>
@@ -39,7 +39,7 @@ function Follow({ scope }) {
     return scope.show({ from: from - 1, to: end - 1 });
   };
   return html`<button type="button" class="follow" aria-pressed=${follows} onClick=${turn}
-    title=${follows ? 'It follows the present. Stop it' : 'Go to the present, and follow it: End'}>Live</button>`;
+    title=${follows ? 'Pause live updates' : 'Resume live updates (End)'}>Live</button>`;
 }
 
 function Legend({ scope, sums }) {
@@ -58,11 +58,11 @@ function Legend({ scope, sums }) {
         aria-pressed=${Boolean(chosen?.has(name))} onClick=${() => turn(name)}>
         <${Swatch} name=${name} />${alike.has(briefs[i]) ? name : briefs[i]}</button>`)}
     </div>
-    <span class="signs"><i class="sign failed"></i><i class="sign failed short" title="where it has little room"></i>failed <i class="sign waits"></i>waits inside <i class="sign moves"></i>moves data</span>
+    <span class="signs"><i class="sign failed"></i><i class="sign failed short" title="on a narrow bar"></i>failed <i class="sign waits"></i>blocked <i class="sign moves"></i>data transfer</span>
   </div>`;
 }
 
-const does = { ran: 'ran', failed: 'failed after', running: 'has run', transfer: 'moved in' };
+const does = { ran: 'ran', failed: 'failed after', running: 'running for', transfer: 'transferred in' };
 
 // Card tells what is below the pointer.
 function Card({ scope }) {
@@ -79,15 +79,15 @@ function Card({ scope }) {
     ...(y > scope.height / 2 ? { bottom: `${scope.height - y + 10}px` } : { top: `${y + 14}px` }),
   };
   return html`<div class="card" style=${style}>
-    <b>${name ? html`<${Swatch} name=${name} />${name}` : 'Data that came here'}</b>
+    <b>${name ? html`<${Swatch} name=${name} />${name}` : 'Incoming data'}</b>
     <p>${several ? `${plural(bar.n, bar.k === 'transfer' ? 'object' : 'task')} in ${duration(took)}, ${Math.round((bar.b ?? 1) * 100)} % busy`
       : `${does[bar.k] ?? ''} ${duration(took)}${bar.a > 0 ? `, attempt ${bar.a + 1}` : ''}`}</p>
     ${several && bar.k === 'failed' && html`<p class="bad">some of them failed</p>`}
     ${bar.bytes > 0 && html`<p>${bytes(bar.bytes)}</p>`}
-    ${inside && html`<p>${inside.k === 'waited' ? `waits here for other tasks, ${duration((inside.e - inside.s) * 1e3)}`
-      : `${scope.scene.peek().functions[inside.f] ?? 'a stretch that it named'}, ${duration((inside.e - inside.s) * 1e3)}`}</p>`}
+    ${inside && html`<p>${inside.k === 'waited' ? `waiting for other tasks, ${duration((inside.e - inside.s) * 1e3)}`
+      : `${scope.scene.peek().functions[inside.f] ?? 'a named span'}, ${duration((inside.e - inside.s) * 1e3)}`}</p>`}
     <p class="soft">${clock(began)} · ${group.name}${lane.pid ? ` · worker ${lane.pid}` : ''}</p>
-    ${bar.t ? html`<a href=${to('task', bar.t)}>Open the task</a>` : several && html`<span class="soft">Go closer to see each</span>`}
+    ${bar.t ? html`<a href=${to('task', bar.t)}>Open the task</a>` : several && html`<span class="soft">Zoom in to see each task</span>`}
   </div>`;
 }
 
@@ -97,10 +97,10 @@ function Sums({ scope, sums }) {
   if (!shown || !sums.length) return null;
   const all = sums.reduce((total, { busy }) => total + busy, 0);
   return html`<section class="part">
-    <div class="head"><h2>In this time</h2><span class="soft">${clock(shown.from)} to ${clock(shown.to)}</span></div>
+    <div class="head"><h2>In this range</h2><span class="soft">${clock(shown.from)} to ${clock(shown.to)}</span></div>
     <div class="sheet scroll"><table class="sums">
       <thead><tr><th>Function</th><th class="num">Attempts</th><th class="num">Failures seen</th>
-        <th class="num">Time of workers</th><th><span class="hidden">Share of it</span></th></tr></thead>
+        <th class="num">Worker time</th><th><span class="hidden">Share of it</span></th></tr></thead>
       <tbody>${sums.map((sum) => html`<tr key=${sum.name}>
         <td><${Func} name=${sum.name} /></td><td class="num">${sum.rough && 'about '}${count(sum.tasks)}</td>
         <td class="num ${sum.failed ? 'bad' : 'soft'}">${count(sum.failed)}</td><td class="num">${duration(sum.busy * 1e6)}</td>
@@ -108,7 +108,7 @@ function Sums({ scope, sums }) {
       </tr>`)}</tbody>
     </table></div>
     ${sums.some(({ rough }) => rough) && html`<p class="note">Tasks too short to be drawn alone count for the function
-      that took most of their time. Go closer, or see <a href=${to('functions')}>Functions</a>, for exact numbers.</p>`}
+      that took most of their time. Zoom in, or see <a href=${to('functions')}>Functions</a>, for exact numbers.</p>`}
   </section>`;
 }
 
@@ -119,7 +119,7 @@ function Missing({ answer }) {
     <${Answered} peers=${answer.peers} />
     ${answer.total > lanes && html`<p class="note">${count(lanes)} of ${count(answer.total)} lanes are drawn.</p>`}
     ${answer.missing > 0 && html`<p class="note">
-      ${plural(answer.missing, 'attempt')} of this time ${answer.missing === 1 ? 'is' : 'are'} no longer known.</p>`}`;
+      ${plural(answer.missing, 'attempt')} in this range ${answer.missing === 1 ? 'is' : 'are'} no longer in the history.</p>`}`;
 }
 
 // Nothing says that nothing ran, and leads to what ran last.
@@ -131,7 +131,7 @@ function Nothing({ scope }) {
     const from = Date.parse(last.start_time), until = Math.max(Date.parse(last.end_time), from + 100);
     scope.show(zoom({ from, to: until }, 1.1, (from + until) / 2));
   };
-  return html`<p class="nothing">Nothing ran in this time.
+  return html`<p class="nothing">Nothing ran in this range.
     ${last && !seen && html` <button type="button" onClick=${see}>
       See ${last.name || last.program}, ended ${ago(last.end_time, now.value)}</button>`}</p>`;
 }
@@ -158,7 +158,7 @@ function View({ args }) {
     <${Wrong} error=${scope.problem.value} /><${Missing} answer=${scope.answer.value} />
     <div class="sheet lanes">
       <div class="scroller" ref=${scroller} tabindex="0" role="group"
-        aria-label="Workers over time. Arrows move, plus and minus zoom, End follows the present.">
+        aria-label="Workers over time. Arrows move, plus and minus zoom, End resumes live updates.">
         <canvas ref=${canvas}></canvas><div ref=${spacer}></div>
       </div>
       ${idle && !never && html`<${Nothing} scope=${scope} />`}

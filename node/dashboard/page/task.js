@@ -16,7 +16,7 @@ function Beside({ task }) {
   if (!known(task.end_time) || !(row?.run.count >= 20)) return null;
   const longer = shareBelow(row.run, nanos(task.start_time, task.end_time));
   const text = longer > 0.5 ? `longer than ${percent(longer)}` : `shorter than ${percent(1 - longer)}`;
-  return html` <span class="soft" title=${`of the ${count(row.run.count)} attempts of ${task.func_name}`}>${text} of its kind</span>`;
+  return html` <span class="soft" title=${`of the ${count(row.run.count)} attempts of ${task.func_name}`}>${text} of this function's attempts</span>`;
 }
 
 const Fact = ({ title, children }) => html`<div><dt>${title}</dt><dd>${children}</dd></div>`;
@@ -31,7 +31,7 @@ function Facts({ task }) {
     ${began && html`<${Fact} title=${over ? 'Ran' : 'Runs'}>${time(nanos(task.start_time, task.end_time, now.value))}<${Beside} task=${task} /><//>`}
     ${began && html`<${Fact} title="On"><${Peer} id=${task.peer_id} /> <span class="soft">process ${task.worker_pid}</span><//>`}
     ${task.progress && html`<${Fact} title="Progress">${task.progress}<//>`}
-    ${shape(task.required_resources) && html`<${Fact} title="Wants">${shape(task.required_resources)}<//>`}
+    ${shape(task.required_resources) && html`<${Fact} title="Needs">${shape(task.required_resources)}<//>`}
     <${Fact} title="Job"><a href=${to('overview', '', { job: task.job_id })} title=${task.job_id}>${jobName(task.job_id).replace(/^job /, '')}</a><//>
     ${task.parent_task_id && html`<${Fact} title="Submitted by"><${Task} id=${task.parent_task_id}>task ${number(task.parent_task_id)}<//><//>`}
   </dl>`;
@@ -42,7 +42,7 @@ function Failure({ task }) {
   return html`<section class="part">
     <div class="head"><h2 class="bad">Why it failed</h2><span class="soft" title=${task.error_type}>${words(task.error_type)}</span></div>
     <div class="sheet reason">
-      ${task.cause_task_id && html`<p>It never ran, since its argument from${' '}
+      ${task.cause_task_id && html`<p>It never ran because its argument from${' '}
         <${Task} id=${task.cause_task_id}>${task.cause_func_name} ${number(task.cause_task_id)}<//> failed:</p>`}
       <pre>${task.error_message}</pre>
       ${task.error_stack && html`<details open><summary>Stack</summary><pre>${task.error_stack}</pre></details>`}</div>
@@ -51,10 +51,10 @@ function Failure({ task }) {
 
 // The parts of a bid's estimate, in the order in which they pass.
 const terms = [
-  ['load_ns', 'wait for its turn', 'f5'],
-  ['program_ns', 'bring the program', 'f4'],
+  ['load_ns', 'queue', 'f5'],
+  ['program_ns', 'fetch the program', 'f4'],
   ['start_ns', 'start a worker', 'f6'],
-  ['move_ns', 'bring the arguments', 'f1'],
+  ['move_ns', 'fetch the arguments', 'f1'],
   ['run_ns', 'run', 'f0'],
 ];
 
@@ -67,7 +67,7 @@ const Bid = memo(({ bid, longest }) => {
     <td class="grow"><span class="bid" role="img" aria-label=${text} title=${text} style=${{ width: `${Math.max(1, (100 * bid.total_ns) / longest)}%` }}>
       ${parts.map(([name, , color]) => html`<i key=${name} style=${{ flexGrow: bid[name] / known, background: `var(--${color})` }}></i>`)}</span></td>
     <td class="num"><${Took} ns=${bid.total_ns} /></td>
-    <td class="num soft">${bid.bytes ? `${bytes(bid.bytes)} to bring` : ''}</td>
+    <td class="num soft">${bid.bytes ? `${bytes(bid.bytes)} to fetch` : ''}</td>
   </tr>`;
 });
 
@@ -76,7 +76,7 @@ const Words = ({ lines }) => html`<ul class="words">${lines.map((text, i) => htm
 /** reason is why a task is where it is; if no peer can run it, also what to do. */
 function reason(task) {
   const [, never] = /^infeasible: (.*)/s.exec(task.reason) ?? [];
-  if (never) return `No peer can run it: ${named(never)}. It runs once a peer joins that can; or cancel it.`;
+  if (never) return `No peer can run it: ${named(never)}. It waits until a suitable peer joins, or you cancel it.`;
   return `${named(task.reason[0].toUpperCase() + task.reason.slice(1))}.`;
 }
 
@@ -90,14 +90,14 @@ function Place({ answer }) {
   const why = /^it runs in process \d+$/.test(task.reason) ? '' : task.reason; // where is said above
   if (!why && !decisions?.length && !bids.length || task.cause_task_id) return null; // why it failed is said above
   return html`<section class="part">
-    <div class="head"><h2>${waits ? 'Why it waits' : !known(task.start_time) ? 'Why it never ran' : known(task.end_time) ? 'Why it ran there' : 'Why it runs there'}</h2></div>
+    <div class="head"><h2>${waits ? 'Why it is waiting' : !known(task.start_time) ? 'Why it never ran' : known(task.end_time) ? 'Why it ran there' : 'Why it runs there'}</h2></div>
     <div class="sheet">
       ${why && html`<p class="say ${waits ? 'strong' : ''}">${reason(task)}</p>`}
       ${bids.length > 0 && html`
-        <p class="say soft">What each peer would have needed, as it was estimated:</p>
+        <p class="say soft">Estimated time on each peer:</p>
         <div class="scroll"><table class="bids"><tbody>${bids.map((bid) => html`<${Bid} key=${bid.peer_id} bid=${bid} longest=${longest} />`)}</tbody></table></div>
         <p class="say legend">${used.map(([name, title, color]) => html`<span key=${name}><i class="swatch" style=${{ background: `var(--${color})` }}></i>${title}</span>`)}</p>`}
-      ${decisions?.length > 0 && (bids.length ? html`<details><summary>In words</summary><${Words} lines=${decisions} /></details>` : html`<div class="say"><${Words} lines=${decisions} /></div>`)}
+      ${decisions?.length > 0 && (bids.length ? html`<details><summary>Details</summary><${Words} lines=${decisions} /></details>` : html`<div class="say"><${Words} lines=${decisions} /></div>`)}
     </div>
   </section>`;
 }
@@ -107,7 +107,7 @@ function Attempts({ rows }) {
   return html`<section class="part">
     <div class="head"><h2>${plural(rows.length, 'attempt')}</h2></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>Attempt</th><th>Became</th><th>Began</th><th class="num">Ran for</th><th>Where</th><th>Why</th></tr></thead>
+      <thead><tr><th>Attempt</th><th>Result</th><th>Started</th><th class="num">Duration</th><th>Where</th><th>Reason</th></tr></thead>
       <tbody>${rows.map((r, i) => html`<tr key=${r.attempt}>
         <td>${r.attempt > 0 ? `retry ${r.attempt}` : 'first'}</td><td><${State} state=${r.state} again=${i < rows.length - 1} /></td><td><${Ago} time=${r.start_time} /></td>
         <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td>
@@ -117,14 +117,14 @@ function Attempts({ rows }) {
 }
 
 // Where an object's bytes are.
-const places = { PENDING: 'not there yet', INLINE: 'in memory, small', IN_MEMORY: 'in memory', SPILLED: 'on disk', FAILED: 'failed', RELEASED: 'no longer needed' };
+const places = { PENDING: 'pending', INLINE: 'inline', IN_MEMORY: 'in memory', SPILLED: 'on disk', FAILED: 'failed', RELEASED: 'no longer needed' };
 
 function Objects({ title, rows }) {
   if (!rows?.length) return null;
   return html`<section class="part">
     <div class="head"><h2>${title}</h2></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>Made by</th><th class="num">Size</th><th>State</th><th>Held by</th></tr></thead>
+      <thead><tr><th>Created by</th><th class="num">Size</th><th>State</th><th>Held by</th></tr></thead>
       <tbody>${rows.map((o) => html`<tr key=${o.object_id} title=${o.object_id}>
         <td>${o.func_name && html`<${Func} name=${o.func_name} /> `}<${Task} id=${o.task_id} /></td>
         <td class="num" title=${`${count(o.size)} bytes`}>${bytes(o.size)}</td>
@@ -137,7 +137,7 @@ function Objects({ title, rows }) {
 function Children({ rows, total }) {
   if (!rows?.length) return null;
   return html`<section class="part">
-    <div class="head"><h2>${plural(total, 'task')} that it submitted</h2>${total > rows.length && html`<span class="soft">the first ${count(rows.length)}</span>`}</div>
+    <div class="head"><h2>${plural(total, 'child task')}</h2>${total > rows.length && html`<span class="soft">the first ${count(rows.length)}</span>`}</div>
     <div class="sheet scroll"><table><tbody>${rows.map((r) => html`<tr key=${r.task_id}>
       <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td><td><${State} state=${r.state} /></td>
       <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td></tr>`)}</tbody></table></div>
@@ -147,7 +147,7 @@ function Children({ rows, total }) {
 function View({ args }) {
   const answer = useAnswer(`api/task/${args.id}`, 2000).value;
   if (answer.value?.task.task_id !== args.id) {
-    return answer.error ? html`<${Wrong} error=${args.id ? answer.error : 'The address names no task.'} /><p><a href=${to('tasks')}>All tasks</a></p>` : html`<p class="soft">Asks the peers …</p>`;
+    return answer.error ? html`<${Wrong} error=${args.id ? answer.error : 'The URL has no task ID.'} /><p><a href=${to('tasks')}>All tasks</a></p>` : html`<p class="soft">Loading…</p>`;
   }
   const { task, detail } = answer.value;
   const over = known(task.end_time);
@@ -156,7 +156,7 @@ function View({ args }) {
       <h2><${Func} name=${task.func_name} /> <span class="soft">${number(task.task_id, task.parent_task_id)}</span></h2>
       <${State} state=${task.state} />
       <div class="tools"><${Copy} text=${task.task_id} label="Copy ID" />
-        ${!over && html`<${Cancel} id=${task.task_id} what=${`task ${number(task.task_id, task.parent_task_id)}`}>Its result will be a failure, and the tasks that it submitted end too.<//>`}</div>
+        ${!over && html`<${Cancel} id=${task.task_id} what=${`task ${number(task.task_id, task.parent_task_id)}`}>Its result becomes an error, and its child tasks are cancelled too.<//>`}</div>
     </div>
     <${Wrong} error=${answer.error} />
     <${Facts} task=${task} />
@@ -166,7 +166,7 @@ function View({ args }) {
       <div><${Logs} id=${task.task_id} />
         <${Objects} title="Arguments" rows=${detail?.arguments} /><${Objects} title="Results" rows=${task.error_type ? null : detail?.results} />
         <${Children} rows=${detail?.children} total=${detail?.children_total} />
-        ${detail?.replay && html`<section class="part"><div class="head"><h2>Run it again here</h2><span class="soft">the same program and arguments, in a process of its own</span></div>
+        ${detail?.replay && html`<section class="part"><div class="head"><h2>Replay locally</h2><span class="soft">the same program and arguments, in a process of its own</span></div>
           <${Line} text=${detail.replay} /></section>`}</div>
     </div>`;
 }

@@ -84,7 +84,7 @@ function Find() {
     else if (/^#\d+(\.\d+)?$/.test(text)) wrong.value = await numbered(text).catch((err) => err.message);
     else if (text.includes('=')) go('tasks', '', kept({ filter: [...kept({}).filter, text] }));
     else if (names.includes(text) || like.length === 1) go('tasks', '', kept({ func: names.includes(text) ? text : like[0] }));
-    else if (text) wrong.value = like.length ? `${like.length} functions have that in their names: write more of it.` : 'No function has that in its name.';
+    else if (text) wrong.value = like.length ? `${like.length} functions match: type more of the name.` : 'No function matches.';
     if (wrong.value) return;
     field.value = '';
     field.blur(); // j and k go through what was found
@@ -102,7 +102,7 @@ function Find() {
 
 function Chosen() {
   const { func, filter } = kept({});
-  const drop = (text, query) => html`<a key=${text} class="token" href=${to('tasks', '', kept(query))} title="Take it away">${text}<span aria-hidden="true"> ×</span></a>`;
+  const drop = (text, query) => html`<a key=${text} class="token" href=${to('tasks', '', kept(query))} title="Remove this filter">${text}<span aria-hidden="true"> ×</span></a>`;
   return html`${func && drop(func, { func: '' })}${filter.map((text) => drop(text, { filter: filter.filter((f) => f !== text) }))}`;
 }
 
@@ -111,9 +111,9 @@ const columns = [
   { title: 'Task', by: (r) => r.task_id },
   { title: 'Function', by: (r) => r.func_name },
   { title: 'State', by: (r) => r.state },
-  { title: 'Ran for', by: (r) => (known(r.start_time) ? nanos(r.start_time, r.end_time) : -1), kind: 'num', began: true },
+  { title: 'Duration', by: (r) => (known(r.start_time) ? nanos(r.start_time, r.end_time) : -1), kind: 'num', began: true },
   { title: '', said: 'Length', kind: 'lasted', began: true },
-  { title: 'Began', by: (r) => r.start_time ?? '', began: true },
+  { title: 'Started', by: (r) => r.start_time ?? '', began: true },
   { title: 'Where', by: (r) => r.peer_id, began: true },
   { title: '', said: 'Why', kind: 'wide' },
 ];
@@ -199,11 +199,11 @@ function View({ args }) {
             ${whole && c.by ? html`<button type="button" onClick=${() => turn(at)}>${c.title}</button>` : c.title || html`<span class="hidden">${c.said}</span>`}</th>`)}</tr></thead>
         <tbody>${sorted(list.rows, whole ? by.value : null).map((r) => html`<${Row} key=${`${r.task_id} ${r.attempt} ${r.state === 'FAILED'}`} r=${r} longest=${longest} again=${r.attempt < last.get(r.task_id)} />`)}</tbody>
       </table>
-      ${list.rows.length === 0 && html`<p class="quiet">No task is like that. <a href=${to('tasks')}>Show all</a></p>`}
+      ${list.rows.length === 0 && html`<p class="quiet">No tasks match. <a href=${to('tasks')}>Show all</a></p>`}
       </div>
       <div class="pages">
-        <span>${list.rows.length > 0 && `${whole ? '' : `${count(from + 1)} to ${count(from + list.rows.length)} of `}${plural(list.total, counts.value.retries ? 'attempt' : 'task')}, the newest first`}
-          ${!page && held.value && html`<span class="soft">; they stay while you point at them</span>`}</span>
+        <span>${list.rows.length > 0 && `${whole ? '' : `${count(from + 1)} to ${count(from + list.rows.length)} of `}${plural(list.total, counts.value.retries ? 'attempt' : 'task')}, newest first`}
+          ${!page && held.value && html`<span class="soft">; paused while you hover</span>`}</span>
         ${page && html`<a href=${to('tasks', '', kept({}))}>Newest</a>`}
         ${list.next && html`<a href=${to('tasks', '', kept({ page: list.next, from: from + list.rows.length }))}>Older</a>`}
       </div>
