@@ -140,7 +140,7 @@ func (n *Node) enroll(ctx context.Context, known []string) (*member.Opened, erro
 	if loopback == "" {
 		loopback = filepath.Dir(ipc.DefaultSocket())
 		if err := ipc.MakeSocketDir(ipc.DefaultSocket()); err != nil {
-			return nil, fmt.Errorf("make a place for the key that this user's peers share: %w", err)
+			return nil, fmt.Errorf("create a directory for the key that this user's peers share: %w", err)
 		}
 	}
 	role := member.RolePeer

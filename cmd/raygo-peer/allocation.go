@@ -114,7 +114,7 @@ func parseTimeLeft(text string) (left time.Duration, limited bool, err error) {
 	}
 	units := []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second}
 	parts := strings.Split(strings.Replace(text, "-", ":", 1), ":")
-	bad := fmt.Errorf("squeue gives %q as the time that is left", text)
+	bad := fmt.Errorf("cannot parse the time left that squeue reports: %q", text)
 	if len(parts) < 2 || len(parts) > len(units) {
 		return 0, false, bad
 	}

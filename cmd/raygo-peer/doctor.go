@@ -77,10 +77,10 @@ func printFindings(w io.Writer, findings []machine.Finding) {
 	fmt.Fprintln(w, "Below the tier user, a task can read another peer's --data-dir, and key files that its own peer\n"+
 		"was not given. Keep them inside the default data directory, which is hidden.")
 	if lacks == 0 {
-		fmt.Fprintln(w, "\nNothing is lacking.")
+		fmt.Fprintln(w, "\nNo problems found.")
 		return
 	}
-	fmt.Fprintf(w, "\nWhat to do (optional, but for membership: without it raygo is slower or less strict):\n")
+	fmt.Fprintf(w, "\nWhat to do (only membership is required; the rest makes raygo faster or stricter):\n")
 	for _, f := range findings {
 		if !f.OK && f.Advice != "" {
 			fmt.Fprintf(w, "  %s: %s\n", f.Name, f.Advice)

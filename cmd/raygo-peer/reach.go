@@ -22,7 +22,7 @@ func reachability(ctx context.Context, socket string) []machine.Finding {
 	row := &ipc.NodeRow{}
 	if err := askPeer(ctx, socket, ipc.QueryResources, row); err != nil {
 		return []machine.Finding{
-			{Name: "peer", OK: true, Value: fmt.Sprintf("none answers at %s: how it is reached is not known", socket)},
+			{Name: "peer", OK: true, Value: fmt.Sprintf("none answers at %s, so reachability is unknown", socket)},
 			interfaces(),
 		}
 	}
@@ -73,7 +73,7 @@ func askPeer(ctx context.Context, socket, op string, answer any) error {
 
 // interfaces are the addresses at which other machines may see this one.
 func interfaces() machine.Finding {
-	f := machine.Finding{Name: "addresses", OK: true, Value: "none but loopback"}
+	f := machine.Finding{Name: "addresses", OK: true, Value: "loopback only"}
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return machine.Finding{Name: f.Name, Value: err.Error(), Advice: "allow this user to list network interfaces"}

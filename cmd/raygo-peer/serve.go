@@ -31,7 +31,7 @@ func serve(ctx context.Context, cfg node.Config, leave leaving, in io.Reader, ou
 	if !cfg.Private && !cfg.Client { // a private peer stays in its program's cgroup
 		var err error
 		if cfg.Groups, err = cgroup.Take("/"); err != nil {
-			cfg.Logger.Debug("tasks are not held to the memory that they ask for; see raygo-peer doctor", "err", err)
+			cfg.Logger.Debug("memory limits of tasks are not enforced; see raygo-peer doctor", "err", err)
 		}
 	}
 	cfg.Page = func(n *node.Node) http.Handler {
@@ -75,7 +75,7 @@ func announce(out io.Writer, r node.Ready, log *slog.Logger, stop func()) {
 		_, err = fmt.Fprintf(out, "%s\n", line)
 	}
 	if err != nil {
-		log.Error("print the ready line; stopping", "err", err)
+		log.Error("cannot print the ready line; stopping", "err", err)
 		stop()
 	}
 }

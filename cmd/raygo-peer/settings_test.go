@@ -115,7 +115,7 @@ func TestBadSettingsSayWhatIsWrong(t *testing.T) {
 		want string
 	}{
 		{file: "num-cpu: 1\n", want: `peer.yaml:1: unknown key "num-cpu"`},
-		{file: "num-cpus: 1\nnum_cpus: 2\n", want: `:2: key "num_cpus" is there twice`},
+		{file: "num-cpus: 1\nnum_cpus: 2\n", want: `:2: duplicate key "num_cpus"`},
 		{file: "num-cpus: [1]\n", want: "num-cpus: takes one value, not a list"},
 		{file: "worker-idle: soon\n", want: `:1: worker-idle: time: invalid duration "soon"`},
 		{file: "- a\n", want: "not a list of keys"},
@@ -130,7 +130,7 @@ func TestBadSettingsSayWhatIsWrong(t *testing.T) {
 		{args: []string{"--resources", "disk=-1"}, want: "negative"},
 		{args: []string{"--num-cpus", "-1"}, want: "negative"},
 		{args: []string{"--num-gpus", "1.5"}, want: "not a whole number"},
-		{args: []string{"--memory-high", "0"}, want: "not a share"},
+		{args: []string{"--memory-high", "0"}, want: "not a fraction"},
 		{args: []string{"--object-store-memory", "0"}, want: "no room"},
 		{args: []string{"--worker-idle", "0s"}, want: "--worker-idle"},
 		{args: []string{"--log-level", "loud"}, want: "not one of debug, info, warn, error"},

@@ -86,7 +86,7 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 				"as num-cpus", path, key.Line, key.Value)
 		}
 		if seen[name] {
-			return usagef("%s:%d: key %q is there twice", path, key.Line, key.Value)
+			return usagef("%s:%d: duplicate key %q", path, key.Line, key.Value)
 		}
 		seen[name] = true
 		if given[name] {

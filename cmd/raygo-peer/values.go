@@ -40,7 +40,7 @@ func (v sizeValue) Set(s string) error {
 		return fmt.Errorf("%q is not a size; write 512MiB, 2GB or a number of bytes", s)
 	}
 	if n == 0 {
-		return fmt.Errorf("a size of 0 leaves no room at all")
+		return fmt.Errorf("the size must be above 0")
 	}
 	*v.bytes = int64(n)
 	return nil
@@ -122,7 +122,7 @@ func (v shareValue) Set(s string) error {
 		n /= 100
 	}
 	if err != nil || math.IsNaN(n) || n <= 0 || n > v.max {
-		return fmt.Errorf("%q is not a share; write 0.95 or 95%%", s)
+		return fmt.Errorf("%q is not a fraction; write 0.95 or 95%%", s)
 	}
 	*v.share = n
 	return nil

@@ -29,10 +29,10 @@ processes, over the same transport.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Runs < 0 {
-				return usagef("--runs %d: at least 1 is needed", o.Runs)
+				return usagef("--runs %d: must be at least 1", o.Runs)
 			}
 			if p := o.Peers; cmd.Flags().Changed("peers") && (p < bench.LeastPeers || p >= fleet.MaxPeers) {
-				return usagef("--peers %d is not from %d to %d", p, bench.LeastPeers, fleet.MaxPeers-1)
+				return usagef("--peers %d is not between %d and %d", p, bench.LeastPeers, fleet.MaxPeers-1)
 			}
 			if o.Profile != "" {
 				if err := os.MkdirAll(o.Profile, 0o755); err != nil {

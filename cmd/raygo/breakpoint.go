@@ -27,7 +27,7 @@ func newBreakpoint(s *shared) *cobra.Command {
 peer. If several tasks wait, they take turns, oldest first. The command ends with the
 last of them. Ctrl-D or Ctrl-C leaves the task as it is, and you can come back.
 
-Only who may use a task's job can debug it. Without an address, the private peers of
+You need access to a task's job to debug it. Without an address, the private peers of
 your programs are asked too.`,
 		Example: "  raygo debug\n  raygo debug --list\n  raygo debug 4f1b…",
 		Args:    cobra.MaximumNArgs(1),
@@ -48,13 +48,13 @@ your programs are asked too.`,
 			case list:
 				return s.printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "waiting tasks", &rows) })
 			case rows.Total == 0 && !quiet:
-				return fmt.Errorf("no task of yours waits at a breakpoint (%s)", show.Answered(rows.Peers))
+				return fmt.Errorf("none of your tasks is waiting at a breakpoint (%s)", show.Answered(rows.Peers))
 			}
 			d := &debugSession{peers: peers, id: id, in: bufio.NewReader(cmd.InOrStdin()), Printer: s.printer(cmd)}
 			return d.run(cmd.Context())
 		},
 	}
-	cmd.Flags().BoolVar(&list, "list", false, "only list the tasks that wait")
+	cmd.Flags().BoolVar(&list, "list", false, "only list the waiting tasks")
 	cmd.Flags().BoolVar(&quiet, "quiet", false, "do not fail if no task waits")
 	return cmd
 }

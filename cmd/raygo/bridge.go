@@ -61,7 +61,7 @@ func (p *place) elsewhere(ctx context.Context) ([]string, error) {
 	addrs, err := node.Remembered(text)
 	if p.join != "" || p.joinFile != "" {
 		if err == nil && len(addrs) == 0 {
-			err = usagef("the token names no peer: give --address MULTIADDR of one, this once")
+			err = usagef("the token has no peer address: pass --address MULTIADDR this once")
 		}
 		return addrs, err
 	}
@@ -145,7 +145,7 @@ func (p *place) connectWithKey(ctx context.Context) (*ask.Client, error) {
 	}
 	addrs = own.Addrs
 	if len(addrs) == 0 {
-		return nil, usagef("the peer of this machine listens nowhere: give --address MULTIADDR of another")
+		return nil, usagef("the local peer has no listen address: pass --address MULTIADDR of another peer")
 	}
 	return p.connectAt(ctx, addrs)
 }

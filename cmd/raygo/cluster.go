@@ -16,8 +16,8 @@ import (
 func newCluster(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Make a cluster of several machines, and invite others to it",
-		Long: `Make a cluster of several machines, and invite others to it.
+		Short: "Create a cluster of several machines, and invite others to it",
+		Long: `Create a cluster of several machines, and invite others to it.
 
   raygo cluster create                              # on the first machine
   raygo-peer --cluster-key FILE --listen /ip4/0.0.0.0/tcp/4001
@@ -41,8 +41,8 @@ type created struct {
 func newClusterCreate(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create [FILE]",
-		Short: "Make the key of a new cluster",
-		Long: `Make the key of a new cluster in FILE (default cluster.key in the data directory),
+		Short: "Create the key of a new cluster",
+		Long: `Create the key of a new cluster in FILE (default cluster.key in the data directory),
 for raygo-peer --cluster-key. Anyone with the key can admit and expel members, so
 keep it only on machines that should. An existing file is never replaced.`,
 		Args: cobra.MaximumNArgs(1),
@@ -70,13 +70,13 @@ func newClusterInvite(s *shared) *cobra.Command {
 	role, ttl, user := "peer", time.Hour, ""
 	cmd := &cobra.Command{
 		Use:   "invite",
-		Short: "Make an invite that lets one machine join the cluster",
-		Long: `Make an invite that lets one machine join the cluster. Run this on a machine whose
+		Short: "Create an invite that lets one machine join the cluster",
+		Long: `Create an invite that lets one machine join the cluster. Run this on a machine whose
 peer has --cluster-key, and keep that peer running until the invite is used.
 An invite works once and contains a secret: treat it like a password.
 
 Roles: a peer runs tasks. A client runs programs on the cluster and offers no
-resources. The role read may look, but cannot change anything.
+resources. The role read has read-only access.
 
 A job belongs to the machine that submitted it. Others see it in lists, but cannot
 read its values or output, cancel it or attach to it. Machines invited with the
@@ -105,7 +105,7 @@ same --user share their jobs.`,
 			return s.printer(cmd).Value(inv, func(w io.Writer) { fmt.Fprintln(w, inv.Text) })
 		},
 	}
-	cmd.Flags().StringVar(&role, "role", role, "what the newcomer may do: peer, client or read")
+	cmd.Flags().StringVar(&role, "role", role, "role of the new machine: peer, client or read")
 	cmd.Flags().Var(lifetime.Flag(&ttl), "ttl", "how long the invite can be used, such as 12h or 30d")
 	cmd.Flags().StringVar(&user, "user", user,
 		"`NAME` of the machine's user; machines with the same name share jobs (default none)")

@@ -61,7 +61,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	ran := false
 	root = &cobra.Command{
 		Use:               "raygo",
-		Short:             "Run Go functions as tasks, and see what they do",
+		Short:             "Run Go and Python programs on a cluster, and see what they do",
 		Long:              longHelp,
 		Example:           helpExamples,
 		Version:           node.Version,

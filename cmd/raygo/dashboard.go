@@ -32,7 +32,7 @@ goes away, the page waits for it.
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if port < 0 || port > 65535 {
-				return usagef("--port %d is not from 0 to 65535", port)
+				return usagef("--port %d is not between 0 and 65535", port)
 			}
 			return s.dashboard(cmd, args, port, browse)
 		},
@@ -61,7 +61,7 @@ func (s *shared) dashboard(cmd *cobra.Command, args []string, port int, browse b
 	}
 	defer func() { err = errors.Join(err, p.close()) }()
 	fmt.Fprintln(cmd.OutOrStdout(), p.url+view)
-	fmt.Fprintln(notes, "The page is at this address until Ctrl-C.")
+	fmt.Fprintln(notes, "Serving the dashboard. Press Ctrl-C to stop.")
 	if browse {
 		openBrowser(notes, p.pass+view)
 	}
@@ -88,10 +88,10 @@ func openBrowser(notes io.Writer, url string) {
 	open, err := exec.LookPath("xdg-open")
 	switch {
 	case os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" && os.Getenv("BROWSER") == "":
-		fmt.Fprintln(notes, "There is no screen here: open it in a browser. From another machine, first: "+
+		fmt.Fprintln(notes, "No display found: open the address in a browser. From another machine, first: "+
 			"ssh -L PORT:127.0.0.1:PORT, with the port of the address.")
 	case err != nil:
-		fmt.Fprintln(notes, "There is no xdg-open here: open the address in a browser.")
+		fmt.Fprintln(notes, "xdg-open was not found: open the address in a browser.")
 	default:
 		c := exec.Command(open, url)
 		c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is not for the browser

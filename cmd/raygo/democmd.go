@@ -33,12 +33,12 @@ to a peer, it uses that cluster instead, unless you pass --peers.`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if top < 1 {
-				return usagef("--top %d: at least 1 identifier is needed", top)
+				return usagef("--top %d: must be at least 1", top)
 			}
 			own := cmd.Flags().Changed("peers")
 			switch {
 			case peers < 1 || peers > fleet.MaxPeers:
-				return usagef("--peers %d is not from 1 to %d", peers, fleet.MaxPeers)
+				return usagef("--peers %d is not between 1 and %d", peers, fleet.MaxPeers)
 			case own && s.address != "":
 				return usagef("--peers and --address conflict: either start new peers or use running ones")
 			}
@@ -123,7 +123,7 @@ func watchDemo(ctx context.Context, h *hosted, notes io.Writer, work func() erro
 // interrupted replaces an error caused by Ctrl-C with a plain message.
 func interrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
-		return errors.New("interrupted; nothing is left behind")
+		return errors.New("interrupted; everything was cleaned up")
 	}
 	return err
 }

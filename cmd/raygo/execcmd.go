@@ -98,7 +98,7 @@ func newExec(s *shared) *cobra.Command {
 	flags.BoolVar(&f.resumeFailed, "resume-failed", false, "skip the commands that the job log lists as succeeded")
 	flags.BoolVar(&f.tag, "tag", false, "begin each line of output with the input and a tab")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the commands, and run none")
-	flags.BoolP("keep-order", "k", false, "print output in the order of the inputs, which is always so")
+	flags.BoolP("keep-order", "k", false, "print output in the order of the inputs (always on)")
 	_ = cmd.RegisterFlagCompletionFunc("as", cobra.FixedCompletions(shell.Forms, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }

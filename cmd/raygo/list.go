@@ -34,7 +34,7 @@ func newList(s *shared) *cobra.Command {
 	fs := cmd.PersistentFlags()
 	fs.StringArrayVar(&f.filters, "filter", nil, "show only rows that match `KEY=VALUE` or KEY!=VALUE; "+
 		"if repeated, all must match. Keys are those of the JSON output")
-	fs.IntVar(&f.limit, "limit", 100, "rows at most")
+	fs.IntVar(&f.limit, "limit", 100, "maximum number of rows")
 	fs.BoolVar(&f.detail, "detail", false, "show every column")
 	tasks := listOf(s, f, "tasks", ipc.QueryTasks, taskColumns)
 	tasks.Flags().StringVar(&f.page, "page", "", "continue at `PAGE`, as printed at the end of the previous list")
@@ -58,7 +58,7 @@ func listOf[R any](s *shared, f *listFlags, what, op string, columns []show.Colu
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.limit < 1 {
-				return usagef("--limit %d: at least 1 row is needed", f.limit)
+				return usagef("--limit %d: must be at least 1", f.limit)
 			}
 			if err := checkFilters[R](f.filters); err != nil {
 				return err

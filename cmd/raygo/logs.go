@@ -52,8 +52,8 @@ without the function. -f prints new lines as they are written.`,
 				err = printed
 			}
 			if len(missing) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: lines of these peers are missing; "+
-					"they ran some of it and do not answer: %s\n", strings.Join(missing, ", "))
+				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: lines are missing from these peers, which do not answer: %s\n",
+					strings.Join(missing, ", "))
 			}
 			if follow && cmd.Context().Err() != nil {
 				return nil // Ctrl-C is how following ends

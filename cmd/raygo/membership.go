@@ -26,7 +26,7 @@ peer has the cluster's key, or on any member with --cluster-key FILE.
 PEER is a peer ID or a unique prefix of one. All members disconnect the peer and
 never admit it again. Its tasks run elsewhere.
 
-TOKEN is a token's ID, or a file that has the token. Nobody can join by it any more.
+TOKEN is a token's ID, or a file that has the token. Nobody can join with it after that.
 Those who did stay members, unless you add --members.
 
 A machine that has a valid token can join again under a new ID: revoke the token
@@ -95,8 +95,8 @@ func printRevoked(w io.Writer, r ipc.Revoked, before []ipc.MemberRow, members bo
 func newClusterRenew(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "renew",
-		Short: "Renew the certificates of all members that run",
-		Long: `Renew the certificates of all members that run, for 90 days, and list the members.
+		Short: "Renew the certificates of all running members",
+		Long: `Renew the certificates of all running members, for 90 days, and list the members.
 Run this on any member with --cluster-key FILE when 'raygo status' warns. The key
 stays in this command. While a peer with the key runs, there is no need for it.`,
 		Args: cobra.NoArgs,

@@ -19,7 +19,7 @@ func newMemory(s *shared) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 1 {
-				return usagef("--limit %d: at least 1 row is needed", limit)
+				return usagef("--limit %d: must be at least 1", limit)
 			}
 			c, err := s.dial(cmd)
 			if err != nil {
@@ -48,7 +48,7 @@ func printMemory(w io.Writer, m *ipc.MemoryReport) {
 	fmt.Fprintf(w, "Object store: %s of %s in %s, %s in use by processes\n",
 		show.Bytes(st.Used), show.Bytes(st.Limit), show.Many(st.Objects, "objects"), show.Bytes(st.Pinned))
 	if st.Retained > 0 {
-		fmt.Fprintf(w, "Free, and kept a while for the next objects: %s\n", show.Bytes(st.Retained))
+		fmt.Fprintf(w, "Free, cached for reuse: %s\n", show.Bytes(st.Retained))
 	}
 	fmt.Fprintf(w, "Spilled: %s now, %s ever, %s read back; %s waiting for room\n",
 		show.Bytes(st.Spilled), show.Bytes(st.SpilledEver), show.Bytes(st.Restored), show.Many(st.Waiting, "puts"))

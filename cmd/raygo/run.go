@@ -121,7 +121,7 @@ func (b *building) run(ctx context.Context, s *shared, args, platforms []string,
 		return err
 	}
 	defer func() { err = errors.Join(err, p.close()) }()
-	fmt.Fprintln(b.notes, "raygo: see the program run:", p.url)
+	fmt.Fprintln(b.notes, "raygo: dashboard:", p.url)
 	err = runDriver(ctx, command[0], command[1:], env)
 	if ctx.Err() == nil && isTerminal(b.notes) { // do not block a script
 		fmt.Fprintf(b.notes, "raygo: the program ended%s; the page stays until Ctrl-C: %s\n", endedHow(err), p.url)

@@ -66,7 +66,7 @@ func TestRunKeepsThePageUntilItIsSeen(t *testing.T) {
 	var said bytes.Buffer
 	c := run(&said)
 	if _ = c.Run(); c.ProcessState.ExitCode() != 7 ||
-		!strings.Contains(said.String(), "see the program run: http://127.0.0.1:") {
+		!strings.Contains(said.String(), "raygo: dashboard: http://127.0.0.1:") {
 		t.Errorf("exit code %d, want 7: %s", c.ProcessState.ExitCode(), &said)
 	}
 	term := newTerminal(t)

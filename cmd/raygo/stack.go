@@ -22,7 +22,7 @@ func newStack(s *shared) *cobra.Command {
 		Use:   "stack [TASK|JOB]",
 		Short: "Show where running tasks are, on all peers",
 		Long: `Print the stack of each running Go and Python task, oldest first, with the threads
-and goroutines that it started. The tasks go on. This works also for a task in an
+and goroutines that it started. Tasks keep running. It also works for a task in an
 endless loop or in native code.
 
 Without an address, the private peers of your programs are asked too.`,

@@ -19,7 +19,7 @@ import (
 func newStatus(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show peers, resources in use, and tasks that wait",
+		Short: "Show peers, resources in use, and waiting tasks",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.dial(cmd)
@@ -67,7 +67,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 	printWarnings(w, st.Warnings)
 	printAdvice(w, st.Nodes.Rows)
 	printUsage(w, st.Nodes.Rows)
-	fmt.Fprintln(w, "\nDemands (tasks that wait for a place):")
+	fmt.Fprintln(w, "\nDemands (tasks waiting for resources):")
 	if len(st.Demands) == 0 {
 		fmt.Fprintln(w, " none")
 	}
@@ -192,7 +192,7 @@ func printUsage(w io.Writer, nodes []ipc.NodeRow) {
 		if s := &nodes[i].Store; nodes[i].Alive && s.Waiting > 0 {
 			fmt.Fprintf(w, " %s wait for room in the store of peer %s", show.Count(s.Waiting), nodes[i].PeerID)
 			if s.MostJob != "" {
-				fmt.Fprintf(w, ": job %s has %s there that is in use or has nowhere else to go",
+				fmt.Fprintf(w, ": job %s has %s pinned there",
 					s.MostJob, show.Bytes(s.MostBytes))
 			}
 			fmt.Fprintln(w)

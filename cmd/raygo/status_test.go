@@ -27,7 +27,7 @@ func TestStatusSaysWhoWaitsForRoom(t *testing.T) {
 		`or has nowhere else to go
  2 wait for room in the store of peer busy
 
-Demands (tasks that wait for a place):
+Demands (tasks waiting for resources):
  7 × fill {CPU=1}: waits for room in the object store
  2 × small {CPU=1}
 `

@@ -63,7 +63,8 @@ program that ends by itself is not started again, whatever its exit code.`,
 				return err
 			}
 			if isTerminal(sub.notes) {
-				fmt.Fprintf(sub.notes, "raygo: see its output: raygo logs %s -f; await its end: raygo wait %[1]s\n", id)
+				fmt.Fprintf(sub.notes, "raygo: follow its output: raygo logs %s -f; wait for it: raygo wait %[1]s\n",
+					id)
 			}
 			return s.printer(cmd).Value(map[string]string{"job_id": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
 		},

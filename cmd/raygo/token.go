@@ -31,8 +31,8 @@ func newClusterToken(s *shared) *cobra.Command {
 	q := tokenRequest{role: "peer", ttl: member.DefaultTokenTTL}
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Make a token with which any number of machines join the cluster",
-		Long: `Make a token with which any number of machines join the cluster, until it expires.
+		Short: "Create a token that lets any number of machines join the cluster",
+		Long: `Create a token that lets any number of machines join the cluster, until it expires.
 Any member accepts it, and those who joined stay members afterwards. Run this on a
 machine whose peer has the cluster's key, or anywhere with --cluster-key FILE: then
 no peer has to run.
@@ -62,8 +62,8 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 			return s.printer(cmd).Value(t, func(w io.Writer) { fmt.Fprintln(w, t.Text) })
 		},
 	}
-	cmd.Flags().StringVar(&q.role, "role", q.role, "what the newcomers may do: peer, client or read")
-	cmd.Flags().Var(lifetime.Flag(&q.ttl), "ttl", "how long machines can join by the token, such as 12h or 30d")
+	cmd.Flags().StringVar(&q.role, "role", q.role, "role of the new machines: peer, client or read")
+	cmd.Flags().Var(lifetime.Flag(&q.ttl), "ttl", "how long the token is valid, such as 12h or 30d")
 	cmd.Flags().StringVar(&q.user, "user", "",
 		"`NAME` of the machines' user; machines with the same name share jobs (default none)")
 	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,

@@ -32,7 +32,7 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 			case o.Interval < top.LeastInterval:
 				return usagef("--interval %s is less than %s", o.Interval, top.LeastInterval)
 			case o.Frames < 0:
-				return usagef("--frames %d is negative; 0 means without end", o.Frames)
+				return usagef("--frames %d is negative; 0 means no limit", o.Frames)
 			}
 			p := s.printer(cmd)
 			if p.Format != show.Table {
@@ -62,8 +62,8 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 			return top.Run(cmd.Context(), os.Stdin, cmd.OutOrStdout(), o)
 		},
 	}
-	cmd.Flags().DurationVar(&o.Interval, "interval", o.Interval, "`TIME` from one frame to the next")
-	cmd.Flags().IntVar(&o.Frames, "frames", 0, "end after `N` frames; 0 means without end")
+	cmd.Flags().DurationVar(&o.Interval, "interval", o.Interval, "`TIME` between frames")
+	cmd.Flags().IntVar(&o.Frames, "frames", 0, "exit after `N` frames; 0 means no limit")
 	return cmd
 }
 

@@ -17,7 +17,7 @@ import (
 func newVet() *cobra.Command {
 	return &cobra.Command{
 		Use:   "vet [PACKAGE]...",
-		Short: "Find code that keeps tasks from running in parallel",
+		Short: "Find code that prevents tasks from running in parallel",
 		Long: `Check the source of programs that use raygo, as 'go vet' does. It reports code that
 works but wastes the cluster: Get inside the loop that submits, Get of refs one by
 one in submission order, and goroutines that outlive their task. It also reports

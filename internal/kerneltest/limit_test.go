@@ -150,7 +150,7 @@ func wantKilled(ctx context.Context, t *testing.T, what string, r raygo.Ref[int]
 func TestDoctorFindsTheUnit(t *testing.T) {
 	u := newUnit(t)
 	out, err := u.command("doctor").Output()
-	if want := "tasks are held to the memory that they ask for, in " + u.group; !strings.Contains(string(out), want) {
+	if want := "memory limits of tasks are enforced, in " + u.group; !strings.Contains(string(out), want) {
 		t.Errorf("doctor does not say %q: %v\n%s", want, err, out)
 	}
 }

@@ -47,7 +47,7 @@ func (f *fake) explain(task string, at time.Duration) (*ipc.Explanation, error) 
 		x.Detail.Bids = append(x.Detail.Bids, b)
 	}
 	slices.SortFunc(x.Detail.Bids, func(a, b ipc.Bid) int { return int(a.Total - b.Total) })
-	x.Decisions = []string{fmt.Sprintf("peer %s was chosen for it, of %d that were compared", row.PeerID, len(f.peers))}
+	x.Decisions = []string{fmt.Sprintf("peer %s was chosen from %d candidates", row.PeerID, len(f.peers))}
 	id := f.taskID(r)
 	before := raygo.NewTaskID(id.Job(), id.Proc(), max(id.Seq(), 2)-1)
 	x.Detail.Arguments = []ipc.ObjectRow{

@@ -32,7 +32,7 @@ func MayGoOn(r *ipc.JobRow) bool {
 }
 
 // cutReason is the Reason of a job whose end is missing from a damaged archive.
-const cutReason = "its history on disk is cut short: how it ended is not known, and its counts are too low"
+const cutReason = "its history on disk is truncated: its final state is unknown, and its counts are too low"
 
 // mend gives an end to each archived job that has none, and marks those whose history is cut.
 func (p *Archiver) mend(files *archive.Files) error {
@@ -54,7 +54,7 @@ func (p *Archiver) mend(files *archive.Files) error {
 		lostEnd := endless && !wasOpen && (cut || ran.Open != nil)
 		if cut || lostEnd {
 			row.Cut = true
-			p.log.Warn("the history of a job is cut short; lists of its tasks are incomplete", "job", id)
+			p.log.Warn("the history of a job is truncated; lists of its tasks are incomplete", "job", id)
 		}
 		switch {
 		case lostEnd:
@@ -130,7 +130,8 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	row.Tasks = row.Finished + row.Failed + missing
 	switch {
 	case detached:
-		row.State, row.Reason = ipc.JobUnknown, "its owner was killed, or the machine stopped; its log may go on"
+		row.State, row.Reason = ipc.JobUnknown,
+			"its owner was killed, or the machine stopped; the job may continue from its log"
 	case row.State != ipc.JobUnknown:
 		row.State, row.Reason = ipc.JobFailed, peerKilled
 	}

@@ -107,13 +107,13 @@ func (h *Host) advice(r Report, local bool) []string {
 	case len(r.Addrs) == 0:
 		list = append(list, "it listens at no address: others can work with it only while it is connected to them")
 	case local:
-		list = append(list, "it listens on this machine only: peers of others need an address of a network")
+		list = append(list, "it listens on this machine only: other machines need a network address")
 	case r.Reachability == Private && len(r.Relays) == 0:
 		list = append(list, "it cannot be dialled from outside and has no relay: have other members relay (--relay "+
 			"there and here), forward its port and say so (--announce), or have the router do it (--port-map)")
 	case r.Reachability == unknown:
-		list = append(list, "nobody outside has tried to dial it yet, which takes a peer with an address of the "+
-			"internet: on a private network, say that it is public (--reach public)")
+		list = append(list, "nobody outside has tried to dial it yet, which requires a peer with a public address: "+
+			"on a private network, say that it is public (--reach public)")
 	}
 	if r.Relayed > 0 && !h.cfg.HolePunch {
 		list = append(list, fmt.Sprintf(

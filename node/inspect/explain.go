@@ -45,7 +45,7 @@ func inWords(x *ipc.Explanation, detail bool) {
 	if bids := x.Detail.Bids; len(bids) > 1 {
 		if i := slices.IndexFunc(bids, func(b ipc.Bid) bool { return b.Won }); i >= 0 {
 			x.Decisions = append(x.Decisions,
-				fmt.Sprintf("peer %s was chosen for it, of %d that were compared", bids[i].PeerID, len(bids)))
+				fmt.Sprintf("peer %s was chosen from %d candidates", bids[i].PeerID, len(bids)))
 		}
 	}
 	if !detail {
@@ -82,7 +82,7 @@ func attemptText(r *ipc.TaskRow) string {
 		}
 	}
 	if r.CauseTaskID != "" {
-		text += fmt.Sprintf(", since task %s of %s failed, which makes an argument of it",
+		text += fmt.Sprintf(", because its argument's task %s (%s) failed",
 			r.CauseTaskID, r.CauseFuncName)
 	}
 	if r.ErrorType != "" {

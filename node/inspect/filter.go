@@ -187,12 +187,12 @@ func Resolve(what, prefix string, ids []string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", raygo.Fail(raygo.CodeRefused, "there is no %s %s here; list %ss shows what there is",
+		return "", raygo.Fail(raygo.CodeRefused, "there is no %s %s here; see 'raygo list %ss'",
 			what, prefix, what)
 	case 1:
 		return last, nil
 	}
-	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d begin with it; give more of it",
+	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d IDs begin with it; use a longer prefix",
 		what, prefix, len(found))
 }
 

@@ -41,7 +41,8 @@ func (l lists) enter(ctx context.Context, own chan struct{}) *raygo.Failure {
 		return nil
 	case <-ctx.Done():
 		<-own
-		return raygo.Fail(raygo.CodeQueueFull, "%d lists are under way, the limit, and none was read within %s",
+		return raygo.Fail(raygo.CodeQueueFull,
+			"%d lists are in progress, which is the limit, and none was read within %s",
 			maxLists, listWait)
 	}
 }

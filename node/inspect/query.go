@@ -190,7 +190,7 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 	in.state.Unlock()
 	if !ok {
 		return nil, raygo.Fail(raygo.CodeObjectFreed,
-			"there is no object %s here: it was released, or is of a job that ended", q.ID)
+			"there is no object %s here: it was released, or its job has ended", q.ID)
 	}
 	switch v.Value.Kind {
 	case msg.Inline:

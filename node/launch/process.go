@@ -53,7 +53,7 @@ func (p *Process) hold(bytes int64) {
 	}
 	var err error
 	if p.limit, err = p.l.cfg.Groups.Limit(p.started.PID, bytes+workerNeeds); err != nil {
-		p.l.log.Warn("a worker is not held to the memory that its tasks ask for", "pid", p.started.PID, "err", err)
+		p.l.log.Warn("the memory limit of a worker is not enforced", "pid", p.started.PID, "err", err)
 	}
 }
 

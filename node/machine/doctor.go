@@ -129,10 +129,10 @@ func chosen(s string) string {
 func (r root) cgroup2() Finding {
 	f := Finding{Name: "cgroup v2"}
 	dir, err := cgroup.Find(string(r))
-	const without = "; without it a task is ended for its memory when the machine runs short, not before"
+	const without = "; without it a task is killed only when the machine runs out of memory"
 	switch {
 	case err == nil:
-		f.OK, f.Value = true, "tasks are held to the memory that they ask for, in "+dir
+		f.OK, f.Value = true, "memory limits of tasks are enforced, in "+dir
 	case errors.Is(err, cgroup.ErrNone):
 		f.Value, f.Advice = "not mounted", "boot with systemd.unified_cgroup_hierarchy=1"+without
 	case errors.Is(err, cgroup.ErrNoMemory):

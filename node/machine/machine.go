@@ -134,7 +134,7 @@ func clockError(now, boot time.Time) error {
 	case now.Before(earliest):
 		return fmt.Errorf("the clock says %s: it is not set", now.Format(time.DateOnly))
 	case !boot.IsZero() && boot.After(now.Add(time.Minute)):
-		return errors.New("the machine started later than now: the clock was set back")
+		return errors.New("the boot time is in the future: the clock was set back")
 	}
 	return nil
 }

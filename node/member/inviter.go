@@ -26,7 +26,7 @@ const (
 )
 
 // ErrTooManyInvites refuses an invite when MaxInvites are open.
-var ErrTooManyInvites = errors.New("this peer has as many open invites as it can")
+var ErrTooManyInvites = errors.New("this peer has reached its limit of open invites")
 
 // errUnknownInvite stays at the member. The newcomer only sees its handshake fail.
 var errUnknownInvite = errors.New("it shows an invite that was not made here, or long ago")

@@ -17,7 +17,7 @@ const loopbackKey = "loopback.key"
 // never replaced, so processes that start at the same time agree.
 func LoopbackAuthority(dir string) (*Authority, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make a place for the key of this user's peers: %w", err)
+		return nil, fmt.Errorf("create a directory for the key of this user's peers: %w", err)
 	}
 	file := filepath.Join(dir, loopbackKey)
 	a, err := loadLoopback(file)

@@ -20,7 +20,7 @@ import (
 const MaxMembers = 16384
 
 // ErrTooManyMembers refuses a handshake when MaxMembers are remembered.
-var ErrTooManyMembers = errors.New("this peer remembers as many members as it can")
+var ErrTooManyMembers = errors.New("this peer has reached its limit of members")
 
 // Membership is a peer's place in a cluster: its own certificate, the cluster's
 // public key, who was expelled, and what connected members have shown. It is

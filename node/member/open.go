@@ -152,7 +152,7 @@ func (o *Opened) holdKey(cfg OpenConfig) error {
 		return err
 	}
 	if err := o.Store.saveWithoutKey(a, o.cert, cfg.TTL, time.Now()); err != nil {
-		cfg.Logger.Warn("this peer will be no member if it starts without the cluster's key", "err", err)
+		cfg.Logger.Warn("this peer will not be a member if it starts without the cluster's key", "err", err)
 	}
 	return nil
 }

@@ -212,8 +212,8 @@ func (s *Store) DenyList(clusterPub []byte) (DenyList, error) {
 	}
 	if err != nil {
 		return none, damaged("the kept deny list",
-			s.path(deniedFile), "start again: members that this peer connects to send theirs, "+
-				"and whom none of them has, expel again with 'raygo cluster revoke'", err)
+			s.path(deniedFile), "start again: it gets the list from other members; "+
+				"if a peer is missing from it, repeat 'raygo cluster revoke'", err)
 	}
 	return d, nil
 }
@@ -266,7 +266,7 @@ func (s *Store) invites(cluster string) (map[string]invited, error) {
 		return nil, fmt.Errorf("read the kept invites: %w", err)
 	}
 	var w wireInvites
-	const remedy = "make anew the invites that nobody has used yet: raygo cluster invite"
+	const remedy = "create the unused invites again: raygo cluster invite"
 	if err := decode(b, maxInvitesFile, &w); err != nil {
 		return nil, damaged("the kept invites", s.path(invitesFile), remedy, err)
 	}

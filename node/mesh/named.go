@@ -41,7 +41,7 @@ func (m *Mesh) follow(ctx context.Context, addr string) {
 		err := m.connectNamed(ctx, addr)
 		if err != nil && !warned && pause == searchEvery && len(m.Linked()) == 0 && ctx.Err() == nil {
 			warned = true
-			m.log.Warn("no member answers at a bootstrap address; it is tried on", "addr", addr, "err", err)
+			m.log.Warn("no member answers at a bootstrap address; still trying", "addr", addr, "err", err)
 		}
 		if err == nil && len(m.Linked()) > 0 {
 			pause = min(4*pause, searchEvery)

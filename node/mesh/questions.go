@@ -60,7 +60,7 @@ func (a *asks) begin(peer string) (uint32, *askState, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.open) >= maxOpenAsks {
-		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d questions to other peers are under way, the limit",
+		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d queries to other peers are in flight, which is the limit",
 			maxOpenAsks)
 	}
 	a.next++

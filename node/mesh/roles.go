@@ -104,7 +104,7 @@ func (m *Mesh) notOpen(role member.Role) error {
 		return raygo.Fail(raygo.CodeRefused, "peer %s refuses: the caller is no longer a member", m.id)
 	}
 	return raygo.Fail(raygo.CodeRefused,
-		"the role %s may look, not change anything: an invite of role client or peer is needed", role)
+		"the role %s is read-only: an invite of role client or peer is needed", role)
 }
 
 // CallerAt is the member at the other end of a link.

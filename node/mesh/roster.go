@@ -316,7 +316,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	now := time.Now()
 	offer := w.m.offerOf(&a, role)
 	if role == member.RolePeer && offer != &a {
-		w.m.log.Warn("a peer isolates tasks less than is asked for: none of this peer's jobs run there",
+		w.m.log.Warn("a peer's isolation is weaker than required: this peer's jobs do not run there",
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)

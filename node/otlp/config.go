@@ -49,7 +49,8 @@ func FromEnvironment(get func(string) string) (Config, error) {
 	}
 	if u, err := url.Parse(c.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return Config{}, fmt.Errorf(
-			"OTEL_EXPORTER_OTLP_ENDPOINT: %q is no address of a collector: want one as http://localhost:4318", c.URL)
+			"OTEL_EXPORTER_OTLP_ENDPOINT: %q is not a collector's address: want one such as http://localhost:4318",
+			c.URL)
 	}
 	if p := either("PROTOCOL"); p != "" && p != "http/protobuf" {
 		return Config{}, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL: a peer speaks http/protobuf, not %q: "+
@@ -121,7 +122,7 @@ func sampled(sampler, arg string) (float64, error) {
 		}
 		share, err := strconv.ParseFloat(arg, 64)
 		if err != nil || math.IsNaN(share) || share < 0 || share > 1 {
-			return 0, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q: want a share from 0 to 1", arg)
+			return 0, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q: want a fraction from 0 to 1", arg)
 		}
 		return share, nil
 	}

@@ -17,7 +17,7 @@ import (
 const maxLogRead = 1 << 20
 
 // logGone takes the place of output that is no longer kept.
-const logGone = "(raygo: older output is not kept any more)\n"
+const logGone = "(raygo: older output is no longer stored)\n"
 
 // Reader reads the output of a task or a job in pieces of whole lines. It can continue when more is
 // written.

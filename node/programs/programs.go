@@ -68,7 +68,7 @@ func (d *Dir) Open(name string) (*launch.Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(fmt.Errorf("kept program %s has other bytes than its name says: %w",
+	return nil, errors.Join(fmt.Errorf("stored program %s does not match its hash: %w",
 		path, objects.ErrCorrupt), os.Remove(path))
 }
 

@@ -57,7 +57,7 @@ func Look(path string) (Interpreter, error) {
 			return in, nil
 		}
 	}
-	return Interpreter{}, fmt.Errorf("%s is no Python 3.10 or later: name the path that sys.executable has", path)
+	return Interpreter{}, fmt.Errorf("%s is not Python 3.10 or later: pass the path in sys.executable", path)
 }
 
 // Find lists one interpreter for each version, ordered by version. These are the named ones, if

@@ -26,7 +26,7 @@ func TestFooterSaysWhatWasCutAndWhoAnswered(t *testing.T) {
 			1, 1, false, ipc.Asked{Asked: 3, Answered: 2, Missing: []string{"12D3KooWabcdefgh"}},
 			"1 task; 2 of 3 peers answered, not 12D3KooWabcdefgh",
 		},
-		{1, 1, false, ipc.Asked{Asked: 1, Answered: 1, Kept: true}, "1 task; from the history that its peer keeps"},
+		{1, 1, false, ipc.Asked{Asked: 1, Answered: 1, Kept: true}, "1 task; from the peer's history"},
 		{
 			100, 250, true, ipc.Asked{Asked: 48, Answered: 47},
 			"100 of 250 tasks shown; --limit N shows more, --filter KEY=VALUE fewer; 47 of 48 peers answered",

@@ -26,10 +26,10 @@ func List[R any](p Printer, what string, rows ipc.Rows[R], columns []Column[R], 
 		fmt.Fprintln(w, Footer(what, len(rows.Rows), rows.Total, rows.Truncated, rows.Peers))
 		if rows.Forgotten > 0 {
 			fmt.Fprintln(w, Count(rows.Forgotten),
-				"that ended before are no longer listed; 'raygo summary' counts them")
+				"older ones are no longer listed; 'raygo summary' counts them")
 		}
 		if rows.Next != "" {
-			fmt.Fprintln(w, "the next ones: --page", rows.Next)
+			fmt.Fprintln(w, "next page: --page", rows.Next)
 		}
 	})
 }
@@ -100,10 +100,10 @@ func Footer(what string, shown, total int, truncated bool, peers ipc.Asked) stri
 // Answered says how many of the peers answered, and which did not.
 func Answered(peers ipc.Asked) string {
 	if peers.Cut {
-		return "from the history that its peer keeps, which is cut short: some are missing"
+		return "from the peer's history, which is truncated: some rows are missing"
 	}
 	if peers.Kept {
-		return "from the history that its peer keeps"
+		return "from the peer's history"
 	}
 	s := fmt.Sprintf("%d of %d peers answered", peers.Answered, peers.Asked)
 	if len(peers.Missing) == 0 {

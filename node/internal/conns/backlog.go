@@ -29,7 +29,7 @@ func (p *Proc) waitForJob() {
 	case !p.halted.Load():
 		p.heedless = 0
 	case p.worker == 0 && p.heedless > 2*ipc.MaxUnread:
-		p.table.Logger.Warn("a program makes calls although its job has too many: it is not read until some have ended",
+		p.table.Logger.Warn("a program keeps making calls past its job's limit: it is blocked until some finish",
 			"proc", p.id, "pid", p.pid)
 		p.pause(haltLook, p.halted.Load)
 		p.heedless = 0

@@ -33,7 +33,7 @@ func (p *Proc) query(b []byte) error {
 	if p.asking.Add(1) > maxQueries {
 		p.asking.Add(-1)
 		p.answer(id, &ipc.Answer{
-			Failure: raygo.Fail(raygo.CodeQueueFull, "%d questions are under way on this connection, its limit",
+			Failure: raygo.Fail(raygo.CodeQueueFull, "%d queries are in flight on this connection, which is the limit",
 				maxQueries),
 		})
 		return nil

@@ -111,7 +111,7 @@ func (s site) lock(dir string, adopt bool) (*dataLock, error) {
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the data directory is not ours to write: %w", startup.ErrConfig, err)
+		return nil, fmt.Errorf("%w: the data directory is not writable: %w", startup.ErrConfig, err)
 	}
 	if err := s.take(dir, f, adopt); err != nil {
 		_ = f.Close()
@@ -179,7 +179,8 @@ func (s site) inUse(dir string, f *os.File) error {
 	const advice = "stop that one, or choose another with --data-dir"
 	pid, _ := holderOf(f)
 	if host := hostOf(dir); host != s.host && (host != "" || s.network) {
-		return fmt.Errorf("data directory %s is %w (process %d %w %q): %s; one that was killed lets go within a minute",
+		return fmt.Errorf(
+			"data directory %s is %w (process %d %w %q): %s; the lock of a killed peer expires within a minute",
 			dir, startup.ErrInUse, pid, errOtherHost, host, advice)
 	}
 	return fmt.Errorf("data directory %s is %w (process %d): %s", dir, startup.ErrInUse, pid, advice)

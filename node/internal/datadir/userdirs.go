@@ -118,7 +118,7 @@ func socketIn(dir string) (path string, remove func() error, err error) {
 	}
 	dir, remove, err = tempDirIn("/tmp")
 	if err != nil {
-		return "", nil, fmt.Errorf("%s is no path for a socket, and /tmp has no place for one: %w", path, err)
+		return "", nil, fmt.Errorf("%s cannot be a socket's path, and creating one in /tmp failed: %w", path, err)
 	}
 	short := filepath.Join(dir, name)
 	_ = os.Symlink(short, path) // without the link, only PrivateSockets misses the peer

@@ -114,7 +114,7 @@ func (k *Keeper) Waiting() (rows []ipc.JobRow) {
 			continue
 		}
 		row := k.Jobs.RowOf(l.Job, &info, &sched.JobView{Pending: l.Pending, Finished: l.Finished, Failed: l.Failed})
-		row.State, row.Reason = ipc.JobUnknown, cmp.Or(waitingFor(k.Self.ID, l.WaitsFor), "no owner of it is in reach")
+		row.State, row.Reason = ipc.JobUnknown, cmp.Or(waitingFor(k.Self.ID, l.WaitsFor), "its owner is unreachable")
 		rows = append(rows, row)
 	}
 	return rows

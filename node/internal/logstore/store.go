@@ -64,7 +64,7 @@ func (s *Store) Open() error {
 	}
 	dir, jobs, err := joblog.Open(s.Path, s.Sync)
 	if err != nil {
-		return fmt.Errorf("open the logs of detached jobs: %w; --job-log off does without them", err)
+		return fmt.Errorf("open the logs of detached jobs: %w; use --job-log off to run without them", err)
 	}
 	s.dir, s.wake = dir, make(chan struct{}, 1)
 	s.refused = map[raygo.JobID]error{}
@@ -208,12 +208,12 @@ func (s *Store) store(e *msg.WriteLog, failed map[raygo.JobID]bool) bool {
 	}
 	if err != nil {
 		failed[e.Job] = true
-		s.Logger.Error("write the log of a detached job; it goes on in memory", "job", e.Job, "err", err)
+		s.Logger.Error("cannot write the log of a detached job; continuing in memory", "job", e.Job, "err", err)
 	} else if e.Record != nil {
 		return true
 	}
 	if err := s.dir.Remove(e.Job); err != nil {
-		s.Logger.Error("remove the log of a detached job; this copy stands still", "job", e.Job, "err", err)
+		s.Logger.Error("cannot remove the log of a detached job; this replica has stopped", "job", e.Job, "err", err)
 		return false
 	}
 	return e.Record != nil

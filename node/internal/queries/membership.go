@@ -22,7 +22,7 @@ func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 		return s.Mesh.Membership(), nil
 	case !a.Governs:
 		return nil, raygo.Fail(raygo.CodeRefused,
-			"who is a member is decided by the raygo command on the machine of a peer with the cluster's key")
+			"only the raygo command on a machine with the cluster's key can change the membership")
 	case q.Op == ipc.QueryInvite:
 		return s.Mesh.Invite(q)
 	case q.Op == ipc.QueryToken:

@@ -24,7 +24,7 @@ func (s *Server) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	}
 	program, cid := s.Jobs.ProgramOf(ctx, id.Job())
 	if program == "" {
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is not kept any more", id.Job())
+		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is no longer stored", id.Job())
 	}
 	spec := &ipc.ReplaySpec{
 		Program: program, CID: cid, Class: cl.Def, Task: id.String(), Attempt: e.Attempt,
@@ -56,6 +56,6 @@ func (s *Server) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, erro
 		}
 		return b, nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "argument %s was put together of parts; such a task cannot be replayed",
+	return nil, raygo.Fail(raygo.CodeRefused, "argument %s consists of several objects; such a task cannot be replayed",
 		r.ID)
 }

@@ -78,7 +78,7 @@ func (r *Remote) Send(k wire.Kind, body any) error {
 // drops the link otherwise. The loop is held.
 func (r *Remote) tooLarge(m msg.Message, err error) {
 	t := r.table
-	f := raygo.Fail(raygo.CodeRefused, "its values are too large to travel between peers in one piece: %v", err)
+	f := raygo.Fail(raygo.CodeRefused, "its values are too large for one message between peers: %v", err)
 	switch m := m.(type) {
 	case *msg.Assign:
 		d := &msg.Done{}

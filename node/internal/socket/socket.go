@@ -100,7 +100,7 @@ func removeSocket(path string) error {
 		return nil
 	}
 	if st.Mode()&os.ModeSocket == 0 {
-		return fmt.Errorf("%w: %s is there and is not a socket", startup.ErrConfig, path)
+		return fmt.Errorf("%w: %s exists and is not a socket", startup.ErrConfig, path)
 	}
 	return os.Remove(path)
 }
@@ -175,7 +175,7 @@ func (s *Socket) restore() (_ listener, made bool) {
 		s.log.Warn("the socket is gone, and cannot be made again", "err", err)
 		return listener{}, false
 	}
-	s.log.Info("programs would find no socket, so the peer listens again", "socket", path)
+	s.log.Info("the socket file was removed; listening again", "socket", path)
 	s.listeners = append(s.listeners, l)
 	return l, true
 }

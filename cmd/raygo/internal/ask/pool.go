@@ -37,7 +37,8 @@ func (p *Pool) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error
 	case p.slots <- struct{}{}:
 		defer func() { <-p.slots }()
 	case <-ctx.Done():
-		return fmt.Errorf("ask %s: %d questions are under way, the limit: %w", q.Op, maxAsking, context.Cause(ctx))
+		return fmt.Errorf("ask %s: %d queries are in flight, which is the limit: %w",
+			q.Op, maxAsking, context.Cause(ctx))
 	}
 	told := false
 	tell := func(body []byte) error { told = true; return fn(body) }

@@ -22,7 +22,7 @@ func callWorkloads() []workload {
 		asyncWorkload("single_client_tasks_async_10000", 10_000),
 		grainWorkload("metg", 0, 50),
 		{
-			name: "task_events", what: "calls with 10,000 under way, whose rows, times and counts are kept",
+			name: "task_events", what: "calls with 10,000 in flight, with task events",
 			unit: "tasks/s", higher: true, target: target{ratio: 0.95}, beside: "the same with EnableTaskEvents(false)",
 			run: eventCalls(returnFunc), floor: eventCalls(returnFunc.Options(raygo.EnableTaskEvents(false))),
 		},
@@ -36,7 +36,7 @@ func callWorkloads() []workload {
 
 func asyncWorkload(name string, window int) workload {
 	return workload{
-		name: name, what: "calls with " + strconv.Itoa(window) + " under way", unit: "tasks/s", higher: true,
+		name: name, what: "calls with " + strconv.Itoa(window) + " in flight", unit: "tasks/s", higher: true,
 		target: target{ratio: 0.4}, beside: "pipelined echo", ops: asyncCalls,
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			ctx, err := st.driver(ctx)

@@ -17,7 +17,7 @@ func detachedWorkloads() []workload {
 			beside: beside, run: jobCalls(micros, 1, raygo.Detached()), floor: jobCalls(micros, 1),
 		},
 		{
-			name: "detached_tasks_async", what: "calls of a detached job with 2,000 under way", unit: "tasks/s",
+			name: "detached_tasks_async", what: "calls of a detached job with 2,000 in flight", unit: "tasks/s",
 			higher: true, target: target{ratio: 0.85},
 			beside: beside, run: jobCalls(rate, 2000, raygo.Detached()), floor: jobCalls(rate, 2000),
 		},

@@ -17,12 +17,12 @@ const largeBytes = 64 << 20
 func largeWorkloads() []workload {
 	ws := []workload{
 		{
-			name: "put_gigabytes_fresh", what: "Put of 64 MiB where memory was never touched",
+			name: "put_gigabytes_fresh", what: "Put of 64 MiB into fresh memory",
 			unit: "GB/s", higher: true, target: target{ratio: 1}, beside: "write to a fresh file in memory",
 			run: putFresh, floor: writeFresh,
 		},
 		{
-			name: "put_gigabytes_recycled", what: "Put of 64 MiB where released values were",
+			name: "put_gigabytes_recycled", what: "Put of 64 MiB into reused memory",
 			unit: "GB/s", higher: true, target: target{ratio: 0.5}, beside: "memcpy",
 			run: putRecycled, floor: copyLarge,
 		},
@@ -38,19 +38,19 @@ func largeWorkloads() []workload {
 	small := func(ctx context.Context, st *stage) (float64, error) { return getMapped(ctx, st, 1<<20, 5) }
 	for _, w := range []workload{
 		{
-			name: "get_large_64MiB", what: "the same of 64 MiB",
+			name: "get_large_64MiB", what: "the same with 64 MiB",
 			run: func(ctx context.Context, st *stage) (float64, error) {
 				return getMapped(ctx, st, st.size(64<<20, 16<<20), 5)
 			},
 		},
 		{
-			name: "get_large_1GiB", what: "the same of 1 GiB", most: 3,
+			name: "get_large_1GiB", what: "the same with 1 GiB", most: 3,
 			run: func(ctx context.Context, st *stage) (float64, error) {
 				return getMapped(ctx, st, st.size(1<<30, 64<<20), 3)
 			},
 		},
 	} {
-		w.unit, w.target, w.beside, w.floor = "µs", target{ratio: 2}, "the same of 1 MiB: the time is constant", small
+		w.unit, w.target, w.beside, w.floor = "µs", target{ratio: 2}, "the same with 1 MiB: the time is constant", small
 		ws = append(ws, w)
 	}
 	return ws

@@ -13,7 +13,7 @@ const (
 
 func multiWorkloads() []workload {
 	return []workload{{
-		name: "multi_client_tasks_async", what: "4 drivers, each with 1,000 calls under way",
+		name: "multi_client_tasks_async", what: "4 drivers, each with 1,000 calls in flight",
 		unit: "tasks/s", higher: true, target: target{ratio: 0.4}, beside: "4 pipelined echoes",
 		run: func(_ context.Context, st *stage) (float64, error) {
 			if err := st.startPeer(); err != nil {

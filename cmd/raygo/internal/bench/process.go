@@ -55,7 +55,7 @@ func startProcess(role string, args ...string) (*process, string, error) {
 func (p *process) line() (string, error) {
 	s, err := p.out.ReadString('\n')
 	if err != nil {
-		return "", fmt.Errorf("it ended without a word: %w", err)
+		return "", fmt.Errorf("it exited without output: %w", err)
 	}
 	return strings.TrimSpace(s), nil
 }

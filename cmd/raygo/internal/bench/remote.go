@@ -67,7 +67,7 @@ func streamSync(ctx context.Context, st *stage) (float64, error) {
 func remoteRate(n int) workload {
 	const window = 2000
 	return workload{
-		name: fmt.Sprintf("remote_tasks_%d_peers", n), what: "calls with 2,000 under way, all run by peers elsewhere",
+		name: fmt.Sprintf("remote_tasks_%d_peers", n), what: "calls with 2,000 in flight, all run by peers elsewhere",
 		unit: "tasks/s", higher: true,
 		beside: "pipelined echo over a bare libp2p stream",
 		run: func(ctx context.Context, st *stage) (float64, error) {

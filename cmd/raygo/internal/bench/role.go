@@ -57,7 +57,7 @@ func serve(role string, args []string) error {
 	case "driver":
 		return drive(arg(0))
 	}
-	return errors.New("there is no such role")
+	return errors.New("unknown role")
 }
 
 // untilStdinEnds returns a context that is cancelled when stdin closes.

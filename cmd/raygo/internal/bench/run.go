@@ -54,7 +54,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	st := &stage{quick: o.Quick, profile: o.Profile}
 	defer st.close()
 	if st.dir, err = os.MkdirTemp("", "raygo-bench-"); err != nil {
-		return nil, fmt.Errorf("make a place for sockets: %w", err)
+		return nil, fmt.Errorf("create a directory for sockets: %w", err)
 	}
 	rep := &Report{
 		Time: time.Now().UTC().Truncate(time.Second), Go: runtime.Version(), CPUs: runtime.NumCPU(),

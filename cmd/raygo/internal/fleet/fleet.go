@@ -58,7 +58,7 @@ func Start(ctx context.Context, o Options) (*Fleet, error) {
 	}
 	dir, remove, err := node.SocketDir()
 	if err != nil {
-		return nil, fmt.Errorf("make a place for peers: %w", err)
+		return nil, fmt.Errorf("create a directory for the peers: %w", err)
 	}
 	f := &Fleet{o: o, dir: dir, remove: remove}
 	if err := f.start(ctx); err != nil {

@@ -303,7 +303,7 @@ func printFailure(w io.Writer, f *raygo.Failure) {
 // Kept reports whether the program of spec is on this machine.
 func Kept(spec *ipc.ReplaySpec) error {
 	if _, err := os.Stat(spec.Program); err != nil {
-		return fmt.Errorf("the program is not kept on this machine any more: %w", err)
+		return fmt.Errorf("the program is no longer stored on this machine: %w", err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, e
 // value converts a value of a ReplaySpec: a format byte, followed by the bytes.
 func (a *arena) value(id raygo.ObjectID, b []byte) (ipc.Value, error) {
 	if len(b) == 0 {
-		return ipc.Value{}, fmt.Errorf("the value of %s is not kept any more", id)
+		return ipc.Value{}, fmt.Errorf("the value of %s is no longer stored", id)
 	}
 	f, b := ipc.Format(b[0]), b[1:]
 	if len(b) <= raygo.InlineLimit {

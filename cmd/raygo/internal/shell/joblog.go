@@ -124,7 +124,7 @@ func parseJobLog(text string) (lines []string, succeeded map[logEntry]bool, err 
 		case i == len(all)-1 && strings.HasPrefix(text, jobLogHeader): // its writer was killed
 		default:
 			return nil, nil, fmt.Errorf("line %d does not have the nine tab-separated fields of a job log: "+
-				"mend or delete the file, or name another", i+1)
+				"fix or delete the file, or name another", i+1)
 		}
 	}
 	return lines, succeeded, nil

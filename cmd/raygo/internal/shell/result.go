@@ -69,7 +69,7 @@ func (r *Result) Hint() string {
 
 // errMixedRuns means that a peer was lost while it sent an outcome. raygo continues a stream with the
 // items of another attempt, but a command need not write the same twice.
-var errMixedRuns = errors.New("its peer was lost again and again while the output was on its way")
+var errMixedRuns = errors.New("its peer was lost repeatedly while sending the output")
 
 // maxMixedRuns bounds how often a command runs again for that reason.
 const maxMixedRuns = 3
