@@ -5,17 +5,20 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
+
+	raygo "github.com/raygo/raygo"
 )
 
 var logs = flag.Uint64("logs", pinnedLogs, "random logs that TestEntriesKeepTheirMeaning applies")
 
 // pinnedDigest is what the first release makes of pinnedLogs random logs: the results of each entry, and
-// the state after every fourth.
+// the state after every fourth. The messages of failures are left out: no rule depends on their wording.
 const (
 	pinnedLogs   = 150
-	pinnedDigest = "ba77b88d07e5c67bdd708a41"
+	pinnedDigest = "1c44afa78938cd220a5b15a0"
 )
 
 // Followers of other releases, and later ones that read a stored log, apply the same entries. If they
@@ -29,7 +32,7 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 			results := s.Apply(a.next(), nil)
 			fmt.Fprintln(digest, len(results), describe(results))
 			if i%4 == 0 {
-				digest.Write(encode(s.Snapshot()))
+				digest.Write(withoutMessages(encode(s.Snapshot())))
 			}
 		}
 	}
@@ -38,5 +41,32 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 	if *logs == pinnedLogs && got != pinnedDigest {
 		t.Errorf("want %s: an entry does something else than in the first release. If only the test's author "+
 			"has changed, take the digest from a run of this test on that release", pinnedDigest)
+	}
+}
+
+// withoutMessages copies a log, with an empty Message in each failure.
+func withoutMessages(log []byte) (plain []byte) {
+	for r := (reader{rest: log}); len(r.rest) > 0; {
+		e := r.entry()
+		clearMessages(shapes[kindOf[reflect.TypeOf(e)]], reflect.ValueOf(e).Elem())
+		plain = Append(plain, e)
+	}
+	return plain
+}
+
+func clearMessages(sh *shape, v reflect.Value) {
+	switch {
+	case sh.typ == reflect.TypeFor[raygo.Failure]():
+		v.FieldByName("Message").SetString("")
+	case sh.kind == reflect.Struct:
+		for _, field := range sh.fields {
+			clearMessages(field, v.Field(field.index))
+		}
+	case sh.kind == reflect.Pointer && !v.IsNil():
+		clearMessages(sh.elem, v.Elem())
+	case sh.kind == reflect.Slice && !sh.bytes:
+		for i := range v.Len() {
+			clearMessages(sh.elem, v.Index(i))
+		}
 	}
 }
