@@ -57,7 +57,7 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.jobs.Warn(e.Job, e.Text, e.Hint)
 	case *msg.OOMKill:
 		if e.Worker == 0 {
-			n.log.Debug("short of memory, and no task runs", "why", e.Reason)
+			n.log.Debug("low on memory, and no task is running", "why", e.Reason)
 			return
 		}
 		n.log.Warn("killed for memory", "worker", e.Worker, "task", e.Task, "function", e.Function, "why", e.Reason)

@@ -93,7 +93,7 @@ func unmetDemand(s scrape.Sink, demands []executor.Demand) {
 				sum += d.Shape[resource] * float64(d.Count)
 			}
 		}
-		s.Gauge("unmet_demand", "What the tasks that wait here for room ask for; memory in bytes.", sum,
+		s.Gauge("unmet_demand", "Resources requested by the tasks that wait here; memory in bytes.", sum,
 			"resource", resource)
 	}
 }

@@ -107,7 +107,7 @@ func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64) (*allocWait, error)
 	case j == nil:
 		return nil, ErrNoJob
 	case size > uint64(s.cfg.Limit):
-		return nil, fmt.Errorf("%w: it has %d bytes, the store %d", ErrTooLarge, size, s.cfg.Limit)
+		return nil, fmt.Errorf("%w: it has %d bytes, and the store holds %d", ErrTooLarge, size, s.cfg.Limit)
 	case j.entries[id] != nil:
 		return nil, existsError(j.entries[id])
 	}
@@ -153,7 +153,7 @@ func (s *Store) whyNoRoom(j *job) error {
 		return fmt.Errorf("%w: nothing more can be spilled, and %d of %d bytes of memory are in use",
 			spillErr, s.mem.used-s.mem.retained, s.cfg.Limit)
 	}
-	why := fmt.Sprintf("limit %d, pinned %d, being written %d, this job has %d of what cannot go, no room after %v",
+	why := fmt.Sprintf("limit %d, pinned %d, being written %d, %d of those bytes are this job's, no room after %v",
 		s.cfg.Limit, s.table.pinned, s.table.writing, j.committed, s.cfg.PutWait)
 	switch {
 	case spillErr != nil:

@@ -71,7 +71,8 @@ func (s *Store) enqueuePin(ids []raygo.ObjectID) (*pinWait, []Extent, error) {
 		return nil, nil, err
 	}
 	if total > s.cfg.Limit {
-		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", ErrTooLarge, total, s.cfg.Limit)
+		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
+			ErrTooLarge, total, s.cfg.Limit)
 	}
 	j := s.table.jobs[ids[0].Job()]
 	if _, n := s.room.waits(); !s.room.mayWait(len(j.pins), n) {

@@ -40,7 +40,7 @@ func (cl *class) defineAtOwner(o *owner.Owner) {
 		NumReturns: opts.NumReturns, Generator: opts.Generator, FixedYields: opts.FixedYields, OnePart: opts.OnePart,
 	}}
 	cl.own = o.Define(&plain, owner.Nowhere(raygo.Fail(raygo.CodeRefused,
-		"peer %s keeps a copy of this detached job, and its release knows no actors: upgrade it", old)))
+		"peer %s keeps a copy of this detached job, and its release does not support actors: upgrade it", old)))
 }
 
 // olderFollower names a follower of the job that lacks msg.FeatureActors; "" if there is none.
@@ -73,7 +73,7 @@ func (j *jobHere) noteActors() {
 // refuseForOlderOwner answers a call that the job's owner would take for an ordinary one.
 func (p *proc) refuseForOlderOwner(cl *class, r *msg.Submit) {
 	why := msg.Fail(raygo.Fail(raygo.CodeRefused,
-		"peer %s owns this job, and its release knows no actors: upgrade it", p.job.owner.id))
+		"peer %s owns this job, and its release does not support actors: upgrade it", p.job.owner.id))
 	if cl.spec.Options.Generator {
 		p.job.c.emit(&msg.StreamState{Proc: p.id, Task: r.Task, Ended: true, Failure: why})
 	} else {

@@ -40,7 +40,7 @@ func TestWhatNoPeerHas(t *testing.T) {
 		}, "needs 4 CPUs, and no peer has more than 1"},
 		{"at home only", func(o *raygo.Options) {
 			o.CPU, o.Strategy = cpu(8), raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "here"}
-		}, "it asks for CPU 8 of 2"},
+		}, "it needs 8 CPUs, and the peer has only 2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			now := time.Unix(1, 0)

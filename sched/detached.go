@@ -131,7 +131,7 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 		p.forget(j)
 	}
 	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
-	c.step.Warn(j.id, "this peer goes on with the job, which peer %s owned until now (term %d)",
+	c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
 		state.Owner, log.Term())
 	j.session, j.log = nil, log
 	log.Proclaim()

@@ -84,7 +84,7 @@ func TestTasksThatCallAreNotHaltedForEver(t *testing.T) {
 			halted := s.limits(proc).Halt
 			e := s.exec(p)
 			s.one(&msg.Blocked{Worker: e.Worker, Task: p, Award: e.Award, InWait: true})
-			if v, _ := s.c.Task(p); halted && !strings.Contains(v.Reason, "waits to make calls") {
+			if v, _ := s.c.Task(p); halted && !strings.Contains(v.Reason, "blocked on making a call") {
 				t.Fatalf("the reason is %q", v.Reason)
 			}
 			s.ok(k, "v")

@@ -66,7 +66,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 }
 
-const peerGone = "peer %s, which ran tasks of this job, is gone (%s): what it had runs again elsewhere"
+const peerGone = "peer %s, which ran tasks of this job, is gone (%s): its tasks run again elsewhere"
 
 // peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it.
 func (c *Core) peerDown(e *msg.PeerDown) {

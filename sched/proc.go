@@ -168,7 +168,7 @@ func (p *peer) request(request msg.Request) {
 		case r.Task.Proc() != r.Proc:
 		case cl == nil:
 			p.send(&msg.Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
-				"its peer has told of more than %d classes: define one per function and set of options, not per call",
+				"its peer has defined more than %d classes: define one per function and set of options, not per call",
 				maxTheirs))})
 		default:
 			asker.submit(cl, r)

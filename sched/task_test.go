@@ -209,7 +209,7 @@ func TestInfeasible(t *testing.T) {
 	a := s.submit(cl)
 	s.submit(cl)
 	s.expect("warnings", len(s.warns), 1)
-	if !strings.Contains(s.warns[0], "CPU 4 of 1") || !strings.Contains(s.warns[0], `"x"`) {
+	if !strings.Contains(s.warns[0], "needs 4 CPUs") || !strings.Contains(s.warns[0], `"x"`) {
 		t.Fatal(s.warns[0])
 	}
 	s.expect("state", s.state(a), raygo.PendingNodeAssignment)

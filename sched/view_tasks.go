@@ -140,8 +140,8 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 	}
 	worker, _ := j.run.Process(id)
 	if p := c.procs[worker]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
-		v.Reason = fmt.Sprintf("it runs in process %d, and waits to make calls: "+
-			"its job has as many unfinished ones, or bytes of arguments, as it may", v.PID)
+		v.Reason = fmt.Sprintf("it runs in process %d, and is blocked on making a call: "+
+			"its job has reached its limit of unfinished calls or argument bytes", v.PID)
 	}
 	v.Demand = Shape(&c.classes[v.Class].spec.Options)
 	return v, true

@@ -249,7 +249,7 @@ func (s *attachment) completeActors(o *words.Options) error {
 	switch {
 	case o.Plain():
 	case !s.welcome.Actors:
-		return fmt.Errorf("%w: peer %s is of a release without actors: upgrade raygo-peer there",
+		return fmt.Errorf("%w: peer %s runs a release without actor support: upgrade raygo-peer there",
 			ErrRefused, s.welcome.Peer)
 	case o.Actor != nil && o.Actor.GetIfExists && o.Actor.Name == "":
 		return errors.New("option: GetIfExists needs Named: there is no name to look for")

@@ -54,7 +54,7 @@ func checkTypeAt(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 	seen[t] = true
 	switch t.Kind() {
 	case reflect.Chan, reflect.Func, reflect.UnsafePointer, reflect.Uintptr, reflect.Complex64, reflect.Complex128:
-		return fmt.Errorf("%s: a %s cannot be carried to another process", at, t.Kind())
+		return fmt.Errorf("%s: a %s cannot be sent to another process", at, t.Kind())
 	case reflect.Interface:
 		if t.NumMethod() > 0 {
 			return fmt.Errorf("%s: an interface with methods (%s) cannot be decoded on the other side: "+
@@ -86,7 +86,7 @@ func checkStruct(t reflect.Type, at string, seen map[reflect.Type]bool) error {
 		}
 	}
 	if carried == 0 && hidden > 0 {
-		return fmt.Errorf("%s: struct %s has no exported fields, so nothing of it would be carried", at, t)
+		return fmt.Errorf("%s: struct %s has no exported fields, so none of its data would be sent", at, t)
 	}
 	return nil
 }

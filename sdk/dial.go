@@ -51,7 +51,7 @@ func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 	}
 	if c.own != nil {
 		c.dialer = c.own
-		c.place = "on a peer inside it; $" + AddressEnv + " would name another"
+		c.place = "on a peer inside it; $" + AddressEnv + " selects another"
 		return dialBy(ctx, c.dialer)
 	}
 	socket := ipc.DefaultSocket()
@@ -62,7 +62,7 @@ func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 			return conn, nil, nil
 		}
 	}
-	c.place = "on a private peer, since none serves at unix://" + socket
+	c.place = "on a private peer, since none listens at unix://" + socket
 	c.dialer = func(ctx context.Context) (string, func() error, error) { return startPeer(ctx, c.cleanup, "--private") }
 	return dialBy(ctx, c.dialer)
 }
@@ -161,7 +161,7 @@ func startPeer(ctx context.Context, cleanup time.Duration, args ...string) (stri
 	if err != nil {
 		return "", nil, fmt.Errorf("no raygo peer is running, and %s is not on PATH to start one: "+
 			"install it with `go install github.com/raygo/raygo/cmd/raygo-peer`, start the program with `raygo run`, "+
-			"or carry a peer inside it: import github.com/raygo/raygo/sdk/p2p and pass p2p.Embedded(p2p.Config{})",
+			"or embed a peer: import github.com/raygo/raygo/sdk/p2p and pass p2p.Embedded(p2p.Config{})",
 			peerCommand)
 	}
 	cmd := exec.Command(path, args...)

@@ -14,7 +14,7 @@ import (
 // errors.Is. A function's own error is a *TaskError.
 var (
 	// ErrNoSession is the error of a call whose context carries no session.
-	ErrNoSession = errors.New("the context carries no raygo session: " +
+	ErrNoSession = errors.New("the context has no raygo session: " +
 		"pass the ctx that Main, Init or the running task gave you (or one derived from it), not context.Background()")
 	// ErrTaskCancelled is the outcome of a task that was cancelled.
 	ErrTaskCancelled = errors.New("task cancelled")

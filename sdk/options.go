@@ -82,7 +82,7 @@ func NumCPUs(n float64) Option {
 func NumGPUs(n float64) Option {
 	return func(s *settings) error {
 		if n > 1 && n != math.Trunc(n) {
-			return fmt.Errorf("NumGPUs: %v: above 1 only whole GPUs can be asked for", n)
+			return fmt.Errorf("NumGPUs: %v: above 1, only whole GPUs are allowed", n)
 		}
 		return quantity("NumGPUs", n, &s.words.GPU)
 	}

@@ -173,7 +173,7 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 		case ipc.ValueFailed:
 			a.fail = outcomeOf(&r.Value).failure(r.ID)
 		default:
-			a.fail = errors.New("the peer's answer to a request for room makes no sense")
+			a.fail = errors.New("the peer's answer to an allocation is malformed")
 		}
 		a.w.fired(0, false)
 	}

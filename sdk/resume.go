@@ -177,7 +177,7 @@ func (s *attachment) awaitSafety(hurried bool) error {
 		case errors.Is(err, ErrRefused), errors.Is(err, ErrSessionClosed):
 			return nil // the peer is of a release that cannot say, or the job has ended
 		case err != nil:
-			return fmt.Errorf("leave job %s: it may lose what it cannot compute again: %w", s.welcome.Job, err)
+			return fmt.Errorf("leave job %s: it may lose values that it cannot recompute: %w", s.welcome.Job, err)
 		case safety.Safe && safety.Text != "":
 			say("job %s: %s", s.welcome.Job, safety.Text)
 			return nil

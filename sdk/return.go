@@ -101,9 +101,9 @@ func (s *Session) keep() {
 		s.now.Store(s.scopeOn(next))
 		close(a.replaced)
 		if a.suspended() {
-			say("job %s is in reach again", s.JobID())
+			say("job %s is reachable again", s.JobID())
 		} else {
-			say("peer %s is back: calls go on there, as job %s", shortPeer(s.Peer()), s.JobID())
+			say("peer %s is back: calls continue there, as job %s", shortPeer(s.Peer()), s.JobID())
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (w *worker) begin(frame []byte) *running {
 	r.scope = scope{s: w.s, task: r, copy: r.actor != nil} // an actor may keep and change what it is given
 	switch {
 	case r.class == nil:
-		r.refused = words.Fail(words.CodeSetup, "the peer sent a task of class %d and never said what that is", e.Class)
+		r.refused = words.Fail(words.CodeSetup, "the peer sent a task of class %d without defining that class", e.Class)
 	case r.class.err != nil:
 		r.refused = r.class.err
 	case len(e.Args.List) != len(r.class.f.params):

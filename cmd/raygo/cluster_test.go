@@ -96,7 +96,7 @@ func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
 		refs = append(refs, holdTask.Remote(s.ctx, s.gate))
 	}
 	s.untilStates("raygo.hold", map[string]int{"RUNNING": 3, "PENDING_NODE_ASSIGNMENT": 2})
-	s.untilExplained(refs, "3 peers could run it (its own and 2 more)")
+	s.untilExplained(refs, "3 peers could run it (this one and 2 more)")
 	away := holdTask.Options(raygo.Resource("elsewhere", 1))
 	if _, err := f.Add(t.Context(), "elsewhere"); err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
 		refs = append(refs, away.Remote(s.ctx, s.gate))
 	}
 	s.untilStates("raygo.hold", map[string]int{"RUNNING": 4, "PENDING_NODE_ASSIGNMENT": 3})
-	s.untilExplained(refs, "1 peer could run it (not counting its owner)")
+	s.untilExplained(refs, "1 peer could run it (not counting this peer)")
 	s.open()
 }
 

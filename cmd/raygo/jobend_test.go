@@ -23,7 +23,7 @@ func TestHowJobsEnded(t *testing.T) {
 	}{
 		{name: "it returns", arg: "word", state: "FINISHED", tasks: 1},
 		{name: "it returns an error", arg: "fail", state: "FAILED", reason: "told to fail", tasks: 1},
-		{name: "it exits", arg: "0", state: "FAILED", reason: "without a goodbye"},
+		{name: "it exits", arg: "0", state: "FAILED", reason: "disconnected unexpectedly"},
 		{
 			name: "it is interrupted", arg: "wait", state: "STOPPED", reason: "interrupted by a signal",
 			end: func(_ ipc.JobRow, run *exec.Cmd) {
@@ -31,7 +31,7 @@ func TestHowJobsEnded(t *testing.T) {
 			},
 		},
 		{
-			name: "it is killed", arg: "wait", state: "FAILED", reason: "without a goodbye",
+			name: "it is killed", arg: "wait", state: "FAILED", reason: "disconnected unexpectedly",
 			end: func(job ipc.JobRow, _ *exec.Cmd) {
 				_ = syscall.Kill(job.PID, syscall.SIGKILL)
 			},

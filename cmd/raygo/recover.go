@@ -15,7 +15,7 @@ import (
 func newRecover(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recover [JOB | names]",
-		Short: "Let a detached job go on without peers that are gone for good",
+		Short: "Let a detached job continue without peers that are gone for good",
 		Long: `A detached job waits while it cannot reach a majority of the peers that keep its log.
 Without JOB, list the waiting jobs at this machine's peer, and the peers they miss.
 

@@ -84,7 +84,7 @@ func jobOrNewest(ctx context.Context, c *ask.Client, args []string) (string, err
 	}
 	jobs, err := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Limit: 1})
 	if err == nil && len(jobs.Rows) == 0 {
-		err = errors.New("the peers know of no job")
+		err = errors.New("there are no jobs")
 	}
 	if err != nil {
 		return "", err

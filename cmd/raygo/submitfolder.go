@@ -30,10 +30,10 @@ func (sub *submission) packFolder(ctx context.Context, path string) error {
 		var err error
 		folder.Files, err = readFolder(ctx)
 		if errors.Is(err, errFolderTooLarge) {
-			fmt.Fprintf(sub.notes, "raygo: the current directory does not travel with the program, since %v; "+
+			fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program, since %v; "+
 				"name large files in .gitignore to leave them out\n", err)
 		} else if err != nil {
-			return fmt.Errorf("read the current directory, which travels with the program: %w", err)
+			return fmt.Errorf("read the current directory, which is sent with the program: %w", err)
 		}
 	}
 	return os.WriteFile(path, ipc.Marshal(folder), 0o600)

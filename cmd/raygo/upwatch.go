@@ -65,7 +65,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	for begin := time.Now(); ; {
 		select {
 		case <-cmd.Context().Done():
-			return errors.New("the cluster goes on starting: 'raygo up' shows it, and 'raygo down' ends it")
+			return errors.New("the cluster is still starting: 'raygo up' shows it, and 'raygo down' ends it")
 		case <-ended:
 			_, _ = io.Copy(cmd.ErrOrStderr(), messages)
 			return exitCode(exitFailed)

@@ -140,7 +140,7 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 				w.note(fmt.Sprintf("the state of job %s is not known yet: %s", id, row.Reason))
 			}
 			if row.State == ipc.JobDetached && row.Reason != "" {
-				w.note(fmt.Sprintf("job %s goes on, but %s", id, row.Reason))
+				w.note(fmt.Sprintf("job %s is still running, but %s", id, row.Reason))
 			}
 		}
 		if !beat.Sleep(ctx, pause) {

@@ -22,7 +22,7 @@ const (
 )
 
 // ErrFull means that the limit given to Open is too small to be usable.
-var ErrFull = errors.New("the history may have too few bytes")
+var ErrFull = errors.New("the history's size limit is too small")
 
 // Files is an Archive in a directory of its own.
 type Files struct {
@@ -206,7 +206,7 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 	defer a.mu.Unlock()
 	k := a.toWrite(job)
 	if k == nil {
-		return fmt.Errorf("keep what job %s did: the archive does not know the job", job)
+		return fmt.Errorf("write the history of job %s: the archive does not know the job", job)
 	}
 	for len(ended) > 0 || lost > 0 {
 		w := newWriter(begin(a.spare[:0], kindAttempts))
@@ -241,14 +241,14 @@ func (a *Files) write(k *kept, record []byte) error {
 	}
 	f, err := os.OpenFile(a.path(s), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
-		return fmt.Errorf("keep what job %s did: %w", k.id, err)
+		return fmt.Errorf("write the history of job %s: %w", k.id, err)
 	}
 	_, err = f.WriteAt(record, s.size)
 	if err != nil {
 		_ = f.Truncate(s.size) // else it is cut off at the next start
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("keep what job %s did: %w", k.id, err)
+		return fmt.Errorf("write the history of job %s: %w", k.id, err)
 	}
 	if s.size == 0 {
 		a.add(s)

@@ -46,7 +46,7 @@ func (a *Files) Runs(r *Running) error {
 		err = os.Rename(fresh, a.running())
 	}
 	if err != nil {
-		return fmt.Errorf("keep what runs: %w", err)
+		return fmt.Errorf("write the list of running tasks: %w", err)
 	}
 	return nil
 }

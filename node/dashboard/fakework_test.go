@@ -143,11 +143,11 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 	}
 	switch state {
 	case raygo.PendingArgsAvail:
-		t.Reason = "it waits for 1 argument without a value yet"
+		t.Reason = "it waits for 1 argument to be ready"
 		return t
 	case raygo.PendingNodeAssignment:
-		t.Reason = fmt.Sprintf("no peer has room; %d peers could run it (its own and %d more), "+
-			"and will be given it when there is room", len(f.peers), len(f.peers)-1)
+		t.Reason = fmt.Sprintf("no peer has room; %d peers could run it (this one and %d more), "+
+			"and it starts when one has free resources", len(f.peers), len(f.peers)-1)
 		return t
 	}
 	t.Started, t.PeerID, t.WorkerPID = f.origin.Add(r.start), f.peerOf(r.worker), 4000+int(r.worker)

@@ -69,7 +69,7 @@ func (r *recorder) add(path, what string, v any, err error) bool {
 	}
 	b, err := json.Marshal(v)
 	if err != nil || len(b) > reportAnswer {
-		r.lack("%s: %d MB are too many", what, len(b)>>20)
+		r.lack("%s: too large (%d MB)", what, len(b)>>20)
 		return false
 	}
 	r.answers[path] = json.RawMessage(b)
@@ -87,7 +87,7 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	}
 	r.add("api/jobs", "the job", jobs, nil)
 	if j := jobs.Rows[0]; j.Ended.IsZero() {
-		r.lack("The job was running: what came after is not here")
+		r.lack("The job was still running, so later events are missing")
 	}
 	status, err := one[ipc.ClusterStatus](ctx, r.src, &ipc.Query{Op: ipc.QueryStatus})
 	r.add("api/status", "Peers", status, err)
@@ -97,11 +97,11 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	r.add("api/functions", "Functions", functions, err)
 	holds, err := one[ipc.Summary](ctx, r.src,
 		&ipc.Query{Op: ipc.QuerySummary, ID: "objects", Detail: true, Filters: of})
-	r.add("api/holds", "What holds objects", holds, err)
+	r.add("api/holds", "Memory by function", holds, err)
 	memory, err := one[ipc.MemoryReport](ctx, r.src, &ipc.Query{Op: ipc.QueryMemory, Filters: of})
 	r.add("api/memory", "Objects", memory, err)
 	figures, err := series(ctx, r.src, &ipc.Query{Op: ipc.QuerySeries, From: jobs.Rows[0].Started})
-	r.add("api/series", "Figures of peers", figures, err)
+	r.add("api/series", "Charts", figures, err)
 	r.stream(ctx, &jobs.Rows[0])
 	r.logs(ctx, job)
 	r.tasks(ctx, of, functions)
@@ -120,7 +120,7 @@ func (r *recorder) stream(ctx context.Context, j *ipc.JobRow) {
 		if b, _ := json.Marshal(s); err == nil && len(b) > reportAnswer && i < len(reportWidths)-1 {
 			continue
 		}
-		if !r.add("api/stream", "What workers did", s, err) {
+		if !r.add("api/stream", "The stream", s, err) {
 			return
 		}
 		joined := 0
@@ -159,7 +159,7 @@ func (r *recorder) logs(ctx context.Context, job string) {
 	})
 	all.Lines = all.Lines[max(0, len(all.Lines)-reportLines):]
 	if r.add("api/logs/"+job, "Output", &all, err) && total > len(all.Lines) {
-		r.lack("The last %d of %d lines of output are here", len(all.Lines), total)
+		r.lack("Only the last %d of %d lines of output are included", len(all.Lines), total)
 	}
 }
 
@@ -178,7 +178,7 @@ func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functi
 		return
 	}
 	if all.Truncated {
-		r.lack("%d of %d tasks are here: the newest, and %d that failed at most",
+		r.lack("%d of %d tasks are included: the newest, and up to %d failed ones",
 			len(all.Rows), all.Total, reportFailed)
 	}
 	for _, id := range telling(all.Rows, functions) {

@@ -57,7 +57,7 @@ type absent struct {
 // argsFailed builds the event for arguments that could not be brought. The loop is held.
 func (f *Fetcher) argsFailed(e *msg.Fetch, gone []absent, err error) *msg.ArgsFailed {
 	failed := &msg.ArgsFailed{
-		Task: e.Task, Award: e.Award, Failure: Failure("bring an argument of", raygo.ObjectID{}, err),
+		Task: e.Task, Award: e.Award, Failure: Failure("fetch an argument of", raygo.ObjectID{}, err),
 	}
 	for _, a := range gone {
 		denied := f.DeniedBy(a.id, a.src, a.err)
@@ -81,7 +81,8 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 	}
 	size := f.sizeOf(e)
 	if limit := f.Store.Usage().Limit; size > limit { // they can never all fit
-		return nil, nil, fmt.Errorf("%w: together they have %d bytes, the store %d", objects.ErrTooLarge, size, limit)
+		return nil, nil, fmt.Errorf("%w: together they have %d bytes, and the store holds %d",
+			objects.ErrTooLarge, size, limit)
 	}
 	size = min(size, f.gatherMost)
 	if !f.gathering.TryAcquire(size) {

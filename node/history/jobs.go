@@ -54,10 +54,10 @@ func (b *Book) MayUse(w member.Caller, id raygo.JobID) error {
 // NotYours is the error for a job that belongs to another identity.
 func NotYours(id raygo.JobID, identity string) error {
 	if identity == "" {
-		identity = "somebody of whom this peer does not know any more"
+		identity = "a user that this peer no longer knows"
 	}
 	return raygo.Fail(raygo.CodeNotYours,
-		"job %s belongs to %s: only they, and who holds the cluster's key, may see its values and output, "+
+		"job %s belongs to %s: only they and holders of the cluster's key may see its values and output, "+
 			"cancel it and attach to it", id, identity)
 }
 

@@ -94,7 +94,7 @@ func (in *Inspector) openArchived(id raygo.JobID) (*Inspector, error) {
 	row := in.book.Job(id)
 	b, err := in.archiver.Load(id, row.BelongsTo)
 	if err != nil {
-		return nil, fmt.Errorf("look at what job %s did: %w", id, err)
+		return nil, fmt.Errorf("read the history of job %s: %w", id, err)
 	}
 	l.job, l.past = id, &Inspector{
 		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b,

@@ -42,7 +42,7 @@ func newFilter[R any](q *ipc.Query) (*filter[R], error) {
 	case f.limit == 0:
 		f.limit = defaultRows
 	case f.limit < 0 || f.limit > maxRows:
-		return nil, fmt.Errorf("a limit of %d rows: it is 1 to %d", q.Limit, maxRows)
+		return nil, fmt.Errorf("limit %d: must be between 1 and %d", q.Limit, maxRows)
 	}
 	columns := columnsOf[R]()
 	for _, s := range q.Filters {

@@ -161,7 +161,7 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 	}
 	in.state.Unlock()
 	if rows.Total = len(rows.Rows); rows.Total == 0 {
-		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or it left no events", q.ID)
+		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or its events are turned off", q.ID)
 	}
 	redact := in.redactTasks(a)
 	for i := range rows.Rows {

@@ -131,7 +131,7 @@ func (g *gathering) stacks(ctx context.Context, a *Asker) *ipc.Rows[ipc.StackRow
 func (in *Inspector) debug(ctx context.Context, a *Asker, q *ipc.Query) (any, error) {
 	task, err := raygo.ParseTaskID(q.ID)
 	if err != nil || q.Debug == nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "a turn with a debugger needs a task's whole ID and its peer")
+		return nil, raygo.Fail(raygo.CodeRefused, "debugging needs a task's full ID and its peer")
 	}
 	if q.Debug.Peer != in.id && a.Wide && in.cfg.Peers != nil {
 		ctx, cancel := context.WithTimeout(ctx, throughWait)

@@ -153,5 +153,5 @@ func (e Exit) Report() string {
 	if len(e.StderrTail) == 0 {
 		return e.String()
 	}
-	return e.String() + "; the last it wrote on stderr:\n" + strings.Join(e.StderrTail, "\n")
+	return e.String() + "; its last output on stderr:\n" + strings.Join(e.StderrTail, "\n")
 }

@@ -28,7 +28,7 @@ func (l *logFile) write(b []byte) {
 	}
 	if err := l.tryWrite(b); err != nil {
 		l.off = true
-		l.log.Warn("a worker's log file is given up", "file", l.path, "err", err)
+		l.log.Warn("cannot write a worker's log file", "file", l.path, "err", err)
 	}
 }
 

@@ -65,7 +65,7 @@ func (p *Process) letGo() (exceeded bool) {
 	}
 	exceeded = p.limit.Exceeded()
 	if err := p.limit.Remove(); err != nil {
-		p.l.log.Warn("a worker's control group stays", "err", err)
+		p.l.log.Warn("cannot remove a worker's control group", "err", err)
 	}
 	return exceeded
 }

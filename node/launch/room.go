@@ -135,7 +135,7 @@ func (l *Launcher) keepSpare(ctx context.Context) {
 			// The spare has namespaces if they are available. Trusted jobs then start their own cell.
 			b, err := cell.Begin(l.report.Namespaces)
 			if err != nil {
-				l.log.Warn("no cell is begun ahead of need any more", "err", err)
+				l.log.Warn("sandboxes are no longer started in advance", "err", err)
 				return
 			}
 			l.mu.Lock()
@@ -198,7 +198,7 @@ func (l *Launcher) clear(r *room) {
 		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
 	}
 	if err := r.removeDirs(); err != nil {
-		l.log.Warn("the temporary directory of a job stays", "job", r.job, "err", err)
+		l.log.Warn("cannot remove the temporary directory of a job", "job", r.job, "err", err)
 	}
 }
 

@@ -56,7 +56,7 @@ func cores(m Machine) Finding { return Finding{"cores", true, fmt.Sprintf("%g", 
 
 func gpus(m Machine) Finding {
 	if len(m.GPUIDs) == 0 {
-		return Finding{"GPUs", true, "none", "if there are some: load their driver, or give --num-gpus"}
+		return Finding{"GPUs", true, "none", "if the machine has GPUs: load their driver, or give --num-gpus"}
 	}
 	f := Finding{"GPUs", true, fmt.Sprintf("%d (%s)", len(m.GPUIDs), strings.Join(m.GPUIDs, ", ")), ""}
 	_, driverErr := os.Stat("/proc/driver/nvidia/gpus")

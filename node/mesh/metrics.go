@@ -17,7 +17,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 	const moved = "Bytes of objects and programs between peers."
 	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesIn), "direction", "in")
 	s.Counter("object_transfer_bytes_total", moved, float64(t.BytesOut), "direction", "out")
-	const fetched = "Objects and programs brought from other peers, by outcome."
+	const fetched = "Objects and programs fetched from other peers, by outcome."
 	s.Counter("fetches_total", fetched, float64(t.Fetched), "outcome", "ok")
 	s.Counter("fetches_total", fetched, float64(t.Failed), "outcome", "failed")
 	s.Counter("peers_refused_dead_total", "Peers declared dead early because their port refused connections.",

@@ -71,7 +71,7 @@ func (m *Mesh) seek(ctx context.Context, id string) {
 	}
 	if err := m.Links.Connect(ctx, addrs...); err != nil && ctx.Err() == nil {
 		m.seekErr.Store(&err)
-		m.log.Debug("a lost peer is still away", "peer", id, "err", err)
+		m.log.Debug("a lost peer is still unreachable", "peer", id, "err", err)
 	}
 }
 

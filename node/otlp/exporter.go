@@ -159,7 +159,7 @@ func (e *Exporter) send(ctx context.Context, spans []Span) {
 	e.sent.Add(uint64(len(spans)) - dropped)
 	e.refused.Add(dropped)
 	if a.err != nil && !e.failing {
-		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not take them",
+		e.log.Warn("spans are dropped: the collector of OTEL_EXPORTER_OTLP_ENDPOINT does not accept them",
 			"url", e.shownURL(), "err", a.err)
 	}
 	e.failing = a.err != nil

@@ -113,9 +113,9 @@ func (t *Tracer) Part(note *ipc.Note) {
 // Metrics counts what the collector of traces was sent.
 func (t *Tracer) Metrics(s scrape.Sink) {
 	sent, noRoom, refused := t.Counts()
-	s.Counter("spans_exported_total", "Spans of tasks that the collector took.", float64(sent))
+	s.Counter("spans_exported_total", "Spans of tasks that the collector accepted.", float64(sent))
 	const dropped = "Spans of tasks that were dropped, by reason: full, too many waited; " +
-		"collector, it did not take them."
+		"collector, it did not accept them."
 	s.Counter("spans_dropped_total", dropped, float64(noRoom), "reason", "full")
 	s.Counter("spans_dropped_total", dropped, float64(refused), "reason", "collector")
 }

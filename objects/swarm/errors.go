@@ -14,7 +14,7 @@ var (
 	// ErrPresent: a Sink has all bytes already.
 	ErrPresent = errors.New("already here")
 	// ErrBusy: this peer serves or fetches as much as it may.
-	ErrBusy = errors.New("too much at once")
+	ErrBusy = errors.New("too many transfers at once")
 	// ErrProtocol: the other side broke the protocol.
 	ErrProtocol = errors.New("broken protocol")
 	// ErrBanned: the peer has sent too much that was wrong, and is not asked now.

@@ -11,7 +11,7 @@ import (
 // MaxActors bounds the actors on one machine. Further ones wait, or go elsewhere.
 const MaxActors = 4096
 
-const whyActors = "room for another actor (limit reached)"
+const whyActors = "a process for another actor (limit reached)"
 
 // actor is a worker that has been sent a constructor. That attempt, its life, keeps the slot until the
 // process has gone. The worker has left the pool: it does not count against MaxWorkers, and no choice of a
@@ -295,7 +295,7 @@ func (h *actor) ended(e *msg.Result) {
 		life.end(r)
 	default:
 		x.host.Discard(e.Task, e.Outcomes)
-		why := msg.Fail(raygo.Fail(raygo.CodeActorDied, "its worker ended it without being asked to"))
+		why := msg.Fail(raygo.Fail(raygo.CodeActorDied, "its worker stopped it unexpectedly"))
 		why.Failure.TaskID = life.Task.String()
 		life.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
 	}

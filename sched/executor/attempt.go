@@ -205,7 +205,7 @@ func (x *Executor) argsFailed(e *msg.ArgsFailed) {
 }
 
 func fetchFailure(e *msg.ArgsFailed) msg.TaskResult {
-	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be brought"))
+	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be fetched"))
 	return msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied}
 }
 

@@ -128,7 +128,7 @@ func (j *Job) adviseOnBlocking() {
 	}
 	if n := j.x.count(func(w *worker) bool { return w.state == blocked && !w.awaitsStore && w.job == j }); n >= limit {
 		j.advisedBlocked = true
-		j.hint("%d worker processes only wait for results of other tasks: "+
-			"pass refs on as arguments, or recurse less deep", n)
+		j.hint("%d worker processes are blocked on results of other tasks: "+
+			"pass refs on as arguments, or reduce the depth of recursion", n)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	backfillFactor = 2           // a task is long-running at so many times the longest run of a class
 	backfillLeast  = time.Second // and not before this
 
-	whyClaimed = "resources that are not set aside for a task that has waited longer"
+	whyClaimed = "resources (the free ones are reserved for a task that has waited longer)"
 )
 
 // claim is a class's right to what falls free.

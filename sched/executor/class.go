@@ -90,16 +90,16 @@ func (j *Job) Define(spec *msg.ClassOf) *Class {
 // run on no other peer either.
 func (cl *Class) Refuses(selector string) (why string, never bool) {
 	if why := cl.x.led.impossible(&cl.demand); why != "" {
-		return "it asks for " + why, false
+		return why, false
 	}
 	if cl.x.led.offersNothing() {
 		return "this peer offers no resources, and runs no tasks", false
 	}
 	if a := cl.opts.Actor; a != nil && a.NeedsCPU && cl.x.led.total[cpu] == 0 {
-		return "an actor needs a peer that has a CPU, unless it asks for 0", false
+		return "an actor needs a peer with a CPU, unless it requests 0 CPUs", false
 	}
 	if g := cl.demand.gpu; g > raygo.Unit && g%raygo.Unit != 0 {
-		return fmt.Sprintf("it asks for GPU %s: above 1 only whole ones are given", g), true
+		return fmt.Sprintf("it needs %s GPUs, but above 1 only whole GPUs are allowed", g), true
 	}
 	switch s := cl.opts.Strategy; s.Kind {
 	case raygo.StrategyAffinity:
@@ -158,11 +158,11 @@ func (cl *Class) lackingInLedger(next msg.NextTask) string {
 	case !fits:
 		return lacks
 	case cl.demand.cpu > 0 && cl.x.resumesIn(cl.led):
-		return "CPU (tasks that were blocked go on first)"
+		return "CPU (tasks that were blocked resume first)"
 	case cl.yields(next, false):
 		return whyClaimed
 	case cl.delaysChild(next):
-		return "CPU (that of a blocked task is kept for its child)"
+		return "CPU (a blocked task's CPU is reserved for its child)"
 	}
 	return ""
 }
@@ -231,7 +231,7 @@ func (cl *Class) measure(d time.Duration) {
 	cl.mean = msg.Mean(cl.mean, d)
 	if cl.runs == hintRuns && cl.mean < hintMean && !cl.job.advisedSize {
 		cl.job.advisedSize = true
-		cl.job.hint("%d calls of %s took about %s each, less than to have them run elsewhere: let one call do many",
+		cl.job.hint("%d calls of %s took about %s each, too short to send to other peers: do more work per call",
 			cl.runs, cl.function, cl.mean.Round(time.Microsecond))
 	}
 }

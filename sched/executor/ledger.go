@@ -80,7 +80,7 @@ func (l *ledger) demandOf(o *raygo.Options) demand {
 		if i, ok := slices.BinarySearch(l.names[custom:], name); ok {
 			d.amounts = append(d.amounts, amount{custom + i, o.Custom[name]})
 		} else if o.Custom[name] != 0 {
-			d.missing = fmt.Sprintf("resource %q %s of 0", name, o.Custom[name])
+			d.missing = shortage(name, o.Custom[name], 0)
 		}
 	}
 	d.amounts = slices.DeleteFunc(d.amounts, func(a amount) bool { return a.q == 0 })
@@ -106,13 +106,20 @@ func (l *ledger) impossible(d *demand) string {
 	}
 	for _, a := range d.amounts {
 		if name, has := l.names[a.index], l.total[a.index]; a.q > has {
-			why = append(why, fmt.Sprintf("%s %s of %s", name, msg.Amount(name, a.q), msg.Amount(name, has)))
+			why = append(why, shortage(name, a.q, has))
 		}
 	}
-	if d.gpu > raygo.Unit*raygo.Quantity(len(l.gpuIDs)) {
-		why = append(why, fmt.Sprintf("GPU %s of %d", d.gpu, len(l.gpuIDs)))
+	if has := raygo.Unit * raygo.Quantity(len(l.gpuIDs)); d.gpu > has {
+		why = append(why, shortage(raygo.GPU, d.gpu, has))
 	}
-	return strings.Join(why, ", ")
+	return strings.Join(why, "; ")
+}
+
+func shortage(resource string, want, has raygo.Quantity) string {
+	if has == 0 {
+		return fmt.Sprintf("it needs %s, and the peer has none", msg.AmountOf(resource, want))
+	}
+	return fmt.Sprintf("it needs %s, and the peer has only %s", msg.AmountOf(resource, want), msg.Amount(resource, has))
 }
 
 // fits reports whether d could be taken now, and which resource is short if

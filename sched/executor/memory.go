@@ -36,7 +36,7 @@ func (x *Executor) killForMemory(e *msg.KillForMemory) {
 		return
 	}
 	victim.killedFor = raygo.Fail(raygo.CodeOutOfMemory,
-		"its worker was killed because the machine was short of memory: %s", e.Reason)
+		"its worker was killed because the machine was low on memory: %s", e.Reason)
 	victim.killedForMemory(victim.queue[0], e.Reason)
 	victim.stop(true)
 }

@@ -76,7 +76,7 @@ func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
 
 // Why says in a sentence why an attempt is where it is; "" if it is not here.
 func (j *Job) Why(id raygo.TaskID) string {
-	const awaitsStore = "it waits in worker %d for room in the object store for %s; its CPU is given back meanwhile"
+	const awaitsStore = "it waits in worker %d for room in the object store for %s; its CPU is released meanwhile"
 	switch a := j.attempts[id]; {
 	case a == nil:
 		return ""
@@ -87,13 +87,13 @@ func (j *Job) Why(id raygo.TaskID) string {
 	case a.worker.awaitsStore && a.state == raygo.PendingArgsFetch:
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "its arguments")
 	case a.worker.awaitsStore:
-		return fmt.Sprintf(awaitsStore, a.worker.pid, "a value that it makes")
+		return fmt.Sprintf(awaitsStore, a.worker.pid, "a value that it stores")
 	case a.serves:
 		return fmt.Sprintf("it is alive in process %d", a.worker.pid)
 	case a.state == raygo.PendingArgsFetch:
-		return "it has a place and its resources; its argument bytes are being brought"
+		return "it has its resources, and its arguments are being fetched"
 	case a.state == raygo.SubmittedToWorker:
-		return fmt.Sprintf("it was sent ahead to process %d, which still runs the task before it", a.worker.pid)
+		return fmt.Sprintf("it is queued in process %d, which still runs the previous task", a.worker.pid)
 	default:
 		return fmt.Sprintf("it runs in process %d", a.worker.pid)
 	}
@@ -101,16 +101,16 @@ func (j *Job) Why(id raygo.TaskID) string {
 
 // Why says in a sentence why so many tasks of the class have not started.
 func (cl *Class) Why(waiting int) string {
-	why := "others come first"
+	why := "other tasks are ahead of it"
 	switch ok, lacks := cl.led.fits(&cl.demand); {
 	case cl.refusal != "":
 		return "infeasible: " + cl.refusal
 	case !ok:
 		why = "not enough " + lacks + " is free"
 	case cl.lacks != "":
-		why = "the last try lacked " + cl.lacks
+		why = "it waits for " + cl.lacks
 	}
-	return why + "; " + msg.Many(waiting, "task") + " of this kind wait"
+	return why + "; " + msg.Many(waiting, "task") + " of this kind waiting"
 }
 
 // Demand counts the tasks of a class that wait for a slot.

@@ -199,7 +199,7 @@ func (c *Copy) takeOver() {
 	f := c.f
 	s, mark := f.sessions[c.id], c.log.Heard(f.self)
 	if s != nil && !s.canResume(mark) {
-		f.core.Close(c.id, "its last owner had given this peer up")
+		f.core.Close(c.id, "its last owner had declared this peer dead")
 		s = nil
 	}
 	if c.owner = f.core.Own(c, c.state); c.owner == nil {
@@ -208,7 +208,7 @@ func (c *Copy) takeOver() {
 	c.elected, c.recheck, c.unlisted = false, true, c.log.Senders()
 	delete(f.sessions, c.id)
 	if s == nil || s.id != mark.Session && mark.Session != 0 {
-		c.owner.Lose(f.self, "it has opened the job anew")
+		c.owner.Lose(f.self, "it has reopened the job")
 	}
 	if s != nil {
 		s.repeat(mark, func(_ uint64, m msg.Message) { c.owner.Hear(f.self, m) })
@@ -305,7 +305,7 @@ func (c *Copy) rejoin(peer string, session uint64) {
 		return
 	case session != mark.Session:
 		if mark.Session != 0 {
-			c.owner.Lose(peer, "it has opened the job anew")
+			c.owner.Lose(peer, "it has reopened the job")
 		}
 		c.touch().SetHeard(peer, replica.Mark{Session: session})
 	}

@@ -337,7 +337,7 @@ func (f *Jobs) Run() bool {
 			c.touch()
 		}
 		if s := f.sessions[id]; s != nil && !s.until.IsZero() && !f.step.Now.Before(s.until) {
-			s.giveUp("its owner, peer " + s.owner + ", is gone or cut off, and nobody in reach has taken it over")
+			s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
 			ran = true
 		}
 	}

@@ -209,7 +209,7 @@ func (s *Session) accept(peer string) {
 	}
 	mark := replica.Mark{Session: m.Session, N: m.Heard}
 	if !s.canResume(mark) {
-		s.giveUp("its owner, peer " + peer + ", could not reach this peer and went on without it")
+		s.giveUp("its owner, peer " + peer + ", could not reach this peer and continued without it")
 		return
 	}
 	s.joined = true

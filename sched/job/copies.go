@@ -266,7 +266,7 @@ func (e *FetchLost) apply(s *State) {
 		case unreadable || c.Unreached > MaxFetches:
 			c.Unreached = 0
 			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost,
-				"object %s could not be brought from those that have it; another try may succeed", o.ID))))
+				"object %s could not be fetched from the peers that have it; a retry may succeed", o.ID))))
 			return
 		default:
 			o.addWaiter(w)

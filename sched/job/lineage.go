@@ -174,20 +174,21 @@ func (o *Object) whyLost() *raygo.Failure {
 			return nil
 		}
 		return raygo.Fail(raygo.CodeObjectLost,
-			lost+" for the %d. time; MaxRetries(%d) is used up (max attempts exceeded)", o.ID, ln.Rebuilds+1, limit)
+			"object %s was lost %s with the peers that held it; MaxRetries(%d) is used up (max attempts exceeded)",
+			o.ID, msg.Many(int(ln.Rebuilds)+1, "time"), limit)
 	case !s.Shared:
 		return raygo.Fail(raygo.CodeObjectLost, "object %s cannot be read any more: it was damaged on disk", o.ID)
 	case o.Copies != nil && o.Copies.WithOwner:
 		return raygo.Fail(raygo.CodeOwnerDied, "object %s: the peer that owned it died with its only copy, "+
-			"and it cannot be made again: it was put, or its task has MaxRetries(0)", o.ID)
+			"and it cannot be recomputed: it came from Put, or its task has MaxRetries(0)", o.ID)
 	case s.NoLineage:
 		return raygo.Fail(raygo.CodeObjectLost, lost+", and its job began at a peer with --no-lineage", o.ID)
 	case s.LineageFull:
-		return raygo.Fail(raygo.CodeObjectLost, lost+", and how it was made is no longer remembered: "+
+		return raygo.Fail(raygo.CodeObjectLost, lost+", and cannot be recomputed: "+
 			"the job's lineage passed its limit of %d MiB", o.ID, MaxLineage>>20)
 	}
 	return raygo.Fail(raygo.CodeObjectLost,
-		lost+", and cannot be made again: it was put, or its task was cancelled or has MaxRetries(0)", o.ID)
+		lost+", and cannot be recomputed: it came from Put, or its task was cancelled or has MaxRetries(0)", o.ID)
 }
 
 // awaitRebuild takes the value from an object that is to be made again.

@@ -138,6 +138,6 @@ func countMismatch(o *raygo.Options, outs []msg.Outcome) *raygo.Failure {
 	}
 	return &raygo.Failure{
 		Code: raygo.CodeCountMismatch, Want: o.NumReturns, Got: got,
-		Message: "the worker sent other results than NumReturns says",
+		Message: "the number of results does not match NumReturns",
 	}
 }

@@ -255,7 +255,7 @@ func (st *stream) settleLost() {
 		case st.Failure.Kind != msg.None: // it was there before the failure, so it stays readable
 			o.rebuild()
 		default:
-			why := failure(raygo.CodeObjectLost, "item %d was lost and not made again", o.ID.Index())
+			why := failure(raygo.CodeObjectLost, "item %d was lost and not recomputed", o.ID.Index())
 			st.job.failObject(o.ID, why)
 		}
 	}
@@ -267,7 +267,7 @@ func (st *stream) publishHeld(from string, v msg.Value) msg.Value {
 		v = msg.Fail(&raygo.Failure{
 			Code: raygo.CodeCountMismatch, Want: st.Limit, Got: int(st.Produced), TaskID: st.ID.String(),
 			Function: st.task.Class().Function,
-			Message:  "the generator yielded another number of items than NumReturns says",
+			Message:  "the number of items that the generator yielded does not match NumReturns",
 		})
 	}
 	if v.Kind != msg.None {
@@ -334,7 +334,7 @@ func (st *stream) list() msg.Value {
 	case st.Failure.Kind != msg.None:
 		return st.Failure
 	case st.Produced > maxListed:
-		return failure(raygo.CodeApp, "the stream has %d items, a list of them may have %d", st.Produced, maxListed)
+		return failure(raygo.CodeApp, "the stream has %d items, and the limit for a list is %d", st.Produced, maxListed)
 	}
 	const array, byteString = 0x9a, 0x58 // with lengths of four bytes and of one
 	b := binary.BigEndian.AppendUint32([]byte{array}, st.Produced)

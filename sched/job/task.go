@@ -129,7 +129,7 @@ func (t *Task) begin(e *Submit) {
 	case e.Refused != nil:
 		t.fail(e.Refused)
 	case len(t.Deps) < len(e.Deps):
-		t.fail(raygo.Fail(raygo.CodeObjectFreed, "an argument of the call was released before it"))
+		t.fail(raygo.Fail(raygo.CodeObjectFreed, "an argument was released before the call was made"))
 	default:
 		t.awaitArgs()
 	}

@@ -74,3 +74,16 @@ func Amount(resource string, q raygo.Quantity) string {
 	}
 	return q.String()
 }
+
+// AmountOf is an Amount with its resource: "2 GPUs", "1 GiB of memory".
+func AmountOf(resource string, q raygo.Quantity) string {
+	switch {
+	case resource == raygo.Memory:
+		return Amount(resource, q) + " of memory"
+	case resource != raygo.CPU && resource != raygo.GPU:
+		return fmt.Sprintf("%s of resource %q", q, resource)
+	case q > raygo.Unit:
+		return fmt.Sprintf("%s %ss", q, resource)
+	}
+	return fmt.Sprintf("%s %s", q, resource)
+}

@@ -141,5 +141,5 @@ func (h gangHost) Placed(holding msg.Holding, spots []gang.Spot) {
 }
 
 func (h gangHost) Infeasible(id raygo.TaskID, why string) {
-	h.o.g.step.Warn(h.o.State.ID, "placement group %s cannot be placed as the cluster stands: %s; it waits", id, why)
+	h.o.g.step.Warn(h.o.State.ID, "placement group %s cannot be placed on the current peers: %s; it waits", id, why)
 }

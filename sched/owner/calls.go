@@ -69,7 +69,7 @@ func (*toActors) WhyTask(tk *ready.Ticket) string {
 		return "its actor is " + v.State + ": " + v.Reason
 	}
 	if !a.o.reaches(a.state.Life().At) {
-		return "its actor is at peer " + a.state.Life().At + ", which is out of reach"
+		return "its actor is at peer " + a.state.Life().At + ", which is unreachable"
 	}
 	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
 }

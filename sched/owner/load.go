@@ -119,7 +119,7 @@ func (o *Owner) halt(r *msg.Submit) {
 	o.g.halts = append(o.g.halts, h)
 	o.TellLimits(r.Proc)
 	o.warnOnce(&o.warnedHalt, "this job has %d unfinished calls with %d bytes of arguments, "+
-		"as many as its peer takes of one job: Remote waits until some end", o.State.Load.Calls, o.State.Load.Args)
+		"which is its peer's limit for one job: Remote blocks until some finish", o.State.Load.Calls, o.State.Load.Args)
 }
 
 // Halted reports whether a process is to make no calls now.

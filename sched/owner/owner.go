@@ -292,7 +292,7 @@ func (o *Owner) watchUse(unused int) {
 		case unused < expiryLooks:
 			o.watchUse(unused + 1)
 		default:
-			o.g.host.Expire(s.ID, fmt.Sprintf("nothing of it ran, and no program was attached to it, for %s", s.Expire))
+			o.g.host.Expire(s.ID, fmt.Sprintf("it had no running task and no attached program for %s", s.Expire))
 		}
 	})
 }
@@ -317,7 +317,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		}
 		if _, ok := whys[waitsIn]; !ok {
 			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
-				"job finished: %s; it had no place until then: %s", reason, waitsIn.dispatcher.Why()))
+				"job finished: %s; it was still waiting for resources: %s", reason, waitsIn.dispatcher.Why()))
 		}
 		r := &msg.Ended{}
 		t.Record(r, whys[waitsIn])

@@ -75,7 +75,7 @@ func (t *task) enqueue(front bool) {
 		}
 	case limit > 0 && time.Duration(now-t.Since) >= limit: // its timer found it at an executor
 		t.abort(raygo.Fail(raygo.CodePendingTimeout,
-			"no place was found within %s: it waited behind other tasks at an executor, which gave it back", limit))
+			"it was not scheduled within %s: it was queued behind other tasks at a peer, which returned it", limit))
 		return
 	}
 	t.Reads = readsStored(s)
@@ -94,7 +94,7 @@ func readsStored(t *job.Task) bool {
 
 func (t *task) pendingTimeout() {
 	if o := t.class.o; !o.View(t.state).Placed() {
-		t.abort(raygo.Fail(raygo.CodePendingTimeout, "no place was found within %s: %s",
+		t.abort(raygo.Fail(raygo.CodePendingTimeout, "it was not scheduled within %s: %s",
 			t.class.state.Options.PendingTimeout, o.Why(t.state)))
 	}
 }

@@ -48,7 +48,7 @@ func (g *Group) callRoll() {
 			p.roll, p.rollAt = g.rolls, now
 			g.send(p.id, &msg.RollCall{Number: p.roll})
 		case now.Sub(p.rollAt) >= RollWait:
-			g.endRoll(p, nil, fmt.Sprintf("peer %s has not said for %s what it does with its tasks", p.id, RollWait))
+			g.endRoll(p, nil, fmt.Sprintf("peer %s has not reported on its tasks for %s", p.id, RollWait))
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (g *Group) callRoll() {
 // Present takes a peer's answer to a roll call.
 func (g *Group) Present(peer string, m *msg.Present) {
 	if p := g.peers[peer]; p != nil && m.Number != 0 && m.Number == p.roll {
-		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s took it and does not have it", peer))
+		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s accepted it and then lost it", peer))
 	}
 }
 
@@ -95,6 +95,6 @@ func (o *Owner) denied(peer string) {
 }
 func (o *Owner) distrust(peer, why string) {
 	if o.g.placer.Distrust(peer) {
-		o.g.step.Warn(o.State.ID, "%s: it gets no more tasks until it has been started anew", why)
+		o.g.step.Warn(o.State.ID, "%s: it gets no more tasks until it is restarted", why)
 	}
 }

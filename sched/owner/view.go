@@ -41,15 +41,15 @@ func (o *Owner) Why(t *job.Task) string {
 	case t.At != "":
 		return "peer " + t.At + " has it"
 	case t.Awaits() > 0:
-		return "it waits for " + msg.Many(t.Awaits(), "argument") + " without a value yet"
+		return "it waits for " + msg.Many(t.Awaits(), "argument") + " to be ready"
 	case o.task(t).memo == asked:
-		return "its result is being looked up among those of equal calls"
+		return "it is looking for a memoized result"
 	case !classOf(t).backingOff[o.task(t)]:
 		return o.task(t).whyQueued()
 	case t.Attempt == 0:
-		return "its arguments could not be brought; the next try waits for its backoff"
+		return "its arguments could not be fetched; it retries after a backoff"
 	}
-	return fmt.Sprintf("attempt %d failed; the next one waits for its backoff", t.Attempt-1)
+	return fmt.Sprintf("attempt %d failed; it retries after a backoff", t.Attempt-1)
 }
 
 func (t *task) whyQueued() string {

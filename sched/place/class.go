@@ -157,7 +157,7 @@ func (cl *Class) Unschedulable() *raygo.Failure {
 		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is not there",
 			cl.opts.Strategy.Peer)
 	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
-		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, and %s", cl.pl.cfg.Self, cl.refused)
+		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, but %s", cl.pl.cfg.Self, cl.refused)
 	case cl.pl.cfg.Alone:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
 	}
@@ -170,7 +170,7 @@ func (cl *Class) Push(t *ready.Ticket, front bool) {
 	cl.rerank()
 	if !cl.warned && cl.Refused() && !cl.Shared() {
 		cl.warned = true
-		const text = "%s cannot run as the cluster stands: %s; it waits until a peer joins that can"
+		const text = "%s cannot run on the current peers: %s; it waits until a suitable peer joins"
 		cl.pl.step.Warn(cl.job, text, cl.function, cl.Infeasible())
 	}
 }

@@ -19,7 +19,7 @@ func (cl *Class) whyNoPlace() string {
 	case cl.confined != nil && len(cl.confined.Peers) == 0:
 		return cl.confined.Why()
 	case cl.Shared() && cl.asking != nil:
-		return msg.Many(cl.asking.asked, "other peer") + " asked for room, not all have answered"
+		return msg.Many(cl.asking.asked, "other peer") + " asked for resources, not all have answered"
 	case cl.Shared():
 		return cl.whoHasNoRoom()
 	case cl.Refused():
@@ -93,15 +93,7 @@ func (cl *Class) tooLarge() string {
 
 // shortage says that a task wants more of a resource than the most that any peer has.
 func shortage(name string, want, most raygo.Quantity) string {
-	what := fmt.Sprintf("%s of resource %q", want, name)
-	switch name {
-	case raygo.Memory:
-		what = msg.Amount(name, want) + " of memory"
-	case raygo.CPU, raygo.GPU:
-		if what = want.String() + " " + name; want > raygo.Unit {
-			what += "s"
-		}
-	}
+	what := msg.AmountOf(name, want)
 	switch {
 	case most > 0:
 		return what + ", and no peer has more than " + msg.Amount(name, most)
@@ -115,11 +107,11 @@ func shortage(name string, want, most raygo.Quantity) string {
 // which owns them, among them.
 func (cl *Class) whoHasNoRoom() string {
 	others := len(cl.feasible())
-	all, who := others, "not counting its owner"
+	all, who := others, "not counting this peer"
 	if cl.atHome() {
-		all, who = others+1, fmt.Sprintf("its own and %d more", others)
+		all, who = others+1, fmt.Sprintf("this one and %d more", others)
 	}
-	text := fmt.Sprintf("no peer has room; %s could run it (%s), and will be given it when there is room",
+	text := fmt.Sprintf("all peers are busy; %s could run it (%s), and it starts when one has free resources",
 		msg.Many(all, "peer"), who)
 	far := 0
 	for _, p := range cl.feasible() {
@@ -128,7 +120,7 @@ func (cl *Class) whoHasNoRoom() string {
 		}
 	}
 	if far > 0 {
-		text += fmt.Sprintf("; %d of them are so far away that it is probably done sooner if it waits", far)
+		text += fmt.Sprintf("; %d of them have such high latency that waiting is probably faster", far)
 	}
 	return text
 }

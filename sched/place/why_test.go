@@ -13,9 +13,9 @@ func TestWhy(t *testing.T) {
 		r.define(o, builds...)
 	}
 	for want, set := range map[string]func(r *rig){
-		"3 peers could run it (its own and 2 more)":     func(*rig) {},
-		"2 peers could run it (not counting its owner)": func(r *rig) { r.pl.Leaving("self") },
-		"1 of them are so far away":                     func(r *rig) { r.distance("b", 100*ms, 0) },
+		"3 peers could run it (this one and 2 more)":    func(*rig) {},
+		"2 peers could run it (not counting this peer)": func(r *rig) { r.pl.Leaving("self") },
+		"1 of them have such high latency":              func(r *rig) { r.distance("b", 100*ms, 0) },
 		"infeasible: needs 5 CPUs, and no peer has more than 4": func(r *rig) {
 			define(r, raygo.Options{CPU: 5 * raygo.Unit})
 		},

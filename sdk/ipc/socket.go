@@ -29,7 +29,7 @@ const MaxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 // "invalid argument".
 func CheckSocketPath(path string) error {
 	if len(path) > MaxSocketPath {
-		return fmt.Errorf("the path has %d bytes, a socket's may have %d", len(path), MaxSocketPath)
+		return fmt.Errorf("the path has %d bytes, and the limit for a socket is %d", len(path), MaxSocketPath)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (p *Proc) admit() error {
 		return err
 	case ipc.RoleDriver:
 		if t.Self.Reads {
-			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it may look, and run nothing; "+
+			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it cannot run programs; "+
 				"'raygo cluster invite --role client' beside a peer with the cluster's key makes an invite for "+
 				"programs")
 		}

@@ -65,7 +65,7 @@ func (p *Proc) deliver(e *msg.Notify) {
 				p.ready(note.Object, failedValue(fetch.Failure("bring", note.Object, err)))
 			default:
 				denied := t.Fetcher.DeniedBy(v.Store, note.Source, err)
-				t.Logger.Info("an object could not be brought", "object", note.Object, "denied", denied, "err", err)
+				t.Logger.Info("an object could not be fetched", "object", note.Object, "denied", denied, "err", err)
 				t.Loop.Step(&msg.FetchLost{
 					Proc: p.id, Object: note.Object, Mode: note.Mode, Denied: denied,
 					Failure:    fetch.Failure("bring", note.Object, err),

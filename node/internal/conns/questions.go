@@ -53,7 +53,7 @@ func (p *Proc) query(b []byte) error {
 		}
 		err := t.Answer(ctx, asks, &q, func(b []byte) error {
 			if len(b) > ipc.MaxFrame-1024 {
-				return fmt.Errorf("the answer has %d bytes, a frame takes %d: ask for fewer rows with a limit",
+				return fmt.Errorf("the answer has %d bytes, and the limit is %d: ask for fewer rows with a limit",
 					len(b), ipc.MaxFrame)
 			}
 			p.answer(id, &ipc.Answer{Body: b})

@@ -231,15 +231,15 @@ func (s *search) verdict() error {
 	case s.over != nil: // a peer that missed the end may still have the log
 		return s.over
 	case s.heard:
-		return jobs.NotKnownYet(s.id, cmp.Or(s.why, "no owner of it is in reach"))
+		return jobs.NotKnownYet(s.id, cmp.Or(s.why, "its owner is unreachable"))
 	case len(s.missing) > 0:
-		return jobs.NotKnownYet(s.id, "no peer in reach has it, but there is no answer from "+
+		return jobs.NotKnownYet(s.id, "no reachable peer has it, but there is no answer from "+
 			somePeers(slices.Sorted(maps.Keys(s.missing))))
 	case s.last != nil:
 		return s.last
 	}
 	return raygo.Fail(raygo.CodeRefused,
-		"there is no job %s on this peer or on others that it knows of; list jobs shows those there are", s.id)
+		"there is no job %s on this peer or on others that it knows of; see 'raygo list jobs'", s.id)
 }
 
 // seekJob asks the owner of a job to make it known here. It returns nil if the owner will.

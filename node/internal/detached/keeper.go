@@ -131,7 +131,7 @@ func (k *Keeper) AwaitEnd(ctx context.Context, j *jobs.Job) error {
 		i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == j.ID })
 		switch {
 		case left:
-			return jobs.NotKnownYet(j.ID, "it changed its owner before it could be ended; try again")
+			return jobs.NotKnownYet(j.ID, "its owner changed before it could be stopped; try again")
 		case i < 0:
 			return nil
 		case !beat.Sleep(ctx, pause):

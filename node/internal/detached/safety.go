@@ -90,7 +90,7 @@ func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wi
 func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (*wire.SafeAnswer, error) {
 	j := k.usable(q.Job)
 	if j == nil {
-		return &wire.SafeAnswer{Lacks: "it changes its owner"}, nil
+		return &wire.SafeAnswer{Lacks: "its owner is changing"}, nil
 	}
 	if err := k.Book.MayUse(k.Mesh.CallerAt(peer), q.Job); err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	}
 	switch {
 	case !owns:
-		a.Lacks = "it changes its owner"
+		a.Lacks = "its owner is changing"
 	case len(u.Keepers) < u.Want && !k.isDraining():
 		a.Lacks = "its log is not yet " + where
 	case u.Objects > 0:

@@ -31,7 +31,7 @@ func (j *Job) HasLeft() bool { return j.left }
 // keeps running. The loop is held.
 func (j *Job) DriverEnded(g *ipc.Goodbye) {
 	if g == nil {
-		g = &ipc.Goodbye{State: ipc.JobFailed, Reason: "the connection to its driver ended without a goodbye: " +
+		g = &ipc.Goodbye{State: ipc.JobFailed, Reason: "its driver disconnected unexpectedly: " +
 			"the process was killed, crashed, or ended without closing its session"}
 	}
 	switch {

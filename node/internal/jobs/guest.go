@@ -64,7 +64,7 @@ func (t *Table) Opened(e *msg.JobOpened) {
 }
 
 // errForGood marks errors about a program that a retry cannot fix.
-var errForGood = errors.New("cannot be had")
+var errForGood = errors.New("is unavailable")
 
 // bringProgram gets the program of another peer's job, trying until the job
 // ends.
@@ -72,7 +72,7 @@ func (j *Job) bringProgram(ctx context.Context) {
 	for {
 		prog, name, err := j.programFrom(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errForGood) {
-			j.table.Logger.Warn("bring a program", "job", j.ID, "owner", j.Owner(), "err", err)
+			j.table.Logger.Warn("fetch a program", "job", j.ID, "owner", j.Owner(), "err", err)
 			j.lastFetch.Store(&err)
 			pause := programRetry
 			if blamesDisk(err) {
@@ -139,7 +139,7 @@ func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 		t.Programs.Used(name)
 		return prog, name, nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		t.Logger.Warn("a kept program is fetched anew", "job", j.ID, "err", err)
+		t.Logger.Warn("a cached program is fetched again", "job", j.ID, "err", err)
 	}
 	if err := t.Fetcher.Program(ctx, c, a.Size, from); err != nil {
 		return nil, "", fmt.Errorf("fetch the program of job %s: %w", j.ID, err)
@@ -189,7 +189,7 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 			q.Platform == Platform {
 			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 		}
-		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is not of this peer, which does not have its program either",
+		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is another peer's, and its program is not stored here",
 			q.Job)
 	}
 	name := j.ProgramName(ctx)
@@ -205,14 +205,14 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 		return nil, raygo.Fail(raygo.CodeUnschedulable,
 			"there is no build of %s for %s; add one with: raygo run --platform %s", j.Binary, q.Platform, q.Platform)
 	default:
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be kept", q.Job)
+		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be stored", q.Job)
 	}
 	if own := j.cid.Load(); j.lentSize > 0 && name == *own {
 		return &wire.ProgramAnswer{CID: name, Size: j.lentSize}, nil
 	}
 	st, err := os.Stat(t.Programs.File(name))
 	if err != nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is not kept any more: %v", q.Job, err)
+		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is no longer stored: %v", q.Job, err)
 	}
 	return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 }

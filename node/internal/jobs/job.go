@@ -204,8 +204,8 @@ func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.
 		BelongsTo: info.BelongsTo, Submitted: info.Script != nil,
 	}
 	if v.Halted > 0 {
-		r.Reason = fmt.Sprintf("%d of its processes wait to make calls: it has as many unfinished ones, "+
-			"or bytes of arguments, as it may", v.Halted)
+		r.Reason = fmt.Sprintf("%d of its processes are blocked on making calls: it has reached its limit of "+
+			"unfinished calls or argument bytes", v.Halted)
 	}
 	if info.Detached && !r.Submitted {
 		r.State = ipc.JobDetached

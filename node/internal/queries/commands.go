@@ -47,7 +47,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 		return nil, jobs.NotKnownYet(job, r.Reason)
 	}
 	if !s.owns(job) {
-		return nil, raygo.Fail(raygo.CodeRefused, "job %s is another peer's", q.ID)
+		return nil, raygo.Fail(raygo.CodeRefused, "job %s belongs to another peer", q.ID)
 	}
 	if err := s.Book.MayUse(a.Caller, job); err != nil {
 		return nil, err

@@ -134,7 +134,7 @@ func (w *worker) run(env map[string]string) {
 
 // overLimit says why the kernel killed a worker in its control group.
 func (w *worker) overLimit() string {
-	return fmt.Sprintf("it used more than the %d MiB that its task asked for by Memory", w.memory>>20)
+	return fmt.Sprintf("it used more than the %d MiB that its task asked for with Memory", w.memory>>20)
 }
 
 // lastRow describes a worker whose process has ended. The loop is held.
@@ -149,7 +149,7 @@ func (w *worker) lastRow() *ipc.WorkerRow {
 		r.Exit += "; its placement group was removed, or gave up its bundle here"
 	}
 	if r.Crashed && len(tail) > 0 {
-		r.Exit += "; the last it wrote on stderr: " + tail[len(tail)-1]
+		r.Exit += "; its last output on stderr: " + tail[len(tail)-1]
 	}
 	return r
 }

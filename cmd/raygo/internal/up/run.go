@@ -116,7 +116,7 @@ func (l *loop) step(ctx context.Context) error {
 	}
 	if err := l.dir.save(l.State); err != nil {
 		l.Machines = l.Machines[:known]
-		return fmt.Errorf("no machine is added while it cannot be written down: %w", err)
+		return fmt.Errorf("no machine is added while the state file cannot be written: %w", err)
 	}
 	for _, m := range l.Machines[known:] {
 		l.add(ctx, m)

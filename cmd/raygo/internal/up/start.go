@@ -80,7 +80,7 @@ func (s *State) askedFor(c *Config) error {
 		return nil
 	}
 	return fmt.Errorf("this machine has started a cluster already, with other flags, and its scaler has ended: "+
-		"'raygo down' ends the cluster, and this goes on with it: %s", was.Command)
+		"'raygo down' ends the cluster, and this resumes it: %s", was.Command)
 }
 
 // begin makes a new cluster, with the peer of this machine.
@@ -128,9 +128,9 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	s.Config.WorkDir = workDir
 	l := newLoop(d, s, notes)
 	if l.key, err = member.LoadAuthority(d.path(keyName)); err != nil {
-		return nil, fmt.Errorf("go on with the cluster: %w; 'raygo down' ends it", err)
+		return nil, fmt.Errorf("resume the cluster: %w; 'raygo down' ends it", err)
 	}
-	l.note("going on with the cluster whose scaler had ended")
+	l.note("resuming the cluster whose scaler had ended")
 	if l.local = adoptLocalPeer(ctx, d, s); l.local != nil {
 		return l, nil
 	}

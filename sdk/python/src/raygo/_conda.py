@@ -87,7 +87,7 @@ def main() -> None:
         sys.exit(f"{python} is not there, or tasks on this peer may not run it")
     version = _output(python, "--version").strip()
     if not re.match(rf"Python {re.escape(_VERSION)}\b", version):
-        sys.exit(f"{prefix} has {version}, and the driver has {_VERSION}: functions only travel within one version")
+        sys.exit(f"{prefix} has {version}, and the driver has {_VERSION}: both need the same Python version")
     draft = folder / "draft"
     draft.write_text(_launcher(prefix, folder))
     draft.chmod(0o700)

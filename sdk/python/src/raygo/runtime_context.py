@@ -222,7 +222,7 @@ class RuntimeContext:
 
     def get(self) -> dict[str, Any]:
         """Return job_id, node_id, namespace, and task_id and actor_id where there are such. Deprecated."""
-        _deprecated("get_job_id() and its kin")
+        _deprecated("get_job_id() or a similar method")
         worker = self.worker
         ids = {"job_id": worker.current_job_id, "node_id": worker.current_node_id, "task_id": worker.current_task_id}
         ids["actor_id"] = worker.actor_id

@@ -172,7 +172,7 @@ def method(meta: bytes, name: str) -> Method:
 
 def _check_peer(session: Session) -> None:
     if not session.has_actors:
-        raise RaySystemError("the raygo-peer of this machine is of a release without actors: upgrade it")
+        raise RaySystemError("the raygo-peer of this machine runs a release without actor support: upgrade it")
 
 
 def _current() -> Session:

@@ -76,7 +76,7 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
                 _notices.no_effect(f"the option {name}", "peers keep no notes on a task")
         elif name not in Options.__annotations__ and name not in _ONLY_IN_GROUPS:
             raise ValueError(
-                f"Invalid option keyword {name} for remote functions. There are: {', '.join(Options.__annotations__)}"
+                f"Invalid option keyword {name} for remote functions. Use one of {', '.join(Options.__annotations__)}"
             )
         wanted = int if name in _LEAST else _TYPES.get(name, object)
         if value is not None and not isinstance(value, wanted):

@@ -196,9 +196,9 @@ def _say_place(driver: Driver) -> None:
     elif chosen.address == "auto":
         place = "in the cluster that this machine has joined"
     elif chosen.own:
-        place = "on a private peer; $RAYGO_ADDRESS would name another"
+        place = "on a private peer; $RAYGO_ADDRESS selects another"
     else:
-        place = f"on a private peer, since none serves at {default}"
+        place = f"on a private peer, since none listens at {default}"
     if place == "told" or place in _places_said or os.environ.get("RAYGO_HINTS") == "off":
         return
     _places_said.add(place)

@@ -35,4 +35,4 @@ def await_safety(session: Session, hurried: bool) -> RayError | None:
 
 
 def _unsafe(session: Session, why: str) -> RayError:
-    return ObjectLostError(f"job {session.job} may lose what it cannot compute again: {why}")
+    return ObjectLostError(f"job {session.job} may lose values that it cannot recompute: {why}")

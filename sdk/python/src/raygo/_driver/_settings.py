@@ -62,7 +62,7 @@ def from_variables(address: str | None) -> tuple[str | None, str]:
             if not is_address(named) or variable == "RAY_ADDRESS" and _HOST_PORT.fullmatch(named):
                 raise ConnectionError(
                     f"${variable} is {named!r}, which is none of {ADDRESSES} raygo cannot join a cluster of Ray. "
-                    "Unset the variable, or set RAYGO_ADDRESS, which counts first: 'local' runs on this machine."
+                    "Unset the variable, or set RAYGO_ADDRESS, which takes precedence: 'local' runs on this machine."
                 )
             return named, variable
     return address, ""

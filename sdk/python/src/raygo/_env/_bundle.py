@@ -110,7 +110,7 @@ def location(module: ModuleType) -> Path:
 def _existing(field: str, name: str | os.PathLike[str]) -> Path:
     path = Path(os.path.abspath(os.path.expanduser(os.fspath(name).removeprefix("file://"))))
     if not path.exists():
-        raise ValueError(f"runtime_env[{field!r}]: {name} is no file or folder on this machine")
+        raise ValueError(f"runtime_env[{field!r}]: {name} is not a file or folder on this machine")
     return path
 
 

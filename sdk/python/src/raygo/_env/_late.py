@@ -87,7 +87,7 @@ class Watch:
         files = _read(sources)
         if files is None:
             warnings.warn(
-                f"raygo: the modules found since init() have more than {MAX_BYTES >> 20} MiB, so only peers that "
+                f"raygo: the modules imported since init() exceed {MAX_BYTES >> 20} MiB, so only peers that "
                 "have them at the same path can import them. Add their folders to sys.path before init().",
                 stacklevel=2,
             )

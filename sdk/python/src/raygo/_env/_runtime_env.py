@@ -59,7 +59,7 @@ def checked(env: Mapping[str, Any] | None) -> dict[str, Any]:
         if not isinstance(name, str) or not isinstance(value, str):
             raise TypeError(f"runtime_env['env_vars'] must map str to str, which {name!r} does not")
         if not name or "=" in name or "\0" in name + value:
-            raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is no environment variable")
+            raise ValueError(f"runtime_env['env_vars']: {name!r} with its value is not a valid environment variable")
     for one, other in _EXCLUSIVE:
         if one in env and other in env:
             raise ValueError(f"runtime_env has both {one!r} and {other!r}: keep one")
@@ -204,7 +204,7 @@ def _packages(tool: str, value: Any) -> dict[str, Any]:
 
 def _requirements(path: str) -> list[str]:
     if not os.path.isfile(path):
-        raise ValueError(f"runtime_env: {path} is no file; packages are named in a list")
+        raise ValueError(f"runtime_env: {path} is not a file; to name packages, use a list")
     if os.path.basename(path) == "uv.lock":
         text = _exported(path)
     else:

@@ -24,8 +24,8 @@ _COMPRESS_ABOVE = 64 << 10
 _MAX_DEPTH = 20  # of causes and groups
 _ADVICE = {
     "read-only": "arrays reach a task read-only, since they are shared. Change a copy: array.copy()",
-    "on __main__": "a process that is not forked lacks the script: use get_context('fork'), raygo.Pool or a module",
-    "as __main__.": "a process that is not forked lacks the script: use get_context('fork'), raygo.Pool or a module",
+    "on __main__": "a spawned process cannot import the script: use get_context('fork'), raygo.Pool or a module",
+    "as __main__.": "a spawned process cannot import the script: use get_context('fork'), raygo.Pool or a module",
 }
 
 # A failure holds no refs, so the process that raised it keeps the latest of its stored fields alive.
@@ -75,7 +75,7 @@ def encode(
         data = b""
     if len(data) > 2 * _MAX_INLINE:  # it has countless small fields
         data = pickle.dumps(_Later(_rebuild, packer.classes(cause), _short(cause), (), ((), {}, {})), 5)
-        packer.lost.append("the fields of this exception are too many to be sent")
+        packer.lost.append("this exception's fields are too large to send")
     if cause is error and isinstance(error, (ValueError, pickle.PicklingError)):
         packer.lost += [advice for sign, advice in _ADVICE.items() if sign in str(error.args[:1])]
     origin = _failures.Origin(function, task, attempt, session.peer, session.pid)

@@ -40,7 +40,7 @@ def patiently(attach: Callable[[], T], again: tuple[type[Exception], ...] = ()) 
             return attach()
         except passing as error:
             if time.monotonic() > _limit.at:
-                raise GetTimeoutError(f"the timeout ran out while the job was out of reach: {error}") from None
+                raise GetTimeoutError(f"timed out while the job was unreachable: {error}") from None
             if time.monotonic() > until:
                 raise
             if not said:

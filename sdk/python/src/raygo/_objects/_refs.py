@@ -145,7 +145,7 @@ class ObjectRef(Generic[T]):
     @property
     def add_done_callback(self) -> NoReturn:
         """Fail with advice. `asyncio.wait` asks for this, since it takes whatever it gets for a future."""
-        raise AttributeError("an ObjectRef is no future: give ref.as_future() to asyncio, and ref.future() to others")
+        raise AttributeError("an ObjectRef is not a future: use ref.as_future() for asyncio, else ref.future()")
 
     _condition = add_done_callback  # what concurrent.futures.wait asks for
 

@@ -46,4 +46,4 @@ class Reporter:
         """Say how many failures were not shown."""
         more, self._more = self._more, 0
         if more:
-            write(sys.stderr, f"{_HEAD}{more} more tasks failed whose results nobody got\n")
+            write(sys.stderr, f"{_HEAD}{more} more tasks failed whose results were never read\n")

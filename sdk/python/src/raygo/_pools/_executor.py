@@ -215,7 +215,7 @@ class Executor(concurrent.futures.Executor):
         self, lane: int | None, fn: Callable[..., T], args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> Future[T]:
         if os.getpid() != self._pid:
-            raise concurrent.futures.BrokenExecutor(f"make a new executor or pool here: {FORKED}")
+            raise concurrent.futures.BrokenExecutor(f"create a new executor or pool here: {FORKED}")
         call = _Call(Future(), fn, args, kwargs)
         with self._lock:
             if self._closed:

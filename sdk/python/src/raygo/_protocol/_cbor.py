@@ -54,7 +54,7 @@ def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     if isinstance(value, datetime):
         return _head(_TAG, _TIME) + dumps((value if value.tzinfo else value.astimezone()).isoformat())
     if default is None:
-        raise TypeError(f"a value of type {type(value).__name__} has no form in CBOR")
+        raise TypeError(f"a value of type {type(value).__name__} cannot be encoded as CBOR")
     return dumps(default(value), default)
 
 
