@@ -30,7 +30,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} task(s) wait for a place, and none runs."
+          summary: "{{ $value }} task(s) are waiting for resources, and none is running."
           description: >-
             'raygo status' shows what they ask for and what no peer has; 'raygo explain TASK' says why one waits. Start a peer
             that has it, or ask for less.
@@ -51,7 +51,7 @@ groups:
         expr: increase(raygo_memory_kills_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} worker(s) were killed at {{ $labels.instance }}, since the machine was short of memory."
+          summary: "{{ $value | humanize }} worker(s) were killed at {{ $labels.instance }}, because the machine was low on memory."
           description: >-
             Their tasks are tried again. Say with raygo.Memory what tasks need, so that fewer run at a time; 'raygo memory' shows
             what holds memory there.
@@ -80,7 +80,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is a member of the cluster for {{ $value | humanizeDuration }} more."
+          summary: "{{ $labels.instance }} has a membership that expires in {{ $value | humanizeDuration }}."
           description: >-
             Only the cluster's key renews certificates. Run 'raygo cluster renew --cluster-key FILE' on any member.
 

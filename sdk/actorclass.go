@@ -94,7 +94,7 @@ func (s *settings) settleConstructor() error {
 	o := &s.words
 	switch {
 	case o.Timeout != 0:
-		return errors.New("Timeout: an actor has none: give it to a method, or limit the wait for a place " +
+		return errors.New("Timeout: an actor has none: give it to a method, or limit the wait for resources " +
 			"with PendingTimeout")
 	case o.RetryExceptions || len(s.retry) > 0:
 		return errors.New("RetryExceptions, RetryOn: a constructor that fails is not run again; give them to a method")

@@ -131,7 +131,7 @@ func TestBadSettingsSayWhatIsWrong(t *testing.T) {
 		{args: []string{"--num-cpus", "-1"}, want: "negative"},
 		{args: []string{"--num-gpus", "1.5"}, want: "not a whole number"},
 		{args: []string{"--memory-high", "0"}, want: "not a fraction"},
-		{args: []string{"--object-store-memory", "0"}, want: "no room"},
+		{args: []string{"--object-store-memory", "0"}, want: "must be above 0"},
 		{args: []string{"--worker-idle", "0s"}, want: "--worker-idle"},
 		{args: []string{"--log-level", "loud"}, want: "not one of debug, info, warn, error"},
 		{args: []string{"--listen", "/ip4/0.0.0.0/tcp/4001"}, want: "raygo cluster create"},

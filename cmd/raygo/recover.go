@@ -36,7 +36,7 @@ that is left, and only if the others are not running.`,
 			defer c.Close()
 			q, verb := ipc.Query{Op: ipc.QueryRecover}, "waits for"
 			if len(args) > 0 {
-				q.ID, verb = args[0], "goes on without"
+				q.ID, verb = args[0], "continues without"
 			}
 			jobs, err := ask.One[[]ipc.WaitingJob](cmd.Context(), c, q)
 			if err != nil {

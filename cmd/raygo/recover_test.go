@@ -35,7 +35,7 @@ func TestRecoverLetsTheLastPeerGoOn(t *testing.T) {
 		out = s.command("recover")
 		return strings.Contains(out, "waits for "+other)
 	})
-	if out := s.command("recover", strings.Fields(out)[1]); !strings.Contains(out, "goes on without "+other) {
+	if out := s.command("recover", strings.Fields(out)[1]); !strings.Contains(out, "continues without "+other) {
 		t.Errorf("recover says %q", out)
 	}
 	adds(waiting, 7)

@@ -146,7 +146,7 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 		t.Reason = "it waits for 1 argument to be ready"
 		return t
 	case raygo.PendingNodeAssignment:
-		t.Reason = fmt.Sprintf("no peer has room; %d peers could run it (this one and %d more), "+
+		t.Reason = fmt.Sprintf("all peers are busy; %d peers could run it (this one and %d more), "+
 			"and it starts when one has free resources", len(f.peers), len(f.peers)-1)
 		return t
 	}

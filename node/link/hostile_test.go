@@ -172,7 +172,7 @@ func TestAFrameThatDoesNotGoOnEndsTheLink(t *testing.T) {
 		}
 	}()
 	until(t, "the link is down", func() bool { return !b.isUp(x.ID().String()) })
-	if e, _ := b.last(false); !strings.Contains(e.reason, "did not go on") {
+	if e, _ := b.last(false); !strings.Contains(e.reason, "made no progress") {
 		t.Errorf("it is down because %q", e.reason)
 	}
 }

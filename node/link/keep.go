@@ -221,7 +221,7 @@ func (l *link) health(now, awake time.Time) error {
 			return fmt.Errorf("it did not read its %v stream for %s", c, limit)
 		}
 		if over(l.ins[c].partial.Load()) {
-			return fmt.Errorf("a frame on the %v stream did not go on for %s", c, limit)
+			return fmt.Errorf("a frame on the %v stream made no progress for %s", c, limit)
 		}
 	}
 	return nil

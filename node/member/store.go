@@ -50,7 +50,7 @@ type wireJoined struct {
 // OpenStore uses a directory, which is made if need be.
 func OpenStore(dir string) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make a place for the membership: %w", err)
+		return nil, fmt.Errorf("create a directory for the membership: %w", err)
 	}
 	return &Store{dir: dir}, nil
 }

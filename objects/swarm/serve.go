@@ -188,7 +188,7 @@ func (v *served) take(h head, body []byte) (err error) {
 	defer v.mu.Unlock()
 	if len(v.queue) >= maxQueue || v.credit+blocks > maxCredit || len(v.notes) > maxNotes {
 		if v.refused++; v.refused > maxRefused {
-			return fmt.Errorf("%w: it goes on asking", ErrBusy)
+			return fmt.Errorf("%w: it keeps asking", ErrBusy)
 		}
 		v.s.refuse()
 		v.note(h.id, typeBusy, refusal{}.append)

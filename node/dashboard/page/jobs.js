@@ -12,7 +12,7 @@ import { to } from './route.js';
 const states = {
   RUNNING: ['running', 'running'], DETACHED: ['running', 'running, detached'],
   FINISHED: ['finished', 'finished'], FAILED: ['failed', 'failed'], STOPPED: ['stopped', 'stopped'],
-  UNKNOWN: ['waiting', 'not known yet'],
+  UNKNOWN: ['waiting', 'unknown'],
 };
 
 export const JobState = ({ state }) => html`<span class="state ${states[state]?.[0] ?? ''}" title=${state}>
@@ -28,7 +28,7 @@ export function JobShare({ j }) {
 export const RanFor = ({ j }) => html`<span>${(known(j.end_time) ? duration : running)(nanos(j.start_time, j.end_time, now.value))}</span>`;
 
 /** By is who submitted a job: a user of a peer's machine, or a peer. */
-const By = ({ who }) => (/^12D3/.test(who) ? html`<${Peer} id=${who} />` : html`<span>${who || 'somebody'}</span>`);
+const By = ({ who }) => (/^12D3/.test(who) ? html`<${Peer} id=${who} />` : html`<span>${who || 'unknown'}</span>`);
 
 /** JobHead is on top of a view that one job is chosen for. */
 export function JobHead({ id }) {

@@ -265,7 +265,7 @@ func (p *Proc) defineClass(b []byte) error {
 		return err
 	}
 	if !def.Options.InRange() {
-		return p.bad("%.100s asks for a negative amount, or for a number of results outside 0 to %d",
+		return p.bad("%.100s requests a negative amount, or a number of results outside 0 to %d",
 			def.Function, raygo.MaxReturns)
 	}
 	if p.defined++; p.defined > maxClasses {

@@ -141,7 +141,7 @@ func joinWorkload() workload {
 	made := 0
 	return workload{
 		name: "join_to_first_task",
-		what: "a new peer's start until a task that waits for it has a result, the program brought there",
+		what: "from a new peer's start to the result of a task that waits for it, with fetching the program",
 		unit: "ms", most: 5, target: target{value: 2000}, beside: "fork and exec of this binary to its first message",
 		run: func(ctx context.Context, st *stage) (float64, error) {
 			w, err := st.world(ctx, 2)

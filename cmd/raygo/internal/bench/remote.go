@@ -92,7 +92,7 @@ func remoteRate(n int) workload {
 // transfer measures moving an argument from the driver's peer to a task on another peer.
 func transfer(size, most int) workload {
 	return workload{
-		name: "transfer_" + mib(size), what: "an argument that lies on one peer, brought to a task on another",
+		name: "transfer_" + mib(size), what: "an argument on one peer, fetched by a task on another",
 		unit: "GB/s", higher: true, most: most, target: target{ratio: 0.8},
 		beside: "copy of as much over a bare libp2p stream",
 		run: func(ctx context.Context, st *stage) (float64, error) {

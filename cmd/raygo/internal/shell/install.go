@@ -49,7 +49,7 @@ func (in *installer) install(r *Result) {
 		case f.Mode.IsRegular(), f.Mode&fs.ModeSymlink != 0:
 			err = in.write(r, f)
 		default:
-			r.Notes = append(r.Notes, in.name(f.Path)+" is a pipe, socket or device, and was not brought back")
+			r.Notes = append(r.Notes, in.name(f.Path)+" is a pipe, socket or device, and was not copied back")
 		}
 		if err != nil {
 			problems = append(problems, fmt.Sprintf("%s: %v", in.name(f.Path), err))
