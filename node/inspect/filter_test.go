@@ -89,7 +89,7 @@ func TestUniquePrefixes(t *testing.T) {
 		}
 	}
 	for prefix, says := range map[string]string{
-		"ab": "2 begin with it", "z": "there is no task z", "": "4 begin with it",
+		"ab": "2 IDs begin with it", "z": "there is no task z", "": "4 IDs begin with it",
 	} {
 		if _, err := Resolve("task", prefix, ids); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", prefix, err)
