@@ -90,6 +90,18 @@ def test_an_async_call_is_cancelled_and_an_exit_lets_the_others_finish():
     assert raygo.get(other) == other.task_id().hex()
 
 
+def test_calls_that_delay_an_exit_do_not_delay_the_errors_of_others():
+    gate = Gate.remote()
+    running = gate.wait.remote()
+    eventually(lambda: raygo.get(gate.count.remote()) == 1)
+    for method in (gate.__ray_terminate__, gate.count):
+        with pytest.raises(ActorDiedError, match="once its running calls finish: exit_actor") as raised:
+            raygo.get(method.remote())
+        assert raised.value.actor_id == gate._actor_id.hex()
+    assert not raygo.wait([running], timeout=0)[0]
+    raygo.kill(gate)
+
+
 def test_a_cancel_reaches_the_calls_that_came_after_it_but_not_those_that_clean_up(tmp_path):
     @raygo.remote
     class Parent:

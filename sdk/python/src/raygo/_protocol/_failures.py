@@ -45,6 +45,7 @@ _DEATHS = {
     "died: its worker process": "The actor is dead because its worker process has died: ",
     _PEER_GONE: "The actor died because its node has died. ",
     "it is of another job": "It might be dead or it's from a different cluster: ",
+    "has ended with its job": "It might be dead or it's from a different cluster: ",
 }
 _NO_PLACE = ("its affinity is to peer", "this peer is private", "it was not scheduled within")
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
@@ -97,9 +98,9 @@ def encode_timeout(interrupt: BaseException, origin: Origin, seconds: float) -> 
     return _wire.SIZED.pack(_wire.FAILED, _TIMEOUT, len(body)) + body
 
 
-def encode_exit(why: str) -> bytes:
+def encode_exit(why: str, actor: str = "") -> bytes:
     """Encode that an actor ends by its own will, as a FAILED value."""
-    body = _cbor.dumps({_CODE: ACTOR_DIED, _MESSAGE: why})
+    body = _cbor.dumps({_CODE: ACTOR_DIED, _MESSAGE: why, _ACTOR: actor})
     return _wire.SIZED.pack(_wire.FAILED, ACTOR_DIED, len(body)) + body
 
 

@@ -60,7 +60,7 @@ class Host:
         self._running = 0
         self._ending = False  # no more calls begin
         self._deadline = 0.0  # for those that run
-        self._last_word = b""  # the failure that tells of an end by the actor's own will
+        self._last_word = ""  # the cause of an end by the actor's own will
         self._terminated = False  # it ends because of a SIGTERM
 
     def task(self) -> Call:
@@ -91,7 +91,7 @@ class Host:
             self._clean_up()
             if self._terminated:
                 self._crash(128 + signal.SIGTERM)
-            result = self.constructor.farewell(self._last_word)
+            result = self.constructor.farewell(_failures.encode_exit(self._last_word) if self._last_word else b"")
         self._worker.check()
         _flush()
         self._worker.send(result)
@@ -181,7 +181,12 @@ class Host:
     def begin(self, call: Call) -> bool:
         """Say whether a call may begin, and count it as running if so."""
         with self._worker.lock:
-            if call.cancelled or self._ending:
+            if call.cancelled:
+                return False
+            if self._ending:
+                if result := self._early_failure(call):
+                    self._forget(call)
+                    self._worker.send(result)
                 return False
             call.taken = True
             self._running += 1
@@ -192,14 +197,21 @@ class Host:
         worker = self._worker
         with worker.lock:
             self._forget(call)
-            if not call.exits:
-                worker.unsent += result
             self._running -= 1
+            worker.unsent += self._early_failure(call) if call.exits else result
         call.release()
         if more or self._ending:
             worker.tick_soon()
         if not more:
             worker.flush()
+
+    def _early_failure(self, call: Call) -> bytes:
+        """Return a Result for a call that would fail with the actor, if running calls delay that. Else nothing."""
+        if not self._last_word or not self._running:
+            return b""
+        id = self.constructor.id.hex()
+        why = f"actor {self._options[_wire.ACTOR_CLASS]} ({id}) ends once its running calls finish: {self._last_word}"
+        return call.fail_with(_failures.encode_exit(why, id))
 
     def _forget(self, call: Call) -> None:
         call.over = True
@@ -231,7 +243,7 @@ class Host:
         """Cancel a call, or begin the orderly end that the peer asks for."""
         mark = payload[:_MARK]
         if mark == self.constructor.mark:
-            self._end(b"")
+            self._end()
         elif (call := self._calls.get(mark)) and not call.cancelled:
             call.cancelled = True
             if call.taken:
@@ -242,12 +254,12 @@ class Host:
 
     def on_shutdown(self, _payload: bytes) -> None:
         """End, since the peer dismisses this worker."""
-        self._end(b"")
+        self._end()
 
     def exit(self) -> NoReturn:
         """Begin the actor's orderly end, and leave the calling code by an exception."""
         self.task().exits = True
-        self._end(_failures.encode_exit(_EXIT_ACTOR))
+        self._end(_EXIT_ACTOR)
         raise AsyncioActorExit(_EXIT_ACTOR) if self.is_async else SystemExit(0)
 
     def on_system_exit(self, exit: SystemExit) -> None:
@@ -255,7 +267,7 @@ class Host:
         if self._worker.forked:
             raise exit
         if exit.code == 0:
-            self._end(_failures.encode_exit("sys.exit(0) was called"))
+            self._end("sys.exit(0) was called")
             return
         if exit.code is not None and not isinstance(exit.code, int):
             print(exit.code, file=sys.stderr)
@@ -267,7 +279,7 @@ class Host:
         if not self._running or (self._lanes.get("") is self._main and len(self._lanes) == 1):
             return False
         self._terminated = not self._ending
-        self._end(b"")
+        self._end()
         return True
 
     def _crash(self, status: int) -> NoReturn:
@@ -275,7 +287,7 @@ class Host:
         self._worker.flush()
         os._exit(status)
 
-    def _end(self, last_word: bytes) -> None:
+    def _end(self, last_word: str = "") -> None:
         worker = self._worker
         with worker.lock:
             if self._ending:

@@ -20,7 +20,7 @@ class Call(Task):
 
     constructor: Attempt
     taken = False  # a lane has taken it from its queue; guarded by the lock
-    exits = False  # it has ended the actor, so it gets no Result
+    exits = False  # it has ended the actor, so it fails as the actor does
 
     @property
     def host(self) -> Attempt:
@@ -45,6 +45,11 @@ class Call(Task):
         if self.cancelled:
             error = TaskCancelledError("the call was cancelled")
         return self._result(_wire.STATUS_OK if error is None or self.exits else self._fail(error), start)
+
+    def fail_with(self, failure: bytes) -> bytes:
+        """Return the Result frame of a final failure that the method did not raise."""
+        self._outcomes[:] = [_wire.U32.pack(0) + failure + _wire.NO_IDS]
+        return self._result(_wire.STATUS_FAILED, monotonic_ns())
 
     def note_cancel(self) -> None:
         """Let what the method calls from now on, to clean up, outlast this call's cancellation."""
@@ -85,5 +90,7 @@ class Constructor(Call):
 
     def farewell(self, failure: bytes) -> bytes:
         """Return the Result frame of an orderly end. `failure` is empty if the peer asked for it."""
-        self._outcomes[:] = [_wire.U32.pack(0) + failure + _wire.NO_IDS if failure else self._outcome(0, None)]
-        return self._result(_wire.STATUS_FAILED if failure else _wire.STATUS_OK, monotonic_ns())
+        if failure:
+            return self.fail_with(failure)
+        self._outcomes[:] = [self._outcome(0, None)]
+        return self._result(_wire.STATUS_OK, monotonic_ns())
