@@ -64,7 +64,7 @@ def test_what_does_nothing_says_so_once(session, caplog, call):
     assert caplog.text.count("has no effect") == 1
 
 
-def test_the_imports_of_modin_hamilton_and_prefect_are_there(tmp_path):
+def test_what_libraries_import_and_check_is_there(tmp_path):
     program = """
         import ray
         from ray._private.services import get_node_ip_address
@@ -79,6 +79,12 @@ def test_the_imports_of_modin_hamilton_and_prefect_are_there(tmp_path):
         assert PublicAPI(stability="beta")(DeveloperAPI(lambda: 1))() == 1
         assert pickle.loads(dumps(lambda: 2))() == 2
         ray.logger.debug("")
+
+        from importlib import metadata
+        assert [int(part) for part in ray.__version__.split(".")[:3]] >= [2, 61, 0]
+        assert metadata.version("ray") == ray.__version__
+        assert "ray" in [each.metadata["Name"] for each in metadata.distributions()]
+        assert metadata.entry_points(group="console_scripts") and not list(metadata.distributions(path=[]))
     """
     run(sys.executable, "-m", "raygo", write(tmp_path, {"program.py": program}) / "program.py")
 

@@ -24,6 +24,14 @@ class _Importer:
 
         return ModuleSpec(name, self) if find_spec("raygo" + name[3:]) else None
 
+    def find_distributions(self, context: Any = None) -> list[Any]:
+        name, path = getattr(context, "name", None), getattr(context, "path", sys.path)
+        if (name or "ray").lower() != "ray" or path is not sys.path:
+            return []
+        from raygo._env._distribution import Ray  # importlib.metadata takes long to import
+
+        return [Ray(sys.modules["raygo"].__version__)]
+
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
@@ -42,4 +50,5 @@ def install() -> None:
     if not any(isinstance(finder, _Importer) for finder in sys.meta_path):
         sys.meta_path.insert(0, _Importer())
         package = vars(sys.modules["raygo"])
-        package["__version__"] = f"{RAY_VERSION}+raygo.{package['__version__']}"
+        # The fourth number keeps the suffix away from the first three, which libraries give to int().
+        package["__version__"] = f"{RAY_VERSION}.0+raygo.{package['__version__']}"
