@@ -307,7 +307,8 @@ def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monke
         r"\(Parrot pid=\d+\) KeyError: 'name'",
     ):
         eventually(lambda line=line: re.search(line, screen.getvalue()))
-    assert screen.getvalue().count("has died") == 1 and not re.search("Polly.*hatching", screen.getvalue())
+    said = screen.getvalue()
+    assert said.count("has died") == 1 and "Unhandled" not in said and not re.search("Polly.*hatching", said)
 
 
 def test_a_handle_in_garbage_does_not_keep_the_resources_that_its_program_waits_for():

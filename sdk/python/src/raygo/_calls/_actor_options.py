@@ -196,6 +196,9 @@ def check_method(options: Mapping[str, Any], yields: bool) -> None:
     """Raise ValueError or TypeError for a bad option of a method. `yields` says that it is a generator."""
     _check_each(options, MethodOptions.__annotations__, ("_labels", "tensor_transport"), "actor methods")
     shared = _shared(options)
+    returns = shared.get("num_returns")
+    if isinstance(returns, int) and returns < 0:
+        raise ValueError(f"num_returns must be >= 0, got {returns}")
     if shared.pop("tensor_transport", None) not in (None, "object_store", "OBJECT_STORE"):
         raise ValueError("raygo has no tensor_transport: tensors travel through the object store")
     _options.check(shared, yields)

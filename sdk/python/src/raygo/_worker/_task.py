@@ -304,7 +304,7 @@ class Task(Attempt):
         cancelled = self.cancelled and not self.late
         if not cancelled and (not retry or 0 <= cls.options[_wire.MAX_RETRIES] <= self.attempt):
             # This was the last attempt, so what it yielded before the error stays readable.
-            if not cls.returns and not cls.streams:  # no ref will tell of it
+            if not (cls.returns or cls.streams or cls.constructs):  # nothing else will tell of it
                 worker.unread.report(Call(0, failure[_wire.SIZED.size : -len(NO_IDS)]))
             if function and function.dynamic:
                 self._yield(U32.pack(max(self.items, self.sent)) + failure)
