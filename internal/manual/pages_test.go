@@ -12,6 +12,12 @@ import (
 // programs are the files that tests run.
 var programs = []string{"*_test.go", "../../sdk/examples/*/main.go", "../../sdk/python/examples/*/main.go"}
 
+// notRun has a piece of each example that needs more than a test has.
+var notRun = []string{
+	"otelraygo.Spans()",    // a tracer and a collector
+	"raygo.PythonPackages", // an index of packages
+}
+
 var (
 	goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
 	comment = regexp.MustCompile(`(^|\s)//.*`)
@@ -47,8 +53,11 @@ func TestExamplesAreThoseThatRun(t *testing.T) {
 			run = append(run, plain(line))
 		}
 	}
-	for page, text := range files(t, "../../docs/go.md", "../../docs/go-actors.md", "../../docs/testing.md") {
+	for page, text := range files(t, "../../*.md", "../../docs/*.md") {
 		for _, block := range goBlock.FindAllStringSubmatch(text, -1) {
+			if slices.ContainsFunc(notRun, func(piece string) bool { return strings.Contains(block[1], piece) }) {
+				continue
+			}
 			for line := range strings.Lines(block[1]) {
 				shown, _, shortened := strings.Cut(plain(line), "…")
 				found := slices.ContainsFunc(run, func(code string) bool {

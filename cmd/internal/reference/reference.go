@@ -1,4 +1,5 @@
-// Package reference holds a command's page in docs/reference to its help. Only tests import it.
+// Package reference holds the manual to a command: its page in docs/reference, and the lines that call
+// it. Only tests import it.
 package reference
 
 import (
