@@ -11,7 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/python"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -39,6 +42,9 @@ is an error, with exit code 2.`,
 			if err != nil {
 				return err
 			}
+			if err := checkFiles(&cfg); err != nil {
+				return usageError{err}
+			}
 			dirs, err := cfg.Dirs()
 			if err != nil {
 				return err
@@ -55,6 +61,22 @@ is an error, with exit code 2.`,
 		cmd.Flags().AddFlag(peerFlags.Lookup(name))
 	}
 	return cmd
+}
+
+// checkFiles reads the files that the settings name, which the peer does only when it starts.
+func checkFiles(cfg *node.Config) error {
+	if cfg.ClusterKeyFile != "" {
+		if _, _, err := member.LoadGivenAuthority(cfg.ClusterKeyFile); err != nil {
+			return err
+		}
+	}
+	for _, path := range cfg.Pythons {
+		if _, err := python.Look(path); err != nil {
+			return fmt.Errorf("--python: %w", err)
+		}
+	}
+	_, err := node.JoinText(cfg.Join, cfg.JoinFile)
+	return err
 }
 
 func printFindings(w io.Writer, findings []machine.Finding) {

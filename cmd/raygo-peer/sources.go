@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -58,11 +59,15 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 	}
 	defer file.Close()
 	var doc yaml.Node
-	switch err := yaml.NewDecoder(file).Decode(&doc); {
+	decoder := yaml.NewDecoder(file)
+	switch err := decoder.Decode(&doc); {
 	case errors.Is(err, io.EOF): // empty
 		return nil
 	case err != nil:
 		return usagef("read the config file %s: %w", path, err)
+	}
+	if err := noMoreDocuments(decoder, path); err != nil {
+		return err
 	}
 	top := &doc
 	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
@@ -106,6 +111,21 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 	return nil
 }
 
+// noMoreDocuments refuses settings after a line "---", which would be ignored.
+func noMoreDocuments(decoder *yaml.Decoder, path string) error {
+	for {
+		var more any
+		switch err := decoder.Decode(&more); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return usagef("read the config file %s: %w", path, err)
+		case more != nil:
+			return usagef(`%s has more than one YAML document; remove the line "---" between them`, path)
+		}
+	}
+}
+
 // setFromNode gives a flag a YAML value: a scalar, a list for a repeatable
 // flag, a mapping for a flag of pairs.
 func setFromNode(fs *pflag.FlagSet, name string, value *yaml.Node) error {
@@ -113,6 +133,10 @@ func setFromNode(fs *pflag.FlagSet, name string, value *yaml.Node) error {
 	case yaml.ScalarNode:
 		if value.Tag == "!!null" {
 			return nil
+		}
+		var on bool
+		if fs.Lookup(name).Value.Type() == "bool" && value.Decode(&on) == nil { // also yes, no, on and off
+			return fs.Set(name, strconv.FormatBool(on))
 		}
 		return fs.Set(name, value.Value)
 	case yaml.SequenceNode:
