@@ -15,6 +15,8 @@
 //	jobs      jobs, with their programs, classes and drivers
 //	memos     the results of memoized calls
 //	detached  finding and handing over jobs that outlive their driver
+//	names     the names of actors across jobs
+//	gateway   calls to the actors of other jobs
 //	conns     the connections of drivers, workers and commands
 //	workers   worker processes, their isolation and their output
 //	queries   questions and commands
