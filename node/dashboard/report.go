@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -81,6 +82,11 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	jobs, err := rows[ipc.JobRow](ctx, r.src, &ipc.Query{Op: ipc.QueryJobs, Filters: of})
 	if err != nil {
 		return err
+	}
+	if len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0 {
+		return raygo.Fail(raygo.CodeRefused,
+			"job %s is not known to the peers that answer, but these do not answer and may have it: %s",
+			job, strings.Join(jobs.Peers.Missing, ", "))
 	}
 	if len(jobs.Rows) == 0 {
 		return raygo.Fail(raygo.CodeRefused, "there is no job %s; 'raygo list jobs' has those that are known", job)

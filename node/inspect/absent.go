@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,4 +49,44 @@ func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], 
 		rows.Peers.Asked += len(rows.Peers.Missing) - named
 	}
 	return rows, err
+}
+
+// findJob returns how the peers list the job whose full ID the question has. If none does, absent says
+// whether one that does not answer may.
+func (g *gathering) findJob(ctx context.Context, a *Asker) (row *ipc.JobRow, absent bool) {
+	id, err := raygo.ParseJobID(g.q.ID)
+	if err != nil {
+		return nil, false
+	}
+	q := &ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id.String()}}
+	rows, err := (&gathering{in: g.in, peers: g.in.cfg.Peers.Linked(), q: q, op: g.op}).jobs(ctx, a)
+	switch {
+	case err != nil:
+		return nil, false
+	case len(rows.Rows) == 0:
+		return nil, len(rows.Peers.Missing) > 0
+	}
+	return &rows.Rows[0], false
+}
+
+// uncancelled is the answer when no peer has cancelled a job or task. Only an owner does that, so a job
+// may be out of reach, or may have ended at a peer that is gone.
+func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
+	if notYours(g.err) {
+		return nil, g.err
+	}
+	row, absent := g.findJob(ctx, a)
+	why := "its owner is unreachable"
+	switch {
+	case row == nil && absent:
+		why = "these peers do not answer and may have it: " + strings.Join(g.absent(), ", ")
+	case row == nil, row.State == ipc.JobRunning, row.State == ipc.JobDetached:
+		return nil, g.err
+	case row.State == ipc.JobUnknown:
+		why = cmp.Or(row.Reason, why)
+	default:
+		return &ipc.CancelReport{}, nil
+	}
+	return nil, raygo.Fail(raygo.CodeNotKnownYet,
+		"job %s was not cancelled, since its state is not known yet: %s", g.q.ID, why)
 }

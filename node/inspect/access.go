@@ -59,10 +59,12 @@ func (in *Inspector) redactWorkers(a *Asker) func(*ipc.WorkerRow) {
 	}
 }
 
+// redactJobs leaves the reason of an UNKNOWN job, which names only peers.
 func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.JobRow) {
-		if r.Reason != "" && !sees(r.JobID) {
+		// The book does not know a job whose log this peer only follows.
+		if r.Reason != "" && !a.Caller.MayUse(r.BelongsTo) && !sees(r.JobID) && r.State != ipc.JobUnknown {
 			r.Reason = ""
 		}
 	}

@@ -5,96 +5,197 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// askAgainEvery is how often peers that do not know a followed job are asked again. It may come to them
-// later, as a script does that starts again.
-const askAgainEvery = 2 * time.Second
+const (
+	// askAgainEvery is how often peers that have no more of a followed job are asked again. It may come to
+	// them later, as a script does that starts again.
+	askAgainEvery = 2 * time.Second
+	// outOfReachWait is how long a job is followed while no peer says that it runs.
+	outOfReachWait = 5 * time.Minute
+)
 
-// followed is how following at one peer has ended.
-type followed struct {
+// peerLog is how far the output at one peer has been passed on.
+type peerLog struct {
 	peer   string
-	known  bool     // the peer knew the job or task
+	next   string   // see ipc.LogChunk
+	spent  bool     // it has sent lines without saying where they end, so a second answer would repeat them
+	known  bool     // it knew the job or task
 	ran    []string // see ipc.LogChunk
-	silent bool
-	err    error // why it refused
+	silent bool     // it did not answer the last time
+	err    error    // why it refused
+}
+
+// readLog passes on the lines of one peer, which may be this one. It asks for a page only when the one
+// before has been taken, so a slow reader loses nothing.
+func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
+	more, wait := true, gatherWait
+	if g.q.Follow {
+		wait = followWait
+	}
+	pass := func(_ string, part *ipc.LogChunk) {
+		l.known, l.next, more = true, cmp.Or(part.Next, l.next), part.More
+		l.spent = l.spent || part.Next == "" && len(part.Lines) > 0
+		if len(part.Ran) > 0 {
+			l.ran = part.Ran
+		}
+		a.logs(&ipc.LogChunk{Lines: part.Lines, By: part.By})
+	}
+	for more && ctx.Err() == nil {
+		more = false
+		q := *g.q
+		q.Page = cmp.Or(l.next, output.Start)
+		one := &gathering{in: g.in, peers: []string{l.peer}, q: &q, op: g.op}
+		if l.peer != g.in.id {
+			each(ctx, one, wait, pass)
+		} else if page := here[ipc.LogChunk](ctx, one, a); page != nil {
+			pass(l.peer, page)
+		}
+		l.silent, l.err = len(one.silent) > 0, one.err
+		wait = max(wait, throughWait) // it has shown that it answers
+	}
+}
+
+// readLogs passes on the lines that the other peers have.
+func (g *gathering) readLogs(ctx context.Context, a *Asker) (all []*peerLog) {
+	var wg sync.WaitGroup
+	for _, peer := range g.peers {
+		l := &peerLog{peer: peer}
+		all = append(all, l)
+		wg.Go(func() { g.readLog(ctx, a, l) })
+	}
+	wg.Wait()
+	return all
+}
+
+// sumUp notes which peers were silent, and why others refused. It returns whether any knew the job or
+// task, and where they say that it ran.
+func (g *gathering) sumUp(logs []*peerLog) (known bool, ran map[string]bool) {
+	ran, g.silent, g.err = map[string]bool{}, nil, nil
+	for _, l := range logs {
+		known = known || l.known
+		for _, peer := range l.ran {
+			ran[peer] = true
+		}
+		if l.silent {
+			g.silent = append(g.silent, l.peer)
+		}
+		if g.err == nil || notYours(l.err) {
+			g.err = l.err
+		}
+	}
+	return known, ran
+}
+
+func notYours(err error) bool {
+	f, ok := errors.AsType[*raygo.Failure](err)
+	return ok && f.Code == raygo.CodeNotYours
+}
+
+// following reads the output of all peers, those that come later too.
+type following struct {
+	*gathering
+	asker *Asker
+	logs  []*peerLog
+	open  map[string]bool // the peers that are being read; only their goroutines touch their logs
+	ended chan string
+
+	outlives bool      // the job may go on without its owner
+	seen     time.Time // when it was last known to run
 }
 
 // followLogs passes on what the workers of every peer write, until the job or task has ended at all.
 func (g *gathering) followLogs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ended := make(chan followed)
-	asked, ran := map[string]bool{}, map[string]bool{}
-	open, known := 0, false
-	askOthers := func() {
-		for _, peer := range append(g.in.cfg.Peers.Linked(), g.in.id) {
-			if asked[peer] || ctx.Err() != nil {
-				continue
-			}
-			if peer != g.in.id && !slices.Contains(g.peers, peer) {
-				g.peers = append(g.peers, peer)
-			}
-			asked[peer] = true
-			open++
-			go func() { ended <- g.followAt(ctx, a, peer) }()
-		}
-	}
+	f := &following{gathering: g, asker: a, open: map[string]bool{}, ended: make(chan string), seen: time.Now()}
 	gone, again := time.NewTicker(followEvery), time.NewTicker(askAgainEvery)
 	defer gone.Stop()
 	defer again.Stop()
-	askOthers()
-	for lastRound := false; open > 0; {
+	f.askAll(ctx)
+	f.jobGoesOn(ctx) // learns what kind of job it is while that can be known
+	for lastRound := false; len(f.open) > 0 || ctx.Err() == nil; {
 		select {
 		case <-gone.C:
 			if a.Gone() {
 				cancel()
 			}
 		case <-again.C:
-			askOthers()
-		case f := <-ended:
-			open--
-			known = known || f.known
-			asked[f.peer] = f.known || f.silent // a second answer would repeat lines
-			for _, peer := range f.ran {
-				ran[peer] = true
+			if len(f.open) > 0 { // only a peer that runs the job takes so long
+				f.seen = time.Now()
 			}
-			if f.silent {
-				g.silent = append(g.silent, f.peer)
+			f.askAll(ctx)
+		case peer := <-f.ended:
+			delete(f.open, peer)
+			if len(f.open) > 0 || ctx.Err() != nil {
+				continue
 			}
-			var refused *raygo.Failure
-			if g.err == nil || errors.As(f.err, &refused) && refused.Code == raygo.CodeNotYours {
-				g.err = f.err
-			}
-			if open == 0 && known && !lastRound { // for those that the job has reached since they were asked
+			known, ran := g.sumUp(f.logs)
+			switch {
+			case !known && notYours(g.err):
+				return nil, g.err
+			case f.jobGoesOn(ctx):
+				lastRound = false
+				if time.Since(f.seen) > outOfReachWait {
+					return nil, raygo.Fail(raygo.CodeNotKnownYet,
+						"the state of job %s is not known yet: its owner has been unreachable for %s",
+						g.q.ID, outOfReachWait)
+				}
+			case !known:
+				return nil, g.err
+			case lastRound:
+				return &ipc.LogChunk{Lines: []string{}, Missing: g.missing(ran)}, nil
+			default: // for those that the job has reached since they were asked
 				lastRound = true
-				askOthers()
+				f.askAll(ctx)
 			}
 		}
 	}
-	if !known {
-		return nil, cmp.Or(g.err, ctx.Err())
-	}
-	return &ipc.LogChunk{Lines: []string{}, Missing: g.missing(ran)}, nil
+	return nil, ctx.Err()
 }
 
-// followAt passes on the lines of one peer, which may be this one.
-func (g *gathering) followAt(ctx context.Context, a *Asker, peer string) followed {
-	f := followed{peer: peer}
-	one := &gathering{in: g.in, peers: []string{peer}, q: g.q, op: g.op}
-	pass := func(_ string, part *ipc.LogChunk) {
-		f.known, f.ran = true, append(f.ran, part.Ran...)
-		a.logs(part)
+// askAll begins to read at each peer that is not being read.
+func (f *following) askAll(ctx context.Context) {
+	for _, peer := range append(f.in.cfg.Peers.Linked(), f.in.id) {
+		if f.open[peer] || ctx.Err() != nil {
+			continue
+		}
+		at := slices.IndexFunc(f.logs, func(l *peerLog) bool { return l.peer == peer })
+		if at < 0 {
+			at, f.logs = len(f.logs), append(f.logs, &peerLog{peer: peer})
+		}
+		if peer != f.in.id && !slices.Contains(f.peers, peer) {
+			f.peers = append(f.peers, peer)
+		}
+		if l := f.logs[at]; !l.spent {
+			f.open[peer] = true
+			go func() {
+				f.readLog(ctx, f.asker, l)
+				f.ended <- peer
+			}()
+		}
 	}
-	if peer != g.in.id {
-		each(ctx, one, followWait, pass)
-	} else if last := here[ipc.LogChunk](ctx, one, a); last != nil {
-		pass(peer, last)
+}
+
+// jobGoesOn reports whether what is followed is a job that has not ended. No peer has such a job open
+// while it changes owners or is out of reach.
+func (f *following) jobGoesOn(ctx context.Context) bool {
+	row, absent := f.findJob(ctx, f.asker)
+	switch {
+	case row == nil:
+		return f.outlives && absent
+	case row.State == ipc.JobUnknown:
+		f.outlives = !row.Cut
+		return f.outlives
+	case row.State == ipc.JobRunning, row.State == ipc.JobDetached:
+		f.outlives, f.seen = row.Submitted || row.State == ipc.JobDetached, time.Now()
+		return true
 	}
-	f.silent, f.err = len(one.silent) > 0, one.err
-	return f
+	return false
 }

@@ -358,13 +358,12 @@ func (g *gathering) cancel(ctx context.Context, a *Asker) (*ipc.CancelReport, er
 	if r != nil {
 		return r, nil
 	}
-	var f *raygo.Failure
-	if errors.As(g.err, &f) && f.Code == raygo.CodeNotYours { // this peer owns it
+	if notYours(g.err) { // this peer owns it
 		return nil, g.err
 	}
 	each(ctx, g, CancelWait, func(_ string, part *ipc.CancelReport) { r = part })
 	if r == nil {
-		return nil, g.err
+		return g.uncancelled(ctx, a)
 	}
 	return r, nil
 }
@@ -409,20 +408,11 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	known := false
-	ran := map[string]bool{}
+	var others []*peerLog
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		each(ctx, g, gatherWait, func(_ string, part *ipc.LogChunk) {
-			known = true
-			for _, peer := range part.Ran {
-				ran[peer] = true
-			}
-			if len(part.Lines) > 0 {
-				a.Part(ipc.Marshal(part))
-			}
-		})
+		others = g.readLogs(ctx, a)
 	}()
 	last, err := g.in.askHere(ctx, &Asker{Part: a.Part, Gone: a.Gone, Caller: a.Caller}, g.q)
 	for waiting := true; waiting; {
@@ -435,6 +425,7 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 			}
 		}
 	}
+	known, ran := g.sumUp(others)
 	end := &ipc.LogChunk{Lines: []string{}}
 	switch {
 	case err == nil:

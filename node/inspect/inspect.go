@@ -96,6 +96,8 @@ type Config struct {
 	// Waiting describes the detached jobs whose logs are here and that have no owner. It is called without
 	// the lock, and may be nil.
 	Waiting func() []ipc.JobRow
+	// Stuck warns of the detached jobs that cannot go on here. It is called like Waiting.
+	Stuck func() []ipc.Warning
 	// Command takes the queries that this package does not know, such as cancel.
 	Command func(context.Context, *Asker, *ipc.Query) (any, error)
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
@@ -13,7 +14,7 @@ import (
 )
 
 // answerLogs sends what a task or a job has written; with Follow it goes on
-// until that has ended.
+// until that has ended. With Page it sends one page.
 func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.LogChunk, error) {
 	job, task, err := in.whoseLog(q.ID)
 	if err != nil {
@@ -23,35 +24,55 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		return nil, err
 	}
 	log, running := in.logSource(job, task)
-	last := &ipc.LogChunk{} // held back, since it may be the final part
-	size := 0
-	for {
-		more := q.Follow && running() && !a.Gone()
-		for {
-			b, err := log.Next()
-			if err != nil {
-				return nil, err
-			}
-			if len(b) == 0 {
-				break
-			}
-			if size += len(b); size > logAnswer {
-				a.logs(last)
-				last, size = &ipc.LogChunk{}, len(b)
-			}
-			log.AddTo(last, b, in.id)
-		}
-		if !more {
-			last.Ran = in.ranElsewhere(job, task)
-			return last, nil
-		}
-		a.logs(last)
-		last, size = &ipc.LogChunk{}, 0
-		if !beat.Sleep(ctx, followEvery) {
-			return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+	paged, until := q.Page != "", time.Now().Add(pageWait)
+	if paged {
+		if err := log.Resume(q.Page); err != nil {
+			return nil, err
 		}
 	}
+	for {
+		live := q.Follow && running() && !a.Gone()
+		chunk, full, err := in.readChunk(log)
+		if err != nil {
+			return nil, err
+		}
+		if !paged && (full || live) {
+			a.logs(chunk)
+		}
+		if live && !full && !beat.Sleep(ctx, followEvery) {
+			return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+		}
+		switch {
+		case !full && !live:
+			chunk.Ran = in.ranElsewhere(job, task)
+		case paged && (len(chunk.Lines) > 0 || time.Now().After(until)):
+			chunk.More = true
+		default:
+			continue
+		}
+		if paged {
+			chunk.Next = log.Position()
+		}
+		return chunk, nil
+	}
 }
+
+// readChunk reads what has been written so far, or stops when the chunk is full.
+func (in *Inspector) readChunk(log *output.Reader) (chunk *ipc.LogChunk, full bool, err error) {
+	chunk = &ipc.LogChunk{}
+	for size := 0; size < logAnswer; {
+		b, err := log.Next()
+		if err != nil || len(b) == 0 {
+			return chunk, false, err
+		}
+		size += len(b)
+		log.AddTo(chunk, b, in.id)
+	}
+	return chunk, true, nil
+}
+
+// pageWait is how long a page of a followed log waits for its first line. It is well below followWait.
+const pageWait = time.Minute
 
 // logAnswer is the size at which a part of a log is sent. A single read may make it larger.
 const logAnswer = 256 << 10

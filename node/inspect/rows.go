@@ -199,8 +199,12 @@ func (in *Inspector) status(a *Asker) *ipc.ClusterStatus {
 	rows := in.nodeRows(a)
 	s.Nodes = ipc.Rows[ipc.NodeRow]{Rows: rows, Total: len(rows), Peers: in.alone()}
 	if in.cfg.Peers != nil {
-		s.Warnings = joinWarnings(in.cfg.Peers.Warnings())
+		s.Warnings = in.cfg.Peers.Warnings()
 	}
+	if in.cfg.Stuck != nil {
+		s.Warnings = append(s.Warnings, in.cfg.Stuck()...)
+	}
+	s.Warnings = joinWarnings(s.Warnings)
 	in.state.Lock()
 	defer in.state.Unlock()
 	for _, d := range in.core.Demands() {

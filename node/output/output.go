@@ -49,6 +49,8 @@ type Files struct {
 	tasks    []raygo.TaskID         // in order of their first segment
 	whose    map[raygo.JobID]string // identities of the jobs that have logs from earlier runs
 	bursts   int                    // of all files
+	// firstPart is above the part of every file that went. Readers know a file by its name, so none is reused.
+	firstPart int
 }
 
 // logFile is a part of a worker's output. When it is full the next one begins.
@@ -187,7 +189,7 @@ func (l *Files) attribute(task raygo.TaskID, s segment) {
 
 // file is the worker's file with room for a line, made when there is none.
 func (l *Files) file(w Worker, room int64) (*logFile, error) {
-	part := 0
+	part := l.firstPart
 	if f := l.files[w.ID]; f != nil {
 		if f.size+room <= maxLogFile {
 			return f, nil
@@ -217,6 +219,7 @@ func (l *Files) file(w Worker, room int64) (*logFile, error) {
 		if l.files[old.worker] == old {
 			delete(l.files, old.worker)
 		}
+		l.firstPart = max(l.firstPart, old.part+1)
 		old.close()
 		l.bursts -= len(old.bursts)
 		_ = removeLog(old.path)

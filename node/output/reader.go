@@ -24,11 +24,11 @@ const logGone = "(raygo: older output is no longer stored)\n"
 type Reader struct {
 	l    *Files
 	task raygo.TaskID
-	job  raygo.JobID // when the task is zero
-	old  []segment   // of the task, before this peer was started
-	done map[*logFile]int64
-	left []logPart // unread parts; refilled when empty
-	by   *burst    // who wrote the piece that was read last, of a job
+	job  raygo.JobID      // when the task is zero
+	old  []segment        // of the task, before this peer was started
+	done map[string]int64 // by the name of the file
+	left []logPart        // unread parts; refilled when empty
+	by   *burst           // who wrote the piece that was read last, of a job
 	pid  int
 	gone bool // logGone has been returned
 }
@@ -41,12 +41,12 @@ type logPart struct {
 
 // OfTask reads what a task wrote.
 func (l *Files) OfTask(task raygo.TaskID) *Reader {
-	return &Reader{l: l, task: task, old: l.oldSegments(task), done: map[*logFile]int64{}}
+	return &Reader{l: l, task: task, old: l.oldSegments(task), done: map[string]int64{}}
 }
 
 // OfJob reads what a job's workers wrote, in the order of time.
 func (l *Files) OfJob(job raygo.JobID) *Reader {
-	return &Reader{l: l, job: job, done: map[*logFile]int64{}}
+	return &Reader{l: l, job: job, done: map[string]int64{}}
 }
 
 // Next returns the next piece, or nil if everything written so far has been read.
@@ -58,7 +58,7 @@ func (r *Reader) Next() ([]byte, error) {
 			}
 		}
 		s := &r.left[0]
-		from := max(s.from, r.done[s.file])
+		from := max(s.from, r.done[s.file.name()])
 		if from >= s.to {
 			r.left = r.left[1:]
 			continue
@@ -68,7 +68,7 @@ func (r *Reader) Next() ([]byte, error) {
 		k, err := s.file.f.ReadAt(b, from)
 		switch {
 		case errors.Is(err, os.ErrClosed):
-			r.done[s.file] = s.to
+			r.done[s.file.name()] = s.to
 			if !r.gone {
 				r.gone = true
 				return []byte(logGone), nil
@@ -82,7 +82,7 @@ func (r *Reader) Next() ([]byte, error) {
 			return nil, fmt.Errorf("read the log %s: it has %d bytes less than were written",
 				s.file.path, s.to-from-int64(k))
 		}
-		r.done[s.file] = from + int64(len(b))
+		r.done[s.file.name()] = from + int64(len(b))
 		return b, nil
 	}
 }
@@ -93,7 +93,7 @@ func (r *Reader) parts() (all []logPart) {
 	r.l.mu.Lock()
 	defer r.l.mu.Unlock()
 	add := func(s logPart) {
-		if s.to > max(s.from, r.done[s.file]) {
+		if s.to > max(s.from, r.done[s.file.name()]) {
 			all = append(all, s)
 		}
 	}

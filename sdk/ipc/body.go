@@ -179,7 +179,7 @@ type Query struct {
 	Follow  bool     `cbor:"6,keyasint,omitempty"`
 	Force   bool     `cbor:"7,keyasint,omitempty"`
 
-	// Page continues a list of tasks. It is Rows.Next of the previous answer.
+	// Page continues a list of tasks, or output. It is Next of the previous answer.
 	Page string `cbor:"8,keyasint,omitempty"`
 	// From and To are the time range of a stream or a series. Width is the number of columns to
 	// draw it in.

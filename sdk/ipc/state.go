@@ -298,6 +298,10 @@ type LogChunk struct {
 	Missing []string `cbor:"3,keyasint,omitempty" json:"missing,omitempty"`
 	// By has the source of each run of lines in a job's output, in order.
 	By []LogSource `cbor:"4,keyasint,omitempty" json:"by,omitempty"`
+	// Next is where a page ends, for Query.Page. More says that the peer has further lines, or waits for
+	// them. Both are set only in a single peer's answer to a question with a Page.
+	Next string `cbor:"5,keyasint,omitempty" json:"-"`
+	More bool   `cbor:"6,keyasint,omitempty" json:"-"`
 }
 
 // LogSource says who wrote a run of consecutive lines, and when the run began.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -254,3 +255,6 @@ func (s *Store) NeededPrograms(now time.Time) ([]string, error) { return s.dir.P
 
 // Refused says why this peer cannot use the log that it has of a job, or is nil.
 func (s *Store) Refused(id raygo.JobID) error { return s.refused[id] }
+
+// AllRefused is Refused for all jobs.
+func (s *Store) AllRefused() map[raygo.JobID]error { return maps.Clone(s.refused) }

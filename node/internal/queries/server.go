@@ -86,7 +86,7 @@ func New(cfg Config) (_ *Server, err error) {
 		Self: s.Self.ID, Started: s.Started, Client: s.Client, Reader: s.Self.Reads,
 		Core: s.Loop.Core(), State: &state{Locker: s.Loop, jobs: s.Jobs, workers: s.Workers, remotes: s.Remotes},
 		Book: s.Book, Store: s.Store, Output: s.Output, Meter: s.Meter,
-		Waiting: s.Detached.Waiting, Row: s.nodeRow, Command: s.command,
+		Waiting: s.Detached.Waiting, Stuck: s.Detached.Stuck, Row: s.nodeRow, Command: s.command,
 		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
 	}
 	if s.Mesh != nil {

@@ -114,26 +114,39 @@ func (s *site) powerCut(d time.Duration, back ...string) {
 // ask puts a question to a peer as the raygo command does.
 func (s *site) ask(name string, q ipc.Query, into any) {
 	s.T.Helper()
+	if err := s.asked(name, q, into); err != nil {
+		s.T.Fatalf("%s at %s: %v", q.Op, name, err)
+	}
+}
+
+// asked is like ask, but returns the error.
+func (s *site) asked(name string, q ipc.Query, into any) error {
 	theirs, conn := ipc.Pipe(0)
 	defer conn.Close()
 	s.running[name].Attach(theirs)
 	_, _, err := conn.Handshake(s.T.Context(), &ipc.Hello{Role: ipc.RoleCommand, PID: os.Getpid()})
-	s.check(err)
-	s.check(conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &q) }))
+	if err != nil {
+		return err
+	}
+	if err := conn.Send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeQuery, 1, &q) }); err != nil {
+		return err
+	}
 	for {
 		kind, b, err := conn.Read()
-		s.check(err)
+		if err != nil {
+			return err
+		}
 		if kind != ipc.TypeAnswer {
 			continue
 		}
 		var a ipc.Answer
-		_, err = ipc.ParseNumbered(b, &a)
-		s.check(err)
-		if a.Failure != nil {
-			s.T.Fatalf("%s at %s: %v", q.Op, name, a.Failure)
+		if _, err = ipc.ParseNumbered(b, &a); err != nil {
+			return err
 		}
-		s.check(ipc.Unmarshal(a.Body, into))
-		return
+		if a.Failure != nil {
+			return a.Failure
+		}
+		return ipc.Unmarshal(a.Body, into)
 	}
 }
 
