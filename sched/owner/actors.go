@@ -18,19 +18,13 @@ const (
 	UnwantedWait = 5 * time.Second
 )
 
-// What one process may have unfinished at one actor. It then waits until half is left, so a stuck actor
-// holds up only those who call it.
-const (
-	MailboxCalls = 1 << 17
-	MailboxBytes = 32 << 20
-)
-
 // actor is what an owner notes about an actor beside the state.
 type actor struct {
 	o       *Owner
 	state   *job.Actor
 	groups  []group
 	callers map[raygo.ProcID]*caller
+	busy    int  // see busyWith
 	dirty   bool // it is in Group.dirty
 	ended   bool // its death was recorded
 }
@@ -41,24 +35,19 @@ type group struct {
 	box  *mailbox.Box
 }
 
-// caller is what one process has unfinished at an actor.
-type caller struct {
-	calls, bytes int
-	full         bool
-}
-
 // call is what an owner notes about a call of an actor, until it is settled.
 type call struct {
 	mailbox.Call
 	actor  *actor
 	box    *mailbox.Box
 	caller *caller
+	put    int64 // bytes of the values that were put for it
 }
 
 func (o *Owner) actor(state *job.Actor) *actor {
 	a, ok := state.Soft.(*actor)
 	if !ok {
-		a = &actor{o: o, state: state, callers: map[raygo.ProcID]*caller{}}
+		a = &actor{o: o, state: state, callers: map[raygo.ProcID]*caller{}, busy: busyWith(state.Options())}
 		state.Soft = a
 	}
 	return a
@@ -101,38 +90,13 @@ func (t *task) called() {
 	} else {
 		t.call.box.Adopt(&t.call.Call, readsStored(s), inlineBytes(s))
 	}
+	t.call.put = t.call.caller.putFor(s)
 	t.countCall(1)
 	if opts.Timeout > 0 && !s.Rebuilt {
 		t.watchTimeout(opts.Timeout)
 	}
 	if a.state.Restarting() {
 		t.awaitRestart()
-	}
-}
-
-// countCall adds the call to its caller's, or with -1 takes it away.
-func (t *task) countCall(n int) {
-	c, a, proc := t.call.caller, t.call.actor, t.state.ID.Proc()
-	o := a.o
-	c.calls += n
-	c.bytes += n * len(t.state.Args)
-	switch {
-	case !c.full && (c.calls >= MailboxCalls || c.bytes >= MailboxBytes):
-		c.full = true
-		o.full[proc] = append(o.full[proc], a.state.ID)
-		o.TellLimits(proc)
-		o.warnOnce(&o.warnedFull, "%s has %d unfinished calls of one process, with %d bytes of arguments: "+
-			"further calls wait until half of them have ended", a.state, c.calls, c.bytes)
-	case c.full && c.calls <= MailboxCalls/2 && c.bytes <= MailboxBytes/2:
-		c.full = false
-		o.full[proc] = slices.DeleteFunc(o.full[proc], func(id raygo.TaskID) bool { return id == a.state.ID })
-		if len(o.full[proc]) == 0 {
-			delete(o.full, proc)
-		}
-		o.TellLimits(proc)
-	}
-	if c.calls == 0 {
-		delete(a.callers, proc)
 	}
 }
 
@@ -236,6 +200,9 @@ func (o *Owner) ActorView(a *job.Actor) msg.Actor {
 		v.State = msg.ActorDead
 	case a.Alive():
 		v.State = msg.ActorAlive
+		if !o.reaches(life.At) {
+			v.Reason = "its peer is unreachable: calls wait for it"
+		}
 	case a.Restarting():
 		v.State, v.Reason = msg.ActorRestarting, o.Why(life)+"; it restarts because "+a.Crash.Message
 	case life.Awaits() > 0:
