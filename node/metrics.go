@@ -42,7 +42,7 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 	running, workers, counts := n.loop.Core().Jobs(), n.loop.Core().Workers(), n.loop.Core().Counts()
 	total, free := n.loop.Core().Capacity()
 	faults, demands := n.loop.Core().Faults(time.Now()), n.loop.Core().Demands()
-	attached, held := n.conns.Counts(), n.remotes.Held()
+	attached, held, paced := n.conns.Counts(), n.remotes.Held(), n.remotes.Paced()
 	named := make([]string, len(running))
 	for i := range running {
 		if j := n.jobs.Get(running[i].ID); j != nil {
@@ -73,9 +73,14 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		"the job, any more or yet; bound, jobs and processes past what one peer may have here."
 	s.Counter("peer_requests_refused_total", refused, float64(counts.Impostors), "reason", "not_owner")
 	s.Counter("peer_requests_refused_total", refused, float64(counts.PastBound), "reason", "bound")
+	s.Gauge("actor_callers_held", "Processes of this peer's jobs that have filled the mailbox of an actor.",
+		float64(counts.HeldBack))
+	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
+		float64(counts.Awaited))
 	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
 	if n.mesh != nil {
 		s.Gauge("held_answers", "Answers that wait for a peer that does not read.", float64(held))
+		s.Gauge("held_bytes", "Calls and reports that wait for room on a link, of at most 1 GiB.", float64(paced))
 	}
 	s.Gauge("programs", "Attached processes.", float64(attached.Procs))
 	s.Gauge("python_packages_bytes", "Python packages that this peer installed and keeps.",

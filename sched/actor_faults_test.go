@@ -195,7 +195,7 @@ func TestACounterOutlivesItsMachine(t *testing.T) {
 	call := []func(){c.caller(c.sites[0], rng)}
 	c.around(10*time.Millisecond, rng, call)
 	c.run(10 * time.Millisecond)
-	c.kill(c.sites[1])
+	c.crash(c.sites[1])
 	c.around(2*time.Second, rng, call)
 	c.check()
 	if last := c.history[len(c.history)-1].Output; last != (count{incarnation: 1, n: 6}) {

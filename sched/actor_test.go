@@ -2,6 +2,7 @@ package sched
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -209,9 +210,44 @@ func TestAFullMailboxHoldsBackOnlyCallsOfThatActor(t *testing.T) {
 	}
 	s.expect("full", s.limits(s.driver), msg.Limits{Proc: s.driver, Full: []raygo.TaskID{stuck}})
 	s.expect("calls at the worker", len(s.order)-1, 2)
+	s.expect("held back", s.c.Counts().HeldBack, 1)
 	s.ok(calls[0], "")
 	s.ok(calls[1], "")
 	s.expect("full at half", len(s.limits(s.driver).Full), 0)
+}
+
+func TestLargeArgumentsFillAMailbox(t *testing.T) {
+	const bound = owner.MailboxPutBytes
+	for name, test := range map[string]struct {
+		actor  raygo.ActorOptions
+		size   uint64
+		shared bool
+		fullAt int // 0: never
+	}{
+		"by their bytes":             {size: bound / 10 * 11 / 10, fullAt: 10},
+		"not with the first few":     {size: 4 * bound, fullAt: 4},
+		"not while all could run":    {actor: raygo.ActorOptions{Concurrency: 7, Unordered: true}, size: bound, fullAt: 16},
+		"not if the calls share one": {size: 4 * bound, shared: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSim(t, 2)
+			stuck, add := s.actor(0, test.actor), s.define(methodOpts(0))
+			var argument raygo.ObjectID
+			var calls []raygo.TaskID
+			for len(calls) < 20 && s.c.Counts().HeldBack == 0 {
+				if len(calls) == 0 || !test.shared {
+					argument = s.put(msg.Value{Kind: msg.Stored, Size: test.size})
+				}
+				calls = append(calls, s.submit(add, on(stuck), func(e *msg.Submit) { e.Deps = []raygo.ObjectID{argument} }))
+			}
+			s.expect("calls made", len(calls), cmp.Or(test.fullAt, 20))
+			for _, call := range calls[:len(calls)*6/10] {
+				s.one(&msg.ArgsReady{Task: call, Award: 1})
+				s.ok(call, "")
+			}
+			s.expect("held back with less than half left", s.c.Counts().HeldBack, 0)
+		})
+	}
 }
 
 func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
@@ -235,4 +271,14 @@ func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
 	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 10)
 	failed := func(e *msg.Ended) bool { return e.State == raygo.Failed }
 	s.expect("failed tasks", slices.ContainsFunc(s.ended, failed), false)
+}
+
+// The classes of methods and requests have no environment, so a worker for them would be of the wrong language.
+func TestCallsOfActorsStartNoWorkersAhead(t *testing.T) {
+	s := newSim(t, 4)
+	s.define(methodOpts(0))
+	s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "x"})
+	s.expect("workers", len(s.c.Workers()), 0)
+	s.define(opts())
+	s.expect("workers with an ordinary class", len(s.c.Workers()), 4)
 }

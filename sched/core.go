@@ -41,7 +41,7 @@ type Core struct {
 	peerOrder []*peer // by ID
 
 	reports    []msg.TaskResult // of this peer's executor, for owners here
-	unsaid     unsaid           // for the owner of a detached job elsewhere
+	unsaid     unsaid           // for the owner of a job with a session
 	dirtyPeers []*peer          // are told something at the end of the step
 
 	nextClass msg.ClassID

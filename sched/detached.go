@@ -50,15 +50,15 @@ func (j *jobHere) finish(e *msg.JobEnded) {
 	}
 }
 
-// leave closes a detached job at this peer alone.
+// leave closes a job at this peer alone.
 func (j *jobHere) leave(reason string, force bool) {
-	if !j.ended {
+	if !j.ended && !j.session.HasNoLog() {
 		j.c.emit(&msg.JobLeft{Job: j.id, Reason: reason})
 	}
 	j.end(reason, force)
 }
 
-// say tells the owner of a detached job something that may have to be said again. It copies what
+// say tells the owner of a job with a session something that may have to be said again. It copies what
 // belongs to the core's caller.
 func (j *jobHere) say(message msg.Message) {
 	var options *raygo.Options
@@ -139,12 +139,12 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 	return detachedOwner{j}
 }
 
-func (h failoverHost) Close(id raygo.JobID, reason string) {
+func (h failoverHost) Close(id raygo.JobID, reason string, force bool) {
 	if j := h.c.liveJob(id); j != nil {
 		for _, p := range h.c.peerOrder {
 			delete(p.opened, id) // it is not over for them
 		}
-		j.leave(reason, false)
+		j.leave(reason, force)
 	}
 }
 

@@ -19,7 +19,7 @@
 //	rank       whose turn it is, among the classes of owners here and elsewhere (in internal)
 //	mailbox    the order of an actor's calls (in internal)
 //	replica    one log at three peers, by Raft
-//	failover   how a detached job changes its owner
+//	failover   how a detached job changes its owner, and a job with actors outlasts a link
 //
 // The stories in testdata show them at work, event by event.
 //

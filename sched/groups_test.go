@@ -67,7 +67,7 @@ func TestAGroupIsReservedRepairedAndRemoved(t *testing.T) {
 		t.Fatalf("bundles at %v; ready is %+v, the task %+v", at, s.values[ready], s.values[early])
 	}
 
-	tw.kill(tw.sites[1])
+	tw.crash(tw.sites[1])
 	tw.run(2 * time.Second)
 	if v := s.groupView(id); v.State != "RESCHEDULING" {
 		t.Fatalf("after a loss it is %+v", v)
@@ -147,7 +147,7 @@ func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
 		id := s.reserve(raygo.GroupSpread, 4, 1)
 		tw.run(time.Second)
 		before := s.groupView(id).At
-		tw.kill(s)
+		tw.crash(s)
 		tw.run(40 * time.Second)
 		if !detached {
 			tw.wantNothingReserved()

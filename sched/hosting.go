@@ -85,27 +85,6 @@ func (j *jobHere) startLog(info []byte) {
 	c.emit(&msg.JobLogged{Job: j.id})
 }
 
-// openLateSession handles the word that another peer's job, which is open here, has got a log.
-func (j *jobHere) openLateSession() {
-	for _, p := range j.c.procs {
-		if p.job == j && p.asked {
-			p.untracked = true
-		}
-	}
-	j.session = j.c.detached.OpenLate(j.id, j.owner.id)
-	j.c.emit(&msg.JobLogged{Job: j.id})
-}
-
-// killUntracked ends the workers that may wait for an answer that was lost with the link to the owner. The
-// session asks again only what it has seen asked.
-func (j *jobHere) killUntracked() {
-	for _, p := range j.c.sortedProcs() {
-		if p.job == j && p.untracked {
-			j.run.KillWorker(p.id, raygo.Fail(raygo.CodePeerDied, "the link to its job's owner has ended"))
-		}
-	}
-}
-
 func (h ownerHost) Vacate(id raygo.JobID) {
 	const why = "its program has ended, and no detached actor or placement group is left"
 	h.c.jobs[id].finish(&msg.JobEnded{Job: id, Reason: why})

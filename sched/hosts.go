@@ -17,6 +17,7 @@ func (h executorHost) Report(r msg.TaskResult) {
 	case j.session != nil:
 		h.c.unsaid.add(j.session, r)
 	default:
+		j.stored.NoteResult(&r)
 		j.owner.report(r)
 	}
 }

@@ -25,9 +25,9 @@ type jobHere struct {
 	hasActors bool         // some class of it is not plain
 	began     bool         // its driver started it here
 
-	// A detached job has one of these.
-	log     *failover.Copy    // if this peer owns it
-	session *failover.Session // if another does
+	log     *failover.Copy    // if it is detached, and this peer owns it
+	session *failover.Session // if it is detached or has actors, and another peer owns it
+	stored  failover.Stored   // for a session that begins late
 	ending  *msg.JobEnded     // waits for the log
 
 	classes []*class
@@ -81,7 +81,7 @@ func (c *Core) ownJobs() []*jobHere {
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
-		byDef: map[string]*class{}, full: map[string]bool{},
+		byDef: map[string]*class{}, full: map[string]bool{}, stored: failover.Stored{},
 	}
 	c.jobs[id] = j
 	return j
@@ -183,16 +183,25 @@ func (j *jobHere) learn(spec msg.ClassOf) *class {
 
 // toOwner is the one way from this peer's executor, store and processes to the owner of a job.
 func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
-	_, isBid := m.(*msg.Bid) // good for this owner alone
 	switch j := c.liveJob(id); {
 	case j == nil:
 	case j.own != nil:
 		c.hear(c.cfg.Self, m)
-	case j.session != nil && !isBid:
+	case j.session != nil && isRepeated(m):
 		j.say(m)
 	default:
+		j.stored.Note(m)
 		j.owner.send(m)
 	}
+}
+
+// isRepeated reports whether a session says a message again after a break. Others are good for one link only.
+func isRepeated(m msg.Message) bool {
+	switch m.(type) {
+	case *msg.Bid, *msg.Fetched:
+		return false
+	}
+	return true
 }
 
 // end ends the job here, and at its executors if this peer owns it. Tasks have a moment to clean up,
@@ -204,6 +213,7 @@ func (j *jobHere) end(reason string, force bool) {
 		if j.own != nil {
 			j.cancels = j.own.End(reason)
 			j.own = nil
+			j.c.detached.Forget(j.id)
 		}
 		if j.session != nil {
 			j.session.Close()

@@ -68,7 +68,8 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 
 const peerGone = "peer %s, which ran tasks of this job, is gone (%s): its tasks run again elsewhere"
 
-// peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it.
+// peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it, unless
+// there is a session.
 func (c *Core) peerDown(e *msg.PeerDown) {
 	p := c.peers[e.Peer]
 	if p == nil {
@@ -87,11 +88,12 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	c.detached.PeerDown(p.id)
 	for _, j := range c.sortedJobs() {
 		switch {
-		case j.owner == p && j.session != nil: // what runs goes on, for the next owner
-			j.run.SetOwner(p.id)
-			j.killUntracked()
+		case j.owner == p && j.session != nil:
+			j.awaitOwner()
 		case j.owner == p:
 			j.end(fmt.Sprintf("its owner, peer %s, is gone: %s", p.id, e.Reason), false)
+		case c.detached.HasSession(j.id, p.id):
+			detachedOwner{j}.Absent(p.id, e.Reason)
 		case j.own != nil && j.log == nil:
 			if p.opened[j.id] && !p.draining {
 				c.step.Warn(j.id, peerGone, p.id, e.Reason)
@@ -169,6 +171,7 @@ func (p *peer) open(j *jobHere) {
 			j.log.Greet(p.id)
 		}
 	}
+	p.invite(j)
 }
 
 // introduce tells the peer of a class and its job, before the first message about it.

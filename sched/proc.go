@@ -22,7 +22,7 @@ type proc struct {
 	halted bool
 
 	asked     bool // it has made a request
-	untracked bool // it did so before its job got a log
+	untracked bool // it did so before the session of its job began
 }
 
 func (c *Core) sortedProcs() []*proc {
@@ -121,6 +121,10 @@ func (p *proc) submit(cl *class, r *msg.Submit) {
 func (p *proc) relay(r msg.Request) {
 	p.refs, p.asked = max(0, p.refs+refsAdded(r)), true
 	p.job.c.toOwner(p.job.id, r)
+	if !p.halted && p.job.session.IsBacklogged() { // the owner sets its limits anew when it is back
+		p.halted = true
+		p.job.c.emit(&msg.Limits{Proc: p.id, Halt: true})
+	}
 }
 
 // refsAdded is about how many more refs a process holds after a request.

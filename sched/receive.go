@@ -115,6 +115,7 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 			if j.session != nil {
 				j.session.Freed(id)
 			}
+			delete(j.stored, id)
 			p.c.emit(&msg.Delete{Object: id})
 		}
 	}
@@ -152,6 +153,10 @@ func (c *Core) hear(from string, message msg.Message) {
 	case *msg.Yielded:
 		if o := c.ownerOf(m.Task.Job()); o != nil {
 			o.Yielded(from, m)
+		}
+	case *msg.Fetched:
+		if o := c.ownerOf(m.Task.Job()); o != nil {
+			o.Fetched(from, m)
 		}
 	case *msg.Reserved:
 		if o := c.ownerOf(m.Holding.Group.Job()); o != nil {
@@ -203,6 +208,7 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 		p.c.emit(&msg.JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
 	case !j.ended && j.owner == p && j.session == nil && m.Detached:
 		j.openLateSession()
+		p.c.emit(&msg.JobLogged{Job: j.id})
 	case j.ended || j.owner != p:
 		if j.ended { // its last run here is in the way
 			j.end("", true)

@@ -121,6 +121,8 @@ type Counts struct {
 	Unfinished, Ready, Running, OOMKills int
 
 	Actors    int // processes of actors here
+	HeldBack  int // processes of our jobs that may not call some actor, since its mailbox is full
+	Awaited   int // peers that are out of reach, for each job of ours that waits for them
 	Impostors int // requests of peers that had no right to them
 	PastBound int // jobs, processes and holds that there was no room for
 	Away      int // tasks of ours that other peers have
@@ -146,6 +148,8 @@ func (c *Core) Counts() Counts {
 		}
 		n.Unfinished += j.own.State.Load.Calls
 		n.Away += away
+		callers, peers := j.own.Waits()
+		n.HeldBack, n.Awaited = n.HeldBack+callers, n.Awaited+peers
 		if j.outlivesPeer() {
 			n.Yields += away
 		}

@@ -99,6 +99,8 @@ type Config struct {
 	// Admit can refuse links and bulk streams to a peer that passed the host's handshake. Nil
 	// admits everybody.
 	Admit func(c network.Conn) error
+	// DialFailed, if set, is told why a kept peer could not be dialled.
+	DialFailed func(p string, err error)
 
 	MaxLinks  int          // most links, and most kept peers (4,096)
 	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)

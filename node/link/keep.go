@@ -318,6 +318,9 @@ func (m *Mesh) opened(e *entry, err error) {
 
 // dialed records the result of dial.
 func (m *Mesh) dialed(e *entry, err error) {
+	if err != nil && m.cfg.DialFailed != nil {
+		m.cfg.DialFailed(e.name, err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	e.dialing = false

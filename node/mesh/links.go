@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/network"
 
@@ -18,7 +19,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 	m.cfg.Registerer.MustRegister(scrape.Func(m.metrics))
 	return link.New(link.Config{
 		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Bulk: m.serveBulk, Admit: m.admit,
-		Registerer: m.cfg.Registerer, Logger: m.log,
+		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
 	})
 }
 
@@ -69,8 +70,12 @@ func (h *linkHandler) Down(peer, reason string) {
 	m.asks.peerGone(peer)
 	m.Swarm.Forget(peer)
 	m.cfg.Handler.LinkDown(peer, reason)
-	if left {
-		m.cfg.Handler.PeerDead(peer, "it left", true)
+	expelled := func(d member.Denied) bool { return d.Peer.String() == peer }
+	switch {
+	case left:
+		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it left", Exited: true})
+	case slices.ContainsFunc(m.membership.AllDenied(), expelled):
+		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it was expelled", Refused: true})
 	}
 }
 

@@ -73,9 +73,8 @@ type Handler interface {
 	Frames(peer string, frames [][]byte) error
 	// PeerChanged takes what a linked peer offers now.
 	PeerChanged(up *msg.PeerUp)
-	// PeerDead takes the failure detector's verdict. It may come before LinkDown.
-	// With exited its process has certainly ended: it said so, or its machine refuses connections.
-	PeerDead(peer, reason string, exited bool)
+	// PeerDead takes the failure detector's verdict. It may come before LinkDown, and again when more is known.
+	PeerDead(death *msg.PeerDead)
 	// Reply returns the last part of the answer to a question. It may block until ctx ends.
 	Reply(ctx context.Context, q *Question) ([]byte, error)
 	// MayFetch reports whether a member may have the bytes of an object or a program.

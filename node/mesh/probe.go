@@ -17,6 +17,7 @@ import (
 
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // Timing and limits of probes.
@@ -26,6 +27,7 @@ const (
 	knockFor   = 2 * time.Second // the failure detector has decided by then
 	maxKnocks  = 64              // at once; losing more links suggests that our own network is down
 	tryWithin  = time.Second     // random delay after a link comes up, since many do at once
+	manyLinks  = 64              // with fewer, that delay is shorter in proportion
 	tryFor     = time.Second
 	maxTries   = 8 // at once
 )
@@ -81,7 +83,10 @@ func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 // that the other end opened.
 func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	ctx := w.m.ctx
-	if !beat.Sleep(ctx, rand.N(tryWithin)) {
+	w.mu.Lock()
+	within := tryWithin * time.Duration(min(1+len(w.linked), manyLinks)) / manyLinks
+	w.mu.Unlock()
+	if !beat.Sleep(ctx, rand.N(within)) {
 		return
 	}
 	select {
@@ -135,6 +140,21 @@ func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Mu
 		}
 		a.mu.Unlock()
 		return
+	}
+}
+
+// dialFailed notices when a peer that was given up for its silence begins to refuse connections, as one does
+// that is killed while frozen. Its actors are waited for until then.
+func (w *roster) dialFailed(id string, err error) {
+	w.mu.Lock()
+	o := w.others[id]
+	refuses := o != nil && !o.died.IsZero() && allRefuse(err, o.doors)
+	if refuses {
+		o.doors = nil
+	}
+	w.mu.Unlock()
+	if refuses {
+		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "nothing listens where it was", Refused: true})
 	}
 }
 

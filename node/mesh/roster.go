@@ -64,6 +64,8 @@ type otherPeer struct {
 	leaves  bool      // it said that it leaves
 	died    time.Time // zero: not known to be dead
 	sighted time.Time // when others last heard it, after it was given up here
+
+	doors []ma.Multiaddr // of its last link, until it has refused there
 }
 
 // lastNews is when a dead peer died, or was heard by others after that.
@@ -260,7 +262,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 	w.m.Drop(e.Peer, "it is dead: "+e.Reason)
 	// A firewall or a tunnel also refuses connections, so only a goodbye proves that a process has ended.
-	w.m.cfg.Handler.PeerDead(e.Peer, e.Reason, false)
+	w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: e.Peer, Reason: e.Reason, Refused: e.Refused})
 	if id, err := peer.Decode(e.Peer); err == nil {
 		w.m.DHT.Remove(id)
 	}
@@ -320,6 +322,9 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
 	sure, others := w.m.doors(id, a.Addrs)
+	if w.m.cfg.Host.Transport != nil { // a simulated network has no routers, and tryDoors cannot reach it
+		sure, others = append(sure, others...), nil
+	}
 	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & msg.AllFeatures}
 	w.mu.Lock()
 	gone := w.absent[id]
@@ -334,7 +339,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if gone != nil {
 		gone.end()
 	}
-	if len(sure) == 0 && len(others) > 0 && !w.m.reads && w.m.cfg.Host.Transport == nil {
+	if len(sure) == 0 && len(others) > 0 && !w.m.reads {
 		w.m.work.Go(func() { w.tryDoors(l, others) })
 	}
 	if !w.m.reads { // a reader takes no part in gossip
@@ -364,6 +369,9 @@ func (w *roster) down(id string) (left bool) {
 		doors = l.doors
 	}
 	delete(w.linked, id)
+	if o := w.others[id]; o != nil {
+		o.doors = doors
+	}
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true
 	}
@@ -414,7 +422,7 @@ func (w *roster) left(id string, incarnation uint64) {
 	}
 	w.mu.Unlock()
 	if late {
-		w.m.cfg.Handler.PeerDead(id, "it left", true)
+		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "it left", Exited: true})
 	}
 }
 

@@ -104,6 +104,7 @@ const (
 	KindReserve
 	KindReserved
 	KindUnreserve
+	KindFetched
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

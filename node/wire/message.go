@@ -61,6 +61,7 @@ var messages = [...]func() msg.Message{
 	KindReserve:     func() msg.Message { return new(msg.Reserve) },
 	KindReserved:    func() msg.Message { return new(msg.Reserved) },
 	KindUnreserve:   func() msg.Message { return new(msg.Unreserve) },
+	KindFetched:     func() msg.Message { return new(msg.Fetched) },
 }
 
 // kinds are the kinds of the cores' messages.

@@ -105,6 +105,7 @@ func samples() map[Kind]any {
 		},
 		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
 		KindUnreserve: &msg.Unreserve{Group: task, Award: 3},
+		KindFetched:   &msg.Fetched{Task: task, Award: 3},
 		KindRollCall:  &msg.RollCall{Number: 3},
 		KindPresent:   &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
 		KindOwns: &msg.Owns{

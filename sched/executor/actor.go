@@ -203,6 +203,7 @@ func (x *Executor) handleForActor(ev msg.Event) bool {
 		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {
 			h.fetching = without(h.fetching, a)
 			h.execute(a)
+			x.host.Send(a.class.job.id, &msg.Fetched{Task: a.Task, Award: a.Award})
 		})
 	case *msg.ArgsFailed:
 		return x.atFetchingCall(e.Task, e.Award, func(h *actor, a *attempt) {

@@ -110,6 +110,15 @@ func (j *Job) Stop(m *msg.StopTask) {
 	}
 }
 
+// StopMovable ends the attempts that their owner starts again elsewhere, since it cannot reach this peer.
+func (j *Job) StopMovable() {
+	for _, a := range j.sorted() {
+		if !a.over && msg.Movable(&a.class.opts) {
+			a.stop(true)
+		}
+	}
+}
+
 func (a *attempt) stop(force bool) {
 	a.cancelled = true
 	switch w := a.worker; {

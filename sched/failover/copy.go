@@ -18,7 +18,7 @@ const closed = math.MaxUint64
 
 // GivenUp is the reason of the one JobOver that does not say that a detached job is over. It is part of
 // the protocol.
-const GivenUp = "its owner had given this peer up"
+const GivenUp = "its owner had declared this peer dead"
 
 // ownMark is the mark of an owner. No session has its number, so what an owner had is lost with it.
 var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
@@ -48,6 +48,7 @@ type Copy struct {
 type executor struct {
 	joined    bool
 	committed bool      // the log has its session
+	absent    bool      // it is late, and is waited for all the same: see Owner.Absent
 	until     time.Time // it must have joined by then
 }
 
@@ -64,6 +65,7 @@ func (f *Jobs) Start(id raygo.JobID, state *job.State, owner Owner) *Copy {
 	c.state, c.owner = state, owner
 	c.log = replica.Start(host{c}, f.self, f.step.Now)
 	c.log.SetHeard(f.self, ownMark)
+	c.adoptRoster()
 	return c
 }
 
@@ -199,7 +201,7 @@ func (c *Copy) takeOver() {
 	f := c.f
 	s, mark := f.sessions[c.id], c.log.Heard(f.self)
 	if s != nil && !s.canResume(mark) {
-		f.core.Close(c.id, "its last owner had declared this peer dead")
+		f.core.Close(c.id, "its last owner had declared this peer dead", false)
 		s = nil
 	}
 	if c.owner = f.core.Own(c, c.state); c.owner == nil {
@@ -258,7 +260,7 @@ func (c *Copy) announce() {
 	c.announced = now
 	for _, peer := range slices.Sorted(maps.Keys(c.executors)) {
 		if x := c.executors[peer]; was.Stalled && !x.joined {
-			x.until = c.f.step.Now.Add(rejoinWait)
+			x.absent, x.until = false, c.f.step.Now.Add(rejoinWait)
 		}
 		c.Greet(peer)
 	}
@@ -267,16 +269,31 @@ func (c *Copy) announce() {
 // loseAbsent gives up executors that are dead or late. An owner that is cut off judges nobody.
 func (c *Copy) loseAbsent() {
 	for _, peer := range slices.Sorted(maps.Keys(c.executors)) {
-		switch x := c.executors[peer]; {
+		x := c.executors[peer]
+		dead, late := c.f.verdicts[peer] >= replica.Dead, !c.f.step.Now.Before(x.until)
+		switch waits := c.waitsFor(peer); {
 		case x.joined || c.Stalled():
-		case c.f.verdicts[peer] >= replica.Dead:
+		case dead && !waits:
 			c.lose(peer, "it is dead")
-		case !c.f.step.Now.Before(x.until):
+		case late && x.absent:
+			c.lose(peer, "it has been unreachable for "+msg.MaxAbsence.String())
+		case late && !waits:
 			c.lose(peer, "it has not answered for "+rejoinWait.String())
+		case (dead || late) && !x.absent:
+			x.absent, x.until = true, x.until.Add(msg.MaxAbsence-rejoinWait)
+			c.wake(x.until)
+			c.owner.Absent(peer, "it does not answer")
 		default:
 			c.wake(x.until)
 		}
 	}
+}
+
+// waitsFor reports whether a silent peer is given MaxAbsence to come back. That is for the sake of actors,
+// and of no use without a session that can go on.
+func (c *Copy) waitsFor(peer string) bool {
+	mark := c.log.Heard(peer)
+	return !c.state.Plain() && !c.f.isGone(peer) && mark.Session != 0 && mark.N != closed
 }
 
 func (c *Copy) lose(peer, reason string) {
@@ -309,11 +326,15 @@ func (c *Copy) rejoin(peer string, session uint64) {
 		}
 		c.touch().SetHeard(peer, replica.Mark{Session: session})
 	}
+	c.admit(peer)
+	c.expectList(peer)
+	c.owner.Joined(peer, true)
+}
+
+func (c *Copy) admit(peer string) {
 	x := &executor{joined: true}
 	c.executors[peer] = x
 	c.Hold(func() { x.committed = true })
-	c.expectList(peer)
-	c.owner.Joined(peer, true)
 }
 
 // Joined reports whether a peer has accepted this owner, on its present link.
@@ -368,12 +389,22 @@ func (f *Jobs) Older(peer string) { f.links[peer].older = true }
 
 func (h host) Health(peer string) replica.Health {
 	switch l := h.f.links[peer]; {
+	case l == nil && h.Patience(peer) > 0:
+		return replica.Down
 	case l == nil:
 		return max(replica.Down, h.f.verdicts[peer])
 	case l.leaving:
 		return replica.Leaving
 	}
 	return replica.Up
+}
+
+// Patience delays the election while a silent owner has actors of its own, which would end with its term.
+func (h host) Patience(peer string) time.Duration {
+	if h.state != nil && h.state.Owner == peer && !h.f.isGone(peer) && h.state.HasActorsAt(peer) {
+		return msg.MaxAbsence
+	}
+	return 0
 }
 
 func (h host) Send(peer string, m *replica.Message) {
@@ -418,6 +449,6 @@ func (h host) Resign() {
 	owned := h.owner != nil
 	h.owner, h.elected, h.announced, h.recheck = nil, false, msg.Owns{}, true
 	if owned {
-		h.f.core.Close(h.id, "another peer has taken it over")
+		h.f.core.Close(h.id, "another peer has taken it over", false)
 	}
 }

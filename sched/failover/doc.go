@@ -1,5 +1,6 @@
-// Package failover lets a detached job change its owner. Package replica decides who the owner is.
-// This package tells everybody else, and mends what was on its way. Other jobs never come here.
+// Package failover lets a detached job change its owner, and a job with actors outlast a broken link.
+// Package replica decides who the owner is. This package tells everybody else, and mends what was on
+// its way. Other jobs never come here.
 //
 // A peer can have two things of a detached job. A [Copy] is the job's log and state, at the owner
 // and its followers. A [Session] is what an executor remembers of its talk with the owner.
@@ -17,6 +18,18 @@
 // The owner waits for nobody: it places ready tasks from the moment of its election. It gives up an
 // executor that is dead or has not rejoined within ten seconds. That closes the session for good.
 // Until all have rejoined, it cannot be sure that a cancelled task runs nowhere (strays.go).
+//
+// # Jobs with actors
+//
+// An actor cannot be computed again. So in a job with actors or placement groups, owner and executor
+// wait for each other for [msg.MaxAbsence]. Tasks that can start elsewhere do so meanwhile. The wait
+// ends early for a peer that has said goodbye, refuses connections, or is back without the job.
+//
+// An owner that loses its term loses what runs at its own peer. So the followers give a silent owner the
+// same time if it has actors or bundles there.
+//
+// A job with actors has sessions even without a log (roster.go). Its owner invites each executor before
+// it calls for bids, so the session is older than any actor there.
 //
 // # Whom an executor believes
 //

@@ -19,6 +19,7 @@ const (
 	ownerWait   = 30 * time.Second // an executor waits so long for an owner
 	ackEvery    = 32               // messages of a session between two Committed
 	maxOutbox   = 512 << 20        // bytes that a session keeps; with more the job closes here
+	haltAt      = 16 << 20         // bytes of those at which processes make no more calls, while there is no owner
 	maxCopies   = 1 << 13          // logs at one peer; with more it turns invitations down
 	maxVerdicts = 1 << 12          // deaths that are remembered; a forgotten one is only noticed later
 	partSize    = 4096             // objects in one message
@@ -31,8 +32,8 @@ type Core interface {
 	// Own makes this peer the owner of a job, and calls Proclaim. It returns nil while the job is
 	// still closing here.
 	Own(c *Copy, state *job.State) Owner
-	// Close ends a job at this peer alone.
-	Close(id raygo.JobID, reason string)
+	// Close ends a job at this peer alone. With force its tasks have no time to clean up.
+	Close(id raygo.JobID, reason string, force bool)
 	// End ends a job whose log has ended.
 	End(id raygo.JobID)
 	// Move gives another peer's job a new owner, or a new link to its owner.
@@ -43,6 +44,10 @@ type Core interface {
 	Attempts(id raygo.JobID) []msg.Mark
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
+	// HasActors reports whether this peer knows of actors or placement groups in a job.
+	HasActors(id raygo.JobID) bool
+	// Begin gives a job a session by OpenLate, if it is open here and the peer is its owner. Else it returns nil.
+	Begin(id raygo.JobID, owner string) *Session
 }
 
 // Owner is a job that this peer owns. Peers may be this one.
@@ -53,11 +58,13 @@ type Owner interface {
 	Hear(peer string, m msg.Message)
 	// Keepers names the other voters of the log, whenever they or their links have changed.
 	Keepers(voters []string)
+	// Absent says that a peer is out of reach and is waited for. What can start again elsewhere does.
+	Absent(peer, reason string)
 	// Lose gives up the tasks, bytes and processes at a peer.
 	Lose(peer, reason string)
 }
 
-// Jobs is all that one peer has of detached jobs.
+// Jobs is all that one peer has of jobs with a log or with sessions.
 type Jobs struct {
 	step *msg.Step
 	core Core
@@ -66,7 +73,9 @@ type Jobs struct {
 
 	links    map[string]*link
 	verdicts map[string]replica.Health
+	refused  map[string]bool // of those with a verdict: see msg.PeerDead
 	copies   map[raygo.JobID]*Copy
+	rosters  map[raygo.JobID]*roster
 	sessions map[raygo.JobID]*Session
 	touched  []*Copy
 	full     []*Session
@@ -89,8 +98,8 @@ type link struct {
 func New(step *msg.Step, core Core, self string, disk bool) *Jobs {
 	return &Jobs{
 		step: step, core: core, self: self, disk: disk,
-		links: map[string]*link{}, verdicts: map[string]replica.Health{},
-		copies: map[raygo.JobID]*Copy{}, sessions: map[raygo.JobID]*Session{},
+		links: map[string]*link{}, verdicts: map[string]replica.Health{}, refused: map[string]bool{},
+		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*roster{}, sessions: map[raygo.JobID]*Session{},
 	}
 }
 
@@ -123,6 +132,8 @@ func (f *Jobs) PeerUp(peer string, follows, leaving bool) {
 		l = &link{}
 		f.links[peer] = l
 		delete(f.verdicts, peer)
+		delete(f.refused, peer)
+		f.linkedAgain(peer)
 	} else if l.follows == follows && l.leaving == leaving {
 		return
 	}
@@ -147,6 +158,9 @@ func (f *Jobs) PeerDown(peer string) {
 			c.await(peer)
 		}
 	}
+	for _, r := range inOrder(f.rosters) {
+		r.peerDown(peer)
+	}
 	for _, s := range inOrder(f.sessions) {
 		s.peerDown(peer)
 	}
@@ -161,14 +175,24 @@ func (f *Jobs) peerDead(e *msg.PeerDead) {
 	} else {
 		f.judge(e.Peer, replica.Dead)
 	}
+	if e.Refused {
+		f.refused[e.Peer] = true
+	}
+	if f.isGone(e.Peer) {
+		f.stopWaitingFor(e.Peer, e.Reason)
+	}
 	for _, c := range f.Copies() {
 		c.peerChanged(e.Peer)
 	}
 }
 
+// isGone reports whether a peer is out of reach and is not waited for.
+func (f *Jobs) isGone(peer string) bool { return f.refused[peer] || f.verdicts[peer] == replica.Exited }
+
 func (f *Jobs) judge(peer string, verdict replica.Health) {
 	if len(f.verdicts) >= maxVerdicts {
 		clear(f.verdicts)
+		clear(f.refused)
 	}
 	f.verdicts[peer] = max(f.verdicts[peer], verdict)
 }
@@ -227,6 +251,9 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	l := f.links[from]
 	if n := l.number; n != nil {
 		l.number = nil
+		if r := f.rosters[n.Job]; r != nil {
+			return r.accept(from, n.N)
+		}
 		return f.copies[n.Job].accept(from, n.N)
 	}
 	switch m := message.(type) {
@@ -239,11 +266,19 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	case *msg.Rejoin:
 		if c := f.copies[m.Job]; c != nil && c.owner != nil && c.Term() == m.Term {
 			c.rejoin(from, m.Session)
+		} else if c == nil {
+			f.rejoinWithoutLog(from, m)
 		}
 	case *msg.Awaits:
-		f.copies[m.Job].hear(from, m)
+		f.hear(m.Job, from, m)
 	case *msg.Inventory:
-		f.copies[m.Job].hear(from, m)
+		f.hear(m.Job, from, m)
+	case *msg.JobOver:
+		s := f.sessions[m.Job]
+		if s.HasNoLog() && s.owner == from && s.id == m.Session {
+			f.core.Close(m.Job, m.Reason, m.Force)
+		}
+		return m.Session == 0
 	case *msg.Goodbye:
 		l.stops = true
 	case *msg.Save:
@@ -260,6 +295,14 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		return true
 	}
 	return false
+}
+
+func (f *Jobs) hear(id raygo.JobID, from string, m msg.Message) {
+	if r := f.rosters[id]; r != nil {
+		r.hear(from, m)
+	} else {
+		f.copies[id].hear(from, m)
+	}
 }
 
 // replica passes a message to its log. Only the job's owner can make this peer a follower.
@@ -309,6 +352,10 @@ func (f *Jobs) saved(e *msg.Saved) {
 
 // owns handles a peer's word that it owns a job.
 func (f *Jobs) owns(from string, m *msg.Owns) {
+	if m.NoLog && m.Session == 0 {
+		f.invited(from, m)
+		return
+	}
 	if c := f.copies[m.Job]; c != nil && !c.log.CanCommit() {
 		c.touch().Depose(uint64(m.Term))
 	}
@@ -337,7 +384,7 @@ func (f *Jobs) Run() bool {
 			c.touch()
 		}
 		if s := f.sessions[id]; s != nil && !s.until.IsZero() && !f.step.Now.Before(s.until) {
-			s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
+			s.timedOut()
 			ran = true
 		}
 	}

@@ -39,7 +39,10 @@ func (*rig) Joined(string, bool)                {}
 func (*rig) Keepers([]string)                   {}
 func (*rig) End(raygo.JobID)                    {}
 func (*rig) Hear(string, msg.Message)           {}
-func (r *rig) Close(raygo.JobID, string)        { r.lost = append(r.lost, "job") }
+func (*rig) Absent(string, string)              {}
+func (*rig) HasActors(raygo.JobID) bool         { return false }
+func (*rig) Begin(raygo.JobID, string) *Session { return nil }
+func (r *rig) Close(raygo.JobID, string, bool)  { r.lost = append(r.lost, "job") }
 func (r *rig) Lose(peer, _ string)              { r.lost = append(r.lost, peer) }
 
 // answers checks what is sent in answer to a message.

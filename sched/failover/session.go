@@ -11,7 +11,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// Session is what this peer remembers of another's detached job, from opening it to closing it.
+// Session is what this peer remembers of another's job, to go on with it after a change of owner or a
+// broken link. It lasts until the job closes here.
 type Session struct {
 	f   *Jobs
 	job raygo.JobID
@@ -23,13 +24,13 @@ type Session struct {
 	until  time.Time            // without an owner that can commit, the job closes here then
 	offers map[string]*msg.Owns // of peers that are not believed yet
 
-	// late says that the job was open here before it had a log. What this peer said until then had no
-	// numbers, so the session can go on only with an owner whose log has its beginning.
+	// late says that the job was open here before the session began. What this peer said until then had no
+	// numbers, so the session can go on only with an owner that knows of its beginning.
 	late bool
 
 	said    uint64
 	outbox  replica.Outbox[msg.Message]
-	objects map[raygo.ObjectID]struct{} // whose bytes are here
+	objects Stored
 	procs   map[raygo.ProcID]*waits
 }
 
@@ -38,17 +39,21 @@ func (f *Jobs) Open(id raygo.JobID, owner string) *Session {
 	f.session = max(f.session+1, uint64(f.step.Now.UnixNano()))
 	f.sessions[id] = &Session{
 		f: f, job: id, id: f.session, owner: owner, offers: map[string]*msg.Owns{},
-		objects: map[raygo.ObjectID]struct{}{}, procs: map[raygo.ProcID]*waits{},
+		objects: Stored{}, procs: map[raygo.ProcID]*waits{},
 	}
 	return f.sessions[id]
 }
 
-// OpenLate begins the session of a job that is open here, and has just got a log.
-func (f *Jobs) OpenLate(id raygo.JobID, owner string) *Session {
+// OpenLate begins the session of a job that is open here, and has just got a log or actors.
+func (f *Jobs) OpenLate(id raygo.JobID, owner string, objects Stored) *Session {
 	s := f.Open(id, owner)
 	s.late = true
+	maps.Copy(s.objects, objects)
 	return s
 }
+
+// HasNoLog reports whether there is a session, and its job ends with its owner.
+func (s *Session) HasNoLog() bool { return s != nil && s.last.NoLog }
 
 // Close ends the session.
 func (s *Session) Close() {
@@ -65,7 +70,15 @@ func (s *Session) Close() {
 func (s *Session) giveUp(reason string) {
 	if s.f.sessions[s.job] == s {
 		s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term})
-		s.f.core.Close(s.job, reason)
+		s.f.core.Close(s.job, reason, false)
+	}
+}
+
+func (s *Session) timedOut() {
+	if s.HasNoLog() {
+		s.giveUp("its owner, peer " + s.owner + ", has been unreachable for " + msg.MaxAbsence.String())
+	} else {
+		s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
 	}
 }
 
@@ -87,6 +100,9 @@ func (s *Session) Say(m msg.Message, options *raygo.Options) {
 	}
 }
 
+// IsBacklogged reports whether there is a session, and much waits in it for an owner that is out of reach.
+func (s *Session) IsBacklogged() bool { return s != nil && !s.joined && s.outbox.Bytes() > haltAt }
+
 // send sends a message, after its number unless that is 0.
 func (s *Session) send(n uint64, m msg.Message) {
 	if call, ok := m.(*msg.Submit); ok {
@@ -100,34 +116,21 @@ func (s *Session) send(n uint64, m msg.Message) {
 
 // note keeps track of the bytes and processes that are here. It returns about the message's size.
 func (s *Session) note(message msg.Message) int {
+	s.objects.Note(message)
 	size := 256
-	made := func(id raygo.ObjectID, v *msg.Value) {
-		if size += len(v.Bytes); v.Kind == msg.Stored && v.Store == id {
-			s.objects[id] = struct{}{}
-		}
-	}
 	switch m := message.(type) {
 	case *msg.Submit:
 		size += len(m.Args)
 	case *msg.Put:
-		made(m.Object, &m.Value)
+		size += len(m.Value.Bytes)
 	case *msg.Yielded:
-		made(m.Task.Object(m.Outcome.Index), &m.Outcome.Value)
+		size += len(m.Outcome.Value.Bytes)
 	case *msg.Done:
 		size *= len(m.Results)
 		for k := range m.Results {
-			r := &m.Results[k]
-			for i := range r.Outcomes {
-				made(r.Task.Object(r.Outcomes[i].Index), &r.Outcomes[i].Value)
+			for i := range m.Results[k].Outcomes {
+				size += len(m.Results[k].Outcomes[i].Value.Bytes)
 			}
-		}
-	case *msg.Holds:
-		for _, id := range m.Objects {
-			s.objects[id] = struct{}{}
-		}
-	case *msg.Drops:
-		for _, id := range m.Objects {
-			s.Freed(id)
 		}
 	case *msg.ProcLeft:
 		delete(s.procs, m.Proc)
@@ -157,7 +160,7 @@ func (s *Session) peerDown(peer string) {
 	switch {
 	case peer != s.owner:
 	case s.last.Term == 0: // no follower is known, so no next owner could be believed; it will open the job anew
-		s.f.core.Close(s.job, "its owner, peer "+peer+", was lost while it opened the job here")
+		s.f.core.Close(s.job, "its owner, peer "+peer+", was lost while it opened the job here", false)
 	default:
 		s.joined = false
 		s.choose()
@@ -177,9 +180,21 @@ func (s *Session) choose() {
 	if s.joined && !s.last.Stalled {
 		s.until = time.Time{}
 	} else if s.until.IsZero() {
-		s.until = s.f.step.Now.Add(ownerWait)
+		s.until = s.f.step.Now.Add(s.patience())
 		s.f.timers.Push(s.until, s.job)
 	}
+}
+
+// patience is how long the job stays open here without an owner.
+func (s *Session) patience() time.Duration {
+	c := s.f.copies[s.job]
+	switch {
+	case s.HasNoLog():
+		return msg.MaxAbsence
+	case s.f.core.HasActors(s.job), c != nil && c.state != nil && !c.state.Plain():
+		return msg.MaxAbsence + ownerWait // the followers may wait too, before they elect another
+	}
+	return ownerWait
 }
 
 func (s *Session) believes(peer string) bool {
@@ -200,6 +215,9 @@ func (s *Session) accept(peer string) {
 	delete(s.offers, peer)
 	known := s.joined && m.Term == s.last.Term
 	begins := s.late && s.last.Term == 0
+	if s.HasNoLog() && !m.NoLog {
+		s.f.step.Emit(&msg.JobLogged{Job: s.job})
+	}
 	if s.owner, s.last = peer, *m; known {
 		return
 	}
@@ -214,7 +232,7 @@ func (s *Session) accept(peer string) {
 	}
 	s.joined = true
 	s.f.core.Move(s.job, peer)
-	s.f.send(peer, &msg.Rejoin{Job: s.job, Term: m.Term, Session: s.id})
+	s.f.send(peer, &msg.Rejoin{Job: s.job, Term: m.Term, Session: s.id, NoLog: m.NoLog})
 	s.repeat(mark, s.send)
 }
 
@@ -222,7 +240,7 @@ func (s *Session) accept(peer string) {
 // An Inventory would even do harm: it would lack the tasks that are on their way.
 func (s *Session) begin() {
 	s.joined = true
-	s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id})
+	s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id, NoLog: s.last.NoLog})
 	said, _ := s.outbox.After(0)
 	for i, m := range said {
 		s.send(1+uint64(i), m)

@@ -36,7 +36,7 @@ func TestAnExecutorSpeaksOnlyToAnOwnerThatItHasJoined(t *testing.T) {
 
 func TestALateSessionBeginsWithoutAnInventory(t *testing.T) {
 	r := newRig(t)
-	r.OpenLate(theJob, "a").Say(&msg.Put{Proc: 1}, nil)
+	r.OpenLate(theJob, "a", nil).Say(&msg.Put{Proc: 1}, nil)
 	r.answers("a", &msg.Owns{Job: theJob, Term: 1}, "Rejoin Numbered Put")
 }
 

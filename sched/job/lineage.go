@@ -163,6 +163,15 @@ func (o *Object) rebuild() {
 	s.rebuilt = append(s.rebuilt, t)
 }
 
+// CanBeMadeElsewhere reports whether the object could be made again without the peer that made it.
+func (o *Object) CanBeMadeElsewhere() bool {
+	s, id := o.job, o.ID.Task()
+	if t := s.Task(id); t != nil {
+		return msg.Movable(t.options())
+	}
+	return o.whyLost() == nil && msg.Movable(&s.class(s.lineage[id].Number).Options)
+}
+
 // whyLost says why the object cannot be made again; nil if it can.
 func (o *Object) whyLost() *raygo.Failure {
 	const lost = "object %s was lost with the peers that held it"

@@ -24,7 +24,7 @@ type Actor struct {
 	Created                time.Time
 
 	State  string
-	Reason string         // why it is not alive yet, or again
+	Reason string         // why it takes no calls yet, or for now
 	Death  *raygo.Failure // nil unless it is dead
 
 	// Of its last incarnation.

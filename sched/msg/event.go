@@ -279,6 +279,10 @@ type PeerDead struct {
 	Peer   string
 	Reason string
 	Exited bool // it said goodbye; otherwise it may be frozen or cut off
+
+	// Refused says that its machine refuses connections, or that it was expelled. That proves nothing, since a
+	// firewall refuses too. But such a peer is not waited for.
+	Refused bool
 }
 
 // JobShown asks this peer to make a job of its own known to a peer, so that a program there can attach to

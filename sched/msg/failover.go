@@ -5,7 +5,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// What is said about detached jobs, which outlive their owner. Package failover has the protocol.
+// What is said about detached jobs, which outlive their owner, and about jobs with actors, which outlive a
+// link. Package failover has the protocol.
 
 // Replica carries a message between two peers that keep a job's log.
 type Replica struct {
@@ -21,6 +22,10 @@ type Owns struct {
 	Stalled   bool        `cbor:"4,keyasint,omitempty"` // it cannot commit: expect a new owner
 	Session   uint64      `cbor:"5,keyasint,omitempty"`
 	Heard     uint64      `cbor:"6,keyasint,omitempty"`
+
+	// NoLog says that the job ends with its owner. Without a Session, this invites the receiver to begin
+	// one. It needs FeatureRejoin.
+	NoLog bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Rejoin accepts an owner. Session is 0 if the sender does not have the job open.
@@ -28,6 +33,10 @@ type Rejoin struct {
 	Job     raygo.JobID `cbor:"1,keyasint"`
 	Term    uint32      `cbor:"2,keyasint"`
 	Session uint64      `cbor:"3,keyasint,omitempty"`
+
+	// NoLog says that the sender waits for no other owner, and so needs a JobOver if the receiver does not
+	// know the session. With a Term of 0 it asks just that, and accepts nothing.
+	NoLog bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Awaits names objects whose values a process expects without asking: it made or borrowed them.

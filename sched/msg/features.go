@@ -22,6 +22,8 @@ const (
 	FeatureClaims
 	// FeatureActors says that the peer runs actors, and can read the log of a job that has some.
 	FeatureActors
+	// FeatureRejoin says that the peer keeps a job without a log while the link to its owner is broken.
+	FeatureRejoin
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -29,6 +31,7 @@ var featureNames = [...]string{
 	"keep",
 	"claims",
 	"actors",
+	"rejoin",
 }
 
 // AllFeatures is what this build has.

@@ -25,6 +25,9 @@ type JobOver struct {
 	Reason string      `cbor:"2,keyasint,omitempty"`
 	Full   bool        `cbor:"3,keyasint,omitempty"` // it was not opened: the receiver has as many there as it may
 	Force  bool        `cbor:"4,keyasint,omitempty"` // its tasks have no time to clean up
+
+	// Session is set in the answer to a Rejoin. The job then ends only if that is still its session.
+	Session uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // ClassOf makes a class known under its sender's number.
@@ -147,6 +150,10 @@ type Yielded struct {
 	PID     int          `cbor:"4,keyasint,omitempty"` // of an actor whose constructor has returned
 }
 
+// Fetched says that a call of an actor has its stored arguments and is in the worker's queue. An owner that
+// does not hear it waits for the call's end, so it needs no number in a session.
+type Fetched Mark
+
 // StopTask cancels an execution; Force ends its process.
 type StopTask struct {
 	Task  raygo.TaskID `cbor:"1,keyasint"`
@@ -229,6 +236,7 @@ func (*Bid) message()         {}
 func (*Assign) message()      {}
 func (*Free) message()        {}
 func (*Done) message()        {}
+func (*Fetched) message()     {}
 func (*Yielded) message()     {}
 func (*StopTask) message()    {}
 func (*RecallTasks) message() {}

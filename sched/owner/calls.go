@@ -12,11 +12,12 @@ import (
 )
 
 // A call of an actor runs at most once, and in its caller's order. Two rules keep that across a change of
-// owner and a broken link, in a job with a log:
+// owner and a broken link:
 //
-//   - A call leaves only when its Give is committed. So the next owner knows of every call that may have run.
-//   - Calls leave for a peer only after its Inventory on the present link. So those that were lost on the
-//     way are back in their mailbox before a later one leaves.
+//   - In a job with a log, a call leaves only when its Give is committed. So the next owner knows of every
+//     call that may have run.
+//   - Calls leave for a peer that has rejoined only after its Inventory on the present link. So those that
+//     were lost on the way are back in their mailbox before a later one leaves.
 
 // toActors is the Dispatcher of a method. The order of calls is not a matter of one class, so it only
 // passes them on to the mailboxes of their actors.
@@ -74,6 +75,15 @@ func (*toActors) WhyTask(tk *ready.Ticket) string {
 	return "it waits behind earlier calls of its actor, which has " + msg.Many(a.state.Pending(), "unfinished call")
 }
 
+// Fetched takes a peer's word that a call has its stored arguments, and so cannot be overtaken any more.
+func (o *Owner) Fetched(peer string, m *msg.Fetched) {
+	if t := o.State.Awarded(m.Task, m.Award); t != nil && t.At == peer && o.task(t).call != nil {
+		c := o.task(t).call
+		c.box.Fetched(&c.Call)
+		c.actor.touch()
+	}
+}
+
 // inlineBytes is about the size of a task's message to its executor.
 func inlineBytes(t *job.Task) int {
 	n := len(t.Args)
@@ -113,11 +123,12 @@ func (g *Group) Deliver() (did bool) {
 
 // reaches reports whether calls may leave for a peer.
 func (o *Owner) reaches(peer string) bool {
-	return peer == o.g.cfg.Self || o.g.peers[peer] != nil && (o.log == nil || o.links[peer] != 0)
+	return peer == o.g.cfg.Self || o.g.peers[peer] != nil && !o.absent[peer] && (o.log == nil || o.links[peer] != 0)
 }
 
 // inventoried notes that a peer has said what it has, on its present link.
 func (o *Owner) inventoried(peer string) {
+	delete(o.absent, peer)
 	o.g.linkCount++
 	o.links[peer] = o.g.linkCount
 	for _, a := range o.State.Actors() {
@@ -160,6 +171,9 @@ func (a *actor) give() {
 	case o.log == nil:
 		d.send()
 	default:
+		for _, t := range d.tasks {
+			t.unsent = t.state.Award
+		}
 		held := *d
 		held.tasks, held.awards = slices.Clone(d.tasks), slices.Clone(d.awards)
 		o.log.Later(func() { g.committed = append(g.committed, &held) })
@@ -192,6 +206,7 @@ func (d *delivery) send() {
 			}
 			run.Tasks = append(run.Tasks, msg.Assigned{})
 			s.Assignment(&run.Tasks[len(run.Tasks)-1])
+			t.unsent, t.Sent = 0, o.g.step.Now.UnixNano()
 		}
 	}
 	d.flush(run)

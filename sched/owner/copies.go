@@ -57,6 +57,7 @@ func (c *copies) of(obj *job.Object) *asks {
 
 // Copied takes a peer's word that it has a copy. It keeps the copy if it was asked for one.
 func (o *Owner) Copied(peer string, id raygo.ObjectID) {
+	delete(o.unfetched, id)
 	e := &job.Copy{Object: id, Peer: peer}
 	switch a, p := o.copies.asks[id], o.g.peers[peer]; {
 	case a == nil:

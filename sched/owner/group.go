@@ -67,6 +67,7 @@ type peer struct {
 	deniedSince time.Time
 	roll        uint64 // the roll call that it has to answer; 0: none
 	rollAt      time.Time
+	rollWaited  time.Duration // without the time for which this peer was frozen
 }
 
 // NewGroup makes a group without jobs or peers.
@@ -82,7 +83,7 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		p = &peer{id: e.Peer}
 		i, _ := slices.BinarySearchFunc(g.order, p.id, func(q *peer, id string) int { return cmp.Compare(q.id, id) })
 		g.peers[p.id], g.order = p, slices.Insert(g.order, i, p)
-		for _, o := range g.owners { // a detached job keeps its tasks there while the link is mended
+		for _, o := range g.owners { // a job with a session keeps its tasks there while the link is mended
 			for _, t := range o.State.GivenTo(p.id) {
 				classOf(t).dispatcher.Adopt(p.id)
 			}

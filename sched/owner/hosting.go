@@ -11,11 +11,13 @@ import (
 const cleanupWait = 2 * time.Second
 
 // UseLog gives a job that had none a log, which begins with the present state. peers are those that have the
-// job open. Nothing was lost on their links, so they need not say what they have.
+// job open. Only those that were absent have yet to say what they have.
 func (o *Owner) UseLog(log Log, peers []string) {
 	o.log = log
 	for _, peer := range peers {
-		o.inventoried(peer)
+		if !o.absent[peer] {
+			o.inventoried(peer)
+		}
 	}
 }
 

@@ -48,6 +48,9 @@ type Owner struct {
 	full  map[raygo.ProcID][]raygo.TaskID // the actors that a process is not to call
 	links map[string]uint64               // by peer: tells apart the links on which it has sent its Inventory
 
+	absent    map[string]bool              // peers that are waited for, and have not sent their Inventory since
+	unfetched map[raygo.ObjectID]time.Time // since when fetches of these have failed: see excuses
+
 	warnedHalt, warnedKept, warnedFull bool
 	warnedRefusal                      map[string]bool // by peer
 
@@ -65,7 +68,8 @@ const maxResults = 1 << 12
 // state's classes and calls Resume.
 func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
-	o.full, o.links = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}
+	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
+	o.unfetched = map[raygo.ObjectID]time.Time{}
 	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
@@ -260,7 +264,7 @@ func (o *Owner) Request(request msg.Request) {
 	case *msg.StreamClose:
 		o.Apply((*job.StreamClose)(r))
 	case *msg.FetchLost:
-		o.Apply((*job.FetchLost)(r))
+		o.fetchLost(r)
 	case *msg.Replicate:
 		if obj := o.State.Object(r.Object); obj != nil && obj.Bytes() != nil && r.Copies <= maxCopies {
 			o.copies.want(obj.Bytes(), r.Copies)
@@ -270,6 +274,7 @@ func (o *Owner) Request(request msg.Request) {
 
 // Lose gives up the tasks, bytes and processes at a peer.
 func (o *Owner) Lose(peer, reason string) {
+	delete(o.absent, peer)
 	o.Gangs.Lost(peer)
 	if slices.Contains(o.State.Peers(), peer) {
 		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})

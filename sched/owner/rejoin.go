@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// An executor of a detached job rejoins after a change of owner or a broken link. It repeats what it
+// An executor with a session rejoins after a change of owner or a broken link. It repeats what it
 // said. What it was told may be lost too, and the owner derives that from the state again.
 
 // Awaits tells a process of the results that it may have missed.
@@ -47,7 +47,8 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 		case !has[msg.Mark{Task: t.ID, Award: t.Award}]:
 			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusNotStarted})
 		case t.Cancel != nil || t.Settled:
-			o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award}, Grace: true})
+			again := msg.StopTask{Task: t.ID, Award: t.Award, Force: o.task(t).killed == t.Award}
+			o.stop(&job.Stop{Peer: peer, StopTask: again, Grace: true})
 		case streams:
 			o.act(&job.Credit{Peer: peer, CreditTask: msg.CreditTask{Task: t.ID, N: credit}})
 		}

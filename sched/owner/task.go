@@ -23,6 +23,8 @@ type task struct {
 	memo      memo
 	inherited bool   // an earlier owner may have started it without a trace in the log
 	stray     uint32 // the award of such an attempt, while it is being stopped
+	killed    uint32 // the award of the last attempt that was stopped by force
+	unsent    uint32 // the award of a call that waits for the log before it leaves
 }
 
 // memo says how far the question for a known result is.
@@ -118,16 +120,25 @@ func (o *Owner) MemoAnswer(e *msg.MemoAnswer) {
 }
 
 func (t *task) retry(wait time.Duration) {
+	if !t.state.Settled && t.mayLackArgument() {
+		wait = max(wait, holderPause)
+	}
 	if wait <= 0 || t.state.Settled {
 		t.enqueue(true)
 		return
 	}
 	t.peer, t.Sent = "", 0
 	t.class.backingOff[t] = true
-	t.later(wait, func() {
-		delete(t.class.backingOff, t)
-		t.enqueue(false)
-	})
+	t.later(wait, t.endBackoff)
+}
+
+func (t *task) endBackoff() {
+	if t.awaitsHolder() {
+		t.later(holderPause, t.endBackoff)
+		return
+	}
+	delete(t.class.backingOff, t)
+	t.enqueue(false)
 }
 
 // sent notes that an executor has the task from now on.
@@ -156,7 +167,10 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 			e.Elsewhere = ok && router.StoreFull(peer)
 		}
 	}
-	if isRefusal(r) {
+	if len(r.Missing) > 0 {
+		o.excuseMissing(e)
+	}
+	if isRefusal(&e.TaskResult) {
 		o.reportRefusal(e)
 	} else {
 		o.Apply(e)
@@ -210,6 +224,9 @@ func (t *task) over(e *msg.Ended) {
 }
 
 func (o *Owner) stop(r *job.Stop) {
+	if t := o.State.Awarded(r.Task, r.Award); t != nil && r.Force {
+		o.task(t).killed = r.Award
+	}
 	grace := CancelGrace
 	if r.Peer == o.g.cfg.Self {
 		o.here.Stop(&r.StopTask)

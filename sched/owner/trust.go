@@ -45,9 +45,11 @@ func (g *Group) callRoll() {
 		case !long[p.id]:
 		case p.roll == 0:
 			g.rolls++
-			p.roll, p.rollAt = g.rolls, now
+			p.roll, p.rollAt, p.rollWaited = g.rolls, now, RollEvery
 			g.send(p.id, &msg.RollCall{Number: p.roll})
-		case now.Sub(p.rollAt) >= RollWait:
+		case p.rollWaited < RollWait:
+			p.rollWaited += RollEvery
+		default:
 			g.endRoll(p, nil, fmt.Sprintf("peer %s has not reported on its tasks for %s", p.id, RollWait))
 		}
 	}
@@ -73,13 +75,19 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 			continue
 		}
 		for _, t := range o.State.GivenTo(p.id) {
-			if t.At == p.id && !has[t.ID] && o.task(t).Sent < p.rollAt.UnixNano() {
+			if t.At == p.id && !has[t.ID] && o.task(t).leftBefore(p.rollAt) {
 				o.distrust(p.id, why)
 				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: lost})
 			}
 		}
 	}
 }
+
+// leftBefore reports whether the current attempt was on its link before a moment.
+func (t *task) leftBefore(moment time.Time) bool {
+	return t.unsent != t.state.Award && t.Sent < moment.UnixNano()
+}
+
 func (o *Owner) denied(peer string) {
 	p, now := o.g.peers[peer], o.g.step.Now
 	if p == nil {

@@ -38,6 +38,8 @@ func (o *Owner) Why(t *job.Task) string {
 	switch {
 	case t.At == o.g.cfg.Self:
 		return o.here.Why(t.ID)
+	case t.At != "" && o.g.peers[t.At] == nil:
+		return "peer " + t.At + " has it, and is unreachable"
 	case t.At != "":
 		return "peer " + t.At + " has it"
 	case t.Awaits() > 0:
@@ -46,6 +48,8 @@ func (o *Owner) Why(t *job.Task) string {
 		return "it is looking for a memoized result"
 	case !classOf(t).backingOff[o.task(t)]:
 		return o.task(t).whyQueued()
+	case o.task(t).awaitsHolder():
+		return "an argument is at a peer that is unreachable"
 	case t.Attempt == 0:
 		return "its arguments could not be fetched; it retries after a backoff"
 	}
@@ -66,6 +70,9 @@ func (cl *Class) Counts() (pending, ready int) {
 
 // PastBound counts the holds that jobs had no room for.
 func (g *Group) PastBound() int { return g.pastBound }
+
+// Waits counts the processes that a full mailbox holds back, and the peers that the job waits for.
+func (o *Owner) Waits() (callers, peers int) { return len(o.full), len(o.absent) }
 
 // Check returns the first contradiction within the jobs, or between a job and its owner's notes.
 func (g *Group) Check() error {

@@ -115,6 +115,8 @@ func (p *peer) Lead()                     {}
 func (p *peer) Resign()                   {}
 func (p *peer) MembersChanged()           {}
 
+func (*peer) Patience(string) time.Duration { return 0 }
+
 func (p *peer) Candidates() (names []string) {
 	for _, q := range p.peers {
 		if q != p && p.health[q.name] == Up {

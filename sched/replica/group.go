@@ -105,10 +105,15 @@ func (l *Log) health(id uint64) Health {
 		return Exited
 	}
 	h := l.host.Health(c.peer)
-	if h == Down && !c.downSince.IsZero() && l.due(c.downSince.Add(patience)) {
+	if h == Down && !c.downSince.IsZero() && l.due(l.deadAt(c)) {
 		return Dead
 	}
 	return h
+}
+
+// deadAt is when a member that is down counts as dead.
+func (l *Log) deadAt(c *contact) time.Time {
+	return c.downSince.Add(max(patience, l.host.Patience(c.peer)))
 }
 
 // count counts the members that f is true of.
@@ -145,7 +150,7 @@ func (l *Log) reviewGroup() {
 			if c.downSince.IsZero() {
 				c.downSince = l.now
 			}
-			if at := c.downSince.Add(patience); l.reviewAt.IsZero() || at.Before(l.reviewAt) {
+			if at := l.deadAt(c); l.reviewAt.IsZero() || at.Before(l.reviewAt) {
 				l.reviewAt = at
 			}
 		}

@@ -49,6 +49,8 @@ const (
 type Host interface {
 	// Health reports on a peer. Call PeerChanged when the answer changes.
 	Health(peer string) Health
+	// Patience is how long a peer may be Down before it counts as Dead. Less than ten seconds has no effect.
+	Patience(peer string) time.Duration
 	// Candidates lists the peers that could follow, best first.
 	Candidates() []string
 	// Send sends a message. Messages stay in order, and are lost only with their link.

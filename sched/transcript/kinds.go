@@ -38,7 +38,7 @@ var (
 		&msg.StreamTaken{}, &msg.StreamClose{}, &msg.FetchLost{}, &msg.Replicate{},
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
 		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{},
-		&msg.Survey{}, &msg.Room{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{},
+		&msg.Survey{}, &msg.Room{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
 	)
 )
 

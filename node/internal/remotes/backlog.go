@@ -1,6 +1,8 @@
 package remotes
 
 import (
+	"fmt"
+
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/sched/msg"
@@ -11,6 +13,7 @@ import (
 const (
 	linkBacklog = 16 << 20 // queued bytes above which the peer counts as slow
 	maxHeld     = 1 << 20  // answers held back for its processes
+	maxPaced    = 1 << 30  // bytes of paced frames, for all peers
 )
 
 // Behind reports whether a peer does not keep up with what is sent to it.
@@ -33,13 +36,50 @@ func (r *Remote) hold(m msg.Message) bool {
 	return true
 }
 
-// CatchUp sends queued output and held answers to the peers that keep up. It reports whether any are
-// left. The loop is held.
+// comesInBursts reports whether a message is one of those that are all sent anew when a link is back. They can
+// be more than a link queues, and if it were dropped for that, the next one would fare no better.
+func comesInBursts(m msg.Message) bool {
+	switch m := m.(type) {
+	case *msg.Numbered:
+		return true
+	case *msg.Assign:
+		return len(m.Actor) > 0
+	}
+	return false
+}
+
+// pace queues a frame until the link has room for it. The loop is held.
+func (r *Remote) pace(frame []byte) error {
+	t := r.table
+	if t.pacedBytes+len(frame) > maxPaced {
+		return fmt.Errorf("%d bytes wait for slow peers, the limit", t.pacedBytes)
+	}
+	r.paced, t.pacedBytes = append(r.paced, frame), t.pacedBytes+len(frame)
+	t.Loop.CatchUpIn(loop.CatchUpPeriod)
+	return nil
+}
+
+// sendPaced gives the link as many frames as it has room for. The loop is held.
+func (r *Remote) sendPaced() {
+	t := r.table
+	for len(r.paced) > 0 && !r.full && !t.Behind(r.id) {
+		frame := r.paced[0]
+		r.paced[0], r.paced, t.pacedBytes = nil, r.paced[1:], t.pacedBytes-len(frame)
+		if err := r.sendFrame(frame); err != nil {
+			r.drop("messages to it were not sent: " + err.Error())
+		}
+		t.Loop.FlushLink(&r.outbox)
+	}
+}
+
+// CatchUp sends queued output, paced frames and held answers to the peers that keep up. It reports
+// whether any are left. The loop is held.
 func (t *Table) CatchUp() (left bool) {
 	for _, r := range t.linked {
 		if len(r.logs) > 0 {
 			r.flushLogs()
 		}
+		r.sendPaced()
 		for len(r.held) > 0 && !r.full && !t.Behind(r.id) {
 			m := r.held[0]
 			r.held = r.held[1:]
@@ -48,7 +88,7 @@ func (t *Table) CatchUp() (left bool) {
 		if len(r.held) == 0 {
 			r.held = nil
 		}
-		left = left || r.held != nil
+		left = left || r.held != nil || len(r.paced) > 0
 	}
 	return left
 }
@@ -63,3 +103,6 @@ func (t *Table) Held() (count int) {
 	}
 	return count
 }
+
+// Paced counts the bytes of other messages that wait for slow peers.
+func (t *Table) Paced() int { return t.pacedBytes }

@@ -25,6 +25,7 @@ type Remote struct {
 	logged  int                 // bytes of logs
 	unshown map[raygo.JobID]int // lines that were dropped, of which it was not told
 	held    []msg.Message       // answers to its processes, while it does not keep up
+	paced   [][]byte            // frames that wait for room on the link; later messages queue behind them
 }
 
 // Send sends a message to another core. If the queue is full the link is dropped, so both cores
@@ -44,7 +45,13 @@ func (r *Remote) say(m msg.Message) {
 	if len(r.logs) > 0 {
 		r.flushLogs()
 	}
-	err := wire.Encode(m, func(frame []byte) error { return r.table.Mesh.Links.Send(r.id, link.Task, frame) })
+	paces := len(r.paced) > 0 || comesInBursts(m) && r.table.Behind(r.id)
+	err := wire.Encode(m, func(frame []byte) error {
+		if paces {
+			return r.pace(frame)
+		}
+		return r.sendFrame(frame)
+	})
 	switch large, ok := errors.AsType[*wire.TooLargeError](err); {
 	case ok:
 		for _, part := range large.Unsent {
@@ -71,6 +78,13 @@ func (r *Remote) Send(k wire.Kind, body any) error {
 		return err
 	}
 	r.table.Loop.FlushLink(&r.outbox)
+	if len(r.paced) > 0 {
+		return r.pace(frame)
+	}
+	return r.sendFrame(frame)
+}
+
+func (r *Remote) sendFrame(frame []byte) error {
 	return r.table.Mesh.Links.Send(r.id, link.Task, frame)
 }
 

@@ -34,11 +34,16 @@ type Table struct {
 	Config
 	linked map[string]*Remote
 	dead   map[string]*msg.PeerDead // linked peers that have been declared dead
+	missed map[audience]int         // lines of output that had no link to travel on
+
+	pacedBytes int
 }
 
 // New makes an empty table.
 func New(cfg Config) *Table {
-	return &Table{Config: cfg, linked: map[string]*Remote{}, dead: map[string]*msg.PeerDead{}}
+	return &Table{
+		Config: cfg, linked: map[string]*Remote{}, dead: map[string]*msg.PeerDead{}, missed: map[audience]int{},
+	}
 }
 
 // Get returns a linked peer, or nil.
@@ -68,10 +73,14 @@ func (t *Table) Up(peer string, client bool, up *msg.PeerUp) {
 	t.linked[peer] = r
 	delete(t.dead, peer)
 	t.Loop.Step(up)
+	t.tellMissed(peer)
 }
 
 // Down tells the core that a link has ended.
 func (t *Table) Down(peer, reason string) {
+	for _, frame := range t.linked[peer].paced {
+		t.pacedBytes -= len(frame)
+	}
 	delete(t.linked, peer)
 	t.Loop.Step(&msg.PeerDown{Peer: peer, Reason: reason})
 	if death, dead := t.dead[peer]; dead {
@@ -82,10 +91,11 @@ func (t *Table) Down(peer, reason string) {
 
 // Dead makes a peer's death known to the core, once its link is down.
 func (t *Table) Dead(death *msg.PeerDead) {
-	if t.linked[death.Peer] != nil {
-		t.dead[death.Peer] = death
-	} else {
+	switch {
+	case t.linked[death.Peer] == nil:
 		t.Loop.Step(death)
+	case !death.Refused: // a refusal is older than the link
+		t.dead[death.Peer] = death
 	}
 }
 

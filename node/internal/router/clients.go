@@ -80,7 +80,7 @@ func aboutJob(m msg.Message) raygo.JobID {
 // ofExecutor reports whether only an executor sends this message.
 func ofExecutor(m msg.Message) bool {
 	switch m.(type) {
-	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Room, *msg.Reserved:
+	case *msg.Bid, *msg.Done, *msg.Yielded, *msg.Fetched, *msg.Room, *msg.Reserved:
 		return true
 	}
 	return false

@@ -73,11 +73,11 @@ func (h *Handler) LinkDown(peer, reason string) {
 }
 
 // PeerDead makes a peer's death known to the core, once its link is down.
-func (h *Handler) PeerDead(peer, reason string, exited bool) {
+func (h *Handler) PeerDead(death *msg.PeerDead) {
 	h.Loop.Turn(func() {
-		h.Remotes.Dead(&msg.PeerDead{Peer: peer, Reason: reason, Exited: exited})
-		if exited {
-			h.Names.Left(peer)
+		h.Remotes.Dead(death)
+		if death.Exited {
+			h.Names.Left(death.Peer)
 		}
 	})
 }

@@ -2,7 +2,7 @@
 //
 // Calls leave in the order in which they came, as many as fit a window. In an ordered box, a call that
 // cannot leave yet holds back the later ones of its caller, and nobody else's. So does a call with stored
-// arguments until it has ended: fetching them can fail, and it must not be overtaken then.
+// arguments until the actor has them: fetching them can fail, and it must not be overtaken then.
 //
 // This package is a part of the peer, and not for programs to import.
 package mailbox
@@ -29,20 +29,21 @@ type Call struct {
 	Caller raygo.ProcID
 	Seq    uint32 // orders the calls of one caller
 
-	ready  bool // it has its arguments
-	reads  bool // some of them are stored
-	bytes  int
-	listed bool // in the queue or in a lane
-	sent   bool
-	ended  bool
+	ready    bool // it has its arguments
+	reads    bool // some of them are stored
+	bytes    int
+	listed   bool // in the queue or in a lane
+	sent     bool
+	fetching bool // it is counted in its lane
+	ended    bool
 }
 
 // lane has the calls of a caller that are held back. They are older than its calls in the queue.
 type lane struct {
-	caller  raygo.ProcID
-	held    []*Call // by Seq
-	readers int     // sent calls with stored arguments
-	woken   bool    // it is in Box.woken
+	caller   raygo.ProcID
+	held     []*Call // by Seq
+	fetching int     // sent calls whose stored arguments have yet to arrive
+	woken    bool    // it is in Box.woken
 }
 
 // Box is not safe for concurrent use.
@@ -89,6 +90,15 @@ func (b *Box) Ready(c *Call, reads bool, bytes int) {
 		b.enqueue(c)
 	}
 	b.wake(c.Caller)
+}
+
+// Fetched says that a call which was sent has its stored arguments.
+func (b *Box) Fetched(c *Call) {
+	if c.fetching {
+		c.fetching = false
+		b.lanes[c.Caller].fetching--
+		b.wake(c.Caller)
+	}
 }
 
 // Return takes back a call that was sent. It keeps its place, and leaves again after another Ready.
@@ -154,11 +164,14 @@ func (b *Box) nextOfLanes() *Call {
 		for len(l.held) > 0 && l.held[0].ended {
 			b.unlist(shift(&l.held))
 		}
-		if l.readers == 0 && len(l.held) > 0 && l.held[0].ready {
+		if l.fetching == 0 && len(l.held) > 0 && l.held[0].ready {
+			if b.tooManyReaders(l.held[0]) {
+				return nil
+			}
 			return shift(&l.held)
 		}
 		shift(&b.woken).woken = false
-		if l.readers == 0 && len(l.held) == 0 {
+		if l.fetching == 0 && len(l.held) == 0 {
 			delete(b.lanes, l.caller)
 		}
 	}
@@ -173,7 +186,7 @@ func (b *Box) nextOfQueue() *Call {
 		case !c.ready || b.lanes[c.Caller] != nil:
 			l := b.lane(c.Caller)
 			l.held = append(l.held, shift(&b.queue))
-		case c.reads && b.readers > b.limit: // their arguments stay pinned in the actor's store
+		case b.tooManyReaders(c):
 			return nil
 		default:
 			return shift(&b.queue)
@@ -181,6 +194,10 @@ func (b *Box) nextOfQueue() *Call {
 	}
 	return nil
 }
+
+// tooManyReaders reports whether a call has to wait for others with stored arguments, which stay pinned in the
+// actor's store. One more than can run is let go, so that its arguments travel meanwhile.
+func (b *Box) tooManyReaders(c *Call) bool { return c.reads && b.readers > b.limit }
 
 func (b *Box) unlist(c *Call) {
 	c.listed = false
@@ -193,11 +210,16 @@ func (b *Box) unlist(c *Call) {
 func (b *Box) send(c *Call) {
 	c.sent, c.ready = true, false
 	b.count(c, 1)
+	if c.reads && b.ordered {
+		c.fetching = true
+		b.lane(c.Caller).fetching++
+	}
 }
 
 func (b *Box) leave(c *Call) {
 	c.sent = false
 	b.count(c, -1)
+	b.Fetched(c)
 	b.wake(c.Caller)
 }
 
@@ -205,12 +227,8 @@ func (b *Box) leave(c *Call) {
 func (b *Box) count(c *Call, n int) {
 	b.sent += n
 	b.bytes += n * c.bytes
-	if !c.reads {
-		return
-	}
-	b.readers += n
-	if b.ordered {
-		b.lane(c.Caller).readers += n
+	if c.reads {
+		b.readers += n
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -77,6 +78,21 @@ func TestRealProcesses(t *testing.T) {
 		if exists(killed) {
 			t.Error("the killed actor was closed")
 		}
+	})
+
+	t.Run("its peer is frozen until it is taken for dead", func(t *testing.T) {
+		ctx := c.Peer(0).DriverFor(t)
+		counter := NewCounter.Options(there).Remote(ctx, 0)
+		want(ctx, t, Add.Remote(ctx, counter, 1), 1)
+		c.Peer(1).Pause()
+		lost := Add.Remote(ctx, counter, 1)
+		peertest.Eventually(t, "the peer is waited for", func() bool {
+			return strings.Contains(c.Peer(0).Metrics(), "raygo_awaited_peers 1")
+		})
+		meanwhile := Add.Remote(ctx, counter, 1)
+		c.Peer(1).Resume()
+		want(ctx, t, lost, 2)
+		want(ctx, t, meanwhile, 3)
 	})
 
 	t.Run("its peer is killed", func(t *testing.T) {

@@ -1,0 +1,46 @@
+package failover
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Stored is the objects of another peer's job whose bytes are here. It follows what the owner is told.
+type Stored map[raygo.ObjectID]struct{}
+
+// Note takes a message for the owner.
+func (s Stored) Note(message msg.Message) {
+	switch m := message.(type) {
+	case *msg.Put:
+		s.made(m.Object, &m.Value)
+	case *msg.Yielded:
+		s.made(m.Task.Object(m.Outcome.Index), &m.Outcome.Value)
+	case *msg.Done:
+		for i := range m.Results {
+			s.NoteResult(&m.Results[i])
+		}
+	case *msg.Holds:
+		for _, id := range m.Objects {
+			s[id] = struct{}{}
+		}
+	case *msg.Drops:
+		for _, id := range m.Objects {
+			delete(s, id)
+		}
+	}
+}
+
+// NoteResult takes one result of a Done.
+func (s Stored) NoteResult(r *msg.TaskResult) {
+	for i := range r.Outcomes {
+		if v := &r.Outcomes[i].Value; v.Kind == msg.Stored {
+			s.made(r.Task.Object(r.Outcomes[i].Index), v)
+		}
+	}
+}
+
+func (s Stored) made(id raygo.ObjectID, v *msg.Value) {
+	if v.Kind == msg.Stored && v.Store == id {
+		s[id] = struct{}{}
+	}
+}

@@ -1,0 +1,122 @@
+package owner
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// holderPause is how often a process or a task looks whether the peer with its bytes is back.
+const holderPause = 500 * time.Millisecond
+
+// Absent says that a peer is out of reach and is waited for. The job keeps what it cannot have elsewhere,
+// until the peer's Inventory or Lose. It gives up the rest as Lose would.
+func (o *Owner) Absent(peer, reason string) {
+	o.absent[peer] = true
+	for _, obj := range o.State.CopiesAt(peer) {
+		if obj.CanBeMadeElsewhere() {
+			o.Apply(&job.Drop{Object: obj.ID, Peer: peer})
+		}
+	}
+	why := raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is unreachable: %s", peer, reason)
+	for _, t := range o.State.GivenTo(peer) {
+		if t.At == peer && msg.Movable(&t.Class().Options) {
+			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: why})
+		}
+	}
+	o.copies.retry()
+}
+
+// awaitsHolder reports whether the bytes of an object are only at peers that are waited for. Tries to fetch
+// them do not count meanwhile.
+func (o *Owner) awaitsHolder(obj *job.Object) (awaits bool) {
+	if obj == nil || obj.Bytes() == nil || o.State.Plain() {
+		return false
+	}
+	for _, holder := range obj.Bytes().Holders() {
+		peer, isDisk := job.PeerOf(holder)
+		if peer == o.g.cfg.Self || o.g.peers[peer] != nil {
+			return false
+		}
+		awaits = awaits || !isDisk
+	}
+	return awaits
+}
+
+// awaitsHolder reports whether that is so for an argument of the task.
+func (t *task) awaitsHolder() bool {
+	for obj := range t.state.Arguments {
+		if t.class.o.awaitsHolder(obj) {
+			return true
+		}
+	}
+	return false
+}
+
+// excuses reports whether a failed fetch does not count, since a link may be broken. The owner does not see the
+// links between other peers. So it waits for bytes that cannot be made elsewhere as long as it would for a peer.
+func (o *Owner) excuses(obj *job.Object, denied []string) bool {
+	if o.awaitsHolder(obj) {
+		return true
+	}
+	if obj == nil || obj.Bytes() == nil || o.State.Plain() {
+		return false
+	}
+	obj = obj.Bytes()
+	if obj.Lost() || slices.ContainsFunc(denied, obj.IsAt) || obj.CanBeMadeElsewhere() {
+		return false
+	}
+	id, now := obj.ID, o.g.step.Now
+	if o.unfetched[id].IsZero() {
+		o.unfetched[id] = now
+		o.after(2*msg.MaxAbsence, func() { // the tries that count are over by then
+			if o.unfetched[id].Equal(now) {
+				delete(o.unfetched, id)
+			}
+		})
+	}
+	return now.Sub(o.unfetched[id]) < msg.MaxAbsence
+}
+
+// mayLackArgument reports whether the next try to fetch the task's arguments is likely to fail.
+func (t *task) mayLackArgument() bool {
+	o := t.class.o
+	for obj := range t.state.Arguments {
+		if o.awaitsHolder(obj) || len(o.unfetched) > 0 && !o.unfetched[obj.Value.Store].IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// fetchLost takes a process's word that it could not fetch an object.
+func (o *Owner) fetchLost(r *msg.FetchLost) {
+	if !r.Unreadable && o.excuses(o.State.Object(r.Object), r.Denied) {
+		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
+	} else {
+		o.Apply((*job.FetchLost)(r))
+	}
+}
+
+// wantLater asks for an object again once its holder is back or given up.
+func (o *Owner) wantLater(w *msg.Want) {
+	o.after(holderPause, func() {
+		if o.awaitsHolder(o.State.Object(w.Objects[0])) {
+			o.wantLater(w)
+		} else {
+			o.Request(w)
+		}
+	})
+}
+
+// excuseMissing rewrites the report of an attempt that lacked an argument, if that does not count.
+func (o *Owner) excuseMissing(e *job.End) {
+	t := o.State.Awarded(e.Task, e.Award)
+	excused := func(id raygo.ObjectID) bool { return o.excuses(o.State.Object(id), e.Denied) }
+	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, excused) {
+		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}
+	}
+}
