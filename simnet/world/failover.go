@@ -193,7 +193,8 @@ func (p *Peer) judge(other *Peer) {
 	w := p.w
 	p.at(w.cfg.Detect, func() {
 		if !w.linked(p, other) {
-			p.step(&msg.PeerDead{Peer: other.Name, Reason: "no link"})
+			reached := w.group[p.index] == w.group[other.index] && w.cuts[pairOf(p.index, other.index)] == 0
+			p.step(&msg.PeerDead{Peer: other.Name, Reason: "no link", Refused: !other.up && other.refuses && reached})
 		}
 	})
 }

@@ -24,7 +24,7 @@ func (w *World) Crash(p *Peer, machine bool) {
 		return
 	}
 	w.fault("%s crashes (machine: %t)", p.Name, machine)
-	p.up = false
+	p.up, p.refuses = false, !machine
 	for _, k := range p.sortedWorkers() {
 		k.alive = false
 		for _, r := range k.queue {

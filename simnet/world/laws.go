@@ -191,6 +191,7 @@ func (l *laws) sweep() {
 	l.spread()
 	l.memos()
 	l.outlive()
+	l.w.service.checkGroups()
 	l.w.after(lawEvery, l.sweep)
 }
 
@@ -228,7 +229,7 @@ func (l *laws) unneeded(p *Peer, j *Job, id raygo.ObjectID) bool {
 	if p != j.owner && !l.w.linked(p, j.owner) || p.m.Lie.Hide > 0 {
 		return false
 	}
-	if !j.owner.answers() {
+	if !j.owner.answers() || l.w.service.mayStall() {
 		return false
 	}
 	_, needed := j.owner.core.Object(id)

@@ -19,14 +19,15 @@ type Peer struct {
 	index int
 	m     *Machine
 
-	core   *sched.Core
-	record *transcript.Recorder // nil: none is kept
-	up     bool
-	asleep int // how many Pauses are in effect
-	late   []func()
-	inc    uint32 // incarnation
-	procs  uint32
-	drives bool // a driver is attached to it, or will be
+	core    *sched.Core
+	record  *transcript.Recorder // nil: none is kept
+	up      bool
+	refuses bool // its process has crashed, and its machine has not
+	asleep  int  // how many Pauses are in effect
+	late    []func()
+	inc     uint32 // incarnation
+	procs   uint32
+	drives  bool // a driver is attached to it, or will be
 
 	workers   map[msg.WorkerID]*worker
 	attached  map[raygo.ProcID]process

@@ -53,6 +53,7 @@ func (p *Peer) classID(j *Job, class int) msg.ClassID {
 
 func (p *Peer) discardJob(job raygo.JobID) {
 	delete(p.programs, job)
+	p.w.service.jobDone(p)
 	if c := p.client; c != nil && c.j.ID == job {
 		delete(p.attached, c.proc)
 		p.client = nil

@@ -19,7 +19,8 @@ type worker struct {
 	over    bool // its job has ended, but the process is still there
 	waiting bool // it is blocked, and drops tasks sent to it until it is resumed
 	queue   []*run
-	seq     uint32 // of its calls and puts
+	seq     uint32       // of its calls and puts
+	actor   *incarnation // nil unless it has become one
 }
 
 // run is one execution of a task.
@@ -114,7 +115,7 @@ func (k *worker) end(reason string) {
 }
 
 func (k *worker) execute(e *msg.Execute) {
-	if k.waiting {
+	if k.waiting || k.p.w.service.execute(k, e) {
 		return
 	}
 	i := number(e.Args)
@@ -239,6 +240,8 @@ func (k *worker) recall() {
 func (k *worker) stop(e *msg.Stop) {
 	i := slices.IndexFunc(k.queue, func(r *run) bool { return r.x.Task == e.Task && r.x.Award == e.Award })
 	switch {
+	case k.actor != nil:
+		k.actor.stop(e)
 	case i < 0:
 	case i > 0:
 		k.queue = slices.Delete(k.queue, i, i+1)

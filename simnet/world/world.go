@@ -50,7 +50,8 @@ type Machine struct {
 // World is a cluster in virtual time. It is not safe for concurrent use.
 type World struct {
 	Stats   Stats
-	History []*Op // what the clients of Failover saw
+	History []*Op   // what the clients of Failover saw
+	Calls   []*Call // what the callers of Actors saw
 
 	cfg   Config
 	rng   *rand.Rand
@@ -66,6 +67,8 @@ type World struct {
 
 	jobs  []*Job
 	byJob map[raygo.JobID]*Job
+
+	service *service // nil unless the world has actors
 
 	strikes []strike // that are still to come
 

@@ -1,0 +1,145 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// begins checks law 14 as a counter begins a call: at most once, and in its caller's order.
+func (s *service) begins(a *incarnation, e *msg.Execute) {
+	w, call := s.w, s.w.Calls[number(e.Args)]
+	call.runs++
+	switch last := a.last[e.Task.Proc()]; {
+	case call.Actor != a.actor:
+		w.Fail("call %s of counter %d runs at counter %d", show(e.Task), call.Actor, a.actor)
+	case call.runs > 1 && (!call.retries || s.harmless):
+		w.Fail("law 14: call %s runs twice", show(e.Task))
+	case call.runs > 1: // its result may have been lost after later calls ran
+	case e.Task.Seq() < last:
+		w.Fail("law 14: call %s runs after number %d of its caller", show(e.Task), last)
+	default:
+		a.last[e.Task.Proc()] = e.Task.Seq()
+	}
+	for i := range e.Values {
+		if v := &e.Values[i].Value; v.Kind == msg.Stored && a.p.store[v.Store] == nil {
+			w.Fail("law 6: %s runs %s, and %s is not in its store", a.p.Name, show(e.Task), show(v.Store))
+		}
+	}
+}
+
+// failed checks law 16 for a call: a link that comes back costs none.
+func (s *service) failed(call *Call, v *msg.Value) {
+	call.Failed = v.Code
+	if s.keepsCalls() && !s.counters[call.Actor].killed {
+		s.w.Fail("law 16: only links have broken, and call %s has failed: %s", show(call.id), show(v))
+	}
+}
+
+// keepsCalls reports whether every call must succeed. An owner that is replaced takes its programs and their
+// values with it.
+func (s *service) keepsCalls() bool { return s.harmless && s.w.Stats.Taken == 0 }
+
+// mayStall reports whether the owner may lack the majority of its log. It frees nothing then.
+func (s *service) mayStall() bool {
+	return s != nil && s.j.detached &&
+		slices.ContainsFunc(s.w.peers, func(p *Peer) bool { return p != s.j.owner && !s.w.linked(p, s.j.owner) })
+}
+
+// checkGroups checks law 15 at the owner, and that no bundle moves while only links break.
+func (s *service) checkGroups() {
+	if s == nil || !s.j.owner.up {
+		return
+	}
+	for _, v := range s.j.owner.core.Groups() {
+		g := s.groups[slices.IndexFunc(s.groups, func(g *placementGroup) bool { return g.id == v.ID })]
+		whole, absent := !slices.Contains(v.At, ""), slices.Max(v.At) == ""
+		if g.at == nil && whole {
+			g.at = v.At
+		}
+		switch {
+		case (v.State == "PENDING" || v.State == "REMOVED") && !absent:
+			s.w.Fail("law 15: a part of a group is placed: %+v", v)
+		case s.harmless && g.at != nil && !g.removed && !slices.Equal(g.at, v.At):
+			s.w.Fail("law 16: only links have broken, and a group that was at %v is %+v", g.at, v)
+		}
+	}
+}
+
+// checkQuiet checks what must hold some time after the last fault, while the job goes on.
+func (s *service) checkQuiet() {
+	w := s.w
+	for _, call := range w.Calls {
+		if !call.Answered && call.Failed == 0 && (call.by.attached() || s.keepsCalls() && !s.killed(call.by)) {
+			v, _ := s.j.owner.core.Task(call.id)
+			w.Fail("law 5: call %s at %s, made at %s, has no answer: %s", show(call.id), call.by.p.Name, call.From, v.Reason)
+		}
+	}
+	held := map[*Peer]float64{}
+	s.checkCounters(held)
+	s.checkBundles(held)
+	for _, p := range w.peers {
+		if total, free := p.core.Capacity(); total[raygo.CPU]-free[raygo.CPU] != held[p] {
+			w.Fail("law 3: %s has %v of %v free, and its counters and bundles hold %v", p.Name, free, total, held[p])
+		}
+	}
+}
+
+// killed reports whether a caller is a counter that was killed on purpose.
+func (s *service) killed(c *actorCaller) bool {
+	return slices.ContainsFunc(s.incarnations, func(a *incarnation) bool {
+		return a.actorCaller == c && s.counters[a.actor].killed
+	})
+}
+
+// checkCounters wants one process of each living counter, and none of the others. It adds up their CPUs.
+func (s *service) checkCounters(held map[*Peer]float64) {
+	for i, c := range s.counters {
+		v, _ := s.j.owner.core.Actor(c.id)
+		var at, want []string
+		for _, a := range s.incarnations {
+			if a.actor == i && a.k.alive {
+				at = append(at, a.p.Name)
+			}
+		}
+		switch {
+		case s.harmless && (v.Restarts > 0 || (v.State == msg.ActorDead) != c.killed):
+			s.w.Fail("law 16: only links have broken, and counter %d is %+v", i, v)
+		case v.State == msg.ActorAlive:
+			want = []string{v.Peer}
+			if v.Options.Group == nil {
+				held[s.w.byName[v.Peer]] += v.Options.CPU.Float()
+			}
+		case v.State != msg.ActorDead:
+			s.w.Fail("law 5: counter %d has not come back: %+v", i, v)
+		}
+		if !slices.Equal(at, want) {
+			s.w.Fail("law 14: counter %d has processes at %v, want %v", i, at, want)
+		}
+	}
+}
+
+// checkBundles wants every group whole at its peers, or absent from all. It adds up their CPUs.
+func (s *service) checkBundles(held map[*Peer]float64) {
+	var have, want []string
+	for _, p := range s.w.peers {
+		for _, b := range p.core.Bundles() {
+			have = append(have, fmt.Sprintf("%s/%d at %s", show(b.Group), b.Index, p.Name))
+			held[p] += b.Total[raygo.CPU]
+		}
+	}
+	for _, v := range s.j.owner.core.Groups() {
+		for i, peer := range v.At {
+			if v.State != "REMOVED" {
+				want = append(want, fmt.Sprintf("%s/%d at %s", show(v.ID), i, peer))
+			}
+		}
+	}
+	slices.Sort(have)
+	slices.Sort(want)
+	if !slices.Equal(have, want) {
+		s.w.Fail("law 15: the peers hold the bundles %q, want %q", have, want)
+	}
+}

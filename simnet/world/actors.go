@@ -1,0 +1,231 @@
+package world
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Actors makes a world about one job with counters and placement groups, beside ordinary tasks. A program at
+// each peer calls the counters, and counters call each other. The job is detached for odd seeds.
+//
+// In half of the worlds only links break and peers freeze, for up to 40 s, and that must cost no actor, no
+// call and no bundle. In the others peers and workers also die, and outages may last for longer.
+func Actors(seed uint64, o Options) *World {
+	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x6163746f))}
+	d.cfg = Config{Seed: seed, CheckEvery: 20, MaxSteps: 500_000, KeepTrace: o.Trace, Record: o.Record}
+	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 10*time.Millisecond), Jitter: d.time(1, 5*time.Millisecond)}
+	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
+	for range d.n(3, 5) {
+		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 4 * raygo.Unit}})
+	}
+	w := New(d.cfg)
+	w.outlives = true
+	s := &service{w: w, harmless: seed%4 < 2, callers: map[*Peer]*actorCaller{}}
+	w.service = s
+
+	faults := d.outages(s)
+	quiet := faults[len(faults)-1].until() + 20*time.Second
+	detached := seed%2 == 1
+	g := departing(d.rng)
+	for i := 0; i < len(g.Tasks) && !detached; i++ {
+		g.Tasks[i].At = quiet * time.Duration(i) / time.Duration(2*len(g.Tasks))
+	}
+	s.argument = len(g.Tasks)
+	g.Tasks = append(g.Tasks, Task{Child: true, Run: 30 * time.Millisecond, Size: large})
+	s.j = w.Start(0, time.Second, g)
+	s.j.detached, s.j.lastAt = detached, quiet
+	s.j.open++ // the driver stays until it is told to leave
+
+	w.At(1100*time.Millisecond, func() { d.create(s) })
+	w.At(2*time.Second, s.attachAll)
+	for _, f := range faults {
+		d.schedule(s, f)
+	}
+	w.At(quiet-15*time.Second, s.attachAll)
+	w.At(quiet-10*time.Second, func() { s.calls(10, time.Second) })
+	w.At(quiet, s.checkQuiet)
+	if detached {
+		s.j.leaves(1500 * time.Millisecond)
+		s.j.readAt = quiet + time.Second
+	} else {
+		w.At(quiet+time.Second, func() { d.endDuringFault(s) })
+	}
+	return w
+}
+
+// large is the size of values that are stored.
+const large = 2 * raygo.InlineLimit
+
+// service is the actors and groups of a world.
+type service struct {
+	w        *World
+	j        *Job
+	harmless bool // nothing has happened that may cost an actor or a bundle
+	argument int  // the task of the program that makes arguments for calls
+	seq      uint32
+
+	counters     []*counter
+	groups       []*placementGroup
+	methods      [2]int // their classes: without retries, and with
+	kill, remove int    // the classes of requests
+	callers      map[*Peer]*actorCaller
+	incarnations []*incarnation
+}
+
+// counter is an actor.
+type counter struct {
+	id     raygo.TaskID
+	killed bool // somebody has asked for that
+}
+
+// placementGroup is what the world has seen of one.
+type placementGroup struct {
+	id      raygo.TaskID
+	at      []string // when it was first whole
+	removed bool     // somebody has asked for that
+}
+
+// define adds a class to the program.
+func (s *service) define(o raygo.Options) int {
+	g := s.j.Program
+	g.Classes = append(g.Classes, Class{Options: o})
+	return len(g.Classes) - 1
+}
+
+// create has the driver make two groups and some counters. The last of each is ended later.
+func (d *plan) create(s *service) {
+	j, w := s.j, s.w
+	s.seq = uint32(len(j.nodes))
+	submit := func(o raygo.Options) raygo.TaskID {
+		s.seq++
+		id := raygo.NewTaskID(j.ID, j.proc, s.seq)
+		j.owner.step(&msg.Submit{Task: id, Class: j.owner.classID(j, s.define(o)), Proc: j.proc})
+		return id
+	}
+	for range 2 {
+		bundles := slices.Repeat([]raygo.Bundle{{CPU: raygo.Unit}}, d.n(1, 2))
+		o := &raygo.GroupOptions{Bundles: bundles, Strategy: raygo.GroupStrategy(d.n(0, int(raygo.GroupStrictSpread)))}
+		id := submit(raygo.Options{Request: &raygo.Request{Op: raygo.OpCreateGroup, Group: o}})
+		s.groups = append(s.groups, &placementGroup{id: id})
+	}
+	for i := range d.n(3, 5) {
+		o := raygo.Options{MaxRetries: -d.n(0, 1), Actor: &raygo.ActorOptions{Class: "Counter"}}
+		if i == 0 {
+			o.CPU, o.Group = raygo.Unit, &raygo.Membership{ID: s.groups[0].id}
+		} else {
+			at := w.peers[d.n(0, len(w.peers)-1)]
+			o.CPU, o.Strategy = raygo.Unit/4, raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.Name, Soft: true}
+		}
+		s.counters = append(s.counters, &counter{id: submit(o)})
+	}
+	for retries := range s.methods {
+		s.methods[retries] = s.define(raygo.Options{MaxRetries: -retries, NumReturns: 1, Method: &raygo.MethodOptions{}})
+	}
+	s.kill = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpKillActor}})
+	s.remove = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpRemoveGroup}})
+}
+
+// outage is a fault with its time.
+type outage struct {
+	at, lasts time.Duration
+	kind      int
+}
+
+func (f outage) until() time.Duration { return f.at + f.lasts }
+
+// The kinds of outages. Those from killsWorker on may do harm.
+const (
+	resetsLink = iota
+	cutsLink
+	splits
+	freezes
+	killsWorker
+	killsPeer
+	killsMachine
+)
+
+// outages draws the faults of a world. Harmless ones follow each other with time to rejoin, others overlap.
+func (d *plan) outages(s *service) (all []outage) {
+	at := 4 * time.Second
+	for range d.n(3, 6) {
+		f := outage{at: at, kind: d.n(resetsLink, freezes), lasts: d.time(50*time.Millisecond, 5*time.Second)}
+		if d.one(2) {
+			f.lasts = d.time(5*time.Second, 40*time.Second)
+		}
+		at = f.until() + d.time(2*time.Second, 4*time.Second)
+		if !s.harmless {
+			f.kind = d.n(resetsLink, killsMachine)
+			if d.one(5) {
+				f.lasts = d.time(55*time.Second, 70*time.Second)
+			}
+			at = f.at + d.time(10*time.Millisecond, f.lasts+3*time.Second)
+		}
+		all = append(all, f)
+	}
+	slices.SortStableFunc(all, func(a, b outage) int { return int(a.until() - b.until()) })
+	return all
+}
+
+// schedule has an outage happen, with calls in flight at its beginning and its end.
+func (d *plan) schedule(s *service, f outage) {
+	w := s.w
+	w.At(f.at-30*time.Millisecond, func() { s.calls(12, 50*time.Millisecond) })
+	w.At(f.at, func() {
+		d.befallService(s, f)
+		s.calls(6, f.lasts)
+	})
+	w.At(f.until(), func() { s.calls(12, time.Second) })
+	w.At(f.until()+time.Second, s.attachAll)
+	if d.one(3) {
+		w.At(f.at+d.time(-10*time.Millisecond, f.lasts), s.endSome)
+	}
+}
+
+func (d *plan) befallService(s *service, f outage) {
+	w, owner := s.w, s.j.owner
+	victim := w.peers[d.n(0, len(w.peers)-1)]
+	other := w.peers[(owner.index+d.n(1, len(w.peers)-1))%len(w.peers)]
+	switch f.kind {
+	case resetsLink:
+		w.Reset(owner, other)
+	case cutsLink:
+		if victim == other {
+			victim = owner
+		}
+		w.Cut(victim, other, f.lasts)
+	case splits:
+		w.Partition([]*Peer{victim}, f.lasts)
+	case freezes:
+		w.Pause(victim, f.lasts)
+	case killsWorker:
+		w.KillWorker(victim)
+	default:
+		if !s.j.detached { // its end is for the last fault
+			victim = other
+		}
+		w.Crash(victim, f.kind == killsMachine)
+		w.after(f.lasts, func() { w.Restart(victim) })
+	}
+}
+
+// endDuringFault ends a job that is not detached while some peer cannot hear of it, or with its owner.
+func (d *plan) endDuringFault(s *service) {
+	w, j := s.w, s.j
+	s.harmless = false
+	switch lasts := d.time(time.Second, 20*time.Second); d.n(0, 3) {
+	case 0:
+		w.Partition([]*Peer{j.owner}, lasts)
+		w.lastFault = w.now + lasts
+	case 1:
+		w.Crash(j.owner, true)
+		w.lastFault = w.now + msg.MaxAbsence
+	case 2:
+		w.Crash(j.owner, false)
+	}
+	j.open--
+	j.owner.at(d.time(0, 500*time.Millisecond), j.end)
+}
