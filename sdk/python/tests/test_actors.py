@@ -322,3 +322,18 @@ def test_a_handle_in_garbage_does_not_keep_the_resources_that_its_program_waits_
         assert raygo.get(whole.remote().pid.remote(), timeout=DEADLINE) != first
     finally:
         gc.enable()
+
+
+def test_the_error_of_a_method_says_which_actor_raised_it():
+    @raygo.remote
+    class Shard:
+        def __repr__(self):
+            return "Shard 7"
+
+        def read(self):
+            raise KeyError("row")
+
+    shard = Shard.remote()
+    with pytest.raises(KeyError, match=f"actor_id={shard._actor_id.hex()}, repr=Shard 7") as raised:
+        raygo.get(shard.read.remote())
+    assert str(pickle.loads(pickle.dumps(raised.value))) == str(raised.value)

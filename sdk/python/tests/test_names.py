@@ -70,6 +70,7 @@ def test_what_libraries_import_and_check_is_there(tmp_path):
         from ray._private.services import get_node_ip_address
         from ray.cloudpickle import dumps, pickle
         from ray.data import from_pandas_refs
+        from ray.experimental.state.api import list_actors
         from ray.util.annotations import DeveloperAPI, PublicAPI
         from ray.util.serialization import register_serializer
         assert ray._raylet.ObjectRef is ray.ObjectID

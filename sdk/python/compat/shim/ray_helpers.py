@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 import time
+from types import SimpleNamespace
 
 import raygo
 from raygo.runtime_context import Process
@@ -28,6 +29,10 @@ global_worker = _Worker()
 
 def client_test_enabled():
     return False
+
+
+client_mode_should_convert = client_test_enabled
+client_mode_hook = SimpleNamespace(is_client_mode_enabled=False)
 
 
 def is_named_tuple(cls):

@@ -34,6 +34,8 @@ class RayTaskError(RayError):
     invalid literal for int() with base 10: 'x'
     """
 
+    _actor_labels = ""  # which actor ran it, if it is a method
+
     def __init__(
         self, function_name: str, traceback_str: str, cause: BaseException, pid: int = 0, peer: str = ""
     ) -> None:
@@ -45,7 +47,8 @@ class RayTaskError(RayError):
         self.peer = peer
 
     def __str__(self) -> str:
-        return f"{self.function_name}() failed (pid={self.pid}, peer={self.peer[-8:]})\n{self.traceback_str.rstrip()}"
+        where = ", ".join(filter(None, (f"pid={self.pid}", f"peer={self.peer[-8:]}", self._actor_labels)))
+        return f"{self.function_name}() failed ({where})\n{self.traceback_str.rstrip()}"
 
     def __repr__(self) -> str:
         return f"RayTaskError({self.function_name}: {self.cause!r})"

@@ -63,5 +63,8 @@ class Resident(Protocol):
     def method(self, name: str) -> Callable[..., Any]:
         """Return a method, bound to the instance."""
 
+    def labels(self) -> str:
+        """Return what tells this actor from the others of its class in the text of an error."""
+
     def exit(self) -> NoReturn:
         """Begin the actor's orderly end, and leave the calling code by an exception."""

@@ -78,7 +78,8 @@ def encode(
         packer.lost.append("this exception's fields are too large to send")
     if cause is error and isinstance(error, (ValueError, pickle.PicklingError)):
         packer.lost += [advice for sign, advice in _ADVICE.items() if sign in str(error.args[:1])]
-    origin = _failures.Origin(function, task, attempt, session.peer, session.pid)
+    actor = session.actor.labels() if session.actor else ""
+    origin = _failures.Origin(function, task, attempt, session.peer, session.pid, actor)
     return _failures.encode(error, origin, data, packer.lost[:10], refusal)
 
 

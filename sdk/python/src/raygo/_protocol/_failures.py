@@ -17,6 +17,7 @@ _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
 _ACTOR, _INNER = 12, 13
 _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
+_ACTOR_LABELS = 32  # only Python reads it
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
 ACTOR_DIED, ACTOR_UNAVAILABLE, NO_ACTOR, NAME_TAKEN = range(21, 25)
 _CLASSES: dict[int, type[RayError]] = {
@@ -71,17 +72,20 @@ class Origin(NamedTuple):
     attempt: int
     peer: str
     pid: int
+    actor: str = ""  # its ID and its repr, as the text of an error shows them
 
 
 def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[str], refusal: Refusal | None) -> bytes:
     """Encode what a task raised as a FAILED value. `pickled` is its cause, and `advice` follows its traceback."""
-    function, task, attempt, peer, pid = origin
+    function, task, attempt, peer, pid, actor = origin
     cause = cause_of(error)
     code = _CANCELLED if isinstance(cause, (TaskCancelledError, KeyboardInterrupt)) else _APP
     failure = {_CODE: code, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
     failure[_MESSAGE] = text("".join(traceback.format_exception_only(cause)).strip())
     failure[_STACK] = text(traceback_of(error) + "".join(f"raygo: {line}\n" for line in advice))
     failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: pickled}]
+    if actor:
+        failure[_ACTOR_LABELS] = text(actor)
     if refusal:
         failure[_LACKS] = text(traceback.format_exception_only(refusal.error)[0].strip(), _MAX_REASON)
         failure[_BEGUN] = refusal.begun
@@ -91,7 +95,7 @@ def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[st
 
 def encode_timeout(interrupt: BaseException, origin: Origin, seconds: float) -> bytes:
     """Encode that a task ran out of time, as a FAILED value. The interrupt that ended it shows where it was."""
-    function, task, attempt, peer, pid = origin
+    function, task, attempt, peer, pid, _ = origin
     failure = {_CODE: _TIMEOUT, _FUNCTION: function, _TASK: task.hex(), _ATTEMPT: attempt, _PEER: peer, _PID: pid}
     failure[_MESSAGE] = text(f"ran longer than its timeout of {seconds:g} s\n{traceback_of(interrupt).rstrip()}")
     body = _cbor.dumps(failure)
@@ -201,7 +205,10 @@ def error_of(failure: dict[int, Any]) -> RayError:
             cause = pickle.loads(pickles[0])
         except Exception:
             cause = UnserializableException(message)
-    return RayTaskError(function, stack, cause, failure.get(_PID, 0), failure.get(_PEER, "")).as_instanceof_cause()
+    error = RayTaskError(function, stack, cause, failure.get(_PID, 0), failure.get(_PEER, ""))
+    if _ACTOR_LABELS in failure:
+        error._actor_labels = failure[_ACTOR_LABELS]
+    return error.as_instanceof_cause()
 
 
 def _actor_error(failure: dict[int, Any]) -> RayError:

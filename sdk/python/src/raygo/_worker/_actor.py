@@ -75,6 +75,11 @@ class Host:
         bound: Callable[..., Any] = found.__get__(instance, type(instance)) if hasattr(found, "__get__") else found
         return bound
 
+    def labels(self) -> str:
+        """Return what tells this actor from the others of its class in the text of an error."""
+        shown = "" if self._instance is None else _repr_of(self._instance)
+        return f"actor_id={self.constructor.id.hex()}" + (f", repr={shown}" if shown else "")
+
     def serve(self) -> NoReturn:
         """Live until the peer or the actor itself ends it, and then end the process."""
         if self.is_async:
@@ -325,6 +330,10 @@ def _title_of(instance: object) -> str:
     """Return what the actor calls itself, if its class has a __repr__."""
     if type(instance).__repr__ is object.__repr__:
         return ""
+    return _repr_of(instance)
+
+
+def _repr_of(instance: object) -> str:
     try:
         return " ".join(repr(instance).split())[:_MAX_TITLE]
     except Exception:

@@ -8,4 +8,4 @@ __all__ = ["get_local_object_locations", "get_object_locations", "set_resource"]
 
 set_resource = refusing("set_resource", "the resources of a peer are fixed when it starts, as in Ray.")
 
-__getattr__ = _lazy.attributes(__name__, ("internal_kv", "tqdm_ray"))
+__getattr__ = _lazy.attributes(__name__, ("internal_kv", "state", "tqdm_ray"))
