@@ -162,12 +162,25 @@ func (e *Overdue) apply(s *State) {
 func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
 	if !t.Settled {
 		why := cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how))
-		if t.options().Method != nil && !t.Cancel.Alone && !t.Cancel.Closed {
-			t.cancelChildren(why, false) // it may have submitted some before it heard of the cancel
+		if t.options().Method != nil && outcome != raygo.CancelNeverStarted {
+			t.cancelledInActor(why)
+		} else {
+			t.fail(why)
 		}
-		t.fail(why)
 	}
 	t.answerCancels(outcome)
+}
+
+// cancelledInActor settles a call that had begun. Its failure names the actor, whose state it may have changed.
+func (t *Task) cancelledInActor(why *raygo.Failure) {
+	if !t.Cancel.Alone && !t.Cancel.Closed {
+		t.cancelChildren(why, false) // it may have submitted some before it heard of the cancel
+	}
+	f := t.blame(why)
+	if a := t.actor; a != nil {
+		f.Actor, f.Peer, f.PID = a.ID.String(), a.Peer, a.PID
+	}
+	t.failWith(msg.Fail(f))
 }
 
 func (t *Task) answerCancels(outcome raygo.CancelOutcome) {

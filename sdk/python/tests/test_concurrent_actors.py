@@ -9,7 +9,7 @@ import pytest
 from waiting import DEADLINE, eventually
 
 import raygo
-from raygo.exceptions import ActorDiedError, RayActorError, TaskCancelledError
+from raygo.exceptions import ActorDiedError, RayActorError, RayTaskError, TaskCancelledError
 from raygo.util.actor_group import ActorGroup
 from raygo.util.queue import Empty, Full, Queue
 
@@ -82,8 +82,9 @@ def test_an_async_call_is_cancelled_and_an_exit_lets_the_others_finish():
     cancelled, other = gate.wait.remote(), gate.wait.remote()
     eventually(lambda: raygo.get(gate.count.remote()) == 2)
     raygo.cancel(cancelled)
-    with pytest.raises(TaskCancelledError):
+    with pytest.raises(TaskCancelledError) as raised:
         raygo.get(cancelled)
+    assert isinstance(raised.value, RayTaskError)
     eventually(lambda: raygo.get(gate.count.remote()) == 1)
     with pytest.raises(RayActorError, match="exit_actor"):
         raygo.get(gate.leave.remote())

@@ -190,6 +190,8 @@ def error_of(failure: dict[int, Any]) -> RayError:
     message, function = failure.get(_MESSAGE, ""), failure.get(_FUNCTION, "")
     if failure[_CODE] in (ACTOR_DIED, ACTOR_UNAVAILABLE):
         return _actor_error(failure)
+    if failure[_CODE] == _CANCELLED and failure.get(_ACTOR):
+        return _cancelled_in_actor(failure)
     if failure[_CODE] != _APP:
         cls = _CLASSES.get(failure[_CODE], RaySystemError)
         if failure[_CODE] == NAME_TAKEN:
@@ -209,6 +211,15 @@ def error_of(failure: dict[int, Any]) -> RayError:
     if _ACTOR_LABELS in failure:
         error._actor_labels = failure[_ACTOR_LABELS]
     return error.as_instanceof_cause()
+
+
+def _cancelled_in_actor(failure: dict[int, Any]) -> RayError:
+    """Make the error of a method that had begun. Ray's programs catch it as a RayTaskError too."""
+    cause = TaskCancelledError(explained(TaskCancelledError, failure.get(_MESSAGE, "")))
+    pid, peer = failure.get(_PID, 0), failure.get(_PEER, "")
+    return RayTaskError(
+        failure.get(_FUNCTION, ""), f"TaskCancelledError: {cause}", cause, pid, peer
+    ).as_instanceof_cause()
 
 
 def _actor_error(failure: dict[int, Any]) -> RayError:
