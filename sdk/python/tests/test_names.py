@@ -69,6 +69,7 @@ def test_what_libraries_import_and_check_is_there(tmp_path):
         import ray
         from ray._private.services import get_node_ip_address
         from ray.cloudpickle import dumps, pickle
+        from ray.dag.input_node import InputNode
         from ray.data import from_pandas_refs
         from ray.experimental.state.api import list_actors
         from ray.util.annotations import DeveloperAPI, PublicAPI
