@@ -337,3 +337,19 @@ def test_the_error_of_a_method_says_which_actor_raised_it():
     with pytest.raises(KeyError, match=f"actor_id={shard._actor_id.hex()}, repr=Shard 7") as raised:
         raygo.get(shard.read.remote())
     assert str(pickle.loads(pickle.dumps(raised.value))) == str(raised.value)
+
+
+def test_a_driver_that_waits_long_is_told_once_of_an_actor_without_room(monkeypatch):
+    monkeypatch.setattr("raygo._objects._stalls._WARN_AFTER", 0.02)
+    monkeypatch.setattr("sys.stderr", screen := io.StringIO())
+    whole = Log.options(num_cpus=raygo.cluster_resources()["CPU"])
+    first = whole.remote()
+    raygo.get(first.pid.remote())
+    raygo._objects._session.current().stalls._warned.clear()
+    second = whole.remote()
+    waiting = second.pid.remote()
+    warning = f"actor Log ({second._actor_id.hex()}) has not started: not enough CPU"
+    eventually(lambda: not raygo.wait([waiting], timeout=0.2)[0] and warning in screen.getvalue())
+    del first
+    raygo.get(waiting)
+    assert screen.getvalue().count(warning) == 1

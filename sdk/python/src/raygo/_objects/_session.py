@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import abc
 import contextlib
-import gc
 import itertools
 import os
 import socket
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _logs
 from raygo._objects._attempt import Attempt, Resident
+from raygo._objects._stalls import Stalls
 from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _queries, _wire
 from raygo._protocol._arena import Arena
@@ -27,8 +26,6 @@ if TYPE_CHECKING:
 
 ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, whatever a timeout says
 STORE_ABOVE = "RAY_max_direct_call_object_size"
-_STUCK = 1.0  # seconds of waiting after which garbage may be the reason
-_COLLECTING = 0.01  # the share of its time that a process may spend collecting garbage while it waits
 
 
 class Entry:
@@ -112,7 +109,7 @@ class Session(Connection, abc.ABC):
         self.first_process = 0  # the number that a driver had in its first session of this job; 0 in that one
         self.actor: Resident | None = None  # if this process is one
         self.made_actor = False
-        self.next_collection = 0.0
+        self.stalls = Stalls()
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
         self.successor: Future[Session] | None = None  # see `_reach.in_background`
@@ -249,30 +246,14 @@ class Session(Connection, abc.ABC):
     def block(self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET) -> bool:
         """Wait as `until` does. A task lends its CPU to others meanwhile."""
         if self.task is None or timeout == 0:
-            return self._until_unstuck(condition, timeout)
+            return self._wait(condition, timeout)
         if self.until(condition, 0):
             return True
         with self.blocked(why):
-            return self._until_unstuck(condition, timeout)
+            return self._wait(condition, timeout)
 
-    def _until_unstuck(self, condition: Condition, timeout: float | None) -> bool:
-        """A long wait may be for the resources of an actor whose last handle is in a cycle of garbage."""
-        if not self.made_actor:
-            return self.until(condition, timeout)
-        start = monotonic()
-        patience = max(_STUCK, self.next_collection - start)
-        if timeout is not None and timeout <= patience:
-            return self.until(condition, timeout)
-        if self.until(condition, patience):
-            return True
-        self.collect_garbage()
-        return self.until(condition, None if timeout is None else start + timeout - monotonic())
-
-    def collect_garbage(self) -> None:
-        """Do what a waiting interpreter never would. Callers wait for `next_collection`, which bounds the cost."""
-        start = monotonic()
-        gc.collect()
-        self.next_collection = start + (monotonic() - start) / _COLLECTING
+    def _wait(self, condition: Condition, timeout: float | None) -> bool:
+        return self.stalls.until(self, condition, timeout) if self.made_actor else self.until(condition, timeout)
 
     def blocked(self, why: int = _wire.IN_GET) -> contextlib.AbstractContextManager[None]:
         """Lend the task's CPU to others while it waits for them. A driver has none to lend."""

@@ -160,8 +160,8 @@ class Host:
         worker.read_here(self._has_news, _IDLE)
         if not self._has_news() and not worker.until(self._has_news, _IDLE):
             self._title.set(self._options[_wire.ACTOR_CLASS])
-            if worker.entries and not worker.until(self._has_news, worker.next_collection - time.monotonic()):
-                worker.collect_garbage()  # it may hold objects and handles
+            if worker.entries and not worker.until(self._has_news, worker.stalls.next_collection - time.monotonic()):
+                worker.stalls.collect_garbage()  # it may hold objects and handles
             worker.until(self._has_news)
 
     def _run_in_main(self, call: Call) -> None:
