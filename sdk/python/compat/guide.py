@@ -1,4 +1,4 @@
-"""Runs the programs of Ray's task guide from $RAY_SOURCE, unchanged, with `python -m raygo`.
+"""Runs the programs of Ray's guides to tasks and actors from $RAY_SOURCE, unchanged, with `python -m raygo`.
 
 Run it with `pytest compat/guide.py`. No shim takes part. The programs hold their own assertions.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-# The guide's two programs, then others on tasks and objects from the same manual. With each, the
+# The task guide's two programs, then others on tasks, objects and actors from the same manual. With each, the
 # text that it must print.
 PROGRAMS = {
     "tasks": "Object reference was cancelled.",
@@ -28,6 +28,18 @@ PROGRAMS = {
     "anti_pattern_nested_ray_get": "",
     "anti_pattern_ray_get_loop": "",
     "anti_pattern_unnecessary_ray_get": "",
+    "actors": "Actor detected cancellation: True",
+    "actor-pool": "",
+    "actor-repr": "",
+    "actor-sync": "",
+    "actor_checkpointing": "",
+    "actor_creator_failure": "",
+    "actor_restart": "",
+    "fault_tolerance_tips": "",
+    "get_or_create": "",
+    "pattern_async_actor": "",
+    "pattern_pipelining": "",
+    "ray-dag": "",
 }
 
 
