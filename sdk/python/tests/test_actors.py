@@ -22,6 +22,7 @@ from raygo.exceptions import (
     ActorUnschedulableError,
     PendingCallsLimitExceeded,
     RayActorError,
+    RuntimeEnvSetupError,
     TaskCancelledError,
     TaskTimeoutError,
 )
@@ -280,6 +281,12 @@ def test_an_actor_that_no_peer_can_run_says_so():
     with pytest.raises(ActorUnschedulableError, match="TPU") as raised:
         raygo.get(Log.options(resources={"TPU": 1}).remote().pid.remote())
     assert pickle.loads(pickle.dumps(raised.value)).actor_id == raised.value.actor_id is not None
+
+
+def test_an_actor_whose_worker_cannot_start_says_so():
+    with pytest.raises(RuntimeEnvSetupError, match="nonexistent") as raised:
+        raygo.get(Log.options(runtime_env={"py_executable": "/nonexistent"}).remote().pid.remote())
+    assert isinstance(raised.value, ActorDiedError)
 
 
 def test_the_driver_sees_who_prints_and_who_dies_though_it_reads_no_result(monkeypatch):

@@ -222,6 +222,10 @@ def _cancelled_in_actor(failure: dict[int, Any]) -> RayError:
     ).as_instanceof_cause()
 
 
+class _ActorSetupError(exceptions.ActorDiedError, exceptions.RuntimeEnvSetupError):
+    """The actor is dead because no worker could be started for it. Ray's programs expect the second class."""
+
+
 def _actor_error(failure: dict[int, Any]) -> RayError:
     actor, message = failure.get(_ACTOR), failure.get(_MESSAGE, "")
     if failure[_CODE] == ACTOR_UNAVAILABLE:
@@ -229,6 +233,8 @@ def _actor_error(failure: dict[int, Any]) -> RayError:
         return exceptions.ActorUnavailableError(actor, f"The actor is {state}: {message}")
     if any(words in message for words in _NO_PLACE):
         return exceptions.ActorUnschedulableError(explained(exceptions.TaskUnschedulableError, message), actor)
+    if "its worker could not be set up" in message:
+        return _ActorSetupError(actor, message)
     inner = _cbor.loads(failure[_INNER]) if failure.get(_INNER) else None
     if inner and inner[_CODE] != _APP:
         return exceptions.ActorDiedError(actor, f"{message}: {inner.get(_MESSAGE, '')}")
