@@ -72,7 +72,8 @@ func (g *gathering) findJob(ctx context.Context, a *Asker) (row *ipc.JobRow, abs
 // uncancelled is the answer when no peer has cancelled a job or task. Only an owner does that, so a job
 // may be out of reach, or may have ended at a peer that is gone.
 func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
-	if notYours(g.err) {
+	f, refused := errors.AsType[*raygo.Failure](g.err)
+	if !refused || f.Code != raygo.CodeRefused { // a peer that knows the job has said why
 		return nil, g.err
 	}
 	row, absent := g.findJob(ctx, a)
@@ -88,5 +89,18 @@ func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelRepor
 		return &ipc.CancelReport{}, nil
 	}
 	return nil, raygo.Fail(raygo.CodeNotKnownYet,
-		"job %s was not cancelled, since its state is not known yet: %s", g.q.ID, why)
+		"the state of job %s is not known yet, so cancel it again later: %s", g.q.ID, why)
+}
+
+// mayHaveRun returns the peers that do not answer, if the job's owner is one of them. Only the owner knows
+// where all tasks ran.
+func (g *gathering) mayHaveRun(ctx context.Context, a *Asker) []string {
+	missing := g.answered().Missing
+	if len(missing) == 0 {
+		return nil
+	}
+	if row, absent := g.findJob(ctx, a); absent || row != nil && row.State == ipc.JobUnknown {
+		return missing
+	}
+	return nil
 }

@@ -438,6 +438,9 @@ func (g *gathering) logs(ctx context.Context, a *Asker) (*ipc.LogChunk, error) {
 	for _, peer := range end.Ran {
 		ran[peer] = true
 	}
+	for _, peer := range g.mayHaveRun(ctx, a) {
+		ran[peer] = true
+	}
 	end.Ran, end.Missing = nil, g.missing(ran)
 	return end, nil
 }

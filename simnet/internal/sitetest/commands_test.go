@@ -71,6 +71,11 @@ func TestCommandsSayThatAJobIsOutOfReach(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "not known yet") {
 				s.T.Errorf("cancel at %s: %v", at, err)
 			}
+			var output ipc.LogChunk
+			err = s.asked(at, ipc.Query{Op: ipc.QueryLogs, ID: job}, &output)
+			if err == nil && output.Missing == nil && at != "first" { // the owner knows where the tasks ran
+				s.T.Errorf("%s does not say that output may be missing", at)
+			}
 		}
 		s.warnsOf("first", "run raygo recover")
 	})
