@@ -62,7 +62,8 @@ func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
 		return false
 	case o.Actor == nil:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
-			"the name %q is taken in namespace %q, by placement group %s", holder.Name, holder.Namespace, holder.Actor)))
+			"the name %q is taken in namespace %q, by placement group %s",
+			holder.Name, holder.Namespace, holder.Actor)))
 	case o.Actor.GetIfExists:
 		p.answerWith(task, o, holder)
 	default:

@@ -7,6 +7,8 @@ import sys
 import time
 from types import SimpleNamespace
 
+from ray_group_helpers import is_placement_group_removed, placement_group_assert_no_leak  # noqa: F401
+
 import raygo
 from raygo.runtime_context import Process
 

@@ -20,7 +20,12 @@ SCRIPT_MODE, WORKER_MODE, SPILL_WORKER_MODE, RESTORE_WORKER_MODE = 0, 1, 3, 4
 class Process:
     """This process, under the names of Ray's `global_worker`. Libraries read them, though they are private."""
 
-    placement_group_id = PlacementGroupID.nil()
+    @property
+    def placement_group_id(self) -> PlacementGroupID:
+        """The ID of the placement group that the running task or this actor is in; else nil."""
+        session = _session.active()
+        membership = _groups.current(session) if session else {}
+        return PlacementGroupID(membership[_groups.ID]) if membership else PlacementGroupID.nil()
 
     @property
     def actor_id(self) -> ActorID:
