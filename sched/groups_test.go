@@ -186,3 +186,56 @@ func TestAJobEntersOnlyTheBundlesOfItsOwnUser(t *testing.T) {
 		}
 	}
 }
+
+func TestActorsLeaveTheRicherBundleToWhoNeedsIt(t *testing.T) {
+	for _, owner := range []int{0, 1} {
+		tw := newCluster(t, 1, 4)
+		tw.add("rich", 5, nil, func(c *Config) { c.Resources.Custom = map[string]raygo.Quantity{"disk": q(1)} })
+		s := tw.sites[owner].start()
+		rich := raygo.Bundle{CPU: q(1), Custom: map[string]raygo.Quantity{"disk": q(1)}}
+		bundles := append(slices.Repeat([]raygo.Bundle{{CPU: q(1)}}, 6), rich)
+		id := s.askAbout(&raygo.Request{Op: raygo.OpCreateGroup, Group: &raygo.GroupOptions{
+			Strategy: raygo.GroupSpread, Bundles: bundles,
+		}}, nil)
+		tw.run(time.Second)
+		o := raygo.Options{CPU: q(1), Actor: &raygo.ActorOptions{}, Group: &raygo.Membership{ID: id, Bundle: -1}}
+		plain := s.define("plain", &kind{run: time.Hour}, o)
+		for _, step := range []struct {
+			actors int
+			free   []int
+		}{{6, []int{6}}, {1, nil}} {
+			for range step.actors {
+				s.submit(plain)
+			}
+			tw.run(time.Second)
+			var free []int
+			for _, b := range slices.Concat(tw.sites[0].c.Bundles(), tw.sites[1].c.Bundles()) {
+				if b.Free[raygo.CPU] > 0 {
+					free = append(free, b.Index)
+				}
+			}
+			if !slices.Equal(free, step.free) {
+				t.Errorf("with owner %d, the bundles %v are free; want %v", owner, free, step.free)
+			}
+		}
+	}
+}
+
+func TestTasksWithoutCPUsShareWorkersInAGroupOrAllGetOne(t *testing.T) {
+	const tasks = 40
+	for _, run := range []time.Duration{time.Microsecond, time.Hour} {
+		tw := newCluster(t, 2, 2)
+		s := tw.sites[0].start()
+		id := s.reserve(raygo.GroupStrictSpread, 2, 1)
+		tw.run(time.Second)
+		for i := range tasks {
+			o := raygo.Options{NumReturns: 1, Group: &raygo.Membership{ID: id, Bundle: i % 2}}
+			s.submit(s.define("f", &kind{run: run}, o))
+		}
+		tw.run(5 * time.Second)
+		workers := len(tw.sites[0].c.Workers()) + len(tw.sites[1].c.Workers())
+		if len(tw.where) != tasks || run < time.Second && workers > tasks/4 {
+			t.Errorf("%d of %d tasks of %v have begun, on %d workers", len(tw.where), tasks, run, workers)
+		}
+	}
+}

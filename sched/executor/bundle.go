@@ -94,6 +94,15 @@ func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	return lacks + " in its bundle"
 }
 
+// pacesStarts reports whether a task of a group has to wait for the workers that are starting. Tasks without CPUs
+// fit many bundles at once, and a process for each would take the machine longer than they take a few.
+func (cl *Class) pacesStarts() bool {
+	if cl.group == nil || cl.demand.cpu > 0 || cl.opts.Actor != nil {
+		return false
+	}
+	return cl.x.count(func(w *worker) bool { return w.state == starting && w.job == cl.job }) >= max(1, cl.x.cpus())
+}
+
 // kinds counts the resources that the bundle has some of.
 func (b *bundle) kinds() int { return len(b.slot.demand.amounts) + min(1, len(b.slot.gpus)) }
 

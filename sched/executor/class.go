@@ -185,6 +185,11 @@ func (cl *Class) Start(from msg.Backlog) bool {
 	gpus := slot.gpuNames()
 	w := cl.findWorker(cl.pool(gpus))
 	if w == nil {
+		if cl.pacesStarts() {
+			slot.release()
+			cl.lacks = "a worker process (others are starting)"
+			return false
+		}
 		if !x.canStartWorker(next.Depth) {
 			slot.release()
 			cl.lacks = "a worker process (limit reached)"

@@ -2,6 +2,8 @@ package owner
 
 import (
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -64,10 +66,37 @@ func (cl *Class) confine() {
 				c.Never, c.Peers = nil, append(c.Peers, peer)
 			}
 		}
+		if opts.Actor != nil && opts.Group.Bundle == raygo.AnyBundle {
+			c.First = plainestPeers(g, opts)
+		}
 	}
 	slices.Sort(c.Peers)
 	c.Peers = slices.DeleteFunc(slices.Compact(c.Peers), func(peer string) bool { return peer == "" })
 	dispatcher.Confine(c)
+}
+
+// plainestPeers are those where an actor can only get a bundle with the fewest kinds of resources; none if that
+// is so at all peers. In a bundle with more, such as a GPU, it might keep out for good the one that needs them.
+func plainestPeers(g *job.PlacementGroup, opts *raygo.Options) (plainest []string) {
+	kinds := map[string]int{}
+	for i, peer := range g.At {
+		if b := &g.Bundles()[i]; peer != "" && b.Holds(opts) {
+			kinds[peer] = max(kinds[peer], len(b.Amounts()))
+		}
+	}
+	fewest := math.MaxInt
+	for _, n := range kinds {
+		fewest = min(fewest, n)
+	}
+	for _, peer := range slices.Sorted(maps.Keys(kinds)) {
+		if kinds[peer] == fewest {
+			plainest = append(plainest, peer)
+		}
+	}
+	if len(plainest) == len(kinds) {
+		return nil
+	}
+	return plainest
 }
 
 // compareBundles mends the difference between the bundles that a peer holds and those that it should.

@@ -15,6 +15,10 @@ type Confinement struct {
 	Peers []string       // sorted
 	Why   func() string  // why there are none
 	Never *raygo.Failure // set if there will be none
+
+	// First are some of Peers, sorted, or none. The others get a task only once these have had no room for one.
+	First   []string
+	widened bool // they have not, and the class has had ready tasks ever since
 }
 
 // Confine puts a confinement in force, in place of the last one.
@@ -36,8 +40,33 @@ func (c *Confinement) allows(peer string) bool {
 	if c == nil {
 		return true
 	}
-	_, found := slices.BinarySearch(c.Peers, peer)
+	peers := c.Peers
+	if c.narrow() {
+		peers = c.First
+	}
+	_, found := slices.BinarySearch(peers, peer)
 	return found
+}
+
+func (c *Confinement) narrow() bool { return c != nil && len(c.First) > 0 && !c.widened }
+
+// widen follows a turn without room. The ranking must not change during a turn.
+func (cl *Class) widen() {
+	c := cl.confined
+	if !c.narrow() || cl.asking != nil {
+		return
+	}
+	cl.pl.step.AfterIf(0, func() bool { return cl.confined == c && c.narrow() && cl.Len() > 0 }, func() {
+		c.widened = true
+		cl.Confine(c)
+	})
+}
+
+// narrowAgain follows the last ready task.
+func (cl *Class) narrowAgain() {
+	if c := cl.confined; c != nil && c.widened {
+		c.widened, cl.lookedAt = false, 0
+	}
 }
 
 // Machines are the peers that take bundles of a program, with all their resources. This one comes first.

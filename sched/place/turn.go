@@ -48,6 +48,8 @@ func (cl *Class) rerank() {
 			need.Uses = cl.uses
 			need.Kind++
 		}
+	} else {
+		cl.narrowAgain()
 	}
 	cl.pl.ranking.Update(&cl.entry, need)
 	if !need.Wanted {
@@ -70,6 +72,7 @@ func (cl *Class) Turn() (placed bool) {
 	}
 	if !placed {
 		cl.keepWaiting()
+		cl.widen()
 	}
 	return placed
 }
