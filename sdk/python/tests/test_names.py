@@ -74,6 +74,8 @@ def test_what_libraries_import_and_check_is_there(tmp_path):
         from ray.experimental.state.api import list_actors
         from ray.util.annotations import DeveloperAPI, PublicAPI
         from ray.util.serialization import register_serializer
+        from ray.util.placement_group import placement_group
+        assert ray.util.placement_group is placement_group
         assert ray._raylet.ObjectRef is ray.ObjectID
         assert ray.ray_constants.REDIS_DEFAULT_PASSWORD == ""
         assert not ray._private.worker.global_worker.connected

@@ -41,7 +41,7 @@ def test_a_group_is_found_entered_and_removed():
     assert placement_group_table()[group.id.hex()]["stats"]["scheduling_state"] == "FINISHED"
     total = raygo.cluster_resources()
     assert [total[f"{name}_{group.id.hex()}"] for name in ("CPU_group", "CPU_group_1", "bundle_group")] == [2, 1, 2000]
-    with pytest.raises(RaySystemError, match="is taken"):
+    with pytest.raises(RaySystemError, match="is already taken"):
         placement_group([{"CPU": 1}], name="pair")
 
     assert raygo.get(parent.options(scheduling_strategy=Inside(group, 0, True)).remote()) == group

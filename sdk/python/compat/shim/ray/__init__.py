@@ -88,6 +88,9 @@ class _Finder:
             module.__path__ = [os.path.join(os.environ["RAY_SOURCE"], "python/ray/tests")]
         else:
             module.__getattr__ = lambda name: _lookup(module.__name__, name)
+        if module.__name__ == "ray.util":  # there the function hides the module of its name
+            importlib.import_module("ray.util.placement_group")
+            del module.placement_group
 
 
 def __getattr__(name):

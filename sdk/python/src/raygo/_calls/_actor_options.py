@@ -157,7 +157,9 @@ def namespace_of(session: Session, given: str | None) -> str:
     return "" if namespace == session.job else namespace
 
 
-def encode(session: Session, options: Mapping[str, Any], interface: Interface, meta: bytes) -> dict[int, Any]:
+def encode(
+    session: Session, options: Mapping[str, Any], interface: Interface, meta: bytes, what: str
+) -> dict[int, Any]:
     """Encode the checked options of an actor."""
     given = {name: value for name, value in options.items() if value is not None}
     concurrency = given.get("max_concurrency", _ASYNC_CONCURRENCY if interface.is_async else 1)
@@ -174,9 +176,9 @@ def encode(session: Session, options: Mapping[str, Any], interface: Interface, m
     shared = _shared(options) | {"num_cpus": cpus, "max_calls": 0}
     shared["max_retries"] = min(given.get("max_restarts", 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
-    encoded = _options.encode(shared, 1 if "name" in given else 0, env)
+    encoded = _options.encode(shared, 1 if "name" in given else 0, env, what)
     if not names_any:
-        _groups.membership(shared, {"CPU": 1 / _wire.UNIT})  # in a group it needs a bundle that has some
+        _groups.membership(shared, {"CPU": 1 / _wire.UNIT}, what)  # in a group it needs a bundle that has some
     encoded[_wire.ACTOR] = {
         _wire.ACTOR_CLASS: interface.name,
         _wire.ACTOR_NAME: given.get("name", ""),

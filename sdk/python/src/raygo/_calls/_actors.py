@@ -195,7 +195,7 @@ def create(
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",
         _wire.CLASS_SIGNATURE: code.digest,
-        _wire.CLASS_OPTIONS: _actor_options.encode(session, options, interface, meta),
+        _wire.CLASS_OPTIONS: _actor_options.encode(session, options, interface, meta, source.function.__qualname__),
         _wire.CLASS_CALLER: f"{written.co_filename}:{written.co_firstlineno}" if written else "",
         _wire.CLASS_CODE: code.data,
     }

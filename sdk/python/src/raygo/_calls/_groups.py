@@ -137,7 +137,7 @@ def current(session: Session) -> Mapping[int, Any]:
     return (getattr(task, "host", task).cls.options.get(GROUP) or {}) if task else {}
 
 
-def membership(options: Mapping[str, Any], needs: Mapping[str, float]) -> dict[int, Any] | None:
+def membership(options: Mapping[str, Any], needs: Mapping[str, float], what: str) -> dict[int, Any] | None:
     """Return the raygo.Membership of a call that needs these resources, or None if it runs in no group."""
     strategy = options.get("scheduling_strategy")
     given = vars(strategy) if isinstance(strategy, _strategies.PlacementGroupSchedulingStrategy) else options
@@ -158,5 +158,9 @@ def membership(options: Mapping[str, Any], needs: Mapping[str, float]) -> dict[i
     if index < -1 or (bundles and index >= len(bundles)):
         raise ValueError(f"placement group bundle index {index} is invalid: the group has {len(bundles)} bundles")
     if bundles and not any(all(bundle.get(name, 0) >= amount for name, amount in needs.items()) for bundle in bundles):
-        raise ValueError(f"the resource request {dict(needs)} cannot fit into any bundles of the group: {bundles}")
+        request = {name: amount if amount % 1 else int(amount) for name, amount in needs.items() if amount}
+        raise ValueError(
+            f"Cannot schedule {what} with the placement group because the resource request {request} "
+            f"cannot fit into any bundles for the placement group, {bundles}."
+        )
     return {ID: group.id.binary(), BUNDLE: index, CAPTURE: bool(capture)}

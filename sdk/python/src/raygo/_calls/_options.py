@@ -152,8 +152,8 @@ def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
     }
 
 
-def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str]) -> dict[int, Any]:
-    """Encode checked options. `env` chooses the workers."""
+def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], what: str = "a task") -> dict[int, Any]:
+    """Encode checked options. `env` chooses the workers, and errors name `what` is called."""
     given = {name: value for name, value in options.items() if value is not None}
     encoded = _resources(given)
     implied = _take_places(encoded[_wire.CUSTOM])
@@ -170,7 +170,7 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str]) 
     }
     needs = {name: amount / _wire.UNIT for name, amount in encoded[_wire.CUSTOM].items()}
     needs |= {"CPU": encoded[_wire.CPU] / _wire.UNIT, "GPU": encoded[_wire.GPU] / _wire.UNIT}
-    if membership := _groups.membership(options, needs | {"memory": encoded[_wire.MEMORY]}):
+    if membership := _groups.membership(options, needs | {"memory": encoded[_wire.MEMORY]}, what):
         encoded[_groups.GROUP] = membership
     if timeout := given.get("timeout"):
         encoded[_wire.TIMEOUT] = math.ceil(min(timeout, _LONGEST) * 1e9)

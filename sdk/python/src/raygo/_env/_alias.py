@@ -36,7 +36,12 @@ class _Importer:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        sys.modules[module.__name__] = importlib.import_module("raygo" + module.__name__[3:])
+        ours = sys.modules[module.__name__] = importlib.import_module("raygo" + module.__name__[3:])
+        # A first import of ray.util.placement_group would put that module in the place of the function of its name.
+        for name, value in list(vars(ours).items()):
+            hidden = sys.modules.get(f"{ours.__name__}.{name}")
+            if hidden and hidden is not value:
+                sys.modules[f"{module.__name__}.{name}"] = hidden
 
 
 def install() -> None:

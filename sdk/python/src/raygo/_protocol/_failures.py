@@ -41,6 +41,7 @@ _CLASSES: dict[int, type[RayError]] = {
 _PEER_GONE = "which had it, is gone"
 # The phrases by which Ray's users and programs know why an actor died, by the peer's words.
 _DEATHS = {
+    "died: placement group": "The actor died because its placement group was removed: ",
     "died: it was killed by": "The actor is dead because it was killed by `ray.kill`: ",
     "which created it, has ended": "The actor is dead because its owner has died: ",
     "died: its worker process": "The actor is dead because its worker process has died: ",
@@ -55,6 +56,10 @@ _MAX_TEXT = 32 << 10
 _MAX_REASON = 240  # characters, of up to four bytes
 
 sources: set[str] = set()  # the files whose code this process has sent
+
+
+class _KilledWithGroup(exceptions.TaskPlacementGroupRemoved, exceptions.WorkerCrashedError):
+    """The task ran when its group was removed. Ray's programs expect a crash then."""
 
 
 class Refusal(NamedTuple):
@@ -194,7 +199,10 @@ def error_of(failure: dict[int, Any]) -> RayError:
         return _cancelled_in_actor(failure)
     if failure[_CODE] != _APP:
         cls = _CLASSES.get(failure[_CODE], RaySystemError)
+        if cls is exceptions.TaskPlacementGroupRemoved and message.startswith("it was killed"):
+            cls = _KilledWithGroup
         if failure[_CODE] == NAME_TAKEN:
+            message = re.sub(r"^the (name .*?) is taken", r"The \1 is already taken", message)
             return cls(f"{message}. Please use a different name, or get_if_exists=True.")
         return cls(f"{function}: {explained(cls, message)}" if function else message)
     stack = _with_lines(failure.get(_STACK, ""))
