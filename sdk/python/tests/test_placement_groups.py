@@ -60,7 +60,7 @@ def test_a_group_is_found_entered_and_removed():
     eventually(lambda: raygo.available_resources().get("CPU") == 4)
 
 
-def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls():
+def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls(capfd):
     group = placement_group([{"CPU": 1}, {"CPU": 9}])
     ready = group.ready()
     assert not group.wait(0.05)
@@ -73,6 +73,8 @@ def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls():
     remove_placement_group(group)
     with pytest.raises(TaskPlacementGroupRemoved):
         raygo.get(ready)
+    raygo.get(child.remote())
+    assert "Unhandled" not in capfd.readouterr().err
 
 
 def test_a_task_goes_on_when_its_group_has_taken_its_cpu():

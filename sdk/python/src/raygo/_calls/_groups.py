@@ -12,7 +12,7 @@ from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 from raygo._protocol._ids import PlacementGroupID
-from raygo.exceptions import TaskPlacementGroupRemoved
+from raygo.exceptions import RaySystemError, TaskPlacementGroupRemoved
 
 CREATE, AWAIT, REMOVE, FIND = range(16, 20)
 OP, NAME, NAMESPACE, OPTIONS = 1, 2, 3, 16  # fields of raygo.Request
@@ -79,10 +79,13 @@ class PlacementGroup:
 def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
     """Send a request, and return the ref of its answer."""
     session = _session.current()
+    if not session.has_actors:
+        raise RaySystemError("the raygo-peer of this machine runs a release without placement groups: upgrade it")
     options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
     number = _call.define(session, {_wire.CLASS_FUNCTION: "placement_group", _wire.CLASS_OPTIONS: options})
     section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _values.RAW, len(argument)) + argument + _wire.NO_IDS
     answer: ObjectRef[Any] = _call.submit(session, number, 1, (section, ()))
+    answer._entry.mark_read()  # who has stopped waiting for a group and removed it has no error to see
     return answer
 
 
