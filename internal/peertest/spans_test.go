@@ -21,7 +21,15 @@ var (
 	spanParent  = raygo.Func1(spansBelow, raygo.Name("parent"))
 	secondTry   = raygo.Func1(failOnce, raygo.Name("second"), raygo.RetryExceptions(true))
 	spanUnasked = spanHere.Options(raygo.Name("silent"), raygo.EnableTaskEvents(false))
+	spanActor   = raygo.Actor0(newTraced, raygo.Name("new"))
+	spanMethod  = raygo.Method0((*traced).Span, raygo.Name("method"))
 )
+
+type traced struct{}
+
+func newTraced(context.Context) (*traced, error) { return &traced{}, nil }
+
+func (*traced) Span(ctx context.Context) (string, error) { return currentSpan(ctx) }
 
 // currentSpan is the span that a task's context carries.
 func currentSpan(ctx context.Context) (string, error) {
@@ -62,12 +70,17 @@ func TestSpansOfTasks(t *testing.T) {
 	if _, err := raygo.Get(ctx, secondTry.Remote(ctx, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
+	actor := spanActor.Options(on(ids[1])).Remote(ctx)
+	inMethod, err := raygo.Get(ctx, spanMethod.Remote(ctx, actor))
+	if err != nil {
+		t.Fatal(err)
+	}
 	var got map[string]gotSpan
-	for end := time.Now().Add(time.Minute); len(got) < 5 && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); len(got) < 7 && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		got = c.all(t, mine.TraceID().String())
 	}
 	parent, child, first, second, part := got["parent0"], got["child0"], got["second0"], got["second1"], got["part"]
-	if len(got) != 5 || parent.parent != mine.SpanID().String() || first.parent != parent.parent ||
+	if len(got) != 7 || parent.parent != mine.SpanID().String() || first.parent != parent.parent ||
 		second.parent != parent.parent || child.parent != parent.id || part.parent != parent.id {
 		t.Fatalf("the spans are %+v", got)
 	}
@@ -76,6 +89,14 @@ func TestSpansOfTasks(t *testing.T) {
 	}
 	if want := parent.trace + " " + parent.id; below[1] != want {
 		t.Errorf("the context of a task without a span carries %s, its caller is %s", below[1], want)
+	}
+	for _, s := range []gotSpan{got["new0"], got["method0"]} {
+		if s.parent != parent.parent || s.about["raygo.actor"] != actor.ID() {
+			t.Errorf("a span of actor %s is %+v", actor.ID(), s)
+		}
+	}
+	if want := parent.trace + " " + got["method0"].id; inMethod != want {
+		t.Errorf("a method's context carries span %s, it is %s", inMethod, want)
 	}
 	if second.link != first.id || first.link != "" || !strings.Contains(first.err, "not this time") ||
 		second.err != "" || first.about["error.type"] != "TASK_ERROR" {

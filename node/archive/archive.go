@@ -55,6 +55,8 @@ type Attempt struct {
 type Class struct {
 	Function  string
 	Resources map[string]float64
+	Actor     raygo.TaskID // that they create or call; zero for none
+	Group     raygo.TaskID // their placement group; zero for none
 }
 
 // Failure is why an attempt failed.

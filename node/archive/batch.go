@@ -51,6 +51,7 @@ type writer struct {
 	classes  map[*Class]uint64
 	peers    map[string]uint64
 	failures map[Failure]uint64
+	members  []member // by the number of the class
 	last     last
 }
 
@@ -67,6 +68,7 @@ func (w *writer) class(c *Class) uint64 {
 	if !ok {
 		n = uint64(len(w.classes))
 		w.classes[c] = n
+		w.members = append(w.members, member{Actor: c.Actor, Group: c.Group})
 		w.b = append(w.b, itemClass)
 		w.text(c.Function)
 		w.uint(uint64(len(c.Resources)))
@@ -172,12 +174,13 @@ type reader struct {
 	classes  []*Class
 	peers    []string
 	failures []*Failure
+	members  []member
 	last     last
 }
 
 // readBatch calls f with each attempt.
-func readBatch(job raygo.JobID, b []byte, f func(*Attempt)) error {
-	r := &reader{b: b, peers: []string{""}, failures: []*Failure{nil}}
+func readBatch(job raygo.JobID, b []byte, members []member, f func(*Attempt)) error {
+	r := &reader{b: b, members: members, peers: []string{""}, failures: []*Failure{nil}}
 	for len(r.b) > 0 {
 		if len(r.classes) > maxShared || len(r.peers) > maxShared || len(r.failures) > maxShared {
 			r.bad = true
@@ -243,6 +246,9 @@ func (r *reader) text() string {
 
 func (r *reader) class() {
 	c := &Class{Function: r.text()}
+	if i := len(r.classes); i < len(r.members) {
+		c.Actor, c.Group = r.members[i].Actor, r.members[i].Group
+	}
 	n := r.uint()
 	if n > uint64(len(r.b)) {
 		r.bad = true

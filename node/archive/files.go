@@ -196,8 +196,7 @@ func (a *Files) toWrite(id raygo.JobID) *kept {
 }
 
 func (k *kept) state(b []byte, counts []Count) []byte {
-	at := len(b)
-	return end(append(begin(b, kindState), ipc.Marshal(&state{Row: k.row, Before: k.told, Counts: counts})...), at)
+	return appendCBOR(b, kindState, &state{Row: k.row, Before: k.told, Counts: counts})
 }
 
 // Add implements Archive.
@@ -217,7 +216,7 @@ func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) error {
 			n++
 		}
 		a.spare = end(w.b, 0)
-		err := a.write(k, a.spare)
+		err := a.write(k, w.withMembers(a.spare))
 		k.told += n + lost // even on an error, so that Read counts them as missing
 		if err != nil {
 			return err
@@ -305,10 +304,20 @@ func (a *Files) Size() int64 {
 
 // Read implements Archive.
 func (a *Files) Read(job raygo.JobID, f func(*Attempt)) (missing int, err error) {
+	r := reading{job: job, f: f}
+	told, err := a.eachRecord(job, r.record)
+	if err == nil {
+		r.upTo(told)
+	}
+	return r.missing, err
+}
+
+// eachRecord calls f with the records of a job, and returns how many attempts it has been given. It
+// leaves a segment at the first damage, or when f returns false.
+func (a *Files) eachRecord(job raygo.JobID, f func(kind byte, body []byte) bool) (told int, err error) {
 	a.mu.Lock()
 	k := a.jobs[job]
 	var segments []segment
-	told := 0
 	if k != nil {
 		told = k.told
 		for _, s := range k.segments {
@@ -319,14 +328,31 @@ func (a *Files) Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
 	if k == nil {
 		return 0, fmt.Errorf("there is no history of job %s: %w", job, fs.ErrNotExist)
 	}
-	r := reading{job: job, f: f}
 	for i := range segments {
-		if err := r.segment(a.path(&segments[i]), segments[i].size); err != nil {
-			return r.missing, err
+		if err := readSegment(a.path(&segments[i]), segments[i].size, f); err != nil {
+			return 0, fmt.Errorf("read the history of job %s: %w", job, err)
 		}
 	}
-	r.upTo(told)
-	return r.missing, nil
+	return told, nil
+}
+
+func readSegment(path string, size int64, each func(kind byte, body []byte) bool) error {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) { // it was removed meanwhile to make room
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for at := int64(0); at < size; {
+		kind, body, next, err := readRecord(f, at, size)
+		if err != nil || !each(kind, body) {
+			break
+		}
+		at = next
+	}
+	return nil
 }
 
 // reading counts what is read of a job, and what is missing.
@@ -335,6 +361,7 @@ type reading struct {
 	f       func(*Attempt)
 	seen    int // attempts, with those that are missing
 	missing int
+	members []member // of the classes of the next batch
 }
 
 // upTo records that n attempts came before this point. Those not read count as missing.
@@ -345,44 +372,31 @@ func (r *reading) upTo(n int) {
 	}
 }
 
-// segment reads one file, up to the first damage. The next state record tells how many attempts
-// were lost.
-func (r *reading) segment(path string, size int64) error {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) { // it was removed meanwhile to make room
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read the history of job %s: %w", r.job, err)
-	}
-	defer f.Close()
-	for at := int64(0); at < size; {
-		kind, body, next, err := readRecord(f, at, size)
-		if err != nil {
-			return nil
+// record takes the next record, and reports whether it is intact. After one that is not, the next state
+// record tells how many attempts were lost.
+func (r *reading) record(kind byte, body []byte) bool {
+	members := r.members
+	r.members = nil
+	switch kind {
+	case kindState:
+		var st state
+		if ipc.Unmarshal(body, &st) == nil {
+			r.upTo(st.Before)
 		}
-		at = next
-		switch kind {
-		case kindState:
-			var st state
-			if ipc.Unmarshal(body, &st) == nil {
-				r.upTo(st.Before)
-			}
-		case kindAttempts:
-			if r.batch(body) != nil {
-				return nil
-			}
-		}
+	case kindMembers:
+		return ipc.Unmarshal(body, &r.members) == nil
+	case kindAttempts:
+		return r.batch(body, members) == nil
 	}
-	return nil
+	return true
 }
 
-func (r *reading) batch(body []byte) error {
+func (r *reading) batch(body []byte, members []member) error {
 	lost := reader{b: body}
 	n := lost.uint()
 	if lost.bad || n > 1<<40 {
 		return errBatch
 	}
 	r.upTo(r.seen + int(n))
-	return readBatch(r.job, lost.b, func(a *Attempt) { r.seen++; r.f(a) })
+	return readBatch(r.job, lost.b, members, func(a *Attempt) { r.seen++; r.f(a) })
 }

@@ -231,11 +231,11 @@ func FuzzBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		w := newWriter(nil)
 		var all []Attempt
-		if readBatch(id, b, func(a *Attempt) { all = append(all, *a); w.attempt(a) }) != nil {
+		if readBatch(id, b, nil, func(a *Attempt) { all = append(all, *a); w.attempt(a) }) != nil {
 			return
 		}
 		var again []Attempt
-		err := readBatch(id, w.b, func(a *Attempt) { again = append(again, *a) })
+		err := readBatch(id, w.b, nil, func(a *Attempt) { again = append(again, *a) })
 		if err != nil || len(again) != len(all) {
 			t.Fatalf("%d attempts became %d: %v", len(all), len(again), err)
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A record on disk: its length, 4 bytes; a checksum of what follows, 4; its kind, 1; its
@@ -14,6 +16,11 @@ import (
 const (
 	kindState    = 1 // state in CBOR
 	kindAttempts = 2 // a batch
+
+	// The first release skips these kinds, so it still reads the attempts.
+	kindMembers = 3 // a member in CBOR for each class of the next batch
+	kindActor   = 4 // an ipc.ActorRow in CBOR
+	kindGroup   = 5 // an ipc.GroupRow in CBOR
 
 	recordHead = 8
 	recordTail = 4
@@ -33,6 +40,12 @@ func end(b []byte, at int) []byte {
 	binary.LittleEndian.PutUint32(b[at:], uint32(len(body)))
 	binary.LittleEndian.PutUint32(b[at+4:], crc32.Checksum(body, castagnoli))
 	return binary.LittleEndian.AppendUint32(b, uint32(len(body)))
+}
+
+// appendCBOR appends a record whose content is v in CBOR.
+func appendCBOR(b []byte, kind byte, v any) []byte {
+	at := len(b)
+	return end(append(begin(b, kind), ipc.Marshal(v)...), at)
 }
 
 // readRecord reads the record at offset at, and returns where the next begins. size is the file's

@@ -25,8 +25,9 @@ type Running struct {
 
 // Unfinished are the tasks of a job that have not ended.
 type Unfinished struct {
-	Tasks map[string]int // by function, without those in Begun
-	Begun []Attempt      // the oldest running attempts
+	Tasks map[string]int    // by function, without those in Begun
+	Begun []Attempt         // the oldest running attempts
+	Types map[string]string // of the functions that create or call actors
 }
 
 // Count is what became of the tasks of one function that one peer ran.
@@ -34,6 +35,7 @@ type Count struct {
 	Peer string // "" for this peer
 	Run  uint64 // that peer's incarnation at the time
 	Row  ipc.FunctionRow
+	Type string // of the tasks; "" in the archives of the first release
 }
 
 func (a *Files) running() string { return filepath.Join(a.dir, "running") }

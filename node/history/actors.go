@@ -5,31 +5,62 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// maxDeadActors bounds the rows of dead actors. They are kept in memory only.
-const maxDeadActors = 10_000
+// Bounds of the rows of what has ended.
+const (
+	maxDeadActors  = 10_000
+	maxEndedGroups = 10_000
+)
+
+// endedRows counts dead actors, and placement groups of jobs that have ended.
+type endedRows struct{ actors, groups int }
 
 // ActorEnded keeps the last row of an actor.
 func (b *Book) ActorEnded(row *ipc.ActorRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.actors.add(*row)
-	b.actorDeaths++
+	b.ended.actors++
 	b.actorRestarts += row.Restarts
+	if b.ended.actors%(maxDeadActors/4) == 0 {
+		b.wakeArchiver()
+	}
 }
 
 // DeadActors lists the actors that have died, oldest first.
-func (b *Book) DeadActors() (rows []ipc.ActorRow) {
+func (b *Book) DeadActors() []ipc.ActorRow {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.actors.each(func(r *ipc.ActorRow) { rows = append(rows, *r) })
-	return rows
+	return append(b.recalled.last(maxDeadActors), b.actors.last(maxDeadActors)...)
 }
 
 // ActorTotals counts all actors that have ever died, and their restarts.
 func (b *Book) ActorTotals() (deaths, restarts int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.actorDeaths, b.actorRestarts
+	return b.ended.actors, b.actorRestarts
+}
+
+// GroupEnded keeps the last row of a placement group whose job has ended.
+func (b *Book) GroupEnded(row *ipc.GroupRow) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.groups.add(*row)
+	b.ended.groups++
+}
+
+// EndedGroups lists the placement groups of jobs that have ended, oldest first.
+func (b *Book) EndedGroups() []ipc.GroupRow {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.groups.last(maxEndedGroups)
+}
+
+// Group is the placement group of the class's tasks; zero for none.
+func (cl *Class) Group() raygo.TaskID {
+	if m := cl.Def.Options.Group; m != nil {
+		return m.ID
+	}
+	return raygo.TaskID{}
 }
 
 // TypeOf is the type that lists give a task. actor is the one that it creates or calls, or zero.

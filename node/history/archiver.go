@@ -37,10 +37,13 @@ type Archiver struct {
 	self    string
 	log     *slog.Logger
 	running func() *archive.Running
+	changed func() archive.Rows
 
-	archive archive.Archive
+	archive *archive.Files
 	missed  prometheus.Counter
-	written int // attempts of the book that were looked at
+	written int          // attempts of the book that were looked at
+	rows    endedRows    // likewise
+	living  archive.Rows // that have changed, and are not written yet
 	jobs    map[raygo.JobID]*keeping
 	records []Attempt         // scratch space for attempts copied from the book
 	ended   []archive.Attempt // and for their archived form
@@ -51,8 +54,17 @@ type Archiver struct {
 // keeping is the archiver's state for a running job.
 type keeping struct {
 	told    int // attempts that the archive has
-	classes map[*Class]*archive.Class
+	classes map[classKey]*archive.Class
 }
+
+// classKey is a class of the archive, which tells the calls of one actor from those of another.
+type classKey struct {
+	class *Class
+	actor raygo.TaskID
+}
+
+// maxClasses bounds keeping.classes. It is a cache, and starts again when it is full.
+const maxClasses = 4096
 
 // ArchiveConfig says what an Archiver writes, and where.
 type ArchiveConfig struct {
@@ -61,7 +73,9 @@ type ArchiveConfig struct {
 	Size int64 // bytes in Dir, at most
 	Book *Book
 	// Running describes the unfinished tasks of this peer's jobs, in case the peer is killed.
-	Running    func() *archive.Running
+	Running func() *archive.Running
+	// Changed describes likewise their living actors and their groups, if they differ from its last call.
+	Changed    func() archive.Rows
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
@@ -73,7 +87,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 		return nil, err
 	}
 	p := &Archiver{
-		book: cfg.Book, log: cfg.Logger, running: cfg.Running, self: cfg.Self, archive: files,
+		book: cfg.Book, log: cfg.Logger, running: cfg.Running, changed: cfg.Changed, self: cfg.Self, archive: files,
 		jobs: map[raygo.JobID]*keeping{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_history_missed_total", Help: "Ended attempts that are not in the history on disk, " +
 				"since it could not be written as fast as they ended.",
@@ -111,6 +125,9 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 	if b.missing, err = p.fill(b, id, func(*archive.Attempt) {}); err != nil {
 		return nil, err
 	}
+	if err := p.fillRows(b, id); err != nil {
+		return nil, err
+	}
 	counts, err := p.archive.Counts(id)
 	if err != nil {
 		return nil, err
@@ -131,6 +148,9 @@ func (p *Archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (miss
 		cl := classes[a.Class]
 		if cl == nil {
 			cl = &Class{Job: id, Def: ipc.Class{Function: a.Class.Function}, Demand: a.Class.Resources}
+			if !a.Class.Group.IsZero() {
+				cl.Def.Options.Group = &raygo.Membership{ID: a.Class.Group}
+			}
 			classes[a.Class] = cl
 		}
 		b.enter(endedOf(a, id), cl)
@@ -165,6 +185,7 @@ func (p *Archiver) writeRunning() {
 		return
 	}
 	ran := p.running()
+	p.living = p.changed()
 	p.book.mu.Lock()
 	ran.Peers = maps.Clone(p.book.runs)
 	p.book.mu.Unlock()
@@ -184,21 +205,25 @@ func (p *Archiver) writeOpen() {
 
 // write writes what is new in the book.
 func (p *Archiver) write() {
-	jobs, ever := p.book.news()
+	jobs, ever, rows := p.book.news(&p.rows)
 	begun := slices.DeleteFunc(slices.Clone(jobs), func(j jobNews) bool { return !j.row.Ended.IsZero() })
 	for i := range begun {
-		p.jobs[begun[i].id] = &keeping{classes: map[*Class]*archive.Class{}}
+		p.jobs[begun[i].id] = &keeping{classes: map[classKey]*archive.Class{}}
 	}
 	if len(begun) > 0 {
 		p.writeOpen()
 	}
 	for i := range begun {
+		p.recallActors(begun[i].id)
 		p.wrote(p.archive.Job(&begun[i].row))
 	}
 	for p.written < ever {
 		p.records, p.written = p.book.since(p.written, min(ever-p.written, pastPart), p.records[:0])
 		p.writeEnded()
 	}
+	p.writeRows(&p.living) // first, since they may have ended since
+	p.writeRows(&rows)
+	p.living = archive.Rows{}
 	for i := range jobs {
 		k := p.jobs[jobs[i].id]
 		if jobs[i].row.Ended.IsZero() || k == nil {
@@ -261,10 +286,14 @@ func (p *Archiver) wrote(err error) {
 
 // attempt converts an attempt to the archive's form.
 func (k *keeping) attempt(r *Attempt) archive.Attempt {
-	cl := k.classes[r.Class]
+	key := classKey{r.Class, r.Actor}
+	cl := k.classes[key]
 	if cl == nil {
-		cl = &archive.Class{Function: r.Function, Resources: r.Class.Demand}
-		k.classes[r.Class] = cl
+		if len(k.classes) == maxClasses {
+			clear(k.classes)
+		}
+		cl = &archive.Class{Function: r.Function, Resources: r.Class.Demand, Actor: r.Actor, Group: r.Class.Group()}
+		k.classes[key] = cl
 	}
 	a := archive.Attempt{
 		Task: r.Task, Parent: r.Parent, Class: cl, PID: int(r.PID), Number: r.Number,
@@ -288,7 +317,7 @@ func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
 	e := &msg.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
 		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
-		Ended: FromNanos(a.Ended),
+		Ended: FromNanos(a.Ended), Actor: a.Class.Actor,
 	}
 	if f := a.Failure; f != nil {
 		e.Failure = msg.Value{Kind: msg.Failed, Code: f.Code, Failure: &raygo.Failure{
@@ -325,12 +354,15 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 	b.jobNews = append(b.jobNews, news)
 }
 
-// news returns the job changes since the last call, and the number of attempts so far.
-func (b *Book) news() (jobs []jobNews, ever int) {
+// news returns the job changes since the last call, the number of attempts so far, and the rows that
+// came after those counted in seen, which it updates.
+func (b *Book) news(seen *endedRows) (jobs []jobNews, ever int, rows archive.Rows) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	jobs, b.jobNews = b.jobNews, nil
-	return jobs, b.attempts.ever
+	rows.Actors, rows.Groups = b.actors.last(b.ended.actors-seen.actors), b.groups.last(b.ended.groups-seen.groups)
+	*seen = b.ended
+	return jobs, b.attempts.ever, rows
 }
 
 // since appends up to most attempts, starting at number n. It returns the number to continue at.

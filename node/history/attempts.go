@@ -12,7 +12,7 @@ import (
 // Attempt is one execution of a task. It is compact, because a book keeps hundreds of thousands.
 type Attempt struct {
 	Task, Parent raygo.TaskID
-	Actor        raygo.TaskID // that it creates or calls; the archive does not keep it
+	Actor        raygo.TaskID // that it creates or calls
 	Class        *Class
 	Failure      *msg.Value
 	Function     string
@@ -168,6 +168,9 @@ func (r *Attempt) Row(self string) ipc.TaskRow {
 	}
 	if r.Class != nil {
 		row.Resources = r.Class.Demand
+		if group := r.Class.Group(); !group.IsZero() {
+			row.GroupID = group.String()
+		}
 	}
 	if !r.Actor.IsZero() {
 		row.ActorID = r.Actor.String()

@@ -47,8 +47,11 @@ type Book struct {
 	whose     map[raygo.JobID]*belonging // identities of running and recently ended jobs
 	over      ring[raygo.JobID]          // the recently ended jobs
 
-	actors                     ring[ipc.ActorRow] // dead ones
-	actorDeaths, actorRestarts int                // of all that have died
+	actors        ring[ipc.ActorRow] // dead ones
+	recalled      ring[ipc.ActorRow] // those that had died before their job came back to this peer
+	groups        ring[ipc.GroupRow] // of jobs that have ended
+	ended         endedRows          // all that these two were ever given
+	actorRestarts int                // of all actors that have died
 
 	wake    chan struct{} // wakes the archiver before attempts are dropped; nil without one
 	wakeAt  int           // the value of attempts.ever at which to wake it
@@ -71,7 +74,8 @@ func NewBook(attempts int) *Book {
 		elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
 		jobs:      ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
-		actors: ring[ipc.ActorRow]{limit: maxDeadActors},
+		actors: ring[ipc.ActorRow]{limit: maxDeadActors}, groups: ring[ipc.GroupRow]{limit: maxEndedGroups},
+		recalled: ring[ipc.ActorRow]{limit: maxDeadActors},
 	}
 }
 
@@ -88,12 +92,16 @@ func (b *Book) Ended(e *msg.Ended, cl *Class) {
 	b.enter(e, cl)
 	if b.attempts.ever >= b.wakeAt {
 		b.wakeAt = b.attempts.ever + max(b.attempts.limit/4, 1)
-		select {
-		case b.wake <- struct{}{}:
-		default:
-		}
+		b.wakeArchiver()
 	}
 	b.keepForReplay(e)
+}
+
+func (b *Book) wakeArchiver() {
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
 }
 
 // enter lists and counts an attempt.
@@ -118,7 +126,9 @@ func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
 		w := b.whose[id]
 		return w == nil || !w.live
 	})
-	t.Type = cl.Type()
+	if t.Type = cl.Type(); !e.Actor.IsZero() { // an archived class has no options
+		t.Type = TypeOf(e.Task, e.Actor)
+	}
 	if e.Peer == "" {
 		cl.here = t
 	}

@@ -116,6 +116,7 @@ func (p *Archiver) lost(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) e
 	for function, tasks := range left.Tasks {
 		if tasks > 0 {
 			t := b.tallies.of(tallyKey{Job: id, Function: function}, anyJob)
+			t.Type = left.Types[function]
 			t.Failed, t.stopped = t.Failed+tasks, t.stopped+tasks
 		}
 	}
@@ -147,7 +148,7 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 		}
 		row := t.Row(time.Time{})
 		row.Failures = row.Failures[:min(len(row.Failures), 3)]
-		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row})
+		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type})
 	}
 	return all
 }
@@ -170,6 +171,7 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 		}
 		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer}, anyJob)
 		t.take(tallyFrom(&c.Row))
+		t.Type = c.Type
 	}
 }
 

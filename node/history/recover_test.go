@@ -102,3 +102,35 @@ func TestANewerHistoryIsLeftAlone(t *testing.T) {
 		t.Errorf("%v; the segment has %q", err, b)
 	}
 }
+
+func TestALivingActorEndsWithItsJobUnlessThatMayGoOn(t *testing.T) {
+	for state, want := range map[string]int{ipc.JobRunning: 2, ipc.JobDetached: 1} {
+		dir, job := t.TempDir(), raygo.NewJobID()
+		p, err := openArchiver(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.book.JobChanged(job, ipc.JobRow{JobID: job.String(), State: state, Started: time.Now()})
+		p.living.Actors = []ipc.ActorRow{
+			{ActorID: "killed", JobID: job.String(), State: "ALIVE"},
+			{ActorID: "living", JobID: job.String(), State: "ALIVE"},
+		}
+		p.book.ActorEnded(&ipc.ActorRow{ActorID: "killed", JobID: job.String(), State: "DEAD", DeathCause: "Kill"})
+		p.write()
+		if p, err = openArchiver(dir); err != nil {
+			t.Fatal(err)
+		}
+		b, err := p.Load(job, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rows := b.DeadActors(); len(rows) != want || rows[0].DeathCause != "Kill" || rows[want-1].State != "DEAD" {
+			t.Errorf("a job that was %s has the dead actors %+v", state, rows)
+		}
+		p.book.JobChanged(job, ipc.JobRow{JobID: job.String(), State: state, Started: time.Now()})
+		p.write()
+		if rows := p.book.DeadActors(); len(rows) != 1 || rows[0].ActorID != "killed" {
+			t.Errorf("a job that has come back has the dead actors %+v", rows)
+		}
+	}
+}

@@ -37,6 +37,14 @@ func (r *ring[T]) each(f func(*T)) {
 	}
 }
 
+// last copies the newest n values, or all if there are fewer, oldest first.
+func (r *ring[T]) last(n int) (all []T) {
+	for i := max(0, len(r.all)-n); i < len(r.all); i++ {
+		all = append(all, r.all[(r.next+i)%len(r.all)])
+	}
+	return all
+}
+
 // backward yields the values from the newest to the oldest.
 func (r *ring[T]) backward() iter.Seq2[int, *T] {
 	return func(yield func(int, *T) bool) {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -21,7 +22,7 @@ type tallyKey struct {
 // Tally counts attempts that ended.
 type Tally struct {
 	tallyKey
-	Type             string // of the tasks; "" if only their counts were kept
+	Type             string // of the tasks; "" if the archive did not have it
 	Finished, Failed int
 	retries          int // attempts that were not a task's first
 	stopped          int // attempts that failed because their job ended
@@ -37,7 +38,7 @@ func (t *Tally) ended(e *msg.Ended) {
 		t.Wait.Add(e.Started.Sub(e.Created))
 	}
 	t.lately.add(e.Ended.Unix())
-	if e.Attempt > 0 {
+	if e.Attempt > 0 && t.Type != ipc.ActorCreationTask { // a restart replaces no failed constructor
 		t.retries++
 	}
 	if e.State != raygo.Failed {
@@ -60,6 +61,7 @@ func (t *Tally) ended(e *msg.Ended) {
 
 // take adds another tally's counts, but not its rate.
 func (t *Tally) take(o *Tally) {
+	t.Type = cmp.Or(t.Type, o.Type)
 	t.Finished += o.Finished
 	t.Failed += o.Failed
 	t.retries += o.retries

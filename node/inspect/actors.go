@@ -23,9 +23,32 @@ const maxCauseBytes = 1 << 10
 
 // ActorEnded records the death of an actor. The loop is held.
 func (in *Inspector) ActorEnded(e *msg.ActorEnded) {
+	if isProxy(&e.Actor) {
+		return
+	}
 	row := actorRow(&e.Actor)
 	row.Ended, row.Calls = e.Ended, 0
 	in.book.ActorEnded(&row)
+}
+
+// isProxy reports whether an actor only passes calls on to one of another job. Users never see it.
+func isProxy(a *msg.Actor) bool { return a.Options.Actor.IsProxy() }
+
+// livingActors are those of this peer's jobs that the book does not have. The loop is held.
+func (in *Inspector) livingActors() []msg.Actor {
+	return slices.DeleteFunc(in.core.Actors(), func(a msg.Actor) bool {
+		return a.State == msg.ActorDead || isProxy(&a)
+	})
+}
+
+// isIdleActor reports whether a worker is an actor that runs neither its constructor nor a call. The core
+// says that such a worker runs the task which the actor is. The loop is held.
+func (in *Inspector) isIdleActor(v *sched.WorkerView) bool {
+	if v.Actor.IsZero() || v.Task != v.Actor {
+		return false
+	}
+	life, _ := in.core.Task(v.Actor)
+	return life.Serves
 }
 
 func actorRow(a *msg.Actor) ipc.ActorRow {
@@ -33,10 +56,16 @@ func actorRow(a *msg.Actor) ipc.ActorRow {
 		ActorID: a.ID.String(), ClassName: a.Class, State: a.State, JobID: a.ID.Job().String(), Name: a.Name,
 		Namespace: a.Namespace, PeerID: a.Peer, PID: a.PID, Resources: sched.Shape(a.Options), Restarts: a.Restarts,
 		KeepAlive: a.KeepAlive, Repr: strings.ToValidUTF8(a.Repr, "?"), Calls: a.Calls, Reason: a.Reason,
-		Created: a.Created,
+		Created: a.Created, Selector: msg.Required(&a.Options.Strategy),
+	}
+	if m := a.Options.Group; m != nil {
+		row.GroupID = m.ID.String()
 	}
 	if a.Death != nil {
 		cause := a.Death.Message
+		if _, rest, named := strings.Cut(cause, "("+row.ActorID+") died: "); named { // as the row does
+			cause = rest
+		}
 		inner := history.FailureOf(&msg.Value{Bytes: a.Death.Inner})
 		if inner != nil && !strings.Contains(cause, inner.Message) {
 			cause += ": " + inner.Message
@@ -49,13 +78,13 @@ func actorRow(a *msg.Actor) ipc.ActorRow {
 // actorRows lists the actors of this peer's jobs.
 func (in *Inspector) actorRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ActorRow], error) {
 	in.state.Lock()
-	living := in.core.Actors()
+	known := slices.DeleteFunc(in.core.Actors(), func(a msg.Actor) bool { return isProxy(&a) })
 	in.state.Unlock()
 	rows := in.book.DeadActors()
-	for i := range living {
-		rows = append(rows, actorRow(&living[i]))
+	for i := range known {
+		rows = append(rows, actorRow(&known[i]))
 	}
-	return filtered(q, mergeActors(rows), in.redactActors(a))
+	return filteredHere(in, q, mergeActors(rows), in.redactActors(a))
 }
 
 // mergeActors lists each actor once: the living before the dead, and the newest first.
@@ -92,8 +121,8 @@ func (in *Inspector) explainActor(ctx context.Context, a *Asker, x *ipc.Explanat
 		return
 	}
 	body, err := in.ask(ctx, a, &ipc.Query{Op: ipc.QueryActors, Filters: []string{"actor_id=" + x.Task.ActorID}})
-	rows, ok := body.(*ipc.Rows[ipc.ActorRow])
-	if err != nil || !ok || len(rows.Rows) == 0 {
+	var rows ipc.Rows[ipc.ActorRow] // body is still encoded if another peer has answered
+	if err != nil || ipc.Unmarshal(ipc.Marshal(body), &rows) != nil || len(rows.Rows) == 0 {
 		return // its owner is gone, or has forgotten it
 	}
 	r := &rows.Rows[0]
@@ -114,15 +143,13 @@ func (in *Inspector) explainActor(ctx context.Context, a *Asker, x *ipc.Explanat
 // actorMetrics reports the actors of this peer's jobs, and the processes of actors here.
 func (in *Inspector) actorMetrics(s scrape.Sink) {
 	in.state.Lock()
-	all, processes := in.core.Actors(), in.core.Counts().Actors
+	all, processes := in.livingActors(), in.core.Counts().Actors
 	deaths, restarts := in.book.ActorTotals()
 	in.state.Unlock()
 	states, calls := map[string]int{}, 0
 	for i := range all {
-		if a := &all[i]; a.State != msg.ActorDead {
-			states[a.State]++
-			calls, restarts = calls+a.Calls, restarts+a.Restarts
-		}
+		states[all[i].State]++
+		calls, restarts = calls+all[i].Calls, restarts+all[i].Restarts
 	}
 	for _, state := range []string{msg.ActorAwaitsArgs, msg.ActorPending, msg.ActorAlive, msg.ActorRestarting} {
 		s.Gauge("actors", "Living actors of this peer's jobs, by state.", float64(states[state]), "state", state)

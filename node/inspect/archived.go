@@ -38,16 +38,29 @@ func askedOf(q *ipc.Query) raygo.JobID {
 			id, _ := raygo.ParseJobID(q.ID[:2*len(raygo.JobID{})]) // zero if it is malformed
 			return id
 		}
-	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline:
+	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline, ipc.QueryActors, ipc.QueryGroups:
 		for _, f := range q.Filters {
 			if text, ok := strings.CutPrefix(f, "job_id="); ok && (q.Op != ipc.QuerySummary || q.ID != "objects") {
 				id, _ := raygo.ParseJobID(text)
 				return id
 			}
 		}
+		if q.Op == ipc.QueryGroups { // the tasks and actors in a group may be of any job
+			return groupAsked(q).Job()
+		}
+		return idAsked(q, "actor_id").Job()
 	}
 	return raygo.JobID{}
 }
+
+// onlyArchived reports whether this peer's archive has the whole answer to a question. The actors and
+// groups of a detached job may live on under another owner.
+func (in *Inspector) onlyArchived(q *ipc.Query) bool {
+	r := in.book.Job(askedOf(q))
+	return r != nil && r.Past && !(isAboutActors(q) && history.MayGoOn(r))
+}
+
+func isAboutActors(q *ipc.Query) bool { return q.Op == ipc.QueryActors || q.Op == ipc.QueryGroups }
 
 // isArchived reports whether a job ended before this peer started.
 func (in *Inspector) isArchived(id raygo.JobID) bool {
@@ -139,8 +152,11 @@ func (in *Inspector) unfinished() *archive.Running {
 		}
 		u := r.Jobs[cl.Job.String()]
 		if u.Tasks == nil {
-			u.Tasks = map[string]int{}
+			u.Tasks, u.Types = map[string]int{}, map[string]string{}
 			r.Jobs[cl.Job.String()] = u
+		}
+		if cl.Type() != ipc.NormalTask {
+			u.Types[k.Function] = cl.Type()
 		}
 		for _, tasks := range k.States {
 			u.Tasks[k.Function] += tasks
@@ -161,13 +177,44 @@ func (in *Inspector) unfinished() *archive.Running {
 		}
 		begun++
 		u.Tasks[v.Function]--
+		cl := in.state.Class(v.Class)
 		u.Begun = append(u.Begun, archive.Attempt{
 			Task: v.ID, Parent: v.Parent, Class: &archive.Class{
-				Function: v.Function, Resources: in.state.Class(v.Class).Demand,
+				Function: v.Function, Resources: cl.Demand, Actor: v.Actor, Group: cl.Group(),
 			}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
 			State: raygo.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
 		})
 		r.Jobs[id] = u
 	})
 	return r
+}
+
+// version is what must change of an actor or a placement group for the archive to get another row of it.
+type version struct {
+	state  string
+	starts int // restarts or repairs
+}
+
+// changed describes the living actors and the placement groups that have changed since its last call.
+func (in *Inspector) changed() (rows archive.Rows) {
+	in.state.Lock()
+	actors, groups := in.livingActors(), in.core.Groups()
+	in.state.Unlock()
+	before := in.written
+	in.written = make(map[raygo.TaskID]version, len(actors)+len(groups))
+	differs := func(id raygo.TaskID, v version) bool {
+		in.written[id] = v
+		return before[id] != v
+	}
+	for i := range actors {
+		if a := &actors[i]; differs(a.ID, version{a.State, a.Restarts}) {
+			rows.Actors = append(rows.Actors, actorRow(a))
+		}
+	}
+	for i := range groups {
+		if g := &groups[i]; differs(g.ID, version{g.State, g.Repairs}) {
+			rows.Groups = append(rows.Groups, groupRow(g))
+		}
+	}
+	return rows
 }

@@ -56,7 +56,12 @@ func inWords(x *ipc.Explanation, detail bool) {
 // attemptText tells of one attempt in a line.
 func attemptText(r *ipc.TaskRow) string {
 	text := "first attempt: " + r.State
-	if r.Attempt > 0 {
+	switch creates := r.Type == ipc.ActorCreationTask; {
+	case creates && r.Attempt == 0:
+		text = "constructor: " + r.State
+	case creates:
+		text = fmt.Sprintf("constructor, restart %d: %s", r.Attempt, r.State)
+	case r.Attempt > 0:
 		text = fmt.Sprintf("retry %d: %s", r.Attempt, r.State)
 	}
 	where := ""

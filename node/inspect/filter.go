@@ -73,6 +73,27 @@ func filtered[R any](q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], err
 	return &f.rows, nil
 }
 
+// filteredHere is filtered for rows that may come from the archive, and says so if they do.
+func filteredHere[R any](in *Inspector, q *ipc.Query, rows []R, redact func(*R)) (*ipc.Rows[R], error) {
+	answer, err := filtered(q, rows, redact)
+	if err == nil {
+		answer.Peers = in.alone()
+	}
+	return answer, err
+}
+
+// idAsked is the ID of a task, an actor or a group that a question's filters require in a column; zero if
+// they require none.
+func idAsked(q *ipc.Query, column string) raygo.TaskID {
+	for _, filter := range q.Filters {
+		c, _ := parseCondition(filter) // newFilter reports a malformed one
+		if id, err := raygo.ParseTaskID(c.value); err == nil && c.column == column && !c.not {
+			return id
+		}
+	}
+	return raygo.TaskID{}
+}
+
 // fixedWords maps the columns with a fixed vocabulary to their letter case, so that filters ignore
 // case.
 var fixedWords = map[string]func(string) string{

@@ -32,7 +32,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	if in.cfg.Reader {
 		return in.askThrough(ctx, a, q, peers)
 	}
-	if in.isArchived(askedOf(q)) {
+	if in.onlyArchived(q) {
 		return in.askHere(ctx, a, q)
 	}
 	if answer, err := in.askKeeper(ctx, a, q); answer != nil || err != nil {

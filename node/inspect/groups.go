@@ -16,13 +16,12 @@ import (
 
 // Only the owner of its job reports a placement group.
 
-// maxEndedGroups bounds the groups that are kept of jobs that have ended. The oldest go first.
-const maxEndedGroups = 1000
-
 // GroupsEnded keeps the placement groups of a job that has ended. The loop is held.
 func (in *Inspector) GroupsEnded(e *msg.GroupsEnded) {
-	in.endedGroups = append(in.endedGroups, e.Groups...)
-	in.endedGroups = slices.Delete(in.endedGroups, 0, max(0, len(in.endedGroups)-maxEndedGroups))
+	for i := range e.Groups {
+		row := groupRow(&e.Groups[i])
+		in.book.GroupEnded(&row)
+	}
 }
 
 func groupRow(g *msg.Group) ipc.GroupRow {
@@ -55,32 +54,26 @@ func schedulingState(g *msg.Group) string {
 }
 
 // groupAsked is the one group that a question's filters allow; zero if they allow several.
-func groupAsked(q *ipc.Query) raygo.TaskID {
-	for _, filter := range q.Filters {
-		c, _ := parseCondition(filter) // newFilter reports a malformed one
-		if id, err := raygo.ParseTaskID(c.value); err == nil && c.column == "placement_group_id" && !c.not {
-			return id
-		}
-	}
-	return raygo.TaskID{}
-}
+func groupAsked(q *ipc.Query) raygo.TaskID { return idAsked(q, "placement_group_id") }
 
 // groupRows lists the placement groups of this peer's jobs.
 func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow], error) {
 	in.state.Lock()
-	var groups []msg.Group
-	if g, ok := in.core.Group(groupAsked(q)); ok {
-		groups = append(groups, g)
-	} else {
-		groups = append(in.core.Groups(), in.endedGroups...)
+	one, found := in.core.Group(groupAsked(q))
+	groups := []msg.Group{one}
+	if !found {
+		groups = in.core.Groups()
 	}
 	in.state.Unlock()
-	rows := make([]ipc.GroupRow, len(groups))
+	var rows []ipc.GroupRow
+	if !found {
+		rows = in.book.EndedGroups()
+	}
 	for i := range groups {
-		rows[i] = groupRow(&groups[i])
+		rows = append(rows, groupRow(&groups[i]))
 	}
 	sees := in.seesInto(a.Caller)
-	return filtered(q, mergeGroups(rows), func(r *ipc.GroupRow) {
+	return filteredHere(in, q, mergeGroups(rows), func(r *ipc.GroupRow) {
 		if r.State == msg.GroupRemoved && !sees(r.JobID) { // it may quote how the program ended
 			r.Reason = ""
 		}

@@ -120,13 +120,12 @@ type Inspector struct {
 	names functionNames
 	dead  []ipc.WorkerRow // guarded by the lock of state
 
-	endedGroups []msg.Group // likewise
-
 	// Long answers under way. Those for the cluster wait for parts from other peers, so the two
 	// must not share a bound.
 	lists, parts lists
 
-	archiver *history.Archiver // nil without an archive
+	archiver *history.Archiver        // nil without an archive
+	written  map[raygo.TaskID]version // of the actors and groups that it has; its goroutine owns this
 	lookback lookback
 	archived bool // it knows one archived job and nothing else: see openArchived
 	cut      bool // and the history of that job is damaged
@@ -145,7 +144,7 @@ func New(cfg Config) (in *Inspector, err error) {
 	if cfg.HistoryDir != "" {
 		in.archiver, err = history.OpenArchiver(history.ArchiveConfig{
 			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
-			Registerer: cfg.Registerer, Logger: cfg.Logger,
+			Changed: in.changed, Registerer: cfg.Registerer, Logger: cfg.Logger,
 		})
 		if errors.Is(err, format.ErrNewer) {
 			in.log.Error("this run keeps no history on disk", "err", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// answerLogs sends what a task or a job has written; with Follow it goes on
+// answerLogs sends what a task, an actor or a job has written; with Follow it goes on
 // until that has ended. With Page it sends one page.
 func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.LogChunk, error) {
 	job, task, err := in.whoseLog(q.ID)

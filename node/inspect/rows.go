@@ -143,8 +143,9 @@ func (in *Inspector) workersNow() []ipc.WorkerRow {
 			PID: v.PID, State: v.State, JobID: v.Job.String(), FuncName: v.Func, PeerID: in.id, Calls: v.Calls,
 		}
 		r.WorkerID = workerName(v.ID)
-		if !v.Task.IsZero() {
-			r.TaskID = v.Task.String()
+		r.TaskID, r.ActorID = idText(v.Task), idText(v.Actor)
+		if r.State == "BUSY" && in.isIdleActor(&v) {
+			r.State, r.TaskID, r.FuncName = "IDLE", "", ""
 		}
 		if w, ok := in.state.Worker(v.ID); ok {
 			r.Program, r.GPUIDs, r.Started = w.Program, w.GPUs, w.Started

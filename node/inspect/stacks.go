@@ -36,6 +36,7 @@ func (in *Inspector) probedWorkers() []probed {
 		}
 		row := ipc.StackRow{FuncName: v.Func, JobID: v.Job.String(), PeerID: in.id, WorkerPID: v.PID, Started: v.Began}
 		row.TaskID, row.ActorID = idText(v.Task), idText(v.Actor)
+		row.Idle = in.isIdleActor(&v)
 		all = append(all, probed{row, v.Job, w.Probe})
 	}
 	return all
@@ -86,9 +87,15 @@ func isAsked(row *ipc.StackRow, prefix string) bool {
 	return row.TaskID != "" && (strings.HasPrefix(row.TaskID, prefix) || strings.HasPrefix(row.ActorID, prefix))
 }
 
-// boundStacks orders rows by age, and keeps as many as fit an answer.
+// boundStacks orders rows by age, with idle actors last, and keeps as many as fit an answer.
 func boundStacks(rows *ipc.Rows[ipc.StackRow]) *ipc.Rows[ipc.StackRow] {
 	slices.SortFunc(rows.Rows, func(a, b ipc.StackRow) int {
+		switch {
+		case a.Idle && !b.Idle:
+			return 1
+		case b.Idle && !a.Idle:
+			return -1
+		}
 		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.TaskID, b.TaskID))
 	})
 	size := 0

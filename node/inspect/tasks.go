@@ -331,6 +331,9 @@ func testOf(c condition, self string) func(*history.Attempt) bool {
 	case "task_id":
 		task, err := raygo.ParseTaskID(c.value)
 		return func(r *history.Attempt) bool { return err == nil && r.Task == task }
+	case "actor_id":
+		actor, err := raygo.ParseTaskID(c.value)
+		return func(r *history.Attempt) bool { return (err == nil || c.value == "") && r.Actor == actor }
 	case "number":
 		return isNumber(c.value, func(r *history.Attempt) int { return int(r.Task.Seq()) })
 	case "parent_task_id":

@@ -58,6 +58,9 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	in.state.Lock()
 	for _, v := range in.core.Workers() {
 		if w, ok := in.state.Worker(v.ID); ok {
+			if in.isIdleActor(&v) {
+				v.Task = raygo.TaskID{}
+			}
 			s.Worker(&v, w.Quiet, w.WaitsSince)
 		}
 	}

@@ -16,12 +16,14 @@ import (
 
 // Each log file has an index file. Its first line is the identity that the job belongs to. The rest
 // are marks: a task ID, and the offset from which that task wrote. After a restart the index is the
-// only way to find a task's output.
+// only way to find a task's output. In the file of an actor, the first mark has the actor's ID and the
+// offset wholeFile.
 
 const (
 	marksSuffix = ".tasks"
 	markSize    = len(raygo.TaskID{}) + 8
 	maxMarks    = 100_000 // per file; later output is attributed only to the job
+	wholeFile   = -1
 )
 
 // openMarks creates a log's index file.
@@ -42,6 +44,19 @@ func (f *logFile) mark(task raygo.TaskID, from int64) error {
 		task = raygo.TaskID{}
 	}
 	f.writes = task
+	return f.writeMark(task, from)
+}
+
+// markActor notes that the worker is an actor, if that is new. No task has run in it before.
+func (f *logFile) markActor(actor raygo.TaskID) error {
+	if actor == f.actor {
+		return nil
+	}
+	f.actor = actor
+	return f.writeMark(actor, wholeFile)
+}
+
+func (f *logFile) writeMark(task raygo.TaskID, from int64) error {
 	_, err := f.marks.Write(binary.LittleEndian.AppendUint64(task[:], uint64(from)))
 	return err
 }
@@ -80,7 +95,12 @@ func (l *Files) openOld(path string) (job raygo.JobID, identity string, err erro
 	f.size = st.Size()
 	l.order = append(l.order, f)
 	// Without an index the identity stays empty, and only holders of the cluster's key may read.
-	_ = f.eachMark(func(raygo.TaskID, int64) bool { return false }, &identity)
+	_ = f.eachMark(func(first raygo.TaskID, from int64) bool {
+		if from == wholeFile {
+			f.actor = first
+		}
+		return false
+	}, &identity)
 	return f.job, identity, nil
 }
 

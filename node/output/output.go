@@ -34,8 +34,9 @@ type Worker struct {
 	ID       msg.WorkerID
 	PID      int
 	Job      raygo.JobID
-	Identity string // that the job belongs to
-	Script   bool   // it runs the program of a submitted job
+	Identity string       // that the job belongs to
+	Script   bool         // it runs the program of a submitted job
+	Actor    raygo.TaskID // that it is; zero for none
 }
 
 // Files holds the output of a peer's workers. It is safe for concurrent use.
@@ -60,6 +61,7 @@ type logFile struct {
 	part   int
 	path   string
 	job    raygo.JobID
+	actor  raygo.TaskID // whose process wrote the whole file; zero for none
 	f      *os.File
 	size   int64
 
@@ -146,7 +148,7 @@ func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte)
 	from := f.size
 	f.size += int64(n)
 	l.burst(f, task, function, from)
-	if err := f.mark(task, from); err != nil {
+	if err := errors.Join(f.markActor(w.Actor), f.mark(task, from)); err != nil {
 		return err
 	}
 	if !task.IsZero() {

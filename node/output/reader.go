@@ -19,8 +19,8 @@ const maxLogRead = 1 << 20
 // logGone takes the place of output that is no longer kept.
 const logGone = "(raygo: older output is no longer stored)\n"
 
-// Reader reads the output of a task or a job in pieces of whole lines. It can continue when more is
-// written.
+// Reader reads the output of a task, an actor or a job in pieces of whole lines. It can continue when
+// more is written.
 type Reader struct {
 	l    *Files
 	task raygo.TaskID
@@ -31,15 +31,17 @@ type Reader struct {
 	by   *burst           // who wrote the piece that was read last, of a job
 	pid  int
 	gone bool // logGone has been returned
+
+	wholeFiles bool // it reads a job or an actor
 }
 
-// logPart is a segment and, when a whole job is read, its burst.
+// logPart is a segment and, when whole files are read, its burst.
 type logPart struct {
 	segment
 	by burst
 }
 
-// OfTask reads what a task wrote.
+// OfTask reads what a task wrote. For the task that creates an actor, that is all that the actor wrote.
 func (l *Files) OfTask(task raygo.TaskID) *Reader {
 	return &Reader{l: l, task: task, old: l.oldSegments(task), done: map[string]int64{}}
 }
@@ -87,8 +89,8 @@ func (r *Reader) Next() ([]byte, error) {
 	}
 }
 
-// parts lists the unread segments: a task's in file order, a job's by time. Output of earlier runs
-// comes first.
+// parts lists the unread segments: a task's in file order, a job's or an actor's by time. Output of
+// earlier runs comes first.
 func (r *Reader) parts() (all []logPart) {
 	r.l.mu.Lock()
 	defer r.l.mu.Unlock()
@@ -97,14 +99,18 @@ func (r *Reader) parts() (all []logPart) {
 			all = append(all, s)
 		}
 	}
+	wanted := func(f *logFile) bool { return f.job == r.job }
 	if !r.task.IsZero() {
+		wanted = func(f *logFile) bool { return f.actor == r.task }
+	}
+	if r.wholeFiles = r.task.IsZero() || slices.ContainsFunc(r.l.order, wanted); !r.wholeFiles {
 		for _, s := range slices.Concat(r.old, r.l.segments[r.task]) {
 			add(logPart{segment: s})
 		}
 		return all
 	}
 	for _, f := range r.l.order {
-		if f.job != r.job {
+		if !wanted(f) {
 			continue
 		}
 		if len(f.bursts) == 0 {
@@ -128,7 +134,7 @@ func (r *Reader) AddTo(c *ipc.LogChunk, b []byte, peer string) {
 	for line := range strings.Lines(Text(b)) {
 		c.Lines = append(c.Lines, strings.TrimSuffix(line, "\n"))
 	}
-	if r.task.IsZero() {
+	if r.wholeFiles {
 		c.By = append(c.By, ipc.LogSource{
 			Lines: len(c.Lines) - before, Function: r.by.function, PID: r.pid, Peer: peer, Time: r.by.at,
 		})

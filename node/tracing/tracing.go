@@ -86,6 +86,12 @@ func attemptSpan(r *history.Attempt, peer string, in ipc.SpanContext) otlp.Span 
 	if r.Number > 0 {
 		s.Link = ipc.AttemptSpan(r.Task, r.Number-1)
 	}
+	if !r.Actor.IsZero() {
+		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "raygo.actor", Text: r.Actor.String()})
+	}
+	if group := r.Class.Group(); !group.IsZero() {
+		s.Attributes = append(s.Attributes, otlp.Attribute{Key: "raygo.placement_group", Text: group.String()})
+	}
 	if r.Started > 0 {
 		s.Attributes = append(s.Attributes,
 			otlp.Attribute{Key: "raygo.waited_ms", Number: (r.Started - r.Created) / 1e6})

@@ -32,4 +32,7 @@ type ActorRow struct {
 	Reason     string             `cbor:"15,keyasint,omitempty" json:"reason,omitempty"` // why it waits
 	Created    time.Time          `cbor:"16,keyasint,omitempty" json:"creation_time"`
 	Ended      time.Time          `cbor:"17,keyasint,omitempty" json:"end_time,omitzero"`
+	GroupID    string             `cbor:"18,keyasint,omitempty" json:"placement_group_id,omitempty"`
+	// Selector is as in Demand.
+	Selector string `cbor:"19,keyasint,omitempty" json:"label_selector,omitempty"`
 }

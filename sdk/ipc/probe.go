@@ -44,6 +44,7 @@ type StackRow struct {
 	Stack     string    `cbor:"7,keyasint,omitempty" json:"stack"`
 	Error     string    `cbor:"8,keyasint,omitempty" json:"error"` // why there is no stack
 	ActorID   string    `cbor:"9,keyasint,omitempty" json:"actor_id,omitempty"`
+	Idle      bool      `cbor:"10,keyasint,omitempty" json:"idle,omitempty"` // an actor that runs no call
 }
 
 // DebugRequest is a turn of a conversation with a debugger. The peer keeps no state about who asks, so

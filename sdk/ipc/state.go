@@ -61,6 +61,8 @@ type TaskRow struct {
 	Number int `cbor:"22,keyasint,omitempty" json:"number"`
 	// ActorID is the actor that it creates or calls.
 	ActorID string `cbor:"23,keyasint,omitempty" json:"actor_id,omitempty"`
+	// GroupID is the placement group in which it takes its resources.
+	GroupID string `cbor:"24,keyasint,omitempty" json:"placement_group_id,omitempty"`
 }
 
 // ObjectRow is one object.
@@ -168,6 +170,7 @@ type WorkerRow struct {
 	Started  time.Time `cbor:"10,keyasint" json:"start_time"`
 	Calls    int       `cbor:"11,keyasint" json:"calls"`
 	RSS      int64     `cbor:"12,keyasint" json:"rss"`
+	ActorID  string    `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"` // that it is
 
 	// Only a dead worker has these. It has Crashed if its peer did not ask it to end. Exit is the exit
 	// code or signal, and after a crash the last line on stderr.
@@ -222,6 +225,8 @@ type JobRow struct {
 	Submitted bool `cbor:"30,keyasint,omitempty" json:"submitted,omitempty"`
 	// ExitCode is that of a submitted program, once it has ended by itself.
 	ExitCode *int `cbor:"31,keyasint,omitempty" json:"exit_code,omitempty"`
+	// ProgramState is the final state of its program, while the job stays for its detached actors.
+	ProgramState string `cbor:"32,keyasint,omitempty" json:"program_state,omitempty"`
 }
 
 // Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The
@@ -296,7 +301,7 @@ type LogChunk struct {
 	Ran []string `cbor:"2,keyasint,omitempty" json:"-"`
 	// Missing lists the peers whose lines are missing because they did not answer.
 	Missing []string `cbor:"3,keyasint,omitempty" json:"missing,omitempty"`
-	// By has the source of each run of lines in a job's output, in order.
+	// By has the source of each run of lines in a job's or an actor's output, in order.
 	By []LogSource `cbor:"4,keyasint,omitempty" json:"by,omitempty"`
 	// Next is where a page ends, for Query.Page. More says that the peer has further lines, or waits for
 	// them. Both are set only in a single peer's answer to a question with a Page.

@@ -78,6 +78,7 @@ func (j *Job) describeHost(r *ipc.JobRow, keptAlive int) {
 		how += " (" + end.Reason + ")"
 	}
 	r.State, r.Reason = ipc.JobDetached, how+"; "+stays
+	r.ProgramState = end.State
 	if r.Submitted {
 		r.State, r.ExitCode = end.State, j.exitCode
 	}

@@ -103,6 +103,9 @@ func (w *worker) KeepStack(r *ipc.Result) {
 // source names the worker as a writer of output. The loop is held, or the process has started.
 func (w *worker) source() output.Worker {
 	s := output.Worker{ID: w.id, Job: w.job.ID, Identity: w.job.BelongsTo, Script: w.script.Load() != nil}
+	if a := w.actor.Load(); a != nil {
+		s.Actor = a.id
+	}
 	if w.process != nil {
 		s.PID = w.process.PID()
 	}
