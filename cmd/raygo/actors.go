@@ -1,7 +1,17 @@
 package main
 
 import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,9 +32,108 @@ var actorColumns = []show.Column[ipc.ActorRow]{
 		Head: "required_resources", Detail: true,
 		Cell: func(r ipc.ActorRow) string { return show.Quantities(r.Resources) },
 	},
+	{Head: "placement_group_id", Detail: true, Cell: func(r ipc.ActorRow) string { return r.GroupID }},
+	{Head: "is_detached", Detail: true, Cell: func(r ipc.ActorRow) string { return fmt.Sprint(r.KeepAlive) }},
 	{Head: "repr_name", Detail: true, Cell: func(r ipc.ActorRow) string { return r.Repr }},
 	{Head: "creation_time", Detail: true, Cell: func(r ipc.ActorRow) string { return show.Time(r.Created) }},
 	{Head: "end_time", Detail: true, Cell: func(r ipc.ActorRow) string { return show.Time(r.Ended) }},
 	{Head: "reason", Detail: true, Cell: func(r ipc.ActorRow) string { return r.Reason }},
 	{Head: "death_cause", Detail: true, Cell: func(r ipc.ActorRow) string { return r.DeathCause }},
+}
+
+// actorNamed returns the ID of the living actor that has a name, or else of the latest dead one. It
+// returns "" if no actor has had the name, or if that is empty or a whole ID.
+func actorNamed(ctx context.Context, c *ask.Client, name string) (string, error) {
+	_, notHex := hex.DecodeString(name)
+	if name == "" || notHex == nil && (len(name) == jobIDs.whole || len(name) == taskIDs.whole) {
+		return "", nil
+	}
+	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: []string{"name=" + name}})
+	if err != nil || len(rows.Rows) == 0 { // a peer of the first release refuses the question
+		return "", nil
+	}
+	var living []string
+	for i := range rows.Rows {
+		if r := &rows.Rows[i]; r.State != msg.ActorDead {
+			living = append(living, r.ActorID)
+		}
+	}
+	if len(living) > 1 { // in different namespaces
+		return "", ambiguous("actor", name, living)
+	}
+	return rows.Rows[0].ActorID, nil
+}
+
+// resolveOrActor is resolve for a command that takes an actor too, by its ID or by its name. A name comes
+// before a prefix of an ID, since it is whole.
+func resolveOrActor(ctx context.Context, c *ask.Client, text string, kinds ...idKind) (string, error) {
+	if id, err := actorNamed(ctx, c, text); id != "" || err != nil {
+		return id, err
+	}
+	id, err := resolve(ctx, c, text, kinds...)
+	if err != nil { // lists of tasks may have forgotten the constructor
+		if actor, unknown := resolve(ctx, c, text, actorIDs); unknown == nil {
+			return actor, nil
+		}
+	}
+	return id, err
+}
+
+// actorExplanation is what explain says of an actor whose constructor has no record.
+type actorExplanation struct {
+	Actor ipc.ActorRow `json:"actor"`
+}
+
+// explainActor returns nil if there is no actor with that ID, prefix or name.
+func explainActor(ctx context.Context, c *ask.Client, text string) *actorExplanation {
+	id, err := resolveOrActor(ctx, c, text, actorIDs)
+	if err != nil {
+		return nil
+	}
+	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: []string{"actor_id=" + id}})
+	if err != nil || len(rows.Rows) == 0 {
+		return nil
+	}
+	return &actorExplanation{Actor: rows.Rows[0]}
+}
+
+func (e *actorExplanation) print(w io.Writer) { show.Fields(w, e.Actor, actorColumns) }
+
+// maxSummed is the most rows that a peer gives.
+const maxSummed = 100_000
+
+// summarizeActors counts actors by class and state. A class stands where a summary of tasks has a function.
+func summarizeActors(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error) {
+	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: filters, Limit: maxSummed})
+	if err != nil {
+		return ipc.Summary{}, err
+	}
+	if rows.Truncated {
+		return ipc.Summary{}, fmt.Errorf("there are %d actors, and at most %d can be counted: name a job",
+			rows.Total, maxSummed)
+	}
+	states := map[string]map[string]int{}
+	for i := range rows.Rows {
+		r := &rows.Rows[i]
+		if states[r.ClassName] == nil {
+			states[r.ClassName] = map[string]int{}
+		}
+		states[r.ClassName][r.State]++
+	}
+	sum := ipc.Summary{Time: time.Now(), Total: rows.Total, Peers: rows.Peers}
+	for _, class := range slices.Sorted(maps.Keys(states)) {
+		sum.Groups = append(sum.Groups, ipc.SummaryGroup{FuncName: class, States: states[class]})
+	}
+	return sum, nil
+}
+
+func printActorSummary(w io.Writer, sum *ipc.Summary) {
+	summaryHeader(w, "Actors", sum.Time)
+	fmt.Fprintf(w, "total_actors: %d\n", sum.Total)
+	var rows [][]string
+	for _, g := range sum.Groups {
+		rows = append(rows, []string{g.FuncName, stateCounts(g.States)})
+	}
+	fmt.Fprintf(w, "\n\nTable (group by class):\n%s\n", summaryRule)
+	plainTable(w, []string{"CLASS_NAME", "STATE_COUNTS"}, rows)
 }

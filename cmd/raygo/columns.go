@@ -43,6 +43,8 @@ var (
 		{Head: "error_type", Cell: func(r ipc.TaskRow) string { return r.ErrorType }},
 		{Head: "error_message", Detail: true, Cell: func(r ipc.TaskRow) string { return r.ErrorMessage }},
 		{Head: "reason", Detail: true, Cell: func(r ipc.TaskRow) string { return r.Reason }},
+		{Head: "actor_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.ActorID }},
+		{Head: "placement_group_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.GroupID }},
 	}
 	objectColumns = []show.Column[ipc.ObjectRow]{
 		{Head: "object_id", Cell: func(r ipc.ObjectRow) string { return r.ObjectID }},
@@ -97,6 +99,7 @@ var (
 		{Head: "rss", Cell: func(r ipc.WorkerRow) string { return show.Bytes(r.RSS) }},
 		{Head: "job_id", Cell: func(r ipc.WorkerRow) string { return r.JobID }},
 		{Head: "task_id", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.TaskID }},
+		{Head: "actor_id", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.ActorID }},
 		{Head: "gpu_ids", Detail: true, Cell: func(r ipc.WorkerRow) string { return strings.Join(r.GPUIDs, " ") }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.WorkerRow) string { return show.Time(r.Started) }},
 		{Head: "exit", Detail: true, Cell: func(r ipc.WorkerRow) string { return r.Exit }},

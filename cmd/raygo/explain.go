@@ -15,12 +15,13 @@ import (
 
 func newExplain(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain TASK|GROUP",
-		Short: "Say why a task or a placement group is where it is, or why it waits",
+		Use:   "explain TASK|ACTOR|GROUP",
+		Short: "Say why a task, an actor or a placement group is where it is, or why it waits",
 		Long: `Say why a task is where it is, or why it waits. The output has a line for each
 attempt. If several peers bid for the task, a table shows how long each was
 expected to need.
 
+For an actor, by ID or by name, also say why it waits, restarts or has died.
 For a placement group, show where its bundles are, or why it waits for them.`,
 		Example: "  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
 		Args:    cobra.ExactArgs(1),
@@ -34,6 +35,9 @@ For a placement group, show where its bundles are, or why it waits for them.`,
 			if err == nil {
 				return s.printer(cmd).Value(e, func(w io.Writer) { printExplanation(w, &e) })
 			}
+			if actor := explainActor(cmd.Context(), c, args[0]); actor != nil {
+				return s.printer(cmd).Value(actor, actor.print)
+			}
 			if group := explainGroup(cmd.Context(), c, args[0]); group != nil {
 				return s.printer(cmd).Value(group, group.print)
 			}
@@ -42,8 +46,8 @@ For a placement group, show where its bundles are, or why it waits for them.`,
 	}
 }
 
-func explainTask(ctx context.Context, c *ask.Client, prefix string) (ipc.Explanation, error) {
-	id, err := resolve(ctx, c, prefix, taskIDs)
+func explainTask(ctx context.Context, c *ask.Client, text string) (ipc.Explanation, error) {
+	id, err := resolveOrActor(ctx, c, text, taskIDs)
 	if err != nil {
 		return ipc.Explanation{}, err
 	}
@@ -59,7 +63,7 @@ func printExplanation(w io.Writer, e *ipc.Explanation) {
 	if e.Detail == nil || len(e.Detail.Bids) < 2 {
 		return
 	}
-	fmt.Fprintln(w, "\nExpected time at each peer. Unless the call has a strategy, the fastest with room wins; "+
+	fmt.Fprintln(w, "\nExpected time at each peer. Unless the call has a strategy, the fastest free one wins; "+
 		"near ties are broken at random:")
 	columns := []show.Column[ipc.Bid]{
 		{Head: "peer_id", Cell: func(b ipc.Bid) string { return b.PeerID }},

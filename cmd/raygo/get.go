@@ -46,7 +46,11 @@ func getOne[R any](s *shared, what, op string, print func(io.Writer, R), among i
 				return err
 			}
 			defer c.Close()
-			id, err := resolve(cmd.Context(), c, args[0], among)
+			find := resolve
+			if op == ipc.QueryActors {
+				find = resolveOrActor
+			}
+			id, err := find(cmd.Context(), c, args[0], among)
 			if err != nil {
 				return err
 			}

@@ -15,13 +15,14 @@ import (
 func newLogs(s *shared) *cobra.Command {
 	follow, raw := false, false
 	cmd := &cobra.Command{
-		Use:   "logs TASK|JOB",
-		Short: "Print what a task, or all tasks of a job, wrote to stdout and stderr",
-		Long: `Print what a task, or all tasks of a job, wrote to stdout and stderr.
+		Use:   "logs TASK|ACTOR|JOB",
+		Short: "Print what a task, an actor or a job wrote to stdout and stderr",
+		Long: `Print what a task, an actor or a job wrote to stdout and stderr. ACTOR is an ID or a
+name. Its output is that of its constructor and all its calls, across restarts.
 
-A job's lines are ordered by time, to a tenth of a second. Each names the function,
-process and peer that wrote it. Lines from before a peer's last restart come first,
-without the function. -f prints new lines as they are written.`,
+The lines of an actor or a job are ordered by time, to a tenth of a second. Each names
+the function, process and peer that wrote it. Lines from before a peer's last restart
+come first, without the function. -f prints new lines as they are written.`,
 		Example: "  raygo logs 4f1b… -f\n  raygo logs 4f1b… --raw | grep total",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -30,7 +31,7 @@ without the function. -f prints new lines as they are written.`,
 				return err
 			}
 			defer c.Close()
-			id, err := resolve(cmd.Context(), c, args[0], jobIDs, taskIDs)
+			id, err := resolveOrActor(cmd.Context(), c, args[0], jobIDs, taskIDs)
 			if err != nil {
 				return err
 			}
@@ -62,8 +63,8 @@ without the function. -f prints new lines as they are written.`,
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false,
-		"print new lines until the task or job ends")
-	cmd.Flags().BoolVar(&raw, "raw", false, "print a job's lines without function, process and peer")
+		"print new lines until the task, actor or job ends")
+	cmd.Flags().BoolVar(&raw, "raw", false, "print lines without function, process and peer")
 	return cmd
 }
 

@@ -19,11 +19,12 @@ import (
 
 func newStack(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "stack [TASK|JOB]",
-		Short: "Show where running tasks are, on all peers",
+		Use:   "stack [TASK|ACTOR|JOB]",
+		Short: "Show where running tasks and actors are, on all peers",
 		Long: `Print the stack of each running Go and Python task, oldest first, with the threads
 and goroutines that it started. Tasks keep running. It also works for a task in an
-endless loop or in native code.
+endless loop or in native code. An actor, given by ID or by name, has one stack for all
+its calls. Idle actors come last.
 
 Without an address, the private peers of your programs are asked too.`,
 		Example: "  raygo stack\n  raygo stack 4f1b…",
@@ -34,13 +35,16 @@ Without an address, the private peers of your programs are asked too.`,
 				return err
 			}
 			defer peers.close()
-			id := strings.Join(args, "")
+			id, err := peers.actorOrPrefix(cmd.Context(), strings.Join(args, ""))
+			if err != nil {
+				return err
+			}
 			rows, _, err := peers.stacks(cmd.Context(), ipc.QueryStacks, id)
 			if err != nil {
 				return err
 			}
 			if id != "" && rows.Total == 0 {
-				return fmt.Errorf("no running task or job has an ID that begins with %s (%s)", id,
+				return fmt.Errorf("no running task, actor or job has an ID that begins with %s (%s)", id,
 					show.Answered(rows.Peers))
 			}
 			return s.printer(cmd).Value(rows, func(w io.Writer) { printStacks(w, "running tasks", &rows) })
@@ -49,15 +53,24 @@ Without an address, the private peers of your programs are asked too.`,
 }
 
 func printStacks(w io.Writer, what string, rows *ipc.Rows[ipc.StackRow]) {
+	idle := 0
 	for i := range rows.Rows {
 		r := &rows.Rows[i]
-		fmt.Fprintf(w, "%s, running for %s\n", describeTask(r), show.Duration(max(time.Since(r.Started), 0)))
+		if r.Idle {
+			idle++
+			fmt.Fprintf(w, "actor %s (pid %d, peer %s), idle\n", r.ActorID, r.WorkerPID, shortPeer(r.PeerID))
+		} else {
+			fmt.Fprintf(w, "%s, running for %s\n", describeTask(r), show.Duration(max(time.Since(r.Started), 0)))
+		}
 		for line := range strings.SplitSeq(strings.TrimRight(r.Stack+r.Error, "\n"), "\n") {
 			fmt.Fprintln(w, strings.TrimRight("  "+line, " "))
 		}
 		fmt.Fprintln(w)
 	}
-	count := show.Many(rows.Total, what)
+	count := show.Many(rows.Total-idle, what)
+	if idle > 0 {
+		count += " and " + show.Many(idle, "idle actors")
+	}
 	if rows.Truncated {
 		count = fmt.Sprintf("%s of %s shown (name a job or task for others)", show.Count(len(rows.Rows)), count)
 	}
@@ -65,9 +78,14 @@ func printStacks(w io.Writer, what string, rows *ipc.Rows[ipc.StackRow]) {
 }
 
 func describeTask(r *ipc.StackRow) string {
-	return fmt.Sprintf("%s (task %s, pid %d, peer %s)", r.FuncName, r.TaskID, r.WorkerPID,
-		r.PeerID[max(0, len(r.PeerID)-8):])
+	actor := ""
+	if r.ActorID != "" && r.ActorID != r.TaskID {
+		actor = ", actor " + r.ActorID
+	}
+	return fmt.Sprintf("%s (task %s%s, pid %d, peer %s)", r.FuncName, r.TaskID, actor, r.WorkerPID, shortPeer(r.PeerID))
 }
+
+func shortPeer(id string) string { return id[max(0, len(id)-8):] }
 
 // clients are connections to peers that may be in different clusters.
 type clients []*ask.Client
@@ -97,6 +115,16 @@ func (all clients) close() {
 	for _, c := range all {
 		_ = c.Close()
 	}
+}
+
+// actorOrPrefix returns the ID of the actor that has text as its name, or else text.
+func (all clients) actorOrPrefix(ctx context.Context, text string) (string, error) {
+	for _, c := range all {
+		if id, err := actorNamed(ctx, c, text); id != "" || err != nil {
+			return id, err
+		}
+	}
+	return text, nil
 }
 
 // stacks joins the answers to QueryStacks or QueryBreakpoints. through has the client that knows each

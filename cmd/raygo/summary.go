@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -19,18 +20,31 @@ import (
 
 func newSummary(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "summary tasks|objects",
-		Short: "Count tasks or objects by function and state",
+		Use:   "summary tasks|actors|objects",
+		Short: "Count tasks, actors or objects by state",
 		RunE:  subcommandNeeded,
 	}
-	cmd.AddCommand(summaryOf(s, "tasks", printTaskSummary), summaryOf(s, "objects", printObjectSummary))
+	cmd.AddCommand(
+		summaryOf(s, "tasks", "function", summaryAtPeer("tasks"), printTaskSummary),
+		summaryOf(s, "actors", "class", summarizeActors, printActorSummary),
+		summaryOf(s, "objects", "function", summaryAtPeer("objects"), printObjectSummary),
+	)
 	return cmd
 }
 
-func summaryOf(s *shared, what string, print func(io.Writer, *ipc.Summary)) *cobra.Command {
+// summarizer counts what meets the filters.
+type summarizer func(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error)
+
+func summaryAtPeer(what string) summarizer {
+	return func(ctx context.Context, c *ask.Client, filters []string) (ipc.Summary, error) {
+		return ask.One[ipc.Summary](ctx, c, ipc.Query{Op: ipc.QuerySummary, ID: what, Filters: filters})
+	}
+}
+
+func summaryOf(s *shared, what, by string, count summarizer, print func(io.Writer, *ipc.Summary)) *cobra.Command {
 	return &cobra.Command{
 		Use:   what + " [JOB]",
-		Short: "Count " + what + " by function and state, all or those of one job",
+		Short: "Count " + what + " by " + by + " and state, all or those of one job",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)
@@ -42,8 +56,7 @@ func summaryOf(s *shared, what string, print func(io.Writer, *ipc.Summary)) *cob
 			if err != nil {
 				return err
 			}
-			sum, err := ask.One[ipc.Summary](cmd.Context(), c,
-				ipc.Query{Op: ipc.QuerySummary, ID: what, Filters: filters})
+			sum, err := count(cmd.Context(), c, filters)
 			if err != nil {
 				return err
 			}
