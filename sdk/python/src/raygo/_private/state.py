@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from raygo._calls import _cluster
 from raygo._calls._cluster import (
@@ -13,6 +13,12 @@ from raygo._calls._cluster import (
     timeline,
     total_resources_per_node,
 )
+from raygo._protocol._ids import JobID
+
+if TYPE_CHECKING:
+    from raygo.util.state import ActorState
+
+_ALL = 100_000  # rows
 
 __all__ = [
     "actors",
@@ -20,6 +26,7 @@ __all__ = [
     "available_resources_per_node",
     "cluster_resources",
     "current_node_id",
+    "jobs",
     "node_ids",
     "nodes",
     "timeline",
@@ -28,8 +35,53 @@ __all__ = [
 
 
 def actors(actor_id: str | None = None, job_id: object = None, actor_state_name: str | None = None) -> dict[str, Any]:
-    """Return an empty table: this API does not list actors."""
-    return {}
+    """Describe one actor, or by their IDs all of a job or in a state. Times are in milliseconds, 0 for never."""
+    from raygo.util import state  # it imports the driver, which a worker need not load
+
+    job = job_id.hex() if isinstance(job_id, JobID) else job_id
+    wanted = {"actor_id": actor_id, "job_id": job, "state": actor_state_name}
+    filters = [(name, "=", value) for name, value in wanted.items() if value is not None]
+    hosts = {node["NodeID"]: node["NodeManagerAddress"] for node in nodes()}
+    table = {row.actor_id: _entry(row, hosts) for row in state.list_actors(filters=filters, limit=_ALL)}
+    return table if actor_id is None else table.get(actor_id, {})
+
+
+def _entry(actor: ActorState, hosts: dict[str, str]) -> dict[str, Any]:
+    started = (actor.creation_time_ms or 0) if actor.pid else 0
+    return {
+        "ActorID": actor.actor_id,
+        "ActorClassName": actor.class_name,
+        "IsDetached": actor.is_detached,
+        "Name": actor.name,
+        "JobID": actor.job_id,
+        "Address": {"IPAddress": hosts.get(actor.node_id or "", ""), "Port": 0, "NodeID": actor.node_id or ""},
+        "State": actor.state,
+        "NumRestarts": actor.num_restarts,
+        "Timestamp": actor.end_time_ms or started,
+        "StartTime": started,
+        "EndTime": actor.end_time_ms or 0,
+        "DeathCause": actor.death_cause,
+        "Pid": actor.pid,
+    }
+
+
+def jobs() -> list[dict[str, Any]]:
+    """Describe all jobs, oldest first. A job is dead once its program has ended, even if its detached actors live."""
+    from raygo.util import state  # as in actors
+
+    return [
+        {
+            "JobID": job.job_id,
+            "DriverIPAddress": job.driver_info["node_ip_address"],
+            "DriverPid": int(job.driver_info["pid"]),
+            "Timestamp": job.end_time or job.start_time,
+            "StartTime": job.start_time,
+            "EndTime": job.end_time or 0,
+            "IsDead": job.status in ("SUCCEEDED", "FAILED", "STOPPED"),
+            "Entrypoint": job.entrypoint,
+        }
+        for job in reversed(state.list_jobs(limit=_ALL))
+    ]
 
 
 def current_node_id() -> str:

@@ -1,4 +1,4 @@
-"""What tasks, objects, nodes, workers and jobs there are, with Ray's names for the fields.
+"""What tasks, actors, placement groups, objects, nodes, workers and jobs there are, with Ray's names for the fields.
 
 The list functions take filters, triples (field, "=" or "!=", value) that must all hold, and return
 at most limit rows. They raise RayStateApiException if a live peer did not answer, unless
@@ -40,10 +40,12 @@ from raygo.util.state.api import (
     summarize_tasks,
 )
 from raygo.util.state.common import (
+    ActorState,
     JobState,
     ListApiOptions,
     NodeState,
     ObjectState,
+    PlacementGroupState,
     Row,
     StateResource,
     TaskState,
@@ -52,11 +54,13 @@ from raygo.util.state.common import (
 from raygo.util.state.exception import RayStateApiException
 
 __all__ = [
+    "ActorState",
     "JobState",
     "ListApiOptions",
     "ListOptions",
     "NodeState",
     "ObjectState",
+    "PlacementGroupState",
     "RayStateApiException",
     "Row",
     "StateApiClient",

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import re
 import warnings
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
 from raygo._calls import _cluster, _notices
@@ -15,13 +16,17 @@ from raygo._objects._refs import ObjectRef
 from raygo._protocol import _queries
 from raygo.util.state import _source
 from raygo.util.state.common import (
+    BEFORE_RUNNING,
+    QUEUED_AT_ACTOR,
     STATES,
+    ActorState,
     Filter,
     GetApiOptions,
     JobState,
     ListApiOptions,
     NodeState,
     ObjectState,
+    PlacementGroupState,
     Row,
     StateResource,
     SummaryApiOptions,
@@ -37,6 +42,8 @@ _DEAD = "state=DEAD"
 _PAGE = 10_000  # the most rows that a peer gives at a time
 _ROWS, _TOTAL, _TRUNCATED, _PEERS, _NEXT = range(1, 6)  # of Rows in sdk/ipc/state.go
 _MISSING = 3  # of Asked
+_NAME, _COUNTS, _TYPE = 1, 2, 3  # of a SummaryGroup
+_MOST = 100_000  # rows of a list that has no pages
 _COLOUR = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
 
 
@@ -60,7 +67,7 @@ class _List(Generic[R]):
         *,
         exclude_driver: bool = True,
     ) -> list[R]:
-        conditions = list(filters or ())
+        conditions = [(name.lower(), relation, value) for name, relation, value in filters or ()]
         if limit < 1:
             raise ValueError(f"limit is {limit}: it must be at least 1")
         for name, relation, _ in conditions:
@@ -79,30 +86,41 @@ class _List(Generic[R]):
     def __reduce__(self) -> str:
         return self.__name__  # by its name, as a function is
 
+    def _peer_filters(self, name: str, op: str) -> bool:
+        # A peer of the first release refuses these columns, and all its tasks differ from any value.
+        unknown_to_some = self._kind is TaskState and name in ("actor_id", "placement_group_id") and op == "!="
+        return bool(self._fields[name]["column"]) and not unknown_to_some
+
     def _fetch(self, ask: _source.Ask, filters: list[Filter], limit: int, complete: bool) -> list[R]:
         kind, fields = self._kind, self._fields
-        at_peer = [f"{fields[name]['column']}{op}{value}" for name, op, value in filters if fields[name]["column"]]
-        here = [(name, op, value) for name, op, value in filters if not fields[name]["column"]]
+        here = [(name, op, value) for name, op, value in filters if not self._peer_filters(name, op)]
+        at_peer = [
+            f"{fields[name]['column']}{op}{value}" for name, op, value in filters if self._peer_filters(name, op)
+        ]
+        is_alive = functools.cache(functools.partial(_is_alive, ask))
         peers = {} if kind is TaskState else {row[1]: row for row in ask("nodes", limit=_PAGE)[_ROWS] or ()}
         head = ""
         if kind is NodeState:
             head = _cluster.head(list(peers.values()), None if _session.active() else ask("resources")[1])
         rows: list[R] = []
         page = ""
+        most = _MOST if kind in (ActorState, PlacementGroupState) else _PAGE
         while len(rows) < limit:
-            answer = ask(self._what, filters=at_peer, limit=_PAGE if here else min(limit, _PAGE), page=page)
+            answer = ask(self._what, filters=at_peer, limit=most if here else min(limit, most), page=page)
             if complete and kind is not NodeState:
                 _check_answered(ask, answer[_PEERS])
             for raw in answer[_ROWS] or ():
                 row = kind(**{name: field["convert"](raw.get(field["key"])) for name, field in fields.items()})
                 row._derive(raw, peers, head)
+                if isinstance(row, TaskState) and _is_queued(row, is_alive):
+                    row.state = QUEUED_AT_ACTOR
                 if _matches(row, here):
                     rows.append(row)
             if kind is WorkerState and _DEAD not in at_peer:
                 at_peer.append(_DEAD)  # peers list these apart
             elif not (page := answer.get(_NEXT, "")):
                 if answer[_TRUNCATED] and len(rows) < limit and kind is not TaskState:
-                    text = f"only {_PAGE} of {answer[_TOTAL]} {self._what} were looked at: filter by job_id"
+                    text = f"only {most} of {answer[_TOTAL]} {self._what} were looked at: filter by job_id"
                     warnings.warn(text, stacklevel=3)
                 break
         return rows
@@ -110,6 +128,14 @@ class _List(Generic[R]):
 
 def _matches(row: Row, filters: list[Filter]) -> bool:
     return all((str(row[name]).lower() == str(value).lower()) == (op == "=") for name, op, value in filters)
+
+
+def _is_alive(ask: _source.Ask, actor_id: str) -> bool:
+    return bool(ask("actors", filters=[f"actor_id={actor_id}", "state=ALIVE"])[_ROWS])
+
+
+def _is_queued(task: TaskState, is_alive: Callable[[str], bool]) -> bool:
+    return task.type == "ACTOR_TASK" and task.state in BEFORE_RUNNING and is_alive(task.actor_id or "")
 
 
 def _driver_of(job: JobState) -> TaskState:
@@ -141,21 +167,13 @@ list_workers = _List(
     WorkerState, "workers", "Worker processes of all peers: the living, and the last 256 that have ended at each peer."
 )
 list_jobs = _List(JobState, "jobs", "Jobs, past ones included.")
-
-
-def list_actors(*_args: object, **_options: object) -> list[Any]:
-    """An empty list: this API does not list actors."""
-    return []
-
-
-def list_placement_groups(*_args: object, **_options: object) -> list[Any]:
-    """An empty list: there are no placement groups."""
-    return []
-
-
+list_actors = _List(ActorState, "actors", "Actors of all jobs: the living before the dead, and the newest first.")
+list_placement_groups = _List(
+    PlacementGroupState, "placement_groups", "Placement groups of all jobs: the removed last, and the newest first."
+)
 list_runtime_envs = _notices.refusing("list_runtime_envs", "a runtime_env belongs to its job and has no row.")
 list_cluster_events = _notices.refusing("list_cluster_events", "each peer writes what happens to its own log.")
-list_logs = _notices.refusing("list_logs", "output is kept by task and by job, not by file. Use get_log.")
+list_logs = _notices.refusing("list_logs", "output is kept by task, actor and job, not by file. Use get_log.")
 
 
 def get_node(id: str, address: str | None = None, timeout: float = 30, _explain: bool = False) -> NodeState | None:
@@ -186,12 +204,16 @@ def get_objects(id: str, address: str | None = None, timeout: float = 30, _expla
     return list_objects(address, [("object_id", "=", id)])
 
 
-def get_actor(id: str, *_args: object, **_options: object) -> None:
-    """None: this API does not list actors."""
+def get_actor(id: str, address: str | None = None, timeout: float = 30, _explain: bool = False) -> ActorState | None:
+    """The actor with this ID, if it is known."""
+    return next(iter(list_actors(address, [("actor_id", "=", id)])), None)
 
 
-def get_placement_group(id: str, *_args: object, **_options: object) -> None:
-    """None: there are no placement groups."""
+def get_placement_group(
+    id: str, address: str | None = None, timeout: float = 30, _explain: bool = False
+) -> PlacementGroupState | None:
+    """The placement group with this ID, if it is known."""
+    return next(iter(list_placement_groups(address, [("placement_group_id", "=", id)])), None)
 
 
 def _summary(address: str | None, what: str, complete: bool) -> Any:
@@ -202,18 +224,37 @@ def _summary(address: str | None, what: str, complete: bool) -> Any:
     return answer
 
 
+def _class_of(group: dict[int, Any]) -> str:
+    name: str = group[_NAME]
+    return name.rpartition(".")[0]
+
+
+def _has_unfinished_constructors(group: dict[int, Any]) -> bool:
+    return group.get(_TYPE) == "ACTOR_CREATION_TASK" and bool(group[_COUNTS].keys() - {"FINISHED", "FAILED"})
+
+
 def summarize_tasks(
     address: str | None = None, timeout: float = 30, raise_on_missing_output: bool = True, _explain: bool = False
 ) -> dict[str, Any]:
     """Counts tasks: result["cluster"]["summary"][function]["state_counts"][state]."""
     answer = _summary(address, "tasks", raise_on_missing_output)
+    groups = answer[2] or ()
+    starting = {_class_of(group) for group in groups if _has_unfinished_constructors(group)}
     summary = {}
-    for group in answer[2] or ():
+    by_type: Counter[str] = Counter()
+    for group in groups:
+        kind = group.get(_TYPE, "NORMAL_TASK")
+        queued = BEFORE_RUNNING if kind == "ACTOR_TASK" and _class_of(group) not in starting else ()
         counts: Counter[str] = Counter()
-        for state, count in group[2].items():
-            counts[STATES.get(state, state)] += count
-        summary[group[1]] = {"func_or_class_name": group[1], "type": "NORMAL_TASK", "state_counts": dict(counts)}
-    totals = {"total_tasks": answer[3], "total_actor_tasks": 0, "total_actor_scheduled": 0}
+        for state, count in group[_COUNTS].items():
+            counts[QUEUED_AT_ACTOR if state in queued else STATES.get(state, state)] += count
+        by_type[kind] += counts.total()
+        summary[group[_NAME]] = {"func_or_class_name": group[_NAME], "type": kind, "state_counts": dict(counts)}
+    totals = {
+        "total_tasks": by_type["NORMAL_TASK"],
+        "total_actor_tasks": by_type["ACTOR_TASK"],
+        "total_actor_scheduled": by_type["ACTOR_CREATION_TASK"],
+    }
     return {"cluster": {"summary": summary, **totals, "summary_by": "func_name"}}
 
 
@@ -230,15 +271,22 @@ def summarize_objects(
     return {"cluster": {"summary": summary, **totals, "callsite_enabled": False, "summary_by": "func_name"}}
 
 
-def summarize_actors(*_args: object, **_options: object) -> dict[str, Any]:
-    """An empty summary: this API does not list actors."""
-    return {"cluster": {"summary": {}, "total_actors": 0, "summary_by": "class"}}
+def summarize_actors(
+    address: str | None = None, timeout: float = 30, raise_on_missing_output: bool = True, _explain: bool = False
+) -> dict[str, Any]:
+    """Counts actors: result["cluster"]["summary"][class]["state_counts"][state]."""
+    actors = list_actors(address, limit=_MOST, raise_on_missing_output=raise_on_missing_output)
+    summary: dict[str, Any] = {}
+    for (name, state), count in Counter((actor.class_name, actor.state) for actor in actors).items():
+        summary.setdefault(name, {"class_name": name, "state_counts": {}})["state_counts"][state] = count
+    return {"cluster": {"summary": summary, "total_actors": len(actors), "summary_by": "class"}}
 
 
 def get_log(
     address: str | None = None,
     *,
     task_id: str | None = None,
+    actor_id: str | None = None,
     job_id: str | None = None,
     follow: bool = False,
     tail: int = -1,
@@ -247,17 +295,17 @@ def get_log(
     filter_ansi_code: bool = False,
     **others: object,
 ) -> Iterator[str]:
-    """The lines that a task or a job has printed so far, to stdout and stderr: the last `tail` of them, or all.
+    """The lines that a task, an actor or a job has printed so far, to stdout and stderr: the last `tail`, or all.
 
     With `follow`, later lines come too, until it has ended.
     """
     if unknown := [name for name, value in others.items() if value]:
-        raise ValueError(f"get_log() cannot choose by {', '.join(unknown)}: output is kept by task_id and by job_id")
-    if (task_id is None) == (job_id is None):
-        raise ValueError("get_log() takes either task_id or job_id")
+        raise ValueError(f"get_log() cannot choose by {', '.join(unknown)}: use task_id, actor_id or job_id")
+    if [task_id, actor_id, job_id].count(None) != 2:
+        raise ValueError("get_log() takes either task_id, actor_id or job_id")
     if suffix != "out":
         _notices.no_effect("the suffix of get_log()", "stdout and stderr are kept together")
-    id = task_id or job_id or ""
+    id = task_id or actor_id or job_id or ""
     with _source.asking(address) as ask:
         lines = ask("logs", id=id)[_ROWS] or []
     first = 0 if tail < 0 else max(0, len(lines) - tail)
@@ -306,7 +354,7 @@ class StateApiClient:
         _explain: bool = False,
     ) -> Any:
         """Counts of one kind."""
-        if options and (options.filters or options.summary_by not in (None, "func_name")):
+        if options and (options.filters or options.summary_by not in (None, "func_name", "class")):
             raise ValueError("a summary counts everything, by function: use a list for filters or another grouping")
         return _SUMMARIES[resource](self._address, raise_on_missing_output=raise_on_missing_output)
 

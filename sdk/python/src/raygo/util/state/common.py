@@ -11,10 +11,14 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo import exceptions
-from raygo._calls import _cluster
+from raygo._calls import _cluster, _groups
 from raygo._protocol import _failures
+from raygo.util.state import _selectors
 
 STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
+# A call in one of these states is queued, if its actor is alive.
+BEFORE_RUNNING = ("PENDING_NODE_ASSIGNMENT", "SUBMITTED_TO_WORKER")
+QUEUED_AT_ACTOR = "PENDING_ACTOR_TASK_ORDERING_OR_CONCURRENCY"
 _ERRORS = {
     "TASK_ERROR": "TASK_EXECUTION_EXCEPTION",
     "UNSCHEDULABLE": "TASK_UNSCHEDULABLE_ERROR",
@@ -27,6 +31,7 @@ _EXPLAINED = {
     "NODE_DIED": exceptions.NodeDiedError,
     "WORKER_DIED": exceptions.RaySystemError,
 }
+_PROGRAM_STATE = 32  # of a JobRow
 _DERIVED = 0  # a key that no row has, for a field that `_derive` sets, or that stays None
 _HOLDS = {11: "PINNED_IN_MEMORY", 9: "USED_BY_PENDING_TASK", 8: "LOCAL_REFERENCE", 10: "CAPTURED_IN_OBJECT"}
 
@@ -45,6 +50,22 @@ def _millis(text: str | None) -> int | None:
     # Python 3.10 reads neither nanoseconds nor Z.
     text = re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(4, "0")[:4], text).replace("Z", "+00:00")
     return round(datetime.fromisoformat(text).timestamp() * 1000)
+
+
+def _text(value: str | None) -> str:
+    return value or ""
+
+
+def _count(value: int | None) -> int:
+    return value or 0
+
+
+def _needed(resources: Mapping[str, float] | None) -> dict[str, float]:
+    return {name: amount for name, amount in (resources or {}).items() if amount}
+
+
+def _job_status(state: str) -> str:
+    return {"FINISHED": "SUCCEEDED", "DETACHED": "RUNNING"}.get(state, state)
 
 
 def _node_state(alive: bool) -> str:
@@ -101,14 +122,80 @@ class TaskState(Row):
     end_time_ms: int | None = _key(15, _millis)
     reason: str | None = _key(17)
     worker_id: str | None = _key(_DERIVED)
-    actor_id: None = _key(_DERIVED)
-    placement_group_id: None = _key(_DERIVED)
+    actor_id: str | None = _key(23, column="actor_id")
+    placement_group_id: str | None = _key(24, column="placement_group_id")
 
     def __post_init__(self) -> None:
         if self.node_id and self.worker_pid:
             self.worker_id = _cluster.worker_id(self.job_id, self.node_id, self.worker_pid)
         if self.error_type and self.error_message:
             self.error_message = _failures.explained(_EXPLAINED.get(self.error_type), self.error_message)
+
+
+@dataclass
+class ActorState(Row):
+    """An actor. state is DEPENDENCIES_UNREADY, PENDING_CREATION, ALIVE, RESTARTING or DEAD.
+
+    reason says why it waits or restarts. death_cause["actor_died_error_context"]["error_message"] says why it died.
+    """
+
+    actor_id: str = _key(1, column="actor_id")
+    class_name: str = _key(2, _text)
+    state: str = _key(3, column="state")
+    job_id: str = _key(4, column="job_id")
+    name: str = _key(5, _text)
+    node_id: str | None = _key(7, column="peer_id")
+    pid: int = _key(8, _count)
+    ray_namespace: str = _key(6, _text)
+    required_resources: dict[str, float] = _key(9, _needed)
+    death_cause: dict[str, Any] | None = _key(10)
+    is_detached: bool = _key(12, bool)
+    placement_group_id: str | None = _key(18, column="placement_group_id")
+    repr_name: str = _key(13, _text)
+    num_restarts: int = _key(11, _count)
+    label_selector: dict[str, str] = _key(19, _selectors.first)
+    fallback_strategy: dict[str, Any] | None = _key(19, _selectors.fallbacks)
+    unfinished_calls: int = _key(14, _count)
+    reason: str | None = _key(15)
+    creation_time_ms: int | None = _key(16, _millis)
+    end_time_ms: int | None = _key(17, _millis)
+    call_site: None = _key(_DERIVED)
+    num_restarts_due_to_lineage_reconstruction: int = _key(_DERIVED, _count)
+    num_restarts_due_to_node_preemption: int = _key(_DERIVED, _count)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        if self.state == "DEAD":
+            context = {name: self[name] for name in ("actor_id", "class_name", "name", "pid", "ray_namespace")}
+            context.update(error_message=self.death_cause or "", never_started=not self.pid)
+            context.update(node_ip_address=_ip(peers, self.node_id or "") or "")
+            self.death_cause = {"actor_died_error_context": context}
+
+
+@dataclass
+class PlacementGroupState(Row):
+    """A placement group. state is PENDING, CREATED, RESCHEDULING or REMOVED. reason says why it waits or is gone."""
+
+    placement_group_id: str = _key(1, column="placement_group_id")
+    name: str = _key(2, _text)
+    creator_job_id: str = _key(4, column="job_id")
+    state: str = _key(3, column="state")
+    bundles: list[dict[str, Any]] = _key(7)
+    is_detached: bool = _key(8, bool)
+    stats: dict[str, Any] = _key(_DERIVED)
+    strategy: str = _key(6, column="strategy")
+    reason: str | None = _key(9)
+
+    def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        self.stats = _groups.stats_of(raw)
+        self.bundles = [
+            {
+                "bundle_id": {"placement_group_id": self.placement_group_id, "bundle_index": index},
+                "unit_resources": bundle[1],
+                "label_selector": _selectors.first(bundle.get(2)),
+                "node_id": bundle.get(3, ""),
+            }
+            for index, bundle in enumerate(raw[7])
+        ]
 
 
 @dataclass
@@ -183,7 +270,7 @@ class JobState(Row):
 
     job_id: str = _key(1, column="job_id")
     entrypoint: str = _key(2)
-    status: str = _key(3, lambda state: {"FINISHED": "SUCCEEDED", "DETACHED": "RUNNING"}.get(state, state))
+    status: str = _key(3, _job_status)
     start_time: int | None = _key(7, _millis)
     end_time: int | None = _key(8, _millis)
     driver_node_id: str = _key(12)
@@ -193,6 +280,8 @@ class JobState(Row):
     driver_info: dict[str, Any] = _key(_DERIVED)
 
     def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
+        if _PROGRAM_STATE in raw:  # it only stays for its detached actors
+            self.status = _job_status(raw[_PROGRAM_STATE])
         ip = _ip(peers, self.driver_node_id)
         self.driver_info = {"id": self.job_id, "node_ip_address": ip, "pid": str(raw[6])}
 
