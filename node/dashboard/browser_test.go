@@ -51,7 +51,8 @@ func TestViewsInABrowser(t *testing.T) {
 			}
 			views = append(views, "#/peers/"+source.peers[0].PeerID)
 			if len(source.runs) > 0 {
-				views = append(views, "#/task/"+source.taskID(&source.runs[0]).String())
+				views = append(views, "#/task/"+source.taskID(&source.runs[0]).String(),
+					"#/actors/"+source.memberID(2), "#/groups/"+source.memberID(9))
 			}
 			for i, view := range views {
 				p.Look(1440, 900, i%2 == 1)

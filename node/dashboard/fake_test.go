@@ -213,6 +213,10 @@ func (f *fake) Ask(ctx context.Context, q *ipc.Query, fn func([]byte) error) err
 		v = f.holds(at)
 	case ipc.QueryWorkers:
 		v = f.workerRows(at)
+	case ipc.QueryActors:
+		v = f.actorRows(q)
+	case ipc.QueryGroups:
+		v = f.groupRows()
 	case ipc.QueryTimeline:
 		v = &ipc.Timeline{Events: []ipc.TraceEvent{{Name: "main.square", Phase: "X", TS: 1, Dur: 5}}}
 	default:

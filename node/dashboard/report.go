@@ -21,6 +21,7 @@ const (
 	reportTasks   = 10_000
 	reportFailed  = 2_000 // of those, reserved for failed tasks
 	reportDetails = 200   // tasks with all that is known of them
+	reportRows    = 1_000 // actors, and placement groups
 	reportLines   = 5_000 // of output, as many as the page shows
 	reportAnswer  = 12 << 20
 	reportWait    = time.Minute // for one answer: there is a lot to look through
@@ -108,10 +109,20 @@ func (r *recorder) record(ctx context.Context, job string) error {
 	r.add("api/memory", "Objects", memory, err)
 	figures, err := series(ctx, r.src, &ipc.Query{Op: ipc.QuerySeries, From: jobs.Rows[0].Started})
 	r.add("api/series", "Charts", figures, err)
+	recordRows[ipc.ActorRow](ctx, r, ipc.QueryActors, "Actors", of)
+	recordRows[ipc.GroupRow](ctx, r, ipc.QueryGroups, "Placement groups", of)
 	r.stream(ctx, &jobs.Rows[0])
 	r.logs(ctx, job)
 	r.tasks(ctx, of, functions)
 	return ctx.Err()
+}
+
+// recordRows records a list whose path is named as its question.
+func recordRows[R any](ctx context.Context, r *recorder, op, what string, of []string) {
+	all, err := rows[R](ctx, r.src, &ipc.Query{Op: op, Filters: of, Limit: reportRows})
+	if r.add("api/"+op, what, all, err) && all.Truncated {
+		r.lack("%s: %d of %d are included", what, len(all.Rows), all.Total)
+	}
 }
 
 // stream records what workers did from the job's beginning to its end, in as much detail as fits.

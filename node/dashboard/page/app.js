@@ -7,8 +7,10 @@ import { listen, live, now, old, recorded } from './data.js';
 import { ago, clock, count, day, exact, known } from './format.js';
 import { handleKeys, keys } from './keys.js';
 import { change, go, job, route, to } from './route.js';
+import { actors } from './actors.js';
 import { charts } from './charts.js';
 import { functions } from './functions.js';
+import { groups } from './groups.js';
 import { jobs } from './jobs.js';
 import { objects } from './objects.js';
 import { overview } from './overview.js';
@@ -23,6 +25,8 @@ const views = [
   stream,
   functions,
   tasks,
+  actors,
+  groups,
   jobs,
   peers,
   objects,
@@ -47,12 +51,12 @@ function JobChoice() {
   const shown = rows.filter((j, i) => i < maxJobs || j.job_id === job.value);
   const missing = job.value && !shown.some((j) => j.job_id === job.value);
   if ((rows.length === 0 || recorded) && !job.value) return null;
-  const choose = ({ target }) => (route.value.view === 'task' ? go('overview', '', { job: target.value }) : change({ job: target.value, page: '' }));
+  const choose = ({ target }) => (['task', 'actors', 'groups'].includes(route.value.view) && route.value.id ? go('overview', '', { job: target.value }) : change({ job: target.value, page: '' }));
   return html`<select aria-label="Job" value=${job.value} onChange=${choose}>
     <option value="">All jobs</option>
     ${missing && html`<option value=${job.value}>${job.value}</option>`}
     ${shown.map((j) => html`<option key=${j.job_id} value=${j.job_id}>
-      ${j.name || j.program}, ${known(j.end_time) ? ago(j.end_time, now.value) : 'runs'}</option>`)}
+      ${j.name || j.program}, ${known(j.end_time) ? ago(j.end_time, now.value) : 'running'}</option>`)}
   </select>`;
 }
 

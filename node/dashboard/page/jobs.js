@@ -15,8 +15,16 @@ const states = {
   UNKNOWN: ['waiting', 'unknown'],
 };
 
-export const JobState = ({ state }) => html`<span class="state ${states[state]?.[0] ?? ''}" title=${state}>
-  ${recorded && state === 'RUNNING' ? 'was running' : states[state]?.[1] ?? state}</span>`;
+/** stateOf says a job's state in words. A submitted job's is that of its program. */
+function stateOf(j) {
+  if (recorded && j.state === 'RUNNING') return 'was running';
+  if (j.submitted && j.state === 'FINISHED') return 'succeeded';
+  if (j.submitted && j.state === 'FAILED' && j.exit_code) return `failed, exit code ${j.exit_code}`;
+  if (j.program_state && j.state === 'DETACHED') return 'hosting detached actors';
+  return states[j.state]?.[1] ?? j.state;
+}
+
+export const JobState = ({ j }) => html`<span class="state ${states[j.state]?.[0] ?? ''}" title=${j.state}>${stateOf(j)}</span>`;
 
 /** JobShare is a bar of what became of a job's tasks. */
 export function JobShare({ j }) {
@@ -35,7 +43,7 @@ export function JobHead({ id }) {
   const j = live.jobs.value?.rows.find((row) => row.job_id === id);
   if (!j) return null;
   return html`<div class="title">
-    <h2>${j.name || j.program}</h2><${JobState} state=${j.state} />
+    <h2>${j.name || j.program}</h2><${JobState} j=${j} />
     <span class="soft">${known(j.end_time) ? html`ended <${Ago} time=${j.end_time} /> after <${RanFor} j=${j} />` : html`for <${RanFor} j=${j} />`}, by <${By} who=${j.belongs_to} /></span>
     <div class="tools">
       ${!recorded && html`<${Copy} text=${`raygo report ${j.job_id} -o ${(j.name || 'run').replace(/[^\w.-]+/g, '-')}.html`} label="Copy report command"
@@ -46,8 +54,8 @@ export function JobHead({ id }) {
 }
 
 const Row = memo(({ j, why }) => html`<tr>
-  <td><a class="pick" href=${to('overview', '', { job: j.job_id })} title=${j.job_id}>${j.name || j.program}</a></td>
-  <td><${JobState} state=${j.state} /></td>
+  <td><a class="pick" href=${to('overview', '', { job: j.job_id })} title=${j.job_id}>${j.name || j.program}</a>${j.submitted && html` <span class="soft">submitted</span>`}</td>
+  <td><${JobState} j=${j} /></td>
   <td class="grow"><${JobShare} j=${j} /></td>
   <td class="num">${count(j.tasks)}</td>
   <td class="num">${j.failed ? html`<a class="failed" href=${to('tasks', '', { job: j.job_id, state: 'failed' })}>${count(j.failed)}</a>` : html`<span class="soft">0</span>`}</td>

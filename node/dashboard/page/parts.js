@@ -27,8 +27,8 @@ const states = {
   PENDING_ARGS_AVAIL: ['waiting', 'waiting for arguments'],
   PENDING_NODE_ASSIGNMENT: ['waiting', 'waiting for resources'],
   PENDING_ARGS_FETCH: ['waiting', 'fetching arguments'],
-  SUBMITTED_TO_WORKER: ['waiting', 'starts'],
-  RUNNING: ['running', 'runs'],
+  SUBMITTED_TO_WORKER: ['waiting', 'starting'],
+  RUNNING: ['running', 'running'],
   RUNNING_IN_GET: ['running', 'blocked in Get'],
   RUNNING_IN_WAIT: ['running', 'blocked'],
   FINISHED: ['finished', 'finished'],
@@ -45,7 +45,9 @@ export const statesOf = (group) => Object.keys(states).filter((name) => states[n
  * State says a task's state in words; its name in lists and filters is the title. `again` is for an attempt that another
  * one followed: what became of the task is said there.
  */
-export function State({ state, again }) {
+export function State({ state, again, type }) {
+  const queued = type === 'ACTOR_TASK' && ['PENDING_NODE_ASSIGNMENT', 'SUBMITTED_TO_WORKER'].includes(state);
+  if (queued) return html`<span class="state waiting" title=${state}>waiting for its actor</span>`;
   if (again) return html`<span class="soft" title=${state}>failed, retried</span>`;
   return html`<span class="state ${groupOf(state)}" title=${state}>${states[state]?.[1] ?? state}</span>`;
 }
@@ -87,6 +89,8 @@ export const Level = ({ of, title, func }) => html`<span class="level" title=${t
 
 /** Func is a function's name with its colour. It leads to its tasks. */
 export function Func({ name, job, pick }) {
+  const [, group] = /^placement group ([0-9a-f]{40})$/.exec(name) ?? []; // stands for a function among demands
+  if (group) return html`<${Group} id=${group} />`;
   const dot = name.lastIndexOf('.');
   return html`<a class="func ${pick ? 'pick' : ''}" href=${to('tasks', '', { ...(job && { job }), func: name })} title=${name}>
     <${Swatch} name=${name} />${dot > 0 && html`<span class="pkg">${name.slice(0, dot + 1)}</span>`}<b>${name.slice(dot + 1)}</b>
@@ -105,6 +109,12 @@ export const number = (id, parent) => `#${parent ? `${parseInt(parent.slice(-8),
 /** Task leads to a task. */
 export const Task = ({ id, parent, pick, children }) => html`
   <a class="task ${pick ? 'pick' : ''}" href=${to('task', id)} title=${id}>${children ?? number(id, parent)}</a>`;
+
+/** Group leads to a placement group. */
+export const Group = ({ id }) => html`<a href=${to('groups', id)} title=${id}>group ${number(id)}</a>`;
+
+/** Fact is an entry in a list of facts. */
+export const Fact = ({ title, children }) => html`<div><dt>${title}</dt><dd>${children}</dd></div>`;
 
 /** Peer leads to a peer, by the name that people call it. */
 export const Peer = ({ id }) => (id ? html`<a class="peer" href=${to('peers', id)} title=${id}>${peerName(id)}</a>` : null);

@@ -6,7 +6,7 @@ export const recorded = JSON.parse(document.getElementById('recorded')?.textCont
 /** look gives the recorded answer for a path. It throws an Error if the report has none. */
 export function look(path) {
   const [name, query] = path.split('?', 2);
-  if (name === 'api/tasks') return tasks(new URLSearchParams(query));
+  if (['api/tasks', 'api/actors', 'api/placement_groups'].includes(name)) return list(name, new URLSearchParams(query));
   if (name in recorded) return recorded[name];
   const row = name.startsWith('api/task/') && recorded['api/tasks']?.rows.findLast((r) => name.endsWith(r.task_id));
   if (row) return { task: row, decisions: ['The report has no details of this task. It keeps them for a sample of failed, slow and typical tasks.'] };
@@ -25,9 +25,9 @@ function meets(row, filter) {
   return (text(row[name]) === value) !== (not === '!');
 }
 
-/** tasks filters and pages the recorded rows as a peer does. */
-function tasks(query) {
-  const answer = recorded['api/tasks'] ?? { rows: [], total: 0 };
+/** list filters and pages the recorded rows as a peer does. */
+function list(name, query) {
+  const answer = recorded[name] ?? { rows: [], total: 0 };
   const filters = query.getAll('filter');
   const rows = answer.rows.filter((row) => filters.every((filter) => meets(row, filter)));
   const from = Number(query.get('page') ?? 0);

@@ -7,7 +7,7 @@ import { Cancel } from './cancel.js';
 import { byFunction } from './counts.js';
 import { shareBelow } from './histogram.js';
 import { Logs } from './logs.js';
-import { Ago, Copy, Func, Line, Peer, State, Task, Took, Wrong, groupOf, number, percent, words } from './parts.js';
+import { Ago, Copy, Fact, Func, Group, Line, Peer, State, Task, Took, Wrong, groupOf, number, percent, words } from './parts.js';
 import { to } from './route.js';
 
 /** Beside says how long the task took among those of its function. */
@@ -18,8 +18,6 @@ function Beside({ task }) {
   const text = longer > 0.5 ? `longer than ${percent(longer)}` : `shorter than ${percent(1 - longer)}`;
   return html` <span class="soft" title=${`of the ${count(row.run.count)} attempts of ${task.func_name}`}>${text} of this function's attempts</span>`;
 }
-
-const Fact = ({ title, children }) => html`<div><dt>${title}</dt><dd>${children}</dd></div>`;
 
 function Facts({ task }) {
   const began = known(task.start_time);
@@ -33,6 +31,8 @@ function Facts({ task }) {
     ${task.progress && html`<${Fact} title="Progress">${task.progress}<//>`}
     ${shape(task.required_resources) && html`<${Fact} title="Needs">${shape(task.required_resources)}<//>`}
     <${Fact} title="Job"><a href=${to('overview', '', { job: task.job_id })} title=${task.job_id}>${jobName(task.job_id).replace(/^job /, '')}</a><//>
+    ${task.actor_id && html`<${Fact} title="Actor"><a href=${to('actors', task.actor_id)} title=${task.actor_id}>actor ${number(task.actor_id)}</a><//>`}
+    ${task.placement_group_id && html`<${Fact} title="Placement group"><${Group} id=${task.placement_group_id} /><//>`}
     ${task.parent_task_id && html`<${Fact} title="Submitted by"><${Task} id=${task.parent_task_id}>task ${number(task.parent_task_id)}<//><//>`}
   </dl>`;
 }
@@ -109,7 +109,7 @@ function Attempts({ rows }) {
     <div class="sheet scroll"><table>
       <thead><tr><th>Attempt</th><th>Result</th><th>Started</th><th class="num">Duration</th><th>Where</th><th>Reason</th></tr></thead>
       <tbody>${rows.map((r, i) => html`<tr key=${r.attempt}>
-        <td>${r.attempt > 0 ? `retry ${r.attempt}` : 'first'}</td><td><${State} state=${r.state} again=${i < rows.length - 1} /></td><td><${Ago} time=${r.start_time} /></td>
+        <td>${r.attempt > 0 ? `retry ${r.attempt}` : 'first'}</td><td><${State} state=${r.state} type=${r.type} again=${i < rows.length - 1} /></td><td><${Ago} time=${r.start_time} /></td>
         <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td>
         <td><${Peer} id=${r.peer_id} /></td><td class="wide"><span class="cut soft" title=${r.error_message}>${r.error_message}</span></td></tr>`)}</tbody>
     </table></div>
@@ -139,7 +139,7 @@ function Children({ rows, total }) {
   return html`<section class="part">
     <div class="head"><h2>${plural(total, 'child task')}</h2>${total > rows.length && html`<span class="soft">the first ${count(rows.length)}</span>`}</div>
     <div class="sheet scroll"><table><tbody>${rows.map((r) => html`<tr key=${r.task_id}>
-      <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td><td><${State} state=${r.state} /></td>
+      <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td><td><${State} state=${r.state} type=${r.type} /></td>
       <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td></tr>`)}</tbody></table></div>
   </section>`;
 }
@@ -154,7 +154,7 @@ function View({ args }) {
   return html`
     <div class="title">
       <h2><${Func} name=${task.func_name} /> <span class="soft">${number(task.task_id, task.parent_task_id)}</span></h2>
-      <${State} state=${task.state} />
+      <${State} state=${task.state} type=${task.type} />
       <div class="tools"><${Copy} text=${task.task_id} label="Copy ID" />
         ${!over && html`<${Cancel} id=${task.task_id} what=${`task ${number(task.task_id, task.parent_task_id)}`}>Its result becomes an error, and its child tasks are cancelled too.<//>`}</div>
     </div>

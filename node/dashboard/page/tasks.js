@@ -94,7 +94,7 @@ function Find() {
       placeholder="Function, #number, ID, or column=value" aria-describedby="found" />
     <datalist id="finds">
       ${byFunction.value.map((row) => html`<option key=${row.name} value=${row.name}></option>`)}
-      ${['peer_id=', 'worker_pid=', 'error_type=', 'parent_task_id=', 'attempt=', 'depth=', 'state!='].map((text) => html`<option key=${text} value=${text}></option>`)}
+      ${['peer_id=', 'worker_pid=', 'error_type=', 'parent_task_id=', 'actor_id=', 'placement_group_id=', 'attempt=', 'depth=', 'state!='].map((text) => html`<option key=${text} value=${text}></option>`)}
     </datalist>
     <span id="found" class="bad" role="status">${wrong.value}</span>
   </form>`;
@@ -134,7 +134,7 @@ const Row = memo(({ r, longest, again }) => {
   return html`<tr>
     <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick />${r.attempt > 0 && html` <span class="soft">retry ${r.attempt}</span>`}</td>
     <td><${Func} name=${r.func_name} /></td>
-    <td><${State} state=${r.state} again=${again} />${waits && html` <span class="soft"><${Since} time=${r.creation_time} /></span>`}</td>
+    <td><${State} state=${r.state} type=${r.type} again=${again} />${waits && html` <span class="soft"><${Since} time=${r.creation_time} /></span>`}</td>
     ${longest > 0 && html`
       <td class="num">${began && (known(r.end_time) ? html`<${Took} ns=${nanos(r.start_time, r.end_time)} />` : html`<${Since} time=${r.start_time} />`)}</td>
       <td class="lasted">${began && html`<${Lasted} r=${r} longest=${longest} />`}</td>
