@@ -218,6 +218,7 @@ func TestAFullMailboxHoldsBackOnlyCallsOfThatActor(t *testing.T) {
 
 func TestLargeArgumentsFillAMailbox(t *testing.T) {
 	const bound = owner.MailboxPutBytes
+	threaded := raygo.ActorOptions{Concurrency: 7, Unordered: true}
 	for name, test := range map[string]struct {
 		actor  raygo.ActorOptions
 		size   uint64
@@ -226,7 +227,7 @@ func TestLargeArgumentsFillAMailbox(t *testing.T) {
 	}{
 		"by their bytes":             {size: bound / 10 * 11 / 10, fullAt: 10},
 		"not with the first few":     {size: 4 * bound, fullAt: 4},
-		"not while all could run":    {actor: raygo.ActorOptions{Concurrency: 7, Unordered: true}, size: bound, fullAt: 16},
+		"not while all could run":    {actor: threaded, size: bound, fullAt: 16},
 		"not if the calls share one": {size: 4 * bound, shared: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -238,7 +239,8 @@ func TestLargeArgumentsFillAMailbox(t *testing.T) {
 				if len(calls) == 0 || !test.shared {
 					argument = s.put(msg.Value{Kind: msg.Stored, Size: test.size})
 				}
-				calls = append(calls, s.submit(add, on(stuck), func(e *msg.Submit) { e.Deps = []raygo.ObjectID{argument} }))
+				reads := func(e *msg.Submit) { e.Deps = []raygo.ObjectID{argument} }
+				calls = append(calls, s.submit(add, on(stuck), reads))
 			}
 			s.expect("calls made", len(calls), cmp.Or(test.fullAt, 20))
 			for _, call := range calls[:len(calls)*6/10] {

@@ -57,8 +57,9 @@ func (t *task) awaitsHolder() bool {
 }
 
 // excuses reports whether a failed fetch does not count, since a link may be broken. The owner does not see the
-// links between other peers. So it waits for bytes that cannot be made elsewhere as long as it would for a peer.
-func (o *Owner) excuses(obj *job.Object, denied []string) bool {
+// links between other peers. So it waits for the bytes as long as it would for a peer, unless making them again
+// may help. With remade, that has been tried.
+func (o *Owner) excuses(obj *job.Object, denied []string, remade bool) bool {
 	if o.awaitsHolder(obj) {
 		return true
 	}
@@ -66,7 +67,7 @@ func (o *Owner) excuses(obj *job.Object, denied []string) bool {
 		return false
 	}
 	obj = obj.Bytes()
-	if obj.Lost() || slices.ContainsFunc(denied, obj.IsAt) || obj.CanBeMadeElsewhere() {
+	if obj.Lost() || slices.ContainsFunc(denied, obj.IsAt) || !remade && obj.CanBeMadeElsewhere() {
 		return false
 	}
 	id, now := obj.ID, o.g.step.Now
@@ -94,7 +95,7 @@ func (t *task) mayLackArgument() bool {
 
 // fetchLost takes a process's word that it could not fetch an object.
 func (o *Owner) fetchLost(r *msg.FetchLost) {
-	if !r.Unreadable && o.excuses(o.State.Object(r.Object), r.Denied) {
+	if !r.Unreadable && o.excuses(o.State.Object(r.Object), r.Denied, false) {
 		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
 	} else {
 		o.Apply((*job.FetchLost)(r))
@@ -115,7 +116,9 @@ func (o *Owner) wantLater(w *msg.Want) {
 // excuseMissing rewrites the report of an attempt that lacked an argument, if that does not count.
 func (o *Owner) excuseMissing(e *job.End) {
 	t := o.State.Awarded(e.Task, e.Award)
-	excused := func(id raygo.ObjectID) bool { return o.excuses(o.State.Object(id), e.Denied) }
+	excused := func(id raygo.ObjectID) bool {
+		return o.excuses(o.State.Object(id), e.Denied, t.Fetches > job.FetchPatience)
+	}
 	if t != nil && !t.Settled && slices.ContainsFunc(e.Missing, excused) {
 		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}
 	}

@@ -48,6 +48,17 @@ func (s *service) mayStall() bool {
 		slices.ContainsFunc(s.w.peers, func(p *Peer) bool { return p != s.j.owner && !s.w.linked(p, s.j.owner) })
 }
 
+// retains reports whether the owner keeps an argument in order to make a result again that is still awaited.
+func (s *service) retains(id raygo.ObjectID) bool {
+	return s != nil && slices.ContainsFunc(s.w.Calls, func(c *Call) bool {
+		if !c.retries || !c.large || !slices.Contains(c.deps, id) {
+			return false
+		}
+		_, awaited := s.j.owner.core.Object(c.id.Object(0))
+		return awaited
+	})
+}
+
 // checkGroups checks law 15 at the owner, and that no bundle moves while only links break.
 func (s *service) checkGroups() {
 	if s == nil || !s.j.owner.up {
@@ -74,7 +85,8 @@ func (s *service) checkQuiet() {
 	for _, call := range w.Calls {
 		if !call.Answered && call.Failed == 0 && (call.by.attached() || s.keepsCalls() && !s.killed(call.by)) {
 			v, _ := s.j.owner.core.Task(call.id)
-			w.Fail("law 5: call %s at %s, made at %s, has no answer: %s", show(call.id), call.by.p.Name, call.From, v.Reason)
+			w.Fail("law 5: call %s at %s, made at %s, has no answer: %s",
+				show(call.id), call.by.p.Name, call.From, v.Reason)
 		}
 	}
 	held := map[*Peer]float64{}

@@ -123,7 +123,8 @@ func (d *plan) create(s *service) {
 		s.counters = append(s.counters, &counter{id: submit(o)})
 	}
 	for retries := range s.methods {
-		s.methods[retries] = s.define(raygo.Options{MaxRetries: -retries, NumReturns: 1, Method: &raygo.MethodOptions{}})
+		o := raygo.Options{MaxRetries: -retries, NumReturns: 1, Method: &raygo.MethodOptions{}}
+		s.methods[retries] = s.define(o)
 	}
 	s.kill = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpKillActor}})
 	s.remove = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpRemoveGroup}})

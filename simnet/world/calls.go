@@ -22,6 +22,7 @@ type Call struct {
 	by      *actorCaller
 	retries bool
 	large   bool // its result is stored
+	deps    []raygo.ObjectID
 	runs    int
 }
 
@@ -133,6 +134,7 @@ func (c *actorCaller) call(actor int, parent raygo.TaskID, then func()) {
 		Nested: []raygo.ObjectID{s.counters[actor].id.Object(raygo.HandleIndex)},
 	}
 	w.Calls = append(w.Calls, call)
+	call.deps = e.Deps
 	call.id = c.submit(s.methods[retries], e)
 	result := call.id.Object(0)
 	c.open[result] = func(n *msg.Notify) {

@@ -233,5 +233,5 @@ func (l *laws) unneeded(p *Peer, j *Job, id raygo.ObjectID) bool {
 		return false
 	}
 	_, needed := j.owner.core.Object(id)
-	return !needed
+	return !needed && !l.w.service.retains(id)
 }
