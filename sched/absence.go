@@ -63,7 +63,8 @@ func (j *jobHere) killUntracked() {
 func (j detachedOwner) Absent(peer, reason string) {
 	if len(j.own.State.GivenTo(peer)) > 0 {
 		j.c.step.Warn(j.id, "peer %s is unreachable (%s): its tasks with retries start again elsewhere, "+
-			"and calls of its actors wait up to %s for it", peer, reason, msg.MaxAbsence)
+			"and calls of its actors wait up to %s for it; what they print meanwhile is only in raygo logs %s",
+			peer, reason, msg.MaxAbsence, j.id)
 	}
 	j.own.Absent(peer, reason)
 }

@@ -8,7 +8,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,7 +36,6 @@ type jobLog struct {
 func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 	r := t.linked[peer]
 	if r == nil {
-		t.noteMissed(audience{peer, id}, len(l.Lines))
 		return
 	}
 	if k := len(r.logs) - 1; k >= 0 && r.logs[k].job == id && sameSource(&r.logs[k].log, l) {
@@ -55,34 +53,6 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 		r.flushLogs()
 	} else {
 		t.Loop.CatchUpIn(logDelay)
-	}
-}
-
-// audience is a peer that is to be sent a job's output.
-type audience struct {
-	peer string
-	job  raygo.JobID
-}
-
-// noteMissed counts lines for a peer to which there is no link. The loop is held.
-func (t *Table) noteMissed(to audience, lines int) {
-	if t.missed[to] == 0 {
-		maps.DeleteFunc(t.missed, func(a audience, _ int) bool { return !t.HasJob(a.job) })
-	}
-	t.missed[to] += lines
-	t.LinesDropped.Add(float64(lines))
-}
-
-// tellMissed tells a peer that is linked again where the lines are that it has missed. The loop is held.
-func (t *Table) tellMissed(peer string) {
-	for to, count := range t.missed {
-		if to.peer != peer {
-			continue
-		}
-		delete(t.missed, to)
-		t.SendLog(peer, to.job, &ipc.Log{Peer: t.Self, Warning: true, Lines: []string{fmt.Sprintf(
-			"output that was written while peer %s was unreachable is not shown (%s): see raygo logs %s",
-			t.Self, msg.Many(count, "line"), to.job)}})
 	}
 }
 

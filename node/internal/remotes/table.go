@@ -34,16 +34,13 @@ type Table struct {
 	Config
 	linked map[string]*Remote
 	dead   map[string]*msg.PeerDead // linked peers that have been declared dead
-	missed map[audience]int         // lines of output that had no link to travel on
 
 	pacedBytes int
 }
 
 // New makes an empty table.
 func New(cfg Config) *Table {
-	return &Table{
-		Config: cfg, linked: map[string]*Remote{}, dead: map[string]*msg.PeerDead{}, missed: map[audience]int{},
-	}
+	return &Table{Config: cfg, linked: map[string]*Remote{}, dead: map[string]*msg.PeerDead{}}
 }
 
 // Get returns a linked peer, or nil.
@@ -73,7 +70,6 @@ func (t *Table) Up(peer string, client bool, up *msg.PeerUp) {
 	t.linked[peer] = r
 	delete(t.dead, peer)
 	t.Loop.Step(up)
-	t.tellMissed(peer)
 }
 
 // Down tells the core that a link has ended.
