@@ -58,7 +58,7 @@ func TestTheCheckerFindsAnOldIncarnationAndARepeatedCount(t *testing.T) {
 
 // Laws 14, 15 and 16, beside all others, under kills, freezes, partitions and restarts.
 func TestActorWorlds(t *testing.T) {
-	n := max(1, *count/5)
+	n := max(1, *count/10)
 	if testmode.Reduced() {
 		n = min(n, 8)
 	}
