@@ -1,6 +1,8 @@
 package sched
 
 import (
+	"time"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
@@ -60,11 +62,17 @@ func (j *jobHere) killUntracked() {
 	}
 }
 
+// warnAbsenceAfter leaves time to find out that a peer is gone for good, which has a warning of its own.
+const warnAbsenceAfter = 2 * time.Second
+
 func (j detachedOwner) Absent(peer, reason string) {
-	if len(j.own.State.GivenTo(peer)) > 0 {
-		j.c.step.Warn(j.id, "peer %s is unreachable (%s): its tasks with retries start again elsewhere, "+
-			"and calls of its actors wait up to %s for it; what they print meanwhile is only in raygo logs %s",
-			peer, reason, msg.MaxAbsence, j.id)
-	}
-	j.own.Absent(peer, reason)
+	own := j.own
+	own.Absent(peer, reason)
+	waits := func() bool { return j.own == own && own.IsAbsent(peer) }
+	j.c.step.AfterIf(warnAbsenceAfter, waits, func() {
+		if len(own.State.GivenTo(peer)) > 0 {
+			j.c.step.Warn(j.id, "peer %s is unreachable (%s): calls of its actors wait up to %s for it, "+
+				"and what they print meanwhile is only in raygo logs %s", peer, reason, msg.MaxAbsence, j.id)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -87,6 +88,24 @@ func TestASilentPeerIsGivenUpAfterAMinute(t *testing.T) {
 		c.wantLast(count{incarnation: 1, n: 1})
 		c.wantAt(v.Peer)
 	})
+}
+
+func TestOnlyAPeerThatIsWaitedForIsCalledUnreachable(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault func(c *counters)
+		warns bool
+	}{
+		"a long cut":  {func(c *counters) { c.isolate(c.sites[1], 10*time.Second) }, true},
+		"a short cut": {func(c *counters) { c.isolate(c.sites[1], time.Second) }, false},
+		"a crash":     {func(c *counters) { c.crash(c.sites[1]) }, false},
+	} {
+		c := newCounters(t, (*site).start)
+		test.fault(c)
+		c.run(20 * time.Second)
+		if warns := c.sites[0].warns; strings.Contains(strings.Join(warns, ""), "is unreachable") != test.warns {
+			t.Errorf("after %s: %q", name, warns)
+		}
+	}
 }
 
 func TestFollowersWaitForASilentOwnerThatHasAnActor(t *testing.T) {

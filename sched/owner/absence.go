@@ -30,6 +30,9 @@ func (o *Owner) Absent(peer, reason string) {
 	o.copies.retry()
 }
 
+// IsAbsent reports whether a peer is waited for.
+func (o *Owner) IsAbsent(peer string) bool { return o.absent[peer] }
+
 // awaitsHolder reports whether the bytes of an object are only at peers that are waited for. Tries to fetch
 // them do not count meanwhile.
 func (o *Owner) awaitsHolder(obj *job.Object) (awaits bool) {
