@@ -267,6 +267,8 @@ def test_a_graph_calls_methods_in_the_order_of_their_binding():
         log.add.bind(item)
         graph = log.items.bind()
     assert raygo.get(graph.execute("second")) == ["first", "second"]
+    with pytest.raises(AttributeError, match="'Log' has no attribute 'remote'"):
+        log.remote()
 
 
 def test_a_generator_runs_to_its_end_without_its_consumer():

@@ -95,7 +95,7 @@ class ClassNode(DAGNode):
     def __getattr__(self, name: str) -> _UnboundMethod:
         if name.startswith("_"):
             raise AttributeError(name)
-        getattr(self._cls, name)  # raises if there is no such method
+        getattr(self._cls.__ray_actor_class__, name)  # raises if there is no such method
         return _UnboundMethod(self, name, {})
 
     def _run(self, args: tuple[Any, ...], kwargs: dict[str, Any], given: DAGInputData) -> Any:
