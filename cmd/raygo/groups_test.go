@@ -28,7 +28,7 @@ func TestPlacementGroupsAreListedAndExplained(t *testing.T) {
 	says("2 × {CPU", "list", "placement-groups")
 	says("small", "get", "placement-group", small.ID())
 	says("all its bundles are reserved", "explain", small.ID())
-	says("it waits for 1 bundle: infeasible: no peer has what bundle 0 asks for", "explain", large.ID())
+	says("it waits for 1 bundle: infeasible: bundle 0 needs 64 CPUs", "explain", large.ID())
 	says(`raygo_placement_groups{state="PENDING"} 1`, "metrics")
 
 	var rows ipc.Rows[ipc.GroupRow]

@@ -290,7 +290,7 @@ func (o *Opened) renewed(ctx context.Context, cfg OpenConfig, j Joined) (Joined,
 		return j, err
 	}
 	if j.Cert.provisional() {
-		return Joined{}, fmt.Errorf("%w on %s, and this membership with it: join with a new token",
+		return Joined{}, fmt.Errorf("%w (on %s), and this membership with it: join with a new token",
 			ErrTokenExpired, date(j.Cert.NotAfter))
 	}
 	cert, err := cfg.joiner(j).ask(ctx, slices.Concat(j.Addrs, cfg.Bootstrap))

@@ -217,7 +217,7 @@ func (w wireToken) token() (Token, error) {
 // certify signs a provisional certificate for a peer. It ends with the token.
 func (t Token) certify(p peer.ID, now time.Time) (Certificate, error) {
 	if !now.Before(t.Expires) {
-		return Certificate{}, fmt.Errorf("%w on %s: make another with 'raygo cluster token'",
+		return Certificate{}, fmt.Errorf("%w (on %s): create another with 'raygo cluster token'",
 			ErrTokenExpired, date(t.Expires))
 	}
 	c := Certificate{Cluster: t.ClusterID(), Peer: p, Role: t.Role, User: t.User, Token: t.ID()}.like(now, t.Expires)

@@ -197,7 +197,7 @@ func (r *request) try() {
 	case r.fits(x.led.clone()) && !cl.yields(msg.NextTask{}, false):
 		r.grant()
 	case r.Patience <= 0 || !r.fits(x.soon(r.Patience)):
-		r.answer("groups, actors or long-running tasks have the room")
+		r.answer("groups, actors or long-running tasks hold the resources")
 	default:
 		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // no task of the job is one that it waits for
 		if !r.timed {

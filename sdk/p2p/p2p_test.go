@@ -132,7 +132,7 @@ func TestACallThatAPrivatePeerCannotRun(t *testing.T) {
 	}
 	defer func() { _ = s.Close() }()
 	_, err = raygo.Get(ctx, doubled.Options(raygo.NumCPUs(2)).Remote(ctx, 1))
-	if !errors.Is(err, raygo.ErrUnschedulable) || !strings.Contains(err.Error(), "CPU 2") {
+	if !errors.Is(err, raygo.ErrUnschedulable) || !strings.Contains(err.Error(), "2 CPUs") {
 		t.Errorf("a call for 2 CPUs of 1: %v", err)
 	}
 }

@@ -36,7 +36,7 @@ func RemoveGroup(ctx context.Context, dial Dial, group raygo.TaskID) error {
 		return f
 	}
 	return raygo.Fail(raygo.CodeNotKnownYet,
-		"the job of placement group %s is out of reach, and the group may or may not be removed: %v", group, err)
+		"the job of placement group %s is unreachable, and the group may or may not be removed: %v", group, err)
 }
 
 // request has the owner of the job on conn answer a request.

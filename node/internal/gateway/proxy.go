@@ -253,7 +253,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 func (p *proxy) loseHost(ctx context.Context, why error) {
 	p.outward.loseTarget()
 	p.inward.loseSource(raygo.Fail(raygo.CodeObjectLost,
-		"the object is of job %s, which ended or went out of reach before it was copied", p.actor.Job()))
+		"the object is of job %s, which ended or became unreachable before it was copied", p.actor.Job()))
 	if !p.inward.idle() {
 		p.former = append(p.former, p.inward)
 	}
@@ -305,7 +305,7 @@ func jobIsGone(f *raygo.Failure) bool {
 
 func unavailable(actor raygo.TaskID, why error) *raygo.Failure {
 	f := raygo.Fail(raygo.CodeActorUnavailable,
-		"the actor's job is out of reach, and the call may or may not have run: %v", why)
+		"the actor's job is unreachable, and the call may or may not have run: %v", why)
 	f.Actor = actor.String()
 	return f
 }

@@ -96,16 +96,16 @@ func (r *round) doubt(peers int, owner string) string {
 		return why
 	}
 	if owner != "" && r.answers[owner] == nil {
-		return fmt.Sprintf("peer %s, which owns this job, is out of reach", owner)
+		return fmt.Sprintf("peer %s, which owns this job, is unreachable", owner)
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.answers)) {
 		a := r.answers[id]
 		if 2*peers < a.Members {
-			return fmt.Sprintf("only %d of the %d peers that peer %s counts are in reach", peers, a.Members, id)
+			return fmt.Sprintf("only %d of the %d peers that peer %s counts are reachable", peers, a.Members, id)
 		}
 		for _, holder := range a.Holders {
 			if r.answers[holder] == nil {
-				return fmt.Sprintf("peer %s may have it, and is out of reach", holder)
+				return fmt.Sprintf("peer %s may have it, and is unreachable", holder)
 			}
 		}
 	}

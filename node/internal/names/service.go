@@ -204,7 +204,7 @@ func (s *Service) tryThroughPeer(ctx context.Context, q *wire.NameAsk) (actors [
 	peers := s.members.those(func(p *peer) bool { return p.lost.IsZero() })
 	s.Loop.Unlock()
 	if len(peers) == 0 {
-		return nil, "no peer that knows actors is in reach"
+		return nil, "no peer that supports actors is reachable"
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()

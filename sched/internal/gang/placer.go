@@ -397,7 +397,7 @@ func (p *Placer) reserve(w *want, spots []Spot, patience time.Duration) {
 		return
 	}
 	p.step.AfterIf(patience+reserveWait, func() bool { return w.try == t }, func() {
-		p.abort(w, "peer "+slices.Min(slices.Collect(maps.Keys(t.silent)))+" did not make room in time")
+		p.abort(w, "peer "+slices.Min(slices.Collect(maps.Keys(t.silent)))+" did not free resources in time")
 		p.pause(0)
 	})
 }

@@ -18,7 +18,7 @@ func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
 	case w.infeasible != "":
 		return "infeasible: " + w.infeasible, true
 	case w.try != nil:
-		return "room is being set aside for it; it waits for peer " +
+		return "its resources are being reserved; it waits for peer " +
 			strings.Join(slices.Sorted(maps.Keys(w.try.silent)), ", "), false
 	case w.refusal != "":
 		return noRoom + "; at its last try, " + w.refusal, false
@@ -26,7 +26,7 @@ func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
 	return noRoom, false
 }
 
-const noRoom = "the peers could hold it, but groups, actors or long-running tasks have the room"
+const noRoom = "it fits the peers, but groups, actors or long-running tasks hold the resources"
 
 // TooLarge reports whether no peer could hold some bundle of a group, with those that must be beside it.
 func (p *Placer) TooLarge(id raygo.TaskID) bool { return p.byID[id] != nil && p.byID[id].tooLarge }
@@ -46,7 +46,7 @@ func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v ve
 	switch it := p.items[0]; {
 	case len(it.bins) == 0:
 		v.tooLarge = true
-		v.infeasible = fmt.Sprintf("no peer has what bundle %d asks for: %s",
+		v.infeasible = fmt.Sprintf("bundle %d needs %s, and no peer has that",
 			it.index, describe(&group.Bundles[it.index]))
 	case group.Strategy == raygo.GroupStrictPack:
 		v.tooLarge, v.infeasible = true, "no single peer has enough for its "+bundles
@@ -64,7 +64,7 @@ func describe(b *raygo.Bundle) string {
 	amounts := b.Amounts()
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
-		parts = append(parts, name+" "+msg.Amount(name, amounts[name]))
+		parts = append(parts, msg.AmountOf(name, amounts[name]))
 	}
 	if b.Selector != "" {
 		parts = append(parts, "labels "+b.Selector)

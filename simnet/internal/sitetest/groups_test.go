@@ -137,7 +137,7 @@ func TestNothingStaysReservedAfterAProgramOrItsPeer(t *testing.T) {
 		next, err := raygo.Reserve(ctx, raygo.GroupSpread, all...)
 		s.check(err)
 		s.reserves("second", 3, 0)
-		if row := s.groupRow("second", next); row.State != "PENDING" || !strings.Contains(row.Reason, "have the room") {
+		if row := s.groupRow("second", next); row.State != "PENDING" || !strings.Contains(row.Reason, "it fits the") {
 			t.Errorf("behind another group: %+v", row)
 		}
 		s.check(first.Close())
