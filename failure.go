@@ -79,7 +79,7 @@ type Failure struct {
 	// that came from a worker.
 	Actor string `cbor:"12,keyasint,omitempty"`
 	Inner []byte `cbor:"13,keyasint,omitempty"`
-	// The keys 30 and 31 are taken: see ipc.RefusalOf.
+	// The keys 30 and 31 are taken: see ipc.RefusalOf. So is 32, by Python.
 }
 
 // Cause is one registered error in a failure's chain: a sentinel has a name
