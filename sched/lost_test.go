@@ -151,6 +151,22 @@ func TestTasksThatAPeerLoses(t *testing.T) {
 	}
 }
 
+// An overloaded owner or executor is late with a roll call. Tasks that can run only there must not hang for it.
+func TestAPeerThatAnswersLateGetsTasksAgain(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	a, slow := tw.sites[0].start(), tw.sites[1]
+	first := a.submit(a.define("f", &kind{run: 2 * time.Minute}, onPeer(slow)))
+	tw.run(time.Second)
+	slow.far = owner.RollWait
+	tw.run(owner.RollWait + 4*owner.RollEvery)
+	if len(a.warns) == 0 || !strings.Contains(a.warns[0], "until it answers") {
+		t.Fatalf("%q", a.warns)
+	}
+	slow.far = 0
+	tw.run(10 * time.Minute)
+	a.all([]raygo.ObjectID{first})
+}
+
 // A peer that denies what it has made gets no more tasks, so that somebody else
 // makes it.
 func TestObjectsThatAPeerDenies(t *testing.T) {

@@ -68,6 +68,8 @@ type peer struct {
 	roll        uint64 // the roll call that it has to answer; 0: none
 	rollAt      time.Time
 	rollWaited  time.Duration // without the time for which this peer was frozen
+	overdue     uint64        // the last roll call that it has not answered in time; 0 once it has
+	faulty      bool          // it has lost tasks or objects
 }
 
 // NewGroup makes a group without jobs or peers.

@@ -29,6 +29,7 @@ func (g *Group) rollLater() {
 		g.step.After(RollEvery, g.callRoll)
 	}
 }
+
 func (g *Group) callRoll() {
 	g.rollTimed = false
 	now, long := g.step.Now, map[string]bool{}
@@ -50,6 +51,7 @@ func (g *Group) callRoll() {
 		case p.rollWaited < RollWait:
 			p.rollWaited += RollEvery
 		default:
+			p.overdue = p.roll
 			g.endRoll(p, nil, fmt.Sprintf("peer %s has not reported on its tasks for %s", p.id, RollWait))
 		}
 	}
@@ -57,13 +59,25 @@ func (g *Group) callRoll() {
 
 // Present takes a peer's answer to a roll call.
 func (g *Group) Present(peer string, m *msg.Present) {
-	if p := g.peers[peer]; p != nil && m.Number != 0 && m.Number == p.roll {
+	p := g.peers[peer]
+	if p == nil || m.Number == 0 {
+		return
+	}
+	if p.overdue != 0 && m.Number >= p.overdue {
+		// It was only slow, or this peer was. Its bundles and the tasks that are bound to it have no other place.
+		p.overdue = 0
+		if !p.faulty {
+			g.placer.Trust(peer)
+		}
+	}
+	if m.Number == p.roll {
 		g.endRoll(p, m.Tasks, fmt.Sprintf("peer %s accepted it and then lost it", peer))
 	}
 }
 
 // endRoll has the tasks tried elsewhere that a peer should have and does not.
 func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
+	answered := p.overdue != p.roll
 	p.roll = 0
 	has := make(map[raygo.TaskID]bool, len(present))
 	for _, id := range present {
@@ -76,7 +90,7 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 		}
 		for _, t := range o.State.GivenTo(p.id) {
 			if t.At == p.id && !has[t.ID] && o.task(t).leftBefore(p.rollAt) {
-				o.distrust(p.id, why)
+				o.distrust(p, why, answered)
 				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: lost})
 			}
 		}
@@ -98,11 +112,17 @@ func (o *Owner) denied(peer string) {
 	}
 	p.denied++
 	if p.denied >= MaxDenied {
-		o.distrust(peer, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied))
+		o.distrust(p, fmt.Sprintf("peer %s does not have %d objects that it has just made", peer, p.denied), true)
 	}
 }
-func (o *Owner) distrust(peer, why string) {
-	if o.g.placer.Distrust(peer) {
-		o.g.step.Warn(o.State.ID, "%s: it gets no more tasks until it is restarted", why)
+
+// distrust gives a peer no more tasks: for good if it is faulty, and otherwise until it answers.
+func (o *Owner) distrust(p *peer, why string, faulty bool) {
+	until := "it answers"
+	if faulty {
+		p.faulty, until = true, "it is restarted"
+	}
+	if o.g.placer.Distrust(p.id) {
+		o.g.step.Warn(o.State.ID, "%s: it gets no more tasks until %s", why, until)
 	}
 }

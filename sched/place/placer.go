@@ -157,7 +157,7 @@ func (pl *Placer) Leaving(id string) {
 	}
 }
 
-// Distrust gives a peer no more tasks until it has been down. It reports whether that is news.
+// Distrust gives a peer no more tasks until Trust, or until it has been down. It reports whether that is news.
 func (pl *Placer) Distrust(id string) bool {
 	p := pl.peers[id]
 	if p == nil || p.distrusted {
@@ -166,6 +166,14 @@ func (pl *Placer) Distrust(id string) bool {
 	p.distrusted = true
 	pl.topologyChanged()
 	return true
+}
+
+// Trust undoes Distrust.
+func (pl *Placer) Trust(id string) {
+	if p := pl.peers[id]; p != nil && p.distrusted {
+		p.distrusted = false
+		pl.topologyChanged()
+	}
 }
 
 // topologyChanged has every class look again: a task that fitted nowhere may fit now.
