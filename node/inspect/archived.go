@@ -57,7 +57,10 @@ func askedOf(q *ipc.Query) raygo.JobID {
 // groups of a detached job may live on under another owner.
 func (in *Inspector) onlyArchived(q *ipc.Query) bool {
 	r := in.book.Job(askedOf(q))
-	return r != nil && r.Past && !(isAboutActors(q) && history.MayGoOn(r))
+	if r == nil || !r.Past {
+		return false
+	}
+	return !isAboutActors(q) || !history.MayGoOn(r)
 }
 
 func isAboutActors(q *ipc.Query) bool { return q.Op == ipc.QueryActors || q.Op == ipc.QueryGroups }

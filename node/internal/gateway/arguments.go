@@ -14,7 +14,7 @@ type arguments struct {
 	atHost raygo.TaskID     // set once it is submitted
 }
 
-var severalResults = raygo.Fail(raygo.CodeRefused,
+var errSeveralResults = raygo.Fail(raygo.CodeRefused,
 	"the ref of several results cannot be passed to another job: pass its parts")
 
 // submitQueued submits calls in their order, until one has to wait.
@@ -42,7 +42,7 @@ func cannotCross(c *call) *raygo.Failure {
 		return raygo.Fail(raygo.CodeRefused, "a stream cannot be passed to an actor of another job: pass its items")
 	}
 	if slices.ContainsFunc(c.Values, func(r ipc.Resolved) bool { return r.Value.Kind == ipc.ValueComposite }) {
-		return severalResults
+		return errSeveralResults
 	}
 	return nil
 }

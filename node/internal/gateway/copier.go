@@ -134,7 +134,7 @@ func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
 		k.pinned = v
 		k.to.send(func(b []byte) []byte { return ipc.AppendAlloc(b, id.In(k.to.welcome.Job), v.Size) })
 	case v.Kind == ipc.ValueComposite:
-		k.put(id, &value{Value: failed(severalResults)})
+		k.put(id, &value{Value: failed(errSeveralResults)})
 	default:
 		newRenaming(k.from, k.to, v.nested).apply(v.Bytes)
 		k.put(id, v)
