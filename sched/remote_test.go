@@ -80,3 +80,23 @@ func TestPendingTimeoutHoldsForATaskThatWasSentAhead(t *testing.T) {
 		}
 	}
 }
+
+// The owner cannot end a task while another peer has it, so it does when the task comes back.
+func TestPendingTimeoutEndsWhileATaskIsAtAnotherPeer(t *testing.T) {
+	tw := newCluster(t, 1, 0)
+	tw.add("x", 1, nil)
+	a := tw.sites[0].start()
+	o := opts(func(o *raygo.Options) { o.PendingTimeout = 4 * time.Millisecond })
+	cl := a.define("f", &kind{run: 100 * time.Microsecond}, o)
+	a.burst(cl, 10)
+	tw.run(50 * time.Millisecond)
+
+	tw.kinds["f"].run = time.Hour
+	ids := a.burst(cl, 3)
+	tw.run(time.Second)
+	for _, id := range ids[1:] {
+		if v := a.values[id]; v.Code != raygo.CodePendingTimeout {
+			t.Errorf("the value is %+v", v)
+		}
+	}
+}
