@@ -52,7 +52,7 @@ func (t Tier) Means() string {
 	case TierNamespaces:
 		return "what its job can, and use the files of the peer's user, but not this peer's or raygo's default ones"
 	case TierLandlock:
-		return "the same, and see that other processes are there, slow them down, and share /dev/shm with them"
+		return TierNamespaces.Means() + "; also see other processes, slow them down, and share /dev/shm with them"
 	case TierProcessGroup:
 		return "all that the peer's user can, to keys, other jobs and the peer as well"
 	}

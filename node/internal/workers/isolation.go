@@ -47,7 +47,8 @@ func (i *Isolation) Check(l *launch.Launcher, log *slog.Logger) error {
 			"has neither; see raygo-peer doctor", startup.ErrConfig, i.Hide[0], r.Tier)
 	}
 	if !r.Tier.AtLeast(launch.TierNamespaces) {
-		log.Warn("tasks are not isolated from this user: "+r.Tier.Means(), "tier", r.Tier, "missing", r.Missing)
+		log.Warn("tasks are not isolated from this user: a task can do "+r.Tier.Means(),
+			"tier", r.Tier, "missing", r.Missing)
 	}
 	return nil
 }
