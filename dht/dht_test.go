@@ -23,7 +23,7 @@ func TestHoldersAreFound(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			said(t, holder)
+			c.said(holder)
 			for i := range 40 {
 				d := c.peers[i%(n-1)]
 				eventually(t, "the holder is found", func() bool {
@@ -51,7 +51,7 @@ func TestSeveralHolders(t *testing.T) {
 		if err := d.Provide(key(1)); err != nil {
 			t.Fatal(err)
 		}
-		said(t, d)
+		c.said(d)
 	}
 	eventually(t, "all three are found", func() bool {
 		found, err := c.peers[4].Providers(t.Context(), key(1), 10)
@@ -81,7 +81,7 @@ func TestAlonePeerSaysItLater(t *testing.T) {
 		t.Errorf("%d announcements wait, want 1", n)
 	}
 	other := c.add()
-	said(t, d)
+	c.said(d)
 	eventually(t, "the record came along", func() bool {
 		found, _ := other.Providers(t.Context(), key(1), 1)
 		_, err := other.Owner(t.Context(), job(1))
@@ -110,8 +110,12 @@ func TestDeadPeersCostNoTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	said(t, holder)
-	said(t, c.peers[11])
+	const heldOnce = 20
+	if err := holder.Provide(key(heldOnce)); err != nil {
+		t.Fatal(err)
+	}
+	c.said(holder)
+	c.said(c.peers[11])
 	// Four freeze: they take streams and answer nothing.
 	for _, d := range c.peers[8:] {
 		d.cfg.Host.SetStreamHandler(d.protocol, func(s network.Stream) { _, _ = io.Copy(io.Discard, s) })
@@ -129,7 +133,9 @@ func TestDeadPeersCostNoTime(t *testing.T) {
 			t.Errorf("key %d is found at %v, %v", i, found, err)
 		}
 	}
-	look(0) // nobody knows yet
+	// Nobody knows yet. A lookup ends soon after its first holder, which may be a frozen one, so
+	// only the single holder of a key is sure to be found.
+	look(heldOnce)
 	for _, d := range c.peers[8:] {
 		c.kill(d.self)
 	}
@@ -153,7 +159,7 @@ func TestWithdrawnHoldingsVanish(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	said(t, holder)
+	c.said(holder)
 	for _, d := range []int{0, 1, 2, 4} {
 		eventually(t, "the record is there", func() bool { return c.peers[d].Stats().Records == 10 })
 	}
@@ -198,7 +204,7 @@ func TestAPeerTakesBackItsOwnRecordsAlone(t *testing.T) {
 	if err := c.peers[1].Provide(key(1)); err != nil {
 		t.Fatal(err)
 	}
-	said(t, c.peers[1])
+	c.said(c.peers[1])
 	eventually(t, "the record is there", func() bool { return c.peers[0].Stats().Records == 1 })
 	w := []withdrawal{{key: key(1).Hash()}}
 	err := c.peers[0].cfg.Host.Connect(t.Context(),
@@ -234,7 +240,7 @@ func TestAFullQueueSaysSo(t *testing.T) {
 		t.Errorf("beyond the queue: %v", err)
 	}
 	c.add()
-	said(t, d)
+	c.said(d)
 	if err := d.Provide(key(3)); err != nil {
 		t.Errorf("after the queue emptied: %v", err)
 	}
