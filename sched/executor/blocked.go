@@ -75,15 +75,26 @@ func (x *Executor) resumesIn(l *ledger) bool {
 	return slices.ContainsFunc(x.resume, func(a *attempt) bool { return a.slot.ledger == l })
 }
 
-// takeCPUBack reports whether a blocked task may go on. If bundles have taken its CPU, it goes on without
-// one, since it may be the task that is to remove them.
+// takeCPUBack reports whether a blocked task may go on. If bundles or actors have taken its CPU, it goes
+// on without one, since it may be the task that is to end them.
 func (a *attempt) takeCPUBack() bool {
 	x, l, lent := a.class.x, a.slot.ledger, a.class.demand.cpuOnly()
 	if fits, _ := x.makeRoom(l, &lent, nil); fits {
 		a.slot.reclaim()
 		return true
 	}
-	return l == x.led && len(x.bundles) > 0 && x.soon(time.Duration(x.step.Now.UnixNano())).free[cpu] < lent.cpu
+	return x.cpuForTasks(l) < lent.cpu
+}
+
+// cpuForTasks is the CPU of a ledger that neither bundles nor actors hold, so that waiting can bring it.
+func (x *Executor) cpuForTasks(l *ledger) raygo.Quantity {
+	left := l.unbundled.free[cpu]
+	for _, w := range x.actors {
+		if slot := &w.actor.life.slot; slot.ledger == l && w.state != stopping {
+			left -= slot.demand.cpu
+		}
+	}
+	return left
 }
 
 func (x *Executor) resumeTasks() {
