@@ -282,6 +282,7 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	t := a.life
 	if a.Death != nil || !a.mayRestart() {
 		a.die(why.Message+a.restartsUsed(), nil)
+		a.failGroupWaits()
 		t.finishLife(msg.Fail(t.blame(why)))
 		return
 	}
@@ -340,6 +341,7 @@ func (a *Actor) Unavailable(what string) *raygo.Failure {
 // kill ends the actor and its process at once.
 func (a *Actor) kill(cause string) {
 	a.die(cause, nil)
+	a.failGroupWaits()
 	a.stopLife(true)
 }
 

@@ -42,6 +42,7 @@ type PlacementGroup struct {
 type GroupWaiter struct {
 	Object raygo.ObjectID
 	Value  msg.Value
+	Asker  raygo.TaskID // the actor that has asked; zero for none
 }
 
 // Entries about placement groups.
@@ -265,7 +266,33 @@ func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Val
 		if len(g.Waiters)%64 == 0 { // a program that polls leaves many
 			g.Waiters = slices.DeleteFunc(g.Waiters, func(w GroupWaiter) bool { return s.Object(w.Object) == nil })
 		}
-		g.Waiters = append(g.Waiters, GroupWaiter{o.ID, value})
+		w := GroupWaiter{Object: o.ID, Value: value}
+		if t := s.Task(e.Parent); t != nil && t.actor != nil {
+			w.Asker = t.actor.ID
+		}
+		g.Waiters = append(g.Waiters, w)
+	}
+}
+
+// failGroupWaits fails the refs by which a killed or crashed actor waits for groups. Ray's programs rely on
+// that to stop waiting for a group that nobody will use. The groups stay, and can be asked again.
+func (a *Actor) failGroupWaits() {
+	asked := func(w GroupWaiter) bool { return w.Asker == a.ID }
+	var waits []raygo.ObjectID
+	for _, table := range []map[raygo.TaskID]*PlacementGroup{a.job.groups.byID, a.job.groups.foreign} {
+		for _, g := range table {
+			for _, w := range g.Waiters {
+				if asked(w) {
+					waits = append(waits, w.Object)
+				}
+			}
+			g.Waiters = slices.DeleteFunc(g.Waiters, asked)
+		}
+	}
+	slices.SortFunc(waits, func(x, y raygo.ObjectID) int { return slices.Compare(x[:], y[:]) })
+	for _, id := range waits {
+		a.job.failObject(id, failure(raygo.CodeOwnerDied,
+			"%s asked whether a placement group is ready, and was killed or has crashed: ask the group again", a))
 	}
 }
 
