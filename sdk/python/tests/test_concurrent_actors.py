@@ -91,8 +91,30 @@ def test_an_async_call_is_cancelled_and_an_exit_lets_the_others_finish():
     assert raygo.get(other) == other.task_id().hex()
 
 
+def set_patience(actor, coroutines):
+    """Have an actor that ends wait so many seconds for its coroutines, and an hour for all else."""
+
+    def change(_):
+        from raygo._worker import _actor
+
+        _actor._ASYNC_EXIT, _actor._SHUTDOWN = coroutines, 3600
+
+    raygo.get(actor.__ray_call__.remote(change))
+
+
+def test_an_endless_coroutine_does_not_keep_an_actor_that_has_ended_itself():
+    gate = Gate.remote()
+    set_patience(gate, 0.05)
+    endless = gate.wait.remote()
+    eventually(lambda: raygo.get(gate.count.remote()) == 1)
+    gate.__ray_terminate__.remote()
+    with pytest.raises(ActorDiedError, match="exit_actor"):
+        raygo.get(endless, timeout=DEADLINE)
+
+
 def test_calls_that_delay_an_exit_do_not_delay_the_errors_of_others():
     gate = Gate.remote()
+    set_patience(gate, 3600)
     running = gate.wait.remote()
     eventually(lambda: raygo.get(gate.count.remote()) == 1)
     for method in (gate.__ray_terminate__, gate.count):

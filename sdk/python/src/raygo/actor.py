@@ -349,7 +349,7 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
 def exit_actor() -> NoReturn:
     """End the actor that calls this, for good.
 
-    Calls that run beside this one finish, within 30 seconds, and all others fail. `__ray_shutdown__` and `atexit`
-    handlers run. Raises TypeError outside an actor.
+    Calls that run beside this one get 30 seconds to finish, or 5 in an async actor, and all others fail.
+    `__ray_shutdown__` and `atexit` handlers run. Raises TypeError outside an actor.
     """
     _interface.resident().exit()

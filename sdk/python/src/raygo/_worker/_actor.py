@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 _IDLE = 0.5  # seconds without a call after which an actor counts as idle
 _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShutdown
+# The same after an async actor has ended itself. Ray drops its coroutines, so programs leave endless ones running.
+_ASYNC_EXIT = 5.0
 _MAX_TITLE = 200  # characters
 _MARK = _wire.TASK_ID + 4
 _EXIT_ACTOR = "exit_actor() was called"
@@ -294,12 +296,13 @@ class Host:
 
     def _end(self, last_word: str = "") -> None:
         worker = self._worker
+        patience = _ASYNC_EXIT if last_word and self.is_async else _SHUTDOWN
         with worker.lock:
             if self._ending:
                 return
-            self._ending, self._last_word, self._deadline = True, last_word, time.monotonic() + _SHUTDOWN
+            self._ending, self._last_word, self._deadline = True, last_word, time.monotonic() + patience
         if (last_word or self._terminated) and self._running:  # the peer does not know of this end, so it sets no limit
-            _later(_SHUTDOWN, worker.tick_soon)
+            _later(patience, worker.tick_soon)
         worker.tick_soon()  # has the reader look at what the main thread waits for
 
     def _clean_up(self) -> None:
