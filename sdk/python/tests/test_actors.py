@@ -27,6 +27,7 @@ from raygo.exceptions import (
     TaskTimeoutError,
 )
 from raygo.util import ActorPool, list_named_actors
+from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 pytestmark = pytest.mark.usefixtures("session")
 
@@ -283,6 +284,19 @@ def test_an_actor_that_no_peer_can_run_says_so():
     with pytest.raises(ActorUnschedulableError, match="TPU") as raised:
         raygo.get(Log.options(resources={"TPU": 1}).remote().pid.remote())
     assert pickle.loads(pickle.dumps(raised.value)).actor_id == raised.value.actor_id is not None
+
+
+def test_an_actor_that_is_bound_to_a_missing_or_full_peer_says_so():
+    """The class of the error goes by the peer's words, so each of them has a case, here or above."""
+    here = raygo.get_runtime_context().get_node_id()
+    missing = NodeAffinitySchedulingStrategy(raygo.NodeID.from_random().hex(), False)
+    with pytest.raises(ActorUnschedulableError, match="its affinity is to peer"):
+        raygo.get(Log.options(scheduling_strategy=missing).remote().pid.remote(), timeout=DEADLINE)
+    holder = Log.options(num_cpus=1).remote()
+    raygo.get(holder.pid.remote())
+    full = NodeAffinitySchedulingStrategy(here, False, _fail_on_unavailable=True)
+    with pytest.raises(ActorUnschedulableError, match="not scheduled within"):
+        raygo.get(Log.options(num_cpus=4, scheduling_strategy=full).remote().pid.remote(), timeout=DEADLINE)
 
 
 def test_an_actor_whose_worker_cannot_start_says_so():

@@ -1,10 +1,12 @@
 """Placement groups, on one peer with four CPUs."""
 
+import os
+
 import pytest
-from waiting import eventually
+from waiting import DEADLINE, eventually
 
 import raygo
-from raygo.exceptions import ActorDiedError, RaySystemError, TaskPlacementGroupRemoved
+from raygo.exceptions import ActorDiedError, OwnerDiedError, RaySystemError, TaskPlacementGroupRemoved
 from raygo.util import (
     get_current_placement_group,
     get_placement_group,
@@ -68,6 +70,8 @@ def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls(capfd):
     assert placement_group_table(group)["stats"]["scheduling_state"] == "INFEASIBLE"
     with pytest.raises(ValueError, match="bundle index 2 is invalid"):
         child.options(scheduling_strategy=Inside(group, 2)).remote()
+    with pytest.raises(ValueError, match="cannot both"):
+        child.options(placement_group=group, scheduling_strategy="SPREAD").remote()
     with pytest.raises(ValueError, match="cannot fit into any bundles"):
         child.options(scheduling_strategy=Inside(group), num_gpus=1).remote()
     remove_placement_group(group)
@@ -75,6 +79,23 @@ def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls(capfd):
         raygo.get(ready)
     raygo.get(child.remote())
     assert "Unhandled" not in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("end", [raygo.kill, lambda actor: actor.__ray_call__.remote(lambda _: os._exit(1))])
+def test_a_ref_of_ready_fails_with_the_actor_that_asked(end):
+    group = placement_group([{"CPU": 9}])
+    lost, retired = Member.remote(), Member.remote()
+    (of_lost,), (of_retired,) = raygo.get([a.__ray_call__.remote(lambda _: [group.ready()]) for a in (lost, retired)])
+    own = group.ready()
+    raygo.wait([retired.__ray_terminate__.remote()])
+    end(lost)
+    with pytest.raises(OwnerDiedError, match="ask the group again"):
+        raygo.get(of_lost, timeout=DEADLINE)
+    assert placement_group_table(group)["state"] == "PENDING"
+    remove_placement_group(group)
+    for ref in (own, of_retired):
+        with pytest.raises(TaskPlacementGroupRemoved):
+            raygo.get(ref)
 
 
 def test_a_task_goes_on_when_its_group_has_taken_its_cpu():
@@ -86,3 +107,18 @@ def test_a_task_goes_on_when_its_group_has_taken_its_cpu():
         return placement_group_table(group)["state"]
 
     assert raygo.get(reserve_all.remote()) == "REMOVED"
+
+
+@pytest.mark.parametrize("in_group", [False, True])
+def test_a_task_goes_on_when_an_actor_has_taken_its_cpu(in_group):
+    @raygo.remote(num_cpus=4)
+    def use_an_actor():
+        member = Member.options(num_cpus=4).remote()
+        return [raygo.get(member.__ray_ready__.remote()) for _ in range(2)]
+
+    group = placement_group([{"CPU": 4}]) if in_group else None
+    ref = use_an_actor.options(scheduling_strategy=Inside(group, -1, True)).remote()
+    assert raygo.get(ref, timeout=DEADLINE) == [True, True]
+    if group:
+        remove_placement_group(group)
+    eventually(lambda: raygo.available_resources().get("CPU") == 4)

@@ -100,6 +100,11 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
     group = getattr(options.get("scheduling_strategy"), "placement_group", options.get("placement_group"))
     if group not in (None, "default") and not isinstance(group, _groups.PlacementGroup):
         raise ValueError(f"placement_group must be what placement_group() returns, got {group!r}")
+    if options.get("placement_group") not in (None, "default") and options.get("scheduling_strategy") is not None:
+        raise ValueError(
+            "placement_group and scheduling_strategy cannot both be given: "
+            "use only scheduling_strategy=PlacementGroupSchedulingStrategy(...)"
+        )
     _resources(options)
     _strategies.encode(options)
     _runtime_env.checked(options.get("runtime_env"))

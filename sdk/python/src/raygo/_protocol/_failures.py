@@ -49,6 +49,7 @@ _DEATHS = {
     "it is of another job": "It might be dead or it's from a different cluster: ",
     "has ended with its job": "It might be dead or it's from a different cluster: ",
 }
+# The peer's words for an actor that found no place. test_actors.py checks each against a real peer.
 _NO_PLACE = ("its affinity is to peer", "this peer is private", "it was not scheduled within")
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py", f"{_PACKAGE}/actor.py")  # not in tracebacks
