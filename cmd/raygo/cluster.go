@@ -42,14 +42,18 @@ func newClusterCreate(s *shared) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create [FILE]",
 		Short: "Create the key of a new cluster",
-		Long: `Create the key of a new cluster in FILE (default cluster.key in the data directory),
-for raygo-peer --cluster-key. Anyone with the key can admit and expel members, so
-keep it only on machines that should. An existing file is never replaced.`,
+		Long: `Create the key of a new cluster in FILE, else in the file of --cluster-key, else
+as cluster.key in the data directory. It is for raygo-peer --cluster-key. Anyone with
+the key can admit and expel members, so keep it only on machines that should. An
+existing file is never replaced.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file := ""
+			file := s.clusterKey
 			if len(args) > 0 {
 				file = args[0]
+			}
+			if s.clusterKey != "" && s.clusterKey != file {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: --cluster-key has no effect, since the argument names the file")
 			}
 			file, id, err := node.CreateCluster(file)
 			if err != nil {

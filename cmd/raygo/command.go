@@ -68,11 +68,12 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 		SilenceUsage:      true,
 		SilenceErrors:     true,
 		DisableAutoGenTag: true,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(show.Formats, s.format) {
 				return fmt.Errorf("--format %q is not one of %s", s.format, strings.Join(show.Formats, ", "))
 			}
 			ran = true
+			s.warnOfUnused(cmd)
 			return nil
 		},
 	}
@@ -102,7 +103,7 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 	group("work", newDemo(s), newRun(s), newSubmit(s), newWait(s), newExec(s), newBench(s), newVet())
 	group("look", newStatus(s), newDashboard(s), newReport(s), newTop(s), newSummary(s), newList(s), newGet(s),
 		newExplain(s), newLogs(s), newStack(s), newTimeline(s), newMemory(s), newMetrics(s))
-	group("act", newCancel(s), newRecover(s), newReplay(s), newDebug(s), newCluster(s), newUp(s), newDown())
+	group("act", newCancel(s), newRecover(s), newReplay(s), newDebug(s), newCluster(s), newUp(s), newDown(s))
 	root.AddCommand(completion.Command(root), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version, the commit, and the versions of protocols and formats",

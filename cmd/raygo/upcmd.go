@@ -58,11 +58,11 @@ func newUp(s *shared) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !asksForMachines(cmd) && len(args) == 0 {
-				return showUp(cmd, s, dir)
-			}
 			if s.place != (place{}) {
 				return usagef("raygo up makes a new cluster: it takes no --address, --cluster-key or --join")
+			}
+			if !asksForMachines(cmd) && len(args) == 0 {
+				return showUp(cmd, s, dir)
 			}
 			if len(args) > 0 && (!c.Slurm || cmd.ArgsLenAtDash() != 0) {
 				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
@@ -190,7 +190,7 @@ func findPeerProgram() (string, error) {
 	return "", fmt.Errorf("there is no raygo-peer beside %s or on PATH: install both commands", self)
 }
 
-func newDown() *cobra.Command {
+func newDown(s *shared) *cobra.Command {
 	forget := false
 	cmd := &cobra.Command{
 		Use:   "down",
@@ -201,6 +201,10 @@ machine's history of jobs is kept for the next cluster, and the logs stay until 
 This works also if the scaler has died.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if s.place != (place{}) { // or it would end another cluster than the one that is meant
+				return usagef("raygo down ends the cluster of 'raygo up' on this machine: " +
+					"it takes no --address, --cluster-key or --join")
+			}
 			dir, err := up.Here()
 			if err != nil {
 				return err

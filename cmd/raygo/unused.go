@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+)
+
+// Every command accepts the shared flags, and scripts pass one set to all. So a flag that a command has no
+// use for is a warning and no error.
+
+var placeFlags = []string{"address", "cluster-key", "join", "join-file"}
+
+// unusedBy are the shared flags that commands never read.
+var unusedBy = map[string][]string{
+	"bench":          placeFlags,
+	"cluster create": {"address", "join", "join-file"},
+	"completion":     append([]string{"format"}, placeFlags...),
+	"dashboard":      {"format"},
+	"debug profile":  {"format"},
+	"debug replay":   append([]string{"format"}, placeFlags...),
+	"down":           {"format"},
+	"replay":         {"format"},
+	"report":         {"format"},
+	"run":            {"format"},
+	"version":        append([]string{"format"}, placeFlags...),
+	"vet":            append([]string{"format"}, placeFlags...),
+}
+
+// warnOfUnused names each flag that was given and has no effect.
+func (s *shared) warnOfUnused(cmd *cobra.Command) {
+	name, flags := strings.TrimPrefix(cmd.CommandPath(), "raygo "), cmd.Flags()
+	warn := func(why string, unused ...string) {
+		for _, flag := range unused {
+			if flags.Changed(flag) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: --%s has no effect %s\n", flag, why)
+			}
+		}
+	}
+	warn("on raygo "+name, unusedBy[name]...)
+	switch {
+	case name == "bench" && !flags.Changed("peers"):
+		warn("without --peers", "full")
+	case name == "metrics" && !flags.Changed("access"):
+		warn("without --access", "format")
+	case name == "timeline" && s.format != "json":
+		warn("on raygo timeline, which writes JSON", "format")
+	}
+	switch {
+	case slices.Contains(unusedBy[name], "join"), name == "up", name == "down": // the last two refuse them
+	case name == "demo" && flags.Changed("peers"):
+		warn("with --peers", "cluster-key", "join", "join-file")
+	case s.address != "" && s.address != ask.Auto && ask.Elsewhere(s.address) == "":
+		warn("with the address of a peer on this machine", "join", "join-file")
+	case s.keyFile() != "" && ask.Elsewhere(s.address) != "":
+		warn("with the cluster's key", "join", "join-file")
+	}
+}
