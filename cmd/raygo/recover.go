@@ -14,7 +14,7 @@ import (
 
 func newRecover(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "recover [JOB | names]",
+		Use:   "recover [JOB | names | peers]",
 		Short: "Let a detached job continue without peers that are gone for good",
 		Long: `A detached job waits while it cannot reach a majority of the peers that keep its log.
 Without JOB, list the waiting jobs at this machine's peer, and the peers they miss.
@@ -26,7 +26,11 @@ up with two owners.
 
 A peer that has lost most of the others cannot know whether an actor's name is free.
 With "names", it stops counting the peers that it has lost. Do this at each peer
-that is left, and only if the others are not running.`,
+that is left, and only if the others are not running.
+
+Lists name a peer that went without a goodbye as missing, until it is forgotten.
+With "peers", they stop that for all that are out of reach now. The other peers learn
+it from this one. A peer that comes back counts again.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)
@@ -45,6 +49,11 @@ that is left, and only if the others are not running.`,
 			return s.printer(cmd).Value(jobs, func(w io.Writer) {
 				if q.ID == ipc.RecoverNames && len(jobs) == 1 {
 					fmt.Fprintln(w, "Lost peers that no longer count for names:",
+						cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
+					return
+				}
+				if q.ID == ipc.RecoverPeers && len(jobs) == 1 {
+					fmt.Fprintln(w, "Lost peers that lists no longer miss:",
 						cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
 					return
 				}

@@ -63,6 +63,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return firstAddr(r.Addrs) }},
 	}, false)
+	printRemembered(w, &st.Nodes)
 	printUnhealthy(w, st.Nodes.Rows)
 	printWarnings(w, st.Warnings)
 	printAdvice(w, st.Nodes.Rows)
@@ -79,6 +80,20 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 			fmt.Fprintf(w, ": waits for %s", d.Waits)
 		}
 		fmt.Fprintln(w)
+	}
+}
+
+// printRemembered names the missing peers that have no row.
+func printRemembered(w io.Writer, nodes *ipc.Rows[ipc.NodeRow]) {
+	peers := slices.DeleteFunc(slices.Clone(nodes.Peers.Missing), func(id string) bool {
+		return slices.ContainsFunc(nodes.Rows, func(r ipc.NodeRow) bool { return r.PeerID == id })
+	})
+	if len(peers) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nOut of reach without a goodbye (if gone for good, run 'raygo recover peers' at a peer):")
+	for _, id := range peers {
+		fmt.Fprintf(w, " %s\n", strings.Map(printable, id))
 	}
 }
 

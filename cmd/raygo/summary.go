@@ -66,9 +66,22 @@ func summaryOf(s *shared, what, by string, count summarizer, print func(io.Write
 			p := s.printer(cmd)
 			if p.Format == show.Table {
 				fmt.Fprintln(p.Notes, show.Answered(sum.Peers))
+				noteRetries(p.Notes, &sum)
 			}
 			return p.Value(sum, func(w io.Writer) { print(w, &sum) })
 		},
+	}
+}
+
+// noteRetries keeps a reader from taking FAILED attempts for failed tasks.
+func noteRetries(w io.Writer, sum *ipc.Summary) {
+	retries := 0
+	for _, g := range sum.Groups {
+		retries += g.Retries
+	}
+	if retries > 0 {
+		fmt.Fprintf(w, "counts are of attempts, %s of them after a task's first: "+
+			"a FAILED one may have been retried\n", show.Count(retries))
 	}
 }
 

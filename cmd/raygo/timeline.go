@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,7 +20,8 @@ func newTimeline(s *shared) *cobra.Command {
 		Short: "Write a Chrome trace of when and where tasks ran",
 		Long: `Write a Chrome trace of when and where tasks ran. With a JOB, include only its tasks.
 The output is always JSON, whatever --format says.
-Open it in chrome://tracing or https://ui.perfetto.dev.`,
+Open it in chrome://tracing or https://ui.perfetto.dev. Peers that do not answer
+are named on stderr, and under the trace's key "peers".`,
 		Example: "  raygo timeline -o trace.json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,11 +40,14 @@ Open it in chrome://tracing or https://ui.perfetto.dev.`,
 				if err := ipc.Unmarshal(body, &part); err != nil {
 					return err
 				}
-				all.Events = append(all.Events, part.Events...)
+				all.Events, all.Peers = append(all.Events, part.Events...), part.Peers
 				return nil
 			})
 			if err != nil {
 				return err
+			}
+			if all.Peers.Answered < all.Peers.Asked || all.Peers.Cut {
+				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the timeline may be incomplete:", show.Answered(all.Peers))
 			}
 			if path == "" || path == "-" {
 				return writeTrace(cmd.OutOrStdout(), &all)

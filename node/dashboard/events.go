@@ -104,11 +104,13 @@ func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c, begun := http.NewResponseController(w), false
+	var peers ipc.Asked
 	err = s.src.Ask(r.Context(), q, func(body []byte) error {
 		var part ipc.Timeline
 		if err := ipc.Unmarshal(body, &part); err != nil {
 			return err
 		}
+		peers = part.Peers
 		_ = c.SetWriteDeadline(time.Now().Add(readWait))
 		for i := range part.Events {
 			b, err := json.Marshal(&part.Events[i])
@@ -131,9 +133,12 @@ func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // so that the browser sees that it is not whole
 	case err != nil:
 		refuse(w, statusOf(err), err)
-	case begun:
+	case begun && peers.Asked == 0: // a peer of the first release does not say
 		_, _ = w.Write([]byte("]}\n"))
+	case begun:
+		b, _ := json.Marshal(&peers) // numbers and strings
+		_, _ = fmt.Fprintf(w, "],\"peers\":%s}\n", b)
 	default:
-		reply(w, &ipc.Timeline{Events: []ipc.TraceEvent{}}, nil)
+		reply(w, &ipc.Timeline{Events: []ipc.TraceEvent{}, Peers: peers}, nil)
 	}
 }

@@ -164,6 +164,9 @@ func (t *Tally) Row(now time.Time) ipc.FunctionRow {
 	}
 }
 
+// Retries counts the attempts that were not a task's first.
+func (t *Tally) Retries() int { return t.retries }
+
 // JobID is the job that was counted, "" for several.
 func (t *Tally) JobID() string {
 	if t.Job.IsZero() {

@@ -15,6 +15,27 @@ import (
 // "There is none" needs an answer from every peer. So an answer that has found nothing names all peers
 // that may know more, also those that have left, or that this peer remembers only from an earlier run.
 
+// answered counts the peers that answered and names the missing ones: silent, dead, unreachable, or only
+// remembered. A peer that left in good order is not missing.
+func (g *gathering) answered() ipc.Asked {
+	var unasked []string
+	if g.lost != nil {
+		unasked = slices.Clone(g.lost())
+	}
+	for _, r := range g.in.cfg.Peers.Silent(nil) {
+		if r.State == "DEAD" || r.State == "UNREACHABLE" {
+			unasked = append(unasked, r.PeerID)
+		}
+	}
+	slices.Sort(unasked)
+	unasked = slices.DeleteFunc(slices.Compact(unasked), func(id string) bool { return slices.Contains(g.peers, id) })
+	a, missing := g.asked, slices.Concat(g.silent, unasked)
+	a.Asked += len(unasked)
+	slices.Sort(missing)
+	a.Missing = missing[:min(len(missing), ipc.MaxMissing)]
+	return a
+}
+
 // absent lists some of those peers.
 func (g *gathering) absent() []string {
 	all := slices.Concat(g.answered().Missing, g.in.cfg.Peers.Absent())

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/timeline"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -45,6 +43,7 @@ func (in *Inspector) ask(ctx context.Context, a *Asker, q *ipc.Query) (any, erro
 	g := &gathering{
 		in: in, peers: peers, q: q, op: a.op(), asked: ipc.Asked{Asked: self + len(peers), Answered: self},
 	}
+	g.lost = sync.OnceValue(func() []string { return in.cfg.Peers.Lost(ctx, g.responsive()) })
 	answer, err := g.answer(ctx, a)
 	if err != nil && q.ID != "" {
 		err = g.withAbsent(err)
@@ -102,6 +101,8 @@ type gathering struct {
 	peers []string
 	q     *ipc.Query
 	op    wire.Op // by which others are asked
+	// lost lists the remembered members that could not be asked. It is nil in a side question.
+	lost func() []string
 
 	mu     sync.Mutex // guards all below
 	asked  ipc.Asked
@@ -171,21 +172,6 @@ func join[T any](ctx context.Context, g *gathering, a *Asker, add func(*T)) (ipc
 	add(own)
 	each(ctx, g, gatherWait, func(_ string, part *T) { add(part) })
 	return g.answered(), nil
-}
-
-// answered counts the peers that answered and names the missing ones: silent, dead or unreachable.
-// A peer that left in good order is not missing.
-func (g *gathering) answered() ipc.Asked {
-	a, missing := g.asked, slices.Clone(g.silent)
-	for _, r := range g.in.cfg.Peers.Silent(nil) {
-		if (r.State == "DEAD" || r.State == "UNREACHABLE") && !slices.Contains(g.peers, r.PeerID) {
-			a.Asked++
-			missing = append(missing, r.PeerID)
-		}
-	}
-	slices.Sort(missing)
-	a.Missing = missing[:min(len(missing), ipc.MaxMissing)]
-	return a
 }
 
 // responsive are the peers that answered in time. A second question need not wait for the others again.
@@ -454,29 +440,4 @@ func (g *gathering) missing(peers map[string]bool) []string {
 		}
 	}
 	return all
-}
-
-// timeline joins the histories of all peers, each in a lane of its own.
-func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, error) {
-	g.q = &ipc.Query{Op: ipc.QueryTimeline, ID: fmt.Sprint(g.in.born.UnixNano()), Filters: g.q.Filters}
-	lanes := map[string]int{g.in.id: timeline.OwnLane}
-	for i, peer := range slices.Sorted(slices.Values(g.peers)) {
-		lanes[peer] = i + 2
-	}
-	last := here[ipc.Timeline](ctx, g, a)
-	if last == nil {
-		return nil, g.err
-	}
-	for peer, lane := range lanes {
-		last.Events = append(last.Events, timeline.LaneName(lane, peer))
-	}
-	each(ctx, g, gatherWait, func(peer string, part *ipc.Timeline) {
-		for i := range part.Events {
-			if part.Events[i].PID == timeline.OwnLane {
-				part.Events[i].PID = lanes[peer]
-			}
-		}
-		a.Part(ipc.Marshal(part))
-	})
-	return last, nil
 }

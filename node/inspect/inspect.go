@@ -72,6 +72,8 @@ type Peers interface {
 	Silent(answered []ipc.NodeRow) []ipc.NodeRow
 	// Absent lists the peers that this one remembers and has no link to.
 	Absent() []string
+	// Lost lists those of them that have not said goodbye. It may ask one of the responsive peers.
+	Lost(ctx context.Context, responsive []string) []string
 	// Warnings says what is wrong with this peer's membership and links.
 	Warnings() []ipc.Warning
 }

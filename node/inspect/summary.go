@@ -45,6 +45,7 @@ func (s *summing) add(g ipc.SummaryGroup) {
 		s.Groups[i].States[state] += n
 		s.Total += n
 	}
+	s.Groups[i].Retries += g.Retries
 	s.Groups[i].Bytes += g.Bytes
 	s.Bytes += g.Bytes
 }
@@ -74,6 +75,7 @@ func (in *Inspector) summary(q *ipc.Query) (*ipc.Summary, error) {
 	in.eachCount(job, live, func(t *history.Tally) {
 		s.add(ipc.SummaryGroup{
 			JobID: t.JobID(), FuncName: t.Function, Type: cmp.Or(t.Type, ipc.NormalTask), States: t.States(),
+			Retries: t.Retries(),
 		})
 	})
 	return s.answer(), nil

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -42,7 +43,33 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 		a.Part(ipc.Marshal(&ipc.Timeline{Events: events[:traceEvents]}))
 		events = events[traceEvents:]
 	}
-	return &ipc.Timeline{Events: events}, nil
+	return &ipc.Timeline{Events: events, Peers: in.alone()}, nil
+}
+
+// timeline joins the histories of all peers, each in a lane of its own.
+func (g *gathering) timeline(ctx context.Context, a *Asker) (*ipc.Timeline, error) {
+	g.q = &ipc.Query{Op: ipc.QueryTimeline, ID: fmt.Sprint(g.in.born.UnixNano()), Filters: g.q.Filters}
+	lanes := map[string]int{g.in.id: timeline.OwnLane}
+	for i, peer := range slices.Sorted(slices.Values(g.peers)) {
+		lanes[peer] = i + 2
+	}
+	last := here[ipc.Timeline](ctx, g, a)
+	if last == nil {
+		return nil, g.err
+	}
+	for peer, lane := range lanes {
+		last.Events = append(last.Events, timeline.LaneName(lane, peer))
+	}
+	each(ctx, g, gatherWait, func(peer string, part *ipc.Timeline) {
+		for i := range part.Events {
+			if part.Events[i].PID == timeline.OwnLane {
+				part.Events[i].PID = lanes[peer]
+			}
+		}
+		a.Part(ipc.Marshal(part))
+	})
+	last.Peers = g.answered()
+	return last, nil
 }
 
 // barsSent is how many bars of a stream go to another peer at once.

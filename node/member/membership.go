@@ -43,6 +43,7 @@ type Membership struct {
 	admission *admission // or nil
 	refusals  map[peer.ID]Refusal
 	known     map[peer.ID]shown
+	ousted    map[peer.ID]time.Time       // when they were taken out of known; at most MaxMembers
 	renewed   map[*quicTransport]struct{} // to be told of a new identity
 	admits    *Inviter
 }
@@ -72,6 +73,7 @@ func New(key crypto.PrivKey, clusterPub []byte, cert Certificate) (*Membership, 
 		key: key, self: self, pub: bytes.Clone(clusterPub), cluster: ClusterID(clusterPub), now: time.Now,
 		joining: make(chan struct{}, maxJoins),
 		denied:  DenyList{Cluster: ClusterID(clusterPub)},
+		ousted:  map[peer.ID]time.Time{},
 		known:   map[peer.ID]shown{}, renewed: map[*quicTransport]struct{}{}, refusals: map[peer.ID]Refusal{},
 	}
 	if err := m.Renew(cert); err != nil {
@@ -163,6 +165,15 @@ func (m *Membership) Denied(p peer.ID) bool {
 	return m.denies(p)
 }
 
+// Expelled is like Denied, but also knows those who were expelled with their token, if they were connected
+// then and that is less than an hour ago.
+func (m *Membership) Expelled(p peer.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	_, ousted := m.ousted[p]
+	return ousted || m.denies(p)
+}
+
 // Check checks that cert makes p a member. It remembers a valid certificate for RoleOf.
 func (m *Membership) Check(p peer.ID, cert Certificate) error {
 	now := m.now()
@@ -185,6 +196,7 @@ func (m *Membership) Check(p peer.ID, cert Certificate) error {
 		cert = before.cert // keep the newer certificate
 	}
 	m.known[p] = shown{cert: cert, at: now}
+	delete(m.ousted, p)
 	return nil
 }
 
@@ -245,6 +257,7 @@ func (m *Membership) sweep(connected func(peer.ID) bool) (lapsed []peer.ID) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	maps.DeleteFunc(m.ousted, func(_ peer.ID, at time.Time) bool { return now.Sub(at) > time.Hour })
 	for p, s := range m.known {
 		switch {
 		case !connected(p):

@@ -2,7 +2,6 @@ package member
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +85,15 @@ func (m *Membership) addRival(list DenyList) bool {
 	if adds = adds && len(m.rivals) < maxRivals; adds {
 		m.rivals = append(m.rivals, list)
 	}
-	maps.DeleteFunc(m.known, func(_ peer.ID, s shown) bool { return m.revocation(s.cert) != nil })
+	for p, s := range m.known {
+		if m.revocation(s.cert) == nil {
+			continue
+		}
+		delete(m.known, p)
+		if len(m.ousted) < MaxMembers {
+			m.ousted[p] = now
+		}
+	}
 	return adds
 }
 

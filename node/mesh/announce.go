@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -14,6 +15,7 @@ import (
 	"github.com/raygo/raygo/gossip/topic"
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
 )
 
 // farewell bounds the time to publish a notice, such as that this peer leaves.
@@ -112,5 +114,24 @@ func (m *Mesh) Incarnation() uint64 {
 	return m.incarnation
 }
 
-// Leave tells the cluster that this peer stops, so that nobody waits to find it dead.
-func (m *Mesh) Leave() { m.tell(topic.Notice{Kind: topic.Leaving}) }
+// Leave tells the cluster that this peer stops, so that nobody waits to find it dead. The broadcast may
+// still be on its way when the connections close, so linked peers also confirm the goodbye.
+func (m *Mesh) Leave() {
+	if m == nil || m.cfg.Client {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+	defer cancel()
+	bye := &wire.LeaveAsk{Incarnation: m.incarnation}
+	var told sync.WaitGroup
+	for _, id := range m.Linked() {
+		if m.FeaturesOf(id) != 0 {
+			told.Go(func() { _ = m.Ask(ctx, id, wire.OpLeave, bye, &struct{}{}) }) // else the broadcast must do
+		}
+	}
+	m.tell(topic.Notice{Kind: topic.Leaving})
+	told.Wait()
+}
+
+// Left takes the goodbye of a linked peer.
+func (m *Mesh) Left(peer string, incarnation uint64) { m.roster.left(peer, incarnation) }

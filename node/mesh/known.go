@@ -34,6 +34,10 @@ type knownPeer struct {
 	First time.Time `json:"first,omitzero"` // and when for the first time
 	// Gone says that it took leave, or that its machine says so. If it returns it will dial us.
 	Gone bool `json:"gone,omitempty"`
+	// Incarnation is its latest run that is known here. The first release did not store it.
+	Incarnation uint64 `json:"incarnation,omitempty"`
+	// Left says that this run took leave, or that a user has given it up. No answer misses it then.
+	Left bool `json:"left,omitempty"`
 }
 
 // odds ranks a peer by how likely it is to run: the longer it was here and the shorter it is away,
@@ -122,7 +126,7 @@ func (k *Known) forget(now time.Time) {
 	defer k.mu.Unlock()
 	for i, p := range ranked {
 		limit := forgetAfter
-		if i < likeliest && !p.Gone {
+		if i < likeliest && !p.Gone && !p.Left {
 			limit = keepLikely
 		}
 		if latest.Sub(p.Seen) > limit {
@@ -147,8 +151,8 @@ func (k *Known) Addrs() (all []string) {
 	return all
 }
 
-// saw notes that a peer is alive, and its addresses.
-func (k *Known) saw(peer string, addrs []string, now time.Time) {
+// saw notes that a run of a peer is alive, and its addresses.
+func (k *Known) saw(peer string, incarnation uint64, addrs []string, now time.Time) {
 	if len(addrs) == 0 {
 		return
 	}
@@ -156,15 +160,18 @@ func (k *Known) saw(peer string, addrs []string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if have := k.byID[peer]; have != nil {
-		k.changed = k.changed || !slices.Equal(have.Addrs, addrs)
-		have.Addrs = slices.Clone(addrs)
+		if have.Left && have.Incarnation == incarnation { // a late advert
+			return
+		}
+		k.changed = k.changed || !slices.Equal(have.Addrs, addrs) || have.Incarnation != incarnation
+		have.Addrs, have.Incarnation, have.Left = slices.Clone(addrs), incarnation, false
 		k.alive(have, now)
 		return
 	}
 	if len(k.byID) >= maxKnown {
 		delete(k.byID, slices.MaxFunc(slices.Collect(maps.Values(k.byID)), byOdds(now)).Peer)
 	}
-	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now}
+	k.byID[peer] = &knownPeer{Peer: peer, Addrs: slices.Clone(addrs), Seen: now, First: now, Incarnation: incarnation}
 	k.changed = true
 }
 
@@ -182,7 +189,7 @@ func (k *Known) linked(peers []string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, peer := range peers {
-		if p := k.byID[peer]; p != nil {
+		if p := k.byID[peer]; p != nil && !p.Left {
 			k.alive(p, now)
 		}
 	}
@@ -205,6 +212,41 @@ func (k *Known) gone(peer string) {
 	}
 }
 
+// left notes that a run of a peer has ended in good order, and with it all earlier runs.
+func (k *Known) left(peer string, incarnation uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p := k.byID[peer]; p != nil && !p.Left && p.Incarnation <= incarnation {
+		p.Incarnation, p.Left, k.changed = incarnation, true, true
+	}
+}
+
+// returned notes a new link to a peer, which a user may have given up too early.
+func (k *Known) returned(peer string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p := k.byID[peer]; p != nil && p.Left {
+		p.Left, k.changed = false, true
+	}
+}
+
+// incarnations returns the latest known runs of the peers that have left, and of the others. A peer from a
+// file of the first release is in neither, since that does not say who has left.
+func (k *Known) incarnations() (left, others map[string]uint64) {
+	left, others = map[string]uint64{}, map[string]uint64{}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for id, p := range k.byID {
+		switch {
+		case p.Left:
+			left[id] = p.Incarnation
+		case p.Incarnation != 0:
+			others[id] = p.Incarnation
+		}
+	}
+	return left, others
+}
+
 func (k *Known) isGone(peer string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -216,7 +258,7 @@ func (k *Known) expected() (n int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, p := range k.byID {
-		if !p.Gone {
+		if !p.Gone && !p.Left {
 			n++
 		}
 	}

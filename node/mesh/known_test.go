@@ -19,11 +19,11 @@ func TestKnownPeersOutliveTheRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k.saw("old", []string{"/ip4/10.0.0.1/tcp/1"}, now.Add(-2*forgetAfter))
+	k.saw("old", 1, []string{"/ip4/10.0.0.1/tcp/1"}, now.Add(-2*forgetAfter))
 	k.gone("old")
-	k.saw("a", []string{"/ip4/10.0.0.2/tcp/1"}, now.Add(-time.Hour))
-	k.saw("b", []string{"/ip4/10.0.0.3/tcp/1"}, now)
-	k.saw("nowhere", nil, now)
+	k.saw("a", 1, []string{"/ip4/10.0.0.2/tcp/1"}, now.Add(-time.Hour))
+	k.saw("b", 1, []string{"/ip4/10.0.0.3/tcp/1"}, now)
+	k.saw("nowhere", 1, nil, now)
 	if err := k.save(); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestKnownPeersAreBounded(t *testing.T) {
 	k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), time.Now())
 	begin := time.Now()
 	for i := range maxKnown + 10 {
-		k.saw(fmt.Sprint(i), make([]string, 2*maxAddrs), begin.Add(time.Duration(i)))
+		k.saw(fmt.Sprint(i), 1, make([]string, 2*maxAddrs), begin.Add(time.Duration(i)))
 	}
 	all := k.ranked(begin.Add(time.Hour))
 	if len(all) != maxKnown || all[len(all)-1].Peer != "10" || len(all[0].Addrs) != maxAddrs {
@@ -97,7 +97,7 @@ func TestANewerFileOfKnownPeersIsLeftAlone(t *testing.T) {
 		if !errors.Is(err, format.ErrNewer) {
 			t.Errorf("%q gives %v", newer, err)
 		}
-		k.saw("a", []string{"/ip4/10.0.0.2/tcp/1"}, time.Now())
+		k.saw("a", 1, []string{"/ip4/10.0.0.2/tcp/1"}, time.Now())
 		if err := k.save(); err != nil {
 			t.Fatal(err)
 		}
@@ -111,12 +111,12 @@ func TestANewerFileOfKnownPeersIsLeftAlone(t *testing.T) {
 func TestBatchJobsDoNotHideALostServer(t *testing.T) {
 	k, _ := OpenKnown(filepath.Join(t.TempDir(), KnownFile), time.Now())
 	addrs, now := []string{"/ip4/10.0.0.2/tcp/1"}, time.Now()
-	k.saw("server", addrs, now.Add(-7*24*time.Hour))
-	k.saw("server", addrs, now)
+	k.saw("server", 1, addrs, now.Add(-7*24*time.Hour))
+	k.saw("server", 1, addrs, now)
 	for i := range 3000 {
 		now = now.Add(3 * 24 * time.Hour / 3000)
-		k.saw(fmt.Sprint(i), addrs, now.Add(-10*time.Minute))
-		k.saw(fmt.Sprint(i), addrs, now)
+		k.saw(fmt.Sprint(i), 1, addrs, now.Add(-10*time.Minute))
+		k.saw(fmt.Sprint(i), 1, addrs, now)
 	}
 	var lost, turns, round []string
 	for _, p := range k.ranked(now) {
@@ -136,7 +136,7 @@ func TestBatchJobsDoNotHideALostServer(t *testing.T) {
 		t.Errorf("%d of %d peers had their turn", len(dialled), maxKnown)
 	}
 	now = now.Add(2 * forgetAfter)
-	k.saw("neighbour", addrs, now)
+	k.saw("neighbour", 1, addrs, now)
 	if k.forget(now); len(k.byID) > likeliest || !k.Has("server") {
 		t.Errorf("a month later %d peers are known; the server: %v", len(k.byID), k.Has("server"))
 	}

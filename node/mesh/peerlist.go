@@ -98,10 +98,7 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 
 // rows describes all known peers from their adverts.
 func (w *roster) rows() []ipc.NodeRow {
-	expelled := map[string]bool{}
-	for _, d := range w.m.membership.AllDenied() {
-		expelled[d.Peer.String()] = true
-	}
+	left, _ := w.m.known.incarnations() // also by the word of others, or of a user
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var rows []ipc.NodeRow
@@ -113,9 +110,9 @@ func (w *roster) rows() []ipc.NodeRow {
 		r := &rows[len(rows)-1]
 		r.Hostname = o.host
 		switch {
-		case expelled[id]:
+		case w.linked[id] == nil && w.m.isExpelled(id):
 			r.State = "EXPELLED"
-		case !o.died.IsZero() && o.leaves:
+		case !o.died.IsZero() && o.leaves, w.linked[id] == nil && left[id] != 0 && left[id] >= o.advert.Incarnation:
 			r.State = "LEFT"
 		case !o.died.IsZero():
 			r.State = "DEAD"

@@ -223,7 +223,7 @@ func (w *roster) news(a *gossip.Advert) {
 	o.advert, o.learnt = a, now
 	l := w.linked[a.Peer]
 	w.mu.Unlock()
-	w.m.known.saw(a.Peer, a.Addrs, now)
+	w.m.known.saw(a.Peer, a.Incarnation, a.Addrs, now)
 	if l != nil {
 		w.m.cfg.Handler.PeerChanged(upOf(a, l.features))
 	}
@@ -335,7 +335,8 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	}
 	w.others[id] = &otherPeer{advert: offer, learnt: now}
 	w.mu.Unlock()
-	w.m.known.saw(id, a.Addrs, now)
+	w.m.known.returned(id)
+	w.m.known.saw(id, a.Incarnation, a.Addrs, now)
 	if gone != nil {
 		gone.end()
 	}
@@ -411,6 +412,7 @@ func (w *roster) miss(id string, doors []ma.Multiaddr) {
 
 // left handles a peer's notice that it leaves. It counts as gone as soon as its link ends.
 func (w *roster) left(id string, incarnation uint64) {
+	w.m.known.left(id, incarnation)
 	w.mu.Lock()
 	late := false // the notice arrived after its link ended
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {

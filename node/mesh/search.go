@@ -29,6 +29,8 @@ func (m *Mesh) search(ctx context.Context) error {
 		m.known.linked(m.Linked(), now)
 		m.known.forget(now)
 		m.forgetExpelled()
+		m.roster.forgetOld(now)
+		dials.Go(func() { m.askWhoLeft(ctx) })
 		why := m.alone()
 		if why != "" && !wasAlone {
 			m.log.Warn("this peer has no link to its cluster", "why", why)
@@ -44,8 +46,10 @@ func (m *Mesh) search(ctx context.Context) error {
 }
 
 func (m *Mesh) forgetExpelled() {
-	for _, d := range m.membership.AllDenied() {
-		m.known.remove(d.Peer.String())
+	for _, id := range m.Absent() {
+		if m.isExpelled(id) {
+			m.known.remove(id)
+		}
 	}
 }
 

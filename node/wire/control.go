@@ -25,6 +25,8 @@ const (
 	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
 	OpJobNews                // Body is a JobNews; the answer is empty
 	OpName                   // Body is a NameAsk; answered by a NameAnswer; needs msg.FeatureActors
+	OpLost                   // Body is a LostAsk; answered by a LostAnswer; the first release refuses it
+	OpLeave                  // Body is a LeaveAsk; the answer is empty; the first release refuses it
 )
 
 // Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
@@ -97,6 +99,22 @@ type SafeAnswer struct {
 // ClockAnswer is what time it is at a peer, in Unix nanoseconds.
 type ClockAnswer struct {
 	Now int64 `cbor:"1,keyasint"`
+}
+
+// LeaveAsk is the goodbye of a run of the asker.
+type LeaveAsk struct {
+	Incarnation uint64 `cbor:"1,keyasint"`
+}
+
+// LostAsk names the members that the asker remembers and has no link to, with their last incarnations.
+type LostAsk struct {
+	Peers map[string]uint64 `cbor:"1,keyasint,omitempty"`
+}
+
+// LostAnswer says which of those have left in good order, and which members the peer has lost itself.
+type LostAnswer struct {
+	Left []string `cbor:"1,keyasint,omitempty"`
+	Lost []string `cbor:"2,keyasint,omitempty"`
 }
 
 // SoleAnswer counts the objects that are needed and that only the asker has.

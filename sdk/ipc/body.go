@@ -226,6 +226,9 @@ const (
 // RecoverNames is the ID of a QueryRecover after which lost peers do not count for the names of actors.
 const RecoverNames = "names"
 
+// RecoverPeers is the ID of a QueryRecover after which answers do not count lost peers as missing.
+const RecoverPeers = "peers"
+
 // WaitingJob is a detached job that cannot go on until one of Peers is back.
 type WaitingJob struct {
 	JobID string   `cbor:"1,keyasint" json:"job_id"`

@@ -282,6 +282,8 @@ type SummaryGroup struct {
 	Type     string         `cbor:"3,keyasint,omitempty" json:"type"`
 	Bytes    int64          `cbor:"4,keyasint,omitempty" json:"bytes,omitempty"`
 	JobID    string         `cbor:"5,keyasint,omitempty" json:"job_id,omitempty"` // if the Query asks for detail
+	// Retries counts the ended attempts in States that were not their task's first.
+	Retries int `cbor:"6,keyasint,omitempty" json:"retries,omitempty"`
 }
 
 // Explanation is the answer to QueryExplain: why a task is where it is, or why
@@ -330,6 +332,8 @@ type CancelReport struct {
 // Timeline is the answer to QueryTimeline: events of the Chrome trace format.
 type Timeline struct {
 	Events []TraceEvent `cbor:"1,keyasint" json:"traceEvents"`
+	// Peers is in the last part. Viewers keep a trace's other keys as its metadata.
+	Peers Asked `cbor:"2,keyasint,omitzero" json:"peers,omitzero"`
 }
 
 // TraceEvent is one event of the Chrome trace format.

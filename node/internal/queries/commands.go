@@ -97,6 +97,10 @@ func (s *Server) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, e
 		defer s.Loop.Unlock()
 		return []ipc.WaitingJob{{JobID: q.ID, Peers: s.Names.Recover()}}, nil
 	}
+	if q.ID == ipc.RecoverPeers {
+		peers, err := s.Mesh.GiveUp()
+		return []ipc.WaitingJob{{JobID: q.ID, Peers: append([]string{}, peers...)}}, err
+	}
 	s.Loop.Turn(func() {
 		for _, l := range s.Loop.Core().Logs() {
 			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {

@@ -171,6 +171,19 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		}
 		a, err := h.Names.Answer(ctx, peer, &ask)
 		return wire.Encoded(a), err
+	case wire.OpLost:
+		var ask wire.LostAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		return wire.Encoded(h.Mesh.AnswerLost(&ask)), nil
+	case wire.OpLeave:
+		var ask wire.LeaveAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		h.Mesh.Left(peer, ask.Incarnation)
+		return wire.Encoded(struct{}{}), nil
 	case wire.OpClock:
 		return wire.Encoded(&wire.ClockAnswer{Now: time.Now().UnixNano()}), nil
 	case wire.OpSole:

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	words "github.com/raygo/raygo"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func TestAPartialTimelineSaysSo(t *testing.T) {
+	addr := fakePeer(t, func(ipc.Query) (any, *words.Failure) {
+		return ipc.Timeline{Peers: ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}}, nil
+	})
+	_, out, errOut := try(t, "timeline", "--address", addr)
+	if !strings.Contains(errOut, "1 of 2 peers answered, not far") || !strings.Contains(out, `"missing":["far"]`) {
+		t.Errorf("stdout %q, stderr %q", out, errOut)
+	}
+}
+
+func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
+	addr := fakePeer(t, func(ipc.Query) (any, *words.Failure) {
+		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}
+		return ipc.ClusterStatus{Nodes: ipc.Rows[ipc.NodeRow]{Peers: peers}}, nil
+	})
+	if _, out, _ := try(t, "status", "--address", addr); !strings.Contains(out, "recover peers' at a peer):\n far\n") {
+		t.Error(out)
+	}
+}
+
+func TestASummarySaysThatItCountsAttempts(t *testing.T) {
+	s := look(t)
+	if _, err := raygo.Get(s.ctx, onceTask.Remote(s.ctx, "at first")); err != nil {
+		t.Fatal(err)
+	}
+	s.until("the note on retries", func() bool {
+		_, _, errOut := try(t, "summary", "tasks")
+		return strings.Contains(errOut, "counts are of attempts, 1 of them after a task's first")
+	})
+}
