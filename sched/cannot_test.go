@@ -38,9 +38,6 @@ func TestWhatNoPeerHas(t *testing.T) {
 		{"among those with the label", func(o *raygo.Options) {
 			o.CPU, o.Strategy = cpu(4), raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=a"}
 		}, "needs 4 CPUs, and no peer has more than 1"},
-		{"at home only", func(o *raygo.Options) {
-			o.CPU, o.Strategy = cpu(8), raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "here"}
-		}, "it needs 8 CPUs, and the peer has only 2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			now := time.Unix(1, 0)

@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -146,6 +147,24 @@ func TestHardAffinity(t *testing.T) {
 	for _, id := range []raygo.ObjectID{x, y} {
 		if v := a.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeUnschedulable {
 			t.Fatalf("with its peer dead: %+v", v)
+		}
+	}
+}
+
+func TestHardAffinityToAPeerThatIsTooSmallFails(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	a := tw.sites[0].start()
+	for _, to := range tw.sites {
+		o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: to.id}))
+		o.CPU = 2 * raygo.Unit
+		id := a.submit(a.define("on "+to.id, &kind{run: time.Millisecond}, o))
+		tw.run(time.Second)
+		v := a.values[id]
+		if v.Kind != msg.Failed || v.Code != raygo.CodeUnschedulable {
+			t.Fatalf("2 CPUs on %s, which has one: %+v", to.id, v)
+		}
+		if want := to.id + ", which has less than the 2 CPUs"; !strings.Contains(v.Failure.Message, want) {
+			t.Errorf("the reason is %q, want %q", v.Failure.Message, want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func Pack() SchedulingStrategy {
 }
 
 // NodeAffinity places a task on the peer with the given ID, as in NodeInfo. With soft, the task
-// runs elsewhere if that peer cannot run it.
+// runs elsewhere if that peer cannot run it. Without, it fails if that peer is gone or too small.
 func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
 	st := SchedulingStrategy{set: true, words: words.Strategy{Kind: words.StrategyAffinity, Peer: peerID, Soft: soft}}
 	if peerID == "" {

@@ -158,6 +158,9 @@ func (cl *Class) Unschedulable() *raygo.Failure {
 			cl.opts.Strategy.Peer)
 	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
 		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, but %s", cl.pl.cfg.Self, cl.refused)
+	case cl.affineToUnfit():
+		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which %s",
+			cl.opts.Strategy.Peer, cl.affinePeer().whyUnfit(&cl.opts))
 	case cl.pl.cfg.Alone:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
 	}

@@ -33,6 +33,25 @@ func (cl *Class) affineToNobody() bool {
 	return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil
 }
 
+// affineToUnfit reports whether the class can run on one peer only, and that can never hold a task of it.
+// Waiting is of no use: a peer keeps its resources for as long as it runs.
+func (cl *Class) affineToUnfit() bool {
+	p := cl.affinePeer()
+	return p != nil && !p.fits(&cl.opts)
+}
+
+// affinePeer is the peer of a hard affinity; nil if the class has none, or that peer is not there.
+func (cl *Class) affinePeer() *peer {
+	s := &cl.opts.Strategy
+	switch {
+	case s.Kind != raygo.StrategyAffinity || s.Soft:
+		return nil
+	case s.Peer == cl.pl.cfg.Self:
+		return &cl.pl.self
+	}
+	return cl.pl.peers[s.Peer]
+}
+
 // runs reports whether the peer can run one of the builds of a program.
 func (p *peer) runs(builds []string) bool {
 	return len(builds) == 0 || p.platform == "" ||

@@ -71,24 +71,48 @@ func (cl *Class) tooLarge() string {
 	if meets(cl, pl.self.labels) {
 		among = append(among, &pl.self)
 	}
-	o := &cl.opts
 	var why []string
-	look := func(name string, want raygo.Quantity) {
+	for _, n := range needs(&cl.opts) {
 		var most raygo.Quantity
 		for _, p := range among {
-			most = max(most, p.totals[name])
+			most = max(most, p.totals[n.name])
 		}
-		if want > most {
-			why = append(why, shortage(name, want, most))
+		if n.want > most {
+			why = append(why, shortage(n.name, n.want, most))
 		}
-	}
-	look(raygo.CPU, o.CPU)
-	look(raygo.GPU, o.GPU)
-	look(raygo.Memory, raygo.Quantity(o.Memory))
-	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
-		look(name, o.Custom[name])
 	}
 	return "needs " + cmp.Or(strings.Join(why, "; needs "), "resources that no single peer has together")
+}
+
+// need is how much of one resource a task asks for.
+type need struct {
+	name string
+	want raygo.Quantity
+}
+
+// needs lists what one task asks for, always in the same order.
+func needs(o *raygo.Options) []need {
+	all := []need{{raygo.CPU, o.CPU}, {raygo.GPU, o.GPU}, {raygo.Memory, raygo.Quantity(o.Memory)}}
+	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
+		all = append(all, need{name, o.Custom[name]})
+	}
+	return all
+}
+
+// whyUnfit says what a peer lacks for a task that does not fit it. It follows the word "which".
+func (p *peer) whyUnfit(o *raygo.Options) string {
+	for _, n := range needs(o) {
+		if n.want > p.totals[n.name] {
+			return "has less than the " + msg.AmountOf(n.name, n.want) + " that it needs"
+		}
+	}
+	switch {
+	case !p.offers:
+		return "offers no resources, and runs no tasks"
+	case !p.knowsActors:
+		return "is too old for actors and placement groups: upgrade it"
+	}
+	return "has no CPU, and an actor needs a peer with one unless it requests 0 CPUs"
 }
 
 // shortage says that a task wants more of a resource than the most that any peer has.

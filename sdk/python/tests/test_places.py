@@ -34,6 +34,16 @@ def test_the_id_of_a_peer_is_a_label_like_any_other(peers):
         where(label_selector={"ray.io/node-id": raygo.NodeID.from_random().hex()})
 
 
+def test_a_hard_affinity_to_a_peer_that_is_too_small_fails(peers):
+    for peer in peers:
+        there = NodeAffinitySchedulingStrategy(peer, soft=False)
+        with pytest.raises(raygo.exceptions.TaskUnschedulableError, match="has less than the 1 GPU that it needs"):
+            where(scheduling_strategy=there, num_gpus=1)
+        actor = raygo.remote(scheduling_strategy=there, num_cpus=64)(type("Large", (), {})).remote()
+        with pytest.raises(raygo.exceptions.ActorUnschedulableError, match="has less than the 64 CPUs that it needs"):
+            raygo.get(actor.__ray_ready__.remote(), timeout=DEADLINE)
+
+
 def test_rays_resources_that_name_places_choose_them(peers):
     head, a, _ = peers
     places = {"node:127.0.0.1": 3, "node:__internal_head__": 1, "accelerator_type:T4": 1}
