@@ -2,6 +2,7 @@
 
 import os
 import time
+import warnings
 
 import pytest
 from waiting import DEADLINE, eventually
@@ -47,18 +48,32 @@ def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
         assert eventually(lambda: state.get_task(waits).error_message).startswith("Job finishes before this task")
 
 
-def test_an_affinity_to_a_peer_that_is_gone_is_explained(no_session):
+def test_an_affinity_to_a_peer_that_is_gone_is_explained(no_session, tmp_path):
     with Cluster(initialize_head=True, connect=True, head_node_args={"num_cpus": 0}) as cluster:
         node = cluster.add_node(num_cpus=1)
         there = raygo.remote(scheduling_strategy=NodeAffinitySchedulingStrategy(node.node_id, False))(lambda: 1)
         assert raygo.get(there.remote(), timeout=DEADLINE) == 1
-        waits = there.options(num_cpus=2).remote()
+        busy = raygo.remote(lambda: (tmp_path / "runs").touch() or eventually((tmp_path / "never").exists)).remote()
+        eventually((tmp_path / "runs").exists)
+        waits = there.remote()
         eventually(lambda: state.get_task(waits))
         cluster.remove_node(node)
         with pytest.raises(raygo.exceptions.TaskUnschedulableError, match=r"is gone.*Use soft=True"):
             raygo.get(waits, timeout=DEADLINE)
         with pytest.raises(raygo.exceptions.TaskUnschedulableError, match=r"is not there.*Use soft=True"):
             raygo.get(there.remote(), timeout=DEADLINE)
+        raygo.cancel(busy)
+
+
+def test_a_timeline_names_the_peers_that_it_lacks(no_session):
+    with Cluster(initialize_head=True, connect=True) as cluster:
+        node = cluster.add_node()
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", UserWarning)
+            raygo.timeline()
+        cluster.remove_node(node, allow_graceful=False)
+        with pytest.warns(UserWarning, match=f"may be incomplete: {node.node_id} did not answer"):
+            raygo.timeline()
 
 
 def test_small_results_can_be_made_to_stay_at_their_peer(no_session):

@@ -10,6 +10,7 @@ import functools
 import json
 import os
 import socket
+import warnings
 from typing import Any
 
 from raygo._calls._strategies import ACCELERATOR_TYPE, NODE_ID
@@ -24,6 +25,8 @@ _BUNDLES = 41
 _GROUP, _INDEX, _OF_BUNDLE = 1, 2, {_TOTAL: 3, _FREE: 4}  # of a HeldBundle
 _BUNDLE_UNITS = 1000.0  # of the resource "bundle" that Ray gives each
 _OWNER = 12  # of a JobRow
+_EVENTS, _PEERS = 1, 2  # of a Timeline
+_MISSING = 3  # of Asked
 _LOOPBACK = ("127.0.0.1", "::1")
 _EVENT = dict(enumerate(("name", "cat", "ph", "ts", "dur", "pid", "tid", "id", "bp", "args"), 1))
 
@@ -188,7 +191,10 @@ def available_resources() -> dict[str, float]:
 def timeline(filename: str | os.PathLike[str] | None = None) -> list[dict[str, Any]] | None:
     """Return this job's tasks as Chrome trace events, or write them to a file that Perfetto opens."""
     session = _session.current()
-    rows = session.query("timeline", session.job)[1] or []
+    answer = session.query("timeline", session.job)
+    if missing := answer.get(_PEERS, {}).get(_MISSING):
+        warnings.warn(f"the timeline may be incomplete: {', '.join(missing)} did not answer", stacklevel=2)
+    rows = answer[_EVENTS] or []
     events = [{name: row[key] for key, name in _EVENT.items() if key in row} for row in rows]
     if filename is None:
         return events
