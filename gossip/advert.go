@@ -38,6 +38,7 @@ type Advert struct {
 	Left        bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
 	Pythons     []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
 	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // over all other fields
+	Transient   bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
@@ -46,7 +47,7 @@ type Advert struct {
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 15
+const lastField = 16
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.

@@ -84,6 +84,12 @@ type Config struct {
 	// Page returns the handler for the rest of the HTTP port, behind the token. Default: none.
 	Page func(*Node) http.Handler
 
+	// GracePeriod is how long a peer may be frozen or cut off before what it has is given up. Default 60 s.
+	GracePeriod time.Duration
+	// Transient says that this machine may go away at any time, as a laptop does. Its jobs are then owned by
+	// peers that stay. A Client is always transient.
+	Transient bool
+
 	// WorkerIdle is how long an idle worker is kept. Default 60 s.
 	WorkerIdle time.Duration
 	// WorkerStart is how long a worker may take to its first message. Default
@@ -220,6 +226,7 @@ func (c *Config) complete() error {
 	}
 	for field, d := range map[*time.Duration]time.Duration{
 		&c.WorkerIdle: time.Minute, &c.WorkerStart: 30 * time.Second, &c.DrainTimeout: 30 * time.Second,
+		&c.GracePeriod: 0,
 		&c.MemoryCheck: 250 * time.Millisecond,
 		&c.PutWait:     30 * time.Second,
 	} {

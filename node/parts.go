@@ -51,6 +51,7 @@ func (n *Node) openLoop() (err error) {
 		MaxArgs:    min(max(n.cfg.ObjectStoreMemory/4, 64<<20), 256<<20),
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
+		Grace: n.cfg.GracePeriod, Transient: n.cfg.Transient || n.cfg.Client,
 		Platform: python.Platform(jobs.Platform, n.pythons.Versions()),
 	}
 	n.loop, err = loop.New(n.ctx, loop.Config{
@@ -139,7 +140,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		},
 		Advert: gossip.Advert{
 			Peer: n.self.ID, Labels: c.Labels, Platform: jobs.Platform, Tier: workers.Tier(n.launcher),
-			Version: Version, HTTP: n.port.Addr, Pythons: n.pythons.Versions(),
+			Version: Version, HTTP: n.port.Addr, Pythons: n.pythons.Versions(), Transient: c.Transient,
 		},
 	}
 	if n.saved != nil {

@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
@@ -28,6 +29,7 @@ type Core struct {
 	cfg  Config
 	step msg.Step
 
+	presence *presence.Table
 	ranking  *rank.Queue
 	owners   *owner.Group
 	placer   *place.Placer
@@ -63,6 +65,8 @@ func New(cfg Config) *Core {
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
+	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
+	c.presence = presence.New(&c.step, c.presenceChanged)
 	c.ranking = rank.New(&c.step)
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
@@ -130,6 +134,9 @@ func (c *Core) flush() {
 func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Tick:
+	case *msg.PeerDead:
+		c.presence.Dead(e)
+		c.detached.Handle(e)
 	case *msg.Received:
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)
@@ -212,6 +219,8 @@ func (c *Core) routeNews(ev msg.Event) {
 		c.peerUp(e)
 	case *msg.PeerDown:
 		c.peerDown(e)
+	case *msg.GraceSet:
+		c.step.Grace = cmp.Or(max(e.Grace, 0), msg.DefaultGrace)
 	case *msg.PeerStats:
 		c.placer.PeerStats(e)
 	case *msg.PeerLoads:

@@ -45,6 +45,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 	p := c.peers[e.Peer]
 	if p == nil {
+		c.presence.Up(e.Peer, e.Incarnation)
 		p = &peer{
 			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[msg.ClassID]bool{},
 			theirs: map[msg.ClassID]*class{},
@@ -86,6 +87,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	c.owners.PeerDown(p.id)
 	c.placer.PeerDown(p.id)
 	c.detached.PeerDown(p.id)
+	c.presence.Down(p.id, e.Reason)
 	for _, j := range c.sortedJobs() {
 		switch {
 		case j.owner == p && j.session != nil:

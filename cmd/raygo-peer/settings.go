@@ -69,6 +69,11 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"kill a worker when the machine's memory is this full; above 1 turns this off")
 	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often memory use is checked")
 
+	fs.DurationVar(&n.GracePeriod, "grace-period", n.GracePeriod,
+		"how long a peer may be frozen or cut off before it is given up (default 1m)")
+	fs.BoolVar(&n.Transient, "transient", n.Transient,
+		"this machine may go away at any time: hand its jobs to peers that stay")
+
 	fs.IntVar(&n.MaxWorkers, "max-workers", n.MaxWorkers, "limit of worker processes (default 64 + 16 per CPU)")
 	fs.DurationVar(&n.WorkerIdle, "worker-idle", n.WorkerIdle, "how long an idle worker process is kept")
 	fs.DurationVar(&n.WorkerStart, "worker-start", n.WorkerStart,

@@ -353,7 +353,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
 	up := &msg.PeerUp{
 		Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier,
-		Draining: a.Draining, Features: features,
+		Draining: a.Draining, Transient: a.Transient, Features: features,
 	}
 	up.Platform = python.Platform(a.Platform, a.Pythons)
 	if id, err := peer.Decode(a.Peer); err == nil {

@@ -263,6 +263,7 @@ type PeerUp struct {
 	Platform    string
 	Tier        string
 	Draining    bool
+	Transient   bool     // see Config
 	Features    Features // that both peers have
 }
 
@@ -273,8 +274,8 @@ type PeerDown struct {
 	Reason string
 }
 
-// PeerDead says that a peer is dead, not only out of reach: what it owned can be
-// taken over. PeerDown has come before.
+// PeerDead is evidence about a peer without a link. With no proof set, it says only that the peer has missed
+// the failure detector's deadline. See [Presence] for what follows.
 type PeerDead struct {
 	Peer   string
 	Reason string
@@ -283,6 +284,9 @@ type PeerDead struct {
 	// Refused says that its machine refuses connections, or that it was expelled. That proves nothing, since a
 	// firewall refuses too. But such a peer is not waited for.
 	Refused bool
+
+	// Word is ProofProvider or ProofPerson if one of these says that the peer is gone for good.
+	Word Proof
 }
 
 // JobShown asks this peer to make a job of its own known to a peer, so that a program there can attach to

@@ -24,6 +24,9 @@ const (
 	FeatureActors
 	// FeatureRejoin says that the peer keeps a job without a log while the link to its owner is broken.
 	FeatureRejoin
+	// FeatureGrace stands for all that came with the grace period: the peer can own a job whose program runs
+	// elsewhere, and takes part in the directory.
+	FeatureGrace
 )
 
 // featureNames has the name of each feature, in the order of their bits.
@@ -32,6 +35,7 @@ var featureNames = [...]string{
 	"claims",
 	"actors",
 	"rejoin",
+	"grace",
 }
 
 // AllFeatures is what this build has.

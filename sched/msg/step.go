@@ -20,6 +20,12 @@ type Config struct {
 	// Alone says that no other peer will ever come: what cannot run here fails at once.
 	Alone bool
 
+	// Transient says that this machine may go away at any time, as a laptop does. It hands its jobs to
+	// peers that stay.
+	Transient bool
+
+	Grace time.Duration // the grace period until a GraceSet; default DefaultGrace
+
 	Disk        bool // the logs of detached jobs are stored: see WriteLog
 	NoLineage   bool // jobs that begin here do not make lost objects again
 	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
@@ -35,9 +41,10 @@ type Config struct {
 // Step is all that the parts of one core share: the time of the event that is being handled, the
 // seeded source of their random numbers, the effects so far, and the timers.
 type Step struct {
-	Now  time.Time
-	Rand *rand.Rand
-	Out  []Effect
+	Now   time.Time
+	Rand  *rand.Rand
+	Out   []Effect
+	Grace time.Duration // the grace period
 
 	timers  timers.Heap[timer]
 	sweepAt int // timers that no longer matter are dropped at this count

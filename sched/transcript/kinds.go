@@ -24,7 +24,7 @@ var (
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
 		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{}, &msg.ProgramEnded{}, &msg.StartLog{},
-		&msg.GroupSeen{}, &msg.JobBelongs{},
+		&msg.GroupSeen{}, &msg.JobBelongs{}, &msg.GraceSet{},
 	)
 	messages = named[msg.Message](
 		&msg.JobOpen{}, &msg.JobOver{}, &msg.ClassOf{}, &msg.Call{}, &msg.Bid{},

@@ -1,0 +1,142 @@
+// Package presence has the one table that says of each other peer whether it is linked, silent, has left
+// or is given up, and by what proof. The mesh supplies the evidence. Jobs, logs, names and lists read the
+// table, and keep no clock of their own for a missing peer.
+package presence
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// MaxRows bounds the table. At the bound it forgets the older half of the peers without a link. A
+// forgotten peer that is needed again is silent anew, so it is only given up later.
+const MaxRows = 1 << 13
+
+// Table is what one peer holds to be true of the others.
+type Table struct {
+	step    *msg.Step
+	changed func(peer string)
+	rows    map[string]*row
+}
+
+type row struct {
+	msg.Presence
+	incarnation uint64 // of the process that had the last link
+	saidGoodbye bool   // on that link
+}
+
+// New makes an empty table. It calls changed after each change to the row of a peer without a link.
+func New(step *msg.Step, changed func(peer string)) *Table {
+	return &Table{step: step, changed: changed, rows: map[string]*row{}}
+}
+
+// Get returns a peer's row. An unknown peer is silent.
+func (t *Table) Get(peer string) msg.Presence {
+	if r := t.rows[peer]; r != nil {
+		return r.Presence
+	}
+	return msg.Presence{Peer: peer}
+}
+
+// Watch is Get for a caller that depends on the peer. If the peer is unknown, its grace period begins.
+func (t *Table) Watch(peer string) msg.Presence {
+	if t.rows[peer] == nil {
+		r := t.add(peer)
+		r.Suspect = true // The failure detector judges only peers that it has met.
+		t.beginSilence(r, "it has not been heard since this peer started")
+	}
+	return t.rows[peer].Presence
+}
+
+// All returns the rows in the order of the peers' IDs.
+func (t *Table) All() []msg.Presence {
+	all := make([]msg.Presence, 0, len(t.rows))
+	for _, peer := range slices.Sorted(maps.Keys(t.rows)) {
+		all = append(all, t.rows[peer].Presence)
+	}
+	return all
+}
+
+// Up notes a new link. If it leads to another process than the last one did, that one has left first.
+func (t *Table) Up(peer string, incarnation uint64) {
+	if r := t.rows[peer]; r != nil && r.incarnation != 0 && r.incarnation != incarnation {
+		t.prove(r, msg.ProofRestart, "it has restarted")
+	}
+	r := t.add(peer)
+	r.State, r.incarnation = msg.Linked, incarnation
+}
+
+// Goodbye notes that a linked peer stops. It has left when its link ends.
+func (t *Table) Goodbye(peer string) { t.rows[peer].saidGoodbye = true }
+
+// Down notes the end of a link.
+func (t *Table) Down(peer, reason string) {
+	r := t.rows[peer]
+	switch {
+	case r == nil || r.State != msg.Linked:
+	case r.saidGoodbye:
+		r.Since = t.step.Now
+		t.prove(r, msg.ProofGoodbye, "it left")
+	default:
+		t.beginSilence(r, reason)
+		t.changed(peer)
+	}
+}
+
+// Dead takes evidence of a death. A link outweighs it.
+func (t *Table) Dead(e *msg.PeerDead) {
+	if t.Watch(e.Peer).State == msg.Linked {
+		return
+	}
+	r := t.rows[e.Peer]
+	switch {
+	case e.Word != msg.NoProof:
+		t.prove(r, e.Word, e.Reason)
+	case e.Exited:
+		t.prove(r, msg.ProofGoodbye, e.Reason)
+	case e.Refused:
+		t.prove(r, msg.ProofRefusal, e.Reason)
+	case r.State == msg.Silent:
+		r.Suspect, r.Reason = true, cmp.Or(e.Reason, r.Reason)
+		t.changed(e.Peer)
+	}
+}
+
+func (t *Table) beginSilence(r *row, reason string) {
+	r.State, r.Reason, r.Since = msg.Silent, reason, t.step.Now
+	grace := cmp.Or(t.step.Grace, msg.DefaultGrace)
+	stillSilent := func() bool { return t.rows[r.Peer] == r && r.State == msg.Silent }
+	t.step.AfterIf(msg.GiveUpAfter(grace), stillSilent, func() {
+		t.prove(r, msg.ProofGrace, "it has been unreachable for over "+grace.String())
+	})
+}
+
+func (t *Table) prove(r *row, proof msg.Proof, reason string) {
+	if proof <= r.Proof {
+		return
+	}
+	switch {
+	case r.State == msg.Left, proof == msg.ProofRestart, proof == msg.ProofGoodbye, proof == msg.ProofProvider:
+		r.State = msg.Left
+	default:
+		r.State = msg.GivenUp
+	}
+	r.Proof, r.Reason = proof, reason
+	t.changed(r.Peer)
+}
+
+// add gives a peer a new row, which ends the timer of its last one.
+func (t *Table) add(peer string) *row {
+	if len(t.rows) >= MaxRows {
+		unlinked := slices.DeleteFunc(t.All(), msg.Presence.Alive)
+		slices.SortStableFunc(unlinked, func(a, b msg.Presence) int { return a.Since.Compare(b.Since) })
+		for _, p := range unlinked[:len(unlinked)/2] {
+			delete(t.rows, p.Peer)
+		}
+	}
+	t.rows[peer] = &row{Presence: msg.Presence{Peer: peer, Since: t.step.Now}}
+	return t.rows[peer]
+}

@@ -1,0 +1,25 @@
+package sched
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Presence says whether a peer is linked, silent, has left or is given up.
+func (c *Core) Presence(peer string) msg.Presence { return c.presence.Get(peer) }
+
+// Presences lists the Presence of every peer that this one knows.
+func (c *Core) Presences() []msg.Presence { return c.presence.All() }
+
+// Grace is the grace period.
+func (c *Core) Grace() time.Duration { return c.step.Grace }
+
+// OwnerlessSince says since when a job has had no owner in reach of this peer that can commit. It is zero
+// while there is one.
+func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.OwnerlessSince(id) }
+
+// presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.
+func (c *Core) presenceChanged(string) {
+}
