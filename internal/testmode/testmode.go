@@ -2,7 +2,10 @@
 // no peer process. Under the race detector peers run, but with less work.
 package testmode
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // NeedsPeer skips a test under -short. Helpers that start a peer with workers call it.
 func NeedsPeer(t testing.TB) {
@@ -14,3 +17,14 @@ func NeedsPeer(t testing.TB) {
 
 // Reduced reports whether a long test should take its smaller size, or be left out.
 func Reduced() bool { return race || testing.Short() }
+
+// Long reports whether the tests that the gate has no time for run too. .ci/run long asks for that.
+func Long() bool { return os.Getenv("RAYGO_LONG_TESTS") != "" }
+
+// OnlyLong skips a test unless [Long] is true.
+func OnlyLong(t testing.TB) {
+	t.Helper()
+	if !Long() {
+		t.Skip("a long test: RAYGO_LONG_TESTS=1 runs it")
+	}
+}

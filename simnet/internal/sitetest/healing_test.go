@@ -18,7 +18,8 @@ var (
 	longestFault = flag.Duration("longest-fault", 3*time.Minute,
 		"how long one fault of TestWholeAMinuteAfterTheFaultsStop may last while peers run")
 	healingSeeds  = flag.Int("healing-seeds", 2, "how many seeds TestWholeAMinuteAfterTheFaultsStop tries")
-	longPartition = flag.Duration("long-partition", 0, "how long TestAPartitionOfDaysHeals keeps running peers apart")
+	longPartition = flag.Duration("long-partition", 2*time.Hour,
+		"how long TestAPartitionOfDaysHeals keeps running peers apart")
 )
 
 func TestAnOutageOfMinutesHeals(t *testing.T) {
@@ -36,12 +37,10 @@ func TestAnOutageOfMinutesHeals(t *testing.T) {
 	})
 }
 
-// Peers that run cost CPU time for each virtual second, so this needs a flag. The key's holder is gone,
-// and a detached job has its owner on the small side.
+// Peers that run cost CPU time for each virtual second, so days need -long-partition. The key's
+// holder is gone, and a detached job has its owner on the small side.
 func TestAPartitionOfDaysHeals(t *testing.T) {
-	if *longPartition == 0 {
-		t.Skip("it needs -long-partition, such as 26h")
-	}
+	testmode.OnlyLong(t)
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.found("a", "b", "c")
 		s.Crash("first")
