@@ -60,8 +60,7 @@ type Strategy struct {
 	// StrategyLabels: "zone=eu,disk!=hdd"; after a semicolon one to fall back on
 	Selector string `cbor:"4,keyasint,omitempty"`
 
-	// The rest only chooses among peers that would all do. A job's log leaves it out, so that peers of the
-	// first release can read the log.
+	// The rest only chooses among peers that would all do. A job's log leaves it out.
 
 	// StrategyDefault and StrategyLabels: a selector of peers that come first while they have room
 	Prefer string `cbor:"5,keyasint,omitempty" joblog:"-"`

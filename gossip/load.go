@@ -25,7 +25,7 @@ type Load struct {
 	Queued      uint32 `cbor:"5,keyasint,omitempty"` // tasks that wait there
 
 	// Other is what is free besides CPUs, in the units of Advert.Totals. It is never changed once it is
-	// set. A peer of the first release neither sends it nor passes it on.
+	// set.
 	Other map[string]raygo.Quantity `cbor:"6,keyasint,omitempty"`
 }
 

@@ -273,22 +273,6 @@ func TestSessionsGoOnWhenAJobGetsALog(t *testing.T) {
 	}
 }
 
-func TestAPeerThatCannotRejoinIsGivenUpAtOnce(t *testing.T) {
-	tw := newCluster(t, 2, 2)
-	owner, old := tw.sites[0].start(), tw.sites[1]
-	up := old.up(old.c.cfg)
-	up.Features &^= msg.FeatureRejoin
-	owner.step(up)
-	life := actorOpts(0, raygo.ActorOptions{})
-	life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: old.id}
-	actor := owner.submit(owner.define("new", &kind{do: func(*site, *msg.Execute) {}}, life)).Task()
-	tw.run(time.Second)
-	tw.cut(owner, old, time.Second)
-	if v, _ := owner.c.Actor(actor); v.State != msg.ActorDead || tw.sent["*msg.Owns"] > 0 {
-		t.Errorf("after %d invitations the actor is %+v", tw.sent["*msg.Owns"], v)
-	}
-}
-
 func TestAnOwnerThatWasFrozenStillWaitsForItsRollCall(t *testing.T) {
 	c := newCounters(t, (*site).start)
 	owner := c.sites[0]

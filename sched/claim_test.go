@@ -154,24 +154,3 @@ func TestAPeerWithoutResourcesRunsNothing(t *testing.T) {
 	tw.run(time.Second)
 	owner.all([]raygo.ObjectID{id})
 }
-
-func TestALargeTaskDoesNotStarveAtAPeerThatTakesNoClaims(t *testing.T) {
-	tw := newCluster(t, 1, 0)
-	owner, old := tw.sites[0].start(), tw.add("old", 4, nil)
-	up := old.up(old.c.cfg)
-	up.Features = 0
-	owner.step(up)
-	tw.onSend = func(_ string, m msg.Message) {
-		if c, ok := m.(*msg.Call); ok {
-			c.Overdue = false
-		}
-	}
-	small := owner.calls(owner.define("small", varying(200*time.Millisecond), opts()), 200)
-	tw.run(50 * time.Millisecond)
-	id := owner.submit(owner.define("large", &kind{run: time.Millisecond}, opts(needs(4))))
-	if took := owner.timeTo(id, time.Minute); took > 2*time.Second {
-		t.Errorf("the large task took %s", took)
-	}
-	tw.run(11 * time.Second)
-	owner.all(small)
-}

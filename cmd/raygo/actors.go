@@ -49,8 +49,8 @@ func actorNamed(ctx context.Context, c *ask.Client, name string) (string, error)
 		return "", nil
 	}
 	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: []string{"name=" + name}})
-	if err != nil || len(rows.Rows) == 0 { // a peer of the first release refuses the question
-		return "", nil
+	if err != nil || len(rows.Rows) == 0 {
+		return "", err
 	}
 	var living []string
 	for i := range rows.Rows {

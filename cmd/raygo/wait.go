@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -171,33 +170,7 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 	case len(jobs.Rows) == 0:
 		return nil, errNoSuchJob
 	}
-	row = &jobs.Rows[0]
-	if !row.Submitted && (row.State == ipc.JobDetached || row.State == ipc.JobFinished) {
-		err = w.readScript(ctx, row)
-	}
-	return row, err
-}
-
-// readScript completes a row from the task of the job's script, if it has one that has ended. An owner
-// of the first release runs that task, but does not end the job with it.
-func (w *jobWatch) readScript(ctx context.Context, row *ipc.JobRow) error {
-	q := ipc.Query{Op: ipc.QueryTasks, Filters: []string{"job_id=" + row.JobID, "func_name=" + ipc.ScriptName}}
-	attempts, err := ask.List[ipc.TaskRow](ctx, w.client, q)
-	if err != nil || len(attempts.Rows) == 0 {
-		return err
-	}
-	last := slices.MaxFunc(attempts.Rows, func(a, b ipc.TaskRow) int { return cmp.Compare(a.Attempt, b.Attempt) })
-	var failure *words.Failure
-	switch last.State {
-	case words.Finished.String():
-	case words.Failed.String():
-		failure = words.Fail(words.CodeApp, "%s", last.ErrorMessage)
-	default:
-		return nil
-	}
-	end, code := ipc.ScriptEnd(failure)
-	row.State, row.Reason, row.ExitCode = end.State, end.Reason, code
-	return nil
+	return &jobs.Rows[0], nil
 }
 
 // note tells the user why the wait goes on, unless it has just said so.

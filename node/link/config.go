@@ -93,6 +93,9 @@ type Config struct {
 	Hello   Hello   // required: versions, cluster, incarnation
 	Handler Handler // required
 
+	// Required is the bits of Hello.Features without which a peer is refused, with ErrVersion.
+	Required uint64
+
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.
 	Bulk func(p string, s network.Stream)

@@ -154,6 +154,18 @@ func TestWithoutACommonVersionBothSidesNameBoth(t *testing.T) {
 	}
 }
 
+func TestAPeerWithoutTheRequiredFeaturesIsToldToUpgrade(t *testing.T) {
+	for first := range 2 {
+		k := keys(t, 2)
+		recent := newNode(t, k[first], 0, func(c *Config) { c.Hello.Features, c.Required = 7, 3 })
+		old := newNode(t, k[1-first], 0, func(c *Config) { c.Hello.Features = 1 })
+		err := old.mesh.Connect(t.Context(), recent.addr)
+		if !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), old.name+" runs a release") {
+			t.Errorf("connecting ends with %v", err)
+		}
+	}
+}
+
 // Peers of two clusters, and those that Admit does not want, get no link.
 func TestStrangersAreRefused(t *testing.T) {
 	k := keys(t, 2)

@@ -75,6 +75,13 @@ func (m *Mesh) judge(id peer.ID, h *Hello) error {
 				h.Peer, speaks(h.Versions), m.name, speaks(own.Versions)),
 		}
 	}
+	if m.cfg.Required&^h.Features != 0 {
+		return &refusal{
+			refusedVersion,
+			fmt.Sprintf("peer %s runs a release of raygo that is too old for peer %s: upgrade it, "+
+				"and keep its data directory", h.Peer, m.name),
+		}
+	}
 	h.Version = v
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -13,7 +13,7 @@ import (
 // Limits of certificates.
 const (
 	day = 24 * time.Hour
-	// DefaultTTL is the default lifetime of a certificate. It is the longest that the first release accepts.
+	// DefaultTTL is the default lifetime of a certificate.
 	DefaultTTL = 90 * day
 	// MaxTTL is the longest that any certificate lasts.
 	MaxTTL = MaxTokenTTL + DefaultTTL + day
@@ -66,7 +66,7 @@ func (c Certificate) Identity() string {
 	return c.Member().String()
 }
 
-// firstForm reports whether the first release of raygo can read the certificate.
+// firstForm reports whether the certificate has only what version 1 allows.
 func (c Certificate) firstForm() bool {
 	return c.Token == "" && c.Basis == nil && c.NotAfter.Sub(c.NotBefore) <= DefaultTTL+skew
 }

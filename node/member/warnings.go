@@ -25,8 +25,7 @@ const (
 )
 
 // errOlderRelease is the reason that a member cannot give itself.
-var errOlderRelease = errors.New("it runs an older release, which knows neither join tokens, nor several " +
-	"commands at once on one client, nor certificates for more than 90 days: upgrade it")
+var errOlderRelease = errors.New("it runs a release of raygo that is too old for this peer: upgrade it")
 
 // Refusal is a recent handshake that failed because of a certificate.
 type Refusal struct {

@@ -125,9 +125,7 @@ func (m *Mesh) Leave() {
 	bye := &wire.LeaveAsk{Incarnation: m.incarnation}
 	var told sync.WaitGroup
 	for _, id := range m.Linked() {
-		if m.FeaturesOf(id) != 0 {
-			told.Go(func() { _ = m.Ask(ctx, id, wire.OpLeave, bye, &struct{}{}) }) // else the broadcast must do
-		}
+		told.Go(func() { _ = m.Ask(ctx, id, wire.OpLeave, bye, &struct{}{}) }) // else the broadcast must do
 	}
 	m.tell(topic.Notice{Kind: topic.Leaving})
 	told.Wait()

@@ -59,7 +59,7 @@ func (m *Mesh) askWhoLeft(ctx context.Context) {
 // askOfLost asks one of the members, by chance. It returns nil if that gives no answer.
 func (m *Mesh) askOfLost(ctx context.Context, members []string, lost map[string]uint64) *wire.LostAnswer {
 	members = slices.DeleteFunc(slices.Clone(members), func(id string) bool {
-		return m.RoleOf(id) != member.RolePeer || m.FeaturesOf(id) == 0 || !m.known.Has(id) // a bridge has no address
+		return m.RoleOf(id) != member.RolePeer || !m.known.Has(id) // a bridge has no address
 	})
 	if len(members) == 0 || m.reads {
 		return nil

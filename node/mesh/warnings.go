@@ -48,10 +48,6 @@ func (m *Mesh) Warnings() (all []ipc.Warning) {
 			warn(l.Peer, "refused for its version: "+l.Err)
 		}
 	}
-	for _, peer := range m.olderEndingSoon() {
-		warn(peer, "it runs an older release, and its membership ends within 30 days: "+
-			"upgrade it, or keep a peer with the cluster's key running")
-	}
 	if m.known.newer != nil {
 		warn(m.id, "it remembers no peers: "+m.known.newer.Error())
 	}
@@ -59,20 +55,6 @@ func (m *Mesh) Warnings() (all []ipc.Warning) {
 		warn(m.id, "it listens on loopback only, so other machines cannot dial it: start it with --listen")
 	}
 	return all
-}
-
-// olderEndingSoon lists the linked members of the first release that will need the cluster's key soon.
-// They do not say so themselves.
-func (m *Mesh) olderEndingSoon() (peers []string) {
-	for _, c := range m.membership.Members() {
-		if c.Self || time.Until(c.NotAfter) > member.WarnAhead {
-			continue
-		}
-		if id := c.Peer.String(); m.IsLinked(id) && m.FeaturesOf(id) == 0 && !m.CallerAt(id).HasKey {
-			peers = append(peers, id)
-		}
-	}
-	return peers
 }
 
 // shutOut returns why members refuse this peer, if all of them will.

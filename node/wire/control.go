@@ -25,8 +25,8 @@ const (
 	OpSafe                   // Body is a SafeAsk; answered by a SafeAnswer
 	OpJobNews                // Body is a JobNews; the answer is empty
 	OpName                   // Body is a NameAsk; answered by a NameAnswer; needs msg.FeatureActors
-	OpLost                   // Body is a LostAsk; answered by a LostAnswer; the first release refuses it
-	OpLeave                  // Body is a LeaveAsk; the answer is empty; the first release refuses it
+	OpLost                   // Body is a LostAsk; answered by a LostAnswer
+	OpLeave                  // Body is a LeaveAsk; the answer is empty
 )
 
 // Ask is a question to another peer. The asker waits Wait milliseconds for the answer.

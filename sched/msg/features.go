@@ -8,7 +8,7 @@ import (
 
 // Features is a set of additions to the protocol between peers. Each side of a link names the ones
 // that it has, and a peer uses a feature only towards peers that have it too. That lets neighbouring
-// releases work in one cluster. The first release has none.
+// releases work in one cluster.
 //
 // A new field or kind of message needs no feature if a peer may safely skip it. It needs one if the
 // sender relies on its effect, or waits for an answer.
@@ -40,6 +40,9 @@ var featureNames = [...]string{
 
 // AllFeatures is what this build has.
 const AllFeatures Features = 1<<len(featureNames) - 1
+
+// RequiredFeatures is what the last release has. A peer that lacks one gets no link, so no code asks for them.
+const RequiredFeatures = FeatureKeep | FeatureClaims | FeatureActors | FeatureRejoin
 
 // Has reports whether every feature of want is in the set.
 func (f Features) Has(want Features) bool { return f&want == want }

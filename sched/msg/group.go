@@ -6,7 +6,7 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// What is said about placement groups, to peers with FeatureActors. Package sched/internal/gang has the
+// What is said about placement groups. Package sched/internal/gang has the
 // protocol.
 
 // The states of a placement group. The names are those of Ray's state API.

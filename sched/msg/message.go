@@ -74,7 +74,7 @@ type Assign struct {
 	Tasks []Assigned `cbor:"2,keyasint"`
 	More  bool       `cbor:"3,keyasint,omitempty"`
 
-	// Actor is empty, or has the incarnation that the tasks are calls of. That needs FeatureActors. It is a
+	// Actor is empty, or has the incarnation that the tasks are calls of. It is a
 	// list because the generated codec leaves messages with a pointer to the slow one.
 	Actor []Mark `cbor:"4,keyasint,omitempty"`
 }

@@ -3,7 +3,7 @@ package msg
 import raygo "github.com/raygo/raygo"
 
 // What a detached job cannot compute again is saved: written to the disks of the peers that keep its
-// log. These messages need FeatureKeep.
+// log.
 
 // Save is what the owner of a job asks of a peer's disk. It travels as a message, and reaches the
 // peer's caller as an effect. Every object in it is answered for by a Saved.

@@ -60,7 +60,6 @@ type peer struct {
 	id       string
 	offers   bool // a program's bridge offers nothing
 	hasCPU   bool
-	features msg.Features
 	draining bool
 
 	denied      int // objects that it made and does not have
@@ -92,7 +91,6 @@ func (g *Group) PeerUp(e *msg.PeerUp) {
 		}
 	}
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
-	p.features = e.Features
 	g.shared = true
 	if e.Draining {
 		g.Leaving(p.id)

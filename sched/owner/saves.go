@@ -44,7 +44,7 @@ type copyAt struct {
 type disk struct {
 	peer    string
 	link    *peer // nil for this peer
-	none    bool  // it is of an older release, or keeps detached jobs in memory only
+	none    bool  // it keeps detached jobs in memory only
 	listed  bool  // it has said what it has
 	resting bool  // after a failure
 	problem string
@@ -73,7 +73,7 @@ func (o *Owner) Keepers(voters []string) {
 	})
 	for _, id := range voters {
 		if p := g.peers[id]; p != nil && p.offers {
-			s.open(id, p, p.features.Has(msg.FeatureKeep))
+			s.open(id, p, true) // until it answers that it has no disk
 		}
 	}
 	if !g.isClient() {
@@ -202,7 +202,7 @@ func (s *saves) add(obj *job.Object) {
 	}
 }
 
-// keepInMemory is all that can be done with peers that have no disk for it, or are of an older release.
+// keepInMemory is all that can be done with peers that have no disk for it.
 func (s *saves) keepInMemory(obj *job.Object) {
 	n := safeCopies
 	if s.o.g.isClient() {

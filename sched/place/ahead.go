@@ -28,7 +28,7 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
 		to := cl.targets[p]
-		if to == nil || to.running == 0 || to.stalled || p.rtt > far || cl.leaves(p) {
+		if to == nil || to.running == 0 || to.stalled || p.rtt > far {
 			continue
 		}
 		depth := cl.aheadDepth(t, p)

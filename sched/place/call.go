@@ -123,7 +123,7 @@ func (cl *Class) unasked() []*peer {
 		if to := cl.targets[p]; to != nil && (to.free(pl.step.Now) > 0 || to.callStands()) {
 			continue
 		}
-		if !cl.leaves(p) && (p.rtt <= far || cl.targetAt(p).forFar(0) != nil) {
+		if p.rtt <= far || cl.targetAt(p).forFar(0) != nil {
 			ask = append(ask, p)
 		}
 	}

@@ -175,7 +175,7 @@ func TestAFarPeerGetsTheEndOfALongQueue(t *testing.T) {
 func TestASampleHasThePreferredPeers(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{Prefer: "zone=z"})
 	r.many()
-	r.label("b", "z", 0)
+	r.label("b", "z")
 	r.push(1)
 	if asked := sent[*msg.Call](r); !slices.Contains(asked, "b") {
 		t.Errorf("%v were asked", asked)
@@ -184,7 +184,7 @@ func TestASampleHasThePreferredPeers(t *testing.T) {
 
 func TestASmallClusterIsAskedWhole(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
-	r.label("c", "z", 0)
+	r.label("c", "z")
 	r.push(1)
 	r.expect("-", "Call:a Call:b Call:c")
 }
@@ -192,8 +192,8 @@ func TestASmallClusterIsAskedWhole(t *testing.T) {
 func TestEnoughOffersEndARoundUnlessAHolderIsSilent(t *testing.T) {
 	for want, inputs := range map[string][]msg.Source{"a": nil, "-": {{Size: 1 << 30, Holders: []string{"d"}}}} {
 		r := newRig(t, 4, raygo.Strategy{})
-		r.label("c", "z", 0)
-		r.label("d", "z", 0)
+		r.label("c", "z")
+		r.label("d", "z")
 		r.push(1, inputs...)
 		r.expect("-", "Call:a Call:b Call:c Call:d")
 		r.bid("a", 1, 0)

@@ -39,8 +39,8 @@ func TestWhatIsSpread(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 0, raygo.Strategy{})
-			r.label("a", "z", msg.FeatureActors)
-			r.label("b", "z", msg.FeatureActors)
+			r.label("a", "z")
+			r.label("b", "z")
 			r.define(o)
 			r.push(3)
 			r.expect("- - -", "Call:a Call:b")
@@ -135,19 +135,15 @@ func TestDecisionsCanBeLeftOut(t *testing.T) {
 	}
 }
 
-func TestAnOverdueClassHoldsSmallerOnesOffAnOlderPeer(t *testing.T) {
+func TestAClaimEndsWhenItsPeerDrains(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
-	r.label("b", "z", msg.FeatureClaims)
-	small := r.cl
-	urgent := r.define(raygo.Options{CPU: raygo.Unit, Priority: 1})
 	r.define(raygo.Options{CPU: 4 * raygo.Unit})
 	r.push(2)
 	sent[*msg.Call](r)
 	r.pass(overdueAfter)
 	sent[*msg.Call](r)
-	older, newer := r.pl.peers["a"], r.pl.peers["b"]
-	if !small.leaves(older) || small.leaves(newer) || urgent.leaves(older) {
-		t.Error("only a smaller class without a higher priority keeps off, and only where no claim is taken")
+	if !r.claimed {
+		t.Fatal("an overdue class has made no claim")
 	}
 	r.pl.Leaving("self")
 	if r.claimed {

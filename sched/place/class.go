@@ -64,7 +64,6 @@ type Class struct {
 	opts      raygo.Options
 	builds    []string // platforms that the program runs on; none means all
 	inherited bool     // the job began at another peer
-	mayCall   bool     // its job has actors: see PreferActors
 	closed    bool
 
 	queue ready.Queue

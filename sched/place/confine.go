@@ -76,7 +76,7 @@ func (pl *Placer) Machines(builds []string, inherited bool) []gang.Machine {
 		all = append(all, pl.self.machine())
 	}
 	for _, p := range pl.peerOrder {
-		if p.takesTasks() && p.runs(builds) && p.knowsActors {
+		if p.takesTasks() && p.runs(builds) {
 			all = append(all, p.machine())
 		}
 	}

@@ -158,7 +158,7 @@ func (cl *Class) placeFar() bool {
 	}
 	for _, p := range cl.feasible() {
 		to := cl.targets[p]
-		if p.rtt <= limit || to == nil || cl.leaves(p) {
+		if p.rtt <= limit || to == nil {
 			continue
 		}
 		wait := time.Duration(0)

@@ -82,7 +82,6 @@ func (cl *Class) feasible() []*peer {
 			cl.peers = nil
 		}
 	}
-	cl.dropOlderPeers()
 	cl.peersHash = cl.size
 	for _, p := range cl.peers {
 		cl.peersHash = rank.Mix(cl.peersHash, p.serial)

@@ -9,11 +9,11 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// label gives a peer of four CPUs a zone and features.
-func (r *rig) label(peer, zone string, features msg.Features) {
+// label gives a peer of four CPUs a zone.
+func (r *rig) label(peer, zone string) {
 	r.pl.PeerUp(&msg.PeerUp{
 		Peer: peer, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit},
-		Labels: map[string]string{"zone": zone}, Features: features,
+		Labels: map[string]string{"zone": zone},
 	})
 }
 
@@ -22,8 +22,8 @@ func oneCPU(s raygo.Strategy) raygo.Options { return raygo.Options{CPU: raygo.Un
 func TestTheFirstSelectorThatSomePeerMeetsIsInForce(t *testing.T) {
 	r := newRig(t, 0, raygo.Strategy{})
 	r.refuses = "not here"
-	r.label("a", "third", 0)
-	r.label("b", "second", 0)
+	r.label("a", "third")
+	r.label("b", "second")
 	r.define(oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=first;zone=second;zone=third"}))
 	r.push(1)
 	r.expect("-", "Call:b")
@@ -38,7 +38,7 @@ func TestAnInfeasibleTaskIsReportedOnceAndStartsWhenAPeerComes(t *testing.T) {
 		t.Fatalf("%d warnings", len(r.step.Out))
 	}
 	r.expect("- -", "")
-	r.label("b", "z", 0)
+	r.label("b", "z")
 	r.expect("- -", "Call:b")
 	if why := r.cl.Infeasible(); why != "" {
 		t.Errorf("it is still infeasible: %s", why)
@@ -53,18 +53,9 @@ func TestANewOwnerDoesNotRunAProgramOfAnotherPlatform(t *testing.T) {
 	r.expect("-", "Call:a Call:b")
 }
 
-func TestTasksThatMayCallActorsKeepOffOlderPeers(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
-	r.label("b", "z", msg.FeatureActors)
-	r.push(1)
-	r.cl.PreferActors()
-	r.expect("-", "Call:b")
-}
-
 func TestWhoTakesBundles(t *testing.T) {
 	r := newRig(t, 0, raygo.Strategy{})
-	r.label("b", "z", msg.FeatureActors)
-	for _, want := range [][]string{{"self", "b"}, {"b"}} {
+	for _, want := range [][]string{{"self", "a", "b"}, {"a", "b"}} {
 		var got []string
 		for _, m := range r.pl.Machines(nil, false) {
 			got = append(got, m.Peer)

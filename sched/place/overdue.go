@@ -79,25 +79,6 @@ func (cl *Class) claim() {
 	}
 	for i := range min(n, askAtMost, len(peers)) {
 		p := peers[(w.first+i)%len(peers)]
-		if !p.takesClaims && (p.claimant == nil || !p.claimant.wait.claimed) {
-			p.claimant = cl
-		}
 		cl.targetAt(p).call(&msg.Call{Round: round, Want: min(cl.Len(), msg.MaxWant), Quiet: true, Overdue: true})
 	}
-}
-
-// leaves reports whether the class keeps off a peer for a larger one that is overdue. An owner does
-// that among its own classes, for executors that take no claims.
-func (cl *Class) leaves(p *peer) bool {
-	large := p.claimant
-	if large == nil || large == cl || !large.wait.claimed {
-		return false
-	}
-	mine, its := &cl.opts, &large.opts
-	if mine.Priority > its.Priority || cl.Next().Depth > large.Next().Depth {
-		return false
-	}
-	less := func(a, b int64) bool { return 0 < a && a < b }
-	return less(int64(mine.CPU), int64(its.CPU)) || less(int64(mine.GPU), int64(its.GPU)) ||
-		less(mine.Memory, its.Memory)
 }

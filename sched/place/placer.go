@@ -55,10 +55,6 @@ type peer struct {
 	draining   bool
 	distrusted bool
 
-	knowsActors bool   // it has msg.FeatureActors
-	takesClaims bool   // it has msg.FeatureClaims
-	claimant    *Class // if not, the class that claimed room there first; it counts while it is overdue
-
 	rtt        time.Duration
 	rate       float64 // bytes a second from there, measured
 	correction float64 // of estimates, learnt from how they turned out
@@ -90,7 +86,6 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 		cfg: cfg, step: step, ranking: ranking, introduce: introduce, peers: map[string]*peer{},
 		self: peer{
 			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform, correction: 1,
-			knowsActors: true,
 		},
 		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
 	}
@@ -106,8 +101,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
-	p.offers, p.takesClaims = anyOf(e.Totals), e.Features.Has(msg.FeatureClaims)
-	p.knowsActors = e.Features.Has(msg.FeatureActors)
+	p.offers = anyOf(e.Totals)
 	pl.topologyChanged()
 }
 

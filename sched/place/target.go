@@ -41,7 +41,7 @@ type target struct {
 
 // free is the number of tasks that could start there at once.
 func (to *target) free(now time.Time) int {
-	if !to.peer.takesTasks() || to.class.avoids(to.peer) || to.class.leaves(to.peer) {
+	if !to.peer.takesTasks() || to.class.avoids(to.peer) {
 		return 0
 	}
 	n := to.offered
@@ -152,7 +152,7 @@ func (pl *Placer) flushTargets() {
 		far := cl.near().limit
 		cl.open = slices.DeleteFunc(cl.open, func(to *target) bool {
 			spare := idle || to.free(pl.step.Now) > cl.Len() && !cl.needsAllBids()
-			if to.offered > 0 && (spare || to.peer.rtt > far || cl.leaves(to.peer)) {
+			if to.offered > 0 && (spare || to.peer.rtt > far) {
 				to.offered, to.wanting = 0, 0
 				pl.send(to.peer, &msg.Free{Class: cl.id})
 			}

@@ -106,11 +106,8 @@ func (p *peer) whyUnfit(o *raygo.Options) string {
 			return "has less than the " + msg.AmountOf(n.name, n.want) + " that it needs"
 		}
 	}
-	switch {
-	case !p.offers:
+	if !p.offers {
 		return "offers no resources, and runs no tasks"
-	case !p.knowsActors:
-		return "is too old for actors and placement groups: upgrade it"
 	}
 	return "has no CPU, and an actor needs a peer with one unless it requests 0 CPUs"
 }

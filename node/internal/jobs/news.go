@@ -8,8 +8,7 @@ import (
 )
 
 // A detached job's log does not say how its program or the job itself ended. Its owner tells the
-// followers beside the log, so that lists stay right when the owner is gone. Nothing waits for that, and
-// a peer of the first release refuses it.
+// followers beside the log, so that lists stay right when the owner is gone. Nothing waits for that.
 
 // noteDriver notes how a program of a detached job ended. The job goes on. The loop is held.
 func (j *Job) noteDriver(g *ipc.Goodbye) {

@@ -86,17 +86,10 @@ class _List(Generic[R]):
     def __reduce__(self) -> str:
         return self.__name__  # by its name, as a function is
 
-    def _peer_filters(self, name: str, op: str) -> bool:
-        # A peer of the first release refuses these columns, and all its tasks differ from any value.
-        unknown_to_some = self._kind is TaskState and name in ("actor_id", "placement_group_id") and op == "!="
-        return bool(self._fields[name]["column"]) and not unknown_to_some
-
     def _fetch(self, ask: _source.Ask, filters: list[Filter], limit: int, complete: bool) -> list[R]:
         kind, fields = self._kind, self._fields
-        here = [(name, op, value) for name, op, value in filters if not self._peer_filters(name, op)]
-        at_peer = [
-            f"{fields[name]['column']}{op}{value}" for name, op, value in filters if self._peer_filters(name, op)
-        ]
+        here = [(name, op, value) for name, op, value in filters if not fields[name]["column"]]
+        at_peer = [f"{fields[name]['column']}{op}{value}" for name, op, value in filters if fields[name]["column"]]
         is_alive = functools.cache(functools.partial(_is_alive, ask))
         peers = {} if kind is TaskState else {row[1]: row for row in ask("nodes", limit=_PAGE)[_ROWS] or ()}
         head = ""
