@@ -14,33 +14,42 @@ import (
 
 var logs = flag.Uint64("logs", pinnedLogs, "random logs that TestEntriesKeepTheirMeaning applies")
 
-// pinnedDigest is what the first release makes of pinnedLogs random logs: the results of each entry, and
-// the state after every fourth. The messages of failures are left out: no rule depends on their wording.
-const (
-	pinnedLogs   = 150
-	pinnedDigest = "1c44afa78938cd220a5b15a0"
-)
+const pinnedLogs = 150
+
+// meanings has what released code makes of pinnedLogs random logs. A digest covers the results of each entry,
+// and the state after every fourth. The messages of failures are left out: no rule depends on their wording.
+var meanings = []struct {
+	name, release, digest string
+
+	opening func() []Entry
+	next    func(*author) Entry
+}{
+	{"tasks", "f78297c", "1c44afa78938cd220a5b15a0", opening, (*author).next},
+	{"actors, groups and names", "b711ccee", "5c990e21a4605b2c1d3bc1f8", openingWithActors, (*author).nextWithActors},
+}
 
 // Followers of other releases, and later ones that read a stored log, apply the same entries. If they
 // came to another state, nothing would notice. So a change to what an entry does needs new rules.
 func TestEntriesKeepTheirMeaning(t *testing.T) {
-	digest := sha256.New()
-	for seed := range *logs {
-		s := replay(t, encode(slices.Values(opening())))
-		a := &author{Rand: rand.New(rand.NewPCG(seed, 1)), s: s}
-		for i := range 400 {
-			results := s.Apply(a.next(), nil)
-			fmt.Fprintln(digest, len(results), describe(results))
-			if i%4 == 0 {
-				digest.Write(withoutMessages(encode(s.Snapshot())))
+	for _, m := range meanings {
+		digest := sha256.New()
+		for seed := range *logs {
+			s := replay(t, encode(slices.Values(m.opening())))
+			a := &author{Rand: rand.New(rand.NewPCG(seed, 1)), s: s}
+			for i := range 400 {
+				results := s.Apply(m.next(a), nil)
+				fmt.Fprintln(digest, len(results), describe(results))
+				if i%4 == 0 {
+					digest.Write(withoutMessages(encode(s.Snapshot())))
+				}
 			}
 		}
-	}
-	got := fmt.Sprintf("%x", digest.Sum(nil)[:12])
-	t.Logf("the digest of %d logs is %s", *logs, got)
-	if *logs == pinnedLogs && got != pinnedDigest {
-		t.Errorf("want %s: an entry does something else than in the first release. If only the test's author "+
-			"has changed, take the digest from a run of this test on that release", pinnedDigest)
+		got := fmt.Sprintf("%x", digest.Sum(nil)[:12])
+		t.Logf("the digest of %d logs of %s is %s", *logs, m.name, got)
+		if *logs == pinnedLogs && got != m.digest {
+			t.Errorf("want %s: an entry does something else than in the release %s. If only the test's author "+
+				"has changed, take the digest from a run of this test on that release", m.digest, m.release)
+		}
 	}
 }
 
