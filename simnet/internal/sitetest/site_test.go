@@ -1,6 +1,7 @@
 package sitetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,6 +22,9 @@ import (
 )
 
 const day = 24 * time.Hour
+
+// noCPUs is the Config.CPUs of a site's peer that offers none. By default it offers one.
+const noCPUs = -1
 
 // site is whole peers in virtual time, set up as an operator does it: by a key, invites and tokens.
 type site struct {
@@ -65,7 +69,8 @@ func (s *site) try(name string, cfg node.Config) error {
 	s.check(os.MkdirAll(filepath.Join(cfg.DataDir, "keys"), 0o700))
 	s.check(os.WriteFile(filepath.Join(cfg.DataDir, "keys", "peer.key"), raw, 0o600))
 	cfg.Socket, cfg.LoopbackDir = filepath.Join(cfg.DataDir, "none.sock"), cfg.DataDir
-	cfg.CPUs, cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1, 1<<30, 64<<20, "off", 2
+	cfg.CPUs = max(0, cmp.Or(cfg.CPUs, 1))
+	cfg.Memory, cfg.ObjectStoreMemory, cfg.HTTP, cfg.MemoryHigh = 1<<30, 64<<20, "off", 2
 	cfg.Simulation = &node.Simulation{Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn}
 	if !cfg.Client {
 		cfg.Listen = []string{p.Addr().String()}

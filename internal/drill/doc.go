@@ -1,0 +1,13 @@
+// Package drill tests whole peers where features meet. A [Drill] is one point of a product: how a program
+// was started, what it uses, how many peers there are, a fault, and the role of the machine that has it.
+// Every drill is judged by the same laws, against a run of the same program without the fault.
+//
+// Drills run on any [Cluster]. Package simnet/internal/sitetest has one in virtual time, and this
+// package's own test has one of real processes:
+//
+//	go test ./simnet/internal/sitetest -run Drills -drills 50 -first 1000
+//	go test ./simnet/internal/sitetest -run Drills -drills 10 -drill submitted,long-silence
+//	go test ./internal/drill -drill laptop,3-peers,actors,kill,at-owner,7
+//
+// To add a feature, a start, a fault or a role, add a row to its table: uses, starts, faults or roles.
+package drill

@@ -1,0 +1,119 @@
+package drill
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// A Drill is one program in one cluster with one fault. Its words are keys of this package's tables.
+type Drill struct {
+	Start string
+	Peers int // that run tasks
+	Uses  []string
+	Fault string
+	Role  string
+	Seed  uint64 // decides the moment and the length of the fault, and where actors run
+}
+
+// A start is a way to start a program.
+type start struct {
+	from      Kind
+	detached  bool
+	submitted bool
+}
+
+var starts = map[string]start{
+	"peer":            {from: Server},
+	"laptop":          {from: Client},
+	"up":              {from: Transient},
+	"detached":        {from: Server, detached: true},
+	"laptop-detached": {from: Client, detached: true},
+	"submitted":       {from: Client, submitted: true},
+	"peer-submitted":  {from: Server, submitted: true},
+	"up-submitted":    {from: Transient, submitted: true},
+}
+
+var sizes = map[string]int{"1-peers": 1, "2-peers": 2, "3-peers": 3, "4-peers": 4, "5-peers": 5}
+
+// String is the drill's name, from which Draw makes it again.
+func (d Drill) String() string {
+	used := strings.Join(d.Uses, ",")
+	if len(d.Uses) == len(uses) {
+		used = "everything"
+	}
+	return fmt.Sprintf("%s,%d-peers,%s,%s,%s,%d", d.Start, d.Peers, used, d.Fault, d.Role, d.Seed)
+}
+
+// Draw makes the drill that has the words of a name. The seed draws what they leave open, unless one of
+// them is a seed itself.
+func Draw(name string, seed uint64) (Drill, error) {
+	var words, used []string
+	for word := range strings.SplitSeq(name, ",") {
+		number, err := strconv.ParseUint(word, 10, 64)
+		switch {
+		case err == nil:
+			seed = number
+		case word == "everything":
+			used = keys(uses)
+		case uses[word].begin != nil:
+			used = append(used, word)
+		case word != "":
+			words = append(words, word)
+		}
+	}
+	r := rand.New(rand.NewPCG(seed, 0))
+	choose := func(among []string) string {
+		chosen := among[r.IntN(len(among))]
+		i := slices.IndexFunc(words, func(word string) bool { return slices.Contains(among, word) })
+		if i >= 0 {
+			chosen = words[i]
+			words = slices.Delete(words, i, i+1)
+		}
+		return chosen
+	}
+	d := Drill{
+		Start: choose(keys(starts)), Peers: sizes[choose(keys(sizes))], Uses: used,
+		Fault: choose(keys(faults)), Role: choose(keys(roles)), Seed: seed,
+	}
+	if len(words) > 0 {
+		return d, fmt.Errorf("a drill cannot have %q: take some of %v, and one each of %v, %v, %v and %v",
+			words, keys(uses), keys(starts), keys(sizes), keys(faults), keys(roles))
+	}
+	// One feature can hide what another lacks, so some drills use few.
+	for share := 0.1 + r.Float64(); len(d.Uses) == 0; {
+		d.Uses = slices.DeleteFunc(keys(uses), func(string) bool { return r.Float64() > share })
+	}
+	return d, nil
+}
+
+func keys[V any](table map[string]V) []string { return slices.Sorted(maps.Keys(table)) }
+
+var (
+	names = flag.String("drill", "", "run the drills of these `NAMES`, separated by spaces; a part of a name will do")
+	count = flag.Uint64("drills", 0, "run so many drawn drills, for each name of -drill")
+	first = flag.Uint64("first", 1, "the seed of the first of them")
+)
+
+// Chosen returns the drills that the flags ask for. Without flags it returns those that the sample names.
+func Chosen(t *testing.T, sample ...string) (all []Drill) {
+	t.Helper()
+	if *names != "" || *count > 0 {
+		sample = strings.Split(*names, " ")
+	}
+	for _, name := range sample {
+		for range max(1, *count) {
+			d, err := Draw(name, *first+uint64(len(all)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, d)
+		}
+	}
+	return all
+}

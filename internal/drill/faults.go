@@ -1,0 +1,107 @@
+package drill
+
+import (
+	"slices"
+	"time"
+)
+
+// A fault befalls the victims of a run. Those that it leaves down come back when the program has ended.
+type fault struct {
+	do    func(r *run)
+	brief bool // It is a silence below the grace period.
+	stops bool // It ends the victims' processes.
+}
+
+var faults = map[string]fault{
+	"short-silence": {brief: true, do: func(r *run) { r.silence(0.03, 0.5) }},
+	"silence":       {brief: true, do: func(r *run) { r.silence(0.5, 0.97) }},
+	"flapping": {brief: true, do: func(r *run) {
+		r.silence(0.3, 0.9)
+		r.wait(0.2, 0.3)
+		r.silence(0.3, 0.9)
+	}},
+	"long-silence": {do: func(r *run) { r.silence(1.1, 2.5) }},
+	"kill":         {stops: true, do: func(r *run) { r.stop(r.Kill) }},
+	"power-off":    {stops: true, do: func(r *run) { r.stop(r.Crash) }},
+	"drain":        {stops: true, do: func(r *run) { r.stop(r.Drain) }},
+	"power-cycle": {stops: true, do: func(r *run) {
+		r.stop(r.Crash)
+		r.wait(0.05, 1.5)
+		r.restart()
+	}},
+	"restart-alone": {stops: true, do: func(r *run) {
+		r.stop(r.Kill)
+		r.Silence(r.running())
+		r.restart()
+		r.race()
+		r.wait(0.3, 0.7)
+		r.Heal()
+	}},
+}
+
+// roles list the machines that have a role, of which one is drawn. If none has it, any peer is.
+var roles = map[string]func(r *run) []string{
+	"at-program":  func(r *run) []string { return []string{r.programAt} },
+	"at-home":     func(r *run) []string { return []string{r.home} },
+	"at-owner":    func(r *run) []string { return []string{r.owner} },
+	"at-follower": func(r *run) []string { return r.followers },
+	"at-host":     func(r *run) []string { return []string{r.host} },
+	"at-bystander": func(r *run) []string {
+		return without(r.servers, append([]string{r.programAt, r.owner, r.host}, r.followers...))
+	},
+	"at-all": nil,
+}
+
+func (r *run) chooseVictims() []string {
+	role := roles[r.drill.Role]
+	if role == nil {
+		return r.servers
+	}
+	among := without(role(r), r.down)
+	if len(among) == 0 {
+		among = r.servers
+	}
+	return []string{among[r.rand.IntN(len(among))]}
+}
+
+// wait lets between least and most grace periods pass.
+func (r *run) wait(least, most float64) {
+	time.Sleep(time.Duration((least + (most-least)*r.rand.Float64()) * float64(r.Grace())))
+}
+
+func (r *run) silence(least, most float64) {
+	r.logf("%v fall silent", r.victims)
+	r.Silence(slices.Collect(slices.Chunk(r.victims, 1))...)
+	r.race()
+	r.wait(least, most)
+	r.Heal()
+	r.logf("the silence ends")
+}
+
+func (r *run) stop(how func(name string)) {
+	for _, name := range r.victims {
+		r.logf("%s stops", name)
+		how(name)
+		if name == r.home {
+			r.endDriver()
+		}
+		r.down = append(r.down, name)
+	}
+}
+
+// restart starts the peers that are down. A client does not come back, since it lives for one program.
+func (r *run) restart() {
+	for _, name := range r.down {
+		if r.kinds[name] != Client {
+			r.logf("%s starts again", name)
+			r.Start(name, r.kinds[name])
+			r.down = without(r.down, []string{name})
+		}
+	}
+}
+
+func (r *run) running() []string { return without(keys(r.kinds), r.down) }
+
+func without(all, some []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(some, name) })
+}

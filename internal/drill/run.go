@@ -1,0 +1,279 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Kind is what a machine is to its cluster.
+type Kind int
+
+// The kinds of machine.
+const (
+	Server    Kind = iota // It offers four CPUs.
+	Client                // It is a laptop's bridge.
+	Transient             // It is a peer without CPUs, as on the machine of raygo up.
+)
+
+// A Cluster is machines that go by names. Only the test's own goroutine calls it.
+type Cluster interface {
+	Grace() time.Duration
+	// Start starts a machine's peer, with what its disk has of earlier runs.
+	Start(name string, kind Kind)
+	// Meet waits until the running peers are linked.
+	Meet()
+	ID(name string) string
+	// Address makes a program connect to a machine's peer.
+	Address(name string) raygo.InitOption
+	Ask(name string, q ipc.Query, into any) error
+	// Submit does at a machine what raygo submit does.
+	Submit(name string, p Program) error
+
+	// Silence cuts groups of machines off, or freezes them, until Heal.
+	Silence(groups ...[]string)
+	Heal()
+	// Kill ends a peer's process, Crash its machine, and Drain has it leave in order.
+	Kill(name string)
+	Crash(name string)
+	Drain(name string)
+}
+
+// A Rig calls f with a new cluster that has no machines yet, and ends that afterwards.
+type Rig func(t *testing.T, f func(t *testing.T, c Cluster))
+
+// run is one run of a drill's program. Its machines go by their names.
+type run struct {
+	Cluster
+	t       *testing.T
+	drill   Drill
+	start   start
+	fault   fault
+	program Program
+	rand    *rand.Rand
+	began   time.Time
+
+	kinds            map[string]Kind
+	servers          []string
+	home             string // where the program was started or submitted
+	host             string
+	job              string
+	programAt, owner string // before the fault
+	followers        []string
+	victims, down    []string
+
+	endDriver context.CancelFunc
+	rivals    sync.WaitGroup
+}
+
+// Run runs the drill without its fault and with it, and fails the test if a law is broken.
+func (d Drill) Run(t *testing.T, rig Rig) {
+	want := map[string][]note{}
+	rig(t, func(t *testing.T, c Cluster) {
+		r := d.begin(t, c, 100*time.Millisecond) // there is no fault to outlast
+		defer r.endDriver()
+		r.awaitEnd()
+		for _, name := range d.Uses {
+			want[name] = r.program.Journal.read(name)
+			if len(want[name]) != rounds || slices.ContainsFunc(want[name], func(n note) bool { return n.Err != "" }) {
+				t.Fatalf("without a fault, %s gives %+v", name, want[name])
+			}
+		}
+	})
+	if t.Failed() {
+		return
+	}
+	rig(t, func(t *testing.T, c Cluster) {
+		r := d.begin(t, c, c.Grace()/12)
+		defer r.endDriver()
+		r.awaitMoment()
+		r.fault.do(r)
+		r.checkProgress()
+		r.checkResults(want)
+		r.checkScript()
+		r.checkNames()
+	})
+}
+
+// begin starts the cluster and the program, and returns when that begins its rounds.
+func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
+	r := &run{
+		Cluster: c, t: t, drill: d, start: starts[d.Start], fault: faults[d.Fault], began: time.Now(),
+		rand: rand.New(rand.NewPCG(d.Seed, 1)), kinds: map[string]Kind{}, endDriver: func() {},
+	}
+	r.startMachines()
+	journal := filepath.Join(t.TempDir(), "journal")
+	r.must("make the journal", os.WriteFile(journal, nil, 0o600))
+	r.program = Program{Journal: Journal(journal), Uses: d.Uses, Pace: pace, Host: c.ID(r.host)}
+	if !r.fault.brief {
+		r.program.Retries = 5
+	}
+	if slices.Contains(d.Uses, "foreign-actor") {
+		at := r.anyServer()
+		r.logf("a program at %s leaves an actor", at)
+		r.must("leave an actor", r.visit(r.Address(at), func(ctx context.Context) error {
+			_, err := useForeignActor(ctx, r.program)
+			return err
+		}))
+	}
+	if r.start.submitted {
+		r.submit()
+	} else {
+		r.startDriver()
+	}
+	r.await(3, func() bool { return r.noted(noteReady) || r.noted(noteEnded) })
+	if !r.noted(noteReady) {
+		t.Fatalf("the program does not begin: %+v", r.program.Journal.read(noteEnded))
+	}
+	return r
+}
+
+func (r *run) startMachines() {
+	r.servers = []string{"a", "b", "c", "d", "e"}[:r.drill.Peers]
+	for _, name := range r.servers {
+		r.kinds[name] = Server
+	}
+	r.home, r.host = r.anyServer(), r.anyServer()
+	order := r.servers
+	switch r.start.from {
+	case Client:
+		r.home, order = "laptop", slices.Concat(order, []string{"laptop"})
+	case Transient: // it founds its cluster
+		r.home, order = "laptop", slices.Concat([]string{"laptop"}, order)
+	}
+	r.kinds[r.home] = r.start.from
+	for _, name := range order {
+		r.Start(name, r.kinds[name])
+	}
+	r.Meet()
+}
+
+func (r *run) anyServer() string { return r.servers[r.rand.IntN(len(r.servers))] }
+
+func (r *run) submit() {
+	r.must("submit", r.Submit(r.home, r.program))
+	if r.start.from == Client {
+		r.Drain(r.home)
+		r.down = append(r.down, r.home)
+	}
+}
+
+func (r *run) startDriver() {
+	opts := []raygo.InitOption{r.Address(r.home), Namespace, raygo.LogToDriver(false)}
+	if r.start.detached {
+		opts = append(opts, raygo.Detached())
+	}
+	_, session, err := raygo.Init(context.Background(), opts...)
+	r.must("start the program", err)
+	ctx, cancel := context.WithCancel(r.t.Context())
+	r.endDriver = cancel
+	r.t.Cleanup(func() { _ = session.Close() })
+	go func() {
+		// The journal has the errors. A program whose machine fails says no goodbye.
+		if r.program.Run(raygo.WithSession(ctx, session)) == nil {
+			_ = session.Close()
+		}
+	}()
+}
+
+// visit runs another, short program.
+func (r *run) visit(address raygo.InitOption, f func(ctx context.Context) error) error {
+	ctx, cancel := context.WithTimeout(r.t.Context(), 3*r.Grace())
+	defer cancel()
+	_, session, err := raygo.Init(ctx, address, Namespace, raygo.LogToDriver(false))
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	return f(raygo.WithSession(ctx, session))
+}
+
+// awaitMoment waits for the time of the fault. That is in an early round or in the last one, and mostly
+// so soon after its calls that they are still under way.
+func (r *run) awaitMoment() {
+	round := []int64{1, 2, 3, 4, 5, rounds}[r.rand.IntN(6)]
+	pace := int64(r.program.Pace)
+	after := time.Duration(round*pace + r.rand.Int64N(pace>>r.rand.IntN(14)))
+	moment := r.program.Journal.read(noteReady)[0].Time.Add(after)
+	time.Sleep(time.Until(moment) - r.program.Pace/4)
+	r.findRoles() // it takes time
+	time.Sleep(time.Until(moment))
+}
+
+func (r *run) findRoles() {
+	ready := r.program.Journal.read(noteReady)[0]
+	r.job, r.programAt = ready.Value, r.nameOf(ready.Peer)
+	row, err := r.jobRow()
+	r.must("list the job", err)
+	r.owner = r.nameOf(row.PeerID)
+	for _, id := range row.Followers {
+		r.followers = append(r.followers, r.nameOf(id))
+	}
+	r.victims = r.chooseVictims()
+	r.logf("job %s: program at %s, owner %s, followers %v, host %s", r.job, r.programAt, r.owner, r.followers, r.host)
+	if r.kinds[r.owner] != Server {
+		r.t.Errorf("%s: the laptop owns the job", lawLaptop)
+	}
+}
+
+func (r *run) jobRow() (ipc.JobRow, error) {
+	var jobs ipc.Rows[ipc.JobRow]
+	err := r.Ask(r.running()[0], ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + r.job}}, &jobs)
+	if err != nil {
+		return ipc.JobRow{}, err
+	}
+	if len(jobs.Rows) != 1 {
+		return ipc.JobRow{}, fmt.Errorf("it has the rows %+v", jobs.Rows)
+	}
+	return jobs.Rows[0], nil
+}
+
+func (r *run) nameOf(id string) string {
+	for name := range r.kinds {
+		if r.ID(name) == id {
+			return name
+		}
+	}
+	r.t.Fatalf("no machine has the ID %q", id)
+	return ""
+}
+
+// await reports whether a condition comes true within some grace periods.
+func (r *run) await(periods int, ok func() bool) bool {
+	deadline := time.Now().Add(time.Duration(periods) * r.Grace())
+	for !ok() {
+		if time.Now().After(deadline) {
+			return false
+		}
+		time.Sleep(r.Grace() / 60)
+	}
+	return true
+}
+
+// awaitEnd gives the program the time to lose a peer, and to run again from its start.
+func (r *run) awaitEnd() bool { return r.await(5, func() bool { return r.noted(noteEnded) }) }
+
+func (r *run) noted(about string) bool { return len(r.program.Journal.read(about)) > 0 }
+
+func (r *run) must(what string, err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatalf("%s: %v", what, err)
+	}
+}
+
+func (r *run) logf(format string, args ...any) {
+	r.t.Helper()
+	r.t.Logf("%s: %s", r.clock(time.Now()), fmt.Sprintf(format, args...))
+}
+
+func (r *run) clock(t time.Time) time.Duration { return t.Sub(r.began).Round(time.Millisecond) }

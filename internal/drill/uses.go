@@ -1,0 +1,218 @@
+package drill
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"iter"
+
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+type (
+	// A call begins one round of a use. Without a fault, its answer depends on the round alone.
+	call func(round int) answer
+	// An answer waits for the result of a call.
+	answer func() (any, error)
+)
+
+// A use is a feature as a program uses it. Its flags say what the loss of a peer may do to it.
+type use struct {
+	begin func(ctx context.Context, p Program) (call, error)
+
+	stateful  bool // Its values start over if the host is lost.
+	noRetries bool // It fails if the host is lost.
+	otherJob  bool // Calls that are under way to another job may fail, whichever peer is lost.
+	majority  bool // It needs a majority of the peers.
+}
+
+var uses = map[string]use{
+	"tasks":          {begin: useTasks},
+	"nested":         {begin: useNestedTasks},
+	"no-retries":     {begin: useTasksWithoutRetries, noRetries: true},
+	"streams":        {begin: useStream},
+	"large":          {begin: useLargeValues},
+	"groups":         {begin: useGroup},
+	"actors":         {begin: useActor, stateful: true},
+	"named-actors":   {begin: useNames, majority: true},
+	"detached-actor": {begin: useDetachedActor, stateful: true},
+	"foreign-actor":  {begin: useForeignActor, stateful: true, otherJob: true},
+}
+
+// The names of detached actors.
+const (
+	ownName       = "own"       // The program makes it.
+	foreignName   = "foreign"   // An earlier program has made it.
+	contestedName = "contested" // Other programs race for it during the fault.
+)
+
+const largeSize = 150 << 10 // too large to travel in a message
+
+var (
+	light  = raygo.NumCPUs(0.25)
+	spread = raygo.Strategy(raygo.Spread())
+
+	square     = raygo.Func2(squareFn, light)
+	delegate   = raygo.Func2(delegateFn, light, spread)
+	once       = raygo.Func2(onceFn, light, raygo.MaxRetries(0))
+	extend     = raygo.Func1(extendFn, light, spread)
+	items      = raygo.Gen1(itemsFn, light)
+	newCounter = raygo.Actor0(newCounterFn)
+	countUp    = raygo.Method1((*counter).up)
+)
+
+func squareFn(ctx context.Context, p Program, n int) (int, error) { return n * n, sleep(ctx, p.Pace) }
+
+func delegateFn(ctx context.Context, p Program, n int) (int, error) {
+	return raygo.Get(ctx, square.Options(spread).Remote(ctx, p, n))
+}
+
+func onceFn(ctx context.Context, p Program, n int) (int, error) {
+	p.Journal.write(ctx, note{About: noteRan, Round: n}, nil)
+	return squareFn(ctx, p, n)
+}
+
+func extendFn(_ context.Context, b []byte) ([]byte, error) { return append(bytes.Clone(b), 1), nil }
+
+// itemsFn yields an item for each round. Every third one is large.
+func itemsFn(ctx context.Context, p Program) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for i := range rounds {
+			if !yield(bytes.Repeat([]byte{byte(i)}, 1+i%3/2*largeSize), sleep(ctx, p.Pace)) {
+				return
+			}
+		}
+	}
+}
+
+type counter struct{ n int }
+
+func newCounterFn(context.Context) (*counter, error) { return &counter{}, nil }
+
+func (c *counter) up(ctx context.Context, p Program) (string, error) {
+	c.n++
+	return fmt.Sprintf("%d after %d restarts", c.n, raygo.Info(ctx).Restarts), sleep(ctx, p.Pace/2)
+}
+
+func get[T any](ctx context.Context, ref raygo.Ref[T]) answer {
+	return func() (any, error) { return raygo.Get(ctx, ref) }
+}
+
+func checksum(ctx context.Context, ref raygo.Ref[[]byte]) (any, error) {
+	b, err := raygo.Get(ctx, ref)
+	return crc32.ChecksumIEEE(b), err
+}
+
+func (p Program) atHost() raygo.Option { return raygo.Strategy(raygo.NodeAffinity(p.Host, true)) }
+
+func useTasks(ctx context.Context, p Program) (call, error) {
+	return func(round int) answer { return get(ctx, square.Options(spread).Remote(ctx, p, round)) }, nil
+}
+
+func useNestedTasks(ctx context.Context, p Program) (call, error) {
+	return func(round int) answer { return get(ctx, delegate.Remote(ctx, p, round)) }, nil
+}
+
+func useTasksWithoutRetries(ctx context.Context, p Program) (call, error) {
+	return func(round int) answer { return get(ctx, once.Options(p.atHost()).Remote(ctx, p, round)) }, nil
+}
+
+func useStream(ctx context.Context, p Program) (call, error) {
+	stream := items.Options(p.atHost()).Remote(ctx, p)
+	next := func() (any, error) {
+		for ref, err := range stream.Refs(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			return checksum(ctx, ref)
+		}
+		return nil, errors.New("the stream has ended early")
+	}
+	return func(int) answer { return next }, nil
+}
+
+// useLargeValues passes values on from round to round, so that a fault finds them away from their readers.
+func useLargeValues(ctx context.Context, _ Program) (call, error) {
+	var latest raygo.Ref[[]byte]
+	return func(round int) answer {
+		var putErr error
+		if round%4 == 0 {
+			latest, putErr = raygo.Put(ctx, bytes.Repeat([]byte{byte(round)}, largeSize))
+		}
+		earlier := latest
+		latest = extend.RemoteArgs(ctx, earlier)
+		return func() (any, error) {
+			sum, err := checksum(ctx, earlier)
+			return sum, cmp.Or(putErr, err)
+		}
+	}, nil
+}
+
+func useGroup(ctx context.Context, p Program) (call, error) {
+	g, err := raygo.Reserve(ctx, raygo.GroupSpread, raygo.Bundle{"CPU": 0.25}, raygo.Bundle{"CPU": 0.25})
+	if err != nil {
+		return nil, err
+	}
+	return func(round int) answer {
+		return get(ctx, square.Options(raygo.InGroup(g, round%2)).Remote(ctx, p, round))
+	}, g.Ready(ctx)
+}
+
+func (p Program) counter(ctx context.Context, opts ...raygo.Option) raygo.Actor[*counter] {
+	return newCounter.Options(append(opts, p.atHost(), raygo.MaxRestarts(p.Retries))...).Remote(ctx)
+}
+
+// detachedCounter gets or makes the actor of a name, and notes which it is.
+func (p Program) detachedCounter(ctx context.Context, name string) raygo.Actor[*counter] {
+	a := p.counter(ctx, raygo.Named(name), raygo.KeepAlive(), raygo.GetIfExists())
+	if a.Err() == nil {
+		p.Journal.write(ctx, note{About: noteNamed, Value: name + " " + a.ID()}, nil)
+	}
+	return a
+}
+
+// counting calls an actor in each round, and once before them to see it run.
+func (p Program) counting(ctx context.Context, a raygo.Actor[*counter]) (call, error) {
+	up := countUp.Options(raygo.MaxRetries(p.Retries))
+	_, err := raygo.Get(ctx, up.Remote(ctx, a, Program{}))
+	return func(int) answer { return get(ctx, up.Remote(ctx, a, p)) }, cmp.Or(a.Err(), err)
+}
+
+func useActor(ctx context.Context, p Program) (call, error) { return p.counting(ctx, p.counter(ctx)) }
+
+func useDetachedActor(ctx context.Context, p Program) (call, error) {
+	return p.counting(ctx, p.detachedCounter(ctx, ownName))
+}
+
+func useForeignActor(ctx context.Context, p Program) (call, error) {
+	return p.counting(ctx, p.detachedCounter(ctx, foreignName))
+}
+
+// useNames gives a name to a new actor in each round, finds the actor by it, and frees it again.
+func useNames(ctx context.Context, p Program) (call, error) {
+	var undecided error // the rounds would wait for a majority one after the other
+	return func(round int) answer {
+		return func() (any, error) {
+			if undecided != nil {
+				return nil, undecided
+			}
+			same, err := p.nameAndFind(ctx, fmt.Sprint("passing", round%3))
+			if errors.Is(err, raygo.ErrNotKnownYet) {
+				undecided = err
+			}
+			return same, err
+		}
+	}, nil
+}
+
+func (p Program) nameAndFind(ctx context.Context, name string) (same bool, err error) {
+	made := p.counter(ctx, raygo.Named(name))
+	if made.Err() != nil {
+		return false, made.Err()
+	}
+	found, err := raygo.GetActor[*counter](ctx, name)
+	return err == nil && found.ID() == made.ID(), cmp.Or(err, raygo.Kill(ctx, made))
+}

@@ -1,0 +1,146 @@
+package sitetest
+
+import (
+	"context"
+	"flag"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/drill"
+	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/sched/msg"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/simnet/hosts"
+)
+
+var peerLogs = flag.Bool("peer-logs", false, "show what the peers of TestDrills log")
+
+// Package drill has the laws, and the flags that choose other drills.
+func TestDrills(t *testing.T) {
+	for _, d := range drill.Chosen(t) {
+		t.Run(d.String(), func(t *testing.T) {
+			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
+				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) { f(s.T, drillSite{s}) })
+			})
+		})
+	}
+}
+
+// drillSite is a site as a drill.Cluster. Its silences are cuts: all machines share one virtual clock, so
+// none can be frozen.
+type drillSite struct{ *site }
+
+func (s drillSite) Grace() time.Duration       { return msg.DefaultGrace }
+func (s drillSite) Meet()                      { s.whole() }
+func (s drillSite) ID(name string) string      { return s.id(name) }
+func (s drillSite) Silence(groups ...[]string) { s.Partition(groups...) }
+
+func (s drillSite) Ask(name string, q ipc.Query, into any) error { return s.asked(name, q, into) }
+
+func (s drillSite) Start(name string, kind drill.Kind) {
+	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4}
+	switch kind {
+	case drill.Client:
+		cfg.Client, cfg.JobLog = true, node.JobLogOff
+	case drill.Transient:
+		cfg.Transient, cfg.CPUs = true, noCPUs
+	}
+	s.Peer(name)
+	for _, other := range s.Names() {
+		if other == name {
+			break
+		}
+		cfg.Bootstrap = append(cfg.Bootstrap, s.addr(other))
+		if name == "laptop" || other == "laptop" {
+			s.SetLink(name, other, hosts.WAN)
+		}
+	}
+	if *peerLogs {
+		cfg.Logger = slog.New(slog.NewTextHandler(s.T.Output(), nil)).With("at", name)
+		cfg.Logger.Info("starting", "peer", s.id(name))
+	}
+	s.start(name, cfg)
+}
+
+func (s drillSite) Drain(name string) {
+	if err := s.running[name].Drain(s.T.Context()); err != nil {
+		s.T.Logf("%s leaves all the same: %v", name, err)
+	}
+	s.exit[name]()
+	s.Kill(name)
+}
+
+func (s drillSite) Address(name string) raygo.InitOption {
+	n := s.running[name]
+	return raygo.WithConn(func(context.Context) (*ipc.Conn, error) {
+		theirs, mine := ipc.Pipe(0)
+		n.Attach(theirs)
+		return mine, nil
+	})
+}
+
+var drillScript = raygo.Func1(drillScriptFn)
+
+func drillScriptFn(ctx context.Context, p drill.Program) (bool, error) { return true, p.Run(ctx) }
+
+// Submit tells the peer what the SDK does under raygo submit, which itself needs processes.
+func (s drillSite) Submit(name string, p drill.Program) error {
+	n := s.running[name]
+	dial := func(ctx context.Context) (*ipc.Conn, error) {
+		program, fromProgram := ipc.Pipe(0)
+		toPeer, peer := ipc.Pipe(0)
+		n.Attach(peer)
+		go relayAsScript(ctx, fromProgram, toPeer, &ipc.Script{Restarts: p.Retries})
+		return program, nil
+	}
+	ctx, session, err := raygo.Init(context.Background(),
+		raygo.WithConn(dial), raygo.Detached(), raygo.LogToDriver(false), drill.Namespace)
+	if err != nil {
+		return err
+	}
+	script := drillScript.Options(
+		raygo.Name(ipc.ScriptName), raygo.NumCPUs(0), raygo.MaxRetries(p.Retries), raygo.MaxCalls(1))
+	_ = script.Remote(ctx, p).ID() // so the job keeps the result
+	return session.Close()
+}
+
+// relayAsScript passes frames between a program and its peer, and adds the script to the program's Hello.
+// On an error it hangs up, which the program reports.
+func relayAsScript(ctx context.Context, program, peer *ipc.Conn, script *ipc.Script) {
+	defer program.Close()
+	defer peer.Close()
+	_, body, err := program.Read()
+	if err != nil {
+		return
+	}
+	hello, _, err := ipc.ParseHello(body)
+	if err != nil {
+		return
+	}
+	hello.Script = script
+	welcome, arena, err := peer.Handshake(ctx, &hello)
+	if err != nil {
+		return
+	}
+	defer arena.Close()
+	if program.SendWelcome(welcome, arena) == nil {
+		go relayFrames(peer, program)
+		relayFrames(program, peer)
+	}
+}
+
+func relayFrames(from, to *ipc.Conn) {
+	defer to.Close()
+	for {
+		kind, body, err := from.Read()
+		frame := func(b []byte) []byte {
+			b, start := ipc.Begin(b, kind)
+			return ipc.End(append(b, body...), start)
+		}
+		if err != nil || to.Send(frame) != nil {
+			return
+		}
+	}
+}
