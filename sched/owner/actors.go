@@ -27,6 +27,8 @@ type actor struct {
 	busy    int  // see busyWith
 	dirty   bool // it is in Group.dirty
 	ended   bool // its death was recorded
+
+	warnedStall bool
 }
 
 // group is a concurrency group with its calls.
@@ -81,7 +83,7 @@ func (t *task) called() {
 	}
 	a, proc := o.actor(s.Actor()), s.ID.Proc()
 	if a.callers[proc] == nil {
-		a.callers[proc] = &caller{}
+		a.callers[proc] = &caller{actor: a, proc: proc}
 	}
 	t.call = &call{actor: a, box: a.box(opts.Method.Group), caller: a.callers[proc]}
 	t.call.Task, t.call.Caller, t.call.Seq = t, cmp.Or(opts.Method.Caller, proc), s.ID.Seq()

@@ -2,6 +2,7 @@ package owner
 
 import (
 	"slices"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
@@ -15,13 +16,27 @@ const (
 	MailboxPutBytes = 256 << 20 // of the values that were put for them, as large arguments are
 )
 
+// The actor may be waiting for the very caller that waits for room, in ways that no peer sees. So the caller's
+// bounds double if none of its calls ends for StallWait. That wait doubles too, so a slow actor gains little.
+const (
+	StallWait    = 2 * time.Second
+	maxDoublings = 4
+)
+
 // caller is what one process has unfinished at an actor.
 type caller struct {
+	actor *actor
+	proc  raygo.ProcID
+
 	calls, bytes int
 	put          int64  // bytes of the values that were put for its calls
 	withPut      int    // calls that have such values
 	lastSeq      uint32 // of its latest call
 	full         bool
+
+	doublings int       // of its bounds
+	stalled   time.Time // since when it is full, and none of its calls has ended
+	watched   bool      // a timer is set
 }
 
 // putFor is the size of those arguments of a new call that the caller has put since its last one. So a value
@@ -38,13 +53,20 @@ func (c *caller) putFor(t *job.Task) (size int64) {
 
 // fills reports whether the caller has reached the bounds. Values that were put do not stop it before the
 // actor has twice the calls that keep it busy: calls that run at once may wait for each other.
-func (c *caller) fills(busy int) bool {
-	return c.calls >= MailboxCalls || c.bytes >= MailboxBytes || c.put >= MailboxPutBytes && c.withPut >= 2*busy
+func (c *caller) fills() bool {
+	n := c.doublings
+	if n > 0 && c.actor.o.tooMany(widenBelow) {
+		n = 0
+	}
+	return c.calls >= MailboxCalls<<n || c.bytes >= MailboxBytes<<n ||
+		c.put >= MailboxPutBytes<<n && c.withPut >= 2*c.actor.busy<<n
 }
 
 // isHalfEmpty reports whether a caller that has reached the bounds may go on.
-func (c *caller) isHalfEmpty(busy int) bool {
-	return c.calls <= MailboxCalls/2 && c.bytes <= MailboxBytes/2 && (c.put <= MailboxPutBytes/2 || c.withPut <= busy)
+func (c *caller) isHalfEmpty() bool {
+	n := c.doublings
+	return !c.fills() && c.calls <= MailboxCalls<<n/2 && c.bytes <= MailboxBytes<<n/2 &&
+		(c.put <= MailboxPutBytes<<n/2 || c.withPut <= c.actor.busy<<n)
 }
 
 // busyWith is how many calls keep an actor busy: those that can run at once, and the next one.
@@ -61,8 +83,7 @@ func busyWith(opts *raygo.ActorOptions) int {
 
 // countCall adds the call to its caller's, or with -1 takes it away.
 func (t *task) countCall(n int) {
-	c, a, proc := t.call.caller, t.call.actor, t.state.ID.Proc()
-	o := a.o
+	c := t.call.caller
 	c.calls += n
 	c.bytes += n * len(t.state.Args)
 	if t.call.put > 0 {
@@ -70,21 +91,66 @@ func (t *task) countCall(n int) {
 		c.withPut += n
 	}
 	switch {
-	case !c.full && c.fills(a.busy):
-		c.full = true
-		o.full[proc] = append(o.full[proc], a.state.ID)
-		o.TellLimits(proc)
-		o.warnOnce(&o.warnedFull, "%s has %d unfinished calls of one process, with %d bytes of arguments: "+
-			"further calls wait until half of them have ended", a.state, c.calls, int64(c.bytes)+c.put)
-	case c.full && c.isHalfEmpty(a.busy):
-		c.full = false
-		o.full[proc] = slices.DeleteFunc(o.full[proc], func(id raygo.TaskID) bool { return id == a.state.ID })
-		if len(o.full[proc]) == 0 {
-			delete(o.full, proc)
-		}
-		o.TellLimits(proc)
+	case !c.full && c.fills():
+		c.holdBack()
+	case c.full && c.isHalfEmpty():
+		c.letGoOn()
+	case c.full && n < 0:
+		c.stalled = c.actor.o.g.step.Now
 	}
 	if c.calls == 0 {
-		delete(a.callers, proc)
+		delete(c.actor.callers, c.proc)
+	}
+}
+
+func (c *caller) holdBack() {
+	a, o := c.actor, c.actor.o
+	c.full, c.stalled = true, o.g.step.Now
+	o.full[c.proc] = append(o.full[c.proc], a.state.ID)
+	o.TellLimits(c.proc)
+	o.warnOnce(&o.warnedFull, "%s has %d unfinished calls of one process, with %d bytes of arguments: "+
+		"further calls wait until half of them have ended", a.state, c.calls, int64(c.bytes)+c.put)
+	c.watch()
+}
+
+func (c *caller) letGoOn() {
+	a, o := c.actor, c.actor.o
+	c.full = false
+	o.full[c.proc] = slices.DeleteFunc(o.full[c.proc], func(id raygo.TaskID) bool { return id == a.state.ID })
+	if len(o.full[c.proc]) == 0 {
+		delete(o.full, c.proc)
+	}
+	o.TellLimits(c.proc)
+}
+
+// watch looks at a caller for as long as it is held back.
+func (c *caller) watch() {
+	if c.watched || !c.full {
+		return
+	}
+	o := c.actor.o
+	c.watched = true
+	o.after(StallWait, func() {
+		c.watched = false
+		if c.full && o.g.step.Now.Sub(c.stalled) >= StallWait<<c.doublings {
+			c.widen()
+		}
+		c.watch()
+	})
+}
+
+// widen gives a stalled caller more room. If there is none, the driver is told who waits for whom.
+func (c *caller) widen() {
+	a, o := c.actor, c.actor.o
+	if c.doublings == maxDoublings || o.tooMany(widenBelow) {
+		o.warnOnce(&a.warnedStall, "a process waits to call %s, which has not ended any of its %d calls for %s, "+
+			"and whose mailbox cannot grow further. If the actor waits for that process, neither can go on: "+
+			"make fewer calls at once, or put their arguments and pass the refs in a list",
+			a.state, c.calls, StallWait<<c.doublings)
+		return
+	}
+	c.doublings++
+	if !c.fills() {
+		c.letGoOn()
 	}
 }

@@ -14,6 +14,8 @@ const (
 	storeAt = 0.5 // its processes put all but the smallest values into the object store
 	haltAt  = 3   // they make no more calls
 	goOnAt  = 2   // they go on
+
+	widenBelow = 1 // the bounds of its mailboxes may double
 )
 
 // What was under way when a job was halted is still taken. Beyond that, calls and values fail.
