@@ -19,7 +19,7 @@ import (
 // generators made from a seed; see seeded.
 var pureImports = []string{
 	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits",
-	"math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
+	"container/list", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
 	// Raft's random timeouts are never used: see sched/replica, whose tests run seeds twice.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	// For the codec of sched/job, which sorts the keys of maps.

@@ -144,6 +144,7 @@ func (a *Actor) apply(s *State) {
 func (a *Actor) mayGo() {
 	if a.life == nil && a.handle() == nil {
 		delete(a.job.actors, a.ID)
+		delete(a.job.groups.askers, a.ID)
 	}
 }
 

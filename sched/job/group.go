@@ -86,6 +86,11 @@ type groups struct {
 	classes map[raygo.TaskID][]*Class     // whose tasks run in each
 	removed []raygo.TaskID                // the oldest first
 
+	// These spare the end of a group, a process or an actor a search of the whole job.
+	members map[raygo.TaskID]map[*Task]struct{} // unfinished tasks, by group
+	keepers map[raygo.ProcID]bool               // may be the Keeper of a group
+	askers  map[raygo.TaskID]bool               // may be the Asker of a waiter
+
 	foreign  map[raygo.TaskID]*PlacementGroup // they are not in byID
 	followed int                              // those of them that are not removed
 }
@@ -94,6 +99,8 @@ func newGroups() groups {
 	return groups{
 		byID: map[raygo.TaskID]*PlacementGroup{}, named: map[actorName]*PlacementGroup{},
 		classes: map[raygo.TaskID][]*Class{}, foreign: map[raygo.TaskID]*PlacementGroup{},
+		members: map[raygo.TaskID]map[*Task]struct{}{}, keepers: map[raygo.ProcID]bool{},
+		askers: map[raygo.TaskID]bool{},
 	}
 }
 
@@ -167,6 +174,9 @@ func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
 func (g *PlacementGroup) apply(s *State) {
 	own := *g
 	own.job = s
+	for _, w := range g.Waiters {
+		s.groups.askers[w.Asker] = true
+	}
 	if own.Foreign() {
 		s.restoreForeign(&own)
 		return
@@ -176,6 +186,7 @@ func (g *PlacementGroup) apply(s *State) {
 		s.groups.removed = append(s.groups.removed, g.ID)
 		return
 	}
+	s.groups.keepers[g.Keeper] = true
 	if own.Request().Name != "" {
 		s.groups.named[own.name()] = &own
 	}
@@ -269,6 +280,7 @@ func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Val
 		w := GroupWaiter{Object: o.ID, Value: value}
 		if t := s.Task(e.Parent); t != nil && t.actor != nil {
 			w.Asker = t.actor.ID
+			s.groups.askers[w.Asker] = true
 		}
 		g.Waiters = append(g.Waiters, w)
 	}
@@ -277,6 +289,9 @@ func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Val
 // failGroupWaits fails the refs by which a killed or crashed actor waits for groups. Ray's programs rely on
 // that to stop waiting for a group that nobody will use. The groups stay, and can be asked again.
 func (a *Actor) failGroupWaits() {
+	if !a.job.groups.askers[a.ID] {
+		return
+	}
 	asked := func(w GroupWaiter) bool { return w.Asker == a.ID }
 	var waits []raygo.ObjectID
 	for _, table := range []map[raygo.TaskID]*PlacementGroup{a.job.groups.byID, a.job.groups.foreign} {
@@ -362,9 +377,10 @@ func (e *RemoveGroup) apply(s *State) { s.Group(e.ID).remove(e.Why) }
 
 // removeGroupsOf follows the end of a process.
 func (s *State) removeGroupsOf(p *Proc) {
-	if len(s.groups.byID) == len(s.groups.removed) {
+	if !s.groups.keepers[p.ID] {
 		return
 	}
+	delete(s.groups.keepers, p.ID)
 	for _, g := range s.Groups() {
 		if g.Keeper == p.ID {
 			g.remove("the process of the detached actor that made it has ended")
@@ -424,22 +440,24 @@ func (g *PlacementGroup) giveBack() {
 }
 
 // tasks are the unfinished tasks and living actors in the group.
-func (g *PlacementGroup) tasks() (all []*Task) {
-	if len(g.Classes()) == 0 {
-		return nil
-	}
-	among := slices.Values(slices.SortedFunc(slices.Values(g.job.given), func(a, b *Task) int {
+func (g *PlacementGroup) tasks() []*Task {
+	return slices.SortedFunc(maps.Keys(g.job.groups.members[g.ID]), func(a, b *Task) int {
 		return byTaskID(a.ID, b.ID)
-	}))
-	if slices.ContainsFunc(g.Classes(), func(cl *Class) bool { return cl.Pending > 0 }) {
-		among = g.job.Tasks // there may be millions, so only if some may wait
+	})
+}
+
+func (gs *groups) addMember(id raygo.TaskID, t *Task) {
+	if gs.members[id] == nil {
+		gs.members[id] = map[*Task]struct{}{}
 	}
-	for t := range among {
-		if m := t.options().Group; m != nil && m.ID == g.ID && !t.Settled {
-			all = append(all, t)
-		}
+	gs.members[id][t] = struct{}{}
+}
+
+func (gs *groups) dropMember(id raygo.TaskID, t *Task) {
+	delete(gs.members[id], t)
+	if len(gs.members[id]) == 0 {
+		delete(gs.members, id)
 	}
-	return all
 }
 
 // bundlePeers are the peers that hold a bundle, some of them several times.

@@ -187,6 +187,15 @@ func (s *State) refuse(w Waiter, id raygo.ObjectID, why msg.Value) {
 	s.emit(&msg.Notify{Proc: w.Proc, Object: id, Value: why, Wanted: true, Mode: w.Mode})
 }
 
+// addDependent has a task wait for the object. Those that have ended meanwhile go before the list grows.
+func (o *Object) addDependent(t *Task) {
+	if n := len(o.dependents); n >= 64 && n == cap(o.dependents) {
+		o.dependents = slices.DeleteFunc(o.dependents, func(t *Task) bool { return t.Settled })
+		o.dependents = slices.Grow(o.dependents, len(o.dependents))
+	}
+	o.dependents = append(o.dependents, t)
+}
+
 // wake lets the tasks go on that wait for the object.
 func (o *Object) wake() {
 	for _, t := range o.dependents {

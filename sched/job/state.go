@@ -17,13 +17,14 @@ type State struct {
 	Load   Load
 	Excess Load // of Load, the calls that came when the job had too many already
 
-	classes []*Class // by number, from 1
-	plain   bool     // all of them are
-	procs   map[raygo.ProcID]*Proc
-	tasks   *index[*Task] // unfinished
-	objects *index[*Object]
-	streams map[raygo.TaskID]*stream
-	lineage map[raygo.TaskID]*lineage
+	classes  []*Class // by number, from 1
+	plain    bool     // all of them are
+	extended bool     // see Extended
+	procs    map[raygo.ProcID]*Proc
+	tasks    *index[*Task] // unfinished
+	objects  *index[*Object]
+	streams  map[raygo.TaskID]*stream
+	lineage  map[raygo.TaskID]*lineage
 
 	actors  map[raygo.TaskID]*Actor
 	named   map[actorName]*Actor      // living ones

@@ -145,6 +145,9 @@ func (s *State) addTask(t *Task) {
 	s.tasks.setTask(&t.ID, t)
 	t.count(1)
 	t.role().link(t)
+	if m := t.options().Group; m != nil {
+		s.groups.addMember(m.ID, t)
+	}
 }
 
 // count adds the task to the job's totals, or with -1 takes it away.
@@ -204,7 +207,7 @@ func (t *Task) awaitArgs() {
 			return
 		case o.Value.Kind == msg.None:
 			t.waiting++
-			o.dependents = append(o.dependents, t)
+			o.addDependent(t)
 		}
 	}
 	if t.waiting == 0 {
@@ -310,6 +313,9 @@ func (t *Task) settle(v msg.Value) {
 	t.attemptOver(v)
 	s.tasks.setTask(&t.ID, nil)
 	t.count(-1)
+	if m := t.options().Group; m != nil {
+		s.groups.dropMember(m.ID, t)
+	}
 	s.unpin(t.Deps)
 	s.unpin(t.Pins)
 	if t.At != "" {

@@ -2,6 +2,7 @@ package gang
 
 import (
 	"cmp"
+	"container/list"
 	"maps"
 	"slices"
 	"time"
@@ -43,11 +44,18 @@ type Placer struct {
 	job  raygo.JobID
 	self string
 
-	waiting []*want // those that are repaired first, then by age
-	byID    map[raygo.TaskID]*want
-	warned  map[*raygo.GroupOptions]bool
+	waiting  list.List // of *want, by age
+	byID     map[raygo.TaskID]*want
+	arrivals uint64
 
-	machines []Machine // nil: they have to be asked for
+	shapes   map[string]*shape
+	feasible list.List       // of *shape: those that are repaired first, then by age
+	fresh    []*shape        // have a new group, and may have room for it
+	turn     *list.Element   // of feasible: see shapesInTurn
+	warned   map[string]bool // by the key of a shape
+
+	machines []Machine
+	judged   bool      // machines is up to date, and so are the verdicts
 	last     []Machine // what was free in the last round
 	round    *round    // nil: none is open
 	number   uint64    // of the last round or try
@@ -55,18 +63,18 @@ type Placer struct {
 	nextAt   time.Time // a timer is set for the next round; zero: none is
 	busy     bool      // it is planning, and must not begin to again
 	due      bool      // there was news meanwhile
+	paused   bool      // the next round follows a pause
 }
 
 // want is a group that lacks bundles.
 type want struct {
+	*shape
 	id      raygo.TaskID
-	options *raygo.GroupOptions // shared by equal groups
-	at      []string
-	repair  bool
 	since   time.Time
+	arrival uint64
 
-	verdict
-	judged  bool   // against the present machines
+	inShape, inWaiting *list.Element
+
 	refusal string // why its last try failed
 	try     *try
 }
@@ -75,6 +83,7 @@ type want struct {
 type round struct {
 	number     uint64
 	patience   time.Duration
+	shapes     []*shape
 	asked      int
 	silent     map[string]Machine
 	free, soon []Machine
@@ -96,55 +105,65 @@ const termShift = 40
 func New(step *msg.Step, host Host, job raygo.JobID, self string, term uint64) *Placer {
 	return &Placer{
 		step: step, host: host, job: job, self: self, number: term << termShift,
-		byID: map[raygo.TaskID]*want{}, warned: map[*raygo.GroupOptions]bool{},
+		byID: map[raygo.TaskID]*want{}, shapes: map[string]*shape{}, warned: map[string]bool{},
 	}
 }
 
 // Want has a group's bundles placed that have no peer in at. It replaces what was wanted for it before.
 func (p *Placer) Want(id raygo.TaskID, options *raygo.GroupOptions, at []string, repair bool) {
-	w := &want{id: id, options: options, at: slices.Clone(at), repair: repair, since: p.step.Now}
+	p.arrivals++
+	w := &want{id: id, since: p.step.Now, arrival: p.arrivals}
 	if old := p.byID[id]; old != nil {
 		w.since = old.since
 		p.drop(old)
 	}
-	place := len(p.waiting)
-	if repair {
-		place = max(0, slices.IndexFunc(p.waiting, func(w *want) bool { return !w.repair }))
+	w.shape = p.shapeOf(id, options, at, repair)
+	p.byID[id], w.inShape, w.inWaiting = w, w.wants.PushBack(w), p.waiting.PushBack(w)
+	if p.judged && w.wants.Len() == 1 {
+		p.judge(w)
 	}
-	p.byID[id], p.waiting = w, slices.Insert(p.waiting, place, w)
-	p.news()
+	if !w.blocked { // else it waits behind its like, for whom a round is due
+		p.fresh = append(p.fresh, w.shape)
+		p.news()
+	}
 }
 
-// Forget stops the work for a group that was removed. Others may fit where it was.
+// Forget stops the work for a group that was removed. If it held anything, others may fit where it was.
 func (p *Placer) Forget(id raygo.TaskID) {
-	if w := p.byID[id]; w != nil {
+	w := p.byID[id]
+	held := w == nil || w.try != nil || w.repair
+	if w != nil {
 		p.drop(w)
 	}
-	p.news()
+	if held {
+		p.news()
+	}
 }
 
 // Close forgets all groups and tells no peer, because the job has ended here.
 func (p *Placer) Close() {
-	for _, w := range p.waiting {
+	for _, w := range slices.Collect(values[*want](&p.waiting)) {
 		w.try = nil
+		p.drop(w)
 	}
-	p.waiting, p.round = nil, nil
-	clear(p.byID)
+	p.round = nil
 }
 
 func (p *Placer) drop(w *want) {
 	delete(p.byID, w.id)
-	p.waiting = slices.DeleteFunc(p.waiting, func(other *want) bool { return other == w })
+	p.waiting.Remove(w.inWaiting)
+	w.wants.Remove(w.inShape)
+	if w.wants.Len() == 0 {
+		delete(p.shapes, w.key)
+		p.leaveLine(w.shape)
+	}
 	p.abort(w, "")
 }
 
 // MachinesChanged says that a peer has come, gone or changed.
 func (p *Placer) MachinesChanged() {
-	p.machines = nil
-	for _, w := range p.waiting {
-		w.judged = false
-	}
-	if len(p.waiting) > 0 {
+	p.judged = false
+	if p.waiting.Len() > 0 {
 		p.failures = 0
 		p.nextRoundIn(0) // once all parts of the core know of it
 	}
@@ -152,7 +171,7 @@ func (p *Placer) MachinesChanged() {
 
 // Joined says that a peer has come. Groups that have waited long for tasks to end may fit there at once.
 func (p *Placer) Joined() {
-	for _, w := range p.waiting {
+	for w := range values[*want](&p.waiting) {
 		if w.try != nil && p.step.Now.Sub(w.try.began) > patienceLeast {
 			p.abort(w, "")
 		}
@@ -162,7 +181,7 @@ func (p *Placer) Joined() {
 
 // Lost says that what was on its way to or from a peer is gone, and perhaps what it had reserved.
 func (p *Placer) Lost(peer string) {
-	for _, w := range p.waiting {
+	for w := range values[*want](&p.waiting) {
 		if w.try != nil && slices.Contains(w.try.peers, peer) {
 			p.abort(w, "peer "+peer+" was lost")
 		}
@@ -207,7 +226,7 @@ func (p *Placer) nextRoundIn(d time.Duration) {
 	}
 	p.nextAt = at
 	p.step.AfterIf(d, func() bool { return p.nextAt.Equal(at) }, func() {
-		p.nextAt, p.due = time.Time{}, true
+		p.nextAt, p.due, p.paused = time.Time{}, true, true
 		p.run()
 	})
 }
@@ -219,48 +238,22 @@ func (p *Placer) pause(asked int) {
 	p.nextRoundIn(d/2 + time.Duration(p.step.Rand.Int64N(int64(d))))
 }
 
-// placeable are the groups that have no open try and could be placed.
-func (p *Placer) placeable() (all []*want) {
-	if p.machines == nil {
-		p.machines = p.host.Machines()
-	}
-	verdicts := map[*raygo.GroupOptions]verdict{}
-	for _, w := range p.waiting {
-		if !w.judged {
-			p.judge(w, verdicts)
-		}
-		if w.try == nil && w.infeasible == "" {
-			all = append(all, w)
-		}
-	}
-	return all
-}
-
-func (p *Placer) judge(w *want, verdicts map[*raygo.GroupOptions]verdict) {
-	v, known := verdicts[w.options]
-	if !known || w.repair {
-		v = verdictOn(w.options, w.at, p.machines)
-	}
-	if !w.repair {
-		verdicts[w.options] = v
-	}
-	w.judged, w.verdict = true, v
-	if v.infeasible != "" && !p.warned[w.options] {
-		p.warned[w.options] = true
-		p.host.Infeasible(w.id, v.infeasible)
-	}
-}
-
 // beginRound asks peers for their room. A first round asks only this peer, if that will probably do.
 func (p *Placer) beginRound() {
-	wants := p.placeable()
+	p.judgeAll()
+	shapes := p.chooseShapes()
+	wants := nextOf(shapes)
 	if len(wants) == 0 {
+		if p.feasible.Len() > oldestShapes {
+			p.pause(0)
+		}
 		return
 	}
 	oldest := slices.MinFunc(wants, func(a, b *want) int { return a.since.Compare(b.since) })
 	p.number++
 	r := &round{
 		number: p.number, patience: max(patienceLeast, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
+		shapes: shapes,
 	}
 	p.round = r
 	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.patience}
@@ -271,7 +264,7 @@ func (p *Placer) beginRound() {
 	}
 	if i := slices.IndexFunc(p.machines, func(m Machine) bool { return m.Peer == p.self }); i >= 0 {
 		ask(p.machines[i])
-		if len(wants) == 1 && packsHere(wants[0], r.free) {
+		if len(wants) == 1 && wants[0].inShape.Next() == nil && packsHere(wants[0], r.free) {
 			return
 		}
 	}
@@ -294,13 +287,10 @@ func packsHere(w *want, here []Machine) bool {
 
 // sample chooses the other peers to ask, among those that could hold a bundle of some group.
 func (p *Placer) sample(wants []*want) []Machine {
-	useful, preferred, seen, bundles := map[string]bool{}, map[string]bool{}, map[*raygo.GroupOptions]bool{}, 0
+	useful, preferred, bundles := map[string]bool{}, map[string]bool{}, 0
 	for _, w := range wants {
-		bundles += len(w.at)
-		if seen[w.options] {
-			continue
-		}
-		seen[w.options], preferred[w.options.Prefer] = !w.repair, true
+		bundles += len(w.at) * w.wants.Len()
+		preferred[w.options.Prefer] = true
 		for _, b := range newProblem(w.options, w.at, p.machines).bins {
 			useful[b.peer] = true
 		}
@@ -350,17 +340,22 @@ func within(said, total *msg.Space) msg.Space {
 // endRound plans the groups in their order, each on what those before it have left.
 func (p *Placer) endRound(r *round) {
 	p.round, p.last = nil, r.free
-	unplaced := map[*raygo.GroupOptions]bool{}
-	for _, w := range p.placeable() {
-		if p.byID[w.id] != w || unplaced[w.options] && !w.repair {
+	p.judgeAll()
+	someWait := p.feasible.Len() > oldestShapes
+	for wants := nextOf(slices.Concat(r.shapes, p.fresh)); len(wants) > 0; {
+		w := wants[0]
+		wants = wants[1:]
+		if p.byID[w.id] != w {
+			someWait = true // others of its shape may
 			continue
 		}
 		spots := Plan(w.options, w.at, r.free)
 		if spots == nil {
 			spots = Plan(w.options, w.at, r.soon)
 		}
-		if spots == nil {
-			unplaced[w.options] = unplaced[w.options] || !w.repair
+		w.blocked = spots == nil
+		if w.blocked {
+			someWait = true
 			continue
 		}
 		for _, s := range spots {
@@ -368,9 +363,13 @@ func (p *Placer) endRound(r *round) {
 			deduct(&r.free[i].Room, &w.options.Bundles[s.Bundle])
 			deduct(&r.soon[i].Room, &w.options.Bundles[s.Bundle])
 		}
+		if next := untriedFrom(w.inShape.Next()); next != nil {
+			i, _ := slices.BinarySearchFunc(wants, next, byTurn)
+			wants = slices.Insert(wants, i, next)
+		}
 		p.reserve(w, spots, r.patience)
 	}
-	if len(unplaced) > 0 {
+	if someWait {
 		p.pause(r.asked)
 	}
 }

@@ -84,7 +84,7 @@ type Need struct {
 
 // Needs says what the waiting groups lack. Bundles that must share a peer count as one.
 func (p *Placer) Needs() (all []Need) {
-	for _, w := range p.waiting {
+	for w := range values[*want](&p.waiting) {
 		group := w.options
 		var lacking []int
 		for i, peer := range w.at {
