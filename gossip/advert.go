@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -39,6 +40,8 @@ type Advert struct {
 	Pythons     []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
 	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // over all other fields
 	Transient   bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
+	Grace       time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
+	SetsGrace   bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }
@@ -47,7 +50,7 @@ type Advert struct {
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 16
+const lastField = 18
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.

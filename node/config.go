@@ -84,7 +84,8 @@ type Config struct {
 	// Page returns the handler for the rest of the HTTP port, behind the token. Default: none.
 	Page func(*Node) http.Handler
 
-	// GracePeriod is how long a peer may be frozen or cut off before what it has is given up. Default 60 s.
+	// GracePeriod is how long a peer may be frozen or cut off before what it has is given up.
+	// It sets that for the whole cluster. Default: what the other peers have, or 60 s.
 	GracePeriod time.Duration
 	// Transient says that this machine may go away at any time, as a laptop does. Its jobs are then owned by
 	// peers that stay. A Client is always transient.

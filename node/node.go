@@ -122,6 +122,7 @@ func (n *Node) Reads() bool { return n.self.Reads }
 // is called once, when programs can connect.
 func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	defer n.close()
+	n.mesh.Recall()
 	if err := n.jobLogs.Open(); err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.DurationVar(&n.MemoryCheck, "memory-check", n.MemoryCheck, "how often memory use is checked")
 
 	fs.DurationVar(&n.GracePeriod, "grace-period", n.GracePeriod,
-		"how long a peer may be frozen or cut off before it is given up (default 1m)")
+		"how long a peer may be frozen or cut off before it is given up (default: the cluster's, or 1m)")
 	fs.BoolVar(&n.Transient, "transient", n.Transient,
 		"this machine may go away at any time: hand its jobs to peers that stay")
 

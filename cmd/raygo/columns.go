@@ -82,6 +82,8 @@ var (
 		{Head: "pid", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Int(r.PID) }},
 		{Head: "start_time", Detail: true, Cell: func(r ipc.NodeRow) string { return show.Time(r.Started) }},
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
+		{Head: "presence", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Presence }},
+		{Head: "proof", Detail: true, Cell: func(r ipc.NodeRow) string { return r.Proof }},
 		{Head: "addrs", Detail: true, Cell: func(r ipc.NodeRow) string { return strings.Join(r.Addrs, " ") }},
 		{Head: "links", Detail: true, Cell: func(r ipc.NodeRow) string { return linksText(r.Links) }},
 		{

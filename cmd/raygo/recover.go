@@ -8,29 +8,29 @@ import (
 
 	"github.com/spf13/cobra"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func newRecover(s *shared) *cobra.Command {
 	return &cobra.Command{
-		Use:   "recover [JOB | names | peers]",
-		Short: "Let a detached job continue without peers that are gone for good",
-		Long: `A detached job waits while it cannot reach a majority of the peers that keep its log.
-Without JOB, list the waiting jobs at this machine's peer, and the peers they miss.
+		Use:   "recover [peers | PEER | JOB]",
+		Short: "Say that missing peers are gone for good",
+		Long: `Say that missing peers are gone for good, with their data directories. All peers
+learn it. Jobs and names that waited for them go on, and lists stop missing them.
+What only they had is lost.
 
-With JOB (the full ID), continue the job from this peer's copy of the log. Entries
-that only the missing peers had are lost. Do this at one peer only, and only if the
-others will never come back with their data directories. Otherwise the job can end
-up with two owners.
+  peers   all that are out of this peer's reach ("names" means the same)
+  PEER    that one
+  JOB     those that this job waits for at this peer
 
-A peer that has lost most of the others cannot know whether an actor's name is free.
-With "names", it stops counting the peers that it has lost. Do this at each peer
-that is left, and only if the others are not running.
+IDs are given in full. Without an argument, the command only lists the jobs that
+wait at this peer, and the peers that they miss.
 
-Lists name a peer that went without a goodbye as missing, until it is forgotten.
-With "peers", they stop that for all that are out of reach now. The other peers learn
-it from this one. A peer that comes back counts again.`,
+Make sure that those peers are not running behind a partition: a job could then
+have two owners. A peer that does come back counts again. The machines of
+'raygo up' do not need this command, if their provider says that they have ended.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.dial(cmd)
@@ -47,14 +47,9 @@ it from this one. A peer that comes back counts again.`,
 				return err
 			}
 			return s.printer(cmd).Value(jobs, func(w io.Writer) {
-				if q.ID == ipc.RecoverNames && len(jobs) == 1 {
-					fmt.Fprintln(w, "Lost peers that no longer count for names:",
-						cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
-					return
-				}
-				if q.ID == ipc.RecoverPeers && len(jobs) == 1 {
-					fmt.Fprintln(w, "Lost peers that lists no longer miss:",
-						cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
+				_, notJob := raygo.ParseJobID(q.ID)
+				if q.ID != "" && notJob != nil && len(jobs) == 1 {
+					fmt.Fprintln(w, "Gone for good:", cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
 					return
 				}
 				if len(jobs) == 0 {

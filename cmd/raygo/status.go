@@ -63,6 +63,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return firstAddr(r.Addrs) }},
 	}, false)
+	printAbsent(w, st.Nodes.Rows)
 	printRemembered(w, &st.Nodes)
 	printUnhealthy(w, st.Nodes.Rows)
 	printWarnings(w, st.Warnings)
@@ -80,6 +81,23 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 			fmt.Fprintf(w, ": waits for %s", d.Waits)
 		}
 		fmt.Fprintln(w)
+	}
+}
+
+// printAbsent says of each peer without a link what is held of it, and by what proof.
+func printAbsent(w io.Writer, nodes []ipc.NodeRow) {
+	heading := "\nWithout a link:\n"
+	for i := range nodes {
+		n := &nodes[i]
+		if n.AbsentSince.IsZero() {
+			continue
+		}
+		text := fmt.Sprintf("%s, since %s: %s", n.PeerID, show.Time(n.AbsentSince), n.Presence)
+		if n.Proof != "" {
+			text += " (proof: " + n.Proof + ")"
+		}
+		fmt.Fprintf(w, "%s %s\n", heading, strings.Map(printable, text+": "+n.Evidence))
+		heading = ""
 	}
 }
 

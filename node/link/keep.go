@@ -107,6 +107,24 @@ func (m *Mesh) Alive(p string) {
 	}
 }
 
+// awaitedPause is the longest pause between dials of an awaited peer. TCP itself leaves up to two seconds
+// between the tries of one dial.
+const awaitedPause = 500 * time.Millisecond
+
+// Await says whether a kept peer is expected back at any moment. Such a one is dialled without backoff.
+func (m *Mesh) Await(p string, awaited bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	e := m.peers[p]
+	if e == nil {
+		return
+	}
+	e.awaited = awaited
+	if awaited && time.Until(e.dialAt) > 2*awaitedPause {
+		e.dialAt = time.Now().Add(stagger())
+	}
+}
+
 // kick wakes keepUp to start the dials and handshakes that are due.
 func (m *Mesh) kick() {
 	select {
@@ -337,7 +355,11 @@ func (m *Mesh) dialed(e *entry, err error) {
 		e.err = err
 	}
 	e.dials++
-	e.dialAt = time.Now().Add(backoff(m.cfg.Retry, e.dials))
+	retry := m.cfg.Retry
+	if e.awaited {
+		retry[1] = min(retry[1], awaitedPause)
+	}
+	e.dialAt = time.Now().Add(backoff(retry, e.dials))
 	m.log.Debug("peer cannot be dialled", "peer", e.name, "err", err)
 }
 

@@ -25,6 +25,7 @@ type entry struct {
 	waiting     []chan error // each is told once: a link is up, or is refused
 
 	kept     bool
+	awaited  bool // see Await
 	addrs    []ma.Multiaddr
 	dialing  bool
 	dials    int       // failed dials in a row

@@ -77,11 +77,13 @@ func (m *Mesh) tell(e topic.Notice) {
 	}
 }
 
-// Advertise signs a new advert and spreads it. Call it when the peer begins to drain.
+// Advertise signs a new advert and spreads it. Call it when the peer begins to drain, which it never stops.
 func (m *Mesh) Advertise(draining bool) {
 	if m == nil {
 		return
 	}
+	m.advertising.Lock()
+	defer m.advertising.Unlock()
 	if err := m.roster.describe(draining); err != nil {
 		m.log.Error("describe this peer", "err", err)
 		return
@@ -120,14 +122,9 @@ func (m *Mesh) Leave() {
 	if m == nil || m.cfg.Client {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), farewell)
-	defer cancel()
-	bye := &wire.LeaveAsk{Incarnation: m.incarnation}
 	var told sync.WaitGroup
-	for _, id := range m.Linked() {
-		told.Go(func() { _ = m.Ask(ctx, id, wire.OpLeave, bye, &struct{}{}) }) // else the broadcast must do
-	}
-	m.tell(topic.Notice{Kind: topic.Leaving})
+	told.Go(func() { m.tell(topic.Notice{Kind: topic.Leaving}) })
+	m.tellAll(context.Background(), wire.OpLeave, &wire.LeaveAsk{Incarnation: m.incarnation}, farewell)
 	told.Wait()
 }
 

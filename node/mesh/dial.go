@@ -29,7 +29,8 @@ const (
 type target struct {
 	configured []string  // addresses from the user: with any, it is never given up
 	addrs      []string  // those that it has itself announced
-	until      time.Time // when to give up, unless it is linked
+	until      time.Time // when to give up, unless it is linked or awaited
+	awaited    bool      // it is silent, and its grace period runs
 }
 
 // dialer decides which peers to keep links to: the configured ones, those of earlier runs, and
@@ -66,6 +67,7 @@ func (m *Mesh) keepLinks(ctx context.Context) error {
 		case <-tick.C:
 			tick.Next()
 			s.look(time.Now())
+			m.agreeOnGrace()
 		case p := <-m.near:
 			var addrs []string
 			for _, a := range p.Addrs {
@@ -133,7 +135,13 @@ func (s *dialer) look(now time.Time) {
 		}
 	}
 	for id, p := range s.kept {
-		if len(p.configured) == 0 && now.After(p.until) && !s.m.IsLinked(id) {
+		linked := s.m.IsLinked(id)
+		awaited := !linked && s.m.isAwaited(id)
+		if awaited != p.awaited {
+			p.awaited = awaited
+			s.m.Links.Await(id, awaited)
+		}
+		if len(p.configured) == 0 && now.After(p.until) && !linked && !awaited {
 			delete(s.kept, id)
 			s.m.Links.Forget(id)
 		}

@@ -1,12 +1,16 @@
 // Package mesh owns a peer's dealings with other peers: finding them, keeping links to them, asking
-// them questions, and judging who is dead. It assembles node/host, node/link, node/member, gossip,
+// them questions, and noticing who is gone. It assembles node/host, node/link, node/member, gossip,
 // dht and objects/swarm. It knows nothing of jobs: what arrives goes to a [Handler].
 //
-// # Who is dead
+// # Evidence of who is gone
+//
+// The core's table decides who is silent, has left or is given up. The mesh supplies the evidence,
+// and reads the table to list peers and to dial the silent ones (presence.go).
 //
 // Each peer judges the peers it has links to, by itself (package gossip). After a silence it pings.
 // Then it suspects the peer and asks three others, who can delay the verdict if they still hear it.
-// A peer whose link broke has 1.5 s to come back. No member's word alone makes another dead.
+// A peer whose link broke has 1.5 s to come back. After that it is suspect, and still waited for.
+// Goodbyes, and the word of a provider or a person, also travel from peer to peer (words.go).
 //
 // A killed process is found sooner (probe.go). When a link breaks, the mesh dials the addresses at
 // which it has seen that peer accept connections. If the machine refuses there, the peer is dead

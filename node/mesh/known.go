@@ -36,8 +36,11 @@ type knownPeer struct {
 	Gone bool `json:"gone,omitempty"`
 	// Incarnation is its latest run that is known here. The first release did not store it.
 	Incarnation uint64 `json:"incarnation,omitempty"`
-	// Left says that this run took leave, or that a user has given it up. No answer misses it then.
+	// Left says that this run took leave, or that the peer is gone for good.
 	Left bool `json:"left,omitempty"`
+	// ForGood is when the latter was said: by a person, unless ByProvider is set.
+	ForGood    time.Time `json:"gone_for_good,omitzero"`
+	ByProvider bool      `json:"by_provider,omitempty"`
 }
 
 // odds ranks a peer by how likely it is to run: the longer it was here and the shorter it is away,
@@ -55,7 +58,8 @@ func (p *knownPeer) odds(now time.Time) float64 {
 }
 
 // Known remembers the peers that this one has met. With them a restarted peer finds its cluster
-// even if its bootstrap peers are gone. It is safe for concurrent use.
+// even if its bootstrap peers are gone. It also keeps the evidence of their ends for the next run's table of
+// who is there. It is safe for concurrent use.
 type Known struct {
 	path  string
 	newer error // why the file must not be written
@@ -160,11 +164,12 @@ func (k *Known) saw(peer string, incarnation uint64, addrs []string, now time.Ti
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if have := k.byID[peer]; have != nil {
-		if have.Left && have.Incarnation == incarnation { // a late advert
+		if have.Left && have.Incarnation >= incarnation { // a late advert
 			return
 		}
 		k.changed = k.changed || !slices.Equal(have.Addrs, addrs) || have.Incarnation != incarnation
-		have.Addrs, have.Incarnation, have.Left = slices.Clone(addrs), incarnation, false
+		have.Addrs, have.Incarnation = slices.Clone(addrs), incarnation
+		have.forgetEnd()
 		k.alive(have, now)
 		return
 	}
@@ -226,31 +231,30 @@ func (k *Known) returned(peer string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if p := k.byID[peer]; p != nil && p.Left {
-		p.Left, k.changed = false, true
+		p.forgetEnd()
+		k.changed = true
 	}
 }
 
-// incarnations returns the latest known runs of the peers that have left, and of the others. A peer from a
-// file of the first release is in neither, since that does not say who has left.
-func (k *Known) incarnations() (left, others map[string]uint64) {
-	left, others = map[string]uint64{}, map[string]uint64{}
+func (p *knownPeer) forgetEnd() { p.Left, p.ForGood, p.ByProvider = false, time.Time{}, false }
+
+// goneForGood notes the word that a peer will not come back.
+func (k *Known) goneForGood(peer string, byProvider bool, said time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for id, p := range k.byID {
-		switch {
-		case p.Left:
-			left[id] = p.Incarnation
-		case p.Incarnation != 0:
-			others[id] = p.Incarnation
-		}
+	if p := k.byID[peer]; p != nil && !p.ByProvider {
+		p.Left, p.Gone, p.ForGood, p.ByProvider, k.changed = true, p.Gone || byProvider, said, byProvider, true
 	}
-	return left, others
 }
 
-func (k *Known) isGone(peer string) bool {
+// get returns what is known of a peer, which may be nothing. The caller must not change its addresses.
+func (k *Known) get(peer string) knownPeer {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.byID[peer] != nil && k.byID[peer].Gone
+	if p := k.byID[peer]; p != nil {
+		return *p
+	}
+	return knownPeer{}
 }
 
 // expected counts the peers that may still run.
@@ -263,16 +267,6 @@ func (k *Known) expected() (n int) {
 		}
 	}
 	return n
-}
-
-// addrsOf returns a peer's addresses, or nil.
-func (k *Known) addrsOf(peer string) []string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if p := k.byID[peer]; p != nil {
-		return p.Addrs
-	}
-	return nil
 }
 
 // byOdds orders peers, the likeliest to run first.

@@ -61,6 +61,7 @@ func (h *linkHandler) Up(peer string, hello link.Hello) {
 		return
 	}
 	m.cfg.Handler.LinkUp(peer, role, up)
+	m.askSoon()
 	m.work.Go(func() { m.compareClocks(peer) })
 }
 
@@ -71,6 +72,7 @@ func (h *linkHandler) Down(peer, reason string) {
 	m.asks.peerGone(peer)
 	m.Swarm.Forget(peer)
 	m.cfg.Handler.LinkDown(peer, reason)
+	m.askSoon()
 	expelled := func(d member.Denied) bool { return d.Peer.String() == peer }
 	switch {
 	case left:

@@ -53,6 +53,8 @@ type Config struct {
 	Advert gossip.Advert
 	// Client marks a peer that offers nothing and does not announce itself.
 	Client bool
+	// Grace is the grace period that this peer sets for its cluster, or 0.
+	Grace time.Duration
 	// RequireIsolation is the weakest launch.Tier of a peer whose resources count. Default: any.
 	RequireIsolation string
 
@@ -73,8 +75,13 @@ type Handler interface {
 	Frames(peer string, frames [][]byte) error
 	// PeerChanged takes what a linked peer offers now.
 	PeerChanged(up *msg.PeerUp)
-	// PeerDead takes the failure detector's verdict. It may come before LinkDown, and again when more is known.
+	// PeerDead takes evidence of a death. It may come before LinkDown, and again when more is known.
 	PeerDead(death *msg.PeerDead)
+	// Presence and Presences read the table that the evidence goes into. The mesh holds no lock meanwhile.
+	Presence(peer string) msg.Presence
+	Presences() []msg.Presence
+	// GraceChanged takes the grace period that the cluster has agreed on.
+	GraceChanged(grace time.Duration)
 	// Reply returns the last part of the answer to a question. It may block until ctx ends.
 	Reply(ctx context.Context, q *Question) ([]byte, error)
 	// MayFetch reports whether a member may have the bytes of an object or a program.
@@ -106,9 +113,12 @@ type Mesh struct {
 	provided   provided
 	seekErr    atomic.Pointer[error] // of the last dial of a lost peer that failed
 
-	drops chan drop
-	near  chan peer.AddrInfo // found on the local network
-	work  sync.WaitGroup     // answers, probes, and whatever else a link starts
+	advertising sync.Mutex // keeps this peer's adverts in order
+
+	askDue chan struct{} // see askSoon
+	drops  chan drop
+	near   chan peer.AddrInfo // found on the local network
+	work   sync.WaitGroup     // answers, probes, and whatever else a link starts
 }
 
 // drop is a request to end a link, from a caller that must not block.
@@ -122,7 +132,7 @@ func New(ctx context.Context, cfg Config) (*Mesh, error) {
 		reads:       cfg.Membership.Role() == member.RoleRead,
 		incarnation: nextIncarnation(filepath.Join(cfg.Dir, incarnationFile), time.Now()),
 		asks:        newAsks(), drops: make(chan drop, 256), near: make(chan peer.AddrInfo, 64),
-		provided: provided{names: map[raygo.ObjectID]cid.Cid{}},
+		provided: provided{names: map[raygo.ObjectID]cid.Cid{}}, askDue: make(chan struct{}, 1),
 	}
 	if err := m.openHost(); err != nil {
 		return nil, err
@@ -176,7 +186,7 @@ func (m *Mesh) serveBulk(peer string, s network.Stream) {
 func (m *Mesh) Run(ctx context.Context) error {
 	parts := []func(context.Context) error{
 		m.keeper.Run, m.Links.Run, m.Swarm.Run, m.DHT.Run, m.roster.run, m.topic.Run, m.keepLinks, m.search,
-		m.seekNamed, m.dropLinks,
+		m.seekNamed, m.dropLinks, m.keepAsking,
 	}
 	errs := make([]error, len(parts))
 	var wg sync.WaitGroup

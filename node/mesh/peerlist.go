@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -96,35 +97,49 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 	return slices.DeleteFunc(m.roster.rows(), func(r ipc.NodeRow) bool { return told[r.PeerID] })
 }
 
-// rows describes all known peers from their adverts.
+// rows describes all known peers from their adverts, and from the table of who is there.
 func (w *roster) rows() []ipc.NodeRow {
-	left, _ := w.m.known.incarnations() // also by the word of others, or of a user
+	rows := w.advertised()
+	for i := range rows {
+		r := &rows[i]
+		if r.Alive {
+			continue
+		}
+		p := w.m.cfg.Handler.Presence(r.PeerID)
+		if p.Alive() { // the table is about to hear that the link has ended
+			p = msg.Presence{}
+		}
+		r.Presence, r.Proof, r.Evidence, r.AbsentSince = p.State.String(), p.Proof.String(), p.Reason, p.Since
+		switch {
+		case w.m.isExpelled(r.PeerID):
+			r.State = "EXPELLED"
+		case !p.Missed(), w.m.known.get(r.PeerID).Left: // the goodbye may be on its way to the table
+			r.State = "LEFT"
+		case p.Gone() || p.Suspect:
+			r.State = "DEAD"
+		default:
+			r.State = "UNREACHABLE"
+		}
+	}
+	slices.SortFunc(rows, func(a, b ipc.NodeRow) int { return strings.Compare(a.PeerID, b.PeerID) })
+	return rows
+}
+
+// advertised is rows without the states of peers that have no link.
+func (w *roster) advertised() (rows []ipc.NodeRow) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var rows []ipc.NodeRow
 	for id, o := range w.others {
 		if len(o.advert.Totals) == 0 { // it offers nothing, and is no node
 			continue
 		}
-		rows = append(rows, rowOf(o.advert))
-		r := &rows[len(rows)-1]
-		r.Hostname = o.host
-		switch {
-		case w.linked[id] == nil && w.m.isExpelled(id):
-			r.State = "EXPELLED"
-		case !o.died.IsZero() && o.leaves, w.linked[id] == nil && left[id] != 0 && left[id] >= o.advert.Incarnation:
-			r.State = "LEFT"
-		case !o.died.IsZero():
-			r.State = "DEAD"
-		case w.linked[id] == nil:
-			r.State = "UNREACHABLE"
-		case o.suspect:
-			r.State, r.Alive = "SUSPECTED", true
-		default:
-			r.State, r.Alive = "ALIVE", true
+		r := rowOf(o.advert)
+		r.Hostname, r.Alive, r.State, r.Presence = o.host, w.linked[id] != nil, "ALIVE", msg.Linked.String()
+		if o.suspect || !o.died.IsZero() {
+			r.State = "SUSPECTED"
 		}
+		rows = append(rows, r)
 	}
-	slices.SortFunc(rows, func(a, b ipc.NodeRow) int { return strings.Compare(a.PeerID, b.PeerID) })
 	return rows
 }
 
@@ -145,6 +160,7 @@ func rowOf(a *gossip.Advert) ipc.NodeRow {
 // DescribeLinks adds to the row of this peer how others reach it and what went
 // over its links.
 func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
+	r.Presence = msg.Linked.String()
 	if m == nil {
 		return
 	}

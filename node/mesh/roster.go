@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -45,12 +46,14 @@ type roster struct {
 	absent  map[string]*absence // peers that lost their link and are being probed
 	others  map[string]*otherPeer
 	firstUp time.Time
+	grace   time.Duration // the cluster's grace period; 0 is the default
 }
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
 type linkedPeer struct {
 	heard    bool           // something came from it since the last look
 	doors    []ma.Multiaddr // addresses at which it accepted connections
+	isPeer   bool           // by its role
 	features msg.Features   // that both sides have
 }
 
@@ -62,7 +65,7 @@ type otherPeer struct {
 	newLoad *gossip.Load // that the core has not been told; nil: none
 	suspect bool
 	leaves  bool      // it said that it leaves
-	died    time.Time // zero: not known to be dead
+	died    time.Time // when gossip dropped it; this only limits how long it is dialled and listed
 	sighted time.Time // when others last heard it, after it was given up here
 
 	doors []ma.Multiaddr // of its last link, until it has refused there
@@ -80,7 +83,7 @@ func newRoster(m *Mesh) (*roster, error) {
 	w := &roster{
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
 		knocks: make(chan struct{}, maxKnocks), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
-		absent: map[string]*absence{}, others: map[string]*otherPeer{},
+		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 	}
 	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
 	return w, w.describe(false)
@@ -103,11 +106,14 @@ func verified(id string, message, sig []byte) bool {
 // describe makes this peer's advert anew.
 func (w *roster) describe(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
-	a.Incarnation, a.Addrs, a.Draining = m.incarnation, m.Addrs(), draining
+	a.Incarnation, a.Addrs = m.incarnation, m.Addrs()
 	a.Wire = [2]uint16{wire.Version, wire.Version}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a.Seq = w.own.Seq + 1
+	a.Seq, a.Draining = w.own.Seq+1, draining || w.own.Draining
+	if !m.cfg.Client {
+		a.Grace, a.SetsGrace = cmp.Or(m.cfg.Grace, w.grace), m.cfg.Grace > 0
+	}
 	if err := a.Sign(m.cfg.Host.Key.Sign); err != nil {
 		return fmt.Errorf("sign this peer's advert: %w", err)
 	}
@@ -271,7 +277,7 @@ func (w *roster) judged(e *gossip.Judged) {
 // sighted notes that others hear a peer that was given up here. The dialer then tries it again.
 func (w *roster) sighted(id string) {
 	now := time.Now()
-	addrs := w.m.known.addrsOf(id)
+	addrs := w.m.known.get(id).Addrs
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.others[id] == nil && len(addrs) > 0 {
@@ -300,10 +306,17 @@ func (w *roster) forgetDead(now time.Time) {
 		if o.died.IsZero() {
 			continue
 		}
-		if dead++; now.Sub(o.lastNews()) > deadShown || dead > maxDead {
+		if dead++; now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
 			delete(w.others, id)
 		}
 	}
+}
+
+// forgetOld is forgetDead for a cluster in which nothing happens.
+func (w *roster) forgetOld(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetDead(now)
 }
 
 // up records a new link.
@@ -325,7 +338,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if w.m.cfg.Host.Transport != nil { // a simulated network has no routers, and tryDoors cannot reach it
 		sure, others = append(sure, others...), nil
 	}
-	l := &linkedPeer{doors: sure, features: msg.Features(h.Features) & msg.AllFeatures}
+	l := &linkedPeer{doors: sure, isPeer: role == member.RolePeer, features: msg.Features(h.Features) & msg.AllFeatures}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
@@ -424,7 +437,7 @@ func (w *roster) left(id string, incarnation uint64) {
 	}
 	w.mu.Unlock()
 	if late {
-		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "it left", Exited: true})
+		w.m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: id, Reason: "it left", Exited: true, Incarnation: incarnation})
 	}
 }
 

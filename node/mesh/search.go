@@ -30,14 +30,15 @@ func (m *Mesh) search(ctx context.Context) error {
 		m.known.forget(now)
 		m.forgetExpelled()
 		m.roster.forgetOld(now)
-		dials.Go(func() { m.askWhoLeft(ctx) })
+		m.enterUnmet(now)
+		m.askSoon()
 		why := m.alone()
 		if why != "" && !wasAlone {
 			m.log.Warn("this peer has no link to its cluster", "why", why)
 		}
 		wasAlone = why != ""
 		var round []string
-		round, turns = nextRound(m.Absent(), turns)
+		round, turns = nextRound(m.unlinked(func(p *knownPeer) bool { return !p.ByProvider }), turns)
 		for _, id := range round {
 			dials.Go(func() { m.seek(ctx, id) })
 		}
@@ -46,10 +47,8 @@ func (m *Mesh) search(ctx context.Context) error {
 }
 
 func (m *Mesh) forgetExpelled() {
-	for _, id := range m.Absent() {
-		if m.isExpelled(id) {
-			m.known.remove(id)
-		}
+	for _, id := range m.unlinked(func(p *knownPeer) bool { return m.isExpelled(p.Peer) }) {
+		m.known.remove(id)
 	}
 }
 
@@ -69,7 +68,7 @@ func nextRound(lost, turns []string) (round, later []string) {
 
 // seek dials a lost peer once.
 func (m *Mesh) seek(ctx context.Context, id string) {
-	addrs := m.known.addrsOf(id)
+	addrs := m.known.get(id).Addrs
 	if len(addrs) == 0 {
 		return
 	}
@@ -79,19 +78,24 @@ func (m *Mesh) seek(ctx context.Context, id string) {
 	}
 }
 
-// Absent lists the peers that this one remembers and has no link to, the likeliest to run first.
-// Clients are not among them, because they have no address.
-func (m *Mesh) Absent() (absent []string) {
+// Absent lists the remembered peers that have no link and are not gone for good, the likeliest to run first.
+// Clients are not among them, because they have no address. It does not call the Handler.
+func (m *Mesh) Absent() []string {
 	if m == nil {
 		return nil
 	}
+	return m.unlinked(func(p *knownPeer) bool { return p.ForGood.IsZero() })
+}
+
+// unlinked lists those of the remembered peers without a link that are wanted, the likeliest to run first.
+func (m *Mesh) unlinked(wanted func(*knownPeer) bool) (ids []string) {
 	for _, p := range m.known.ranked(time.Now()) {
-		if !m.IsLinked(p.Peer) {
-			absent = append(absent, p.Peer)
+		if !m.IsLinked(p.Peer) && wanted(&p) {
+			ids = append(ids, p.Peer)
 		}
 	}
-	return absent
+	return ids
 }
 
 // IsGone reports whether a remembered peer has taken leave, or its machine refuses connections.
-func (m *Mesh) IsGone(peer string) bool { return m.known.isGone(peer) }
+func (m *Mesh) IsGone(peer string) bool { return m.known.get(peer).Gone }

@@ -48,6 +48,9 @@ func (m *Mesh) Warnings() (all []ipc.Warning) {
 			warn(l.Peer, "refused for its version: "+l.Err)
 		}
 	}
+	if text := m.graceOverruled(); text != "" {
+		warn(m.id, text)
+	}
 	if m.known.newer != nil {
 		warn(m.id, "it remembers no peers: "+m.known.newer.Error())
 	}

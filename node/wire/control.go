@@ -106,15 +106,25 @@ type LeaveAsk struct {
 	Incarnation uint64 `cbor:"1,keyasint"`
 }
 
-// LostAsk names the members that the asker remembers and has no link to, with their last incarnations.
+// LostAsk names the members that the asker has no link to, with their last incarnations. It may bring news.
 type LostAsk struct {
 	Peers map[string]uint64 `cbor:"1,keyasint,omitempty"`
+	Gone  map[string]Word   `cbor:"2,keyasint,omitempty"`
 }
 
-// LostAnswer says which of those have left in good order, and which members the peer has lost itself.
+// LostAnswer says which of those are not missed, and which members the peer misses itself. Those in Left have
+// said goodbye, unless they are in Gone too.
 type LostAnswer struct {
-	Left []string `cbor:"1,keyasint,omitempty"`
-	Lost []string `cbor:"2,keyasint,omitempty"`
+	Left []string        `cbor:"1,keyasint,omitempty"`
+	Lost []string        `cbor:"2,keyasint,omitempty"`
+	Gone map[string]Word `cbor:"3,keyasint,omitempty"`
+}
+
+// Word says that a member is gone for good, with its disk.
+type Word struct {
+	Provider    bool          `cbor:"1,keyasint,omitempty"` // its machine's provider says so; else a person
+	Incarnation uint64        `cbor:"2,keyasint,omitempty"` // its last run that was known then
+	Age         time.Duration `cbor:"3,keyasint,omitempty"` // how long ago that was said
 }
 
 // SoleAnswer counts the objects that are needed and that only the asker has.

@@ -285,8 +285,11 @@ type PeerDead struct {
 	// firewall refuses too. But such a peer is not waited for.
 	Refused bool
 
-	// Word is ProofProvider or ProofPerson if one of these says that the peer is gone for good.
+	// Word is ProofProvider or ProofPerson if one of these says that the peer is gone for good. It is
+	// ProofGoodbye for a goodbye that this process did not hear itself.
 	Word Proof
+	// Incarnation is the run of the peer that this is about, or 0 for its latest.
+	Incarnation uint64
 }
 
 // JobShown asks this peer to make a job of its own known to a peer, so that a program there can attach to

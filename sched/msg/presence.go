@@ -58,6 +58,12 @@ type Presence struct {
 	// Suspect says that a silent peer has missed the failure detector's deadline too. Work that may be done
 	// twice then starts elsewhere.
 	Suspect bool
+
+	// Incarnation is its latest run that is known here, or 0.
+	Incarnation uint64
+	// TookLeave says that this run has said goodbye. That is a Proof only if this process had a link to the
+	// run: two peers that restart may each remember the other's goodbye, and both be running.
+	TookLeave bool
 }
 
 // Alive reports whether the peer is known to be running.
@@ -68,6 +74,9 @@ func (p Presence) Gone() bool { return p.State == Left || p.State == GivenUp }
 
 // GoneForGood reports whether the peer and its disk will not come back.
 func (p Presence) GoneForGood() bool { return p.Proof >= ProofPerson }
+
+// Missed reports whether the peer is away without an explanation, so that an answer without it is not whole.
+func (p Presence) Missed() bool { return !p.Alive() && !p.TookLeave && !p.GoneForGood() }
 
 // GraceSet changes the grace period, for the silences that begin from now on.
 type GraceSet struct{ Grace time.Duration }

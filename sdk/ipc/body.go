@@ -223,11 +223,14 @@ const (
 	QuerySeries    = "series"    // Series; points after From
 )
 
-// RecoverNames is the ID of a QueryRecover after which lost peers do not count for the names of actors.
-const RecoverNames = "names"
-
-// RecoverPeers is the ID of a QueryRecover after which answers do not count lost peers as missing.
-const RecoverPeers = "peers"
+// A QueryRecover with an ID says that peers are gone for good. The ID is that of a peer, or of a job that
+// waits for them, or one of these. The answer has that ID, and the peers.
+const (
+	RecoverPeers = "peers" // all that are out of reach
+	RecoverNames = "names" // the same
+	// RecoverEnded stands for the peers in Filters, by their provider's word. It needs the cluster's key.
+	RecoverEnded = "ended"
+)
 
 // WaitingJob is a detached job that cannot go on until one of Peers is back.
 type WaitingJob struct {

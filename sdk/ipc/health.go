@@ -24,10 +24,14 @@ func (f Fault) String() string {
 	return f.What + ": " + f.Reason
 }
 
-// Condition is the State as people are shown it: UNHEALTHY for a peer that is ALIVE and has faults.
+// Condition is the State as people are shown it: UNHEALTHY for a peer that is ALIVE and has faults, and
+// SILENT for one that is still waited for.
 func (r *NodeRow) Condition() string {
 	if r.State == "ALIVE" && len(r.Unhealthy) > 0 {
 		return "UNHEALTHY"
+	}
+	if r.Presence == "silent" && (r.State == "DEAD" || r.State == "UNREACHABLE") {
+		return "SILENT"
 	}
 	return r.State
 }

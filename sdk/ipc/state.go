@@ -121,6 +121,15 @@ type NodeRow struct {
 	Unhealthy []Fault `cbor:"40,keyasint,omitempty" json:"unhealthy,omitempty"`
 	// Bundles are the first raygo.MaxBundles of those that it holds, if the Query asked for detail.
 	Bundles []HeldBundle `cbor:"41,keyasint,omitempty" json:"bundles,omitempty"`
+
+	// Presence is linked, silent, left or given up, as the peer that was asked sees it. A silent peer is
+	// waited for, also if its State is DEAD.
+	Presence string `cbor:"50,keyasint,omitempty" json:"presence,omitempty"`
+	// Proof says why it counts as gone: grace period, refusal, restart, goodbye, person or provider.
+	Proof string `cbor:"51,keyasint,omitempty" json:"proof,omitempty"`
+	// Evidence says in words why it has no link.
+	Evidence    string    `cbor:"52,keyasint,omitempty" json:"evidence,omitempty"`
+	AbsentSince time.Time `cbor:"53,keyasint,omitempty" json:"absent_since,omitzero"`
 }
 
 // LinkRow is one peer's link to another, as that one peer sees it.

@@ -18,7 +18,7 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 	case ipc.QueryCancel:
 		return s.cancel(ctx, a, q)
 	case ipc.QueryRecover:
-		return s.recoverJob(a, q)
+		return s.giveUp(ctx, a, q)
 	case ipc.QueryReplay:
 		return s.replay(ctx, a, q)
 	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
@@ -83,38 +83,6 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 		}
 	})
 	return report, nil
-}
-
-// recoverJob lists the detached jobs that wait here for a majority. It lets the job in q.ID go on
-// without one.
-func (s *Server) recoverJob(a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
-	if !a.Governs {
-		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
-	}
-	waiting := []ipc.WaitingJob{}
-	if q.ID == ipc.RecoverNames {
-		s.Loop.Lock()
-		defer s.Loop.Unlock()
-		return []ipc.WaitingJob{{JobID: q.ID, Peers: s.Names.Recover()}}, nil
-	}
-	if q.ID == ipc.RecoverPeers {
-		peers, err := s.Mesh.GiveUp()
-		return []ipc.WaitingJob{{JobID: q.ID, Peers: append([]string{}, peers...)}}, err
-	}
-	s.Loop.Turn(func() {
-		for _, l := range s.Loop.Core().Logs() {
-			if len(l.WaitsFor) > 0 && (q.ID == "" || q.ID == l.Job.String()) {
-				if waiting = append(waiting, ipc.WaitingJob{JobID: l.Job.String(), Peers: l.WaitsFor}); q.ID != "" {
-					s.Loop.Step(&msg.Recover{Job: l.Job})
-				}
-			}
-		}
-	})
-	if q.ID != "" && len(waiting) == 0 {
-		return nil, raygo.Fail(raygo.CodeRefused,
-			"job %s does not wait at this peer; 'raygo recover' lists those that do", q.ID)
-	}
-	return waiting, nil
 }
 
 // owns reports whether this peer owns a job, or owned it when it ended.

@@ -90,7 +90,7 @@ func (t *Table) Dead(death *msg.PeerDead) {
 	switch {
 	case t.linked[death.Peer] == nil:
 		t.Loop.Step(death)
-	case !death.Refused: // a refusal is older than the link
+	case !death.Refused && death.Word == msg.NoProof: // a refusal or a word may be older than the link
 		t.dead[death.Peer] = death
 	}
 }

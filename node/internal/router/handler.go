@@ -176,7 +176,8 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		if err := wire.Decoded(q.Body, &ask); err != nil {
 			return nil, err
 		}
-		return wire.Encoded(h.Mesh.AnswerLost(&ask)), nil
+		a, err := h.Mesh.AnswerLost(peer, &ask)
+		return wire.Encoded(a), err
 	case wire.OpLeave:
 		var ask wire.LeaveAsk
 		if err := wire.Decoded(q.Body, &ask); err != nil {

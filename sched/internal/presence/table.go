@@ -66,7 +66,7 @@ func (t *Table) Up(peer string, incarnation uint64) {
 		t.prove(r, msg.ProofRestart, "it has restarted")
 	}
 	r := t.add(peer)
-	r.State, r.incarnation = msg.Linked, incarnation
+	r.State, r.Incarnation, r.incarnation = msg.Linked, incarnation, incarnation
 }
 
 // Goodbye notes that a linked peer stops. It has left when its link ends.
@@ -86,13 +86,21 @@ func (t *Table) Down(peer, reason string) {
 	}
 }
 
-// Dead takes evidence of a death. A link outweighs it.
+// Dead takes evidence of a death. A link outweighs it, and so does a later run of the peer.
 func (t *Table) Dead(e *msg.PeerDead) {
 	if t.Watch(e.Peer).State == msg.Linked {
 		return
 	}
 	r := t.rows[e.Peer]
+	if e.Incarnation != 0 && e.Incarnation < r.Incarnation {
+		return
+	}
+	if e.Incarnation > r.Incarnation {
+		r = t.laterRun(r, e.Incarnation)
+	}
 	switch {
+	case e.Word == msg.ProofGoodbye && (r.incarnation == 0 || r.incarnation != r.Incarnation):
+		r.TookLeave = true
 	case e.Word != msg.NoProof:
 		t.prove(r, e.Word, e.Reason)
 	case e.Exited:
@@ -105,6 +113,16 @@ func (t *Table) Dead(e *msg.PeerDead) {
 	}
 }
 
+// laterRun notes a run of a peer that has had no link here. The end of an earlier run says nothing of it.
+func (t *Table) laterRun(r *row, incarnation uint64) *row {
+	if r.Incarnation != 0 && r.Proof >= msg.ProofGoodbye {
+		r = t.add(r.Peer)
+		t.beginSilence(r, "it has started again, out of this peer's reach")
+	}
+	r.Incarnation, r.TookLeave = incarnation, false
+	return r
+}
+
 func (t *Table) beginSilence(r *row, reason string) {
 	r.State, r.Reason, r.Since = msg.Silent, reason, t.step.Now
 	grace := cmp.Or(t.step.Grace, msg.DefaultGrace)
@@ -115,6 +133,7 @@ func (t *Table) beginSilence(r *row, reason string) {
 }
 
 func (t *Table) prove(r *row, proof msg.Proof, reason string) {
+	r.TookLeave = r.TookLeave || proof == msg.ProofGoodbye
 	if proof <= r.Proof {
 		return
 	}

@@ -1,0 +1,76 @@
+package queries
+
+import (
+	"context"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// giveUp takes the word that the peers which q.ID stands for are gone for good. Without an ID it lists the
+// jobs that wait here for a majority.
+func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
+	if !a.Governs {
+		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
+	}
+	if q.ID == "" {
+		return s.waitingJobs(), nil
+	}
+	byProvider := q.ID == ipc.RecoverEnded
+	if s.Mesh != nil && !a.Caller.HasKey && (byProvider || s.Self.Membership.Role() != member.RolePeer) {
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"this member may not give others up: run 'raygo recover' at a peer, or with --cluster-key")
+	}
+	peers, err := s.peersMeant(q)
+	if err != nil {
+		return nil, err
+	}
+	gone, err := s.Mesh.Declare(ctx, peers, byProvider)
+	if job, notJob := raygo.ParseJobID(q.ID); notJob == nil {
+		s.Loop.Do(&msg.Recover{Job: job})
+		gone = peers
+	}
+	if q.ID == ipc.RecoverNames || q.ID == ipc.RecoverPeers {
+		s.Loop.Turn(func() { s.Names.Recover() })
+	}
+	slices.Sort(gone)
+	return []ipc.WaitingJob{{JobID: q.ID, Peers: append([]string{}, gone...)}}, err
+}
+
+func (s *Server) peersMeant(q *ipc.Query) ([]string, error) {
+	if q.ID == ipc.RecoverEnded {
+		return q.Filters, nil
+	}
+	absent := s.Mesh.MayReturn()
+	for _, j := range s.waitingJobs() {
+		if j.JobID == q.ID {
+			return j.Peers, nil
+		}
+		absent = append(absent, j.Peers...)
+	}
+	slices.Sort(absent)
+	switch {
+	case q.ID == ipc.RecoverPeers, q.ID == ipc.RecoverNames:
+		return slices.Compact(absent), nil
+	case slices.Contains(absent, q.ID):
+		return []string{q.ID}, nil
+	}
+	return nil, raygo.Fail(raygo.CodeRefused, "job %s does not wait at this peer, and no absent peer has that ID; "+
+		"'raygo recover' lists the jobs that wait, and 'raygo status' the peers", q.ID)
+}
+
+func (s *Server) waitingJobs() []ipc.WaitingJob {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	waiting := []ipc.WaitingJob{}
+	for _, l := range s.Loop.Core().Logs() {
+		if len(l.WaitsFor) > 0 {
+			waiting = append(waiting, ipc.WaitingJob{JobID: l.Job.String(), Peers: l.WaitsFor})
+		}
+	}
+	return waiting
+}

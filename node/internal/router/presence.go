@@ -1,0 +1,24 @@
+package router
+
+import (
+	"time"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Presence reads one row of the core's table of who is there.
+func (h *Handler) Presence(peer string) msg.Presence {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	return h.Loop.Core().Presence(peer)
+}
+
+// Presences reads all its rows.
+func (h *Handler) Presences() []msg.Presence {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	return h.Loop.Core().Presences()
+}
+
+// GraceChanged gives the core the cluster's grace period.
+func (h *Handler) GraceChanged(grace time.Duration) { h.Loop.Do(&msg.GraceSet{Grace: grace}) }

@@ -1,0 +1,70 @@
+package mesh
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// The grace period is one setting of the cluster, because a cut-off script must stop before another peer
+// starts it again. It is the longest that a linked peer sets. While no such peer is linked, it is the longest
+// that one has adopted, so it outlasts the peer that set it. Clients have no say.
+
+// maxGrace keeps sums of an advertised grace period from overflowing.
+const maxGrace = 366 * 24 * time.Hour
+
+// agreeOnGrace adopts the cluster's grace period if that has changed.
+func (m *Mesh) agreeOnGrace() {
+	grace, changed := m.roster.chooseGrace()
+	if !changed {
+		return
+	}
+	m.log.Info("adopted the cluster's grace period", "grace", cmp.Or(grace, msg.DefaultGrace))
+	m.cfg.Handler.GraceChanged(grace)
+	if text := m.graceOverruled(); text != "" {
+		m.log.Warn("this peer disagrees with its cluster", "why", text)
+	}
+	if !m.cfg.Client {
+		m.Advertise(false)
+	}
+}
+
+func (w *roster) chooseGrace() (grace time.Duration, changed bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var set, adopted time.Duration
+	if !w.m.cfg.Client {
+		set, adopted = w.m.cfg.Grace, w.grace
+	}
+	heard := !w.m.cfg.Client
+	for id, l := range w.linked {
+		o := w.others[id]
+		if o == nil || !l.isPeer {
+			continue
+		}
+		heard, adopted = true, max(adopted, o.advert.Grace)
+		if o.advert.SetsGrace {
+			set = max(set, o.advert.Grace)
+		}
+	}
+	grace = min(cmp.Or(set, adopted), maxGrace)
+	if !heard || grace == w.grace {
+		return w.grace, false
+	}
+	w.grace = grace
+	return grace, true
+}
+
+// graceOverruled says that this peer's setting is not the cluster's, or returns "".
+func (m *Mesh) graceOverruled() string {
+	m.roster.mu.Lock()
+	defer m.roster.mu.Unlock()
+	grace := cmp.Or(m.roster.grace, msg.DefaultGrace)
+	if m.cfg.Grace == 0 || m.cfg.Grace == grace {
+		return ""
+	}
+	return fmt.Sprintf("its --grace-period is %s, but the cluster's is %s, and that counts: "+
+		"give all peers the same, or give it to only one", m.cfg.Grace, grace)
+}

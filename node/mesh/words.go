@@ -1,0 +1,194 @@
+package mesh
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A provider or a person gives one peer its word that a member is gone for good. That peer tells all that it
+// has a link to. Whoever was away, or joins later, asks another peer about the members that it lacks, and so
+// learns of words and of goodbyes. Only peers and holders of the cluster's key are believed, and never about
+// a member that is linked here.
+
+const (
+	lostWait = 2 * time.Second // for another peer's answer
+	askPause = time.Second     // between two questions
+	// lingering is how long the link of a dead peer can last. A peer that was seen later than that after a
+	// person's word has proved the person wrong.
+	lingering = 15 * time.Second
+)
+
+// Declare takes the word of a provider or else a person that these members are gone for good, and spreads it.
+// It returns those that are gone now. One that has a link is not, and one that gets a link counts again.
+func (m *Mesh) Declare(ctx context.Context, members []string, byProvider bool) (gone []string, err error) {
+	if m == nil {
+		return nil, nil
+	}
+	for some := range slices.Chunk(members, maxKnown) {
+		news := &wire.LostAsk{Gone: map[string]wire.Word{}}
+		for _, id := range some {
+			word := wire.Word{Provider: byProvider, Incarnation: m.known.get(id).Incarnation}
+			if m.takeWord(id, word) {
+				gone, news.Gone[id] = append(gone, id), word
+			}
+		}
+		if len(news.Gone) > 0 {
+			m.tellAll(ctx, wire.OpLost, news, lostWait)
+		}
+	}
+	return gone, m.known.save()
+}
+
+// tellAll sends news to all linked members, and waits a while for them to confirm it.
+func (m *Mesh) tellAll(ctx context.Context, op wire.Op, news any, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	var told sync.WaitGroup
+	for _, id := range m.Linked() {
+		told.Go(func() { _ = m.Ask(ctx, id, op, news, &struct{}{}) }) // one that misses it asks later
+	}
+	told.Wait()
+}
+
+// takeWord gives a word to the table, and remembers it if it holds there.
+func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
+	_, err := peer.Decode(id)
+	if err != nil || id == m.id || m.IsLinked(id) {
+		return false
+	}
+	known, said := m.known.get(id), time.Now().Add(-max(word.Age, 0))
+	ranAgain := word.Incarnation != 0 && word.Incarnation < known.Incarnation
+	if ranAgain || !word.Provider && known.Seen.After(said.Add(lingering)) {
+		return false
+	}
+	death := goneByWord(id, word)
+	m.cfg.Handler.PeerDead(death)
+	if !m.cfg.Handler.Presence(id).GoneForGood() {
+		return false
+	}
+	m.known.goneForGood(id, word.Provider, said)
+	if m.IsLinked(id) { // the link came meanwhile, and found nothing to withdraw
+		m.known.returned(id)
+		return false
+	}
+	m.log.Info("a peer is gone for good", "peer", id, "why", death.Reason)
+	return true
+}
+
+func goneByWord(id string, word wire.Word) *msg.PeerDead {
+	death := &msg.PeerDead{
+		Peer: id, Incarnation: word.Incarnation, Word: msg.ProofPerson, Reason: "raygo recover has given it up",
+	}
+	if word.Provider {
+		death.Word, death.Reason = msg.ProofProvider, "its machine has ended"
+	}
+	return death
+}
+
+func (p *knownPeer) word() wire.Word {
+	return wire.Word{Provider: p.ByProvider, Incarnation: p.Incarnation, Age: time.Since(p.ForGood)}
+}
+
+// askSoon has this peer ask what became of the members that it lacks.
+func (m *Mesh) askSoon() {
+	select {
+	case m.askDue <- struct{}{}:
+	default:
+	}
+}
+
+// keepAsking serves askSoon until ctx ends.
+func (m *Mesh) keepAsking(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-m.askDue:
+			m.askWhoLeft(ctx)
+			beat.Sleep(ctx, askPause)
+		}
+	}
+}
+
+// askWhoLeft learns of the goodbyes and words that this peer has missed, as it does while it is off.
+func (m *Mesh) askWhoLeft(ctx context.Context) {
+	absent := map[string]uint64{}
+	for _, id := range m.MayReturn() {
+		absent[id] = m.known.get(id).Incarnation
+	}
+	if len(absent) == 0 {
+		return
+	}
+	a := m.askOfLost(ctx, m.Linked(), &wire.LostAsk{Peers: absent})
+	if a == nil {
+		return
+	}
+	for _, id := range a.Left {
+		incarnation, asked := absent[id]
+		word, isGone := a.Gone[id]
+		known := m.known.get(id)
+		switch {
+		case !asked || m.IsLinked(id):
+		case isGone:
+			m.takeWord(id, word)
+		case incarnation != 0 && known.Incarnation == incarnation && !known.Left:
+			m.known.left(id, incarnation)
+			known.Left = true
+			m.cfg.Handler.PeerDead(known.evidence())
+		}
+	}
+}
+
+// askOfLost asks one of the members, by chance. It returns nil if that gives no answer.
+func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk) *wire.LostAnswer {
+	members = slices.DeleteFunc(slices.Clone(members), func(id string) bool {
+		return m.RoleOf(id) != member.RolePeer || !m.known.Has(id) // a bridge has no address
+	})
+	if len(members) == 0 || m.reads {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lostWait)
+	defer cancel()
+	asked, a := members[rand.N(len(members))], new(wire.LostAnswer)
+	if err := m.Ask(ctx, asked, wire.OpLost, q, a); err != nil {
+		m.log.Debug("ask who has left", "peer", asked, "err", err)
+		return nil
+	}
+	return a
+}
+
+// AnswerLost takes another member's news of absent members, and answers its question about them.
+func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error) {
+	caller := m.CallerAt(from)
+	entitled := caller.HasKey || caller.Identity != "" && m.RoleOf(from) == member.RolePeer
+	if len(q.Gone) > maxKnown || len(q.Gone) > 0 && !entitled {
+		return nil, raygo.Fail(raygo.CodeRefused,
+			"only a peer or a holder of the cluster's key may give members up, %d at a time", maxKnown)
+	}
+	for id, word := range q.Gone {
+		m.takeWord(id, word)
+	}
+	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.Word{}}
+	for id, theirs := range q.Peers {
+		p := m.known.get(id)
+		if !p.Left || p.Incarnation < theirs {
+			continue
+		}
+		a.Left = append(a.Left, id)
+		if !p.ForGood.IsZero() {
+			a.Gone[id] = p.word()
+		}
+	}
+	return a, nil
+}

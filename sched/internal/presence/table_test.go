@@ -1,0 +1,86 @@
+package presence
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func newTable() *Table { return New(&msg.Step{Now: time.Unix(1e9, 0)}, func(string) {}) }
+
+func (t *Table) pass(d time.Duration) {
+	t.step.Now = t.step.Now.Add(d)
+	t.step.Fire()
+}
+
+func TestWhatEvidenceProves(t *testing.T) {
+	type evidence = []msg.PeerDead
+	for name, c := range map[string]struct {
+		evidence evidence
+		state    msg.PeerState
+		proof    msg.Proof
+	}{
+		"a missed deadline": {evidence{{}}, msg.Silent, msg.NoProof},
+		"a refusal":         {evidence{{Refused: true}}, msg.GivenUp, msg.ProofRefusal},
+		"a goodbye":         {evidence{{Exited: true}, {Refused: true}}, msg.Left, msg.ProofGoodbye},
+		"one passed on":     {evidence{{Word: msg.ProofGoodbye, Incarnation: 5}}, msg.Left, msg.ProofGoodbye},
+		"a person":          {evidence{{Word: msg.ProofPerson}}, msg.GivenUp, msg.ProofPerson},
+		"the provider":      {evidence{{Exited: true}, {Word: msg.ProofProvider}}, msg.Left, msg.ProofProvider},
+		"an earlier run":    {evidence{{Word: msg.ProofProvider, Incarnation: 4}}, msg.Silent, msg.NoProof},
+		"a later run":       {evidence{{Word: msg.ProofPerson}, {Incarnation: 6}}, msg.Silent, msg.NoProof},
+	} {
+		table := newTable()
+		give := func() msg.Presence {
+			for _, e := range c.evidence {
+				e.Peer = "p"
+				table.Dead(&e)
+			}
+			return table.Get("p")
+		}
+		table.Up("p", 5)
+		if p := give(); !p.Alive() {
+			t.Errorf("%s outweighs a link: %+v", name, p)
+		}
+		table.Down("p", "cut")
+		if p := give(); p.State != c.state || p.Proof != c.proof {
+			t.Errorf("%s: %+v", name, p)
+		}
+	}
+}
+
+func TestARememberedGoodbyeExplainsButDoesNotProve(t *testing.T) {
+	table := newTable()
+	table.Dead(&msg.PeerDead{Peer: "p", Word: msg.ProofGoodbye, Incarnation: 5})
+	if p := table.Get("p"); p.Gone() || p.Missed() {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestEachSilenceHasAWholeGracePeriod(t *testing.T) {
+	table := newTable()
+	for range 3 {
+		table.Up("p", 5)
+		table.Down("p", "cut")
+		table.pass(msg.DefaultGrace)
+		if p := table.Get("p"); p.Gone() {
+			t.Fatalf("within the grace period: %+v", p)
+		}
+	}
+	table.pass(msg.GiveUpAfter(0) - msg.DefaultGrace)
+	if p := table.Get("p"); p.State != msg.GivenUp || p.Proof != msg.ProofGrace || !p.Missed() {
+		t.Errorf("after it: %+v", p)
+	}
+}
+
+func TestTheTableForgetsOnlyPeersWithoutALink(t *testing.T) {
+	table := newTable()
+	table.Up("linked", 1)
+	for i := range MaxRows + 10 {
+		table.Watch(strconv.Itoa(i))
+	}
+	if n := len(table.All()); n > MaxRows || !table.Get("linked").Alive() {
+		t.Errorf("%d rows, and the oldest is %+v", n, table.Get("linked"))
+	}
+}
