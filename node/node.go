@@ -139,7 +139,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		parts = append(parts, n.jobLogs.Run)
 	}
 	if n.mesh != nil {
-		parts = append(parts, n.mesh.Run, n.remotes.Measure)
+		parts = append(parts, n.mesh.Run, n.remotes.Measure, n.detached.Run)
 	}
 	if !n.cfg.Client && n.cfg.Simulation == nil { // a client is not listed, and a simulation has no machine
 		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, n.queries.Counts) })

@@ -189,6 +189,7 @@ func (n *Node) openJobs() {
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
 		Client: c.Client, Simulated: c.Simulation != nil, DrainTimeout: c.DrainTimeout,
+		Transient:     c.Transient || c.Client,
 		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
 	n.names = names.New(names.Config{

@@ -71,11 +71,11 @@ func TestAnActorOutlastsABrokenLink(t *testing.T) {
 	})
 }
 
-func TestASilentPeerIsGivenUpAfterAMinute(t *testing.T) {
+func TestASilentPeerIsGivenUpAfterTheGracePeriod(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, c *counters, call func()) {
 		c.isolate(c.sites[1], time.Hour)
 		call()
-		c.run(msg.MaxAbsence - time.Second)
+		c.run(msg.GiveUpAfter(msg.DefaultGrace) - time.Second)
 		c.wantAt("p1")
 		if v, _ := c.sites[0].c.Actor(c.actor); v.State != msg.ActorAlive || v.Reason == "" {
 			t.Errorf("while it is waited for: %+v", v)
@@ -122,14 +122,14 @@ func TestFollowersWaitForASilentOwnerThatHasAnActor(t *testing.T) {
 
 	c.isolate(owner, time.Hour)
 	c.around(time.Second, rng, calls)
-	c.run(5 * time.Second)
+	c.run(15 * time.Second)
 	c.wantLast(count{incarnation: 1, n: 6})
 }
 
 func TestAPeerThatIsGoneIsNotWaitedFor(t *testing.T) {
 	for _, death := range []msg.PeerDead{{Peer: "p1", Exited: true}, {Peer: "p1", Refused: true}} {
 		forBothKinds(t, func(t *testing.T, c *counters, _ func()) {
-			c.kill(c.sites[1])
+			c.powerOff(c.sites[1])
 			c.run(20 * time.Second)
 			c.wantAt()
 			c.sites[0].step(&death)

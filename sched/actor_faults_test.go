@@ -32,13 +32,17 @@ type process struct {
 }
 
 func newCounters(t *testing.T, owner func(*site) *site) *counters {
+	return newCountersWith(t, raygo.ActorOptions{}, owner)
+}
+
+func newCountersWith(t *testing.T, options raygo.ActorOptions, owner func(*site) *site) *counters {
 	c := &counters{
 		cluster: newCluster(t, 5, 2), state: map[process]*count{}, last: map[raygo.ProcID]uint32{},
 		open: map[raygo.ObjectID]*site{},
 	}
 	first := owner(c.sites[0])
 	c.run(time.Second)
-	life := actorOpts(-1, raygo.ActorOptions{})
+	life := actorOpts(-1, options)
 	life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: c.sites[1].id, Soft: true}
 	c.actor = first.submit(first.define("new", &kind{do: func(s *site, e *msg.Execute) {
 		delete(s.queues, e.Worker) // its calls do not wait for it

@@ -143,6 +143,7 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 	}
 	return &msg.PeerUp{
 		Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform, Features: msg.AllFeatures,
+		Transient: cfg.Transient,
 	}
 }
 
@@ -169,8 +170,18 @@ func (tw *cluster) run(limit time.Duration) {
 	tw.now = end
 }
 
-// kill ends a site; the others hear of it after a while.
+// kill ends a site's process; the others hear of it after a while.
 func (tw *cluster) kill(s *site) {
+	tw.powerOff(s)
+	for _, o := range tw.sites {
+		tw.after(time.Second, func() {
+			o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Refused: true, Exited: s.c.draining})
+		})
+	}
+}
+
+// powerOff ends a site and leaves no proof of that.
+func (tw *cluster) powerOff(s *site) {
 	s.dead = true
 	s.gen++
 	for _, o := range tw.sites {

@@ -43,7 +43,7 @@ type Core struct {
 	peerOrder []*peer // by ID
 
 	reports    []msg.TaskResult // of this peer's executor, for owners here
-	unsaid     unsaid           // for the owner of a job with a session
+	unsaid     unsaid           // of this peer's executor, for an owner elsewhere
 	dirtyPeers []*peer          // are told something at the end of the step
 
 	nextClass msg.ClassID
@@ -71,7 +71,8 @@ func New(cfg Config) *Core {
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
 	c.owners = owner.NewGroup(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
-	c.detached = failover.New(&c.step, failoverHost{c}, cfg.Self, cfg.Disk)
+	c.detached = failover.New(cfg, &c.step, c.presence, failoverHost{c})
+	c.placer.Awaited = c.isAwaited
 	return c
 }
 
@@ -125,6 +126,7 @@ func (c *Core) deliver() {
 func (c *Core) flush() {
 	c.placer.Flush()
 	c.exec.Flush()
+	c.unsaid.flush()
 	for _, p := range c.dirtyPeers {
 		p.flush()
 	}
@@ -134,9 +136,6 @@ func (c *Core) flush() {
 func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Tick:
-	case *msg.PeerDead:
-		c.presence.Dead(e)
-		c.detached.Handle(e)
 	case *msg.Received:
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)
@@ -148,13 +147,10 @@ func (c *Core) route(ev msg.Event) {
 			c.request(&e.List[i])
 		}
 	case *msg.Results:
-		c.unsaid.open = true
 		for i := range e.List {
 			c.exec.Handle(&e.List[i])
 			c.deliver()
 		}
-		c.unsaid.open = false
-		c.unsaid.flush()
 	default:
 		if !c.exec.Handle(ev) && !c.detached.Handle(ev) {
 			c.routeNews(ev)
@@ -219,6 +215,8 @@ func (c *Core) routeNews(ev msg.Event) {
 		c.peerUp(e)
 	case *msg.PeerDown:
 		c.peerDown(e)
+	case *msg.PeerDead:
+		c.presence.Dead(e)
 	case *msg.GraceSet:
 		c.step.Grace = cmp.Or(max(e.Grace, 0), msg.DefaultGrace)
 	case *msg.PeerStats:

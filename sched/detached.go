@@ -76,11 +76,10 @@ func (j *jobHere) say(message msg.Message) {
 // second half would have no number.
 const maxUnsaid = 256 << 10
 
-// unsaid collects the reports of one Results event, so that they take one number of their session.
+// unsaid collects the reports of one step, so that they take one number of their session.
 type unsaid struct {
-	open    bool // more may follow
 	session *failover.Session
-	results []msg.TaskResult
+	done    msg.Done
 	bytes   int
 }
 
@@ -89,20 +88,27 @@ func (u *unsaid) add(s *failover.Session, r msg.TaskResult) {
 	for i := range r.Outcomes {
 		size += 128 + len(r.Outcomes[i].Value.Bytes) + 32*len(r.Outcomes[i].Nested)
 	}
+	u.makeRoom(s, size)
+	r.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
+	u.done.Results = append(u.done.Results, r)
+}
+
+func (u *unsaid) addStand(s *failover.Session, stand msg.Stand) {
+	u.makeRoom(s, 64)
+	u.done.Stands = append(u.done.Stands, stand)
+}
+
+func (u *unsaid) makeRoom(s *failover.Session, size int) {
 	if s != u.session || u.bytes+size > maxUnsaid {
 		u.flush()
 	}
-	r.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
-	u.session, u.results, u.bytes = s, append(u.results, r), u.bytes+size
-	if !u.open {
-		u.flush()
-	}
+	u.session, u.bytes = s, u.bytes+size
 }
 
 func (u *unsaid) flush() {
-	if len(u.results) > 0 {
-		u.session.Say(&msg.Done{Results: u.results}, nil)
-		*u = unsaid{open: u.open}
+	if u.session != nil {
+		u.session.Report(new(u.done))
+		*u = unsaid{}
 	}
 }
 
@@ -115,11 +121,12 @@ func (h failoverHost) Introduce(peer string, class msg.ClassID) {
 	h.c.peers[peer].introduce(h.c.classes[class])
 }
 
-func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
+func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 	c, j := h.c, h.c.jobs[state.ID]
 	if j != nil && (j.ended || j.session == nil) { // an earlier run here is in the way
-		if j.end("this peer takes it over", true); c.jobs[state.ID] != nil {
-			return nil
+		j.end("this peer takes it over", true)
+		if c.jobs[state.ID] != nil {
+			return false
 		}
 		j = nil
 	}
@@ -130,13 +137,41 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) failover.Owner {
 	for _, p := range c.peerOrder {
 		p.forget(j)
 	}
-	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term()})
-	c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
-		state.Owner, log.Term())
-	j.session, j.log = nil, log
-	log.Proclaim()
+	former := c.peers[state.Owner]
+	handed := former != nil && (former.transient || c.cfg.Transient)
+	c.emit(&msg.JobTook{Job: j.id, From: state.Owner, Term: log.Term(), Handed: handed})
+	if !handed {
+		c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
+			state.Owner, log.Term())
+	}
+	c.unsaid.flush()
+	j.session, j.log, j.roster = nil, log, log.Proclaim(detachedOwner{j})
 	j.becomeOwner(state, uint64(log.Term()), log)
-	return detachedOwner{j}
+	return true
+}
+
+func (h failoverHost) Yield(id raygo.JobID, to string, session *failover.Session) {
+	c, j := h.c, h.c.jobs[id]
+	for _, p := range c.sortedProcs() {
+		switch {
+		case p.job != j:
+		case p.peer != nil:
+			p.forget()
+		case j.own.State.Proc(p.id) != nil:
+			p.refs = j.own.State.Proc(p.id).Holds()
+		}
+	}
+	for _, p := range c.peerOrder {
+		p.forget(j)
+	}
+	j.own.Close()
+	for _, cl := range j.classes {
+		cl.own, cl.placed = nil, nil
+	}
+	j.own, j.roster, j.log, j.session = nil, nil, nil, session
+	j.owner = &peer{c: c, id: to, down: true} // It is believed only once it has won the election: see Move.
+	j.run.SetOwner(to)
+	c.emit(&msg.JobMoved{Job: id, Owner: to})
 }
 
 func (h failoverHost) Close(id raygo.JobID, reason string, force bool) {
@@ -170,6 +205,7 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 		}
 	}
 	j.run.SetOwner(owner)
+	h.c.unsaid.flush()
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 
@@ -206,10 +242,21 @@ func (j *jobHere) forgetProcsAt(peer string) {
 
 func (j detachedOwner) Lose(peer, reason string) {
 	j.forgetProcsAt(peer)
-	if len(j.own.State.GivenTo(peer)) > 0 {
+	s, p := j.own.State, j.c.presence.Get(peer)
+	if p.Proof != msg.ProofGoodbye && (len(s.GivenTo(peer)) > 0 || p.Gone() && len(s.CopiesAt(peer)) > 0) {
 		j.c.step.Warn(j.id, peerGone, peer, reason)
 	}
 	j.own.Lose(peer, reason)
+}
+
+func (j detachedOwner) Absent(peer, reason string) {
+	had := len(j.own.State.GivenTo(peer))
+	j.own.Absent(peer, reason)
+	if had > 0 {
+		j.c.step.Warn(j.id, "peer %s is unreachable (%s): tasks with retries run again elsewhere, and its other "+
+			"tasks and actors are waited for up to %s; what they print meanwhile is only in raygo logs %s",
+			peer, reason, j.c.step.Grace, j.id)
+	}
 }
 
 func (j detachedOwner) Keepers(voters []string) { j.own.Keepers(voters) }
@@ -226,7 +273,7 @@ func (j detachedOwner) Hear(peer string, message msg.Message) {
 	case *msg.ProcJoined:
 		j.own.Join(m.Proc, peer)
 	case *msg.ProcLeft:
-		j.own.Apply(&job.Leave{Proc: m.Proc})
+		j.procLeft(m)
 	case *msg.Submit:
 		j.c.classes[m.Class].own.Submit(m)
 	case msg.Request:

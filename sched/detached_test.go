@@ -19,7 +19,7 @@ func (s *site) startDetached() *site {
 
 // crash kills a site and has the others be sure of it.
 func (tw *cluster) crash(s *site) {
-	tw.kill(s)
+	tw.powerOff(s)
 	for _, o := range tw.sites {
 		if o != s && !o.dead {
 			tw.after(1500*time.Millisecond, func() {

@@ -19,7 +19,8 @@
 //	rank       whose turn it is, among the classes of owners here and elsewhere (in internal)
 //	mailbox    the order of an actor's calls (in internal)
 //	replica    one log at three peers, by Raft
-//	failover   how a detached job changes its owner, and a job with actors outlasts a link
+//	failover   how a job outlasts a link, and changes its owner
+//	presence   who is linked, silent or gone (in internal)
 //
 // The stories in testdata show them at work, event by event.
 //

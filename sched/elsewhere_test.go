@@ -216,6 +216,7 @@ func TestFalseDeath(t *testing.T) {
 	x := a.submit(cl)
 	tw.run(100 * time.Millisecond)
 	a.step(&msg.PeerDown{Peer: b.id, Reason: "paused"})
+	a.step(&msg.PeerDead{Peer: b.id, Reason: "paused"})
 	tw.run(100 * time.Millisecond)
 	// b goes on as if nothing had happened: its result comes from a peer that is not there.
 	tw.run(2 * time.Second)

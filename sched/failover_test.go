@@ -148,7 +148,7 @@ func TestOwnerThatWasNotDead(t *testing.T) {
 	for _, s := range tw.sites[1:] { // a partition: each side takes the other for dead
 		s.step(&msg.PeerDown{Peer: a.id, Reason: "cut"})
 		a.step(&msg.PeerDown{Peer: s.id, Reason: "cut"})
-		tw.after(time.Second, func() { s.step(&msg.PeerDead{Peer: a.id, Reason: "cut"}) })
+		tw.after(time.Second, func() { s.step(&msg.PeerDead{Peer: a.id, Reason: "a firewall", Refused: true}) })
 	}
 	tw.run(1500 * time.Millisecond)
 	if !a.owns(job) {
@@ -322,7 +322,7 @@ func TestNobodyTakesOver(t *testing.T) {
 		t.Fatal("the task does not run")
 	}
 	tw.kill(a) // and nobody is sure of it
-	tw.run(time.Minute)
+	tw.run(2 * time.Minute)
 	if len(b.c.jobs) != 0 || b.c.Counts().Running != 0 {
 		t.Fatal("it still waits for its owner")
 	}

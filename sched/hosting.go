@@ -10,10 +10,14 @@ import (
 // its owner too, it gets a log when the first class that makes one is defined.
 
 func (c *Core) programEnded(e *msg.ProgramEnded) {
-	if c.ownerOf(e.Job) == nil {
+	j := c.liveJob(e.Job)
+	if j == nil {
 		return
 	}
-	j := c.jobs[e.Job]
+	if j.own == nil {
+		j.programEnd = new(*e)
+		return
+	}
 	if !j.becomeHost(&job.ProgramEnded{State: e.State, Reason: e.Reason, Exit: e.Exit}) && j.own.State.Detached {
 		j.finish(&msg.JobEnded{Job: j.id, Reason: "its program has ended"})
 	}
@@ -27,58 +31,38 @@ func (j *jobHere) becomeHost(e *job.ProgramEnded) bool {
 		return false
 	}
 	j.own.Apply(e)
-	if j.log == nil {
-		j.dropOlderPeers()
-		j.askForLog()
-	}
+	j.askForLog()
 	return true
 }
 
-// askForLog asks this peer for what a job's log needs. A peer of an older release cannot go on with a job
-// that gets one, so there is none while such a peer has the job open.
+// askForLog asks this peer for what a job's log needs.
 func (j *jobHere) askForLog() {
-	if j.own != nil && j.log == nil && len(j.olderPeers()) == 0 {
+	if j.own != nil && j.log == nil {
 		j.c.emit(&msg.JobNeedsLog{Job: j.id})
 	}
 }
 
-func (j *jobHere) olderPeers() (older []*peer) {
-	for _, p := range j.c.peerOrder {
-		if p.opened[j.id] && !p.features.Has(msg.FeatureActors) {
-			older = append(older, p)
-		}
-	}
-	return older
-}
-
-// dropOlderPeers closes the job at peers that know no actors.
-func (j *jobHere) dropOlderPeers() {
-	const why = "its program has ended"
-	for _, p := range j.olderPeers() {
-		p.send(&msg.JobOver{Job: j.id, Reason: why})
-		p.opened[j.id] = false
-		p.forgetClasses(j)
-		j.forgetProcsAt(p.id)
-		j.own.Lose(p.id, why)
+// seekOwner gives the job of a transient peer followers, so that one of them can take it over.
+func (j *jobHere) seekOwner() {
+	if j.c.cfg.Transient && j.c.detached.CanHandOver(j.id) {
+		j.askForLog()
 	}
 }
 
-// startLog gives a job of this peer a log, and has its executors begin their sessions.
+// startLog gives a job of this peer a log.
 func (j *jobHere) startLog(info []byte) {
 	c := j.c
-	if j.own == nil || j.log != nil || len(j.olderPeers()) > 0 || c.detached.Stopped() {
+	if j.own == nil || j.log != nil || c.detached.Stopped() {
 		return
 	}
 	start := j.own.State.Start
 	start.Info = info
 	j.own.Apply(&start)
-	j.log = c.detached.Start(j.id, j.own.State, detachedOwner{j})
+	j.log = j.roster.StartLog(j.own.State)
 	var executors []string
 	for _, p := range c.peerOrder {
 		if p.opened[j.id] {
 			executors = append(executors, p.id)
-			p.opened[j.id] = false
-			p.open(j)
 		}
 	}
 	j.own.UseLog(j.log, executors)

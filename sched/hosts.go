@@ -14,18 +14,15 @@ func (h executorHost) Report(r msg.TaskResult) {
 	case j == nil:
 	case j.owner == nil:
 		h.c.reports = append(h.c.reports, r)
-	case j.session != nil:
-		h.c.unsaid.add(j.session, r)
 	default:
-		j.stored.NoteResult(&r)
-		j.owner.report(r)
+		h.c.unsaid.add(j.session, r)
 	}
 }
 
 func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
-	p := h.c.jobs[id].owner
-	p.done.Stands = append(p.done.Stands, s)
-	p.touch()
+	if session := h.c.jobs[id].session; session != nil {
+		h.c.unsaid.addStand(session, s)
+	}
 }
 
 func (h executorHost) Send(id raygo.JobID, m msg.Message) { h.c.toOwner(id, m) }
@@ -73,6 +70,9 @@ type ownerHost struct{ c *Core }
 
 func (h ownerHost) Tell(peer string, a msg.Answer) {
 	if peer == h.c.cfg.Self {
+		if p := h.c.procs[a.Reader()]; p != nil && p.job.roster != nil && p.job.roster.Local != nil {
+			p.job.roster.Local.Answered(a)
+		}
 		h.c.emit(a)
 	} else if p := h.c.peers[peer]; p != nil {
 		p.send(a)

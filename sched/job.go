@@ -17,18 +17,18 @@ import (
 
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.
 type jobHere struct {
-	c         *Core
-	id        raygo.JobID
-	run       *executor.Job
-	own       *owner.Owner // set while this peer owns it
-	owner     *peer        // set if another peer does
-	hasActors bool         // some class of it is not plain
-	began     bool         // its driver started it here
+	c      *Core
+	id     raygo.JobID
+	run    *executor.Job
+	own    *owner.Owner // set while this peer owns it
+	owner  *peer        // set if another peer does
+	driver raygo.ProcID // the program that started it here; 0 if it began elsewhere
 
-	log     *failover.Copy    // if it is detached, and this peer owns it
-	session *failover.Session // if it is detached or has actors, and another peer owns it
-	stored  failover.Stored   // for a session that begins late
-	ending  *msg.JobEnded     // waits for the log
+	roster     *failover.Roster  // set while this peer owns it
+	log        *failover.Copy    // set while this peer owns it, if followers are to keep its log
+	session    *failover.Session // set if another peer owns it
+	ending     *msg.JobEnded     // waits for the log
+	programEnd *msg.ProgramEnded // how its driver has ended, for an owner elsewhere
 
 	classes []*class
 	byDef   map[string]*class
@@ -81,7 +81,7 @@ func (c *Core) ownJobs() []*jobHere {
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
-		byDef: map[string]*class{}, full: map[string]bool{}, stored: failover.Stored{},
+		byDef: map[string]*class{}, full: map[string]bool{},
 	}
 	c.jobs[id] = j
 	return j
@@ -97,14 +97,15 @@ func (c *Core) startJob(e *msg.JobStarted) {
 		NoLineage: c.cfg.NoLineage,
 	}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
-	j.began = true
+	j.driver, j.roster = e.Driver, c.detached.Start(j.id, detachedOwner{j})
 	if e.Detached {
-		j.log = c.detached.Start(j.id, state, detachedOwner{j})
+		j.log = j.roster.StartLog(state)
 		j.becomeOwner(state, uint64(j.log.Term()), j.log)
 	} else {
 		j.becomeOwner(state, 0, nil)
 	}
 	j.attach(e.Driver, nil)
+	j.seekOwner()
 }
 
 // becomeOwner makes this peer the owner of a job in any state. What runs here goes on.
@@ -121,7 +122,7 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	}
 	for _, cl := range j.classes {
 		if cl.own == nil {
-			cl.defineAtOwner(o)
+			cl.own = o.Define(&cl.spec, cl.dispatcher(state))
 		}
 	}
 	j.own = o
@@ -136,11 +137,8 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 		j.byDef[string(spec.Def)] = cl
 	}
 	cl.run = j.run.Define(&cl.spec)
-	if !spec.Options.Plain() {
-		j.noteActors()
-	}
 	if j.own != nil {
-		cl.defineAtOwner(j.own)
+		cl.own = j.own.Define(&cl.spec, cl.dispatcher(j.own.State))
 	}
 	if spec.Options.Outlives() {
 		j.askForLog()
@@ -162,10 +160,7 @@ func (cl *class) dispatcher(state *job.State) owner.NewDispatcher {
 // byBids has the class's tasks dispatched by calls for bids.
 func (cl *class) byBids(state *job.State) owner.NewDispatcher {
 	return func(tasks place.Owner) owner.Dispatcher {
-		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, !cl.job.began, tasks, cl.run)
-		if cl.job.hasActors {
-			cl.placed.PreferActors()
-		}
+		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, cl.job.driver == 0, tasks, cl.run)
 		return cl.placed
 	}
 }
@@ -187,10 +182,9 @@ func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
 	case j == nil:
 	case j.own != nil:
 		c.hear(c.cfg.Self, m)
-	case j.session != nil && isRepeated(m):
+	case isRepeated(m):
 		j.say(m)
 	default:
-		j.stored.Note(m)
 		j.owner.send(m)
 	}
 }
@@ -213,12 +207,13 @@ func (j *jobHere) end(reason string, force bool) {
 		if j.own != nil {
 			j.cancels = j.own.End(reason)
 			j.own = nil
-			j.c.detached.Forget(j.id)
+			j.roster.Close()
 		}
 		if j.session != nil {
+			j.c.unsaid.flush()
 			j.session.Close()
 		}
-		j.log, j.session = nil, nil
+		j.roster, j.log, j.session = nil, nil, nil
 		j.forget(&msg.JobOver{Job: j.id, Reason: reason, Force: force})
 	}
 	j.run.End(reason, force)

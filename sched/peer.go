@@ -2,11 +2,11 @@ package sched
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,12 +20,13 @@ const (
 
 // peer is the link to another core: what each side has told the other. A new link is a new peer.
 type peer struct {
-	c        *Core
-	id       string
-	tag      uint32       // of its processes
-	features msg.Features // that both peers have
-	draining bool
-	down     bool
+	c         *Core
+	id        string
+	tag       uint32       // of its processes
+	features  msg.Features // that both peers have
+	draining  bool
+	transient bool
+	down      bool
 
 	opened  map[raygo.JobID]bool   // our jobs that it was told of; false if it could not open one
 	defined map[msg.ClassID]bool   // classes that it was told of, under our number
@@ -55,13 +56,18 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 	p.tag, p.draining = e.Tag, e.Draining
 	p.features = e.Features
-	client := e.Totals == nil // it may go at any time, so no log should count on it
-	c.detached.PeerUp(p.id, e.Totals[raygo.CPU] > 0, e.Draining || client)
-	if !e.Features.Has(msg.FeatureActors) {
-		c.detached.Older(p.id)
-	}
+	p.transient = e.Transient || e.Totals == nil
+	c.detached.PeerUp(p.id, failover.Traits{
+		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
+		Older: !e.Features.Has(msg.FeatureGrace),
+	})
 	c.placer.PeerUp(e)
 	c.owners.PeerUp(e)
+	if c.cfg.Transient {
+		for _, j := range c.ownJobs() {
+			j.seekOwner()
+		}
+	}
 	if c.draining {
 		p.send(&msg.Leaving{})
 	}
@@ -69,8 +75,8 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 
 const peerGone = "peer %s, which ran tasks of this job, is gone (%s): its tasks run again elsewhere"
 
-// peerDown voids all that was in flight with a peer. Its jobs end here, and ours go on without it, unless
-// there is a session.
+// peerDown voids all that was in flight with a peer. What it has of jobs, and they of it, stays until
+// the table of peers says that it is gone.
 func (c *Core) peerDown(e *msg.PeerDown) {
 	p := c.peers[e.Peer]
 	if p == nil {
@@ -86,23 +92,15 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })
 	c.owners.PeerDown(p.id)
 	c.placer.PeerDown(p.id)
-	c.detached.PeerDown(p.id)
-	c.presence.Down(p.id, e.Reason)
 	for _, j := range c.sortedJobs() {
 		switch {
-		case j.owner == p && j.session != nil:
-			j.awaitOwner()
-		case j.owner == p:
-			j.end(fmt.Sprintf("its owner, peer %s, is gone: %s", p.id, e.Reason), false)
-		case c.detached.HasSession(j.id, p.id):
-			detachedOwner{j}.Absent(p.id, e.Reason)
-		case j.own != nil && j.log == nil:
-			if p.opened[j.id] && !p.draining {
-				c.step.Warn(j.id, peerGone, p.id, e.Reason)
-			}
-			j.own.Lose(p.id, e.Reason)
+		case j.owner == p && !j.ended:
+			j.run.SetOwner(p.id)
+		case j.roster.Joined(p.id):
+			j.own.Await(p.id)
 		}
 	}
+	c.presence.Down(p.id, e.Reason)
 }
 
 // drain makes this peer a leaving one.
@@ -114,6 +112,7 @@ func (c *Core) drain() {
 	for _, p := range c.peerOrder {
 		p.send(&msg.Leaving{})
 	}
+	c.detached.Leaving(c.cfg.Self)
 	c.placer.Leaving(c.cfg.Self)
 	c.owners.Leaving(c.cfg.Self)
 	c.exec.Drain()
@@ -140,7 +139,7 @@ func (p *peer) report(r msg.TaskResult) {
 
 // flush sends one message of each kind. A roll call is answered after the ends of tasks.
 func (p *peer) flush() {
-	if done := p.done; len(done.Results)+len(done.Stands) > 0 {
+	if done := p.done; len(done.Results) > 0 {
 		p.send(&done)
 	}
 	if p.rolled != 0 {
@@ -169,11 +168,8 @@ func (p *peer) open(j *jobHere) {
 	if !p.opened[j.id] {
 		p.opened[j.id] = true
 		p.send(&msg.JobOpen{Job: j.id, Info: j.own.State.Info, Detached: j.log != nil})
-		if j.log != nil {
-			j.log.Greet(p.id)
-		}
+		j.roster.Opened(p.id)
 	}
-	p.invite(j)
 }
 
 // introduce tells the peer of a class and its job, before the first message about it.

@@ -21,5 +21,15 @@ func (c *Core) Grace() time.Duration { return c.step.Grace }
 func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.OwnerlessSince(id) }
 
 // presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.
-func (c *Core) presenceChanged(string) {
+func (c *Core) presenceChanged(peer string) {
+	if c.presence.Get(peer).Gone() {
+		c.placer.PeerGone(peer)
+	}
+	c.detached.PeerChanged(peer)
+}
+
+// isAwaited reports whether a peer has been met and is not gone.
+func (c *Core) isAwaited(peer string) bool {
+	p := c.presence.Get(peer)
+	return !p.Since.IsZero() && !p.Gone()
 }

@@ -20,9 +20,6 @@ type proc struct {
 	// What the relaying peer knows of it.
 	refs   int // about so many
 	halted bool
-
-	asked     bool // it has made a request
-	untracked bool // it did so before the session of its job began
 }
 
 func (c *Core) sortedProcs() []*proc {
@@ -55,15 +52,25 @@ func (c *Core) detach(id raygo.ProcID) {
 		return
 	}
 	p.forget()
-	switch o := p.job.own; {
-	case o == nil:
-		c.toOwner(p.job.id, &msg.ProcLeft{Proc: id})
-	case id == o.State.Driver && !o.State.Detached:
-		if !p.job.becomeHost(&job.ProgramEnded{}) {
-			p.job.end("its driver ended", false)
-		}
-	default:
-		o.Apply(&job.Leave{Proc: id})
+	j, left := p.job, &msg.ProcLeft{Proc: id}
+	if end := j.programEnd; end != nil && id == j.driver {
+		left.State, left.Reason = end.State, end.Reason
+	}
+	if j.own == nil {
+		c.toOwner(j.id, left)
+		return
+	}
+	j.roster.Local.Asked(left, nil)
+	j.procLeft(left)
+}
+
+// procLeft is detach at the owner.
+func (j *jobHere) procLeft(m *msg.ProcLeft) {
+	switch s := j.own.State; {
+	case m.Proc != s.Driver || s.Detached:
+		j.own.Apply(&job.Leave{Proc: m.Proc})
+	case !j.becomeHost(&job.ProgramEnded{State: m.State, Reason: m.Reason}):
+		j.end("its driver ended", false)
 	}
 }
 
@@ -86,6 +93,7 @@ func (c *Core) request(r msg.Request) {
 	case isSubmit:
 		p.submit(c.classes[submit.Class], submit)
 	case p.job.own != nil:
+		p.job.roster.Local.Asked(r, nil)
 		p.job.own.Request(r)
 	default:
 		p.relay(r)
@@ -109,17 +117,17 @@ func (p *proc) submit(cl *class, r *msg.Submit) {
 	switch {
 	case cl == nil || cl.job != p.job:
 	case cl.own != nil:
+		if local := p.job.roster.Local; local != nil && p.peer == nil {
+			local.Asked(r, &cl.spec.Options)
+		}
 		cl.own.Submit(r)
-	case !cl.spec.Options.Plain() && !p.job.owner.features.Has(msg.FeatureActors):
-		p.refuseForOlderOwner(cl, r)
 	default:
-		p.job.owner.introduce(cl)
 		p.relay(r)
 	}
 }
 
 func (p *proc) relay(r msg.Request) {
-	p.refs, p.asked = max(0, p.refs+refsAdded(r)), true
+	p.refs = max(0, p.refs+refsAdded(r))
 	p.job.c.toOwner(p.job.id, r)
 	if !p.halted && p.job.session.IsBacklogged() { // the owner sets its limits anew when it is back
 		p.halted = true

@@ -23,7 +23,7 @@ func (p *peer) receive(message msg.Message) {
 		p.jobOver(m)
 	case *msg.Leaving:
 		p.draining = true
-		p.c.detached.PeerUp(p.id, false, true)
+		p.c.detached.Leaving(p.id)
 		p.c.placer.Leaving(p.id)
 		p.c.owners.Leaving(p.id)
 	default:
@@ -115,7 +115,6 @@ func (p *peer) freeObjects(m *msg.FreeObjects) {
 			if j.session != nil {
 				j.session.Freed(id)
 			}
-			delete(j.stored, id)
 			p.c.emit(&msg.Delete{Object: id})
 		}
 	}
@@ -127,7 +126,7 @@ func (p *peer) asExecutor(message msg.Message) {
 	case *msg.Bid:
 		switch cl := c.classes[m.Class]; {
 		case cl == nil || cl.placed == nil || !p.defined[m.Class] || p.down:
-		case cl.job.log.Admitting(p.id):
+		case cl.job.roster.Admitting(p.id):
 			cl.job.log.Later(func() { p.asExecutor(m) })
 		default:
 			cl.placed.Bid(p.id, m)
@@ -138,7 +137,8 @@ func (p *peer) asExecutor(message msg.Message) {
 		p.procJoined(m)
 	case *msg.ProcLeft:
 		if pr := c.procs[m.Proc]; pr != nil && pr.peer == p {
-			c.detach(m.Proc)
+			pr.forget()
+			pr.job.procLeft(m)
 		}
 	default:
 		c.hear(p.id, m)
@@ -202,13 +202,8 @@ func (p *peer) jobOpen(m *msg.JobOpen) {
 		p.send(&msg.JobOver{Job: m.Job, Reason: reason, Full: true})
 	case j == nil:
 		j = p.c.addJob(m.Job, p.id)
-		if m.Detached {
-			j.session = p.c.detached.Open(m.Job, p.id)
-		}
+		j.session = p.c.detached.Open(m.Job, p.id, m.Detached)
 		p.c.emit(&msg.JobOpened{Job: m.Job, Owner: p.id, Info: m.Info})
-	case !j.ended && j.owner == p && j.session == nil && m.Detached:
-		j.openLateSession()
-		p.c.emit(&msg.JobLogged{Job: j.id})
 	case j.ended || j.owner != p:
 		if j.ended { // its last run here is in the way
 			j.end("", true)

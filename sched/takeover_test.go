@@ -57,7 +57,8 @@ func TestCancelWhileTheLastOwnerIsCutOff(t *testing.T) {
 	for _, s := range tw.sites[:2] {
 		tw.cut(s, o, time.Hour)
 	}
-	if tw.run(time.Minute); tw.where[id.Task()] != o {
+	tw.run(75 * time.Second)
+	if tw.where[id.Task()] != o {
 		t.Fatal("the task does not run at the last owner")
 	}
 	o.dead = true // only so that the test finds the other owner
@@ -115,7 +116,7 @@ func TestRejoinAsTheOwnerResigns(t *testing.T) {
 		}
 		tw.cut(o, tw.sites[1], time.Hour)
 		tw.cut(o, tw.sites[2], time.Hour)
-		tw.run(5 * time.Second)
+		tw.run(75 * time.Second)
 		x.take(id)
 		tw.run(time.Second)
 		x.all([]raygo.ObjectID{id})

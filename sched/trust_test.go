@@ -6,6 +6,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
@@ -34,8 +35,8 @@ func TestAPeerThatAnswersLateGetsTasksAgain(t *testing.T) {
 	a, slow := tw.sites[0].start(), tw.sites[1]
 	first := a.submit(a.define("f", &kind{run: 2 * time.Minute}, onPeer(slow)))
 	tw.run(time.Second)
-	slow.far = owner.RollWait
-	tw.run(owner.RollWait + 4*owner.RollEvery)
+	slow.far = msg.DefaultGrace
+	tw.run(msg.DefaultGrace + 4*owner.RollEvery)
 	if len(a.warns) == 0 || !strings.Contains(a.warns[0], "until it answers") {
 		t.Fatalf("%q", a.warns)
 	}

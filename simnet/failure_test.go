@@ -46,7 +46,7 @@ func TestHardAffinityToADeadPeerFails(t *testing.T) {
 	if j.Failed(1) != raygo.CodeUnschedulable {
 		t.Errorf("a task with affinity to a peer that is long dead came to %s", j.Failed(1))
 	}
-	if w.Now() > 30*s {
+	if w.Now() < 60*s || w.Now() > 90*s { // The machine is silent, so it has the grace period.
 		t.Errorf("it took until %s", w.Now())
 	}
 }

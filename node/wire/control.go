@@ -62,6 +62,9 @@ type ProgramAnswer struct {
 type ShowAsk struct {
 	Job    raygo.JobID `cbor:"1,keyasint"`
 	Actors bool        `cbor:"2,keyasint,omitempty"` // only to call its actors, so it need not be detached
+
+	// CopyOnly asks only how far the peer's copy of the log goes. Shown then says that it owns the job.
+	CopyOnly bool `cbor:"9,keyasint,omitempty"`
 }
 
 // ShowAnswer answers a ShowAsk. Shown means success. Heard means that the peer knows the job, but
@@ -73,6 +76,10 @@ type ShowAnswer struct {
 	Why    string   `cbor:"3,keyasint,omitempty"` // with Heard: why the job has no owner, if that is known
 	Last   string   `cbor:"4,keyasint,omitempty"` // the job was here: what to say if no other peer has it
 	Absent []string `cbor:"5,keyasint,omitempty"` // some peers that the answering one knows and cannot reach
+
+	// For CopyOnly, a voter says where its copy ends.
+	LastTerm  uint64 `cbor:"9,keyasint,omitempty"`
+	LastIndex uint64 `cbor:"10,keyasint,omitempty"`
 }
 
 // JobNews says how a detached job or its program ended. One of Driver and Row is set.

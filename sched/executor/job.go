@@ -110,15 +110,6 @@ func (j *Job) Stop(m *msg.StopTask) {
 	}
 }
 
-// StopMovable ends the attempts that their owner starts again elsewhere, since it cannot reach this peer.
-func (j *Job) StopMovable() {
-	for _, a := range j.sorted() {
-		if !a.over && msg.Movable(&a.class.opts) {
-			a.stop(true)
-		}
-	}
-}
-
 func (a *attempt) stop(force bool) {
 	a.cancelled = true
 	switch w := a.worker; {
@@ -170,14 +161,4 @@ func (j *Job) sorted() []*attempt {
 
 func (j *Job) hint(format string, args ...any) {
 	j.x.step.Emit(&msg.Warn{Job: j.id, Hint: true, Text: fmt.Sprintf(format, args...)})
-}
-
-// KillWorker ends a process of the job at once, if it is a worker. What it runs fails with why.
-func (j *Job) KillWorker(proc raygo.ProcID, why *raygo.Failure) {
-	for w := range j.x.allWorkers {
-		if w.job == j && w.proc == proc && w.state != stopping {
-			w.killedFor = why
-			w.stop(true)
-		}
-	}
 }

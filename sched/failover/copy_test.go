@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -45,7 +44,7 @@ func TestAnEndedJobLeavesNoCopyAndClosesNowhere(t *testing.T) {
 func TestALogOnDiskCommitsOnlyWhatWasWritten(t *testing.T) {
 	r := newRig(t)
 	r.disk = true
-	log := r.Start(theJob, job.New(theJob), r)
+	log := r.Start(theJob, r).StartLog(detachedJob())
 	// next runs a step, and returns the write that it asks for.
 	next := func() *msg.WriteLog {
 		r.step.Out = nil
@@ -79,15 +78,15 @@ func TestALogOnDiskCommitsOnlyWhatWasWritten(t *testing.T) {
 
 func TestWhatAPeerKnowsOfAnotherThatIsGone(t *testing.T) {
 	r := newRig(t)
-	health := host{r.Start(theJob, job.New(theJob), r)}.Health
-	r.Handle(&msg.PeerDead{Peer: "a"}) // a rumour, while its link is up
+	health := host{r.Start(theJob, r).StartLog(detachedJob())}.Health
+	r.peers.Dead(&msg.PeerDead{Peer: "a"}) // a rumour, while its link is up
 	r.PeerDown("a")
 	r.Receive("b", &msg.Goodbye{})
 	r.PeerDown("b")
-	r.Handle(&msg.PeerDead{Peer: "silent"})
-	r.Handle(&msg.PeerDead{Peer: "exited", Exited: true})
+	r.peers.Dead(&msg.PeerDead{Peer: "silent"})
+	r.peers.Dead(&msg.PeerDead{Peer: "exited", Exited: true})
 	for peer, want := range map[string]replica.Health{
-		"a": replica.Down, "b": replica.Exited, "c": replica.Up, "silent": replica.Dead, "exited": replica.Exited,
+		"a": replica.Down, "b": replica.Exited, "c": replica.Up, "silent": replica.Suspect, "exited": replica.Exited,
 	} {
 		if got := health(peer); got != want {
 			t.Errorf("%s: health %d, want %d", peer, got, want)
@@ -101,7 +100,7 @@ func TestAnExecutorIsGreetedOnEachNewLink(t *testing.T) {
 	n.run(time.Second)
 	n.link("a", "x")
 	n.run(time.Second)
-	if !n.peers["a"].log().Joined("x") {
+	if !n.peers["a"].log().roster.Joined("x") {
 		t.Error("x has not joined again")
 	}
 }

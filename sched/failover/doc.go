@@ -1,13 +1,15 @@
-// Package failover lets a detached job change its owner, and a job with actors outlast a broken link.
-// Package replica decides who the owner is. This package tells everybody else, and mends what was on
-// its way. Other jobs never come here.
+// Package failover lets every job outlast a broken link, and a job with followers its owner. Package
+// presence says who is gone, and package replica who the owner is. This package tells everybody else, and
+// mends what was on its way.
 //
-// A peer can have two things of a detached job. A [Copy] is the job's log and state, at the owner
-// and its followers. A [Session] is what an executor remembers of its talk with the owner.
+// A peer can have three things of a job. A [Session] is what an executor remembers of its talk with the
+// owner, and the [Roster] is the owner's side of all those. A [Copy] is the job's log and state, at the
+// owner and its followers. A job that nobody follows has no Copy, and what its owner has heard counts as
+// committed.
 //
 // # Rejoining
 //
-// The same exchange begins a session, moves it to a new owner, and mends it after a broken link:
+// The same exchange moves a session to a new owner, and mends it after a broken link:
 //
 //  1. The owner says Owns, with its term and the number of the last message that it has heard.
 //  2. The executor says Rejoin, and asks again for the answers that its processes still wait for.
@@ -15,21 +17,14 @@
 //  4. It says Inventory. The owner stops what it never awarded, places again what never arrived,
 //     and frees bytes that it does not know.
 //
-// The owner waits for nobody: it places ready tasks from the moment of its election. It gives up an
-// executor that is dead or has not rejoined within ten seconds. That closes the session for good.
-// Until all have rejoined, it cannot be sure that a cancelled task runs nowhere (strays.go).
+// A session begins with the same greeting, which follows JobOpen. So it is older than any task there.
 //
-// # Jobs with actors
+// # Silence
 //
-// An actor cannot be computed again. So in a job with actors or placement groups, owner and executor
-// wait for each other for [msg.MaxAbsence]. Tasks that can start elsewhere do so meanwhile. The wait
-// ends early for a peer that has said goodbye, refuses connections, or is back without the job.
-//
-// An owner that loses its term loses what runs at its own peer. So the followers give a silent owner the
-// same time if it has actors or bundles there.
-//
-// A job with actors has sessions even without a log (roster.go). Its owner invites each executor before
-// it calls for bids, so the session is older than any actor there.
+// While a peer is silent, both sides keep all that they have. Once it is suspect, the owner starts its tasks
+// elsewhere if they have retries. Once it is gone, its session is closed for good, and if it was the owner
+// its followers elect another. A new owner places ready tasks at once. Until all executors have rejoined,
+// it cannot be sure that a cancelled task runs nowhere (strays.go).
 //
 // # Whom an executor believes
 //

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -33,7 +32,7 @@ func newNetwork(t *testing.T) *network {
 	names := []string{"a", "b", "c", "x"}
 	for _, name := range names {
 		m := &member{rig: &rig{t: t}, net: n, name: name}
-		m.Jobs = New(&msg.Step{Now: n.now}, m, name, false)
+		m.begin(n.now, m, name, false)
 		n.peers[name] = m
 	}
 	for i, name := range names {
@@ -42,12 +41,12 @@ func newNetwork(t *testing.T) *network {
 		}
 	}
 	a := n.peers["a"]
-	a.Start(theJob, job.New(theJob), a)
+	a.Start(theJob, a).StartLog(detachedJob())
 	n.run(time.Second)
 	a.Open(theJob, "x")
 	n.run(time.Second)
-	if voters := a.log().View().Voters; len(voters) != 2 || !a.log().Joined("x") {
-		t.Fatalf("the voters are %v, and x has joined: %t", voters, a.log().Joined("x"))
+	if voters := a.log().View().Voters; len(voters) != 2 || !a.log().roster.Joined("x") {
+		t.Fatalf("the voters are %v, and x has joined: %t", voters, a.log().roster.Joined("x"))
 	}
 	return n
 }
@@ -56,17 +55,17 @@ func (m *member) log() *Copy { return m.copies[theJob] }
 
 func (m *member) Open(id raygo.JobID, peer string) {
 	if other := m.net.peers[peer]; other.sessions[id] == nil {
-		other.Jobs.Open(id, m.name)
-		m.log().Greet(peer)
+		other.Jobs.Open(id, m.name, true)
+		m.log().roster.Opened(peer)
 	}
 }
 
-func (m *member) Own(c *Copy, _ *job.State) Owner {
+func (m *member) Own(c *Copy, _ *job.State) bool {
 	if m.closing {
-		return nil
+		return false
 	}
-	c.Proclaim()
-	return m
+	c.Proclaim(m)
+	return true
 }
 
 func (n *network) link(p, q string) {
@@ -88,6 +87,7 @@ func (n *network) run(d time.Duration) {
 		for _, name := range slices.Sorted(maps.Keys(n.peers)) {
 			m := n.peers[name]
 			m.step.Now = n.now
+			m.step.Fire()
 			m.Run()
 			n.deliver(m)
 		}
@@ -123,17 +123,16 @@ func TestOnlyAnOwnerThatCannotCommitBelievesItIsReplaced(t *testing.T) {
 	a.wait(0, "job")
 }
 
-func TestAnOwnerThatWasCutOffGivesExecutorsTheirFullTime(t *testing.T) {
+func TestAnOwnerGivesNobodyUpWhileItIsCutOff(t *testing.T) {
 	n := newNetwork(t)
 	a := n.peers["a"]
 	n.drops = func(from, to string, _ msg.Message) bool { return from != "a" && to != "a" } // no election
 	n.cut("a", "b", "c", "x")
-	n.run(2 * rejoinWait)
+	n.run(giveUpAfter + time.Second)
+	a.wait(0, "")
 	n.link("a", "b")
 	n.link("a", "c")
-	n.run(rejoinWait / 2)
-	a.wait(0, "")
-	n.run(rejoinWait)
+	n.run(time.Second)
 	a.wait(0, "x")
 }
 
@@ -183,13 +182,13 @@ func TestATakeoverWaitsForTheJobToCloseHere(t *testing.T) {
 	b.closing = true
 	n.peers["a"].Handle(&msg.HandOver{Job: theJob, To: "b"})
 	n.run(time.Second)
-	if b.log().owner != nil {
+	if b.log().roster != nil {
 		t.Fatal("b has taken over a job that is still closing there")
 	}
 	b.closing = false
 	b.Done(theJob)
 	b.Run()
-	if b.log().owner == nil {
+	if b.log().roster == nil {
 		t.Error("b does not take over when the job has closed")
 	}
 }
@@ -208,17 +207,10 @@ func TestAnOwnerIsSilentWhileNothingChanges(t *testing.T) {
 
 func TestAPeerThatNeverAnswersItsGreetingIsGivenUp(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, job.New(theJob), r).Greet("a")
-	r.wait(rejoinWait/2, "")
-	r.wait(rejoinWait, "a")
-}
-
-func TestDeathsThatAreRememberedAreBounded(t *testing.T) {
-	r := newRig(t)
-	for i := range 2 * maxVerdicts {
-		r.Handle(&msg.PeerDead{Peer: fmt.Sprint(i)})
-	}
-	if len(r.verdicts) > maxVerdicts {
-		t.Errorf("%d are remembered", len(r.verdicts))
-	}
+	r.Start(theJob, r).Opened("a")
+	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 7}, "")
+	r.PeerDown("a")
+	r.PeerUp("a", false, false)
+	r.wait(giveUpAfter/2, "")
+	r.wait(giveUpAfter, "a")
 }

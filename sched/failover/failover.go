@@ -2,12 +2,12 @@ package failover
 
 import (
 	"bytes"
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	rejoinWait  = 10 * time.Second // an owner waits so long for an executor
-	ownerWait   = 30 * time.Second // an executor waits so long for an owner
-	ackEvery    = 32               // messages of a session between two Committed
-	maxOutbox   = 512 << 20        // bytes that a session keeps; with more the job closes here
-	haltAt      = 16 << 20         // bytes of those at which processes make no more calls, while there is no owner
-	maxCopies   = 1 << 13          // logs at one peer; with more it turns invitations down
-	maxVerdicts = 1 << 12          // deaths that are remembered; a forgotten one is only noticed later
-	partSize    = 4096             // objects in one message
+	electionWait = 30 * time.Second // an executor allows so long for an election, once the owner is given up
+	warnAfter    = 3 * time.Second  // a program is told why it waits after so long
+	ackEvery     = 32               // messages of a session between two Committed
+	maxOutbox    = 512 << 20        // bytes that a session keeps; with more the job closes here
+	urgentAt     = 64 << 20         // bytes of those at which it asks for a commit
+	haltAt       = 16 << 20         // bytes of those at which processes make no more calls, while there is no owner
+	maxCopies    = 1 << 13          // logs at one peer; with more it turns invitations down
+	partSize     = 4096             // objects in one message
 )
 
 // Core is the rest of the scheduler, as failover needs it.
 type Core interface {
-	// Open makes a job of this peer known to another, unless it is. That leads to Copy.Greet.
+	// Open makes a job of this peer known to another, unless it is. That leads to Roster.Opened.
 	Open(id raygo.JobID, peer string)
-	// Own makes this peer the owner of a job, and calls Proclaim. It returns nil while the job is
+	// Own makes this peer the owner of a job, and calls Proclaim. It reports false while the job is
 	// still closing here.
-	Own(c *Copy, state *job.State) Owner
+	Own(c *Copy, state *job.State) bool
 	// Close ends a job at this peer alone. With force its tasks have no time to clean up.
 	Close(id raygo.JobID, reason string, force bool)
 	// End ends a job whose log has ended.
@@ -44,10 +44,8 @@ type Core interface {
 	Attempts(id raygo.JobID) []msg.Mark
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
-	// HasActors reports whether this peer knows of actors or placement groups in a job.
-	HasActors(id raygo.JobID) bool
-	// Begin gives a job a session by OpenLate, if it is open here and the peer is its owner. Else it returns nil.
-	Begin(id raygo.JobID, owner string) *Session
+	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.
+	Yield(id raygo.JobID, to string, s *Session)
 }
 
 // Owner is a job that this peer owns. Peers may be this one.
@@ -64,18 +62,19 @@ type Owner interface {
 	Lose(peer, reason string)
 }
 
-// Jobs is all that one peer has of jobs with a log or with sessions.
+// Jobs is all that one peer has of the sessions and logs of jobs.
 type Jobs struct {
-	step *msg.Step
-	core Core
-	self string
-	disk bool
+	step  *msg.Step
+	peers *presence.Table
+	core  Core
+	self  string
+	disk  bool // logs are stored, by WriteLog
+
+	transient, draining bool // of this peer
 
 	links    map[string]*link
-	verdicts map[string]replica.Health
-	refused  map[string]bool // of those with a verdict: see msg.PeerDead
 	copies   map[raygo.JobID]*Copy
-	rosters  map[raygo.JobID]*roster
+	rosters  map[raygo.JobID]*Roster
 	sessions map[raygo.JobID]*Session
 	touched  []*Copy
 	full     []*Session
@@ -87,19 +86,16 @@ type Jobs struct {
 
 // link is a peer in reach.
 type link struct {
-	leaving bool
-	stops   bool          // it has said goodbye
-	older   bool          // it can read only the logs of jobs without actors
-	follows bool          // it can keep a log
-	number  *msg.Numbered // of its next message
+	Traits
+	number *msg.Numbered // of its next message
 }
 
-// New makes the failover of a peer. With disk it asks for logs to be stored, by WriteLog.
-func New(step *msg.Step, core Core, self string, disk bool) *Jobs {
+// New makes the failover of a peer. Call PeerChanged whenever the table reports a change.
+func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs {
 	return &Jobs{
-		step: step, core: core, self: self, disk: disk,
-		links: map[string]*link{}, verdicts: map[string]replica.Health{}, refused: map[string]bool{},
-		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*roster{}, sessions: map[raygo.JobID]*Session{},
+		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
+		links:  map[string]*link{},
+		copies: map[raygo.JobID]*Copy{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
 	}
 }
 
@@ -124,84 +120,61 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 	return all
 }
 
-// PeerUp says that a peer is in reach, or that it has changed.
-func (f *Jobs) PeerUp(peer string, follows, leaving bool) {
-	l := f.links[peer]
-	fresh := l == nil
-	if fresh {
-		l = &link{}
-		f.links[peer] = l
-		delete(f.verdicts, peer)
-		delete(f.refused, peer)
-		f.linkedAgain(peer)
-	} else if l.follows == follows && l.leaving == leaving {
+// PeerUp says that a peer is in reach, or that it has changed. The table knows it already.
+func (f *Jobs) PeerUp(peer string, traits Traits) {
+	switch l := f.links[peer]; {
+	case l == nil:
+		f.links[peer] = &link{Traits: traits}
+		for _, r := range inOrder(f.rosters) {
+			r.linked(peer)
+		}
+		for _, s := range inOrder(f.sessions) {
+			s.linked(peer)
+		}
+	case l.Traits == traits:
 		return
+	default:
+		l.Traits = traits
 	}
-	l.follows, l.leaving = follows, leaving
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
-		if fresh && c.owner != nil && (c.Term() > 1 || c.log.Heard(peer).Session != 0 || c.executors[peer] != nil) {
-			c.Greet(peer)
-		}
 	}
 }
 
-// PeerDown says that the link to a peer is gone.
-func (f *Jobs) PeerDown(peer string) {
-	if l := f.links[peer]; l != nil && l.stops {
-		f.judge(peer, replica.Exited)
+// Leaving says that a peer in reach drains, or this one.
+func (f *Jobs) Leaving(peer string) {
+	if peer == f.self {
+		f.draining = true
+	} else {
+		f.links[peer].Leaving = true
 	}
+	for _, c := range f.Copies() {
+		c.touch().Review()
+		c.recheck = true
+	}
+}
+
+// PeerChanged acts on the table's row of a peer without a link.
+func (f *Jobs) PeerChanged(peer string) {
+	hadLink := f.links[peer] != nil
 	delete(f.links, peer)
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
-		if c.executors[peer] != nil {
-			c.await(peer)
-		}
 	}
 	for _, r := range inOrder(f.rosters) {
-		r.peerDown(peer)
+		if hadLink {
+			r.unlinked(peer)
+		}
+		r.judge(peer)
 	}
 	for _, s := range inOrder(f.sessions) {
-		s.peerDown(peer)
+		s.peerChanged(f.peers.Get(peer))
 	}
-}
-
-func (f *Jobs) peerDead(e *msg.PeerDead) {
-	if f.links[e.Peer] != nil {
-		return
-	}
-	if e.Exited {
-		f.judge(e.Peer, replica.Exited)
-	} else {
-		f.judge(e.Peer, replica.Dead)
-	}
-	if e.Refused {
-		f.refused[e.Peer] = true
-	}
-	if f.isGone(e.Peer) {
-		f.stopWaitingFor(e.Peer, e.Reason)
-	}
-	for _, c := range f.Copies() {
-		c.peerChanged(e.Peer)
-	}
-}
-
-// isGone reports whether a peer is out of reach and is not waited for.
-func (f *Jobs) isGone(peer string) bool { return f.refused[peer] || f.verdicts[peer] == replica.Exited }
-
-func (f *Jobs) judge(peer string, verdict replica.Health) {
-	if len(f.verdicts) >= maxVerdicts {
-		clear(f.verdicts)
-		clear(f.refused)
-	}
-	f.verdicts[peer] = max(f.verdicts[peer], verdict)
 }
 
 // Handle takes the events that are about failover alone, and reports whether ev is one.
 func (f *Jobs) Handle(ev msg.Event) bool {
 	switch e := ev.(type) {
-	case *msg.PeerDead:
-		f.peerDead(e)
 	case *msg.LogFound:
 		c := f.newCopy(e.Job)
 		c.log = replica.Restore(host{c}, e.Records)
@@ -214,12 +187,11 @@ func (f *Jobs) Handle(ev msg.Event) bool {
 		}
 	case *msg.HandOver:
 		if c := f.copies[e.Job]; c != nil {
-			c.touch().HandOver(e.To)
-			c.recheck = true
+			c.handOver(e.To)
 		}
 	case *msg.Recover:
 		if c := f.copies[e.Job]; c != nil {
-			c.touch().Force()
+			c.recover(e.Outdated)
 		}
 	case *msg.Saved:
 		f.saved(e)
@@ -244,6 +216,7 @@ func (f *Jobs) stop() {
 	}
 	f.stopped = true
 	clear(f.copies)
+	clear(f.rosters)
 }
 
 // Receive sees each message first. It reports whether the rest of the core should see it too.
@@ -251,10 +224,7 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	l := f.links[from]
 	if n := l.number; n != nil {
 		l.number = nil
-		if r := f.rosters[n.Job]; r != nil {
-			return r.accept(from, n.N)
-		}
-		return f.copies[n.Job].accept(from, n.N)
+		return f.rosters[n.Job].accept(from, n)
 	}
 	switch m := message.(type) {
 	case *msg.Numbered:
@@ -264,15 +234,11 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 	case *msg.Owns:
 		f.owns(from, m)
 	case *msg.Rejoin:
-		if c := f.copies[m.Job]; c != nil && c.owner != nil && c.Term() == m.Term {
-			c.rejoin(from, m.Session)
-		} else if c == nil {
-			f.rejoinWithoutLog(from, m)
-		}
+		f.rejoin(from, m)
 	case *msg.Awaits:
-		f.hear(m.Job, from, m)
+		f.rosters[m.Job].hear(from, m)
 	case *msg.Inventory:
-		f.hear(m.Job, from, m)
+		f.rosters[m.Job].hear(from, m)
 	case *msg.JobOver:
 		s := f.sessions[m.Job]
 		if s.HasNoLog() && s.owner == from && s.id == m.Session {
@@ -280,12 +246,12 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		}
 		return m.Session == 0
 	case *msg.Goodbye:
-		l.stops = true
+		f.peers.Goodbye(from)
 	case *msg.Save:
 		f.save(from, m)
 	case *msg.Saved:
-		if c := f.copies[m.Job]; c != nil && c.owner != nil {
-			c.owner.Hear(from, m)
+		if c := f.copies[m.Job]; c != nil && c.roster != nil {
+			c.roster.owner.Hear(from, m)
 		}
 	case *msg.Committed:
 		if s := f.sessions[m.Job]; s != nil && s.owner == from && s.id == m.Session {
@@ -295,14 +261,6 @@ func (f *Jobs) Receive(from string, message msg.Message) (pass bool) {
 		return true
 	}
 	return false
-}
-
-func (f *Jobs) hear(id raygo.JobID, from string, m msg.Message) {
-	if r := f.rosters[id]; r != nil {
-		r.hear(from, m)
-	} else {
-		f.copies[id].hear(from, m)
-	}
 }
 
 // replica passes a message to its log. Only the job's owner can make this peer a follower.
@@ -343,8 +301,8 @@ func (f *Jobs) save(from string, m *msg.Save) {
 func (f *Jobs) saved(e *msg.Saved) {
 	switch c := f.copies[e.Job]; {
 	case c == nil:
-	case c.owner != nil:
-		c.owner.Hear(f.self, e)
+	case c.roster != nil:
+		c.roster.owner.Hear(f.self, e)
 	default:
 		f.send(c.log.Leader(), e)
 	}
@@ -352,14 +310,14 @@ func (f *Jobs) saved(e *msg.Saved) {
 
 // owns handles a peer's word that it owns a job.
 func (f *Jobs) owns(from string, m *msg.Owns) {
-	if m.NoLog && m.Session == 0 {
-		f.invited(from, m)
-		return
+	s := f.sessions[m.Job]
+	if m.NoLog && m.Session == 0 && (s == nil || s.owner != from || s.last.Term != 0) {
+		return // This invitation follows a JobOpen that was refused, or repeats one that was accepted.
 	}
 	if c := f.copies[m.Job]; c != nil && !c.log.CanCommit() {
 		c.touch().Depose(uint64(m.Term))
 	}
-	if s := f.sessions[m.Job]; s != nil {
+	if s != nil {
 		s.offers[from] = m
 		s.choose()
 	} else {
@@ -404,23 +362,3 @@ func (f *Jobs) Run() bool {
 
 // Next is when Run is due; zero means never.
 func (f *Jobs) Next() time.Time { return f.timers.Next() }
-
-// candidates ranks the peers that can follow a job by rendezvous hashing, which spreads jobs evenly.
-func (f *Jobs) candidates(id raygo.JobID) []string {
-	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(f.links)), func(p string) bool {
-		return !f.links[p].follows || f.links[p].leaving
-	})
-	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(id, b), weight(id, a)) })
-	return peers
-}
-
-// weight is FNV-1a, mixed as in MurmurHash3 since FNV leaves the high bits of short inputs alike.
-func weight(id raygo.JobID, peer string) uint64 {
-	h := uint64(0xcbf29ce484222325)
-	for _, b := range append(id[:], peer...) {
-		h = (h ^ uint64(b)) * 0x100000001b3
-	}
-	h = (h ^ h>>33) * 0xff51afd7ed558ccd
-	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
-	return h ^ h>>33
-}

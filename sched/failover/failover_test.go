@@ -7,6 +7,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -20,30 +21,51 @@ type rig struct {
 	lost []string // peers that were given up, and "job" if the job was closed
 }
 
+var giveUpAfter = msg.GiveUpAfter(msg.DefaultGrace)
+
+func detachedJob() *job.State {
+	s := job.New(theJob)
+	s.Apply(&job.Start{Detached: true}, nil)
+	return s
+}
+
+func (r *rig) begin(now time.Time, core Core, self string, disk bool) {
+	step := &msg.Step{Now: now, Grace: msg.DefaultGrace}
+	table := presence.New(step, func(peer string) { r.PeerChanged(peer) })
+	r.Jobs = New(msg.Config{Self: self, Disk: disk}, step, table, core)
+}
+
+func (r *rig) PeerUp(peer string, works, leaving bool) {
+	r.peers.Up(peer, 0)
+	r.Jobs.PeerUp(peer, Traits{Works: works, Leaving: leaving})
+}
+
+func (r *rig) PeerDown(peer string) { r.peers.Down(peer, "cut") }
+
 func newRig(t *testing.T) *rig {
 	r := &rig{t: t}
-	r.Jobs = New(&msg.Step{Now: time.Unix(1, 0)}, r, "self", false)
+	r.begin(time.Unix(1, 0), r, "self", false)
 	for _, peer := range []string{"a", "b", "c"} {
 		r.PeerUp(peer, false, false)
 	}
 	return r
 }
 
-func (*rig) Open(raygo.JobID, string)           {}
-func (*rig) Own(*Copy, *job.State) Owner        { return nil }
-func (*rig) Move(raygo.JobID, string)           {}
-func (*rig) Introduce(string, msg.ClassID)      {}
-func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }
-func (*rig) Holdings(raygo.JobID) []msg.Holding { return nil }
-func (*rig) Joined(string, bool)                {}
-func (*rig) Keepers([]string)                   {}
-func (*rig) End(raygo.JobID)                    {}
-func (*rig) Hear(string, msg.Message)           {}
-func (*rig) Absent(string, string)              {}
-func (*rig) HasActors(raygo.JobID) bool         { return false }
-func (*rig) Begin(raygo.JobID, string) *Session { return nil }
-func (r *rig) Close(raygo.JobID, string, bool)  { r.lost = append(r.lost, "job") }
-func (r *rig) Lose(peer, _ string)              { r.lost = append(r.lost, peer) }
+func (*rig) Open(raygo.JobID, string)            {}
+func (*rig) Own(*Copy, *job.State) bool          { return false }
+func (*rig) Yield(raygo.JobID, string, *Session) {}
+func (*rig) Move(raygo.JobID, string)            {}
+func (*rig) Introduce(string, msg.ClassID)       {}
+func (*rig) Attempts(raygo.JobID) []msg.Mark     { return nil }
+func (*rig) Holdings(raygo.JobID) []msg.Holding  { return nil }
+func (*rig) Joined(string, bool)                 {}
+func (*rig) Keepers([]string)                    {}
+func (*rig) End(raygo.JobID)                     {}
+func (*rig) Hear(string, msg.Message)            {}
+func (*rig) Absent(string, string)               {}
+
+func (r *rig) Close(raygo.JobID, string, bool) { r.lost = append(r.lost, "job") }
+func (r *rig) Lose(peer, _ string)             { r.lost = append(r.lost, peer) }
 
 // answers checks what is sent in answer to a message.
 func (r *rig) answers(from string, m msg.Message, want string) {
@@ -62,14 +84,16 @@ func (r *rig) answers(from string, m msg.Message, want string) {
 func (r *rig) wait(d time.Duration, lost string) {
 	r.t.Helper()
 	r.step.Now = r.step.Now.Add(d)
-	if r.Run(); strings.Join(r.lost, " ") != lost {
+	r.step.Fire()
+	r.Run()
+	if strings.Join(r.lost, " ") != lost {
 		r.t.Fatalf("given up: %v, want %q", r.lost, lost)
 	}
 }
 
 func TestAnExecutorRepeatsWhatTheNextOwnerLacks(t *testing.T) {
 	r := newRig(t)
-	s := r.Jobs.Open(theJob, "a")
+	s := r.Jobs.Open(theJob, "a", true)
 	r.answers("a", &msg.Owns{Job: theJob, Term: 2, Followers: []string{"b"}}, "Rejoin Inventory")
 	task := raygo.NewTaskID(theJob, 1, 1)
 	s.Say(&msg.Submit{Proc: 1, Task: task}, &raygo.Options{NumReturns: 1})
@@ -83,12 +107,13 @@ func TestAnExecutorRepeatsWhatTheNextOwnerLacks(t *testing.T) {
 		"Rejoin Awaits Want Numbered Put Inventory")
 	r.wait(time.Hour, "")
 	r.PeerDown("b")
-	r.wait(ownerWait, "job")
+	r.wait(giveUpAfter, "")
+	r.wait(electionWait, "job")
 }
 
 func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, job.New(theJob), r)
+	r.Start(theJob, r).StartLog(detachedJob())
 	takes := func(n uint64, want bool) {
 		t.Helper()
 		if r.Receive("a", &msg.Numbered{Job: theJob, N: n}); r.Receive("a", &msg.Release{}) != want {
@@ -104,13 +129,13 @@ func TestAnOwnerTakesEachNumberOnce(t *testing.T) {
 	takes(3, false)
 
 	r.PeerDown("a") // a short break loses nothing
-	r.wait(time.Second, "")
+	r.wait(msg.DefaultGrace, "")
 	r.PeerUp("a", false, false)
 	r.answers("a", rejoin, "")
 	takes(2, true)
 
 	r.PeerDown("a") // a long one closes the session for good
-	r.wait(rejoinWait, "a")
+	r.wait(giveUpAfter, "a")
 	r.PeerUp("a", false, false)
 	r.answers("a", rejoin, "JobOver")
 	takes(3, false)

@@ -21,7 +21,7 @@ type machines struct {
 // boot starts a peer with what its disk has, and links it to the peers that run.
 func (ms *machines) boot(name string, short bool) {
 	m := &member{rig: &rig{t: ms.t}, net: ms.network, name: name}
-	m.Jobs = New(&msg.Step{Now: ms.now}, m, name, true)
+	m.begin(ms.now, m, name, true)
 	if records := ms.disks[name]; records != nil {
 		m.Handle(&msg.LogFound{Job: theJob, Records: slices.Clone(records), Short: short})
 	}
@@ -36,7 +36,7 @@ func (ms *machines) kill(name string) {
 	delete(ms.peers, name)
 	for _, m := range ms.peers {
 		m.PeerDown(name)
-		m.Handle(&msg.PeerDead{Peer: name})
+		m.peers.Dead(&msg.PeerDead{Peer: name, Refused: true})
 	}
 }
 
@@ -47,6 +47,7 @@ func (ms *machines) run(d time.Duration) {
 		for _, name := range slices.Sorted(maps.Keys(ms.peers)) {
 			m := ms.peers[name]
 			m.step.Now = ms.now
+			m.step.Fire()
 			m.Run()
 			for _, e := range m.step.Out {
 				if w, ok := e.(*msg.WriteLog); ok {
@@ -61,7 +62,7 @@ func (ms *machines) run(d time.Duration) {
 
 func (ms *machines) owner() *Copy {
 	for _, m := range ms.peers {
-		if m.log().owner != nil {
+		if m.log().roster != nil {
 			return m.log()
 		}
 	}
@@ -78,7 +79,7 @@ func afterAReboot(t *testing.T) *machines {
 		ms.boot(name, false)
 	}
 	a := ms.peers["a"]
-	log := a.Start(theJob, job.New(theJob), a)
+	log := a.Start(theJob, a).StartLog(detachedJob())
 	ms.run(time.Second)
 
 	ms.cut("c", "a", "b")
@@ -95,7 +96,7 @@ func afterAReboot(t *testing.T) *machines {
 	ms.kill("a")
 	ms.disks["b"] = ms.disks["b"][:synced]
 	ms.boot("b", true)
-	ms.peers["b"].Handle(&msg.PeerDead{Peer: "a"})
+	ms.peers["b"].peers.Dead(&msg.PeerDead{Peer: "a"})
 	ms.run(time.Minute)
 	return ms
 }

@@ -2,191 +2,261 @@ package failover
 
 import (
 	"maps"
+	"math"
 	"slices"
-	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// onlyTerm is the term of a job without a log. A log that it gets later begins in the same.
-const onlyTerm = 1
+// firstTerm is the term in which every job begins. A job without a log never has another.
+const firstTerm = 1
 
-// roster is the sessions of a job without a log, at its owner. It stands in the place of a Copy. Since
-// there is no next owner, what has been heard counts as committed.
-type roster struct {
-	f       *Jobs
-	id      raygo.JobID
-	owner   Owner
-	members map[string]*invitee
+// closed is how far a session has been heard once the owner has given it up.
+const closed = math.MaxUint64
+
+// GivenUp is the reason of the one JobOver that does not say that a job is over. It is part of the protocol.
+const GivenUp = "its owner had declared this peer dead"
+
+// Roster is the owner's side of a job's sessions. Every job has one, for as long as this peer owns it.
+type Roster struct {
+	f         *Jobs
+	id        raygo.JobID
+	owner     Owner
+	executors map[string]*executor
+	announced msg.Owns // What the executors were last told.
+
+	// The marks say how far each session has been heard. They are in the job's log once it has one.
+	marks marks
+	log   *Copy
+
+	// Local follows the processes at this peer, so that they can go on under the next owner. It is nil unless
+	// this peer is transient.
+	Local *Session
 }
 
-// invitee is an executor that was invited.
-type invitee struct {
-	heard  replica.Mark // it has no Session until the executor accepts
-	joined bool         // on the present link
-	until  time.Time    // it must be back by then; zero while it is not missed
+// executor is a peer that has the job open, or may have.
+type executor struct {
+	joined    bool // It has accepted this owner, on its present link.
+	opening   bool // It was sent JobOpen on its present link, and has not answered that yet.
+	committed bool // The log has its session.
+	absent    bool // What can run elsewhere has been taken from it.
 }
 
-// Invite asks a peer that has been told of a job to begin a session, unless it has one. The job is one of
-// this peer's, and has no log.
-func (f *Jobs) Invite(id raygo.JobID, owner Owner, peer string) {
-	r := f.rosters[id]
-	if r == nil {
-		r = &roster{f: f, id: id, owner: owner, members: map[string]*invitee{}}
-		f.rosters[id] = r
+type marks interface {
+	Heard(peer string) replica.Mark
+	SetHeard(peer string, mark replica.Mark)
+}
+
+// unlogged has the marks of a job without a log.
+type unlogged map[string]replica.Mark
+
+func (u unlogged) Heard(peer string) replica.Mark          { return u[peer] }
+func (u unlogged) SetHeard(peer string, mark replica.Mark) { u[peer] = mark }
+
+// Start begins a job that this peer owns. No other peer keeps its log until [Roster.StartLog].
+func (f *Jobs) Start(id raygo.JobID, owner Owner) *Roster {
+	r := &Roster{
+		f: f, id: id, owner: owner, executors: map[string]*executor{}, marks: unlogged{},
+		announced: msg.Owns{Job: id, Term: firstTerm, NoLog: true},
 	}
-	if !f.HasSession(id, peer) {
-		r.members[peer] = &invitee{}
-		r.greet(peer)
+	if f.transient {
+		r.Local = f.newSession(id, f.self)
 	}
+	f.rosters[id] = r
+	return r
 }
 
-// HasSession reports whether a peer has accepted an invitation, and has not been given up since.
-func (f *Jobs) HasSession(id raygo.JobID, peer string) bool {
-	r := f.rosters[id]
-	return r != nil && r.members[peer] != nil && r.members[peer].heard.Session != 0
+// Close forgets the sessions. Executors that are out of reach ask when they are back.
+func (r *Roster) Close() {
+	if r.f.rosters[r.id] == r {
+		delete(r.f.rosters, r.id)
+	}
+	clear(r.executors)
 }
 
-// Forget drops the sessions of a job that has ended. Executors that are out of reach ask when they are back.
-func (f *Jobs) Forget(id raygo.JobID) { delete(f.rosters, id) }
-
-func (r *roster) greet(peer string) {
-	heard := r.members[peer].heard
-	r.f.send(peer, &msg.Owns{Job: r.id, Term: onlyTerm, Session: heard.Session, Heard: heard.N, NoLog: true})
+// Opened begins a session with a peer that has just been sent JobOpen.
+func (r *Roster) Opened(peer string) {
+	r.greet(peer)
+	r.executors[peer].opening = !r.executors[peer].joined
 }
 
-// invited begins a session. Invitations are repeated, so one that comes at a bad time needs no answer.
-func (f *Jobs) invited(from string, m *msg.Owns) {
-	if m.Term != onlyTerm || f.sessions[m.Job] != nil {
+// greet tells a peer who owns the job, and how far it has been heard.
+func (r *Roster) greet(peer string) {
+	if r.executors[peer] == nil {
+		r.executors[peer] = &executor{}
+	}
+	m, mark := r.announced, r.marks.Heard(peer)
+	if r.log != nil || mark.N != closed { // Without a log, Owns with no session is the invitation to a new one.
+		m.Session, m.Heard = mark.Session, mark.N
+	}
+	r.f.send(peer, &m)
+	r.expectAnswer(peer)
+}
+
+// expectAnswer gives up a faulty peer that keeps its link and does not answer a greeting.
+func (r *Roster) expectAnswer(peer string) {
+	x, l := r.executors[peer], r.f.links[peer]
+	if l == nil || x.joined || r.marks.Heard(peer).Session == 0 {
 		return
 	}
-	if s := f.core.Begin(m.Job, from); s != nil {
-		s.offers[from] = m
-		s.choose()
-	}
-}
-
-// linkedAgain is the first that a peer hears on a new link, from the owner and from the executor.
-func (f *Jobs) linkedAgain(peer string) {
-	for _, r := range inOrder(f.rosters) {
-		if r.members[peer] != nil {
-			r.greet(peer)
-		}
-	}
-	for _, s := range inOrder(f.sessions) {
-		if s.HasNoLog() && s.owner == peer {
-			f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
-		}
-	}
-}
-
-// rejoinWithoutLog handles a Rejoin for a job of which this peer has no log.
-func (f *Jobs) rejoinWithoutLog(from string, m *msg.Rejoin) {
-	switch r := f.rosters[m.Job]; {
-	case r != nil && m.Term == onlyTerm:
-		r.rejoin(from, m.Session)
-	case !m.NoLog || m.Session == 0:
-	case r == nil:
-		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: "it has ended at its owner"})
-	case r.members[from] == nil || r.members[from].heard.Session != m.Session:
-		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: GivenUp, Force: true})
-	}
-}
-
-// rejoin handles a peer's answer to Owns.
-func (r *roster) rejoin(peer string, session uint64) {
-	x := r.members[peer]
-	switch {
-	case x == nil || session == 0 && x.heard.Session == 0:
-	case session == 0:
-		r.lose(peer, "it no longer has the job")
-		if x.joined {
-			r.owner.Joined(peer, false)
-		} else { // the job may have been opened there anew, on this link
-			r.f.Invite(r.id, r.owner, peer)
-		}
-	case x.heard.Session == 0 || x.heard.Session == session:
-		x.heard.Session, x.joined, x.until = session, true, time.Time{}
-		r.owner.Joined(peer, true)
-	}
-}
-
-// accept reports whether number n is the next of a peer's session, and counts it if so.
-func (r *roster) accept(peer string, n uint64) bool {
-	x := r.members[peer]
-	if x == nil || !x.joined || n != x.heard.N+1 {
-		return false
-	}
-	x.heard.N = n
-	if n%ackEvery == 0 {
-		r.f.send(peer, &msg.Committed{Job: r.id, Session: x.heard.Session, N: n})
-	}
-	return true
-}
-
-func (r *roster) hear(peer string, m msg.Message) {
-	if x := r.members[peer]; x != nil && x.joined {
-		r.owner.Hear(peer, m)
-	}
-}
-
-// peerDown begins the wait for a peer. A link on which it does not rejoin does not make the wait longer.
-func (r *roster) peerDown(peer string) {
-	if !r.f.HasSession(r.id, peer) {
-		delete(r.members, peer)
-		return
-	}
-	x, step := r.members[peer], r.f.step
-	if x.joined {
-		x.joined, x.until = false, step.Now.Add(msg.MaxAbsence)
-	}
-	until := x.until
-	missed := func() bool { return r.f.rosters[r.id] == r && r.members[peer] == x && x.until.Equal(until) }
-	step.AfterIf(until.Sub(step.Now), missed, func() {
-		if r.f.links[peer] == nil { // else its answer is on the way
-			r.lose(peer, "it has been unreachable for "+msg.MaxAbsence.String())
+	unanswered := func() bool { return r.executors[peer] == x && r.f.links[peer] == l }
+	r.f.step.AfterIf(msg.GiveUpAfter(r.f.step.Grace), unanswered, func() {
+		if r.decides() {
+			r.lose(peer, "it does not answer about this job")
 		}
 	})
 }
 
-func (r *roster) lose(peer, reason string) {
-	delete(r.members, peer)
+// linked greets a peer on a new link, if it may have the job open.
+func (r *Roster) linked(peer string) {
+	if r.executors[peer] != nil || r.log != nil && (r.announced.Term > firstTerm || r.marks.Heard(peer).Session != 0) {
+		r.greet(peer)
+	}
+}
+
+// unlinked notes that what was on its way to or from a peer is lost.
+func (r *Roster) unlinked(peer string) {
+	if x := r.executors[peer]; x != nil {
+		r.executors[peer] = &executor{absent: x.absent}
+	}
+}
+
+// decides reports whether this owner may give peers up. One that lacks a majority may be the one that is lost.
+func (r *Roster) decides() bool { return r.log == nil || r.log.Tied() || r.log.log.CanCommit() }
+
+// judge does what the table of peers says about an executor.
+func (r *Roster) judge(peer string) {
+	x := r.executors[peer]
+	if x == nil || r.f.links[peer] != nil || !r.decides() {
+		return
+	}
+	p, mark := r.f.peers.Watch(peer), r.marks.Heard(peer)
+	switch {
+	case p.Gone() || mark.Session == 0 || mark.N == closed: // The latter have no session to come back to.
+		r.lose(peer, p.Reason)
+	case p.Suspect && !x.absent:
+		x.absent = true
+		r.owner.Absent(peer, p.Reason)
+	}
+}
+
+func (r *Roster) sortedPeers() []string { return slices.Sorted(maps.Keys(r.executors)) }
+
+// lose closes a peer's session for good.
+func (r *Roster) lose(peer, reason string) {
+	delete(r.executors, peer)
+	if mark := r.marks.Heard(peer); mark.Session != 0 {
+		r.marks.SetHeard(peer, replica.Mark{Session: mark.Session, N: closed})
+	}
 	r.owner.Lose(peer, reason)
 }
 
-// stopWaitingFor gives a peer up, as an executor and as an owner of jobs without a log.
-func (f *Jobs) stopWaitingFor(peer, reason string) {
-	for _, r := range inOrder(f.rosters) {
-		if r.members[peer] != nil {
-			r.lose(peer, reason)
-		}
-	}
-	for _, s := range inOrder(f.sessions) {
-		if s.HasNoLog() && s.owner == peer {
-			s.giveUp("its owner, peer " + peer + ", is gone: " + reason)
-		}
+// rejoin handles a Rejoin, which answers Owns or asks whether a session still counts.
+func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
+	switch r := f.rosters[m.Job]; {
+	case r != nil && m.Term == r.announced.Term:
+		r.rejoin(from, m.Session)
+	case !m.NoLog || m.Session == 0:
+	case r == nil:
+		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: "it has ended at its owner"})
+	case r.marks.Heard(from).Session != m.Session || r.marks.Heard(from).N == closed:
+		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: GivenUp, Force: true})
 	}
 }
 
-// adoptRoster moves the sessions of a job into the log that it has just got.
-func (c *Copy) adoptRoster() {
-	r := c.f.rosters[c.id]
-	if r == nil {
+func (r *Roster) rejoin(peer string, session uint64) {
+	mark := r.marks.Heard(peer)
+	switch {
+	case session == 0:
+		r.lacksJob(peer)
+		return
+	case session == mark.Session && mark.N == closed:
+		r.f.send(peer, &msg.JobOver{Job: r.id, Reason: GivenUp, Force: true})
+		r.owner.Joined(peer, false)
+		return
+	case r.log == nil && r.executors[peer] == nil: // It was never told of the job.
+		return
+	case session != mark.Session:
+		if mark.Session != 0 {
+			r.owner.Lose(peer, "it has reopened the job")
+		}
+		r.marks.SetHeard(peer, replica.Mark{Session: session})
+	}
+	r.admit(peer)
+	r.log.expectList(peer)
+	r.owner.Joined(peer, true)
+}
+
+// lacksJob handles a peer's word that it does not have the job open.
+func (r *Roster) lacksJob(peer string) {
+	x := r.executors[peer]
+	r.log.closedAt(peer)
+	r.lose(peer, "it no longer has the job")
+	if x == nil || !x.opening {
+		r.owner.Joined(peer, false)
 		return
 	}
-	c.f.Forget(c.id)
-	for _, peer := range slices.Sorted(maps.Keys(r.members)) {
-		x := r.members[peer]
-		if x.heard.Session == 0 {
-			continue
-		}
-		c.log.SetHeard(peer, x.heard)
-		if x.joined {
-			c.admit(peer)
-		} else {
-			c.executors[peer] = &executor{absent: true, until: x.until}
-		}
+	// The word is older than a JobOpen, which has an answer of its own.
+	r.executors[peer] = &executor{opening: true}
+	if r.log == nil {
+		r.greet(peer)
+	}
+}
+
+func (r *Roster) admit(peer string) {
+	x := &executor{joined: true, committed: r.log == nil || r.log.Tied()}
+	r.executors[peer] = x
+	if r.log != nil {
+		r.log.Hold(func() { x.committed = true })
+	}
+}
+
+// Joined reports whether a peer has accepted this owner, on its present link.
+func (r *Roster) Joined(peer string) bool {
+	return r != nil && r.executors[peer] != nil && r.executors[peer].joined
+}
+
+// Admitting reports whether a peer's session is not committed yet. Its bids have to wait: see strays.go.
+func (r *Roster) Admitting(peer string) bool { return r.Joined(peer) && !r.executors[peer].committed }
+
+func (r *Roster) hear(peer string, m msg.Message) {
+	if !r.Joined(peer) {
+		return
+	}
+	r.owner.Hear(peer, m)
+	if list, ok := m.(*msg.Inventory); ok && list.Last && r.log != nil {
+		r.log.listed(peer)
+	}
+}
+
+// accept reports whether a number is the next of a peer's session, and counts it if so.
+func (r *Roster) accept(peer string, n *msg.Numbered) bool {
+	if !r.Joined(peer) {
+		return false
+	}
+	mark := r.marks.Heard(peer)
+	if n.N != mark.N+1 {
+		return false
+	}
+	mark.N++
+	r.marks.SetHeard(peer, mark)
+	if mark.N%ackEvery == 0 {
+		r.confirm(peer, mark, n.Urgent)
+	}
+	return true
+}
+
+// confirm lets a peer forget its messages up to a mark, once no later owner can need them.
+func (r *Roster) confirm(peer string, mark replica.Mark, urgent bool) {
+	send := func() { r.f.send(peer, &msg.Committed{Job: r.id, Session: mark.Session, N: mark.N}) }
+	switch {
+	case r.log == nil, urgent && r.announced.GoesOn:
+		send()
+	case urgent:
+		r.log.Hold(send)
+	case !r.announced.GoesOn:
+		r.log.touch().AfterCommit(send)
 	}
 }

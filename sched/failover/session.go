@@ -24,9 +24,11 @@ type Session struct {
 	until  time.Time            // without an owner that can commit, the job closes here then
 	offers map[string]*msg.Owns // of peers that are not believed yet
 
-	// late says that the job was open here before the session began. What this peer said until then had no
-	// numbers, so the session can go on only with an owner that knows of its beginning.
-	late bool
+	ownerless time.Time // since when it has had no such owner
+
+	// continues says that this peer has said things without numbers, before an invitation or as the owner.
+	// The session can then go on only with an owner that knows of its beginning.
+	continues bool
 
 	said    uint64
 	outbox  replica.Outbox[msg.Message]
@@ -34,22 +36,28 @@ type Session struct {
 	procs   map[raygo.ProcID]*waits
 }
 
-// Open begins a session. Its number is the time, which no earlier run of this peer has used.
-func (f *Jobs) Open(id raygo.JobID, owner string) *Session {
+// Open begins a session with the owner of a job.
+func (f *Jobs) Open(id raygo.JobID, owner string, hasLog bool) *Session {
+	s := f.newSession(id, owner)
+	s.last.NoLog = !hasLog
+	f.sessions[id] = s
+	return s
+}
+
+// newSession numbers a session by the time, which no earlier run of this peer has used.
+func (f *Jobs) newSession(id raygo.JobID, owner string) *Session {
 	f.session = max(f.session+1, uint64(f.step.Now.UnixNano()))
-	f.sessions[id] = &Session{
+	return &Session{
 		f: f, job: id, id: f.session, owner: owner, offers: map[string]*msg.Owns{},
 		objects: Stored{}, procs: map[raygo.ProcID]*waits{},
 	}
-	return f.sessions[id]
 }
 
-// OpenLate begins the session of a job that is open here, and has just got a log or actors.
-func (f *Jobs) OpenLate(id raygo.JobID, owner string, objects Stored) *Session {
-	s := f.Open(id, owner)
-	s.late = true
-	maps.Copy(s.objects, objects)
-	return s
+// inherit takes what the processes here wait for from a session whose messages have all been heard.
+func (s *Session) inherit(earlier *Session) {
+	for _, proc := range slices.Sorted(maps.Keys(earlier.procs)) {
+		s.procs[proc] = earlier.procs[proc].allHeard()
+	}
 }
 
 // HasNoLog reports whether there is a session, and its job ends with its owner.
@@ -75,28 +83,59 @@ func (s *Session) giveUp(reason string) {
 }
 
 func (s *Session) timedOut() {
-	if s.HasNoLog() {
-		s.giveUp("its owner, peer " + s.owner + ", has been unreachable for " + msg.MaxAbsence.String())
-	} else {
-		s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
-	}
+	s.giveUp("its owner, peer " + s.owner + ", is gone or unreachable, and no reachable peer has taken it over")
 }
 
 // Say tells the owner something, now or when there is one. The message is the session's from now on.
 // It must be one that the wire does not split. For a Submit, options are those of its class.
-func (s *Session) Say(m msg.Message, options *raygo.Options) {
+func (s *Session) Say(m msg.Message, options *raygo.Options) { s.say(m, m, options) }
+
+// Report is Say for results. The stands travel with them, but are good for the present link only.
+func (s *Session) Report(done *msg.Done) {
+	switch {
+	case len(done.Results) > 0:
+		s.say(done, &msg.Done{Results: done.Results}, nil)
+	case s.joined || s.uninvited():
+		s.send(0, done)
+	}
+}
+
+func (s *Session) say(now, again msg.Message, options *raygo.Options) {
+	s.objects.Note(now)
+	if s.uninvited() {
+		s.continues = true
+		s.Asked(now, options)
+		s.send(0, now)
+		return
+	}
 	s.said++
-	if s.outbox.Add(m, s.note(m)); s.outbox.Bytes() > maxOutbox {
+	s.Asked(now, options)
+	s.outbox.Add(again, sizeOf(again))
+	if s.outbox.Bytes() > maxOutbox {
 		s.f.full = append(s.f.full, s)
 	}
-	if r, ok := m.(msg.Request); ok {
-		if s.procs[r.Asker()] == nil {
-			s.procs[r.Asker()] = newWaits()
-		}
-		s.procs[r.Asker()].asked(s.said, r, options)
-	}
 	if s.joined {
-		s.send(s.said, m)
+		s.send(s.said, now)
+	}
+}
+
+// uninvited reports whether the owner expects no numbers yet. One without msg.FeatureGrace asks for them only
+// when the job has actors.
+func (s *Session) uninvited() bool { return s.last.Term == 0 && s.last.NoLog }
+
+// Asked notes which answers a process here waits for after a message. Say does so by itself.
+func (s *Session) Asked(message msg.Message, options *raygo.Options) {
+	if s == nil {
+		return
+	}
+	switch m := message.(type) {
+	case *msg.ProcLeft:
+		delete(s.procs, m.Proc)
+	case msg.Request:
+		if s.procs[m.Asker()] == nil {
+			s.procs[m.Asker()] = newWaits()
+		}
+		s.procs[m.Asker()].asked(s.said, m, options)
 	}
 }
 
@@ -109,14 +148,13 @@ func (s *Session) send(n uint64, m msg.Message) {
 		s.f.core.Introduce(s.owner, call.Class)
 	}
 	if n != 0 {
-		s.f.send(s.owner, &msg.Numbered{Job: s.job, N: n})
+		s.f.send(s.owner, &msg.Numbered{Job: s.job, N: n, Urgent: s.outbox.Bytes() > urgentAt})
 	}
 	s.f.send(s.owner, m)
 }
 
-// note keeps track of the bytes and processes that are here. It returns about the message's size.
-func (s *Session) note(message msg.Message) int {
-	s.objects.Note(message)
+// sizeOf is about what a message takes in memory.
+func sizeOf(message msg.Message) int {
 	size := 256
 	switch m := message.(type) {
 	case *msg.Submit:
@@ -132,8 +170,6 @@ func (s *Session) note(message msg.Message) int {
 				size += len(m.Results[k].Outcomes[i].Value.Bytes)
 			}
 		}
-	case *msg.ProcLeft:
-		delete(s.procs, m.Proc)
 	}
 	return size
 }
@@ -143,7 +179,7 @@ func (s *Session) Freed(id raygo.ObjectID) { delete(s.objects, id) }
 
 // Unaccounted counts the objects here while there is no owner to say whether they are needed.
 func (s *Session) Unaccounted() int {
-	if s.until.IsZero() || len(s.f.candidates(s.job)) == 0 {
+	if s.HasNoLog() || s.until.IsZero() || len(s.f.stayers(s.job)) == 0 {
 		return 0
 	}
 	return len(s.objects)
@@ -155,12 +191,20 @@ func (s *Session) Answered(a msg.Answer) bool {
 	return w == nil || w.answered(a)
 }
 
-func (s *Session) peerDown(peer string) {
-	delete(s.offers, peer)
+// linked asks an owner that has no successor whether the session still counts.
+func (s *Session) linked(peer string) {
+	if s.HasNoLog() && s.owner == peer {
+		s.f.send(peer, &msg.Rejoin{Job: s.job, Session: s.id, NoLog: true})
+	}
+}
+
+// peerChanged acts on the row of a peer without a link.
+func (s *Session) peerChanged(p msg.Presence) {
+	delete(s.offers, p.Peer)
 	switch {
-	case peer != s.owner:
-	case s.last.Term == 0: // no follower is known, so no next owner could be believed; it will open the job anew
-		s.f.core.Close(s.job, "its owner, peer "+peer+", was lost while it opened the job here", false)
+	case p.Peer != s.owner:
+	case s.last.Term == 0, s.HasNoLog() && p.Gone(): // No follower is known, so no next owner could be believed.
+		s.f.core.Close(s.job, "its owner, peer "+p.Peer+", is gone: "+p.Reason, false)
 	default:
 		s.joined = false
 		s.choose()
@@ -177,24 +221,27 @@ func (s *Session) choose() {
 		}
 		s.accept(peers[i])
 	}
-	if s.joined && !s.last.Stalled {
-		s.until = time.Time{}
+	if s.joined && (!s.last.Stalled || s.last.GoesOn) {
+		s.ownerless, s.until = time.Time{}, time.Time{}
 	} else if s.until.IsZero() {
-		s.until = s.f.step.Now.Add(s.patience())
-		s.f.timers.Push(s.until, s.job)
+		s.awaitOwner()
 	}
 }
 
-// patience is how long the job stays open here without an owner.
-func (s *Session) patience() time.Duration {
-	c := s.f.copies[s.job]
-	switch {
-	case s.HasNoLog():
-		return msg.MaxAbsence
-	case s.f.core.HasActors(s.job), c != nil && c.state != nil && !c.state.Plain():
-		return msg.MaxAbsence + ownerWait // the followers may wait too, before they elect another
+// awaitOwner keeps the job open until the followers have given its owner up and had time to elect another.
+func (s *Session) awaitOwner() {
+	step := s.f.step
+	since := step.Now
+	s.ownerless, s.until = since, since.Add(msg.GiveUpAfter(step.Grace)+electionWait)
+	s.f.timers.Push(s.until, s.job)
+	if s.HasNoLog() { // No program runs here.
+		return
 	}
-	return ownerWait
+	lasts := func() bool { return s.f.sessions[s.job] == s && s.ownerless.Equal(since) }
+	step.AfterIf(warnAfter, lasts, func() {
+		step.Warn(s.job, "this job waits for its owner, peer %s, which is out of reach or lacks a majority of the "+
+			"peers with its log; a majority replaces a silent owner after %s", s.owner, step.Grace)
+	})
 }
 
 func (s *Session) believes(peer string) bool {
@@ -214,11 +261,12 @@ func (s *Session) accept(peer string) {
 	m := s.offers[peer]
 	delete(s.offers, peer)
 	known := s.joined && m.Term == s.last.Term
-	begins := s.late && s.last.Term == 0
+	begins := s.uninvited()
 	if s.HasNoLog() && !m.NoLog {
 		s.f.step.Emit(&msg.JobLogged{Job: s.job})
 	}
-	if s.owner, s.last = peer, *m; known {
+	s.owner, s.last = peer, *m
+	if known {
 		return
 	}
 	if begins {
@@ -230,21 +278,18 @@ func (s *Session) accept(peer string) {
 		s.giveUp("its owner, peer " + peer + ", could not reach this peer and continued without it")
 		return
 	}
-	s.joined = true
+	s.joined = false // What Move makes this peer say follows in its turn.
 	s.f.core.Move(s.job, peer)
+	s.joined = true
 	s.f.send(peer, &msg.Rejoin{Job: s.job, Term: m.Term, Session: s.id, NoLog: m.NoLog})
 	s.repeat(mark, s.send)
 }
 
-// begin accepts the first owner of a late session. The link has lost nothing, so there is nothing to mend.
-// An Inventory would even do harm: it would lack the tasks that are on their way.
+// begin accepts the invitation of the owner that has opened the job. The link has lost nothing, so there is
+// nothing to mend. An Inventory would even do harm: it would lack the tasks that are on their way.
 func (s *Session) begin() {
 	s.joined = true
 	s.f.send(s.owner, &msg.Rejoin{Job: s.job, Term: s.last.Term, Session: s.id, NoLog: s.last.NoLog})
-	said, _ := s.outbox.After(0)
-	for i, m := range said {
-		s.send(1+uint64(i), m)
-	}
 }
 
 // heard is how many of this session's messages a mark covers.
@@ -257,7 +302,7 @@ func (s *Session) heard(mark replica.Mark) uint64 {
 
 func (s *Session) canResume(mark replica.Mark) bool {
 	_, ok := s.outbox.After(s.heard(mark))
-	return ok && (!s.late || mark.Session == s.id)
+	return ok && (!s.continues || mark.Session == s.id)
 }
 
 // repeat says all that an owner needs who has heard this peer up to mark.
@@ -280,8 +325,11 @@ func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
 
 // OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one.
 func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
-	if s := f.sessions[id]; s != nil && !s.until.IsZero() {
-		return s.until.Add(-s.patience())
+	if s := f.sessions[id]; s != nil {
+		return s.ownerless
+	}
+	if c := f.copies[id]; c != nil && c.Stalled() {
+		return c.stalledSince
 	}
 	return time.Time{}
 }

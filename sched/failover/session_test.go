@@ -6,21 +6,20 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // joinedSession has accepted a as its owner, whom b follows.
 func joinedSession(t *testing.T) (*rig, *Session) {
 	r := newRig(t)
-	s := r.Jobs.Open(theJob, "a")
+	s := r.Jobs.Open(theJob, "a", true)
 	r.answers("a", &msg.Owns{Job: theJob, Term: 1, Followers: []string{"b"}}, "Rejoin Inventory")
 	return r, s
 }
 
 func TestAnExecutorSpeaksOnlyToAnOwnerThatItHasJoined(t *testing.T) {
 	r := newRig(t)
-	s := r.Jobs.Open(theJob, "a")
+	s := r.Jobs.Open(theJob, "a", true)
 	s.Say(&msg.Put{Proc: 1}, nil)
 	if len(r.step.Out) != 0 {
 		t.Fatalf("before the owner's greeting it sends %v", r.step.Out)
@@ -34,10 +33,18 @@ func TestAnExecutorSpeaksOnlyToAnOwnerThatItHasJoined(t *testing.T) {
 	r.answers("a", &msg.Owns{Job: theJob, Term: 1, Followers: []string{"c"}}, "") // the same owner
 }
 
-func TestALateSessionBeginsWithoutAnInventory(t *testing.T) {
+func TestAnOwnerGetsNumbersOnlyOnceItHasAskedForThem(t *testing.T) {
 	r := newRig(t)
-	r.OpenLate(theJob, "a", nil).Say(&msg.Put{Proc: 1}, nil)
-	r.answers("a", &msg.Owns{Job: theJob, Term: 1}, "Rejoin Numbered Put")
+	s := r.Jobs.Open(theJob, "a", false)
+	s.Say(&msg.Put{Proc: 1}, nil)
+	if len(r.step.Out) != 1 {
+		t.Fatalf("it sends %v, want the message alone", r.step.Out)
+	}
+	r.answers("a", &msg.Owns{Job: theJob, Term: 1, NoLog: true}, "Rejoin")
+	s.Say(&msg.Put{Proc: 1}, nil)
+	r.PeerDown("a")
+	r.PeerUp("a", false, false)
+	r.answers("a", &msg.Owns{Job: theJob, Term: 1, NoLog: true, Session: s.id}, "Rejoin Numbered Put Inventory")
 }
 
 func TestTheCountOfAnotherSessionSaysNothingOfThisOne(t *testing.T) {
@@ -110,14 +117,14 @@ func TestASessionCountsStoredObjectsWhileItHasNoOwner(t *testing.T) {
 func TestClosingAnEarlierSessionLeavesThePresentOne(t *testing.T) {
 	r, earlier := joinedSession(t)
 	earlier.Close()
-	r.Jobs.Open(theJob, "a")
+	r.Jobs.Open(theJob, "a", true)
 	earlier.Close()
 	r.answers("a", &msg.Owns{Job: theJob, Term: 1}, "Rejoin Inventory")
 }
 
 func TestAPeerThatOpensTheJobAnewHasLostWhatItHad(t *testing.T) {
 	r := newRig(t)
-	r.Start(theJob, job.New(theJob), r)
+	r.Start(theJob, r).StartLog(detachedJob())
 	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 7}, "")
 	r.wait(0, "")
 	r.answers("a", &msg.Rejoin{Job: theJob, Term: 1, Session: 8}, "")

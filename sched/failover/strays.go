@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // An owner sends tasks off without waiting for its log. So an earlier owner may have started tasks
@@ -13,9 +13,6 @@ import (
 
 // closeWait is how long the workers of a job may outlast its closing, to clean up.
 const closeWait = 2 * time.Second
-
-// Admitting reports whether a peer's session is not committed yet. Its bids have to wait, by Later.
-func (c *Copy) Admitting(peer string) bool { return c.Joined(peer) && !c.executors[peer].committed }
 
 // Later is Hold for something that may let tasks start.
 func (c *Copy) Later(do func()) {
@@ -31,15 +28,23 @@ func (c *Copy) Repeats(peer string) bool { return slices.Contains(c.unlisted, pe
 // MayHaveStrays reports whether some peer may run tasks of which it has not told this owner.
 func (c *Copy) MayHaveStrays() bool {
 	return c.f.step.Now.Before(c.closedBy) ||
-		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.verdicts[peer] != replica.Exited })
+		slices.ContainsFunc(c.unlisted, func(peer string) bool { return c.f.peers.Get(peer).State != msg.Left })
 }
 
 func (c *Copy) expectList(peer string) {
-	if c.Term() > 1 && !c.Repeats(peer) {
+	if c != nil && c.Term() > firstTerm && !c.Repeats(peer) {
 		c.unlisted = append(c.unlisted, peer)
 	}
 }
 
 func (c *Copy) listed(peer string) {
 	c.unlisted = slices.DeleteFunc(c.unlisted, func(p string) bool { return p == peer })
+}
+
+// closedAt notes that a peer does not have the job open.
+func (c *Copy) closedAt(peer string) {
+	if c != nil && c.Repeats(peer) {
+		c.listed(peer)
+		c.closedBy = c.f.step.Now.Add(closeWait)
+	}
 }

@@ -84,8 +84,13 @@ func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 
 func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
 	for _, id := range ids {
-		if r := w.results[id]; r.refs+refs > 0 {
-			w.results[id] = result{n: cmp.Or(r.n, n), refs: r.refs + refs}
+		r, known := w.results[id]
+		if !known {
+			r.n = n
+		}
+		r.refs += refs
+		if r.refs > 0 {
+			w.results[id] = r
 		} else {
 			delete(w.results, id)
 		}
@@ -115,11 +120,24 @@ func (w *waits) again(jobID raygo.JobID, proc raygo.ProcID, heard uint64) (out [
 		out = append(out, &msg.Awaits{Job: jobID, Proc: proc, Objects: part})
 	}
 	for _, q := range slices.SortedFunc(maps.Keys(w.questions), func(a, b question) int {
-		return cmp.Or(cmp.Compare(w.questions[a].n, w.questions[b].n), job.ByObjectID(a.object, b.object))
+		return cmp.Or(cmp.Compare(w.questions[a].n, w.questions[b].n), job.ByObjectID(a.object, b.object),
+			cmp.Compare(a.mode, b.mode), slices.Compare(a.stream[:], b.stream[:]), cmp.Compare(a.cancel, b.cancel))
 	}) {
 		if a := w.questions[q]; a.n <= heard {
 			out = append(out, a.again)
 		}
 	}
 	return out
+}
+
+// allHeard returns a copy for a new session, in which the owner has heard every question.
+func (w *waits) allHeard() *waits {
+	heard := newWaits()
+	for q, a := range w.questions {
+		heard.questions[q] = asked{again: a.again}
+	}
+	for id, r := range w.results {
+		heard.results[id] = result{refs: r.refs}
+	}
+	return heard
 }

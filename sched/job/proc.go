@@ -21,6 +21,9 @@ type Proc struct {
 // Holds counts the objects that the process has refs to.
 func (p *Proc) Holds() int { return p.refs.n }
 
+// HoldsOf counts the process's refs to one object.
+func (p *Proc) HoldsOf(id raygo.ObjectID) int32 { return p.refs.get(id) }
+
 // hold adds n holds on an object, or takes them away.
 func (p *Proc) hold(o *Object, n int32) {
 	p.refs.set(o.ID, p.refs.get(o.ID)+n)

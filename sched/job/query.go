@@ -71,16 +71,6 @@ func (s *State) GivenTo(peer string) (ts []*Task) {
 	return ts
 }
 
-// HasActorsAt reports whether a peer has a bundle, or an actor that is not a proxy.
-func (s *State) HasActorsAt(peer string) bool {
-	for _, a := range s.actors {
-		if a.Death == nil && a.life.At == peer && !a.Options().IsProxy() {
-			return true
-		}
-	}
-	return slices.Contains(s.bundlePeers(), peer)
-}
-
 // CopiesAt are the objects that a peer has a copy of, by ID.
 func (s *State) CopiesAt(peer string) []*Object {
 	return slices.SortedFunc(maps.Values(s.copiesAt[peer]), func(a, b *Object) int { return ByObjectID(a.ID, b.ID) })

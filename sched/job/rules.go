@@ -27,3 +27,6 @@ func RulesOf(snapshot []byte) uint64 {
 	}
 	return 1 + uint64(start.LaterRules)
 }
+
+// IsSnapshot reports whether encoded entries begin with Start, and so are a whole state.
+func IsSnapshot(entries []byte) bool { return len(entries) > 0 && entries[0] == 0 }

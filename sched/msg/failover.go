@@ -5,8 +5,8 @@ import (
 	"github.com/raygo/raygo/sched/replica"
 )
 
-// What is said about detached jobs, which outlive their owner, and about jobs with actors, which outlive a
-// link. Package failover has the protocol.
+// What is said so that a job outlives a link, and with a log its owner.
+// Package failover has the protocol.
 
 // Replica carries a message between two peers that keep a job's log.
 type Replica struct {
@@ -24,8 +24,11 @@ type Owns struct {
 	Heard     uint64      `cbor:"6,keyasint,omitempty"`
 
 	// NoLog says that the job ends with its owner. Without a Session, this invites the receiver to begin
-	// one. It needs FeatureRejoin.
+	// one.
 	NoLog bool `cbor:"7,keyasint,omitempty"`
+
+	// GoesOn says that a stalled owner still serves its program, so the receiver should keep the job open.
+	GoesOn bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Rejoin accepts an owner. Session is 0 if the sender does not have the job open.
@@ -58,8 +61,9 @@ type Inventory struct {
 
 // Numbered gives the number of the sender's next message.
 type Numbered struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
-	N   uint64      `cbor:"2,keyasint"`
+	Job    raygo.JobID `cbor:"1,keyasint"`
+	N      uint64      `cbor:"2,keyasint"`
+	Urgent bool        `cbor:"3,keyasint,omitempty"` // the sender keeps much, and needs Committed soon
 }
 
 // Committed says that a session's messages up to number N need never be said again.
@@ -93,23 +97,28 @@ type LogFound struct {
 	Short   bool // it may have lost its last records with the machine
 }
 
-// HandOver asks for a detached job to be given to one of its followers. JobDone follows if it was.
+// HandOver asks for a job to be given to one of its followers. JobMoved follows at a
+// transient peer, and JobDone at any other.
 type HandOver struct {
 	Job raygo.JobID
 	To  string
 }
 
-// Recover is a person's word that the unreachable peers with a job's log are gone for good.
-type Recover struct{ Job raygo.JobID }
+// Recover goes on with a job from this peer's copy of its log, since the other voters are gone for good.
+type Recover struct {
+	Job      raygo.JobID
+	Outdated bool // The job has gone on or ended elsewhere, so the copy is dropped instead.
+}
 
 // Stopping says that this peer is about to stop. Its logs stay as they are, whatever happens next.
 type Stopping struct{}
 
 // JobTook says that this peer owns a job from now on. From was its last owner.
 type JobTook struct {
-	Job  raygo.JobID
-	From string
-	Term uint32
+	Job    raygo.JobID
+	From   string
+	Handed bool // From is transient and in reach, so this is the usual course and no failure.
+	Term   uint32
 }
 
 // JobFollowed names the followers of a job that this peer owns, whenever they change.

@@ -182,6 +182,10 @@ type ProcJoined struct {
 // ProcLeft says that such a process ended.
 type ProcLeft struct {
 	Proc raygo.ProcID `cbor:"1,keyasint"`
+
+	// These say how the process has ended if it was the job's program: see ProgramEnded.
+	State  string `cbor:"2,keyasint,omitempty"`
+	Reason string `cbor:"3,keyasint,omitempty"`
 }
 
 // Holds tells an owner of copies that a peer has; Drops of copies that it has no

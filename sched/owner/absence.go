@@ -12,7 +12,10 @@ import (
 // holderPause is how often a process or a task looks whether the peer with its bytes is back.
 const holderPause = 500 * time.Millisecond
 
-// Absent says that a peer is out of reach and is waited for. The job keeps what it cannot have elsewhere,
+// Await says that the link to an executor has ended. No call leaves for it until its Inventory.
+func (o *Owner) Await(peer string) { o.absent[peer] = true }
+
+// Absent says that a peer is suspect and is waited for. The job keeps what it cannot have elsewhere,
 // until the peer's Inventory or Lose. It gives up the rest as Lose would.
 func (o *Owner) Absent(peer, reason string) {
 	o.absent[peer] = true
@@ -23,7 +26,9 @@ func (o *Owner) Absent(peer, reason string) {
 	}
 	why := raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is unreachable: %s", peer, reason)
 	for _, t := range o.State.GivenTo(peer) {
-		if t.At == peer && msg.Movable(&t.Class().Options) {
+		opts := &t.Class().Options
+		hasRetry := opts.MaxRetries < 0 || int(t.Crashes) < opts.MaxRetries
+		if t.At == peer && msg.Movable(opts) && hasRetry {
 			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: why})
 		}
 	}
@@ -36,7 +41,7 @@ func (o *Owner) IsAbsent(peer string) bool { return o.absent[peer] }
 // awaitsHolder reports whether the bytes of an object are only at peers that are waited for. Tries to fetch
 // them do not count meanwhile.
 func (o *Owner) awaitsHolder(obj *job.Object) (awaits bool) {
-	if obj == nil || obj.Bytes() == nil || o.State.Plain() {
+	if obj == nil || obj.Bytes() == nil {
 		return false
 	}
 	for _, holder := range obj.Bytes().Holders() {
@@ -66,23 +71,23 @@ func (o *Owner) excuses(obj *job.Object, denied []string, remade bool) bool {
 	if o.awaitsHolder(obj) {
 		return true
 	}
-	if obj == nil || obj.Bytes() == nil || o.State.Plain() {
+	if obj == nil || obj.Bytes() == nil {
 		return false
 	}
 	obj = obj.Bytes()
 	if obj.Lost() || slices.ContainsFunc(denied, obj.IsAt) || !remade && obj.CanBeMadeElsewhere() {
 		return false
 	}
-	id, now := obj.ID, o.g.step.Now
+	id, now, limit := obj.ID, o.g.step.Now, msg.GiveUpAfter(o.g.step.Grace)
 	if o.unfetched[id].IsZero() {
 		o.unfetched[id] = now
-		o.after(2*msg.MaxAbsence, func() { // the tries that count are over by then
+		o.after(2*limit, func() { // the tries that count are over by then
 			if o.unfetched[id].Equal(now) {
 				delete(o.unfetched, id)
 			}
 		})
 	}
-	return now.Sub(o.unfetched[id]) < msg.MaxAbsence
+	return now.Sub(o.unfetched[id]) < limit
 }
 
 // mayLackArgument reports whether the next try to fetch the task's arguments is likely to fail.

@@ -14,8 +14,8 @@ import (
 // A call of an actor runs at most once, and in its caller's order. Two rules keep that across a change of
 // owner and a broken link:
 //
-//   - In a job with a log, a call leaves only when its Give is committed. So the next owner knows of every
-//     call that may have run.
+//   - If the actor can outlive this owner, a call leaves only when its Give is committed. So the next owner
+//     knows of every call that may have run.
 //   - Calls leave for a peer that has rejoined only after its Inventory on the present link. So those that
 //     were lost on the way are back in their mailbox before a later one leaves.
 
@@ -168,7 +168,7 @@ func (a *actor) give() {
 	}
 	switch {
 	case len(d.tasks) == 0:
-	case o.log == nil:
+	case o.log == nil, o.log.Tied() && (!life.Lasts || a.state.Options().IsProxy()):
 		d.send()
 	default:
 		for _, t := range d.tasks {

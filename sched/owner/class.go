@@ -50,6 +50,7 @@ func (cl *Class) Submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooMany(haltAt), cl.refusal(r)
 	e.Class = msg.ClassID(cl.state.Number)
+	o.noteLasting(r)
 	o.Apply(e)
 	if e.Refused == nil && o.tooMany(haltAt) {
 		o.halt(r)
@@ -68,7 +69,7 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; "+
 			"the peer takes %d with %d of all jobs, and keeps room for others: "+
 			"wait for some results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
-	case g.draining && o.State.Task(r.Parent) == nil:
+	case g.draining && o.State.Task(r.Parent) == nil && (o.log == nil || o.peerOf(r.Proc) == g.cfg.Self):
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
 	return cl.dispatcher.Unschedulable()

@@ -113,9 +113,7 @@ func (g *Group) PeerDown(id string) {
 	for _, o := range g.owners {
 		delete(o.links, id)
 		o.Gangs.Lost(id)
-		if o.log != nil { // it loses the peer later, but need not wait for copies from there
-			o.copies.retry()
-		}
+		o.copies.retry() // It may lose the peer later, but need not wait for copies from there.
 	}
 }
 

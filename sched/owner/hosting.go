@@ -1,8 +1,10 @@
 package owner
 
 import (
+	"maps"
 	"time"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -34,6 +36,7 @@ func (o *Owner) resumeHosting() {
 func (o *Owner) abandoned() {
 	end := o.State.Program
 	o.g.step.Emit(&msg.JobHosts{Job: o.State.ID, State: end.State, Reason: end.Reason, Exit: end.Exit})
+	o.commitIf(true)
 	o.after(cleanupWait, func() {
 		for _, t := range o.State.Given() {
 			if !t.Lasts && t.Cancel != nil {
@@ -50,4 +53,25 @@ func (o *Owner) endIfVacant() {
 			o.g.host.Vacate(o.State.ID)
 		}
 	})
+}
+
+// commitIf has a lazy log commit now, if the change is one that the next owner needs.
+func (o *Owner) commitIf(lasts bool) {
+	if lasts && o.log != nil {
+		o.log.Hold(func() {})
+		o.after(0, o.copies.saves.judge)
+	}
+}
+
+// noteLasting marks a process at another peer that calls for a detached actor or for another job. It would
+// outlive the program, so its answers wait for the log even while the program's do not.
+func (o *Owner) noteLasting(r *msg.Submit) {
+	if o.log == nil || r.Proc == o.State.Driver || o.lasting[r.Proc] || o.peerOf(r.Proc) == o.g.cfg.Self {
+		return
+	}
+	if parent := o.State.Task(r.Parent); parent != nil && !parent.Lasts {
+		return
+	}
+	maps.DeleteFunc(o.lasting, func(id raygo.ProcID, _ bool) bool { return o.State.Proc(id) == nil })
+	o.lasting[r.Proc] = true
 }

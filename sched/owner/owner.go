@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// Log is where the entries of a detached job go. Other jobs have none, and wait for nothing.
+// Log is where the entries of a job go that can outlive its owner.
 type Log interface {
 	// Append takes an entry before it is applied. It must not keep e.
 	Append(e job.Entry)
@@ -21,6 +21,8 @@ type Log interface {
 	Hold(f func())
 	// Later is Hold for something after which the core has to schedule again.
 	Later(f func())
+	// Tied reports whether only the job's detached actors and groups would outlive this owner.
+	Tied() bool
 	// Serves reports whether a peer surely takes this one for the job's owner.
 	Serves(peer string) bool
 	// Repeats reports whether an earlier owner may have heard what a peer says now.
@@ -48,6 +50,7 @@ type Owner struct {
 	full  map[raygo.ProcID][]raygo.TaskID // the actors that a process is not to call
 	links map[string]uint64               // by peer: tells apart the links on which it has sent its Inventory
 
+	lasting   map[raygo.ProcID]bool        // processes elsewhere that outlive the program: see noteLasting
 	absent    map[string]bool              // peers that are waited for, and have not sent their Inventory since
 	unfetched map[raygo.ObjectID]time.Time // since when fetches of these have failed: see excuses
 
@@ -69,7 +72,7 @@ const maxResults = 1 << 12
 func (g *Group) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
-	o.unfetched = map[raygo.ObjectID]time.Time{}
+	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
 	o.copies = copies{o: o, g: g, asks: map[raygo.ObjectID]*asks{}}
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
@@ -160,10 +163,12 @@ func (o *Owner) act(result job.Result) {
 		o.task(r.Task).called()
 	case job.ActorChanged:
 		o.actor(r.Actor).changed()
+		o.commitIf(r.Actor.Options().KeepAlive)
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
 	case job.GroupChanged:
 		o.groupChanged(r.Group)
+		o.commitIf(!r.Group.Foreign() && r.Group.Detached())
 	case job.Unreserve:
 		gangHost{o}.Send(r.Peer, new(msg.Unreserve(r.Holding)))
 	case job.Abandoned:
@@ -192,15 +197,23 @@ func (o *Owner) act(result job.Result) {
 	}
 }
 
-// tell answers a process. What somebody has seen must never be taken back, so the answer waits until
-// the entries behind it are committed.
+// tell answers a process. What it has seen must never be taken back. So if it can outlive this owner, the
+// answer waits until the entries behind it are committed.
 func (o *Owner) tell(a msg.Answer) {
-	if peer := o.peerOf(a.Reader()); o.log == nil {
+	peer := o.peerOf(a.Reader())
+	if o.isTied() && !o.lasting[a.Reader()] {
 		o.g.host.Tell(peer, a)
-	} else {
-		o.log.Hold(func() { o.g.host.Tell(peer, a) })
+		return
 	}
+	o.log.Hold(func() {
+		if !o.ended { // Else the process asks the next owner.
+			o.g.host.Tell(peer, a)
+		}
+	})
 }
+
+// isTied reports whether the job's program would end with this owner.
+func (o *Owner) isTied() bool { return o.log == nil || o.log.Tied() }
 func (o *Owner) peerOf(id raygo.ProcID) string {
 	if p := o.State.Proc(id); p != nil && p.Peer != "" {
 		return p.Peer
@@ -211,12 +224,12 @@ func (o *Owner) peerOf(id raygo.ProcID) string {
 // free deletes bytes. That cannot be taken back either, and the peer may have them anew by the time
 // the entry is committed.
 func (o *Owner) free(f job.Free) {
-	if o.log == nil {
+	if o.isTied() {
 		o.g.host.Free(f.Peer, f.Object)
 		return
 	}
 	o.log.Hold(func() {
-		if obj := o.State.Object(f.Object); obj == nil || !obj.IsAt(f.Peer) {
+		if obj := o.State.Object(f.Object); !o.ended && (obj == nil || !obj.IsAt(f.Peer)) {
 			o.g.host.Free(f.Peer, f.Object)
 		}
 	})
@@ -279,6 +292,9 @@ func (o *Owner) Lose(peer, reason string) {
 	if slices.Contains(o.State.Peers(), peer) {
 		o.Apply(&job.PeerLost{Peer: peer, Reason: reason})
 	}
+	if s := o.State; s.DriverLeft && !s.Detached && s.Program == nil {
+		o.Apply(&job.ProgramEnded{State: "FAILED", Reason: "the peer of its driver is gone: " + reason})
+	}
 	o.copies.retry()
 }
 
@@ -330,7 +346,13 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		o.task(t).over(r)
 	}
 	stopping = o.openCancels()
+	o.Close()
+	return stopping
+}
 
+// Close throws the owner away, and leaves the job as it is for the next one.
+func (o *Owner) Close() {
+	g, s := o.g, o.State
 	for cl := range o.classes {
 		cl.dispatcher.Close()
 	}
@@ -339,7 +361,6 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	g.owners = slices.DeleteFunc(g.owners, func(other *Owner) bool { return other == o })
 	g.step.Sweep()
 	o.weigh()
-	return stopping
 }
 
 func (o *Owner) openCancels() (answers []msg.Cancelled) {

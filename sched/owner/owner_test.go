@@ -28,6 +28,7 @@ type bench struct {
 
 func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e) }
 func (b *bench) Hold(f func())                    { b.held = append(b.held, f) }
+func (b *bench) Tied() bool                       { return false }
 func (b *bench) Repeats(string) bool              { return false }
 func (b *bench) MayHaveStrays() bool              { return false }
 func (b *bench) Serves(string) bool               { return true }

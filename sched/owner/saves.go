@@ -152,7 +152,7 @@ func (s *saves) look(obj *job.Object) {
 		delete(s.precious, obj.ID)
 		delete(s.unjudged, obj.ID)
 	case s.precious[obj.ID]:
-	case obj.Put:
+	case obj.Put && s.o.allLasts():
 		s.add(obj)
 	default:
 		s.unjudged[obj.ID] = true
@@ -172,6 +172,9 @@ func (s *saves) judgeLater() {
 
 // judge finds the results that are irreplaceable.
 func (s *saves) judge() {
+	if s.precious == nil || !s.o.State.Detached && s.o.State.KeptAlive() == 0 {
+		return
+	}
 	state := s.o.State
 	if s.judgeAll {
 		for obj := range state.Objects {
@@ -183,10 +186,20 @@ func (s *saves) judge() {
 	ids := slices.SortedFunc(maps.Keys(s.unjudged), job.ByObjectID)
 	s.judgeAll = false
 	clear(s.unjudged)
+	var lasts func(*job.Object) bool
 	for _, id := range ids {
 		obj := state.Object(id)
-		if obj != nil && obj.HasBytes() && !obj.Lost() && !s.precious[id] && obj.Irreplaceable() {
+		if obj == nil || !obj.HasBytes() || obj.Lost() || s.precious[id] || !obj.Irreplaceable() {
+			continue
+		}
+		if lasts == nil {
+			lasts = s.o.lastingObjects()
+		}
+		if lasts(obj) {
 			s.add(obj)
+		} else { // It may yet be passed to a detached actor.
+			s.unjudged[id] = true
+			s.judgeLater()
 		}
 	}
 }

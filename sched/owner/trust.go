@@ -11,10 +11,10 @@ import (
 // An executor that takes a task and never speaks of it again would hang it. So owners ask now and then
 // which tasks a peer has. Links keep order: a task that was sent before the question, and is neither
 // reported nor in the answer, is lost.
-const (
-	RollEvery = 5 * time.Second  // tasks that are elsewhere for longer are asked about
-	RollWait  = 30 * time.Second // a peer that does not answer for so long loses them
-)
+// A peer that does not answer within the grace period loses them all.
+
+// RollEvery is how long a task is elsewhere before it is asked about.
+const RollEvery = 5 * time.Second
 
 // A peer that loses what it has just made would have it made again for ever. After MaxDenied objects
 // within deniedIn it gets no more tasks.
@@ -48,11 +48,11 @@ func (g *Group) callRoll() {
 			g.rolls++
 			p.roll, p.rollAt, p.rollWaited = g.rolls, now, RollEvery
 			g.send(p.id, &msg.RollCall{Number: p.roll})
-		case p.rollWaited < RollWait:
+		case p.rollWaited < g.step.Grace:
 			p.rollWaited += RollEvery
 		default:
 			p.overdue = p.roll
-			g.endRoll(p, nil, fmt.Sprintf("peer %s has not reported on its tasks for %s", p.id, RollWait))
+			g.endRoll(p, nil, fmt.Sprintf("peer %s has not reported on its tasks for %s", p.id, g.step.Grace))
 		}
 	}
 }

@@ -17,6 +17,3 @@ func spreadIdleActors(o *raygo.Options) {
 		o.Strategy.Kind = raygo.StrategySpread
 	}
 }
-
-// PreferActors does nothing, since every peer knows actors. It goes with its last caller.
-func (cl *Class) PreferActors() {}

@@ -63,6 +63,7 @@ type Class struct {
 	function  string
 	opts      raygo.Options
 	builds    []string // platforms that the program runs on; none means all
+	silent    []string // peers that could run it when they lost their links
 	inherited bool     // the job began at another peer
 	closed    bool
 

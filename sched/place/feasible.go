@@ -30,7 +30,8 @@ func (cl *Class) homeRefuses() (why string, never bool) {
 // affineToNobody reports whether the class can run on one peer only, and that is not there.
 func (cl *Class) affineToNobody() bool {
 	s := &cl.opts.Strategy
-	return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil
+	return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil &&
+		!cl.pl.awaits(s.Peer)
 }
 
 // affineToUnfit reports whether the class can run on one peer only, and that can never hold a task of it.

@@ -213,6 +213,8 @@ func TestTheOwnerGetsBackWhatCannotRun(t *testing.T) {
 	r.bid("b", 0, 1)
 	r.expect("rebuilt -", "")
 	r.pl.PeerDown("b")
+	r.expect("rebuilt -", "")
+	r.pl.PeerGone("b")
 	r.expect("rebuilt failed", "")
 }
 

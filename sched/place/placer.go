@@ -14,6 +14,9 @@ import (
 
 // Placer is the state machine. It is not safe for concurrent use.
 type Placer struct {
+	// Awaited reports whether a peer without a link may still come back. If it is nil, none does.
+	Awaited func(peer string) bool
+
 	cfg       msg.Config
 	step      *msg.Step
 	ranking   *rank.Queue
@@ -113,9 +116,23 @@ func (pl *Placer) PeerDown(id string) {
 	}
 	delete(pl.peers, id)
 	pl.peerOrder = slices.DeleteFunc(pl.peerOrder, func(q *peer) bool { return q == p })
+	for _, cl := range pl.classes {
+		cl.awaitHealthy(p)
+	}
 	pl.topologyChanged()
 	for _, cl := range slices.Clone(pl.classes) {
 		cl.dropTarget(p)
+	}
+}
+
+func (pl *Placer) awaits(peer string) bool {
+	return pl.peers[peer] == nil && pl.Awaited != nil && pl.Awaited(peer)
+}
+
+// PeerGone says that a peer without a link is no longer waited for.
+func (pl *Placer) PeerGone(id string) {
+	for _, cl := range slices.Clone(pl.classes) {
+		cl.reviewRefusals()
 		if cl.affineToNobody() {
 			cl.failAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
 		}

@@ -15,7 +15,6 @@ import (
 const (
 	pauseFirst  = 2 * time.Second  // a peer that has refused a task gets none of its class for so long
 	pauseMost   = 30 * time.Second // the pause doubles with each further refusal, up to this
-	returnWait  = 10 * time.Second // for the last healthy peer to come back, if its link breaks
 	reasonsMost = 5                // different reasons in one message
 )
 
@@ -33,8 +32,6 @@ type refusal struct {
 
 	// avoided is true while paused, unless that would leave the class no peer at all.
 	avoided bool
-	// awaitOthers is the time until which it is avoided even then: see returnWait.
-	awaitOthers time.Time
 }
 
 // Refusal is a peer's report that it lacks something which a task needs, and which others may have.
@@ -121,24 +118,20 @@ func (cl *Class) reviewRefusals() {
 	}
 	pl := cl.pl
 	maps.DeleteFunc(cl.refusals, func(p *peer, _ *refusal) bool { return pl.peerOrSelf(p.id) != p })
-	hadHealthyPeer := !cl.awaitsReturn() && !cl.anyRefusal(func(r *refusal) bool { return r.paused && !r.avoided })
-	if hadHealthyPeer && !cl.avoid(func(*refusal) bool { return true }) {
-		for _, p := range cl.refusers() {
-			cl.refusals[p].awaitOthers = pl.step.Now.Add(returnWait)
-		}
-		pl.step.AfterIf(returnWait, func() bool { return !cl.closed }, cl.chooseAvoided)
-	}
 	cl.chooseAvoided()
 }
 
-func (cl *Class) anyRefusal(is func(*refusal) bool) bool {
-	return slices.ContainsFunc(cl.refusers(), func(p *peer) bool { return is(cl.refusals[p]) })
+// awaitHealthy notes that a peer has lost its link. If it had not refused the class, its tasks wait for it
+// rather than fail at the others.
+func (cl *Class) awaitHealthy(p *peer) {
+	cl.silent = slices.DeleteFunc(cl.silent, func(id string) bool { return id == p.id || !cl.pl.awaits(id) })
+	if cl.refusals[p] == nil && p.fits(&cl.opts) {
+		cl.silent = append(cl.silent, p.id)
+	}
 }
 
-// awaitsReturn reports whether the last peer that had not refused has just gone, and may come back.
-func (cl *Class) awaitsReturn() bool {
-	return cl.anyRefusal(func(r *refusal) bool { return cl.pl.step.Now.Before(r.awaitOthers) })
-}
+// awaitsReturn reports whether a peer that had not refused is silent, and may come back.
+func (cl *Class) awaitsReturn() bool { return slices.ContainsFunc(cl.silent, cl.pl.awaits) }
 
 // chooseAvoided avoids the peers whose pause has not run out. If that would leave none, it avoids only
 // those without a worker, or else nobody. Each task then goes to a peer that runs it or tells it why not.

@@ -108,13 +108,16 @@ func TestWhenAllRefuseThoseWithAWorkerAreTried(t *testing.T) {
 func TestTheLastHealthyPeerIsWaitedFor(t *testing.T) {
 	r := waiting(t)
 	r.refuse(noPython, "self", "a")
+	r.pl.Awaited = func(string) bool { return true }
 	r.pl.PeerDown("b")
 	r.avoided(0, "a self")
-	r.pass(returnWait - ms)
+	r.pass(time.Minute)
 	if !r.refuse(noPython, "self", "a") {
 		t.Fatal("the task fails while b may still come back")
 	}
-	r.avoided(ms, "")
+	r.pl.Awaited = nil
+	r.pl.PeerGone("b")
+	r.avoided(0, "")
 }
 
 func TestAMessageHasOnlySomeReasons(t *testing.T) {

@@ -115,8 +115,6 @@ func (p *peer) Lead()                     {}
 func (p *peer) Resign()                   {}
 func (p *peer) MembersChanged()           {}
 
-func (*peer) Patience(string) time.Duration { return 0 }
-
 func (p *peer) Candidates() (names []string) {
 	for _, q := range p.peers {
 		if q != p && p.health[q.name] == Up {
@@ -166,6 +164,9 @@ func (p *peer) Write(r *Record) bool {
 }
 
 func (p *peer) sees(q *peer, h Health) {
+	if h == Dead { // A silent peer is suspect before it is given up.
+		p.sees(q, Suspect)
+	}
 	if p.health[q.name] = h; h >= Down {
 		p.links[q.name]++
 	}

@@ -13,7 +13,7 @@
 // # No heartbeats
 //
 // Peers already watch their links, so a log at rest sends nothing and sets no timer. A follower
-// stands for election when its leader is reported dead or stays out of reach. It ignores candidates
+// stands for election when its leader is given up. It ignores candidates
 // while it has a link to its leader. Raft draws election timeouts from a source that no seed
 // controls. We never tick a follower, so they have no effect, and the same calls always give the
 // same results.
@@ -24,9 +24,9 @@
 // makes them voters when they have it. It removes members that die or leave. Each member has a
 // number that is never used again, so a peer that lost its disk cannot vote twice.
 //
-// Two voters have no majority without each other. There the survivor goes on only when the other's
-// process has certainly ended: it said goodbye, or its next run says that it has no log. Their logs
-// must also have agreed since the survivor started. That stops a peer that comes back with an old log.
+// Two voters have no majority without each other. There the leader goes on alone when its follower
+// is silent. The follower does only when the leader's process has certainly ended, and only if their
+// logs have agreed since they were last apart. That stops a peer that comes back with an old log.
 //
 // A member that may have lost writes with its machine does not vote as if it had them (doubt.go).
 //

@@ -20,7 +20,6 @@ type group struct {
 	forced   bool            // see Force
 
 	review     bool // something about the members has changed
-	reviewAt   time.Time
 	lastLeader uint64
 	standAt    time.Time // for election
 	stood      int       // times without finding a leader
@@ -40,8 +39,26 @@ func (l *Log) Leader() string {
 
 // CanCommit reports whether this peer owns the job, reaches a majority, and is not handing over.
 func (l *Log) CanCommit() bool {
-	return l.term != 0 && l.reachesMajority() && l.node.BasicStatus().LeadTransferee == raft.None
+	return l.term != 0 && l.reachesMajority() && !l.HandsOver()
 }
+
+// HandsOver reports whether this peer waits for another to take the lead.
+func (l *Log) HandsOver() bool { return l.node.BasicStatus().LeadTransferee != raft.None }
+
+// CanHandOver reports whether a peer is a voter in reach that could take the lead now.
+func (l *Log) CanHandOver(peer string) bool {
+	takes := func(m Member) bool { return m.Peer == peer && m.Voter && m.ID != l.id && l.health(m.ID) < Down }
+	return l.CanCommit() && !l.ending && !l.ended && l.count(takes) > 0
+}
+
+// Position says where this copy of the log ends.
+func (l *Log) Position() (term, index uint64) {
+	end := l.end()
+	return end.term, end.index
+}
+
+// Dismiss closes a copy that the job has left behind.
+func (l *Log) Dismiss() { l.guarded(func() { l.close(ErrDismissed) }) }
 
 // HandOver asks a voter to take the lead. If it has not after three seconds, this peer goes on.
 func (l *Log) HandOver(peer string) {
@@ -104,17 +121,11 @@ func (l *Log) health(id uint64) Health {
 	case c == nil || c.lost || c.givenUp:
 		return Exited
 	}
-	h := l.host.Health(c.peer)
-	if h == Down && !c.downSince.IsZero() && l.due(l.deadAt(c)) {
-		return Dead
-	}
-	return h
+	return l.host.Health(c.peer)
 }
 
-// deadAt is when a member that is down counts as dead.
-func (l *Log) deadAt(c *contact) time.Time {
-	return c.downSince.Add(max(patience, l.host.Patience(c.peer)))
-}
+// isSilent reports whether a member is out of reach and is waited for.
+func (l *Log) isSilent(id uint64) bool { return l.health(id) == Down || l.health(id) == Suspect }
 
 // count counts the members that f is true of.
 func (g *group) count(f func(Member) bool) (n int) {
@@ -142,19 +153,9 @@ func (l *Log) reviewGroup() {
 		clear(l.refused)
 		l.retryAt = time.Time{}
 	} else if len(l.refused) > 0 && l.retryAt.IsZero() {
-		l.retryAt = l.now.Add(patience)
+		l.retryAt = l.now.Add(inviteAgain)
 	}
-	l.review, l.reviewAt = false, l.retryAt
-	for _, m := range l.members {
-		if c := l.contacts[m.ID]; l.health(m.ID) == Down {
-			if c.downSince.IsZero() {
-				c.downSince = l.now
-			}
-			if at := l.deadAt(c); l.reviewAt.IsZero() || at.Before(l.reviewAt) {
-				l.reviewAt = at
-			}
-		}
-	}
+	l.review = false
 	l.forgetLostLeader()
 	alone := l.standIn()
 	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost })
@@ -187,7 +188,7 @@ func (l *Log) forgetLostLeader() {
 // which keeps votes from splitting without any chance involved.
 func (l *Log) stand() {
 	others := l.count(func(m Member) bool { return m.ID != l.id && l.health(m.ID) < Down })
-	if l.health(l.lastLeader) == Down || others == 0 && !l.reachesMajority() {
+	if l.isSilent(l.lastLeader) || others == 0 && !l.reachesMajority() {
 		l.standAt = time.Time{} // the leader may be right back, or there is nobody to ask
 		return
 	}
@@ -226,7 +227,8 @@ func (l *Log) tick() {
 }
 
 // repair proposes the next change toward three healthy voters. The dead go first, since they count
-// against the majority. Those who leave go last, when others have their copies.
+// against the majority. So does a suspect, if another peer can take its place. Those who leave go last,
+// when others have their copies.
 func (l *Log) repair() {
 	progress := l.node.Status().Progress
 	change := func(kind pb.ConfChangeType, among []Member, f func(Member) bool) bool {
@@ -248,16 +250,18 @@ func (l *Log) repair() {
 		return !l.refused[c.Peer] && l.count(func(m Member) bool { return m.Peer == c.Peer }) == 0
 	}
 	var candidates []Member
-	if len(l.members)-l.count(leaves) < copies {
+	suspect := func(m Member) bool { return l.health(m.ID) == Suspect }
+	if len(l.members)-l.count(leaves)-l.count(suspect) < copies {
 		for _, peer := range l.host.Candidates() {
 			candidates = append(candidates, Member{ID: l.lastID + 1, Peer: peer})
 		}
 	}
 	switch {
 	case change(pb.ConfChangeRemoveNode, l.members, dead):
+	case slices.ContainsFunc(candidates, fresh) && change(pb.ConfChangeRemoveNode, l.members, suspect):
 	case change(pb.ConfChangeAddLearnerNode, candidates, fresh):
 	case change(pb.ConfChangeAddNode, l.members, caughtUp):
-	case l.count(func(m Member) bool { return !m.Voter || l.health(m.ID) == Down }) == 0:
+	case l.count(func(m Member) bool { return !m.Voter || l.isSilent(m.ID) }) == 0:
 		l.formBy = time.Time{}
 		change(pb.ConfChangeRemoveNode, l.members, leaves)
 	}
@@ -293,7 +297,9 @@ func (l *Log) changeMembers(e *pb.Entry) {
 // standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
 // until that one is removed, and reports whether it does so.
 //
-// This is safe because two voters decide nothing without each other: the survivor has every
+// The leader does so when its follower is suspect, and the follower only when the leader's process has
+// certainly ended, so never both at once. This is safe because two
+// voters decide nothing without each other: the survivor has every
 // committed entry. That holds only up to the next change of members, so standIn commits that change
 // first and then looks again. If the change removes this peer, the other may have gone on alone, or
 // may come back and need this vote. Then this peer keeps its log and waits.
@@ -302,7 +308,8 @@ func (l *Log) standIn() bool {
 	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.doubt
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
-		if m.Voter && (pair && c.agreed && l.health(m.ID) == Exited || l.forced && c.givenUp) {
+		survives := c.agreed && l.health(m.ID) == Exited || c.follows && l.health(m.ID) >= Suspect
+		if m.Voter && (pair && survives || l.forced && c.givenUp) {
 			gone = append(gone, m.ID)
 		}
 	}
@@ -363,3 +370,17 @@ func (l *Log) stepAs(id uint64, m Message) {
 	m.From, m.To = id, l.id
 	l.step(m.raft())
 }
+
+// noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one.
+func (l *Log) noteOtherLeader() {
+	s := l.node.BasicStatus()
+	isOther := func(id uint64) bool { return id != raft.None && id != l.id }
+	if isOther(s.Lead) || isOther(s.GetVote()) {
+		for _, m := range l.members {
+			l.contacts[m.ID].follows = false
+		}
+	}
+}
+
+// Review says that the candidates have changed, or which members leave.
+func (l *Log) Review() { l.review = true }

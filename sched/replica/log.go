@@ -23,7 +23,7 @@ const (
 	tickEvery    = 500 * time.Millisecond // a leader prods followers that are behind
 	standStep    = 200 * time.Millisecond // between the candidacies of two followers
 	formWait     = 5 * time.Second        // a new job's answers wait so long for its first followers
-	patience     = 10 * time.Second       // a peer out of reach for so long counts as dead
+	inviteAgain  = 10 * time.Second       // a peer that turned an invitation down is left alone so long
 )
 
 // Why a log closes, other than by damage.
@@ -40,7 +40,8 @@ const (
 	Up      Health = iota // there is a link
 	Leaving               // there is a link, and the peer drains
 	Down                  // there is no link
-	Dead                  // it is taken for dead, but may be frozen or cut off
+	Suspect               // there has been none for some seconds: a leader may do without it
+	Dead                  // it is given up, but may be frozen or cut off
 	Exited                // its process has certainly ended
 )
 
@@ -49,8 +50,6 @@ const (
 type Host interface {
 	// Health reports on a peer. Call PeerChanged when the answer changes.
 	Health(peer string) Health
-	// Patience is how long a peer may be Down before it counts as Dead. Less than ten seconds has no effect.
-	Patience(peer string) time.Duration
 	// Candidates lists the peers that could follow, best first.
 	Candidates() []string
 	// Send sends a message. Messages stay in order, and are lost only with their link.
@@ -107,14 +106,20 @@ type owner struct {
 	marks    map[string]Mark // that moved during Batch
 	held     []func()        // until Batch is committed
 	flights  []flight
-	pending  int // bytes in flights
-	ending   bool
+	pending  int       // bytes in flights
+	ending   bool      // the end of the log is to be proposed
+	ended    bool      // it has been
 	changeAt uint64    // index of the last change of members
 	draft    *Snapshot // taken ahead of the commit
 	formBy   time.Time // set while a new job waits for its first followers
 	batchAt  time.Time
 	tickAt   time.Time
 	news     news
+
+	awaited    bool // somebody waits for Batch to be committed
+	lazy       bool // see lazy.go
+	skipping   bool // Batch lacks entries, so the whole state takes its place
+	stateBytes int  // the size of the last such state
 }
 
 // flight is a batch that is proposed and not yet committed.
@@ -198,7 +203,7 @@ func (l *Log) Term() uint64 { return l.term }
 
 // Hold calls release once all entries so far are committed. Calls keep their order. Even without
 // new entries it takes a round trip, which proves that there was no newer owner.
-func (l *Log) Hold(release func()) { l.held = append(l.held, release) }
+func (l *Log) Hold(release func()) { l.held, l.awaited = append(l.held, release), true }
 
 // End ends the job. Every member's log closes with ErrEnded once that is committed.
 func (l *Log) End() { l.ending = true }
@@ -211,7 +216,7 @@ func (l *Log) Next() (next time.Time) {
 	if l.err != nil || l.writing != nil {
 		return next
 	}
-	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.standAt, l.reviewAt} {
+	for _, t := range [...]time.Time{l.batchAt, l.formBy, l.tickAt, l.news.due, l.standAt, l.retryAt} {
 		if t.After(l.now) && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
@@ -227,7 +232,7 @@ func (l *Log) Run(now time.Time) {
 			l.Depose(l.term + 1)
 		}
 		for l.drain() {
-			if l.review || l.due(l.reviewAt) || l.due(l.standAt) || l.due(l.tickAt) {
+			if l.review || l.due(l.retryAt) || l.due(l.standAt) || l.due(l.tickAt) {
 				l.reviewGroup()
 			}
 			for len(l.news.messages) > 0 && l.due(l.news.due) {
@@ -252,14 +257,14 @@ func (l *Log) propose() {
 		l.formBy = time.Time{}
 	}
 	size := l.batchSize()
-	if l.term == 0 || size == 0 && !l.ending || !l.formBy.IsZero() {
+	if l.term == 0 || size == 0 && !l.skipping && !l.ending || !l.formBy.IsZero() {
 		return
 	}
 	if l.batchAt.IsZero() {
-		l.batchAt = l.now.Add(batchDelay)
+		l.batchAt = l.now.Add(l.delay())
 	}
-	wanted := len(l.held) > 0 || l.due(l.batchAt)
-	if wanted && len(l.flights) == 0 || size >= batchBytes || l.ending {
+	wanted := l.awaited || l.due(l.batchAt)
+	if wanted && len(l.flights) == 0 || size >= batchBytes && !l.lazy || l.ending {
 		l.flush()
 	}
 }
@@ -268,6 +273,10 @@ func (l *Log) propose() {
 func (l *Log) flush() bool {
 	if l.node.BasicStatus().LeadTransferee != raft.None {
 		return false
+	}
+	if l.skipping {
+		l.Batch, l.skipping = l.host.Snapshot(), false
+		l.stateBytes = len(l.Batch)
 	}
 	size, data := l.batchSize(), seal(l.Batch, l.marks)
 	for ; len(data) > pieceBytes+lengthSize; data = data[pieceBytes:] {
@@ -279,14 +288,14 @@ func (l *Log) flush() bool {
 	l.pending += size
 	f := flight{bytes: size}
 	if l.formBy.IsZero() {
-		f.held, l.held = l.held, nil
+		f.held, l.held, l.awaited = l.held, nil, false
 	}
 	l.flights = append(l.flights, f)
 	l.Batch, l.batchAt = l.Batch[:0], time.Time{} // raft has made a copy
 	clear(l.marks)
 	if l.ending {
 		must(l.node.Propose([]byte(endOfLog)))
-		l.last, l.ending = l.last+1, false
+		l.last, l.ending, l.ended = l.last+1, false, true
 	}
 	return true
 }
@@ -380,6 +389,7 @@ func (l *Log) apply(batch []byte) {
 func (l *Log) step(m *pb.Message) {
 	led := l.leader() == l.id
 	inRaft(func() { _ = l.node.Step(m) }) // raft refuses answers of former members, which is right
+	l.noteOtherLeader()
 	if !led || l.leader() == l.id {
 		return
 	}

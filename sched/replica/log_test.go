@@ -55,12 +55,46 @@ func TestBrokenLinksDoNotMoveTheJob(t *testing.T) {
 	}
 }
 
-func TestOneOfTwoNeedsCertainty(t *testing.T) {
+func TestOfTwoThatAreApartOnlyTheLeaderGoesOn(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	leader := c.mustWork()
+	leader.link(Dead)
+	if c.mustWork() != leader || c.peers[1].owns() {
+		t.Fatal("the follower goes on")
+	}
+	leader.kill()
+	c.mustWait() // the follower's log is old
+	leader.restart()
+	c.mustWork()
+	c.mustRest(2)
+}
+
+func TestAJobThatEndedWithoutItsOnlyFollowerStaysEnded(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	leader := c.mustWork()
+	leader.link(Suspect)
+	c.mustWork().log.End()
+	leader.turn()
+	c.run(time.Second)
+	leader.link(Up)
+	c.mustRest(0)
+}
+
+func TestASuspectLeaderIsNotReplaced(t *testing.T) {
+	c := newCluster(t, 3, 0)
+	leader := c.mustWork()
+	leader.link(Suspect)
+	c.mustWait()
+	leader.link(Up)
+	if c.mustWork() != leader || leader.log.Term() != 1 {
+		t.Fatal("there was an election")
+	}
+}
+
+func TestOneOfTwoGoesOnWhenTheOtherHasExited(t *testing.T) {
 	for i := range 2 {
 		c := newCluster(t, 2, 0)
 		first, second := c.peers[i], c.peers[1-i]
-		first.link(Dead)
-		c.mustWait()
 		first.kill()
 		c.mustWork()
 		second.kill()
@@ -174,7 +208,7 @@ func faults(t *testing.T, seed uint64) uint64 {
 		case n == 1:
 			p.link(Dead)
 		case n <= 3:
-			p.link(Down+Health(n-2), q)
+			p.link(Down+Health(c.rng.IntN(3)), q)
 		case n == 4 && p.owns():
 			p.log.HandOver(q.name)
 		default:

@@ -14,8 +14,9 @@ const maxContacts = 64
 // contact is what this peer knows about another member. None of it is in the log.
 type contact struct {
 	peer        string
-	downSince   time.Time
-	agreed      bool     // since this peer started, it has led the member or caught up with its term
+	was         Health   // at the last PeerChanged
+	follows     bool     // it has accepted this peer as its leader, and this peer has accepted no other since
+	agreed      bool     // it has led this peer or been led by it, and cannot have gone on alone since
 	lost        bool     // it says that it does not have the log
 	givenUp     bool     // this peer has answered in its name, and never speaks to it again
 	end         position // of its log, as it last said; zero if it has not
@@ -157,6 +158,7 @@ func (l *Log) receiveRaft(m *Message) {
 			return
 		}
 		c.agreed = c.agreed || l.leader() == l.id && m.Term == l.hard.GetTerm()
+		c.follows = c.follows || l.leader() == l.id && m.Term == l.hard.GetTerm()
 		l.review = l.review || !l.isVoter(m.From)
 	case pb.MsgPreVote:
 		if lead := l.leader(); lead == m.From {
@@ -197,7 +199,8 @@ func (l *Log) PeerChanged(peer string) {
 		return
 	}
 	l.review = true
-	down := l.host.Health(peer) >= Down
+	health := l.host.Health(peer)
+	down := health >= Down
 	if down {
 		l.forgetLostLeader()
 	}
@@ -207,13 +210,18 @@ func (l *Log) PeerChanged(peer string) {
 		}
 		c := l.contacts[m.ID]
 		l.standAt, l.stood = time.Time{}, 0
-		if down || !c.downSince.IsZero() { // what was on its way is lost
+		if down || c.was >= Down { // what was on its way is lost
 			c.sending = nil
 			l.node.ReportSnapshot(m.ID, raft.SnapshotFailure)
 			l.node.ReportUnreachable(m.ID)
 		}
 		if !down {
-			c.downSince, l.tickAt = time.Time{}, l.now
+			l.tickAt = l.now
 		}
+		ranOn := !down && c.was >= Down && c.was != Exited
+		if health == Suspect || ranOn { // if it led, it may have gone on alone
+			c.agreed = false
+		}
+		c.was = health
 	}
 }

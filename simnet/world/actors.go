@@ -23,7 +23,6 @@ func Actors(seed uint64, o Options) *World {
 		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 4 * raygo.Unit}})
 	}
 	w := New(d.cfg)
-	w.outlives = true
 	s := &service{w: w, harmless: seed%4 < 2, callers: map[*Peer]*actorCaller{}}
 	w.service = s
 
@@ -223,7 +222,7 @@ func (d *plan) endDuringFault(s *service) {
 		w.lastFault = w.now + lasts
 	case 1:
 		w.Crash(j.owner, true)
-		w.lastFault = w.now + msg.MaxAbsence
+		w.lastFault = w.now + msg.GiveUpAfter(msg.DefaultGrace)
 	case 2:
 		w.Crash(j.owner, false)
 	}

@@ -15,7 +15,6 @@ func (d *plan) depart(w *World) {
 	if rng.IntN(2) > 0 {
 		return
 	}
-	w.outlives = true
 	at := time.Second + time.Duration(rng.Int64N(int64(time.Second)))
 	gone := time.Duration(100+rng.IntN(900)) * time.Millisecond
 	j := w.Start(rng.IntN(len(w.peers)), at, departing(rng))

@@ -25,7 +25,6 @@ func Failover(seed uint64, o Options) *World {
 		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 2 * raygo.Unit}})
 	}
 	w := New(d.cfg)
-	w.outlives = true
 	g := departing(d.rng)
 	for i := 0; i < 10; i += 3 {
 		g.Tasks[i].Children = []int{len(g.Tasks)}

@@ -203,9 +203,7 @@ func (w *World) learn(s *session, side int) {
 	s.down[side] = true
 	if s.up[side] {
 		p.step(&msg.PeerDown{Peer: other.Name, Reason: s.why})
-		if w.outlives {
-			p.judge(other)
-		}
+		p.judge(other)
 	}
 	w.endKnows(s, side)
 }

@@ -73,7 +73,6 @@ type World struct {
 	strikes []strike // that are still to come
 
 	faulty    bool // something has failed on purpose
-	outlives  bool // some job outlives its owner, so cores get PeerDead
 	hides     bool // a peer denies having bytes that it has: they may be lost for good
 	lastFault time.Duration
 	laws      laws

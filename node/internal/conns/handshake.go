@@ -77,10 +77,7 @@ func (p *Proc) serveDriver() {
 		}
 		t.Loop.Step(&msg.ProcGone{Proc: p.id})
 	})
-	t.Loop.Turn(func() {
-		p.job.Detach(p)
-		t.Detached.DriverLeft(p.job)
-	})
+	t.Loop.Turn(func() { p.job.Detach(p) })
 }
 
 // greet reads the Hello.

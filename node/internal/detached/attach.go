@@ -47,6 +47,8 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 	k.Loop.Turn(func() {
 		j := k.Jobs.Get(id)
 		switch {
+		case q.CopyOnly:
+			a, err = k.describeCopy(id, asker)
 		case j == nil || j.Left() || j.Owner() != "":
 			a, err = k.whatOf(id, asker)
 		case !j.Detached && !q.Actors:
@@ -274,9 +276,6 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 			return nil
 		case remotes.FailedWith(err, raygo.CodeRefused, raygo.CodeNotYours):
 			return err
-		case remotes.FailedWith(err, raygo.CodeJobEnded) && k.Mesh.FeaturesOf(p) == 0:
-			// The first release also says so of a job that has only left it.
-			s.add(p, &wire.ShowAnswer{Last: err.Error()}, nil)
 		case err == nil || remotes.FailedWith(err, raygo.CodeJobEnded):
 			s.add(p, &a, err)
 		case k.Mesh.RoleOf(p) == member.RolePeer:

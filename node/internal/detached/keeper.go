@@ -36,7 +36,8 @@ type Config struct {
 	Mesh    *mesh.Mesh // nil for a peer that works alone
 	Book    *history.Book
 
-	Client       bool // the peer's machine may go at any time
+	Transient    bool // the peer's machine may go at any time
+	Client       bool // it is transient, and stops with its program
 	Simulated    bool // every peer has every program
 	DrainTimeout time.Duration
 	// AnnounceDrain tells the core and the other peers that this one is about to leave.
@@ -69,6 +70,9 @@ func (k *Keeper) Followed(e *msg.JobFollowed) {
 		}
 	}
 	j.ShareLastDriver()
+	if k.Transient && was == nil {
+		k.Loop.Go(func() { k.passOn(j, e.Term) })
+	}
 	k.Loop.Go(func() { k.publish(e.Job) })
 }
 

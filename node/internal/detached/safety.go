@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -12,7 +11,6 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,7 +23,6 @@ const (
 	safeLookMost = 50 * time.Millisecond // and between later ones
 	safePatience = 30 * time.Second      // without progress, besides the time for the bytes
 	safeRate     = 100e3                 // bytes a second that even a slow link moves
-	passOnWait   = 10 * time.Second      // a client that stops waits so long to give its jobs away
 )
 
 // Progress is how far the wait of a driver for its job's safety has come. The loop guards it.
@@ -77,10 +74,7 @@ func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wi
 		return k.safetyHere(ctx, j, proc)
 	}
 	a := &wire.SafeAnswer{}
-	switch err := k.Mesh.Ask(ctx, owner, wire.OpSafe, &wire.SafeAsk{Job: j.ID, Proc: proc}, a); {
-	case remotes.FailedWith(err, raygo.CodeRefused):
-		a.Problem = fmt.Sprintf("its owner, peer %s, runs a release that keeps large values in one place only", owner)
-	case err != nil:
+	if err := k.Mesh.Ask(ctx, owner, wire.OpSafe, &wire.SafeAsk{Job: j.ID, Proc: proc}, a); err != nil {
 		a.Lacks = fmt.Sprintf("its owner, peer %s, does not answer: %v", owner, err)
 	}
 	return a
@@ -102,6 +96,7 @@ func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (
 func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
 	k.Loop.Lock()
 	u, owns := k.Loop.Core().Unsaved(j.ID, proc)
+	runs := !j.Detached && !j.ProgramHasEnded()
 	k.Loop.Unlock()
 	a := &wire.SafeAnswer{Objects: u.Objects, Bytes: u.Bytes, Problem: u.Problem}
 	where := "on a peer's disk"
@@ -111,6 +106,8 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	switch {
 	case !owns:
 		a.Lacks = "its owner is changing"
+	case runs:
+		a.Lacks = "its owner has not heard that its program has ended"
 	case len(u.Keepers) < u.Want && !k.isDraining():
 		a.Lacks = "its log is not yet " + where
 	case u.Objects > 0:
@@ -119,8 +116,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 		a.Lacks = "its program is not yet " + where
 		a.Bytes = programGuess
 	case u.InMemory:
-		a.Problem = "some of its peers keep large values in memory only: they run an older release, " +
-			"or with --job-log off"
+		a.Problem = "some of its peers keep large values in memory only: they run with --job-log off"
 	default:
 		a.Problem = ""
 	}
@@ -163,66 +159,4 @@ func (k *Keeper) withProgram(ctx context.Context, j *jobs.Job, peers []string) (
 		}
 	}
 	return count
-}
-
-// passOn gives a job of this client to a peer that stays, once that loses nothing. It returns when the
-// job has moved or ended, or when a driver has attached to it again.
-func (k *Keeper) passOn(ctx context.Context, j *jobs.Job, evenIfUsed bool) {
-	for pause := safeLook; k.Mesh.Joined(); pause = min(2*pause, time.Second) {
-		k.Loop.Lock()
-		logs := k.Loop.Core().Logs()
-		done := !j.IsOpen() || j.Owner() != "" || j.HasDrivers() && !evenIfUsed
-		k.Loop.Unlock()
-		i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == j.ID })
-		if done || i < 0 || !logs[i].CanMove {
-			return
-		}
-		if !logs[i].Stalled && k.safetyHere(ctx, j, 0).Lacks == "" {
-			k.offer(ctx, j.ID, logs[i].Successors)
-		}
-		if !beat.Sleep(ctx, pause) {
-			return
-		}
-	}
-}
-
-// DriverLeft has a client give a detached job away, since its machine may go at any time from now on.
-func (k *Keeper) DriverLeft(j *jobs.Job) {
-	if k.Client && j.HasLog() {
-		k.Loop.Go(func() { k.passOn(k.Loop.Context(), j, false) })
-	}
-}
-
-// PassAllOn is the last that a client does before it stops.
-func (k *Keeper) PassAllOn() {
-	if !k.Client {
-		return
-	}
-	ctx, cancel := context.WithTimeout(k.Loop.Context(), passOnWait)
-	defer cancel()
-	var detached []*jobs.Job
-	k.Loop.Lock()
-	for j := range k.Jobs.All() {
-		if j.HasLog() {
-			detached = append(detached, j)
-		}
-	}
-	k.Loop.Unlock()
-	for _, j := range detached {
-		k.passOn(ctx, j, true)
-	}
-	// A client that left as a voter would count as the one failure that its job survives, until it was
-	// found dead and replaced.
-	k.Loop.Lock()
-	votes := slices.ContainsFunc(k.Loop.Core().Logs(), func(l sched.LogView) bool {
-		return l.CanMove || l.Owner != k.Self.ID
-	})
-	k.Loop.Unlock()
-	if votes && ctx.Err() == nil {
-		k.AnnounceDrain()
-		_ = k.leaveJobs(ctx) // it fails only when ctx ends
-	}
-	if ctx.Err() != nil && k.Loop.Context().Err() == nil {
-		k.Logger.Warn("this client stops before its detached jobs are safe at other peers", "waited", passOnWait)
-	}
 }

@@ -83,6 +83,11 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
 		j.shareEnd(&row)
+	} else if j.handed { // Its history here needs an end. In lists, the owner's row takes the place of this one.
+		row := j.Row(&sched.JobView{})
+		row.State, row.Reason, row.Ended = ipc.JobUnknown, "it was handed to peer "+j.Owner(), time.Now()
+		t.Book.JobEnded(row)
+		t.Book.JobChanged(id, row)
 	}
 	j.ended = true
 	delete(t.running, id)
@@ -96,7 +101,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	case t.Loop.Stopped():
 		why = raygo.Fail(raygo.CodePeerDied, "the peer stopped")
 	case j.left:
-		why = NotKnownYet(id, j.end.Reason)
+		why = j.whyLeft()
 	}
 	for _, d := range j.drivers {
 		d.ForgetObjects()

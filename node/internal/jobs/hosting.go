@@ -26,7 +26,7 @@ func (t *Table) NeedsLog(e *msg.JobNeedsLog) {
 	if info.Origin != nil {
 		var err error
 		if info.Origin, err = t.Self.SignOrigin(j.ID, true); err != nil {
-			t.Warn(j.ID, fmt.Sprintf("its detached actors will end with this peer: sign the job: %v", err), false)
+			t.Warn(j.ID, fmt.Sprintf("no other peer can take this job over: sign the job: %v", err), false)
 			return
 		}
 	}
@@ -83,3 +83,6 @@ func (j *Job) describeHost(r *ipc.JobRow, keptAlive int) {
 		r.State, r.ExitCode = end.State, j.exitCode
 	}
 }
+
+// ProgramHasEnded reports whether the job's owner knows how its program has ended. The loop is held.
+func (j *Job) ProgramHasEnded() bool { return j.programEnd != nil }

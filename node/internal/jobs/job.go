@@ -46,6 +46,7 @@ type Job struct {
 	interned map[string]msg.ClassID
 	classes  []msg.ClassID // those in interned, and those that other peers defined
 	ended    bool
+	handed   bool                   // this peer has owned it, and handed it over
 	left     bool                   // it closes here, and may go on elsewhere
 	end      *ipc.Goodbye           // how it ends, once that is known
 	exitCode *int                   // of its script, with end

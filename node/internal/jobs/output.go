@@ -1,9 +1,11 @@
 package jobs
 
 import (
+	"cmp"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -39,6 +41,7 @@ func (t *Table) ReceiveLog(from string, body []byte) {
 	if wire.Decoded(body, &m) != nil || ipc.Unmarshal(m.Body, &l) != nil {
 		return
 	}
+	isPeer := t.Mesh.RoleOf(from) == member.RolePeer
 	t.Loop.Turn(func() {
 		switch j := t.running[m.Job]; {
 		case j == nil || !j.Logs:
@@ -46,8 +49,10 @@ func (t *Table) ReceiveLog(from string, body []byte) {
 			l.Peer = from
 			j.logToDrivers(&l)
 			j.pauseIfBehind(from)
-		case j.Owner() == from:
+		case j.Owner() == from, j.handed && isPeer: // An executor may not know of the handover yet.
+			l.Peer = cmp.Or(l.Peer, from)
 			j.logToDrivers(&l)
+			j.pauseIfBehind(from)
 		}
 	})
 }
@@ -99,7 +104,7 @@ func (t *Table) ReceiveReadsLogs(from string, body []byte) {
 	defer t.Loop.Unlock()
 	j := t.running[m.Job]
 	switch {
-	case j == nil || j.Owner() != "" || !j.Detached:
+	case j == nil: // One that this peer does not own may be about to be handed to it.
 	case !m.Reads:
 		delete(j.readers, from)
 	case !t.Mesh.CallerAt(from).MayUse(j.BelongsTo):

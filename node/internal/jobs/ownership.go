@@ -16,17 +16,25 @@ func (t *Table) Took(e *msg.JobTook) {
 	j.of.Store(nil)
 	j.reads = ""
 	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
-	t.taken.Inc()
-	t.Logger.Warn("took a job over", "job", e.Job, "from", e.From, "term", e.Term)
+	if !e.Handed {
+		t.taken.Inc()
+		t.Logger.Warn("took a job over", "job", e.Job, "from", e.From, "term", e.Term)
+	}
 	j.endIfScriptEnded()
 }
 
-// Moved notes who owns another peer's job now. The loop is held.
+// Moved notes which other peer owns a job now. The loop is held.
 func (t *Table) Moved(e *msg.JobMoved) {
-	if j := t.running[e.Job]; j != nil {
-		j.of.Store(&e.Owner)
-		j.tellReads()
+	j := t.running[e.Job]
+	if j == nil {
+		return
 	}
+	if j.Owner() == "" {
+		j.handed, j.Followed = true, nil
+		t.Mesh.DHT.DropOwner(j.ID)
+	}
+	j.of.Store(&e.Owner)
+	j.tellReads()
 }
 
 // Left notes that a job closes here and may go on elsewhere. Its drivers attach again. The loop is
@@ -39,12 +47,21 @@ func (t *Table) Left(e *msg.JobLeft) {
 	j.left = true
 	j.end = &ipc.Goodbye{State: ipc.JobUnknown, Reason: "it has left this peer: " + e.Reason}
 	if !t.Loop.Stopped() {
-		j.Dismiss(NotKnownYet(j.ID, j.end.Reason))
+		j.Dismiss(j.whyLeft())
 	}
 }
 
 // Left reports whether the job closes here and may go on elsewhere. The loop is held.
 func (j *Job) Left() bool { return j.left }
+
+// whyLeft is what the programs here are told of a job that has left. Only a detached job can be attached to
+// again.
+func (j *Job) whyLeft() *raygo.Failure {
+	if j.Detached || j.Guest {
+		return NotKnownYet(j.ID, j.end.Reason)
+	}
+	return raygo.Fail(raygo.CodePeerDied, "this program has lost its job %s: %s", j.ID, j.end.Reason)
+}
 
 // NotKnownYet is the answer about a detached job while nobody can say whether it goes on.
 func NotKnownYet(id raygo.JobID, why string) *raygo.Failure {

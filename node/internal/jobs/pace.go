@@ -26,19 +26,34 @@ type outputPace struct {
 
 func (p *outputPace) paused() bool { return !p.until.IsZero() && time.Now().Before(p.until) }
 
-// OutputQueued is how many bytes wait for the slowest reader of the job's output. While its owner has
-// asked for a pause, that is math.MaxInt. The loop is held.
-func (j *Job) OutputQueued() (most int) {
-	if owner := j.Owner(); owner != "" && j.Logs {
-		if j.pace.paused() {
-			return math.MaxInt
-		}
-		return j.table.Remotes.Queued(owner)
+// OutputQueued is how many bytes wait for the slowest reader of the job's output. While a peer on the way
+// has asked for a pause, that is math.MaxInt. The loop is held.
+func (j *Job) OutputQueued() int {
+	owner := j.Owner()
+	switch {
+	case owner == "" || !j.Logs:
+		return j.queuedForReaders()
+	case j.pace.paused():
+		return math.MaxInt
 	}
+	return j.table.Remotes.Queued(owner)
+}
+
+// queuedForReaders is OutputQueued for the drivers here, and at the owner for those at other peers too.
+func (j *Job) queuedForReaders() (most int) {
 	for _, d := range j.drivers {
 		if d.WantsOutput() {
 			most = max(most, d.Backlog())
 		}
+	}
+	if j.Owner() != "" {
+		return most
+	}
+	if j.pace.paused() {
+		return math.MaxInt
+	}
+	for peer := range j.readers {
+		most = max(most, j.table.Remotes.Queued(peer))
 	}
 	return most
 }
@@ -46,7 +61,7 @@ func (j *Job) OutputQueued() (most int) {
 // pauseIfBehind asks a peer that has sent output to pause, if a driver is behind. The loop is held.
 func (j *Job) pauseIfBehind(peer string) {
 	pace := &j.pace
-	if j.OutputQueued() <= OutputAhead {
+	if j.queuedForReaders() <= OutputAhead {
 		pace.stuck = false
 		return
 	}
@@ -67,11 +82,12 @@ func (j *Job) keepPaused() {
 	for pause := true; pause && beat.Sleep(j.table.Loop.Context(), pauseRepeat); {
 		j.table.Loop.Turn(func() {
 			before := queued
-			if queued = j.OutputQueued(); queued < before {
+			queued = j.queuedForReaders()
+			if queued < before || queued == math.MaxInt { // A peer with a stuck driver stops asking.
 				since = time.Now()
 			}
 			j.pace.stuck = time.Since(since) > OutputWait
-			pause = queued > OutputAhead && !j.pace.stuck && !j.ended && j.Owner() == ""
+			pause = queued > OutputAhead && !j.pace.stuck && !j.ended
 			for peer := range j.pace.writers {
 				j.askPause(peer, pause)
 			}
@@ -88,7 +104,7 @@ func (j *Job) askPause(peer string, pause bool) {
 	}
 }
 
-// ReceivePauseLogs takes the request of a job's owner.
+// ReceivePauseLogs takes the request of a job's owner, or of a peer with one of its drivers.
 func (t *Table) ReceivePauseLogs(from string, body []byte) {
 	var m wire.PauseLogs
 	if wire.Decoded(body, &m) != nil {
@@ -96,7 +112,7 @@ func (t *Table) ReceivePauseLogs(from string, body []byte) {
 	}
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
-	if j := t.running[m.Job]; j != nil && j.Owner() == from {
+	if j := t.running[m.Job]; j != nil && (j.Owner() == from || j.readers[from]) {
 		j.pace.until = time.Time{}
 		if m.Pause {
 			j.pace.until = time.Now().Add(pauseLapse)

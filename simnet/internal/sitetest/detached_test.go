@@ -213,7 +213,7 @@ func TestSubmitAndGoHome(t *testing.T) {
 		}},
 		{"each is replaced", []string{"b", "c"}, func(s *site) {
 			for _, name := range []string{"b", "c", "first"} {
-				time.Sleep(15 * time.Second)
+				time.Sleep(80 * time.Second) // A silent owner is replaced after the grace period.
 				s.peer("new " + name)
 				s.whole()
 				s.Crash(name)

@@ -1,0 +1,87 @@
+package detached
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A log whose other voters are gone for good can never have a majority again, so it goes on without one.
+// But the copy may be outdated: its peer may have been replaced as a voter while it was away. So the peer
+// first asks all others, and only the newest copy goes on.
+
+// recoverEvery is how often the waiting logs are looked at.
+const recoverEvery = time.Second
+
+// Run continues the jobs that wait for peers which will not come back, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) error {
+	for beat.Sleep(ctx, recoverEvery) {
+		for _, l := range k.orphanedLogs() {
+			if verdict := k.judgeCopy(ctx, &l); verdict != nil {
+				k.Loop.Do(verdict)
+			}
+		}
+	}
+	return nil
+}
+
+// orphanedLogs lists the logs that wait only for peers that are gone for good. It lists none while some
+// peer is silent, since that may have a newer copy.
+func (k *Keeper) orphanedLogs() []sched.LogView {
+	k.Loop.Lock()
+	defer k.Loop.Unlock()
+	core := k.Loop.Core()
+	mayReturn := func(peer string) bool { return !core.Presence(peer).GoneForGood() }
+	isSilent := func(p msg.Presence) bool { return p.State == msg.Silent }
+	return slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
+		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn) ||
+			slices.ContainsFunc(core.Presences(), isSilent)
+	})
+}
+
+// judgeCopy decides whether a copy goes on or is dropped. It returns nil if that is not known yet.
+func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
+	verdict := &msg.Recover{Job: l.Job}
+	for _, peer := range k.Mesh.Linked() {
+		if k.Mesh.RoleOf(peer) != member.RolePeer {
+			continue
+		}
+		var a wire.ShowAnswer
+		err := k.Mesh.Ask(ctx, peer, wire.OpShow, &wire.ShowAsk{Job: l.Job, Actors: true, CopyOnly: true}, &a)
+		order := cmp.Or(cmp.Compare(a.LastTerm, l.LastTerm), cmp.Compare(a.LastIndex, l.LastIndex),
+			cmp.Compare(peer, k.Self.ID))
+		switch {
+		case a.Shown || remotes.FailedWith(err, raygo.CodeJobEnded):
+			return &msg.Recover{Job: l.Job, Outdated: true}
+		case err != nil || order > 0:
+			verdict = nil
+		}
+	}
+	return verdict
+}
+
+// describeCopy answers judgeCopy. The loop is held.
+func (k *Keeper) describeCopy(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+	l, has := k.logOf(id)
+	switch {
+	case has && l.Owner == k.Self.ID && !l.Stalled:
+		return &wire.ShowAnswer{Shown: true}, nil
+	case l.Votes:
+		return &wire.ShowAnswer{Heard: true, LastTerm: l.LastTerm, LastIndex: l.LastIndex}, nil
+	}
+	for _, row := range k.Book.JobsElsewhere() {
+		if row.JobID == id.String() {
+			return nil, jobOver(&row, asker)
+		}
+	}
+	return k.whatOf(id, asker)
+}

@@ -1,0 +1,100 @@
+package detached
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/sched"
+)
+
+// A transient peer, such as a laptop, owns a job only until a peer that stays has its log and its program.
+// The program runs on, and its peer relays for it as an executor does for a task.
+
+const (
+	passOnLook = 250 * time.Millisecond // the longest pause between two tries to hand a job over
+	passOnWait = 10 * time.Second       // a client that stops waits so long until its jobs can do without it
+	driverWait = time.Second            // and so long of that for a program's connection to end
+)
+
+// logOf describes this peer's copy of a job's log. The loop is held.
+func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
+	for _, l := range k.Loop.Core().Logs() {
+		if l.Job == id {
+			return l, true
+		}
+	}
+	return l, false
+}
+
+// passOn gives a job to a peer that stays. It returns when this peer's term as the owner is over.
+func (k *Keeper) passOn(j *jobs.Job, term uint32) {
+	ctx := k.Loop.Context()
+	for pause := safeLook; beat.Sleep(ctx, pause); pause = min(2*pause, passOnLook) {
+		k.Loop.Lock()
+		l, _ := k.logOf(j.ID)
+		owns := j.IsOpen() && j.Followed != nil && j.Followed.Term == term
+		ending := j.Ending()
+		k.Loop.Unlock()
+		if !owns {
+			return
+		}
+		if !l.Stalled && !ending {
+			k.offer(ctx, j.ID, l.Successors)
+		}
+	}
+}
+
+// PassAllOn is the last that a client does before it stops.
+func (k *Keeper) PassAllOn() {
+	if !k.Client {
+		return
+	}
+	ctx, cancel := context.WithTimeout(k.Loop.Context(), passOnWait)
+	defer cancel()
+	k.Loop.Lock()
+	all := slices.Collect(k.Jobs.All())
+	k.Loop.Unlock()
+	began := time.Now()
+	for _, j := range all {
+		for pause := time.Millisecond; k.needsThisPeer(ctx, j, began) && beat.Sleep(ctx, pause); {
+			pause = min(2*pause, safeLookMost)
+		}
+	}
+	// A client that left as a voter would count as the one failure that its job survives, until it was
+	// replaced.
+	k.Loop.Lock()
+	votes := slices.ContainsFunc(k.Loop.Core().Logs(), func(l sched.LogView) bool {
+		return l.CanMove || l.Owner != k.Self.ID
+	})
+	k.Loop.Unlock()
+	if votes && ctx.Err() == nil {
+		k.AnnounceDrain()
+		_ = k.leaveJobs(ctx) // it fails only when ctx ends
+	}
+	if ctx.Err() != nil && k.Loop.Context().Err() == nil {
+		k.Logger.Warn("this client stops before its jobs are safe at other peers", "waited", passOnWait)
+	}
+}
+
+// needsThisPeer reports whether a job would lose something that a little more time can save.
+func (k *Keeper) needsThisPeer(ctx context.Context, j *jobs.Job, stopping time.Time) bool {
+	k.Loop.Lock()
+	l, _ := k.logOf(j.ID)
+	open, runs := j.IsOpen(), j.HasDrivers()
+	k.Loop.Unlock()
+	switch {
+	case !open || !j.HasLog() || !k.Mesh.Joined():
+		return false
+	case j.Owner() == "":
+		return l.CanMove
+	case j.Guest:
+		return false
+	case runs && !j.Detached:
+		return time.Since(stopping) < driverWait
+	}
+	return k.safety(ctx, j, 0).Lacks != ""
+}

@@ -1,0 +1,110 @@
+package failover
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// Traits say what part a linked peer can take in the log of a job.
+type Traits struct {
+	Works     bool // It offers CPUs.
+	Leaving   bool // It drains.
+	Transient bool // Its machine may go at any time.
+	Client    bool // It is transient, and may know its own user's jobs only.
+	Older     bool // It lacks msg.FeatureGrace.
+}
+
+func (t Traits) stays() bool { return t.Works && !t.Leaving && !t.Transient && !t.Client }
+
+// HealthOf is a row of the table of peers in the words of a log.
+func HealthOf(p msg.Presence) replica.Health {
+	switch {
+	case p.Alive():
+		return replica.Up
+	case p.State == msg.Left:
+		return replica.Exited
+	case p.State == msg.GivenUp:
+		return replica.Dead
+	case p.Suspect:
+		return replica.Suspect
+	}
+	return replica.Down
+}
+
+func (h host) Health(peer string) replica.Health {
+	if l := h.f.links[peer]; l != nil && (l.Leaving || l.Client && !h.needsClient(peer)) {
+		return replica.Leaving
+	}
+	return HealthOf(h.f.peers.Watch(peer))
+}
+
+// Candidates lists the peers that could follow. A transient one comes first: the machines that it has
+// started tend to end together, and then its copy is the only one left.
+func (h host) Candidates() []string {
+	peers := h.stayers()
+	for _, peer := range slices.Sorted(maps.Keys(h.f.links)) {
+		if l := h.f.links[peer]; !l.Leaving && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
+			return slices.Insert(peers, 0, peer)
+		}
+	}
+	return peers
+}
+
+// driverPeer names the peer of a program with which the job ends; "" if there is none.
+func (c *Copy) driverPeer() string {
+	if s := c.state; s != nil && !s.Detached && s.Proc(s.Driver) != nil {
+		return s.Proc(s.Driver).Peer
+	}
+	return ""
+}
+
+// needsClient reports whether a client that runs the job's program should keep its log: as the third vote
+// beside two peers, or for want of any. Beside one peer, each commit would have to travel to the client.
+func (c *Copy) needsClient(peer string) bool {
+	if peer != c.driverPeer() {
+		return false
+	}
+	n := len(c.stayers())
+	if !c.f.transient && !c.f.draining {
+		n++
+	}
+	return n == 0 || n == 2
+}
+
+// stayers lists the other peers that could own the job for long. An older one cannot serve a program that
+// runs elsewhere, unless the job is detached.
+func (c *Copy) stayers() []string {
+	peers := c.f.stayers(c.id)
+	if c.Tied() || c.driverPeer() == "" {
+		return peers
+	}
+	return slices.DeleteFunc(peers, func(peer string) bool { return c.f.links[peer].Older })
+}
+
+// CanHandOver reports whether some peer that stays could own a job whose program runs here.
+func (f *Jobs) CanHandOver(id raygo.JobID) bool {
+	return slices.ContainsFunc(f.stayers(id), func(peer string) bool { return !f.links[peer].Older })
+}
+
+// stayers ranks the peers that stay by rendezvous hashing, which spreads jobs evenly.
+func (f *Jobs) stayers(id raygo.JobID) []string {
+	peers := slices.DeleteFunc(slices.Sorted(maps.Keys(f.links)), func(p string) bool { return !f.links[p].stays() })
+	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(weight(id, b), weight(id, a)) })
+	return peers
+}
+
+// weight is FNV-1a, mixed as in MurmurHash3 since FNV leaves the high bits of short inputs alike.
+func weight(id raygo.JobID, peer string) uint64 {
+	h := uint64(0xcbf29ce484222325)
+	for _, b := range append(id[:], peer...) {
+		h = (h ^ uint64(b)) * 0x100000001b3
+	}
+	h = (h ^ h>>33) * 0xff51afd7ed558ccd
+	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
+	return h ^ h>>33
+}

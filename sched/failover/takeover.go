@@ -1,0 +1,151 @@
+package failover
+
+import (
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// ownMark is the mark of an owner. No session has its number, so what an owner had is lost with it, unless
+// it hands the job over.
+var ownMark = replica.Mark{Session: math.MaxUint64, N: closed}
+
+// takeOver makes this peer the owner. It rejoins itself as any executor would.
+func (c *Copy) takeOver() {
+	f := c.f
+	s, mark := f.sessions[c.id], c.log.Heard(f.self)
+	if s != nil && !s.canResume(mark) {
+		f.core.Close(c.id, "its last owner had declared this peer dead", false)
+		s = nil
+	}
+	if !f.core.Own(c, c.state) {
+		return
+	}
+	r := c.roster
+	c.elected, c.recheck, c.unlisted = false, true, c.log.Senders()
+	delete(f.sessions, c.id)
+	if s == nil || s.id != mark.Session && mark.Session != 0 {
+		r.owner.Lose(f.self, "it has reopened the job")
+	}
+	if s != nil {
+		if r.Local != nil {
+			r.Local.inherit(s)
+		}
+		s.repeat(mark, func(_ uint64, m msg.Message) { r.owner.Hear(f.self, m) })
+	}
+	if c.forced {
+		c.forced = false
+		f.step.Warn(c.id, "the other peers with this job's log are gone for good: it goes on from this peer's copy, "+
+			"so calls that only they knew of are lost, and tasks whose end only they knew of run again")
+	}
+	c.listed(f.self)
+	c.SetHeard(f.self, ownMark)
+}
+
+// Proclaim tells every peer about a new owner. It must come before all else that the owner says.
+func (c *Copy) Proclaim(owner Owner) *Roster {
+	f := c.f
+	r := f.Start(c.id, owner)
+	c.roster, r.log, r.marks = r, c, c
+	for _, peer := range slices.Concat(c.state.Peers(), slices.Sorted(maps.Keys(f.links))) {
+		if peer != f.self {
+			r.executors[peer] = &executor{}
+		}
+	}
+	c.announce()
+	return r
+}
+
+// announce tells the executors when the term, the followers or the owner's standing have changed.
+func (c *Copy) announce() {
+	r, v := c.roster, c.View()
+	was := r.announced
+	now := msg.Owns{
+		Job: c.id, Term: c.Term(), Followers: slices.Concat(v.Voters, v.Joining),
+		Stalled: v.Stalled, GoesOn: v.Stalled && c.Tied(),
+	}
+	if was.NoLog || !slices.Equal(now.Followers, was.Followers) {
+		c.f.step.Emit(&msg.JobFollowed{Job: c.id, Term: now.Term, Followers: now.Followers})
+	} else if now.Stalled == was.Stalled && now.GoesOn == was.GoesOn {
+		return
+	}
+	r.announced = now
+	if now.Stalled && !was.Stalled {
+		c.beginStall()
+	}
+	for _, peer := range r.sortedPeers() {
+		r.greet(peer)
+	}
+}
+
+// beginStall notes that the owner has lost its majority, and soon tells the job's programs why they wait.
+func (c *Copy) beginStall() {
+	step, r := c.f.step, c.roster
+	since := step.Now
+	c.stalledSince = since
+	lasts := func() bool { return c.roster == r && c.Stalled() && c.stalledSince.Equal(since) }
+	step.AfterIf(warnAfter, lasts, func() {
+		effect := "this job waits"
+		if c.unprotected() {
+			effect = "the detached actors of this job would not outlive this peer"
+		} else if c.Tied() {
+			effect = "calls of this job's detached actors wait"
+		}
+		step.Warn(c.id, "%s, because most peers with its log are out of reach: %s; if they are gone for good, "+
+			"run raygo recover", effect, strings.Join(c.log.WaitsFor(), ", "))
+	})
+}
+
+// handOver gives the job to a voter. This peer stops acting as the owner in the same step in which it
+// proposes its last entries, so the next owner knows of every task that was started.
+func (c *Copy) handOver(to string) {
+	r := c.roster
+	if r == nil || !c.log.CanHandOver(to) {
+		return
+	}
+	if r.Local != nil {
+		c.SetHeard(c.f.self, replica.Mark{Session: r.Local.id})
+	}
+	c.touch().HandOver(to)
+	c.stepDown()
+	if r.Local == nil {
+		c.f.core.Close(c.id, "another peer has taken it over", false)
+		return
+	}
+	c.f.sessions[c.id] = r.Local
+	r.Local.last, r.Local.continues = r.announced, true
+	r.Local.choose()
+	c.f.core.Yield(c.id, to, r.Local)
+}
+
+// stepDown ends this peer's time as the owner, and tells the others to expect a new one.
+func (c *Copy) stepDown() {
+	last := c.roster.announced
+	last.Stalled, last.GoesOn = true, false
+	for _, peer := range slices.Sorted(maps.Keys(c.f.links)) { // Any may be about to rejoin.
+		mark := c.log.Heard(peer)
+		last.Session, last.Heard = mark.Session, mark.N
+		c.f.send(peer, new(last))
+	}
+	c.roster.Close()
+	c.roster, c.held, c.recheck = nil, nil, true
+}
+
+// Resign closes the job here. The owner's own processes go with it, since the next owner may not know what
+// they have asked.
+func (h host) Resign() {
+	h.elected = false
+	switch {
+	case h.roster == nil:
+	case errors.Is(h.log.Err(), replica.ErrEnded): // Then drop ends the job.
+		h.roster = nil
+	default:
+		h.stepDown()
+		h.f.core.Close(h.id, "another peer has taken it over", false)
+	}
+}

@@ -1,0 +1,39 @@
+package owner
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// allLasts reports whether every object of the job may be needed after its program has ended.
+func (o *Owner) allLasts() bool { return o.State.Detached || o.State.Program != nil }
+
+// lastingObjects returns a test for the objects that a detached actor may need after the program has ended:
+// the arguments of its calls, what processes other than the program hold, and the refs inside those. The
+// program's other values end with it, so no disk has to keep them.
+func (o *Owner) lastingObjects() func(*job.Object) bool {
+	s := o.State
+	driver := s.Proc(s.Driver)
+	if o.allLasts() || driver == nil {
+		return func(*job.Object) bool { return true }
+	}
+	var open []raygo.ObjectID
+	for t := range s.Tasks {
+		if t.Lasts {
+			open = append(append(open, t.Deps...), t.Pins...)
+		}
+	}
+	for obj := range s.Objects {
+		if obj.Refs > driver.HoldsOf(obj.ID) {
+			open = append(open, obj.ID)
+		}
+	}
+	lasts := map[*job.Object]bool{}
+	for i := 0; i < len(open); i++ {
+		if obj := s.Object(open[i]); obj != nil && !lasts[obj] {
+			lasts[obj] = true
+			open = append(append(open, obj.Nested...), obj.Value.Store)
+		}
+	}
+	return func(obj *job.Object) bool { return lasts[obj] }
+}

@@ -1,0 +1,114 @@
+package sched
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// startOnLaptop begins a job at a new transient site, and gives it the log that the core asks for.
+func startOnLaptop(first *site) *site {
+	laptop := first.tw.add("laptop", 0, nil, func(c *Config) { c.Transient = true }).start()
+	laptop.step(&msg.StartLog{Job: laptop.job})
+	return laptop
+}
+
+func (s *site) handOver() {
+	if next := s.c.Logs()[0].Successors; len(next) > 0 {
+		s.step(&msg.HandOver{Job: s.job, To: next[0]})
+	}
+}
+
+func TestAHandoverAtAnyMomentRunsEachTaskOnce(t *testing.T) {
+	for i := range 60 {
+		tw := newCluster(t, 1+i%4, 2)
+		laptop := startOnLaptop(tw.sites[0])
+		noRetries := opts(func(o *raygo.Options) { o.MaxRetries = 0 })
+		cl := laptop.define("f", &kind{run: 2 * time.Millisecond}, noRetries)
+		var ids []raygo.ObjectID
+		for n := range 100 {
+			ids = append(ids, laptop.submit(cl))
+			if n >= i {
+				laptop.handOver()
+			}
+			tw.run(170 * time.Microsecond)
+		}
+		tw.run(300 * time.Millisecond)
+		laptop.all(ids)
+		if tw.ownerOf(laptop.job) == laptop {
+			t.Fatalf("run %d: the laptop still owns its job", i)
+		}
+		for _, id := range ids {
+			if tw.runs[id.Task()] != 1 || laptop.values[id].Kind != msg.Inline {
+				t.Fatalf("run %d: task %s ran %d times: %+v", i, id, tw.runs[id.Task()], laptop.values[id])
+			}
+		}
+		laptop.step(&msg.ProcGone{Proc: laptop.driver})
+		tw.wantNoJobs(time.Second)
+	}
+}
+
+func (tw *cluster) wantNoJobs(after time.Duration) {
+	tw.t.Helper()
+	tw.run(after)
+	for _, s := range tw.sites {
+		if !s.dead && len(s.c.Jobs())+len(s.c.Logs()) > 0 {
+			tw.t.Fatalf("%s still has %+v and %+v", s.id, s.c.Jobs(), s.c.Logs())
+		}
+	}
+}
+
+func TestCallsOfAnActorKeepTheirOrderThroughAHandoverAndASilence(t *testing.T) {
+	for seed := range uint64(10) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 9))
+			c := newCounters(t, startOnLaptop)
+			laptop := c.site("laptop")
+			calls := []func(){c.caller(laptop, rng)}
+			c.around(10*time.Millisecond, rng, calls)
+			c.after(10*time.Millisecond, laptop.handOver)
+			c.run(time.Second)
+			for _, silent := range []*site{laptop, c.ownerOf(laptop.job)} {
+				c.around(10*time.Millisecond, rng, calls)
+				c.run(10 * time.Millisecond)
+				c.isolate(silent, 59*time.Second)
+				c.run(time.Minute)
+			}
+			c.wantLast(count{n: 18})
+		})
+	}
+}
+
+func TestAProgramOutlivesThePeerThatItsJobIsBeingHandedTo(t *testing.T) {
+	for i := range 20 {
+		tw := newCluster(t, 2, 2)
+		laptop := startOnLaptop(tw.sites[0])
+		cl := laptop.define("f", &kind{run: time.Second}, opts())
+		ids := []raygo.ObjectID{laptop.submit(cl)}
+		tw.run(100 * time.Millisecond)
+		next := tw.site(laptop.c.Logs()[0].Successors[0])
+		laptop.handOver()
+		ids = append(ids, laptop.submit(cl))
+		tw.run(time.Duration(i) * tw.lag / 2)
+		tw.kill(next)
+		tw.run(15 * time.Second)
+		laptop.all(ids)
+	}
+}
+
+func TestAJobEndsWhenItsLaptopIsGivenUp(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	laptop := startOnLaptop(tw.sites[0])
+	laptop.submit(laptop.define("f", &kind{run: time.Hour}, opts()))
+	tw.run(time.Second)
+	laptop.handOver()
+	tw.run(time.Second)
+	tw.powerOff(laptop)
+	tw.run(msg.DefaultGrace)
+	tw.ownerOf(laptop.job)
+	tw.wantNoJobs(15 * time.Second)
+}
