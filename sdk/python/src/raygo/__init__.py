@@ -122,4 +122,4 @@ else:
     __getattr__ = _lazy.attributes(__name__, _LAZY_MODULES, _LAZY_NAMES)
 
     def __dir__() -> list[str]:
-        return [*__all__, *_LAZY_MODULES]
+        return list({*globals(), *__all__, *_LAZY_MODULES})

@@ -7,7 +7,6 @@ usage: python -m raygo SCRIPT [ARGUMENT...]
 from __future__ import annotations
 
 import os
-import re
 import runpy
 import sys
 from types import TracebackType
@@ -21,9 +20,10 @@ def _report(kind: type[BaseException], error: BaseException, trace: TracebackTyp
     """Show an uncaught error without the frames that started the program."""
     while trace and (trace.tb_frame.f_globals is vars(runpy) or trace.tb_frame.f_globals is globals()):
         trace = trace.tb_next
+    _alias.trim(trace)
     _earlier_hook(kind, error.with_traceback(trace), trace)
-    if isinstance(error, (ImportError, AttributeError)) and re.search(r"(module|named|from) 'ray(go)?[.']", str(error)):
-        print("raygo has Ray's core only: no Data, Train, Tune or Serve.", file=sys.stderr)
+    if isinstance(error, ImportError) and error.name == "raygo.data":  # `from ray.data import x` drops the reason
+        print(_alias.why_absent(error.name), file=sys.stderr)
 
 
 def main() -> None:

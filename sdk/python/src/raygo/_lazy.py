@@ -5,6 +5,8 @@ from __future__ import annotations
 import importlib
 from collections.abc import Callable, Collection, Mapping
 
+from raygo._env import _alias
+
 SEE_TABLE = "docs/ray-compatibility.md says which of Ray's names raygo lacks, and why"
 
 
@@ -14,14 +16,18 @@ def attributes(
     """Make the `__getattr__` of a package.
 
     `modules` are its own. `names` maps other attributes to the modules that have them. `absent` is added to the
-    error for any other.
+    error for any other, unless Ray's wheel has such a module and `ray` is raygo.
     """
 
     def find(name: str) -> object:
-        if name in modules:
-            return importlib.import_module(f"{package}.{name}")
         if names and name in names:
             return getattr(importlib.import_module(names[name]), name)
-        raise AttributeError(f"module {package!r} has no attribute {name!r}: {absent}")
+        if name.startswith("__"):
+            raise AttributeError(f"module {package!r} has no attribute {name!r}")
+        module = f"{package}.{name}"
+        rays = _alias.from_wheel(module)
+        if rays or name in modules:
+            return rays or importlib.import_module(module)
+        raise AttributeError(f"module {package!r} has no attribute {name!r}: {_alias.why_absent(module) or absent}")
 
     return find

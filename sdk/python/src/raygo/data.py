@@ -1,9 +1,10 @@
-"""raygo has no Ray Data. modin imports these names, and calls them only to convert a frame."""
+"""Stands in where Ray Data is not installed. modin imports these names, and calls them only to convert a frame."""
 
 from raygo import _lazy
 from raygo._calls._notices import refusing
+from raygo._env import _alias
 
-_WHY = "raygo has no Ray Data. Use tasks, dask or modin."
+_WHY = _alias.why_absent(__name__) or "import ray.data, and not raygo.data."
 
 from_pandas = refusing("from_pandas", _WHY)
 from_pandas_refs = refusing("from_pandas_refs", _WHY)

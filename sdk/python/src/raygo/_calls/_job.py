@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+from collections.abc import Callable
 from typing import Any
 
 from raygo._env import _runtime_env
@@ -11,6 +12,8 @@ from raygo._objects._session import Session
 
 VARIABLE = "RAYGO_PYTHON_JOB"
 _NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
+
+after_init: list[Callable[[], object]] = []  # Tune stores with these what was registered before there was a job
 
 
 def encode(namespace: str, logging_config: dict[str, Any] | None, actor_lifetime: str) -> dict[str, str]:

@@ -9,13 +9,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from raygo._calls import _cluster
+from raygo._env import _ray_logger
 from raygo._objects import _session
 
 logger = logging.getLogger("raygo")
 
 _STANDARD = frozenset(vars(logging.makeLogRecord({}))) | {"asctime", "message", "taskName"}
 _IN_JSON = ("asctime", "levelname", "message", "filename", "lineno", "process")
-_TEXT = "%(asctime)s\t%(levelname)s %(filename)s:%(lineno)s -- %(message)s"
 
 
 @dataclasses.dataclass
@@ -57,11 +57,12 @@ class LoggingConfig:
             root.removeHandler(earlier)
         root.addHandler(handler)
         root.setLevel(self.log_level)
+        _ray_logger.defer_to_root()
 
 
 class _Formatter(logging.Formatter):
     def __init__(self, config: LoggingConfig) -> None:
-        super().__init__(_TEXT)
+        super().__init__(_ray_logger.LAYOUT)
         self._config = config
 
     def format(self, record: logging.LogRecord) -> str:

@@ -6,6 +6,8 @@ import functools
 from collections.abc import Callable
 from typing import NoReturn
 
+unsaid: set[str] = set()  # what has no effect, but is not worth a warning in this process
+
 
 @functools.lru_cache(256)
 def warn(text: str) -> None:
@@ -17,7 +19,8 @@ def warn(text: str) -> None:
 
 def no_effect(what: str, why: str) -> None:
     """Warn that a setting or a call does nothing."""
-    warn(f"{what} has no effect: {why}")
+    if what not in unsaid:
+        warn(f"{what} has no effect: {why}")
 
 
 def refusing(name: str, why: str) -> Callable[..., NoReturn]:

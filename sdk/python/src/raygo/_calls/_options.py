@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
 from raygo._calls import _cluster, _groups, _notices, _strategies
@@ -63,6 +63,8 @@ _LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
 _UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
 _UNBOUNDED = 1 << 60
+
+adjust: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None  # set once one of Ray's libraries is loaded
 
 
 def check(options: Mapping[str, Any], yields: bool) -> None:
@@ -159,6 +161,7 @@ def _resources(options: Mapping[str, Any]) -> dict[int, Any]:
 
 def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], what: str = "a task") -> dict[int, Any]:
     """Encode checked options. `env` chooses the workers, and errors name `what` is called."""
+    options = adjust(options) if adjust else options
     given = {name: value for name, value in options.items() if value is not None}
     encoded = _resources(given)
     implied = _take_places(encoded[_wire.CUSTOM])

@@ -12,6 +12,10 @@ from typing import Any
 LAZY = (GeneratorType, AsyncGeneratorType, CoroutineType)
 _WAYS_OUT = 'return a list, or have a remote function yield the items with num_returns="streaming"'
 
+# Set once one of Ray's libraries is loaded. For a generator that expects `yield` to return something, it gives a
+# function that makes this of the seconds that storing the item took.
+reply_for: Callable[[object], Callable[[float], object] | None] | None = None
+
 
 def items_of(result: Any) -> Generator[Any, None, None]:
     """Iterate over a generator, also over an async one."""

@@ -25,7 +25,7 @@ def PublicAPI(obj: Any = None, /, *, stability: str = "stable", api_group: str =
     return obj if stability == "stable" else _noted(obj, f"Its stability is {stability}: it may change.")
 
 
-def DeveloperAPI(obj: Any = None, /) -> Any:
+def DeveloperAPI(obj: Any = None, /, **_notes: object) -> Any:
     """Mark a name as meant for the authors of libraries."""
     return DeveloperAPI if obj is None else _noted(obj, "It is for developers, and may change in any release.")
 

@@ -1,0 +1,91 @@
+"""Puts the names of the table where the libraries look for them."""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import importlib.util
+import logging
+import os
+import sys
+from collections.abc import Callable
+from importlib.machinery import SourceFileLoader
+from types import ModuleType
+from typing import Any
+
+from raygo._calls import _notices, _options, _results
+from raygo._env import _alias, _search
+from raygo._libraries import _places, _streams, _table, _wheel
+from raygo._libraries._rows import Around, Computed
+
+_prepared = False
+
+
+def prepare() -> None:
+    """Make raygo ready for the first module of the wheel. Two threads may both do it, which does no harm."""
+    global _prepared
+    if _prepared:
+        return
+    sys.path.append(os.path.join(_folder(), "thirdparty_files"))  # psutil and colorama
+    for name in {*_table.NAMES, *_table.COMPLETED_BY_THE_WHEEL}:
+        if _alias.source_in(_search.PACKAGE, name):
+            amend(name, importlib.import_module("raygo" + name[3:]))
+    for name, value in _table.VARIABLES.items():
+        os.environ.setdefault(name, value)
+    _notices.unsaid.add("the option _labels")  # Data sets it on every task, and the user can do nothing about that
+    _options.adjust = _places.adjust
+    _results.reply_for = _streams.reply_for
+    _prepared = True
+    # The wheel's __init__.py would do these.
+    importlib.import_module("ray._private.log")._setup_log_record_factory()
+    rllib = logging.getLogger("ray.rllib")
+    rllib.setLevel(rllib.level or logging.WARNING)
+
+
+def amend(name: str, module: ModuleType) -> None:
+    """Give a module its rows."""
+    computed = {}
+    for path, value in _table.NAMES.get(name, {}).items():
+        *classes, attribute = path.split(".")
+        holder = functools.reduce(getattr, classes, module)
+        if isinstance(value, Computed):
+            computed[attribute] = value
+        elif isinstance(value, Around):
+            setattr(holder, attribute, _wrapped(getattr(holder, attribute), value))
+        else:
+            setattr(holder, attribute, value)
+    if computed or name in _table.COMPLETED_BY_THE_WHEEL or name in _table.IMPORTED_IN_PASSING:
+        vars(module)["__getattr__"] = functools.partial(_missing, name, computed)
+
+
+def _wrapped(original: Callable[..., Any], row: Around) -> Callable[..., Any]:
+    @functools.wraps(original)
+    def call(*args: Any, **kwargs: Any) -> Any:
+        return row.call(original, *args, **kwargs)
+
+    return call
+
+
+def _missing(module: str, computed: dict[str, Computed], attribute: str) -> object:
+    if attribute in computed:
+        return computed[attribute].get()
+    if module in _table.COMPLETED_BY_THE_WHEEL and not attribute.startswith("__"):
+        return getattr(_namesake(module), attribute)
+    if module in _table.IMPORTED_IN_PASSING and _wheel.find(f"{module}.{attribute}"):
+        return importlib.import_module(f"{module}.{attribute}")
+    raise AttributeError(f"module {module!r} has no attribute {attribute!r}")
+
+
+@functools.cache
+def _namesake(name: str) -> ModuleType:
+    """Load the wheel's module of a name that raygo has too."""
+    loader = SourceFileLoader(name, str(_alias.source_in(_folder(), name)))
+    module = importlib.util.module_from_spec(_alias.spec_of(loader))
+    loader.exec_module(module)
+    return module
+
+
+def _folder() -> str:
+    wheel = _wheel.installed()
+    assert wheel
+    return wheel.folder

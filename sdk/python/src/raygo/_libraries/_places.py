@@ -1,0 +1,53 @@
+"""Where the libraries' actors run in a cluster that has no head."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from raygo._calls import _cluster
+from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy
+from raygo._libraries import _peers
+from raygo._objects import _session
+
+
+def adjust(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Loosen two ties that the libraries take for safe.
+
+    They put their controllers on the head because it cannot be lost. Here any peer can, so those may restart
+    elsewhere. And they put helpers beside the driver, whose peer may only lead to the cluster.
+    """
+    resources, strategy = dict(options.get("resources") or {}), options.get("scheduling_strategy")
+    if _cluster.HEAD in resources and strategy in (None, "DEFAULT"):
+        del resources[_cluster.HEAD]
+        return {**options, "resources": resources, "scheduling_strategy": _near_the_owner()}
+    selector = dict(options.get("label_selector") or {})
+    wanted = selector.pop(NODE_ID, None) or getattr(strategy, "node_id", None)
+    if wanted and _is_bridge(wanted):
+        return {**options, "label_selector": selector, "scheduling_strategy": _near_the_owner()}
+    return options
+
+
+def _is_bridge(peer: str) -> bool:
+    session = _session.current()
+    return peer == session.peer and not session.is_worker and all(row[_cluster._ID] != peer for row in _peers.rows())
+
+
+def _near_the_owner() -> NodeAffinitySchedulingStrategy:
+    return NodeAffinitySchedulingStrategy(_cluster.head(_peers.rows()), soft=True)
+
+
+def matches(labels: Mapping[str, str], selector: Mapping[str, str]) -> bool:
+    """Say whether a peer's labels meet a label selector."""
+    for key, condition in selector.items():
+        wanted = condition.removeprefix("!")
+        values = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
+        if (labels.get(key) in map(str.strip, values)) == condition.startswith("!"):
+            return False
+    return True
+
+
+def fits_a_bundle(resources: Mapping[str, float], bundles: Sequence[Mapping[str, float]]) -> bool:
+    """Say whether any one bundle has these resources."""
+    needs = {name: amount for name, amount in resources.items() if name != "bundle"}
+    return any(all(bundle.get(name, 0) >= amount for name, amount in needs.items()) for bundle in bundles)

@@ -1,0 +1,146 @@
+"""Every private name of Ray that its libraries need, and what stands behind it here.
+
+A row of a module that raygo has adds a name to it. A row of one of the wheel's modules replaces a name there. Each
+gives the true answer for a cluster of peers, or raises NotImplementedError with the reason.
+"""
+
+from __future__ import annotations
+
+import importlib
+from types import SimpleNamespace
+from typing import Any
+
+from raygo._calls import _job, _strategies
+from raygo._calls._notices import refusing
+from raygo._libraries import _lifetimes, _network, _peers, _places, _process, _series, _serve, _streams
+from raygo._libraries._rows import Around, Computed
+from raygo._objects import _bars
+from raygo._protocol import _wire
+from raygo.exceptions import RayError
+from raygo.runtime_context import RuntimeContext
+from raygo.util import annotations as stability
+
+
+class RpcError(RayError):
+    """The libraries catch it. Nothing raises it, since peers do not speak gRPC."""
+
+
+def _refused(why: str, *names: str) -> dict[str, Any]:
+    return {name: refusing(name, why) for name in names}
+
+
+def _refused_classes(why: str, *names: str) -> dict[str, Any]:
+    return {name: type(name, (), {"__init__": refusing(name, why)}) for name in names}
+
+
+_NO_JAVA = "raygo runs no Java."
+
+# These have constants and plain helpers. What raygo's module lacks is taken from the wheel's.
+COMPLETED_BY_THE_WHEEL = ("ray._private.ray_constants", "ray.util.annotations", "ray.util.debug")
+
+# The libraries use modules of these packages without importing them, since Ray's own start has done so.
+IMPORTED_IN_PASSING = ("ray._common", "ray._common.usage", "ray.core", "ray.core.generated")
+
+# Defaults of the libraries' own settings, which keep them away from what is refused.
+VARIABLES = {"RAY_DATA_ENABLE_LINEAGE_RECONSTRUCTION_RESOURCE_ACCOUNTING": "0"}
+
+NAMES: dict[str, dict[str, Any]] = {
+    # Added to raygo's modules.
+    "ray": {
+        "_config": _network.GRPC_SETTINGS,
+        "ObjectRef._on_ready": _streams.on_ready,
+        "ObjectRefGenerator._consume_next_ref_n": _streams.consume,
+        "ObjectRefGenerator._get_next_ref_n": _streams.peek,
+        "ObjectRefGenerator._stream_exhausted": lambda generator: generator.is_finished(),
+        **_refused(_NO_JAVA, "JobID.from_int"),
+    },
+    "ray._private.internal_api": {
+        "get_memory_info_reply": _peers.spilling,
+        "get_state_from_address": lambda address=None: _peers.Cluster(address),
+        **_refused(
+            "peers keep no labels of tasks. Leave enable_lineage_reconstruction_resource_accounting off.",
+            "get_local_ongoing_lineage_reconstruction_tasks",
+        ),
+    },
+    "ray._private.state": {"state": _peers.Cluster()},
+    "ray._private.worker": {
+        "_global_node": Computed(_process.node),
+        "_mode": lambda: RuntimeContext.worker.mode,
+        "_post_init_hooks": _job.after_init,
+    },
+    "ray._raylet": {
+        "AuthenticationMode": _network.AuthenticationMode,
+        "GRPC_STATUS_CODE_RESOURCE_EXHAUSTED": 8,
+        "GRPC_STATUS_CODE_UNAVAILABLE": 14,
+        "GRPC_STATUS_CODE_UNKNOWN": 2,
+        "GcsClient": _peers.Cluster,
+        "IMPLICIT_RESOURCE_PREFIX": "node:__internal_implicit_resource_",
+        "RAY_INTERNAL_NAMESPACE_PREFIX": "_ray_internal_",
+        "RAY_NODE_TPU_POD_TYPE_KEY": "ray.io/tpu-pod-type",
+        "RAY_NODE_TPU_SLICE_NAME_KEY": "ray.io/tpu-slice-name",
+        "RAY_NODE_TPU_TOPOLOGY_KEY": "ray.io/tpu-topology",
+        "RAY_NODE_TPU_WORKER_ID_KEY": "ray.io/tpu-worker-id",
+        "RESOURCE_UNIT_SCALING": _wire.UNIT,
+        "StreamingGeneratorStats": _streams.ItemStats,
+        "build_address": _network.build_address,
+        "get_all_interfaces_ip": _network.any_address,
+        "get_authentication_mode": _network.authentication_mode,
+        "get_localhost_ip": _network.loopback_address,
+        "is_ipv6": _network.is_ipv6,
+        "is_k8s_token_auth_enabled": _network.wants_tokens,
+        "is_localhost": _network.is_localhost,
+        "merge_instantaneous_total_cython": _series.total,
+        "node_ip_address_from_perspective": _network.own_address,
+        "node_labels_match_selector": _places.matches,
+        "parse_address": _network.parse_address,
+        "time_weighted_average_cython": _series.average,
+        "MessagePackSerializer": SimpleNamespace(**_refused(_NO_JAVA, "dumps", "loads")),
+        **_refused(_network.NO_TOKENS, "validate_authentication_token"),
+        **_refused_classes(_network.NO_TOKENS, "AuthenticationTokenLoader"),
+        **_refused_classes("peers do not collect Ray's events.", "EventRecorder", "RayEvent"),
+    },
+    "ray.actor": {"ActorHandle._get_local_state": _lifetimes.actor_state},
+    "ray.exceptions": {"RpcError": RpcError},
+    "ray.experimental.tqdm_ray": {"RAY_TQDM_MAGIC": _bars.BAR},
+    "ray.runtime_context": {
+        "Process.core_worker": _process.CoreWorker(),
+        "Process.get_serialization_context": staticmethod(_process.Serialization),
+        "Process.should_capture_child_tasks_in_placement_group": (
+            RuntimeContext.should_capture_child_tasks_in_placement_group
+        ),
+    },
+    "ray.util": {"PublicAPI": stability.PublicAPI},
+    "ray.util.client": {"__path__": []},
+    "ray.util.placement_group": {"_valid_resource_shape": _places.fits_a_bundle},
+    **dict.fromkeys(
+        ("ray.util.pdb", "ray.util.rpdb"),
+        {
+            "_is_ray_debugger_post_mortem_enabled": lambda: False,
+            **_refused("use breakpoint(), or raygo replay.", "_post_mortem"),
+        },
+    ),
+    "ray.util.scheduling_strategies": {"LabelMatchExpressionsT": _strategies.Conditions},
+    "ray.util.serialization": {"StandaloneSerializationContext": _process.Serialization},
+    "ray.util.state.common": {"RAY_MAX_LIMIT_FROM_API_SERVER": 10_000},
+    # Replaced in the wheel's modules, so that nothing leaves the machine and no port opens unasked.
+    "ray._common.usage.usage_lib": {
+        "TagKey": Computed(lambda: importlib.import_module("ray.core.generated.usage_pb2").TagKey),
+        "record_extra_usage_tag": lambda key, value, gcs_client=None: None,
+        "record_library_usage": lambda library_usage: None,
+        "usage_stats_enabled": lambda: False,
+    },
+    "ray._private.accelerators.tpu": _refused(
+        "raygo asks no cloud for its metadata. Set TPU_ACCELERATOR_TYPE, TPU_NAME and TPU_WORKER_ID.",
+        "_get_tpu_metadata",
+    ),
+    "ray._common.tls_utils": {"add_port_to_grpc_server": Around(_serve.listen_privately)},
+    "ray.serve._private.default_impl": {"get_controller_impl": Around(_serve.refuse_tokens)},
+    # Replaced, because peers differ from Ray's nodes.
+    "ray.serve._private.cluster_node_info_cache": {"binary_to_hex": lambda peer: peer.hex()},
+    "ray.serve._private.config": {
+        "ReplicaConfig._validate_max_replicas_per_node": Around(_serve.refuse_limit_per_node),
+    },
+    "ray.serve._private.http_util": {"set_socket_reuse_port": Around(_serve.answer_at_once)},
+    "ray.serve._private.utils": {"get_head_node_id": Around(_serve.controllers_peer)},
+    "ray.util.client.common": _refused_classes("raygo has no Ray Client.", "ClientObjectRef"),
+}
