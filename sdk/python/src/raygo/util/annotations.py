@@ -32,8 +32,8 @@ def DeveloperAPI(obj: Any = None, /, **_notes: object) -> Any:
 
 def Deprecated(obj: Any = None, /, *, message: str = "", warning: bool = False) -> Any:
     """Mark a function or a class as deprecated. With `warning`, each call gives a RayDeprecationWarning."""
-    if obj is None:
-        return functools.partial(Deprecated, message=message, warning=warning)
+    if obj is None or isinstance(obj, str):
+        return functools.partial(Deprecated, message=obj or message, warning=warning)
     text = f"{getattr(obj, '__name__', 'This')} is deprecated. {message}".rstrip()
     _noted(obj, text)
     if not warning:
