@@ -41,7 +41,7 @@ def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport
     session = _session.current()
     ref = _store.put(session, _values.encode(value))
     if replicas > 1 and (placed := ref._entry.value) and placed[0] == _wire.ELSEWHERE:
-        session.send(_wire.frame(_wire.REPLICATE, ref.binary() + _wire.U32.pack(replicas)))
+        session.tell_job(_wire.frame(_wire.REPLICATE, ref.binary() + _wire.U32.pack(replicas)))
     return ref
 
 
@@ -294,4 +294,4 @@ def cancel(
     if force and (ray_waitable._entry.of_method if isinstance(ray_waitable, ObjectRef) else ray_waitable._of_method):
         raise ValueError("force=True is not supported for the call of an actor's method: kill() ends the actor")
     flags = bytes([bool(force) | bool(recursive) << 1])
-    session.send(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))
+    session.tell_job(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

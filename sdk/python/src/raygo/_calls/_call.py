@@ -23,10 +23,10 @@ from raygo._objects._session import Session
 from raygo._objects._unread import Call
 from raygo._objects._values import PICKLE, SCALARS, Encoded
 from raygo._protocol import _cbor, _wire
+from raygo._protocol._journal import Record
 from raygo._protocol._wire import ARG_INLINE, FIRST, HEADER, NO_IDS, SIZED, SUBMIT
-from raygo.exceptions import RaySystemError
 
-_MAX_CLASSES = 131_072  # the peer hangs up on a process that defines more
+_MAX_FUNCTIONS = 4096  # whose variants are counted
 _MAX_VARIANTS = 8  # of a function that get classes of their own
 _MAX_ARGUMENTS = 254  # a byte counts them, and one may be the trace
 _ONE_ID = _wire.U32.pack(1)
@@ -36,30 +36,22 @@ Arguments = tuple[bytes, Sequence[ObjectRef[Any]]]
 
 
 def define(session: Session, definition: dict[int, Any]) -> bytes:
-    """Return the encoded number of a class. The peer is told of a class that is new."""
+    """Return the encoded number of a class. It is good for as long as this very object lives."""
     key = _cbor.dumps(definition | {_wire.CLASS_CODE: None})  # the signature stands for the code
-    with session.lock:
-        if key not in session.classes:
-            number = next(session.class_numbers)
-            if number > _MAX_CLASSES:
-                raise RaySystemError(
-                    f"this process has called {_MAX_CLASSES} different pairs of function and options: "
-                    "pass what changes from call to call as an argument"
-                )
-            session.send_later(_wire.frame(_wire.CLASS, _wire.U32.pack(number) + _cbor.dumps(definition)))
-            session.classes[key] = number
-        return _wire.U32.pack(session.classes[key])
+    return session.classes.define(key, lambda: _cbor.dumps(definition))
 
 
 def is_redefined(session: Session, function: object, digest: str) -> bool:
     """Say whether a function has been pickled with many different contents, as a closure in a loop is.
 
-    A class is kept until its job ends. So such functions share one, and travel as objects.
+    Only tasks of one class share leases and are sent ahead. So such functions share one, and travel as objects.
     """
     if session.detached:  # its workers may be of a release that does not know such a class
         return False
     code = getattr(function, "__code__", None)
     where = (code.co_filename, code.co_firstlineno) if code else None
+    if len(session.variants) > _MAX_FUNCTIONS:
+        session.variants.clear()
     variants = session.variants.setdefault((getattr(function, "__name__", None), where), set())
     if len(variants) < _MAX_VARIANTS:
         variants.add(digest)
@@ -134,7 +126,11 @@ def submit(session: Session, number: bytes, returns: int | str, arguments: Argum
         else:
             entry.call = Call(1 + returns)
         whole = ObjectRef(entry)
-    session.send_soon(HEADER.pack(len(payload) + 1, SUBMIT) + payload)
+    frame = HEADER.pack(len(payload) + 1, SUBMIT) + payload
+    if session.journal:
+        session.journal.send(Record(frame, task, number))
+    else:
+        session.send_soon(frame)
     if returns in (1, 0, "streaming"):
         return whole
     if isinstance(returns, str):

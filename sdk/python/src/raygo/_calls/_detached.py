@@ -28,4 +28,4 @@ def _tell(frame: int, ref: ObjectRef[Any]) -> None:
     session = _session.current()
     if not session.detached:
         raise RuntimeError("this job ends with its driver, and its objects too: begin it with init(detached=True)")
-    session.send(_wire.id_frames(frame, ids_in(session, [ref])))
+    session.tell_job(_wire.id_frames(frame, ids_in(session, [ref])))

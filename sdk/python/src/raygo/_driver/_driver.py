@@ -5,7 +5,6 @@ from __future__ import annotations
 import atexit
 import contextlib
 import fnmatch
-import functools
 import logging
 import os
 import signal
@@ -29,7 +28,6 @@ from raygo.exceptions import NodeDiedError, NotKnownYetError, ObjectLostError, R
 
 _PARENT_ADDRESS = "RAYGO_PARENT_ADDRESS"  # lets a child process find our private peer with "auto"
 _FAREWELL = 5.0  # seconds that the peer gets to send the last lines of tasks
-_CONFIRM = 10.0  # seconds that a detached job's log gets to take the last calls
 _UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job ends that nobody uses
 
 
@@ -69,6 +67,18 @@ class Driver(FutureSession):
         self.handlers[_wire.LOG] = _terminal.Terminal(self.address, self.job).show
         self.start()
 
+    def attach_again(self) -> Driver:
+        """Make the session that follows this one, whose peer is lost."""
+        successor = Driver(self.settings)
+        try:
+            if self.detached:
+                _reach.carry_over(self, successor)
+        except BaseException:
+            successor.hang_up()
+            successor.close()
+            raise
+        return successor
+
     def _restore_variables(self) -> None:
         for name, value in self._outer.items():
             if value is None:
@@ -86,7 +96,7 @@ class Driver(FutureSession):
             if not exiting:
                 self.arena.detach()
             if self.detached and not self.error:
-                self._confirm()
+                _leave.confirm(self)
                 unsafe = _leave.await_safety(self, hurried=self._goodbye(exiting)[1] == "STOPPED")
             if not self.error:
                 self.send(_wire.frame(_wire.GOODBYE, _cbor.dumps(self._goodbye(exiting))))
@@ -109,15 +119,6 @@ class Driver(FutureSession):
                 self.private.stop()
         if unsafe:
             raise unsafe
-
-    def _confirm(self) -> None:
-        """Wait until the detached job's log has all calls. Any answer of the job's owner proves that."""
-        try:
-            safe = self.catch_up(_CONFIRM)
-        except RayError as error:
-            safe = not isinstance(error, NodeDiedError)  # otherwise the job has ended
-        if not safe:
-            print(f"raygo: the last calls of job {self.job} may be lost: see raygo list tasks", file=sys.stderr)
 
     def _goodbye(self, exiting: bool) -> dict[int, str]:
         error = getattr(sys, "last_value", None)  # the exception that nobody caught
@@ -446,9 +447,7 @@ def ensure() -> Session:
         elif isinstance(session, Driver) and isinstance(session.error, NodeDiedError):
             # A bridge cannot start while its machine is offline.
             offline = (ConnectionError,) if isinstance(session.error, NotKnownYetError) else ()
-            successor = _reach.patiently(functools.partial(Driver, session.settings), offline)
-            if session.detached:
-                _reach.carry_over(session, successor)
+            successor = _reach.patiently(session.attach_again, offline)
             successor._outer, session._outer = session._outer, {}
             _session.activate(successor)
             session.close()
@@ -470,6 +469,8 @@ def shutdown(_exiting_interpreter: bool = False) -> None:
         session = _session.active()
         if isinstance(session, Driver):
             _session.activate(None)
+            if session.journal and session.journal.records and isinstance(session.error, NodeDiedError):
+                _leave.warn_of_last_calls(session)
             session.close(_exiting_interpreter)
         elif session and session.runs_script:
             session.awaits_init = True

@@ -9,7 +9,23 @@ from raygo._objects._session import Session
 from raygo.exceptions import NodeDiedError, ObjectLostError, RayError
 
 _SAFE, _TEXT = 1, 2  # Safety of sdk/ipc
+_CONFIRM = 10.0  # seconds that the job's log gets to take the last calls
 _QUIET = 5.0  # seconds of waiting after which the user is told why
+
+
+def confirm(session: Session) -> None:
+    """Wait until the job's log has all calls. Any answer of the job's owner proves that."""
+    try:
+        safe = session.catch_up(_CONFIRM)
+    except RayError as error:
+        safe = not isinstance(error, NodeDiedError)  # otherwise the job has ended
+    if not safe:
+        warn_of_last_calls(session)
+
+
+def warn_of_last_calls(session: Session) -> None:
+    """Say that the program leaves without that proof."""
+    print(f"raygo: the last calls of job {session.job} may be lost: see raygo list tasks", file=sys.stderr)
 
 
 def await_safety(session: Session, hurried: bool) -> RayError | None:

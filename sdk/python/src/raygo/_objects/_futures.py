@@ -7,6 +7,7 @@ thread that reads the socket cannot.
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable, Iterable, Iterator
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -20,6 +21,25 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 _Ready = SimpleQueue[tuple[ObjectRef[Any], "Future[Any]"] | None]
+
+
+class _Waiting:
+    """The callback of a future whose ref is not ready."""
+
+    def __init__(self, ready: _Ready, ref: ObjectRef[Any], future: Future[Any]) -> None:
+        self.ready, self.ref, self.future = ready, ref, future
+
+    def __call__(self) -> None:
+        self.ready.put((self.ref, self.future))
+
+
+def _without_cancelled(callbacks: Iterable[Callable[[], object]]) -> Iterator[Callable[[], object]]:
+    """End the waits that were given up. Each `await` that times out leaves one."""
+    for callback in callbacks:
+        if isinstance(callback, _Waiting) and callback.future.cancelled():
+            callback()
+        else:
+            yield callback
 
 
 class FutureSession(Session):
@@ -44,7 +64,7 @@ class FutureSession(Session):
                 if entry.value is not None:
                     ready.put((ref, future))
                 else:
-                    entry.callbacks += (lambda: ready.put((ref, future)),)
+                    entry.callbacks = (*_without_cancelled(entry.callbacks), _Waiting(ready, ref, future))
                     if not entry.asked:
                         self.ask([entry])
                 return

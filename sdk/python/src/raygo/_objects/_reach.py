@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
-from raygo._objects import _session
+from raygo._objects import _resend, _session
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 from raygo.exceptions import GetTimeoutError, NodeDiedError, NotKnownYetError
@@ -106,7 +106,18 @@ def _successor(session: Session) -> Session:
 
 
 def carry_over(earlier: Session, session: Session) -> None:
-    """Make the refs and streams of an earlier session of a detached job those of a new one."""
+    """Go on with a detached job in a new session. If this raises, another session can try."""
+    rest = _resend.calls_and_puts(earlier, session)
+    _move_refs(earlier, session)
+    if earlier.journal and session.journal:
+        for record in rest:
+            session.journal.send(record)
+        session.journal.announce(session.journal.first, done=True)
+        earlier.journal.records.clear()
+
+
+def _move_refs(earlier: Session, session: Session) -> None:
+    """Make the refs and streams of an earlier session those of a new one."""
     with earlier.lock, session.lock:
         session.continue_after(earlier)
         entries, earlier.entries = earlier.entries, {}
@@ -116,6 +127,7 @@ def carry_over(earlier: Session, session: Session) -> None:
             if entry.value is not None and entry.value[0] == _wire.ELSEWHERE:
                 entry.value = None  # the peer's store has been emptied
         session.entries |= entries
+        session.carried = frozenset(entries)
         session.dropped.extend(earlier.dropped)
         earlier.dropped.clear()
         session.send_later(_wire.id_frames(_wire.BORROW, list(entries)))

@@ -240,7 +240,7 @@ def keep_for_ever(ref: ObjectRef[Any]) -> None:
     entry.mark_read()
     entry.session.borrow(entry.id)
     if entry.session.detached:
-        entry.session.send(_wire.id_frames(_wire.KEEP, [entry.id]))
+        entry.session.tell_job(_wire.id_frames(_wire.KEEP, [entry.id]))
 
 
 def check_out_of_band(ref: ObjectRef[Any]) -> None:

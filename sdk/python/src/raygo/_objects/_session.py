@@ -15,8 +15,9 @@ from raygo._objects import _logs
 from raygo._objects._attempt import Attempt, Resident
 from raygo._objects._stalls import Stalls
 from raygo._objects._unread import Call, Reporter
-from raygo._protocol import _cbor, _queries, _wire
+from raygo._protocol import _cbor, _journal, _queries, _wire
 from raygo._protocol._arena import Arena
+from raygo._protocol._classes import Classes
 from raygo._protocol._connection import Condition, Connection, handshake
 from raygo._protocol._wire import ELSEWHERE, FAILED, OBJECT_ID, STORED, TASK_ID, U32, Value
 from raygo.exceptions import RaySystemError
@@ -91,6 +92,7 @@ class Session(Connection, abc.ABC):
         self.job_id: bytes = welcome[2]  # begins the ID of each task and object
         self.job: str = self.job_id.hex()
         self.process: bytes = welcome[2] + welcome[3].to_bytes(8, "big")  # how its task IDs begin
+        self._process_id: int = welcome[3]
         self.peer: str = welcome[4]
         self.address: str = "unix://" + welcome.get(5, "")
         self.inline_limit: int = welcome[7]
@@ -103,6 +105,9 @@ class Session(Connection, abc.ABC):
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
         self.has_actors: bool = welcome.get(18, False)
+        long_lived = welcome.get(25, False)
+        resends = long_lived and self.detached and not self.is_worker
+        self.journal = _journal.Journal(self, self.job_id, self._process_id) if resends else None
 
         self.namespace: str = welcome.get(19, "")
         self.actor_lifetime = "non_detached"  # of actors that name none
@@ -120,8 +125,8 @@ class Session(Connection, abc.ABC):
         # Guarded by the lock.
         self.entries: dict[bytes, Entry] = {}
         self.streams: dict[bytes, Stream] = {}
-        self.classes: dict[bytes, int] = {}
-        self.class_numbers = itertools.count(1)
+        self.classes = Classes(self, forgets=long_lived)
+        self.carried: frozenset[bytes] = frozenset()  # the objects that an earlier session held
         self.rooms: dict[bytes, list[Value]] = {}  # requests for room; the answer goes into the list
         self._fetches: dict[bytes, list[Value]] = {}
         self._answers: dict[bytes, list[_queries.Part]] = {}
@@ -152,11 +157,22 @@ class Session(Connection, abc.ABC):
 
     def new_task_id(self) -> bytes:
         """Make the ID of a call or a put."""
-        return self.process + next(self._sequence).to_bytes(4, "big")
+        number = next(self._sequence)
+        if number < _wire.SEQ_LIMIT:
+            return self.process + number.to_bytes(4, "big")
+        return _wire.task_id(self.job_id, self._process_id, number)
+
+    def tell_job(self, frame: bytes) -> None:
+        """Send a frame now that the job must not miss, and that does no harm if it is repeated."""
+        if self.journal:
+            self.journal.send(_journal.Record(frame))
+            self.flush()
+        else:
+            self.send(frame)
 
     def continue_after(self, earlier: Session) -> None:
         """Keep the calls of actors behind those that this process made in an earlier session of the job."""
-        self.first_process = earlier.first_process or int.from_bytes(earlier.process[len(self.job_id) :], "big")
+        self.first_process = earlier.first_process or earlier._process_id
         self._sequence = itertools.count(max(next(self._sequence), next(earlier._sequence)))
 
     def own(self, id: bytes) -> Entry:
@@ -273,7 +289,7 @@ class Session(Connection, abc.ABC):
 
         Raises TimeoutError after `timeout` seconds.
         """
-        request = U32.pack(next(self._sequence))
+        request = U32.pack(next(self._sequence) % (1 << 32))
         answers = self._answers[request] = []
         self.send(_queries.frame(request, op, id, filters, limit, detail, page))
         if not self.until(lambda: _queries.is_whole(answers), timeout):
@@ -289,6 +305,10 @@ class Session(Connection, abc.ABC):
         id = payload[:OBJECT_ID]
         value, _ = _wire.read_value(payload, OBJECT_ID)
         kind = value[0]
+        if kind == FAILED and value[1] == _wire.OBJECT_FREED and id in self.carried:
+            value = _journal.lost_while_away(id)
+        elif self.journal and id == self.journal.receipt:
+            self.journal.on_receipt()
         if self._fetches and kind != ELSEWHERE and id in self._fetches:
             self._fetches.pop(id).append(value)
         if kind == STORED:

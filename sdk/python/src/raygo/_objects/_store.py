@@ -11,7 +11,7 @@ from raygo._objects import _values
 from raygo._objects._refs import CompletionRef, DynamicObjectRefGenerator, ObjectRef, ids_in
 from raygo._objects._session import ROUND_TRIP, Entry, Session
 from raygo._objects._values import Encoded
-from raygo._protocol import _failures, _wire
+from raygo._protocol import _failures, _journal, _wire
 from raygo._protocol._wire import COMPLETED, ELSEWHERE, FAILED, INLINE, STORED, Value
 from raygo.exceptions import GetTimeoutError, ObjectStoreFullError, OutOfDiskError, RaySystemError
 
@@ -23,24 +23,31 @@ def put(session: Session, encoded: Encoded, inline: int = 0) -> ObjectRef[Any]:
     """Make an object of an encoded value. `inline` lowers the size above which it is stored."""
     id = session.new_task_id() + _wire.FIRST
     try:
-        return put_placed(session, id, place(session, id, encoded, inline=inline))
+        return put_placed(session, id, place(session, id, encoded, inline=inline), encoded[1])
     except BaseException:  # an interrupt may come between the two; after the second, the peer ignores this
         session.send(_wire.id_frames(_wire.ABANDON, [id]))
         raise
 
 
-def put_placed(session: Session, id: bytes, placed: bytes) -> ObjectRef[Any]:
-    """Make an object of what `place` returned."""
+def put_placed(session: Session, id: bytes, placed: bytes, parts: Sequence[bytes | memoryview] = ()) -> ObjectRef[Any]:
+    """Make an object of what `place` returned for the bytes in `parts`."""
     ref: ObjectRef[Any] = ObjectRef(session.own(id))
     (kind, form, payload), _ = _wire.read_value(placed, 0)
     ref._entry.value = (ELSEWHERE, form, payload.size) if kind == STORED else (kind, form, payload)
-    session.send_soon(_wire.frame(_wire.PUT, id + placed))
+    frame = _wire.frame(_wire.PUT, id + placed)
+    if session.journal:
+        copy = b"".join(parts) if kind == STORED and payload.size <= _journal.MAX_VALUE else b""
+        session.journal.send(_journal.Record(frame, id[: _wire.TASK_ID], stored=copy))
+    else:
+        session.send_soon(frame)
     drain(session)
     return ref
 
 
 def drain(session: Session) -> None:
-    """Wait while the peer is far behind with reading."""
+    """Wait while the peer is far behind with reading, or a detached job with its log."""
+    if session.journal:
+        session.journal.await_room()
     if len(session.unsent) > _wire.MAX_UNREAD // 2:
         session.until(lambda: len(session.unsent) < _wire.MAX_UNREAD // 4)
 
@@ -82,13 +89,13 @@ def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: i
         raise
 
 
-def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None = None) -> Any:
+def load(session: Session, id: bytes, value: Value, ref: ObjectRef[Any] | None = None, in_place: bool = True) -> Any:
     """Decode an object's value, or raise its failure. Without `ref` it is an argument of the task."""
     kind, form, payload = value
     if kind == INLINE:
         result = _values.decode(form, payload)
     elif kind == STORED:
-        in_place = ref is None or session.arena.may_keep(payload)
+        in_place = session.arena.may_keep(payload) if ref else in_place or session.arena.is_viewed(payload)
         result = _values.decode(form, session.arena.view(payload, ref), in_place)
     elif kind == FAILED:
         raise _failures.of_object(id, payload)

@@ -118,6 +118,14 @@ class Arena:
             return True
         return self._viewed + extent.size <= self._budget and len(self._sizes) < _MAX_VIEWS
 
+    def is_viewed(self, extent: Extent) -> bool:
+        """Say whether a value has a view already, so that another costs no room."""
+        return self._mapped(extent) is not None
+
+    def budget_used(self) -> float:
+        """Return how much of their budget the views take; 1 is all of it."""
+        return max(self._viewed / max(self._budget, 1), len(self._sizes) / _MAX_VIEWS)
+
     def detach(self) -> None:
         """Put a private copy in the place of each view, so that arrays outlive the job's memory."""
         self.close()  # or a copy might become a spare mapping

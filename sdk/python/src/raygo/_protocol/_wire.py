@@ -17,7 +17,9 @@ ALLOC, ALLOCED, WANT, RELEASE, BORROW, UNPIN, BLOCKED, UNBLOCKED, RESUME, RECALL
 RETURNED, STOP, CANCEL, CANCELLED, STREAM_OPEN, STREAM_TAKEN, STREAM_CLOSE, STREAM_STATE, CREDIT = range(21, 30)
 NOTE, LOG, QUERY, ANSWER, SHUTDOWN, ABANDON, STARTED, REPLICATE, GOODBYE, KEEP = range(30, 40)
 LET_GO, CONTEXT_OVER, LIMITS, STACK, DEBUG = range(40, 45)
+FORGET, CONTINUE = 50, 51
 
+OBJECT_LOST, OBJECT_FREED = 8, 9  # codes of failures
 INLINE, STORED, FAILED, COMPOSITE, ELSEWHERE = range(1, 6)  # kinds of value
 ARG_INLINE, ARG_REF, ARG_GATHER, ARG_STREAM, ARG_SPAN = range(5)
 STATUS_OK, STATUS_FAILED, STATUS_RETRY, STATUS_NOT_STARTED, STATUS_CANCELLED = range(5)
@@ -44,6 +46,7 @@ METHOD_GROUP, METHOD_CALLER = 1, 2
 TASK_ID, OBJECT_ID = 20, 24  # lengths
 FIRST, STREAM, COMPLETED = b"\0\0\0\0", b"\xff\xff\xff\xfe", b"\xff\xff\xff\xff"
 HANDLE = b"\xff\xff\xff\xfd"  # whoever holds this object of a constructor's task keeps the actor alive
+SEQ_LIMIT = (1 << 32) - (1 << 28)
 NO_IDS = b"\0\0\0\0"
 
 HEADER = struct.Struct("<IB")
@@ -78,6 +81,12 @@ def frame(kind: int, payload: bytes) -> bytes:
     if len(payload) >= MAX_FRAME:
         raise ValueError(f"a message of {len(payload)} bytes is above the limit of {MAX_FRAME}: it has too many refs")
     return HEADER.pack(len(payload) + 1, kind) + payload
+
+
+def task_id(job: bytes, process: int, number: int) -> bytes:
+    """Name a call or a put, as NumberedTask of the Go package does."""
+    rounds, seq = divmod(number, SEQ_LIMIT)
+    return job + struct.pack(">QI", (process + (rounds << 32)) % (1 << 64), seq)
 
 
 def object_id(task: bytes, index: int) -> bytes:

@@ -33,6 +33,7 @@ RESULT = struct.Struct("<24sBQII")  # task and award, status, nanoseconds, items
 _INLINE = struct.Struct("<IBBI")  # an outcome's index, kind, format and length
 _ONE_PICKLE = bytes([1, ARG_INLINE, _values.PICKLE])  # how the arguments of a call without refs begin
 _MAX_INLINE = 4 << 20  # bytes of values in one Result
+_UNSHARED_VIEWS = 1 / 8  # of the budget, for arguments given by value: no other process would share those views
 _PATIENCE = 0.01  # seconds that a generator waits for its consumer before it lends its CPU
 
 
@@ -157,9 +158,11 @@ class Task(Attempt):
         given, values = self._parse()
         function = self.function = self.function or self._import(given, values)
         if not cls.go:
-            args, kwargs, slots = self._load(given[0], values)
+            # Arrays that earlier calls have kept cannot be spilled. Once they take much of the store, calls get copies.
+            kept = self._worker.arena.budget_used()
+            args, kwargs, slots = self._load(given[0], values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
-                for slot, value in zip(slots, self._load(given[1], values), strict=True):
+                for slot, value in zip(slots, self._load(given[1], values, in_place=kept < 1), strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
         else:
             args, kwargs = self._load_from_go(cls.go, given, values), {}
@@ -194,12 +197,12 @@ class Task(Attempt):
                 self._stored.append((id, weakref.ref(values[id][2])))
         return given, values
 
-    def _load(self, arg: Any, values: dict[bytes, Value]) -> Any:
+    def _load(self, arg: Any, values: dict[bytes, Value], in_place: bool = True) -> Any:
         if isinstance(arg, tuple):
             return _values.decode(*arg)
         if isinstance(arg, list):
-            return [self._load(id, values) for id in arg]
-        return _store.load(self._worker, arg, values[arg])
+            return [self._load(id, values, in_place) for id in arg]
+        return _store.load(self._worker, arg, values[arg], in_place=in_place)
 
     def _load_from_go(self, caller: Caller, given: list[Any], values: dict[bytes, Value]) -> list[Any]:
         args = []

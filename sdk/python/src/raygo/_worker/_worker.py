@@ -66,6 +66,7 @@ class Worker(FutureSession):
         self._dismissed = False
         self.handlers |= {
             _wire.CLASS: self._on_class,
+            _wire.FORGET: self._on_forget,
             _wire.EXECUTE: self._on_execute,
             _wire.STOP: self._on_stop,
             _wire.RESUME: self._on_resume,
@@ -184,6 +185,9 @@ class Worker(FutureSession):
 
     def _on_class(self, payload: bytes) -> None:
         self.known[U32.unpack_from(payload)[0]] = Class(_cbor.loads(payload[4:]), replay=self.peer == "replay")
+
+    def _on_forget(self, payload: bytes) -> None:
+        self.known.pop(U32.unpack_from(payload)[0], None)
 
     def _on_execute(self, payload: bytes) -> None:
         task = Task(self, payload, self.known, self.functions)
