@@ -27,3 +27,14 @@ func TestTheRecipesOfDeployHaveFlagsThatThePeerTakes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRecipesOfDeployLetAPeerStartAgain(t *testing.T) {
+	unit, _ := os.ReadFile("../../deploy/raygo-peer.service")
+	if !strings.Contains(string(unit), "\nRestart=on-failure") || strings.Contains(string(unit), "\nRestartPrevent") {
+		t.Error("the unit must restart the peer after any exit code, since a panic has that of bad settings")
+	}
+	pod, _ := os.ReadFile("../../deploy/kubernetes/peers.yaml")
+	if !strings.Contains(string(pod), "fsGroupChangePolicy: OnRootMismatch") {
+		t.Error("the kubelet would open the keys on a volume to the group")
+	}
+}

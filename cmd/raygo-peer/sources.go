@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -162,7 +163,9 @@ func setFromNode(fs *pflag.FlagSet, name string, value *yaml.Node) error {
 			if value.Content[i+1].Kind != yaml.ScalarNode {
 				return errors.New("takes a mapping of plain values")
 			}
-			if err := fs.Set(name, value.Content[i].Value+"="+value.Content[i+1].Value); err != nil {
+			// As JSON, a comma in the value separates nothing. Strings always have an encoding.
+			pair, _ := json.Marshal(map[string]string{value.Content[i].Value: value.Content[i+1].Value})
+			if err := fs.Set(name, string(pair)); err != nil {
 				return err
 			}
 		}

@@ -37,16 +37,20 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch # or each mount opens the peer's keys to the group, and it refuses them
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: peer
           image: raygo:0.1.0 # built from deploy/Containerfile
           command: [raygo-peer]
-          args:
+          args: # the kernel ends a whole container that is out of memory, so --memory-high leaves a margin
             - --listen=:4001
             - --bootstrap=raygo:4001
             - --join-file=/etc/raygo/token
             - --http=127.0.0.1:7421
             - --drain-timeout=100s
+            - --memory-high=0.9
             - --log-format=json
           ports:
             - name: peers
@@ -83,7 +87,12 @@ spec:
               readOnly: true
             - name: home
               mountPath: /var/lib/raygo
+            - name: shm
+              mountPath: /dev/shm
       volumes:
+        - name: shm # for the libraries of tasks, which would get 64 MiB; what they use counts towards the limit
+          emptyDir:
+            medium: Memory
         - name: token
           secret:
             secretName: raygo
