@@ -48,6 +48,9 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
+	if n.machine.GPUWarning != "" {
+		n.log.Warn("check which GPUs this peer offers", "why", n.machine.GPUWarning)
+	}
 	known, err := n.joinCluster()
 	if err != nil {
 		return err

@@ -111,6 +111,8 @@ type Spec struct {
 	GPUIDs []string
 	// GPUsByBus says that they are numbers in the order of the PCI bus, which is not CUDA's default.
 	GPUsByBus bool
+	// GPULimit has device variables, as NAME=VALUE, that count as if the peer had been started with them.
+	GPULimit []string
 	// AMD says that they are AMD's, and become HIP_VISIBLE_DEVICES too.
 	AMD bool
 	// PeerHasGPUs says that the peer offers GPUs, so workers join the groups of their devices.

@@ -11,7 +11,7 @@ import (
 // the same machine.
 var ofMachine = []string{
 	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LD_LIBRARY_PATH", "GOROOT", "GOPATH", "GOCACHE", "GOMODCACHE",
-	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "ROCR_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER",
+	"GOCOVERDIR", "SSL_CERT_FILE", "SSL_CERT_DIR", "PYTHONPATH", "CUDA_DEVICE_ORDER",
 }
 
 // ofProgram are also taken from the peer if the driver sends no environment. The peer's other
@@ -24,7 +24,6 @@ var ofSession = []string{
 	"PWD", "OLDPWD", "HOSTNAME", "TMP", "TEMP", "TEMPDIR", "LD_PRELOAD", "MAIL",
 	"DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "XDG_", "SSH_", "DBUS_",
 	"NOTIFY_SOCKET", "JOURNAL_STREAM", "INVOCATION_ID", "WATCHDOG_", "LISTEN_",
-	"CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES", "HIP_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
 	"SLURM_", "SLURMD_", "PMI_", "PMIX_",
 }
 
@@ -67,7 +66,7 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 		})
 	}
 	add(s.Driver, func(k string) bool {
-		return !s.Away || !slices.Contains(ofMachine, k) && !isOfSession(k)
+		return !s.Away || !slices.Contains(ofMachine, k) && !isOfSession(k) && !slices.Contains(deviceLists, k)
 	})
 	vars["TMPDIR"] = tmp
 	for k, v := range s.Env {

@@ -2,6 +2,8 @@ package launch
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/raygo/raygo/sdk/ipc"
@@ -20,5 +22,31 @@ func TestAPythonWorkerMayAskToSeeNoGPUsAtAPeerThatOffersNone(t *testing.T) {
 	showGPUs(vars, nil, &Spec{Env: map[string]string{ipc.PythonVariable: "python"}}, false)
 	if visible, set := vars["CUDA_VISIBLE_DEVICES"]; !set || visible != "" {
 		t.Errorf("have %v, want an empty CUDA_VISIBLE_DEVICES", vars)
+	}
+}
+
+func TestAWorkerKeepsToItsPeersDevices(t *testing.T) {
+	variables := func(short string) []string {
+		return strings.Fields(strings.ReplaceAll(short, ":", "_VISIBLE_DEVICES="))
+	}
+	for _, tt := range []struct {
+		peer, driver, want string
+		spec               Spec
+	}{
+		{peer: "CUDA:2,3", driver: "CUDA:0,2 HIP:0 CUDA_DEVICE_ORDER=PCI_BUS_ID", want: "CUDA:2,3"},
+		{peer: "CUDA:2,3", driver: "CUDA:3", want: "CUDA:3"},
+		{peer: "CUDA:", want: "CUDA:"},
+		{driver: "CUDA:0", want: "CUDA:", spec: Spec{GPULimit: variables("CUDA:")}},
+		{peer: "ROCR:2,3", driver: "ROCR:3", want: "CUDA:0 HIP:0 ROCR:2,3", spec: Spec{AMD: true, GPUIDs: []string{"0"}}},
+		{peer: "ZE_AFFINITY_MASK=1", driver: "ZE_AFFINITY_MASK=0", want: "ZE_AFFINITY_MASK=1"},
+		{driver: "TPU_VISIBLE_CHIPS=0", spec: Spec{Away: true}},
+	} {
+		tt.spec.Driver, tt.spec.Env = variables(tt.driver), map[string]string{ipc.PythonVariable: "{}"}
+		have := slices.DeleteFunc(environ(variables(tt.peer), &tt.spec, "", false), func(kv string) bool {
+			return strings.HasPrefix(kv, "RAYGO_") || kv == "TMPDIR="
+		})
+		if !slices.Equal(have, variables(tt.want)) {
+			t.Errorf("peer %q, driver %q: have %q, want %q", tt.peer, tt.driver, have, tt.want)
+		}
 	}
 }

@@ -55,6 +55,9 @@ func DoctorFor(ctx context.Context, dirs ...string) []Finding {
 func cores(m Machine) Finding { return Finding{"cores", true, fmt.Sprintf("%g", m.CPUs), ""} }
 
 func gpus(m Machine) Finding {
+	if m.GPUWarning != "" {
+		return Finding{"GPUs", false, fmt.Sprint(len(m.GPUIDs)), m.GPUWarning}
+	}
 	if len(m.GPUIDs) == 0 {
 		return Finding{"GPUs", true, "none", "if the machine has GPUs: load their driver, or give --num-gpus"}
 	}

@@ -28,7 +28,9 @@ func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 		return nil
 	}
 	r := root(o.Root)
-	found, variable := r.nvidiaGPUs(ctx, o), "CUDA_VISIBLE_DEVICES"
+	found, warning := r.nvidiaGPUs(ctx, o)
+	m.GPUWarning = warning
+	variable := "CUDA_VISIBLE_DEVICES"
 	if len(found) == 0 {
 		if amd := r.amdGPUs(); len(amd) > 0 {
 			m.GPUVendor = AMD
@@ -39,7 +41,11 @@ func (m *Machine) findGPUs(ctx context.Context, o *Options) error {
 	for _, g := range found {
 		ids = append(ids, g.id)
 	}
-	if visible, set := o.Env(variable); set {
+	visible, set := o.Env(variable)
+	if !set {
+		visible, set = m.allottedGPUs(o, ids)
+	}
+	if set {
 		allowed := allowedGPUs(visible)
 		if o.GPUs > len(allowed) {
 			return fmt.Errorf("%d GPUs are to be offered, but %s=%q allows %d: offer fewer, or change the variable",

@@ -70,6 +70,7 @@ func TestSMIWinsOverTheDriversFiles(t *testing.T) {
 		"one of two": {"GPU 0: Tesla V100-SXM2-16GB (UUID: GPU-bb)", 0, []string{"GPU-bb"}, "V100"},
 		"none":       {"No devices found.", 6, nil, ""},
 		"broken":     {"Failed to initialize NVML: Unknown Error", 255, []string{"GPU-aa", "GPU-bb"}, ""},
+		"one broken": {"GPU 0: Tesla T4 (UUID: GPU-aa)\nGPU 1: Unknown Error", 255, []string{"GPU-aa"}, "T4"},
 		"MIG": {`GPU 0: NVIDIA A100-SXM4-40GB (UUID: GPU-aa)
   MIG 3g.20gb     Device  0: (UUID: MIG-c6-d4)
   MIG 3g.20gb     Device  1: (UUID: MIG-GPU-aa/2/0)
@@ -83,6 +84,9 @@ GPU 1: NVIDIA A100 80GB PCIe (UUID: GPU-bb)`, 0, []string{"MIG-c6-d4", "MIG-GPU-
 		m, err := Detect(context.Background(), Options{Root: root, GPUs: -1, SMI: smi})
 		if err != nil || !slices.Equal(m.GPUIDs, tt.want) || m.GPUModel != tt.model {
 			t.Errorf("%s: have %q %q, %v; want %q %q", name, m.GPUIDs, m.GPUModel, err, tt.want, tt.model)
+		}
+		if (m.GPUWarning != "") != strings.Contains(name, "broken") {
+			t.Errorf("%s: the warning is %q", name, m.GPUWarning)
 		}
 	}
 }
@@ -107,6 +111,36 @@ func TestAMD(t *testing.T) {
 		m, err := Detect(context.Background(), Options{Root: root, GPUs: -1, Env: environment(tt.env...)})
 		if err != nil || !slices.Equal(m.GPUIDs, tt.want) || m.GPUVendor != AMD || m.GPUModel != "AMD-Instinct-MI210" {
 			t.Errorf("%q: have %+v, %v; want %q", tt.env, m, err, tt.want)
+		}
+	}
+}
+
+func TestASlurmJobOffersOnlyItsOwnGPUs(t *testing.T) {
+	root := tree(t, twoInProc)
+	for variable, want := range map[string][]string{
+		"":                       nil,
+		"SLURM_JOB_GPUS=1":       {"GPU-bb"},
+		"SLURM_JOB_GPUS=4,5":     {"GPU-aa", "GPU-bb"}, // a control group hides the others
+		"CUDA_VISIBLE_DEVICES=1": {"1"},
+	} {
+		m, err := Detect(t.Context(), Options{Root: root, GPUs: -1, Env: environment("SLURM_CPUS_ON_NODE=1", variable)})
+		if err != nil || !slices.Equal(m.GPUIDs, want) || (m.GPUWarning != "") != (want == nil) {
+			t.Errorf("%q: have %+v, %v; want %q", variable, m, err, want)
+		}
+	}
+}
+
+func TestModelsHaveRaysNames(t *testing.T) {
+	for name, want := range map[string]string{
+		"NVIDIA H100 80GB HBM3":                        "H100",
+		"NVIDIA RTX PRO 6000 Blackwell Server Edition": "RTX-PRO-6000",
+		"Quadro RTX 8000":                              "RTX-8000",
+		"NVIDIA GeForce RTX 3080 Ti":                   "GeForce-RTX-3080-Ti",
+		"NVIDIA TITAN V":                               "TITAN-V",
+		"Tesla K40m":                                   "K40",
+	} {
+		if have := nvidiaModel(name); have != want {
+			t.Errorf("%s is %q, want %q", name, have, want)
 		}
 	}
 }

@@ -33,7 +33,7 @@ type Options struct {
 	// SMI is the program that lists NVIDIA's GPUs. Default: nvidia-smi from
 	// PATH when Root is "/", otherwise none.
 	SMI string
-	// SMITimeout bounds its run. Default: 3 s.
+	// SMITimeout bounds its run. Default: 25 s, since without persistence mode it wakes each GPU.
 	SMITimeout time.Duration
 }
 
@@ -51,6 +51,10 @@ type Machine struct {
 	GPUsNamed bool
 	// GPUModel is the model of all those GPUs, such as A100; "" if they differ or it is unknown.
 	GPUModel string
+	// GPULimit has variables, as NAME=VALUE, that keep a process to those GPUs where Slurm has set none.
+	GPULimit []string
+	// GPUWarning says why they may not be those that the user expects, or is "".
+	GPUWarning string
 	// Platform is like "linux/amd64".
 	Platform string
 	// Hostname is the machine's name.
@@ -74,7 +78,7 @@ func Detect(ctx context.Context, o Options) (Machine, error) {
 		return m, fmt.Errorf("detect memory: %w", err)
 	}
 	m.Memory = total
-	m.withinAllocation(&o)
+	m.withinAllocation(ctx, &o)
 	if err := m.findGPUs(ctx, &o); err != nil {
 		return m, err
 	}
@@ -100,7 +104,7 @@ func (o *Options) complete() {
 		o.Env = func(string) (string, bool) { return "", false }
 	}
 	if o.SMITimeout == 0 {
-		o.SMITimeout = 3 * time.Second
+		o.SMITimeout = 25 * time.Second
 	}
 }
 

@@ -1,7 +1,10 @@
 package machine
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,25 +16,31 @@ import (
 
 // nvidiaGPUs asks nvidia-smi first: the driver's files list all GPUs of the host, also those that a
 // container or a device control group does not let this process open.
-func (r root) nvidiaGPUs(ctx context.Context, o *Options) []gpu {
-	if listing, answered := askSMI(ctx, o.SMI, o.SMITimeout); answered {
-		return parseSMI(listing)
+// The warning says why the list may be wrong.
+func (r root) nvidiaGPUs(ctx context.Context, o *Options) (found []gpu, warning string) {
+	listing, err := askTool(ctx, o.SMITimeout, o.SMI, "-L")
+	found = parseSMI(listing)
+	switch {
+	case o.SMI == "", errors.Is(err, exec.ErrNotFound):
+		return r.driverGPUs(), ""
+	case err == nil, strings.HasPrefix(listing, "No devices"): // as in a Slurm job that was given no GPU
+		return found, ""
+	case len(found) > 0:
+		return found, fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs that it listed count", err, len(found))
 	}
-	return r.driverGPUs()
+	found = r.driverGPUs()
+	return found, fmt.Sprintf("nvidia-smi -L failed (%v), so the %d GPUs in /proc/driver/nvidia count, even if broken "+
+		"or split by MIG: mend the driver, or give --num-gpus and CUDA_VISIBLE_DEVICES", err, len(found))
 }
 
-// askSMI runs nvidia-smi -L. It is killed when it takes too long, as it does with a broken driver.
-func askSMI(ctx context.Context, smi string, timeout time.Duration) (listing string, answered bool) {
-	if smi == "" {
-		return "", false
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// askTool returns what a program prints, also if it fails or is killed for taking too long.
+func askTool(ctx context.Context, timeout time.Duration, program string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %s", timeout))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, smi, "-L")
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.WaitDelay = 100 * time.Millisecond
 	out, err := cmd.Output()
-	// It fails with these words in a Slurm job that was given no GPU.
-	return string(out), err == nil || strings.HasPrefix(string(out), "No devices")
+	return string(out), cmp.Or(context.Cause(ctx), err)
 }
 
 // The lines of nvidia-smi -L. MIG instances follow their GPU.
@@ -64,10 +73,24 @@ func parseSMI(listing string) []gpu {
 // IsMIG reports whether a GPU's ID names a MIG instance. CUDA has no number for those.
 func IsMIG(id string) bool { return strings.HasPrefix(id, "MIG-") }
 
-var modelWord = regexp.MustCompile(`\b[A-Z]*\d+[A-Z]*\b`)
+var capitalsAndDigits = regexp.MustCompile(`^[A-Z\d]*`)
 
-// nvidiaModel shortens a product's name: "NVIDIA A100-SXM4-40GB" is an A100, "Tesla T4" a T4.
-func nvidiaModel(name string) string { return modelWord.FindString(name) }
+// nvidiaModel gives a product the name that programs know from Ray. After the brand, it takes the
+// words in capitals up to the number: "NVIDIA A100-SXM4-40GB" is an A100, and "NVIDIA RTX 6000 Ada
+// Generation" an RTX-6000. Any other name stays whole, as GeForce-RTX-4090 does.
+func nvidiaModel(name string) string {
+	words := strings.Fields(name)
+	for i := 1; i < len(words); i++ {
+		head := capitalsAndDigits.FindString(words[i])
+		if strings.ContainsAny(head, "0123456789") {
+			return strings.Join(append(words[1:i], head), "-")
+		}
+		if head != words[i] {
+			break
+		}
+	}
+	return strings.TrimPrefix(strings.Join(words, "-"), "NVIDIA-")
+}
 
 // driverGPUs reads what NVIDIA's driver shows in /proc, one directory for each
 // GPU named by its place on the bus. CUDA's numbers follow that order when

@@ -14,6 +14,7 @@ func TestAnAllocationWithoutControlGroups(t *testing.T) {
 	}{
 		{[]string{"SLURM_CPUS_ON_NODE=1", "SLURM_MEM_PER_NODE=400"}, 1, 400 << 20},
 		{[]string{"SLURM_CPUS_ON_NODE=4", "SLURM_MEM_PER_CPU=100"}, 4, 400 << 20},
+		{[]string{"SLURM_CPUS_ON_NODE=4", "SLURM_MEM_PER_CPU=100", "SLURM_MEM_PER_NODE=50"}, 4, 400 << 20},
 		{[]string{"SLURM_CPUS_ON_NODE=64", "SLURM_MEM_PER_NODE=0"}, 8, 16 << 30},
 		{[]string{"SLURM_JOB_ID=7", "SLURM_MEM_PER_NODE=400"}, 8, 16 << 30},
 	} {
