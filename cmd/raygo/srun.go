@@ -19,8 +19,18 @@ func inStep(ctx context.Context, s *shared, notes io.Writer, run func() error) e
 	case step == nil || named:
 		return run()
 	case !step.FirstOnNode:
+		step.Idle(ctx)
 		return nil
-	case !step.First:
+	}
+	if step.Tasks > step.Nodes {
+		surplus, err := step.HoldSurplus()
+		if err != nil {
+			fmt.Fprintln(notes, "raygo: this node's other tasks will end early, so give srun --wait 0:", err)
+		} else {
+			defer surplus.Close()
+		}
+	}
+	if !step.First {
 		return step.Follow(ctx)
 	}
 	if step.Tasks > step.Nodes {

@@ -40,7 +40,7 @@ func TestOnlySeveralTasksOfSrunMakeACluster(t *testing.T) {
 		"":                                     false,
 		"JOB_ID=7 NTASKS=4 PROCID=0":           false, // a batch script
 		"STEP_NUM_TASKS=1 PROCID=0":            false,
-		"STEP_NUM_TASKS=4 PROCID=0 PTY_PORT=9": false,
+		"STEP_NUM_TASKS=4 PROCID=1 PTY_PORT=9": true,
 		"STEP_NUM_TASKS=4 PROCID=3":            true,
 	} {
 		env := map[string]string{}

@@ -32,6 +32,7 @@ const (
 type Step struct {
 	Name         string
 	Nodes, Tasks int
+	Node         int  // the number of this one
 	First        bool // this process runs the program
 	FirstOnNode  bool // this process runs its node's peer
 }
@@ -44,11 +45,10 @@ func FindStep(getenv func(string) string) *Step {
 	}
 	s := &Step{
 		Name:  fmt.Sprintf("%d.%d.%d", number("SLURM_JOB_ID"), number("SLURM_STEP_ID"), number("SLURM_RESTART_COUNT")),
-		Nodes: number("SLURM_STEP_NUM_NODES"), Tasks: number("SLURM_STEP_NUM_TASKS"),
+		Nodes: number("SLURM_STEP_NUM_NODES"), Tasks: number("SLURM_STEP_NUM_TASKS"), Node: number("SLURM_NODEID"),
 		First: getenv("SLURM_PROCID") == "0", FirstOnNode: getenv("SLURM_LOCALID") == "0",
 	}
-	// In the shell of srun --pty, a command runs once.
-	if s.Tasks < 2 || getenv("SLURM_PROCID") == "" || getenv("SLURM_PTY_PORT") != "" {
+	if s.Tasks < 2 || getenv("SLURM_PROCID") == "" || s.First && runsOnce(getenv, os.DirFS("/proc")) {
 		return nil
 	}
 	return s
