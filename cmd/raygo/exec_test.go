@@ -110,7 +110,7 @@ func TestExecWithAPeerOfItsOwn(t *testing.T) {
 func TestExecUsage(t *testing.T) {
 	home(t)
 	for _, args := range [][]string{
-		{}, {"--"}, {"--", ":::", "x"}, {"--as", "what", "--", "echo"}, {"--jobs", "-1", "--", "echo"},
+		{}, {"--"}, {"--", ":::", "x"}, {"--as", "what", "--", "echo"}, {"--jobs", "many", "--", "echo"},
 		{"--num-cpus", "NaN", "--", "echo"}, {"--max-output", "0", "--", "echo"},
 		{"--resume", "--", "echo"}, {"--", "echo", "{2}", ":::", "x"}, {"--", "echo '{}", ":::", "x"},
 		{"--", "echo {= s/a/b/ =}"}, {"--halt", "now,fail=1", "echo"}, {"--colsep", "|", "--", "echo"},

@@ -27,7 +27,8 @@ type execFlags struct {
 	jobLog               string
 	baseFiles, argFiles  []string
 	cpus                 float64
-	jobs, retries        int
+	jobs                 shell.Jobs
+	retries              int
 	timeout              secondsOrDuration
 	keep                 int64
 	halt, null, tag      bool
@@ -46,9 +47,9 @@ Several lists give every combination; :::+ and ::::+ pair a list with the one be
   {.}   without its extension  {//}  its directory      {%}  its slot, from 1
   {2}   the second list's      {/.}  base name without extension; also {2/.} etc.
 
-Without a placeholder the input is appended. A COMMAND of one word is run by sh.
-Several words are a program and its arguments. An input is always data, however its
-placeholder is quoted.
+Without a placeholder the input is appended. A COMMAND of one word is run by your
+shell. Several words are a program and its arguments. An input is always data,
+however its placeholder is quoted.
 
 Each command runs in a temporary copy of this directory that has only the files that
 its input or its words name, and those of --basefile. New files come back. Your own
@@ -88,7 +89,8 @@ func newExec(s *shared) *cobra.Command {
 	flags.Float64Var(&f.cpus, "num-cpus", f.cpus, "reserve `N` CPUs for each command")
 	flags.StringVar(&f.labels, "labels", "",
 		"run only on peers whose labels match `SELECTOR`, such as zone=eu,disk!=hdd")
-	flags.IntVarP(&f.jobs, "jobs", "j", 0, "submit `N` commands at a time; 0 means four per CPU of the cluster")
+	flags.VarP(&f.jobs, "jobs", "j",
+		"run `N` commands at once; +N, -N and N% go by the CPUs, and 0 is as many as possible (default one per CPU)")
 	flags.IntVar(&f.retries, "retries", 0, "retry a failed command up to `N` times")
 	flags.Var(&f.timeout, "timeout", "end a command after `TIME`, such as 90 or 1m30s; 0 means never")
 	flags.Int64Var(&f.keep, "max-output", 0, "keep at most `BYTES` each of a command's stdout and stderr (default all)")
@@ -127,6 +129,9 @@ func (d *secondsOrDuration) Set(text string) error {
 // haltPolicy is what GNU parallel's --halt takes. Here it would be the first word of the command.
 var haltPolicy = regexp.MustCompile(`^((now|soon|never)(,|$)|[012]$)`)
 
+// columnZero is a placeholder to GNU parallel. Here it is text, as format strings need it.
+var columnZero = regexp.MustCompile(`(^|[^$])\{0\}`)
+
 // check validates the flags. It runs before any peer is contacted.
 func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 	switch {
@@ -136,8 +141,8 @@ func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 		return usagef("--as %q is not one of %s", f.as, strings.Join(shell.Forms, ", "))
 	case f.cpus < 0 || math.IsNaN(f.cpus) || math.IsInf(f.cpus, 0):
 		return usagef("--num-cpus %v is not a valid number of CPUs", f.cpus)
-	case f.jobs < 0, f.retries < 0, f.timeout < 0:
-		return usagef("--jobs, --retries and --timeout cannot be negative")
+	case f.retries < 0, f.timeout < 0:
+		return usagef("--retries and --timeout cannot be negative")
 	case f.keep < 1 && cmd.Flags().Changed("max-output"):
 		return usagef("--max-output %d keeps nothing; without the flag all output is kept", f.keep)
 	case f.halt && haltPolicy.MatchString(words[0]):
@@ -155,11 +160,8 @@ func (f *execFlags) check(cmd *cobra.Command, words []string) error {
 func (f *execFlags) options(t *shell.Template) (o *shell.Options, err error) {
 	o = &shell.Options{
 		Template: t, As: f.as, BaseFiles: f.baseFiles, Overwrite: f.overwrite, Discard: f.discard,
-		Window: f.jobs, Retries: f.retries, Timeout: time.Duration(f.timeout), Most: f.keep, Halt: f.halt,
-		Task: []raygo.Option{raygo.NumCPUs(f.cpus)},
-	}
-	if f.labels != "" {
-		o.Task = append(o.Task, raygo.Strategy(raygo.Labels(f.labels)))
+		Jobs: f.jobs, Retries: f.retries, Timeout: time.Duration(f.timeout), Most: f.keep, Halt: f.halt,
+		CPUs: f.cpus, Labels: f.labels,
 	}
 	if f.workDir != "" {
 		o.As = shell.AsText
@@ -212,6 +214,9 @@ func (f *execFlags) run(cmd *cobra.Command, s *shared, args []string) error {
 		report.note(strconv.Quote(word) + " is an argument of " + args[0] +
 			"; to have a shell read it, quote the whole command as one word")
 	}
+	if f.replace != "{0}" && columnZero.MatchString(strings.Join(args[:end], " ")) {
+		report.note("{0} stays as it is; the input is {}, and the first list's is {1}")
+	}
 	if f.dryRun {
 		err = shell.Commands(t, inputs, report.command)
 	} else {
@@ -230,7 +235,7 @@ func (f *execFlags) execute(
 	if err != nil {
 		return err
 	}
-	o.Note = report.note
+	o.Note, o.ShareCPUs = report.note, !cmd.Flags().Changed("num-cpus")
 	h, err := hostPeer(cmd.Context(), &s.place, cmd.ErrOrStderr())
 	if err != nil {
 		return err

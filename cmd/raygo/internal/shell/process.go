@@ -62,6 +62,9 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 		return cmd.Run()
 	}
 	args := rooted(c.Args, root)
+	if _, err := exec.LookPath(args[0]); err != nil && c.Portable {
+		args = shellCommand("sh", args[len(args)-1], true)
+	}
 	args[0] = findProgram(args[0], dir)
 	e.Began = time.Now()
 	if err = run(args); errors.Is(err, syscall.ENOEXEC) { // a script without #!, as a shell would run it

@@ -242,6 +242,10 @@ func positionIn(around []syntax.Node) (p position) {
 			if slices.Contains(strings.Fields("-eq -ne -lt -le -gt -ge"), n.Op.String()) {
 				p.quoting = arithmetic
 			}
+		case *syntax.Assign:
+			if around[i+1] == n.Index {
+				p.quoting = arithmetic
+			}
 		case *syntax.ParamExp:
 			if next := around[i+1]; next == n.Index || n.Slice != nil && next != n.Param {
 				p.quoting = arithmetic

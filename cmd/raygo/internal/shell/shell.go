@@ -39,12 +39,14 @@ type Options struct {
 	WorkDir   string   // if set, commands run in this directory of their peer, and no file travels
 	Overwrite bool     // commands may replace and remove the user's files
 	Discard   bool     // no file comes back
-	Window    int      // commands under way; 0 means four for each CPU of the cluster
-	Retries   int      // of a command that failed
+	Jobs      Jobs
+	CPUs      float64 // that each command reserves
+	ShareCPUs bool    // it reserves less, if Jobs needs that
+	Retries   int     // of a command that failed
 	Timeout   time.Duration
-	Most      int64 // bytes of each stream that are kept; 0 means all
-	Halt      bool  // the first one that fails ends all
-	Task      []raygo.Option
+	Most      int64             // bytes of each stream that are kept; 0 means all
+	Halt      bool              // the first one that fails ends all
+	Labels    string            // selects the peers
 	Log       *JobLog           // may be nil
 	TempDir   string            // for output that waits for its turn
 	Note      func(text string) // tells the user something about the whole run
@@ -140,15 +142,16 @@ func Run(ctx context.Context, o *Options, inputs Inputs, done func(*Result) erro
 }
 
 func newRunner(ctx context.Context, o *Options) (*runner, error) {
-	all, err := raygo.ClusterResources(ctx)
+	cpus, err := usableCPUs(ctx, o.Labels)
 	if err != nil {
 		return nil, fmt.Errorf("ask how many CPUs there are: %w", err)
 	}
-	r := &runner{o: o, task: runTask.Options(o.Task...), cpus: max(1, int(all["CPU"])), window: o.Window}
-	if r.window == 0 {
-		r.window = 4 * r.cpus
+	window, each := o.plan(cpus)
+	task := runTask.Options(raygo.NumCPUs(each))
+	if o.Labels != "" {
+		task = runTask.Options(raygo.NumCPUs(each), raygo.Strategy(raygo.Labels(o.Labels)))
 	}
-	r.window = min(r.window, maxWindow)
+	r := &runner{o: o, task: task, cpus: max(1, int(cpus)), window: window}
 	r.ended = make(chan *pending, r.window)
 	if r.dir, err = os.Getwd(); err == nil {
 		r.dir, err = filepath.EvalSymlinks(r.dir) // so that .. is the same directory in the copy
@@ -220,7 +223,7 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 		r.ended <- p
 		return
 	}
-	call.Args, call.Env = c.args, c.env
+	call.Args, call.Env, call.Portable = c.args, c.env, c.portable
 	submit := func() *raygo.Stream[Piece] { return r.task.Remote(ctx, call) }
 	stream := submit() // here, so that commands start in the order of the inputs
 	goroutines.Go(func() {

@@ -37,6 +37,9 @@ type Call struct {
 	Files   []File
 	Timeout time.Duration
 	Most    int64 // bytes of each stream that are kept; 0 means all
+
+	// Portable says that Args are a shell and end in its code, and that sh will do where that shell is missing.
+	Portable bool
 }
 
 // Entry describes a file, directory or symbolic link.

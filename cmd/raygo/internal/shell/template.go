@@ -13,7 +13,8 @@ import (
 // Template is a command with placeholders.
 type Template struct {
 	words       []string
-	line        bool           // words[0] is a line for sh; otherwise words are a program and its arguments
+	line        bool           // words[0] is a line for a shell; otherwise words are a program and its arguments
+	shell       string         // the user's
 	placeholder *regexp.Regexp // its groups are a column and a modifier
 	whole       string         // the placeholder for the input as it is
 	columns     int            // of each input; 0 if that differs from line to line
@@ -22,7 +23,7 @@ type Template struct {
 // NewTemplate checks a command. whole is the placeholder for the unchanged input, usually "{}".
 // columns is the number of values in each input, or 0 if it varies.
 func NewTemplate(words []string, whole string, columns int) (*Template, error) {
-	t := &Template{words: words, whole: whole, columns: columns}
+	t := &Template{words: words, whole: whole, columns: columns, shell: callersShell()}
 	if len(words) == 1 && words[0] != whole || needsShell(words[0]) {
 		t.words, t.line = []string{strings.TrimRight(strings.Join(words, " "), "\n")}, true
 	}
@@ -39,7 +40,7 @@ func NewTemplate(words []string, whole string, columns int) (*Template, error) {
 var (
 	perlExpression = regexp.MustCompile(`\{-?[0-9]*=.+=\}`)
 	shellSyntax    = regexp.MustCompile("^[A-Za-z_][A-Za-z0-9_]*=|[ \t\n;|&<>()$`]")
-	shellWords     = strings.Fields("! . : { [[ case cd eval exec exit export for if set ulimit umask until while")
+	shellWords     = strings.Fields("! . : { [[ case cd eval exec exit export for if set source ulimit umask until while")
 )
 
 // needsShell reports whether the first word of a command is shell code, not the name of a program.
@@ -90,6 +91,8 @@ type command struct {
 	shown string   // an equivalent line for a shell
 	names []name   // words that may name local files
 	holes map[string]hole
+
+	portable bool // see Call.Portable
 }
 
 // name is a word of a command that may be a path.
@@ -137,11 +140,16 @@ func (t *Template) fill(input []value, seq, slot int) (*command, error) {
 			return nil, err
 		}
 		if t.line {
-			c.args, shown = []string{"sh", "-c", code}, []string{literal}
+			c.portable = isPortable(word)
+			c.args, shown = shellCommand(t.shell, code, c.portable), []string{literal}
 		} else {
 			c.args, shown = append(c.args, code), append(shown, quote(literal))
 		}
 	}
+	if !t.line && isFunction(t.words[0]) {
+		c.args = slices.Concat(shellCommand("bash", `"$@"`, false), []string{"bash"}, c.args)
+	}
+	c.env = append(c.env, "PARALLEL_SEQ="+strconv.Itoa(seq), "PARALLEL_JOBSLOT="+strconv.Itoa(slot))
 	c.shown = strings.Join(shown, " ")
 	return c, nil
 }

@@ -91,6 +91,7 @@ func TestInputsThatWouldBeCodeAreRefused(t *testing.T) {
 		"echo $(( {} + 1 ))":       "a[$(echo x)]",
 		`[[ "{}" -eq 1 ]]`:         "a[$(echo x)]",
 		"echo ${a[{}]} ":           "$(echo x)",
+		"a[{}]=1":                  "$(echo x)",
 		"echo ${a:{}:1}":           "a[$(echo x)]",
 		"cat <<'END'\n{}\nEND":     "a\nEND\necho x",
 		"cat <<'END'\nE{}\nEND\n:": "ND",
@@ -125,6 +126,29 @@ func TestPlaceholders(t *testing.T) {
 		}
 		if got := output(t, cmd.args, cmd.env); got != c.want+"\n" {
 			t.Errorf("%q with %q printed %q, want %q", c.line, c.input, got, c.want)
+		}
+	}
+}
+
+func TestALineRunsAsInTheUsersShell(t *testing.T) {
+	t.Setenv("BASH_FUNC_greet%%", `() { echo "hello $1"; }`)
+	for _, c := range []struct {
+		shell, want string
+		words       []string
+	}{
+		{"/bin/bash", "bash 7 1 a;b", []string{"echo $0 $PARALLEL_SEQ $PARALLEL_JOBSLOT"}},
+		{"sh", "sh {1,2} a;b", []string{"echo $0 '{1,2}'"}},
+		{"sh", "1", []string{"false {} &> /dev/null; echo $?"}},
+		{"sh", "1 2 3 a;b", []string{"echo {1..3}"}},
+		{"bash", "hello a;b", []string{"greet", "{}"}},
+	} {
+		t.Setenv("PARALLEL_SHELL", c.shell)
+		cmd, err := filled(t, c.words, "a;b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := output(t, cmd.args, cmd.env); got != c.want+"\n" {
+			t.Errorf("%q from %s printed %q, want %q", c.words, c.shell, got, c.want)
 		}
 	}
 }

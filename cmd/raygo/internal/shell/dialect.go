@@ -1,0 +1,58 @@
+package shell
+
+import (
+	"os"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// callersShell names the shell that GNU parallel would take: $PARALLEL_SHELL, else the nearest among
+// the processes that started this one, else $SHELL. Only shells of sh's family count, since inputs
+// are kept from being code by its rules of quoting.
+func callersShell() string {
+	names := []string{os.Getenv("PARALLEL_SHELL")}
+	for pid := strconv.Itoa(os.Getppid()); pid != "0"; {
+		program, _ := os.Readlink("/proc/" + pid + "/exe") // empty for another user's
+		names = append(names, program)
+		status, _ := os.ReadFile("/proc/" + pid + "/status")
+		parent := parentLine.FindSubmatch(status)
+		if parent == nil {
+			break
+		}
+		pid = string(parent[1])
+	}
+	for _, name := range append(names, os.Getenv("SHELL")) {
+		if isShell(name) {
+			return path.Base(name) // a peer may have it in another directory
+		}
+	}
+	return "bash"
+}
+
+var (
+	parentLine = regexp.MustCompile(`\nPPid:\s*(\d+)`)
+	// misreadBySh matches syntax of bash that is valid for sh too, with another meaning.
+	misreadBySh = regexp.MustCompile(`&>|\[\[ |(^|[^$])\(\(|\$'|\$\{?(RANDOM|PIPESTATUS)|\{\S*(\.\.|,)\S*\}`)
+	inQuotes    = regexp.MustCompile(`'[^']*'`)
+)
+
+// isPortable reports whether any sh reads a line as bash does.
+func isPortable(line string) bool {
+	_, err := syntax.NewParser(syntax.Variant(syntax.LangPOSIX)).Parse(strings.NewReader(line), "")
+	return err == nil && !misreadBySh.MatchString(inQuotes.ReplaceAllString(line, "''"))
+}
+
+// shellCommand returns the arguments that run code. bash takes over what a plain sh would misread.
+func shellCommand(shell, code string, portable bool) []string {
+	if shell == "bash" || !portable && shell != "zsh" && shell != "ksh" {
+		return []string{"bash", "--norc", "-c", code} // under sshd it would read ~/.bashrc
+	}
+	return []string{shell, "-c", code}
+}
+
+// isFunction reports whether the user's bash has exported a function of that name.
+func isFunction(name string) bool { return os.Getenv("BASH_FUNC_"+name+"%%") != "" }

@@ -1,0 +1,96 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/raygo/raygo/sched/msg"
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// Jobs is how many commands run at once, as GNU parallel's -j takes it. The zero value leaves that to
+// the CPUs. It is a flag's value.
+type Jobs string
+
+var jobsForms = regexp.MustCompile(`^([-+]?\d{1,6}|\d{1,6}%)$`)
+
+// Set checks and takes the text of the flag.
+func (j *Jobs) Set(text string) error {
+	if !jobsForms.MatchString(text) {
+		return errors.New("write a number, or one relative to the CPUs: +2, -1 or 200%")
+	}
+	*j = Jobs(text)
+	return nil
+}
+
+// String returns the text of the flag.
+func (j *Jobs) String() string { return string(*j) }
+
+// Type names the kind of value.
+func (j *Jobs) Type() string { return "jobs" }
+
+// usualWorkers is the default of a peer's --max-workers.
+func usualWorkers(cpus int) int { return 64 + 16*cpus }
+
+// count is the number of commands for a cluster of so many CPUs.
+func (j *Jobs) count(cpus int) int {
+	text, isShare := strings.CutSuffix(string(*j), "%")
+	n, _ := strconv.Atoi(text) // Set has checked it
+	switch {
+	case isShare:
+		n = cpus * n / 100
+	case text[0] == '+', text[0] == '-':
+		n += cpus
+	case n == 0:
+		n = usualWorkers(cpus)
+	}
+	return max(n, 1)
+}
+
+// usableCPUs counts those of the peers that a selector of labels matches.
+func usableCPUs(ctx context.Context, selector string) (cpus float64, err error) {
+	if selector == "" {
+		all, err := raygo.ClusterResources(ctx)
+		return all["CPU"], err
+	}
+	peers, err := raygo.Nodes(ctx)
+	for _, peer := range peers {
+		matches, _ := msg.Match(selector, peer.Labels) // the first command reports a bad selector
+		if matches && peer.Alive {
+			cpus += peer.Total["CPU"]
+		}
+	}
+	return cpus, err
+}
+
+// plan returns how many commands are under way and the CPUs that each reserves, given those of the
+// peers that may run them. It says so if fewer than Jobs can run at once.
+func (o *Options) plan(total float64) (window int, each float64) {
+	cpus := max(1, int(total))
+	if o.Jobs == "" {
+		return min(4*cpus, maxWindow), o.CPUs
+	}
+	wanted := o.Jobs.count(cpus)
+	window, each = min(wanted, maxWindow), o.CPUs
+	switch {
+	case total == 0: // a scaler adds machines for what the commands reserve
+	case o.ShareCPUs:
+		// A whole number of commands for each CPU leaves no peer a useless rest. Resources are
+		// counted in ten-thousandths.
+		perCPU := math.Ceil(float64(window) / float64(cpus))
+		each = math.Floor(1e4/perCPU) / 1e4
+	case float64(window)*each > total && o.Jobs != "0":
+		o.Note(fmt.Sprintf("with --num-cpus %g, the %g CPUs have room for %d commands at once, not %d",
+			each, total, int(total/each), wanted))
+	}
+	if wanted > min(usualWorkers(cpus), maxWindow) && total > 0 {
+		o.Note(fmt.Sprintf("fewer than %d commands may run at once: the limits are %d in all, and each peer's "+
+			"--max-workers, by default 64 and 16 for each CPU", wanted, maxWindow))
+	}
+	return window, each
+}
