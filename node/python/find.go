@@ -23,6 +23,12 @@ type Interpreter struct {
 	closed bool   // jobs with a user of their own cannot read it
 }
 
+// ofSystem reports whether it came with the machine. Its path then says nothing about its packages,
+// unlike that of a virtual environment or of conda's.
+func (in *Interpreter) ofSystem() bool {
+	return slices.Contains([]string{"/", "/usr", "/usr/local"}, prefix(in.Path))
+}
+
 // versioned matches the name of a Python's executable or library, from 3.10 on.
 var versioned = regexp.MustCompile(`^python(3\.[1-9][0-9]t?)$`)
 
@@ -62,7 +68,7 @@ func Look(path string) (Interpreter, error) {
 
 // Find lists one interpreter for each version, ordered by version. These are the named ones, if
 // any. Otherwise they are the first found beside this program (where the wheel puts it), on $PATH,
-// and among those of pyenv and uv. An interpreter counts only if usable holds for all its Dirs.
+// and among those of pyenv, uv and conda. An interpreter counts only if usable holds for all its Dirs.
 // If open does not hold for them, the next of that version for which it does is listed after it,
 // for jobs that have a user of their own.
 func Find(named []string, usable, open func(dir string) bool) ([]Interpreter, error) {
@@ -99,6 +105,10 @@ func candidates() []string {
 		dirs = append(dirs, glob(cmp.Or(os.Getenv("PYENV_ROOT"), home+"/.pyenv"), "versions/*/bin")...)
 		dirs = append(dirs,
 			glob(cmp.Or(os.Getenv("UV_PYTHON_INSTALL_DIR"), home+"/.local/share/uv/python"), "*/bin")...)
+		environments, _ := os.ReadFile(home + "/.conda/environments.txt") // none without conda or mamba
+		for line := range strings.Lines(string(environments)) {
+			dirs = append(dirs, filepath.Join(strings.TrimSpace(line), "bin"))
+		}
 	}
 	for _, dir := range dirs {
 		if filepath.IsAbs(dir) {

@@ -28,6 +28,8 @@ const (
 	failureKept = 30 * time.Second
 	// workVariable lets a requirement name a file of the working directory. The name is Ray's.
 	workVariable = "RAY_RUNTIME_ENV_CREATE_WORKING_DIR"
+	// constraintsFile has the Constraints of ipc.Packages.
+	constraintsFile = "raygo-constraints.txt"
 )
 
 type failed struct {
@@ -51,8 +53,10 @@ func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, s *setup
 	if err != nil {
 		return "", fmt.Errorf("list the packages of %s: %w", in.Path, err)
 	}
-	key := slices.Concat([]string{in.Version, in.Path, installed, p.Tool, p.Version}, p.Options, p.Requirements)
-	if slices.ContainsFunc(p.Requirements, local.MatchString) {
+	key := slices.Concat([]string{in.Version, in.Path, installed, toolOf(p), p.Version},
+		p.Options, p.Requirements, p.Constraints)
+	isLocal := func(line string) bool { return line != "-c "+constraintsFile && local.MatchString(line) }
+	if slices.ContainsFunc(slices.Concat(p.Requirements, p.Constraints), isLocal) {
 		key = append(key, room.Dir(), like.Dir) // the next job's files may differ
 	}
 	dir := filepath.Join(shelf, hash(key...))
@@ -75,6 +79,30 @@ func (j *Job) packages(ctx context.Context, room Room, in *Interpreter, s *setup
 		return own, nil
 	}
 	return own, copyTree(os.DirFS(dir), own)
+}
+
+// toolOf is the installer's argument TOOL.
+func toolOf(p *ipc.Packages) string {
+	if p.Tool == "" && p.AsPip {
+		return "as-pip"
+	}
+	return p.Tool
+}
+
+// withPeersSettings gives an installer those of the peer's variables for pip and uv that the job does
+// not set. They may hold passwords, so this is only for jobs of the peer's own user.
+func withPeersSettings(c Command) *Command {
+	adjust := c.Adjust
+	c.Adjust = func(vars map[string]string) {
+		for _, kv := range os.Environ() {
+			name, value, _ := strings.Cut(kv, "=")
+			if strings.HasPrefix(name, "PIP_") || strings.HasPrefix(name, "UV_") {
+				vars[name] = cmp.Or(vars[name], value)
+			}
+		}
+		adjust(vars)
+	}
+	return &c
 }
 
 func (j *Job) unlessFailed(dir string, install func() error) error {
@@ -177,6 +205,7 @@ func (j *Job) install(
 	defer root.Close()
 	name, err := stage(room, root, map[string][]byte{
 		"requirements.txt": []byte(strings.Join(p.Requirements, "\n") + "\n"), "installed": []byte(installed),
+		constraintsFile: []byte(strings.Join(p.Constraints, "\n")),
 	})
 	defer func() { err = errors.Join(err, root.RemoveAll(name)) }()
 	if err != nil {
@@ -184,7 +213,7 @@ func (j *Job) install(
 	}
 	room.Say("installing " + summary(p))
 	at := filepath.Join(room.Dir(), name)
-	c.Args = append([]string{in.Path, at + "/install.py", "install", p.Tool, p.Version, at}, p.Options...)
+	c.Args = append([]string{in.Path, at + "/install.py", "install", toolOf(p), p.Version, at}, p.Options...)
 	if err := room.Run(ctx, &c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}

@@ -5,9 +5,11 @@
 
 It runs with the rights of a task, and needs only the standard library. `list` writes the metadata folders of the
 installed packages. `install` reads that from STAGE/installed, and leaves in STAGE/packages what
-STAGE/requirements.txt needs beside them.
+STAGE/requirements.txt needs beside them. TOOL is pip, uv, as-pip (pip if it can be had) or empty (uv if it is there).
 """
 
+import configparser
+import hashlib
 import os
 import shutil
 import subprocess
@@ -16,8 +18,44 @@ from importlib.util import find_spec
 from pathlib import Path
 
 
+def pip_settings() -> dict[str, str]:
+    """Where pip would look for packages, by its files and variables."""
+    user = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
+    files = [f"{folder}/pip.conf" for folder in ("/etc/xdg/pip", "/etc", "~/.pip", f"{user}/pip", sys.prefix)]
+    named, config = os.environ.get("PIP_CONFIG_FILE", ""), configparser.RawConfigParser()
+    try:
+        config.read([] if named == os.devnull else map(os.path.expanduser, [*files, named]))
+    except (configparser.Error, UnicodeError) as error:
+        sys.exit(f"pip's settings cannot be read: {error}")
+    pairs = [pair for section in ("global", "install") if section in config for pair in config.items(section)]
+    pairs += [(name[4:], value) for name, value in os.environ.items() if name.startswith("PIP_") and value]
+    settings = {name.lower().replace("_", "-"): value for name, value in pairs}
+    wanted = ("index-url", "extra-index-url", "find-links", "trusted-host", "constraint", "no-index")
+    return {name: settings[name] for name in wanted if name in settings}
+
+
+def like_pip(requirements: str) -> list[str]:
+    """The options with which uv looks where pip would, and takes the best version of all indexes."""
+    settings, options = pip_settings(), ["--index-strategy=unsafe-best-match"]
+    if settings.pop("no-index", "").lower() in ("1", "true", "yes", "on"):
+        options.append("--no-index")
+    if any(line.lstrip().startswith(("-i", "--index-url")) for line in requirements.splitlines()):
+        settings.pop("index-url", None)
+    return options + [f"--{name}={value}" for name, values in settings.items() for value in values.split()]
+
+
+def find_pip() -> Path | None:
+    """The entry of sys.path that has pip. An environment without it can use the wheel that came with Python."""
+    pip, bundled = find_spec("pip"), find_spec("ensurepip")
+    if pip and pip.origin:
+        return Path(pip.origin).parents[1]
+    return next(Path(bundled.origin).parent.glob("_bundled/pip-*.whl"), None) if bundled and bundled.origin else None
+
+
 def list_installed(out: str) -> None:
-    found = []
+    # The list is part of the cache's key. Its first entry keeps apart what came from different indexes.
+    of_uv = sorted(pair for pair in os.environ.items() if pair[0].startswith("UV_") and "INDEX" in pair[0])
+    found = [hashlib.sha256(ascii((pip_settings(), of_uv)).encode()).hexdigest()]
     for folder in filter(os.path.isdir, sys.path):
         names = sorted(os.listdir(folder)) if os.access(folder, os.R_OK) else []
         found += [os.path.join(folder, name) for name in names if name.endswith((".dist-info", ".egg-info"))]
@@ -57,7 +95,7 @@ def with_uv(installed: list[Path], stage: Path, arguments: list[str]) -> None:
             shutil.rmtree(folder)
 
 
-def with_pip(installed: list[Path], stage: Path, arguments: list[str]) -> None:
+def with_pip(pip: Path, installed: list[Path], stage: Path, arguments: list[str]) -> None:
     """pip ignores installed packages if it has a target. So it gets a virtual environment that sees them."""
     import venv
 
@@ -65,12 +103,10 @@ def with_pip(installed: list[Path], stage: Path, arguments: list[str]) -> None:
     python = home / "bin/python"
     venv.create(home, symlinks=True, clear=True)
     (library,) = home.glob("lib/*/site-packages")
-    pip = find_spec("pip")
-    assert pip and pip.origin
-    seen = dict.fromkeys([target, *(path.parent for path in installed), Path(pip.origin).parents[1]])
+    seen = dict.fromkeys([target, *(path.parent for path in installed), pip])
     (library / "installed.pth").write_bytes(b"\n".join(map(os.fsencode, seen)))
     made = set((home / "bin").iterdir())
-    run(python, "-m", "pip", "install", "--no-input", "--no-warn-script-location", *arguments)
+    run(python, "-m", "pip", "install", "--no-input", "--no-user", "--no-warn-script-location", *arguments)
     (library / "installed.pth").unlink()
     shutil.copytree(library, target, symlinks=True, dirs_exist_ok=True)
     for script in set((home / "bin").iterdir()) - made:
@@ -82,12 +118,16 @@ def with_pip(installed: list[Path], stage: Path, arguments: list[str]) -> None:
 
 
 def install(tool: str, installed: list[Path], stage: Path, arguments: list[str]) -> None:
-    if tool != "pip" and subprocess.call("uv --version >/dev/null 2>&1", shell=True) == 0:
-        with_uv(installed, stage, arguments)
-    elif tool != "uv" and find_spec("pip"):
-        with_pip(installed, stage, arguments)
+    pip = find_pip() if tool != "uv" else None
+    has_uv = tool != "pip" and subprocess.call("uv --version >/dev/null 2>&1", shell=True) == 0
+    if pip and (tool or not has_uv):
+        with_pip(pip, installed, stage, arguments)
+    elif has_uv:
+        options = like_pip((stage / "requirements.txt").read_text("utf-8")) if tool == "as-pip" else []
+        with_uv(installed, stage, [*options, *arguments])
     else:
-        sys.exit(f"{tool or 'uv or pip'} is needed on this peer: install it beside {sys.executable}")
+        needed = tool if tool in ("pip", "uv") else "uv or pip"
+        sys.exit(f"{needed} is needed on this peer: install it beside {sys.executable}")
 
 
 def main() -> None:
@@ -97,9 +137,9 @@ def main() -> None:
         return list_installed(sys.argv[2])
     tool, version, folder, *arguments = sys.argv[2:]
     stage = Path(folder)
-    installed = [Path(os.fsdecode(path)) for path in (stage / "installed").read_bytes().split(b"\0") if path]
+    installed = [Path(os.fsdecode(path)) for path in (stage / "installed").read_bytes().split(b"\0")[1:]]
     if version:
-        install("", [], stage, [tool + version])
+        install("as-pip" if tool == "pip" else "", [], stage, [tool + version])
         os.environ["PATH"] = f"{stage}/packages/bin:{os.environ.get('PATH', '')}"
     if b"--hash=" in (stage / "requirements.txt").read_bytes():
         # A lock file has several indexes, and the hashes settle which file is right.

@@ -126,7 +126,7 @@ func (j *Job) interpreter() (Interpreter, error) {
 		"or name it with raygo-peer --python", j.Program.Version, Versions(j.Have))
 }
 
-// interpreterIn prefers the driver's virtual environment where another peer has it as well: on the
+// interpreterIn prefers the driver's environment where another peer has it as well: on the
 // same machine, a shared file system, or the same image. Workers are shown nothing for that.
 func (j *Job) interpreterIn(room Room) (Interpreter, error) {
 	in, err := j.interpreter()
@@ -135,7 +135,7 @@ func (j *Job) interpreterIn(room Room) (Interpreter, error) {
 	}
 	if j.Away && !j.Only {
 		same, err := Look(j.Program.Executable)
-		if err == nil && same.Path != same.real && same.Version == in.Version && all(same.Dirs, room.Sees) {
+		if err == nil && !same.ofSystem() && same.Version == in.Version && all(same.Dirs, room.Sees) {
 			return same, nil
 		}
 	}
@@ -305,14 +305,16 @@ func (s *start) write(room Room) (string, error) {
 	return filepath.Join(room.Dir(), name), err
 }
 
-var reference = regexp.MustCompile(`\$\{\w+\}`)
+var reference = regexp.MustCompile(`\$\{\w+\}|\$\w+`)
 
 // adjust makes the environment of a Python process from that of any worker.
 func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *setup, dir string) {
 	delete(vars, ipc.PythonVariable)
 	if j.Away {
 		for _, name := range []string{"PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX"} {
-			delete(vars, name) // they name directories of the driver's machine
+			if vars[name] != prefix(in.Path) {
+				delete(vars, name) // it names a directory of the driver's machine
+			}
 		}
 	}
 	if bin := filepath.Dir(in.Path); !slices.Contains(filepath.SplitList(vars["PATH"]), bin) {
@@ -322,7 +324,11 @@ func (j *Job) adjust(vars map[string]string, in *Interpreter, setup *setup, dir 
 	before := maps.Clone(vars)
 	for name, value := range setup.RawVars {
 		vars[name] = reference.ReplaceAllStringFunc(string(value), func(ref string) string {
-			return before[ref[2:len(ref)-1]]
+			own, set := before[strings.Trim(ref, "${}")]
+			if !set && ref[1] != '{' {
+				return ref // it may be part of a password or a pattern
+			}
+			return own
 		})
 	}
 }

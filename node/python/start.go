@@ -53,6 +53,9 @@ func (r launchRoom) start(ctx context.Context, c *Command) (*launch.Process, err
 // Run implements Room.
 func (r launchRoom) Run(ctx context.Context, c *Command) error {
 	r.spec.Memory, r.spec.Output = 0, func(bool, []byte) {} // both are meant for tasks
+	if r.spec.Own {
+		c = withPeersSettings(*c)
+	}
 	p, err := r.start(ctx, c)
 	if err != nil {
 		return err

@@ -61,9 +61,13 @@ type Packages struct {
 	// Requirements are the lines of a requirements file.
 	Requirements []string `json:"requirements"`
 	// Tool is "uv" or "pip", and Options are flags of its install command. Without a Tool it is
-	// uv where the peer has that, else pip.
+	// uv where the peer has that, else pip, unless AsPip is set.
 	Tool    string   `json:"tool,omitempty"`
 	Options []string `json:"options,omitempty"`
+	// AsPip asks for what pip would install. uv then only stands in for a missing pip, with pip's settings.
+	AsPip bool `json:"as_pip,omitempty"`
+	// Constraints are the lines of a file that Requirements name as "-c raygo-constraints.txt".
+	Constraints []string `json:"constraints,omitempty"`
 	// Version, as "==24.0", has that release of Tool installed first, among the packages, and used.
 	Version string `json:"version,omitempty"`
 	// Timeout bounds the installation, in seconds. 0 is ten minutes; less is no bound.

@@ -187,3 +187,19 @@ def test_a_setup_hook_runs_first_in_each_worker(tmp_path):
     assert value("os.environ['HOOK']", **{hook: "hooks.mark"}) == "named"
     with pytest.raises(RuntimeEnvSetupError, match="setup hook.*ZeroDivisionError"):
         value("1", **{hook: lambda: 1 / 0})
+
+
+def test_variables_need_no_braces(monkeypatch):
+    monkeypatch.setenv("OURS", "a")
+    raygo.init(num_cpus=1)
+    assert value("os.environ['B']", env_vars={"B": "$OURS:${UNSET}:$UNSET"}) == "a::$UNSET"
+
+
+def test_pip_obeys_its_settings_and_the_files_that_requirements_name(tmp_path):
+    for version in (1, 2):
+        wheel(tmp_path / "wheels", version)
+    write(tmp_path, {"more/base.txt": "sample\n-c pins.txt  # beside this file", "more/pins.txt": "sample<2"})
+    (tmp_path / "requirements.txt").write_text("-r more/base.txt\r\n", encoding="utf-16")
+    settings = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(tmp_path / "wheels"), "UV_OFFLINE": "1"}
+    raygo.init(num_cpus=1, runtime_env={"env_vars": settings, "pip": tmp_path / "requirements.txt"})
+    assert value("sys.modules['sample'].version", preload_modules=["sample"]) == 1

@@ -23,6 +23,7 @@ class RuntimeEnv(dict[str, Any]):
         conda: the name or path of an environment, an ``environment.yml``, or its content as a dict.
         py_executable: a command that takes the place of ``python``.
         worker_process_setup_hook: a function that each worker calls first, or its name as ``module.function``.
+        preload_modules: names of modules that each worker imports first.
         config: a `RuntimeEnvConfig`.
         go: a Go executable or its package's folder, for `raygo.go`. Only a job has this.
 
@@ -71,6 +72,10 @@ class RuntimeEnv(dict[str, Any]):
         """The py_modules; empty if none are set."""
         return list(self.get("py_modules", ()))
 
+    def preload_modules(self) -> list[str]:
+        """The modules that workers import first; empty if none are set."""
+        return list(self.get("preload_modules", ()))
+
     def py_executable(self) -> str | None:
         """The command in the place of ``python``, if one is set."""
         return self.get("py_executable")
@@ -112,8 +117,12 @@ class RuntimeEnv(dict[str, Any]):
 class RuntimeEnvConfig(dict[str, Any]):
     """How long installing packages may take, in seconds; -1 is without end.
 
-    ``eager_install`` has no effect: a peer installs when it gets the first task.
+    ``eager_install`` has no effect: a peer installs when it gets the first task. Nor has ``log_files``.
     """
 
-    def __init__(self, setup_timeout_seconds: int = 600, eager_install: bool = True) -> None:
+    def __init__(
+        self, setup_timeout_seconds: int = 600, eager_install: bool = True, log_files: list[str] | None = None
+    ) -> None:
         super().__init__(setup_timeout_seconds=setup_timeout_seconds, eager_install=eager_install)
+        if log_files:
+            self["log_files"] = list(log_files)

@@ -18,13 +18,13 @@ VARIABLE = "RAYGO_RUNTIME_ENV"
 # A task's own files are part of its options, which every peer that is asked for a bid gets.
 MAX_TASK_FILES = 512 << 10
 
-_PYPI = "https://pypi.org/simple"
 _PATH = (str, os.PathLike)
 _FIELDS: dict[str, tuple[type, ...]] = {
     "env_vars": (dict,),
     "working_dir": _PATH,
     "py_modules": (list, tuple),
     "excludes": (list, tuple),
+    "preload_modules": (list, tuple),
     "pip": (list, dict, *_PATH),
     "uv": (list, dict, *_PATH),
     "conda": (dict, *_PATH),
@@ -85,6 +85,11 @@ def begin_worker(setup: dict[str, Any]) -> None:
     inherited = setup
     if os.environ.get(_alias.VARIABLE):
         _alias.install()
+    for module in current().get("preload_modules", ()):
+        try:
+            __import__(module)
+        except Exception as error:
+            sys.exit(f"runtime_env['preload_modules'] names {module!r}, which cannot be imported: {error!r}")
     if hook := setup.get("hook"):
         import base64
         import pickle
@@ -188,6 +193,8 @@ def _conda(value: Any) -> dict[str, str]:
 
 
 def _packages(tool: str, value: Any) -> dict[str, Any]:
+    from raygo._env import _requirements  # most programs start without it
+
     options, version = [], ""
     if isinstance(value, dict):
         known = {"packages", _OPTIONS[tool], f"{tool}_check", f"{tool}_version"}
@@ -195,60 +202,19 @@ def _packages(tool: str, value: Any) -> dict[str, Any]:
             raise ValueError(f"runtime_env[{tool!r}] needs 'packages' and takes {sorted(known)}, not {sorted(value)}")
         version = value.get(f"{tool}_version") or ""
         value, options = value["packages"], value.get(_OPTIONS[tool], [])
-    lines = _requirements(os.fspath(value)) if isinstance(value, _PATH) else value
+    lines = _requirements.read(os.fspath(value)) if isinstance(value, _PATH) else value
     if not all(isinstance(part, list) and all(isinstance(s, str) for s in part) for part in (lines, options)):
         raise TypeError(f"the packages and options of runtime_env[{tool!r}] must be lists of str")
-    # Either tool installs the same, unless there are options that only one knows.
-    return {"requirements": lines, "options": options, "tool": tool if options or version else "", "version": version}
-
-
-def _requirements(path: str) -> list[str]:
-    if not os.path.isfile(path):
-        raise ValueError(f"runtime_env: {path} is not a file; to name packages, use a list")
-    if os.path.basename(path) == "uv.lock":
-        text = _exported(path)
-    else:
-        with open(path, encoding="utf-8-sig") as file:
-            text = file.read()
-    return [line.rstrip() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
-
-
-def _exported(lock: str) -> str:
-    """The versions and hashes of a lock file. The project's own code travels in the bundle."""
-    import shutil
-    import subprocess
-
-    uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
-    if uv is None:
-        raise ValueError(f"runtime_env: reading {lock} needs uv, which is not on PATH")
-    command = [uv, "export", "--frozen", "--no-dev", "--no-emit-workspace", "--no-emit-package", "raygo"]
-    done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
-    if done.returncode:
-        raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
-    return "\n".join([*_indexes(lock), done.stdout])
-
-
-def _indexes(lock: str) -> list[str]:
-    """The options that name where a lock file's packages come from. `uv export` leaves them out."""
-    import re
-    from pathlib import Path
-
-    with open(lock, encoding="utf-8") as file:
-        registries = dict.fromkeys(re.findall(r'(?m)^source = { registry = "(.+)" }', file.read()))
-    lines = []
-    # PyPI is left to the peer's settings, which may name a mirror.
-    has_default = _PYPI in registries
-    for registry in registries:
-        if "://" not in registry or registry.startswith("file://"):
-            folder = os.path.abspath(os.path.join(os.path.dirname(lock), registry.removeprefix("file://")))
-            if os.path.isdir(folder) and any(name.endswith((".whl", ".gz", ".zip")) for name in os.listdir(folder)):
-                lines.append(f"--find-links {Path(folder).as_uri()}")
-                continue
-            registry = Path(folder).as_uri()
-        if registry != _PYPI:
-            lines.append(f"--{'extra-' if has_default else ''}index-url {registry}")
-            has_default = True
-    return lines
+    file = os.fspath(value) if isinstance(value, _PATH) else ""
+    lines, constraints = _requirements.with_included(lines, os.path.dirname(file))
+    return {
+        "requirements": lines,
+        "constraints": constraints,
+        "options": options,
+        "tool": tool if options or version else "",  # otherwise a peer that lacks one may use the other
+        "as_pip": tool == "pip" and not file.endswith("uv.lock"),
+        "version": version,
+    }
 
 
 def _packed(field: str, env: dict[str, Any]) -> str:

@@ -15,6 +15,7 @@ from typing import Any, cast
 
 import cloudpickle
 
+from raygo._objects import _annotations
 from raygo.exceptions import _blank, _fill, _members, _state
 
 CACHED = type(functools.cache(abs))
@@ -37,6 +38,10 @@ def reducer_of(cls: type) -> Reducer | None:
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow
+    if "typing.TypeAliasType" in names:
+        return lambda alias: NotImplemented if _has_name(alias) else _annotations.reduce_alias(alias)
+    if "annotationlib.ForwardRef" in names:
+        return _annotations.reduce_forward_ref
     if "numpy.memmap" in names:
         return _memmap
     if any(name.startswith("scipy.sparse") and name.endswith("._cs_matrix") for name in names):
@@ -93,7 +98,7 @@ def _has_name(function: Any) -> bool:
     """Say whether another process finds a function by its name."""
     module = getattr(function, "__module__", "__main__")
     found: object = sys.modules.get(module)
-    for part in getattr(function, "__qualname__", "").split("."):
+    for part in getattr(function, "__qualname__", getattr(function, "__name__", "")).split("."):
         found = getattr(found, part, None)
     by_value = any(f"{module}.".startswith(f"{name}.") for name in cloudpickle.list_registry_pickle_by_value())
     return found is function and module != "__main__" and not by_value
@@ -132,6 +137,8 @@ def of_class(cls: type, reduced: Any) -> Any:
         return reduced
     if cls not in _copies:
         _sent.add(cls)
+    if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
+        reduced[2][0]["__annotations__"] = _annotations.of(cls)
     make, args = reduced[:2]
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.

@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 import cloudpickle
 
-from raygo._objects import _reducers, _repeatable
+from raygo._objects import _annotations, _reducers, _repeatable
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._protocol import _cbor, _failures
 from raygo._protocol._arena import ALIGNMENT, aligned
@@ -51,6 +51,10 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
     """cloudpickle, with the rules of `_reducers`."""
 
     dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
+
+    def _dynamic_function_reduce(self, function: FunctionType) -> Any:
+        lazy = getattr(function, "__annotate__", None)
+        return super()._dynamic_function_reduce(_annotations.evaluated(function) if lazy else function)
 
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""

@@ -1,0 +1,96 @@
+"""Reads requirements files and lock files into lines that need no other file at a peer."""
+
+from __future__ import annotations
+
+import codecs
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+_PYPI = "https://pypi.org/simple"
+_INCLUDE = re.compile(r"\s*(?:-r|--requirement|(?P<constrains>-c|--constraint))[\s=]*(?P<file>.+?)(\s+#.*)?\s*")
+_MAX_DEPTH = 20
+_MARKS = {  # the longer ones first
+    codecs.BOM_UTF32_LE: "utf-32",
+    codecs.BOM_UTF32_BE: "utf-32",
+    codecs.BOM_UTF16_LE: "utf-16",
+    codecs.BOM_UTF16_BE: "utf-16",
+}
+
+
+def read(path: str) -> list[str]:
+    """The lines of a file, without comments."""
+    if not os.path.isfile(path):
+        raise ValueError(f"runtime_env: {path} is not a file; to name packages, use a list")
+    if os.path.basename(path) == "uv.lock":
+        text = _exported(path)
+    else:
+        data = Path(path).read_bytes()
+        text = data.decode(
+            next((name for mark, name in _MARKS.items() if data.startswith(mark)), "utf-8-sig"), "replace"
+        )
+    lines = [re.sub(r"(^|\s)#.*", "", line).rstrip() for line in text.splitlines()]
+    if any("\N{REPLACEMENT CHARACTER}" in line or "\0" in line for line in lines):
+        raise ValueError(f"runtime_env: {path} is in an unknown encoding: save it as UTF-8")
+    return [line for line in lines if line]
+
+
+def with_included(lines: list[str], folder: str) -> tuple[list[str], list[str]]:
+    """Requirements and constraints, with the files that -r and -c name in them. Other files are left to the peer."""
+    requirements: list[str] = []
+    constraints: list[str] = []
+
+    def add(lines: list[str], folder: str, to: list[str], depth: int) -> None:
+        for line in lines:
+            include = _INCLUDE.fullmatch(line)
+            path = os.path.join(folder, include["file"].strip("'\"")) if include else ""
+            if include and os.path.isfile(path):
+                if depth == _MAX_DEPTH:
+                    raise ValueError(f"runtime_env: {path} includes itself")
+                add(
+                    read(path), os.path.dirname(path), constraints if include["constrains"] else requirements, depth + 1
+                )
+            elif include and not re.search(r"""^["']?/|:|\$""", include["file"]):
+                raise ValueError(f"runtime_env: {line!r} names {os.path.abspath(path)}, which is not a file")
+            else:
+                to.append(line)
+
+    add(lines, folder, requirements, 0)
+    if constraints:
+        requirements.append("-c raygo-constraints.txt")  # see Packages in sdk/ipc/python.go
+    return requirements, constraints
+
+
+def _exported(lock: str) -> str:
+    """The versions and hashes of a lock file. The project's own code travels in the bundle."""
+    uv = shutil.which("uv", path=os.path.dirname(sys.executable)) or shutil.which("uv")
+    if uv is None:
+        raise ValueError(f"runtime_env: reading {lock} needs uv, which is not on PATH")
+    command = [uv, "export", "--frozen", "--no-dev", "--no-emit-workspace", "--no-emit-package", "raygo"]
+    done = subprocess.run(command, cwd=os.path.dirname(lock) or ".", capture_output=True, text=True)
+    if done.returncode:
+        raise ValueError(f"runtime_env: uv cannot read {lock}: {done.stderr.strip()}")
+    return "\n".join([*_indexes(lock), done.stdout])
+
+
+def _indexes(lock: str) -> list[str]:
+    """The options that name where a lock file's packages come from. `uv export` leaves them out."""
+    with open(lock, encoding="utf-8") as file:
+        registries = dict.fromkeys(re.findall(r'(?m)^source = { registry = "(.+)" }', file.read()))
+    lines = []
+    # PyPI is left to the peer's settings, which may name a mirror.
+    has_default = _PYPI in registries
+    for registry in registries:
+        if "://" not in registry or registry.startswith("file://"):
+            folder = os.path.abspath(os.path.join(os.path.dirname(lock), registry.removeprefix("file://")))
+            if os.path.isdir(folder) and any(name.endswith((".whl", ".gz", ".zip")) for name in os.listdir(folder)):
+                lines.append(f"--find-links {Path(folder).as_uri()}")
+                continue
+            registry = Path(folder).as_uri()
+        if registry != _PYPI:
+            lines.append(f"--{'extra-' if has_default else ''}index-url {registry}")
+            has_default = True
+    return lines
