@@ -37,7 +37,7 @@ func TestAWorkerKeepsToItsPeersDevices(t *testing.T) {
 		{peer: "CUDA:2,3", driver: "CUDA:3", want: "CUDA:3"},
 		{peer: "CUDA:", want: "CUDA:"},
 		{driver: "CUDA:0", want: "CUDA:", spec: Spec{GPULimit: variables("CUDA:")}},
-		{peer: "ROCR:2,3", driver: "ROCR:3", want: "CUDA:0 HIP:0 ROCR:2,3", spec: Spec{AMD: true, GPUIDs: []string{"0"}}},
+		{peer: "ROCR:2", driver: "ROCR:3", want: "CUDA:0 HIP:0 ROCR:2", spec: Spec{AMD: true, GPUIDs: []string{"0"}}},
 		{peer: "ZE_AFFINITY_MASK=1", driver: "ZE_AFFINITY_MASK=0", want: "ZE_AFFINITY_MASK=1"},
 		{driver: "TPU_VISIBLE_CHIPS=0", spec: Spec{Away: true}},
 	} {

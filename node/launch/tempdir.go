@@ -25,8 +25,9 @@ var shortDirs = []string{"/tmp", "/var/tmp"}
 // ownDir is a launcher's directory. Its lock tells others that it lives; what a
 // killed launcher left is removed by the next one.
 type ownDir struct {
-	path string
-	lock *os.File
+	path    string
+	lock    *os.File
+	release func() // see lockdir.Spare
 }
 
 func makeDir(parent string, mode fs.FileMode) (*ownDir, error) {
@@ -34,7 +35,7 @@ func makeDir(parent string, mode fs.FileMode) (*ownDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &ownDir{path, lock}
+	d := &ownDir{path, lock, lockdir.Spare(path)}
 	if err := os.Chmod(path, mode); err != nil {
 		return nil, errors.Join(err, d.remove())
 	}
@@ -46,6 +47,7 @@ func (d *ownDir) remove() error {
 	if d == nil {
 		return nil
 	}
+	defer d.release()
 	return errors.Join(removeAll(d.path), d.lock.Close())
 }
 

@@ -26,7 +26,7 @@ func (r root) nvidiaGPUs(ctx context.Context, o *Options) (found []gpu, warning 
 	case err == nil, strings.HasPrefix(listing, "No devices"): // as in a Slurm job that was given no GPU
 		return found, ""
 	case len(found) > 0:
-		return found, fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs that it listed count", err, len(found))
+		return found, fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs it listed count", err, len(found))
 	}
 	found = r.driverGPUs()
 	return found, fmt.Sprintf("nvidia-smi -L failed (%v), so the %d GPUs in /proc/driver/nvidia count, even if broken "+

@@ -40,7 +40,8 @@ func NewTemplate(words []string, whole string, columns int) (*Template, error) {
 var (
 	perlExpression = regexp.MustCompile(`\{-?[0-9]*=.+=\}`)
 	shellSyntax    = regexp.MustCompile("^[A-Za-z_][A-Za-z0-9_]*=|[ \t\n;|&<>()$`]")
-	shellWords     = strings.Fields("! . : { [[ case cd eval exec exit export for if set source ulimit umask until while")
+	shellWords     = strings.Fields(
+		"! . : { [[ case cd eval exec exit export for if set source ulimit umask until while")
 )
 
 // needsShell reports whether the first word of a command is shell code, not the name of a program.

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 import cloudpickle
 
 from raygo._calls._source import yields
-from raygo._objects import _session
+from raygo._objects import _annotations, _session
 from raygo._objects._attempt import Resident
 from raygo._objects._reducers import CACHED
 
@@ -127,7 +127,7 @@ def _method(function: Callable[..., Any], takes_self: bool) -> Method:
 
 def _parameters(function: Callable[..., Any], takes_self: bool) -> Parameters | None:
     try:
-        found = list(inspect.signature(function, follow_wrapped=False).parameters.values())
+        found = list(_annotations.signature(function).parameters.values())
     except (TypeError, ValueError):
         return None
     if takes_self and found and found[0].kind <= inspect.Parameter.POSITIONAL_OR_KEYWORD:

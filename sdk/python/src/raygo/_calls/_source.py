@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _call
 from raygo._env import _late
-from raygo._objects import _store, _values
+from raygo._objects import _annotations, _store, _values
 from raygo._objects._refs import ObjectRef, check_out_of_band
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -49,7 +49,7 @@ class Source:
     def check(self, shape: object, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
         """Raise TypeError if the function cannot be called with these arguments."""
         try:
-            inspect.signature(self.function, follow_wrapped=False).bind(*args, **kwargs)
+            _annotations.signature(self.function).bind(*args, **kwargs)
         except ValueError:
             pass  # some built-in functions have no signature
         except TypeError as error:

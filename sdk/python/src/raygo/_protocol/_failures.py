@@ -10,7 +10,7 @@ import traceback
 from typing import Any, NamedTuple
 
 from raygo import exceptions
-from raygo._protocol import _cbor, _wire
+from raygo._protocol import _cbor, _lacking, _wire
 from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancelledError, UnserializableException
 
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
@@ -207,6 +207,7 @@ def error_of(failure: dict[int, Any]) -> RayError:
             return cls(f"{message}. Please use a different name, or get_if_exists=True.")
         return cls(f"{function}: {explained(cls, message)}" if function else message)
     stack = _with_lines(failure.get(_STACK, ""))
+    stack += _lacking.advice(stack)
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
     cause: BaseException
     if not pickles:  # the task is a Go function

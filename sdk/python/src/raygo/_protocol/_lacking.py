@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import json
 import re
 import sys
 from typing import TYPE_CHECKING
@@ -23,7 +22,8 @@ def advice(traceback: str) -> str:
 
 @functools.lru_cache(64)
 def _line(module: str) -> str:
-    from importlib import metadata  # it takes long to import
+    import json  # programs start faster without these
+    from importlib import metadata
 
     if module in sys.stdlib_module_names or module in ("ray", "raygo"):
         return ""

@@ -31,13 +31,15 @@ _MAX_BUNDLES, _MAX_CUSTOM, _MAX_NAME = 10_000, 32, 1024
 
 def placement_group(
     bundles: Bundles,
-    strategy: str = "PACK",
+    strategy: str | None = None,
     name: str = "",
     lifetime: str | None = None,
     _soft_target_node_id: str | None = None,
     bundle_label_selector: list[dict[str, str]] | None = None,
+    topology_strategy: dict[str, str] | None = None,
 ) -> PlacementGroup:
     """Ask for a group, and return without waiting for its bundles: see `PlacementGroup.ready`."""
+    strategy = _among_peers(strategy, topology_strategy)
     validate_placement_group(bundles, strategy, lifetime, _soft_target_node_id, bundle_label_selector)
     if len((name or "").encode()) > _MAX_NAME:
         raise ValueError(f"the name of a placement group can have at most {_MAX_NAME} bytes")
@@ -55,6 +57,20 @@ def placement_group(
     except (RayError, ValueError) as error:
         raise RaySystemError(f"the placement group was not created: {error}") from None
     return PlacementGroup(PlacementGroupID(answer.binary()[: _wire.TASK_ID]), specs)
+
+
+def _among_peers(strategy: str | None, topology: dict[str, str] | None) -> str:
+    """Return the strategy that either argument names."""
+    if not topology:
+        return "PACK" if strategy is None else strategy
+    if strategy is not None:
+        raise ValueError("a placement group has both strategy and topology_strategy: keep one")
+    if set(topology) != {"ray.io/node-id"}:
+        raise ValueError(
+            f"topology_strategy is {topology}, but raygo arranges bundles only by 'ray.io/node-id': "
+            "name one rack or domain in bundle_label_selector"
+        )
+    return topology["ray.io/node-id"]
 
 
 def remove_placement_group(placement_group: PlacementGroup) -> None:
