@@ -38,6 +38,18 @@ def items_of(result: Any) -> Generator[Any, None, None]:
             loop.run_until_complete(loop.shutdown_asyncgens())
 
 
+def replying(result: Any, seconds: Callable[[], float]) -> Generator[Any, None, None]:
+    """Do what `items_of` does, and tell a generator that expects it how long each item took to store."""
+    reply = reply_for(result) if reply_for else None
+    if reply is None:
+        yield from items_of(result)
+        return
+    with contextlib.closing(result), contextlib.suppress(StopIteration):
+        yield next(result)
+        while True:
+            yield result.send(reply(seconds()))
+
+
 def results_of(function: Callable[..., Any], result: Any, count: int) -> Generator[Any, None, None]:
     """Split what a function returned into `count` values. Raises ValueError if it has not as many."""
     if isinstance(result, CoroutineType):

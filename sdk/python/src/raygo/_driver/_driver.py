@@ -175,6 +175,11 @@ def connect(place: Place, stays: bool = False) -> tuple[socket.socket, _peer.Pri
         return _peer.dial(address), None
     elif _settings.is_address(address):
         flags = ["--bridge", address]
+    elif address.startswith("ray://"):
+        raise ConnectionError(
+            f"address {address!r} is for Ray Client, which raygo neither has nor needs. Give init() the host:port "
+            "of a raygo peer, or join its cluster and give 'auto'."
+        )
     else:
         raise ConnectionError(f"address {address!r} is none of {_settings.ADDRESSES}")
     peer = _peer.PrivatePeer(flags, place.temp_dir)
@@ -379,6 +384,8 @@ def init(
         session = _begin(settings, job)
     if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)
+    for hook in _job.after_init:
+        hook()
     return RayContext(session)
 
 

@@ -15,7 +15,7 @@ from time import monotonic_ns
 from typing import Any
 
 from raygo._calls import _trace
-from raygo._calls._results import LAZY, items_of, results_of
+from raygo._calls._results import LAZY, replying, results_of
 from raygo._objects import _errors, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
 from raygo._objects._refs import ObjectRef
@@ -255,9 +255,12 @@ class Task(Attempt):
 
     def _stream(self, result: Any) -> None:
         self._begin_stream()
-        with contextlib.closing(items_of(result)) as items:
+        took = 0
+        with contextlib.closing(replying(result, lambda: took / 1e9)) as items:
             for item in items:
+                start = monotonic_ns()
                 self._send_item(item)
+                took = monotonic_ns() - start
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _PATIENCE):
                     self._worker.block(self._may_go_on)
