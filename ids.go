@@ -50,10 +50,31 @@ func NewTaskID(job JobID, proc ProcID, seq uint32) TaskID {
 	return t
 }
 
+// SeqLimit is above the sequence numbers that a process gives. Its peer uses the rest on its behalf.
+const SeqLimit = 1<<32 - 1<<28
+
+// maxRounds bounds how often a process may use up its sequence numbers: for eight years at a million calls a second.
+const maxRounds = 1 << 16
+
+// NumberedTask is the ID of a process's call or put number n. Whenever the sequence numbers are used up, they
+// begin again, and the upper half of the ProcID in the ID counts on. So IDs never repeat, and keep their order.
+func NumberedTask(job JobID, proc ProcID, n uint64) TaskID {
+	return NewTaskID(job, proc+ProcID(n/SeqLimit<<32), uint32(n%SeqLimit))
+}
+
+// Gave reports whether an ID is one that NumberedTask makes for the process.
+func (p ProcID) Gave(t TaskID) bool {
+	rounds := t.Proc() - p
+	return uint32(rounds) == 0 && rounds>>32 < maxRounds
+}
+
+// Receipt names no object. A process asks for it to learn how much its job has got: see package sdk/ipc.
+func Receipt(job JobID, proc ProcID) ObjectID { return NewTaskID(job, proc, 0).Object(0) }
+
 // Job is the job the task belongs to.
 func (t TaskID) Job() JobID { return JobID(t[:8]) }
 
-// Proc is the process that submitted the task.
+// Proc is the process that submitted the task, unless that has made billions: see NumberedTask.
 func (t TaskID) Proc() ProcID { return ProcID(binary.BigEndian.Uint64(t[8:16])) }
 
 // Seq is the submitter's sequence number.

@@ -83,6 +83,9 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.names.Watch(e)
 	case *msg.ClassKnown:
 		n.jobs.ClassKnown(e)
+	case *msg.ClassesFreed:
+		n.jobs.ClassesFreed(e)
+		n.workers.ClassesFreed(e)
 	case *msg.CopyHere:
 		n.fetcher.CopyHere(e)
 	case *msg.WriteLog:

@@ -156,8 +156,8 @@ func (c *call) create() *handle {
 		e.pushed = true
 		answer = s.made(e)
 	}
-	if err := s.out.soon(frame); err != nil {
-		return failedHandle(s, s.sendError(err))
+	if err := c.send(frame); err != nil {
+		return failedHandle(s, err)
 	}
 	if answer == nil {
 		return own

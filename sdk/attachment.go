@@ -36,7 +36,7 @@ type attachment struct {
 	replaced  chan struct{} // closed when its session has the next attachment
 	routines  sync.WaitGroup
 	closeOnce sync.Once
-	seq       atomic.Uint32
+	seq       atomic.Uint64
 	requests  atomic.Uint32
 
 	halted atomic.Bool   // calls wait: see limits.go
@@ -44,8 +44,8 @@ type attachment struct {
 
 	full atomic.Pointer[[]words.TaskID] // calls of these actors wait
 
-	defining sync.Mutex // guards classes, and that a class is sent before its use
-	classes  map[string]uint32
+	classes classTable
+	journal *journal // nil unless it is a driver of a detached job
 
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table
@@ -65,6 +65,8 @@ type lasting struct {
 	hints   hints
 	pinned  atomic.Int64 // bytes of views that Get gave out; they outlive the peer
 	ballast []byte
+
+	beganJob bool // it is the first driver of a detached job
 }
 
 // ballastSize is the size of an unused allocation that makes garbage collections rarer. It is never
@@ -90,30 +92,41 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	s := &attachment{
 		conn: conn, welcome: w, conf: conf, arena: newArena(file, w.ArenaSize),
 		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[words.ObjectID]*entry{}},
-		classes: map[string]uint32{}, streams: map[words.TaskID]*streamCore{}, allocs: map[words.ObjectID]*allocWait{},
+		classes: classTable{byKey: map[string]*class{}},
+		streams: map[words.TaskID]*streamCore{}, allocs: map[words.ObjectID]*allocWait{},
 		asks: map[uint32]*ask{}, deaths: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
-		s.lasting = &lasting{ballast: make([]byte, ballastSize)}
+		s.lasting = &lasting{ballast: make([]byte, ballastSize), beganJob: conf.detached}
 	}
 	if role == ipc.RoleWorker {
 		s.worker = newWorker(s)
 	}
-	s.seq.Store(w.FirstSeq)
-	s.continueAfter(s.last.Load())
+	earlier := s.last.Load()
+	s.seq.Store(uint64(w.FirstSeq))
+	s.continueAfter(earlier)
 	s.inline.Store(words.InlineLimit)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.out.init(conn)
 	s.pump.init()
 	s.release.init()
 	s.overdue.to = os.Stderr
-	sessions.Lock()
-	sessions.open = append(sessions.open, s)
-	sessions.Unlock()
-	s.last.Store(s)
+	if role == ipc.RoleDriver && w.Detached && w.LongLived {
+		s.journal = &journal{first: w.Proc}
+		s.sendContinue(ipc.Continue{First: w.Proc})
+	}
 	s.routines.Go(s.watch)
 	s.routines.Go(func() { s.out.run(s.ctx.Done()) })
 	s.routines.Go(s.releaseLoop)
+	if s.firstProc == 0 {
+		s.last.Store(s)
+	} else if err := s.takeOver(ctx, earlier); err != nil {
+		s.end(&ipc.Goodbye{State: ipc.JobFailed})
+		return nil, fmt.Errorf("send again what job %s lacks: %w", w.Job, err)
+	}
+	sessions.Lock()
+	sessions.open = append(sessions.open, s)
+	sessions.Unlock()
 	return s, nil
 }
 
@@ -156,7 +169,7 @@ func (s *attachment) confirm(hurried bool) error {
 func (s *attachment) releaseAll() {
 	s.sendReleases()
 	s.closeStreams()
-	if s.conf.detached {
+	if s.beganJob {
 		s.releaseUnnamed()
 	}
 }
@@ -240,5 +253,5 @@ func (s *attachment) apart() error {
 
 // nextTask draws the ID of the next call or Put.
 func (s *attachment) nextTask() words.TaskID {
-	return words.NewTaskID(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
+	return words.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
 }

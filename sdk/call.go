@@ -11,8 +11,6 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/fxamacker/cbor/v2"
-
 	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -25,6 +23,7 @@ type call struct {
 	sc     *scope
 	ctx    context.Context
 	co     *callOptions
+	class  *class
 	task   words.TaskID
 	enc    *encoder
 	frame  int // where the frame begins in enc.buf
@@ -56,21 +55,25 @@ func (co *callOptions) call(ctx context.Context) *call {
 }
 
 func (c *call) begin() error {
-	s := c.sc.s
-	if err := c.sc.mayCall(c.ctx); err != nil {
-		return err
+	for err := c.sc.mayCall(c.ctx); err != nil; err = c.sc.mayCall(c.ctx) {
+		next, err := c.sc.resume(c.ctx, err)
+		if next == nil {
+			return err
+		}
+		c.sc = next
 	}
-	id, err := c.co.capturedBy(c.sc.task).classIn(s)
+	s := c.sc.s
+	cl, err := c.co.capturedBy(c.sc.task).classIn(s)
 	if err != nil {
 		return err
 	}
-	c.task = s.nextTask()
+	c.class, c.task = cl, s.nextTask()
 	c.enc = newEncoder(s)
 	c.enc.sorted = c.enc.sorted || c.co.words.Memoize
 	b, at := ipc.Begin(c.enc.buf, ipc.TypeSubmit)
 	c.frame = at
 	b = append(b, c.task[:]...)
-	b = binary.LittleEndian.AppendUint32(b, id)
+	b = binary.LittleEndian.AppendUint32(b, cl.id)
 	if t := c.sc.task; t != nil {
 		b = append(append(b, 1), t.id[:]...)
 	} else {
@@ -85,54 +88,6 @@ func (c *call) begin() error {
 	}
 	c.enc.buf = append(b, params)
 	return nil
-}
-
-// classKey encodes classes canonically. So a million calls of Options with equal options make only
-// one class.
-var classKey = must(cbor.CanonicalEncOptions().EncMode())
-
-// classIn returns the class number of these options in s. On first use it sends the class to the
-// peer.
-func (co *callOptions) classIn(s *attachment) (uint32, error) {
-	if cl := co.class.Load(); cl != nil && cl.s == s {
-		return cl.id, nil
-	}
-	s.defining.Lock()
-	defer s.defining.Unlock()
-	if cl := co.class.Load(); cl != nil && cl.s == s {
-		return cl.id, nil
-	}
-	opts := co.words
-	names, err := causeNames(co.retry)
-	if err != nil {
-		return 0, err
-	}
-	opts.RetryOn = names
-	if opts.Group == outside {
-		opts.Group = nil
-	}
-	if err := s.completeActors(&opts); err != nil {
-		return 0, err
-	}
-	if co.f.python {
-		opts.Env = co.pythonEnv()
-	}
-	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
-	key, err := classKey.Marshal(def)
-	if err != nil {
-		return 0, fmt.Errorf("describe the options of %s: %w", co.f.name, err)
-	}
-	id, known := s.classes[string(key)]
-	if !known {
-		id = uint32(len(s.classes) + 1)
-		if _, err := s.out.append(ipc.AppendNumbered(nil, ipc.TypeClass, id, def)); err != nil {
-			return 0, s.sendError(err)
-		}
-		s.classes[string(key)] = id
-		s.hints.hidden(co.f)
-	}
-	co.class.Store(&class{s: s, id: id})
-	return id, nil
 }
 
 // sendError is the error of a frame that could not be sent.
@@ -312,19 +267,22 @@ func (c *call) submit() *handle {
 	if opts.NumReturns == 0 {
 		e.out.Store(&outcome{kind: ipc.ValueFailed, err: errNoResult})
 		e.handles = 1
-		err = s.out.soon(frame)
-		if err != nil {
-			return failedHandle(s, s.sendError(err))
+		if err := c.send(frame); err != nil {
+			return failedHandle(s, err)
 		}
 		c.sc.follow(c.ctx, c.task)
 		return &handle{e: e}
 	}
 	h := s.made(e)
-	if err := s.out.soon(frame); err != nil {
-		return failedHandle(s, s.sendError(err))
+	if err := c.send(frame); err != nil {
+		return failedHandle(s, err)
 	}
 	c.sc.follow(c.ctx, c.task)
 	return h
+}
+
+func (c *call) send(frame []byte) error {
+	return c.sc.s.send(record{task: c.task, frame: frame, class: c.class})
 }
 
 var errNoResult = errors.New("the task was declared with NumReturns(0): it keeps no result")
@@ -340,12 +298,15 @@ func (c *call) free() {
 	if c.enc != nil {
 		c.enc.free()
 	}
+	if c.class != nil {
+		c.class.release()
+	}
 	runtime.KeepAlive(c.stored)
 	runtime.KeepAlive(c.held)
 	for _, h := range c.stored {
 		c.sc.s.releaseHandle(h)
 	}
 	clear(c.stored)
-	c.sc, c.ctx, c.co, c.enc, c.held = nil, nil, nil, nil, nil
+	c.sc, c.ctx, c.co, c.class, c.enc, c.held = nil, nil, nil, nil, nil, nil
 	calls.Put(c)
 }

@@ -93,12 +93,19 @@ func (s *attachment) ready(r *ipc.Resolved) {
 		}
 		return
 	}
+	if e.carried && v.Kind == ipc.ValueFailed && v.Code == words.CodeObjectFreed {
+		*v = lostWhileAway(r.ID)
+	}
 	s.resolve(e, outcomeOf(v))
 }
 
 // readyUnknown handles a Ready frame for an object that is not in the table: a stream's item, or an
 // object that was dropped meanwhile. s.mu is held.
 func (s *attachment) readyUnknown(r *ipc.Resolved) {
+	if s.journal != nil && r.ID == s.receipt() {
+		s.confirmed()
+		return
+	}
 	if st := s.streams[r.ID.Task()]; st != nil && r.Value.Kind != ipc.ValueStored {
 		st.stash(r.ID.Index(), outcomeOf(&r.Value))
 		return

@@ -37,6 +37,7 @@ type entry struct {
 	pushed  bool                 // the peer sends Ready without being asked
 	leaked  bool                 // left the process uncounted: never released on its own
 	kept    bool                 // the job holds it, because its ID was handed out
+	carried bool                 // an earlier attachment held it
 }
 
 const askedNothing ipc.WantMode = 255

@@ -1,6 +1,7 @@
 package raygo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,17 @@ type follower struct {
 	base    context.Context // of the scope that the calls were made in; nil if it had ended before
 	session context.Context // as in scope
 	ctx     context.Context
+	followed
 
 	mu    sync.Mutex // guards calls, over
 	calls []uint32   // sequence numbers: pairs of the first and the one after the last
 	over  *words.Failure
+}
+
+// followed is what the calls of one follower share.
+type followed struct {
+	done <-chan struct{}
+	proc words.ProcID // in their IDs
 }
 
 // followers holds the followers of a session.
@@ -34,7 +42,7 @@ type followers struct {
 	last atomic.Pointer[follower] // cache: the next call usually has the same context
 
 	mu  sync.Mutex // guards all
-	all map[<-chan struct{}]*follower
+	all map[followed]*follower
 }
 
 // maxSpans is how many ranges of calls a follower keeps before it prunes those that are finished or
@@ -58,26 +66,27 @@ func (sc *scope) follow(ctx context.Context, task words.TaskID) {
 	}
 	fs := &sc.s.followers
 	f := fs.last.Load()
-	if f == nil || f.ctx.Done() != done {
-		f = fs.of(ctx, sc, done)
+	key := followed{done, task.Proc()}
+	if f == nil || f.followed != key {
+		f = fs.of(ctx, sc, key)
 		fs.last.Store(f)
 	}
 	f.add(task.Seq())
 }
 
-func (fs *followers) of(ctx context.Context, sc *scope, done <-chan struct{}) *follower {
+func (fs *followers) of(ctx context.Context, sc *scope, key followed) *follower {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	f := fs.all[done]
+	f := fs.all[key]
 	if f == nil {
-		f = &follower{s: sc.s, base: sc.base, session: sc.session, ctx: ctx}
+		f = &follower{s: sc.s, base: sc.base, session: sc.session, ctx: ctx, followed: key}
 		if f.session != nil && f.base.Err() != nil {
 			f.base = nil // the program went on without it, so it says nothing about the driver's end
 		}
 		if fs.all == nil {
-			fs.all = map[<-chan struct{}]*follower{}
+			fs.all = map[followed]*follower{}
 		}
-		fs.all[done] = f
+		fs.all[key] = f
 		context.AfterFunc(ctx, f.ended) // outlives the session only if ctx does, and then does nothing
 	}
 	return f
@@ -89,12 +98,12 @@ func (f *follower) add(seq uint32) {
 	defer f.mu.Unlock()
 	switch n := len(f.calls); {
 	case f.over != nil:
-		f.s.contextOver([]uint32{seq, seq + 1}, f.over)
+		f.contextOver([]uint32{seq, seq + 1})
 	case n > 0 && f.calls[n-1] == seq:
 		f.calls[n-1]++
 	default:
 		if n >= 2*maxSpans && n&(n-1) == 0 {
-			f.calls = f.s.unfinished(f.calls, true)
+			f.calls = f.unfinished(f.calls, true)
 		}
 		f.calls = append(f.calls, seq, seq+1)
 	}
@@ -119,7 +128,7 @@ func (f *follower) end() {
 	fs := &f.s.followers
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	delete(fs.all, f.ctx.Done())
+	delete(fs.all, f.followed)
 	fs.last.CompareAndSwap(f, nil)
 }
 
@@ -150,15 +159,21 @@ func (f *follower) cancel() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.over = whyOver(f.ctx)
-	if calls := f.s.unfinished(f.calls, false); len(calls) > 0 {
-		f.s.contextOver(calls, f.over)
+	if calls := f.unfinished(f.calls, false); len(calls) > 0 {
+		f.contextOver(calls)
 	}
 	f.calls = nil
 }
 
-func (s *attachment) contextOver(calls []uint32, why *words.Failure) {
+// contextOver cancels calls, in the attachment that has their job now.
+func (f *follower) contextOver(calls []uint32) {
+	s, m := cmp.Or(f.s.successor(), f.s), &ipc.ContextOver{Calls: calls, Why: f.over}
+	if f.proc != s.welcome.Proc {
+		m.Proc = f.proc
+	}
 	// Sending fails only if the connection is lost, which ends the job unless it is detached.
-	_ = s.out.now(ipc.AppendBody(nil, ipc.TypeContextOver, &ipc.ContextOver{Calls: calls, Why: why}))
+	_ = s.send(record{frame: ipc.AppendBody(nil, ipc.TypeContextOver, m)})
+	_ = s.out.flush()
 }
 
 // whyOver is the failure of calls whose context has ended.
@@ -183,19 +198,19 @@ func overError(ctx context.Context, function string) error {
 
 // unfinished returns the calls whose results are not known here. Calls whose refs were dropped may
 // still be running, so they are included unless forget is set.
-func (s *attachment) unfinished(calls []uint32, forget bool) (left []uint32) {
-	all := uint32(0)
+func (f *follower) unfinished(calls []uint32, forget bool) (left []uint32) {
+	s, all := f.s, uint32(0)
 	for i := 0; i < len(calls); i += 2 {
 		all += calls[i+1] - calls[i]
 	}
-	if all > 4*maxSpans && !forget {
-		return calls // the peer can filter this many faster
+	if all > 4*maxSpans && !forget || s.failure() != nil {
+		return calls // the peer can filter them faster, or knows better
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := 0; i < len(calls); i += 2 {
 		for seq := calls[i]; seq < calls[i+1]; seq++ {
-			task := words.NewTaskID(s.welcome.Job, s.welcome.Proc, seq)
+			task := words.NewTaskID(s.welcome.Job, f.proc, seq)
 			over := forget
 			if st := s.streams[task]; st != nil {
 				over = st.ended

@@ -164,9 +164,3 @@ type callOptions struct {
 	packages *ipc.Packages // of PythonPackages
 	cpuGiven bool          // by NumCPUs
 }
-
-// class is the number of a set of options in one attachment.
-type class struct {
-	s  *attachment
-	id uint32
-}

@@ -154,7 +154,7 @@ func (h *handle) keep() {
 	if next := s.successor(); next != nil {
 		next.adopt(h)
 	} else if !kept {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeKeep, []words.ObjectID{h.e.id}))
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeKeep, []words.ObjectID{h.e.id})})
 	}
 	runtime.KeepAlive(h) // the handle must hold the object until Keep is queued
 }
@@ -165,7 +165,7 @@ func (s *attachment) releaseUnnamed() {
 	s.mu.Lock()
 	var ids []words.ObjectID
 	for e := range s.table.all() {
-		if !e.leaked {
+		if !e.leaked && s.dead == nil { // else the next attachment holds them
 			for range e.claims {
 				ids = append(ids, e.id)
 			}
@@ -184,7 +184,7 @@ func (s *attachment) closeStreams() {
 	var streams []*streamCore
 	s.mu.Lock()
 	for _, st := range s.streams {
-		if s.dead == nil && (s.conf.detached || st.resumed) {
+		if s.dead == nil && (s.beganJob || st.resumed) {
 			streams = append(streams, st)
 		}
 	}

@@ -20,32 +20,44 @@ func (s *attachment) limit(l ipc.Limits) {
 	defer s.mu.Unlock()
 	s.halted.Store(l.Halt)
 	s.full.Store(&l.Full)
-	if l.Halt {
-		return
-	}
+	s.wakeCallers()
+}
+
+// wakeCallers lets those in waitToCall look again. s.mu is held.
+func (s *attachment) wakeCallers() {
 	for _, w := range s.callers {
 		w.fired(0, false)
 	}
 	s.callers = nil
 }
 
+// waitToCall waits for wakeCallers, if heldBack is true. That is called with s.mu held.
+func (sc *scope) waitToCall(ctx context.Context, heldBack func() bool) error {
+	s, w := sc.s, &waiter{left: 1, bad: -1}
+	s.mu.Lock()
+	if !heldBack() {
+		s.mu.Unlock()
+		return nil
+	}
+	s.callers = append(s.callers, w)
+	s.mu.Unlock()
+	err := sc.wait(ctx, ipc.BlockCall, w, pollGrace)
+	if err != nil {
+		s.mu.Lock()
+		s.callers = slices.DeleteFunc(s.callers, func(other *waiter) bool { return other == w })
+		s.mu.Unlock()
+	}
+	return err
+}
+
 // mayCall waits while the job is at its limit of unfinished calls.
 func (sc *scope) mayCall(ctx context.Context) error {
-	s := sc.s
-	for s.halted.Load() {
-		w := &waiter{left: 1, bad: -1}
-		s.mu.Lock()
-		if !s.halted.Load() {
-			s.mu.Unlock()
-			return nil
-		}
-		s.callers = append(s.callers, w)
-		s.mu.Unlock()
-		if err := sc.wait(ctx, ipc.BlockCall, w, pollGrace); err != nil {
+	for sc.s.halted.Load() {
+		if err := sc.waitToCall(ctx, sc.s.halted.Load); err != nil {
 			return waitError(ctx, "wait to make a call: the job has reached its peer's limit of unfinished calls", err)
 		}
 	}
-	return nil
+	return sc.awaitJournal(ctx)
 }
 
 // mayCallActor waits while the actor has as many unfinished calls of this process as it may.
@@ -56,15 +68,7 @@ func (sc *scope) mayCallActor(ctx context.Context, actor words.TaskID) error {
 			return fmt.Errorf("%w: the actor's mailbox is full of its own calls, and it cannot wait for itself: "+
 				"make fewer calls at once", ErrRefused)
 		}
-		w := &waiter{left: 1, bad: -1}
-		s.mu.Lock()
-		if !s.isFull(actor) {
-			s.mu.Unlock()
-			return nil
-		}
-		s.callers = append(s.callers, w)
-		s.mu.Unlock()
-		if err := sc.wait(ctx, ipc.BlockCall, w, pollGrace); err != nil {
+		if err := sc.waitToCall(ctx, func() bool { return s.isFull(actor) }); err != nil {
 			return waitError(ctx, "wait to call actor "+actor.String()+", whose mailbox is full", err)
 		}
 	}

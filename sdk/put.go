@@ -36,9 +36,14 @@ func Put[T any](ctx context.Context, v T, opts ...PutOption) (Ref[T], error) {
 	if ps.replicas < 0 || ps.replicas > maxReplicas {
 		return Ref[T]{}, fmt.Errorf("put: Replicas(%d): want 0 to %d", ps.replicas, maxReplicas)
 	}
-	h, err := putValue(ctx, codecOf[T](), unsafe.Pointer(&v))
+	var h *handle
+	sc, err := scopeOf(ctx)
+	for sc != nil {
+		h, err = sc.putValue(ctx, codecOf[T](), unsafe.Pointer(&v))
+		sc, err = sc.resume(ctx, err)
+	}
 	if err == nil && ps.replicas > 1 && h.e.out.Load().kind == ipc.ValueElsewhere {
-		err = h.e.s.out.soon(ipc.AppendReplicate(nil, h.e.id, uint32(ps.replicas)))
+		err = h.e.s.send(record{frame: ipc.AppendReplicate(nil, h.e.id, uint32(ps.replicas))})
 	}
 	return Ref[T]{h: h}, err
 }
@@ -46,11 +51,7 @@ func Put[T any](ctx context.Context, v T, opts ...PutOption) (Ref[T], error) {
 // maxReplicas bounds the copies of one value.
 const maxReplicas = 1024
 
-func putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) {
-	sc, err := scopeOf(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) {
 	if isLinked(c.typ) {
 		return nil, fmt.Errorf(
 			"put a %s: it is a ref already; pass it on as it is, or put a struct or slice that holds it", c.typ)
@@ -80,7 +81,11 @@ func putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*handle, error) 
 // putBytes makes an object of encoded bytes.
 func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []words.ObjectID) (*handle, error) {
 	s := sc.s
+	if err := sc.awaitJournal(ctx); err != nil {
+		return nil, err
+	}
 	id := s.nextTask().Object(0)
+	r := record{task: id.Task()}
 	e := s.newEntry(id)
 	e.pushed = true
 	v := ipc.Value{Kind: ipc.ValueInline, Format: f, Bytes: b}
@@ -90,7 +95,7 @@ func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []
 		if v, err = sc.store(ctx, id, f, b); err != nil {
 			return nil, fmt.Errorf("put %d bytes: %w", len(b), err)
 		}
-		o.kind = ipc.ValueElsewhere
+		o.kind, r.large = ipc.ValueElsewhere, s.keepLarge(f, b, nested)
 	} else {
 		o.bytes = append([]byte(nil), b...)
 	}
@@ -98,10 +103,11 @@ func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []
 	h := s.made(e)
 	enc := newEncoder(s)
 	enc.buf = ipc.AppendPut(enc.buf, id, &v, nested)
-	err := s.out.soon(enc.buf)
+	r.frame = enc.buf
+	err := s.send(r)
 	enc.free()
 	if err != nil {
-		return nil, s.sendError(err)
+		return nil, err
 	}
 	return h, nil
 }
@@ -224,6 +230,6 @@ func (s *attachment) releaseHandle(h *handle) {
 		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeRelease, ids))
 	}
 	if kept {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeLetGo, []words.ObjectID{e.id}))
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeLetGo, []words.ObjectID{e.id})})
 	}
 }

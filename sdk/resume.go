@@ -54,8 +54,11 @@ func (s *attachment) adopt(h *handle) *handle {
 	}
 	next := s.intern(e.id)
 	earlier.mu.Lock()
-	kept := e.kept
+	kept, leaked := e.kept, e.leaked
 	earlier.mu.Unlock()
+	s.mu.Lock()
+	next.e.carried, next.e.leaked = true, next.e.leaked || leaked
+	s.mu.Unlock()
 	e.next.Store(next)
 	if kept { // the job may not have heard of that
 		next.keep()

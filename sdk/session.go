@@ -18,8 +18,8 @@ import (
 //
 // If the peer is lost, unfinished calls fail with ErrPeerDied, and so do refs whose values had not
 // arrived. The session tries to reconnect for as long as Reconnect allows. New calls then run as a
-// new job; a detached job that survived is continued instead. A private or embedded peer is started
-// again.
+// new job; a detached job that survived is continued instead, with all its refs, and gets again the
+// calls and puts that it lacks. A private or embedded peer is started again.
 //
 // If a detached job gets out of reach while the peer stays, calls wait until the session has attached
 // to it again. After Reconnect's time they fail with ErrNotKnownYet.

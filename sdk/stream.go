@@ -125,8 +125,8 @@ func (c *call) submitStream() *streamCore {
 	}
 	s := c.sc.s
 	st := s.openStream(c.task)
-	if err := s.out.soon(frame); err != nil {
-		return &streamCore{err: s.sendError(err)}
+	if err := c.send(frame); err != nil {
+		return &streamCore{err: err}
 	}
 	c.sc.follow(c.ctx, c.task)
 	return st

@@ -240,6 +240,14 @@ func (w *worker) handle(t ipc.Type, p []byte) error {
 		s.mu.Lock()
 		w.classes[id] = resolveClass(c)
 		s.mu.Unlock()
+	case ipc.TypeForget:
+		id, err := ipc.ParseForget(p)
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		delete(w.classes, id)
+		s.mu.Unlock()
 	case ipc.TypeExecute:
 		return w.enqueue(p)
 	case ipc.TypeStop, ipc.TypeResume:

@@ -105,6 +105,7 @@ const (
 	KindReserved
 	KindUnreserve
 	KindFetched
+	KindClassesReleased
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

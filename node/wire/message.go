@@ -62,6 +62,8 @@ var messages = [...]func() msg.Message{
 	KindReserved:    func() msg.Message { return new(msg.Reserved) },
 	KindUnreserve:   func() msg.Message { return new(msg.Unreserve) },
 	KindFetched:     func() msg.Message { return new(msg.Fetched) },
+
+	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
 }
 
 // kinds are the kinds of the cores' messages.

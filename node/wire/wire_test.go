@@ -108,6 +108,9 @@ func samples() map[Kind]any {
 		KindFetched:   &msg.Fetched{Task: task, Award: 3},
 		KindRollCall:  &msg.RollCall{Number: 3},
 		KindPresent:   &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
+		KindClassesReleased: &msg.ClassesReleased{
+			Classes: []msg.ClassID{3, 4},
+		},
 		KindOwns: &msg.Owns{
 			Job: job, Term: 2, Followers: []string{"p1", "p2"}, Stalled: true, Session: 3, Heard: 4,
 		},

@@ -34,6 +34,7 @@ var kinds = []Entry{
 	&Progress{}, &Object{}, &Task{}, &stream{}, &lineage{}, &holds{}, &awaits{}, &childOf{},
 	&Actor{}, &ProgramEnded{},
 	&PlacementGroup{}, &PlaceBundles{}, &LoseBundles{}, &RemoveGroup{}, &SeeGroup{},
+	&Undefine{}, &Resume{}, &resumableProc{},
 }
 
 var shapes, kindOf = func() (all []*shape, byType map[reflect.Type]byte) {

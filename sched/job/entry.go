@@ -37,7 +37,7 @@ type (
 	// Share says that the owner has met another peer. From here on the job keeps lineage.
 	Share struct{}
 
-	// Define adds a class. Classes are numbered in the order of their entries, from 1.
+	// Define adds a class. Classes are numbered in the order of their entries, from 1: see NextClass.
 	Define struct {
 		Function string
 		Options  raygo.Options

@@ -15,6 +15,7 @@ const MaxKept = 1 << 20
 type Proc struct {
 	ID   raygo.ProcID
 	Peer string // where it is attached
+	Resumable
 	refs *index[int32]
 }
 
@@ -41,16 +42,18 @@ func (e *Join) apply(s *State) {
 
 func (e *Leave) apply(s *State) {
 	if p := s.procs[e.Proc]; p != nil {
-		s.leave(p)
+		s.leave(p, false)
 	}
 }
 
 // leave handles the end of a process. The record of a detached job's first driver stays: the job itself
 // keeps what that one held, for whoever goes on with the job.
-func (s *State) leave(p *Proc) {
+func (s *State) leave(p *Proc, peerLost bool) {
 	s.removeGroupsOf(p)
 	s.breakPromises(p)
 	switch {
+	case p.First != 0 && s.procs[p.First] != nil:
+		s.leaveResumable(p, s.procs[p.First], peerLost)
 	case p.ID != s.Driver:
 		s.forgetProc(p, true)
 	case s.Detached || s.plain:
@@ -80,7 +83,7 @@ func (s *State) forgetProc(p *Proc, wholly bool) {
 }
 
 func (e *Put) apply(s *State) {
-	p := s.procs[e.Proc]
+	p := s.asker(e.Proc)
 	if p != nil && s.Promised(e.Object, p.ID) {
 		s.keepPromise(cmp.Or(p.Peer, s.Owner), e.Object, msg.Sound(e.Object, e.Value), e.Nested)
 		return
@@ -91,13 +94,13 @@ func (e *Put) apply(s *State) {
 	o := s.newObject(e.Object, 0)
 	o.Put = true
 	o.fill(cmp.Or(p.Peer, s.Owner), msg.Sound(o.ID, e.Value), e.Nested)
-	p.hold(o, 1)
+	s.received(p, o.ID.Task()).hold(o, 1)
 }
 
 // holder is the record that counts the holds which a process asks for: its own, or the first
 // driver's for those of a detached job itself.
 func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
-	switch p := s.procs[id]; {
+	switch p := s.asker(id); {
 	case p == nil || !forJob:
 		return p
 	case s.Detached:
@@ -159,6 +162,8 @@ func (e *Want) apply(s *State) {
 	for _, id := range e.Objects {
 		if o := s.refer(id); o != nil {
 			o.want(w)
+		} else if last, ok := s.receipt(s.procs[e.Proc], id); ok {
+			s.emit(&msg.Notify{Proc: w.Proc, Object: id, Value: last, Wanted: true, Mode: w.Mode})
 		} else {
 			s.refuse(w, id, failure(raygo.CodeObjectFreed, "object %s was released, or is of another job", id))
 		}

@@ -17,9 +17,6 @@ func (s *State) Object(id raygo.ObjectID) *Object { return s.objects.get(id) }
 // Proc finds an attached process; nil if there is none.
 func (s *State) Proc(id raygo.ProcID) *Proc { return s.procs[id] }
 
-// Classes are the job's classes, by number.
-func (s *State) Classes() []*Class { return s.classes }
-
 // Plain reports whether peers of every release can read the job's log.
 func (s *State) Plain() bool { return s.plain }
 

@@ -23,9 +23,7 @@ func (s *State) Snapshot() iter.Seq[Entry] {
 func (s *State) snapshotRecords(add func(Entry)) {
 	add(&s.Start)
 	add(&s.Progress)
-	for _, cl := range s.classes {
-		add(&cl.Define)
-	}
+	s.snapshotClasses(add)
 	s.snapshotGroups(add)
 	for _, o := range s.objects.sorted() {
 		add(o)
@@ -66,6 +64,9 @@ type (
 func (s *State) snapshotLinks(add func(Entry)) {
 	for _, p := range s.Procs() {
 		add(&Join{p.ID, p.Peer})
+		if p.First != 0 {
+			add(&resumableProc{p.ID, p.Resumable})
+		}
 		for id, n := range p.refs.sorted() {
 			add(&holds{p.ID, id, n})
 		}

@@ -17,9 +17,10 @@ type State struct {
 	Load   Load
 	Excess Load // of Load, the calls that came when the job had too many already
 
-	classes  []*Class // by number, from 1
-	plain    bool     // all of them are
-	extended bool     // see Extended
+	classes  []*Class // by number, from 1; nil for those in vacant
+	vacant   []uint32
+	plain    bool // all of them are
+	extended bool // see Extended
 	procs    map[raygo.ProcID]*Proc
 	tasks    *index[*Task] // unfinished
 	objects  *index[*Object]
@@ -30,7 +31,8 @@ type State struct {
 	named   map[actorName]*Actor      // living ones
 	created map[raygo.TaskID][]*Actor // living ones, by Creator
 
-	keptAlive int // see KeptAlive
+	keptAlive int          // see KeptAlive
+	lastGiver raygo.ProcID // spares Giver a search
 
 	groups groups
 
@@ -165,18 +167,6 @@ func (e *Elect) apply(s *State) { s.Former, s.Owner, s.Term = s.Owner, e.Peer, e
 
 func (*Share) apply(s *State) { s.Shared = true }
 
-func (e *Define) apply(s *State) {
-	cl := &Class{Define: *e, Number: uint32(len(s.classes) + 1)}
-	cl.role = roleOf(&cl.Options)
-	s.plain = s.plain && cl.Options.Plain()
-	cl.results, cl.recovery = kindsOf(&cl.Options)
-	s.classes = append(s.classes, cl)
-	if m := cl.Options.Group; m != nil {
-		s.groups.classes[m.ID] = append(s.groups.classes[m.ID], cl)
-		s.follow(m.ID)
-	}
-}
-
 func (e *PeerLost) apply(s *State) {
 	s.loseBundlesAt(e.Peer)
 	for _, o := range s.CopiesAt(e.Peer) {
@@ -187,7 +177,7 @@ func (e *PeerLost) apply(s *State) {
 	}
 	for _, p := range s.Procs() {
 		if p.Peer == e.Peer {
-			s.leave(p)
+			s.leave(p, true)
 		}
 	}
 	// Actors go first, since their end decides what becomes of their calls.

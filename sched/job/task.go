@@ -94,11 +94,11 @@ func (t *Task) HasChildren() bool { return t.child != nil }
 func (t *Task) options() *raygo.Options { return &t.Class().Options }
 
 func (e *Submit) apply(s *State) {
-	p := s.procs[e.Proc]
+	p := s.asker(e.Proc)
 	if p == nil || s.class(uint32(e.Class)) == nil || e.Task.Job() != s.ID || s.knows(e.Task) {
 		return
 	}
-	s.class(uint32(e.Class)).role.submit(s, e, p)
+	s.class(uint32(e.Class)).role.submit(s, e, s.received(p, e.Task))
 }
 
 // accept makes the record of a call, and keeps its arguments.

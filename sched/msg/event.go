@@ -79,6 +79,9 @@ type Borrow struct {
 	Proc    raygo.ProcID     `cbor:"1,keyasint"`
 	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
 	ForJob  bool             `cbor:"3,keyasint,omitempty"` // a detached job itself holds them, once
+
+	// Resumes stands in place of Objects for all that a driver's earlier processes held. An owner may skip it.
+	Resumes *Resumption `cbor:"4,keyasint,omitempty" joblog:"-"`
 }
 
 // Release takes holds of a process away.
@@ -165,7 +168,8 @@ type Cancel struct {
 	Recursive bool         `cbor:"5,keyasint,omitempty"`
 
 	// Calls stand in place of Task for the calls that Proc made with a context which
-	// has ended, for the reason Why. There is no answer.
+	// has ended, for the reason Why. There is no answer. If their IDs do not have Proc
+	// in them, Task is an ID that begins as they do.
 	Calls []Span         `cbor:"6,keyasint,omitempty"`
 	Why   *raygo.Failure `cbor:"7,keyasint,omitempty"`
 }

@@ -28,6 +28,7 @@ type actor struct {
 	dirty   bool // it is in Group.dirty
 	ended   bool // its death was recorded
 
+	arrivals    uint64 // of calls
 	warnedStall bool
 }
 
@@ -81,12 +82,13 @@ func (t *task) called() {
 	if s.Settled {
 		return
 	}
-	a, proc := o.actor(s.Actor()), s.ID.Proc()
+	a, proc := o.actor(s.Actor()), o.State.Giver(s.ID)
 	if a.callers[proc] == nil {
 		a.callers[proc] = &caller{actor: a, proc: proc}
 	}
 	t.call = &call{actor: a, box: a.box(opts.Method.Group), caller: a.callers[proc]}
-	t.call.Task, t.call.Caller, t.call.Seq = t, cmp.Or(opts.Method.Caller, proc), s.ID.Seq()
+	a.arrivals++
+	t.call.Task, t.call.Caller, t.call.Seq = t, cmp.Or(opts.Method.Caller, proc), a.arrivals
 	if s.At == "" {
 		t.call.box.Add(&t.call.Call)
 	} else {
@@ -174,7 +176,7 @@ func inOrderOfArrival(calls []*job.Task) []*job.Task {
 	arrived := make(map[*job.Task]int64, len(calls))
 	for i, t := range calls {
 		arrived[t] = t.Created
-		if i > 0 && calls[i-1].ID.Proc() == t.ID.Proc() {
+		if i > 0 && calls[i-1].ID.Proc().Gave(t.ID) {
 			arrived[t] = max(t.Created, arrived[calls[i-1]])
 		}
 	}

@@ -29,9 +29,9 @@ type caller struct {
 	proc  raygo.ProcID
 
 	calls, bytes int
-	put          int64  // bytes of the values that were put for its calls
-	withPut      int    // calls that have such values
-	lastSeq      uint32 // of its latest call
+	put          int64          // bytes of the values that were put for its calls
+	withPut      int            // calls that have such values
+	last         raygo.ObjectID // the result of its latest call
 	full         bool
 
 	doublings int       // of its bounds
@@ -43,11 +43,13 @@ type caller struct {
 // that many calls share counts once.
 func (c *caller) putFor(t *job.Task) (size int64) {
 	for obj := range t.Arguments {
-		if by := obj.ID.Task(); obj.Put && by.Proc() == t.ID.Proc() && by.Seq() > c.lastSeq {
+		if obj.Put && c.proc.Gave(obj.ID.Task()) && job.ByObjectID(obj.ID, c.last) > 0 {
 			size += max(int64(obj.Value.Size), job.InlineBytes(&obj.Value))
 		}
 	}
-	c.lastSeq = max(c.lastSeq, t.ID.Seq())
+	if job.ByObjectID(t.ID.Object(0), c.last) > 0 {
+		c.last = t.ID.Object(0)
+	}
 	return size
 }
 

@@ -356,7 +356,7 @@ func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
 	for _, ids := range []map[raygo.ObjectID]bool{s.precious, s.unjudged} {
 		for id := range ids {
 			obj := o.State.Object(id)
-			if obj == nil || proc != 0 && id.Task().Proc() != proc || s.count(obj) >= u.Want {
+			if obj == nil || proc != 0 && !o.State.MayHaveGiven(proc, id.Task()) || s.count(obj) >= u.Want {
 				continue
 			}
 			if s.precious[id] || obj.Irreplaceable() {

@@ -24,6 +24,7 @@ var (
 		&msg.StoreUsed{}, &msg.Copied{}, &msg.Evicted{}, &msg.Named{}, &msg.FetchLost{},
 		&msg.Replicate{}, &msg.LogWritten{}, &msg.LogFound{}, &msg.Recover{}, &msg.Stopping{},
 		&msg.Submits{}, &msg.Results{}, &msg.Printed{}, &msg.Saved{}, &msg.ProgramEnded{}, &msg.StartLog{},
+		&msg.ClassesReleased{},
 		&msg.GroupSeen{}, &msg.JobBelongs{}, &msg.GraceSet{},
 	)
 	messages = named[msg.Message](
@@ -39,6 +40,7 @@ var (
 		&msg.Notify{}, &msg.StreamState{}, &msg.Cancelled{}, &msg.Limits{},
 		&msg.Goodbye{}, &msg.Save{}, &msg.Saved{},
 		&msg.Survey{}, &msg.Room{}, &msg.Reserve{}, &msg.Reserved{}, &msg.Unreserve{}, &msg.Fetched{},
+		&msg.ClassesReleased{},
 	)
 )
 

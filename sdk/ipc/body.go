@@ -110,7 +110,8 @@ type Welcome struct {
 	Spans   bool    `cbor:"16,keyasint,omitempty"`
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
 
-	Actors bool `cbor:"18,keyasint,omitempty"` // the peer knows actors: see actor.go
+	Actors    bool `cbor:"18,keyasint,omitempty"` // the peer knows actors: see actor.go
+	LongLived bool `cbor:"25,keyasint,omitempty"` // see longlived.go
 
 	Namespace string `cbor:"19,keyasint,omitempty"` // the job's: see NamespaceVariable
 }
@@ -142,6 +143,8 @@ type ContextOver struct {
 	// Calls lists ranges of sequence numbers, as pairs: the first, and one past the last.
 	Calls []uint32       `cbor:"1,keyasint"`
 	Why   *raygo.Failure `cbor:"2,keyasint"`
+	// Proc is in the IDs of those calls; 0 stands for the process's own.
+	Proc raygo.ProcID `cbor:"3,keyasint,omitempty"`
 }
 
 // MaxWhy limits the bytes of ContextOver.Why, because each call may keep a copy.

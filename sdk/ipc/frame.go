@@ -73,6 +73,9 @@ const (
 	TypeStack       Type = 43 // →P empty: say where the task is; P→ CBOR Stack
 	TypeDebug       Type = 44 // P→ and →P: CBOR Debug
 	TypeNested      Type = 45 // →P IDs, only to a proxy: the refs inside the value of the next Ready
+
+	TypeForget   Type = 50 // P→ and →P: class ID uint32; see longlived.go
+	TypeContinue Type = 51 // P→ CBOR Continue
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

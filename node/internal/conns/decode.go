@@ -47,6 +47,10 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 		return nil, p.alloc(b)
 	case ipc.TypeClass:
 		return nil, p.defineClass(b)
+	case ipc.TypeForget:
+		return nil, p.decodeForget(b)
+	case ipc.TypeContinue:
+		return p.decodeContinue(b)
 	case ipc.TypeNote:
 		return nil, p.note(b)
 	case ipc.TypeContextOver:
@@ -78,7 +82,7 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if !ok {
 		return nil, p.bad("submit of class %d, which was not defined", s.Class)
 	}
-	if s.Task.Job() != p.job.ID || s.Task.Proc() != p.id {
+	if s.Task.Job() != p.job.ID || !p.mayGive(s.Task) {
 		return nil, p.bad("submit of task %s, whose ID is not this process's to give", s.Task)
 	}
 	if o := p.actorClasses[s.Class]; o != nil && p.beyondJob(s, o) {
@@ -159,7 +163,7 @@ func (p *Proc) decodePut(b []byte) (msg.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.ID.Job() != p.job.ID || r.ID.Task().Proc() != p.id && !p.copies {
+	if r.ID.Job() != p.job.ID || !p.mayGive(r.ID.Task()) && !p.copies {
 		return nil, p.bad("put of object %s, whose ID is not this process's to give", r.ID)
 	}
 	v, err := p.take(r.ID, &r.Value)
@@ -268,12 +272,18 @@ func (p *Proc) defineClass(b []byte) error {
 		return p.bad("%.100s requests a negative amount, or a number of results outside 0 to %d",
 			def.Function, raygo.MaxReturns)
 	}
-	if p.defined++; p.defined > maxClasses {
-		return p.bad("more than %d classes: define one per function and set of options, not per call", maxClasses)
-	}
+	p.forgetClass(local)
+	p.defined++
 	p.requests[local] = def.Options.Request != nil
-	p.table.Loop.Turn(func() { p.classes[local] = p.job.InternClass(&def) })
-	delete(p.actorClasses, local)
+	var inJob int
+	p.table.Loop.Turn(func() {
+		p.classes[local] = p.job.InternClass(&def)
+		inJob = p.job.ClassCount()
+	})
+	if len(p.classes) > maxClasses || min(p.defined, inJob) > maxClasses {
+		return p.bad("more than %d classes are in use at once: each function with each set of options is one, "+
+			"so let calls share their names and options, or wait for some before making more", maxClasses)
+	}
 	if !def.Options.Plain() && p.guest == nil {
 		p.actorClasses[local] = &def.Options
 	}
@@ -315,11 +325,28 @@ func (p *Proc) contextOver(b []byte) (msg.Event, error) {
 		return nil, p.bad("the end of a context for a reason of %d bytes, the limit is %d", n, ipc.MaxWhy)
 	}
 	ev := &msg.Cancel{Proc: p.id, Why: m.Why}
+	if m.Proc != 0 {
+		ev.Task = raygo.NewTaskID(p.job.ID, m.Proc, 0)
+	}
 	for i := 0; i < len(m.Calls); i += 2 {
 		ev.Calls = append(ev.Calls, msg.Span{From: m.Calls[i], To: m.Calls[i+1]})
 	}
 	return ev, nil
 }
+
+// decodeContinue ties a driver to its earlier attachments. A submitted script has none: it starts anew when
+// its peer is lost, and what it held must not wait for it.
+func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
+	var c ipc.Continue
+	if err := ipc.Unmarshal(b, &c); err != nil || p.worker != 0 || p.job.Script != nil {
+		return nil, err
+	}
+	p.resends = c.First != p.id && !c.Done
+	return &msg.Borrow{Proc: p.id, Resumes: new(msg.Resumption(c))}, nil
+}
+
+// mayGive reports whether the process may use an ID for a call or a put.
+func (p *Proc) mayGive(id raygo.TaskID) bool { return p.id.Gave(id) || p.resends }
 
 // farewell handles a driver's Goodbye.
 func (p *Proc) farewell(b []byte) error {

@@ -200,7 +200,7 @@ func (p *Proc) welcome() error {
 	t := p.table
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
-		Reads: t.Self.Reads, Actors: true,
+		Reads: t.Self.Reads, Actors: true, LongLived: true,
 	}
 	if t.Spans != nil {
 		w.Spans, w.Sampled = true, t.Spans.Sampled()

@@ -57,6 +57,7 @@ type Proc struct {
 	hungUp  atomic.Bool   // the connection has ended
 
 	goodbye *ipc.Goodbye // its Goodbye, or nil; only the reader uses it
+	resends bool         // it sends what earlier attachments had sent; likewise
 
 	// The loop guards the rest.
 	outbox  loop.Outbox
@@ -202,6 +203,7 @@ func (p *Proc) Serve() {
 	}
 	p.hungUp.Store(true)
 	_ = p.conn.Close()
+	p.releaseClasses()
 	t := p.table
 	t.Loop.Lock()
 	p.forget()

@@ -45,7 +45,7 @@ func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 	if x.of == nil {
 		x.of = map[raygo.TaskID]*proxy{}
 	}
-	id := raygo.NewTaskID(p.job.ID, p.id, math.MaxUint32-x.made) // the process numbers its own upwards
+	id := raygo.NewTaskID(p.job.ID, p.id, math.MaxUint32-x.made%(1<<32-raygo.SeqLimit))
 	x.made++
 	loop := p.table.Loop
 	p.stepEarlier()
@@ -55,6 +55,7 @@ func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 		}
 		class := p.job.InternClass(gateway.ProxyClass(actor, x.unordered[actor]))
 		loop.Step(&msg.Submit{Task: id, Class: class, Proc: p.id, Args: ipc.AppendArgs(nil, nil, nil)})
+		p.job.ReleaseClasses(class)
 	})
 	x.of[actor] = &proxy{id, x.calls}
 	return id

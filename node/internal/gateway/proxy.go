@@ -118,6 +118,14 @@ func (p *proxy) fromHome(f frame) error {
 		id, err := ipc.ParseNumbered(f.payload, class)
 		p.classes[id] = class
 		return err
+	case ipc.TypeForget:
+		id, err := ipc.ParseForget(f.payload)
+		if p.host != nil && p.defined[id] {
+			p.host.send(func(b []byte) []byte { return ipc.AppendForget(b, id) })
+		}
+		delete(p.classes, id)
+		delete(p.defined, id)
+		return err
 	case ipc.TypeExecute:
 		x, err := ipc.ParseExecute(f.payload)
 		if err == nil {

@@ -23,7 +23,7 @@ type session struct {
 	conn    *ipc.Conn
 	welcome *ipc.Welcome
 	arena   *os.File
-	seq     uint32
+	seq     uint64
 
 	promises bool // the peer knows promiseClass
 
@@ -46,7 +46,7 @@ func open(ctx context.Context, conn *ipc.Conn, role ipc.Role) (*session, error) 
 		return nil, err
 	}
 	s := &session{
-		conn: conn, welcome: welcome, arena: arena, seq: welcome.FirstSeq,
+		conn: conn, welcome: welcome, arena: arena, seq: uint64(welcome.FirstSeq),
 		frames: make(chan frame, readAhead), done: make(chan struct{}),
 	}
 	s.reader.Go(s.read)
@@ -108,7 +108,7 @@ func (s *session) ignore(v *ipc.Value) {
 
 func (s *session) newTask() raygo.TaskID {
 	s.seq++
-	return raygo.NewTaskID(s.welcome.Job, s.welcome.Proc, s.seq-1)
+	return raygo.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq-1)
 }
 
 func failed(f *raygo.Failure) ipc.Value {

@@ -92,7 +92,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	j.ended = true
 	delete(t.running, id)
 	t.Book.Left(id)
-	for _, cl := range j.classes {
+	for cl := range j.classes {
 		delete(t.classes, cl)
 	}
 	t.Fetcher.EndJob(id)

@@ -44,7 +44,7 @@ type Job struct {
 	pace     outputPace
 	reads    string // the owner that was told of drivers here
 	interned map[string]msg.ClassID
-	classes  []msg.ClassID // those in interned, and those that other peers defined
+	classes  map[msg.ClassID]*classUse // those in interned, and those that other peers defined
 	ended    bool
 	handed   bool                   // this peer has owned it, and handed it over
 	left     bool                   // it closes here, and may go on elsewhere

@@ -2,6 +2,7 @@
 // drivers, and how it ends.
 //
 //	table.go, job.go     the jobs at this peer, and how one begins
+//	classes.go           its functions with their options
 //	guest.go             jobs of other peers, and bringing their programs
 //	programs.go          keeping the program of a job that began here
 //	ownership.go         a detached job changes its owner
@@ -29,7 +30,6 @@ import (
 	"github.com/raygo/raygo/node/programs"
 	"github.com/raygo/raygo/node/tracing"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -96,42 +96,6 @@ func (t *Table) Find(id raygo.JobID) *Job {
 
 // All yields the running jobs. The loop is held.
 func (t *Table) All() iter.Seq[*Job] { return maps.Values(t.running) }
-
-// Class returns a class of a running job, or nil. The loop is held.
-func (t *Table) Class(id msg.ClassID) *history.Class { return t.classes[id] }
-
-// InternClass gives equal classes of a job one number. The loop is held.
-func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
-	t := j.table
-	key := string(ipc.Marshal(def))
-	if id, ok := j.interned[key]; ok {
-		return id
-	}
-	t.nextClass++
-	id := t.nextClass
-	j.addClass(id, def)
-	j.interned[key] = id
-	t.Loop.Step(&msg.ClassDefined{Class: id, Job: j.ID, Function: def.Function, Options: def.Options, Def: []byte(key)})
-	return id
-}
-
-// addClass keeps a class until its job ends. The loop is held.
-func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
-	j.classes = append(j.classes, id)
-	j.table.classes[id] = &history.Class{
-		ID: id, Job: j.ID, Command: j.Args, Python: j.PythonCode, Def: *def, Demand: sched.Shape(&def.Options),
-	}
-}
-
-// ClassKnown notes a class that another peer defined. The loop is held.
-func (t *Table) ClassKnown(e *msg.ClassKnown) {
-	var def ipc.Class
-	if err := ipc.Unmarshal(e.Def, &def); err != nil {
-		t.Logger.Warn("a peer's description of a function", "job", e.Job, "err", err)
-	} else if j := t.running[e.Job]; j != nil {
-		j.addClass(e.Class, &def)
-	}
-}
 
 // AttemptEnded records the end of an attempt. The loop is held.
 func (t *Table) AttemptEnded(e *msg.Ended) {

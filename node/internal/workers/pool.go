@@ -111,6 +111,21 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 	}
 }
 
+// ClassesFreed tells the workers that know some classes to forget them.
+func (pool *Pool) ClassesFreed(e *msg.ClassesFreed) {
+	for _, w := range pool.workers {
+		if w.job.ID != e.Job {
+			continue
+		}
+		for _, id := range e.Classes {
+			if w.sent[id] {
+				delete(w.sent, id)
+				w.proc.Send(func(b []byte) []byte { return ipc.AppendForget(b, uint32(id)) })
+			}
+		}
+	}
+}
+
 // Execute sends a task to its worker, with the class if the worker is new to it.
 func (pool *Pool) Execute(e *msg.Execute) {
 	w := pool.workers[e.Worker]

@@ -27,7 +27,7 @@ const compactAt = 1024
 type Call struct {
 	Task   any // the record; only its keeper looks inside
 	Caller raygo.ProcID
-	Seq    uint32 // orders the calls of one caller
+	Seq    uint64 // orders the calls of one caller
 
 	ready    bool // it has its arguments
 	reads    bool // some of them are stored
@@ -111,7 +111,7 @@ func (b *Box) Return(c *Call) {
 		return
 	}
 	l := b.lane(c.Caller)
-	i, _ := slices.BinarySearchFunc(l.held, c.Seq, func(h *Call, seq uint32) int { return cmp.Compare(h.Seq, seq) })
+	i, _ := slices.BinarySearchFunc(l.held, c.Seq, func(h *Call, seq uint64) int { return cmp.Compare(h.Seq, seq) })
 	l.held = slices.Insert(l.held, i, c)
 	c.listed = true
 	b.listed++

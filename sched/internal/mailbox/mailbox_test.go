@@ -11,7 +11,7 @@ import (
 type rig struct {
 	*Box
 	t   *testing.T
-	seq uint32
+	seq uint64
 }
 
 // add submits a call that lacks an argument.
@@ -37,7 +37,7 @@ func (r *rig) drain() (left []*Call) {
 
 func (r *rig) leaves(want ...*Call) {
 	r.t.Helper()
-	numbers := func(calls []*Call) (all []uint32) {
+	numbers := func(calls []*Call) (all []uint64) {
 		for _, c := range calls {
 			all = append(all, c.Seq)
 		}

@@ -1,0 +1,37 @@
+package conns
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+func (p *Proc) decodeForget(b []byte) error {
+	local, err := ipc.ParseForget(b)
+	if err == nil {
+		p.forgetClass(local)
+	}
+	return err
+}
+
+// forgetClass frees one of the process's own numbers, if that is in use.
+func (p *Proc) forgetClass(local uint32) {
+	id, defined := p.classes[local]
+	if !defined {
+		return
+	}
+	delete(p.classes, local)
+	delete(p.keeps, local)
+	delete(p.requests, local)
+	delete(p.actorClasses, local)
+	p.batch.do(p.table.Loop) // it may have calls of the class
+	p.table.Loop.Turn(func() { p.job.ReleaseClasses(id) })
+}
+
+// releaseClasses follows the end of the connection.
+func (p *Proc) releaseClasses() {
+	if ids := slices.Sorted(maps.Values(p.classes)); len(ids) > 0 {
+		p.table.Loop.Turn(func() { p.job.ReleaseClasses(ids...) })
+	}
+}

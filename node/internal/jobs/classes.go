@@ -1,0 +1,88 @@
+package jobs
+
+import (
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/sched"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// The loop is held for all of this file.
+
+// classUse says who at this peer has defined a class. It is zero for one that another peer did.
+type classUse struct {
+	key     string // in Job.interned
+	holders int
+}
+
+// Class returns a class of a running job, or nil.
+func (t *Table) Class(id msg.ClassID) *history.Class { return t.classes[id] }
+
+// ClassCount counts the classes that the job has at this peer.
+func (j *Job) ClassCount() int { return len(j.classes) }
+
+// InternClass gives equal classes of a job one number, which is good until ReleaseClasses.
+func (j *Job) InternClass(def *ipc.Class) msg.ClassID {
+	t, key := j.table, string(ipc.Marshal(def))
+	id, known := j.interned[key]
+	if !known {
+		id = t.newClassID()
+		j.addClass(id, def)
+		j.interned[key], j.classes[id].key = id, key
+	}
+	j.classes[id].holders++
+	if j.classes[id].holders == 1 {
+		t.Loop.Step(&msg.ClassDefined{
+			Class: id, Job: j.ID, Function: def.Function, Options: def.Options, Def: []byte(key),
+		})
+	}
+	return id
+}
+
+func (t *Table) newClassID() msg.ClassID {
+	for {
+		t.nextClass = t.nextClass.Next()
+		if t.classes[t.nextClass] == nil {
+			return t.nextClass
+		}
+	}
+}
+
+// ReleaseClasses undoes one InternClass for each number.
+func (j *Job) ReleaseClasses(ids ...msg.ClassID) {
+	for _, id := range ids {
+		j.classes[id].holders--
+	}
+}
+
+func (j *Job) addClass(id msg.ClassID, def *ipc.Class) {
+	if j.classes == nil {
+		j.classes = map[msg.ClassID]*classUse{}
+	}
+	j.classes[id] = &classUse{}
+	j.table.classes[id] = &history.Class{
+		ID: id, Job: j.ID, Command: j.Args, Python: j.PythonCode, Def: *def, Demand: sched.Shape(&def.Options),
+	}
+}
+
+// ClassKnown notes a class that another peer defined.
+func (t *Table) ClassKnown(e *msg.ClassKnown) {
+	var def ipc.Class
+	if err := ipc.Unmarshal(e.Def, &def); err != nil {
+		t.Logger.Warn("a peer's description of a function", "job", e.Job, "err", err)
+	} else if j := t.running[e.Job]; j != nil {
+		j.addClass(e.Class, &def)
+	}
+}
+
+// ClassesFreed drops the classes that the core no longer has.
+func (t *Table) ClassesFreed(e *msg.ClassesFreed) {
+	j := t.running[e.Job]
+	for _, id := range e.Classes {
+		delete(t.classes, id)
+		if j != nil && j.classes[id] != nil {
+			delete(j.interned, j.classes[id].key)
+			delete(j.classes, id)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package raygo
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// keptClasses is how many classes stay defined without a call. An older one is defined again when it is used.
+const keptClasses = 512
+
+// class is a function with its options, under its number in one attachment.
+type class struct {
+	s   *attachment
+	id  uint32
+	def *ipc.Class
+	key string
+
+	users atomic.Int32 // calls that are being written, and the table; at 0 the peer is told to forget it
+}
+
+// classTable has the classes that an attachment has defined.
+type classTable struct {
+	mu     sync.Mutex // also sees to it that a class is sent before its use
+	byKey  map[string]*class
+	byAge  []*class
+	last   uint32   // the highest number so far
+	unused []uint32 // numbers of forgotten classes
+}
+
+// classKey encodes classes canonically. So a million calls of Options with equal options make only
+// one class.
+var classKey = must(cbor.CanonicalEncOptions().EncMode())
+
+// classIn returns the class of these options in s. The caller releases it.
+func (co *callOptions) classIn(s *attachment) (*class, error) {
+	if cl := co.class.Load(); cl != nil && cl.s == s && cl.use() {
+		return cl, nil
+	}
+	opts := co.words
+	names, err := causeNames(co.retry)
+	if err != nil {
+		return nil, err
+	}
+	opts.RetryOn = names
+	if opts.Group == outside {
+		opts.Group = nil
+	}
+	if err := s.completeActors(&opts); err != nil {
+		return nil, err
+	}
+	if co.f.python {
+		opts.Env = co.pythonEnv()
+	}
+	def := &ipc.Class{Function: co.f.name, Signature: co.f.sig, Options: opts, Caller: co.f.caller}
+	key, err := classKey.Marshal(def)
+	if err != nil {
+		return nil, fmt.Errorf("describe the options of %s: %w", co.f.name, err)
+	}
+	cl, isNew := s.define(string(key), def)
+	if isNew {
+		s.hints.hidden(co.f)
+	}
+	co.class.Store(cl)
+	return cl, nil
+}
+
+// define finds a class, or sends it to the peer. The caller releases it.
+func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) {
+	t := &s.classes
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if known := t.byKey[key]; known != nil {
+		known.users.Add(1)
+		return known, false
+	}
+	if len(t.byAge) >= keptClasses && s.welcome.LongLived {
+		oldest := t.byAge[0]
+		t.byAge = t.byAge[1:]
+		delete(t.byKey, oldest.key)
+		if oldest.users.Add(-1) == 0 {
+			oldest.forget()
+		}
+	}
+	cl = &class{s: s, id: t.newNumber(), def: def, key: key}
+	cl.users.Store(2) // the table and the caller
+	t.byKey[key], t.byAge = cl, append(t.byAge, cl)
+	_, _ = s.out.append(ipc.AppendNumbered(nil, ipc.TypeClass, cl.id, def)) // if this fails, so does the call
+	return cl, true
+}
+
+func (t *classTable) newNumber() (id uint32) {
+	if n := len(t.unused); n > 0 {
+		id, t.unused = t.unused[n-1], t.unused[:n-1]
+		return id
+	}
+	t.last++
+	return t.last
+}
+
+// use adds a user, unless the class has been forgotten.
+func (cl *class) use() bool {
+	for {
+		n := cl.users.Load()
+		if n == 0 || cl.users.CompareAndSwap(n, n+1) {
+			return n > 0
+		}
+	}
+}
+
+func (cl *class) release() {
+	if cl.users.Add(-1) == 0 {
+		cl.s.classes.mu.Lock()
+		defer cl.s.classes.mu.Unlock()
+		cl.forget()
+	}
+}
+
+// forget frees the number of a class without users. The table's mutex is held.
+func (cl *class) forget() {
+	_, _ = cl.s.out.append(ipc.AppendForget(nil, cl.id)) // a peer that is gone has forgotten it
+	cl.s.classes.unused = append(cl.s.classes.unused, cl.id)
+}
