@@ -77,6 +77,7 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 		float64(counts.HeldBack))
 	s.Gauge("awaited_peers", "Unreachable peers that jobs with actors wait for, counted for each job.",
 		float64(counts.Awaited))
+	s.Gauge("classes", "Pairs of function and options that jobs have at this peer.", float64(counts.Classes))
 	s.Gauge("late_notices", "Notices that wait for a program that does not read.", float64(attached.Missed))
 	if n.mesh != nil {
 		s.Gauge("held_answers", "Answers that wait for a peer that does not read.", float64(held))

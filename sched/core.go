@@ -207,9 +207,9 @@ func (c *Core) routeNews(ev msg.Event) {
 	case *msg.ProcGone:
 		c.detach(e.Proc)
 	case *msg.ClassDefined:
-		if j := c.liveJob(e.Job); j != nil && c.classes[e.Class] == nil {
-			j.define(msg.ClassOf(*e))
-		}
+		c.classDefined(e)
+	case *msg.ClassesReleased:
+		c.classesReleased(e)
 
 	case *msg.PeerUp:
 		c.peerUp(e)

@@ -35,6 +35,8 @@ type jobHere struct {
 	unbound map[string][]*class // by Def: learnt from an earlier owner, or over an earlier link
 	full    map[string]bool     // peers that had no room for it, of which its driver was told
 
+	classChanges int // since the last sweep: see classes.go
+
 	ended bool // it only waits for its workers to go
 	done  msg.JobDone
 
@@ -46,6 +48,7 @@ type class struct {
 	spec msg.ClassOf // under this peer's number
 	job  *jobHere
 	run  *executor.Class
+	held bool // a process here has it defined
 
 	own    *owner.Class // set if this peer owns the job
 	placed *place.Class // own's dispatcher, if that calls for bids
@@ -136,6 +139,7 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 	if len(spec.Def) > 0 && j.byDef[string(spec.Def)] == nil {
 		j.byDef[string(spec.Def)] = cl
 	}
+	j.classChanged()
 	cl.run = j.run.Define(&cl.spec)
 	if j.own != nil {
 		cl.own = j.own.Define(&cl.spec, cl.dispatcher(j.own.State))
@@ -170,8 +174,7 @@ var _ owner.Rerouter = (*place.Class)(nil)
 
 // learn defines a class that comes from another peer, under a new number.
 func (j *jobHere) learn(spec msg.ClassOf) *class {
-	j.c.nextClass++
-	spec.Class = j.c.nextClass | ownClass
+	spec.Class = j.c.newClassID()
 	j.c.emit(&msg.ClassKnown{Class: spec.Class, Job: j.id, Def: spec.Def})
 	return j.define(spec)
 }

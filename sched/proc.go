@@ -177,7 +177,7 @@ func (p *peer) request(request msg.Request) {
 	switch r := request.(type) {
 	case *msg.Submit:
 		switch cl := p.theirs[r.Class]; {
-		case r.Task.Proc() != r.Proc:
+		case !asker.job.own.State.MayGive(r.Proc, r.Task):
 		case cl == nil:
 			p.send(&msg.Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
 				"its peer has defined more than %d classes: define one per function and set of options, not per call",
@@ -186,7 +186,7 @@ func (p *peer) request(request msg.Request) {
 			asker.submit(cl, r)
 		}
 	case *msg.Put:
-		if r.Object.Task().Proc() == r.Proc || asker.job.own.State.Promised(r.Object, r.Proc) {
+		if s := asker.job.own.State; s.MayGive(r.Proc, r.Object.Task()) || s.Promised(r.Object, r.Proc) {
 			asker.job.own.Request(r)
 		}
 	default:

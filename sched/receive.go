@@ -19,6 +19,8 @@ func (p *peer) receive(message msg.Message) {
 		p.answer(m)
 	case *msg.ClassOf:
 		p.classOf(m)
+	case *msg.ClassesReleased:
+		p.classesReleased(m)
 	case *msg.JobOver:
 		p.jobOver(m)
 	case *msg.Leaving:

@@ -121,6 +121,7 @@ type Counts struct {
 	Unfinished, Ready, Running, OOMKills int
 
 	Actors    int // processes of actors here
+	Classes   int
 	HeldBack  int // processes of our jobs that may not call some actor, since its mailbox is full
 	Awaited   int // peers that are out of reach, for each job of ours that waits for them
 	Impostors int // requests of peers that had no right to them
@@ -132,6 +133,7 @@ type Counts struct {
 // Counts returns the totals.
 func (c *Core) Counts() Counts {
 	n := Counts{Impostors: c.impostors, PastBound: c.pastBound + c.owners.PastBound(), Actors: c.exec.Actors()}
+	n.Classes = len(c.classes)
 	n.Unfinished, n.Running, n.OOMKills = c.exec.Counts()
 	for _, j := range c.jobs {
 		n.Ready += j.run.Waiting()

@@ -59,8 +59,9 @@ type keeping struct {
 
 // classKey is a class of the archive, which tells the calls of one actor from those of another.
 type classKey struct {
-	class *Class
-	actor raygo.TaskID
+	class    *Class
+	function string
+	actor    raygo.TaskID
 }
 
 // maxClasses bounds keeping.classes. It is a cache, and starts again when it is full.
@@ -286,7 +287,7 @@ func (p *Archiver) wrote(err error) {
 
 // attempt converts an attempt to the archive's form.
 func (k *keeping) attempt(r *Attempt) archive.Attempt {
-	key := classKey{r.Class, r.Actor}
+	key := classKey{r.Class, r.Function, r.Actor}
 	cl := k.classes[key]
 	if cl == nil {
 		if len(k.classes) == maxClasses {

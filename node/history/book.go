@@ -43,6 +43,8 @@ type Book struct {
 	peers     map[string]*string // interned peer names
 	runs      map[string]uint64  // incarnations of peers
 	replays   ring[*msg.Ended]
+	replayed  ring[*Class] // the class of each of them
+	outlines  map[outlineKey]*Class
 	kept      int                        // bytes of replays
 	whose     map[raygo.JobID]*belonging // identities of running and recently ended jobs
 	over      ring[raygo.JobID]          // the recently ended jobs
@@ -75,7 +77,7 @@ func NewBook(attempts int) *Book {
 		jobs:      ring[ipc.JobRow]{limit: maxEndedJobs}, replays: ring[*msg.Ended]{limit: maxReplays},
 		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
 		actors: ring[ipc.ActorRow]{limit: maxDeadActors}, groups: ring[ipc.GroupRow]{limit: maxEndedGroups},
-		recalled: ring[ipc.ActorRow]{limit: maxDeadActors},
+		recalled: ring[ipc.ActorRow]{limit: maxDeadActors}, replayed: ring[*Class]{limit: maxReplays},
 	}
 }
 
@@ -94,7 +96,7 @@ func (b *Book) Ended(e *msg.Ended, cl *Class) {
 		b.wakeAt = b.attempts.ever + max(b.attempts.limit/4, 1)
 		b.wakeArchiver()
 	}
-	b.keepForReplay(e)
+	b.keepForReplay(e, cl)
 }
 
 func (b *Book) wakeArchiver() {
@@ -107,7 +109,7 @@ func (b *Book) wakeArchiver() {
 // enter lists and counts an attempt.
 func (b *Book) enter(e *msg.Ended, cl *Class) {
 	r := b.attempts.slot()
-	r.Fill(e, cl)
+	r.Fill(e, b.outlineOf(cl))
 	if e.Peer != "" {
 		r.Peer = b.peerName(e.Peer)
 	}
@@ -150,12 +152,13 @@ func (b *Book) peerName(peer string) *string {
 }
 
 // keepForReplay keeps the arguments of the last attempts.
-func (b *Book) keepForReplay(e *msg.Ended) {
+func (b *Book) keepForReplay(e *msg.Ended, cl *Class) {
 	size := replaySize(e)
 	if size > maxReplaySize || e.Started.IsZero() {
 		return
 	}
 	b.kept += size
+	b.replayed.add(cl)
 	if old, gone := b.replays.add(e); gone {
 		b.kept -= replaySize(old)
 	}
@@ -170,15 +173,12 @@ func (b *Book) keepForReplay(e *msg.Ended) {
 func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.replays.each(func(r **msg.Ended) {
+	for age, r := range b.replays.backward() {
 		if (*r).Task == id {
-			e = *r
+			return *r, b.replayed.last(age + 1)[0], nil
 		}
-	})
-	if all := b.attempts.of(id); e != nil && len(all) > 0 {
-		return e, all[0].Class, nil
 	}
-	return e, nil, raygo.Fail(raygo.CodeRefused,
+	return nil, nil, raygo.Fail(raygo.CodeRefused,
 		"the arguments of task %s are not kept: it has not ended, had more than %d KiB of them, "+
 			"or %d tasks ended since",
 		id, maxReplaySize>>10, maxReplays)
@@ -214,5 +214,6 @@ type Class struct {
 	Command []string    // the driver's command line, with which a replay starts the program
 	Python  *ipc.Python // likewise
 
-	here *Tally // of its attempts that ended here; the book guards it
+	here    *Tally // of its attempts that ended here; the book guards it
+	outline *Class // likewise
 }

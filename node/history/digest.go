@@ -35,6 +35,7 @@ type Group struct {
 
 type groupKey struct {
 	class      *Class
+	function   string
 	peer       *string
 	attempt    uint32
 	depth, pid int32
@@ -85,7 +86,10 @@ func (h *attempts) digest(block int) *Digest {
 		d.Ended.add(r.Ended)
 		d.Tasks.add(&r.Task)
 		d.Parents.add(&r.Parent)
-		k := groupKey{class: r.Class, peer: r.Peer, attempt: r.Number, depth: r.Depth, pid: r.PID, state: r.State}
+		k := groupKey{
+			class: r.Class, function: r.Function, peer: r.Peer, attempt: r.Number, depth: r.Depth, pid: r.PID,
+			state: r.State,
+		}
 		if r.Failure != nil {
 			k.code = r.Failure.Code
 		}

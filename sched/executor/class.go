@@ -33,6 +33,7 @@ type Class struct {
 	size     uint64  // rank.Size of opts
 	env      string
 	refusal  string // why it cannot run here; "" if it can
+	closed   bool
 
 	lacks string // what its last try for room lacked
 	claim *claim // nil, or one of Executor.claims

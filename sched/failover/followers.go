@@ -48,7 +48,8 @@ func (h host) Health(peer string) replica.Health {
 func (h host) Candidates() []string {
 	peers := h.stayers()
 	for _, peer := range slices.Sorted(maps.Keys(h.f.links)) {
-		if l := h.f.links[peer]; !l.Leaving && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
+		l := h.f.links[peer]
+		if !l.Leaving && !h.isTooOld(peer) && (l.Client && h.needsClient(peer) || !l.Client && l.Transient) {
 			return slices.Insert(peers, 0, peer)
 		}
 	}
@@ -79,11 +80,16 @@ func (c *Copy) needsClient(peer string) bool {
 // stayers lists the other peers that could own the job for long. An older one cannot serve a program that
 // runs elsewhere, unless the job is detached.
 func (c *Copy) stayers() []string {
-	peers := c.f.stayers(c.id)
+	peers := slices.DeleteFunc(c.f.stayers(c.id), c.isTooOld)
 	if c.Tied() || c.driverPeer() == "" {
 		return peers
 	}
 	return slices.DeleteFunc(peers, func(peer string) bool { return c.f.links[peer].Older })
+}
+
+// isTooOld reports whether a linked peer could not read the log.
+func (c *Copy) isTooOld(peer string) bool {
+	return c.f.links[peer].Older && c.state != nil && c.state.Extended()
 }
 
 // CanHandOver reports whether some peer that stays could own a job whose program runs here.

@@ -139,6 +139,14 @@ func (s *Session) Asked(message msg.Message, options *raygo.Options) {
 	}
 }
 
+// Unconfirmed are the messages that the session, if there is one, may have to say again.
+func (s *Session) Unconfirmed() []msg.Message {
+	if s == nil {
+		return nil
+	}
+	return s.outbox.Kept()
+}
+
 // IsBacklogged reports whether there is a session, and much waits in it for an owner that is out of reach.
 func (s *Session) IsBacklogged() bool { return s != nil && !s.joined && s.outbox.Bytes() > haltAt }
 

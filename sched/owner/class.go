@@ -18,9 +18,9 @@ type Class struct {
 
 // Define adds a class to the job.
 func (o *Owner) Define(spec *msg.ClassOf, dispatch NewDispatcher) *Class {
+	number := o.State.NextClass()
 	o.Apply(&job.Define{Function: spec.Function, Options: spec.Options, Def: spec.Def})
-	all := o.State.Classes()
-	return o.Bind(all[len(all)-1], spec.Class, dispatch)
+	return o.Bind(o.State.Class(number), spec.Class, dispatch)
 }
 
 // Bind takes up a class that the job has already, under this peer's number for it.
@@ -30,6 +30,20 @@ func (o *Owner) Bind(state *job.Class, id msg.ClassID, dispatch NewDispatcher) *
 	state.Soft = cl
 	cl.confine()
 	return cl
+}
+
+// Number is the job's own number for the class.
+func (cl *Class) Number() uint32 { return cl.state.Number }
+
+// Undefine drops classes that the job does not need: see job.State.NeededClasses.
+func (o *Owner) Undefine(numbers []uint32) {
+	for _, n := range numbers {
+		cl, _ := o.State.Class(n).Soft.(*Class)
+		cl.dispatcher.Close()
+	}
+	if len(numbers) > 0 {
+		o.Apply(&job.Undefine{Numbers: numbers})
+	}
 }
 
 func classOf(t *job.Task) *Class {

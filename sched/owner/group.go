@@ -22,6 +22,8 @@ type Host interface {
 	Open(id raygo.JobID, peer string)
 	// Introduce tells another peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
+	// MayExtendLog reports whether a job may get entries that make it job.State.Extended.
+	MayExtendLog(id raygo.JobID) bool
 	// Vacate ends a job that has nothing left to host.
 	Vacate(id raygo.JobID)
 	// Expire ends a detached job that nobody uses.

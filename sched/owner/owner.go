@@ -101,6 +101,7 @@ func (o *Owner) Resume() {
 		o.groupChanged(g)
 	}
 	o.resumeHosting()
+	o.resumeDrivers()
 	if o.State.Detached && o.State.Expire > 0 {
 		o.watchUse(0)
 	}
@@ -171,6 +172,8 @@ func (o *Owner) act(result job.Result) {
 		o.commitIf(!r.Group.Foreign() && r.Group.Detached())
 	case job.Unreserve:
 		gangHost{o}.Send(r.Peer, new(msg.Unreserve(r.Holding)))
+	case job.Away:
+		o.awaitDriver(r.First)
 	case job.Abandoned:
 		o.abandoned()
 	case job.Vacant:
@@ -261,7 +264,7 @@ func (o *Owner) Request(request msg.Request) {
 	case *msg.Want:
 		o.Apply((*job.Want)(r))
 	case *msg.Borrow:
-		o.Apply((*job.Borrow)(r))
+		o.borrow(r)
 	case *msg.Put:
 		e := job.Put(*r)
 		if !o.hasRoom(job.InlineBytes(&e.Value)) {
@@ -269,7 +272,7 @@ func (o *Owner) Request(request msg.Request) {
 		}
 		o.Apply(&e)
 	case *msg.Cancel:
-		o.Apply((*job.Cancel)(r))
+		o.cancel(r)
 	case *msg.StreamOpen:
 		o.Apply((*job.StreamOpen)(r))
 	case *msg.StreamTaken:
@@ -305,7 +308,7 @@ const expiryLooks = 16
 func (o *Owner) watchUse(unused int) {
 	s := o.State
 	// A worker at another peer passes for a program until it has been idle long enough to end.
-	program := func(p *job.Proc) bool { return p.ID != s.Driver && !o.g.exec.IsWorker(p.ID) }
+	program := func(p *job.Proc) bool { return p.ID != s.Driver && p.Peer != "" && !o.g.exec.IsWorker(p.ID) }
 	o.after(max(s.Expire, time.Second)/expiryLooks, func() {
 		switch {
 		case !s.DriverLeft || s.Load.Calls+s.KeptAlive() > 0 || slices.ContainsFunc(s.Procs(), program):

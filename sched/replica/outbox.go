@@ -42,6 +42,9 @@ func (o *Outbox[T]) Add(m T, size int) {
 	o.bytes += size
 }
 
+// Kept are the messages that are not committed.
+func (o *Outbox[T]) Kept() []T { return o.kept }
+
 // Bytes is the size of all kept messages. The caller sets the limit.
 func (o *Outbox[T]) Bytes() int { return o.bytes }
 

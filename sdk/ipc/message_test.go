@@ -146,6 +146,8 @@ func FuzzParse(f *testing.F) {
 					t.Fatalf("submit does not survive a round trip: %v", err)
 				}
 			}
+		case TypeForget:
+			_, _ = ParseForget(p)
 		case TypeExecute:
 			_, _ = ParseExecute(p)
 		case TypeResult:

@@ -50,8 +50,15 @@ func (t *Table) newClassID() msg.ClassID {
 
 // ReleaseClasses undoes one InternClass for each number.
 func (j *Job) ReleaseClasses(ids ...msg.ClassID) {
+	var released []msg.ClassID
 	for _, id := range ids {
 		j.classes[id].holders--
+		if j.classes[id].holders == 0 {
+			released = append(released, id)
+		}
+	}
+	if len(released) > 0 && !j.ended {
+		j.table.Loop.Step(&msg.ClassesReleased{Classes: released})
 	}
 }
 
