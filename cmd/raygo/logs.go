@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -53,8 +54,9 @@ come first, without the function. -f prints new lines as they are written.`,
 				err = printed
 			}
 			if len(missing) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "raygo: lines are missing from these peers, which do not answer: %s\n",
-					strings.Join(missing, ", "))
+				q := ipc.Query{Op: ipc.QueryPresence, Filters: missing}
+				states, _ := ask.One[[]ipc.NodeRow](cmd.Context(), c, q) // without an answer, all count as silent
+				noteMissingLines(cmd.ErrOrStderr(), missing, states)
 			}
 			if follow && cmd.Context().Err() != nil {
 				return nil // Ctrl-C is how following ends
@@ -66,6 +68,21 @@ come first, without the function. -f prints new lines as they are written.`,
 		"print new lines until the task, actor or job ends")
 	cmd.Flags().BoolVar(&raw, "raw", false, "print lines without function, process and peer")
 	return cmd
+}
+
+// noteMissingLines names the peers that may still give their lines, and only counts those that have left.
+func noteMissingLines(w io.Writer, missing []string, states []ipc.NodeRow) {
+	silent := slices.DeleteFunc(slices.Clone(missing), func(id string) bool {
+		return slices.ContainsFunc(states, func(r ipc.NodeRow) bool { return r.PeerID == id && r.State == "LEFT" })
+	})
+	if len(silent) < len(missing) {
+		fmt.Fprintf(w, "raygo: lines are missing from %s that left the cluster\n",
+			show.Many(len(missing)-len(silent), "peers"))
+	}
+	if len(silent) > 0 {
+		fmt.Fprintf(w, "raygo: lines are missing from these peers, which do not answer: %s\n",
+			strings.Join(silent, ", "))
+	}
 }
 
 // maxSorted is how many bytes of lines are put in order together.

@@ -73,8 +73,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		fmt.Fprintln(errOut, "Run 'raygo --help', or 'raygo COMMAND --help', for the commands and their flags.")
 		return exitUsage
 	case errors.Is(err, ask.ErrNoPeer):
-		fmt.Fprintln(errOut,
-			"Start a peer with 'raygo-peer', or name the socket of one with --address unix:///PATH or $RAYGO_ADDRESS.")
+		fmt.Fprintln(errOut, noPeerAdvice())
 		return exitNoPeer
 	}
 	return exitFailed

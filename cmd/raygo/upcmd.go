@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,7 +26,7 @@ find, and peers on machines from one of three sources.
   --slurm    one batch job for each machine; what follows -- goes to sbatch
   --add      your own command, which gets a name in $RAYGO_MACHINE and has a machine
              run the script on its stdin (also the file $RAYGO_SCRIPT); --remove
-             gets the same name
+             and --state get the same name
 
 The machines must be able to connect to this one and to each other.
 
@@ -35,7 +34,7 @@ A scaler stays in the background. It keeps --min machines, and adds more, up to
 --max, while tasks wait that fit them. Those leave after --idle-timeout without
 work. With --ssh and none of these three flags, all hosts stay until 'raygo down'.
 
-If the scaler dies, all peers finish their work and leave when they are idle, and
+If the scaler dies, the machines stay while any of them works. Then they leave, and
 --remove is still run. The same command starts a new scaler for the cluster.
 
 Without flags, the command shows the machines and the latest failures.`
@@ -48,7 +47,7 @@ func newUp(s *shared) *cobra.Command {
 		Short: "Start a cluster by SSH, Slurm or your own commands, and scale it with its work",
 		Long:  upHelp,
 		Example: `  raygo up --ssh host1,host2,host3
-  raygo up --slurm --min 0 --max 20 -- --partition gpu --time 2:00:00
+  raygo up --slurm --min 0 --max 20 -- --gpus-per-node 1 --time 2:00:00
   raygo up --add ./add-vm --remove ./remove-vm --max 8 --peer-flag=--resources=licence=1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cleaner != "" {
@@ -68,6 +67,10 @@ func newUp(s *shared) *cobra.Command {
 				return usagef("unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
 					args[0])
 			}
+			// From here on the flag has single hosts, so the scaler need not read a file or a pipe again.
+			if c.Hosts, err = provider.Hosts(c.Hosts); err != nil {
+				return usagef("--ssh: %v", err)
+			}
 			c.SbatchArgs, c.Command = args, upCommand(cmd, args)
 			if err := completeUp(&c, cmd.Flags()); err != nil {
 				return err
@@ -80,13 +83,16 @@ func newUp(s *shared) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringSliceVar(&c.Hosts, "ssh", nil, "`HOSTS` as ssh takes them, separated by commas")
+	f.StringArrayVar(&c.Hosts, "ssh", nil, "`HOSTS` as ssh takes them: a,b or on lines, node[01-04], or @FILE")
 	f.BoolVar(&c.Slurm, "slurm", false, "get machines by sbatch")
 	f.StringVar(&c.Add, "add", "", "shell `COMMAND` that adds a machine")
 	f.StringVar(&c.Remove, "remove", "", "shell `COMMAND` that removes one; it must succeed if that is gone already")
+	f.StringVar(&c.StateOf, "state", "", "shell `COMMAND` that prints whether one is queued, running or ended")
 	f.IntVar(&c.Min, "min", 0, "machines to keep without work (default 0 with --max, else all hosts, or 1)")
 	f.IntVar(&c.Max, "max", 0, "limit of machines (default all hosts, or --min)")
 	f.DurationVar(&c.Idle, "idle-timeout", 5*time.Minute, "how long a machine stays without work")
+	f.DurationVar(&c.Grace, "grace-period", 0,
+		"how long a machine may be frozen or cut off before its work is given up (default 1m)")
 	f.StringArrayVar(&c.PeerFlags, "peer-flag", nil, "`FLAG` for the machines' peers, as --num-cpus=4 (repeatable)")
 	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
 	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
@@ -139,6 +145,8 @@ func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
 		return usagef("%d machines are asked for, but --ssh names %d", c.Max, len(c.Hosts))
 	case c.Idle < time.Second:
 		return usagef("--idle-timeout %s: want at least 1s", c.Idle)
+	case c.Grace < 0:
+		return usagef("--grace-period %s is negative", c.Grace)
 	case c.LocalCPUs < 0:
 		return usagef("--local-cpus %v is negative", c.LocalCPUs)
 	}
@@ -147,6 +155,13 @@ func completeUp(c *up.Config, flags *pflag.FlagSet) (err error) {
 	}
 	if c.WorkDir, err = os.Getwd(); err != nil {
 		return err
+	}
+	if c.Slurm {
+		clusters := provider.ClustersOf(c.SbatchArgs)
+		c.SlurmClusters = &clusters
+	}
+	if python, err := exec.LookPath("python3"); err == nil {
+		c.PythonDir = filepath.Dir(python)
 	}
 	c.Peer, err = findPeerProgram()
 	return err
@@ -160,15 +175,8 @@ func checkSource(c *up.Config) error {
 	if (c.Add == "") != (c.Remove == "") {
 		return usagef("--add and --remove: give both")
 	}
-	for i, host := range c.Hosts {
-		host = strings.TrimSpace(host)
-		if host == "" || host[0] == '-' || strings.ContainsFunc(host, unicode.IsSpace) {
-			return usagef("--ssh: %q is not a host; separate hosts by commas, and put options into ~/.ssh/config", host)
-		}
-		if slices.Contains(c.Hosts[:i], host) {
-			return usagef("--ssh names %s twice", host)
-		}
-		c.Hosts[i] = host
+	if c.StateOf != "" && c.Add == "" {
+		return usagef("--state goes with --add and --remove")
 	}
 	if err := provider.CheckArgs(c.SbatchArgs); err != nil {
 		return usageError{err}
@@ -210,6 +218,9 @@ This works also if the scaler has died.`,
 				return err
 			}
 			if _, err := dir.Load(); errors.Is(err, fs.ErrNotExist) {
+				if len(dir.Others()) > 0 {
+					return fmt.Errorf("%s: run 'raygo down' there", nothingUp(dir))
+				}
 				fmt.Fprintln(cmd.ErrOrStderr(), "raygo:", nothingUp(dir))
 				return nil
 			}
@@ -230,4 +241,22 @@ func nothingUp(dir up.Dir) string {
 		text += ", but on " + strings.Join(others, ", ")
 	}
 	return text
+}
+
+// noPeerAdvice says how to get a peer. A bare raygo-peer would take the socket of a cluster of raygo up.
+func noPeerAdvice() string {
+	const bare = "Start a peer with 'raygo-peer', or name the socket of one with --address unix:///PATH " +
+		"or $RAYGO_ADDRESS."
+	dir, err := up.Here()
+	if err != nil {
+		return bare
+	}
+	state, err := dir.Load()
+	switch {
+	case err == nil && !dir.Scaling(state):
+		return "This machine has lost touch with its cluster of 'raygo up'. This resumes it: " + state.Config.Command
+	case err != nil && len(dir.Others()) > 0:
+		return nothingUp(dir) + ". " + bare
+	}
+	return bare
 }

@@ -52,7 +52,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 		return err
 	}
 	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--background", "--"}, c.SbatchArgs)
-	child := exec.Command(self, args...)
+	child := outlivingCommand(self, args)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {
 		return fmt.Errorf("start the scaler: %w", err)
@@ -79,6 +79,21 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	}
 }
 
+// outlivingCommand prepares a program that outlives the user's login, where logind allows that. Its arguments
+// go through stdin, because systemd-run may expand variables in its own.
+func outlivingCommand(program string, args []string) *exec.Cmd {
+	if os.Getenv("XDG_SESSION_ID") == "" {
+		return exec.Command(program, args...)
+	}
+	words := []string{"exec </dev/null", provider.Quote(program)}
+	for _, arg := range args {
+		words = append(words, provider.Quote(arg))
+	}
+	cmd := exec.Command("/bin/sh", "-c", provider.OutliveLogin+"exec $outlive /bin/sh")
+	cmd.Stdin = strings.NewReader(strings.Join(words, " ") + "\n")
+	return cmd
+}
+
 // givenFlags spells the flags that a command was given.
 func givenFlags(cmd *cobra.Command) (args []string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -97,26 +112,29 @@ func givenFlags(cmd *cobra.Command) (args []string) {
 func settled(s *up.State, waited time.Duration) bool {
 	return !slices.ContainsFunc(s.Machines, func(m *scaler.Machine) bool {
 		queued := m.State == provider.Queued && waited > queueWait
-		return m.Kept && m.Peer == "" && !queued && s.Pools[m.Pool].Failures == 0
+		failed := m.Removing && s.Pools[m.Pool].Failures > 0
+		return m.Kept && m.Peer == "" && !queued && !failed && !m.Retry
 	})
 }
 
-// reportStart says how the start went. A new cluster of which no machine could start is ended.
+// reportStart says how the start went. A new cluster of which no machine could start or queue is ended.
 func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error {
-	joined := 0
+	joined, queued := 0, 0
 	for _, m := range s.Machines {
 		if m.Peer != "" {
 			joined++
+		} else if m.State == provider.Queued && !m.Removing {
+			queued++
 		}
 	}
 	failed := joined < s.Min && slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
 	switch {
-	case failed && joined == 0 && isNew:
+	case failed && joined+queued == 0 && isNew:
 		return errors.Join(errors.New("no machine has started, so there is no cluster"),
 			up.Down(cmd.Context(), dir, false, cmd.ErrOrStderr()))
 	case failed:
-		return fmt.Errorf("the cluster is up with only %d of %d machines, and the scaler keeps trying: "+
-			"'raygo up' shows it, and 'raygo down' ends it", joined, s.Min)
+		return fmt.Errorf("the cluster is up with only %d of %d machines, %d are queued, and the scaler keeps trying: "+
+			"'raygo up' shows it, and 'raygo down' ends it", joined, s.Min, queued)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "the cluster is up with %d of at most %d machines: "+
 		"'raygo run' uses it, 'raygo up' shows it, and 'raygo down' ends it\n", joined, s.Max)
@@ -153,7 +171,9 @@ func showUp(cmd *cobra.Command, s *shared, dir up.Dir) error {
 	}
 	if !r.Scaling {
 		r.Problems = append(r.Problems, "the scaler has ended, and this is what was seen last; "+
-			"'raygo down' ends the cluster, and this starts a new scaler: "+state.Config.Command)
+			"'raygo down' ends the cluster, and this starts a new scaler: "+state.Config.Command, provider.LingerAdvice)
+	} else if state.CutOff() {
+		r.Problems = append(r.Problems, up.CutOffNote)
 	}
 	for _, m := range state.Machines {
 		r.Machines = append(r.Machines, machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer})

@@ -264,6 +264,10 @@ func (o *Opened) joinByToken(ctx context.Context, cfg OpenConfig, self peer.ID, 
 		j.Cert = cert
 	case Final(err):
 		return Joined{}, fmt.Errorf("join by token %s: %w", t.ID(), err)
+	default:
+		cfg.Logger.Warn("no member has confirmed the token yet; this peer keeps dialling, and --bootstrap can name "+
+			"another member", "cluster", j.Cert.Cluster, "token", t, "err", err)
+		return j, o.Store.SaveJoined(j)
 	}
 	cfg.Logger.Info("joined a cluster", "cluster", j.Cert.Cluster, "token", t, "until", j.Cert.NotAfter)
 	return j, o.Store.SaveJoined(j)

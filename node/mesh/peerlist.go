@@ -101,28 +101,46 @@ func (m *Mesh) Silent(answered []ipc.NodeRow) []ipc.NodeRow {
 func (w *roster) rows() []ipc.NodeRow {
 	rows := w.advertised()
 	for i := range rows {
-		r := &rows[i]
-		if r.Alive {
-			continue
-		}
-		p := w.m.cfg.Handler.Presence(r.PeerID)
-		if p.Alive() { // the table is about to hear that the link has ended
-			p = msg.Presence{}
-		}
-		r.Presence, r.Proof, r.Evidence, r.AbsentSince = p.State.String(), p.Proof.String(), p.Reason, p.Since
-		switch {
-		case w.m.isExpelled(r.PeerID):
-			r.State = "EXPELLED"
-		case !p.Missed(), w.m.known.get(r.PeerID).Left: // the goodbye may be on its way to the table
-			r.State = "LEFT"
-		case p.Gone() || p.Suspect:
-			r.State = "DEAD"
-		default:
-			r.State = "UNREACHABLE"
+		if !rows[i].Alive {
+			w.m.describeAbsent(&rows[i])
 		}
 	}
 	slices.SortFunc(rows, func(a, b ipc.NodeRow) int { return strings.Compare(a.PeerID, b.PeerID) })
 	return rows
+}
+
+// States answers ipc.QueryPresence.
+func (m *Mesh) States(peers []string) (rows []ipc.NodeRow) {
+	if m == nil {
+		return nil
+	}
+	for _, id := range peers {
+		r := ipc.NodeRow{PeerID: id, Alive: m.IsLinked(id), State: "ALIVE", Presence: msg.Linked.String()}
+		if !r.Alive {
+			m.describeAbsent(&r)
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+// describeAbsent gives the row of a peer without a link its state.
+func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
+	p := m.cfg.Handler.Presence(r.PeerID)
+	if p.Alive() { // the table is about to hear that the link has ended
+		p = msg.Presence{}
+	}
+	r.Presence, r.Proof, r.Evidence, r.AbsentSince = p.State.String(), p.Proof.String(), p.Reason, p.Since
+	switch {
+	case m.isExpelled(r.PeerID):
+		r.State = "EXPELLED"
+	case !p.Missed(), m.known.get(r.PeerID).Left: // the goodbye may be on its way to the table
+		r.State = "LEFT"
+	case p.Gone() || p.Suspect:
+		r.State = "DEAD"
+	default:
+		r.State = "UNREACHABLE"
+	}
 }
 
 // advertised is rows without the states of peers that have no link.

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
-// Commands runs the user's own shell commands. Both get the machine's name in $RAYGO_MACHINE. The one
+// Commands runs the user's own shell commands. All get the machine's name in $RAYGO_MACHINE. The one
 // that adds gets the script on stdin, and as the file $RAYGO_SCRIPT until the machine is removed.
 type Commands struct {
 	AddCommand, RemoveCommand string
+	StateCommand              string // prints the machine's State; it may be empty
 	Dir                       string // the commands' working directory
 	Logs                      string // the folder for scripts and output
 }
@@ -26,9 +28,26 @@ func (c *Commands) Add(ctx context.Context, m Machine, script string) error {
 	return c.run(ctx, m, "the command of --add", c.AddCommand, path)
 }
 
-// Look knows nothing of any machine.
-func (c *Commands) Look(context.Context, []Machine) (map[string]State, error) {
-	return map[string]State{}, nil
+// Look runs the command that prints a state, if there is one. A machine for which it fails is Unknown.
+func (c *Commands) Look(ctx context.Context, machines []Machine) (map[string]State, error) {
+	if c.StateCommand == "" {
+		return map[string]State{}, nil
+	}
+	var failure error
+	var first sync.Once
+	states := lookAtEach(machines, func(m Machine) string {
+		cmd := command(ctx, "sh", "-c", c.StateCommand)
+		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "RAYGO_MACHINE="+m.Name)
+		said, err := outputOf(cmd, nil)
+		if err != nil {
+			first.Do(func() { failure = err })
+		}
+		return said
+	})
+	if len(states) == 0 && len(machines) > 0 {
+		return nil, errors.Join(errors.New("the command of --state printed none of queued, running and ended"), failure)
+	}
+	return states, nil
 }
 
 // Remove runs the command that removes.

@@ -12,7 +12,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -54,6 +56,41 @@ const (
 	Ended   State = "ended"
 )
 
+// lookAtOnce bounds the programs that one Look runs at a time.
+const lookAtOnce = 32
+
+// lookAtEach asks about each machine apart. One whose answer does not begin with a state is Unknown.
+func lookAtEach(machines []Machine, ask func(Machine) string) map[string]State {
+	states, turns := map[string]State{}, make(chan struct{}, lookAtOnce)
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, m := range machines {
+		turns <- struct{}{}
+		asking.Go(func() {
+			words := strings.Fields(strings.ToLower(ask(m)))
+			<-turns
+			mu.Lock()
+			defer mu.Unlock()
+			if len(words) > 0 && slices.Contains([]State{Queued, Running, Ended}, State(words[0])) {
+				states[m.Name] = State(words[0])
+			}
+		})
+	}
+	asking.Wait()
+	return states
+}
+
+// OutliveLogin is shell code that sets $outlive to a prefix for a command that must outlive the user's login.
+// With KillUserProcesses, logind ends all processes of a session, also after setsid. Those of the user's own
+// service manager stay, but only if the user lingers.
+const OutliveLogin = `outlive='systemd-run --user --scope --quiet'
+[ -n "${XDG_SESSION_ID:-}" ] && [ -e "/var/lib/systemd/linger/$(id -un)" ] &&
+	$outlive true </dev/null >/dev/null 2>&1 || outlive=
+`
+
+// LingerAdvice is for a process that may have been ended by logind.
+const LingerAdvice = "if the machine ends processes at logout (KillUserProcesses), run 'loginctl enable-linger' on it"
+
 // Quote makes text one word for a POSIX shell.
 func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
@@ -69,12 +106,15 @@ func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 
 // output runs a program and returns its stdout. An error has the end of its stderr.
 func output(ctx context.Context, stdin io.Reader, name string, args ...string) (string, error) {
+	return outputOf(command(ctx, name, args...), stdin)
+}
+
+func outputOf(c *exec.Cmd, stdin io.Reader) (string, error) {
 	var out, errOut bytes.Buffer
-	c := command(ctx, name, args...)
 	c.Stdin, c.Stdout, c.Stderr = stdin, &out, &errOut
 	// Success counts also if a child, such as ssh's ControlMaster, keeps the pipes open.
 	if err := c.Run(); err != nil && (c.ProcessState == nil || !c.ProcessState.Success()) {
-		return "", failed(name, err, lastLines(errOut.String()))
+		return "", failed(c.Args[0], err, lastLines(errOut.String()))
 	}
 	return out.String(), nil
 }

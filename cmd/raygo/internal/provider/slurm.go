@@ -1,13 +1,21 @@
 package provider
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // Slurm runs each script as a batch job on one node. The job has the machine's name.
@@ -15,24 +23,57 @@ type Slurm struct {
 	Args []string // the user's, for sbatch
 	Peer string   // raygo-peer, which the nodes have at the same path or else on their PATH
 	Logs string   // the folder for the jobs' output
+
+	// Clusters are those that the jobs may go to, separated by commas: "" is the local one. If it is nil, the
+	// environment says.
+	Clusters *string
+
+	mu        sync.Mutex
+	cancelled map[Machine]State // the jobs whose end Remove has not seen yet
+	looked    time.Time         // at those
+}
+
+// flagsOf yields the flags among sbatch's arguments, each with what would be its value.
+func flagsOf(args []string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for i, arg := range args {
+			flag, value, joined := strings.Cut(arg, "=")
+			if !strings.HasPrefix(arg, "--") && len(arg) > 2 {
+				flag, value, joined = arg[:2], arg[2:], true
+			}
+			if !joined && i+1 < len(args) {
+				value = args[i+1]
+			}
+			if !yield(flag, value) {
+				return
+			}
+		}
+	}
+}
+
+// ClustersOf returns the clusters that sbatch would choose from, with these arguments and this environment.
+func ClustersOf(args []string) string {
+	clusters := cmp.Or(os.Getenv("SBATCH_CLUSTERS"), os.Getenv("SLURM_CLUSTERS"))
+	for flag, value := range flagsOf(args) {
+		if flag == "-M" || flag == "--clusters" || flag == "--cluster" {
+			clusters = value
+		}
+	}
+	return clusters
 }
 
 // CheckArgs refuses arguments of sbatch with which a job would not be one machine of a known name.
 func CheckArgs(args []string) error {
-	for i, arg := range args {
-		flag, value, joined := strings.Cut(arg, "=")
-		if !strings.HasPrefix(arg, "--") && len(arg) > 2 {
-			flag, value, joined = arg[:2], arg[2:], true
-		}
-		if !joined && i+1 < len(args) {
-			value = args[i+1]
-		}
+	if ClustersOf(args) == "all" {
+		return errors.New("sbatch's --clusters=all: name the clusters, since scancel needs them one by one")
+	}
+	for flag, value := range flagsOf(args) {
 		switch flag {
 		case "-N", "--nodes":
 			if value != "1" {
 				return fmt.Errorf("sbatch's %s: each job is one node; say how many with --min and --max", flag)
 			}
-		case "-a", "--array", "-J", "--job-name", "--wrap", "-W", "--wait", "-M", "--clusters", "--test-only":
+		case "-a", "--array", "-J", "--job-name", "--wrap", "-W", "--wait", "--test-only":
 			return fmt.Errorf("sbatch's %s: leave it out, since raygo names, submits and watches the jobs", flag)
 		}
 	}
@@ -41,10 +82,35 @@ func CheckArgs(args []string) error {
 
 func (s *Slurm) log(m Machine) string { return filepath.Join(s.Logs, m.Name+".log") }
 
+// hidingVariables begin the names of variables that filter jobs, ask questions, or set what CheckArgs refuses.
+var hidingVariables = []string{
+	"SQUEUE_", "SCANCEL_", "SBATCH_WAIT=", "SBATCH_ARRAY_INX=", "SBATCH_CLUSTERS=", "SLURM_CLUSTERS=",
+}
+
+// run runs one of Slurm's commands for the given clusters, whatever the user's shell has set.
+func (s *Slurm) run(ctx context.Context, clusters, stdin, name string, args ...string) (string, error) {
+	if clusters != "" {
+		args = append([]string{"--clusters=" + clusters}, args...)
+	}
+	c := command(ctx, name, args...)
+	c.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		begins := func(prefix string) bool { return strings.HasPrefix(variable, prefix) }
+		return slices.ContainsFunc(hidingVariables, begins)
+	})
+	return outputOf(c, strings.NewReader(stdin))
+}
+
+func (s *Slurm) clusters() string {
+	if s.Clusters == nil {
+		return ClustersOf(s.Args)
+	}
+	return *s.Clusters
+}
+
 // sbatch submits a script through stdin. Slurm shows it only to its owner and to administrators.
 func (s *Slurm) sbatch(ctx context.Context, script string, args ...string) error {
 	args = append(append(args, "--nodes=1", "--no-requeue"), s.Args...)
-	_, err := output(ctx, strings.NewReader("#!/bin/sh\n"+script), "sbatch", args...)
+	_, err := s.run(ctx, s.clusters(), "#!/bin/sh\n"+script, "sbatch", args...)
 	return err
 }
 
@@ -67,18 +133,21 @@ func (s *Slurm) Look(ctx context.Context, machines []Machine) (map[string]State,
 		states[m.Name] = Ended
 		names = append(names, m.Name)
 	}
-	out, err := output(ctx, nil, "squeue", "--noheader", "--all", "--states=all", "--format=%j %T",
+	out, err := s.run(ctx, s.clusters(), "", "squeue", "--noheader", "--all", "--states=all", "--format=%j %T",
 		ownJobs(), "--name="+strings.Join(names, ","))
 	if err != nil {
 		return nil, err
 	}
 	for line := range strings.Lines(out) {
 		name, state, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if states[name] == Unknown || states[name] == Running { // a heading, or a federation's copy of the job
+			continue
+		}
 		switch state {
-		case "PENDING", "CONFIGURING", "REQUEUED", "REQUEUE_HOLD", "RESV_DEL_HOLD":
+		case "PENDING", "CONFIGURING", "REQUEUED", "REQUEUE_FED", "REQUEUE_HOLD", "RESV_DEL_HOLD":
 			states[name] = Queued
 		case "COMPLETED", "CANCELLED", "FAILED", "TIMEOUT", "NODE_FAIL", "PREEMPTED", "BOOT_FAIL", "DEADLINE",
-			"OUT_OF_MEMORY":
+			"OUT_OF_MEMORY", "REVOKED":
 		default:
 			states[name] = Running
 		}
@@ -88,21 +157,46 @@ func (s *Slurm) Look(ctx context.Context, machines []Machine) (map[string]State,
 
 // Remove cancels the job, and waits until it has given its node back.
 func (s *Slurm) Remove(ctx context.Context, m Machine) (string, error) {
-	if _, err := output(ctx, nil, "scancel", "--quiet", ownJobs(), "--name="+m.Name); err != nil {
-		return "", err
-	}
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
-		states, err := s.Look(ctx, []Machine{m})
-		if err != nil {
+	for cluster := range strings.SplitSeq(s.clusters(), ",") {
+		if _, err := s.run(ctx, cluster, "", "scancel", "--quiet", ownJobs(), "--name="+m.Name); err != nil {
 			return "", err
 		}
-		if states[m.Name] == Ended {
-			return Tail(s.log(m)), nil
+	}
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+		ended, err := s.hasEnded(ctx, m, pause)
+		if ended || err != nil {
+			return Tail(s.log(m)), err
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, pause) {
 			return "", fmt.Errorf("the job is cancelled, but has not ended: %w", ctx.Err())
-		case <-time.After(pause):
 		}
 	}
+}
+
+// hasEnded looks at a cancelled job. One squeue answers for all such jobs, and none runs if the last is younger
+// than age: the controller serves a whole site.
+func (s *Slurm) hasEnded(ctx context.Context, m Machine, age time.Duration) (bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cancelled == nil {
+		s.cancelled = map[Machine]State{}
+	}
+	if _, listed := s.cancelled[m]; !listed {
+		s.cancelled[m] = Unknown
+	}
+	if s.cancelled[m] != Ended && time.Since(s.looked) >= age {
+		states, err := s.Look(ctx, slices.Collect(maps.Keys(s.cancelled)))
+		if err != nil {
+			return false, err
+		}
+		s.looked = time.Now()
+		for other := range s.cancelled {
+			s.cancelled[other] = states[other.Name]
+		}
+	}
+	if s.cancelled[m] != Ended {
+		return false, nil
+	}
+	delete(s.cancelled, m)
+	return true, nil
 }

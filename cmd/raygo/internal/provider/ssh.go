@@ -14,6 +14,7 @@ import (
 // SSH runs scripts on hosts through the user's ssh, with its config and agent.
 type SSH struct {
 	Peer string // the raygo-peer to copy to the hosts
+	Path string // a folder to append to the PATH there, or ""
 
 	// copying keeps hosts that share a home from all getting the same file at once.
 	copying sync.Mutex
@@ -24,47 +25,64 @@ const answer = "raygo-answer:"
 
 // ssh runs a command on a host. Nobody is there to type a password.
 func ssh(ctx context.Context, host string, stdin io.Reader, remote string) (string, error) {
-	out, err := output(ctx, stdin, "ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", host, remote)
+	out, err := output(ctx, stdin, "ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20",
+		"-o", "ServerAliveInterval=10", "-o", "RemoteCommand=none", "--", host, remote)
 	_, said, _ := strings.Cut(out, answer)
 	return strings.TrimSpace(said), err
 }
 
-// script runs a script with sh, whatever the user's login shell is. $dir is the machine's folder.
+// script runs a script with sh, whatever the user's login shell is. $dir is the folder of the machine $name.
 func script(ctx context.Context, m Machine, text string) (string, error) {
-	return ssh(ctx, m.Host, strings.NewReader(`dir="${TMPDIR:-/tmp}"/`+Quote(m.Name+".ssh")+"\n"+text), "sh")
+	names := "name=" + Quote(m.Name) + `; dir="${TMPDIR:-/tmp}/$name.ssh"` + "\n"
+	return ssh(ctx, m.Host, strings.NewReader(names+text), "sh")
 }
 
 // The script has a session of its own, so that it outlives the connection and can be signalled as a
-// group. Its folder stays only after a failure, for the log.
-const sshStart = `set -e
+// group. Its folder stays only after a failure or a signal, for the log. systemd-tmpfiles spares a locked one.
+const sshStart = OutliveLogin + `set -e
 mkdir -m 700 "$dir"
 cat >"$dir/start" <<'RAYGO_SCRIPT'
-peer="$HOME"/%s
 %s
 RAYGO_SCRIPT
-setsid sh -c 'trap : TERM; sh "$0/start" && rm -rf "$0"' "$dir" </dev/null >"$dir/log" 2>&1 &
-echo $! >"$dir/pid"
+$outlive sh -s "$dir" <<'RAYGO_LAUNCH'
+setsid sh -c 'trap "touch \"\$0/signalled\"" TERM HUP; exec 9<"$0"; flock -sn 9 2>/dev/null
+	sh "$0/start" 9<&- && [ ! -e "$0/signalled" ] && rm -rf "$0"' "$1" </dev/null >"$1/log" 2>&1 &
+echo $! >"$1/pid"
+RAYGO_LAUNCH
 `
 
-// sshRuns defines a test of whether the script runs. Its process ID may have gone to another process.
-const sshRuns = `runs() {
-	[ -O "$dir" ] && pid=$(cat "$dir/pid" 2>/dev/null) && grep -qsF "$dir" "/proc/$pid/cmdline"
+// sshRuns defines a test of whether the script runs. Its process ID may have gone to another process, and
+// its file may have been cleaned away, so the command lines decide.
+const sshRuns = `is() {
+	[ -O "/proc/$1" ] && grep -qsF "/$name.ssh" "/proc/$1/cmdline" && grep -qsF '"$0/start"' "/proc/$1/cmdline"
 }
+pid=$([ -O "$dir" ] && cat "$dir/pid" 2>/dev/null)
+is "${pid:=0}" || for found in $(grep -lsF "/$name.ssh" /proc/[0-9]*/cmdline | cut -d/ -f3); do
+	is "$found" && pid=$found && break
+done
+runs() { is "$pid"; }
 `
 
 const sshLook = sshRuns + `if runs; then echo ` + answer + ` running; else echo ` + answer + ` ended; fi
 `
 
-// sshRemove lets the peer drain. A second signal stops it at once.
+// sshRemove lets the peer drain. A second signal stops it at once. After a crash, the script's own folder
+// is still there with its secrets.
 const sshRemove = sshRuns + `end() {
 	runs && kill "-$1" "-$pid"
 	tenths=$2
 	while runs && [ $((tenths -= 1)) -gt 0 ]; do sleep 0.1; done
 }
+[ -e "$dir/signalled" ] || [ ! -s "$dir/log" ] && ! runs && signalled=yes || signalled=
 end TERM 400; end TERM 100; end KILL 50
 if runs; then echo "process $pid does not end" >&2; exit 1; fi
+for own in "${TMPDIR:-/tmp}/$name".?????? "/tmp/$name".??????; do
+	[ -O "$own" ] && rm -rf "$own"
+done
 [ -O "$dir" ] || exit 0
-echo ` + answer + `; tail -n 2 "$dir/log"; rm -rf "$dir"
+echo ` + answer + `; tail -n 2 "$dir/log"
+[ -z "$signalled" ] || echo "a signal ended it; ` + LingerAdvice + `"
+rm -rf "$dir"
 `
 
 // Add copies raygo-peer to the host unless it is there, and starts the script.
@@ -73,8 +91,38 @@ func (s *SSH) Add(ctx context.Context, m Machine, text string) error {
 	if err != nil {
 		return err
 	}
-	_, err = script(ctx, m, fmt.Sprintf(sshStart, path, text))
+	usable, err := runsThere(ctx, m, path)
+	if err != nil {
+		return err
+	}
+	if usable {
+		text = `peer="$HOME"/` + path + "\n" + text
+	}
+	if s.Path != "" {
+		text = `export PATH="$PATH":` + Quote(s.Path) + "\n" + text
+	}
+	_, err = script(ctx, m, fmt.Sprintf(sshStart, text))
 	return err
+}
+
+const sshTry = `if said=$("$HOME"/%s version 2>&1 </dev/null); then said=runs
+elif raygo-peer version >/dev/null 2>&1 </dev/null; then said=installed
+fi
+echo "` + answer + `$said"
+`
+
+// runsThere reports whether the host can run the copy of raygo-peer. It fails if the host has no other either.
+func runsThere(ctx context.Context, m Machine, path string) (bool, error) {
+	said, err := script(ctx, m, fmt.Sprintf(sshTry, path))
+	said, _, _ = strings.Cut(said, "\n")
+	if err != nil || said == "runs" || said == "installed" {
+		return said == "runs", err
+	}
+	cause := "its home may be mounted noexec: install raygo-peer on its PATH"
+	if strings.Contains(said, "GLIBC") || strings.Contains(said, "not found") {
+		cause = "it needs another C library: use the programs of the Python package, or build with CGO_ENABLED=0"
+	}
+	return false, fmt.Errorf("the host cannot run its copy of raygo-peer (%s); %s", said, cause)
 }
 
 // install returns where raygo-peer is in the host's home. The path names the file's content.
@@ -114,7 +162,7 @@ var unames = map[string]string{"amd64": "Linux x86_64", "arm64": "Linux aarch64"
 
 // has reports whether a host has the file, and fails if it could not run it.
 func has(ctx context.Context, m Machine, path string) (bool, error) {
-	said, err := script(ctx, m, `echo "`+answer+`$(uname -sm),$([ -x "$HOME"/`+path+` ] && echo there)"`)
+	said, err := script(ctx, m, `echo "`+answer+`$(uname -sm),$([ -f "$HOME"/`+path+` ] && echo there)"`)
 	if err != nil {
 		return false, fmt.Errorf("%w ('ssh %s true' must work without asking anything)", err, m.Host)
 	}
@@ -127,23 +175,10 @@ func has(ctx context.Context, m Machine, path string) (bool, error) {
 
 // Look asks each host. One that does not answer is Unknown.
 func (s *SSH) Look(ctx context.Context, machines []Machine) (map[string]State, error) {
-	states := map[string]State{}
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, m := range machines {
-		asking.Go(func() {
-			said, _ := script(ctx, m, sshLook)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, state := range []State{Running, Ended} {
-				if strings.HasPrefix(said, string(state)) {
-					states[m.Name] = state
-				}
-			}
-		})
-	}
-	asking.Wait()
-	return states, nil
+	return lookAtEach(machines, func(m Machine) string {
+		said, _ := script(ctx, m, sshLook)
+		return said
+	}), nil
 }
 
 // Remove signals the script's processes, and deletes its folder.

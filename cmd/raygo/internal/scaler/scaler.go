@@ -3,6 +3,9 @@
 // It never takes away a machine that works. Peers leave by themselves when they are idle, so they do that
 // also when the scaler is dead. Only the first Min machines are kept: they stay while the scaler's own peer does.
 //
+// It cannot tell silent machines from its own loss of the network. So while most are silent, it removes only
+// those that have said goodbye, or that their provider knows about.
+//
 // What a machine offers, and its labels, are learnt from the first of its pool that joins. Until then a pool gets one
 // machine for the tasks that wait.
 package scaler
@@ -69,13 +72,17 @@ type Machine struct {
 	Kept  bool           `json:"kept"`
 	State provider.State `json:"state,omitempty"`
 
-	Peer    string    `json:"peer_id,omitempty"` // set when it joins
-	Present bool      `json:"present"`           // its peer is in the cluster
-	Left    bool      `json:"left,omitempty"`    // its peer has said goodbye
-	Free    Resources `json:"-"`                 // nil if it takes no tasks
-	Labels  Labels    `json:"-"`                 // with Free
-	Seen    time.Time `json:"-"`                 // when it was last added, queued or present
+	Peer     string    `json:"peer_id,omitempty"` // set when it joins
+	Present  bool      `json:"present"`           // its peer is in the cluster
+	Left     bool      `json:"left,omitempty"`    // its peer has said goodbye
+	Awaited  bool      `json:"-"`                 // its peer is silent, and the grace period runs
+	Crashed  bool      `json:"-"`                 // its machine closed the link without a silence, and refuses connections
+	Answered time.Time `json:"-"`                 // when its peer last answered a question
+	Free     Resources `json:"-"`                 // nil if it takes no tasks
+	Labels   Labels    `json:"-"`                 // with Free
+	Seen     time.Time `json:"-"`                 // when it was last added, queued or present
 
+	Retry    bool `json:"retry,omitempty"` // it was added after a failure of its pool
 	Adding   bool `json:"adding,omitempty"`
 	Removing bool `json:"removing,omitempty"`
 	// Unstarted says that the provider could not add it. Then it is no failure if it cannot remove it either.
@@ -102,8 +109,28 @@ type Cluster struct {
 	Pools    []Pool        `json:"pools"`
 	Machines []*Machine    `json:"machines"`
 
+	Grace time.Duration `json:"grace_period_ns,omitempty"` // 0 is the default
+
 	Demands []Demand  `json:"-"`
 	Since   time.Time `json:"-"` // since when there have been demands, or none, without a break
+}
+
+// CutOff reports whether more machines are silent than present. A firewall can look like a crash of all at once,
+// so only one that has crashed is not counted.
+func (c *Cluster) CutOff() bool {
+	present, silent, crashed := 0, 0, 0
+	for _, m := range c.Machines {
+		switch {
+		case m.Present:
+			present++
+		case m.Peer == "" || m.Left || m.Removing || m.State == provider.Ended:
+		case m.Crashed:
+			crashed++
+		default:
+			silent++
+		}
+	}
+	return silent+max(crashed-1, 0) > present
 }
 
 // Plan is a decision.
@@ -129,6 +156,7 @@ type Removal struct {
 // Decide returns what to do. It changes nothing.
 func Decide(now time.Time, c *Cluster) Plan {
 	d := decision{Cluster: c, now: now, used: make([]int, len(c.Pools)), starting: make([]int, len(c.Pools))}
+	d.cutOff = c.CutOff()
 	kept := 0
 	for _, m := range c.Machines {
 		r, goes := d.removal(m)
@@ -170,7 +198,8 @@ type decision struct {
 	count          int
 	used, starting []int  // machines by pool
 	room           []room // of each machine that is there or will be
-	probing        bool   // a machine of unknown size is on its way
+	cutOff         bool
+	probing        bool // a machine of unknown size is on its way
 }
 
 // room is what is free on a machine, and for whom.
@@ -189,6 +218,12 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	if m.Host != "" {
 		timeout = hostTimeout
 	}
+	if m.Crashed {
+		timeout = 0
+	}
+	if m.Peer != "" {
+		timeout = max(timeout, msg.GiveUpAfter(d.Grace))
+	}
 	overdue := d.now.Sub(m.Seen) >= timeout
 	switch {
 	case m.Adding || m.Removing || m.Present:
@@ -199,9 +234,10 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 	case m.State == provider.Ended:
 		r.Why = "has ended"
 	case m.State == provider.Queued:
-		if !m.Kept && len(d.Demands) == 0 && d.now.Sub(d.Since) >= d.Idle {
+		if !m.Kept && len(d.Demands) == 0 && !d.cutOff && d.now.Sub(d.Since) >= d.Idle {
 			r.Why, r.Failure = "is not needed any more", false
 		}
+	case m.Awaited, d.cutOff && m.State == provider.Unknown:
 	case overdue && m.Peer == "":
 		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", timeout)
 	case overdue && m.State == provider.Unknown && m.Host == "":

@@ -238,11 +238,37 @@ func TestAMachineThatRunsAndDoesNotJoinIsAFailure(t *testing.T) {
 }
 
 func TestASilentMachineIsReplacedUnlessItIsKnownToRun(t *testing.T) {
-	for state, added := range map[provider.State]int{provider.Running: 1, provider.Ended: 2, provider.Unknown: 2} {
-		w := newWorld(t, 1, 1, four)
+	for state, added := range map[provider.State]int{provider.Running: 2, provider.Ended: 3, provider.Unknown: 3} {
+		w := newWorld(t, 2, 2, four)
 		w.run(time.Minute)
 		w.Machines[0].Present, w.Machines[0].State = false, state
 		w.run(time.Hour)
-		w.expect(1, added)
+		w.expect(2, added)
+	}
+}
+
+func TestAScalerThatIsCutOffRemovesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		machines, lost   int
+		crashed, awaited bool
+		replaced         int
+	}{
+		"all are silent":        {machines: 8, lost: 8},
+		"most are":              {machines: 8, lost: 5},
+		"the only one is":       {machines: 1, lost: 1},
+		"all refuse":            {machines: 8, lost: 8, crashed: true},
+		"the grace period runs": {machines: 8, lost: 1, awaited: true},
+		"a few are silent":      {machines: 8, lost: 3, replaced: 3},
+		"the only one crashed":  {machines: 1, lost: 1, crashed: true, replaced: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, c.machines, c.machines, four)
+			w.run(time.Minute)
+			for _, m := range w.Machines[:c.lost] {
+				m.Present, m.Crashed, m.Awaited = false, c.crashed, c.awaited
+			}
+			w.run(time.Hour)
+			w.expect(c.machines, c.machines+c.replaced)
+		})
 	}
 }

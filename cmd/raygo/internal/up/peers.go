@@ -32,15 +32,18 @@ var otherCluster = []string{"RAYGO_CLUSTER_KEY", "RAYGO_JOIN", "RAYGO_JOIN_FILE"
 
 // machineScript runs a peer in a folder of its own, and deletes that afterwards. The shell outlives a
 // signal to all processes, to clean up. The peer drains for less than the 30 s that Slurm usually grants.
+// The lock keeps systemd-tmpfiles out of the folder.
 const machineScript = `[ -x "${peer:-}" ] || peer=raygo-peer
 unset %s
 [ -w "${TMPDIR:-}" ] || unset TMPDIR
 dir=$(mktemp -d "${TMPDIR:-/tmp}/%s.XXXXXX") || exit
 trap : TERM INT HUP
+exec 9<"$dir"; flock -sn 9 2>/dev/null
 cat >"$dir/token" <<'RAYGO_TOKEN'
 %s
 RAYGO_TOKEN
-"$peer" --data-dir "$dir/data" --socket "$dir/peer.sock" --join-file "$dir/token" --drain-timeout 25s %s </dev/null
+"$peer" --data-dir "$dir/data" --socket "$dir/peer.sock" --join-file "$dir/token" --drain-timeout 25s %s \
+	</dev/null 9<&-
 code=$?
 trap '' TERM INT HUP
 rm -rf "$dir"
@@ -56,14 +59,20 @@ func (s *State) script(name string, kept bool, token string) string {
 	if s.Idle > 0 && kept {
 		flags = append(flags, "--kept-by="+s.Peer)
 	}
-	if !slices.ContainsFunc(s.Config.PeerFlags, func(f string) bool { return strings.HasPrefix(f, "--listen") }) {
+	if !s.Config.hasPeerFlag("--listen") {
 		flags = append(flags, "--listen="+AnyAddress)
 	}
 	flags = append(flags, s.Config.PeerFlags...)
 	for i := range flags {
 		flags[i] = provider.Quote(flags[i])
 	}
-	return fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
+	// This is no flag, because the machine may have a raygo-peer of the last release.
+	return "export RAYGO_SCALED_BY=" + provider.Quote(s.Peer) + "\n" +
+		fmt.Sprintf(machineScript, strings.Join(otherCluster, " "), name, token, strings.Join(flags, " "))
+}
+
+func (c *Config) hasPeerFlag(name string) bool {
+	return slices.ContainsFunc(c.PeerFlags, func(f string) bool { return strings.HasPrefix(f, name) })
 }
 
 // localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
@@ -81,10 +90,13 @@ func startLocalPeer(d Dir, c *Config) (*localPeer, error) {
 		return nil, err
 	}
 	defer log.Close()
-	cmd := exec.Command(c.Peer, "--data-dir", d.path(peerDir), "--socket", ipc.DefaultSocket(),
+	cmd := exec.Command(c.Peer, "--data-dir", d.path(peerDir), "--socket", ipc.DefaultSocket(), "--transient",
 		"--cluster-key", d.path(keyName), "--listen", c.Listen, "--num-cpus", fmt.Sprint(c.LocalCPUs))
 	if c.LocalCPUs == 0 {
 		cmd.Args = append(cmd.Args, "--num-gpus", "0")
+	}
+	if c.Grace > 0 { // the machines adopt it
+		cmd.Args = append(cmd.Args, "--grace-period", c.Grace.String())
 	}
 	if c.Idle > 0 {
 		cmd.Args = append(cmd.Args, "--idle-timeout", c.Idle.String(), "--kept-by", "stdin")

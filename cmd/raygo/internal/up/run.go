@@ -5,22 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/raygo/raygo/cmd/internal/show"
-	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (
 	decideEvery = time.Second
-	lookEvery   = 5 * time.Second // a provider is asked only while some machine is not in the cluster
 	callTimeout = 10 * time.Minute
 	removePause = 30 * time.Second // before a removal that failed is tried again
 	atOnce      = 32               // calls of the provider
@@ -41,10 +37,16 @@ type loop struct {
 	turns   chan struct{}
 	calls   sync.WaitGroup
 
-	cleaning bool // this is the cleaner: it adds no machine, and ends with the last one
-	looking  bool
-	looked   time.Time
+	cleaning bool   // this is the cleaner: it adds no machine, and ends with the last one
 	lastNote string // not repeated
+
+	observed  time.Time // when the cluster last answered
+	wasCutOff bool
+
+	looking   bool // the provider is being asked
+	looked    time.Time
+	lookPause time.Duration
+	absent    []provider.Machine // that it is asked about
 }
 
 func newLoop(d Dir, s *State, notes io.Writer) *loop {
@@ -112,6 +114,7 @@ func (l *loop) step(ctx context.Context) error {
 		name := fmt.Sprintf("raygo-%.8s-%d", l.key.ClusterID(), l.Named)
 		l.Machines = append(l.Machines, &scaler.Machine{
 			Machine: provider.Machine{Name: name, Host: l.Pools[a.Pool].Host}, Pool: a.Pool, Kept: a.Kept, Adding: true,
+			Retry: l.Pools[a.Pool].Failures > 0,
 		})
 	}
 	if err := l.dir.save(l.State); err != nil {
@@ -122,95 +125,6 @@ func (l *loop) step(ctx context.Context) error {
 		l.add(ctx, m)
 	}
 	return nil
-}
-
-func (l *loop) observe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	c, err := l.local.dial(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	status, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
-	if err != nil {
-		return err
-	}
-	now, waited := time.Now(), len(l.Demands) > 0
-	for _, m := range l.Machines {
-		l.update(now, m, status.Nodes.Rows)
-	}
-	l.Demands = nil
-	for _, d := range status.Demands {
-		if d.Waits == "" {
-			l.Demands = append(l.Demands, scaler.Demand{
-				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "", Apart: d.Apart,
-			})
-		}
-	}
-	if waited != (len(l.Demands) > 0) {
-		l.Since = now
-	}
-	return nil
-}
-
-// update notes what the cluster says of a machine.
-func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
-	m.Present, m.Free = false, nil
-	i := slices.IndexFunc(rows, func(r ipc.NodeRow) bool {
-		return r.PeerID == m.Peer || m.Peer == "" && r.Alive && r.Labels[machineLabel] == m.Name
-	})
-	if i < 0 {
-		return
-	}
-	row := &rows[i]
-	if m.Peer == "" {
-		m.Peer = row.PeerID
-		alike := maps.Clone(row.Labels)
-		delete(alike, machineLabel)
-		l.Pools[m.Pool].Joined(row.Total, alike)
-		l.note("%s has joined with %s", m.Machine, show.Quantities(row.Total))
-	}
-	m.Present, m.Left = row.Alive, row.State == "LEFT"
-	if m.Present {
-		m.Seen, m.State = now, provider.Unknown
-	}
-	if row.State == "ALIVE" {
-		m.Free, m.Labels = row.Free, row.Labels
-	}
-}
-
-// look asks the provider about the machines that are not in the cluster.
-func (l *loop) look(ctx context.Context) {
-	var absent []provider.Machine
-	for _, m := range l.Machines {
-		if !m.Present && !m.Adding && !m.Removing {
-			absent = append(absent, m.Machine)
-		}
-	}
-	if len(absent) == 0 || l.looking || time.Since(l.looked) < lookEvery {
-		return
-	}
-	l.looking = true
-	l.call(ctx, func(ctx context.Context) func() {
-		states, err := l.from.Look(ctx, absent)
-		return func() {
-			l.looking, l.looked = false, time.Now()
-			if err != nil {
-				l.note("%s", err)
-				return
-			}
-			for _, m := range l.Machines {
-				if !slices.Contains(absent, m.Machine) {
-					continue
-				}
-				if m.State == provider.Queued { // its time to join begins when it leaves the queue
-					m.Seen = l.looked
-				}
-				m.State = states[m.Name]
-			}
-		}
-	})
 }
 
 func (l *loop) add(ctx context.Context, m *scaler.Machine) {
@@ -262,6 +176,7 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 			if err != nil && m.Host == "" {
 				l.note("%s has not started, and could not be removed: %s", m.Machine, err)
 			}
+			l.ended(m)
 			l.Machines = slices.DeleteFunc(l.Machines, func(other *scaler.Machine) bool { return other == m })
 		}
 	})

@@ -1,6 +1,7 @@
 package up
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,7 +76,7 @@ func (d Dir) Orphaned(c *Config) (*State, error) {
 func (s *State) askedFor(c *Config) error {
 	was := &s.Config
 	if slices.Equal(was.Hosts, c.Hosts) && was.Slurm == c.Slurm && slices.Equal(was.SbatchArgs, c.SbatchArgs) &&
-		was.Add == c.Add && was.Remove == c.Remove && slices.Equal(was.PeerFlags, c.PeerFlags) &&
+		was.Add == c.Add && was.Remove == c.Remove && slices.Equal(was.PeerFlags, c.PeerFlags) && s.Grace == c.Grace &&
 		was.Listen == c.Listen && was.LocalCPUs == c.LocalCPUs && s.Min == c.Min && s.Max == c.Max && s.Idle == c.Idle {
 		return nil
 	}
@@ -87,7 +88,7 @@ func (s *State) askedFor(c *Config) error {
 func begin(ctx context.Context, d Dir, c *Config, notes io.Writer) (_ *loop, err error) {
 	l := newLoop(d, &State{
 		Version: stateVersion, Config: *c,
-		Cluster: scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Pools: c.pools()},
+		Cluster: scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Grace: c.Grace, Pools: c.pools()},
 	}, notes)
 	if err := socketIsFree(ctx); err != nil {
 		return nil, err
@@ -123,9 +124,10 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	if err := s.askedFor(c); err != nil {
 		return nil, err
 	}
-	workDir := s.Config.WorkDir // the user's commands may name files in it
+	was := s.Config
 	s.Config = *c
-	s.Config.WorkDir = workDir
+	s.Config.WorkDir = was.WorkDir // the user's commands may name files in it
+	s.Config.SlurmClusters = cmp.Or(was.SlurmClusters, c.SlurmClusters)
 	l := newLoop(d, s, notes)
 	if l.key, err = member.LoadAuthority(d.path(keyName)); err != nil {
 		return nil, fmt.Errorf("resume the cluster: %w; 'raygo down' ends it", err)

@@ -28,17 +28,24 @@ type Config struct {
 	SbatchArgs []string `json:"sbatch_args,omitempty"`
 	Add        string   `json:"add,omitempty"`
 	Remove     string   `json:"remove,omitempty"`
+	StateOf    string   `json:"state,omitempty"`
 	WorkDir    string   `json:"work_dir"`
 	Command    string   `json:"command,omitempty"` // that asks for all this, for messages
+
+	// SlurmClusters are kept, because Down may run in a shell that has other variables.
+	SlurmClusters *string `json:"slurm_clusters,omitempty"`
+	// PythonDir has the user's python3. Hosts that share it then offer its version.
+	PythonDir string `json:"python_dir,omitempty"`
 
 	Peer      string   `json:"raygo_peer"`
 	PeerFlags []string `json:"peer_flags,omitempty"`
 	Listen    string   `json:"listen"`
 	LocalCPUs float64  `json:"local_cpus"`
 
-	Min  int           `json:"-"`
-	Max  int           `json:"-"`
-	Idle time.Duration `json:"-"` // 0: peers stay until Down
+	Min   int           `json:"-"`
+	Max   int           `json:"-"`
+	Idle  time.Duration `json:"-"` // 0: peers stay until Down
+	Grace time.Duration `json:"-"` // 0: the default
 
 	// Background leaves the cluster up when the scaler is stopped, as it is when its machine shuts down.
 	Background bool `json:"-"`
@@ -70,6 +77,8 @@ type State struct {
 	Named int `json:"named,omitempty"`
 	// Unfit are the needs of waiting tasks that no machine meets.
 	Unfit []string `json:"unfit,omitempty"`
+	// Ended are the peers of removed machines, until the cluster has been told that they are gone for good.
+	Ended []string `json:"ended_peers,omitempty"`
 	scaler.Cluster
 
 	saved []byte
@@ -196,11 +205,13 @@ func (d Dir) Scaling(s *State) bool {
 func (c *Config) provider(d Dir) provider.Provider {
 	switch {
 	case c.Slurm:
-		return &provider.Slurm{Args: c.SbatchArgs, Peer: c.Peer, Logs: d.Logs()}
+		return &provider.Slurm{Args: c.SbatchArgs, Clusters: c.SlurmClusters, Peer: c.Peer, Logs: d.Logs()}
 	case len(c.Hosts) > 0:
-		return &provider.SSH{Peer: c.Peer}
+		return &provider.SSH{Peer: c.Peer, Path: c.PythonDir}
 	}
-	return &provider.Commands{AddCommand: c.Add, RemoveCommand: c.Remove, Dir: c.WorkDir, Logs: d.Logs()}
+	return &provider.Commands{
+		AddCommand: c.Add, RemoveCommand: c.Remove, StateCommand: c.StateOf, Dir: c.WorkDir, Logs: d.Logs(),
+	}
 }
 
 func (c *Config) pools() (pools []scaler.Pool) {

@@ -1,0 +1,198 @@
+package up
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const (
+	// A provider is asked only while some machine is not in the cluster. Slurm's controller serves a whole site,
+	// so it is asked ever more rarely while nothing changes.
+	lookEvery, lookRarely = 5 * time.Second, time.Minute
+	// askTimeout bounds the questions of one step. After a longer gap this process has been asleep.
+	askTimeout = 30 * time.Second
+	// suddenly is less than the silence after which a peer drops a link itself.
+	suddenly = 4 * time.Second
+	// maxEnded bounds State.Ended. Beyond it the oldest are left to raygo recover.
+	maxEnded = 1024
+)
+
+// observe asks the cluster about its machines and its waiting tasks.
+func (l *loop) observe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	c, err := l.local.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	l.tellEnded(ctx, c)
+	status, err := ask.One[ipc.ClusterStatus](ctx, c, ipc.Query{Op: ipc.QueryStatus})
+	if err != nil {
+		return err
+	}
+	now, waited := time.Now(), len(l.Demands) > 0
+	for _, m := range l.Machines {
+		l.update(now, m, status.Nodes.Rows)
+	}
+	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
+	l.excuseSilence(now)
+	l.Demands = nil
+	for _, d := range status.Demands {
+		if d.Waits == "" {
+			l.Demands = append(l.Demands, scaler.Demand{
+				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "", Apart: d.Apart,
+			})
+		}
+	}
+	if waited != (len(l.Demands) > 0) {
+		l.Since = now
+	}
+	return nil
+}
+
+// update notes what the cluster says of a machine.
+func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
+	m.Present, m.Awaited, m.Free = false, false, nil
+	i := slices.IndexFunc(rows, func(r ipc.NodeRow) bool {
+		return r.PeerID == m.Peer || m.Peer == "" && r.Alive && r.Labels[machineLabel] == m.Name
+	})
+	if i < 0 {
+		return
+	}
+	row := &rows[i]
+	if m.Peer == "" {
+		m.Peer = row.PeerID
+		alike := maps.Clone(row.Labels)
+		delete(alike, machineLabel)
+		l.Pools[m.Pool].Joined(row.Total, alike)
+		l.note("%s has joined with %s", m.Machine, show.Quantities(row.Total))
+	}
+	m.Present, m.Left = row.Alive, row.State == "LEFT"
+	m.Awaited = row.Presence == msg.Silent.String() && !row.AbsentSince.IsZero()
+	m.Crashed = row.Proof == msg.ProofRefusal.String() && (m.Crashed || now.Sub(m.Answered) < suddenly)
+	if row.Reach != "" {
+		m.Answered = now
+	}
+	if m.Present {
+		m.Seen, m.State = now, provider.Unknown
+	}
+	if row.State == "ALIVE" {
+		m.Free, m.Labels = row.Free, row.Labels
+	}
+}
+
+// askOfUnlisted learns which machines have left, among those that have been away for too long to be listed.
+func (l *loop) askOfUnlisted(ctx context.Context, c *ask.Client, listed []ipc.NodeRow) {
+	q := ipc.Query{Op: ipc.QueryPresence}
+	for _, m := range l.Machines {
+		if m.Peer != "" && !slices.ContainsFunc(listed, func(r ipc.NodeRow) bool { return r.PeerID == m.Peer }) {
+			q.Filters = append(q.Filters, m.Peer)
+		}
+	}
+	if len(q.Filters) == 0 {
+		return
+	}
+	rows, _ := ask.One[[]ipc.NodeRow](ctx, c, q) // without an answer they stay silent
+	for _, m := range l.Machines {
+		if slices.Contains(q.Filters, m.Peer) {
+			l.update(time.Now(), m, rows)
+		}
+	}
+}
+
+// look asks the provider about the machines that are not in the cluster.
+func (l *loop) look(ctx context.Context) {
+	var absent []provider.Machine
+	for _, m := range l.Machines {
+		if !m.Present && !m.Adding && !m.Removing {
+			absent = append(absent, m.Machine)
+		}
+	}
+	if !l.Config.Slurm || !slices.Equal(absent, l.absent) {
+		l.absent, l.lookPause = absent, lookEvery
+	}
+	if len(absent) == 0 || l.looking || time.Since(l.looked) < l.lookPause {
+		return
+	}
+	l.looking = true
+	l.call(ctx, func(ctx context.Context) func() {
+		states, err := l.from.Look(ctx, absent)
+		return func() {
+			l.looking, l.looked, l.lookPause = false, time.Now(), min(l.lookPause*3/2, lookRarely)
+			if err != nil {
+				l.note("%s", err)
+				return
+			}
+			for _, m := range l.Machines {
+				if !slices.Contains(absent, m.Machine) {
+					continue
+				}
+				if m.State == provider.Queued { // its time to join begins when it leaves the queue
+					m.Seen = l.looked
+				}
+				if m.State != states[m.Name] {
+					m.State, l.lookPause = states[m.Name], lookEvery
+				}
+				if m.State == provider.Ended {
+					l.ended(m)
+				}
+			}
+		}
+	})
+}
+
+// ended notes that a machine's peer cannot come back, since its folder went with the machine.
+func (l *loop) ended(m *scaler.Machine) {
+	if m.Peer == "" || l.Config.hasPeerFlag("--data-dir") || slices.Contains(l.Ended, m.Peer) {
+		return
+	}
+	if len(l.Ended) >= maxEnded {
+		l.note("the cluster was never told that peer %s is gone for good: 'raygo recover' does that", l.Ended[0])
+		l.Ended = l.Ended[1:]
+	}
+	l.Ended = append(l.Ended, m.Peer)
+}
+
+// tellEnded gives the cluster the provider's word. A peer whose link has not ended yet stays for the next time.
+func (l *loop) tellEnded(ctx context.Context, c *ask.Client) {
+	if len(l.Ended) == 0 {
+		return
+	}
+	q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverEnded, Filters: l.Ended}
+	taken, err := ask.One[[]ipc.WaitingJob](ctx, c, q)
+	if err != nil {
+		l.note("tell the cluster which machines have ended: %s", err)
+	}
+	for _, t := range taken {
+		l.Ended = slices.DeleteFunc(l.Ended, func(peer string) bool { return slices.Contains(t.Peers, peer) })
+	}
+}
+
+// excuseSilence keeps the time for which this machine was cut off or asleep from counting against the others.
+// They do not all have their links back at the same moment.
+func (l *loop) excuseSilence(now time.Time) {
+	cutOff, slept := l.CutOff(), now.Sub(l.observed) > askTimeout
+	if cutOff && !l.wasCutOff {
+		l.note("%s", CutOffNote)
+	}
+	l.observed, l.wasCutOff = now, cutOff
+	for _, m := range l.Machines {
+		if slept || cutOff && m.State == provider.Unknown {
+			m.Seen = now
+		}
+	}
+}
+
+// CutOffNote says what the scaler does while most machines are silent.
+const CutOffNote = "most machines are silent, so this one may be cut off: none is removed unless its provider " +
+	"or 'raygo recover peers' says that it is gone"
