@@ -179,6 +179,20 @@ func (c *copies) look(obj *job.Object) {
 	}
 }
 
+// keepSpares stops other peers from evicting their copies of what a silent peer keeps. If that peer is given
+// up, they are the last ones.
+func (c *copies) keepSpares(silent string) {
+	for _, obj := range c.o.State.CopiesAt(silent) {
+		switch self := c.g.cfg.Self; {
+		case !obj.Needed() || c.safe(obj, silent) > 0:
+		case obj.IsAt(self):
+			c.askHere(obj)
+		default:
+			c.askHolder(obj)
+		}
+	}
+}
+
 // askHolder has one of the holders keep its copy. It reports false if none will.
 func (c *copies) askHolder(obj *job.Object) bool {
 	for _, peer := range obj.Holders() {

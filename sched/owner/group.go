@@ -116,6 +116,7 @@ func (g *Group) PeerDown(id string) {
 		delete(o.links, id)
 		o.Gangs.Lost(id)
 		o.copies.retry() // It may lose the peer later, but need not wait for copies from there.
+		o.copies.keepSpares(id)
 	}
 }
 

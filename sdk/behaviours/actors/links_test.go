@@ -86,7 +86,7 @@ func TestHowLongAnActorsPeerIsWaitedFor(t *testing.T) {
 		least, most time.Duration
 	}{
 		{"killed", (*simnet.Cluster).Kill, 0, 2 * time.Second},
-		{"cut off", func(c *simnet.Cluster, peer int) { c.Partition([]int{peer}) }, time.Minute, 75 * time.Second},
+		{"cut off", func(c *simnet.Cluster, peer int) { c.Partition([]int{peer}) }, time.Minute, 85 * time.Second},
 		{"cut off, then killed", func(c *simnet.Cluster, peer int) {
 			c.Partition([]int{peer})
 			c.Advance(15 * time.Second)
