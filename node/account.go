@@ -41,18 +41,20 @@ func (n *Node) Account() Account {
 
 // Activity says whether a peer has work.
 type Activity struct {
-	Busy  bool // a driver is attached, or a task runs or has resources
-	Calls int  // of the living workers; it shows tasks that began and ended between two looks
+	Busy    bool // a driver is attached, or a task runs or has resources
+	Awaited bool // it has the files of a submitted job, and their submitter has not
+	Calls   int  // of the living workers; it shows tasks that began and ended between two looks
 }
 
 // Activity returns what the peer does at this moment. Tasks that only wait do not count: they may
 // wait for ever.
 func (n *Node) Activity() Activity {
+	awaited := n.files.Awaited()
 	n.loop.Lock()
 	defer n.loop.Unlock()
 	total, free := n.loop.Core().Capacity()
 	attached := n.conns.Counts()
-	a := Activity{Busy: !maps.Equal(total, free) || attached.Procs > attached.Workers}
+	a := Activity{Busy: !maps.Equal(total, free) || attached.Procs > attached.Workers, Awaited: awaited}
 	for _, w := range n.loop.Core().Workers() {
 		a.Busy = a.Busy || !w.Task.IsZero()
 		a.Calls += w.Calls

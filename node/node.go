@@ -17,6 +17,7 @@ import (
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -84,6 +85,7 @@ type Node struct {
 	remotes  *remotes.Table
 	jobLogs  *logstore.Store
 	jobs     *jobs.Table
+	files    *jobfiles.Store
 	memos    *memos.Cache
 	detached *detached.Keeper
 	names    *names.Service
@@ -139,7 +141,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		parts = append(parts, n.jobLogs.Run)
 	}
 	if n.mesh != nil {
-		parts = append(parts, n.mesh.Run, n.remotes.Measure, n.detached.Run)
+		parts = append(parts, n.mesh.Run, n.remotes.Measure, n.files.Run, n.detached.Run)
 	}
 	if !n.cfg.Client && n.cfg.Simulation == nil { // a client is not listed, and a simulation has no machine
 		parts = append(parts, func(ctx context.Context) error { return n.meter.Run(ctx, n.queries.Counts) })
@@ -170,6 +172,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 		}
 	}
 	n.loop.Do(&msg.Stopping{}) // before Leave, which others take as proof that this peer commits no more
+	n.workers.KillScripts()
 	n.mesh.Leave()
 	n.cancel()
 	n.endAll()
@@ -199,7 +202,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
 	}
-	return n.detached.HandOver(ctx)
+	return errors.Join(n.detached.HandOver(ctx), n.files.HandOver(ctx))
 }
 
 // announceDrain tells the core and the other peers that this one is about to leave.

@@ -19,6 +19,7 @@ import (
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -90,7 +91,8 @@ func (n *Node) openParts(known *mesh.Known) error {
 		return err
 	}
 	*handler = router.Handler{
-		Self: n.self.ID, Version: Version, Loop: n.loop, Mesh: n.mesh, Remotes: n.remotes, Jobs: n.jobs,
+		Files: n.files,
+		Self:  n.self.ID, Version: Version, Loop: n.loop, Mesh: n.mesh, Remotes: n.remotes, Jobs: n.jobs,
 		JobLogs: n.jobLogs, Memos: n.memos, Detached: n.detached, Names: n.names, Queries: n.queries, Book: n.book,
 	}
 	return nil
@@ -185,6 +187,10 @@ func (n *Node) openJobs() {
 		Client: c.Client, Private: n.dir.Private, Simulated: c.Simulation != nil,
 		Registerer: n.registry, Logger: n.log,
 	})
+	n.files = jobfiles.New(jobfiles.Config{
+		Self: n.self.ID, Dir: n.dir.JobFiles(), Loop: n.loop, Remotes: n.remotes, Mesh: n.mesh,
+		Registerer: n.registry, Logger: n.log,
+	})
 	n.memos = memos.New(memos.Config{Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Store: n.store, Logger: n.log})
 	n.detached = detached.New(detached.Config{
 		Self: &n.self, Loop: n.loop, Jobs: n.jobs, JobLogs: n.jobLogs, Mesh: n.mesh, Book: n.book,
@@ -218,7 +224,8 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 	probes := new(probe.Counts)
 	n.registry.MustRegister(scrape.Func(probes.Scrape))
 	pool := workers.Config{
-		Self: n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
+		Files: n.files,
+		Self:  n.self.ID, Loop: n.loop, Jobs: n.jobs, Conns: n.conns, Fetcher: n.fetcher, Book: n.book,
 		Output: n.output, Probes: probes, Launcher: n.launcher, Isolation: c.isolation(), Pythons: n.pythons,
 		Machine: &n.machine, GPUIDs: n.res.GPUIDs, WorkerStart: c.WorkerStart, Logger: n.log,
 		Ended: func(id msg.WorkerID, row *ipc.WorkerRow) { n.queries.WorkerEnded(id, row) },
@@ -232,7 +239,8 @@ func (n *Node) openProcesses(linesDropped prometheus.Counter) {
 func (n *Node) openQueries() (err error) {
 	c := &n.cfg
 	cfg := queries.Config{
-		Self: &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
+		Files: n.files,
+		Self:  &n.self, Loop: n.loop, Jobs: n.jobs, Workers: n.workers, Remotes: n.remotes, Detached: n.detached,
 		Names: n.names, Mesh: n.mesh, Store: n.store, Book: n.book, Output: n.output, Meter: n.meter, Port: n.port,
 		Version: Version, Started: n.born, Labels: c.Labels, Pythons: n.pythons.Versions(),
 		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,

@@ -181,7 +181,7 @@ type encoder struct {
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
-var inScript = isScript()
+var inScript = isScript() || submitted()
 
 func newEncoder(s *attachment) *encoder {
 	e := encoders.Get().(*encoder)

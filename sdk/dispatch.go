@@ -73,6 +73,9 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		if s.worker != nil {
 			return s.worker.handle(t, p)
 		}
+		if t == ipc.TypeStack {
+			return s.sendScriptsStack()
+		}
 	}
 	return nil
 }

@@ -43,6 +43,9 @@ func Main(driver func(ctx context.Context) error, opts ...InitOption) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() {
 		stop() // the next signal is not caught
+		if submitted() {
+			return // its peer times its stop
+		}
 		conf, _ := newConfig(opts)
 		time.Sleep(processLimit + ipc.CleanupOf(conf.cleanup))
 		os.Exit(signalled)
@@ -82,6 +85,9 @@ func runDriver(ctx context.Context, driver func(ctx context.Context) error, opts
 	case err := <-done:
 		return err
 	case <-ctx.Done():
+	}
+	if submitted() {
+		return <-done
 	}
 	select {
 	case err := <-done:
@@ -128,6 +134,9 @@ func Init(ctx context.Context, opts ...InitOption) (context.Context, *Session, e
 	conf, err := newConfig(opts)
 	if err != nil {
 		return nil, nil, err
+	}
+	if submitted() {
+		return joinSubmitted(ctx, conf)
 	}
 	s, err := openSession(ctx, conf)
 	if err != nil {

@@ -38,7 +38,7 @@ func openSession(ctx context.Context, conf config) (*Session, error) {
 
 // attach finds the peer, or starts it, and attaches to it.
 func (s *Session) attach(ctx context.Context, kept *lasting) (*attachment, error) {
-	if s.conf.pythonDir != "" && s.conf.attach == "" {
+	if s.conf.pythonDir != "" && s.conf.attach == "" && !submitted() {
 		packed, err := s.conf.bundle(ctx) // first: a peer does not wait long for the Hello
 		if err != nil {
 			return nil, err

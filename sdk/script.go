@@ -1,38 +1,38 @@
 package raygo
 
 import (
-	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"os/signal"
 	"path/filepath"
-	"slices"
-	"strconv"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// A program that raygo submit starts does not run its driver. It begins a detached job with one task,
-// the script, and exits. In the worker of that task, Main and Init go on as they do in a driver.
+// A program that raygo submit starts does not run its driver. It begins a detached job with one task, and
+// exits. That task executes the program again, on the cluster. ipc.ScriptName has the protocol.
 
-// scriptEnv tells a worker that it is the script's.
-const scriptEnv = "RAYGO_SCRIPT"
-
-// script connects the task to the goroutine that called Main or Init.
-var script struct {
-	began chan context.Context
-	ended chan error
-}
-
-// runScript is the task. If the program exits instead of ending it, the peer takes the exit code.
-func runScript(ctx context.Context, folder []byte) (bool, error) {
-	if err := enterFolder(folder); err != nil {
-		return false, fmt.Errorf("unpack the program's folder: %w", err)
+// The task's worker serves before main, so that none of the program's code runs twice there.
+func init() {
+	if fd := os.Getenv(WorkerEnv); fd != "" && isScript() && submitted() {
+		Func1(runScript)
+		serveWorker(fd, nil)
 	}
-	script.began <- ctx
-	return true, <-script.ended
 }
+
+// isScript reports whether this worker is the script's.
+func isScript() bool { return os.Getenv(ipc.ScriptVariable) != "" }
+
+// submitted reports whether this process is a submitted program, or descends from one.
+func submitted() bool { return os.Getenv(ipc.ScriptSocketVariable) != "" }
 
 // submitIfAsked submits the program and exits, if raygo submit has started it.
 func submitIfAsked(opts []InitOption) {
@@ -47,11 +47,27 @@ func submitIfAsked(opts []InitOption) {
 	os.Exit(0)
 }
 
+// askedScript reads what raygo submit asks for. An older one says only the restarts.
+func askedScript() (*ipc.Script, error) {
+	script := &ipc.Script{}
+	if _, err := fmt.Sscan(os.Getenv(ipc.RestartsVariable), &script.Restarts); err != nil {
+		return nil, fmt.Errorf("$%s: %w", ipc.RestartsVariable, err)
+	}
+	encoded, err := hex.DecodeString(os.Getenv(ipc.SettingsVariable))
+	if err == nil && len(encoded) > 0 {
+		err = ipc.Unmarshal(encoded, script)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("$%s: %w", ipc.SettingsVariable, err)
+	}
+	return script, nil
+}
+
 // submit begins the job, writes its ID to the file answer, and waits until it can do without this machine.
 func submit(ctx context.Context, answer string, opts []InitOption) error {
-	restarts, err := strconv.Atoi(os.Getenv(ipc.RestartsVariable))
+	script, err := askedScript()
 	if err != nil {
-		return fmt.Errorf("$%s: %w", ipc.RestartsVariable, err)
+		return err
 	}
 	folder, err := os.ReadFile(os.Getenv(ipc.FolderVariable))
 	if err != nil {
@@ -65,9 +81,9 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 		return errors.New("a submitted program has a job of its own, and cannot use Attach")
 	}
 	conf.address, conf.dialer, conf.conn = "", nil, nil // raygo submit has chosen the peer
-	conf.detached, conf.logToDriver, conf.script = true, false, &ipc.Script{Restarts: restarts}
-	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(restarts), MaxCalls(1),
-		Env(map[string]string{scriptEnv: "1"}))
+	conf.detached, conf.logToDriver, conf.script = true, false, script
+	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(script.Restarts), MaxCalls(1),
+		Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs}))
 	registry.Lock()
 	delete(registry.byName, task.options.f.name) // a program that attaches must have the job's functions
 	registry.Unlock()
@@ -80,59 +96,83 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	return errors.Join(os.WriteFile(answer, []byte(s.JobID()), 0o600), s.Close())
 }
 
-// isScript reports whether this worker is the script's.
-func isScript() bool { return os.Getenv(scriptEnv) != "" }
-
-// beginScript serves the peer in the background, and returns a session once the script's task runs. Its
-// calls are that task's.
-func beginScript(ctx context.Context, fd string, opts []InitOption) (context.Context, *Session) {
-	_ = os.Unsetenv(scriptEnv)
-	script.began, script.ended = make(chan context.Context), make(chan error)
-	Func1(runScript)
-	go serveWorker(fd, opts)
-	task := <-script.began
-	own := *task.Value(scopeKey{}).(*scope)
-	own.copy = true // a task holds its views until it ends, and this one may run for days
-	s := &Session{base: ctx}
-	s.ctx, s.over = context.WithCancelCause(task)
-	s.now.Store(&own)
-	ctx, cancel := context.WithCancelCause(ctx)
-	context.AfterFunc(task, func() { cancel(context.Cause(task)) })
-	return WithSession(ctx, s), s
-}
-
-// mainOfScript is Main in the script's worker. It does not return.
-func mainOfScript(driver func(ctx context.Context) error, fd string, opts []InitOption) {
-	ctx, _ := beginScript(context.Background(), fd, opts)
-	err := driver(ctx)
-	if err != nil {
-		complain(err)
-		err = errors.New(ipc.ScriptExited(1) + ": " + err.Error())
-	}
-	script.ended <- err
-	select {} // until the peer ends this worker
-}
-
-// enterFolder changes to a copy of the program's folder, unless this machine has the same files in the
-// current directory. What the program writes there stays.
-func enterFolder(packed []byte) error {
+// runScript is the task. It replaces its worker with the program.
+func runScript(ctx context.Context, packed []byte) (bool, error) {
 	var folder ipc.Folder
 	if err := ipc.Unmarshal(packed, &folder); err != nil {
+		return false, err
+	}
+	if err := enterFolder(&folder); err != nil {
+		return false, fmt.Errorf("unpack the program's folder: %w", err)
+	}
+	if !submitted() {
+		return true, runInWorker(ctx, &folder)
+	}
+	socket := os.Getenv(ipc.ScriptSocketVariable)
+	dir, err := syscall.Getwd()
+	if err == nil {
+		err = errors.Join(markFolder(filepath.Dir(socket), dir), os.Unsetenv(ipc.ScriptVariable), os.Setenv("PWD", dir),
+			os.Setenv(ipc.ScriptTaskVariable, Info(ctx).TaskID), os.Setenv("RAYGO_ADDRESS", "unix://"+socket),
+			os.Setenv(PlaceEnv, "told"))
+	}
+	if err != nil {
+		return false, fmt.Errorf("prepare the program's start: %w", err)
+	}
+	err = execute(folder.Command)
+	complain(err)
+	return false, fmt.Errorf("%s: %w", ipc.ScriptExited(notExecuted), err)
+}
+
+// notExecuted is the exit code that shells give a command which they cannot find.
+const notExecuted = 127
+
+// execute replaces this process with a command, or without one with this program.
+func execute(command []string) error {
+	if len(command) == 0 {
+		return syscall.Exec("/proc/self/exe", os.Args, os.Environ())
+	}
+	path, err := exec.LookPath(command[0])
+	if err != nil {
 		return err
 	}
-	differs := func(f ipc.File) bool {
-		have, err := os.ReadFile(f.Name)
-		return err != nil || !bytes.Equal(have, f.Content)
+	err = syscall.Exec(path, command, os.Environ())
+	if errors.Is(err, syscall.ENOEXEC) { // a script without #!, which shells run too
+		err = syscall.Exec("/bin/sh", append([]string{"sh", path}, command[1:]...), os.Environ())
 	}
-	if !slices.ContainsFunc(folder.Files, differs) {
+	return fmt.Errorf("execute %s: %w", command[0], err)
+}
+
+// fileClockTick is more than the step of the clock by which files get their times.
+const fileClockTick = 20 * time.Millisecond
+
+// markFolder writes the ipc.ScriptMarker, unless an earlier attempt has.
+func markFolder(jobDir, folder string) error {
+	marker := filepath.Join(jobDir, ipc.ScriptMarker)
+	if have, _ := os.ReadFile(marker); string(have) == folder {
 		return nil
 	}
-	dir, err := os.MkdirTemp("", "folder-") // the peer removes a worker's $TMPDIR with its job
+	time.Sleep(fileClockTick)
+	return os.WriteFile(marker, []byte(folder), 0o600)
+}
+
+// enterFolder changes to a copy of the program's folder. A Go program stays in the original, if this
+// machine has the same files at the same path.
+func enterFolder(folder *ipc.Folder) error {
+	here, _ := os.Stat(".")
+	tmp, _ := os.Stat(os.TempDir()) // workers start there if the machine lacks the original
+	if len(folder.Command) == 0 && !os.SameFile(here, tmp) && hasFiles(folder.Files) {
+		return nil
+	}
+	dir := filepath.Join(os.TempDir(), "folder") // the peer removes a worker's $TMPDIR with its job
+	if os.Chdir(dir) == nil {
+		return nil // an earlier attempt ran here
+	}
+	draft, err := os.MkdirTemp("", "folder-")
 	if err != nil {
 		return err
 	}
 	for _, f := range folder.Files {
-		path, mode := filepath.Join(dir, f.Name), os.FileMode(0o600)
+		path, mode := filepath.Join(draft, f.Name), os.FileMode(0o600)
 		if f.Executable {
 			mode = 0o700
 		}
@@ -140,5 +180,35 @@ func enterFolder(packed []byte) error {
 			return err
 		}
 	}
-	return os.Chdir(dir)
+	return errors.Join(os.Rename(draft, dir), os.Chdir(dir))
+}
+
+func hasFiles(files []ipc.File) bool {
+	for _, f := range files {
+		have, err := os.ReadFile(f.Name)
+		if err != nil || string(have) != string(f.Content) {
+			return false
+		}
+	}
+	return true
+}
+
+// joinSubmitted is Init in a submitted program, whose peer is chosen already. A cancel ends its context.
+func joinSubmitted(ctx context.Context, conf config) (context.Context, *Session, error) {
+	conf.address, conf.dialer, conf.conn = "unix://"+os.Getenv(ipc.ScriptSocketVariable), nil, nil
+	s, err := openSession(ctx, conf)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+	context.AfterFunc(s.ctx, stop)
+	return WithSession(ctx, s), s, nil
+}
+
+// sendScriptsStack answers raygo stack for a submitted program.
+func (s *attachment) sendScriptsStack() error {
+	all := make([]byte, maxStacks)
+	text := strings.ToValidUTF8(string(all[:runtime.Stack(all, true)]), "?")
+	stack := &ipc.Stack{Task: os.Getenv(ipc.ScriptTaskVariable), Text: text}
+	return s.out.now(ipc.AppendBody(nil, ipc.TypeStack, stack))
 }

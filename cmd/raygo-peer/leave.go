@@ -117,7 +117,7 @@ func waitIdle(ctx context.Context, timeout time.Duration, activity func() node.A
 		case <-tick.C:
 		}
 		a := activity()
-		if a.Busy || a.Calls > calls || kept() {
+		if a.Busy || a.Awaited || a.Calls > calls || kept() {
 			since = time.Now()
 		}
 		calls = a.Calls

@@ -1,16 +1,16 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/raygo/raygo/cmd/internal/flagtext"
 )
 
 // sizeValue is a flag of bytes: 512MiB, 2GB, 1073741824.
@@ -28,22 +28,9 @@ func (v sizeValue) String() string {
 	return strings.ReplaceAll(humanize.IBytes(uint64(*v.bytes)), " ", "")
 }
 
-// thousands is the one use of commas in a size that is not taken for a decimal comma.
-var thousands = regexp.MustCompile(`^[1-9]\d{0,2}(,\d{3})+([^,\d][^,]*)?$`)
-
-func (v sizeValue) Set(s string) error {
-	if strings.Contains(s, ",") && !thousands.MatchString(s) {
-		return fmt.Errorf("%q has a comma; write a fraction with a point, as %s", s, strings.Replace(s, ",", ".", 1))
-	}
-	n, err := humanize.ParseBytes(s)
-	if err != nil || n > math.MaxInt64 {
-		return fmt.Errorf("%q is not a size; write 512MiB, 2GB or a number of bytes", s)
-	}
-	if n == 0 {
-		return fmt.Errorf("the size must be above 0")
-	}
-	*v.bytes = int64(n)
-	return nil
+func (v sizeValue) Set(s string) (err error) {
+	*v.bytes, err = flagtext.Size(s)
+	return err
 }
 
 // offValue is a sizeValue that may be off, which is -1.
@@ -141,22 +128,7 @@ func (v resourcesValue) String() string {
 	return strings.Join(parts, ",")
 }
 
-func (v resourcesValue) Set(s string) error {
-	return eachPair(s, func(key, value string) error {
-		n, err := strconv.ParseFloat(value, 64)
-		switch {
-		case err != nil || math.IsNaN(n) || math.IsInf(n, 0):
-			return fmt.Errorf("the quantity of %q is %q, not a number", key, value)
-		case n < 0:
-			return fmt.Errorf("the quantity of %q is negative", key)
-		case key == "CPU" || key == "GPU" || key == "memory":
-			return fmt.Errorf(
-				"%s is not a custom resource; it has a flag of its own (--num-cpus, --num-gpus, --memory)", key)
-		}
-		v[key] = n
-		return nil
-	})
-}
+func (v resourcesValue) Set(s string) error { return flagtext.Resources(s, v) }
 
 // labelsValue is a flag of labels: zone=eu,disk=ssd.
 type labelsValue map[string]string
@@ -172,54 +144,10 @@ func (v labelsValue) String() string {
 }
 
 func (v labelsValue) Set(s string) error {
-	return eachPair(s, func(key, value string) error {
+	return flagtext.EachPair(s, func(key, value string) error {
 		v[key] = value
 		return nil
 	})
-}
-
-// eachMember calls fn for each member of a JSON object, which is how Ray takes resources and labels.
-func eachMember(s string, fn func(key, value string) error) error {
-	var members map[string]any
-	if err := json.Unmarshal([]byte(s), &members); err != nil {
-		return fmt.Errorf(`%s is not a JSON object such as {"disk": 2}: %w`, s, err)
-	}
-	for _, key := range slices.Sorted(maps.Keys(members)) {
-		var err error
-		switch value := members[key].(type) {
-		case string:
-			err = fn(key, value)
-		case float64:
-			err = fn(key, strconv.FormatFloat(value, 'f', -1, 64))
-		default:
-			err = fmt.Errorf("the value of %q is neither a number nor a string", key)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// eachPair calls fn for each k=v of a comma-separated list, or each member of a JSON object.
-func eachPair(s string, fn func(key, value string) error) error {
-	if strings.HasPrefix(strings.TrimSpace(s), "{") {
-		return eachMember(s, fn)
-	}
-	for part := range strings.SplitSeq(s, ",") {
-		part = strings.TrimSpace(part)
-		if part == "" {
-			continue
-		}
-		key, value, ok := strings.Cut(part, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
-			return fmt.Errorf("%q is not of the form key=value", part)
-		}
-		if err := fn(key, strings.TrimSpace(value)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // oneOf is a flag with a fixed set of values.

@@ -100,7 +100,8 @@ func newCommand(out, errOut io.Writer) (root *cobra.Command, started func() bool
 			root.AddCommand(c)
 		}
 	}
-	group("work", newDemo(s), newRun(s), newSubmit(s), newWait(s), newExec(s), newBench(s), newVet())
+	group("work", newDemo(s), newRun(s), newSubmit(s), newWait(s), newFetch(s),
+		newExec(s), newBench(s), newVet())
 	group("look", newStatus(s), newDashboard(s), newReport(s), newTop(s), newSummary(s), newList(s), newGet(s),
 		newExplain(s), newLogs(s), newStack(s), newTimeline(s), newMemory(s), newMetrics(s))
 	group("act", newCancel(s), newRecover(s), newReplay(s), newDebug(s), newCluster(s), newUp(s), newDown(s))

@@ -39,17 +39,27 @@ come first, without the function. -f prints new lines as they are written.`,
 			l := &logLines{out: cmd.OutOrStdout(), raw: raw, atOnce: follow}
 			p := s.printer(cmd)
 			var missing []string
+			heard := map[string]bool{} // the peers that have sent lines
+			add := func(chunk *ipc.LogChunk) error {
+				for _, by := range chunk.By {
+					heard[by.Peer] = true
+				}
+				if p.Format != show.Table {
+					return p.Value(chunk, nil)
+				}
+				return l.add(chunk)
+			}
 			err = c.Each(cmd.Context(), ipc.Query{Op: ipc.QueryLogs, ID: id, Follow: follow}, func(body []byte) error {
 				chunk := ipc.LogChunk{Lines: []string{}}
 				if err := ipc.Unmarshal(body, &chunk); err != nil {
 					return err
 				}
 				missing = chunk.Missing
-				if p.Format != show.Table {
-					return p.Value(chunk, nil)
-				}
-				return l.add(&chunk)
+				return add(&chunk)
 			})
+			if kept := keptOutput(cmd.Context(), c, id, heard); kept != nil {
+				err = add(kept)
+			}
 			if printed := l.print(); err == nil {
 				err = printed
 			}

@@ -1,8 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +11,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	words "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -24,38 +25,43 @@ import (
 type submission struct {
 	building
 	args       []string // the program, and its arguments
+	kind       programKind
+	script     ipc.Script
 	platforms  []string
-	restarts   int
+	metadata   []string
+	tags       string
 	runtimeEnv string
+	workingDir string
+	python     string // the version that the job needs, if any
 }
 
 func newSubmit(s *shared) *cobra.Command {
-	sub, tags := &submission{}, ""
+	sub := &submission{script: ipc.Script{Custom: map[string]words.Quantity{}, Metadata: map[string]string{}}}
 	cmd := &cobra.Command{
-		Use:   "submit [flags] PACKAGE|SCRIPT.py [ARGUMENT]...",
+		Use:   "submit [flags] PACKAGE|SCRIPT.py|-- COMMAND [ARGUMENT]...",
 		Short: "Run a program on the cluster, without this machine, and print its job's ID",
-		Long: `Run a Python script or a Go program on the cluster, and print the ID of its job.
-Once raygo submit has returned, the job does not need this terminal, nor this
-machine unless it is one of the peers. 'raygo logs JOB -f' shows what the program
-prints, 'raygo wait JOB' ends with its exit code, and 'raygo cancel JOB' stops it.
+		Long: `Run a Python script, a Go program or any command on the cluster, and print the ID
+of its job. It runs on this machine only if there can be no other, with a warning.
+'raygo logs JOB -f' shows what the program prints, 'raygo wait JOB' ends with its
+exit code, 'raygo fetch JOB' brings the files that it wrote, and 'raygo cancel JOB'
+stops it.
 
-A script runs in a copy of its folder, which goes when the job ends. It may say
-"import ray". A Go program is built as by 'raygo run', and takes the current
-directory along.
+A script runs in a copy of its folder, and may say "import ray". A command takes
+the current directory along. So does a Go program, which is built as by 'raygo run'.
 
 With --restarts the program starts again from its beginning when its machine dies
-or its process is killed. Memoized calls that had finished do not run again. A
-program that ends by itself is not started again, whatever its exit code.`,
+or its process is killed. Two copies never run at once. Memoized calls that had
+finished do not run again. A program that ends by itself is not started again,
+whatever its exit code.`,
 		Example: `  raygo submit train.py --epochs 3
   raygo submit --restarts 2 --runtime-env '{"pip": "requirements.txt"}' train.py
+  raygo submit --num-gpus 1 --stop-timeout 2m -- bash train.sh
   raygo wait "$(raygo submit ./cmd/mine)"`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			sub.args, sub.notes = args, cmd.ErrOrStderr()
-			if tags != "" {
-				sub.flags = []string{"-tags", tags}
-			}
-			if err := sub.check(); err != nil {
+			sub.args, sub.notes, sub.kind = args, cmd.ErrOrStderr(), kindOf(args[0], cmd.ArgsLenAtDash() == 0)
+			_, err := sub.wholeRuntimeEnv()
+			if err = cmp.Or(sub.check(), err); err != nil {
 				return err
 			}
 			id, err := sub.submit(cmd.Context(), &s.place)
@@ -69,36 +75,8 @@ program that ends by itself is not started again, whatever its exit code.`,
 			return s.printer(cmd).Value(map[string]string{"job_id": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
 		},
 	}
-	cmd.Flags().SetInterspersed(false) // what follows PACKAGE is the program's
-	cmd.Flags().IntVar(&sub.restarts, "restarts", 0,
-		"start the program again up to `N` times when its machine dies; -1 has no limit")
-	cmd.Flags().StringVar(&sub.runtimeEnv, "runtime-env", "",
-		"packages, variables and files of a script and its tasks: a runtime_env as `JSON`")
-	cmd.Flags().StringVar(&tags, "tags", "", "build `TAGS`, as for go build")
-	cmd.Flags().StringSliceVar(&sub.platforms, "platform", nil,
-		"also build for `OS/ARCH`, such as linux/arm64 (default the platforms of the cluster's peers)")
+	sub.addFlags(cmd.Flags())
 	return cmd
-}
-
-func (sub *submission) isPython() bool { return strings.HasSuffix(sub.args[0], ".py") }
-
-// check refuses flags that do not fit the program.
-func (sub *submission) check() (err error) {
-	var fields map[string]any
-	switch {
-	case sub.restarts < -1:
-		return usagef("--restarts %d: want 0 or more, or -1 for no limit", sub.restarts)
-	case sub.isPython() && len(sub.flags)+len(sub.platforms) > 0:
-		return usagef("--tags and --platform are for Go programs, and %s is Python", sub.args[0])
-	case sub.runtimeEnv == "":
-		sub.runtimeEnv = "{}"
-	case !sub.isPython():
-		return usagef("--runtime-env is for Python scripts, and %s does not end in .py", sub.args[0])
-	case json.Unmarshal([]byte(sub.runtimeEnv), &fields) != nil || fields == nil:
-		return usagef(`--runtime-env %q: want a JSON object, such as {"pip": ["numpy"]}`, sub.runtimeEnv)
-	}
-	sub.platforms, err = parsePlatforms(sub.platforms)
-	return err
 }
 
 // submit has the program begin its own job, since a peer takes a program from the process that runs it.
@@ -113,18 +91,26 @@ func (sub *submission) submit(ctx context.Context, at *place) (id string, err er
 		return "", fmt.Errorf("a submitted job needs a peer that outlives this command: %w", err)
 	}
 	defer func() { err = errors.Join(err, h.stop()) }() // a bridge hands the job over
-	c, err := sub.command(ctx, dir, h.address)
+	peer, err := ask.Dial(ctx, h.address)
+	if err != nil {
+		return "", err
+	}
+	defer peer.Close()
+	sub.script.Elsewhere = canGrow(peer.Peer)
+	c, err := sub.command(ctx, dir, h.address, peer)
 	if err != nil {
 		return "", err
 	}
 	answer := filepath.Join(dir, ".job")
 	c.Env = append(c.Env, ask.Variable+"="+h.address, raygo.PlaceEnv+"=told",
-		ipc.SubmitVariable+"="+answer, ipc.RestartsVariable+"="+strconv.Itoa(sub.restarts))
+		ipc.SubmitVariable+"="+answer, ipc.RestartsVariable+"="+strconv.Itoa(sub.script.Restarts),
+		ipc.SettingsVariable+"="+hex.EncodeToString(ipc.Marshal(&sub.script)))
 	c.Stdout, c.Stderr = sub.notes, sub.notes // stdout has the ID alone
 	ran := c.Run()
 	written, unread := os.ReadFile(answer)
 	switch {
 	case ran == nil && unread == nil:
+		sub.warn(ctx, peer, string(written))
 		return string(written), nil
 	case unread == nil:
 		return "", fmt.Errorf("job %s has begun, but may not outlive this machine (%w): "+
@@ -136,18 +122,41 @@ func (sub *submission) submit(ctx context.Context, at *place) (id string, err er
 		"or it uses an older release of the SDK", sub.args[0])
 }
 
-// command makes the process that submits the program to the peer at address. It may build into dir.
-func (sub *submission) command(ctx context.Context, dir, address string) (*exec.Cmd, error) {
-	if sub.isPython() {
-		python, err := pythonCommand(ctx, sub.args)
-		if err != nil {
-			return nil, err
-		}
-		args := append([]string{"-m", "raygo._submit", sub.runtimeEnv}, sub.args...)
-		c := exec.CommandContext(ctx, python[0], args...)
-		c.Env = os.Environ()
-		return c, nil
+// command makes the process that submits the program to a peer. It may build into dir.
+func (sub *submission) command(ctx context.Context, dir, address string, peer *ask.Client) (*exec.Cmd, error) {
+	if sub.kind == goPackage {
+		return sub.goCommand(ctx, dir, address)
 	}
+	python, err := findPython(ctx, sub.args[0])
+	if sub.kind == anyCommand && sub.runtimeEnv == "" && (err != nil || lacksPython(ctx, peer)) {
+		return sub.carrier(ctx, dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	sub.python = pythonVersion(ctx, python)
+	runtimeEnv, err := sub.wholeRuntimeEnv()
+	c := exec.CommandContext(ctx, python, append([]string{"-m", "raygo._submit", runtimeEnv}, sub.args...)...)
+	c.Env = os.Environ()
+	return c, err
+}
+
+// carrier makes this binary the job's program, for a command that cannot travel with the Python package.
+func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
+	files, err := readFolder(ctx, cmp.Or(sub.workingDir, "."), true)
+	if err != nil {
+		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	c, folder := exec.CommandContext(ctx, self), filepath.Join(dir, ".folder")
+	c.Env = append(os.Environ(), ipc.FolderVariable+"="+folder)
+	return c, os.WriteFile(folder, ipc.Marshal(&ipc.Folder{Files: files, Command: sub.args}), 0o600)
+}
+
+func (sub *submission) goCommand(ctx context.Context, dir, address string) (*exec.Cmd, error) {
 	binary := filepath.Join(dir, programName(sub.args[0]))
 	err := sub.build(ctx, sub.args[0], binary)
 	platforms, byName := sub.platforms, len(sub.platforms) > 0

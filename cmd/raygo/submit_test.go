@@ -52,8 +52,33 @@ func TestAFolderTravelsWithoutSourcesAndHiddenFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	files, err := readFolder(t.Context())
+	files, err := readFolder(t.Context(), ".", false)
 	if err != nil || len(files) != 1 || string(files[0].Content) != "data.txt" {
 		t.Errorf("%v: %v", err, files)
+	}
+}
+
+func TestACommandIsToldFromAPackage(t *testing.T) {
+	for line, want := range map[string]programKind{
+		"train.py": pythonScript, ".": goPackage, "-- ./testdata/prog": goPackage, "main.go": goPackage,
+		"-- example.com/mine/train": goPackage, "mine/train": goPackage, "./misspelt": goPackage,
+		"sh": anyCommand, "testdata/submitted/data.txt": anyCommand, "-- only-there": anyCommand,
+		"-- /opt/only/there": anyCommand, "-- ./in-working-dir.sh": anyCommand,
+	} {
+		if got := kindOf(strings.CutPrefix(line, "-- ")); got != want {
+			t.Errorf("%s is of kind %d, not %d", line, got, want)
+		}
+	}
+}
+
+func TestSubmitRefusesFlagsThatMakeNoSense(t *testing.T) {
+	for _, flag := range []string{
+		"--num-cpus=-1", "--num-cpus=NaN", "--num-gpus=1.5", "--memory=1,5GB", "--resources=CPU=1", "--metadata=x",
+		"--stop-timeout=2h", "--label-selector=(", "--tags=x", "--runtime-env=[]",
+		"--name=" + strings.Repeat("x", ipc.MaxScript),
+	} {
+		if code, _, errOut := try(t, "submit", flag, "--", "true"); code != exitUsage {
+			t.Errorf("%.30s: exit code %d: %s", flag, code, errOut)
+		}
 	}
 }

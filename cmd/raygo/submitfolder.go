@@ -28,7 +28,7 @@ func (sub *submission) packFolder(ctx context.Context, path string) error {
 	_, missing := os.Stat(sub.args[0])
 	if missing == nil && filepath.IsLocal(sub.args[0]) {
 		var err error
-		folder.Files, err = readFolder(ctx)
+		folder.Files, err = readFolder(ctx, ".", false)
 		if errors.Is(err, errFolderTooLarge) {
 			fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program, since %v; "+
 				"name large files in .gitignore to leave them out\n", err)
@@ -39,27 +39,27 @@ func (sub *submission) packFolder(ctx context.Context, path string) error {
 	return os.WriteFile(path, ipc.Marshal(folder), 0o600)
 }
 
-// readFolder reads the files of the current directory, except Go's sources.
-func readFolder(ctx context.Context) (files []ipc.File, err error) {
-	names, err := folderNames(ctx)
+// readFolder reads the files of a directory, with or without Go's sources.
+func readFolder(ctx context.Context, dir string, sources bool) (files []ipc.File, err error) {
+	names, err := folderNames(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	size := int64(0)
 	for _, name := range names {
-		info, err := os.Stat(name)
+		info, err := os.Stat(filepath.Join(dir, name))
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // Git lists deleted files too
 			continue
 		case err != nil:
 			return nil, err
-		case !info.Mode().IsRegular() || strings.HasSuffix(name, ".go"):
+		case !info.Mode().IsRegular() || strings.HasSuffix(name, ".go") && !sources:
 			continue
 		}
 		if size += info.Size(); size > maxFolderBytes || len(files) == maxFolderFiles {
 			return nil, errFolderTooLarge
 		}
-		content, err := os.ReadFile(name)
+		content, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}
@@ -69,12 +69,14 @@ func readFolder(ctx context.Context) (files []ipc.File, err error) {
 }
 
 // folderNames lists what Git does not ignore. Outside a repository it lists what is not hidden.
-func folderNames(ctx context.Context) (names []string, err error) {
-	out, err := exec.CommandContext(ctx, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
+func folderNames(ctx context.Context, dir string) (names []string, err error) {
+	git := exec.CommandContext(ctx, "git", "-C", dir, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	out, err := git.Output()
 	if err == nil {
 		return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), nil
 	}
-	err = filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
+	err = filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
+		name, _ := filepath.Rel(dir, path) // it is below dir
 		hidden := name != "." && strings.HasPrefix(filepath.Base(name), ".")
 		switch {
 		case err != nil:

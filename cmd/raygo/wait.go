@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/results"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -66,6 +67,9 @@ stopped. It is 124 if --timeout passes first.`,
 				return exitCode(exitTimedOut)
 			case err != nil:
 				return err
+			}
+			if row.Submitted {
+				noteResults(cmd.Context(), w.client, w.notes, row.JobID)
 			}
 			err = s.printer(cmd).Value(row, func(out io.Writer) {
 				fmt.Fprintln(out, "job", row.JobID, strings.TrimSuffix(row.State+": "+row.Reason, ": "))
@@ -160,6 +164,12 @@ func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err er
 		}
 	}
 	jobs, err := ask.List[ipc.JobRow](ctx, w.client, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
+	if err == nil && (len(jobs.Rows) == 0 || jobs.Rows[0].State == ipc.JobUnknown) {
+		kept, _ := results.Find(ctx, w.client, id) // the job's peers may have left since it ended
+		if kept != nil && hasEnded(&kept.Job) {
+			return &kept.Job, nil
+		}
+	}
 	switch {
 	case err != nil:
 		w.hangUp()

@@ -6,12 +6,14 @@ import (
 	"os"
 
 	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // serveTasks runs this process as a worker if a peer started it as one, and then never returns.
-// This binary has the functions of demo, bench and exec.
+// This binary has the functions of demo, bench and exec. It also carries a submitted command to peers without
+// Python, and then submits itself here.
 func serveTasks() {
-	if os.Getenv(raygo.WorkerEnv) == "" {
+	if os.Getenv(raygo.WorkerEnv) == "" && os.Getenv(ipc.SubmitVariable) == "" {
 		return
 	}
 	_, _, err := raygo.Init(context.Background())

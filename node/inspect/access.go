@@ -64,7 +64,11 @@ func (in *Inspector) redactJobs(a *Asker) func(*ipc.JobRow) {
 	sees := in.seesInto(a.Caller)
 	return func(r *ipc.JobRow) {
 		// The book does not know a job whose log this peer only follows.
-		if r.Reason != "" && !a.Caller.MayUse(r.BelongsTo) && !sees(r.JobID) && r.State != ipc.JobUnknown {
+		if a.Caller.MayUse(r.BelongsTo) || sees(r.JobID) {
+			return
+		}
+		r.Command, r.Metadata = nil, nil
+		if r.State != ipc.JobUnknown {
 			r.Reason = ""
 		}
 	}

@@ -90,6 +90,9 @@ type Spec struct {
 	// files. If that is weaker than Least, they get the launcher's tier, as other jobs do.
 	Own   bool
 	Least Tier
+	// Script gives the process a cell and a socket of its own: see [Script]. It is the name of the variable
+	// that gets the socket's path.
+	Script string
 	// Cleanup is how long the job's workers may outlive a peer that is killed.
 	Cleanup time.Duration
 	// Driver is the driver's environment, as KEY=value. If it is empty, the worker gets a few basic

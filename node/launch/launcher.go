@@ -159,6 +159,15 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	if err != nil {
 		return nil, err
 	}
+	var script *Script
+	home := r.cell
+	if s.Script != "" {
+		if script, err = l.openScript(ctx, r); err != nil {
+			w.closeAll()
+			return nil, err
+		}
+		home, s = script.cell, s.withVariable(s.Script, script.listener.Addr().String())
+	}
 	if r.user != cell.Same { // this user cannot access the driver's home
 		strange := *s
 		strange.Env = map[string]string{"HOME": r.tmp, "USER": "raygo", "LOGNAME": "raygo"}
@@ -186,14 +195,15 @@ func (l *Launcher) startIn(ctx context.Context, r *room, s *Spec) (*Process, err
 	if s.Name == "" {
 		worker.Args[0] = s.Program.Name()
 	}
-	started, err := ask(ctx, r.cell, worker)
+	started, err := ask(ctx, home, worker)
 	w.closeTheirs()
 	if err != nil {
+		script.close()
 		w.closeAll()
 		return nil, err
 	}
 	p := newProcess(l, r, s, started, w)
-	p.moved = moved
+	p.moved, p.script = moved, script
 	p.hold(s.Memory)
 	l.watchers.Add(1)
 	p.begin()

@@ -22,7 +22,8 @@ type Process struct {
 	l       *Launcher
 	room    *room
 	started *cell.Started
-	moved   bool // isolation keeps it out of the driver's directory
+	script  *Script // nil for a worker of tasks
+	moved   bool    // isolation keeps it out of the driver's directory
 	conn    *net.UnixConn
 	out     *output
 	err     *output
@@ -94,8 +95,14 @@ func (p *Process) Exit() Exit {
 }
 
 // Kill ends the process and its process group, at once. It does not wait. Processes that have left
-// the group end with the job.
-func (p *Process) Kill() { p.room.cell.Kill(p.started) }
+// the group end with the job, and those of a script at once too.
+func (p *Process) Kill() {
+	if p.script != nil {
+		p.script.cell.End()
+		return
+	}
+	p.room.cell.Kill(p.started)
+}
 
 // DrainOutput passes on, to Spec.Output, what the worker has written so far. When
 // it returns, every whole line written before the call was passed on.
@@ -110,7 +117,14 @@ func (p *Process) RSS() int64 { return residentBytes(p.started.PID) }
 // watch waits for the process and clears up after it.
 func (p *Process) watch() {
 	defer p.l.watchers.Done()
-	status := <-p.started.Ended
+	var status unix.WaitStatus
+	select {
+	case status = <-p.started.Ended:
+	case <-p.room.cell.Done(): // a script is not in that cell, but has its files in the room
+		p.Kill()
+		status = <-p.started.Ended
+	}
+	p.script.close()
 	until := time.Now().Add(drainWait)
 	p.out.endBy(until)
 	p.err.endBy(until)

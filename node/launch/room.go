@@ -23,6 +23,7 @@ type room struct {
 	show  []string      // what they may read all the same
 	// landlock says that Landlock denies what is hidden, rather than mounts.
 	landlock bool
+	plan     cell.Plan
 	cell     *cell.Cell
 	err      error
 
@@ -92,9 +93,13 @@ func (l *Launcher) furnish(ctx context.Context, r *room, s *Spec) (*cell.Cell, e
 	if err := l.makeDirs(r); err != nil {
 		return nil, err
 	}
-	p := l.plan(r, s)
+	r.plan = l.plan(r, s)
+	r.landlock = !l.report.Namespaces && len(r.plan.Hide) > 0 && r.plan.Landlock > 0
+	return l.openCell(ctx, r.plan)
+}
+
+func (l *Launcher) openCell(ctx context.Context, p cell.Plan) (*cell.Cell, error) {
 	namespaces := p.Confined && l.report.Namespaces
-	r.landlock = !namespaces && len(p.Hide) > 0 && p.Landlock > 0
 	if b := l.takeSpare(namespaces); b != nil {
 		if c, err := b.Open(ctx, p); err == nil || ctx.Err() != nil {
 			return c, err

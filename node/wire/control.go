@@ -189,7 +189,11 @@ func (j *JobInfo) User() string { return member.Caller{Identity: j.BelongsTo, Ha
 
 // Script describes the program of a submitted job, which runs as one of its tasks.
 type Script struct {
-	Restarts int `cbor:"1,keyasint,omitempty"`
+	Restarts    int               `cbor:"1,keyasint,omitempty"`
+	StopTimeout time.Duration     `cbor:"2,keyasint,omitempty"`
+	Command     []string          `cbor:"3,keyasint,omitempty"`
+	Metadata    map[string]string `cbor:"4,keyasint,omitempty"`
+	Submitter   string            `cbor:"5,keyasint,omitempty"` // the peer where it began, unless that is a client
 }
 
 // Memo tells a follower of a job that a task makes a memoized call. Without a Value its result is not

@@ -234,7 +234,8 @@ func (o *Owner) stop(r *job.Stop) {
 		o.g.send(r.Peer, &r.StopTask)
 		grace *= 2
 	}
-	if !r.Grace {
+	t := o.State.Task(r.Task)
+	if !r.Grace || t != nil && msg.IsScript(&t.Class().Options) { // a script's peer times its stop
 		return
 	}
 	o.after(grace, func() {

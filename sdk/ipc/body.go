@@ -55,7 +55,7 @@ type Hello struct {
 // peer that runs tasks of the job.
 const MaxInvocation = 1 << 20
 
-// CheckInvocation reports an error if a driver's Args and Env are too long.
+// CheckInvocation reports an error if a driver's Args and Env, or its Script, are too long.
 func (h *Hello) CheckInvocation() error {
 	n := 0
 	for _, list := range [...][]string{h.Args, h.Env} {
@@ -68,6 +68,9 @@ func (h *Hello) CheckInvocation() error {
 			"the program's arguments and environment have %d bytes, and tasks can be given %d: pass long "+
 				"lists in a file, or keep variables from tasks with raygo.KeepPrivate or $RAYGO_PRIVATE_ENV",
 			n, MaxInvocation)
+	}
+	if h.Script != nil {
+		return h.Script.Check()
 	}
 	return nil
 }
@@ -191,6 +194,7 @@ type Query struct {
 	Width int       `cbor:"11,keyasint,omitempty"`
 
 	Debug *DebugRequest `cbor:"16,keyasint,omitempty"` // of QueryDebug
+	Part  *FilesPart    `cbor:"30,keyasint,omitempty"` // of QueryFiles
 }
 
 // The operations of a Query and what the Answer's body is.

@@ -5,25 +5,82 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 )
 
 // ScriptName is the name of the task that runs the program of a submitted job. It has no parent, and
 // the job ends when it does.
+//
+// Its class sets ScriptVariable, so its worker runs nothing else. The task writes the ScriptMarker, and
+// then executes the program in the worker's place. The peer takes the exit code for the task's result.
+// The program and its children are ordinary drivers at the socket of ScriptSocketVariable, where the peer
+// joins them to the job.
 const ScriptName = "raygo.script"
+
+// What a script's worker and its peer tell each other.
+const (
+	// ScriptVariable is ScriptExecs. An older SDK, whose program runs inside the worker, has another value.
+	ScriptVariable = "RAYGO_SCRIPT"
+	ScriptExecs    = "exec"
+	// ScriptSocketVariable has the path of the script's socket. An older peer sets none.
+	ScriptSocketVariable = "RAYGO_SCRIPT_SOCKET"
+	// ScriptTaskVariable tells the program the ID of its task.
+	ScriptTaskVariable = "RAYGO_SCRIPT_TASK"
+	// ScriptMarker is a file, relative to the socket's directory, that has the path of the program's folder.
+	// The files that have changed there after it are kept.
+	ScriptMarker = "tmp/.raygo-script"
+)
+
+// Limits of a Script.
+const (
+	DefaultStopTimeout = 10 * time.Second
+	MaxStopTimeout     = time.Hour
+	MaxScript          = 12 << 10 // bytes in CBOR
+)
 
 // Script says that a detached job is a submitted one.
 type Script struct {
 	// Restarts is how often the program starts again when its process or its machine is lost.
 	Restarts int `cbor:"1,keyasint,omitempty"`
+	// StopTimeout is how long it may run after a cancel; 0 means DefaultStopTimeout.
+	StopTimeout time.Duration `cbor:"2,keyasint,omitempty"`
+
+	// These are for lists.
+	Name     string            `cbor:"3,keyasint,omitempty"`
+	Command  []string          `cbor:"4,keyasint,omitempty"`
+	Metadata map[string]string `cbor:"5,keyasint,omitempty"`
+
+	// The peer makes the options of the task from these.
+	CPU        raygo.Quantity            `cbor:"6,keyasint,omitempty"`
+	GPU        raygo.Quantity            `cbor:"7,keyasint,omitempty"`
+	Memory     int64                     `cbor:"8,keyasint,omitempty"`
+	Custom     map[string]raygo.Quantity `cbor:"9,keyasint,omitempty"`
+	Selector   string                    `cbor:"10,keyasint,omitempty"`
+	Elsewhere  bool                      `cbor:"11,keyasint,omitempty"` // it never runs at this peer: more will come
+	AnyCommand bool                      `cbor:"12,keyasint,omitempty"` // it is no script and no Go package
+}
+
+// Check reports an error if a Script is beyond its limits.
+func (s *Script) Check() error {
+	if n := len(Marshal(s)); n > MaxScript {
+		return fmt.Errorf("the job's name, command and metadata have %d bytes, and the limit is %d", n, MaxScript)
+	}
+	o := raygo.Options{CPU: s.CPU, GPU: s.GPU, Memory: s.Memory, Custom: s.Custom}
+	if !o.InRange() || len(s.Custom) > raygo.MaxCustom {
+		return fmt.Errorf("the program asks for a negative amount, or for over %d custom resources", raygo.MaxCustom)
+	}
+	return nil
 }
 
 // Variables by which raygo submit has a program submit itself instead of running.
 const (
 	// SubmitVariable names the file into which the program writes the ID of its job.
 	SubmitVariable = "RAYGO_SUBMIT"
-	// RestartsVariable has Script.Restarts.
+	// SettingsVariable has the Script, as CBOR in hexadecimal.
+	SettingsVariable = "RAYGO_SUBMIT_SETTINGS"
+	// RestartsVariable has Script.Restarts, which is all that an older SDK reads.
 	RestartsVariable = "RAYGO_SUBMIT_RESTARTS"
 	// FolderVariable names the file that has the Folder of a Go program.
 	FolderVariable = "RAYGO_SUBMIT_FOLDER"
@@ -32,6 +89,8 @@ const (
 // Folder is the files that travel with a submitted Go program, as the argument of its task.
 type Folder struct {
 	Files []File `cbor:"1,keyasint,omitempty"`
+	// Command runs in the program's place, if it is set.
+	Command []string `cbor:"2,keyasint,omitempty"`
 }
 
 // File is one file of a Folder.

@@ -236,6 +236,9 @@ type JobRow struct {
 	ExitCode *int `cbor:"31,keyasint,omitempty" json:"exit_code,omitempty"`
 	// ProgramState is the final state of its program, while the job stays for its detached actors.
 	ProgramState string `cbor:"32,keyasint,omitempty" json:"program_state,omitempty"`
+	// Command and Metadata are what a job was submitted with. Other users do not see them.
+	Command  []string          `cbor:"40,keyasint,omitempty" json:"command,omitempty"`
+	Metadata map[string]string `cbor:"41,keyasint,omitempty" json:"metadata,omitempty"`
 }
 
 // Safety is the answer to QuerySafe: whether a detached job would lose nothing if its driver left. The

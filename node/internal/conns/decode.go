@@ -60,6 +60,9 @@ func (p *Proc) decode(t ipc.Type, b []byte) (msg.Event, error) {
 	case ipc.TypeQuery:
 		return nil, p.query(b)
 	case ipc.TypeStack, ipc.TypeDebug:
+		if p.probe != nil {
+			return nil, p.probe.Handle(t, b)
+		}
 		if p.self == nil {
 			return nil, p.bad("a frame of type %d from a process that is no worker", t)
 		}
@@ -74,6 +77,9 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	s := &p.batch.submitFrame
 	if err := s.Parse(b); err != nil {
 		return nil, err
+	}
+	if p.script != nil {
+		s.Parent = p.parent
 	}
 	if p.halted.Load() {
 		p.heedless += len(b)
@@ -267,6 +273,9 @@ func (p *Proc) defineClass(b []byte) error {
 	local, err := ipc.ParseNumbered(b, &def)
 	if err != nil {
 		return err
+	}
+	if p.hello.Script != nil && def.Options.Name == ipc.ScriptName {
+		p.table.Loop.Turn(func() { p.table.Jobs.PlaceScript(p.hello.Script, &def.Options) })
 	}
 	if !def.Options.InRange() {
 		return p.bad("%.100s requests a negative amount, or a number of results outside 0 to %d",

@@ -72,7 +72,9 @@ func (p *Proc) serveDriver() {
 		return
 	}
 	t.Loop.Turn(func() {
-		if p.guest == nil {
+		if !p.parent.IsZero() {
+			p.leaveScriptsJob()
+		} else if p.guest == nil {
 			p.job.DriverEnded(p.goodbye)
 		}
 		t.Loop.Step(&msg.ProcGone{Proc: p.id})
@@ -105,6 +107,9 @@ func (p *Proc) ParseHello(t ipc.Type, b []byte) (_ *ipc.Hello, err error) {
 func (p *Proc) admit() error {
 	if p.guest != nil {
 		return p.admitGuest()
+	}
+	if p.script != nil {
+		return p.admitForScript()
 	}
 	t := p.table
 	pid, uid, err := p.conn.PeerCred()
@@ -212,6 +217,9 @@ func (p *Proc) welcome() error {
 	}
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup
+	}
+	if p.script != nil {
+		p.welcomeForScript(w)
 	}
 	err := p.conn.SendWelcome(w, arena)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -45,6 +46,12 @@ type Proc struct {
 	proxies      proxies
 	guest        *guest // nil unless it is one
 	copies       bool   // it is a proxy, as a worker or as a guest
+
+	// These are set if it came by the socket of a submitted program: see script.go.
+	script *Script
+	socket string
+	parent raygo.TaskID // of its calls, if it has joined the script's job
+	probe  *probe.Worker
 
 	undrained bool // its batch has a result, and its output was not read since; the reader's
 	unshown   int  // lines of output that it missed and was not told of; the loop guards it

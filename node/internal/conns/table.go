@@ -8,6 +8,7 @@
 //	notify.go, driver.go  results and output for a process
 //	questions.go          queries, and their answers
 //	names.go, proxies.go  names and actors of other jobs
+//	script.go             the processes of a submitted program
 //	backlog.go            when a process is not read
 //
 // A program that does not read fills only its own bounded buffer. Further notices are kept as small

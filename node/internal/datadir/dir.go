@@ -116,6 +116,9 @@ func (d *Dir) JobLogs() string { return filepath.Join(d.Path, "detached") }
 // Packages has the Python packages that the peer has installed.
 func (d *Dir) Packages() string { return filepath.Join(d.Path, "python") }
 
+// JobFiles has what submitted programs have left.
+func (d *Dir) JobFiles() string { return filepath.Join(d.Path, "files") }
+
 // HistoryIn is where a data directory keeps the archive of ended jobs.
 func HistoryIn(dataDir string) string { return filepath.Join(dataDir, "history") }
 

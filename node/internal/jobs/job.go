@@ -110,7 +110,7 @@ func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
 		j.Python = ipc.Marshal(h.Python)
 	}
 	if h.Script != nil && h.Detached {
-		j.Script = &wire.Script{Restarts: h.Script.Restarts}
+		j.submitted(h.Script)
 	}
 	j.Isolation, j.ByKey = t.RequireIsolation, t.Self.Caller().HasKey
 	j.Own = uid == os.Getuid() || uid == 0
@@ -203,6 +203,9 @@ func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.
 		Started: time.Unix(0, info.Started), PeerID: t.Self.ID, Tasks: v.Pending + v.Finished + v.Failed,
 		Finished: v.Finished, Failed: v.Failed, Followers: v.Followers,
 		BelongsTo: info.BelongsTo, Submitted: info.Script != nil,
+	}
+	if r.Submitted {
+		r.Command, r.Metadata = info.Script.Command, info.Script.Metadata
 	}
 	if v.Halted > 0 {
 		r.Reason = fmt.Sprintf("%d of its processes are blocked on making calls: it has reached its limit of "+

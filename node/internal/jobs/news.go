@@ -1,6 +1,8 @@
 package jobs
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -30,11 +32,17 @@ func (j *Job) ShareLastDriver() {
 	}
 }
 
-// shareEnd gives the followers the last row of this peer's job. The loop is held.
+// shareEnd gives the last row of this peer's job to its followers, and to the peer that submitted it.
+// The loop is held.
 func (j *Job) shareEnd(row *ipc.JobRow) {
-	if j.Followed != nil && !j.left && !j.table.Loop.Stopped() {
-		j.table.tell(j.Followed.Followers, &wire.JobNews{Job: j.ID, Row: ipc.Marshal(row)})
+	if j.Followed == nil || j.left || j.table.Loop.Stopped() {
+		return
 	}
+	peers := slices.Clone(j.Followed.Followers)
+	if s := j.Script; s != nil && j.table.Remotes.Get(s.Submitter) != nil && !slices.Contains(peers, s.Submitter) {
+		peers = append(peers, s.Submitter)
+	}
+	j.table.tell(peers, &wire.JobNews{Job: j.ID, Row: ipc.Marshal(row)})
 }
 
 // cutOff says how the last program of a detached job ended, if that was before its end and no other

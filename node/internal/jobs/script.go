@@ -1,7 +1,11 @@
 package jobs
 
 import (
+	"cmp"
+	"time"
+
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -9,6 +13,23 @@ import (
 
 // A submitted job is a detached job whose program runs as one of its tasks, the script. The core treats
 // that task like any other: a restart is a retry. This file ends the job with it.
+
+// submitted makes a new job a submitted one.
+func (j *Job) submitted(s *ipc.Script) {
+	j.Name = cmp.Or(s.Name, j.Name)
+	j.Script = &wire.Script{Restarts: s.Restarts, StopTimeout: s.StopTimeout, Command: s.Command, Metadata: s.Metadata}
+	if !j.table.Client {
+		j.Script.Submitter = j.table.Self.ID
+	}
+}
+
+// StopTimeout is how long the job's script may run after a cancel.
+func (j *Job) StopTimeout() time.Duration {
+	return min(cmp.Or(j.Script.StopTimeout, ipc.DefaultStopTimeout), ipc.MaxStopTimeout)
+}
+
+// BareRow describes the job without its counts, which only its owner knows.
+func (j *Job) BareRow() ipc.JobRow { return j.table.RowOf(j.ID, &j.JobInfo, &sched.JobView{}) }
 
 // scriptEnded ends a job that this peer owns, as its script did. The loop is held.
 func (j *Job) scriptEnded(result *msg.Value) {

@@ -6,6 +6,7 @@
 //	guest.go             jobs of other peers, and bringing their programs
 //	programs.go          keeping the program of a job that began here
 //	ownership.go         a detached job changes its owner
+//	placement.go         where a submitted program runs
 //	end.go, script.go    how a job ends
 //	hosting.go           a job that stays for its detached actors
 //	output.go, pace.go   what tasks print, on its way to the drivers

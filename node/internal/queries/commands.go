@@ -3,6 +3,7 @@ package queries
 import (
 	"context"
 	"fmt"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/inspect"
@@ -25,6 +26,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.replay(ctx, a, q)
 	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership:
 		return s.govern(ctx, a, q)
+	case ipc.QueryFiles:
+		return s.Files.Answer(ctx, a.Caller, q)
 	case ipc.QueryHTTP:
 		return s.httpAccess(a)
 	}
@@ -43,7 +46,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 		if err := s.Book.MayUse(a.Caller, id.Job()); err != nil {
 			return nil, err
 		}
-		return s.cancelTask(ctx, id, q.Force), nil
+		return s.cancelTask(ctx, &msg.Cancel{Task: id, Force: q.Force, Recursive: true}, inspect.CancelWait), nil
 	}
 	if r := s.Book.Job(job); !running && r != nil && r.State == ipc.JobUnknown {
 		return nil, jobs.NotKnownYet(job, r.Reason)
@@ -57,9 +60,13 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	if !running {
 		return report, nil
 	}
+	var script raygo.TaskID
 	s.Loop.Lock()
 	s.Loop.Core().Tasks(func(v *sched.TaskView) bool {
 		if v.Job == job {
+			if v.Function == ipc.ScriptName && v.Parent.IsZero() {
+				script = v.ID
+			}
 			if v.State >= raygo.Running || v.Peer != "" { // another peer may have begun it
 				report.Stopped++
 			} else {
@@ -73,6 +80,11 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 		j.EndsAs(ipc.JobStopped, "it was cancelled")
 	}
 	s.Loop.Unlock()
+	if j != nil && j.Script != nil && !script.IsZero() && !q.Force {
+		if !s.stopScript(j, script) {
+			return &ipc.CancelReport{Unreachable: report.Stopped + report.NeverStarted}, nil
+		}
+	}
 	s.Loop.Do(&msg.JobEnded{Job: job, Reason: "it was cancelled", Force: q.Force})
 	if j != nil && j.HasLog() {
 		if err := s.Detached.AwaitEnd(ctx, j); err != nil {
@@ -95,8 +107,8 @@ func (s *Server) owns(id raygo.JobID) bool {
 	return s.Book.Job(id) != nil
 }
 
-func (s *Server) cancelTask(ctx context.Context, id raygo.TaskID, force bool) *ipc.CancelReport {
-	ctx, cancel := context.WithTimeout(ctx, inspect.CancelWait)
+func (s *Server) cancelTask(ctx context.Context, e *msg.Cancel, wait time.Duration) *ipc.CancelReport {
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	answer := make(chan raygo.CancelOutcome, 1)
 	var ask uint32
@@ -104,7 +116,8 @@ func (s *Server) cancelTask(ctx context.Context, id raygo.TaskID, force bool) *i
 		s.nextCancel++
 		ask = s.nextCancel
 		s.cancels[ask] = answer
-		s.Loop.Step(&msg.Cancel{Request: ask, Task: id, Force: force, Recursive: true})
+		e.Request = ask
+		s.Loop.Step(e)
 	})
 	select {
 	case <-ctx.Done():

@@ -17,6 +17,7 @@ import (
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/names"
@@ -36,6 +37,7 @@ type Config struct {
 	Self     *identity.Peer
 	Loop     *loop.Loop
 	Jobs     *jobs.Table
+	Files    *jobfiles.Store
 	Workers  *workers.Pool
 	Remotes  *remotes.Table
 	Detached *detached.Keeper

@@ -19,6 +19,7 @@ type Remote struct {
 	id    string
 
 	// The loop guards the rest.
+	offer   msg.PeerUp
 	outbox  loop.Outbox
 	full    bool // its queue overflowed: the link is being dropped, and nothing more is sent
 	logs    []jobLog

@@ -5,6 +5,7 @@ package remotes
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -65,11 +66,29 @@ func (t *Table) Linked() map[string]bool {
 
 // Up makes a new link known to the core.
 func (t *Table) Up(peer string, client bool, up *msg.PeerUp) {
-	r := &Remote{table: t, id: peer, Client: client}
+	r := &Remote{table: t, id: peer, Client: client, offer: *up}
 	r.outbox.Flush = func() { t.Mesh.Links.Flush(peer) }
 	t.linked[peer] = r
 	delete(t.dead, peer)
 	t.Loop.Step(up)
+}
+
+// Changed tells the core what a linked peer offers now.
+func (t *Table) Changed(up *msg.PeerUp) {
+	if r := t.linked[up.Peer]; r != nil {
+		r.offer = *up
+		t.Loop.Step(up)
+	}
+}
+
+// Peers describes the linked members that are no clients, in the order of their IDs.
+func (t *Table) Peers() (all []msg.PeerUp) {
+	for _, id := range slices.Sorted(maps.Keys(t.linked)) {
+		if !t.linked[id].Client {
+			all = append(all, t.linked[id].offer)
+		}
+	}
+	return all
 }
 
 // Down tells the core that a link has ended.

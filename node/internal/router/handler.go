@@ -10,6 +10,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -32,6 +33,7 @@ type Handler struct {
 	Mesh     *mesh.Mesh
 	Remotes  *remotes.Table
 	Jobs     *jobs.Table
+	Files    *jobfiles.Store
 	JobLogs  *logstore.Store
 	Memos    *memos.Cache
 	Detached *detached.Keeper
@@ -54,11 +56,7 @@ func (h *Handler) LinkUp(peer string, role member.Role, up *msg.PeerUp) {
 
 // PeerChanged tells the core what a linked peer offers now.
 func (h *Handler) PeerChanged(up *msg.PeerUp) {
-	h.Loop.Turn(func() {
-		if h.Remotes.Get(up.Peer) != nil {
-			h.Loop.Step(up)
-		}
-	})
+	h.Loop.Turn(func() { h.Remotes.Changed(up) })
 }
 
 // LinkDown tells the core that a link has ended.
@@ -157,6 +155,13 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 			return nil, err
 		}
 		a, err := h.Detached.AnswerSafe(ctx, peer, &ask)
+		return wire.Encoded(a), err
+	case wire.OpFiles:
+		var ask wire.FilesAsk
+		if err := wire.Decoded(q.Body, &ask); err != nil {
+			return nil, err
+		}
+		a, err := h.Files.AnswerPeer(peer, &ask)
 		return wire.Encoded(a), err
 	case wire.OpJobNews:
 		var news wire.JobNews

@@ -29,6 +29,9 @@ func (w *worker) output(stderr bool, line []byte) {
 			w.printer = task
 			pool.Loop.Step(&msg.Printed{Worker: w.id})
 		}
+		if s := w.script.Load(); s != nil {
+			s.printed(text)
+		}
 		source = w.source()
 		w.job.Print(&ipc.Log{
 			Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,

@@ -6,7 +6,7 @@
 //	isolation.go, denial.go   how strongly tasks are isolated, and explaining that to them
 //	python.go, gpus.go        interpreters, packages and GPUs
 //	output.go                 what tasks print
-//	script.go                 the process of a submitted job's program
+//	script.go, lease.go       the process of a submitted job's program
 //	memory.go                 the guard against running out of memory
 package workers
 
@@ -20,6 +20,7 @@ import (
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/probe"
@@ -35,6 +36,7 @@ type Config struct {
 	Self    string // this peer's ID
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
+	Files   *jobfiles.Store
 	Conns   *conns.Table
 	Fetcher *fetch.Fetcher
 	Book    *history.Book
@@ -94,7 +96,12 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 		return
 	}
 	w.asked = true
+	script := w.script.Load()
 	switch {
+	case script != nil && script.mayGoOnElsewhere():
+		w.process.Kill()
+	case script != nil && script.execs && e.Over != "":
+		script.interrupt()
 	case w.process == nil:
 		w.doomed = true
 	case e.Over != "" && w.proc != nil && pool.Launcher != nil:
@@ -141,7 +148,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 		w.becomeActor(e.Task, cl.Def.Options.Actor)
 	}
 	if w.job.Script != nil && cl != nil && cl.Def.Options.Name == ipc.ScriptName {
-		w.script.Store(&ipc.Mark{Task: e.Task, Award: e.Award})
+		w.beginScript(e, &cl.Def.Options)
 	}
 	if cl != nil && !w.sent[e.Class] {
 		w.sent[e.Class] = true
@@ -184,6 +191,10 @@ func (pool *Pool) Resume(e *msg.Resume) {
 
 // StopTask asks a worker to stop one of its tasks.
 func (pool *Pool) StopTask(e *msg.Stop) {
+	if w := pool.workers[e.Worker]; w != nil && w.script.Load() != nil {
+		w.script.Load().interrupt()
+		return
+	}
 	pool.procOf(e.Worker).Mark(ipc.TypeStop, ipc.Mark{Task: e.Task, Award: e.Award})
 }
 

@@ -1,43 +1,245 @@
 package workers
 
 import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/conns"
+	"github.com/raygo/raygo/node/internal/jobfiles"
+	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// scriptExitWait is how long the script's process gets to exit after it has hung up.
-const scriptExitWait = time.Second
+const (
+	// scriptExitWait is how long a script that runs inside its worker gets to exit after it has hung up.
+	scriptExitWait = time.Second
+	// shareWait is how long the end of a script waits for a second copy of its files. The copying goes on.
+	shareWait = 20 * time.Second
+	// acceptPause follows a failure of a script's socket, as for want of descriptors.
+	acceptPause = 100 * time.Millisecond
+)
 
-// awaitScriptExit keeps a kill from replacing the exit code of a script.
-func (w *worker) awaitScriptExit() {
-	if w.script.Load() == nil {
-		return
+// olderScriptVariable stands for ipc.ScriptVariable in the Python package of the last release.
+const olderScriptVariable = "RAYGO_SCRIPT_WORKER"
+
+// script is the program of a submitted job, in the process of a worker. ipc.ScriptName has the protocol.
+type script struct {
+	*worker
+	mark    ipc.Mark
+	attempt uint32
+	cell    *launch.Script // nil in a simulation
+	// execs says that the program replaces its worker. That of an older SDK runs inside it.
+	execs    bool
+	deadline atomic.Pointer[time.Time] // of its lease
+
+	// The loop guards the rest.
+	interrupted bool
+	tail        []byte // of its output
+}
+
+// beginScript makes the worker's next task its job's script. The loop is held.
+func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
+	s := &script{worker: w, mark: ipc.Mark{Task: e.Task, Award: e.Award}, attempt: e.Attempt}
+	if p, ok := w.process.(*launch.Process); ok {
+		s.cell = p.Script()
 	}
-	select {
-	case <-w.process.Done():
-	case <-time.After(scriptExitWait):
+	s.execs = s.cell != nil && o.Env[ipc.ScriptVariable] == ipc.ScriptExecs
+	w.script.Store(s)
+	w.pool.Loop.Go(s.renewLease)
+	if s.execs {
+		w.pool.Loop.Go(s.serveSocket)
 	}
 }
 
-// scriptExited makes the exit of a script's process the result of its task. Otherwise os.Exit would
-// count as a crash, and start the script again. The loop is held.
-func (w *worker) scriptExited(exit launch.Exit) {
-	pool, script := w.pool, w.script.Load()
-	if script == nil || exit.Code < 0 || exit.OutOfMemory || w.asked || pool.Loop.Stopped() {
+// renewLease lets the script run for as long as no other copy can start.
+func (s *script) renewLease() {
+	var l lease
+	for {
+		s.pool.Loop.Lock()
+		core := s.pool.Loop.Core()
+		grace, ownerless := cmp.Or(core.Grace(), msg.DefaultGrace), core.OwnerlessSince(s.job.ID)
+		s.pool.Loop.Unlock()
+		deadline := l.renew(time.Now(), ownerless, grace)
+		if s.expired() {
+			s.process.Kill() // a cell has done that by itself
+			return
+		}
+		s.deadline.Store(&deadline)
+		if s.cell != nil {
+			s.cell.Lease(deadline)
+		}
+		select {
+		case <-s.process.Done():
+			return
+		case <-time.After(min(leaseLook(grace), time.Until(deadline))):
+		}
+	}
+}
+
+func (s *script) expired() bool {
+	deadline := s.deadline.Load()
+	return deadline != nil && !time.Now().Before(*deadline)
+}
+
+// serveSocket attaches the script's processes to its job.
+func (s *script) serveSocket() {
+	host := &conns.Script{
+		Job: s.job, Task: s.mark.Task, GPUs: s.gpus, Holds: s.cell.Holds, Probes: s.pool.Probes,
+		Inspect: func(p *probe.Worker) { s.probe = p },
+	}
+	for {
+		conn, err := s.cell.Accept()
+		if err == nil {
+			s.pool.Loop.Go(func() { s.pool.Conns.AcceptScript(conn, host) })
+		} else if errors.Is(err, net.ErrClosed) || !beat.Sleep(s.pool.Loop.Context(), acceptPause) {
+			return
+		}
+	}
+}
+
+// interrupt asks the script to end, and kills it after the time that its user has set. The loop is held.
+func (s *script) interrupt() {
+	if s.interrupted {
 		return
 	}
-	if task, _, _ := pool.Loop.Core().RunsNow(w.id); task != script.Task {
-		return // it has sent its result
+	s.interrupted = true
+	if s.execs {
+		s.cell.Interrupt()
+	} else {
+		s.proc.Mark(ipc.TypeStop, s.mark)
+	}
+	s.killAfter(s.job.StopTimeout())
+}
+
+// mayGoOnElsewhere reports whether the job only ends at this peer. The loop is held.
+func (s *script) mayGoOnElsewhere() bool { return s.job.HasLeft() || s.pool.Loop.Stopped() }
+
+// KillScripts returns when no script runs here. A peer calls it before its goodbye, at which the next
+// copies start. The loop must not be held.
+func (pool *Pool) KillScripts() {
+	var killed []process
+	pool.Loop.Lock()
+	for _, w := range pool.workers {
+		if w.script.Load() != nil {
+			w.asked = true
+			w.process.Kill()
+			killed = append(killed, w.process)
+		}
+	}
+	pool.Loop.Unlock()
+	for _, p := range killed {
+		<-p.Done()
+	}
+}
+
+// printed keeps the end of the script's output. The loop is held.
+func (s *script) printed(line string) {
+	s.tail = append(append(s.tail, line...), '\n')
+	if len(s.tail) > jobfiles.MaxOutput {
+		_, rest, _ := bytes.Cut(s.tail[len(s.tail)-jobfiles.MaxOutput/2:], []byte{'\n'})
+		s.tail = append([]byte("raygo: earlier lines were not kept\n"), rest...)
+	}
+}
+
+func (s *script) say(format string, args ...any) {
+	s.output(true, fmt.Appendf(nil, "raygo: "+format, args...))
+}
+
+// finish waits for the script, whose worker has hung up, and makes its exit the result of its task. A
+// script that was killed has no result, and may start again.
+func (s *script) finish() {
+	pool := s.pool
+	var folder *jobfiles.Folder
+	if s.execs {
+		folder = jobfiles.FindFolder(s.cell.JobDir())
+	} else {
+		s.killAfter(scriptExitWait)
+	}
+	if s.execs && s.attempt > 0 && s.job.Script.Submitter == pool.Self && len(pool.Jobs.Mesh.Absent()) > 0 {
+		s.say("the program starts again on the machine that submitted it, since no other can run it")
+	}
+	<-s.process.Done()
+	exit := s.process.Exit()
+	if exit.Code < 0 && s.expired() {
+		s.say("the program was killed, since this machine was cut off from its job for the grace period")
+		return
+	}
+	pool.Loop.Lock()
+	// Slurm and systemd signal all processes of a machine that is to leave. That is no fault of the program.
+	lost := exit.Code < 0 || exit.OutOfMemory || exit.Code != 0 && pool.Loop.Draining() && s.job.MayRestart()
+	m, moves := s.manifest(exit.Code, lost), s.mayGoOnElsewhere()
+	pool.Loop.Unlock()
+	if s.execs && !moves {
+		s.keepFiles(m, folder)
+	}
+	if !lost {
+		pool.Loop.Turn(func() { s.report(exit.Code) })
+	}
+}
+
+// failure is how the script's task fails for an exit code; nil for 0.
+func (s *script) failure(code int) *raygo.Failure {
+	if code == 0 {
+		return nil
+	}
+	reason := ipc.ScriptExited(code)
+	stderr := strings.TrimSpace(strings.Join(s.process.Exit().StderrTail, "\n"))
+	if code == 1 && stderr != "" { // the code of an uncaught error, which Python and Go print last
+		reason += ": " + stderr[strings.LastIndexByte(stderr, '\n')+1:]
+	}
+	return raygo.Fail(raygo.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
+}
+
+// manifest begins the record of the script's end. The loop is held.
+func (s *script) manifest(code int, lost bool) *ipc.Manifest {
+	m := &ipc.Manifest{Job: s.job.BareRow(), Attempt: s.attempt, Submitter: s.job.Script.Submitter}
+	end, restarts := ipc.Goodbye{State: ipc.JobUnknown}, s.job.Script.Restarts
+	switch {
+	case s.interrupted:
+		end, _ = ipc.ScriptEnd(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
+	case !lost:
+		end, m.Job.ExitCode = ipc.ScriptEnd(s.failure(code))
+	case restarts >= 0 && int(s.attempt) >= restarts:
+		end = ipc.Goodbye{State: ipc.JobFailed, Reason: "its program was killed"}
+	}
+	m.Job.State, m.Job.Reason, m.Job.Ended = end.State, end.Reason, time.Now()
+	return m
+}
+
+func (s *script) keepFiles(m *ipc.Manifest, folder *jobfiles.Folder) {
+	if err := s.pool.Files.Collect(s.job.ID, m, folder, s.tail); err != nil {
+		s.say("the files that the program wrote are lost: %v", err)
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.pool.Loop.Context(), shareWait)
+	defer cancel()
+	if err := s.pool.Files.Share(ctx, s.job.ID); err != nil {
+		s.pool.Logger.Warn("the files of a submitted job have no second copy yet", "job", s.job.ID, "err", err)
+	}
+}
+
+// report gives the core the result of the script's task, unless it has one. The loop is held.
+func (s *script) report(code int) {
+	task, _, _ := s.pool.Loop.Core().RunsNow(s.id)
+	if task != s.mark.Task || s.asked || s.pool.Loop.Stopped() {
+		return
 	}
 	status, value := ipc.StatusOK, msg.Value{Kind: msg.Inline}
-	if exit.Code != 0 {
-		status, value = ipc.StatusFailed, msg.Fail(raygo.Fail(raygo.CodeApp, "%s", ipc.ScriptExited(exit.Code)))
+	if code != 0 {
+		status, value = ipc.StatusFailed, msg.Fail(s.failure(code))
 	}
-	pool.Loop.Step(&msg.Result{
-		Worker: w.id, Task: script.Task, Award: script.Award, Status: status, Outcomes: []msg.Outcome{{Value: value}},
+	s.pool.Loop.Step(&msg.Result{
+		Worker: s.id, Task: task, Award: s.mark.Award, Status: status, Outcomes: []msg.Outcome{{Value: value}},
 	})
 }

@@ -47,8 +47,8 @@ type worker struct {
 
 	probe *probe.Worker // set with proc
 
-	script atomic.Pointer[ipc.Mark] // its task, if that is the script of a submitted job
-	actor  atomic.Pointer[actor]    // nil unless it is one
+	script atomic.Pointer[script] // nil unless it runs the program of a submitted job
+	actor  atomic.Pointer[actor]  // nil unless it is one
 }
 
 // start starts the worker's process, or the goroutine of a proxy, and gives the connection with it.
@@ -72,6 +72,9 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	}
 	if len(w.job.Args) > 0 {
 		spec.Name, spec.Args = w.job.Args[0], w.job.Args[1:]
+	}
+	if w.job.Script != nil && env[ipc.ScriptVariable]+env[olderScriptVariable] != "" {
+		spec.Script = ipc.ScriptSocketVariable
 	}
 	return w.startProcess(spec)
 }
@@ -107,7 +110,9 @@ func (w *worker) run(env map[string]string) {
 		return
 	}
 	p.Serve()
-	w.awaitScriptExit()
+	if s := w.script.Load(); s != nil {
+		s.finish()
+	}
 	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
 	// already covers it.
 	pool.Loop.Lock()
@@ -117,10 +122,7 @@ func (w *worker) run(env map[string]string) {
 		process.Kill()
 	}
 	<-process.Done()
-	pool.Loop.Turn(func() {
-		w.scriptExited(process.Exit())
-		w.tellCrash()
-	})
+	pool.Loop.Turn(w.tellCrash)
 	pool.Loop.Lock()
 	delete(pool.workers, w.id)
 	pool.Ended(w.id, w.lastRow())

@@ -289,10 +289,12 @@ func (a *answer) pid() int {
 }
 
 // Kill ends a worker and its process group, at once. It does not wait.
-func (c *Cell) Kill(s *Started) {
+func (c *Cell) Kill(s *Started) { c.order(&Order{ID: s.id, Kill: true}) }
+
+func (c *Cell) order(o *Order) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	_ = send(c.conn, &Order{ID: s.id, Kill: true}) // a cell that has ended has no workers
+	_ = send(c.conn, o) // a cell that has ended has no workers
 }
 
 // End kills every process in the cell. It does not wait; see Done.

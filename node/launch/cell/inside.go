@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -30,6 +31,10 @@ type inside struct {
 
 	mu      sync.Mutex     // guards workers, and keeps forks, exits and their reports in order
 	workers map[int]uint64 // IDs by process
+
+	interrupted bool         // see Cell.Interrupt; mu guards it and the next
+	withheld    []Report     // the ends of workers since then
+	until       atomic.Int64 // when its lease runs out; 0 without one
 
 	fewer chan struct{} // told when a worker has ended
 }
@@ -169,12 +174,16 @@ func (c *inside) obey() (told bool) {
 		if err != nil || o.End {
 			return o.End
 		}
-		if o.Kill {
-			closeAll(fds)
+		switch {
+		case o.Kill:
 			c.kill(o.ID)
-			continue
+		case o.Interrupt:
+			c.interrupt()
+		case o.Until != 0:
+			c.renew(o.Until)
+		default:
+			c.starts <- &started{Order: o, fds: fds}
 		}
-		c.starts <- &started{Order: o, fds: fds}
 	}
 }
 
@@ -300,6 +309,10 @@ func (c *inside) reap() bool {
 		case errors.Is(err, unix.EINTR):
 			continue
 		case err != nil:
+			for i := range c.withheld {
+				_ = send(c.conn, &c.withheld[i])
+			}
+			c.withheld = nil
 			return false
 		case pid == 0:
 			return true
@@ -309,6 +322,10 @@ func (c *inside) reap() bool {
 			continue
 		}
 		delete(c.workers, pid)
+		if c.interrupted {
+			c.withheld = append(c.withheld, Report{ID: id, Ended: true, Status: status})
+			continue
+		}
 		_ = unix.Kill(-pid, unix.SIGKILL) // the ID is not reused while the group has members
 		_ = send(c.conn, &Report{ID: id, Ended: true, Status: status})
 		select {

@@ -53,6 +53,9 @@ type Order struct {
 	Dir  string
 	Args []string
 	Env  []string
+
+	Interrupt bool          // see Cell.Interrupt
+	Until     time.Duration // since boot; see Cell.Lease
 }
 
 // Report is a message from a cell. If ID is 0 it is about the cell: one comes before the Plan, and

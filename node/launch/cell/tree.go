@@ -118,3 +118,9 @@ func statusNumber(pid int, field string) int {
 	_, _ = fmt.Sscan(rest, &n)
 	return n
 }
+
+// Holds reports whether a process is in this cell.
+func (c *Cell) Holds(pid int) bool {
+	ancestors, _, _ := line(pid)
+	return ancestors[c.proc.Pid] != ""
+}

@@ -100,10 +100,9 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
 
         assert not hasattr(sys, "used")
         here = raygo.get_runtime_context().get_node_id()
-        if here == sys.argv[1]:
-            for node in raygo.nodes():
-                there = NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)
-                raygo.get(leave_a_used_worker.options(scheduling_strategy=there).remote())
+        for node in raygo.nodes():
+            there = NodeAffinitySchedulingStrategy(node["NodeID"], soft=True)
+            raygo.get(leave_a_used_worker.options(scheduling_strategy=there).remote())
         first = raygo.get(step.remote(0))
         assert type(first) is Model
         later = raygo.get([step.remote(first), step.remote(set("abcdefgh")), helper.step.remote()])
@@ -131,10 +130,12 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
 
     with Cluster() as cluster:
         alive = [cluster.add("--drain-timeout=1s") for _ in range(3)]
-        job = alive[0].raygo("submit", "--restarts=9", tmp_path / "main.py", alive[0].ready["id"]).strip()
-        _, first = until(lambda: printed_at(alive))
+        job = alive[0].raygo("submit", "--restarts=9", tmp_path / "main.py").strip()
+        runner, first = until(lambda: printed_at(alive))
         until(lambda: followers() == 2)
-        alive.pop(0).kill()
+        assert runner is not alive[0]
+        alive.remove(runner)
+        runner.kill()
         owner, second = until(lambda: printed_at(alive))
         assert second == first
 

@@ -14,6 +14,7 @@ follow a call: `remote_function` and `_calls._call` send it, `_worker._task` run
 """
 
 import importlib
+import os
 from typing import TYPE_CHECKING
 
 from raygo import _lazy, exceptions
@@ -106,6 +107,10 @@ _LAZY_MODULES = (
 
 # The first call of a program begins its job.
 _session.begin_with(lambda: importlib.import_module("raygo._driver._driver").ensure())
+
+if "RAYGO_SCRIPT_SETUP" in os.environ:
+    importlib.import_module("raygo._in_script").install()
+del os
 
 if TYPE_CHECKING:
     from raygo import dag as dag

@@ -6,10 +6,12 @@ usage: python -m raygo SCRIPT [ARGUMENT...]
 
 from __future__ import annotations
 
+import builtins
 import os
 import runpy
 import sys
-from types import TracebackType
+from importlib.machinery import SourceFileLoader
+from types import ModuleType, TracebackType
 
 from raygo._env import _alias
 
@@ -24,6 +26,17 @@ def _report(kind: type[BaseException], error: BaseException, trace: TracebackTyp
     _earlier_hook(kind, error.with_traceback(trace), trace)
     if isinstance(error, ImportError) and error.name == "raygo.data":  # `from ray.data import x` drops the reason
         print(_alias.why_absent(error.name), file=sys.stderr)
+
+
+def _run(path: str) -> None:
+    """Do what `python SCRIPT` does. runpy would change sys.argv[0], and take `__main__` away before the exit."""
+    if not (path.endswith(".py") and os.path.isfile(path)):
+        runpy.run_path(path, run_name="__main__")
+        return
+    module = sys.modules["__main__"] = ModuleType("__main__")
+    loader = SourceFileLoader("__main__", path)
+    vars(module).update(__file__=path, __cached__=None, __loader__=loader, __builtins__=builtins)
+    exec(compile(loader.get_data(path), path, "exec", dont_inherit=True), vars(module))
 
 
 def main() -> None:
@@ -42,7 +55,7 @@ def main() -> None:
             del sys.argv[0]
             if not getattr(sys.flags, "safe_path", sys.flags.isolated):
                 sys.path[0] = os.path.dirname(os.path.realpath(script))
-            runpy.run_path(os.path.abspath(script), run_name="__main__")
+            _run(os.path.abspath(script))
         case _:
             sys.exit(__doc__)
 

@@ -1,6 +1,6 @@
-"""Submits a script for `raygo submit`, which sets the variables of sdk/ipc/script.go.
+"""Submits a script or a command for `raygo submit`, which sets the variables of sdk/ipc/script.go.
 
-usage: python -m raygo._submit RUNTIME_ENV SCRIPT [ARGUMENT...]
+usage: python -m raygo._submit RUNTIME_ENV SCRIPT|COMMAND [ARGUMENT...]
 """
 
 from __future__ import annotations
@@ -15,40 +15,49 @@ from raygo._calls._detached import keep
 from raygo._driver import _driver
 from raygo._env import _alias
 from raygo._objects import _repeatable
-from raygo._worker import _submitted
+from raygo._protocol import _cbor
+from raygo._worker import _exec
 from raygo.exceptions import RayError
 from raygo.remote_function import remote
 
 _SCRIPT_NAME = "raygo.script"  # ScriptName of sdk/ipc
+_RESTARTS, _ANY_COMMAND = 1, 12  # and fields of its Script
 
 
-def submit(runtime_env: dict[str, Any], script: Path, arguments: list[str], restarts: int, answer: Path) -> None:
+def submit(runtime_env: dict[str, Any], argv: list[str], script: dict[int, Any], answer: Path) -> None:
     """Begin the job, write its ID to `answer`, and wait until it can do without this machine."""
-    source = script.read_bytes()
-    compile(source, script, "exec", dont_inherit=True)  # a typing error should not wait for `raygo logs`
-    folder = Path(runtime_env.get("working_dir") or script.parent).expanduser().resolve()
-    if not script.is_relative_to(folder):
-        raise ValueError(f"{script} is not in the working_dir {folder}")
-    sys.argv = [str(script.relative_to(folder)), *arguments]
+    source, folder = None, Path(runtime_env.get("working_dir") or ".").expanduser().resolve()
+    first = folder
+    if not script.get(_ANY_COMMAND):
+        file = Path(argv[0] if os.path.exists(argv[0]) else folder / argv[0]).resolve()
+        source, first = file.read_bytes(), file.parent
+        compile(source, file, "exec", dont_inherit=True)  # a typing error should not wait for `raygo logs`
+        folder = folder if runtime_env.get("working_dir") else first
+        if not file.is_relative_to(folder):
+            raise ValueError(f"{file} is not in the working_dir {folder}")
+        argv = [str(file.relative_to(folder)), *argv[1:]]
+    sys.argv = argv
     if not getattr(sys.flags, "safe_path", sys.flags.isolated):
-        sys.path[0] = str(script.parent)
+        sys.path[0] = str(first)
     _alias.install()
-    session = _driver.begin_submitted({**runtime_env, "working_dir": str(folder)}, restarts)
-    task = remote(_submitted.run).options(name=_SCRIPT_NAME, num_cpus=0, max_retries=restarts, max_calls=1)
+    session = _driver.begin_submitted({**runtime_env, "working_dir": str(folder)}, script)
+    restarts = script.get(_RESTARTS, 0)
+    task = remote(_exec.run).options(name=_SCRIPT_NAME, num_cpus=0, max_retries=restarts, max_calls=1)
     task._source.variables = _repeatable.variables(session.job, restarts)
-    keep(task.remote(source, sys.argv))
+    keep(task.remote(source, argv))
     answer.write_text(session.job)
     _driver.shutdown()
 
 
 def main() -> None:
-    """Submit the script that the command line names."""
-    runtime_env, script, *arguments = sys.argv[1:]
-    restarts, answer = int(os.environ["RAYGO_SUBMIT_RESTARTS"]), Path(os.environ["RAYGO_SUBMIT"])
+    """Submit what the command line names."""
+    runtime_env, *argv = sys.argv[1:]
+    settings = os.environ.get("RAYGO_SUBMIT_SETTINGS")  # an older raygo submit says only the restarts
+    script = _cbor.loads(bytes.fromhex(settings)) if settings else {_RESTARTS: int(os.environ["RAYGO_SUBMIT_RESTARTS"])}
     try:
-        submit(json.loads(runtime_env), Path(script).resolve(), arguments, restarts, answer)
+        submit(json.loads(runtime_env), argv, script, Path(os.environ["RAYGO_SUBMIT"]))
     except (OSError, SyntaxError, TypeError, ValueError, RayError) as error:
-        sys.exit(f"raygo: submit {script}: {error}")
+        sys.exit(f"raygo: submit {argv[0]}: {error}")
 
 
 if __name__ == "__main__":

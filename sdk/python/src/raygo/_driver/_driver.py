@@ -11,7 +11,7 @@ import signal
 import socket
 import sys
 import threading
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from raygo._calls import _actor_options, _cluster, _job, _notices
@@ -34,6 +34,9 @@ _UNUSED_FOR = 7 * 24 * 3600 * 10**9  # nanoseconds after which a detached job en
 class Driver(FutureSession):
     """The session of the program that a job belongs to."""
 
+    choose_place = staticmethod(_settings.place)
+    ends_on_sigterm = True
+
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.terminated = False
@@ -43,12 +46,11 @@ class Driver(FutureSession):
         self._outer = {name: os.environ.get(name) for name in settings.variables}
         try:
             os.environ.update(settings.variables)
-            alone = self.private is not None and settings.place.address in (None, "local")
-            with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
+            with self._introduction() as introduction:
                 # Packing may have taken longer than the peer waits for a Hello.
                 with sock as first:
                     sock = _peer.dial("unix://" + first.getpeername())
-                super().__init__(sock, _hello(settings, program))
+                super().__init__(sock, introduction)
         except BaseException:
             sock.close()
             self._restore_variables()
@@ -67,9 +69,17 @@ class Driver(FutureSession):
         self.handlers[_wire.LOG] = _terminal.Terminal(self.address, self.job).show
         self.start()
 
+    @contextlib.contextmanager
+    def _introduction(self) -> Iterator[dict[int, Any]]:
+        """Make the Hello, which must be answered within the block."""
+        settings = self.settings
+        alone = self.private is not None and settings.place.address in (None, "local")
+        with _program.described(settings.runtime_env, local=alone or bool(settings.attach)) as program:
+            yield hello(settings, program)
+
     def attach_again(self) -> Driver:
         """Make the session that follows this one, whose peer is lost."""
-        successor = Driver(self.settings)
+        successor = type(self)(self.settings)
         try:
             if self.detached:
                 _reach.carry_over(self, successor)
@@ -214,7 +224,9 @@ def _say_place(driver: Driver) -> None:
         sys.stderr.write(f"(raygo) this program runs {place}; see it: {see}\n")
 
 
-def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
+def hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
+    """Make the first message to the peer."""
+
     def valid(text: str) -> str:
         return text.encode(errors="replace").decode()
 
@@ -241,7 +253,7 @@ def _hello(settings: Settings, program: dict[int, Any]) -> dict[int, Any]:
         16: _UNUSED_FOR,
         17: program,
         23: True,
-        30: None if settings.restarts is None else {1: settings.restarts},
+        30: settings.script,
     }
 
 
@@ -274,6 +286,7 @@ class RayContext(dict[str, Any]):
         shutdown()
 
 
+kind: type[Driver] = Driver  # of this process's sessions; a submitted program has another
 _lock = threading.RLock()  # guards which session is active
 
 
@@ -368,7 +381,7 @@ def init(
             if ignore_reinit_error:
                 return RayContext(session)
             raise RuntimeError("Maybe you called init() twice? Call shutdown() first, or pass ignore_reinit_error=True")
-        place = _settings.place(address, offer, config, _temp_dir, stays=bool(detached or attach))
+        place = kind.choose_place(address, offer, config, _temp_dir, stays=bool(detached or attach))
         settings = Settings(
             place=place._replace(own=place.own or bool(_system_config and config)),
             runtime_env=_settings.runtime_env(runtime_env or job.runtime_env, _skip_env_hook),
@@ -382,14 +395,15 @@ def init(
             actor_lifetime=job.default_actor_lifetime,
         )
         session = _begin(settings, job)
-    if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+    in_main = threading.current_thread() is threading.main_thread()
+    if in_main and kind.ends_on_sigterm and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, _on_sigterm)
     for hook in _job.after_init:
         hook()
     return RayContext(session)
 
 
-def begin_submitted(runtime_env: Mapping[str, Any], restarts: int) -> Driver:
+def begin_submitted(runtime_env: Mapping[str, Any], script: dict[int, Any]) -> Driver:
     """Begin a detached job that will end with its script."""
     settings = Settings(
         place=_settings.place(None, {}, {}, None, stays=True),
@@ -401,7 +415,7 @@ def begin_submitted(runtime_env: Mapping[str, Any], restarts: int) -> Driver:
         local_mode=False,
         detached=True,
         attach="",
-        restarts=restarts,
+        script=script,
     )
     with _lock:
         return _begin(settings, JobConfig())
@@ -410,8 +424,8 @@ def begin_submitted(runtime_env: Mapping[str, Any], restarts: int) -> Driver:
 def _join_own_job(
     session: Session, runtime_env: Mapping[str, Any] | None, namespace: str, logging_config: LoggingConfig | None
 ) -> None:
-    """Do what is left of `init` in a submitted script, whose job and cluster are chosen already."""
-    _runtime_env.extend(runtime_env)
+    """Do what is left of `init` in a script that an older peer runs inside its worker."""
+    _runtime_env.extend(runtime_env, os.getcwd())
     session.epoch = object()  # classes have the runtime_env in them
     if namespace:  # the job began without it, so workers learn it as they do their runtime_env
         session.namespace = _runtime_env.inherited["namespace"] = namespace
@@ -436,7 +450,7 @@ def _begin(settings: Settings, job: JobConfig) -> Driver:
     if job.metadata:
         _notices.no_effect("the metadata of JobConfig", "peers keep no notes on a job")
     sys.path += [folder for folder in map(os.path.abspath, job.code_search_path) if folder not in sys.path]
-    driver = _reach.patiently(lambda: Driver(settings))
+    driver = _reach.patiently(lambda: kind(settings))
     _session.activate(driver)
     if settings.place.unnamed:
         _say_place(driver)

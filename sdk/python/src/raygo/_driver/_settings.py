@@ -42,7 +42,7 @@ class Settings(NamedTuple):
     local_mode: bool
     detached: bool
     attach: str
-    restarts: int | None = None  # of the script that this driver submits
+    script: dict[int, Any] | None = None  # that this driver submits: Script of sdk/ipc
     actor_lifetime: str = "non_detached"
 
 

@@ -34,6 +34,7 @@ class Layout(TypedDict):
 
 class _State:
     first: list[str] = []  # working_dir, py_modules and packages of the runtime_env
+    packages = ""
     own = ""
     last: list[str] = []  # the bundle's raygo, for the processes that tasks start
     originals = False  # they are used, and not the copies
@@ -64,7 +65,7 @@ def set_up(start: Mapping[str, Any]) -> None:
     *drivers, own = start["path"]
     bundle, packages = os.path.dirname(own), start["packages"]
     _state.first = [path for path in (*start["first"], packages) if os.path.exists(path)]
-    _state.own = own
+    _state.own, _state.packages = own, packages
     _state.last = [start["sdk"]] if os.path.dirname(start["sdk"]) == bundle else []
     # Only at the driver's peer does the start have its path. The bundle of a private peer has no layout.
     layout = layout_of(drivers, {}, {})
@@ -80,6 +81,11 @@ def set_up(start: Mapping[str, Any]) -> None:
     sys.meta_path.append(_LastResort())
 
 
+def packages() -> str:
+    """Return the folder of the packages that the runtime_env has installed, if any."""
+    return _state.packages
+
+
 def load(additions: bytes, function: bytes) -> Any:
     """Take up the modules that the driver has gained since `init`, and then unpickle a function."""
     global received
@@ -87,8 +93,11 @@ def load(additions: bytes, function: bytes) -> Any:
         layout, files = pickle.loads(additions)
         for name, (content, mode) in files.items():
             _write(os.path.join(_state.own, name), content, mode)
-        _state.originals = _state.originals and _are_equal(layout["origins"], _state.own)
-        _arrange(layout)
+        if isinstance(layout, list):  # what a submitted program has added to its path: see `_script_env`
+            sys.path[:0] = [entry for entry in map(os.path.abspath, layout) if entry not in sys.path]
+        else:
+            _state.originals = _state.originals and _are_equal(layout["origins"], _state.own)
+            _arrange(layout)
         importlib.invalidate_caches()
         received = additions
     return pickle.loads(function)

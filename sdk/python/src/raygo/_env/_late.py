@@ -84,7 +84,7 @@ class Watch:
         sources = {name: source for name, source in self._choose(named).items() if self._is_new(name, source)}
         if self._path == self.path and named == self.named and not sources:
             return b""
-        files = _read(sources)
+        files = read(sources)
         if files is None:
             warnings.warn(
                 f"raygo: the modules imported since init() exceed {MAX_BYTES >> 20} MiB, so only peers that "
@@ -121,7 +121,7 @@ def origins_of(sources: Mapping[str, Source], names: Collection[str]) -> dict[st
     return {name: source.file for name, source in sources.items() if source.member is None and name in names}
 
 
-def _read(sources: Mapping[str, Source]) -> dict[str, tuple[bytes, int]] | None:
+def read(sources: Mapping[str, Source]) -> dict[str, tuple[bytes, int]] | None:
     """The content and mode of each file, or None if they are too large."""
     files, left = {}, MAX_BYTES
     for name, source in sources.items():

@@ -83,6 +83,8 @@ def begin_worker(setup: dict[str, Any]) -> None:
     """Makes the PythonEnv of a worker what its calls inherit, and runs its worker_process_setup_hook."""
     global inherited
     inherited = setup
+    changed = setup.get("environ", {})  # by a submitted program: see `_script_env`
+    os.environ.update({name: value for name, value in changed.items() if name not in setup.get("env_vars", ())})
     if os.environ.get(_alias.VARIABLE):
         _alias.install()
     for module in current().get("preload_modules", ()):
@@ -104,11 +106,11 @@ def begin_worker(setup: dict[str, Any]) -> None:
             sys.exit(f"Failed to execute the setup hook method: {error!r}")
 
 
-def extend(env: Mapping[str, Any] | None) -> None:
-    """Adds env to what the calls of a submitted script inherit. The job's bundle has travelled already."""
+def extend(env: Mapping[str, Any] | None, folder: str) -> None:
+    """Adds env to what the calls of a submitted script inherit. Its folder has travelled already."""
     global inherited
     env = checked(env)
-    if "working_dir" in env and os.path.realpath(env["working_dir"]) == os.getcwd():
+    if "working_dir" in env and os.path.realpath(env["working_dir"]) == folder:
         del env["working_dir"]
     try:
         inherited = json.loads(of_class(env)[VARIABLE])

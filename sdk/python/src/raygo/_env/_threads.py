@@ -18,6 +18,8 @@ def of_class(cpus: float | None) -> dict[str, str]:
 
 def limit(cpus: float) -> None:
     """In a worker, before its first task: set the variables, unless the user has."""
+    if not cpus and "RAYGO_SCRIPT" in os.environ:
+        return  # a submitted program that has asked for no number
     if not os.environ.get(_VARIABLES[0]):
         for name in _VARIABLES:
             os.environ[name] = os.environ.get(name) or str(max(int(cpus), 1))

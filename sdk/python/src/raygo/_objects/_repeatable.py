@@ -4,16 +4,18 @@ Peers recognize a memoized call by the bytes of its function and arguments. Thos
 between two runs of the script in four ways:
 
 - Pickle writes a string once for each object that holds it, and which strings share an object depends on
-  what the process ran earlier. So the script gets a worker of its own: see `variables`.
+  what the process ran earlier. So the script gets a new process each time.
 - The order of a set depends on the hash seed, which is random.
 - cloudpickle gives each class of a script a random ID.
-- A function names its file, and the working directory has another path at each peer.
+- A function names its file, and perhaps others beside it. The working directory has another path at each peer.
 """
 
 from __future__ import annotations
 
 import itertools
 import os
+import sys
+import zlib
 from typing import Any
 
 import cloudpickle
@@ -24,19 +26,22 @@ _folder = ""  # the working directory with a final slash; empty unless this proc
 def variables(job: str, restarts: int) -> dict[str, str]:
     """Return the variables of the script's worker. No other class has them, so it runs nothing else."""
     seed = {"PYTHONHASHSEED": os.environ.get("PYTHONHASHSEED") or str(int(job[:8], 16))} if restarts else {}
-    return {"RAYGO_SCRIPT_WORKER": "1", **seed}
+    return {"RAYGO_SCRIPT": "exec", **seed}
 
 
-def begin(job: str) -> None:
-    """Call this in the script's worker, before the script."""
+def begin(job: str, folder: str) -> None:
+    """Call this in a process of the script, before it pickles anything."""
     global _folder
-    _folder = os.path.join(os.getcwd(), "")
+    if _folder:
+        return
+    _folder = os.path.join(folder, "")
+    program = zlib.crc32(os.fsencode(" ".join(map(path, sys.argv))))  # a command may run several
     module, pid = cloudpickle.cloudpickle, os.getpid()
     random_id = module._get_or_create_tracker_id
 
     def id_of(cls: Any) -> Any:
         if cls not in module._DYNAMIC_CLASS_TRACKER_BY_CLASS and os.getpid() == pid:  # a fork would count alike
-            names = (f"{job}:{cls.__module__}.{cls.__name__}#{n}" for n in itertools.count())
+            names = (f"{job}:{program}:{cls.__module__}.{cls.__name__}#{n}" for n in itertools.count())
             while module._lookup_class_or_track(next(names), cls) is not cls:
                 pass  # another class has that name
         return random_id(cls)
@@ -50,9 +55,27 @@ def path(file: Any) -> Any:
 
 
 def of_function(reduced: Any) -> Any:
-    """Amend cloudpickle's reduction of a function, which has its module's `__file__`."""
+    """Amend cloudpickle's reduction of a function, whose globals have `__file__` and paths made from it."""
     if _folder and reduced is not NotImplemented and len(reduced) == 6:
         for names in (reduced[1][1], reduced[2][1]["__globals__"]):
-            if "__file__" in names:
-                names["__file__"] = path(names["__file__"])
+            names.update({name: _Travelling(value) for name, value in names.items() if _is_in_folder(value)})
     return reduced
+
+
+def _is_in_folder(value: Any) -> bool:
+    kinds = (str, getattr(sys.modules.get("pathlib"), "PosixPath", None))
+    return type(value) in kinds and f"{value}/".startswith(_folder)
+
+
+class _Travelling:
+    """A path in the script's folder, which is unpickled as that path in the receiver's copy."""
+
+    def __init__(self, path: str | os.PathLike[str]) -> None:
+        self._arguments = type(path), os.fspath(path)[len(_folder) - 1 :]
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _arrived, self._arguments
+
+
+def _arrived(kind: type, ending: str) -> Any:
+    return kind((os.environ.get("RAY_RUNTIME_ENV_CREATE_WORKING_DIR") or os.getcwd()) + ending)

@@ -1,4 +1,7 @@
-"""Runs the script of a submitted job, as a task."""
+"""Runs the script of a submitted job inside its worker, at a peer of the last release.
+
+Such a peer gives a script no socket, so `_exec` cannot make it a process. This goes with the support for those peers.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ def run(source: bytes, argv: list[str]) -> None:
     """Do what `python SCRIPT` does. argv[0] is the script's path in the working directory."""
     session, pid = _session.current(), os.getpid()
     session.runs_script = session.awaits_init = True
-    _repeatable.begin(session.job)
+    _repeatable.begin(session.job, os.getcwd())
     main = ModuleType("__main__")
     main.__file__ = argv[0]  # relative, so it is the same at every peer
     sys.modules["__main__"], sys.argv = main, argv

@@ -1,0 +1,132 @@
+package jobfiles
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+const (
+	partSize    = 512 << 10
+	partWait    = 30 * time.Second
+	findWait    = 5 * time.Second
+	askedAtOnce = 64
+)
+
+// AnswerPeer answers another member. A peer may read all files, since it keeps them for any user.
+func (s *Store) AnswerPeer(peer string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
+	isPeer := s.Mesh.RoleOf(peer) == member.RolePeer
+	if q.Offer && isPeer {
+		held, err := s.accept(peer, q)
+		return &wire.FilesAnswer{Held: held}, err
+	}
+	a, err := s.answerHere(q)
+	if a.Held && !isPeer && !s.Mesh.CallerAt(peer).MayUse(a.BelongsTo) {
+		return nil, history.NotYours(q.Job, a.BelongsTo)
+	}
+	return a, err
+}
+
+// answerHere, like ask, returns an answer also with an error.
+func (s *Store) answerHere(q *wire.FilesAsk) (*wire.FilesAnswer, error) {
+	e, held := s.entry(q.Job)
+	a := &wire.FilesAnswer{Held: held, BelongsTo: e.belongsTo}
+	if !held {
+		return a, nil
+	}
+	if !q.Read {
+		m, err := s.manifest(q.Job)
+		a.Manifest = ipc.Marshal(m)
+		return a, err
+	}
+	data, err := os.Open(s.path(q.Job, dataName))
+	if err != nil {
+		return a, err
+	}
+	defer data.Close()
+	a.Data, err = io.ReadAll(io.NewSectionReader(data, max(q.Offset, 0), partSize))
+	return a, err
+}
+
+func (s *Store) ask(ctx context.Context, peer string, q *wire.FilesAsk) (*wire.FilesAnswer, error) {
+	if peer == s.Self {
+		return s.answerHere(q)
+	}
+	ctx, cancel := context.WithTimeout(ctx, partWait)
+	defer cancel()
+	a := &wire.FilesAnswer{}
+	return a, s.Mesh.Ask(ctx, peer, wire.OpFiles, q, a)
+}
+
+// manifestAt returns nil if the peer has no copy.
+func (s *Store) manifestAt(ctx context.Context, peer string, id raygo.JobID) (*ipc.Manifest, error) {
+	a, err := s.ask(ctx, peer, &wire.FilesAsk{Job: id})
+	if err != nil || !a.Held {
+		return nil, err
+	}
+	m := &ipc.Manifest{}
+	if err := errors.Join(ipc.Unmarshal(a.Manifest, m), check(m)); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// Answer answers ipc.QueryFiles.
+func (s *Store) Answer(ctx context.Context, caller member.Caller, q *ipc.Query) (*ipc.JobFiles, error) {
+	id, err := raygo.ParseJobID(q.ID)
+	if err != nil {
+		return nil, err
+	}
+	if q.Part != nil {
+		a, err := s.ask(ctx, q.Part.Holder, &wire.FilesAsk{Job: id, Read: true, Offset: q.Part.Offset})
+		if a.Held && !caller.MayUse(a.BelongsTo) {
+			return nil, history.NotYours(id, a.BelongsTo)
+		}
+		return &ipc.JobFiles{Data: a.Data}, err
+	}
+	found, err := s.find(ctx, id)
+	if found.Manifest != nil && !caller.MayUse(found.Manifest.Job.BelongsTo) {
+		return nil, history.NotYours(id, found.Manifest.Job.BelongsTo)
+	}
+	return found, err
+}
+
+// find asks all peers for the manifest of the latest attempt. It fails only if none has any.
+func (s *Store) find(ctx context.Context, id raygo.JobID) (*ipc.JobFiles, error) {
+	peers := []string{s.Self}
+	for _, p := range s.peers() {
+		peers = append(peers, p.Peer)
+	}
+	ctx, cancel := context.WithTimeout(ctx, findWait)
+	defer cancel()
+	manifests := make([]*ipc.Manifest, len(peers))
+	var asking errgroup.Group
+	asking.SetLimit(askedAtOnce)
+	for i, peer := range peers {
+		asking.Go(func() (err error) {
+			manifests[i], err = s.manifestAt(ctx, peer, id)
+			return err
+		})
+	}
+	found, err := &ipc.JobFiles{}, asking.Wait()
+	for i, m := range manifests {
+		switch {
+		case m == nil:
+		case found.Manifest == nil || m.Attempt > found.Manifest.Attempt:
+			found, err = &ipc.JobFiles{Manifest: m, Holders: []string{peers[i]}}, nil
+		case m.Attempt == found.Manifest.Attempt:
+			found.Holders = append(found.Holders, peers[i])
+		}
+	}
+	return found, err
+}

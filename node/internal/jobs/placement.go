@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// PlaceScript gives the class of a script the resources and the peers that it was submitted for. Both are
+// ordinary options, so any later owner and the scaler obey them. The loop is held.
+func (t *Table) PlaceScript(s *ipc.Script, o *raygo.Options) {
+	o.CPU, o.GPU, o.Memory, o.Custom = max(o.CPU, s.CPU), max(o.GPU, s.GPU), max(o.Memory, s.Memory), s.Custom
+	if o.Strategy.Kind == raygo.StrategyDefault {
+		selector := scriptSelector(s, t.Self.ID, t.Remotes.Peers())
+		o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}
+	}
+}
+
+// scriptSelector ranks the peers. It names those to avoid, so that one which joins later is among the best.
+func scriptSelector(s *ipc.Script, self string, peers []msg.PeerUp) string {
+	var never, last, second []string
+	if s.Elsewhere {
+		never = []string{self}
+	} else {
+		last = []string{self}
+	}
+	for _, p := range peers {
+		older, computes := !p.Features.Has(msg.FeatureGrace), p.Totals[raygo.CPU] > 0
+		switch {
+		case p.Transient && !computes, older && s.AnyCommand: // the first is the machine of raygo up
+			never = append(never, p.Peer)
+		case p.Transient:
+			last = append(last, p.Peer)
+		case older || !computes:
+			second = append(second, p.Peer)
+		}
+	}
+	var ranks []string
+	for _, avoided := range [][]string{slices.Concat(never, last, second), slices.Concat(never, last), never} {
+		rank := msg.PeerLabel + "=*"
+		if len(avoided) > 0 {
+			rank = msg.PeerLabel + " !in (" + strings.Join(avoided, ",") + ")"
+		}
+		ranks = append(ranks, strings.TrimPrefix(s.Selector+","+rank, ","))
+	}
+	return strings.Join(slices.Compact(ranks), ";")
+}

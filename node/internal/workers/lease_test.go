@@ -1,0 +1,48 @@
+package workers
+
+import (
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// runsFor returns the second in which a lease runs out, or 0 if it lasts. The peer is frozen from second 0 to
+// frozen, and has no owner from ownerless to back.
+func runsFor(frozen, ownerless, back int) time.Duration {
+	at := func(second int) time.Time { return time.Unix(int64(1000+second), 0) }
+	var l lease
+	end := l.renew(at(0), time.Time{}, time.Minute)
+	for now := frozen; now < 300; now++ {
+		if !at(now).Before(end) {
+			return end.Sub(at(0))
+		}
+		var since time.Time
+		if ownerless <= now && now < back {
+			since = at(ownerless)
+		}
+		end = l.renew(at(now), since, time.Minute)
+	}
+	return 0
+}
+
+func TestALeaseOutlastsAShortSilence(t *testing.T) {
+	for name, got := range map[string]time.Duration{
+		"cut off": runsFor(0, 0, 59), "frozen": runsFor(59, 0, 0), "frozen, and links anew": runsFor(59, 60, 63),
+		"two silences": runsFor(50, 60, 115),
+	} {
+		if got != 0 {
+			t.Errorf("%s: it ran out after %s", name, got)
+		}
+	}
+}
+
+func TestALeaseRunsOutBeforeThePeerIsGivenUp(t *testing.T) {
+	for name, got := range map[string]time.Duration{
+		"cut off": runsFor(0, 0, 300), "frozen": runsFor(200, 0, 0), "frozen, and then cut off": runsFor(50, 52, 300),
+	} {
+		if got < time.Minute || got >= msg.GiveUpAfter(time.Minute) {
+			t.Errorf("%s: it ran out after %s", name, got)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package cell
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// leaseLook is how often a cell compares its lease with the clock. A timer would not do: Go's clock
+// stands still while the machine sleeps.
+const leaseLook = 20 * time.Millisecond
+
+// sinceBoot reads a clock that all processes share, and that counts the time of a suspended machine.
+func sinceBoot() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every kernel that Go supports has it
+	return time.Duration(now.Nano())
+}
+
+// Lease has the cell kill all its processes at a deadline, unless Lease is called again before. That
+// happens also if this process is frozen.
+func (c *Cell) Lease(deadline time.Time) { c.order(&Order{Until: sinceBoot() + time.Until(deadline)}) }
+
+// renew takes a new lease, and with the first begins to watch the clock.
+func (c *inside) renew(until time.Duration) {
+	if c.until.Swap(int64(until)) != 0 {
+		return
+	}
+	go func() { // it ends with the process
+		for sinceBoot() < time.Duration(c.until.Load()) {
+			time.Sleep(leaseLook)
+		}
+		_ = c.conn.Close() // as if the peer had died
+	}()
+}

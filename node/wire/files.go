@@ -1,0 +1,26 @@
+package wire
+
+import raygo "github.com/raygo/raygo"
+
+// OpFiles has a FilesAsk as its Body, and is answered by a FilesAnswer. It needs msg.FeatureGrace.
+const OpFiles Op = 20
+
+// FilesAsk is about the files that a submitted program has left. Without Read or Offer it asks for their
+// manifest.
+type FilesAsk struct {
+	Job raygo.JobID `cbor:"1,keyasint"`
+	// Read asks for some of their data from Offset on.
+	Read   bool  `cbor:"2,keyasint,omitempty"`
+	Offset int64 `cbor:"3,keyasint,omitempty"`
+	// Offer asks the peer to copy the asker's, which are of Attempt. It is repeated until the answer is Held.
+	Offer   bool   `cbor:"4,keyasint,omitempty"`
+	Attempt uint32 `cbor:"5,keyasint,omitempty"`
+}
+
+// FilesAnswer answers a FilesAsk.
+type FilesAnswer struct {
+	Held      bool   `cbor:"1,keyasint,omitempty"`
+	BelongsTo string `cbor:"2,keyasint,omitempty"`
+	Manifest  []byte `cbor:"3,keyasint,omitempty"` // an ipc.Manifest in CBOR
+	Data      []byte `cbor:"4,keyasint,omitempty"`
+}

@@ -1,0 +1,107 @@
+package ipc
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"time"
+)
+
+// QueryFiles asks for the files that the submitted program of the job in Query.ID has written. The answer
+// is a JobFiles.
+const QueryFiles = "files"
+
+// Limits of what is kept of one job.
+const (
+	MaxJobFiles     = 10_000
+	MaxJobFileBytes = 1 << 30
+)
+
+// FilesPart asks a peer for contents, instead of all peers for the list.
+type FilesPart struct {
+	Holder string `cbor:"1,keyasint,omitempty"`
+	Offset int64  `cbor:"2,keyasint,omitempty"`
+}
+
+// JobFiles answers QueryFiles.
+type JobFiles struct {
+	Manifest *Manifest `cbor:"1,keyasint,omitempty"` // nil if no peer that answers has one
+	Holders  []string  `cbor:"2,keyasint,omitempty"`
+	Data     []byte    `cbor:"3,keyasint,omitempty"` // alone, for a FilesPart; empty at the end
+}
+
+// Manifest lists what a submitted program has left. Its data is the contents of Output and Files, one
+// after the other.
+type Manifest struct {
+	// Job is the job as the program's peer saw it at the program's end. Its state is UNKNOWN if the program
+	// may start again.
+	Job     JobRow    `cbor:"1,keyasint" json:"-"`
+	Attempt uint32    `cbor:"2,keyasint,omitempty" json:"attempt"`
+	Output  JobFile   `cbor:"3,keyasint" json:"-"` // the end of what it printed
+	Files   []JobFile `cbor:"4,keyasint,omitempty" json:"files"`
+	// Omitted says which files are not kept, and why.
+	Omitted []string `cbor:"5,keyasint,omitempty" json:"omitted,omitempty"`
+	// InPlace is the program's folder, if that was no copy. Its files are still there.
+	InPlace string `cbor:"6,keyasint,omitempty" json:"in_place,omitempty"`
+	// Submitter is the peer at which the job was submitted, unless that was a client. It gets a copy.
+	Submitter string `cbor:"7,keyasint,omitempty" json:"-"`
+}
+
+// JobFile is one file of a Manifest.
+type JobFile struct {
+	Name       string    `cbor:"1,keyasint,omitempty" json:"name"` // relative to the program's folder
+	Size       int64     `cbor:"2,keyasint,omitempty" json:"size"`
+	SHA256     string    `cbor:"3,keyasint,omitempty" json:"sha256"`
+	Executable bool      `cbor:"4,keyasint,omitempty" json:"executable,omitempty"`
+	Modified   time.Time `cbor:"5,keyasint,omitempty" json:"modified"`
+}
+
+// Size is the length of the manifest's data.
+func (m *Manifest) Size() int64 {
+	size := m.Output.Size
+	for i := range m.Files {
+		size += m.Files[i].Size
+	}
+	return size
+}
+
+// FilesReader reads the data of a Manifest, file by file.
+type FilesReader struct {
+	// Part returns some of the data from an offset on.
+	Part func(offset int64) ([]byte, error)
+
+	offset int64
+	ahead  []byte
+}
+
+// MoveTo sets the offset of the next file.
+func (r *FilesReader) MoveTo(offset int64) {
+	if offset != r.offset {
+		r.offset, r.ahead = offset, nil
+	}
+}
+
+// Copy writes the next file, and compares it with its hash.
+func (r *FilesReader) Copy(to io.Writer, f *JobFile) (err error) {
+	hash := sha256.New()
+	for end := r.offset + f.Size; r.offset < end; {
+		if len(r.ahead) == 0 {
+			if r.ahead, err = r.Part(r.offset); err != nil {
+				return err
+			}
+		}
+		n := min(int64(len(r.ahead)), end-r.offset)
+		if n == 0 {
+			return fmt.Errorf("the peer's copy of %q is gone or cut short", f.Name)
+		}
+		if _, err := io.MultiWriter(to, hash).Write(r.ahead[:n]); err != nil {
+			return err
+		}
+		r.offset, r.ahead = r.offset+n, r.ahead[n:]
+	}
+	if hex.EncodeToString(hash.Sum(nil)) != f.SHA256 {
+		return fmt.Errorf("the peer's copy of %q is damaged", f.Name)
+	}
+	return nil
+}

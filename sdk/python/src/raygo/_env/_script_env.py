@@ -1,0 +1,90 @@
+"""Gives the tasks of a submitted program what that has changed since the job's bundle travelled.
+
+The job was described on the submitter's machine. Variables, entries of sys.path and modules that the program has
+gained on the cluster go with its calls.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pickle
+import sys
+from collections.abc import Mapping
+from typing import Any, TypedDict
+
+from raygo._env import _imports, _late, _runtime_env, _search
+from raygo._objects import _repeatable
+
+# The first three are those of sdk/ipc/script.go.
+WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
+SETUP = "RAYGO_SCRIPT_SETUP"  # names a file with a Setup in JSON
+
+# A shell sets these, or they mean something else on each machine.
+_OF_PROCESS = {"_", "SHLVL", "PWD", "OLDPWD", "PATH", "PYTHONPATH", "TMPDIR", "CUDA_VISIBLE_DEVICES"}
+
+
+class Setup(TypedDict):
+    """What every worker of the job has."""
+
+    inherited: dict[str, Any]
+    environ: dict[str, str]
+    path: list[str]
+    packages: str  # the folder of those that the runtime_env has installed
+    folder: str
+
+
+def describe() -> Setup:
+    """Return the setup of this worker."""
+    return Setup(
+        inherited=_runtime_env.inherited,
+        environ=dict(os.environ),
+        path=sys.path,
+        packages=_imports.packages(),
+        folder=os.getcwd(),
+    )
+
+
+def read() -> Setup:
+    """In a process of a submitted program, return the setup of the worker that became that program."""
+    with open(os.environ[SETUP], "rb") as file:
+        setup: Setup = json.load(file)
+    return setup
+
+
+def join(setup: Setup, runtime_env: Mapping[str, Any], variables: Mapping[str, str]) -> None:
+    """Have this process's calls inherit the job's runtime_env, and on top of it another and these variables."""
+    _runtime_env.inherited = dict(setup["inherited"])
+    _runtime_env.extend(runtime_env, setup["folder"])
+    changed = {name: value for name, value in variables.items() if setup["environ"].get(name) != value}
+    _runtime_env.inherited["environ"] = {name: changed[name] for name in changed.keys() - _OF_PROCESS}
+    _late.watch = _Gains(setup)
+
+
+class _Gains(_late.Watch):
+    """Notices new entries of sys.path, and imported modules that the bundle lacks."""
+
+    def __init__(self, setup: Setup) -> None:
+        self._setup = setup
+        self._began = os.stat(os.environ[SETUP]).st_ctime_ns
+        super().__init__({}, with_files=False)
+
+    def _pack(self) -> bytes:
+        from raygo._env._own import Source
+
+        entries = [entry for entry in self._path if entry != _search.LIBRARY]
+        added = [_repeatable.path(entry) for entry in entries if entry not in self._setup["path"]]
+        modules = {name: file for name, file in sorted(self._modules.items()) if self._is_gained(file)}
+        files = _late.read({_search.place_of(name, file): Source(file) for name, file in modules.items()})
+        if files is None:
+            raise ValueError(
+                f"the modules that this program has imported from outside its folder exceed {_late.MAX_BYTES >> 20} "
+                "MiB: name them in py_modules of raygo submit --runtime-env"
+            )
+        return pickle.dumps((added, files), 5) if added or files else b""
+
+    def _is_gained(self, file: str) -> bool:
+        if not os.path.isfile(file):
+            return False
+        known = any(file.startswith(os.path.join(entry, "")) for entry in self._setup["path"])
+        return not known or os.stat(file).st_ctime_ns > self._began

@@ -1,0 +1,65 @@
+"""Prepares a process of a submitted program. `import raygo` imports this there, and nowhere else."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import site
+import threading
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+
+from raygo._driver import _driver
+from raygo._driver._settings import Place, Settings
+from raygo._env import _script_env
+from raygo._objects import _repeatable
+from raygo._objects._session import Session
+from raygo._worker import _breakpoints, _stacks
+
+_ENV, _DUMPS = 14, 24  # Hello of sdk/ipc
+
+
+class _AsWorker:
+    """Shows a driver to `raygo stack` and `raygo debug` as the worker of the job's script."""
+
+    def __init__(self, driver: Session) -> None:
+        self._driver = driver
+        self.task = SimpleNamespace(id=bytes.fromhex(os.environ[_script_env.TASK]), cancelled=False, over=False)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._driver, name)
+
+
+class _Driver(_driver.Driver):
+    """A driver that joins the submitted job, whatever peer its program names."""
+
+    setup: _script_env.Setup
+    ends_on_sigterm = False  # its peer sends SIGINT instead, unless the program itself has a handler
+
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(settings)
+        _repeatable.begin(self.job, self.setup["folder"])
+        if threading.current_thread() is threading.main_thread():
+            worker: Any = _AsWorker(self)
+            _stacks.install(worker)
+            _breakpoints.install(worker)
+
+    @staticmethod
+    def choose_place(*_: Any, **_stays: Any) -> Place:
+        return Place(f"unix://{os.environ[_script_env.SOCKET]}", "", unnamed=False, own=False, flags=[], temp_dir=None)
+
+    @contextlib.contextmanager
+    def _introduction(self) -> Iterator[dict[int, Any]]:
+        hello = _driver.hello(self.settings, {})
+        variables = dict(variable.split("=", 1) for variable in hello.pop(_ENV))
+        _script_env.join(self.setup, self.settings.runtime_env, variables)
+        yield hello | {_DUMPS: True}
+
+
+def install() -> None:
+    """Have `init` join the job."""
+    _Driver.setup = _script_env.read()
+    if _Driver.setup["packages"]:
+        site.addsitedir(_Driver.setup["packages"])  # $PYTHONPATH has the folder, but not what its .pth files add
+    _driver.kind = _Driver

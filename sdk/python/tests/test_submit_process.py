@@ -1,0 +1,185 @@
+"""A submitted program is a process like any other: what it sees, where it runs, how it stops, what it leaves."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+from peers import PATIENCE, Cluster, until, write
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as cluster:
+        cluster.add("--resources=desk=1")
+        cluster.add("--resources=shelf=1")
+        yield cluster
+
+
+def raygo(peer, *args, cwd=None):
+    command = ["raygo", *map(str, args)]
+    return subprocess.run(command, env=peer.env, cwd=cwd, capture_output=True, text=True, timeout=PATIENCE)
+
+
+def submit(peer, folder, *args):
+    done = raygo(peer, "submit", *args, cwd=folder)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+def output_of(peer, job, code=0):
+    ended, output = raygo(peer, "wait", job), peer.raygo("logs", job, "--raw")
+    assert ended.returncode == code, ended.stdout + ended.stderr + output
+    return output
+
+
+def test_a_script_and_its_children_see_what_they_do_under_run(cluster, tmp_path):
+    script = """
+        import multiprocessing, os, pathlib, signal, subprocess, sys, ray
+
+        HERE = pathlib.Path(__file__).parent
+        sys.path.append(str(HERE / "lib"))
+        import tool
+
+        @ray.remote(resources={"desk": 1})
+        def look():
+            return (HERE / "data.txt").read_text(), tool.NAME, os.environ["SET_BY_SCRIPT"]
+
+        def square(n):
+            return n * n
+
+        if __name__ == "__main__":
+            print(os.path.isabs(__file__), sys.argv[1:], signal.getsignal(signal.SIGINT), os.getenv("OMP_NUM_THREADS"))
+            with multiprocessing.get_context("spawn").Pool(1) as pool:
+                print(pool.map(square, [3]))
+            os.environ["SET_BY_SCRIPT"] = "$yes"
+            ray.init(namespace="mine")
+            print(ray.get_runtime_context().worker.mode, ray.get(look.remote()), flush=True)
+            child = "import ray; ray.init('auto'); print(ray.get(ray.remote(lambda: 5).remote()), len(ray.nodes()))"
+            subprocess.run([sys.executable, "-c", child], check=True)
+            subprocess.run(["raygo", "status"], check=True, stdout=subprocess.DEVNULL)
+    """
+    write(tmp_path, {"main.py": script, "lib/tool.py": "NAME = 'tool'", "data.txt": "data"})
+    peer = cluster.peers[0]
+    here = raygo(peer, "run", "main.py", "x", cwd=tmp_path)
+    assert here.stdout.endswith("('data', 'tool', '$yes')\n5 2\n"), here.stderr
+    assert output_of(peer, submit(peer, tmp_path, "main.py", "x")) == here.stdout
+
+
+def test_a_command_runs_elsewhere_and_its_programs_join_the_job(cluster, tmp_path):
+    step = "import ray; ray.init(); c = ray.get_runtime_context(); print(c.get_job_id(), c.get_node_id())"
+    write(tmp_path, {"step.py": step, "all.sh": "python step.py && python3 step.py; exit 9"})
+    peer, other = cluster.peers
+    job = submit(peer, tmp_path, "--name=steps", "--metadata=by=a=b", "--", "sh", "all.sh")
+    assert output_of(peer, job, 9) == 2 * f"{job} {other.ready['id']}\n"
+    (row,) = peer.rows("jobs", f"--filter=job_id={job}")
+    assert (row["name"], row["command"], row["metadata"]) == ("steps", ["sh", "all.sh"], {"by": "a=b"})
+    assert "cannot execute no-such" in output_of(peer, submit(peer, tmp_path, "--", "no-such"), 127)
+
+
+def test_a_program_holds_its_resources_and_runs_here_with_a_warning(cluster, tmp_path):
+    write(tmp_path, {"main.py": "import ray; ray.init(); print(ray.available_resources().get('desk', 0))"})
+    done = raygo(cluster.peers[0], "submit", "--resources=desk=0.75", "main.py", cwd=tmp_path)
+    assert "runs on this machine" in done.stderr
+    assert output_of(cluster.peers[0], done.stdout.strip()) == "0.25\n"
+
+
+@pytest.mark.parametrize("name", ["SIGTERM", "SIGINT"])
+def test_a_cancelled_program_saves_what_its_actor_has(cluster, tmp_path, name):
+    script = """
+        import signal, sys, time, ray
+
+        @ray.remote
+        class Model:
+            def weights(self):
+                return "weights"
+
+        def rest():
+            print("began")
+            time.sleep(600)
+
+        model = Model.remote()
+        signal.signal(signal.Signals[sys.argv[1]], lambda number, _: sys.exit(print(signal.Signals(number).name)))
+        try:
+            rest()
+        finally:
+            open("saved", "w").write(ray.get(model.weights.remote()))
+    """
+    write(tmp_path, {"main.py": script})
+    peer = cluster.peers[0]
+    job = submit(peer, tmp_path, "--stop-timeout=10m", "--", "bash", "-c", f"python main.py {name}; echo next")
+    until(lambda: "began" in peer.raygo("logs", job))
+    assert "in rest" in peer.raygo("stack", job)
+    peer.raygo("cancel", job)
+    assert output_of(peer, job, 130) == f"began\n{name}\n"
+    peer.raygo("fetch", job, "-o", tmp_path)
+    assert (tmp_path / "saved").read_text() == "weights"
+
+
+def test_a_program_that_ignores_a_cancel_is_killed(cluster, tmp_path):
+    peer = cluster.peers[0]
+    job = submit(peer, tmp_path, "--stop-timeout=0.1", "--", "sh", "-c", "trap '' TERM INT; echo began; sleep 600")
+    until(lambda: "began" in peer.raygo("logs", job))
+    peer.raygo("cancel", job)
+    assert output_of(peer, job, 130) == "began\n"
+
+
+def test_files_and_output_outlive_the_programs_machine(tmp_path):
+    write(tmp_path, {"same.txt": "same", "log.txt": "old"})
+    script = (
+        "echo new >log.txt; mkdir out; seq 300000 >out/many; truncate -s 2G huge; ln -s /etc/passwd link; echo done"
+    )
+    with Cluster() as cluster:
+        peer, other = cluster.add(), cluster.add()
+        job = submit(peer, tmp_path, "--", "sh", "-c", script)
+        said = raygo(peer, "wait", job).stderr
+        assert all(words in said for words in ("log.txt, out/many", 'not kept: "huge"', 'not kept: "link"')), said
+        other.kill()
+        listed = json.loads(peer.raygo("fetch", job, "--list", "--format=json"))
+        assert [file["name"] for file in listed["files"]] == ["log.txt", "out/many"]
+        assert "--overwrite" in raygo(peer, "fetch", job, cwd=tmp_path).stderr
+        peer.raygo("fetch", job, "out/", "-o", tmp_path)
+        assert (tmp_path / "out/many").read_text().split() == [str(n + 1) for n in range(300000)]
+        assert (tmp_path / "log.txt").read_text() == "old"
+        assert output_of(peer, job) == "done\n"
+
+
+@pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.long)])
+def test_two_copies_never_run_at_once(tmp_path, fault):
+    """Only the peer is hit. The lock is held by a child that has left the program's session."""
+    lock = tmp_path / "lock"
+    script = f"exec 9>{lock}; flock -n 9 || exit 5; setsid sleep 600 & echo $RAYGO_ADDRESS >>{lock}.log; wait"
+    log = tmp_path / "lock.log"
+    with Cluster() as cluster:
+        first, runner = (cluster.add("--grace-period=12s") for _ in range(2))
+        job = submit(first, tmp_path, "--restarts=1", "--", "sh", "-c", script)
+        until(log.exists)
+        os.kill(runner.process.pid, fault)
+        try:
+            until(lambda: log.read_text().count("\n") == 2 or raygo(first, "wait", job, "--timeout=1s").returncode == 5)
+        finally:
+            runner.kill()
+        assert log.read_text().count("\n") == 2
+        first.raygo("cancel", job)
+
+
+def test_a_command_runs_where_there_is_no_python(cluster, tmp_path):
+    folder, peer = tmp_path / "project", cluster.peers[0]
+    write(
+        tmp_path,
+        {
+            "bin/python3": "#!/bin/false",
+            "project/copy.sh": "cat in.go >out; raygo exec echo ::: task",
+            "project/in.go": "!",
+        },
+    )
+    (folder / "copy.sh").chmod(0o755)
+    (tmp_path / "bin/python3").chmod(0o755)
+    alone = shutil.copy(shutil.which("raygo"), tmp_path / "bin")
+    command = [alone, "submit", "--working-dir", folder, "--", "./copy.sh"]
+    job = subprocess.check_output(command, env=peer.env | {"PATH": f"{tmp_path}/bin:{os.defpath}"}, text=True).strip()
+    assert output_of(peer, job).startswith("task\n")
+    peer.raygo("fetch", job, "-o", tmp_path / "got")
+    assert {file.name: file.read_text() for file in (tmp_path / "got").iterdir()} == {"out": "!"}
