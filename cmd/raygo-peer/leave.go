@@ -28,8 +28,9 @@ const (
 
 // leaving says when a peer leaves by itself.
 type leaving struct {
-	idle   time.Duration // 0 is never
-	keptBy string
+	idle     time.Duration // 0 is never
+	keptBy   string
+	scaledBy string
 }
 
 func (l *leaving) flags(fs *pflag.FlagSet) {
@@ -37,9 +38,14 @@ func (l *leaving) flags(fs *pflag.FlagSet) {
 		"drain and exit after this long without a task or a driver (default never)")
 	fs.StringVar(&l.keptBy, "kept-by", "",
 		"with --idle-timeout, stay while there is a link to the peer with this `ID`; stdin: while stdin is open")
+	fs.StringVar(&l.scaledBy, "scaled-by", "",
+		"with --idle-timeout and no link to the peer with this `ID`, stay while any peer works")
 }
 
 func (l *leaving) check() error {
+	if _, err := p2ppeer.Decode(l.scaledBy); err != nil && l.scaledBy != "" {
+		return usagef("--scaled-by %q is not a peer's ID", l.scaledBy)
+	}
 	switch {
 	case l.idle < 0:
 		return usagef("--idle-timeout %v is negative", l.idle)
@@ -67,7 +73,8 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 		go endWithInput(in, func() { closed.Store(true) }) // a read of stdin cannot be cancelled
 		kept = func() bool { return !closed.Load() || hasWriter(in) }
 	}
-	if !waitIdle(ctx, l.idle, n.Activity, kept) {
+	unattended := l.unattended(ctx, n)
+	if !waitIdle(ctx, l.idle, n.Activity, func() bool { return kept() || unattended() }) {
 		return
 	}
 	log.Info("leaving, because this peer is idle", "for", l.idle)

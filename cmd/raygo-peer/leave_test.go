@@ -28,7 +28,7 @@ func TestAPeerLeavesATimeoutAfterItWasLastNeeded(t *testing.T) {
 }
 
 func TestFlagsOfLeavingAreChecked(t *testing.T) {
-	for _, l := range []leaving{{idle: -1}, {keptBy: keptByInput}, {idle: 1, keptBy: "host1"}} {
+	for _, l := range []leaving{{idle: -1}, {keptBy: keptByInput}, {idle: 1, keptBy: "host1"}, {scaledBy: "host1"}} {
 		if l.check() == nil {
 			t.Errorf("%+v is accepted", l)
 		}

@@ -227,6 +227,10 @@ func (p *Archiver) write() {
 	p.living = archive.Rows{}
 	for i := range jobs {
 		k := p.jobs[jobs[i].id]
+		if jobs[i].settles {
+			p.wrote(p.archive.Job(&jobs[i].row, jobs[i].counts...))
+			continue
+		}
 		if jobs[i].row.Ended.IsZero() || k == nil {
 			continue
 		}
@@ -334,6 +338,7 @@ type jobNews struct {
 	row      ipc.JobRow
 	attempts int // the job's ended attempts, once it is over
 	counts   []archive.Count
+	settles  bool // the row replaces the last one of a job that had left
 }
 
 // JobChanged notes for the archive that a job of this peer began, or has ended.
@@ -351,6 +356,7 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 			}
 		}
 		news.counts = b.countsOf(id)
+		b.wakeArchiver() // if the peer is killed before the end is on disk, the job counts as failed
 	}
 	b.jobNews = append(b.jobNews, news)
 }

@@ -68,8 +68,9 @@ func (b *Book) JobEnded(row ipc.JobRow) {
 	b.jobs.add(row)
 }
 
-// EndedElsewhere keeps the last state of another peer's job, in memory only.
+// EndedElsewhere keeps the last state of another peer's job: in memory only, unless the job has been here.
 func (b *Book) EndedElsewhere(row ipc.JobRow) {
+	b.Settle(&row)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.elsewhere.add(row)

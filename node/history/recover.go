@@ -28,7 +28,7 @@ const (
 // release recorded a detached job like any other that lost its peer.
 func MayGoOn(r *ipc.JobRow) bool {
 	lostItsPeer := r.Reason == PeerStopped || strings.HasPrefix(r.Reason, peerKilled+";")
-	return r.State == ipc.JobUnknown || r.Past && lostItsPeer
+	return r.State == ipc.JobUnknown || r.Reason == AllCopiesGone || r.Past && lostItsPeer
 }
 
 // cutReason is the Reason of a job whose end is missing from a damaged archive.

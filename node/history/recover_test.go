@@ -134,3 +134,30 @@ func TestALivingActorEndsWithItsJobUnlessThatMayGoOn(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobThatHasLeftKeepsTheEndThatItHadElsewhere(t *testing.T) {
+	job := raygo.NewJobID()
+	dir, _ := archived(t, job, ipc.JobDetached, false)
+	p, err := openArchiver(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, state := range []string{ipc.JobFinished, ipc.JobFailed} {
+		p.book.EndedElsewhere(ipc.JobRow{JobID: job.String(), State: state, Ended: time.Now(), Finished: 9})
+	}
+	p.write()
+	if r := reopened(t, dir, job); r.State != ipc.JobFinished || r.Finished != 9 || r.Cut {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestTheEndOfAJobIsWrittenAtOnce(t *testing.T) {
+	p, err := openArchiver(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.book.JobChanged(raygo.NewJobID(), ipc.JobRow{State: ipc.JobFinished, Ended: time.Now()})
+	if len(p.book.wake) == 0 {
+		t.Error("it waits for the next tick")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -64,12 +65,38 @@ func (g *gathering) withAbsent(err error) error {
 func (g *gathering) jobs(ctx context.Context, a *Asker) (*ipc.Rows[ipc.JobRow], error) {
 	rows, err := gatherRows(ctx, g, a, mergeJobs)
 	byID := func(filter string) bool { return strings.HasPrefix(filter, "job_id=") }
+	if err == nil {
+		// Any other filter may have hidden the row of a job's owner.
+		if len(rows.Peers.Missing) == 0 && !slices.ContainsFunc(g.q.Filters, func(f string) bool { return !byID(f) }) {
+			g.failLost(ctx, rows.Rows)
+		}
+		if a.Governs { // others get rows without their reasons
+			g.in.book.SettleAll(rows.Rows)
+		}
+	}
 	if err == nil && len(rows.Rows) == 0 && slices.ContainsFunc(g.q.Filters, byID) {
 		named := len(rows.Peers.Missing)
 		rows.Peers.Missing = g.absent()
 		rows.Peers.Asked += len(rows.Peers.Missing) - named
 	}
 	return rows, err
+}
+
+// failLost ends the jobs that peers have only seen leave, if no copy of them is left.
+func (g *gathering) failLost(ctx context.Context, rows []ipc.JobRow) {
+	ctx, cancel := context.WithTimeout(ctx, gatherWait)
+	defer cancel()
+	for i := range rows {
+		r := &rows[i]
+		left := r.State == ipc.JobUnknown && !r.Ended.IsZero() && !r.Cut
+		switch {
+		case !left || g.in.cfg.IsLost == nil || !g.in.cfg.IsLost(ctx, r):
+		case r.ProgramState != "":
+			r.State, r.Reason = r.ProgramState, ""
+		default:
+			r.State, r.Reason = ipc.JobFailed, history.AllCopiesGone
+		}
+	}
 }
 
 // findJob returns how the peers list the job whose full ID the question has. If none does, absent says

@@ -98,6 +98,8 @@ type Config struct {
 	// Waiting describes the detached jobs whose logs are here and that have no owner. It is called without
 	// the lock, and may be nil.
 	Waiting func() []ipc.JobRow
+	// IsLost asks the other peers whether every copy of a job is gone for good. It is called like Waiting.
+	IsLost func(context.Context, *ipc.JobRow) bool
 	// Stuck warns of the detached jobs that cannot go on here. It is called like Waiting.
 	Stuck func() []ipc.Warning
 	// Command takes the queries that this package does not know, such as cancel.

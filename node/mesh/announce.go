@@ -117,9 +117,10 @@ func (m *Mesh) Incarnation() uint64 {
 }
 
 // Leave tells the cluster that this peer stops, so that nobody waits to find it dead. The broadcast may
-// still be on its way when the connections close, so linked peers also confirm the goodbye.
+// still be on its way when the connections close, so linked peers also confirm the goodbye. A client
+// says it too: otherwise every command would leave a silent member behind, which recovery waits for.
 func (m *Mesh) Leave() {
-	if m == nil || m.cfg.Client {
+	if m == nil || m.reads {
 		return
 	}
 	var told sync.WaitGroup

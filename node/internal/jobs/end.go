@@ -86,8 +86,12 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	} else if j.handed { // Its history here needs an end. In lists, the owner's row takes the place of this one.
 		row := j.Row(&sched.JobView{})
 		row.State, row.Reason, row.Ended = ipc.JobUnknown, "it was handed to peer "+j.Owner(), time.Now()
+		if j.end != nil && !j.left {
+			row.ProgramState = j.end.State
+		}
 		t.Book.JobEnded(row)
 		t.Book.JobChanged(id, row)
+		t.Book.SettleAll(nil) // the owner's row may have come first
 	}
 	j.ended = true
 	delete(t.running, id)

@@ -29,9 +29,12 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 	if err != nil {
 		return nil, err
 	}
-	gone, err := s.Mesh.Declare(ctx, peers, byProvider)
-	if job, notJob := raygo.ParseJobID(q.ID); notJob == nil {
+	job, notJob := raygo.ParseJobID(q.ID)
+	if notJob == nil { // The person has chosen this copy. It goes on before the word lets another do so.
 		s.Loop.Do(&msg.Recover{Job: job})
+	}
+	gone, err := s.Mesh.Declare(ctx, peers, byProvider)
+	if notJob == nil {
 		gone = peers
 	}
 	if q.ID == ipc.RecoverNames || q.ID == ipc.RecoverPeers {

@@ -92,7 +92,7 @@ func New(cfg Config) (_ *Server, err error) {
 		HistoryDir: s.HistoryDir, HistorySize: s.HistorySize, Registerer: s.Registerer, Logger: s.Logger,
 	}
 	if s.Mesh != nil {
-		ic.Peers = s.Mesh
+		ic.Peers, ic.IsLost = s.Mesh, s.Detached.IsLost
 	}
 	if s.inspector, err = inspect.New(ic); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
 )
@@ -138,6 +139,62 @@ func TestASilentPeerIsLinkedSoonAfterItsReturn(t *testing.T) {
 				if !slices.Contains(s.running[name].Linked(), s.id("b")) {
 					s.T.Fatalf("%s has no link 3 s after a cut of %d s", name, seconds)
 				}
+			}
+		}
+	})
+}
+
+// stateOf returns how a peer lists a job.
+func (s *site) stateOf(at, job string) string {
+	s.T.Helper()
+	var jobs ipc.Rows[ipc.JobRow]
+	s.ask(at, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + job}}, &jobs)
+	if len(jobs.Rows) != 1 {
+		s.T.Fatalf("%s lists %+v", at, jobs.Rows)
+	}
+	return jobs.Rows[0].State + ": " + jobs.Rows[0].Reason
+}
+
+func TestAJobGoesOnByTheProvidersWord(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("b", "c")
+		a := s.submit(s.mustSession("b", raygo.Detached()))
+		s.Crash("b")
+		s.Crash("c")
+		time.Sleep(20 * time.Second)
+		s.laptop("command")
+		s.exit["command"]()
+		s.check(s.provide("first", "b", "c"))
+		time.Sleep(5 * time.Second)
+		if state := s.stateOf("first", a.job); !strings.HasPrefix(state, ipc.JobDetached) {
+			s.T.Errorf("the job is %s", state)
+		}
+	})
+}
+
+func TestAJobFailsWhenEveryCopyIsGoneForGood(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("b", "c", "d")
+		s.laptop("laptop")
+		a := s.submit(s.mustSession("laptop", raygo.Detached()))
+		time.Sleep(10 * time.Second)
+		var jobs ipc.Rows[ipc.JobRow]
+		s.ask("first", ipc.Query{Op: ipc.QueryJobs}, &jobs)
+		copies := append(jobs.Rows[0].Followers, jobs.Rows[0].PeerID)
+		keepers := slices.DeleteFunc(s.names(), func(name string) bool { return !slices.Contains(copies, s.id(name)) })
+		s.Partition(keepers)
+		for _, name := range keepers {
+			s.Crash(name)
+		}
+		time.Sleep(3 * time.Minute)
+		s.check(s.provide("laptop", keepers[1:]...))
+		if state := s.stateOf("laptop", a.job); !strings.HasPrefix(state, ipc.JobUnknown) {
+			s.T.Errorf("one copy may return, but the job is %s", state)
+		}
+		s.check(s.provide("laptop", keepers[0]))
+		for _, name := range s.names() {
+			if state := s.stateOf(name, a.job); !strings.HasPrefix(state, "FAILED: every peer that had its log") {
+				s.T.Errorf("at %s the job is %s", name, state)
 			}
 		}
 	})

@@ -113,6 +113,7 @@ func (s *State) stopJobs(ctx context.Context) {
 			_, _ = ask.One[ipc.CancelReport](ctx, c, ipc.Query{Op: ipc.QueryCancel, ID: job.JobID})
 		}
 	}
+	keepEnds(ctx, c)
 }
 
 // clear deletes all of a cluster but its logs, and what the peer of this machine remembers of jobs: the

@@ -20,6 +20,7 @@ const (
 	lookEvery, lookRarely = 5 * time.Second, time.Minute
 	// askTimeout bounds the questions of one step. After a longer gap this process has been asleep.
 	askTimeout = 30 * time.Second
+	listEvery  = 20 * time.Second // see keepEnds
 	// suddenly is less than the silence after which a peer drops a link itself.
 	suddenly = 4 * time.Second
 	// maxEnded bounds State.Ended. Beyond it the oldest are left to raygo recover.
@@ -44,6 +45,11 @@ func (l *loop) observe(ctx context.Context) error {
 	for _, m := range l.Machines {
 		l.update(now, m, status.Nodes.Rows)
 	}
+	if status.Jobs < l.jobs || now.Sub(l.listed) > listEvery {
+		l.listed = now
+		keepEnds(ctx, c)
+	}
+	l.jobs = status.Jobs
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
 	l.excuseSilence(now)
 	l.Demands = nil
@@ -58,6 +64,12 @@ func (l *loop) observe(ctx context.Context) error {
 		l.Since = now
 	}
 	return nil
+}
+
+// keepEnds lists the jobs. The peer of this machine then records the ends that it has missed, which would
+// otherwise go with the machines.
+func keepEnds(ctx context.Context, c *ask.Client) {
+	_, _ = ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs}) // a job that this misses is listed as UNKNOWN
 }
 
 // update notes what the cluster says of a machine.

@@ -42,6 +42,8 @@ type loop struct {
 
 	observed  time.Time // when the cluster last answered
 	wasCutOff bool
+	jobs      int       // that ran then
+	listed    time.Time // when the jobs were last listed
 
 	looking   bool // the provider is being asked
 	looked    time.Time

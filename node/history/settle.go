@@ -1,0 +1,44 @@
+package history
+
+import (
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// AllCopiesGone is the Reason of a job that has failed because no peer has its log.
+const AllCopiesGone = "every peer that had its log is gone for good, and no other has seen it end; run it again"
+
+// Settle gives a job that has left this peer the end that it had elsewhere, so that the end is still known
+// when the job's last owner has gone. It ignores the rows of all other jobs.
+func (b *Book) Settle(end *ipc.JobRow) {
+	id, err := raygo.ParseJobID(end.JobID)
+	if err != nil || end.Ended.IsZero() || end.State == ipc.JobUnknown {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.jobs.each(func(r *ipc.JobRow) {
+		if r.JobID != end.JobID || r.State == end.State || r.State != ipc.JobUnknown && r.Reason != AllCopiesGone {
+			return
+		}
+		r.State, r.Reason, r.ExitCode, r.Ended, r.PeerID = end.State, end.Reason, end.ExitCode, end.Ended, end.PeerID
+		r.Tasks, r.Finished, r.Failed, r.Stopped = end.Tasks, end.Finished, end.Failed, end.Stopped
+		if b.wake != nil {
+			b.jobNews = append(b.jobNews, jobNews{id: id, row: *r, counts: b.countsOf(id), settles: true})
+			b.wakeArchiver()
+		}
+	})
+}
+
+// SettleAll is Settle for the ends that other peers have told this one, and for those in a list.
+func (b *Book) SettleAll(listed []ipc.JobRow) {
+	open := map[string]bool{}
+	for _, r := range b.Jobs() {
+		open[r.JobID] = MayGoOn(&r)
+	}
+	for _, r := range append(b.JobsElsewhere(), listed...) {
+		if open[r.JobID] {
+			b.Settle(&r)
+		}
+	}
+}

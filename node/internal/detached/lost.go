@@ -1,0 +1,39 @@
+package detached
+
+import (
+	"context"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// IsLost reports whether a job whose end nobody lists has gone with peers that are gone for good: all other
+// peers answer, and none has the job or its log. The loop must not be held.
+func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
+	id, err := raygo.ParseJobID(row.JobID)
+	if err != nil || !k.Client && len(k.Mesh.Absent()) > 0 { // a client's memory is outdated
+		return false
+	}
+	k.Loop.Lock()
+	own, over := k.whatOf(id, k.Self.Caller())
+	someWent := slices.ContainsFunc(k.Loop.Core().Presences(), func(p msg.Presence) bool {
+		return p.GoneForGood() && p.Since.After(row.Started)
+	})
+	k.Loop.Unlock()
+	peers := slices.DeleteFunc(k.Mesh.Linked(), func(p string) bool { return k.Mesh.RoleOf(p) != member.RolePeer })
+	if !someWent || own.Heard || over != nil || k.Client && len(peers) == 0 {
+		return false
+	}
+	for _, peer := range peers {
+		var a wire.ShowAnswer
+		err := k.Mesh.Ask(ctx, peer, wire.OpShow, &wire.ShowAsk{Job: id, CopyOnly: true}, &a)
+		if err != nil || a.Shown || a.Heard || len(a.Absent) > 0 {
+			return false
+		}
+	}
+	return true
+}
