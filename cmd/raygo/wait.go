@@ -15,6 +15,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -33,6 +34,8 @@ const (
 	absentWait   = 5 * time.Minute
 	// A job that was never listed most likely has a wrong ID. An election takes less.
 	unlistedWait = 5 * time.Second
+	// A job that was listed has gone with its peers, if for this long all that are left answer and none has it.
+	vanishedWait = 15 * time.Second
 )
 
 func newWait(s *shared) *cobra.Command {
@@ -117,6 +120,8 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 		return nil, err
 	}
 	seen, patience := time.Now(), handOverWait
+	var last *ipc.JobRow
+	possible := time.Now() // when some peer may last have had the job
 	_, limited := ctx.Deadline()
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		row, err := w.look(ctx, id)
@@ -127,8 +132,15 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 		default:
 			patience = absentWait
 		}
+		last = cmp.Or(row, last)
+		if !errors.Is(err, errNoSuchJob) {
+			possible = time.Now()
+		}
 		switch {
 		case ctx.Err() != nil:
+		case last != nil && time.Since(possible) > vanishedWait:
+			last.State, last.Reason = ipc.JobFailed, history.AllCopiesGone
+			return last, nil
 		case err != nil && time.Since(seen) > patience:
 			return nil, fmt.Errorf("wait for job %s: %w", id, err)
 		case err != nil:
