@@ -16,6 +16,9 @@ import (
 var (
 	commit = flag.String("release", "", "the `COMMIT` of the release to test against")
 	python = flag.String("python", "", "an interpreter that has the package's dependencies, joblib, dask and tqdm")
+
+	earlier = flag.Bool("earlier", false,
+		"the release is older than the last: it has no actors, and its peers are refused")
 )
 
 // patience is far more than any command here takes, but for a first build.
@@ -28,7 +31,7 @@ func (v version) command(name string) string { return filepath.Join(v.bin, name)
 
 func (v version) pythonPath() string { return "PYTHONPATH=" + filepath.Join(v.tree, "sdk/python/src") }
 
-// The release's bin also has testdata/driver.
+// The release's bin also has the Go programs of testdata.
 var release, checkout version
 
 func TestMain(m *testing.M) {
@@ -64,15 +67,19 @@ func build(dir string) error {
 	if err := os.Chmod(dir, 0o755); err != nil { // a job may run as a user of its own
 		return err
 	}
-	if err := os.CopyFS(filepath.Join(release.tree, "cmd/driver"), os.DirFS("testdata/driver")); err != nil {
+	if err := os.CopyFS(filepath.Join(release.tree, "internal/programs"), os.DirFS("testdata")); err != nil {
 		return err
+	}
+	programs := []string{"./internal/programs/driver"}
+	if !*earlier {
+		programs = append(programs, "./internal/programs/actors")
 	}
 	archive := filepath.Join(dir, "release.tar")
 	commands := []string{"./cmd/raygo", "./cmd/raygo-peer"}
 	for _, step := range []invocation{
 		{dir: root, args: []string{"git", "-c", "safe.directory=*", "archive", "-o", archive, *commit}},
 		{dir: release.tree, args: []string{"tar", "-xf", archive}},
-		{dir: release.tree, args: slices.Concat(goBuild(release), commands, []string{"./cmd/driver"})},
+		{dir: release.tree, args: slices.Concat(goBuild(release), commands, programs)},
 		{dir: checkout.tree, args: slices.Concat(goBuild(checkout), commands)},
 	} {
 		if _, err := step.output(); err != nil {
@@ -138,5 +145,12 @@ func needsPython(t *testing.T) {
 	t.Helper()
 	if *python == "" {
 		t.Skip("-python names no interpreter")
+	}
+}
+
+func needsLastRelease(t *testing.T) {
+	t.Helper()
+	if *earlier {
+		t.Skip("it is for the last release only")
 	}
 }

@@ -35,8 +35,7 @@ func newMachine(t *testing.T, v version) *machine {
 	m := &machine{t: t, home: home, of: v}
 	t.Cleanup(func() {
 		if m.peer != nil {
-			m.peer.Process.Kill()
-			m.peer.Wait()
+			m.kill()
 		}
 		os.RemoveAll(home)
 	})
@@ -48,7 +47,7 @@ func (m *machine) path(name string) string { return filepath.Join(m.home, name) 
 func (m *machine) invoke(args ...string) invocation {
 	return invocation{args: args, env: []string{
 		"XDG_RUNTIME_DIR=" + m.home, "XDG_DATA_HOME=" + m.home, "RAYGO_ADDRESS=unix://" + m.path("raygo/peer.sock"),
-		"PYTHONDONTWRITEBYTECODE=1",
+		"PYTHONDONTWRITEBYTECODE=1", "PATH=" + m.of.bin + ":" + filepath.Dir(*python) + ":" + os.Getenv("PATH"),
 	}}
 }
 
@@ -105,6 +104,12 @@ func (m *machine) stop() {
 	if err != nil {
 		m.t.Fatalf("the peer ended with: %v", err)
 	}
+}
+
+func (m *machine) kill() {
+	m.peer.Process.Kill()
+	m.peer.Wait()
+	m.peer = nil
 }
 
 // meet waits until each of the machines sees all of them alive.

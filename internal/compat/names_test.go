@@ -15,6 +15,7 @@ const module = "github.com/raygo/raygo"
 var stable = []string{"", "/sdk", "/sdk/p2p", "/sdk/otelraygo", "/sdk/lint", "/simnet"}
 
 func TestStablePackagesOnlyGrow(t *testing.T) {
+	needsLastRelease(t) // which has passed this test against the one before
 	find := []string{"go", "tool", "-modfile=.ci/tools.mod", "-n", "apidiff"}
 	apidiff := strings.TrimSpace(invocation{dir: checkout.tree, args: find}.run(t))
 	for _, path := range stable {
@@ -32,7 +33,7 @@ func TestImportPathsStay(t *testing.T) {
 	paths := func(v version) []string {
 		all := strings.Fields(invocation{dir: v.tree, args: []string{"go", "list", "./..."}}.run(t))
 		return slices.DeleteFunc(all, func(path string) bool {
-			return strings.Contains(path+"/", "/internal/") || path == module+"/cmd/driver"
+			return strings.Contains(path+"/", "/internal/")
 		})
 	}
 	kept(t, "package", paths(release), paths(checkout))

@@ -43,6 +43,7 @@ func TestTheReleasedCommandAsksAPeer(t *testing.T) {
 }
 
 func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
+	needsLastRelease(t)
 	for name, pair := range map[string][2]version{"new joins": {release, checkout}, "old joins": {checkout, release}} {
 		t.Run(name, func(t *testing.T) {
 			first, second := newMachine(t, pair[0]), newMachine(t, pair[1])
@@ -53,6 +54,9 @@ func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
 			for _, m := range []*machine{first, second} {
 				out := m.driver("everywhere", first.ready.ID, second.ready.ID)
 				equal(t, "the program printed", out, strings.Repeat("16 <nil>\n2097152 <nil>\n", 2))
+				out = m.actors("everywhere", first.ready.ID, second.ready.ID)
+				equal(t, "the program with actors printed", out, "[1 2] <nil>\n[1 2] <nil>\n9 <nil>\n9 <nil>\n")
+				m.finish(m.submit())
 				if *python != "" {
 					runPython(t, m, m.of, first.ready.ID, second.ready.ID)
 				}
@@ -94,10 +98,16 @@ func output(t *testing.T, v version) (keys, metrics, served []string) {
 	m := newMachine(t, v)
 	m.start()
 	job := strings.Fields(m.driver("leave"))[0]
-	for _, command := range []string{
+	commands := []string{
 		"status", "memory", "list jobs --detail", "list tasks --detail", "list nodes --detail",
 		"list workers --detail", "list objects --detail", "summary tasks", "summary objects", "metrics --access",
-	} {
+	}
+	if !*earlier {
+		m.actors("make", "one")
+		m.actors("reserve", "one")
+		commands = append(commands, "list actors --detail", "list placement-groups --detail")
+	}
+	for _, command := range commands {
 		var value any
 		m.json(&value, strings.Fields(command)...)
 		keys = append(keys, fields(command+" ", value)...)

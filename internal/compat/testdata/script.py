@@ -1,0 +1,21 @@
+"""A user's script for raygo submit. It calls an actor until the file of its argument exists."""
+
+import os
+import sys
+import time
+
+import raygo as ray
+
+
+@ray.remote(max_restarts=-1, max_task_retries=-1)
+class Calculator:
+    def square(self, x):
+        return x * x
+
+
+print("begun", flush=True)
+calculator = Calculator.remote()
+while not os.path.exists(sys.argv[1]):
+    ray.get(calculator.square.remote(1))
+    time.sleep(0.2)
+print("ended with", ray.get(calculator.square.remote(7)))
