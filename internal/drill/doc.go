@@ -7,7 +7,7 @@
 //
 //	go test ./simnet/internal/sitetest -run Drills -drills 50 -first 1000
 //	go test ./simnet/internal/sitetest -run Drills -drills 10 -drill submitted,long-silence
-//	go test ./internal/drill -drill laptop,3-peers,actors,kill,at-owner,7
+//	RAYGO_LONG_TESTS=1 go test ./internal/drill -drill laptop,3-peers,actors,kill,at-owner,7
 //
 // To add a feature, a start, a fault or a role, add a row to its table: uses, starts, faults or roles.
 package drill

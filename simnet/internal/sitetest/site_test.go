@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,12 @@ type site struct {
 	dir, key string
 	running  map[string]*node.Node
 	exit     map[string]func() // ends a peer in order, while its network works
+}
+
+// TestMain trades memory for time. Whole peers have thousands of stacks, which each collection scans.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
 }
 
 func runSite(t *testing.T, cfg hosts.Config, f func(s *site)) {
