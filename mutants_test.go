@@ -76,7 +76,7 @@ func (m mutant) catcher(t *testing.T) string {
 	}
 	failed := regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)
 	for _, tests := range [][]string{
-		{"./" + filepath.Dir(m.file)}, {"./sched/..."}, {"./simnet", "-run", "^TestWorlds$", "-worlds", "300"},
+		{"./" + filepath.Dir(m.file)}, {"./sched/..."}, {"./simnet", "-run", "^Test.*Worlds$", "-worlds", "300"},
 	} {
 		args := append([]string{"test", "-overlay", overlay, "-vet", "off", "-failfast"}, tests...)
 		out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
