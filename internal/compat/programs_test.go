@@ -56,7 +56,7 @@ func TestPeersOfBothVersionsFormOneCluster(t *testing.T) {
 				equal(t, "the program printed", out, strings.Repeat("16 <nil>\n2097152 <nil>\n", 2))
 				out = m.actors("everywhere", first.ready.ID, second.ready.ID)
 				equal(t, "the program with actors printed", out, "[1 2] <nil>\n[1 2] <nil>\n9 <nil>\n9 <nil>\n")
-				m.finish(m.submit())
+				m.finish(m.submit(1))
 				if *python != "" {
 					runPython(t, m, m.of, first.ready.ID, second.ready.ID)
 				}

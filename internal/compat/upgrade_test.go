@@ -17,9 +17,9 @@ func (m *machine) actors(args ...string) string {
 	return m.invoke(append([]string{release.command("actors")}, args...)...).run(m.t)
 }
 
-// submit submits programs that end once the machine has the file "finish", and waits until they run. The Go
+// submit submits programs that end once the cluster has so many peers, and waits until they run. The Go
 // program is the release's. The command and the Python package are of the machine's version.
-func (m *machine) submit() (jobs []string) {
+func (m *machine) submit(peers int) (jobs []string) {
 	m.t.Helper()
 	programs := [][]string{{"./actors", "await"}}
 	if *python != "" {
@@ -27,7 +27,7 @@ func (m *machine) submit() (jobs []string) {
 	}
 	command := []string{m.of.command("raygo"), "submit", "--restarts", "5"}
 	for _, program := range programs {
-		submit := m.invoke(slices.Concat(command, program, []string{m.path("finish")})...)
+		submit := m.invoke(slices.Concat(command, program, []string{fmt.Sprint(peers)})...)
 		submit.dir, submit.env = filepath.Join(release.tree, "internal/programs"), append(submit.env, m.of.pythonPath())
 		job := strings.TrimSpace(submit.run(m.t))
 		m.awaitOutput(job, "begun")
@@ -36,15 +36,12 @@ func (m *machine) submit() (jobs []string) {
 	return jobs
 }
 
-// finish lets the jobs of submit end, and sees that they end well.
+// finish sees that the jobs of submit end well.
 func (m *machine) finish(jobs []string) {
 	m.t.Helper()
-	if err := os.WriteFile(m.path("finish"), nil, 0o644); err != nil {
-		m.t.Fatal(err)
-	}
 	for _, job := range jobs {
-		m.raygo("wait", job)
 		m.awaitOutput(job, "ended with 49")
+		m.raygo("wait", job)
 	}
 }
 
@@ -63,7 +60,7 @@ func TestReleasedProgramsAreSubmitted(t *testing.T) {
 			m := newMachine(t, checkout)
 			m.start()
 			m.of = command
-			m.finish(m.submit())
+			m.finish(m.submit(1))
 		})
 	}
 }
@@ -79,7 +76,7 @@ func TestStoredActorsGroupsScriptsAndTokensGoOn(t *testing.T) {
 	meet(t, first, second)
 	ofFirst := first.actors("make", "one") + first.actors("reserve", "one")
 	ofSecond := second.actors("make", "two") + second.actors("reserve", "two")
-	jobs := first.submit()
+	jobs := first.submit(3)
 	first.kill()
 	second.kill()
 
@@ -89,11 +86,11 @@ func TestStoredActorsGroupsScriptsAndTokensGoOn(t *testing.T) {
 	meet(t, first, second)
 	equal(t, "the first machine's names", first.actors("use", "one"), ofFirst)
 	equal(t, "the second machine's names", second.actors("use", "two"), ofSecond)
-	first.finish(jobs)
 
 	third := newMachine(t, checkout)
 	third.start("--join", token)
 	meet(t, first, second, third)
+	first.finish(jobs)
 }
 
 // At each stage, every peer finds the actor and the group from before, and agrees on the actor of a new name.

@@ -1,6 +1,5 @@
-"""A user's script for raygo submit. It calls an actor until the file of its argument exists."""
+"""A user's script for raygo submit. It calls an actor until there are as many peers as its argument says."""
 
-import os
 import sys
 import time
 
@@ -15,7 +14,7 @@ class Calculator:
 
 print("begun", flush=True)
 calculator = Calculator.remote()
-while not os.path.exists(sys.argv[1]):
+while len(ray.nodes()) < int(sys.argv[1]):
     ray.get(calculator.square.remote(1))
     time.sleep(0.2)
 print("ended with", ray.get(calculator.square.remote(7)))

@@ -4,7 +4,7 @@
 //	actors make NAME         gets or makes a detached actor; prints its ID
 //	actors reserve NAME      makes a detached group; prints its ID
 //	actors use NAME          calls the actor, and a task in the group; prints the two IDs
-//	actors await FILE        makes calls until the file exists; it is for raygo submit
+//	actors await N           makes calls until there are N peers; it is for raygo submit
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"time"
 
 	raygo "github.com/raygo/raygo/sdk"
@@ -92,13 +93,14 @@ func use(ctx context.Context) error {
 }
 
 func await(ctx context.Context) error {
+	enough, _ := strconv.Atoi(os.Args[2])
 	fmt.Println("begun")
 	for {
 		n, err := raygo.Get(ctx, Square.Remote(ctx, 7))
 		if err != nil {
 			return err
 		}
-		if _, err := os.Stat(os.Args[2]); err == nil {
+		if nodes, _ := raygo.Nodes(ctx); len(nodes) >= enough {
 			fmt.Println("ended with", n)
 			return nil
 		}
