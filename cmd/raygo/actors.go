@@ -49,8 +49,8 @@ func actorNamed(ctx context.Context, c *ask.Client, name string) (string, error)
 		return "", nil
 	}
 	rows, err := ask.List[ipc.ActorRow](ctx, c, ipc.Query{Op: ipc.QueryActors, Filters: []string{"name=" + name}})
-	if err != nil || len(rows.Rows) == 0 {
-		return "", err
+	if err != nil || len(rows.Rows) == 0 { // the name may still be the beginning of an ID
+		return "", nil
 	}
 	var living []string
 	for i := range rows.Rows {
