@@ -9,12 +9,14 @@ import (
 type fault struct {
 	do    func(r *run)
 	brief bool // It is a silence below the grace period.
+	early bool // It comes while the program begins, before the job has settled at its peers.
 	stops bool // It ends the victims' processes.
 }
 
 var faults = map[string]fault{
 	"short-silence": {brief: true, do: func(r *run) { r.silence(0.03, 0.5) }},
 	"silence":       {brief: true, do: func(r *run) { r.silence(0.5, 0.97) }},
+	"early-silence": {brief: true, early: true, do: func(r *run) { r.silence(0.2, 0.97) }},
 	"flapping": {brief: true, do: func(r *run) {
 		r.silence(0.3, 0.9)
 		r.wait(0.2, 0.3)
@@ -57,7 +59,7 @@ func (r *run) chooseVictims() []string {
 	if role == nil {
 		return r.servers
 	}
-	among := without(role(r), r.down)
+	among := without(role(r), append([]string{""}, r.down...))
 	if len(among) == 0 {
 		among = r.servers
 	}

@@ -17,8 +17,8 @@ type Journal string
 
 // What a note is about, if not about a round of a use.
 const (
-	noteReady = "ready" // The program has made its actors and groups. The value is its job.
-	noteAlive = "alive" // The program runs.
+	noteReady = "ready" // The program has made its actors and groups.
+	noteAlive = "alive" // The program runs. The value is its job.
 	noteEnded = "ended"
 	noteRan   = "ran"   // A task without retries has begun.
 	noteNamed = "named" // The value is a name, and the ID of the actor that a program got for it.

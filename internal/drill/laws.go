@@ -17,6 +17,7 @@ const (
 	lawLaptop  = "a laptop owns nothing"
 	lawScript  = "a script runs in the cluster, one copy at a time"
 	lawNames   = "a name has one actor"
+	lawIdle    = "what a program has held is free after its end"
 )
 
 func (r *run) law() string {
@@ -223,4 +224,24 @@ func (r *run) callByName(ctx context.Context, name, id string) error {
 		return fmt.Errorf("it counts %s, though its machine was not lost", count)
 	}
 	return err
+}
+
+// checkIdle sees that no task or bundle is left, unless the job is meant to outlive its program.
+func (r *run) checkIdle() {
+	if r.start.detached || r.t.Failed() {
+		return
+	}
+	var busy []ipc.NodeRow
+	idle := r.await(4, func() bool {
+		var nodes ipc.Rows[ipc.NodeRow]
+		r.must("list the peers", r.Ask(r.servers[0], ipc.Query{Op: ipc.QueryNodes, Detail: true}, &nodes))
+		busy = slices.DeleteFunc(nodes.Rows, func(n ipc.NodeRow) bool {
+			return !n.Alive || n.Free["CPU"] == n.Total["CPU"]
+		})
+		return len(busy) == 0
+	})
+	if !idle {
+		row, _ := r.jobRow()
+		r.t.Errorf("%s: a peer has %v free, and the job is %s", lawIdle, busy[0].Free, row.State)
+	}
 }

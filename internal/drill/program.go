@@ -33,7 +33,7 @@ func (p Program) Run(ctx context.Context) error {
 	defer cancel()
 	beating.Go(func() {
 		for ctx.Err() == nil {
-			p.Journal.write(ctx, note{About: noteAlive}, nil)
+			p.Journal.write(ctx, note{About: noteAlive, Value: raygo.Info(ctx).JobID}, nil)
 			_ = sleep(ctx, p.Pace/5)
 		}
 	})
@@ -47,7 +47,7 @@ func (p Program) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	p.Journal.write(ctx, note{About: noteReady, Value: raygo.Info(ctx).JobID}, nil)
+	p.Journal.write(ctx, note{About: noteReady}, nil)
 	for name, call := range calls {
 		// Calls do not wait for answers, so they go on during a fault.
 		answers := make(chan answer, rounds)

@@ -96,15 +96,17 @@ func (d Drill) Run(t *testing.T, rig Rig) {
 		r := d.begin(t, c, c.Grace()/12)
 		defer r.endDriver()
 		r.awaitMoment()
+		r.victims = r.chooseVictims()
 		r.fault.do(r)
 		r.checkProgress()
 		r.checkResults(want)
 		r.checkScript()
 		r.checkNames()
+		r.checkIdle()
 	})
 }
 
-// begin starts the cluster and the program, and returns when that begins its rounds.
+// begin starts the cluster and the program, and returns when that runs.
 func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	r := &run{
 		Cluster: c, t: t, drill: d, start: starts[d.Start], fault: faults[d.Fault], began: time.Now(),
@@ -130,11 +132,17 @@ func (d Drill) begin(t *testing.T, c Cluster, pace time.Duration) *run {
 	} else {
 		r.startDriver()
 	}
-	r.await(3, func() bool { return r.noted(noteReady) || r.noted(noteEnded) })
-	if !r.noted(noteReady) {
-		t.Fatalf("the program does not begin: %+v", r.program.Journal.read(noteEnded))
-	}
+	alive := r.awaitNote(noteAlive)
+	r.job, r.programAt = alive.Value, r.nameOf(alive.Peer)
 	return r
+}
+
+func (r *run) awaitNote(about string) note {
+	r.await(3, func() bool { return r.noted(about) || r.noted(noteEnded) })
+	if !r.noted(about) {
+		r.t.Fatalf("the program does not begin: %+v", r.program.Journal.read(noteEnded))
+	}
+	return r.program.Journal.read(about)[0]
 }
 
 func (r *run) startMachines() {
@@ -200,25 +208,26 @@ func (r *run) visit(address raygo.InitOption, f func(ctx context.Context) error)
 // awaitMoment waits for the time of the fault. That is in an early round or in the last one, and mostly
 // so soon after its calls that they are still under way.
 func (r *run) awaitMoment() {
+	if r.fault.early {
+		time.Sleep(time.Duration(r.rand.Int64N(int64(time.Second) >> r.rand.IntN(9))))
+		return
+	}
 	round := []int64{1, 2, 3, 4, 5, rounds}[r.rand.IntN(6)]
 	pace := int64(r.program.Pace)
 	after := time.Duration(round*pace + r.rand.Int64N(pace>>r.rand.IntN(14)))
-	moment := r.program.Journal.read(noteReady)[0].Time.Add(after)
+	moment := r.awaitNote(noteReady).Time.Add(after)
 	time.Sleep(time.Until(moment) - r.program.Pace/4)
 	r.findRoles() // it takes time
 	time.Sleep(time.Until(moment))
 }
 
 func (r *run) findRoles() {
-	ready := r.program.Journal.read(noteReady)[0]
-	r.job, r.programAt = ready.Value, r.nameOf(ready.Peer)
 	row, err := r.jobRow()
 	r.must("list the job", err)
 	r.owner = r.nameOf(row.PeerID)
 	for _, id := range row.Followers {
 		r.followers = append(r.followers, r.nameOf(id))
 	}
-	r.victims = r.chooseVictims()
 	r.logf("job %s: program at %s, owner %s, followers %v, host %s", r.job, r.programAt, r.owner, r.followers, r.host)
 	if r.kinds[r.owner] != Server {
 		r.t.Errorf("%s: the laptop owns the job", lawLaptop)
@@ -250,11 +259,11 @@ func (r *run) nameOf(id string) string {
 // await reports whether a condition comes true within some grace periods.
 func (r *run) await(periods int, ok func() bool) bool {
 	deadline := time.Now().Add(time.Duration(periods) * r.Grace())
-	for !ok() {
+	for pause := time.Millisecond; !ok(); pause = min(2*pause, r.Grace()/30) {
 		if time.Now().After(deadline) {
 			return false
 		}
-		time.Sleep(r.Grace() / 60)
+		time.Sleep(pause)
 	}
 	return true
 }
