@@ -18,6 +18,7 @@ type group struct {
 	refused  map[string]bool // peers that turned an invitation down
 	retryAt  time.Time       // when they may be asked again
 	forced   bool            // see Force
+	pairedAt uint64          // the last index when the voters became two: see becomePair
 
 	review     bool // something about the members has changed
 	lastLeader uint64
@@ -166,6 +167,9 @@ func (l *Log) reviewGroup() {
 	case lead == l.id:
 		l.standAt, l.stood, l.lastLeader = time.Time{}, 0, raft.None
 		l.tick()
+		if l.term != 0 && l.last <= l.pairedAt && l.voters() == 2 && !l.ended {
+			l.Hold(func() {}) // an entry for the other to acknowledge
+		}
 		if l.term != 0 && l.applied >= l.changeAt && (alone || l.reachesMajority()) {
 			l.repair()
 		}
@@ -273,6 +277,9 @@ func (l *Log) changeMembers(e *pb.Entry) {
 	must(proto.Unmarshal(e.GetData(), &cc))
 	inRaft(func() { l.node.ApplyConfChange(&cc) })
 	id := cc.GetNodeId()
+	if cc.GetType() == pb.ConfChangeRemoveNode && l.isVoter(id) && l.voters() == 3 {
+		l.becomePair()
+	}
 	l.members, l.review = slices.DeleteFunc(l.members, func(m Member) bool { return m.ID == id }), true
 	switch {
 	case cc.GetType() != pb.ConfChangeRemoveNode:
@@ -308,7 +315,8 @@ func (l *Log) standIn() bool {
 	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.doubt
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
-		survives := c.agreed && l.health(m.ID) == Exited || c.follows && l.health(m.ID) >= Suspect
+		cannotLead := c.follows && (!c.unaware || c.lost)
+		survives := c.agreed && l.health(m.ID) == Exited || cannotLead && l.health(m.ID) >= Suspect
 		if m.Voter && (pair && survives || l.forced && c.givenUp) {
 			gone = append(gone, m.ID)
 		}
@@ -369,6 +377,15 @@ func (l *Log) removal(id uint64) uint64 {
 func (l *Log) stepAs(id uint64, m Message) {
 	m.From, m.To = id, l.id
 	l.step(m.raft())
+}
+
+// becomePair suspends this peer's right to go on alone. Until the other voter knows that the third is removed,
+// those two can elect a leader. It does know when it acknowledges a later entry, since that came with the commit.
+func (l *Log) becomePair() {
+	for _, m := range l.members {
+		l.contacts[m.ID].unaware = true
+	}
+	l.pairedAt = l.store.last()
 }
 
 // noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one.

@@ -326,3 +326,19 @@ func TestForceAtAPeerThatWasBeingRemoved(t *testing.T) {
 		t.Fatal("it never kept its log")
 	}
 }
+
+// The leader removes one of three, and is cut off at any moment of that. The other two meet again.
+func TestAFreshPairHasOneLeader(t *testing.T) {
+	for wait := time.Duration(0); wait < 40*time.Millisecond; wait += time.Millisecond {
+		c := newCluster(t, 3, 0)
+		leader, second, third := c.mustWork(), c.peers[1], c.peers[2]
+		third.link(Dead)
+		c.run(wait)
+		leader.link(Dead)
+		second.link(Up, third)
+		c.run(time.Minute)
+		if leader.owns() && leader.alone() && (second.owns() || third.owns()) {
+			t.Fatalf("after %s both sides lead", wait)
+		}
+	}
+}

@@ -16,6 +16,7 @@ type contact struct {
 	peer        string
 	was         Health   // at the last PeerChanged
 	follows     bool     // it has accepted this peer as its leader, and this peer has accepted no other since
+	unaware     bool     // it may not know that the voters are two: see becomePair
 	agreed      bool     // it has led this peer or been led by it, and cannot have gone on alone since
 	lost        bool     // it says that it does not have the log
 	givenUp     bool     // this peer has answered in its name, and never speaks to it again
@@ -159,6 +160,9 @@ func (l *Log) receiveRaft(m *Message) {
 		}
 		c.agreed = c.agreed || l.leader() == l.id && m.Term == l.hard.GetTerm()
 		c.follows = c.follows || l.leader() == l.id && m.Term == l.hard.GetTerm()
+		if l.leader() == l.id && m.Term == l.hard.GetTerm() && !m.Reject && m.Index > l.pairedAt {
+			c.unaware = false
+		}
 		l.review = l.review || !l.isVoter(m.From)
 	case pb.MsgPreVote:
 		if lead := l.leader(); lead == m.From {
