@@ -64,7 +64,7 @@ type Op uint8
 // The operations. Their numbers are on the wire.
 const (
 	OpFindActor    Op = 1 // by Name and Namespace
-	OpKillActor    Op = 2 // the first nested ref is its handle
+	OpKillActor    Op = 2 // the first nested ref is its handle; a Name says that it has lost that
 	OpRestartActor Op = 3 // the same, but it may restart
 	OpNamedActors  Op = 4 // lists the names of living actors
 )

@@ -9,6 +9,7 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/sched/internal/directory"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/timers"
@@ -35,6 +36,8 @@ type Core struct {
 	placer   *place.Placer
 	exec     *executor.Executor
 	detached *failover.Jobs
+
+	directory *directory.Directory
 
 	jobs      map[raygo.JobID]*jobHere
 	classes   map[msg.ClassID]*class
@@ -67,6 +70,7 @@ func New(cfg Config) *Core {
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.presence = presence.New(&c.step, c.presenceChanged)
+	c.directory = directory.New(cfg, &c.step, c.presence)
 	c.ranking = rank.New(&c.step)
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
@@ -95,6 +99,7 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 		c.schedule()
 	}
 	c.flush()
+	c.directory.Step(ev)
 	return c.step.Out
 }
 
@@ -135,7 +140,7 @@ func (c *Core) flush() {
 
 func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
-	case *msg.Tick:
+	case *msg.Tick, msg.DirectoryEvent:
 	case *msg.Received:
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)

@@ -54,3 +54,13 @@ func (c *Core) states(yield func(*job.State, string) bool) {
 		}
 	}
 }
+
+// Decides reports whether this peer owns a job and can go on with it, so that what it lacks the job has not.
+func (c *Core) Decides(id raygo.JobID) bool {
+	for s, owner := range c.states {
+		if s.ID == id {
+			return owner == c.cfg.Self
+		}
+	}
+	return false
+}

@@ -22,6 +22,7 @@ func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.Owne
 
 // presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.
 func (c *Core) presenceChanged(peer string) {
+	c.directory.PresenceChanged(peer)
 	if c.presence.Get(peer).Gone() {
 		c.placer.PeerGone(peer)
 	}

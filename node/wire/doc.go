@@ -106,6 +106,7 @@ const (
 	KindUnreserve
 	KindFetched
 	KindClassesReleased
+	KindDirectory
 
 	KindPart      Kind = 64 // a piece of a message that is too long for a frame
 	KindLog       Kind = 65 // Log

@@ -64,6 +64,7 @@ var messages = [...]func() msg.Message{
 	KindFetched:     func() msg.Message { return new(msg.Fetched) },
 
 	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
+	KindDirectory:       func() msg.Message { return new(msg.Directory) },
 }
 
 // kinds are the kinds of the cores' messages.

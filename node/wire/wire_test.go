@@ -105,9 +105,12 @@ func samples() map[Kind]any {
 		},
 		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
 		KindUnreserve: &msg.Unreserve{Group: task, Award: 3},
-		KindFetched:   &msg.Fetched{Task: task, Award: 3},
-		KindRollCall:  &msg.RollCall{Number: 3},
-		KindPresent:   &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
+		KindDirectory: &msg.Directory{Request: &msg.DirectoryRequest{
+			ID: 1, Op: msg.ClaimName, Key: msg.Key{User: "ann", Namespace: "shop", Name: "stock"}, Job: task.Job(),
+		}},
+		KindFetched:  &msg.Fetched{Task: task, Award: 3},
+		KindRollCall: &msg.RollCall{Number: 3},
+		KindPresent:  &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
 		KindClassesReleased: &msg.ClassesReleased{
 			Classes: []msg.ClassID{3, 4},
 		},

@@ -12,6 +12,8 @@ import (
 // lists against the types that there are.
 var (
 	events = named[msg.Event](
+		&msg.DirectoryStart{}, &msg.DirectoryRequest{}, &msg.DirectoryCancel{}, &msg.DirectoryWritten{},
+		&msg.DirectoryRecover{}, &msg.NameChecked{}, &msg.NameReport{},
 		&msg.JobStarted{}, &msg.JobAttached{}, &msg.JobEnded{}, &msg.ProcGone{},
 		&msg.ClassDefined{}, &msg.Submit{}, &msg.Put{}, &msg.Want{}, &msg.Borrow{},
 		&msg.Release{}, &msg.Result{}, &msg.Yield{}, &msg.Started{}, &msg.Blocked{},
@@ -32,7 +34,7 @@ var (
 		&msg.Assign{}, &msg.Free{}, &msg.Done{}, &msg.Yielded{}, &msg.StopTask{},
 		&msg.RecallTasks{}, &msg.CreditTask{}, &msg.ProcJoined{}, &msg.ProcLeft{},
 		&msg.Holds{}, &msg.Drops{}, &msg.NamedAs{}, &msg.FreeObjects{},
-		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{},
+		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{}, &msg.Directory{},
 		&msg.Owns{}, &msg.Replica{}, &msg.Numbered{}, &msg.Committed{}, &msg.Awaits{},
 		&msg.Inventory{}, &msg.Rejoin{}, &msg.Submit{}, &msg.Put{}, &msg.Want{},
 		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},

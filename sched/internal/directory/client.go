@@ -1,0 +1,139 @@
+package directory
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	maxRequests = 1 << 12 // of one peer without an answer; further ones fail
+	reportPart  = 512     // names in one message
+)
+
+// client is the part of every peer that asks the leader.
+type client struct {
+	following spell
+	requests  map[uint64]*request
+
+	// unreported has names that came into use while there was no leader. It holds no more than a directory does.
+	unreported map[msg.Key]msg.ReportedName
+}
+
+// spell is one unbroken time in which a leader serves this peer. A leader remembers nothing from one to the next.
+type spell struct {
+	peer   string // empty if there is no leader in reach
+	number uint64
+	link   *link
+}
+
+type request struct {
+	msg.DirectoryRequest
+	waits string // as the leader has said
+}
+
+func (d *Directory) ask(r msg.DirectoryRequest) {
+	failure := validate(&r)
+	if len(d.requests) >= maxRequests {
+		failure = raygo.Fail(raygo.CodeQueueFull,
+			"%d requests of this peer wait for the directory, which is the limit", maxRequests)
+	}
+	if failure != nil {
+		d.step.Emit(&msg.DirectoryAnswer{ID: r.ID, Failure: failure})
+		return
+	}
+	d.requests[r.ID] = &request{DirectoryRequest: r}
+	d.send(d.following.peer, &msg.Directory{Request: &r})
+}
+
+func (d *Directory) answered(a *msg.DirectoryAnswer) {
+	switch r := d.requests[a.ID]; {
+	case r == nil:
+	case a.Waits != "":
+		r.waits = a.Waits
+	default:
+		delete(d.requests, a.ID)
+		d.step.Emit(a)
+	}
+}
+
+// Waits says what a request is waiting for.
+func (d *Directory) Waits(id uint64) string {
+	switch r := d.requests[id]; {
+	case d.following.peer == "":
+		return cmp.Or(d.obstacle, "the directory has no leader yet")
+	case r != nil && r.waits != "":
+		return r.waits
+	}
+	return "the directory's leader, peer " + d.following.peer + ", has not answered"
+}
+
+func (d *Directory) report(r *msg.NameReport) {
+	if d.following.peer == "" {
+		for _, name := range r.Names {
+			switch {
+			case name.Ended && d.unreported[name.Key].Holder == name.Holder:
+				delete(d.unreported, name.Key)
+			case !name.Ended && len(d.unreported) < maxNames:
+				d.unreported[name.Key] = name
+			}
+		}
+		return
+	}
+	for part := range slices.Chunk(r.Names, reportPart) {
+		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Names: part}})
+	}
+	if r.Whole {
+		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Whole: true}})
+	}
+}
+
+// leaderInReach returns the spell of the leader with the highest term.
+func (d *Directory) leaderInReach() (best spell) {
+	var serving []string
+	for peer, l := range d.links {
+		if l.serves != 0 {
+			serving = append(serving, peer)
+		}
+	}
+	slices.Sort(serving)
+	var term uint64
+	if d.leader != nil {
+		best, term = spell{peer: d.self, number: d.leader.spell}, d.voter.log.Term()
+	}
+	for _, peer := range serving {
+		if l := d.links[peer]; l.term > term {
+			best, term = spell{peer, l.serves, l}, l.term
+		}
+	}
+	return best
+}
+
+// follow tells a new leader all that it needs of this peer. The charter is on disk before that, since the
+// report counts as this peer's word that it will help no other founding.
+func (d *Directory) follow() {
+	next := d.leaderInReach()
+	if next == d.following {
+		return
+	}
+	if next.peer == "" || d.charterWrite != 0 {
+		d.following = spell{}
+		return
+	}
+	d.following = next
+	var late msg.NameReport
+	for _, k := range sortedKeys(d.unreported) {
+		late.Names = append(late.Names, d.unreported[k])
+	}
+	clear(d.unreported)
+	d.report(&late)
+	d.step.Emit(&msg.ReportNames{})
+	for _, id := range slices.Sorted(maps.Keys(d.requests)) {
+		r := d.requests[id]
+		r.waits = ""
+		d.send(next.peer, &msg.Directory{Request: &r.DirectoryRequest})
+	}
+}

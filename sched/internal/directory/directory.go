@@ -1,0 +1,314 @@
+package directory
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/raygo/raygo/sched/internal/presence"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Directory is one peer's part in the directory. It does nothing before a msg.DirectoryStart.
+type Directory struct {
+	step      *msg.Step
+	presence  *presence.Table
+	self      string
+	seed      uint64
+	transient bool
+
+	running  bool
+	isClient bool
+	draining bool
+	rand     *rand.Rand // its own, so that the directory changes no decision about tasks
+	dirty    bool       // Something may be due.
+	numbers  uint64     // the last one given to a write, a poll, a round of checks or a spell as the leader
+
+	links map[string]*link // with those that take part
+	inbox []*msg.Directory // from this peer to itself
+
+	charter      msg.Charter
+	charterWrite uint64 // the write that stores it; 0 once that is done
+
+	client
+	founder
+	voter  *voter  // nil without a copy of the log
+	leader *leader // nil unless this peer serves requests
+}
+
+// link is a peer or a client in reach.
+type link struct {
+	isClient, transient, draining bool
+
+	serves, term uint64 // of its last status, if that was of this directory
+}
+
+// New makes a peer's part in the directory.
+func New(cfg msg.Config, step *msg.Step, table *presence.Table) *Directory {
+	return &Directory{
+		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient,
+		links:   map[string]*link{},
+		client:  client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
+		founder: founder{known: map[string]knownPeer{}},
+	}
+}
+
+// Step sees every event of the core, after the presence table has, and does all that is due.
+func (d *Directory) Step(ev msg.Event) {
+	if start, ok := ev.(*msg.DirectoryStart); ok {
+		d.start(start)
+	}
+	if !d.running || !d.handle(ev) && !d.dirty {
+		return
+	}
+	for again := true; again && d.running; again = d.dirty {
+		d.dirty = false
+		inbox := d.inbox
+		d.inbox = nil
+		for _, m := range inbox {
+			d.receive(d.self, m)
+		}
+		if d.voter != nil {
+			d.voter.run()
+		}
+		d.lead()
+		d.follow()
+		d.found()
+	}
+}
+
+func (d *Directory) start(e *msg.DirectoryStart) {
+	d.running, d.dirty, d.isClient, d.rand = true, true, e.Client, rand.New(rand.NewPCG(e.Incarnation, d.seed))
+	d.numbers = uint64(d.rand.Uint32())
+	d.remember(e)
+	if e.Charter != nil {
+		d.charter = *e.Charter
+	}
+	if len(e.Records) > 0 {
+		d.restore(e.Records)
+	}
+}
+
+// handle reports whether an event concerns the directory.
+func (d *Directory) handle(ev msg.Event) bool {
+	switch e := ev.(type) {
+	case *msg.Received:
+		return d.received(e)
+	case *msg.PeerUp:
+		d.peerUp(e)
+	case *msg.Drain:
+		d.draining = true
+	case *msg.Stopping:
+		d.running = false
+	case *msg.DirectoryRequest:
+		d.ask(*e)
+	case *msg.DirectoryCancel:
+		delete(d.requests, e.ID)
+		d.send(d.following.peer, &msg.Directory{Cancel: e.ID})
+	case *msg.NameChecked:
+		d.send(d.following.peer, &msg.Directory{Checked: e})
+	case *msg.NameReport:
+		d.report(e)
+	case *msg.DirectoryWritten:
+		d.written(e.Number)
+	case *msg.DirectoryRecover:
+		d.recover()
+	default:
+		return false
+	}
+	return true
+}
+
+func (d *Directory) received(e *msg.Received) bool {
+	switch m := e.Msg.(type) {
+	case *msg.Directory:
+		if d.links[e.From] != nil {
+			d.receive(e.From, m)
+		}
+	case *msg.Leaving:
+		if l := d.links[e.From]; l != nil {
+			l.draining = true
+			d.peerChanged(e.From)
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+func (d *Directory) receive(from string, m *msg.Directory) {
+	switch {
+	case m.Status != nil:
+		d.hearStatus(from, m.Status)
+	case m.Answer != nil:
+		d.answered(m.Answer)
+	case m.Check != nil:
+		d.step.Emit(m.Check)
+	case m.Lost != nil:
+		d.step.Emit(m.Lost)
+	case m.Waiting != "":
+		d.obstacle = m.Waiting
+	case d.isClient:
+	case m.Log != nil:
+		d.hearLog(from, m.Log)
+	case m.Poll != 0:
+		d.answerPoll(from, m.Poll)
+	case m.Polled != nil:
+		d.polled(from, m.Polled)
+	case m.Wanted:
+		d.wanted = true
+		d.send(from, &msg.Directory{Waiting: d.obstacle})
+	case d.leader != nil:
+		d.leader.receive(from, m)
+	}
+}
+
+// send drops a message to a peer out of reach. Every new link begins with a status, and what was lost is
+// repeated after that.
+func (d *Directory) send(to string, m *msg.Directory) {
+	switch {
+	case to == d.self:
+		d.inbox, d.dirty = append(d.inbox, m), true
+	case d.links[to] != nil:
+		d.step.Emit(&msg.Send{To: to, Msg: m})
+	}
+}
+
+func (d *Directory) reaches(peer string) bool { return peer == d.self || d.links[peer] != nil }
+
+// linkedPeers leaves out the clients.
+func (d *Directory) linkedPeers() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.links)), func(p string) bool { return d.links[p].isClient })
+}
+
+func (d *Directory) nextNumber() uint64 {
+	d.numbers++
+	return d.numbers
+}
+
+// wakeAfter has the directory look again at what is due.
+func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
+
+func (d *Directory) peerUp(e *msg.PeerUp) {
+	if e.Peer == d.self {
+		return
+	}
+	d.meet(e)
+	if !e.Features.Has(msg.FeatureGrace) {
+		return
+	}
+	l := d.links[e.Peer]
+	if l == nil {
+		l = &link{isClient: e.Totals == nil, transient: e.Transient}
+		d.links[e.Peer] = l
+		if d.isFounded() || d.hasPolled {
+			d.sendStatus(e.Peer)
+		}
+	}
+	l.draining = l.draining || e.Draining
+	d.peerChanged(e.Peer)
+}
+
+// PresenceChanged says that a peer has lost its link, is suspect, or is gone.
+func (d *Directory) PresenceChanged(peer string) {
+	if !d.running {
+		return
+	}
+	delete(d.links, peer)
+	d.lose(peer)
+	if d.leader != nil {
+		d.leader.lose(peer)
+	}
+	d.peerChanged(peer)
+}
+
+func (d *Directory) peerChanged(peer string) {
+	d.dirty = true
+	if d.voter != nil {
+		d.voter.log.PeerChanged(peer)
+	}
+}
+
+func (d *Directory) isFounded() bool { return d.charter.Founding.ID != 0 }
+
+func compareFoundings(a, b msg.Founding) int {
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Peers, b.Peers), cmp.Compare(a.ID, b.ID))
+}
+
+// learn keeps a charter if it is newer than this peer's.
+func (d *Directory) learn(c msg.Charter) {
+	order := compareFoundings(c.Founding, d.charter.Founding)
+	if cmp.Or(order, cmp.Compare(c.Term, d.charter.Term), cmp.Compare(c.Change, d.charter.Change)) <= 0 {
+		return
+	}
+	d.charter, d.dirty = c, true
+	if !d.isClient {
+		d.charterWrite = d.write(&msg.DirectoryWrite{Charter: &c})
+	}
+	if order == 0 {
+		return
+	}
+	for _, l := range d.links {
+		l.serves = 0
+	}
+	if d.voter != nil && d.voter.founding != c.Founding.ID {
+		d.giveWay()
+	}
+}
+
+func (d *Directory) write(w *msg.DirectoryWrite) uint64 {
+	w.Number = d.nextNumber()
+	d.step.Emit(w)
+	return w.Number
+}
+
+func (d *Directory) written(number uint64) {
+	switch v := d.voter; {
+	case number == d.charterWrite:
+		d.charterWrite = 0
+	case v != nil && number == v.write:
+		v.log.Written()
+		d.proclaim()
+	}
+}
+
+func (d *Directory) sendStatus(peer string) {
+	status := &msg.DirectoryStatus{Charter: d.charter, Polls: d.poll != nil}
+	if d.leader != nil {
+		status.Serves = d.leader.spell
+	}
+	if !d.isClient {
+		d.send(peer, &msg.Directory{Status: status})
+	}
+}
+
+func (d *Directory) announce() {
+	for _, peer := range slices.Sorted(maps.Keys(d.links)) {
+		d.sendStatus(peer)
+	}
+}
+
+func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
+	d.learn(s.Charter)
+	l := d.links[from]
+	l.serves, l.term = s.Serves, s.Charter.Term
+	if s.Charter.Founding.ID != d.charter.Founding.ID {
+		l.serves = 0
+		d.sendStatus(from)
+	}
+	if d.promised == from && !s.Polls {
+		d.promised = ""
+	}
+}
+
+// View describes this peer's part.
+func (d *Directory) View() msg.DirectoryView {
+	view := msg.DirectoryView{Leader: d.following.peer, Voters: d.charter.Voters, Requests: len(d.requests)}
+	if v := d.voter; v != nil {
+		view.Needed = len(v.Candidates()) > 0
+		view.Names, view.Keys, view.Bytes = v.state.total.names, v.state.total.keys, v.state.total.bytes
+	}
+	return view
+}

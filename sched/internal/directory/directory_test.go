@@ -1,0 +1,282 @@
+package directory
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func (m *machine) put(key, value string) {
+	m.w.t.Helper()
+	if a := m.ask(msg.PutValue, valueKey(key), value); a.Failure != nil {
+		m.w.t.Fatal(a.Failure)
+	}
+}
+
+func (m *machine) reads(key, want string) {
+	m.w.t.Helper()
+	if got := m.ask(msg.GetValue, valueKey(key), "").Value; string(got) != want {
+		m.w.t.Fatalf("%s reads %q under %q, want %q", m.id, got, key, want)
+	}
+}
+
+func (m *machine) waits(long time.Duration, reason string) {
+	m.w.t.Helper()
+	a, why := m.try(msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("free")}, long)
+	if a != nil || !strings.Contains(why, reason) {
+		m.w.t.Fatalf("%s has the answer %v and the reason %q, want none and %q", m.id, a, why, reason)
+	}
+}
+
+// actor gets or creates one within a second.
+func (m *machine) actor(name string) (id raygo.TaskID) {
+	m.w.t.Helper()
+	m.getOrCreate(nameKey(name), func(actor raygo.TaskID, _ bool) { id = actor })
+	m.w.run(time.Second)
+	if id.IsZero() {
+		m.w.t.Fatalf("%s gets no actor %q", m.id, name)
+	}
+	return id
+}
+
+func TestPeersThatAllAskAtOnceFoundOneDirectory(t *testing.T) {
+	w := newWorld(t, 1, 20)
+	got := map[raygo.TaskID]int{}
+	for _, m := range w.machines {
+		m.getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got[actor]++ })
+	}
+	w.run(2 * time.Second)
+	if len(w.foundings) != 1 || got[w.machines[0].actor("a")] != 20 {
+		t.Fatalf("the foundings are %v, and the actors %v", w.foundings, got)
+	}
+}
+
+func TestAPeerThatRestartsAloneFoundsNothing(t *testing.T) {
+	for _, founded := range []bool{false, true} {
+		for i := range 5 {
+			w := newWorld(t, 1, 5)
+			if founded {
+				w.machines[0].put("k", "v")
+			}
+			m := w.machines[i]
+			m.powerOff()
+			w.cut(m)
+			m.start()
+			m.waits(5*time.Minute, "reaches too few")
+		}
+	}
+}
+
+func TestANewcomerWaitsToMeetItsCluster(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	m := w.add()
+	w.cut(m)
+	m.start()
+	m.waits(5*time.Minute, "has not met its cluster")
+	m.do(&msg.DirectoryRecover{})
+	m.put("k", "v")
+}
+
+func TestEitherOfTwoPeersGoesOnWhenTheOtherIsKilled(t *testing.T) {
+	for i := range 2 {
+		w := newWorld(t, 1, 2)
+		dies, stays := w.machines[i], w.machines[1-i]
+		w.machines[0].put("deleted", "1")
+		actor := stays.actor("a")
+		dies.put("k", "1")
+		w.end(msg.PeerDead{Refused: true}, dies)
+		stays.actor("b")
+		stays.reads("k", "1")
+		stays.ask(msg.DeleteValue, valueKey("deleted"), "")
+		dies.start()
+		w.run(time.Minute)
+		dies.reads("deleted", "")
+		if dies.actor("a") != actor {
+			t.Fatal("the actor has lost its name")
+		}
+	}
+}
+
+func TestOfTwoPeersApartOnlyTheLeaderGoesOn(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	follower, leader := w.machines[0], w.machines[1]
+	leader.put("k", "1")
+	w.cut(leader)
+	leader.put("k", "2")
+	follower.waits(5*time.Minute, "raygo recover names")
+	w.cut()
+	follower.reads("k", "2")
+}
+
+func TestALaptopLeadsOnlyWhileItIsAlone(t *testing.T) {
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { growAndShrink(t, newWorld(t, seed, 0)) })
+	}
+}
+
+func growAndShrink(t *testing.T, w *world) {
+	laptop := w.add()
+	laptop.transient = true
+	laptop.start()
+	laptop.put("k", "1")
+	for range 3 {
+		m := w.add()
+		m.start()
+		w.run(5 * time.Second)
+		w.cut(laptop)
+		m.reads("k", "1")
+		w.cut()
+		w.run(5 * time.Second)
+	}
+	if voters := laptop.d.View().Voters; slices.Contains(voters, laptop.id) {
+		t.Fatalf("the voters are %v", voters)
+	}
+	// A scaler takes all idle machines away at once.
+	for _, m := range w.machines[1:] {
+		m.do(&msg.Drain{})
+		for _, o := range w.machines {
+			m.send(o, &msg.Leaving{})
+		}
+	}
+	for _, m := range w.machines[1:] {
+		m.drain()
+	}
+	laptop.reads("k", "1")
+}
+
+func TestNamesOutliveAllVoters(t *testing.T) {
+	w := newWorld(t, 1, 4)
+	w.machines[0].put("k", "1")
+	actor := w.machines[3].actor("a")
+	w.end(msg.PeerDead{Word: msg.ProofProvider}, w.machines[:3]...)
+	fresh := w.add()
+	fresh.start()
+	fresh.reads("k", "")
+	if fresh.actor("a") != actor || w.emptied != 1 {
+		t.Fatalf("the actor has lost its name, or the loss of the values was told %d times", w.emptied)
+	}
+}
+
+func TestVotersThatAreKilledTogetherGetTheGracePeriod(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.machines[0].put("k", "1")
+	w.end(msg.PeerDead{Refused: true}, w.machines[:2]...)
+	w.machines[2].waits(msg.DefaultGrace-time.Second, "until the grace period is over")
+	w.machines[2].reads("k", "1")
+}
+
+func TestNamesFromBeforeTheDirectoryAreKept(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	m := w.machines[2]
+	actor := raygo.NewTaskID(m.job, 1, 1)
+	m.actors[nameKey("a")] = actor
+	if w.machines[0].actor("a") != actor {
+		t.Fatal("the name was given again")
+	}
+}
+
+func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
+	w := newWorld(t, 1, 5)
+	m, silent := w.machines[0], w.machines[4]
+	m.put("k", "1")
+	silent.actor("former")
+	old := silent.actor("free")
+	silent.kill(nameKey("former"))
+	w.run(time.Second)
+	w.cut(silent)
+	m.actor("fresh")
+	m.actor("former")
+	m.waits(msg.DefaultGrace, "no answer from peer p4")
+
+	w.run(msg.DefaultGrace)
+	young := m.actor("free")
+	w.cut()
+	w.run(5 * time.Second)
+	if len(w.lost) != 1 || w.lost[0].Name.Holder != old || silent.actor("free") != young {
+		t.Fatalf("these have lost their names: %v", w.lost)
+	}
+}
+
+func TestAWrongRecoveryLosesOnlyWhatBothSidesChanged(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	most, lone := w.machines[0], w.machines[2]
+	most.put("theirs", "old")
+	w.run(time.Second)
+	w.cut(lone)
+	w.run(10 * time.Second)
+	lone.do(&msg.DirectoryRecover{})
+	lone.put("both", "lone")
+	most.put("both", "most")
+	most.put("theirs", "new")
+	actor := most.actor("a")
+	w.cut()
+	w.run(10 * time.Second)
+	for _, m := range w.machines {
+		m.reads("both", "lone")
+		m.reads("theirs", "new")
+		if m.actor("a") != actor {
+			t.Fatal("the actor has lost its name")
+		}
+	}
+}
+
+func TestAFullUserLeavesRoomForOthers(t *testing.T) {
+	m := newWorld(t, 1, 1).machines[0]
+	large := strings.Repeat("x", msg.MaxDirectoryValue)
+	if f := m.ask(msg.PutValue, valueKey("k"), large+"x").Failure; f == nil || f.Code != raygo.CodeRefused {
+		t.Fatalf("too large a value: %v", f)
+	}
+	for i := range maxBytes/userShare/len(large) - 1 {
+		m.put(fmt.Sprint("k", i), large)
+	}
+	if f := m.ask(msg.PutValue, valueKey("last"), large).Failure; f == nil || f.Code != raygo.CodeQueueFull {
+		t.Fatalf("one value too many: %v", f)
+	}
+	bobs := msg.Key{Kind: msg.ValueKey, User: "bob", Name: "k0"}
+	if a := m.ask(msg.PutValue, bobs, large); a.Failure != nil || a.Count != 0 {
+		t.Fatalf("another user gets %+v", a)
+	}
+	if n := m.ask(msg.DeletePrefix, valueKey("k"), "").Count; n != 7 {
+		t.Fatalf("%d keys were deleted", n)
+	}
+	m.put("last", large)
+}
+
+// someEntries has one entry of each kind.
+func someEntries() entries {
+	return entries{}.
+		founding(msg.Founding{Generation: 2, Peers: 3, ID: 5, Inherits: []msg.Fence{{Founding: 7, Number: 8}}}, 8).
+		number(ratifyEntry).
+		claim(nameKey("a"), claim{job: raygo.JobID{1}, fence: 9, claimants: []string{"p"}, peers: []string{"q"}}).
+		value(valueKey("k"), value{[]byte("v"), msg.Fence{Founding: 5, Number: 10}}).
+		delete(valueKey("x")).
+		receipt(requestID{"p", 11}, 1)
+}
+
+func TestEntriesKeepTheirBytes(t *testing.T) {
+	const version1 = "0108020305010708" + "02" + "030003616e6e0473686f70016108010000000000000009010170010171" +
+		"040203616e6e00016b0176050a" + "050203616e6e000178" + "0601700b01"
+	if got := hex.EncodeToString(someEntries()); got != version1 {
+		t.Fatalf("the entries are %s", got)
+	}
+}
+
+func FuzzEntries(f *testing.F) {
+	f.Add([]byte(someEntries()))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		s, again := newState(), newState()
+		if s.apply(b) != nil {
+			return
+		}
+		if err := again.apply(s.snapshot()); err != nil || !bytes.Equal(s.snapshot(), again.snapshot()) {
+			t.Fatalf("a snapshot leads to another state: %v", err)
+		}
+	})
+}

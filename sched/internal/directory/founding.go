@@ -1,0 +1,401 @@
+package directory
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raygo/raygo/sched/internal/presence"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	firstPollPause = 20 * time.Millisecond
+	longPollPause  = time.Second
+
+	// electionTime is how long voters that look able to elect a leader are left to do so.
+	electionTime = 10 * time.Second
+
+	maxInherits = 16 // earlier foundings that a charter names; a copy of a still older one hands over all its values
+
+	recoverAdvice = "if the missing peers are gone for good, run 'raygo recover names'"
+)
+
+// founder is the part of a peer that agrees with the others on founding.
+type founder struct {
+	known       map[string]knownPeer // the other peers that could found, or could have; at most presence.MaxRows
+	incarnation uint64
+	mustMeet    bool // This peer was told of others, and has met none.
+
+	promised   string // the peer whose poll this one has agreed to
+	generation uint64 // see msg.PollAnswer
+
+	poll      *poll // of this peer
+	hasPolled bool
+	wanted    bool // Another peer has asked for a poll.
+	pollAt    time.Time
+	pause     time.Duration
+	electing  time.Time // since when every poll has found voters that could elect
+	obstacle  string    // why the last poll has founded nothing
+}
+
+type knownPeer struct {
+	incarnation uint64 // 0 if it has not been met in this run
+	transient   bool
+}
+
+type poll struct {
+	number  uint64
+	answers map[string]*msg.PollAnswer // nil for a peer that has yet to answer
+	won     bool                       // The new log is on its way to disk.
+}
+
+func (d *Directory) remember(e *msg.DirectoryStart) {
+	d.incarnation, d.mustMeet = e.Incarnation, e.MeetWait != 0
+	for _, peer := range e.Remembered {
+		d.known[peer] = knownPeer{}
+		d.presence.Watch(peer)
+	}
+	if e.MeetWait > 0 {
+		d.step.After(e.MeetWait, func() { d.mustMeet = false })
+	}
+}
+
+func (d *Directory) meet(e *msg.PeerUp) {
+	delete(d.known, e.Peer)
+	if e.Totals == nil {
+		return
+	}
+	d.mustMeet = false
+	if len(d.known) < presence.MaxRows {
+		d.known[e.Peer] = knownPeer{e.Incarnation, e.Transient}
+	}
+}
+
+// lose takes note of a peer without a link. Only a majority forgets one that has merely been silent.
+func (d *Directory) lose(peer string) {
+	if d.poll != nil {
+		delete(d.poll.answers, peer)
+	}
+	p := d.presence.Get(peer)
+	if !p.Gone() {
+		return
+	}
+	if d.promised == peer {
+		d.promised, d.generation = "", max(d.generation, d.charter.Founding.Generation)+1
+	}
+	if p.Proof > msg.ProofGrace || d.isMajority(d.isAlive) {
+		delete(d.known, peer)
+	}
+}
+
+func (d *Directory) isAlive(peer string) bool { return d.presence.Get(peer).Alive() }
+
+// isMajority reports whether this peer and those that are with it are most of the known ones. Transient peers
+// count only where there are no others. Of two halves, the majority has the peer that has run longest.
+func (d *Directory) isMajority(isWith func(peer string) bool) bool {
+	all := maps.Clone(d.known)
+	all[d.self] = knownPeer{d.incarnation, d.transient}
+	peers := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
+		return cmp.Or(cmp.Compare(all[a].incarnation, all[b].incarnation), cmp.Compare(a, b))
+	})
+	staying := slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return all[p].transient })
+	if len(staying) > 0 {
+		peers = staying
+	}
+	with := slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return p != d.self && !isWith(p) })
+	return 2*len(with) > len(peers) || 2*len(with) == len(peers) && with[0] == peers[0]
+}
+
+// Missing lists the peers out of reach that the directory may be waiting for.
+func (d *Directory) Missing() []string {
+	peers := union(slices.Sorted(maps.Keys(d.known)), d.keepers())
+	return slices.DeleteFunc(peers, func(p string) bool {
+		return p == d.self || d.isAlive(p) || d.presence.Get(p).GoneForGood()
+	})
+}
+
+func (d *Directory) recover() {
+	d.mustMeet, d.pollAt = false, time.Time{}
+	for _, peer := range d.Missing() {
+		d.presence.Dead(&msg.PeerDead{Peer: peer, Reason: "a person has given it up", Word: msg.ProofPerson})
+	}
+}
+
+// keepers are the peers that may have a copy of the log, as far as this one knows.
+func (d *Directory) keepers() []string {
+	if d.voter == nil {
+		return d.charter.Voters
+	}
+	return union(d.charter.Voters, d.voter.members())
+}
+
+// objection says why this peer agrees to no founding now, or is empty.
+func (d *Directory) objection() string {
+	leader := d.leaderInReach().peer
+	switch {
+	case leader != "":
+		return fmt.Sprintf("the directory's leader, peer %s, is out of reach", leader)
+	case d.mustMeet:
+		return fmt.Sprintf("peer %s has not met its cluster yet; %s there", d.self, recoverAdvice)
+	case !d.isMajority(d.isAlive):
+		return fmt.Sprintf("peer %s reaches too few of the cluster: it misses %s; %s there",
+			d.self, some(d.Missing()), recoverAdvice)
+	}
+	// A peer that was met would have asked for a directory if it had names. So only one that was never met, or
+	// one that an earlier directory has served, can have names that the new one would lack.
+	for _, peer := range slices.Sorted(maps.Keys(d.known)) {
+		mayHaveNames := d.known[peer].incarnation == 0 || d.isFounded() && !d.known[peer].transient
+		if mayHaveNames && d.presence.Watch(peer).State == msg.Silent {
+			return fmt.Sprintf("peer %s is silent, and is waited for until the grace period ends", peer)
+		}
+	}
+	return ""
+}
+
+func (d *Directory) answerPoll(from string, number uint64) {
+	a := &msg.PollAnswer{Poll: number, Charter: d.charter, Objection: d.objection(), Generation: d.generation}
+	switch {
+	case a.Objection != "":
+	case d.promised != "" && d.promised != from:
+		a.Rival = d.promised
+	default:
+		d.promised = from
+	}
+	if v := d.voter; v != nil && v.isWhole() {
+		a.Term, a.Index = v.log.Position()
+		a.Members = v.members()
+	}
+	for _, peer := range d.keepers() {
+		if p := d.presence.Get(peer); p.Proof > msg.ProofGrace {
+			a.Ended = append(a.Ended, msg.EndedPeer{Peer: peer, Proof: p.Proof, For: d.step.Now.Sub(p.Since)})
+		}
+	}
+	d.send(from, &msg.Directory{Polled: a})
+}
+
+// found polls the peers every so often while this one needs the directory and has no leader.
+func (d *Directory) found() {
+	switch {
+	case d.poll != nil && d.poll.won:
+	case d.leaderInReach().peer != "":
+		d.endPoll("")
+		d.wanted, d.pause, d.pollAt, d.electing = false, 0, time.Time{}, time.Time{}
+	case d.poll != nil:
+		d.continuePoll()
+	case !d.needsLeader() || d.step.Now.Before(d.pollAt):
+	case d.isClient:
+		d.delegate()
+	case d.promised != "":
+		d.obstacle = foundingAt(d.promised)
+	case d.objection() != "":
+		d.wanted, d.obstacle = false, d.objection()
+		d.pollLater()
+	default:
+		d.poll = &poll{number: d.nextNumber(), answers: map[string]*msg.PollAnswer{}}
+		d.wanted, d.hasPolled, d.promised = false, true, d.self
+		d.continuePoll()
+	}
+}
+
+// needsLeader reports whether this peer has a reason to poll. The end of the other voters is one, since its copy
+// and the proof might be lost before anybody asks. A refusal is too weak a proof for that, except in a pair.
+func (d *Directory) needsLeader() bool {
+	hasOldNames := len(d.unreported) > 0 && !d.isFounded()
+	if len(d.requests) > 0 || d.wanted || hasOldNames {
+		return true
+	}
+	least := msg.ProofGoodbye
+	switch {
+	case d.voter == nil:
+		least = msg.ProofPerson
+	case len(d.charter.Voters) <= 2:
+		least = msg.ProofRefusal
+	}
+	missing := slices.DeleteFunc(slices.Clone(d.charter.Voters), d.reaches)
+	return len(missing) > 0 && !slices.ContainsFunc(missing, func(p string) bool { return d.presence.Get(p).Proof < least })
+}
+
+func foundingAt(peer string) string {
+	return fmt.Sprintf("peer %s has begun to found the directory", peer)
+}
+
+// delegate asks a peer to poll in a client's place.
+func (d *Directory) delegate() {
+	d.pollLater()
+	peers := d.linkedPeers()
+	if len(peers) == 0 {
+		d.obstacle = "no peer is in reach whose release has a directory"
+		return
+	}
+	d.send(peers[d.rand.IntN(len(peers))], &msg.Directory{Wanted: true})
+}
+
+func (d *Directory) pollLater() {
+	d.pause = min(max(2*d.pause, firstPollPause), longPollPause)
+	wait := d.pause/2 + time.Duration(d.rand.Int64N(int64(d.pause)))
+	d.pollAt = d.step.Now.Add(wait)
+	d.wakeAfter(wait)
+}
+
+// endPoll gives the promises back.
+func (d *Directory) endPoll(obstacle string) {
+	d.obstacle = obstacle
+	if d.poll != nil {
+		d.poll, d.promised, d.dirty = nil, "", true
+		d.announce()
+		d.pollLater()
+	}
+}
+
+// continuePoll asks the peers that have not been asked, and concludes when all have agreed.
+func (d *Directory) continuePoll() {
+	complete := true
+	for _, peer := range append(d.linkedPeers(), d.self) {
+		answer, asked := d.poll.answers[peer]
+		if !asked {
+			d.poll.answers[peer] = nil
+			d.send(peer, &msg.Directory{Poll: d.poll.number})
+		}
+		complete = complete && answer != nil
+	}
+	if complete {
+		d.conclude()
+	}
+}
+
+// polled takes an answer. Of two rivals the one with the lower ID keeps its promises and asks again, so that
+// one of them gets them all.
+func (d *Directory) polled(from string, a *msg.PollAnswer) {
+	d.learn(a.Charter)
+	switch p := d.poll; {
+	case p == nil || p.won || p.number != a.Poll:
+	case a.Objection != "":
+		d.electing = time.Time{}
+		d.endPoll(a.Objection)
+	case a.Rival == "":
+		p.answers[from] = a
+	case a.Rival < d.self || !d.reaches(a.Rival):
+		d.endPoll(foundingAt(a.Rival))
+	default:
+		d.step.After(firstPollPause, func() {
+			delete(p.answers, from)
+			d.dirty = true
+		})
+	}
+}
+
+// findings is what all answers to a poll come to.
+type findings struct {
+	generation uint64   // the highest that there may be
+	best       string   // the peer with the longest copy of the log; empty if none has one
+	copies     int      // at peers that the charter names as voters
+	missing    []string // peers that may have a copy, and have not answered
+	ended      map[string]msg.EndedPeer
+}
+
+func (d *Directory) tally() findings {
+	f := findings{generation: d.charter.Founding.Generation, ended: map[string]msg.EndedPeer{}}
+	best := &msg.PollAnswer{}
+	for _, peer := range slices.Sorted(maps.Keys(d.poll.answers)) {
+		a := d.poll.answers[peer]
+		f.generation = max(f.generation, a.Generation)
+		for _, e := range a.Ended {
+			if e.Proof > f.ended[e.Peer].Proof {
+				f.ended[e.Peer] = e
+			}
+		}
+		if a.Index == 0 || a.Charter.Founding.ID != d.charter.Founding.ID {
+			continue
+		}
+		if slices.Contains(d.charter.Voters, peer) {
+			f.copies++
+		}
+		if cmp.Or(cmp.Compare(a.Term, best.Term), cmp.Compare(a.Index, best.Index)) > 0 {
+			f.best, best = peer, a
+		}
+	}
+	f.missing = slices.DeleteFunc(union(d.charter.Voters, best.Members), func(p string) bool {
+		return p == d.self || d.isAlive(p)
+	})
+	return f
+}
+
+// conclude acts on a poll to which all linked peers have agreed.
+func (d *Directory) conclude() {
+	f := d.tally()
+	obstacle := cmp.Or(d.objection(), d.waitsForVoters(&f))
+	canElect := obstacle == "" && 2*f.copies > len(d.charter.Voters)
+	switch {
+	case !canElect:
+		d.electing = time.Time{}
+	case d.electing.IsZero():
+		d.electing = d.step.Now
+	}
+	switch {
+	case obstacle != "":
+		d.endPoll(obstacle)
+	case canElect && d.step.Now.Sub(d.electing) < electionTime:
+		d.endPoll("the directory's voters are electing a leader")
+	case f.best != "" && f.best != d.self:
+		d.endPoll(foundingAt(f.best))
+		d.send(f.best, &msg.Directory{Wanted: true})
+	default:
+		d.poll.won = true
+		d.step.Emit(&msg.DirectoryFounded{Without: f.missing, Emptied: d.isFounded() && f.best == ""})
+		d.begin(msg.Founding{
+			Generation: f.generation + 1, Peers: uint64(len(d.poll.answers)), ID: d.rand.Uint64() | 1,
+		})
+	}
+}
+
+// waitsForVoters says why the directory cannot go on without the missing voters, or is empty. If they are a
+// majority they may have changes that no other has, so they get the grace period to start again.
+func (d *Directory) waitsForVoters(f *findings) string {
+	areMajority := 2*f.copies < len(d.charter.Voters)
+	for _, peer := range f.missing {
+		switch e := f.ended[peer]; {
+		case e.Proof == msg.NoProof:
+			return fmt.Sprintf("the directory waits for its voters, of which it misses %s; %s",
+				some(f.missing), recoverAdvice)
+		case e.Proof < msg.ProofPerson && areMajority && e.For < d.step.Grace:
+			return fmt.Sprintf("most of the directory's voters have ended, and it waits for %s "+
+				"until the grace period is over; %s", some(f.missing), recoverAdvice)
+		}
+	}
+	return ""
+}
+
+// proclaim ends a founding once its log is on disk. Other peers then drop their copies of the last one.
+func (d *Directory) proclaim() {
+	if d.poll != nil && d.poll.won {
+		d.learn(msg.Charter{Founding: d.voter.state.founding, Voters: []string{d.self}})
+		d.endPoll("")
+	}
+}
+
+// union returns a new list of the peers in a, and then those that only b has.
+func union(a, b []string) []string {
+	all := slices.Clone(a)
+	for _, peer := range b {
+		if !slices.Contains(all, peer) {
+			all = append(all, peer)
+		}
+	}
+	return all
+}
+
+// some names peers in a message.
+func some(peers []string) string {
+	const most = 3
+	switch {
+	case len(peers) == 1:
+		return "peer " + peers[0]
+	case len(peers) > most:
+		return fmt.Sprintf("peers %s and %d more", strings.Join(peers[:most], ", "), len(peers)-most)
+	}
+	return "peers " + strings.Join(peers, ", ")
+}

@@ -1,0 +1,229 @@
+package directory
+
+import (
+	"flag"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+var (
+	seeds     = flag.Uint64("seeds", 40, "how many seeds TestLaws tries with each kind of fault")
+	firstSeed = flag.Uint64("first", 0, "the first of them")
+)
+
+// faults is one kind of trouble. None gives a false proof of a peer's end.
+type faults struct {
+	name    string
+	givesUp bool // A peer may be given up while it runs.
+	once    func(w *world)
+}
+
+func (w *world) someOf(machines []*machine) (chosen []*machine) {
+	for _, m := range machines {
+		if w.rand.IntN(3) == 0 {
+			chosen = append(chosen, m)
+		}
+	}
+	return chosen
+}
+
+func (w *world) oneOf(machines []*machine) *machine { return machines[w.rand.IntN(len(machines))] }
+
+// aWhile is as likely to end inside an exchange of messages as long after it.
+func (w *world) aWhile(most time.Duration) time.Duration { return w.upTo(most >> (4 * w.rand.IntN(4))) }
+
+var allFaults = []faults{
+	{name: "short silences", once: func(w *world) {
+		for range 2 {
+			w.cut(w.someOf(w.machines)...)
+			w.run(w.aWhile(msg.DefaultGrace / 2))
+		}
+		w.cut()
+		w.run(time.Second)
+	}},
+	{name: "partitions and power cuts", givesUp: true, once: func(w *world) {
+		if w.rand.IntN(2) == 0 {
+			w.cut(w.someOf(w.machines)...)
+			w.run(w.aWhile(3 * msg.DefaultGrace))
+		}
+		off := w.someOf(w.machines)
+		for _, m := range off {
+			m.powerOff()
+		}
+		w.run(w.aWhile(3 * msg.DefaultGrace))
+		for _, m := range off {
+			m.start()
+		}
+	}},
+	{name: "machines come and go", once: func(w *world) {
+		w.run(5 * time.Second)
+		switch m, dice := w.oneOf(w.running()), w.rand.IntN(5); {
+		case dice < 2 || len(w.running()) == 1:
+			fresh := w.add()
+			fresh.transient = w.rand.IntN(4) == 0
+			fresh.start()
+		case dice == 2:
+			m.drain()
+		case dice == 3:
+			w.end(msg.PeerDead{Word: msg.ProofProvider}, m)
+		default:
+			w.end(msg.PeerDead{Refused: true}, m)
+			w.run(w.aWhile(msg.DefaultGrace))
+			m.start()
+		}
+	}},
+}
+
+// TestLaws holds the directory to these laws, while programs at all peers use it under faults:
+//
+//  1. One directory is founded. Any later generation inherits from it.
+//  2. No two living actors have one name, unless the first one's peer was given up. Then the one with the
+//     earlier claim ends.
+//  3. A read sees every change that was answered before it began, and a change takes effect once.
+//  4. When the faults stop, every request is answered, the voters are as many as can be, and all comes to rest.
+func TestLaws(t *testing.T) {
+	for _, f := range allFaults {
+		for i := range *seeds {
+			t.Run(fmt.Sprint(f.name, "/", *firstSeed+i), func(t *testing.T) { tryLaws(t, *firstSeed+i, f) })
+		}
+	}
+}
+
+func TestASeedGivesTheSameRunTwice(t *testing.T) {
+	for _, f := range allFaults {
+		if a, b := tryLaws(t, 4, f), tryLaws(t, 4, f); a.rand.Uint64() != b.rand.Uint64() {
+			t.Errorf("two runs with %s differ", f.name)
+		}
+	}
+}
+
+// programs use the directory, and check each answer.
+type programs struct {
+	*world
+	faults
+	stopped  bool
+	keys     []msg.Key // Each belongs to one process, which counts upwards in it.
+	answered map[msg.Key]int
+	putting  map[msg.Key]bool
+}
+
+var contested = []msg.Key{nameKey("a"), nameKey("b"), nameKey("c")}
+
+func tryLaws(t *testing.T, seed uint64, f faults) *world {
+	w := newWorld(t, seed, 1+int(seed%6))
+	p := &programs{world: w, faults: f, answered: map[msg.Key]int{}, putting: map[msg.Key]bool{}}
+	w.clock.After(w.aWhile(time.Minute), p.act)
+	for range 12 {
+		w.run(w.aWhile(20 * time.Second))
+		f.once(w)
+	}
+	w.cut()
+	w.run(time.Minute)
+	p.stopped = true
+	w.run(3 * time.Minute)
+	p.checkEnd()
+	return w
+}
+
+func (p *programs) act() {
+	if p.stopped {
+		return
+	}
+	p.clock.After(p.aWhile(10*time.Second), p.act)
+	for _, m := range p.someOf(p.running()) {
+		switch name := contested[p.rand.IntN(len(contested))]; p.rand.IntN(5) {
+		case 0:
+			m.getOrCreate(name, func(_ raygo.TaskID, created bool) {
+				if created && len(p.holders(name)) > 1 && !p.givesUp {
+					p.t.Fatalf("%s has made a second actor %q", m.id, name.Name)
+				}
+			})
+		case 1:
+			m.kill(name)
+		case 2:
+			p.count(m)
+		case 3:
+			p.read(m)
+		case 4:
+			add := msg.DirectoryRequest{Op: msg.AddValue, Key: valueKey(fmt.Sprint("new ", p.number()))}
+			m.do(m.request(add, func(a *msg.DirectoryAnswer) {
+				if a.Count != 0 {
+					p.t.Fatalf("%s has added a key twice", m.id)
+				}
+			}))
+		}
+	}
+}
+
+func (p *programs) count(m *machine) {
+	k := valueKey(m.job.String())
+	if p.putting[k] {
+		return
+	}
+	p.keys, p.putting[k] = append(p.keys, k), true
+	put := msg.DirectoryRequest{Op: msg.PutValue, Key: k, Value: fmt.Append(nil, p.answered[k]+1)}
+	m.do(m.request(put, func(*msg.DirectoryAnswer) {
+		p.answered[k]++
+		p.putting[k] = false
+	}))
+}
+
+func (p *programs) read(m *machine) {
+	if len(p.keys) == 0 {
+		return
+	}
+	k := p.keys[p.rand.IntN(len(p.keys))]
+	least := p.answered[k]
+	m.do(m.request(msg.DirectoryRequest{Op: msg.GetValue, Key: k}, func(a *msg.DirectoryAnswer) {
+		if got, _ := strconv.Atoi(string(a.Value)); got < least {
+			p.t.Fatalf("%s reads %d after %d was answered", m.id, got, least)
+		}
+	}))
+}
+
+func (p *programs) checkEnd() {
+	for _, m := range p.running() {
+		for id := range m.waiting {
+			p.t.Fatalf("%s still waits: %s", m.id, m.d.Waits(id))
+		}
+		m.ask(msg.GetValue, valueKey("any"), "")
+	}
+	p.run(time.Minute)
+	first := 0
+	for _, f := range p.foundings {
+		if len(f.Inherits) == 0 {
+			first++
+		}
+	}
+	if first != 1 {
+		p.t.Errorf("the foundings are %v", p.foundings)
+	}
+	for _, lost := range p.lost {
+		if !p.givesUp {
+			p.t.Errorf("an actor has lost its name: %v", lost)
+		}
+		if p.fences[lost.Name.Holder] >= lost.Fence {
+			p.t.Errorf("claim %d has lost to claim %d", p.fences[lost.Name.Holder], lost.Fence)
+		}
+	}
+	for _, k := range contested {
+		holders, found := p.holders(k), p.running()[0].ask(msg.FindName, k, "").Holder
+		if len(holders) > 1 || (found == nil) != (len(holders) == 0) {
+			p.t.Errorf("%d actors have the name %q, and a lookup finds %v", len(holders), k.Name, found)
+		}
+	}
+	p.run(time.Minute)
+	for _, m := range p.running() {
+		if voters := m.d.View().Voters; len(voters) != min(wantedVoters, len(p.running())) {
+			p.t.Errorf("of %d peers, %s knows the voters %v", len(p.running()), m.id, voters)
+		}
+	}
+	if p.clock.Timers() > 0 {
+		p.t.Error("the directory does not come to rest")
+	}
+}

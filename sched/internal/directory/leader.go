@@ -1,0 +1,194 @@
+package directory
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// leader serves requests for one spell. It changes the state at once, and answers when that is committed.
+type leader struct {
+	*voter
+	spell uint64
+
+	open     map[string]map[uint64]*waiter // the requests of each peer that have no answer yet
+	reported map[string]bool               // the peers that have reported all their names
+	early    []*waiter                     // They wait for those reports.
+	checks   map[msg.Key]*check
+	sweepAt  int // With so many names, all are checked.
+}
+
+// waiter is a request, or a reported name that another job has.
+type waiter struct {
+	from string
+	*msg.DirectoryRequest
+	reported *msg.ReportedName
+	told     string // what it waits for
+}
+
+// lead begins and ends this peer's spells as the leader. A peer that has agreed to a founding serves nothing
+// meanwhile, since the new directory would lack it.
+func (d *Directory) lead() {
+	v := d.voter
+	if v != nil && v.log.Term() != 0 && v.founding == d.charter.Founding.ID {
+		d.nameVoters()
+	}
+	if v == nil || !v.log.CanCommit() || d.promised != "" {
+		d.resign()
+		return
+	}
+	if d.leader == nil {
+		d.leader = &leader{
+			voter: v, spell: d.nextNumber(), open: map[string]map[uint64]*waiter{}, reported: map[string]bool{},
+			checks: map[msg.Key]*check{},
+		}
+		d.announce()
+		d.leader.checkAll() // Peers may have gone while there was no leader.
+	}
+	d.leader.serveEarly()
+}
+
+// nameVoters keeps the charter up to date.
+func (d *Directory) nameVoters() {
+	var voters []string
+	for _, m := range d.voter.log.Members() {
+		if m.Voter {
+			voters = append(voters, m.Peer)
+		}
+	}
+	term := d.voter.log.Term()
+	if term > d.charter.Term || term == d.charter.Term && !slices.Equal(voters, d.charter.Voters) {
+		d.learn(msg.Charter{Founding: d.charter.Founding, Term: term, Change: d.charter.Change + 1, Voters: voters})
+		d.announce()
+	}
+}
+
+func (d *Directory) resign() {
+	if d.leader != nil {
+		d.leader, d.dirty = nil, true
+		d.announce()
+	}
+}
+
+func (l *leader) receive(from string, m *msg.Directory) {
+	switch {
+	case m.Request != nil:
+		l.accept(&waiter{from: from, DirectoryRequest: m.Request})
+	case m.Checked != nil:
+		l.checked(from, m.Checked)
+	case m.Report != nil:
+		l.takeReport(from, m.Report)
+	default:
+		delete(l.open[from], m.Cancel)
+	}
+}
+
+// lose forgets what a peer has asked and reported on a link that has ended.
+func (l *leader) lose(peer string) {
+	delete(l.open, peer)
+	delete(l.reported, peer)
+	l.checkNamesAt(peer)
+}
+
+func (l *leader) accept(w *waiter) {
+	if l.open[w.from] == nil {
+		l.open[w.from] = map[uint64]*waiter{}
+	}
+	l.open[w.from][w.ID] = w
+	failure := validate(w.DirectoryRequest)
+	if len(l.open[w.from]) > maxRequests {
+		failure = raygo.Fail(raygo.CodeQueueFull, "%d requests of peer %s wait for the directory, which is the limit",
+			maxRequests, w.from)
+	}
+	if failure != nil {
+		l.answer(w, &msg.DirectoryAnswer{Failure: failure})
+		return
+	}
+	l.serve(w)
+}
+
+// isAbandoned reports whether nobody waits for the answer to a request any more.
+func (l *leader) isAbandoned(w *waiter) bool { return w.reported == nil && l.open[w.from][w.ID] != w }
+
+func (l *leader) serve(w *waiter) {
+	switch {
+	case l.isAbandoned(w):
+	case w.reported != nil:
+		l.register(w)
+	case !l.state.ratified:
+		l.postpone(w, "the directory is new, and waits until most peers have heard of it; "+recoverAdvice)
+	case w.Key.Kind == msg.ValueKey:
+		l.answer(w, l.serveValue(w))
+	default:
+		l.serveName(w)
+	}
+}
+
+func (l *leader) postpone(w *waiter, why string) {
+	l.early = append(l.early, w)
+	l.explain(w, why)
+}
+
+func (l *leader) serveEarly() {
+	// A linked peer of an older release stores no charter, and founds nothing either.
+	knows := func(peer string) bool { return l.reported[peer] || l.d.isAlive(peer) && l.d.links[peer] == nil }
+	if !l.state.ratified && l.d.isMajority(knows) {
+		l.change(entries{}.number(ratifyEntry))
+	}
+	early := l.early
+	l.early = nil
+	for _, w := range early {
+		l.serve(w)
+	}
+}
+
+// change applies entries to the state, and adds them to the log.
+func (l *leader) change(b entries) {
+	if err := l.state.apply(b); err != nil {
+		panic(err) // This package has just encoded them.
+	}
+	l.log.Batch, l.d.dirty = append(l.log.Batch, b...), true
+}
+
+// sendCommitted sends a message once all changes so far are committed. That also proves that there was no
+// newer leader.
+func (l *leader) sendCommitted(to string, m *msg.Directory) {
+	l.d.dirty = true
+	l.log.Hold(func() {
+		if l.d.leader == l {
+			l.d.send(to, m)
+		}
+	})
+}
+
+func (l *leader) answer(w *waiter, a *msg.DirectoryAnswer) {
+	a.ID = w.ID
+	delete(l.open[w.from], w.ID)
+	l.sendCommitted(w.from, &msg.Directory{Answer: a})
+}
+
+func (l *leader) explain(w *waiter, why string) {
+	if w.reported == nil && w.told != why {
+		w.told = why
+		l.d.send(w.from, &msg.Directory{Answer: &msg.DirectoryAnswer{ID: w.ID, Waits: why}})
+	}
+}
+
+// validate says what is wrong with a request, or is nil.
+func validate(r *msg.DirectoryRequest) *raygo.Failure {
+	isAboutValues := r.Op >= msg.GetValue
+	switch {
+	case r.Op < msg.FindName || r.Op > msg.ListKeys || isAboutValues != (r.Key.Kind == msg.ValueKey):
+		return raygo.Fail(raygo.CodeRefused, "the directory has no operation %d for keys of kind %d", r.Op, r.Key.Kind)
+	case !fits(r.Key):
+		return raygo.Fail(raygo.CodeRefused, "a key and a namespace may have %d bytes each, and these have %d and %d",
+			maxKey, len(r.Key.Name), len(r.Key.Namespace))
+	case len(r.Value) > msg.MaxDirectoryValue:
+		return raygo.Fail(raygo.CodeRefused, "the value of key %q has %d bytes, and the directory takes %d MiB: "+
+			"keep larger data in an object or a file", r.Key.Name, len(r.Value), msg.MaxDirectoryValue>>20)
+	}
+	return nil
+}
+
+func fits(k msg.Key) bool { return max(len(k.User), len(k.Namespace), len(k.Name)) <= maxKey }

@@ -1,0 +1,105 @@
+package directory
+
+import (
+	"slices"
+	"strings"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// The bounds of the directory. A request that would pass one fails. One user may have a quarter of the first three.
+const (
+	maxNames  = 1 << 18
+	maxKeys   = 1 << 16
+	maxBytes  = 128 << 20 // of keys and values
+	userShare = 4
+
+	maxKey  = 2 << 10 // bytes of a key, and of a namespace
+	maxList = 4 << 20 // bytes of the keys in one answer
+)
+
+// roomFor says which bound a user would pass with more, or is nil.
+func (s *state) roomFor(user string, more usage) *raygo.Failure {
+	within := func(u usage, share int) bool {
+		return u.names <= maxNames/share && u.keys <= maxKeys/share && u.bytes <= maxBytes/share
+	}
+	full := func(whom string, u usage, share int) *raygo.Failure {
+		return raygo.Fail(raygo.CodeQueueFull, "the directory is full for %s, with %d of %d names, %d of %d keys "+
+			"and %d of %d bytes: delete keys, or end named actors",
+			whom, u.names, maxNames/share, u.keys, maxKeys/share, u.bytes, maxBytes/share)
+	}
+	switch {
+	case !within(s.used[user].plus(more), userShare):
+		return full("this user", s.used[user], userShare)
+	case !within(s.total.plus(more), 1):
+		return full("all users", s.total, 1)
+	}
+	return nil
+}
+
+// keysWithPrefix lists the keys of one user and namespace whose names begin with that of a key.
+func (s *state) keysWithPrefix(prefix msg.Key) (keys []msg.Key) {
+	for k := range s.values {
+		if k.User == prefix.User && k.Namespace == prefix.Namespace && strings.HasPrefix(k.Name, prefix.Name) {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, compareKeys)
+	return keys
+}
+
+func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
+	s, id := l.state, requestID{w.from, w.ID}
+	if count, done := s.receipts[id]; done {
+		return &msg.DirectoryAnswer{Count: count}
+	}
+	a := &msg.DirectoryAnswer{}
+	old, exists := s.values[w.Key]
+	if exists {
+		a.Count = 1
+	}
+	var b entries
+	switch {
+	case w.Op == msg.GetValue:
+		a.Value = old.data
+		return a
+	case w.Op == msg.HasValue:
+		return a
+	case w.Op == msg.ListKeys:
+		return listOf(s.keysWithPrefix(w.Key))
+	case w.Op == msg.DeleteValue:
+		b = b.delete(w.Key)
+	case w.Op == msg.DeletePrefix:
+		keys := s.keysWithPrefix(w.Key)
+		for _, k := range keys {
+			b = b.delete(k)
+		}
+		a.Count = len(keys)
+	case exists && w.Op == msg.AddValue:
+	case exists && w.Op == msg.AdoptValue && old.fence.Founding == l.founding:
+	default:
+		more := usage{keys: 1, bytes: sizeOf(w.Key, w.Value)}
+		if exists {
+			more = usage{bytes: len(w.Value) - len(old.data)}
+		}
+		if failure := s.roomFor(w.Key.User, more); failure != nil {
+			return &msg.DirectoryAnswer{Failure: failure}
+		}
+		b = b.value(w.Key, value{w.Value, msg.Fence{Founding: l.founding, Number: s.fence + 1}})
+	}
+	l.change(b.receipt(id, a.Count))
+	return a
+}
+
+func listOf(keys []msg.Key) *msg.DirectoryAnswer {
+	a, size := &msg.DirectoryAnswer{Count: len(keys)}, 0
+	for _, k := range keys {
+		a.List, size = append(a.List, k.Name), size+len(k.Name)
+	}
+	if size > maxList {
+		return &msg.DirectoryAnswer{Failure: raygo.Fail(raygo.CodeQueueFull,
+			"the %d keys with this prefix do not fit one answer: ask for a longer prefix", len(keys))}
+	}
+	return a
+}

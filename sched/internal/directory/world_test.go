@@ -1,0 +1,392 @@
+package directory
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/internal/presence"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// world runs the directories of some machines in virtual time, with links, disks and one job on each.
+type world struct {
+	t        *testing.T
+	clock    msg.Step // only its timers
+	rand     *rand.Rand
+	machines []*machine
+	wires    map[[2]*machine]*wire // by sender and receiver
+	numbers  uint64
+
+	foundings map[uint64]msg.Founding // those that have been ratified
+	fences    map[raygo.TaskID]uint64 // of the claim behind each actor
+	lost      []*msg.NameLost
+	emptied   int
+}
+
+// wire is one direction of a link.
+type wire struct{ free time.Time }
+
+type machine struct {
+	w         *world
+	id        string
+	transient bool
+	side      int // Machines of different sides cannot reach each other.
+	meetWait  time.Duration
+
+	charter    *msg.Charter
+	records    []replica.Record
+	remembered map[string]bool
+
+	*process // nil while it is off
+}
+
+// process is one run of a machine's peer.
+type process struct {
+	step        msg.Step
+	table       *presence.Table
+	d           *Directory
+	incarnation uint64
+	diskFree    time.Time
+	wakeAt      time.Time
+
+	job     raygo.JobID
+	actors  map[msg.Key]raygo.TaskID
+	claims  map[msg.Key]int
+	waiting map[uint64]func(*msg.DirectoryAnswer)
+}
+
+func newWorld(t *testing.T, seed uint64, size int) *world {
+	w := &world{
+		t: t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
+		wires: map[[2]*machine]*wire{}, foundings: map[uint64]msg.Founding{}, fences: map[raygo.TaskID]uint64{},
+	}
+	for range size {
+		w.add().start()
+	}
+	w.run(time.Second)
+	return w
+}
+
+// add makes a machine that is off. All but the first are told of another.
+func (w *world) add() *machine {
+	m := &machine{w: w, id: fmt.Sprint("p", len(w.machines)), remembered: map[string]bool{}}
+	if len(w.machines) > 0 {
+		m.meetWait = -1
+	}
+	w.machines = append(w.machines, m)
+	return m
+}
+
+func (w *world) number() uint64 {
+	w.numbers++
+	return w.numbers
+}
+
+func (w *world) upTo(d time.Duration) time.Duration {
+	return 1 + time.Duration(w.rand.Int64N(int64(d)))
+}
+
+func (w *world) run(d time.Duration) {
+	end := w.clock.Now.Add(d)
+	for next := w.clock.Next(); !next.IsZero() && !next.After(end); next = w.clock.Next() {
+		w.clock.Now = next
+		w.clock.Fire()
+	}
+	w.clock.Now = end
+}
+
+// inTurn does something a little later, and after all that was queued on free before.
+func (w *world) inTurn(free *time.Time, do func()) {
+	wait := max(w.upTo(5*time.Millisecond), free.Sub(w.clock.Now)+1)
+	*free = w.clock.Now.Add(wait)
+	w.clock.After(wait, do)
+}
+
+func (w *world) running() []*machine {
+	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.process == nil })
+}
+
+func (w *world) machine(id string) *machine {
+	return w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.id == id })]
+}
+
+func (m *machine) canReach(o *machine) bool {
+	return m != o && m.process != nil && o.process != nil && m.side == o.side
+}
+
+// rewire ends the links that cannot last, and makes the missing ones one after the other.
+func (w *world) rewire() {
+	for _, a := range w.machines {
+		for _, b := range w.machines {
+			switch linked := w.wires[[2]*machine{a, b}] != nil; {
+			case linked && !a.canReach(b):
+				delete(w.wires, [2]*machine{a, b})
+				a.notice(b)
+			case !linked && a.canReach(b):
+				w.clock.After(w.upTo(time.Second), func() { w.link(a, b) })
+			}
+		}
+	}
+}
+
+// notice lets a machine find out, in its own time, that a link has ended.
+func (m *machine) notice(o *machine) {
+	m.later(m.w.upTo(3*time.Second), func() {
+		if m.w.wires[[2]*machine{m, o}] == nil {
+			m.do(&msg.PeerDown{Peer: o.id})
+			m.later(m.w.upTo(3*time.Second), func() { m.do(&msg.PeerDead{Peer: o.id}) })
+		}
+	})
+}
+
+func (w *world) link(a, b *machine) {
+	if !a.canReach(b) || w.wires[[2]*machine{a, b}] != nil {
+		return
+	}
+	for _, ends := range [][2]*machine{{a, b}, {b, a}} {
+		m, o := ends[0], ends[1]
+		m.do(&msg.PeerDown{Peer: o.id})
+		w.wires[ends], m.remembered[o.id], m.meetWait = &wire{}, true, 3*time.Second
+		m.do(&msg.PeerUp{
+			Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
+			Draining: o.d.draining, Features: msg.AllFeatures,
+		})
+	}
+}
+
+// cut puts some machines on one side of a partition. With none, it heals.
+func (w *world) cut(side ...*machine) {
+	for _, m := range w.machines {
+		m.side = 0
+	}
+	for _, m := range side {
+		m.side = 1
+	}
+	w.rewire()
+}
+
+func (m *machine) start() {
+	p := &process{
+		step: msg.Step{Grace: msg.DefaultGrace}, incarnation: m.w.number(), actors: map[msg.Key]raygo.TaskID{},
+		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.DirectoryAnswer){},
+	}
+	copy(p.job[:], fmt.Sprint(p.incarnation))
+	p.table = presence.New(&p.step, func(peer string) { p.d.PresenceChanged(peer) })
+	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table)
+	m.process = p
+	m.do(&msg.DirectoryStart{
+		Incarnation: p.incarnation, Remembered: slices.Sorted(maps.Keys(m.remembered)), MeetWait: m.meetWait,
+		Charter: m.charter, Records: m.records,
+	})
+	m.w.rewire()
+}
+
+// powerOff ends a machine's process in silence.
+func (m *machine) powerOff() {
+	m.process = nil
+	m.w.rewire()
+}
+
+// end ends the processes of some machines at once, and gives the others proof of that.
+func (w *world) end(proof msg.PeerDead, machines ...*machine) {
+	for _, m := range machines {
+		m.powerOff()
+	}
+	for _, o := range w.running() {
+		for _, m := range machines {
+			proof.Peer = m.id
+			delete(o.remembered, m.id)
+			o.do(&msg.PeerDown{Peer: m.id})
+			o.do(&proof)
+		}
+	}
+}
+
+// drain lets a machine leave in good order.
+func (m *machine) drain() {
+	m.do(&msg.Drain{})
+	for _, o := range m.w.running() {
+		m.send(o, &msg.Leaving{})
+	}
+	for i := 0; i < 50 && m.d.View().Needed; i++ {
+		m.w.run(100 * time.Millisecond)
+	}
+	m.w.end(msg.PeerDead{Exited: true}, m)
+}
+
+// later does something unless the process has ended by then.
+func (m *machine) later(wait time.Duration, do func()) {
+	p := m.process
+	m.w.clock.AfterIf(wait, func() bool { return p != nil && m.process == p }, do)
+}
+
+func (m *machine) send(to *machine, message msg.Message) {
+	ends := [2]*machine{m, to}
+	if line := m.w.wires[ends]; line != nil {
+		m.w.inTurn(&line.free, func() {
+			if m.w.wires[ends] == line {
+				to.do(&msg.Received{From: m.id, Msg: message})
+			}
+		})
+	}
+}
+
+// do steps a machine's directory as the core does, and carries the effects out.
+func (m *machine) do(first msg.Event) {
+	for events := []msg.Event{first}; len(events) > 0; events = events[1:] {
+		m.step.Now, m.step.Out = m.w.clock.Now, nil
+		m.step.Fire()
+		switch e := events[0].(type) {
+		case *msg.PeerUp:
+			m.table.Up(e.Peer, e.Incarnation)
+		case *msg.PeerDown:
+			m.table.Down(e.Peer, "")
+		case *msg.PeerDead:
+			m.table.Dead(e)
+		}
+		m.d.Step(events[0])
+		for _, effect := range m.step.Out {
+			events = append(events, m.carry(effect)...)
+		}
+	}
+	if next := m.step.Next(); !next.IsZero() && !next.Equal(m.wakeAt) {
+		m.wakeAt = next
+		m.later(next.Sub(m.step.Now), func() { m.do(&msg.Tick{}) })
+	}
+	if l := m.d.leader; l != nil && l.state.ratified {
+		m.w.foundings[l.founding] = l.state.founding
+	}
+}
+
+func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
+	switch e := effect.(type) {
+	case *msg.Send:
+		m.send(m.w.machine(e.To), e.Msg)
+	case *msg.DirectoryWrite:
+		p := m.process
+		m.w.inTurn(&m.diskFree, func() {
+			if m.process == p {
+				m.store(e)
+			}
+		})
+	case *msg.DirectoryAnswer:
+		then := m.waiting[e.ID]
+		delete(m.waiting, e.ID)
+		m.later(1, func() { then(e) })
+	case *msg.NameCheck:
+		a := &msg.NameChecked{Check: *e}
+		if e.Job == m.job {
+			a.Owns, a.Claims, a.Peers = true, m.claims[e.Key] > 0, []string{m.id}
+		}
+		if id, lives := m.actors[e.Key]; lives && a.Owns {
+			a.Holder = &msg.NameHolder{ID: id}
+		}
+		return []msg.Event{a}
+	case *msg.ReportNames:
+		r := &msg.NameReport{Whole: true}
+		for _, k := range sortedKeys(m.actors) {
+			r.Names = append(r.Names, msg.ReportedName{Key: k, Holder: m.actors[k]})
+		}
+		return []msg.Event{r}
+	case *msg.NameLost:
+		if m.actors[e.Name.Key] == e.Name.Holder {
+			delete(m.actors, e.Name.Key)
+			m.w.lost = append(m.w.lost, e)
+		}
+	case *msg.DirectoryReplaced:
+		for _, r := range e.Values {
+			events = append(events, m.request(r, func(*msg.DirectoryAnswer) {}))
+		}
+	case *msg.DirectoryFounded:
+		if e.Emptied {
+			m.w.emptied++
+		}
+	}
+	return events
+}
+
+func (m *machine) store(e *msg.DirectoryWrite) {
+	switch {
+	case e.Charter != nil:
+		m.charter = e.Charter
+	case e.Record == nil:
+		m.records = nil
+	case e.Record.Snapshot != nil:
+		m.records = []replica.Record{*e.Record}
+	default:
+		m.records = append(m.records, *e.Record)
+	}
+	m.do(&msg.DirectoryWritten{Number: e.Number})
+}
+
+func (m *machine) request(r msg.DirectoryRequest, then func(*msg.DirectoryAnswer)) msg.Event {
+	r.ID = m.w.number()
+	m.waiting[r.ID] = then
+	return &r
+}
+
+func nameKey(name string) msg.Key { return msg.Key{User: "ann", Namespace: "shop", Name: name} }
+func valueKey(key string) msg.Key { return msg.Key{Kind: msg.ValueKey, User: "ann", Name: key} }
+
+// getOrCreate claims a name as a program does. It calls then with the actor that has it.
+func (m *machine) getOrCreate(k msg.Key, then func(actor raygo.TaskID, created bool)) {
+	m.claims[k]++
+	r := msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: m.job, Peers: []string{m.id}}
+	m.do(m.request(r, func(a *msg.DirectoryAnswer) {
+		if a.Holder != nil {
+			m.claims[k]--
+			then(a.Holder.ID, false)
+			return
+		}
+		m.later(m.w.upTo(50*time.Millisecond), func() {
+			_, exists := m.actors[k]
+			if !exists {
+				m.actors[k] = raygo.NewTaskID(m.job, 1, uint32(m.w.number()))
+				m.w.fences[m.actors[k]] = a.Fence
+			}
+			m.claims[k]--
+			then(m.actors[k], !exists)
+			m.do(&msg.NameReport{Names: []msg.ReportedName{{Key: k, Holder: m.actors[k]}}})
+		})
+	}))
+}
+
+func (m *machine) kill(k msg.Key) {
+	if id, lives := m.actors[k]; lives {
+		delete(m.actors, k)
+		m.do(&msg.NameReport{Names: []msg.ReportedName{{Key: k, Holder: id, Ended: true}}})
+	}
+}
+
+func (w *world) holders(k msg.Key) []*machine {
+	return slices.DeleteFunc(w.running(), func(m *machine) bool { return m.actors[k].IsZero() })
+}
+
+// try makes a request and waits so long for its answer. Without one it gives up, and says why.
+func (m *machine) try(r msg.DirectoryRequest, within time.Duration) (answer *msg.DirectoryAnswer, why string) {
+	request := m.request(r, func(a *msg.DirectoryAnswer) { answer = a })
+	id := m.w.numbers
+	m.do(request)
+	for ; within > 0 && answer == nil; within -= 50 * time.Millisecond {
+		m.w.run(50 * time.Millisecond)
+	}
+	why = m.d.Waits(id)
+	m.do(&msg.DirectoryCancel{ID: id})
+	return answer, why
+}
+
+// ask is try for a request that needs no more than an election.
+func (m *machine) ask(op msg.DirectoryOp, k msg.Key, value string) *msg.DirectoryAnswer {
+	m.w.t.Helper()
+	a, why := m.try(msg.DirectoryRequest{Op: op, Key: k, Value: []byte(value)}, 10*time.Second)
+	if a == nil {
+		m.w.t.Fatalf("%s has no answer: %s", m.id, why)
+	}
+	return a
+}

@@ -1,0 +1,205 @@
+package msg
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+// What a peer and its part of the directory say to each other. Package sched/internal/directory has the design.
+
+// DirectoryVersion is the version of what the directory stores, and of the meaning of its log's entries.
+const DirectoryVersion = 1
+
+// MaxDirectoryValue bounds the bytes of one value in the directory.
+const MaxDirectoryValue = 4 << 20
+
+// KeyKind keeps the names of actors, the names of placement groups and the keys of values apart.
+type KeyKind uint8
+
+// The kinds of key. Their numbers are stored.
+const (
+	ActorKey KeyKind = iota
+	GroupKey
+	ValueKey
+)
+
+// Key is a name in the directory, or the key of a value.
+type Key struct {
+	Kind      KeyKind `cbor:"1,keyasint,omitempty"`
+	User      string  `cbor:"2,keyasint,omitempty"`
+	Namespace string  `cbor:"3,keyasint,omitempty"`
+	Name      string  `cbor:"4,keyasint,omitempty"`
+}
+
+// DirectoryOp is what a DirectoryRequest asks for.
+type DirectoryOp uint8
+
+// The operations. Their numbers are on the wire.
+const (
+	FindName     DirectoryOp = iota + 1 // The answer has the Holder, if there is one.
+	ClaimName                           // The same. Without a Holder, the name is the job's now.
+	ListOwners                          // The List has the peers that own the jobs with the user's names.
+	GetValue                            // Count is 1 if the key has a Value.
+	HasValue                            // The same, without the Value.
+	PutValue                            // Count is 1 if the key had a value.
+	AddValue                            // The same, but that value stays.
+	AdoptValue                          // The same, but it stays only if it was put since the last founding.
+	DeleteValue                         // Count is the number of keys that were deleted.
+	DeletePrefix                        // The same, for all keys that begin with the Name.
+	ListKeys                            // The List has the keys that begin with the Name.
+)
+
+// DirectoryRequest asks the directory. It is repeated until there is a DirectoryAnswer or a DirectoryCancel,
+// and takes effect once.
+type DirectoryRequest struct {
+	ID    uint64      `cbor:"1,keyasint"` // no other request of this peer has it, in this run or another
+	Op    DirectoryOp `cbor:"2,keyasint"`
+	Key   Key         `cbor:"3,keyasint"`
+	Job   raygo.JobID `cbor:"4,keyasint,omitempty"` // that claims
+	Peers []string    `cbor:"5,keyasint,omitempty"` // its owner, and those with its log
+	Value []byte      `cbor:"6,keyasint,omitempty"`
+}
+
+// DirectoryAnswer answers a DirectoryRequest.
+type DirectoryAnswer struct {
+	ID      uint64         `cbor:"1,keyasint"`
+	Holder  *NameHolder    `cbor:"2,keyasint,omitempty"`
+	Fence   uint64         `cbor:"3,keyasint,omitempty"` // of a claim that was granted
+	Count   int            `cbor:"4,keyasint,omitempty"`
+	Value   []byte         `cbor:"5,keyasint,omitempty"`
+	List    []string       `cbor:"6,keyasint,omitempty"`
+	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
+
+	// Waits is set in place of an answer, between peers only. It says what the request waits for.
+	Waits string `cbor:"8,keyasint,omitempty"`
+}
+
+// NameHolder is the living actor or the placement group that has a name.
+type NameHolder struct {
+	ID        raygo.TaskID `cbor:"1,keyasint"`
+	Unordered bool         `cbor:"2,keyasint,omitempty"`
+	Meta      []byte       `cbor:"3,keyasint,omitempty"`
+}
+
+// DirectoryCancel gives a request up. It may still take effect.
+type DirectoryCancel struct{ ID uint64 }
+
+// NameCheck asks a peer whether a job still uses a name. The answer is a NameChecked.
+type NameCheck struct {
+	Round uint64      `cbor:"1,keyasint"`
+	Key   Key         `cbor:"2,keyasint"`
+	Job   raygo.JobID `cbor:"3,keyasint"`
+}
+
+// NameChecked is what one peer knows of a job and a name.
+type NameChecked struct {
+	Check  NameCheck   `cbor:"1,keyasint"`
+	Claims bool        `cbor:"2,keyasint,omitempty"` // A process there has claimed it, and the owner has not answered.
+	Owns   bool        `cbor:"3,keyasint,omitempty"` // It owns the job, so without a Holder there is none.
+	Holder *NameHolder `cbor:"4,keyasint,omitempty"`
+	HasLog bool        `cbor:"5,keyasint,omitempty"` // The job may go on from its copy of the log.
+	Peers  []string    `cbor:"6,keyasint,omitempty"` // the job's owner, and those with its log
+}
+
+// NameReport tells the directory of names in use. It has no answer but NameLost.
+type NameReport struct {
+	Names []ReportedName `cbor:"1,keyasint,omitempty"`
+	Whole bool           `cbor:"2,keyasint,omitempty"` // With these, the peer has reported all that it has.
+}
+
+// ReportedName says that an actor or a placement group has a name, or had it until now.
+type ReportedName struct {
+	Key    Key          `cbor:"1,keyasint"`
+	Holder raygo.TaskID `cbor:"2,keyasint"`
+	Ended  bool         `cbor:"3,keyasint,omitempty"`
+}
+
+// ReportNames asks for a whole NameReport.
+type ReportNames struct{}
+
+// NameLost says that a reported name has been given to another job. Its former holder has to end.
+type NameLost struct {
+	Name  ReportedName `cbor:"1,keyasint"`
+	To    raygo.TaskID `cbor:"2,keyasint"`
+	Fence uint64       `cbor:"3,keyasint"` // of that claim
+}
+
+// DirectoryStart makes this peer take part in the directory. It must come before any PeerUp.
+type DirectoryStart struct {
+	Incarnation uint64   // as in PeerUp
+	Client      bool     // This peer only asks.
+	Remembered  []string // the peers of earlier runs that are not known to have ended
+
+	// MeetWait is how long this peer founds nothing unless it has met another. Below zero it is for ever.
+	MeetWait time.Duration
+
+	// What earlier runs have stored.
+	Charter *Charter
+	Records []replica.Record
+}
+
+// DirectoryWrite asks for one change on disk, synced and in order. The answer is DirectoryWritten. With neither
+// a charter nor a record, it deletes the log.
+type DirectoryWrite struct {
+	Number  uint64
+	Charter *Charter
+	Record  *replica.Record
+}
+
+// DirectoryWritten answers DirectoryWrite.
+type DirectoryWritten struct{ Number uint64 }
+
+// DirectoryRecover is a person's word that the peers out of reach are gone for good.
+type DirectoryRecover struct{}
+
+// DirectoryFounded says that this peer has founded the directory, or has continued it without its voters.
+type DirectoryFounded struct {
+	Without []string // those voters
+	Emptied bool     // No copy was left, so the values are lost.
+}
+
+// DirectoryReplaced brings the values that only a copy at this peer had when its directory gave way to
+// another. Each is a request without an ID, for the peer to make.
+type DirectoryReplaced struct{ Values []DirectoryRequest }
+
+// DirectoryView describes one peer's part in the directory.
+type DirectoryView struct {
+	Leader string   // empty if none is in reach
+	Voters []string // as far as this peer knows
+	Needed bool     // This peer has a vote that another could take over.
+
+	Requests           int // of this peer, without an answer yet
+	Names, Keys, Bytes int // in its copy, if it has one
+}
+
+// DirectoryEvent is an event for the directory alone.
+type DirectoryEvent interface {
+	Event
+	directory()
+}
+
+func (*DirectoryStart) event()   {}
+func (*DirectoryRequest) event() {}
+func (*DirectoryCancel) event()  {}
+func (*DirectoryWritten) event() {}
+func (*DirectoryRecover) event() {}
+func (*NameChecked) event()      {}
+func (*NameReport) event()       {}
+
+func (*DirectoryStart) directory()   {}
+func (*DirectoryRequest) directory() {}
+func (*DirectoryCancel) directory()  {}
+func (*DirectoryWritten) directory() {}
+func (*DirectoryRecover) directory() {}
+func (*NameChecked) directory()      {}
+func (*NameReport) directory()       {}
+
+func (*DirectoryAnswer) effect()   {}
+func (*DirectoryWrite) effect()    {}
+func (*DirectoryFounded) effect()  {}
+func (*DirectoryReplaced) effect() {}
+func (*NameCheck) effect()         {}
+func (*NameLost) effect()          {}
+func (*ReportNames) effect()       {}
