@@ -34,6 +34,7 @@ func (n *Node) carry(e msg.Effect) {
 		n.workers.Recall(e)
 	default:
 		n.carryRare(e)
+		n.names.Carry(e)
 	}
 }
 
@@ -79,8 +80,6 @@ func (n *Node) carryRare(e msg.Effect) {
 		if j := n.jobs.Get(e.Job); j != nil {
 			n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User()})
 		}
-	case *msg.WatchGroup:
-		n.names.Watch(e)
 	case *msg.ClassKnown:
 		n.jobs.ClassKnown(e)
 	case *msg.ClassesFreed:
@@ -94,7 +93,6 @@ func (n *Node) carryRare(e msg.Effect) {
 		n.jobLogs.Save(e)
 	case *msg.JobTook:
 		n.jobs.Took(e)
-		n.names.TookJob()
 	case *msg.JobHosts:
 		n.jobs.Hosts(e)
 	case *msg.JobNeedsLog:

@@ -128,6 +128,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	if err := n.jobLogs.Open(); err != nil {
 		return err
 	}
+	n.names.Open()
 	stop := context.AfterFunc(ctx, func() {
 		n.detached.PassAllOn()
 		n.cancel()
@@ -202,6 +203,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("drain: tasks still run after %s: %w", n.cfg.DrainTimeout, ctx.Err())
 	}
+	defer n.names.HandOver(ctx)
 	return errors.Join(n.detached.HandOver(ctx), n.files.HandOver(ctx))
 }
 

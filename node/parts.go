@@ -18,13 +18,11 @@ import (
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/detached"
-	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logstore"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/memos"
-	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/internal/queries"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -198,16 +196,7 @@ func (n *Node) openJobs() {
 		Transient:     c.Transient || c.Client,
 		AnnounceDrain: n.announceDrain, NewFollower: n.memos.ShareAll, Logger: n.log,
 	})
-	n.names = names.New(names.Config{
-		Self: n.self.ID, Client: c.Client, Joins: len(c.Bootstrap) > 0 || c.Join != "",
-		Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh, Registerer: n.registry, Logger: n.log,
-		Kill: func(ctx context.Context, user string, actor raygo.TaskID) error {
-			return gateway.Kill(ctx, n.conns.GuestOf(user), actor, raygo.OpKillActor)
-		},
-		RemoveGroup: func(ctx context.Context, user string, group raygo.TaskID) error {
-			return gateway.RemoveGroup(ctx, n.conns.GuestOf(user), group)
-		},
-	})
+	n.openNames()
 }
 
 // openProcesses makes the parts that serve programs and start workers.

@@ -11,7 +11,7 @@ const (
 	NameClaim                       // the same, and if nobody has, reserve it for Actor
 	NameRelease                     // end that reservation
 	NameList                        // which names does the user have?
-	NameHolds                       // the sender's jobs have the names in Keys
+	NameHolds                       // the sender's jobs have the names in Keys; only older peers send and read it
 )
 
 // NameAsk is a question about the names of actors, or of placement groups.
@@ -39,8 +39,9 @@ type NameAnswer struct {
 	Actors   []NamedActor `cbor:"1,keyasint,omitempty"` // living ones, of the jobs that it owns
 	Reserved bool         `cbor:"2,keyasint,omitempty"` // for another actor
 	Holders  []string     `cbor:"3,keyasint,omitempty"` // other peers that may have it
-	Members  int          `cbor:"4,keyasint,omitempty"` // peers that it counts, itself too
+	Members  int          `cbor:"4,keyasint,omitempty"` // peers that an older one counts, itself too
 	Unsure   string       `cbor:"5,keyasint,omitempty"` // why it cannot say that the name is free
+	Owns     bool         `cbor:"6,keyasint,omitempty"` // the job of the group with that ID
 }
 
 // NamedActor is a living actor that has a name, or a placement group that is not removed.

@@ -193,6 +193,7 @@ type Query struct {
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
 
+	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"` // of QueryKeys
 	Debug *DebugRequest `cbor:"16,keyasint,omitempty"` // of QueryDebug
 	Part  *FilesPart    `cbor:"30,keyasint,omitempty"` // of QueryFiles
 }

@@ -31,15 +31,22 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 func (p *Proc) findGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
 	t := p.table
 	p.stepEarlier()
-	switch found, err := t.Names.FindGroup(t.Loop.Context(), p.job, o.Request, group); {
+	var found *msg.NameHolder
+	var err error
+	if group.IsZero() {
+		found, err = t.Names.Find(t.Loop.Context(), p.job.ID, p.nameIn(o))
+	} else {
+		found, err = t.Names.FindGroup(t.Loop.Context(), p.job, group)
+	}
+	switch {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	case found == nil:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeGroupRemoved, "there is no such placement group")))
-	case found.Actor.Job() == p.job.ID:
+	case found.ID.Job() == p.job.ID:
 		return false
 	default:
-		p.answerCall(task, o, rawValue(slices.Concat(found.Actor[:], found.Meta)))
+		p.answerCall(task, o, rawValue(slices.Concat(found.ID[:], found.Meta)))
 	}
 	return true
 }

@@ -2,11 +2,11 @@ package conns
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/gateway"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -47,28 +47,43 @@ func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	return false
 }
 
+// nameIn returns the name that the options of a new actor or of a request are about.
+func (p *Proc) nameIn(o *raygo.Options) msg.Key {
+	k := msg.Key{Kind: msg.ActorKey, User: p.job.User()}
+	if o.Actor != nil {
+		k.Namespace, k.Name = o.Actor.Namespace, o.Actor.Name
+		return k
+	}
+	k.Namespace, k.Name = o.Request.Namespace, o.Request.Name
+	if o.Request.Op != raygo.OpFindActor {
+		k.Kind = msg.GroupKey
+	}
+	return k
+}
+
 // claim gets the name for a new actor or placement group, or answers in its owner's place.
 func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t := p.table
 	p.stepEarlier()
-	holder, release, err := t.Names.Claim(t.Loop.Context(), p.job, task, o)
+	k := p.nameIn(o)
+	holder, settled, err := t.Names.Claim(t.Loop.Context(), task, k)
 	switch {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	case holder == nil:
 		t.Loop.Lock()
 		defer t.Loop.Unlock()
-		p.claims[task.Object(0)] = release
+		p.claims[task.Object(0)] = settled
 		return false
 	case o.Actor == nil:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
 			"the name %q is taken in namespace %q, by placement group %s",
-			holder.Name, holder.Namespace, holder.Actor)))
+			k.Name, k.Namespace, holder.ID)))
 	case o.Actor.GetIfExists:
 		p.answerWith(task, o, holder)
 	default:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
-			"the name %q is taken in namespace %q, by actor %s", holder.Name, holder.Namespace, holder.Actor)))
+			"the name %q is taken in namespace %q, by actor %s", k.Name, k.Namespace, holder.ID)))
 	}
 	return true
 }
@@ -85,13 +100,13 @@ func (p *Proc) claimSettled(answer raygo.ObjectID) {
 func (p *Proc) find(task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t, r := p.table, o.Request
 	p.stepEarlier()
-	switch found, err := t.Names.Find(t.Loop.Context(), p.job, r.Namespace, r.Name); {
+	switch found, err := t.Names.Find(t.Loop.Context(), p.job.ID, p.nameIn(o)); {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	case found == nil:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNoActor,
 			"no living actor has the name %q in namespace %q", r.Name, r.Namespace)))
-	case found.Actor.Job() == p.job.ID:
+	case found.ID.Job() == p.job.ID:
 		return false
 	default:
 		p.answerWith(task, o, found)
@@ -121,10 +136,19 @@ func (p *Proc) listNames() msg.Value {
 	return rawValue(list)
 }
 
+// answerKeys answers ipc.QueryKeys.
+func (p *Proc) answerKeys(ctx context.Context, question uint32, r *ipc.KeyRequest) {
+	if a, err := p.table.Names.Keys(ctx, p.job, r); err != nil {
+		p.answer(question, &ipc.Answer{Failure: asFailure(err)})
+	} else {
+		p.answer(question, &ipc.Answer{Body: ipc.Marshal(a)})
+	}
+}
+
 func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
 	t := p.table
 	p.stepEarlier()
-	if err := gateway.Kill(t.Loop.Context(), t.GuestOf(p.job.User()), actor, op); err != nil {
+	if err := gateway.Kill(t.Loop.Context(), t.GuestOf(p.job.User()), actor, raygo.Request{Op: op}); err != nil {
 		return msg.Fail(asFailure(err))
 	}
 	return rawValue(nil)
@@ -135,11 +159,11 @@ func rawValue(b []byte) msg.Value {
 }
 
 // answerWith answers with an ipc.FoundActor.
-func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *wire.NamedActor) {
+func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *msg.NameHolder) {
 	if a.Unordered {
-		p.proxies.noteUnordered(a.Actor)
+		p.proxies.noteUnordered(a.ID)
 	}
-	p.answerCall(task, o, rawValue(slices.Concat(a.Actor[:], a.Meta)), a.Actor.Object(raygo.HandleIndex))
+	p.answerCall(task, o, rawValue(slices.Concat(a.ID[:], a.Meta)), a.ID.Object(raygo.HandleIndex))
 }
 
 // answerCall gives result 0 of a call its value, if the class has such a result. For the job's owner that is

@@ -42,6 +42,10 @@ func (p *Proc) query(b []byte) error {
 		defer p.asking.Add(-1)
 		ctx, cancel := context.WithCancel(t.Loop.Context())
 		defer cancel()
+		if q.Op == ipc.QueryKeys {
+			p.answerKeys(ctx, id, q.Keys)
+			return
+		}
 		if q.Op == ipc.QuerySafe {
 			p.answerSafety(ctx, id)
 			return

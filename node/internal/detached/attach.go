@@ -151,9 +151,24 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 	return j, nil
 }
 
-// HostOfActors finds a job whose actors are to be called from this peer. It does not check by whom.
+// HostOfActors finds a job whose actors are to be called from this peer. It does not check by whom. It
+// outlasts the silence of a peer, which may be the job's owner.
 func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
-	return k.jobHere(k.Loop.Context(), &wire.ShowAsk{Job: id, Actors: true}, time.Now().Add(attachWait))
+	ctx, began := k.Loop.Context(), time.Now()
+	isSilent := func(p msg.Presence) bool { return p.State == msg.Silent }
+	for wasSilent := false; ; {
+		j, err := k.jobHere(ctx, &wire.ShowAsk{Job: id, Actors: true}, time.Now().Add(attachWait))
+		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || ctx.Err() != nil {
+			return j, err
+		}
+		k.Loop.Lock()
+		silent, grace := slices.ContainsFunc(k.Loop.Core().Presences(), isSilent), k.Loop.Core().Grace()
+		k.Loop.Unlock()
+		if !silent && !wasSilent || time.Since(began) > msg.GiveUpAfter(grace)+attachWait {
+			return nil, err
+		}
+		wasSilent = silent // One more try follows the end of a silence, for a new owner to take over.
+	}
 }
 
 // jobHere returns a job once it is known here. While its state is not known, it asks again

@@ -29,6 +29,6 @@ func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
 	}
 }
 
-func requestClass(op raygo.Op) *ipc.Class {
-	return &ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: op}}}
+func requestClass(r raygo.Request) *ipc.Class {
+	return &ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &r}}
 }

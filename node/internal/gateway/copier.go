@@ -66,7 +66,7 @@ func (k *copier) begin(ids []raygo.ObjectID) (holds []raygo.ObjectID) {
 func (s *session) promise(ids []raygo.ObjectID) raygo.ObjectID {
 	if !s.promises {
 		s.promises = true
-		class := requestClass(raygo.OpPromise)
+		class := requestClass(raygo.Request{Op: raygo.OpPromise})
 		s.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, promiseClass, class) })
 	}
 	ask := ipc.Submit{Task: s.newTask(), Class: promiseClass, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, ids)}}

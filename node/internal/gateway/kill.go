@@ -8,11 +8,11 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Kill kills an actor of any job, and waits until its owner has taken that in. op is raygo.OpKillActor or
-// raygo.OpRestartActor. An actor that is dead already is no error.
-func Kill(ctx context.Context, dial Dial, actor raygo.TaskID, op raygo.Op) error {
+// Kill kills an actor of any job, and waits until its owner has taken that in. The request is a
+// raygo.OpKillActor or a raygo.OpRestartActor. An actor that is dead already is no error.
+func Kill(ctx context.Context, dial Dial, actor raygo.TaskID, r raygo.Request) error {
 	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
-	err := request(ctx, dial(actor.Job()), op, ipc.AppendArgs(nil, nil, handle))
+	err := request(ctx, dial(actor.Job()), r, ipc.AppendArgs(nil, nil, handle))
 	if err == nil {
 		return nil
 	}
@@ -25,9 +25,10 @@ func Kill(ctx context.Context, dial Dial, actor raygo.TaskID, op raygo.Op) error
 // RemoveGroup removes a placement group of any job. One that is gone already is no error.
 func RemoveGroup(ctx context.Context, dial Dial, group raygo.TaskID) error {
 	args := ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: raygo.FormatRaw, Bytes: group[:]}}, nil)
-	err := request(ctx, dial(group.Job()), raygo.OpRemoveGroup, args)
+	remove := raygo.Request{Op: raygo.OpRemoveGroup}
+	err := request(ctx, dial(group.Job()), remove, args)
 	if errors.Is(err, ipc.ErrClosed) { // the job may have ended with its last group, before it answered
-		err = request(ctx, dial(group.Job()), raygo.OpRemoveGroup, args)
+		err = request(ctx, dial(group.Job()), remove, args)
 	}
 	switch f, _ := errors.AsType[*raygo.Failure](err); {
 	case err == nil, f != nil && jobIsGone(f):
@@ -40,7 +41,7 @@ func RemoveGroup(ctx context.Context, dial Dial, group raygo.TaskID) error {
 }
 
 // request has the owner of the job on conn answer a request.
-func request(ctx context.Context, conn *ipc.Conn, op raygo.Op, args []byte) error {
+func request(ctx context.Context, conn *ipc.Conn, r raygo.Request, args []byte) error {
 	host, err := open(ctx, conn, ipc.RoleDriver)
 	if err != nil {
 		return err
@@ -48,7 +49,7 @@ func request(ctx context.Context, conn *ipc.Conn, op raygo.Op, args []byte) erro
 	defer host.close()
 	call := ipc.Submit{Task: host.newTask(), Class: 1, Args: ipc.Args{Raw: args}}
 	host.send(func(b []byte) []byte {
-		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, requestClass(op)), &call)
+		return ipc.AppendSubmit(ipc.AppendNumbered(b, ipc.TypeClass, call.Class, requestClass(r)), &call)
 	})
 	host.flush()
 	for {

@@ -2,77 +2,109 @@ package names
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
+
+// A group without a name is not in the directory. Its ID says which job has it, and that job's owner is asked.
 
 // watchPause is how far behind a job's knowledge of another job's placement group may be.
 const watchPause = time.Second
 
-// addGroups is addActors for placement groups. The loop is held.
-func (s *Service) addGroups(a *wire.NameAnswer, q *wire.NameAsk) {
-	var groups []sched.SharedGroup
-	if q.ID.IsZero() {
-		groups = s.Loop.Core().GroupsNamed(q.Namespace, q.Name)
-	} else {
-		groups = s.Loop.Core().GroupsWithID(q.ID)
+// FindGroup returns the placement group of the job's user that has an ID, or nil if that is removed.
+func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, id raygo.TaskID) (*msg.NameHolder, error) {
+	found, _, err := s.groupWithID(ctx, j.ID, askForGroup(j, id), "")
+	return holderOf(found), err
+}
+
+func askForGroup(j *jobs.Job, id raygo.TaskID) *wire.NameAsk {
+	return &wire.NameAsk{Step: wire.NameFind, User: j.User(), Group: true, ID: id}
+}
+
+// groupWithID finds one group or none, and the owner of its job. It first asks the last owner, if that is given.
+func (s *Service) groupWithID(ctx context.Context, job raygo.JobID, q *wire.NameAsk, last string) (
+	found []wire.NamedActor, owner string, err error,
+) {
+	w, cancel := s.begin(ctx, job, fmt.Sprint("what became of placement group ", q.ID))
+	defer cancel()
+	if s.Client {
+		found, err = w.askThroughPeer(q)
+		return found, "", err
 	}
-	for i := range groups {
-		g := &groups[i]
-		if s.userOf(g.ID, g.Info) == q.User && s.isHere(a, g.ID, g.Owner) {
-			a.Actors = append(a.Actors, wire.NamedActor{
-				Actor: g.ID, Namespace: g.Request.Namespace, Name: g.Request.Name, Created: g.Created,
-				Meta: g.Meta, Bundles: g.Request.Group.Bundles, At: g.At,
-			})
+	owner = last
+	hasOwner := func(r *survey) bool {
+		for peer, a := range r.answers {
+			if a.Owns || len(a.Actors) > 0 {
+				found, owner = a.Actors, peer
+				return true
+			}
+		}
+		return false
+	}
+	err = w.retry(func() string {
+		if last != "" && hasOwner(s.askEach(w.ctx, []string{last}, q)) {
+			return ""
+		}
+		asked := s.everyone(q.User)
+		r := s.askEach(w.ctx, asked, q)
+		switch {
+		case hasOwner(r):
+			return ""
+		case last != "":
+			return s.doubt(r, append(asked, last))
+		}
+		return s.doubt(r, append(asked, s.silentPeers()...))
+	})
+	return found, owner, err
+}
+
+func (s *Service) silentPeers() (peers []string) {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	for _, p := range s.Loop.Core().Presences() {
+		if p.State == msg.Silent {
+			peers = append(peers, p.Peer)
 		}
 	}
+	return peers
 }
 
-// FindGroup returns the placement group of the job's user that has an ID, or with a zero one the name of a
-// request. It returns nil if there is none that is not removed.
-func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, r *raygo.Request, id raygo.TaskID) (
-	*wire.NamedActor, error,
-) {
-	q := &wire.NameAsk{Step: wire.NameFind, User: j.User(), Group: true, ID: id}
-	if id.IsZero() {
-		q.Namespace, q.Name = r.Namespace, r.Name
-	}
-	return first(s.resolve(ctx, q))
-}
-
-// Watch keeps a job of this peer told of another job's placement group, while it has use for that. The loop
+// watch keeps a job of this peer told of another job's placement group, while it has use for that. The loop
 // is held.
-func (s *Service) Watch(e *msg.WatchGroup) {
+func (s *Service) watch(e *msg.WatchGroup) {
 	j, what := s.Jobs.Get(e.Job), *e
 	if j == nil || s.watched[what] || s.Loop.Stopped() {
 		return
 	}
 	s.watched[what] = true
-	q := &wire.NameAsk{Step: wire.NameFind, User: j.User(), Group: true, ID: e.Group}
+	q := askForGroup(j, e.Group)
 	s.Loop.Go(func() {
-		pause := firstPause
-		for s.look(what, q) && beat.Sleep(s.Loop.Context(), pause) {
-			pause = min(2*pause, watchPause)
+		ctx, last := s.Loop.Context(), ""
+		for pause := firstPause; ; pause = min(2*pause, watchPause) {
+			found, owner, err := s.groupWithID(ctx, raygo.JobID{}, q, last)
+			last = owner
+			if !s.saw(what, found, err) || !beat.Sleep(ctx, pause) {
+				return
+			}
 		}
 	})
 }
 
-// look asks about a watched group once, and reports whether it is to be asked about again.
-func (s *Service) look(what msg.WatchGroup, q *wire.NameAsk) (again bool) {
-	found, err := first(s.resolve(s.Loop.Context(), q))
+// saw tells a job of a group that it watches, and reports whether it goes on watching.
+func (s *Service) saw(what msg.WatchGroup, found []wire.NamedActor, err error) (again bool) {
 	s.Loop.Turn(func() {
 		switch {
-		case err != nil: // it is not known, and the job goes on with what it has heard
-		case found == nil:
+		case err != nil: // It is not known, and the job goes on with what it has heard.
+		case len(found) == 0:
 			s.Loop.Step(&msg.GroupSeen{Job: what.Job, Group: what.Group})
 		default:
-			s.Loop.Step(&msg.GroupSeen{Job: what.Job, Group: what.Group, Bundles: found.Bundles, At: found.At})
+			s.Loop.Step(&msg.GroupSeen{Job: what.Job, Group: what.Group, Bundles: found[0].Bundles, At: found[0].At})
 		}
 		again = s.Loop.Core().Watches(&what)
 		if !again {

@@ -1,241 +1,281 @@
 package names
 
 import (
-	"bytes"
-	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 const (
-	patience   = 15 * time.Second // of a process; it outlasts a change of owner, and refusedWait
-	firstPause = 2 * time.Millisecond
-	longPause  = 250 * time.Millisecond
+	// takeoverTime is what a request waits beyond the time after which a silent peer is given up. It is for
+	// noticing the silence, and for another peer to take over.
+	takeoverTime = 15 * time.Second
+
+	explainAfter = 5 * time.Second // A program that has waited so long is told why.
+	handOverWait = 8 * time.Second // A draining peer waits so long for another to take its vote.
+	firstPause   = 2 * time.Millisecond
+	longPause    = time.Second
 )
 
 // Config is what a Service works with.
 type Config struct {
-	Self   string // this peer's ID
-	Client bool   // it asks through a peer
-	Joins  bool   // it was told of other peers
-	Loop   *loop.Loop
-	Jobs   *jobs.Table
-	Mesh   *mesh.Mesh // nil for a peer that works alone
+	Self     string        // this peer's ID
+	Client   bool          // It only asks.
+	MeetWait time.Duration // see msg.DirectoryStart
+	Path     string        // the folder of the directory's files; with "" there are none
+	Loop     *loop.Loop
+	Jobs     *jobs.Table
+	Mesh     *mesh.Mesh // nil for a peer that works alone
 
-	// Kill kills an actor of a user.
-	Kill func(ctx context.Context, user string, actor raygo.TaskID) error
-	// RemoveGroup removes a placement group of a user.
-	RemoveGroup func(ctx context.Context, user string, group raygo.TaskID) error
+	// GuestOf reaches the jobs of a user.
+	GuestOf func(user string) gateway.Dial
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
 
-// Service is one peer's part in names.
+// Service is one peer's client of the directory.
 type Service struct {
 	Config
-	started time.Time
-	rounds  chan struct{} // a semaphore
-	unknown prometheus.Counter
+	disk           *disk
+	surveys, calls chan struct{} // semaphores for surveys, and for requests about values
+	unknown, lost  prometheus.Counter
 
 	// The loop guards the rest.
-	members  members
-	clients  map[string]string // the user of each that is linked
-	reserved map[key]reservation
-	watched  map[msg.WatchGroup]bool // each has a goroutine
+	lastID  uint64
+	answers map[uint64]chan *msg.DirectoryAnswer
+	claims  map[jobName]int         // that this peer's processes have made, and owners have not answered
+	watched map[msg.WatchGroup]bool // Each has a goroutine.
+	older   older
 }
 
 // New makes the service of a peer without links.
 func New(cfg Config) *Service {
-	s := &Service{
-		Config: cfg, started: time.Now(), rounds: make(chan struct{}, maxRounds),
-		members: members{
-			self:   peer{id: cfg.Self, born: cfg.Mesh.Incarnation()},
-			others: map[string]*peer{}, refuses: cfg.Mesh.IsGone,
-		},
-		clients: map[string]string{}, reserved: map[key]reservation{}, watched: map[msg.WatchGroup]bool{},
-		unknown: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "raygo_names_not_known_total",
-			Help: "Lookups and claims of actors' names that failed since too few peers answered.",
-		}),
+	counter := func(name, help string) prometheus.Counter {
+		c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+		cfg.Registerer.MustRegister(c)
+		return c
 	}
-	cfg.Registerer.MustRegister(s.unknown)
+	s := &Service{
+		Config: cfg, disk: &disk{path: cfg.Path, loop: cfg.Loop, logger: cfg.Logger},
+		surveys: make(chan struct{}, maxSurveys), calls: make(chan struct{}, maxValueCalls),
+		unknown: counter("raygo_names_not_known_total",
+			"Requests about names and values that failed since too few peers answered."),
+		lost: counter("raygo_names_lost_total",
+			"Actors and placement groups that were ended because their names had been given to others."),
+		lastID: rand.Uint64() >> 1, answers: map[uint64]chan *msg.DirectoryAnswer{}, claims: map[jobName]int{},
+		watched: map[msg.WatchGroup]bool{},
+		older:   older{members: map[string]string{}, reserved: map[msg.Key]reservation{}},
+	}
+	gauge := func(name, help string, of func(msg.DirectoryView) int) {
+		cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
+			func() float64 { return float64(of(s.view())) }))
+	}
+	gauge("raygo_directory_voters", "Peers that keep the directory, as far as this one knows.",
+		func(v msg.DirectoryView) int { return len(v.Voters) })
+	gauge("raygo_directory_requests", "Requests of this peer that wait for the directory.",
+		func(v msg.DirectoryView) int { return v.Requests })
+	gauge("raygo_directory_names", "Names in this peer's copy of the directory.",
+		func(v msg.DirectoryView) int { return v.Names })
+	gauge("raygo_directory_keys", "Keys with a value in this peer's copy of the directory.",
+		func(v msg.DirectoryView) int { return v.Keys })
+	gauge("raygo_directory_bytes", "Bytes of the keys and values in this peer's copy of the directory.",
+		func(v msg.DirectoryView) int { return v.Bytes })
 	return s
 }
 
-// LinkUp notes a new link. The loop is held.
-func (s *Service) LinkUp(up *msg.PeerUp, role member.Role) {
-	switch {
-	case !up.Features.Has(msg.FeatureActors):
-	case role != member.RolePeer:
-		s.clients[up.Peer] = s.Mesh.CallerAt(up.Peer).User()
-	default:
-		s.members.linked(up.Peer, up.Incarnation, time.Now())
-		s.tellHolds(up.Peer)
+func (s *Service) view() msg.DirectoryView {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	return s.Loop.Core().Directory()
+}
+
+// Open starts the directory with what earlier runs have stored. Call it before there is a link, and after the
+// core has the stored jobs.
+func (s *Service) Open() {
+	start := &msg.DirectoryStart{
+		Incarnation: s.Mesh.Incarnation(), Client: s.Client, MeetWait: s.MeetWait,
 	}
-}
-
-// LinkDown notes the end of a link. The loop is held.
-func (s *Service) LinkDown(id string) {
-	delete(s.clients, id)
-	s.members.unlinked(id, time.Now())
-}
-
-// Left notes that a peer has said goodbye, and that its link has ended. The loop is held.
-func (s *Service) Left(id string) {
-	if p := s.members.others[id]; p != nil && !p.lost.IsZero() {
-		delete(s.members.others, id)
+	if !s.Client {
+		start.Remembered = slices.DeleteFunc(s.Mesh.Absent(), s.Mesh.IsGone)
 	}
-}
-
-// TookJob tells the other peers of the names that came here with a job. The loop is held.
-func (s *Service) TookJob() {
-	s.tellHolds(s.members.those(func(p *peer) bool { return p.lost.IsZero() })...)
-}
-
-// Recover is a person's word that the lost peers are gone for good. It returns them. The loop is held.
-func (s *Service) Recover() []string {
-	lost := s.members.lost()
-	for _, id := range lost {
-		delete(s.members.others, id)
-	}
-	return lost
-}
-
-// Find returns the living actor that has a name of the job's user, or nil.
-func (s *Service) Find(ctx context.Context, j *jobs.Job, namespace, name string) (*wire.NamedActor, error) {
-	return first(s.resolve(ctx, &wire.NameAsk{Step: wire.NameFind, User: j.User(), Namespace: namespace, Name: name}))
-}
-
-// Claim reserves the name in the options of a new actor or placement group of the job, or returns the one
-// that has it. release ends the reservation, without blocking. Call it when the job's owner has answered.
-func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, o *raygo.Options) (
-	holder *wire.NamedActor, release func(), err error,
-) {
-	q := &wire.NameAsk{Step: wire.NameClaim, User: j.User(), Actor: id, Owner: cmp.Or(j.Owner(), s.Self)}
-	if o.Actor != nil {
-		q.Namespace, q.Name = o.Actor.Namespace, o.Actor.Name
-	} else {
-		q.Namespace, q.Name, q.Group = o.Request.Namespace, o.Request.Name, true
-	}
-	if holder, err = first(s.resolve(ctx, q)); holder != nil || err != nil {
-		return holder, nil, err
-	}
-	return nil, func() {
-		s.Loop.Go(func() { _, _ = s.resolve(s.Loop.Context(), releaseOf(q)) }) // it lapses anyway
-	}, nil
-}
-
-// List returns the named actors of the job's user, and those in the job's anonymous namespace. The newest
-// is first.
-func (s *Service) List(ctx context.Context, j *jobs.Job) ([]wire.NamedActor, error) {
-	return s.resolve(ctx, &wire.NameAsk{
-		Step: wire.NameList, User: j.User(), Actor: raygo.NewTaskID(j.ID, 0, 0), Owner: cmp.Or(j.Owner(), s.Self),
+	s.disk.read(start)
+	s.Loop.Turn(func() {
+		s.Loop.Step(start)
+		s.Loop.Step(&msg.NameReport{Names: s.held(raygo.JobID{})})
 	})
 }
 
-func first(actors []wire.NamedActor, err error) (*wire.NamedActor, error) {
-	if len(actors) == 0 {
-		return nil, err
-	}
-	return &actors[0], err
-}
-
-func newestFirst(a, b wire.NamedActor) int {
-	return cmp.Or(cmp.Compare(b.Created, a.Created), bytes.Compare(a.Actor[:], b.Actor[:]))
-}
-
-// resolve asks until there is an outcome, or its patience ends.
-func (s *Service) resolve(ctx context.Context, q *wire.NameAsk) ([]wire.NamedActor, error) {
-	try := s.try
-	if s.Client {
-		try = s.tryThroughPeer
-	}
-	until := time.Now().Add(patience)
-	for pause := firstPause; ; pause = min(2*pause, longPause) {
-		actors, doubt := try(ctx, q)
-		if doubt == "" {
-			s.killDoubles(q, actors)
-			return actors, nil
+// Carry does what an effect of the core means for the directory, if anything. The loop is held.
+func (s *Service) Carry(effect msg.Effect) {
+	switch e := effect.(type) {
+	case *msg.DirectoryAnswer:
+		if answer := s.answers[e.ID]; answer != nil {
+			delete(s.answers, e.ID)
+			answer <- e
 		}
-		if time.Now().After(until) || !beat.Sleep(ctx, pause/2+rand.N(pause)) {
-			s.unknown.Inc()
-			return nil, notKnown(q, doubt)
+	case *msg.DirectoryWrite:
+		s.disk.add(e)
+	case *msg.DirectoryFounded:
+		s.founded(e)
+	case *msg.DirectoryReplaced:
+		s.handOverValues(e.Values)
+	case *msg.NameCheck:
+		s.Loop.Later(s.check(e))
+	case *msg.NameLost:
+		s.endHolder(e)
+	case *msg.ReportNames:
+		s.Loop.Later(&msg.NameReport{Names: s.held(raygo.JobID{}), Whole: true})
+	case *msg.JobTook:
+		s.reportJob(e.Job)
+	case *msg.JobFollowed:
+		s.reportJob(e.Job)
+	case *msg.ActorEnded:
+		s.reportEnd(e.Actor.ID, msg.Key{Kind: msg.ActorKey, Namespace: e.Actor.Namespace, Name: e.Actor.Name})
+	case *msg.GroupsEnded:
+		for i := range e.Groups {
+			if r := e.Groups[i].Request; r != nil {
+				s.reportEnd(e.Groups[i].ID, msg.Key{Kind: msg.GroupKey, Namespace: r.Namespace, Name: r.Name})
+			}
 		}
+	case *msg.WatchGroup:
+		s.watch(e)
 	}
 }
 
-func notKnown(q *wire.NameAsk, why string) error {
+func (s *Service) founded(e *msg.DirectoryFounded) {
 	switch {
-	case q.Step == wire.NameList:
-		return raygo.Fail(raygo.CodeNotKnownYet, "it is not known which actors have names: %s", why)
-	case !q.ID.IsZero():
-		return raygo.Fail(raygo.CodeNotKnownYet, "it is not known what became of placement group %s: %s", q.ID, why)
+	case e.Emptied:
+		const text = "no copy of the directory is left, so it begins anew: living actors keep their names, " +
+			"and the keys of internal_kv are lost"
+		s.Logger.Warn(text, "voters", e.Without)
+		for j := range s.Jobs.All() {
+			s.Jobs.Warn(j.ID, text, false)
+		}
+	case len(e.Without) > 0:
+		s.Logger.Warn("the directory goes on from this peer's copy, without voters that have ended",
+			"voters", e.Without)
+	default:
+		s.Logger.Debug("founded the directory")
 	}
-	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known whether %s has the name %q in namespace %q: %s",
-		kindOf(q), q.Name, q.Namespace, why)
 }
 
-// kindOf is what a question is about, in words.
-func kindOf(q *wire.NameAsk) string {
-	if q.Group {
-		return "a placement group"
-	}
-	return "an actor"
+// Recover is a person's word that the peers out of reach are gone for good. It returns them. It must be called
+// inside a turn.
+func (s *Service) Recover() []string {
+	missing := s.Loop.Core().DirectoryMisses()
+	s.Loop.Step(&msg.DirectoryRecover{})
+	return missing
 }
 
-// tryThroughPeer is try for a client, which has no links to other clients.
-func (s *Service) tryThroughPeer(ctx context.Context, q *wire.NameAsk) (actors []wire.NamedActor, doubt string) {
-	s.Loop.Lock()
-	peers := s.members.those(func(p *peer) bool { return p.lost.IsZero() })
-	s.Loop.Unlock()
-	if len(peers) == 0 {
-		return nil, "no peer that supports actors is reachable"
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+// HandOver waits until the directory does not count on this peer, which drains.
+func (s *Service) HandOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, handOverWait)
 	defer cancel()
-	all := *q
-	all.All = true
-	var a wire.NameAnswer
-	switch err := s.Mesh.Ask(ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a); {
-	case remotes.FailedWith(err, raygo.CodeNotKnownYet):
-		return nil, "a peer says that " + err.Error()
-	case err != nil:
-		return nil, err.Error()
+	for s.view().Needed && s.Loop.Context().Err() == nil {
+		if !beat.Sleep(ctx, 20*time.Millisecond) {
+			s.Logger.Warn("the directory still counts on this peer; new names may have to wait until it is back")
+			return
+		}
 	}
-	return a.Actors, ""
 }
 
-// killDoubles ends the older actors or groups of one name. They were cut off until it was given again.
-func (s *Service) killDoubles(q *wire.NameAsk, actors []wire.NamedActor) {
-	if q.Step == wire.NameList || s.Client || len(actors) < 2 {
+// wait is the time in which one question of a process is answered. It outlasts any silence that is waited for.
+type wait struct {
+	*Service
+	ctx       context.Context
+	job       raygo.JobID // It is told why it waits. Zero means none.
+	question  string      // completes "it is not known ..."
+	explainAt time.Time   // zero once that is done
+}
+
+func (s *Service) timeout() time.Duration {
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	return msg.GiveUpAfter(s.Loop.Core().Grace()) + takeoverTime
+}
+
+func (s *Service) begin(ctx context.Context, job raygo.JobID, question string) (*wait, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout())
+	return &wait{s, ctx, job, question, time.Now().Add(explainAfter)}, cancel
+}
+
+// explain tells the job why it waits, once that has taken long.
+func (w *wait) explain(why string) {
+	if w.job.IsZero() || w.explainAt.IsZero() || time.Now().Before(w.explainAt) {
 		return
 	}
-	end := s.Kill
-	if q.Group {
-		end = s.RemoveGroup
+	w.explainAt = time.Time{}
+	w.Loop.Turn(func() { w.Jobs.Warn(w.job, fmt.Sprintf("waiting to learn %s: %s", w.question, why), false) })
+}
+
+func (w *wait) fail(why string) error {
+	if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
+		w.unknown.Inc()
 	}
-	for _, old := range actors[1:] {
-		s.Logger.Warn(kindOf(q)+" is ended: its name was given to another while its peer was cut off",
-			"id", old.Actor, "namespace", old.Namespace, "name", old.Name, "other", actors[0].Actor)
-		s.Loop.Go(func() {
-			if err := end(s.Loop.Context(), q.User, old.Actor); err != nil {
-				s.Logger.Warn("end "+kindOf(q)+" that has lost its name", "id", old.Actor, "err", err)
+	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known %s: %s", w.question, why)
+}
+
+// retry calls try until that names no obstacle.
+func (w *wait) retry(try func() (obstacle string)) error {
+	for pause := firstPause; ; pause = min(2*pause, longPause) {
+		obstacle := try()
+		if obstacle == "" {
+			return nil
+		}
+		w.explain(obstacle)
+		if !beat.Sleep(w.ctx, pause/2+rand.N(pause)) {
+			return w.fail(obstacle)
+		}
+	}
+}
+
+// request asks the directory. A holder that comes from found first is the answer too.
+func (w *wait) request(r msg.DirectoryRequest, found <-chan *msg.NameHolder) (*msg.DirectoryAnswer, error) {
+	answer := make(chan *msg.DirectoryAnswer, 1)
+	w.Loop.Turn(func() {
+		w.lastID++
+		r.ID, w.answers[w.lastID] = w.lastID, answer
+		w.Loop.Step(&r)
+	})
+	defer w.Loop.Turn(func() {
+		if w.answers[r.ID] != nil {
+			delete(w.answers, r.ID)
+			w.Loop.Step(&msg.DirectoryCancel{ID: r.ID})
+		}
+	})
+	why := func() string {
+		w.Loop.Lock()
+		defer w.Loop.Unlock()
+		return w.Loop.Core().DirectoryWaits(r.ID)
+	}
+	for slow := time.After(explainAfter); ; {
+		select {
+		case a := <-answer:
+			if a.Failure != nil {
+				return nil, a.Failure
 			}
-		})
+			return a, nil
+		case holder := <-found:
+			return &msg.DirectoryAnswer{Holder: holder}, nil
+		case <-slow:
+			w.explain(why())
+		case <-w.ctx.Done():
+			return nil, w.fail(why())
+		}
 	}
 }

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/objects/swarm"
@@ -35,6 +37,9 @@ func (h *Handler) MayFetch(id string, k swarm.Key) bool {
 // heed filters a client's message. About another identity's job, a client may only say that it has
 // no part in it, which a new owner waits to hear.
 func (h *Handler) heed(client string, m msg.Message) msg.Message {
+	if d, ok := m.(*msg.Directory); ok {
+		return ownPart(h.Mesh.CallerAt(client).User(), d)
+	}
 	if holds, ok := m.(*msg.Holds); ok {
 		for _, id := range holds.Objects {
 			if !h.heeds(client, id.Job()) {
@@ -50,6 +55,22 @@ func (h *Handler) heed(client string, m msg.Message) msg.Message {
 		return &msg.Rejoin{Job: m.Job, Term: m.Term}
 	}
 	return nil
+}
+
+// ownPart returns what a client may say to the directory. It may ask and report about its own user, and has
+// no part in the log or in a founding.
+func ownPart(user string, m *msg.Directory) *msg.Directory {
+	own := &msg.Directory{Cancel: m.Cancel, Wanted: m.Wanted, Request: m.Request, Checked: m.Checked, Report: m.Report}
+	if m.Request != nil {
+		m.Request.Key.User = user
+	}
+	if m.Checked != nil {
+		m.Checked.Check.Key.User = user
+	}
+	if m.Report != nil {
+		m.Report.Names = slices.DeleteFunc(m.Report.Names, func(n msg.ReportedName) bool { return n.Key.User != user })
+	}
+	return own
 }
 
 func (h *Handler) heeds(client string, id raygo.JobID) bool {

@@ -65,7 +65,6 @@ func (h *Handler) LinkDown(peer, reason string) {
 		if h.Remotes.Get(peer) != nil {
 			h.Jobs.LinkDown(peer)
 			h.Remotes.Down(peer, reason)
-			h.Names.LinkDown(peer)
 		}
 	})
 }
@@ -74,9 +73,6 @@ func (h *Handler) LinkDown(peer, reason string) {
 func (h *Handler) PeerDead(death *msg.PeerDead) {
 	h.Loop.Turn(func() {
 		h.Remotes.Dead(death)
-		if death.Exited {
-			h.Names.Left(death.Peer)
-		}
 	})
 }
 

@@ -39,7 +39,6 @@ def test_an_id_survives_each_form(cls):
         "client('ray://localhost')",
         "java_function('a', 'b')",
         "data.from_pandas_refs([])",
-        "experimental.internal_kv._internal_kv_get('a')",
         "util.state.list_logs()",
     ],
 )

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -180,17 +181,23 @@ func TestTheSideThatCannotKnowGetsNoSecondActor(t *testing.T) {
 		large, _ := s.mustSession("second", inShop)
 		old := s.makeTally(small, "first")
 		s.Partition([]string{"first"}, []string{"second", "third"})
-		s.failsWith(newTally.Options(raygo.Named("tally")).Remote(large).Err(), raygo.ErrNotKnownYet)
+		cut := time.Now()
 		s.check(newTally.Options(raygo.Named("other")).Remote(large).Err())
-		time.Sleep(5 * time.Minute)
-		s.failsWith(newTally.Options(raygo.Named("free")).Remote(small).Err(), raygo.ErrNotKnownYet)
 
-		// The majority has given the first peer up by now, so the older actor goes when the sides meet.
+		// The name is free when the majority has given the first peer up. The older actor goes when the sides meet.
 		young := s.makeTally(large, "second")
+		if waited := time.Since(cut); waited < time.Minute {
+			t.Fatalf("the name was given again after %s", waited)
+		}
+		time.Sleep(2 * time.Minute)
+		s.failsWith(newTally.Options(raygo.Named("free")).Remote(small).Err(), raygo.ErrNotKnownYet)
 		s.Heal()
 		time.Sleep(2 * time.Minute)
 		_, err := raygo.Get(small, tallyNext.Remote(small, old))
 		s.failsWith(err, raygo.ErrActorDied)
+		if !strings.Contains(err.Error(), `its name "tally" was given to another`) {
+			t.Fatalf("the cause is %v", err)
+		}
 		s.counts(large, young, 2)
 	})
 }

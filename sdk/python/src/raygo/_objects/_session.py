@@ -284,6 +284,7 @@ class Session(Connection, abc.ABC):
         detail: bool = False,
         page: str = "",
         timeout: float | None = None,
+        fields: dict[int, Any] | None = None,
     ) -> Any:
         """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them.
 
@@ -291,7 +292,7 @@ class Session(Connection, abc.ABC):
         """
         request = U32.pack(next(self._sequence) % (1 << 32))
         answers = self._answers[request] = []
-        self.send(_queries.frame(request, op, id, filters, limit, detail, page))
+        self.send(_queries.frame(request, op, id, filters, limit, detail, page, fields))
         if not self.until(lambda: _queries.is_whole(answers), timeout):
             raise TimeoutError(f"the peer did not answer within {timeout} s")
         return _queries.joined(answers)

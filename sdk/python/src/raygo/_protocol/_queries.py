@@ -21,9 +21,10 @@ def frame(
     limit: int = 0,
     detail: bool = False,
     page: str = "",
+    fields: dict[int, Any] | None = None,
 ) -> bytes:
     """Encode a question. Its answer begins with the four bytes of `request`."""
-    question = {1: op, 2: id, 3: list(filters), 4: limit, 5: detail, 8: page}
+    question = {1: op, 2: id, 3: list(filters), 4: limit, 5: detail, 8: page, **(fields or {})}
     return _wire.frame(_wire.QUERY, request + _cbor.dumps(question))
 
 

@@ -1,0 +1,128 @@
+package names
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// The loop is held for all of this file.
+
+// jobName is a name as one job has or claims it.
+type jobName struct {
+	job raygo.JobID
+	key msg.Key
+}
+
+// held lists the shared names in a job that this peer owns or has a copy of, or with a zero ID in all of them.
+func (s *Service) held(job raygo.JobID) (names []msg.ReportedName) {
+	add := func(id raygo.TaskID, info []byte, k msg.Key) {
+		if k.Namespace != "" && (job.IsZero() || id.Job() == job) {
+			k.User = s.userOf(id, info)
+			names = append(names, msg.ReportedName{Key: k, Holder: id})
+		}
+	}
+	for _, a := range s.Loop.Core().NamedActors() {
+		add(a.ID, a.Info, msg.Key{Kind: msg.ActorKey, Namespace: a.Options.Namespace, Name: a.Options.Name})
+	}
+	for _, g := range s.Loop.Core().NamedGroups() {
+		add(g.ID, g.Info, msg.Key{Kind: msg.GroupKey, Namespace: g.Request.Namespace, Name: g.Request.Name})
+	}
+	return names
+}
+
+// reportJob lets the directory follow a job's names to its new owner and followers.
+func (s *Service) reportJob(job raygo.JobID) {
+	if names := s.held(job); len(names) > 0 {
+		s.Loop.Later(&msg.NameReport{Names: names})
+	}
+}
+
+// reportEnd lets the directory forget a name, so that the next claim does not depend on this peer.
+func (s *Service) reportEnd(id raygo.TaskID, k msg.Key) {
+	if j := s.Jobs.Get(id.Job()); j != nil && k.Name != "" && k.Namespace != "" {
+		k.User = j.User()
+		s.Loop.Later(&msg.NameReport{Names: []msg.ReportedName{{Key: k, Holder: id, Ended: true}}})
+	}
+}
+
+// holderHere returns what has a name in the jobs that this peer owns, or nil.
+func (s *Service) holderHere(k msg.Key) *msg.NameHolder {
+	return holderOf(s.look(askAbout(wire.NameFind, k)).Actors)
+}
+
+func (s *Service) check(c *msg.NameCheck) *msg.NameChecked {
+	a := &msg.NameChecked{Check: *c, Owns: s.Loop.Core().Decides(c.Job)}
+	a.Claims = s.claims[jobName{c.Job, c.Key}] > 0 && s.Jobs.Get(c.Job) != nil
+	a.Peers, a.HasLog = s.peersOf(c.Job)
+	holders := s.look(askAbout(wire.NameFind, c.Key)).Actors
+	a.Holder = holderOf(slices.DeleteFunc(holders, func(h wire.NamedActor) bool { return h.Actor.Job() != c.Job }))
+	return a
+}
+
+// peersOf lists a job's owner and the peers with its log, as far as this one knows them. It reports whether
+// this one has the log.
+func (s *Service) peersOf(job raygo.JobID) (peers []string, hasLog bool) {
+	add := func(more ...string) {
+		for _, peer := range more {
+			if peer != "" && !slices.Contains(peers, peer) {
+				peers = append(peers, peer)
+			}
+		}
+	}
+	if j := s.Jobs.Get(job); j != nil {
+		add(s.ownerOf(j))
+	}
+	for _, l := range s.Loop.Core().Logs() {
+		if l.Job == job {
+			hasLog = true
+			add(slices.Concat([]string{l.Owner, s.Self}, l.Voters, l.Joining)...)
+		}
+	}
+	return peers, hasLog
+}
+
+// ownerOf needs no loop.
+func (s *Service) ownerOf(j *jobs.Job) string {
+	if j == nil || j.Owner() == "" {
+		return s.Self
+	}
+	return j.Owner()
+}
+
+// userOf returns the user of an actor or a group, given the description of its job.
+func (s *Service) userOf(id raygo.TaskID, described []byte) string {
+	if j := s.Jobs.Get(id.Job()); j != nil {
+		return j.User()
+	}
+	var info wire.JobInfo
+	_ = wire.Decoded(described, &info) // Then it is nobody's.
+	return info.User()
+}
+
+// endHolder ends an actor or a group whose name was given to another while its peers were given up. A peer
+// that has only a stored copy of the job leaves that to the job's next owner.
+func (s *Service) endHolder(e *msg.NameLost) {
+	k, id := e.Name.Key, e.Name.Holder
+	if s.Loop.Stopped() || s.Jobs.Get(id.Job()) == nil {
+		return
+	}
+	s.lost.Inc()
+	s.Logger.Warn(kindOf(k)+" is ended: its name was given to another while its peer was cut off",
+		"id", id, "namespace", k.Namespace, "name", k.Name, "other", e.To, "fence", e.Fence)
+	s.Loop.Go(func() {
+		var err error
+		if k.Kind == msg.GroupKey {
+			err = gateway.RemoveGroup(s.Loop.Context(), s.GuestOf(k.User), id)
+		} else {
+			err = gateway.Kill(s.Loop.Context(), s.GuestOf(k.User), id, raygo.Request{Op: raygo.OpKillActor, Name: k.Name})
+		}
+		if err != nil {
+			s.Logger.Warn("end "+kindOf(k)+" that has lost its name", "id", id, "err", err)
+		}
+	})
+}

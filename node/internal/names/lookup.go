@@ -1,0 +1,155 @@
+package names
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// surveyAfter is how long a lookup waits for the directory alone.
+const surveyAfter = 500 * time.Millisecond
+
+// Find returns the living actor or the placement group that has a name, or nil.
+func (s *Service) Find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.NameHolder, error) {
+	s.Loop.Lock()
+	holder := s.holderHere(k)
+	s.Loop.Unlock()
+	if holder != nil {
+		return holder, nil
+	}
+	w, cancel := s.begin(ctx, job, whoHas(k))
+	defer cancel()
+	return w.resolve(msg.DirectoryRequest{Op: msg.FindName, Key: k}, askAbout(wire.NameFind, k))
+}
+
+// Claim gets a name for the job of a new actor or placement group, or returns the one that has it. The job's
+// owner decides between those of one job. Call settled inside a step of the core, when it has answered.
+func (s *Service) Claim(ctx context.Context, id raygo.TaskID, k msg.Key) (
+	holder *msg.NameHolder, settled func(), err error,
+) {
+	name, q := jobName{id.Job(), k}, askAbout(wire.NameClaim, k)
+	s.Loop.Lock()
+	s.claims[name]++
+	holder = s.holderHere(k)
+	peers, _ := s.peersOf(id.Job())
+	s.Loop.Unlock()
+	q.Actor, q.Owner = id, s.ownerOf(s.Jobs.Find(id.Job()))
+
+	switch {
+	case holder == nil:
+		w, cancel := s.begin(ctx, id.Job(), whoHas(k))
+		defer cancel()
+		holder, err = w.resolve(msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: id.Job(), Peers: peers}, q)
+	case holder.ID.Job() == id.Job():
+		holder = nil // The job has the name, and this peer, its owner, now tells any check of the claim.
+	}
+	if holder != nil || err != nil {
+		s.Loop.Turn(func() {
+			if report := s.endClaim(name, id, false); err != nil {
+				s.Loop.Step(report)
+			}
+		})
+		return holder, nil, err
+	}
+	// A process that ends first gets no answer, and its call may still be on its way to the owner.
+	lapse := time.AfterFunc(s.timeout(), func() {
+		s.Loop.Turn(func() {
+			if !s.Loop.Stopped() {
+				s.Loop.Step(s.endClaim(name, id, true))
+			}
+		})
+	})
+	return nil, func() {
+		if lapse.Stop() {
+			s.Loop.Later(s.endClaim(name, id, true))
+			s.releaseAtOlder(q)
+		}
+	}, nil
+}
+
+// endClaim returns what to tell the directory of a claim's end. The loop is held.
+func (s *Service) endClaim(name jobName, id raygo.TaskID, granted bool) *msg.NameReport {
+	s.claims[name]--
+	if s.claims[name] == 0 {
+		delete(s.claims, name)
+	}
+	return &msg.NameReport{Names: []msg.ReportedName{{Key: name.key, Holder: id, Ended: !granted}}}
+}
+
+// resolve puts a request about a name to the directory, and then the same question to the peers that have none.
+func (w *wait) resolve(r msg.DirectoryRequest, q *wire.NameAsk) (*msg.NameHolder, error) {
+	if !w.reachesOnlyOlder() {
+		holder, err := w.askDirectory(r)
+		if holder != nil || err != nil {
+			return holder, err
+		}
+	}
+	return w.askOlder(q)
+}
+
+// askDirectory makes a request about a name. While that takes long, it looks for the holder at the linked peers.
+func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
+	found := make(chan *msg.NameHolder, 1)
+	ctx, cancel := context.WithCancel(w.ctx)
+	var surveying sync.WaitGroup
+	defer surveying.Wait()
+	defer cancel()
+	surveying.Go(func() {
+		for pause := surveyAfter; beat.Sleep(ctx, pause); pause = min(2*pause, explainAfter) {
+			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(wire.NameFind, r.Key)).actors()
+			if len(actors) == 1 { // Between two, only the directory can decide.
+				found <- holderOf(actors)
+				return
+			}
+		}
+	})
+	a, err := w.request(r, found)
+	if err != nil {
+		return nil, err
+	}
+	return a.Holder, nil
+}
+
+// List returns the named actors of the job's user, and those in the job's anonymous namespace.
+func (s *Service) List(ctx context.Context, j *jobs.Job) ([]wire.NamedActor, error) {
+	return s.list(ctx, j.ID, &wire.NameAsk{
+		Step: wire.NameList, User: j.User(), Actor: raygo.NewTaskID(j.ID, 0, 0), Owner: s.ownerOf(j),
+	})
+}
+
+// list asks the linked peers until the owners of all jobs with the user's names have answered.
+func (s *Service) list(ctx context.Context, job raygo.JobID, q *wire.NameAsk) ([]wire.NamedActor, error) {
+	w, cancel := s.begin(ctx, job, "which actors have names")
+	defer cancel()
+	if s.Client {
+		return w.askThroughPeer(q)
+	}
+	owners, err := w.request(msg.DirectoryRequest{Op: msg.ListOwners, Key: msg.Key{User: q.User}}, nil)
+	if err != nil {
+		return nil, err
+	}
+	var r *survey
+	err = w.retry(func() string {
+		r = s.askEach(w.ctx, s.everyone(q.User), q)
+		return s.doubt(r, append(s.olderMembers(q.User), append(owners.List, q.Owner)...))
+	})
+	return r.actors(), err
+}
+
+func whoHas(k msg.Key) string {
+	return fmt.Sprintf("whether %s has the name %q in namespace %q", kindOf(k), k.Name, k.Namespace)
+}
+
+func kindOf(k msg.Key) string {
+	if k.Kind == msg.GroupKey {
+		return "a placement group"
+	}
+	return "an actor"
+}

@@ -1,0 +1,149 @@
+package names
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+const (
+	answerWait = 2 * time.Second // for one peer, which is then asked again
+	maxAtOnce  = 64              // peers that one survey asks at a time
+	maxSurveys = 8               // at once at this peer, since another answers only so many questions at a time
+)
+
+// survey is what peers have said to one question.
+type survey struct{ answers map[string]*wire.NameAnswer }
+
+func askAbout(step wire.NameStep, k msg.Key) *wire.NameAsk {
+	return &wire.NameAsk{Step: step, User: k.User, Namespace: k.Namespace, Name: k.Name, Group: k.Kind == msg.GroupKey}
+}
+
+func keyOf(q *wire.NameAsk) msg.Key {
+	k := msg.Key{Kind: msg.ActorKey, User: q.User, Namespace: q.Namespace, Name: q.Name}
+	if q.Group {
+		k.Kind = msg.GroupKey
+	}
+	return k
+}
+
+// holderOf returns the first of some actors or groups, or nil.
+func holderOf(found []wire.NamedActor) *msg.NameHolder {
+	if len(found) == 0 {
+		return nil
+	}
+	return &msg.NameHolder{ID: found[0].Actor, Unordered: found[0].Unordered, Meta: found[0].Meta}
+}
+
+func (s *Service) isClient(id string) bool { return s.Mesh.RoleOf(id) != member.RolePeer }
+
+// everyone lists this peer, the linked peers, and the linked clients of a user.
+func (s *Service) everyone(user string) []string {
+	isStranger := func(id string) bool { return s.isClient(id) && s.Mesh.CallerAt(id).User() != user }
+	return append(slices.DeleteFunc(s.Mesh.Linked(), isStranger), s.Self)
+}
+
+// askEach puts a question to peers, of which this one may be one.
+func (s *Service) askEach(ctx context.Context, peers []string, q *wire.NameAsk) *survey {
+	r := &survey{answers: map[string]*wire.NameAnswer{}}
+	select {
+	case s.surveys <- struct{}{}:
+		defer func() { <-s.surveys }()
+	case <-ctx.Done():
+		return r
+	}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	room := make(chan struct{}, maxAtOnce)
+	for _, id := range peers {
+		room <- struct{}{}
+		asking.Go(func() {
+			defer func() { <-room }()
+			a, err := s.ask(ctx, id, q)
+			if err != nil {
+				s.Logger.Debug("ask about names", "peer", id, "err", err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			r.answers[id] = a
+		})
+	}
+	asking.Wait()
+	return r
+}
+
+func (s *Service) ask(ctx context.Context, id string, q *wire.NameAsk) (*wire.NameAnswer, error) {
+	if id == s.Self {
+		return s.answer(q), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	a := &wire.NameAnswer{}
+	return a, s.Mesh.Ask(ctx, id, wire.OpName, q, a)
+}
+
+// actors are those that were found, each once.
+func (r *survey) actors() (all []wire.NamedActor) {
+	for _, a := range r.answers {
+		all = append(all, a.Actors...)
+	}
+	slices.SortFunc(all, func(a, b wire.NamedActor) int { return bytes.Compare(a.Actor[:], b.Actor[:]) })
+	return slices.CompactFunc(all, func(a, b wire.NamedActor) bool { return a.Actor == b.Actor })
+}
+
+// doubt says why there may be more than a survey has found, or is empty. It needs the answers of some peers, and
+// of those that any answer names, unless they are gone.
+func (s *Service) doubt(r *survey, needed []string) string {
+	for _, id := range slices.Sorted(maps.Keys(r.answers)) {
+		switch a := r.answers[id]; {
+		case a.Unsure != "":
+			return a.Unsure
+		case a.Reserved:
+			return "another is about to get it"
+		default:
+			needed = slices.Concat(needed, a.Holders)
+		}
+	}
+	if r.answers[s.Self] == nil {
+		return "this peer is busy with other names"
+	}
+	s.Loop.Lock()
+	defer s.Loop.Unlock()
+	for _, id := range needed {
+		if id != "" && r.answers[id] == nil && !s.Loop.Core().Presence(id).Gone() {
+			return fmt.Sprintf("peer %s may have it, and does not answer", id)
+		}
+	}
+	return ""
+}
+
+// askThroughPeer has a peer make a survey for a client, which has no links to other clients.
+func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
+	all := *q
+	all.All = true
+	var a wire.NameAnswer
+	err := w.retry(func() string {
+		peers := slices.DeleteFunc(w.Mesh.Linked(), w.isClient)
+		if newer := slices.DeleteFunc(slices.Clone(peers), w.isOlder); len(newer) > 0 {
+			peers = newer
+		}
+		if len(peers) == 0 {
+			return "no peer is reachable"
+		}
+		if err := w.Mesh.Ask(w.ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	return a.Actors, err
+}

@@ -1,0 +1,72 @@
+package names
+
+import (
+	"context"
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// maxValueCalls bounds this peer's requests about values that are under way, so that the largest values fit the
+// queue of a link. Further ones wait.
+const maxValueCalls = 8
+
+var valueOps = map[string]msg.DirectoryOp{
+	ipc.KeyGet: msg.GetValue, ipc.KeyHas: msg.HasValue, ipc.KeyPut: msg.PutValue, ipc.KeyAdd: msg.AddValue,
+	ipc.KeyDelete: msg.DeleteValue, ipc.KeyDeletePrefix: msg.DeletePrefix, ipc.KeyList: msg.ListKeys,
+}
+
+// Keys answers a process's question about the keys and values of its job's user.
+func (s *Service) Keys(ctx context.Context, j *jobs.Job, q *ipc.KeyRequest) (*ipc.KeyAnswer, error) {
+	switch {
+	case j == nil || q == nil:
+		return nil, raygo.Fail(raygo.CodeRefused, "a question about keys needs a job and a request")
+	case valueOps[q.Op] == 0:
+		return nil, raygo.Fail(raygo.CodeRefused, "this peer has no operation %q for keys: upgrade it", q.Op)
+	case s.reachesOnlyOlder():
+		return nil, raygo.Fail(raygo.CodeRefused, "the cluster's peers run a release without keys: upgrade one")
+	}
+	k := msg.Key{Kind: msg.ValueKey, User: j.User(), Namespace: q.Namespace, Name: q.Key}
+	a, err := s.value(ctx, j.ID, msg.DirectoryRequest{Op: valueOps[q.Op], Key: k, Value: q.Value})
+	if err != nil {
+		return nil, err
+	}
+	return &ipc.KeyAnswer{Count: a.Count, Value: a.Value, Keys: a.List}, nil
+}
+
+func (s *Service) value(ctx context.Context, job raygo.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
+	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the directory has under the key %q", r.Key.Name))
+	defer cancel()
+	select {
+	case s.calls <- struct{}{}:
+		defer func() { <-s.calls }()
+		return w.request(r, nil)
+	case <-w.ctx.Done():
+		return nil, w.fail("earlier requests of this peer still wait for the directory")
+	}
+}
+
+// handOverValues puts the values of a directory that has given way into the one that stays. The loop is held.
+func (s *Service) handOverValues(values []msg.DirectoryRequest) {
+	s.Logger.Warn("this peer's copy of the directory gives way to another, which gets the values that it lacks; "+
+		"where both have changed a key, the other's value stays", "values", len(values))
+	s.Loop.Go(func() {
+		for len(values) > 0 {
+			_, err := s.value(s.Loop.Context(), raygo.JobID{}, values[0])
+			switch {
+			case s.Loop.Context().Err() != nil:
+				s.Logger.Error("the peer stops before it has handed over all values", "lost", len(values))
+				return
+			case remotes.FailedWith(err, raygo.CodeNotKnownYet):
+				continue
+			case err != nil:
+				s.Logger.Error("a value is lost with its directory", "key", values[0].Key.Name, "err", err)
+			}
+			values = values[1:]
+		}
+	})
+}

@@ -1,0 +1,32 @@
+package ipc
+
+// QueryKeys is the operation of a Query with a KeyRequest. Its answer is a KeyAnswer. The keys are those of the
+// user of the process's job, and outlive that job. It fails with CodeNotKnownYet if the cluster's directory stays
+// out of reach, and a change may then have been made or not.
+const QueryKeys = "keys"
+
+// The operations of a KeyRequest.
+const (
+	KeyGet          = "get"
+	KeyHas          = "has"
+	KeyPut          = "put"
+	KeyAdd          = "add" // puts unless the key has a value
+	KeyDelete       = "delete"
+	KeyDeletePrefix = "delete-prefix"
+	KeyList         = "list" // by prefix
+)
+
+// KeyRequest reads or changes a user's values.
+type KeyRequest struct {
+	Op        string `cbor:"1,keyasint"`
+	Namespace string `cbor:"2,keyasint,omitempty"`
+	Key       string `cbor:"3,keyasint,omitempty"`
+	Value     []byte `cbor:"4,keyasint,omitempty"`
+}
+
+// KeyAnswer answers a KeyRequest.
+type KeyAnswer struct {
+	Count int      `cbor:"1,keyasint"` // of the keys that matched, before any change
+	Value []byte   `cbor:"2,keyasint,omitempty"`
+	Keys  []string `cbor:"3,keyasint,omitempty"`
+}

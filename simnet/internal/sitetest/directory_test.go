@@ -1,0 +1,106 @@
+package sitetest
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/simnet/hosts"
+)
+
+var sharedTally = newTally.Options(raygo.Named("tally"), raygo.KeepAlive(), raygo.GetIfExists())
+
+// leaveTally leaves a detached actor that has counted to 1.
+func (s *site) leaveTally(at string) {
+	s.T.Helper()
+	ctx, creator := s.mustSession(at, inShop)
+	s.makeTally(ctx, at, raygo.KeepAlive(), raygo.MaxRestarts(-1))
+	s.check(creator.Close())
+}
+
+func TestAPeerThatRestartsAloneMakesNoSecondActor(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		s.leaveTally("first")
+		others := s.names()
+		s.peer("fourth")
+		s.whole()
+		s.Partition([]string{"fourth"}, others)
+		s.Kill("fourth")
+		s.peer("fourth")
+		s.Partition([]string{"fourth"}, others)
+		ctx, _ := s.mustSession("fourth", inShop)
+		s.failsWith(sharedTally.Remote(ctx).Err(), raygo.ErrNotKnownYet)
+		s.Heal()
+		s.counts(ctx, sharedTally.Remote(ctx), 2)
+	})
+}
+
+func TestANameOutlivesARestartOfAllPeers(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		s.leaveTally("first")
+		_, before := s.findTally("second")
+		s.restartAll(day, s.names()...)
+		ctx, _ := s.mustSession("third", inShop)
+		if after := sharedTally.Remote(ctx); after.ID() != before.ID() {
+			t.Fatalf("the name leads to %v: %v", after, after.Err())
+		}
+	})
+}
+
+func TestNamesDoNotWaitForAPeerThatHasNone(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, _ := s.mustSession("first", inShop)
+		_, err := raygo.GetActor[*tally](ctx, "tally")
+		s.failsWith(err, raygo.ErrNoActor)
+		earlier, session := s.mustSession("third", inShop)
+		s.makeTally(earlier, "third")
+		s.check(session.Close())
+		time.Sleep(time.Second)
+		s.Crash("third")
+		began := time.Now()
+		for _, name := range []string{"fresh", "tally"} {
+			s.check(newTally.Options(raygo.Named(name)).Remote(ctx).Err())
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Fatalf("two names took %s", took)
+		}
+	})
+}
+
+func TestOneOfTwoPeersGivesNamesWhenTheFounderIsKilled(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		founder, _ := s.mustSession("first", inShop)
+		s.makeTally(founder, "first")
+		ctx, _ := s.mustSession("second", inShop)
+		s.Kill("first")
+		s.makeTally(ctx, "second")
+	})
+}
+
+func TestAShortSilenceFailsNothingAboutNames(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		s.leaveTally("first")
+		caller, a := s.findTally("third")
+		finder, _ := s.mustSession("second", inShop)
+		claimer, _ := s.mustSession("first", inShop)
+		s.Partition([]string{"first"}, []string{"second", "third"})
+		var programs sync.WaitGroup
+		errs := make([]error, 3)
+		programs.Go(func() { _, errs[0] = raygo.Get(caller, tallyNext.Remote(caller, a)) })
+		programs.Go(func() { _, errs[1] = raygo.GetActor[*tally](finder, "tally") })
+		programs.Go(func() { errs[2] = newTally.Options(raygo.Named("other")).Remote(claimer).Err() })
+		time.Sleep(50 * time.Second)
+		s.Heal()
+		programs.Wait()
+		for _, err := range errs {
+			s.check(err)
+		}
+		s.counts(caller, a, 3)
+	})
+}
