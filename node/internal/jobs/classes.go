@@ -85,10 +85,14 @@ func (t *Table) ClassKnown(e *msg.ClassKnown) {
 // ClassesFreed drops the classes that the core no longer has.
 func (t *Table) ClassesFreed(e *msg.ClassesFreed) {
 	j := t.running[e.Job]
+	if j == nil {
+		return
+	}
 	for _, id := range e.Classes {
-		delete(t.classes, id)
-		if j != nil && j.classes[id] != nil {
-			delete(j.interned, j.classes[id].key)
+		// One that has a holder was defined again, in the very step that began by freeing it.
+		if use := j.classes[id]; use != nil && use.holders == 0 {
+			delete(t.classes, id)
+			delete(j.interned, use.key)
 			delete(j.classes, id)
 		}
 	}
