@@ -103,6 +103,6 @@ func (s *State) snapshotClasses(add func(Entry)) {
 		add(&cl.Define)
 	}
 	if s.extended {
-		add(&Undefine{s.vacant})
+		add(&Undefine{append([]uint32{}, s.vacant...)}) // never nil, so that equal states have equal bytes
 	}
 }

@@ -77,6 +77,21 @@ func TestCallsGoOnWhenTheirNumbersAreUsedUp(t *testing.T) {
 	})
 }
 
+// The driver forgets each class just before it uses it again, so sweeps meet classes that are coming back.
+func TestAClassThatWasFreedCanComeBack(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		ctx, _ := s.mustSession("first")
+		a := newTally.Options(raygo.Strategy(raygo.NodeAffinity(s.id("second"), false))).Remote(ctx)
+		for i := range 2500 {
+			named := tallyNext.Options(raygo.Name(fmt.Sprint("call-", i%520)))
+			if n, err := raygo.Get(ctx, named.Remote(ctx, a)); n != i+1 {
+				t.Fatalf("call %d counts %d, %v", i+1, n, err)
+			}
+		}
+	})
+}
+
 // The driver, the workers and the peers share one heap here.
 func TestNothingGrowsWithWhatIsOver(t *testing.T) {
 	testmode.OnlyLong(t)
