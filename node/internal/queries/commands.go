@@ -28,6 +28,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.govern(ctx, a, q)
 	case ipc.QueryFiles:
 		return s.Files.Answer(ctx, a.Caller, q)
+	case ipc.QueryRecord:
+		return struct{}{}, s.recorded.Record(time.Now(), q.Filters)
 	case ipc.QueryHTTP:
 		return s.httpAccess(a)
 	}

@@ -12,8 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/node/internal/appmetrics"
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/identity"
@@ -75,6 +77,7 @@ type Server struct {
 	Config
 	inspector *inspect.Inspector
 	paging    chan struct{} // semaphore of pageLists
+	recorded  appmetrics.Table
 
 	// The loop guards these.
 	cancels    map[uint32]chan raygo.CancelOutcome // those that commands wait for
@@ -97,6 +100,7 @@ func New(cfg Config) (_ *Server, err error) {
 	if s.inspector, err = inspect.New(ic); err != nil {
 		return nil, err
 	}
+	s.Registerer.MustRegister(scrape.Func(s.recorded.Metrics))
 	return s, nil
 }
 

@@ -52,7 +52,6 @@ def test_what_is_absent_says_why(call):
     [
         "internal.free([raygo.put(1)])",
         "autoscaler.sdk.request_resources(num_cpus=9)",
-        "util.metrics.Counter('rows').inc()",
         "remote(_labels={'a': 'b'})(abs)",
     ],
 )

@@ -1,14 +1,16 @@
-"""Ray's metrics of an application. Peers export only their own, so these record nothing, and say so once.
+"""Metrics of an application. The peer of the process that records one exports it to Prometheus, as ray_NAME.
 
-A program that has them runs on. To keep its figures, send them with OpenTelemetry or prometheus_client.
+>>> Counter("rows", "Rows that were read.", ("table",)).inc(3, {"table": "users"})
 """
 
 from __future__ import annotations
 
+import math
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from raygo._calls import _notices
+from raygo._calls import _samples
 
 Tags = Mapping[str, str]
 
@@ -16,40 +18,59 @@ Tags = Mapping[str, str]
 class Metric:
     """A name, a description and the keys of tags."""
 
+    _KIND = "gauge"
+
     def __init__(self, name: str, description: str = "", tag_keys: Sequence[str] | None = None) -> None:
         if not name:
             raise ValueError("a metric needs a name")
-        _notices.no_effect("ray.util.metrics", "peers export only their own metrics; use OpenTelemetry for yours")
-        self._info: dict[str, Any] = {"name": name, "description": description, "tag_keys": tuple(tag_keys or ())}
-        self._info["default_tags"] = {}
+        self._name, self._description, self._tag_keys = name, description, tuple(tag_keys or ())
+        self._default_tags: dict[str, str] = {}
+        exported = re.sub(r"\W", "_", name, flags=re.ASCII)
+        if self._KIND == "counter":
+            exported = exported.removesuffix("_total") + "_total"
+        self._family = _samples.Family(exported, description, self._KIND)
 
     def set_default_tags(self, default_tags: Tags) -> Metric:
-        """Set the tags that `info` shows, and return this metric."""
-        self._info["default_tags"] = dict(default_tags)
+        """Set the tags of values that are recorded without them, and return this metric."""
+        self._default_tags = dict(default_tags)
         return self
 
     @property
     def info(self) -> dict[str, Any]:
         """What the metric was made with."""
-        return dict(self._info)
+        tags = {"tag_keys": self._tag_keys, "default_tags": dict(self._default_tags)}
+        return {"name": self._name, "description": self._description, **tags}
+
+    def _record(self, value: float, tags: Tags | None = None) -> None:
+        labels = {**self._default_tags, **(tags or {})}
+        _samples.record(self._family, frozenset((key, str(text)) for key, text in labels.items()), float(value))
 
 
 class Counter(Metric):
-    """Stands for a number that only rises."""
+    """A number that only rises. Its exported name ends in _total."""
+
+    _KIND = "counter"
 
     def inc(self, value: float = 1.0, tags: Tags | None = None) -> None:
-        """Do nothing."""
+        """Add to it."""
+        if value < 0:
+            raise ValueError(f"the counter {self._name} cannot fall by {-value}: use a Gauge")
+        self._record(value, tags)
 
 
 class Gauge(Metric):
-    """Stands for the latest value of something."""
+    """The latest value of something."""
 
     def set(self, value: float | None, tags: Tags | None = None) -> None:
-        """Do nothing."""
+        """Set it. None leaves it as it is."""
+        if value is not None:
+            self._record(value, tags)
 
 
 class Histogram(Metric):
-    """Stands for a distribution."""
+    """A distribution. `boundaries` are the upper bounds of its buckets."""
+
+    _KIND = "histogram"
 
     def __init__(
         self,
@@ -59,7 +80,15 @@ class Histogram(Metric):
         tag_keys: Sequence[str] | None = None,
     ) -> None:
         super().__init__(name, description, tag_keys)
-        self.boundaries = self._info["boundaries"] = boundaries
+        self.boundaries = boundaries
+        bounds = () if boundaries is None else filter(math.isfinite, map(float, boundaries))
+        self._family = self._family._replace(bounds=tuple(sorted(bounds)))
+
+    @property
+    def info(self) -> dict[str, Any]:
+        """What the metric was made with."""
+        return super().info | {"boundaries": self.boundaries}
 
     def observe(self, value: float, tags: Tags | None = None) -> None:
-        """Do nothing."""
+        """Count a value."""
+        self._record(value, tags)

@@ -1,0 +1,103 @@
+"""Keeps the series that this process records, and sends them to its peer: Sample of sdk/ipc."""
+
+from __future__ import annotations
+
+import bisect
+import dataclasses
+import json
+import os
+import threading
+import time
+from collections import OrderedDict
+from typing import NamedTuple
+
+from raygo._calls import _cluster, _notices
+from raygo._objects import _session
+from raygo.exceptions import RayError
+
+MAX_SERIES = 5000  # beyond that, the one that has not changed for longest goes
+_EVERY = 2.0  # seconds between two reports of what has changed
+_REPEAT = 40.0  # and of everything, since the peer forgets a series after two minutes
+_AT_ONCE = 500
+
+
+class Family(NamedTuple):
+    """What all series of a metric share."""
+
+    name: str
+    help: str
+    kind: str
+    bounds: tuple[float, ...] = ()
+
+
+_DROPPED = Family("series_dropped_total", f"Series that a process forgot, to stay within {MAX_SERIES}.", "counter")
+Labels = frozenset[tuple[str, str]]
+
+
+@dataclasses.dataclass
+class _Series:
+    counts: list[int]
+    value: float = 0.0
+    changed: bool = True
+
+
+class _Recorder:
+    def __init__(self) -> None:
+        self._lock = threading.RLock()  # a finalizer may record
+        self._series: OrderedDict[tuple[Family, Labels], _Series] = OrderedDict()
+
+    def record(self, family: Family, labels: Labels, value: float) -> None:
+        key = family, labels
+        with self._lock:
+            if not self._series:
+                threading.Thread(target=self._run, name="raygo-metrics", daemon=True).start()
+            series = self._series.pop(key, None) or _Series([0] * (len(family.bounds) + 1))
+            self._series[key] = series
+            series.value = value if family.kind == "gauge" else series.value + value
+            series.counts[bisect.bisect_left(family.bounds, value)] += 1
+            series.changed = True
+            if len(self._series) > MAX_SERIES:
+                self._series.popitem(last=False)
+                self.record(_DROPPED, frozenset(), 1)
+
+    def _run(self) -> None:
+        repeated = time.monotonic()
+        while True:
+            time.sleep(_EVERY)
+            session, whole = _session.active(), time.monotonic() > repeated + _REPEAT
+            if whole:
+                repeated = time.monotonic()
+            if session and not session.error:
+                self._report(session, whole)
+
+    def _report(self, session: _session.Session, whole: bool) -> None:
+        process = {"WorkerId": _cluster.worker_id(session.job, session.peer, session.pid)}
+        samples = []
+        with self._lock:
+            for (family, labels), series in list(self._series.items()):
+                if whole or series.changed:
+                    series.changed = False
+                    state = {"labels": process | dict(labels), "value": repr(series.value), "counts": series.counts[:]}
+                    samples.append(family._asdict() | state)
+        for start in range(0, len(samples), _AT_ONCE):
+            try:
+                session.query("record", filters=map(json.dumps, samples[start : start + _AT_ONCE]))
+            except RayError as error:
+                if not session.error:
+                    _notices.warn(f"the peer did not take a metric: {error}")
+
+
+_recorder = _Recorder()
+
+
+def record(family: Family, labels: Labels, value: float) -> None:
+    """Set a gauge, or add to a counter or a histogram."""
+    _recorder.record(family, labels, value)
+
+
+def _after_fork() -> None:
+    global _recorder
+    _recorder = _Recorder()
+
+
+os.register_at_fork(after_in_child=_after_fork)
