@@ -5,5 +5,5 @@ stands behind it here, and the other modules have those things. `_wheel` finds t
 wheel's `ray/__init__.py` never runs, and its compiled core is never loaded.
 
 For a new release of Ray, change `_env._alias.RAY_VERSION` and the extras in pyproject.toml. Then
-`.ci/libraries` lists what the table lacks.
+`.ci/run libraries` lists what the table lacks.
 """

@@ -2,13 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from raygo._calls import _cluster
 from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy
 from raygo._libraries import _peers
 from raygo._objects import _session
+from raygo.actor import ActorClass
+
+# The namespaces of the helpers that Data and Train start unasked, as detached actors that never end.
+_OF_HELPERS = {
+    "ActorLocationTracker",
+    "AutoscalingCoordinator",
+    "AutoscalingRequester",
+    "_dataset_stats_actor",
+    "_dataset_stats_summary_actor",
+    "_train_state_actor",
+}
+_helpers: dict[str, object] = {}  # the handles of those that this process has started, by namespace
+
+
+def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: Any, **kwargs: Any) -> Any:
+    """Give each job helpers of its own, which end with it. Detached ones would keep a machine for ever."""
+    namespace = cls._default_options.get("namespace")
+    if namespace not in _OF_HELPERS:
+        return original(cls, *args, **kwargs)
+    handle = original(cls.options(namespace=_session.current().job, lifetime="non_detached"), *args, **kwargs)
+    if _helpers.get(namespace) != handle:  # only the first handle keeps it alive
+        _helpers[namespace] = handle
+    return handle
+
+
+def find_actor(original: Callable[..., Any], name: str, namespace: str | None = None) -> Any:
+    """Look for such a helper where `start_actor` has put it."""
+    return original(name, _session.current().job if namespace in _OF_HELPERS else namespace)
 
 
 def adjust(options: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -13,6 +13,6 @@ class Computed(NamedTuple):
 
 
 class Around(NamedTuple):
-    """A function that is called in the place of one of the wheel's, which it gets as its first argument."""
+    """A function that is called in the place of the one of that name, which it gets as its first argument."""
 
     call: Callable[..., Any]

@@ -48,6 +48,7 @@ NAMES: dict[str, dict[str, Any]] = {
     # Added to raygo's modules.
     "ray": {
         "_config": _network.GRPC_SETTINGS,
+        "get_actor": Around(_places.find_actor),
         "ObjectRef._on_ready": _streams.on_ready,
         "ObjectRefGenerator._consume_next_ref_n": _streams.consume,
         "ObjectRefGenerator._get_next_ref_n": _streams.peek,
@@ -99,7 +100,10 @@ NAMES: dict[str, dict[str, Any]] = {
         **_refused_classes(_network.NO_TOKENS, "AuthenticationTokenLoader"),
         **_refused_classes("peers do not collect Ray's events.", "EventRecorder", "RayEvent"),
     },
-    "ray.actor": {"ActorHandle._get_local_state": _lifetimes.actor_state},
+    "ray.actor": {
+        "ActorClass.remote": Around(_places.start_actor),
+        "ActorHandle._get_local_state": _lifetimes.actor_state,
+    },
     "ray.exceptions": {"RpcError": RpcError},
     "ray.experimental.tqdm_ray": {"RAY_TQDM_MAGIC": _bars.BAR},
     "ray.runtime_context": {
@@ -136,6 +140,10 @@ NAMES: dict[str, dict[str, Any]] = {
     "ray._common.tls_utils": {"add_port_to_grpc_server": Around(_serve.listen_privately)},
     "ray.serve._private.default_impl": {"get_controller_impl": Around(_serve.refuse_tokens)},
     # Replaced, because peers differ from Ray's nodes.
+    "ray.data._internal.execution.operators.actor_pool_map_operator": {
+        # Peers never bring back an actor that has ended, to make its results again.
+        "ActorPoolMapOperator._num_lineage_reconstructed_actors": lambda operator, pool: 0,
+    },
     "ray.serve._private.cluster_node_info_cache": {"binary_to_hex": lambda peer: peer.hex()},
     "ray.serve._private.config": {
         "ReplicaConfig._validate_max_replicas_per_node": Around(_serve.refuse_limit_per_node),

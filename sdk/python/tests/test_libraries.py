@@ -1,0 +1,117 @@
+"""Ray's libraries, from its wheel. `.ci/run libraries` installs that, and runs these where nothing can leave."""
+
+import os
+import re
+import subprocess
+import sys
+import textwrap
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.skipif("LOOPBACK_ONLY" not in os.environ, reason="they run under .ci/loopback-only")
+
+ROOT = Path(__file__).resolve().parents[3]
+PROGRAMS = Path(__file__).parent / "testdata/libraries"
+PATIENCE = 1200  # seconds; each of their processes spends several on imports
+PAGE = (ROOT / "docs/libraries.md").read_text()
+EXAMPLES = dict(re.findall(r"## (\w+)\n\n```python\n(.*?)```", PAGE, re.DOTALL))
+
+# What must hold after each example of the manual.
+AFTER = {
+    "Data": """
+        assert total == 25_000
+        assert not [actor.class_name for actor in ray.util.state.list_actors() if actor.is_detached]
+        assert ray.data.Dataset.deserialize_lineage(ray.data.range(3).serialize_lineage()).count() == 3
+    """,
+    "Tune": "assert best == {'x': 3} and not results.errors",
+    "Train": "assert RayTrainReportCallback.get_model(result.checkpoint).num_boosted_rounds() == 3",
+    "Serve": """
+        import ipaddress, psutil, pytest, requests
+        assert requests.get("http://127.0.0.1:8000/?name=you").text == "Hello, you"
+        assert requests.get("http://127.0.0.1:8000/").status_code == 500
+        for _ in range(20):  # the failure races with the look at the result
+            with pytest.raises(AttributeError, match="query_params"):
+                serve.get_app_handle("default").remote(None).result()
+        for listener in [each.laddr for each in psutil.net_connections() if each.status == "LISTEN"]:
+            assert ipaddress.ip_address(listener.ip.removeprefix("::ffff:")).is_loopback, listener
+        with pytest.raises(NotImplementedError, match="max_replicas_per_node"):
+            Greeter.options(max_replicas_per_node=1)
+        serve.shutdown()
+        os.environ["RAY_AUTH_MODE"] = "token"
+        with pytest.raises(NotImplementedError, match="RAY_AUTH_MODE"):
+            serve.start()
+    """,
+    "RLlib": "assert score > 0",
+}
+
+
+@pytest.fixture(autouse=True)
+def _surroundings(monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))  # for ray_results
+    monkeypatch.setenv("no_proxy", "*")
+    monkeypatch.setenv("RAY_USAGE_STATS_ENABLED", "1")
+    for timeout in ("RAY_TRAIN_WORKER_GROUP_START_TIMEOUT_S", "RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S"):
+        monkeypatch.setenv(timeout, str(PATIENCE))
+
+
+def run_file(path, env=None):
+    command = [sys.executable, "-m", "raygo", path]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, env=env)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done
+
+
+def run_text(folder, *parts, env=None):
+    (folder / "main.py").write_text("\n".join(map(textwrap.dedent, ("import os, ray", *parts))))
+    return run_file(folder / "main.py", env)
+
+
+@pytest.mark.parametrize("library", ["Data", "Tune", "Train", "Serve", pytest.param("RLlib", marks=pytest.mark.long)])
+def test_the_example_of_the_manual(tmp_path, library):
+    no_core = "assert '_raylet' not in open('/proc/self/maps').read()"
+    done = run_text(tmp_path, "ray.init(num_cpus=3)", EXAMPLES[library], AFTER[library], no_core)
+    assert "raygo: " not in done.stderr
+
+
+def test_the_table_has_every_private_name_that_the_libraries_use():
+    assert run_file(PROGRAMS / "private_names.py").stdout.split() == []
+
+
+def test_the_ends_of_objects_and_actors_are_those_that_the_owner_sees(tmp_path):
+    program = """
+        import queue
+        from ray.core.generated.gcs_pb2 import ActorTableData
+
+        @ray.remote
+        class Holder:
+            def hold(self, refs):
+                self.refs = refs
+
+        holder, held, loose, freed = Holder.remote(), ray.put(1), ray.put(2), queue.SimpleQueue()
+        ids = [loose.binary(), held.binary()]
+        for ref in held, loose:
+            ray._private.worker.global_worker.core_worker.add_object_out_of_scope_callback(ref, freed.put)
+        ray.get(holder.hold.remote([held]))
+        del ref, held, loose
+        assert freed.get() == ids[0] and holder._get_local_state() == ActorTableData.ALIVE and freed.empty()
+        ray.kill(holder)
+        assert freed.get() == ids[1]
+        while holder._get_local_state() != ActorTableData.DEAD:
+            pass
+    """
+    run_text(tmp_path, program)
+
+
+def test_the_namespace_reports_a_connection_to_another_address():
+    # The address is one for documentation, and the program itself listens on it.
+    program = "import socket; s = socket.create_server(('', 81)); socket.create_connection(('192.0.2.1', 81))"
+    command = [sys.executable, ROOT / ".ci/loopback-only", sys.executable, "-c", program]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
+    assert (done.returncode, done.stderr) == (1, "loopback-only: something tried to reach 192.0.2.1 port 81\n")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["collective", "data_pipeline", "rllib_ppo", "serve_http", "train_torch", "tune_asha"])
+def test_a_whole_program(name):
+    assert "PASS" in run_file(PROGRAMS / f"{name}.py").stdout.splitlines()
