@@ -294,6 +294,7 @@ func (g *gathering) status(ctx context.Context, a *Asker) (*ipc.ClusterStatus, e
 	each(ctx, g, gatherWait, func(_ string, part *ipc.ClusterStatus) {
 		s.Nodes.Rows = append(s.Nodes.Rows, part.Nodes.Rows...)
 		s.Demands = append(s.Demands, part.Demands...)
+		s.Requested = newerCapacity(s.Requested, part.Requested)
 		s.Jobs += part.Jobs
 		s.Warnings = append(s.Warnings, part.Warnings...)
 	})

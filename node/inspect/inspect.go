@@ -128,6 +128,8 @@ type Inspector struct {
 	// must not share a bound.
 	lists, parts lists
 
+	capacity capacity
+
 	archiver *history.Archiver        // nil without an archive
 	written  map[raygo.TaskID]version // of the actors and groups that it has; its goroutine owns this
 	lookback lookback

@@ -101,6 +101,8 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 	case ipc.QueryResources:
 		row := in.cfg.Row()
 		return &row, nil
+	case ipc.QueryCapacity:
+		return struct{}{}, in.capacity.set(time.Now(), q.ID)
 	case ipc.QuerySeries:
 		return in.seriesHere(q), nil
 	case ipc.QueryFunctions:

@@ -257,6 +257,8 @@ type ClusterStatus struct {
 	Jobs    int           `cbor:"4,keyasint" json:"jobs"`
 	// Warnings are about membership and links: what ends soon, who is refused, who does not see whom.
 	Warnings []Warning `cbor:"10,keyasint,omitempty" json:"warnings,omitempty"`
+	// Requested is the size that a program has asked the scaler for, if any.
+	Requested *Capacity `cbor:"30,keyasint,omitempty" json:"requested,omitempty"`
 }
 
 // Warning is something that an operator should know, and the peers that it is about.

@@ -51,7 +51,6 @@ def test_what_is_absent_says_why(call):
     "call",
     [
         "internal.free([raygo.put(1)])",
-        "autoscaler.sdk.request_resources(num_cpus=9)",
         "remote(_labels={'a': 'b'})(abs)",
     ],
 )

@@ -99,6 +99,8 @@ type Demand struct {
 	Refused bool
 	// Apart says that they are bundles which each need a new machine of their own.
 	Apart bool
+	// Beyond says that they are what is left of a request once the present machines are counted.
+	Beyond bool
 }
 
 // Cluster is all that a decision depends on.
@@ -279,7 +281,7 @@ func (d *decision) serve(demand Demand) {
 		perMachine = 1
 	}
 	for _, room := range d.room {
-		if matches(selector, room.labels) && (!demand.Apart || !room.present) {
+		if matches(selector, room.labels) && (!demand.Apart && !demand.Beyond || !room.present) {
 			left -= take(room.free, demand.Shape, min(left, perMachine))
 		}
 	}

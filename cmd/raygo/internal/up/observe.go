@@ -52,7 +52,7 @@ func (l *loop) observe(ctx context.Context) error {
 	l.jobs = status.Jobs
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
 	l.excuseSilence(now)
-	l.Demands = nil
+	l.Demands = scaler.Shortfall(status.Requested, status.Nodes.Rows)
 	for _, d := range status.Demands {
 		if d.Waits == "" {
 			l.Demands = append(l.Demands, scaler.Demand{

@@ -1,4 +1,4 @@
-"""raygo has no autoscaler."""
+"""Lets a program ask `raygo up` for machines."""
 
 from raygo.autoscaler import sdk
 

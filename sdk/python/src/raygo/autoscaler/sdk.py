@@ -1,10 +1,23 @@
-"""Requests to an autoscaler, which raygo does not have."""
+"""Requests to the scaler of `raygo up`: Capacity of sdk/ipc."""
 
 from __future__ import annotations
 
+import contextlib
+import json
+import threading
+import time
+from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from raygo._calls import _notices
+from raygo._calls import _cluster, _notices, _strategies
+from raygo._objects import _session
+from raygo.exceptions import RayError
+
+_RENEW = 20.0  # seconds; a third of the lease
+_NOT_OFFERED = (*_cluster.PLACES, "object_store_memory")  # what nodes() shows beside a peer's resources
+
+_lock = threading.Lock()
+_replaced = threading.Event()  # of this process's latest request
 
 
 def request_resources(
@@ -12,6 +25,39 @@ def request_resources(
     bundles: Sequence[Mapping[str, float]] | None = None,
     bundle_label_selectors: Sequence[Mapping[str, str]] | None = None,
 ) -> None:
-    """Warn that no machine will come of it, as none does on a cluster of Ray without an autoscaler."""
-    if num_cpus or bundles:
-        _notices.no_effect("request_resources()", "raygo starts no machines; tasks use any peer that joins")
+    """Ask for a cluster that would fit these CPUs and bundles if it were idle. Nothing is reserved.
+
+    The request replaces earlier ones, and ends a minute after this process or its job. Without `raygo up`, no
+    machine comes of it.
+    """
+    global _replaced
+    bundles = bundles or ()
+    selectors = bundle_label_selectors or [{}] * len(bundles)
+    if len(selectors) != len(bundles):
+        raise ValueError(f"there are {len(bundles)} bundles and {len(selectors)} label selectors: give one for each")
+    kinds = Counter(map(_kind, bundles, selectors)) + Counter({_kind({"CPU": 1}, {}): int(num_cpus or 0)})
+    wanted = [{"shape": dict(shape), "label_selector": terms, "count": n} for (shape, terms), n in kinds.items()]
+    session, request = _session.current(), json.dumps({"made_unix_ns": time.time_ns(), "bundles": wanted})
+    with _lock:
+        try:
+            session.query("capacity", request)
+        except RayError as error:  # as from a peer of an earlier release
+            _notices.no_effect("request_resources()", str(error))
+            return
+        _replaced.set()
+        _replaced = threading.Event()
+        threading.Thread(target=_renew, args=(session.job, request, _replaced), daemon=True).start()
+
+
+def _kind(bundle: Mapping[str, float], selector: Mapping[str, str]) -> tuple[frozenset[tuple[str, float]], str]:
+    shape = frozenset((name, float(amount)) for name, amount in bundle.items() if not name.startswith(_NOT_OFFERED))
+    return shape, ",".join(_strategies._terms(selector or {}))
+
+
+def _renew(job: str, request: str, replaced: threading.Event) -> None:
+    while not replaced.wait(_RENEW):
+        session = _session.active()
+        if session is None or session.job != job:
+            return
+        with contextlib.suppress(RayError):  # the next round tries again
+            session.query("capacity", request)

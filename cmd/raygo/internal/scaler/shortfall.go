@@ -1,0 +1,34 @@
+package scaler
+
+import (
+	"maps"
+
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Shortfall returns the part of a request that the peers would not fit even if they were idle.
+func Shortfall(request *ipc.Capacity, peers []ipc.NodeRow) []Demand {
+	if request == nil {
+		return nil
+	}
+	var rooms []room
+	for i := range peers {
+		if p := &peers[i]; p.Alive && p.Total != nil {
+			rooms = append(rooms, room{free: maps.Clone(p.Total), labels: msg.LabelsOf(p.PeerID, p.Labels)})
+		}
+	}
+	var lacking []Demand
+	for _, b := range request.Bundles {
+		left := max(b.Count, 0)
+		for _, r := range rooms {
+			if matches(b.Selector, r.labels) {
+				left -= take(r.free, b.Shape, left)
+			}
+		}
+		if left > 0 {
+			lacking = append(lacking, Demand{Shape: b.Shape, Selector: b.Selector, Count: left, Beyond: true})
+		}
+	}
+	return lacking
+}
