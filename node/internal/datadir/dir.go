@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/internal/startup"
 )
 
@@ -31,6 +33,8 @@ type Dir struct {
 	scratch  string
 	tempLock *os.File // held if scratch is temporary
 
+	unspare func() // see lockdir.Spare; nil unless scratch is in a temporary directory
+
 	removeSocketDir func() error // nil unless OwnSocket was called
 }
 
@@ -47,6 +51,9 @@ func Open(path string, private bool) (*Dir, error) {
 			d.Close()
 			return nil, fmt.Errorf("%w: make the data directory: %w", startup.ErrConfig, err)
 		}
+	}
+	if strings.Contains(d.scratch, "/tmp/") {
+		d.unspare = lockdir.Spare(d.scratch)
 	}
 	return d, nil
 }
@@ -127,6 +134,11 @@ func MembershipIn(dataDir string) string { return filepath.Join(dataDir, keysDir
 
 // Spill returns the directory for the object store to spill to, or "" for none.
 func (d *Dir) Spill(configured string) (string, error) {
+	named, _ := os.Stat(configured) // nil is no file's equal
+	scratch, _ := os.Stat(d.scratch)
+	if d.unspare != nil && os.SameFile(named, scratch) {
+		configured = "" // the store would wait for the lock that spares this directory
+	}
 	switch configured {
 	case "off":
 		return "", nil
@@ -175,6 +187,9 @@ func (d *Dir) Key() (crypto.PrivKey, error) {
 
 // Close lets another peer have the directory, and removes what is temporary. It does nothing for nil.
 func (d *Dir) Close() {
+	if d.unspare != nil {
+		defer d.unspare()
+	}
 	if d == nil {
 		return
 	}
