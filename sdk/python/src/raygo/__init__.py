@@ -102,7 +102,7 @@ _LAZY_NAMES = {
 }
 _LAZY_MODULES = (
     "_private _raylet autoscaler client_builder cloudpickle cluster_utils cross_language dag data experimental "
-    "internal job_config runtime_env types util"
+    "internal job_config job_submission runtime_env types util"
 ).split()
 
 # The first call of a program begins its job.

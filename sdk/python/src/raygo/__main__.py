@@ -1,21 +1,28 @@
 """Runs a program that says `import ray` on raygo.
 
-usage: python -m raygo SCRIPT [ARGUMENT...]
-       python -m raygo -m MODULE [ARGUMENT...]
+usage: python -m raygo [PYTHON'S OPTIONS] SCRIPT | -m MODULE | -c CODE | -  [ARGUMENT...]
+       python -m raygo COMMAND [ARGUMENT...]
+
+A COMMAND is a shell script or any program on $PATH. All that it starts gets raygo for `import ray`,
+and raygo's own command for `ray`: see `python -m raygo ray --help`.
 """
 
 from __future__ import annotations
 
 import builtins
 import os
+import re
 import runpy
+import signal
 import sys
 from importlib.machinery import SourceFileLoader
 from types import ModuleType, TracebackType
+from typing import NoReturn
 
-from raygo._env import _alias
+from raygo._env import _alias, _ray_command
 
 _earlier_hook = sys.excepthook
+_SWITCHES = "[bBdEiIOPqRsSuv]"  # the options of Python that take no value
 
 
 def _report(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
@@ -33,15 +40,57 @@ def _run(path: str) -> None:
     if not (path.endswith(".py") and os.path.isfile(path)):
         runpy.run_path(path, run_name="__main__")
         return
-    module = sys.modules["__main__"] = ModuleType("__main__")
     loader = SourceFileLoader("__main__", path)
-    vars(module).update(__file__=path, __cached__=None, __loader__=loader, __builtins__=builtins)
-    exec(compile(loader.get_data(path), path, "exec", dont_inherit=True), vars(module))
+    _run_code(loader.get_data(path), path, __file__=path, __cached__=None, __loader__=loader)
+
+
+def _become(command: list[str]) -> NoReturn:
+    """Replace this process, so that signals and the exit code are the command's own."""
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these, and the command would inherit that
+        signal.signal(number, signal.SIG_DFL)
+    try:
+        os.execvp(command[0], command)
+    except FileNotFoundError:
+        print(f"raygo: there is no file {command[0]}, and no such command on $PATH", file=sys.stderr)
+        sys.exit(127)
+    except OSError as error:
+        print(f"raygo: cannot run {command[0]}: {error.strerror}", file=sys.stderr)
+        sys.exit(126)
+
+
+def _command_for(name: str) -> list[str] | None:
+    """Return the words that run a file or a command, or None if it is for this Python."""
+    if os.path.isdir(name):
+        return None if os.path.exists(os.path.join(name, "__main__.py")) else [name]
+    if not os.path.exists(name):
+        return ["env", name] if re.match(r"\w+=", name) else [name]
+    if name.endswith(".py") or not os.path.isfile(name):  # a pipe can be read only once
+        return None
+    with open(name, "rb") as file:
+        first = file.readline(4096)
+    if first.startswith(b"\x7fELF"):
+        return [os.path.abspath(name)]
+    if first.startswith(b"#!") and b"python" not in first:
+        return [*os.fsdecode(first[2:]).strip().split(None, 1), name]  # it need not be executable
+    return ["bash", name] if name.endswith((".sh", ".bash", ".sbatch", ".slurm")) else None
+
+
+def _run_code(source: str | bytes, file: str, **names: object) -> None:
+    module = sys.modules["__main__"] = ModuleType("__main__")
+    vars(module).update(names, __builtins__=builtins)
+    exec(compile(source, file, "exec", dont_inherit=True), vars(module))
+
+
+def _again_with(options: list[str], arguments: list[str]) -> NoReturn:
+    """Start anew, since Python takes its options only then."""
+    earlier = sys.orig_argv[1 : len(sys.orig_argv) - len(sys.argv) + 1]  # these end in -m raygo
+    _become([sys.executable, *options, *earlier, *arguments])
 
 
 def main() -> None:
     """Run the program that the command line names."""
     _alias.install()
+    _ray_command.offer()
     sys.excepthook = _report
     match sys.argv[1:]:
         case ["-h" | "--help"]:
@@ -49,9 +98,24 @@ def main() -> None:
         case ["-m", module, *_]:
             del sys.argv[:2]
             runpy.run_module(module, run_name="__main__", alter_sys=True)
-        case [script, *_] if not script.startswith("-"):
-            if not os.path.exists(script):
-                sys.exit(f"raygo: there is no file {script}")
+        case ["-c", code, *rest]:
+            sys.argv = ["-c", *rest]
+            _run_code(code, "<string>")
+        case ["-", *_]:
+            del sys.argv[0]
+            _run_code(sys.stdin.buffer.read(), "<stdin>")
+        case ["--", *rest]:
+            _again_with([], rest)
+        case ["-X" | "-W" as option, value, *rest]:
+            _again_with([option, value], rest)
+        case [option, *rest] if re.fullmatch(f"-({_SWITCHES}+|[XW].+)", option):
+            _again_with([option], rest)
+        case [option, *rest] if re.fullmatch(f"-{_SWITCHES}+[mc]", option):
+            _again_with([option[:-1]], ["-" + option[-1], *rest])
+        case [script, *rest] if script and not script.startswith("-"):
+            command = _command_for(script)
+            if command:
+                _become([*command, *rest])
             del sys.argv[0]
             if not getattr(sys.flags, "safe_path", sys.flags.isolated):
                 sys.path[0] = os.path.dirname(os.path.realpath(script))

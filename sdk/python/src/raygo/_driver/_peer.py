@@ -27,6 +27,20 @@ def find_binary(name: str) -> str:
     raise ConnectionError(f"{name} is neither beside {sys.executable} nor on PATH: install raygo's wheel, which has it")
 
 
+def command(*arguments: str) -> str:
+    """Run the command `raygo`, and return what it prints. Raises RuntimeError with its words if it fails."""
+    path = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])  # so that it finds this Python
+    done = subprocess.run(
+        [find_binary("raygo"), *arguments],
+        env={**os.environ, "PATH": path},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+    )
+    if done.returncode:
+        raise RuntimeError(done.stderr.decode(errors="replace").strip() or f"raygo ended with {done.returncode}")
+    return done.stdout.decode(errors="replace")
+
+
 def flags(**settings: object) -> list[str]:
     """Turn keywords of `init` into flags of a peer.
 
@@ -35,7 +49,9 @@ def flags(**settings: object) -> list[str]:
     """
     result = []
     for name, value in settings.items():
-        if isinstance(value, Mapping):
+        if isinstance(value, Mapping) and any("," in f"{k}{v}" for k, v in value.items()):
+            value = json.dumps({k: str(v) for k, v in value.items()})  # there a comma separates nothing
+        elif isinstance(value, Mapping):
             value = ",".join(f"{k}={v}" for k, v in value.items()) or None
         elif isinstance(value, float) and name.endswith("memory"):
             value = int(value)

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _notices
 from raygo._calls._logging import LoggingConfig
-from raygo._driver import _config, _peer
-from raygo._env import _runtime_env
+from raygo._driver import _config, _peer, _started
+from raygo._env import _alias, _runtime_env
 
 ADDRESSES = (
     "'auto', 'local', unix:///path/to/socket, a raygo peer's host:port "
@@ -56,9 +56,10 @@ def is_address(address: str) -> bool:
 def from_variables(address: str | None) -> tuple[str | None, str]:
     """Return the address that counts, and the variable that it was taken from."""
     if address not in (None, "auto"):
-        return address, ""
+        return _started.socket_for(address) or address, ""
     for variable in ("RAYGO_ADDRESS", "RAY_ADDRESS"):
         if named := os.environ.get(variable):
+            named = _started.socket_for(named) or named
             if not is_address(named) or variable == "RAY_ADDRESS" and _HOST_PORT.fullmatch(named):
                 raise ConnectionError(
                     f"${variable} is {named!r}, which is none of {ADDRESSES} raygo cannot join a cluster of Ray. "
@@ -80,6 +81,10 @@ def place(
         raise ValueError(f"_temp_dir must be an absolute path, got {temp_dir!r}")
     given = {name: value for name, value in offer.items() if value is not None and value != {}}
     chosen, variable = from_variables(address)
+    if chosen == "auto" or chosen is None and not given:
+        started = _started.socket_for(chosen) if _alias.VARIABLE in os.environ else None
+        if started not in (None, _peer.default_address()):  # another peer had the default socket
+            address = chosen = started
     if given and chosen not in (None, "local"):
         name = next(iter(given))
         if address is not None or variable == "RAY_ADDRESS":

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 from typing import NoReturn
 
-from raygo._env import _runtime_env, _script_env
+from raygo._env import _ray_command, _runtime_env, _script_env
 from raygo._objects import _session
 from raygo._worker import _submitted
 
@@ -36,6 +36,7 @@ def run(source: bytes | None, argv: list[str]) -> None:
         argv = [sys.executable, *_runtime_env.site_flags(sys.flags).values(), "-m", "raygo", *argv]
     scratch = Path(socket).parent / "tmp"
     _offer_python(scratch / ".raygo-bin")
+    _ray_command.offer()
     _export(socket, scratch / ".raygo-setup")
     if not (scratch / _MARKER).exists():
         time.sleep(_FILE_CLOCK_TICK)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import re
+import shlex
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -32,6 +33,8 @@ _EXPLAINED = {
     "WORKER_DIED": exceptions.RaySystemError,
 }
 _PROGRAM_STATE = 32  # of a JobRow
+SUBMISSION_ID, ENTRYPOINT = "raygo.submission_id", "raygo.entrypoint"  # the metadata that JobSubmissionClient adds
+_COMMAND = 40  # of a JobRow
 _DERIVED = 0  # a key that no row has, for a field that `_derive` sets, or that stays None
 _HOLDS = {11: "PINNED_IN_MEMORY", 9: "USED_BY_PENDING_TASK", 8: "LOCAL_REFERENCE", 10: "CAPTURED_IN_OBJECT"}
 
@@ -275,13 +278,18 @@ class JobState(Row):
     end_time: int | None = _key(8, _millis)
     driver_node_id: str = _key(12)
     message: str | None = _key(14)
-    type: str = _key(_DERIVED, lambda _: "DRIVER")
-    submission_id: None = _key(_DERIVED)
+    type: str = _key(30, lambda submitted: "SUBMISSION" if submitted else "DRIVER")
+    submission_id: str | None = _key(_DERIVED)
+    driver_exit_code: int | None = _key(31)
+    metadata: dict[str, str] = _key(41, lambda pairs: dict(pairs or {}))
     driver_info: dict[str, Any] = _key(_DERIVED)
 
     def _derive(self, raw: dict[int, Any], peers: Peers, head: str) -> None:
         if _PROGRAM_STATE in raw:  # it only stays for its detached actors
             self.status = _job_status(raw[_PROGRAM_STATE])
+        if self.type == "SUBMISSION":
+            self.submission_id = self.metadata.pop(SUBMISSION_ID, self.job_id)
+            self.entrypoint = self.metadata.pop(ENTRYPOINT, "") or shlex.join(raw.get(_COMMAND) or [self.entrypoint])
         ip = _ip(peers, self.driver_node_id)
         self.driver_info = {"id": self.job_id, "node_ip_address": ip, "pid": str(raw[6])}
 

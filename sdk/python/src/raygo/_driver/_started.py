@@ -1,0 +1,138 @@
+"""The peers that `ray start` began, and which of them an address in Ray's form stands for.
+
+Each has a record in the user's data directory, which only the user can read. Where machines share that, a head's
+record hands its token to the workers.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import socket
+from typing import NamedTuple
+
+from raygo._driver import _peer
+
+_VERSION = 1
+_ADDRESS = re.compile(r"(?P<web>https?://)?(?P<host>[\w.-]+|\[[\da-fA-F:.]+\]):(?P<port>\d{1,5})/?")
+
+
+class Node(NamedTuple):
+    """The record of one peer."""
+
+    host: str
+    slurm_job: str
+    started: float
+    pid: int
+    birth: str  # tells the process from a later one with its ID
+    folder: str  # the peer's data directory
+    cwd: str
+    peer: str
+    address: str  # of its socket
+    head_ips: list[str]
+    head_port: int
+    dashboard_port: int  # only a name for the cluster: nothing listens there
+    token: str  # empty except at a head
+
+    @property
+    def file(self) -> str:
+        """The path of the record."""
+        return os.path.join(home(), f"{self.peer}.json")
+
+    def save(self) -> None:
+        """Write the record, whole or not at all."""
+        os.makedirs(home(), 0o700, exist_ok=True)
+        with open(os.open(self.file + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
+            json.dump({"version": _VERSION, **self._asdict()}, file)
+        os.replace(self.file + ".new", self.file)
+
+    def answers(self) -> bool:
+        """Say whether the peer runs on this machine."""
+        sock = _peer.dial_own(self.address) if self.host == socket.gethostname() else None
+        if sock:
+            sock.close()
+        return sock is not None and os.path.isdir(self.folder)
+
+
+def home() -> str:
+    """Return the folder of the records. Peers hide it from tasks, with the rest of the data directory."""
+    data = os.environ.get("XDG_DATA_HOME", "")
+    return os.path.join(data if os.path.isabs(data) else os.path.expanduser("~/.local/share"), "raygo", "ray")
+
+
+def nodes() -> list[Node]:
+    """List the records: this machine's first, among those the heads, and then the newest."""
+    found = []
+    for name in os.listdir(home()) if os.access(home(), os.R_OK) else ():
+        if not name.endswith(".json"):
+            continue
+        # One may be going just now, or be of a later release.
+        with contextlib.suppress(OSError, ValueError, KeyError, TypeError), open(os.path.join(home(), name)) as file:
+            fields = json.load(file)
+            if fields["version"] == _VERSION and os.fstat(file.fileno()).st_uid == os.getuid():
+                found.append(Node(*(fields[field] for field in Node._fields)))
+    return sorted(found, key=lambda node: (node.host != socket.gethostname(), not node.token, -node.started))
+
+
+def own_nodes() -> list[Node]:
+    """List those of this machine. A Slurm job sees only its own, since another job may share the machine."""
+    job = os.environ.get("SLURM_JOB_ID", "")
+    return [node for node in nodes() if node.host == socket.gethostname() and job in ("", node.slurm_job)]
+
+
+def split(address: str) -> tuple[str, int] | None:
+    """Return the host and port of HOST:PORT or http://HOST:PORT."""
+    parts = _ADDRESS.fullmatch(address)
+    return (parts["host"].strip("[]"), int(parts["port"])) if parts and int(parts["port"]) < 1 << 16 else None
+
+
+def ips_of(host: str) -> list[str]:
+    """Return the IP addresses of a name, with those of IPv4 first. There are none if it is unknown."""
+    try:
+        found = {str(entry[4][0]) for entry in socket.getaddrinfo(host, None)}
+    except (OSError, UnicodeError):
+        return []
+    return sorted(found, key=lambda ip: (":" in ip, ip))
+
+
+def is_local(ip: str) -> bool:
+    """Say whether an IP address means this machine wherever it is used."""
+    return ip.startswith("127.") or ip in ("0.0.0.0", "::1")
+
+
+def of_cluster(address: str) -> list[Node]:
+    """List the nodes whose head has this address, or this address of a dashboard."""
+    where, web = split(address), "://" in address
+    if where is None:
+        return []
+    found = [node for node in nodes() if where[1] == (node.dashboard_port if web else node.head_port)]
+    ips = ips_of(where[0]) if found else []
+    if any(map(is_local, ips)):
+        found = [node for node in found if node.host == socket.gethostname()]
+    else:
+        found = [node for node in found if set(ips) & set(node.head_ips)]
+    own = own_nodes()
+    return sorted(found, key=lambda node: node not in own)  # two jobs on a machine may name one dashboard
+
+
+def head_of(address: str) -> Node | None:
+    """Return the head of the cluster that the peer at this socket is in, if `ray start` made that."""
+    clusters = [(node.head_ips, node.head_port) for node in own_nodes() if node.address == address and node.answers()]
+    return next((node for node in nodes() if node.token and (node.head_ips, node.head_port) in clusters), None)
+
+
+def socket_for(address: str | None) -> str | None:
+    """Return the socket of this machine's peer in the cluster that an address names, if `ray start` made that."""
+    named = [] if address is None or address == "auto" else of_cluster(address)
+    for node in own_nodes() if address in (None, "auto") else named:
+        if node.answers():
+            return node.address
+    for head in named:
+        if head.token and head.host != socket.gethostname():
+            raise ConnectionError(
+                f"{address} is a cluster of `ray start` in which this machine has no peer: first run "
+                f"python -m raygo ray start --address={head.head_ips[0]}:{head.head_port} --num-cpus=0 --num-gpus=0"
+            )
+    return None

@@ -1,0 +1,105 @@
+"""`ray job`, over `JobSubmissionClient`."""
+
+from __future__ import annotations
+
+import argparse
+import subprocess
+import sys
+
+from raygo.job_submission import JobDetails, JobStatus, JobSubmissionClient
+from raygo.scripts._flags import AddParser, Flags, command, json_object, mapping_file
+
+
+def add_commands(add: AddParser) -> None:
+    """Add `job` and its commands."""
+    verbs = add("job", help="Submit, watch and stop jobs.").add_subparsers(required=True, metavar="COMMAND")
+    runs = {"submit": submit, "status": status, "logs": logs, "stop": stop, "delete": delete, "list": list_jobs}
+    parsers = {name: command(verbs.add_parser, name, run) for name, run in runs.items()}
+    for name, parser in parsers.items():
+        parser.add_argument("--address")
+        parser.add_argument("--headers", "--verify", help=argparse.SUPPRESS)  # there is no HTTP
+        if name not in ("submit", "list"):
+            parser.add_argument("job")
+        if name in ("submit", "stop"):
+            parser.add_argument("--no-wait", action="store_true")
+    parsers["logs"].add_argument("-f", "--follow", action="store_true")
+    parser = parsers["submit"]
+    parser.add_argument("--submission-id", "--job-id")
+    either = parser.add_mutually_exclusive_group()
+    either.add_argument("--runtime-env", type=mapping_file, metavar="FILE")
+    either.add_argument("--runtime-env-json", type=json_object, dest="runtime_env", metavar="JSON")
+    parser.add_argument("--working-dir")
+    for name in ("metadata-json", "entrypoint-resources", "entrypoint-label-selector"):
+        parser.add_argument(f"--{name}", type=json_object, metavar="JSON")
+    for name in ("num-cpus", "num-gpus", "memory"):
+        parser.add_argument(f"--entrypoint-{name}", type=float, metavar="N")
+    parser.add_argument("words", nargs=argparse.REMAINDER, metavar="-- COMMAND")
+
+
+def _state(job: JobDetails) -> str:
+    name = job.submission_id or job.job_id
+    if not job.status.is_terminal():
+        return f"Job '{name}' is {job.status}"
+    return f"Job '{name}' {job.status.lower()}" + (f": {job.message}" if job.message else "")
+
+
+def _follow(client: JobSubmissionClient, job: str) -> JobDetails:
+    subprocess.run(client._follower(job), stdin=subprocess.DEVNULL)
+    return client._wait(job)
+
+
+def submit(flags: Flags) -> int:
+    """Run a command line on the cluster, and show its output until it ends."""
+    words = flags.words[1:] if flags.words[:1] == ["--"] else flags.words
+    client = JobSubmissionClient(flags.address)
+    job = client.submit_job(
+        # Launchers count on a shell reading the words again, as with '&&' or '$HOME', so only spaces are quoted.
+        entrypoint=words[0] if len(words) == 1 else subprocess.list2cmdline(words),
+        submission_id=flags.submission_id,
+        runtime_env=(flags.runtime_env or {}) | ({"working_dir": flags.working_dir} if flags.working_dir else {}),
+        metadata=flags.metadata_json,
+        **{name: value for name, value in vars(flags).items() if name.startswith("entrypoint_")},
+    )
+    print(f"Job '{job}' submitted", flush=True)
+    if flags.no_wait:
+        return 0
+    try:
+        ended = _follow(client, job)
+    except KeyboardInterrupt:
+        print(f"The job goes on. To end it: ray job stop {job}", file=sys.stderr)
+        raise
+    print(_state(ended))
+    return int(ended.status == JobStatus.FAILED)
+
+
+def status(flags: Flags) -> None:
+    """Say whether a job runs, or how it ended."""
+    print(_state(JobSubmissionClient(flags.address).get_job_info(flags.job)))
+
+
+def logs(flags: Flags) -> None:
+    """Print a job's output."""
+    client = JobSubmissionClient(flags.address)
+    if flags.follow:
+        print(_state(_follow(client, flags.job)))
+    else:
+        print(client.get_job_logs(flags.job), end="")
+
+
+def stop(flags: Flags) -> None:
+    """Stop a job."""
+    client = JobSubmissionClient(flags.address)
+    client.stop_job(flags.job)
+    if not flags.no_wait:
+        print(_state(client._wait(flags.job)))
+
+
+def delete(flags: Flags) -> None:
+    """Take a job that has ended off the list, and free its submission ID."""
+    JobSubmissionClient(flags.address).delete_job(flags.job)
+    print(f"Job '{flags.job}' deleted")
+
+
+def list_jobs(flags: Flags) -> None:
+    """List the jobs."""
+    print("[" + ",\n ".join(map(repr, JobSubmissionClient(flags.address).list_jobs())) + "]")

@@ -1,0 +1,324 @@
+"""`ray start`: a head is a peer with a new cluster key, and a worker is one that joins with the head's token.
+
+A keeper process waits for each peer and then removes its files. With --block that is the command itself.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import fcntl
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from raygo._driver import _config, _peer, _started
+from raygo._driver._started import Node
+from raygo.scripts import _stop
+from raygo.scripts._flags import AddParser, Flags, command, json_object, mapping_file
+from raygo.util import state
+
+_HEAD_WAIT = 120.0  # seconds that a worker waits for its head to listen
+_JOIN_WAIT = 30.0  # and then for the token, and to be let in
+_CREDENTIALS = ("RAYGO_JOIN", "RAYGO_JOIN_FILE", "RAYGO_CLUSTER_KEY")
+_OFFERS = ("num_cpus", "num_gpus", "memory", "object_store_memory")  # the peer checks their values
+# These set up processes of Ray that raygo does not have.
+_IDLE_VALUES = """
+    redis-username redis-password redis-shard-ports object-manager-port gcs-server-port min-worker-port max-worker-port
+    worker-port-list ray-client-server-port include-dashboard dashboard-host dashboard-grpc-port node-name
+    dashboard-agent-listen-port dashboard-agent-grpc-port runtime-env-agent-port plasma-directory metrics-export-port
+    plasma-store-socket-name raylet-socket-name autoscaling-config storage tracing-startup-hook include-log-monitor
+    system-reserved-cpu system-reserved-memory cgroup-path proxy-server-url
+""".split()
+_IDLE_SWITCHES = "no-redirect-output no-monitor ray-debugger-external enable-resource-isolation".split()
+
+
+def add_commands(add: AddParser) -> None:
+    """Add `start`."""
+    parser = command(add, "start", start)
+    role = parser.add_mutually_exclusive_group(required=True)
+    role.add_argument("--head", action="store_true", help="begin a cluster")
+    role.add_argument("--address", metavar="HOST:PORT", help="join the cluster of that head")
+    parser.add_argument("--port", type=_port, default=6379, help="of a head; 0 takes a free one (default 6379)")
+    parser.add_argument("--node-manager-port", type=_port, default=0, help="of a worker (default a free one)")
+    parser.add_argument("--node-ip-address", help="listen only there (default on all addresses)")
+    parser.add_argument("--dashboard-port", type=_port, default=8265, help="by which `ray job` names the cluster")
+    parser.add_argument("--block", action="store_true", help="stay until the peer ends")
+    for name in (*_OFFERS, "object_spilling_directory"):
+        parser.add_argument("--" + name.replace("_", "-"))
+    parser.add_argument("--resources", type=json_object, metavar="JSON")
+    parser.add_argument("--labels", type=_labels, default={}, metavar="KEY=VALUE,...")
+    parser.add_argument("--labels-file", type=mapping_file, default={})
+    parser.add_argument("--system-config", type=json_object)
+    parser.add_argument("--temp-dir", help="where the peer has its files")
+    for name in _IDLE_VALUES:
+        parser.add_argument(f"--{name}", dest=name, help=argparse.SUPPRESS)
+    for name in (*_IDLE_SWITCHES, "disable-usage-stats", "enable-object-reconstruction"):  # these two always hold
+        parser.add_argument(f"--{name}", dest=name, action="store_true", help=argparse.SUPPRESS)
+
+
+def _port(text: str) -> int:
+    if not text.isdecimal() or int(text) >= 1 << 16:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a port from 0 to 65535")
+    return int(text)
+
+
+def _labels(text: str) -> dict[str, str]:
+    if text.lstrip().startswith("{"):
+        return json_object(text)
+    pairs = [pair.partition("=") for pair in text.split(",") if pair.strip()]
+    if not all(sign for _, sign, _ in pairs):
+        raise argparse.ArgumentTypeError(f"{text!r} is not of the form KEY=VALUE,...")
+    return {key.strip(): value.strip() for key, _, value in pairs}
+
+
+def start(flags: Flags) -> int:
+    """Start a peer, as the first of a cluster or as one more."""
+    idle = [f"--{name}" for name in (*_IDLE_VALUES, *_IDLE_SWITCHES) if getattr(flags, name)]
+    if idle:
+        print(f"ray (raygo): without effect, since Ray's processes do not run: {' '.join(idle)}", file=sys.stderr)
+    if flags.block:
+        return _keep(flags, lambda: None)
+    started, tell = os.pipe()
+    keeper = os.fork()
+    if keeper:
+        os.close(tell)
+        return 0 if os.read(started, 1) else os.waitstatus_to_exitcode(os.waitpid(keeper, 0)[1])
+
+    def detach() -> None:
+        os.setsid()
+        os.chdir("/")
+        with open(os.devnull, "r+") as null:  # or ssh and $(...) would wait for these to close
+            for stream in range(3):
+                os.dup2(null.fileno(), stream)
+        os.write(tell, b".")
+        os.closerange(3, 256)  # a launcher's own, such as the lock of flock(1)
+
+    return _keep(flags, detach)
+
+
+def _keep(flags: Flags, on_ready: Callable[[], None]) -> int:
+    """Run the peer to its end, and return its exit code."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
+    _stop.sweep()
+    with contextlib.closing(_Peer(flags)) as peer:
+        node = peer.lead() if flags.head else peer.join()
+        node.save()
+        try:
+            print(_greeting(node), flush=True)
+            on_ready()
+            return peer.wait()
+        finally:
+            Path(node.file).unlink(missing_ok=True)
+
+
+def _greeting(node: Node) -> str:
+    head = _host_port(node.head_ips[0], node.head_port)
+    if not node.token:
+        return f"A raygo peer has joined the cluster of {head}. `ray stop` ends it."
+    return (
+        "A raygo peer has begun a cluster. `ray stop` ends it. To add a machine that shares your home:\n"
+        f"  python -m raygo ray start --address='{head}'\n"
+        f"Any other needs a copy of {node.folder}/keys/token, named in $RAYGO_JOIN_FILE.\n"
+        f"The page: raygo dashboard --address {node.address}"
+    )
+
+
+def _host_port(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def _within(seconds: float, done: Callable[[], object]) -> bool:
+    deadline = time.monotonic() + seconds
+    while not done():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.2)
+    return True
+
+
+def _listens(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), timeout=2).close()
+    except OSError:
+        return False
+    return True
+
+
+def _head_at(address: str) -> Node | None:
+    nodes = _started.own_nodes() if address == "auto" else _started.of_cluster(address)
+    return next((node for node in nodes if node.token), None)
+
+
+def _await_head(address: str, has_credentials: bool) -> tuple[str, int, Node | None]:
+    """Return where a head listens, and its record. Launchers often start it at the same time as its workers."""
+    head = _head_at(address)
+    if head and head.answers():
+        return head.head_ips[0], head.head_port, head
+    where = _started.split(address) or _started.split(f"{address}:6379")
+    if where is None or address == "auto":
+        raise ValueError(f"--address {address!r} names no head: write HOST:PORT, as `ray start --head` printed it")
+    if not _within(_HEAD_WAIT, lambda: _listens(*where)):
+        raise ConnectionError(f"nothing listens at {address} after {_HEAD_WAIT:g} s: run `ray start --head` there")
+    address = _host_port(*where)
+    if not has_credentials and not _within(_JOIN_WAIT, lambda: _head_at(address)):
+        raise ConnectionError(
+            f"the cluster at {address} admits only who has its token, and {_started.home()} has none. If the head "
+            "does not share that folder, copy the token that `ray start --head` named, and set $RAYGO_JOIN_FILE to it"
+        )
+    return *where, _head_at(address)
+
+
+class _Peer:
+    """A peer with a data directory that goes when it does."""
+
+    def __init__(self, flags: Flags) -> None:
+        self.flags = flags
+        parent = flags.temp_dir or os.environ.get("RAY_TMPDIR") or tempfile.gettempdir()
+        parent = os.path.abspath(os.path.expanduser(parent))
+        os.makedirs(parent, exist_ok=True)
+        self.folder = Path(tempfile.mkdtemp(prefix="raygo-ray-", dir=parent))
+        self.keys = self.folder / "keys"
+        self.keys.mkdir(0o700)
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def lead(self) -> Node:
+        """Start it as a head."""
+        key = os.environ.get("RAYGO_CLUSTER_KEY")
+        for name in _CREDENTIALS:  # a launcher exports the same variables to all its machines
+            os.environ.pop(name, None)
+        if not key:
+            key = str(self.keys / "cluster.key")
+            _peer.command("cluster", "create", key)
+        node = self._run("0.0.0.0", self.flags.port, [f"--cluster-key={key}"])
+        token = _peer.command(f"--address={node.address}", "cluster", "token")
+        self._write_token(token)
+        return node._replace(token=token)
+
+    def join(self) -> Node:
+        """Start it as a worker, and wait until it is in the cluster."""
+        has_credentials = any(map(os.environ.get, _CREDENTIALS))
+        host, port, head = _await_head(self.flags.address, has_credentials)
+        settings = [f"--bootstrap={_host_port(host, port)}"]
+        if head:
+            for name in _CREDENTIALS:
+                os.environ.pop(name, None)
+            # Launchers count on workers ending with their head. This one finishes its work first.
+            settings += [f"--join-file={self._write_token(head.token)}", f"--kept-by={head.peer}", "--idle-timeout=1m"]
+        ips = head.head_ips if head else _started.ips_of(host)
+        node = self._run(
+            "127.0.0.1" if _started.is_local(ips[0]) else "0.0.0.0", self.flags.node_manager_port, settings
+        )
+        if not _within(_JOIN_WAIT, lambda: len(state.list_nodes(node.address, [("state", "=", "ALIVE")], 2)) > 1):
+            raise ConnectionError(
+                f"{self.flags.address} has not let this peer in. Is the token its own?\n{self._log()}"
+            )
+        return node._replace(head_ips=ips, head_port=port, dashboard_port=(head or node).dashboard_port)
+
+    def _write_token(self, token: str) -> Path:
+        file = self.keys / "token"
+        file.touch(0o600)
+        file.write_text(token)
+        return file
+
+    def _offer(self) -> list[str]:
+        flags = self.flags
+        given = {name: getattr(flags, name) for name in _OFFERS} | {"resources": flags.resources}
+        given |= {"spill_dir": flags.object_spilling_directory, "labels": flags.labels_file | flags.labels}
+        config, of_drivers = _config.translate(flags.system_config)
+        if of_drivers:
+            print(f"ray (raygo): these are settings of a program, so export them there: {of_drivers}", file=sys.stderr)
+        return _peer.flags(**_config.overridden(config | {name: value for name, value in given.items() if value}))
+
+    def _listen_at(self, default_ip: str, port: int) -> str:
+        """Check the address. Peers share ports, so a second head would not notice the first."""
+        host = (self.flags.node_ip_address or default_ip).strip()
+        ip = next(iter(_started.ips_of(host)), host)
+        try:
+            socket.create_server((ip, port), family=socket.AF_INET6 if ":" in ip else socket.AF_INET).close()
+        except OSError as error:
+            raise OSError(
+                f"cannot listen at {_host_port(host, port)}: {error.strerror}. "
+                "Run `ray stop` if an earlier head is there, or change --port or --node-ip-address"
+            ) from None
+        return _host_port(ip, port)
+
+    def _run(self, default_ip: str, port: int, settings: list[str]) -> Node:
+        """Start the process, and describe it as if it were a head."""
+        default = Path(_peer.default_address().removeprefix("unix://"))
+        default.parent.mkdir(0o700, exist_ok=True)
+        lock = os.open(default.with_name("ray-start.lock"), os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+        with open(lock, "w"), open(self.folder / "peer.log", "wb") as log:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # of several that start at once, one gets the default socket
+            settings += [f"--data-dir={self.folder}", f"--listen={self._listen_at(default_ip, port)}", *self._offer()]
+            taken = _peer.dial_own(_peer.default_address())
+            if taken:
+                taken.close()
+            # In a Slurm job, the default socket would draw the programs of the user's other jobs on this machine.
+            if taken or "SLURM_JOB_ID" in os.environ:
+                settings.append(f"--socket={default.with_name(self.folder.name[-8:] + '.sock')}")
+            self.process = subprocess.Popen(
+                [_peer.find_binary("raygo-peer"), "--log-level=warn", *settings],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                start_new_session=not self.flags.block,
+            )
+            assert self.process.stdout
+            with self.process.stdout as out:
+                line = out.readline()
+        if not line:
+            raise RuntimeError(f"the peer did not start: {self._log()}")
+        sys.stderr.write(self._log())
+        ready = json.loads(line)
+        addresses = [address.split("/") for address in ready["addrs"]]  # /ip4/IP/tcp/PORT/...
+        return Node(
+            host=socket.gethostname(),
+            slurm_job=os.environ.get("SLURM_JOB_ID", ""),
+            started=time.time(),
+            pid=self.process.pid,
+            birth=_stop.birth_of(self.process.pid),
+            folder=str(self.folder),
+            cwd=os.getcwd(),
+            peer=ready["id"],
+            address="unix://" + ready["socket"],
+            head_ips=sorted((parts[2] for parts in addresses), key=_started.is_local),
+            head_port=int(addresses[0][4]),
+            dashboard_port=self.flags.dashboard_port,
+            token="",
+        )
+
+    def _log(self) -> str:
+        try:
+            return (self.folder / "peer.log").read_bytes()[-4096:].decode(errors="replace")
+        except FileNotFoundError:  # `ray stop` has removed it
+            return ""
+
+    def wait(self) -> int:
+        """Wait for its end, and pass signals on meanwhile."""
+        assert self.process
+        while self.process.returncode is None:
+            try:
+                self.process.wait()
+            except KeyboardInterrupt:
+                self.process.terminate()
+        if self.process.returncode:
+            print(f"ray (raygo): the peer ended with {self.process.returncode}\n{self._log()}", file=sys.stderr)
+        return int(self.process.returncode != 0)
+
+    def close(self) -> None:
+        """End it if it still runs, and remove its files."""
+        if self.process:
+            self.process.terminate()
+            self.process.wait()
+        shutil.rmtree(self.folder, ignore_errors=True)

@@ -1,0 +1,68 @@
+"""`ray stop`. It goes by the records of `ray start`, never by the names of processes."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import signal
+import time
+from pathlib import Path
+
+from raygo._driver import _started
+from raygo._driver._started import Node
+from raygo.scripts._flags import AddParser, Flags, command
+
+_CLEAN_UP = 30.0  # seconds that a peer gets to end its workers
+
+
+def add_commands(add: AddParser) -> None:
+    """Add `stop`."""
+    parser = command(add, "stop", stop)
+    parser.add_argument("-f", "--force", action="store_true", help="do not wait for tasks that run")
+    parser.add_argument("-g", "--grace-period", type=float, default=5, help="seconds that they get (default 5)")
+
+
+def birth_of(pid: int) -> str:
+    """Return the boot and the tick in which a process began, or nothing if it has ended."""
+    try:
+        fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].decode().split()
+    except OSError:
+        return ""
+    return "" if fields[0] == "Z" else Path("/proc/sys/kernel/random/boot_id").read_text().strip() + "+" + fields[19]
+
+
+def _runs(node: Node) -> bool:
+    return bool(node.birth) and birth_of(node.pid) == node.birth
+
+
+def forget(node: Node) -> None:
+    """Remove the files of a peer that has ended."""
+    shutil.rmtree(node.folder, ignore_errors=True)
+    Path(node.file).unlink(missing_ok=True)
+
+
+def sweep() -> None:
+    """Forget this machine's peers that have ended. One in another container is out of sight, but still answers."""
+    for node in _started.nodes():
+        if node.host == os.uname().nodename and not _runs(node) and not node.answers():
+            forget(node)
+
+
+def stop(flags: Flags) -> None:
+    """End the peers that `ray start` began on this machine, and nothing else."""
+    nodes = list(filter(_runs, _started.own_nodes()))
+    grace = 0 if flags.force else flags.grace_period
+    # A peer drains at the first signal and stops at the second. Two of one kind could merge.
+    for number, patience in ((signal.SIGTERM, grace), (signal.SIGINT, _CLEAN_UP), (signal.SIGKILL, _CLEAN_UP)):
+        for node in filter(_runs, nodes):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(node.pid, number)
+        deadline = time.monotonic() + patience
+        while any(map(_runs, nodes)) and time.monotonic() < deadline:
+            time.sleep(0.02)
+    sweep()
+    left = [node.pid for node in nodes if _runs(node)]
+    if left:
+        raise RuntimeError(f"the processes {left} have not ended after SIGKILL: a disk or a device may hang")
+    print(f"Peers stopped: {len(nodes)}" if nodes else "No peer of `ray start` runs here.")

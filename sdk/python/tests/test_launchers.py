@@ -1,0 +1,161 @@
+"""`python -m raygo` before any command, and raygo's own `ray` under it. All peers listen on loopback."""
+
+import asyncio
+import json
+import os
+import re
+import subprocess
+import sys
+import sysconfig
+from pathlib import Path
+
+import pytest
+from peers import Cluster, run, until, write
+
+from raygo._driver import _started
+from raygo.job_submission import JobStatus, JobSubmissionClient
+
+PREFIX = (sys.executable, "-m", "raygo")
+LOOPBACK = "--node-ip-address=127.0.0.1"
+CODE = "import ray, sys; print('raygo' in ray.__version__, *sys.argv[1:]); sys.exit(3)"
+
+
+def ray(*words, ok=True, **variables):
+    """Runs the command by its module, so that this can never be Ray's own."""
+    done = run(sys.executable, "-m", "raygo.scripts.scripts", *words, ok=ok, env=os.environ | variables)
+    return done.stdout + ("" if ok else done.stderr)
+
+
+@pytest.fixture
+def head(no_session, monkeypatch):
+    """The address of a head with three CPUs, which was started in the current folder."""
+    with Cluster() as cluster:
+        for name in ("XDG_RUNTIME_DIR", "XDG_DATA_HOME", "RAY_TMPDIR"):
+            (cluster.dir / name).mkdir(0o700)
+            monkeypatch.setenv(name, str(cluster.dir / name))
+        monkeypatch.chdir(cluster.shared)
+        said = ray("start", "--head", "--port=0", LOOPBACK, "--num-cpus", "3", "--dashboard-host=0.0.0.0")
+        yield re.search(r"--address='(.*)'", said)[1]
+        ray("stop", "--force")
+        until(lambda: not _started.nodes() and not os.listdir(cluster.dir / "RAY_TMPDIR"))
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["launch.sh"],
+        ["bash", "launch.sh"],
+        ["tool"],
+        ["A=1", "tool"],
+        ["-c", CODE],
+        ["-"],
+        ["-uc", CODE],
+        ["-E", "-W", "ignore", "main.py"],
+    ],
+    ids=lambda words: words[0],
+)
+def test_the_prefix_goes_before_anything(words, tmp_path):
+    files = {
+        "main.py": CODE,
+        "launch.sh": 'yes | true; tool "$@"',
+        "bin/tool": f"#!{sys.executable}\n{CODE}",
+        "tool/x": "",
+    }
+    (write(tmp_path, files) / "bin/tool").chmod(0o755)
+    env = os.environ | {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}"}
+    done = run(*PREFIX, *words, "a b", cwd=tmp_path, env=env, input=CODE, ok=False)
+    assert (done.returncode, done.stdout, done.stderr) == (3, "True a b\n", "")
+
+
+def test_a_launcher_may_replace_pythonpath():
+    if not Path(sysconfig.get_path("purelib"), "raygo-as-ray.pth").exists():
+        pytest.skip("needs raygo installed from its wheel")
+    find = "from importlib.util import find_spec; print(find_spec('ray').origin)"
+    assert "_as_ray" in run(*PREFIX, "PYTHONPATH=.", sys.executable, "-c", find).stdout
+
+
+def test_a_launcher_finds_our_command():
+    assert "raygo" in run(*PREFIX, "sh", "-c", "ray --version").stdout
+    assert "raygo" in run(*PREFIX, "-c", "from ray.scripts.scripts import main; main()", "--version").stdout
+    assert run(*PREFIX, "no-such-command", ok=False).returncode == 127
+    assert "raygo up" in ray("up", "cluster.yaml", ok=False)
+
+
+def test_a_head_and_a_worker(head):
+    ray("start", f"--address={head}", "--num-cpus=1", '--resources={"disk": 2}', "--labels=zone=b")
+    count = "import ray, sys; ray.init(*sys.argv[1:]); print(ray.cluster_resources()['CPU'])"
+    for arguments, variables in [(["auto"], {}), ([head], {}), ([], {"RAY_ADDRESS": head})]:
+        assert run(*PREFIX, "-c", count, *arguments, env=os.environ | variables).stdout == "4.0\n"
+    status = ray("status", "--address", head)
+    assert status.count("node_") == 2 and " 0.0/4.0 CPU" in status and " 0.0/2.0 disk" in status
+    assert ray("list", "nodes").count("ALIVE") == 2
+    assert len(json.loads(ray("list", "jobs", "--format=json", "-f", "type=DRIVER"))) == 3
+    assert "total_tasks: 0" in ray("summary", "tasks")
+    assert "ray stop" in ray("start", "--head", LOOPBACK, "--port", head.split(":")[1], ok=False)
+    assert "num-cpus" in ray("start", f"--address={head}", "--num-cpus=many", ok=False)
+
+
+def test_a_machine_with_another_home_needs_the_token(head, tmp_path):
+    (node,) = _started.nodes()
+    token = Path(node.folder, "keys/token")
+    assert not (token.stat().st_mode | os.stat(node.file).st_mode) & 0o077
+    impatient = "from raygo.scripts import _start, scripts; _start._JOIN_WAIT = 0; scripts.main()"
+    other = {"XDG_DATA_HOME": str(tmp_path)}
+    refused = run(sys.executable, "-c", impatient, "start", f"--address={head}", env=os.environ | other, ok=False)
+    assert "RAYGO_JOIN_FILE" in refused.stderr
+    ray("start", f"--address={head}", RAYGO_JOIN_FILE=str(token), **other)
+    try:
+        until(lambda: ray("status").count("node_") == 2)
+    finally:
+        ray("stop", "--force", **other)
+
+
+def test_stop_ends_only_what_start_began(head):
+    with Cluster() as cluster:
+        bystander = cluster.add()
+        (node,) = _started.nodes()
+        node._replace(peer="earlier", pid=bystander.process.pid, folder=node.folder + "-gone").save()  # a reused ID
+        command = [sys.executable, "-m", "raygo.scripts.scripts", "start", "--block", f"--address={head}"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as blocking:
+            blocking.stdout.readline()
+            from_a_job, from_here = ray("stop", SLURM_JOB_ID="8"), ray("stop")
+        assert "No peer" in from_a_job and "stopped: 2" in from_here
+        assert blocking.returncode == 0 and bystander.rows("nodes")
+
+
+def test_a_job_without_a_working_dir_runs_where_the_head_began(head):
+    script = """
+        import ray, helper
+        ray.init(address="auto")
+        open("result", "w").write(ray.get(ray.remote(lambda: helper.read()).remote()))
+        print("done")
+    """
+    write(Path.cwd(), {"src/main.py": script, "src/helper.py": "def read(): return open('data').read()", "data": "7"})
+    said = ray("job", "submit", "--address=http://127.0.0.1:8265", "--", "python", "src/main.py", "--no-wait")
+    assert "done\n" in said and "succeeded" in said and Path("result").read_text() == "7"
+    variables = '--runtime-env-json={"env_vars": {"A": "set"}}'
+    assert "a  b set\n" in ray("job", "submit", variables, "--job-id=j", "echo", "a  b", "$A", "&&", "false", ok=False)
+    assert "failed" in ray("job", "status", "j")
+
+
+def test_the_client(head, tmp_path):
+    client = JobSubmissionClient("http://localhost:8265")
+    job = {"entrypoint": "cat data; sleep 3600", "submission_id": "mine", "metadata": {"a": "b=c"}}
+    assert client.submit_job(**job, runtime_env={"working_dir": write(tmp_path, {"data": "7\n"})}) == "mine"
+    until(lambda: "7\n" in client.get_job_logs("mine"))
+    info = client.get_job_info("mine")
+    assert info.status == JobStatus.RUNNING and job.items() <= info.dict().items()
+    with pytest.raises(RuntimeError, match="already exists"):
+        client.submit_job(**job)
+    with pytest.raises(RuntimeError, match="has ended can be deleted"):
+        client.delete_job("mine")
+    assert client.stop_job("mine")
+    until(lambda: client.get_job_status("mine") == JobStatus.STOPPED)
+    assert not client.stop_job("mine") and client.delete_job("mine") and client.list_jobs() == []
+
+    async def tail(name):
+        return "".join([text async for text in client.tail_job_logs(name)])
+
+    client.submit_job(entrypoint="echo again; exit 4", submission_id="mine", entrypoint_num_cpus=1)
+    assert "again\n" in asyncio.run(tail("mine"))
+    assert until(lambda: client.get_job_info("mine").driver_exit_code) == 4
