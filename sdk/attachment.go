@@ -97,7 +97,10 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 		asks: map[uint32]*ask{}, deaths: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
-		s.lasting = &lasting{ballast: make([]byte, ballastSize), beganJob: conf.detached}
+		s.lasting = &lasting{beganJob: conf.detached}
+		if !conf.inside {
+			s.lasting.ballast = make([]byte, ballastSize)
+		}
 	}
 	if role == ipc.RoleWorker {
 		s.worker = newWorker(s)

@@ -74,7 +74,9 @@ func (s *attachment) watch() {
 	for {
 		turns := p.turns.Load()
 		if idle > 3 {
-			s.idle()
+			if !s.conf.inside { // a simulated worker has no heap of its own to give back
+				s.idle()
+			}
 			p.asleep.Store(true)
 			if !p.reading.TryLock() {
 				select { // its holder will kick

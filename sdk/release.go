@@ -74,7 +74,7 @@ func (s *attachment) releaseLoop() {
 	for {
 		select {
 		case <-s.release.made:
-			if nudge == nil {
+			if nudge == nil && !s.conf.inside { // in a simulation the collector releases nothing
 				nudge = time.After(n.pause)
 			}
 		case <-s.release.kick:
