@@ -101,7 +101,8 @@ func (s drillSite) Submit(name string, p drill.Program) error {
 		return err
 	}
 	script := drillScript.Options(
-		raygo.Name(ipc.ScriptName), raygo.NumCPUs(0), raygo.MaxRetries(p.Retries), raygo.MaxCalls(1))
+		raygo.Name(ipc.ScriptName), raygo.NumCPUs(0), raygo.MaxRetries(p.Retries), raygo.MaxCalls(1),
+		raygo.Env(map[string]string{ipc.ScriptVariable: "1"}))
 	_ = script.Remote(ctx, p).ID() // so the job keeps the result
 	return session.Close()
 }
