@@ -35,6 +35,10 @@ type ActorOptions struct {
 	// ProxyOf is set by a peer, for an actor that passes calls on to this one of another job. Programs
 	// never see a proxy: their handles name the actor itself.
 	ProxyOf *TaskID `cbor:"11,keyasint,omitempty"`
+
+	// Checkpoint has the state saved: every CheckpointEvery, or with each call if that is 0.
+	Checkpoint      bool          `cbor:"14,keyasint,omitempty"`
+	CheckpointEvery time.Duration `cbor:"15,keyasint,omitempty"`
 }
 
 // IsProxy reports whether the actor stands for one of another job.
@@ -56,6 +60,9 @@ type MethodOptions struct {
 	// Caller is set by a driver that has attached to its job again, to the ID that it had first. Its
 	// sequence numbers go on, so its calls stay behind those that it made before.
 	Caller ProcID `cbor:"2,keyasint,omitempty"`
+
+	// ReadOnly tells the worker that the call needs no checkpoint.
+	ReadOnly bool `cbor:"5,keyasint,omitempty" joblog:"-"`
 }
 
 // Op is what a Request asks for.
@@ -114,5 +121,6 @@ func (o *ActorOptions) inRange() bool {
 		}
 	}
 	namesFit := max(len(o.Class), len(o.Name), len(o.Namespace)) <= MaxName
-	return namesFit && len(o.Meta) <= MaxMeta && o.Concurrency >= 0 && o.Concurrency <= MaxConcurrency
+	return namesFit && o.CheckpointEvery >= 0 &&
+		len(o.Meta) <= MaxMeta && o.Concurrency >= 0 && o.Concurrency <= MaxConcurrency
 }

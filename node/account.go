@@ -1,8 +1,6 @@
 package node
 
 import (
-	"maps"
-
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
@@ -47,17 +45,27 @@ type Activity struct {
 }
 
 // Activity returns what the peer does at this moment. Tasks that only wait do not count: they may
-// wait for ever.
+// wait for ever. Nor does an actor with checkpoints and no call, which can go on elsewhere.
 func (n *Node) Activity() Activity {
 	awaited := n.files.Awaited()
 	n.loop.Lock()
 	defer n.loop.Unlock()
 	total, free := n.loop.Core().Capacity()
 	attached := n.conns.Counts()
-	a := Activity{Busy: !maps.Equal(total, free) || attached.Procs > attached.Workers, Awaited: awaited}
+	a := Activity{Busy: attached.Procs > attached.Workers, Awaited: awaited}
 	for _, w := range n.loop.Core().Workers() {
-		a.Busy = a.Busy || !w.Task.IsZero()
 		a.Calls += w.Calls
+		if w.Resting == nil {
+			a.Busy = a.Busy || !w.Task.IsZero()
+			continue
+		}
+		for name, amount := range sched.Shape(w.Resting) {
+			free[name] += amount
+		}
+	}
+	const rounding = 1e-6
+	for name, amount := range total {
+		a.Busy = a.Busy || amount-free[name] > rounding
 	}
 	return a
 }

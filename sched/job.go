@@ -142,7 +142,7 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 	j.classChanged()
 	cl.run = j.run.Define(&cl.spec)
 	if j.own != nil {
-		cl.own = j.own.Define(&cl.spec, cl.dispatcher(j.own.State))
+		cl.defineAtOwner()
 	}
 	if spec.Options.Outlives() {
 		j.askForLog()

@@ -116,6 +116,11 @@ func (c *Core) drain() {
 	c.placer.Leaving(c.cfg.Self)
 	c.owners.Leaving(c.cfg.Self)
 	c.exec.Drain()
+	for _, j := range c.sortedJobs() {
+		if j.own == nil || j.log != nil { // Any other job ends with this peer.
+			j.run.HandOverActors()
+		}
+	}
 }
 
 func (p *peer) send(m msg.Message) {

@@ -115,7 +115,7 @@ func (s *settings) settleConstructor() error {
 		}
 	}
 	actor.NeedsCPU = !s.cpuGiven && o.CPU == 0
-	return nil
+	return s.settleCheckpoint()
 }
 
 func (s *settings) checkMethod() error {
@@ -161,13 +161,14 @@ func actorOption(name string, set func(*settings) error) Option {
 }
 
 // MaxRestarts sets how often an actor is started again after its process or its peer was lost. A restart
-// runs the constructor with the same arguments, so the state is lost. The default is 0; -1 means no limit.
+// runs the constructor with the same arguments, so the state is lost unless it has a [Checkpoint].
+// The default is 0; -1 means no limit.
 func MaxRestarts(n int) Option {
 	return actorOption("MaxRestarts", func(s *settings) error {
 		if n < -1 {
 			return fmt.Errorf("MaxRestarts: %d: want -1 (no limit), 0 or more", n)
 		}
-		s.words.MaxRetries = n
+		s.words.MaxRetries, s.restartsGiven = n, true
 		return nil
 	})
 }
@@ -251,6 +252,9 @@ func (s *attachment) completeActors(o *words.Options) error {
 	case !s.welcome.Actors:
 		return fmt.Errorf("%w: peer %s runs a release without actor support: upgrade raygo-peer there",
 			ErrRefused, s.welcome.Peer)
+	case o.Checkpoints() && !s.welcome.Checkpoints:
+		return fmt.Errorf("%w: peer %s, or the owner of its job, runs a release without checkpoints: upgrade it",
+			ErrRefused, s.welcome.Peer)
 	case o.Actor != nil && o.Actor.GetIfExists && o.Actor.Name == "":
 		return errors.New("option: GetIfExists needs Named: there is no name to look for")
 	case o.Actor != nil:
@@ -258,7 +262,7 @@ func (s *attachment) completeActors(o *words.Options) error {
 		own.Namespace = s.namespace()
 		o.Actor = &own
 	case o.Method != nil:
-		o.Method = &words.MethodOptions{Caller: s.firstProc}
+		o.Method = &words.MethodOptions{ReadOnly: o.Method.ReadOnly, Caller: s.firstProc}
 	}
 	return nil
 }

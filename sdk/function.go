@@ -163,4 +163,6 @@ type callOptions struct {
 
 	packages *ipc.Packages // of PythonPackages
 	cpuGiven bool          // by NumCPUs
+
+	restartsGiven bool
 }

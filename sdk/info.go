@@ -21,6 +21,7 @@ type TaskInfo struct {
 
 	ActorID  string // "" outside of an actor
 	Restarts int    // of the actor
+	Restored bool   // the actor's state comes from a checkpoint
 }
 
 // Info describes the task that ctx belongs to. In a driver, only JobID, Peer and PID are set.
@@ -41,6 +42,7 @@ func Info(ctx context.Context) TaskInfo {
 	if r.actor != nil {
 		r = r.actor.task
 		in.ActorID, in.Restarts = r.id.String(), int(r.attempt)
+		in.Restored = r.actor.saver != nil && r.actor.saver.restored
 	}
 	in.Resources = resourcesOf(&r.class.class.Options)
 	return in

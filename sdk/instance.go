@@ -22,6 +22,7 @@ type instance struct {
 	state any           // an *S, once the constructor has returned
 	close io.Closer     // the state, if it is one
 	slots chan struct{} // a token for each call that runs in a goroutine of its own
+	saver *saver        // nil without checkpoints
 
 	retired bool // Close was called, and must not be again if it ends its goroutine
 
@@ -47,6 +48,9 @@ func (w *worker) admit(r *running) {
 		w.actor.calls[r.id] = r
 	case r.class != nil && r.class.class.Options.Actor != nil:
 		r.actor = &instance{task: r, calls: map[words.TaskID]*running{}}
+		if opts := r.class.class.Options.Actor; opts.Checkpoint {
+			r.actor.saver = &saver{eachCall: opts.CheckpointEvery == 0}
+		}
 		w.actor, w.current = r.actor, r
 	default:
 		w.current = r
@@ -102,6 +106,13 @@ func (w *worker) construct(r *running) {
 	if a.state == nil {
 		return
 	}
+	if a.saver != nil && !a.saver.restored {
+		if err := w.sendCheckpoint(words.CheckpointIndex); err != nil {
+			a.state = nil
+			a.out.failWith(err)
+			return
+		}
+	}
 	if n := r.class.class.Options.Actor.ConcurrencyOf(""); n > 1 {
 		a.slots = make(chan struct{}, n)
 	}
@@ -112,10 +123,15 @@ func (w *worker) construct(r *running) {
 }
 
 // keepState takes what a constructor has returned.
-func keepState[S any](out *outbound, state S) {
-	a := out.r.actor
-	a.state = &state
-	a.close, _ = any(state).(io.Closer)
+func keepState[S any](out *outbound, state S) { out.r.actor.keep(&state, state) }
+
+// keep takes the state, and a pointer to it.
+func (a *instance) keep(pointer, state any) {
+	a.state = pointer
+	a.close, _ = state.(io.Closer)
+	if a.saver != nil {
+		a.saver.state, _ = state.(savable)
+	}
 }
 
 // stateOf returns the state of the actor that runs a call.

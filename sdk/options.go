@@ -24,6 +24,8 @@ type settings struct {
 
 	packages *ipc.Packages
 	cpuGiven bool
+
+	restartsGiven bool
 }
 
 func newCallOptions(f *function, opts []Option) *callOptions {
@@ -42,6 +44,7 @@ func newCallOptions(f *function, opts []Option) *callOptions {
 // with returns a copy with opts applied.
 func (co *callOptions) with(opts []Option) *callOptions {
 	st := settings{words: co.words, f: co.f, retry: co.retry, packages: co.packages, cpuGiven: co.cpuGiven}
+	st.restartsGiven = co.restartsGiven
 	out := &callOptions{f: co.f, err: co.err}
 	for _, o := range opts {
 		if o == nil {
@@ -55,6 +58,7 @@ func (co *callOptions) with(opts []Option) *callOptions {
 		out.err = fmt.Errorf("option: %w", err)
 	}
 	out.words, out.retry, out.packages, out.cpuGiven = st.words, st.retry, st.packages, st.cpuGiven
+	out.restartsGiven = st.restartsGiven
 	return out
 }
 

@@ -201,6 +201,9 @@ func (out *outbound) fail(f *words.Failure) {
 func (out *outbound) send() {
 	s := out.r.w.s
 	out.fill()
+	if stored := out.addCheckpoint(); stored.h != nil {
+		defer Release(stored)
+	}
 	out.res.Task, out.res.Award = out.r.id, out.r.award
 	out.res.RunNanos = uint64(time.Since(out.r.start))
 	s.out.appendBorrows()

@@ -105,6 +105,10 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 func (w *worker) credit(task words.TaskID, n uint32) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
+	if a := w.actor; a != nil && a.saver != nil && a.task.id == task {
+		w.askCheckpoint(n)
+		return
+	}
 	if r := w.find(task); r != nil {
 		r.credit = max(r.credit, n)
 		if r.creditor != nil {

@@ -94,7 +94,7 @@ func (r Ref[T]) MarshalCBOR() ([]byte, error) {
 	if h == nil {
 		return []byte{cborNull}, nil
 	}
-	if h.e.encoding.Load() == 0 && h.e.s != nil {
+	if h.e.encoding.Load() == 0 && h.e.s != nil && !h.e.s.noteSaved(h) {
 		h.keep()
 		h.e.s.mu.Lock()
 		h.e.leaked = true
@@ -163,12 +163,19 @@ var sessions struct {
 // sessions of a job, as the driver and the workers of a simulation are.
 func (s *attachment) decode(c *codec, p unsafe.Pointer, f ipc.Format, b []byte) error {
 	if c.traits.links && severalSessions() {
-		sessions.decoding.Lock()
-		defer sessions.decoding.Unlock()
-		sessions.decoder.Store(s)
-		defer sessions.decoder.Store(nil)
+		defer s.decodeRefs()()
 	}
 	return c.decode(p, f, b, false)
+}
+
+// decodeRefs gives s the refs that this process decodes until done is called.
+func (s *attachment) decodeRefs() (done func()) {
+	sessions.decoding.Lock()
+	sessions.decoder.Store(s)
+	return func() {
+		sessions.decoder.Store(nil)
+		sessions.decoding.Unlock()
+	}
 }
 
 func severalSessions() bool {

@@ -86,7 +86,11 @@ func (w *worker) begin(frame []byte) *running {
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
 		in.r = r
-		if r.body, err = r.class.f.prepare(in); err != nil {
+		r.body = in.restorer()
+		if r.body == nil {
+			r.body, err = r.class.f.prepare(in)
+		}
+		if err != nil {
 			r.refused = words.Fail(words.CodeApp, "decode the arguments: %v", err)
 		}
 	}

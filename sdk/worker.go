@@ -34,6 +34,7 @@ type worker struct {
 	actor    *instance // set for good once a constructor has begun
 	classes  map[uint32]*classHere
 	resume   map[words.TaskID]resume
+	saving   *[]*handle // collects the refs in the actor's state while that is encoded
 	shutdown bool
 	earlier  startMark // processes started before it are not the current task's
 	wakeup   *waiter   // the executor waits for the queue
@@ -135,6 +136,11 @@ func (w *worker) next() *running {
 			s.mu.Unlock()
 			return nil
 		}
+		if w.checkpointDue() {
+			s.mu.Unlock()
+			w.saveAsAsked()
+			continue
+		}
 		if len(w.queue) > 0 {
 			q := w.queue[0]
 			w.queue = w.queue[1:]
@@ -190,7 +196,7 @@ func (w *worker) read(wake *waiter) (*running, bool) {
 			s.lost(err)
 			return nil, false
 		}
-		if t == ipc.TypeExecute {
+		if t == ipc.TypeExecute && !w.handedOver() {
 			if r := w.begin(b); r != nil {
 				return r, true
 			}
@@ -309,7 +315,7 @@ func (w *worker) enqueue(p []byte) error {
 	}
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
-	if w.shutdown || w.current != nil && w.current.state != stateRunning {
+	if w.shutdown || w.handedOver() || w.current != nil && w.current.state != stateRunning {
 		return nil
 	}
 	w.queue = append(w.queue, queued{frame: append([]byte(nil), p...), mark: ipc.Mark{Task: e.Task, Award: e.Award}})

@@ -28,6 +28,7 @@ var actorColumns = []show.Column[ipc.ActorRow]{
 	{Head: "pid", Cell: func(r ipc.ActorRow) string { return show.Int(r.PID) }},
 	{Head: "num_restarts", Cell: func(r ipc.ActorRow) string { return show.Count(r.Restarts) }},
 	{Head: "unfinished_calls", Cell: func(r ipc.ActorRow) string { return show.Count(r.Calls) }},
+	{Head: "checkpoint", Cell: checkpointOf},
 	{
 		Head: "required_resources", Detail: true,
 		Cell: func(r ipc.ActorRow) string { return show.Quantities(r.Resources) },
@@ -39,6 +40,13 @@ var actorColumns = []show.Column[ipc.ActorRow]{
 	{Head: "end_time", Detail: true, Cell: func(r ipc.ActorRow) string { return show.Time(r.Ended) }},
 	{Head: "reason", Detail: true, Cell: func(r ipc.ActorRow) string { return r.Reason }},
 	{Head: "death_cause", Detail: true, Cell: func(r ipc.ActorRow) string { return r.DeathCause }},
+}
+
+func checkpointOf(r ipc.ActorRow) string {
+	if r.CheckpointTime.IsZero() {
+		return ""
+	}
+	return show.Bytes(r.CheckpointBytes) + ", " + show.Duration(time.Since(r.CheckpointTime)) + " old"
 }
 
 // actorNamed returns the ID of the living actor that has a name, or else of the latest dead one. It

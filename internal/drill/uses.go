@@ -37,6 +37,7 @@ var uses = map[string]use{
 	"large":          {begin: useLargeValues},
 	"groups":         {begin: useGroup},
 	"actors":         {begin: useActor, stateful: true},
+	"checkpoints":    {begin: useCheckpoints},
 	"named-actors":   {begin: useNames, majority: true},
 	"detached-actor": {begin: useDetachedActor, stateful: true},
 	"foreign-actor":  {begin: useForeignActor, stateful: true, otherJob: true},

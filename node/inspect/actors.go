@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/scrape"
@@ -57,6 +58,7 @@ func actorRow(a *msg.Actor) ipc.ActorRow {
 		Namespace: a.Namespace, PeerID: a.Peer, PID: a.PID, Resources: sched.Shape(a.Options), Restarts: a.Restarts,
 		KeepAlive: a.KeepAlive, Repr: strings.ToValidUTF8(a.Repr, "?"), Calls: a.Calls, Reason: a.Reason,
 		Created: a.Created, Selector: msg.Required(&a.Options.Strategy),
+		CheckpointTime: a.Saved, CheckpointBytes: int64(a.SavedBytes),
 	}
 	if m := a.Options.Group; m != nil {
 		row.GroupID = m.ID.String()
@@ -134,6 +136,10 @@ func (in *Inspector) explainActor(ctx context.Context, a *Asker, x *ipc.Explanat
 	if r.Restarts > 0 {
 		text += ", after " + msg.Many(r.Restarts, "restart")
 	}
+	if !r.CheckpointTime.IsZero() {
+		text += fmt.Sprintf(", with a checkpoint of %d bytes that is %s old",
+			r.CheckpointBytes, time.Since(r.CheckpointTime).Round(time.Second))
+	}
 	if why := cmp.Or(r.DeathCause, r.Reason); why != "" {
 		text += ": " + why
 	}
@@ -154,10 +160,28 @@ func (in *Inspector) actorMetrics(s scrape.Sink) {
 	for _, state := range []string{msg.ActorAwaitsArgs, msg.ActorPending, msg.ActorAlive, msg.ActorRestarting} {
 		s.Gauge("actors", "Living actors of this peer's jobs, by state.", float64(states[state]), "state", state)
 	}
+	checkpointMetrics(s, all)
 	s.Gauge("actor_calls", "Unfinished calls of the actors of this peer's jobs.", float64(calls))
 	s.Gauge("actor_processes", "Processes of actors at this peer, of at most 4,096.", float64(processes))
 	s.Counter("actor_deaths_total", "Actors of this peer's jobs that have died.", float64(deaths))
 	s.Counter("actor_restarts_total", "Restarts of the actors of this peer's jobs.", float64(restarts))
+}
+
+// maxCheckpointSeries bounds the actors that have metrics of their own.
+const maxCheckpointSeries = 256
+
+// checkpointMetrics reports the checkpoints of actors, the oldest ones singly.
+func checkpointMetrics(s scrape.Sink, all []msg.Actor) {
+	saved := slices.DeleteFunc(slices.Clone(all), func(a msg.Actor) bool { return a.Saved.IsZero() })
+	slices.SortFunc(saved, func(a, b msg.Actor) int { return a.Saved.Compare(b.Saved) })
+	s.Gauge("actor_checkpoints", "Actors of this peer's jobs that have a checkpoint.", float64(len(saved)))
+	for i := range min(len(saved), maxCheckpointSeries) {
+		a := &saved[i]
+		s.Gauge("actor_checkpoint_age_seconds", "Age of an actor's checkpoint, for the 256 oldest.",
+			time.Since(a.Saved).Seconds(), "actor", a.ID.String())
+		s.Gauge("actor_checkpoint_bytes", "Size of an actor's checkpoint, for the 256 oldest.",
+			float64(a.SavedBytes), "actor", a.ID.String())
+	}
 }
 
 // idText is a task's ID, or "" for the zero one.

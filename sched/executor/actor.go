@@ -23,6 +23,7 @@ type actor struct {
 	life     *attempt
 	fetching []*attempt // calls whose arguments are on their way
 	groups   []*callGroup
+	retired  bool // it has saved its last checkpoint, and begins no more calls
 }
 
 // callGroup has the calls of one concurrency group that the worker has, the oldest first.
@@ -234,6 +235,10 @@ func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor
 
 func (h *actor) yield(e *msg.Yield) {
 	x, a := h.w.x, h.find(e.Task, e.Award)
+	if a == h.life && !a.over && e.Outcome.IsCheckpoint() {
+		h.saved(&e.Outcome)
+		return
+	}
 	if a == nil || a.over || a.serves {
 		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
 		return
@@ -245,6 +250,7 @@ func (h *actor) yield(e *msg.Yield) {
 		}
 		a.serves, item.PID = true, h.w.pid
 		a.class.job.serving++
+		h.scheduleCheckpoint()
 	}
 	x.host.Send(a.class.job.id, item)
 }
@@ -263,8 +269,13 @@ func (h *actor) result(e *msg.Result) {
 		h.remove(a)
 		ran := a.ran(e.Run)
 		if a.over || a.cancelled {
-			x.host.Discard(e.Task, e.Outcomes)
-			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+			results, state := msg.CutCheckpoint(e.Outcomes)
+			x.host.Discard(e.Task, results)
+			r := msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped}
+			if state != nil { // What the call has changed stays.
+				r.Outcomes = e.Outcomes[len(results):]
+			}
+			a.end(r)
 			return
 		}
 		a.end(msg.TaskResult{Status: ofWorker(e.Status), Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes})
@@ -333,7 +344,7 @@ func (h *actor) gone(e *msg.WorkerGone) {
 		}
 	}
 	for _, a := range unbegun {
-		if a.class.opts.MaxRetries != 0 {
+		if a.class.opts.MaxRetries != 0 || life.class.opts.Checkpoints() {
 			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
 		}
 	}

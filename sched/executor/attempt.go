@@ -363,7 +363,7 @@ func (a *attempt) end(r msg.TaskResult) {
 
 func failureOf(r *msg.TaskResult) msg.Value {
 	switch {
-	case len(r.Outcomes) > 0:
+	case len(r.Outcomes) > 0 && !r.Outcomes[0].IsCheckpoint():
 		return r.Outcomes[0].Value
 	case r.Failure != nil:
 		return msg.Fail(r.Failure)

@@ -26,11 +26,12 @@ type Job struct {
 	serving          int // of the attempts, the actors whose constructor has returned
 	finished, failed int // attempts for other peers
 
-	local   bool // this peer owns it
-	program bool // its program is here
-	warmed  bool
-	ended   bool
-	hurried bool // its tasks have no time to clean up
+	local     bool // this peer owns it
+	program   bool // its program is here
+	warmed    bool
+	ended     bool
+	handsOver bool // see HandOverActors
+	hurried   bool // its tasks have no time to clean up
 
 	advisedSize, advisedBlocked bool
 }

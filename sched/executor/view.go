@@ -147,11 +147,14 @@ func (j *Job) Counts() (pending, running, finished, failed int) {
 func (x *Executor) Counts() (guests, running, oomKills int) {
 	running = x.count((*worker).executes)
 	for _, w := range x.actors {
-		if !w.current().serves {
+		if w.actor.handsOver() {
+			guests++ // A drain must wait for it even if its job has no unfinished task.
+			running++
+		} else if !w.current().serves && !w.actor.retired {
 			running++
 		}
 	}
-	return x.guests, running, x.oomKills
+	return guests + x.guests, running, x.oomKills
 }
 
 // Actors counts the processes of actors.
@@ -178,6 +181,9 @@ type WorkerView struct {
 	Calls int
 	Actor raygo.TaskID // that it is; zero for a worker of the pool
 
+	// Resting is set for an actor that has checkpoints and no call, to its options. It can move at no loss.
+	Resting *raygo.Options
+
 	// Of the task that it executes.
 	Class   msg.ClassID
 	Attempt uint32
@@ -193,6 +199,9 @@ func (x *Executor) Workers() []WorkerView {
 		if t := w.current(); t != nil {
 			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
 			v.Began = msg.When(t.started)
+			if t.serves && t.class.opts.Checkpoints() && t.class.opts.Group == nil {
+				v.Resting = &t.class.opts
+			}
 		}
 		vs = append(vs, v)
 	}

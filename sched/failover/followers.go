@@ -114,3 +114,6 @@ func weight(id raygo.JobID, peer string) uint64 {
 	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
 	return h ^ h>>33
 }
+
+// HasOlderMember reports whether this owner has had a follower without msg.FeatureGrace.
+func (c *Copy) HasOlderMember() bool { return c.older }

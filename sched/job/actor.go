@@ -39,6 +39,10 @@ type Actor struct {
 	Dying bool           // its incarnation is being killed for a restart
 	Death *raygo.Failure // what its calls fail with; nil while it lives
 
+	Checkpoint *Checkpoint // what its next incarnation starts from; nil for its constructor
+	Unsafe     []Report    // what waits until the checkpoint of the first is at a second peer
+	Retired    bool        // the end of this incarnation is no crash, and uses up no restart
+
 	Soft any // the owner's own notes; no part of the state
 
 	job   *State
@@ -206,6 +210,8 @@ func (constructor) ended(t *Task, e *End) {
 		t.finishLife(msg.Fail(a.Death))
 	case e.Status == raygo.StatusDied && f != nil && f.Code.Retriable() && len(e.Missing) == 0:
 		a.crashed(f)
+	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && a.Checkpoint != nil && !t.Serves:
+		a.notRestored(msg.Sound(t.ID.Object(0), e.Outcomes[0].Value))
 	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
 		t.finishLife(e.Outcomes[0].Value)
 	case t.Serves:
@@ -266,7 +272,7 @@ func (a *Actor) constructed(repr []byte) {
 	s.Finished++
 	t.serve(true)
 	a.Peer, a.Repr = t.At, string(repr[:min(len(repr), maxRepr)])
-	if t.options().MaxRetries == 0 { // the worker has borrowed what it keeps
+	if t.options().MaxRetries == 0 && !a.saves() { // the worker has borrowed what it keeps
 		s.unpin(t.Pins)
 		t.Pins = nil
 	}
@@ -276,7 +282,9 @@ func (a *Actor) constructed(repr []byte) {
 	s.emit(ActorChanged{a})
 }
 
-func (a *Actor) mayRestart() bool { return within(a.Restarts, a.Class().Options.MaxRetries) }
+func (a *Actor) mayRestart() bool {
+	return a.Retired || within(a.Restarts, a.Class().Options.MaxRetries)
+}
 
 // crashed handles the end of an incarnation that its executor has reported.
 func (a *Actor) crashed(why *raygo.Failure) {
@@ -290,8 +298,10 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	if !a.Dying {
 		a.interrupt(why)
 	}
-	a.Dying = false
-	a.Restarts++
+	if !a.Retired {
+		a.Restarts++
+	}
+	a.Dying, a.Retired = false, false
 	var wait time.Duration
 	if !t.Serves {
 		wait = restartBackoff
@@ -323,12 +333,15 @@ func (a *Actor) restart(cause string) {
 // interrupt ends what the current incarnation has, and what it made. Calls that it never got go on waiting.
 func (a *Actor) interrupt(why *raygo.Failure) {
 	a.Crash = why
+	a.dropUnsafe()
 	for _, t := range a.Calls() {
 		if t.At != "" {
 			t.interrupt(a.Unavailable("the call may or may not have run"))
 		}
 	}
-	a.killCreated()
+	if !a.saves() { // Else its checkpoint may have their handles.
+		a.killCreated()
+	}
 	a.job.emit(ActorChanged{a})
 }
 
@@ -377,6 +390,9 @@ func (a *Actor) die(cause string, inner []byte) {
 	s := a.job
 	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause)
 	a.Death.Actor, a.Death.PID, a.Death.Inner = a.ID.String(), a.PID, inner
+	a.dropUnsafe()
+	s.dropCheckpoint(a.Checkpoint)
+	a.Checkpoint = nil
 	delete(s.named, a.name())
 	if rest := without(s.created[a.Creator], a); len(rest) > 0 {
 		s.created[a.Creator] = rest

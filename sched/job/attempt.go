@@ -53,7 +53,7 @@ func (t *Task) takeBack() {
 		s.given[t.slot] = last
 		last.slot = t.slot
 	}
-	t.At = ""
+	t.At, t.Unsafe = "", false
 	if t.Settled {
 		s.lingering = without(s.lingering, t)
 	}
@@ -71,6 +71,9 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		if b := o.Bytes(); b != nil && (t.At != t.job.Owner || !b.onlyAtOwner()) {
 			a.Sources = append(a.Sources, b.Source())
 		}
+	}
+	if t.options().Actor != nil && t.actor.Checkpoint != nil {
+		a.Values = append(a.Values, msg.Resolved{ID: t.ID.Object(raygo.CheckpointIndex), Value: t.actor.Checkpoint.Value})
 	}
 	t.recovery().startAt(t, a)
 }
@@ -90,11 +93,14 @@ func (s *State) Awarded(id raygo.TaskID, award uint32) *Task {
 }
 
 func (e *End) apply(s *State) {
-	if t := s.Awarded(e.Task, e.Award); t != nil && t.At == e.Peer {
+	t := s.Awarded(e.Task, e.Award)
+	if t == nil || t.At != e.Peer || t.Unsafe {
+		s.discard(e.Peer, e.Task, e.Outcomes...)
+	} else if a := t.savingActor(e); a != nil {
+		a.callEnded(t, e)
+	} else {
 		t.ended(e)
-		return
 	}
-	s.discard(e.Peer, e.Task, e.Outcomes...)
 }
 
 // ended settles the task as its executor reports, or has it tried again.
@@ -140,6 +146,10 @@ func (e *Yield) apply(s *State) {
 	t, item := s.Awarded(e.Task, e.Award), e.Outcome
 	if t == nil || t.At != e.Peer || t.Settled {
 		s.discard(e.Peer, e.Task, item)
+		return
+	}
+	if item.IsCheckpoint() && t.options().Checkpoints() {
+		t.actor.saved(e)
 		return
 	}
 	t.Reached = item.Index + 1

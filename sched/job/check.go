@@ -77,6 +77,9 @@ func (s *State) checkRefs() error {
 	for _, t := range s.tasks.all() {
 		pins += weight(t.Deps...) + weight(t.Pins...)
 	}
+	for _, a := range s.actors {
+		pins += a.pinWeight()
+	}
 	for id, o := range s.objects.all() {
 		w := weight(id)
 		refs -= uint64(o.Refs) * w

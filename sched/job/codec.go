@@ -35,6 +35,7 @@ var kinds = []Entry{
 	&Actor{}, &ProgramEnded{},
 	&PlacementGroup{}, &PlaceBundles{}, &LoseBundles{}, &RemoveGroup{}, &SeeGroup{},
 	&Undefine{}, &Resume{}, &resumableProc{},
+	&Secure{},
 }
 
 var shapes, kindOf = func() (all []*shape, byType map[reflect.Type]byte) {

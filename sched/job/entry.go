@@ -99,13 +99,15 @@ type (
 	Yield struct {
 		Peer string
 		msg.Yielded
+		Time int64 // Unix nanoseconds; set only with a checkpoint
 	}
 
 	// End is a peer's report that it has a task no more.
 	End struct {
 		Peer string
 		msg.TaskResult
-		Elsewhere bool // other peers could run the task, should this one's store be full
+		Elsewhere bool  // other peers could run the task, should this one's store be full
+		Time      int64 // Unix nanoseconds; set only with a checkpoint
 	}
 
 	// Reuse finishes a ready task with the result of an equal call, if that still exists.

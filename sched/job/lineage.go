@@ -30,6 +30,9 @@ func (s *State) remember(ln lineage) {
 	if !s.Shared || s.NoLineage || s.class(ln.Number).Options.MaxRetries == 0 || s.lineage[ln.ID] != nil {
 		return
 	}
+	if s.class(ln.Number).Options.Method != nil && s.actors[actorOf(ln.Pins)].saves() {
+		return // Running it again would change the state twice.
+	}
 	if s.Load.Lineage+ln.size() > MaxLineage {
 		s.LineageFull = true
 		return

@@ -64,12 +64,15 @@ func (method) tied() bool { return false }
 // interrupt takes a call away from an incarnation that has ended. If the actor restarts, the call is tried
 // again out of the same budget as for its errors.
 func (t *Task) interrupt(why *raygo.Failure) {
+	hadEnded := t.Unsafe
 	if t.At != "" {
 		t.takeBack()
 	}
 	switch {
 	case t.Cancel != nil:
 		t.cancelled("cancelled; "+why.Message, raygo.CancelStopped)
+	case why.Code == raygo.CodeActorUnavailable && t.actor.saves():
+		t.resend(why, hadEnded)
 	case why.Code == raygo.CodeActorUnavailable && within(t.Errors, t.options().MaxRetries):
 		t.retry(msg.Fail(why), &t.Errors, 0, 0)
 	default:

@@ -46,6 +46,8 @@ type Task struct {
 	Serves bool
 	// Lasts says that the task goes on when the job's program ends: see ProgramEnded.
 	Lasts bool
+	// Unsafe marks a call that has ended at its executor, and waits for a checkpoint: see Actor.Unsafe.
+	Unsafe bool
 
 	Soft any // the owner's own notes; no part of the state
 

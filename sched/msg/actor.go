@@ -34,6 +34,10 @@ type Actor struct {
 
 	Restarts int
 	Calls    int // unfinished
+
+	// Of its checkpoint; zero if it has none.
+	Saved      time.Time
+	SavedBytes uint64
 }
 
 // ActorEnded is the record of an actor that has died.

@@ -52,3 +52,16 @@ type Resolved struct {
 	ID    raygo.ObjectID `cbor:"1,keyasint,omitempty"`
 	Value Value          `cbor:"2,keyasint,omitempty"`
 }
+
+// IsCheckpoint reports whether the outcome is the state of an actor.
+func (o *Outcome) IsCheckpoint() bool {
+	return o.Index == raygo.CheckpointIndex || o.Index == raygo.LastCheckpointIndex
+}
+
+// CutCheckpoint splits the outcomes of a call into its results and its actor's state, which may be nil.
+func CutCheckpoint(all []Outcome) (results []Outcome, state *Outcome) {
+	if last := len(all) - 1; last >= 0 && all[last].IsCheckpoint() {
+		return all[:last], &all[last]
+	}
+	return all, nil
+}

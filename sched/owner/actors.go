@@ -30,6 +30,9 @@ type actor struct {
 
 	arrivals    uint64 // of calls
 	warnedStall bool
+
+	securing     bool // a timer will look at its unsafe checkpoint
+	warnedUnsafe bool
 }
 
 // group is a concurrency group with its calls.
@@ -116,7 +119,7 @@ func (t *task) watchTimeout(limit time.Duration) {
 // awaitRestart bounds the wait of a call without retries.
 func (t *task) awaitRestart() {
 	a := t.state.Actor()
-	if t.class.state.Options.MaxRetries != 0 {
+	if t.class.state.Options.MaxRetries != 0 || a.Options().Checkpoint {
 		return
 	}
 	crash := a.Crash
@@ -167,6 +170,9 @@ func (o *Owner) resumeActors() {
 		for _, t := range inOrderOfArrival(a.Calls()) {
 			o.task(t).called()
 		}
+		if len(a.Unsafe) > 0 {
+			o.after(secureLookLeast, o.actor(a).secure) // It knows the job's disks by then.
+		}
 	}
 }
 
@@ -198,6 +204,9 @@ func (o *Owner) ActorView(a *job.Actor) msg.Actor {
 		ID: a.ID, Class: opts.Class, Name: opts.Name, Namespace: opts.Namespace, KeepAlive: opts.KeepAlive,
 		Options: &a.Class().Options, Created: msg.When(a.Created), Peer: a.Peer, PID: a.PID, Repr: a.Repr,
 		Restarts: int(a.Restarts), Calls: a.Pending(), Death: a.Death,
+	}
+	if c := a.Checkpoint; c != nil {
+		v.Saved, v.SavedBytes = msg.When(c.Saved), c.Bytes(o.State)
 	}
 	switch {
 	case a.Death != nil:

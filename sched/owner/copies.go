@@ -234,7 +234,7 @@ func (c *copies) spread(obj *job.Object) {
 		c.ask(obj, p)
 	}
 	keeps := slices.Contains(obj.Copies.Keepers, g.cfg.Self)
-	if lacks > 0 && !keeps && !g.draining && g.cfg.Resources.CPU > 0 && !now.Before(a.hereUntil) {
+	if lacks > 0 && !keeps && !g.draining && !g.isClient() && !now.Before(a.hereUntil) {
 		c.askHere(obj)
 	}
 	if !c.timed && (len(a.peers) > 0 || now.Before(a.hereUntil)) {

@@ -54,6 +54,10 @@ type Owner struct {
 	absent    map[string]bool              // peers that are waited for, and have not sent their Inventory since
 	unfetched map[raygo.ObjectID]time.Time // since when fetches of these have failed: see excuses
 
+	// uncommitted counts the checkpoints of detached actors that a tied log has yet to commit. They outlive the
+	// program, so meanwhile even its own results wait.
+	uncommitted int
+
 	warnedHalt, warnedKept, warnedFull bool
 	warnedRefusal                      map[string]bool // by peer
 
@@ -165,6 +169,8 @@ func (o *Owner) act(result job.Result) {
 	case job.ActorChanged:
 		o.actor(r.Actor).changed()
 		o.commitIf(r.Actor.Options().KeepAlive)
+	case job.Checkpointed:
+		o.actor(r.Actor).checkpointed()
 	case job.Unwanted:
 		o.task(r.Life).unwanted()
 	case job.GroupChanged:
@@ -204,7 +210,8 @@ func (o *Owner) act(result job.Result) {
 // answer waits until the entries behind it are committed.
 func (o *Owner) tell(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
-	if o.isTied() && !o.lasting[a.Reader()] {
+	_, isValue := a.(*msg.Notify)
+	if o.isTied() && !o.lasting[a.Reader()] && (!isValue || o.uncommitted == 0) {
 		o.g.host.Tell(peer, a)
 		return
 	}
@@ -227,7 +234,7 @@ func (o *Owner) peerOf(id raygo.ProcID) string {
 // free deletes bytes. That cannot be taken back either, and the peer may have them anew by the time
 // the entry is committed.
 func (o *Owner) free(f job.Free) {
-	if o.isTied() {
+	if o.isTied() && o.uncommitted == 0 {
 		o.g.host.Free(f.Peer, f.Object)
 		return
 	}

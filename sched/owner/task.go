@@ -161,6 +161,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 	e := &o.end
 	e.Peer, e.TaskResult = peer, *r
 	e.Outcomes = o.admit(r.Outcomes)
+	if _, state := msg.CutCheckpoint(r.Outcomes); state != nil {
+		e.Time = o.g.step.Now.UnixNano()
+	}
 	if r.Failure != nil && r.Failure.Code == raygo.CodeStoreFull {
 		if t := o.State.Awarded(r.Task, r.Award); t != nil {
 			router, ok := classOf(t).dispatcher.(Rerouter)
@@ -181,6 +184,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 // Yielded takes a peer's report of a generator's item.
 func (o *Owner) Yielded(peer string, m *msg.Yielded) {
 	e := &job.Yield{Peer: peer, Yielded: *m}
+	if m.Outcome.IsCheckpoint() {
+		e.Time = o.g.step.Now.UnixNano()
+	}
 	if !o.hasRoom(job.InlineBytes(&e.Outcome.Value)) {
 		e.Outcome.Value = o.noRoom()
 	}
@@ -216,6 +222,9 @@ func (t *task) over(e *msg.Ended) {
 	default:
 		a, _ := o.here.Attempt(e.Task)
 		e.PID, e.Worker, e.Started = a.PID, a.Worker, a.Started
+	}
+	if t.call != nil && e.Final && t.call.actor.state.Options().Checkpoint {
+		t.copyResults()
 	}
 	t.Since = 0
 	delete(t.class.backingOff, t)

@@ -89,7 +89,7 @@ func (g *Group) endRoll(p *peer, present []raygo.TaskID, why string) {
 			continue
 		}
 		for _, t := range o.State.GivenTo(p.id) {
-			if t.At == p.id && !has[t.ID] && o.task(t).leftBefore(p.rollAt) {
+			if t.At == p.id && !has[t.ID] && !t.Unsafe && o.task(t).leftBefore(p.rollAt) {
 				o.distrust(p, why, answered)
 				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: lost})
 			}

@@ -4,6 +4,9 @@ import raygo "github.com/raygo/raygo"
 
 // hosts reports whether a peer has what an actor needs beyond its resources. It is true for other tasks.
 func (p *peer) hosts(o *raygo.Options) bool {
+	if p.older && o.Checkpoints() {
+		return false
+	}
 	return o.Actor == nil || !o.Actor.NeedsCPU || p.totals[raygo.CPU] > 0
 }
 

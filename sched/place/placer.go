@@ -57,6 +57,7 @@ type peer struct {
 	platform   string
 	draining   bool
 	distrusted bool
+	older      bool // it lacks msg.FeatureGrace
 
 	rtt        time.Duration
 	rate       float64 // bytes a second from there, measured
@@ -104,7 +105,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) {
 		pl.peerOrder = slices.Insert(pl.peerOrder, i, p)
 	}
 	p.totals, p.labels, p.platform, p.draining = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform, e.Draining
-	p.offers = anyOf(e.Totals)
+	p.offers, p.older = anyOf(e.Totals), !e.Features.Has(msg.FeatureGrace)
 	pl.topologyChanged()
 }
 

@@ -35,4 +35,7 @@ type ActorRow struct {
 	GroupID    string             `cbor:"18,keyasint,omitempty" json:"placement_group_id,omitempty"`
 	// Selector is as in Demand.
 	Selector string `cbor:"19,keyasint,omitempty" json:"label_selector,omitempty"`
+
+	CheckpointTime  time.Time `cbor:"30,keyasint,omitempty" json:"checkpoint_time,omitzero"`
+	CheckpointBytes int64     `cbor:"31,keyasint,omitempty" json:"checkpoint_bytes,omitempty"`
 }

@@ -117,6 +117,8 @@ type Welcome struct {
 	LongLived bool `cbor:"25,keyasint,omitempty"` // see longlived.go
 
 	Namespace string `cbor:"19,keyasint,omitempty"` // the job's: see NamespaceVariable
+
+	Checkpoints bool `cbor:"35,keyasint,omitempty"` // see checkpoint.go
 }
 
 // Class is a function with the options of its calls.

@@ -90,6 +90,33 @@ def actor_cases(ray, seconds):
     return results | {MEMORY: (statistics.median(sizes), 0)}
 
 
+def checkpoint_cases(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
+    """Measure a counter that is saved with every call: by raygo, or on Ray by itself, in a file that is not synced."""
+
+    class Counter:
+        def __init__(self, path: str | None) -> None:
+            self.count, self.path = 0, path
+
+        def add(self) -> int:
+            self.count += 1
+            if self.path:
+                with open(self.path + ".new", "w") as file:
+                    json.dump(self.count, file)
+                os.replace(self.path + ".new", self.path)
+            return self.count
+
+    with tempfile.TemporaryDirectory() as folder:
+        if ray.__name__ == "raygo":
+            counter = ray.remote(checkpoint=True)(Counter).remote(None)
+        else:
+            counter = ray.remote(Counter).remote(os.path.join(folder, "count"))
+        cases = {
+            "5,000 in flight, a saved counter": (lambda: ray.get([counter.add.remote() for _ in range(5000)]), 5000),
+            "one at a time, a saved counter": (lambda: ray.get(counter.add.remote()), 1),
+        }
+        return {case: (repeat(work, seconds), calls) for case, (work, calls) in cases.items()}
+
+
 def small_programs(ray: ModuleType, seconds: float) -> dict[str, tuple[float, int]]:
     """Measure whole programs of small tasks."""
 
@@ -219,6 +246,7 @@ def turn(args):
         measure(f"{args.mib:,} MiB array to four tasks", lambda: share(array))
         measure(f"sort {args.mib // 2:,} MiB", sort_program(ray, args.mib // 2))
     # Last, because the actors' processes take a while to end.
+    results |= checkpoint_cases(ray, args.seconds)
     results |= actor_cases(ray, args.seconds)
     ray.shutdown()
     return results

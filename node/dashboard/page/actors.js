@@ -2,7 +2,7 @@
 
 import { html, memo } from './ui.js';
 import { jobName, named, useAnswer } from './data.js';
-import { count, known, nanos, plural, shape } from './format.js';
+import { bytes, count, known, nanos, plural, shape } from './format.js';
 import { Logs } from './logs.js';
 import { Ago, Answered, Copy, Empty, Fact, Func, Group, Peer, State, Task, Took, Wrong, number } from './parts.js';
 import { job, to } from './route.js';
@@ -78,6 +78,8 @@ const Facts = ({ actor }) => html`<dl class="facts">
   ${actor.pid > 0 && html`<${Fact} title="On"><${Peer} id=${actor.peer_id} /> <span class="soft">process ${actor.pid}</span><//>`}
   <${Fact} title="Unfinished calls">${count(actor.unfinished_calls)}<//>
   <${Fact} title="Restarts">${count(actor.num_restarts)}<//>
+  ${known(actor.checkpoint_time) && html`<${Fact} title="Checkpoint">
+    ${bytes(actor.checkpoint_bytes ?? 0)}, saved <${Ago} time=${actor.checkpoint_time} /><//>`}
   ${shape(actor.required_resources) && html`<${Fact} title="Needs">${shape(actor.required_resources)}<//>`}
   ${actor.placement_group_id && html`<${Fact} title="Placement group"><${Group} id=${actor.placement_group_id} /><//>`}
   ${actor.is_detached && html`<${Fact} title="Lifetime">detached<//>`}

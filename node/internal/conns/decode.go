@@ -151,7 +151,9 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 	if p.worker == 0 {
 		return nil, p.bad("an item from a process that is no worker")
 	}
-	p.self.Yielded(y.Task, y.Outcome.Value.Bytes)
+	if y.Outcome.Index == 0 {
+		p.self.Yielded(y.Task, y.Outcome.Value.Bytes)
+	}
 	out, err := p.outcome(y.Task, &y.Outcome)
 	return &msg.Yield{Worker: p.worker, Task: y.Task, Award: y.Award, Outcome: out}, err
 }

@@ -205,7 +205,7 @@ func (p *Proc) welcome() error {
 	t := p.table
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
-		Reads: t.Self.Reads, Actors: true, LongLived: true,
+		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true,
 	}
 	if t.Spans != nil {
 		w.Spans, w.Sampled = true, t.Spans.Sampled()
@@ -213,6 +213,7 @@ func (p *Proc) welcome() error {
 	var arena *os.File
 	if j := p.job; j != nil {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
+		w.Checkpoints = !j.HasOlderOwner()
 		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
 	}
 	if p.self != nil {

@@ -14,6 +14,7 @@ import pytest
         ("quickstart", "9592 primes"),
         ("bootstrap", "the median is between 19."),
         ("duplicates", "a = c\n"),
+        ("long_training", "peers: 1"),
         ("grid_search", "{'C': 10, 'gamma': 0.001}"),
     ],
 )

@@ -58,7 +58,7 @@ func workloads() []workload {
 	var all []workload
 	for _, part := range [][]workload{
 		callWorkloads(), multiWorkloads(), smallWorkloads(), largeWorkloads(), refWorkloads(), queueWorkloads(),
-		processWorkloads(), actorWorkloads(),
+		processWorkloads(), actorWorkloads(), checkpointWorkloads(),
 	} {
 		all = append(all, part...)
 	}

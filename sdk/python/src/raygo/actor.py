@@ -193,6 +193,8 @@ class ActorClass(Generic[T]):
         concurrency_groups: Further limits by name, as in {"io": 2}. `method` assigns them. Only for `remote`.
         allow_out_of_order_execution: A call need not wait for its caller's earlier ones, whose arguments may be late.
         max_restarts: How often to run the constructor again after its process died; 0 by default, -1 for ever.
+        checkpoint: True to save the instance with every call, or the seconds between saves. The actor then restarts
+            with its state, for ever unless `max_restarts` is given, and interrupted calls are sent again.
         max_task_retries: How often a call is repeated after that; 0 by default, so it runs at most once.
         max_pending_calls: Unfinished calls of one handle, beyond which a call raises PendingCallsLimitExceeded.
     """
@@ -286,14 +288,17 @@ def method(
 @overload
 def method(function: Callable[Concatenate[Any, P], T], /) -> TypedMethod[ObjectRef[T], Callable[P, T]]: ...
 @overload
-def method(**options: Unpack[_actor_options.SameResult]) -> MethodDecorator: ...
+def method(*, read_only: bool = False, **options: Unpack[_actor_options.SameResult]) -> MethodDecorator: ...
 @overload
-def method(*, num_returns: Returns, **options: Unpack[_actor_options.SameResult]) -> AnyResultMethodDecorator: ...
-def method(function: Any = None, /, **options: Any) -> Any:
+def method(
+    *, num_returns: Returns, read_only: bool = False, **options: Unpack[_actor_options.SameResult]
+) -> AnyResultMethodDecorator: ...
+def method(function: Any = None, /, *, read_only: bool = False, **options: Any) -> Any:
     """Set the options of an actor's method. `actor.method.options(...)` changes them for one call.
 
     Args:
         num_returns: As for `remote`.
+        read_only: It does not change the actor, so no checkpoint is saved for it. Not for `options`.
         concurrency_group: One of the class's `concurrency_groups`.
         max_task_retries: Overrides the actor's.
         retry_exceptions: True, or a list of classes, to use those retries after such exceptions too.
@@ -306,6 +311,8 @@ def method(function: Any = None, /, **options: Any) -> Any:
     def annotate(function: Callable[..., Any]) -> Callable[..., Any]:
         inner = getattr(function, "__func__", function)  # of a staticmethod or a classmethod
         _actor_options.check_method(options, yields(inner) or yields(getattr(inner, "__wrapped__", inner)))
+        if read_only:
+            setattr(inner, _interface.READ_ONLY, True)
         for name, attribute in _interface.ATTRIBUTES.items():
             if name in options:
                 setattr(inner, attribute, options[name])

@@ -168,6 +168,12 @@ class RuntimeContext:
         actor = _session.current().actor
         return bool(actor and actor.constructor.attempt)
 
+    @property
+    def was_current_actor_restored(self) -> bool:
+        """Whether this process is an actor that goes on from a checkpoint."""
+        actor = _session.current().actor
+        return bool(actor and actor.restored)
+
     def get_placement_group_id(self) -> str | None:
         """Return the ID of the placement group that this task or actor runs in, if any."""
         membership = _groups.current(_session.current())

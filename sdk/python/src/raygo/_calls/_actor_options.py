@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import numbers
 import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
@@ -41,6 +42,7 @@ class ActorOptions(TypedDict, total=False):
     concurrency_groups: Mapping[str, int] | None
     allow_out_of_order_execution: bool | None
     max_restarts: int | None
+    checkpoint: bool | float | None
     max_task_retries: int | None
     max_pending_calls: int | None
 
@@ -74,6 +76,7 @@ _TYPES: dict[str, type] = {
     "concurrency_group": str,
     "allow_out_of_order_execution": bool,
     "max_restarts": int,
+    "checkpoint": numbers.Real,
     "max_task_retries": int,
     "max_pending_calls": int,
     "enable_tensor_transport": bool,
@@ -133,6 +136,9 @@ def check(options: Mapping[str, Any]) -> None:
         check_name("the name of a concurrency group", group)
         if not isinstance(limit, int) or limit < 1:
             raise ValueError(f"max_concurrency must be greater than 0, but concurrency group {group!r} has {limit!r}")
+    interval = options.get("checkpoint")
+    if interval is not None and interval is not False and not 0 < interval <= _MAX_COUNT:
+        raise ValueError(f"checkpoint must be True (with every call), or a number of seconds above 0, got {interval}")
     if options.get("enable_tensor_transport"):
         raise ValueError("raygo has no tensor transport: tensors travel through the object store")
     if options.get("object_store_memory") is not None:
@@ -174,7 +180,7 @@ def encode(
     names_any = given.keys() & {"num_cpus", "num_gpus", "accelerator_type"} or given.get("resources")
     cpus = given.get("num_cpus", 1 if names_any else 0)
     shared = _shared(options) | {"num_cpus": cpus, "max_calls": 0}
-    shared["max_retries"] = min(given.get("max_restarts", 0), _MAX_COUNT)
+    shared["max_retries"] = min(given.get("max_restarts", -1 if given.get("checkpoint") else 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
     encoded = _options.encode(shared, 1 if "name" in given else 0, env, what)
     if not names_any:
@@ -191,7 +197,23 @@ def encode(
         _wire.NEEDS_CPU: not names_any,
         _wire.META: meta,
     }
+    if given.get("checkpoint"):
+        overlap = concurrency > 1 or bool(given.get("concurrency_groups"))
+        encoded[_wire.ACTOR] |= _encode_checkpoint(session, given["checkpoint"], interface.name, overlap)
     return encoded
+
+
+def _encode_checkpoint(session: Session, every: bool | float, name: str, calls_overlap: bool) -> dict[int, Any]:
+    if not session.has_checkpoints:
+        raise RuntimeError(
+            f"peer {session.peer}, or the owner of its job, runs a release without checkpoints: upgrade it"
+        )
+    if every is True and calls_overlap:
+        raise ValueError(
+            f"checkpoint=True cannot save {name} after one call while others are changing it. Run one call at a time, "
+            "with max_concurrency=1 and no concurrency_groups, or give an interval in seconds, as in checkpoint=10"
+        )
+    return {_wire.CHECKPOINT: True, _wire.CHECKPOINT_EVERY: 0 if every is True else max(1, int(every * 1e9))}
 
 
 def check_method(options: Mapping[str, Any], yields: bool) -> None:

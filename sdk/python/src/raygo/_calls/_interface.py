@@ -36,6 +36,7 @@ ATTRIBUTES = {
         "_generator_backpressure_num_objects",
     )
 }
+READ_ONLY = "__ray_read_only__"  # only the actor's worker looks at it
 DECORATOR = "__ray_invocation_decorator__"
 
 

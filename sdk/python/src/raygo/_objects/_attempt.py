@@ -55,6 +55,7 @@ class Resident(Protocol):
     """The actor that lives in this process."""
 
     is_async: bool
+    restored: bool  # its instance comes from a checkpoint
 
     @property
     def constructor(self) -> Attempt:

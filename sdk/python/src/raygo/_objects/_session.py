@@ -104,6 +104,7 @@ class Session(Connection, abc.ABC):
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
+        self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
         long_lived = welcome.get(25, False)
         resends = long_lived and self.detached and not self.is_worker

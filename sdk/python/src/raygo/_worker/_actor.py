@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from raygo._calls import _interface
 from raygo._objects._session import Session
 from raygo._protocol import _failures, _wire
+from raygo._worker._checkpoints import ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
 from raygo._worker._method import Call, Constructor, current
@@ -29,12 +30,16 @@ from raygo._worker._title import Title
 from raygo.exceptions import AsyncioActorExit
 
 if TYPE_CHECKING:
+    from concurrent.futures import Future
+
     from raygo._worker._async_lane import AsyncLane
 
 _IDLE = 0.5  # seconds without a call after which an actor counts as idle
 _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShutdown
 # The same after an async actor has ended itself. Ray drops its coroutines, so programs leave endless ones running.
 _ASYNC_EXIT = 5.0
+_QUIET_WAIT = 1.0  # seconds that a checkpoint first holds new calls back, for the running ones to end
+_QUIET_LOOK = 0.002
 _MAX_TITLE = 200  # characters
 _MARK = _wire.TASK_ID + 4
 _EXIT_ACTOR = "exit_actor() was called"
@@ -52,6 +57,11 @@ class Host:
         self._options: dict[int, Any] = task.cls.options[_wire.ACTOR]
         self.is_async = _interface.parse(self._options[_wire.META]).is_async
         self._instance: Any = None
+        self.saver: Saver | None = None
+        if self._options.get(_wire.CHECKPOINT):
+            self.saver = Saver(worker, each_call=not self._options.get(_wire.CHECKPOINT_EVERY))
+        self.restored = False
+        self._quiet_wait = _QUIET_WAIT
         self._kind = Call
         self._main = MainLane()
         self._loop: AsyncLane | None = None  # the main thread's, in an async actor
@@ -60,6 +70,7 @@ class Host:
         self._calls: dict[bytes, Call] = {}  # queued or running, by mark
         self.generators: dict[bytes, Call] = {}  # those of them that stream, by ID
         self._running = 0
+        self._pause: Future[None] | None = None  # no call begins until it is done
         self._ending = False  # no more calls begin
         self._deadline = 0.0  # for those that run
         self._last_word = ""  # the cause of an end by the actor's own will
@@ -126,12 +137,21 @@ class Host:
 
     async def _initialize(self) -> BaseException | None:
         try:
+            checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
+            if self.saver and checkpoint:
+                self.restored = True
+                self._instance = self.saver.restore(cls, checkpoint)
+                self.saver.watch(self._instance)
+                return None
             instance = cls.__new__(cls)
             pending = instance.__init__(*args, **kwargs)
             if type(pending) is CoroutineType:
                 await pending
             self._instance = instance
+            if self.saver:
+                self.saver.watch(instance)
+                self.constructor.save(self.saver, INDEX)
         except SystemExit as exit:
             self.on_system_exit(exit)
         except BaseException as error:
@@ -142,8 +162,10 @@ class Host:
         worker, queue = self._worker, self._main.queue
         while not self._is_done():
             try:
-                if self._loop:
-                    self._loop.run_until(lambda stop: worker.when(self._is_done, stop))
+                if self.saver and self.saver.asked:
+                    self._save_as_asked(self.saver)
+                elif self._loop:
+                    self._loop.run_until(lambda stop: worker.when(self._has_news, stop))
                 elif queue:
                     self._run_in_main(queue.popleft())
                 else:
@@ -151,11 +173,44 @@ class Host:
             except SystemExit as exit:  # of a signal handler
                 self.on_system_exit(exit)
 
+    def _save_as_asked(self, saver: Saver) -> None:
+        """Save a checkpoint at a moment when no call runs. After the last one, only wait for the end."""
+        from concurrent.futures import Future  # it takes long to import
+
+        with self._worker.lock:
+            last, saver.asked = saver.asked == ASK_LAST, 0
+            if not (last or saver.changed or self.is_async):  # an event loop can change the instance without a call
+                return
+            pause = self._pause = Future()
+        try:
+            self._await_quiet(last)
+            self.constructor.save(saver, LAST_INDEX if last else INDEX)
+            saver.changed = False
+        except Exception as error:
+            print(f"No checkpoint was saved, and the last one stays: {error}", file=sys.stderr, flush=True)
+        if last:
+            self._worker.until(self._is_done)
+        with self._worker.lock:
+            self._pause = None
+        pause.set_result(None)
+
+    def _await_quiet(self, last: bool) -> None:
+        """Wait for the running calls. They may need one that is held back, so only the last checkpoint insists."""
+        wait, began = self._quiet_wait, time.monotonic()
+        while self._running:
+            if self._is_done() or (not last and time.monotonic() - began > wait):
+                self._quiet_wait = min(2 * wait, _SHUTDOWN)
+                raise TimeoutError(f"some call has run for over {wait:g} s, and an actor is saved while none does")
+            if self._loop:
+                self._loop.run_for(_QUIET_LOOK)
+            else:
+                time.sleep(_QUIET_LOOK)
+
     def _is_done(self) -> bool:
         return bool(self._worker.error) or (self._ending and (not self._running or time.monotonic() > self._deadline))
 
     def _has_news(self) -> object:
-        return self._main.queue or self._is_done()
+        return self._main.queue or self._is_done() or (self.saver and self.saver.asked)
 
     def _await_news(self) -> None:
         worker = self._worker
@@ -172,7 +227,11 @@ class Host:
         self._run(call)
 
     def _run(self, call: Call) -> None:
-        if not self.begin(call):
+        begun = self.begin(call)
+        while not isinstance(begun, bool):
+            begun.result()
+            begun = self.begin(call)
+        if not begun:
             return
         current.set(call)
         try:
@@ -185,8 +244,8 @@ class Host:
         if self._worker.unsent:  # the socket is full, and a crash in the next call must not lose this Result
             self._worker.until(lambda: not self._worker.unsent or self._worker.error)
 
-    def begin(self, call: Call) -> bool:
-        """Say whether a call may begin, and count it as running if so."""
+    def begin(self, call: Call) -> bool | Future[None]:
+        """Say whether a call may begin, and count it as running if so. After a future, ask again."""
         with self._worker.lock:
             if call.cancelled:
                 return False
@@ -195,6 +254,8 @@ class Host:
                     self._forget(call)
                     self._worker.send(result)
                 return False
+            if self._pause:
+                return self._pause
             call.taken = True
             self._running += 1
         return True
@@ -229,7 +290,7 @@ class Host:
     def on_execute(self, payload: bytes, resume: Callable[[Task], None]) -> None:
         """Queue a call. `resume` tells a generator how far earlier attempts came."""
         call = self._kind(self._worker, payload, self._classes, self._functions)
-        call.constructor = self.constructor
+        call.constructor, call.saver = self.constructor, self.saver
         self._calls[call.mark] = call
         if call.cls.streams:
             resume(call)
@@ -315,6 +376,8 @@ class Host:
             print(f"__ray_shutdown__ failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
         atexit._run_exitfuncs()
         self._instance = None
+        if self.saver:
+            self.saver.instance = None
         self._functions.by_signature.clear()  # they are bound to it
         self._functions.redefined.clear()
         gc.collect()  # closes the files that it has left open

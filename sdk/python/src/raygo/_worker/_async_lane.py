@@ -7,6 +7,7 @@ import contextlib
 import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import Future
 from time import monotonic_ns
 from types import AsyncGeneratorType, CoroutineType
 from typing import Any, Protocol
@@ -18,8 +19,8 @@ from raygo._worker._method import Call, current
 class Host(Protocol):
     """What a lane needs of its actor: see `_actor.Host`."""
 
-    def begin(self, call: Call) -> bool:
-        """Say whether a call may begin, and count it as running if so."""
+    def begin(self, call: Call) -> bool | Future[None]:
+        """Say whether a call may begin, and count it as running if so. After a future, ask again."""
 
     def finish(self, call: Call, result: bytes, more: bool = False) -> None:
         """Send the Result of a call."""
@@ -154,6 +155,10 @@ class AsyncLane:
                 # A method has stopped the loop.
         return done.result()
 
+    def run_for(self, seconds: float) -> None:
+        """Run the loop in this thread for a while."""
+        self.run(asyncio.sleep(seconds))
+
     def run_until(self, when: Callable[[Callable[[], object]], None]) -> None:
         """Run the loop in this thread. `when` gets a function that ends that, which any thread may call."""
         over = self._loop.create_future()
@@ -178,7 +183,11 @@ class AsyncLane:
     async def _run(self, call: AsyncCall) -> None:
         self._unbegun -= 1
         try:
-            if self._host.begin(call):
+            begun = self._host.begin(call)
+            while not isinstance(begun, bool):
+                await asyncio.wrap_future(begun)
+                begun = self._host.begin(call)
+            if begun:
                 current.set(call)
                 try:
                     result = await call.execute_async()

@@ -6,8 +6,10 @@ import contextvars
 from time import monotonic_ns
 from typing import Any
 
+from raygo._objects import _errors
 from raygo._objects._attempt import Attempt
 from raygo._protocol import _wire
+from raygo._worker._checkpoints import INDEX, Saver
 from raygo._worker._task import Task
 from raygo.exceptions import TaskCancelledError
 
@@ -19,6 +21,7 @@ class Call(Task):
     """A call of a method. Unlike a task it is never interrupted, and what it does to the process stays."""
 
     constructor: Attempt
+    saver: Saver | None = None
     taken = False  # a lane has taken it from its queue; guarded by the lock
     exits = False  # it has ended the actor, so it fails as the actor does
 
@@ -44,7 +47,19 @@ class Call(Task):
             raise error
         if self.cancelled:
             error = TaskCancelledError("the call was cancelled")
-        return self._result(_wire.STATUS_OK if error is None or self.exits else self._fail(error), start)
+        status = _wire.STATUS_OK if error is None or self.exits else self._fail(error)
+        saver, function = self.saver, self.function
+        if saver and function and not self.exits and saver.needed_after(self.cls.function, function.call):
+            try:
+                self._outcomes.append(saver.save(INDEX, self._refs))
+            except Exception as unsaved:
+                self._outcomes.append(self._unsaved(INDEX, unsaved))
+        return self._result(status, start)
+
+    def _unsaved(self, index: int, error: Exception) -> bytes:
+        """Return the outcome that says why there is no checkpoint."""
+        failure = _errors.encode(self._worker, error, self.cls.name, self.id, self.attempt, None)
+        return _wire.U32.pack(index) + failure + _wire.NO_IDS
 
     def fail_with(self, failure: bytes) -> bytes:
         """Return the Result frame of a final failure that the method did not raise."""
@@ -81,6 +96,20 @@ class Constructor(Call):
         function, args, kwargs = self._begin()
         self._stored.clear()  # the peer keeps them in place until the actor ends
         return function.call, args, kwargs
+
+    def checkpoint(self) -> bytes:
+        """Return the checkpoint to go on from, or nothing."""
+        value = self._parse()[1].get(_wire.object_id(self.id, INDEX))
+        return value[2] if value else b""
+
+    def save(self, saver: Saver, index: int) -> None:
+        """Send a checkpoint that belongs to no call. If that fails, tell the peer so, and raise."""
+        try:
+            outcome = saver.save(index, self._refs)
+        except Exception as error:
+            self._yield(self._unsaved(index, error))
+            raise
+        self._yield(outcome)
 
     def announce(self, title: str) -> None:
         """Tell the peer that calls may come, and what to call the actor in lists."""

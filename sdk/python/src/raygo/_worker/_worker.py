@@ -220,6 +220,8 @@ class Worker(FutureSession):
 
     def _on_credit(self, payload: bytes) -> None:
         id, (credit,) = payload[:TASK_ID], U32.unpack_from(payload, TASK_ID)
+        if self._host and self._host.saver and id == self._host.constructor.id:
+            self._host.saver.asked = credit
         for task in (self._host.generators.get(id),) if self._host else (self._running, *self._queue):
             if task and task.id == id:
                 task.credit = max(task.credit, credit)

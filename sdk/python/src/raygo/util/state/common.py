@@ -159,6 +159,8 @@ class ActorState(Row):
     label_selector: dict[str, str] = _key(19, _selectors.first)
     fallback_strategy: dict[str, Any] | None = _key(19, _selectors.fallbacks)
     unfinished_calls: int = _key(14, _count)
+    checkpoint_time_ms: int | None = _key(30, _millis)
+    checkpoint_bytes: int = _key(31, _count)
     reason: str | None = _key(15)
     creation_time_ms: int | None = _key(16, _millis)
     end_time_ms: int | None = _key(17, _millis)

@@ -1,0 +1,127 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// slate is an actor whose state is some bytes. Each call changes the first.
+type slate struct{ bytes []byte }
+
+func newSlate(_ context.Context, size int) (*slate, error) { return &slate{make([]byte, size)}, nil }
+
+func (s *slate) mark(_ context.Context, m Message) (Message, error) {
+	s.bytes[0]++
+	return m, nil
+}
+
+// crashOnce ends the first incarnation.
+func (s *slate) crashOnce(ctx context.Context) (byte, error) {
+	if !raygo.Info(ctx).Restored {
+		os.Exit(1)
+	}
+	return s.bytes[0], nil
+}
+
+// put stores what a checkpoint does.
+func (s *slate) put(ctx context.Context, m Message) (Message, error) {
+	ref, err := raygo.Put(ctx, s.bytes)
+	raygo.Release(ref)
+	return m, err
+}
+
+// MarshalBinary returns the state.
+func (s *slate) MarshalBinary() ([]byte, error) { return s.bytes, nil }
+
+// UnmarshalBinary takes the state.
+func (s *slate) UnmarshalBinary(b []byte) error {
+	s.bytes = append([]byte(nil), b...)
+	return nil
+}
+
+var (
+	slateActor = raygo.Actor1(newSlate, raygo.Checkpoint(0))
+	markSlate  = raygo.Method1((*slate).mark)
+	putSlate   = raygo.Method1((*slate).put, raygo.ReadOnly())
+	crashSlate = raygo.Method0((*slate).crashOnce)
+)
+
+const smallState = 64
+
+func checkpointWorkloads() []workload {
+	const beside = "the same without checkpoints"
+	single := func(st *stage) int { return st.size(4000, 1000) }
+	return []workload{
+		{
+			name: "checkpoint_calls_sync", what: "one call at a time, each with a checkpoint of 64 bytes", unit: "µs",
+			target: target{ratio: 1.5}, beside: beside,
+			run: slateCalls(micros, 1, single), floor: actorCalls(micros, 1, 1, single),
+		},
+		{
+			name: "checkpoint_calls_async", what: "such calls with 1,000 under way", unit: "calls/s", higher: true,
+			target: target{ratio: 0.5}, beside: beside,
+			run: slateCalls(rate, actorWindow, asyncCalls), floor: actorCalls(rate, 1, actorWindow, asyncCalls),
+		},
+		{
+			name: "checkpoint_large", what: "a call with a checkpoint of 256 MiB", unit: "µs",
+			target: target{ratio: 2}, beside: "a call that puts as much",
+			run: largeSlate(markSlate.Remote), floor: largeSlate(putSlate.Remote),
+		},
+		{name: "checkpoint_restart", what: "from an actor's crash to its next answer", unit: "ms", run: slateRestart},
+	}
+}
+
+// withSlate measures something with an actor that has answered one call.
+func withSlate(
+	ctx context.Context, st *stage, size int, measure func(context.Context, raygo.Actor[*slate]) (float64, error),
+) (float64, error) {
+	ctx, err := st.driver(ctx)
+	if err != nil {
+		return 0, err
+	}
+	a := slateActor.Remote(ctx, size)
+	if _, err := raygo.Get(ctx, markSlate.Remote(ctx, a, Message{})); err != nil {
+		return 0, err
+	}
+	figure, err := measure(ctx, a)
+	return figure, errors.Join(err, raygo.Kill(ctx, a), st.settle())
+}
+
+func slateCalls(timed func(int, func() error) (float64, error), window int, calls func(*stage) int) sample {
+	return func(ctx context.Context, st *stage) (float64, error) {
+		return withSlate(ctx, st, smallState, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
+			mark := func(m Message) raygo.Ref[Message] { return markSlate.Remote(ctx, a, m) }
+			if err := inFlight(ctx, 2000, 200, mark); err != nil {
+				return 0, err
+			}
+			return timed(calls(st), func() error { return inFlight(ctx, calls(st), window, mark) })
+		})
+	}
+}
+
+func largeSlate(method func(context.Context, raygo.Actor[*slate], Message) raygo.Ref[Message]) sample {
+	return func(ctx context.Context, st *stage) (float64, error) {
+		return withSlate(ctx, st, 256<<20, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
+			calls := st.size(4, 1)
+			return micros(calls, func() error {
+				return inFlight(ctx, calls, 1, func(m Message) raygo.Ref[Message] { return method(ctx, a, m) })
+			})
+		})
+	}
+}
+
+func slateRestart(ctx context.Context, st *stage) (float64, error) {
+	return withSlate(ctx, st, smallState, func(ctx context.Context, a raygo.Actor[*slate]) (float64, error) {
+		began := time.Now()
+		marks, err := raygo.Get(ctx, crashSlate.Remote(ctx, a))
+		if err == nil && marks != 1 {
+			err = fmt.Errorf("the restored actor has %d marks, want 1", marks)
+		}
+		return 1000 * time.Since(began).Seconds(), err
+	})
+}

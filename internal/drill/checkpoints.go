@@ -1,0 +1,41 @@
+package drill
+
+import (
+	"context"
+	"encoding/binary"
+
+	raygo "github.com/raygo/raygo/sdk"
+)
+
+// tally is a counter with checkpoints. No fault may change its answers, so its count never starts over, and no
+// call counts twice. Every third checkpoint is large.
+type tally struct{ n uint32 }
+
+var (
+	newTally = raygo.Actor0(newTallyFn, raygo.Checkpoint(0))
+	tallyUp  = raygo.Method1((*tally).up)
+)
+
+func newTallyFn(context.Context) (*tally, error) { return &tally{}, nil }
+
+func (t *tally) up(ctx context.Context, p Program) (uint32, error) {
+	t.n++
+	return t.n, sleep(ctx, p.Pace/2)
+}
+
+func (t *tally) MarshalBinary() ([]byte, error) {
+	b := make([]byte, 4+t.n%3/2*largeSize)
+	binary.BigEndian.PutUint32(b, t.n)
+	return b, nil
+}
+
+func (t *tally) UnmarshalBinary(b []byte) error {
+	t.n = binary.BigEndian.Uint32(b)
+	return nil
+}
+
+func useCheckpoints(ctx context.Context, p Program) (call, error) {
+	a := newTally.Options(p.atHost()).Remote(ctx)
+	_, err := raygo.Get(ctx, tallyUp.Remote(ctx, a, Program{}))
+	return func(int) answer { return get(ctx, tallyUp.Remote(ctx, a, p)) }, err
+}

@@ -1,0 +1,51 @@
+package executor
+
+import (
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// leastInterval keeps a tiny interval from filling the peer's time with timers.
+const leastInterval = 10 * time.Millisecond
+
+// HandOverActors has the job's actors with checkpoints save their last one, since this peer drains.
+func (j *Job) HandOverActors() {
+	j.handsOver = true
+	for _, w := range j.x.actors {
+		if h := w.actor; w.job == j && h.life.serves && h.handsOver() {
+			h.ask(raygo.AskLastCheckpoint)
+		}
+	}
+}
+
+// handsOver reports whether the peer has to stay for the actor's last checkpoint.
+func (h *actor) handsOver() bool {
+	return h.w.job.handsOver && h.life.class.opts.Checkpoints() && !h.life.over && !h.retired
+}
+
+// scheduleCheckpoint asks for the next checkpoint when it is due.
+func (h *actor) scheduleCheckpoint() {
+	opts := h.life.class.opts.Actor
+	switch {
+	case h.handsOver():
+		h.ask(raygo.AskLastCheckpoint)
+	case opts.Checkpoint && opts.CheckpointEvery > 0:
+		runs := func() bool { return !h.life.over && !h.w.job.handsOver }
+		h.w.x.step.AfterIf(max(opts.CheckpointEvery, leastInterval), runs, func() {
+			h.ask(raygo.AskCheckpoint)
+			h.scheduleCheckpoint()
+		})
+	}
+}
+
+func (h *actor) ask(what uint32) {
+	h.w.x.step.Emit(&msg.Credit{Worker: h.w.id, Task: h.life.Task, N: what})
+}
+
+// saved passes on a checkpoint that belongs to no call.
+func (h *actor) saved(state *msg.Outcome) {
+	h.retired = h.retired || state.Index == raygo.LastCheckpointIndex
+	h.w.x.host.Send(h.w.job.id, &msg.Yielded{Task: h.life.Task, Award: h.life.Award, Outcome: *state})
+}

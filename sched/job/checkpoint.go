@@ -1,0 +1,268 @@
+package job
+
+import (
+	"slices"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// A checkpoint comes in the entry that ends a call, so the call's award fences it, and the job has either
+// both or neither. That is why an interrupted call can be sent again.
+//
+// A checkpoint with refs in it may depend on bytes that only the actor's peer has. It waits in Actor.Unsafe
+// with the ends of all later calls, until the owner has had those bytes copied and appends Secure. If the
+// incarnation ends first, all of that is dropped, and the calls run again from the checkpoint before.
+
+// How often a call is sent again after its actor's process has crashed, or its peer was lost, while it ran.
+const (
+	MaxCallCrashes = 4
+	maxCallLosses  = 15
+)
+
+// Checkpoint is a saved state of an actor.
+type Checkpoint struct {
+	Value msg.Value
+	Refs  []raygo.ObjectID // They are pinned.
+	Saved int64            // When the owner got it, in Unix nanoseconds.
+}
+
+// Report is a checkpoint, the end of a call, or both, as an incarnation has reported them.
+type Report struct {
+	Checkpoint *Checkpoint
+	Call       *msg.TaskResult
+	Pins       []raygo.ObjectID // The refs inside the call's results.
+	Last       bool             // The incarnation takes no more calls.
+	Broken     bool             // Its state could not be saved, so the next one starts from the last checkpoint.
+}
+
+// Secure says that the refs in the first of an actor's unsafe checkpoints would outlive its peer.
+type Secure struct{ Actor raygo.TaskID }
+
+// Checkpointed says that an actor's checkpoint has changed, or that it has a new first one that is unsafe.
+// It comes before the answers that depend on it.
+type Checkpointed struct{ *Actor }
+
+func (a *Actor) saves() bool { return a != nil && a.Options().Checkpoint }
+
+// Bytes is the size of a checkpoint, with that of the values whose refs it has.
+func (c *Checkpoint) Bytes(s *State) uint64 {
+	size := uint64(len(c.Value.Bytes))
+	for _, id := range c.Refs {
+		if o := s.Object(id); o != nil {
+			size += o.Value.Size
+		}
+	}
+	return size
+}
+
+func (s *State) newCheckpoint(out *msg.Outcome, saved int64) *Checkpoint {
+	if out.Value.Kind != msg.Inline {
+		return nil
+	}
+	return &Checkpoint{Value: out.Value, Refs: s.pin(out.Nested), Saved: saved}
+}
+
+func (s *State) dropCheckpoint(c *Checkpoint) {
+	if c != nil {
+		s.unpin(c.Refs)
+	}
+}
+
+// savingActor returns the actor with checkpoints whose living incarnation has reported the end of a call, or nil.
+func (t *Task) savingActor(e *End) *Actor {
+	if t.options().Method == nil || e.Status == raygo.StatusNotStarted || e.Status == raygo.StatusDied {
+		return nil
+	}
+	a := t.job.actors[actorOf(t.Pins)]
+	if !a.saves() || !a.Alive() || a.life.At != e.Peer {
+		return nil
+	}
+	return a
+}
+
+// callEnded takes the end of a call, which may have a checkpoint.
+func (a *Actor) callEnded(t *Task, e *End) {
+	s := a.job
+	r := Report{Call: &msg.TaskResult{Task: e.Task, Award: e.Award, Status: e.Status, Cancel: e.Cancel}}
+	var state *msg.Outcome
+	r.Call.Outcomes, state = msg.CutCheckpoint(e.Outcomes)
+	if state != nil {
+		r.Checkpoint = s.newCheckpoint(state, e.Time)
+		r.Last, r.Broken = r.Checkpoint == nil, r.Checkpoint == nil
+	}
+	if r.Broken {
+		s.discard(e.Peer, t.ID, r.Call.Outcomes...)
+		r.Call.Status, r.Call.Outcomes = raygo.StatusFailed, []msg.Outcome{{Value: state.Value}}
+	}
+	if a.takeNow(&r) {
+		return
+	}
+	r.Call.Outcomes = slices.Clone(r.Call.Outcomes)
+	for i := range r.Call.Outcomes {
+		r.Pins = append(r.Pins, s.pin(r.Call.Outcomes[i].Nested)...)
+	}
+	t.Unsafe = true
+	a.takeLater(&r)
+}
+
+// saved takes a checkpoint that no call has brought.
+func (a *Actor) saved(e *Yield) {
+	if a.Death != nil || a.Dying {
+		return
+	}
+	r := Report{Checkpoint: a.job.newCheckpoint(&e.Outcome, e.Time), Last: e.Outcome.Index == raygo.LastCheckpointIndex}
+	if !a.takeNow(&r) {
+		a.takeLater(&r)
+	}
+}
+
+// takeNow takes a report that need not wait, and says whether it is one. With an interval, answers never wait.
+func (a *Actor) takeNow(r *Report) bool {
+	behindOthers := len(a.Unsafe) > 0 && (r.Call == nil || a.Options().CheckpointEvery == 0)
+	if behindOthers || r.Checkpoint != nil && len(r.Checkpoint.Refs) > 0 {
+		return false
+	}
+	a.take(r)
+	return true
+}
+
+// takeLater queues a report. The queue keeps two checkpoints: the one that is being copied, and the latest.
+// The calls between them share the latest, which is moved to the first of them.
+func (a *Actor) takeLater(r *Report) {
+	n := len(a.Unsafe)
+	if n > 0 && a.Unsafe[n-1].Last { // What follows the last report does not count.
+		a.drop(r)
+		return
+	}
+	if i := a.secondUnsafe(); i < n && r.Checkpoint != nil {
+		a.job.dropCheckpoint(a.Unsafe[i].Checkpoint)
+		a.Unsafe[i].Checkpoint, r.Checkpoint = r.Checkpoint, nil
+	}
+	if r.Checkpoint != nil || r.Call != nil || r.Last {
+		a.Unsafe = append(a.Unsafe, *r)
+	}
+	if n == 0 {
+		a.job.emit(Checkpointed{a})
+	}
+}
+
+// secondUnsafe is the index of the second unsafe report with a checkpoint, or the number of reports.
+func (a *Actor) secondUnsafe() int {
+	for i := 1; i < len(a.Unsafe); i++ {
+		if a.Unsafe[i].Checkpoint != nil {
+			return i
+		}
+	}
+	return len(a.Unsafe)
+}
+
+func (e *Secure) apply(s *State) {
+	a := s.actors[e.Actor]
+	if a == nil {
+		return
+	}
+	n := a.secondUnsafe()
+	safe := a.Unsafe[:n]
+	a.Unsafe = append([]Report(nil), a.Unsafe[n:]...)
+	for i := range safe {
+		a.take(&safe[i])
+		s.unpin(safe[i].Pins)
+	}
+}
+
+// take makes a report count.
+func (a *Actor) take(r *Report) {
+	s := a.job
+	if r.Checkpoint != nil {
+		s.dropCheckpoint(a.Checkpoint)
+		a.Checkpoint = r.Checkpoint
+		s.emit(Checkpointed{a})
+	}
+	if r.Call != nil {
+		end := End{Peer: a.Peer, TaskResult: *r.Call}
+		if t := s.Awarded(end.Task, end.Award); t != nil {
+			t.ended(&end)
+		} else {
+			s.discard(end.Peer, end.Task, end.Outcomes...)
+		}
+	}
+	if r.Last {
+		a.retire(r.Broken)
+	}
+}
+
+// retire ends an incarnation without counting a restart. One whose peer drains stays until that peer has
+// left if it could not start elsewhere yet, because its bundle or its job's owner is there too.
+func (a *Actor) retire(broken bool) {
+	a.Retired = true
+	switch {
+	case broken:
+		a.restart("its state could not be saved")
+	case a.life.At != a.job.Owner && a.life.options().Group == nil:
+		a.restart("its peer is leaving")
+	}
+}
+
+// drop forgets a report that will never count.
+func (a *Actor) drop(r *Report) {
+	s := a.job
+	s.dropCheckpoint(r.Checkpoint)
+	s.unpin(r.Pins)
+	if r.Call == nil {
+		return
+	}
+	s.discard(a.Peer, r.Call.Task, r.Call.Outcomes...)
+	if t := s.Awarded(r.Call.Task, r.Call.Award); t != nil && t.Settled { // No other report of it will come.
+		t.ended(&End{Peer: a.Peer, TaskResult: msg.TaskResult{Status: raygo.StatusCancelled}})
+	}
+}
+
+// dropUnsafe forgets what an incarnation that has ended could not make safe.
+func (a *Actor) dropUnsafe() {
+	for i := range a.Unsafe {
+		a.drop(&a.Unsafe[i])
+	}
+	a.Unsafe = nil
+}
+
+// resend has an interrupted call run in the next incarnation, unless it seems to be what ends them. A call
+// that had ended is not to blame.
+func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
+	a := t.actor
+	used, limit := &t.Crashes, max(MaxCallCrashes, t.options().MaxRetries)
+	if a.Crash.Code == raygo.CodePeerDied {
+		used, limit = &t.Kills, maxCallLosses
+	}
+	switch {
+	case hadEnded || a.Retired || a.Dying:
+		t.recovery().dropAttempt(t)
+		t.job.emit(Retry{Task: t})
+	case within(*used, limit):
+		t.retry(msg.Fail(why), used, 0, 0)
+	default:
+		t.fail(a.Unavailable("it goes on without this call, in which it has ended " + msg.Many(limit+1, "time")))
+	}
+}
+
+// notRestored fails the waiting calls with the cause. The checkpoint stays, and the actor tries again.
+func (a *Actor) notRestored(why msg.Value) {
+	for _, t := range a.Calls() {
+		t.failWith(why)
+	}
+	a.crashed(raygo.Fail(raygo.CodeWorkerCrashed, "its checkpoint could not be restored"))
+}
+
+// pinWeight is the weight of what the actor's checkpoints and unsafe reports pin: see checkRefs.
+func (a *Actor) pinWeight() (sum uint64) {
+	if a.Checkpoint != nil {
+		sum = weight(a.Checkpoint.Refs...)
+	}
+	for i := range a.Unsafe {
+		sum += weight(a.Unsafe[i].Pins...)
+		if c := a.Unsafe[i].Checkpoint; c != nil {
+			sum += weight(c.Refs...)
+		}
+	}
+	return sum
+}

@@ -1,0 +1,129 @@
+package owner
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/job"
+)
+
+// The owner looks at an unsafe checkpoint after a tenth of the time that it has waited, within these bounds.
+const (
+	secureLookLeast = time.Millisecond
+	secureLookMost  = time.Second
+	secureWarnAfter = 30 * time.Second
+)
+
+// checkpointed sees to an actor whose checkpoints have changed.
+func (a *actor) checkpointed() {
+	o := a.o
+	if life := a.state.Life(); life != nil && life.Lasts && o.log != nil && o.log.Tied() {
+		o.uncommitted++
+		o.log.Hold(func() { o.uncommitted-- })
+	}
+	a.secure()
+}
+
+// secure makes the first unsafe checkpoint count once the bytes that it needs are at two peers.
+func (a *actor) secure() {
+	o := a.o
+	if len(a.state.Unsafe) == 0 {
+		return
+	}
+	first := a.state.Unsafe[0].Checkpoint
+	if a.copyAll(first.Refs) {
+		o.Apply(&job.Secure{Actor: a.state.ID})
+		return
+	}
+	waited := time.Duration(o.g.step.Now.UnixNano() - first.Saved)
+	if waited > secureWarnAfter {
+		o.warnOnce(&a.warnedUnsafe, "a checkpoint of %s is not at a second peer after %s, and answers may wait "+
+			"for that: see whether stores or disks are full, with raygo status", a.state, secureWarnAfter)
+	}
+	if !a.securing {
+		a.securing = true
+		o.after(min(max(waited/10, secureLookLeast), secureLookMost), func() {
+			a.securing = false
+			a.secure()
+		})
+	}
+}
+
+// copyAll asks for copies of the objects, and of those inside them, that could not be made again. It reports
+// whether there are enough.
+func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
+	o := a.o
+	toDisks := o.copies.saves.precious != nil && (o.State.Detached || a.state.Life().Lasts)
+	open, seen := slices.Clone(refs), map[*job.Object]bool{}
+	enough = true
+	for i := 0; i < len(open); i++ {
+		obj := o.State.Object(open[i])
+		if obj == nil || seen[obj] {
+			continue
+		}
+		seen[obj] = true
+		open = append(open, obj.Nested...)
+		switch {
+		case !obj.HasBytes() || obj.Lost() || !obj.Irreplaceable():
+		case toDisks:
+			enough = o.copies.saves.secure(obj) && enough
+		default:
+			enough = o.copies.secure(obj) && enough
+		}
+	}
+	return enough
+}
+
+// secure has an object kept in two stores, and reports whether it is in as many as there can be.
+func (c *copies) secure(obj *job.Object) bool {
+	if obj.Copies.Wanted < safeCopies {
+		c.want(obj, safeCopies)
+	}
+	stores := 0
+	if !c.g.draining && !c.g.isClient() {
+		stores++
+	}
+	for _, p := range c.g.order {
+		if p.takesCopies() {
+			stores++
+		}
+	}
+	return c.safe(obj, "") >= min(stores, safeCopies)
+}
+
+// secure has an object saved beside the job's log, and reports whether it is on as many disks as there can be.
+func (s *saves) secure(obj *job.Object) bool {
+	if !s.precious[obj.ID] {
+		s.add(obj)
+	}
+	stay, want := s.keepers()
+	if len(stay) == 0 { // The last peer drains, and its own disk has to do.
+		return !s.canSave(s.o.g.cfg.Self) || obj.IsAt(job.DiskOf(s.o.g.cfg.Self))
+	}
+	return s.count(obj) >= min(want, len(stay))
+}
+
+// copyResults has the large results of a call kept at two peers, since the call must not run again.
+func (t *task) copyResults() {
+	o := t.class.o
+	for i := range t.class.state.Options.Parts() + 1 {
+		if obj := o.State.Object(t.state.ID.Object(uint32(i))); obj != nil && obj.HasBytes() {
+			o.copies.secure(obj)
+		}
+	}
+}
+
+// Resting counts the actors of the class that wait for a place, have a checkpoint, and have no call. No
+// machine needs to be started for those.
+func (cl *Class) Resting() (n int) {
+	if cl == nil || !cl.state.Options.Checkpoints() {
+		return 0
+	}
+	for _, a := range cl.o.State.Actors() {
+		if a.Class() == cl.state && a.Checkpoint != nil && a.Pending() == 0 && cl.o.task(a.Life()).Queued() {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,286 @@
+package raygo
+
+import (
+	"bytes"
+	"context"
+	"encoding"
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	words "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Checkpoint has an actor's state saved in the cluster, so that it outlives its process and its machine. The
+// state must be a pointer with MarshalBinary and UnmarshalBinary. Refs and handles in it stay valid if these
+// encode them with CBOR or gob. A restart does not run the constructor, and restarts are unlimited unless
+// MaxRestarts says otherwise.
+//
+// With every = 0 the state is saved with each call: an answered call is never lost, and none changes the state
+// twice. Otherwise it is saved that often, and when its peer drains. Either way a call that a crash has
+// interrupted is sent again, so its effects outside the actor can happen twice.
+func Checkpoint(every time.Duration) Option {
+	return actorOption("Checkpoint", func(s *settings) error {
+		if every < 0 {
+			return fmt.Errorf("Checkpoint: %s: want 0 (with every call) or more", every)
+		}
+		if state := s.f.state; state.Kind() != reflect.Pointer || !state.Implements(reflect.TypeFor[savable]()) {
+			return fmt.Errorf("Checkpoint: the state %s must be a pointer with MarshalBinary and UnmarshalBinary", state)
+		}
+		actor := s.actorOptions()
+		actor.Checkpoint, actor.CheckpointEvery = true, every
+		return nil
+	})
+}
+
+// ReadOnly says that a method does not change its actor's state, so no checkpoint is saved for it.
+func ReadOnly() Option {
+	return func(s *settings) error {
+		if s.f.role != roleMethod {
+			return fmt.Errorf("ReadOnly is an option of an actor's method, and %s is %s", s.f.name, s.f.role)
+		}
+		s.words.Method = &words.MethodOptions{ReadOnly: true}
+		return nil
+	}
+}
+
+func (s *settings) settleCheckpoint() error {
+	actor := s.words.Actor
+	if actor.Checkpoint && !s.restartsGiven {
+		s.words.MaxRetries = -1
+	}
+	if actor.Checkpoint && actor.CheckpointEvery == 0 && actor.Concurrency > 1 {
+		return errors.New("Checkpoint(0) and MaxConcurrency: the state cannot be saved after one call while others " +
+			"are changing it: run one call at a time, or give Checkpoint an interval")
+	}
+	return nil
+}
+
+// GobEncode is MarshalCBOR, for an actor's state that is saved with package gob.
+func (r Ref[T]) GobEncode() ([]byte, error) { return r.MarshalCBOR() }
+
+// GobDecode reads what GobEncode wrote.
+func (r *Ref[T]) GobDecode(b []byte) error { return r.UnmarshalCBOR(b) }
+
+// GobEncode is MarshalCBOR, for an actor's state that is saved with package gob.
+func (a Actor[S]) GobEncode() ([]byte, error) { return a.MarshalCBOR() }
+
+// GobDecode reads what GobEncode wrote.
+func (a *Actor[S]) GobDecode(b []byte) error { return a.UnmarshalCBOR(b) }
+
+type savable interface {
+	encoding.BinaryMarshaler
+	encoding.BinaryUnmarshaler
+}
+
+// A checkpoint is one of these bytes, and then the state or the ID of the object that has it.
+const (
+	stateInline = iota
+	stateStored
+)
+
+// quietWait is how long a concurrent actor first holds new calls back, for the running ones to end.
+const quietWait = time.Second
+
+// saver saves an actor's state: see sdk/ipc/checkpoint.go. Only the executor uses it, but for asked.
+type saver struct {
+	state     savable
+	eachCall  bool
+	asked     atomic.Uint32 // by the peer; 0 if no checkpoint is due
+	changed   atomic.Bool   // a call may have changed the state since the last checkpoint
+	restored  bool
+	retired   bool // the last checkpoint is saved
+	extraWait time.Duration
+}
+
+// checkpointDue reports whether the peer has asked the worker's actor for a checkpoint.
+func (w *worker) checkpointDue() bool {
+	return w.actor != nil && w.actor.saver != nil && w.actor.saver.asked.Load() != 0
+}
+
+// handedOver reports whether the worker's actor has saved its last checkpoint. Its calls then run elsewhere.
+func (w *worker) handedOver() bool {
+	return w.actor != nil && w.actor.saver != nil && w.actor.saver.retired
+}
+
+// askCheckpoint takes a Credit for the constructor's task. s.mu is held.
+func (w *worker) askCheckpoint(what uint32) {
+	w.actor.saver.asked.Store(what)
+	if w.wakeup != nil {
+		w.wakeup.wake()
+	}
+}
+
+// noteSaved counts a ref as a part of the checkpoint that is being made, and reports whether there is one.
+func (s *attachment) noteSaved(h *handle) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.worker == nil || s.worker.saving == nil {
+		return false
+	}
+	*s.worker.saving = append(*s.worker.saving, h)
+	return true
+}
+
+// marshal encodes the state, and lists the refs in it.
+func (w *worker) marshal(state savable) (b []byte, refs []*handle, err error) {
+	collect := func(into *[]*handle) {
+		w.s.mu.Lock()
+		defer w.s.mu.Unlock()
+		w.saving = into
+	}
+	collect(&refs)
+	defer func() {
+		collect(nil)
+		if p := recover(); p != nil {
+			err = newPanicError(p)
+		}
+	}()
+	b, err = state.MarshalBinary()
+	return b, refs, err
+}
+
+// checkpoint makes the outcome that has the state, or says why there is none. Release stored once that is sent.
+func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
+	life := w.actor.task
+	out.Index = words.CheckpointIndex
+	b, refs, err := w.marshal(w.actor.saver.state)
+	for _, h := range refs {
+		out.Nested = append(out.Nested, h.e.id)
+	}
+	form := byte(stateInline)
+	if err == nil && len(b) > w.s.inFrame() {
+		stored.h, err = life.scope.putBytes(life.ctx, ipc.FormatRaw, b, out.Nested)
+	}
+	if err != nil {
+		err = fmt.Errorf("save the state of actor %s: %w", life.class.class.Options.Actor.Class, err)
+		failure := ipc.Marshal(life.failure(words.CodeApp, err.Error()))
+		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: words.CodeApp, Bytes: failure}, nil
+		return out, stored, err
+	}
+	if stored.h != nil {
+		form, b, out.Nested = stateStored, stored.h.e.id[:], []words.ObjectID{stored.h.e.id}
+	}
+	out.Value = ipc.Value{Kind: ipc.ValueInline, Format: ipc.FormatRaw, Bytes: append([]byte{form}, b...)}
+	return out, stored, nil
+}
+
+// addCheckpoint adds the state to the result of a call that needs it. Release stored once that is sent.
+func (out *outbound) addCheckpoint() (stored Ref[[]byte]) {
+	r := out.r
+	if r.actor == nil || r.actor.saver == nil || r.refused != nil {
+		return stored
+	}
+	switch method := r.class.class.Options.Method; {
+	case method == nil || method.ReadOnly:
+	case r.actor.saver.eachCall:
+		var state ipc.Outcome
+		state, stored, _ = r.w.checkpoint() // The outcome has the error.
+		out.res.Outcomes = append(out.res.Outcomes, state)
+	default:
+		r.actor.saver.changed.Store(true)
+	}
+	return stored
+}
+
+// sendCheckpoint saves the state between calls.
+func (w *worker) sendCheckpoint(index uint32) error {
+	state, stored, err := w.checkpoint()
+	defer Release(stored)
+	state.Index = index
+	life := w.actor.task
+	_ = w.s.out.now(ipc.AppendYield(nil, &ipc.Yield{Task: life.id, Award: life.award, Outcome: state}))
+	return err
+}
+
+// saveAsAsked saves the checkpoint that is due, once no call runs.
+func (w *worker) saveAsAsked() {
+	a := w.actor
+	last := a.saver.asked.Swap(0) == words.AskLastCheckpoint
+	resume, err := w.pauseCalls(last)
+	defer resume()
+	switch {
+	case err != nil:
+	case last:
+		w.s.mu.Lock()
+		a.saver.retired, w.queue = true, nil
+		w.s.mu.Unlock()
+		err = w.sendCheckpoint(words.LastCheckpointIndex)
+	case a.saver.changed.Swap(false):
+		err = w.sendCheckpoint(words.CheckpointIndex)
+	}
+	if err != nil {
+		a.saver.changed.Store(true)
+		fmt.Fprintf(os.Stderr, "raygo: %v; its last checkpoint stays\n", err)
+	}
+}
+
+// pauseCalls waits until no call of a concurrent actor runs. Those may wait for a call that is held back, so
+// it gives up after a time that doubles with each failure, unless it is the last checkpoint.
+func (w *worker) pauseCalls(last bool) (resume func(), err error) {
+	a, taken := w.actor, 0
+	resume = func() {
+		for range taken {
+			<-a.slots
+		}
+	}
+	wait := quietWait + a.saver.extraWait
+	var limit <-chan time.Time
+	if !last {
+		limit = time.After(wait)
+	}
+	for taken < cap(a.slots) {
+		select {
+		case a.slots <- struct{}{}:
+			taken++
+		case <-limit:
+			a.saver.extraWait = min(a.saver.extraWait+wait, words.ActorShutdown)
+			return resume, fmt.Errorf("this actor cannot be saved, since some call has run for over %s", wait)
+		}
+	}
+	return resume, nil
+}
+
+// restorer returns what runs in the place of the constructor, or nil if the task has no checkpoint.
+func (in *inbound) restorer() body {
+	r := in.r
+	if !r.class.class.Options.Checkpoints() {
+		return nil
+	}
+	v, err := in.valueOf(r.id.Object(words.CheckpointIndex))
+	if err != nil || len(v.Bytes) == 0 {
+		return nil
+	}
+	checkpoint := bytes.Clone(v.Bytes)
+	return func(ctx context.Context, _ *outbound) error {
+		if err := r.restore(ctx, checkpoint[0], checkpoint[1:]); err != nil {
+			return fmt.Errorf("restore the actor from its checkpoint: %w", err)
+		}
+		return nil
+	}
+}
+
+func (r *running) restore(ctx context.Context, form byte, b []byte) (err error) {
+	if form == stateStored {
+		stored := Ref[[]byte]{h: r.w.s.intern(words.ObjectID(b))}
+		defer Release(stored)
+		b, err = Get(ctx, stored)
+		if err != nil {
+			return err
+		}
+	}
+	holder := reflect.New(r.class.f.state)
+	holder.Elem().Set(reflect.New(r.class.f.state.Elem()))
+	state, _ := holder.Elem().Interface().(savable)
+	defer r.w.s.decodeRefs()()
+	if err := state.UnmarshalBinary(b); err != nil {
+		return err
+	}
+	r.actor.saver.restored = true
+	r.actor.keep(holder.Interface(), state)
+	return nil
+}

@@ -1,0 +1,189 @@
+"""Actors with checkpoints: their state outlives their process and their peer."""
+
+import asyncio
+import os
+import threading
+import time
+
+import numpy as np
+import pytest
+from peers import Cluster, Peer
+from waiting import DEADLINE, eventually
+
+import raygo
+from raygo.exceptions import ActorUnavailableError
+from raygo.util import placement_group
+from raygo.util.scheduling_strategies import PlacementGroupSchedulingStrategy
+from raygo.util.state import get_actor
+
+
+class Counting:
+    def __init__(self, size=1):
+        self.counts = np.zeros(size)
+        self.kept = {}
+
+    def add(self, seconds=0):
+        time.sleep(seconds)
+        self.counts += 1
+        return int(self.counts[-1])
+
+    def add_and_crash(self, once=None):
+        count = self.add()
+        if once and once.exists():
+            return count
+        if once:
+            once.touch()
+        os._exit(1)
+
+    def add_and_raise(self):
+        raise KeyError(self.add())
+
+    def keep(self, make):
+        self.kept["it"] = make()
+
+    @raygo.method(read_only=True)
+    def use(self, how):
+        return how(self.kept["it"])
+
+    @raygo.method(read_only=True)
+    def place(self):
+        context = raygo.get_runtime_context()
+        return context.get_node_id(), context.was_current_actor_restored
+
+
+class AsyncCounting(Counting):
+    async def add(self, seconds=0):
+        await asyncio.sleep(seconds)
+        return super().add()
+
+
+Counter = raygo.remote(checkpoint=True)(Counting)
+AsyncCounter = raygo.remote(checkpoint=True)(AsyncCounting)
+LARGE = 100_000
+
+
+def get(refs):
+    return raygo.get(refs, timeout=DEADLINE)
+
+
+def restart(actor):
+    raygo.kill(actor, no_restart=False)
+    assert get(actor.place.remote())[1]
+
+
+@pytest.mark.parametrize("size", [1, LARGE])
+def test_an_interrupted_call_changes_the_state_once(session, tmp_path, size):
+    counter = Counter.remote(size)
+    refs = [counter.add_and_crash.remote(tmp_path / "crashed") if i == 7 else counter.add.remote() for i in range(20)]
+    assert get(refs) == list(range(1, 21))
+    row = get_actor(counter._actor_id.hex())
+    assert row.num_restarts == 1
+    assert 8 * size < row.checkpoint_bytes < 8 * size + 1000
+
+
+def test_a_call_that_always_crashes_fails_and_the_others_go_on(session):
+    counter = Counter.remote()
+    raising, crashing, last = counter.add_and_raise.remote(), counter.add_and_crash.remote(), counter.add.remote()
+    with pytest.raises(KeyError):
+        get(raising)
+    with pytest.raises(ActorUnavailableError, match="without this call"):
+        get(crashing)
+    assert get(last) == 2
+
+
+def test_refs_and_handles_in_the_state_stay_valid(session):
+    counter = Counter.remote()
+    get(counter.keep.remote(lambda: (raygo.put(np.ones(LARGE)), Counter.options(checkpoint=False).remote())))
+    restart(counter)
+    use = counter.use.remote(lambda kept: (raygo.get(kept[0]).sum(), raygo.get(kept[1].add.remote())))
+    assert get(use) == (LARGE, 1)
+
+
+def test_a_state_that_cannot_be_saved_names_its_field_and_the_last_one_stays(session):
+    counter = Counter.remote()
+    first, bad, second = counter.add.remote(), counter.keep.remote(lambda: [1, threading.Lock()]), counter.add.remote()
+    with pytest.raises(TypeError, match=r"self\.kept\['it'\]\[1\]"):
+        get(bad)
+    assert get([first, second]) == [1, 2]
+
+
+def test_a_checkpoint_that_cannot_be_restored_stays(session, tmp_path):
+    needed = tmp_path / "needed"
+
+    class Reader:
+        def __reduce__(self):
+            return needed.read_text, ()
+
+    counter = Counter.remote()
+    get([counter.add.remote(), counter.keep.remote(Reader)])
+    with pytest.raises(RuntimeError, match=r"cannot be restored.*FileNotFoundError"):
+        restart(counter)
+    needed.touch()
+    eventually(lambda: get_actor(counter._actor_id.hex()).state == "ALIVE")
+    assert get(counter.add.remote()) == 2
+
+
+@pytest.mark.parametrize(("cls", "at_once"), [(Counter, 1), (Counter, 3), (AsyncCounter, 3)])
+def test_a_busy_actor_is_saved_at_its_interval(session, cls, at_once):
+    counter = cls.options(checkpoint=0.05, max_concurrency=at_once).remote()
+    get(counter.keep.remote(lambda: bytes(5000)))
+    busy = [counter.add.remote(0.02) for _ in range(30)]
+    eventually(lambda: get_actor(counter._actor_id.hex()).checkpoint_bytes > 5000)
+    restart(counter)
+    get(busy)
+    assert get(counter.use.remote(len)) == 5000
+
+
+def test_what_cannot_be_promised_is_refused(session):
+    for cls in (AsyncCounter, Counter.options(max_concurrency=2)):
+        with pytest.raises(ValueError, match="one call at a time"):
+            cls.remote()
+    for value in (0, -1, float("nan"), "often"):
+        with pytest.raises((ValueError, TypeError), match="checkpoint must be"):
+            Counter.options(checkpoint=value)
+    counter = AsyncCounter.options(max_concurrency=1).remote()
+    get(counter.add.remote())
+    restart(counter)
+    assert get(counter.add.remote()) == 2
+
+
+def test_a_peer_that_drains_hands_its_actors_over(no_session):
+    with Cluster() as cluster:
+        raygo.init(cluster.add(cpus=0).env["RAYGO_ADDRESS"])
+        leaving = cluster.add(cpus=2)
+        in_group = PlacementGroupSchedulingStrategy(placement_group([{"CPU": 1}]))
+        counters = [
+            Counter.options(name="named", lifetime="detached").remote(LARGE),
+            Counter.options(checkpoint=3600, max_restarts=0).remote(LARGE),
+            Counter.options(checkpoint=3600, max_restarts=0, scheduling_strategy=in_group).remote(),
+            AsyncCounter.options(checkpoint=3600, max_concurrency=2).remote(),
+        ]
+        assert get([counter.add.remote() for counter in counters]) == [1] * 4
+        refs = [[counter.add.remote(0.05) for _ in range(20)] for counter in counters]
+        leaving.stop()
+        cluster.add(cpus=2)
+        assert [sorted(get(each)) for each in refs] == [list(range(2, 22))] * 4
+        assert get([counter.add.remote() for counter in counters]) == [22] * 4
+
+
+@pytest.mark.parametrize("peers", [1, 3])
+def test_a_detached_actor_outlives_all_peers(no_session, peers):
+    def find(peer):
+        raygo.init(peer.env["RAYGO_ADDRESS"], namespace="shop")
+        options = {"lifetime": "detached", "get_if_exists": True}
+        return [Counter.options(name=f"of {size}", **options).remote(size) for size in (1, LARGE)]
+
+    with Cluster() as cluster:
+        first = [cluster.add() for _ in range(peers)]
+        counters = find(first[0])
+        assert get([counter.add.remote() for counter in counters for _ in range(3)]) == [1, 2, 3] * 2
+        for peer in first:
+            peer.process.kill()
+        for peer in first:
+            peer.kill()
+        raygo.shutdown()
+        again = [Peer(peer.home, ["--num-cpus=1", "--isolation=namespaces"]) for peer in first]
+        for peer in again:
+            cluster.callback(peer.kill)
+            peer.process.stdout.readline()
+        assert get([counter.add.remote() for counter in find(again[-1])]) == [4, 4]
