@@ -85,11 +85,14 @@ func (b *Book) JobsElsewhere() (rows []ipc.JobRow) {
 }
 
 // Returned forgets what was recorded of a detached job when it left this peer, since it is here again.
-func (b *Book) Returned(id raygo.JobID) {
+// It reports whether there was such a record. The history on disk then still needs the job's end.
+func (b *Book) Returned(id raygo.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
+	before := len(b.jobs.all)
 	b.jobs.remove(func(r ipc.JobRow) bool { return r.JobID == name && MayGoOn(&r) })
+	return len(b.jobs.all) < before
 }
 
 // SetProgram adds the CID of its program to a job that has ended.

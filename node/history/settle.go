@@ -1,6 +1,9 @@
 package history
 
 import (
+	"slices"
+	"strings"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -8,11 +11,17 @@ import (
 // AllCopiesGone is the Reason of a job that has failed because no peer has its log.
 const AllCopiesGone = "every peer that had its log is gone for good, and no other has seen it end; run it again"
 
+// isTrueEnd reports whether a row has the end of its job, and not only that of the job's time at one peer.
+func isTrueEnd(r *ipc.JobRow) bool {
+	return !r.Ended.IsZero() && r.State != ipc.JobUnknown && r.Reason != PeerStopped &&
+		!strings.HasPrefix(r.Reason, peerKilled)
+}
+
 // Settle gives a job that has left this peer the end that it had elsewhere, so that the end is still known
 // when the job's last owner has gone. It ignores the rows of all other jobs.
 func (b *Book) Settle(end *ipc.JobRow) {
 	id, err := raygo.ParseJobID(end.JobID)
-	if err != nil || end.Ended.IsZero() || end.State == ipc.JobUnknown {
+	if err != nil || !isTrueEnd(end) {
 		return
 	}
 	b.mu.Lock()
@@ -40,5 +49,21 @@ func (b *Book) SettleAll(listed []ipc.JobRow) {
 		if open[r.JobID] {
 			b.Settle(&r)
 		}
+	}
+	for _, r := range listed {
+		if isTrueEnd(&r) && !MayGoOn(&r) {
+			b.keepIfOpen(r)
+		}
+	}
+}
+
+// keepIfOpen keeps the end of a job that still waits for its owner here, until the job has a row to settle.
+func (b *Book) keepIfOpen(end ipc.JobRow) {
+	id, _ := raygo.ParseJobID(end.JobID) // no job has the zero ID
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	same := func(r ipc.JobRow) bool { return r.JobID == end.JobID }
+	if w := b.whose[id]; w != nil && w.live && !slices.ContainsFunc(b.elsewhere.all, same) {
+		b.elsewhere.add(end)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -50,6 +51,9 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 
 // judgeCopy decides whether a copy goes on or is dropped. It returns nil if that is not known yet.
 func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView) *msg.Recover {
+	if r := k.Book.Job(l.Job); r != nil && r.PeerID != k.Self.ID && !history.MayGoOn(r) { // It ended elsewhere.
+		return &msg.Recover{Job: l.Job, Outdated: true}
+	}
 	verdict := &msg.Recover{Job: l.Job}
 	for _, peer := range k.Mesh.Linked() {
 		if k.Mesh.RoleOf(peer) != member.RolePeer {

@@ -51,7 +51,7 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	j.logged.Store(j.Hosts)
 	j.Detached = j.Detached && !j.Hosts
 	t.running[e.Job] = j
-	t.Book.Returned(e.Job)
+	j.handed = t.Book.Returned(e.Job)
 	t.Book.Belongs(e.Job, j.BelongsTo)
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(t.Loop.Context())
