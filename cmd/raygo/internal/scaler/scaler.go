@@ -76,7 +76,7 @@ type Machine struct {
 	Present  bool      `json:"present"`           // its peer is in the cluster
 	Left     bool      `json:"left,omitempty"`    // its peer has said goodbye
 	Awaited  bool      `json:"-"`                 // its peer is silent, and the grace period runs
-	Crashed  bool      `json:"-"`                 // its machine closed the link without a silence, and refuses connections
+	Crashed  bool      `json:"-"`                 // its link ended without a silence, and its port refuses
 	Answered time.Time `json:"-"`                 // when its peer last answered a question
 	Free     Resources `json:"-"`                 // nil if it takes no tasks
 	Labels   Labels    `json:"-"`                 // with Free
