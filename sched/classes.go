@@ -13,7 +13,7 @@ import (
 
 // A sweep looks at all classes and objects of a job, so it waits until enough classes have come or been released.
 const (
-	sweepAfter       = 512
+	sweepAfter       = 256
 	objectsPerChange = 256
 )
 

@@ -23,7 +23,7 @@ func (b *Book) Tallies(f func(*Tally)) Totals {
 	defer b.mu.Unlock()
 	if f != nil {
 		for _, t := range b.tallies.all {
-			f(t)
+			f(t.whole())
 		}
 	}
 	h := &b.attempts

@@ -31,11 +31,37 @@ type Tally struct {
 	failures         Failures
 }
 
+// lacksBuckets is true of a tally with one attempt. Buckets take a kilobyte, and each call may have its own name.
+func (t *Tally) lacksBuckets() bool { return t.Run.Count == 1 && t.Run.Counts == nil }
+
+// whole returns the tally, or a copy, with buckets in its histograms.
+func (t *Tally) whole() *Tally {
+	if !t.lacksBuckets() {
+		return t
+	}
+	c := *t
+	c.Run, c.Wait = ipc.Histogram{}, ipc.Histogram{}
+	c.Run.Add(t.Run.Sum)
+	c.Wait.Add(t.Wait.Sum)
+	return &c
+}
+
+func (t *Tally) addTimes(run, wait time.Duration) {
+	if t.Run.Count == 0 {
+		t.Run, t.Wait = ipc.Histogram{Count: 1, Sum: run}, ipc.Histogram{Count: 1, Sum: wait}
+		return
+	}
+	if t.lacksBuckets() {
+		*t = *t.whole()
+	}
+	t.Run.Add(run)
+	t.Wait.Add(wait)
+}
+
 // ended counts one attempt.
 func (t *Tally) ended(e *msg.Ended) {
 	if !e.Started.IsZero() {
-		t.Run.Add(e.Ended.Sub(e.Started))
-		t.Wait.Add(e.Started.Sub(e.Created))
+		t.addTimes(e.Ended.Sub(e.Started), e.Started.Sub(e.Created))
 	}
 	t.lately.add(e.Ended.Unix())
 	if e.Attempt > 0 && t.Type != ipc.ActorCreationTask { // a restart replaces no failed constructor
@@ -61,6 +87,7 @@ func (t *Tally) ended(e *msg.Ended) {
 
 // take adds another tally's counts, but not its rate.
 func (t *Tally) take(o *Tally) {
+	*t, o = *t.whole(), o.whole()
 	t.Type = cmp.Or(t.Type, o.Type)
 	t.Finished += o.Finished
 	t.Failed += o.Failed
@@ -158,6 +185,7 @@ func (p *pace) perSecond(now time.Time) float64 {
 
 // Row is the tally as an answer shows it, with its rate as of now.
 func (t *Tally) Row(now time.Time) ipc.FunctionRow {
+	t = t.whole()
 	return ipc.FunctionRow{
 		JobID: t.JobID(), FuncName: t.Function, States: t.States(), Rate: t.lately.perSecond(now),
 		Run: t.Run, Wait: t.Wait, Failures: t.failures.List(), Retries: t.retries, Stopped: t.stopped,

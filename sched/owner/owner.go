@@ -151,6 +151,7 @@ func (o *Owner) act(result job.Result) {
 		o.task(r.Task).left()
 	case *job.Over:
 		o.task(r.Task).over(&r.Record)
+		r.Task = nil // Whoever keeps the record would keep the task, and all of its class.
 	case *job.Stop:
 		o.stop(r)
 	case *job.Cancelled:

@@ -10,7 +10,7 @@ from raygo._protocol import _wire
 from raygo._protocol._connection import Connection
 from raygo.exceptions import RaySystemError
 
-_KEPT = 512  # classes that stay defined although nothing refers to them
+_KEPT = 256  # classes that stay defined although nothing refers to them
 _MOST_FOR_GOOD = 131_072  # a peer that cannot forget classes hangs up on a process that defines more
 
 
