@@ -91,6 +91,7 @@ def test_nothing_grows_in_the_driver_or_an_actor(no_session):
 def test_a_driver_sends_again_what_its_restarted_peer_had_not_passed_on(driver, tmp_path):
     script = """
         import sys, raygo
+        from raygo._objects import _session
         raygo.init(attach=sys.argv[1]) if sys.argv[1] else raygo.init(detached=True)
 
         @raygo.remote(num_cpus=1)
@@ -110,12 +111,19 @@ def test_a_driver_sends_again_what_its_restarted_peer_had_not_passed_on(driver, 
             log.add.options(num_returns=0).remote(2 * len(refs) - 1)
             streams.append(count.remote())
 
-        for _ in range(2):
-            work()
-            raygo.get(refs)
-            input("ready\\n")
-            work()
-            input("sent\\n")
+        work()
+        raygo.get(refs)
+        arena = _session.current().arena
+        write = arena.write
+        arena.write = lambda *what: (write(*what), input("ready\\n"))  # the peer freezes in the middle of the put
+        large = raygo.put(b"large" * 100_000)
+        work()
+        input("sent\\n")
+        assert raygo.get(large) == b"large" * 100_000
+        work()
+        input("ready\\n")
+        work()
+        input("sent\\n")
         assert raygo.get(refs) == [tuple(range(2 * i + 1)) for i in range(4)]
         assert raygo.get(log.add.remote(puts[2])) == (*range(8), 4)
         assert [raygo.get(list(stream)) for stream in streams] == [[0, 1, 2]] * 4
