@@ -181,6 +181,9 @@ func (s *attachment) streamState(m *ipc.StreamState) {
 	st.produced = max(st.produced, m.Produced)
 	st.ended = st.ended || m.Ended
 	if m.Failure.Kind == ipc.ValueFailed {
+		if st.resumed && m.Failure.Code == words.CodeObjectFreed {
+			m.Failure = lostWhileAway(m.Task.Object(words.StreamIndex))
+		}
 		st.failure = outcomeOf(&m.Failure)
 	}
 	st.fire()

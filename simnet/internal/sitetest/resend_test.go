@@ -93,6 +93,21 @@ func (s *site) sendsAgain(ctx context.Context) {
 	}
 }
 
+func TestAStreamThatCannotBeSentAgainIsLost(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		ctx := s.attachedAt("first", raygo.Reconnect(time.Hour))
+		stream := tallyItems.Remote(ctx, newTally.Options(raygo.Resource("none", 1)).Remote(ctx), 1)
+		time.Sleep(10 * time.Second)
+		s.outOfReach("first", 13*time.Minute, func() {})
+		var last error
+		for _, err := range stream.Values(ctx) {
+			last = err
+		}
+		s.failsWith(last, raygo.ErrObjectLost)
+	})
+}
+
 func TestWhatCannotBeSentAgainIsLostAndNotReleased(t *testing.T) {
 	for why, away := range map[string]time.Duration{"MiB is not kept": 3 * time.Minute, "cut off": 13 * time.Minute} {
 		t.Run(why, func(t *testing.T) {

@@ -351,6 +351,8 @@ class Session(Connection, abc.ABC):
             stream.produced = max(stream.produced, U32.unpack_from(payload, TASK_ID)[0])
             if ending == 2 and not stream.ended:
                 stream.failure, _ = _wire.read_value(payload, TASK_ID + 5)
+                if stream.resumed and stream.failure[1] == _wire.OBJECT_FREED:
+                    stream.failure = _journal.lost_while_away(payload[:TASK_ID] + _wire.STREAM)
             stream.ended |= ending > 0
             self.arrivals += 1
             if stream.unwanted:
