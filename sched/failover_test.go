@@ -398,3 +398,16 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 	}
 	tw.nothingLeft(job, ids)
 }
+
+func TestADrainingOwnerTakesTheCallsOfAJobThatCanMove(t *testing.T) {
+	tw := newCluster(t, 3, 2)
+	s := tw.sites[0].startDetached()
+	f := s.define("f", &kind{run: time.Millisecond}, opts())
+	tw.run(time.Second)
+	s.step(&msg.Drain{})
+	result := s.submit(f)
+	tw.run(time.Minute)
+	if v := s.values[result]; v.Kind != msg.Inline {
+		t.Fatalf("the call has the value %+v", v)
+	}
+}

@@ -96,6 +96,8 @@ func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.
 
 func (h ownerHost) Introduce(peer string, class msg.ClassID) { failoverHost(h).Introduce(peer, class) }
 
+func (h ownerHost) CanMove(id raygo.JobID) bool { return h.c.jobs[id].outlivesPeer() }
+
 func (h ownerHost) Expire(id raygo.JobID, why string) {
 	j := h.c.jobs[id]
 	j.done.Expired = why

@@ -83,10 +83,15 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; "+
 			"the peer takes %d with %d of all jobs, and keeps room for others: "+
 			"wait for some results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
-	case g.draining && o.State.Task(r.Parent) == nil && (o.log == nil || o.peerOf(r.Proc) == g.cfg.Self):
+	case g.draining && o.State.Task(r.Parent) == nil && !o.outlastsDrain(r.Proc):
 		return raygo.Fail(raygo.CodeUnschedulable, "the peer is draining and takes no new tasks")
 	}
 	return cl.dispatcher.Unschedulable()
+}
+
+// outlastsDrain reports whether the calls of a process can go on at another owner when this peer has left.
+func (o *Owner) outlastsDrain(proc raygo.ProcID) bool {
+	return o.log != nil && (o.peerOf(proc) != o.g.cfg.Self || o.State.Detached && o.g.host.CanMove(o.State.ID))
 }
 
 // tickets is the owner as its dispatchers see it.

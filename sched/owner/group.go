@@ -22,6 +22,8 @@ type Host interface {
 	Open(id raygo.JobID, peer string)
 	// Introduce tells another peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
+	// CanMove reports whether another peer could take a job over.
+	CanMove(id raygo.JobID) bool
 	// MayExtendLog reports whether a job may get entries that make it job.State.Extended.
 	MayExtendLog(id raygo.JobID) bool
 	// Vacate ends a job that has nothing left to host.

@@ -137,6 +137,7 @@ def test_a_driver_sends_again_what_its_restarted_peer_had_not_passed_on(driver, 
         cluster.callback(program.kill)
         for killed in (True, False):
             assert program.stdout.readline() == b"ready\n"
+            until(lambda peer=home: sum(row["alive"] for row in peer.rows("nodes")) == 3)
             if killed:
                 until(lambda: other.rows("jobs", "--detail")[0].get("followers", [])[0 if job else 1 :])
                 home.process.send_signal(signal.SIGSTOP)
