@@ -32,6 +32,11 @@ class Node(_peer.PrivatePeer):
     unique_id = node_id
     node_ip_address = "127.0.0.1"
 
+    def drain(self) -> None:
+        """Lets the peer finish its tasks and hand over what it has, and waits for its end."""
+        self.process.terminate()
+        self.process.wait()
+
     def any_processes_alive(self) -> bool:
         """Whether the peer runs."""
         return self.process.poll() is None
@@ -148,7 +153,7 @@ class Cluster:
         """Kills a peer, with its tasks and objects.
 
         With allow_graceful it returns when the others have noticed. To drain a peer in place of
-        killing it, call node.stop() first.
+        killing it, call node.drain() first.
         """
         self._nodes.remove(node)
         self._announce()
