@@ -17,7 +17,7 @@ func (c *Core) Presences() []msg.Presence { return c.presence.All() }
 func (c *Core) Grace() time.Duration { return c.step.Grace }
 
 // OwnerlessSince says since when a job has had no owner in reach of this peer that can commit. It is zero
-// while there is one.
+// while there is one. It leaves out the time for an election, if one is to be expected.
 func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.OwnerlessSince(id) }
 
 // presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.

@@ -133,8 +133,12 @@ func (r *Roster) judge(peer string) {
 		return
 	}
 	p, mark := r.f.peers.Watch(peer), r.marks.Heard(peer)
-	switch {
-	case p.Gone() || mark.Session == 0 || mark.N == closed: // The latter have no session to come back to.
+	switch wait := r.scriptTimeLeft(p); {
+	case mark.Session == 0 || mark.N == closed: // It has no session to come back to.
+		r.lose(peer, p.Reason)
+	case wait > 0:
+		r.f.step.AfterIf(wait, func() bool { return r.executors[peer] == x }, func() { r.judge(peer) })
+	case p.Gone():
 		r.lose(peer, p.Reason)
 	case p.Suspect && !x.absent:
 		x.absent = true

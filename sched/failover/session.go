@@ -330,14 +330,3 @@ func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
 	}
 	say(0, &msg.Inventory{Job: s.job, Tasks: tasks, Bundles: s.f.core.Holdings(s.job), Last: true})
 }
-
-// OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one.
-func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
-	if s := f.sessions[id]; s != nil {
-		return s.ownerless
-	}
-	if c := f.copies[id]; c != nil && c.Stalled() {
-		return c.stalledSince
-	}
-	return time.Time{}
-}

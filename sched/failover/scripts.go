@@ -1,0 +1,54 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
+)
+
+// Two copies of a submitted script must never run at once, so its peer stops it after a grace period without
+// an owner. But a silent owner is replaced only after that time. So a script outlasts the election if its
+// peer still reaches a follower, and owners wait that much longer for the peer of a script.
+
+// noticeSkew is by how much two peers may differ in noticing a silence, with the time for a vote.
+const noticeSkew = 12 * time.Second
+
+// electionTime is how long after the grace period a job with a silent owner has the next one.
+func electionTime(grace time.Duration) time.Duration {
+	return msg.GiveUpAfter(grace) - grace + noticeSkew
+}
+
+// OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one. The time
+// that followers in reach need to elect one does not count, so the answer may lie ahead.
+func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
+	switch s, c := f.sessions[id], f.copies[id]; {
+	case s != nil && s.awaitsElection():
+		return s.ownerless.Add(electionTime(f.step.Grace))
+	case s != nil:
+		return s.ownerless
+	case c != nil && c.Stalled():
+		return c.stalledSince
+	}
+	return time.Time{}
+}
+
+func (s *Session) awaitsElection() bool {
+	inReach := func(peer string) bool { return s.f.links[peer] != nil }
+	return !s.ownerless.IsZero() && slices.ContainsFunc(s.last.Followers, inReach)
+}
+
+// scriptTimeLeft says how much longer the job's script may be running at a peer that is given up.
+func (r *Roster) scriptTimeLeft(p msg.Presence) time.Duration {
+	if r.log == nil || p.Proof != msg.ProofGrace {
+		return 0
+	}
+	step := r.f.step
+	for _, t := range r.log.state.GivenTo(p.Peer) {
+		if msg.IsScript(&t.Class().Options) {
+			return p.Since.Add(msg.GiveUpAfter(step.Grace) + electionTime(step.Grace)).Sub(step.Now)
+		}
+	}
+	return 0
+}
