@@ -23,6 +23,8 @@ var faults = map[string]fault{
 		r.silence(0.3, 0.9)
 	}},
 	"long-silence": {do: func(r *run) { r.silence(1.1, 2.5) }},
+	"broken-link":  {brief: true, do: func(r *run) { r.breakLink(0.3, 0.9) }},
+	"lost-link":    {do: func(r *run) { r.breakLink(1.1, 2.5) }},
 	"kill":         {stops: true, do: func(r *run) { r.stop(r.Kill) }},
 	"power-off":    {stops: true, do: func(r *run) { r.stop(r.Crash) }},
 	"drain":        {stops: true, do: func(r *run) { r.stop(r.Drain) }},
@@ -78,6 +80,22 @@ func (r *run) silence(least, most float64) {
 	r.wait(least, most)
 	r.Heal()
 	r.logf("the silence ends")
+}
+
+// breakLink parts a victim from one other machine only, if possible from the owner. Either may be given up.
+func (r *run) breakLink(least, most float64) {
+	victim := r.victims[0]
+	others := without(append([]string{r.owner, r.programAt, r.host}, r.servers...), []string{victim})
+	if len(others) == 0 {
+		return
+	}
+	r.victims = []string{victim, others[0]}
+	r.logf("the link of %v breaks", r.victims)
+	mend := r.BreakLink(victim, others[0])
+	r.race()
+	r.wait(least, most)
+	mend()
+	r.logf("the link is back")
 }
 
 func (r *run) stop(how func(name string)) {

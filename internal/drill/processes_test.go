@@ -52,6 +52,7 @@ func TestDrillsWithProcesses(t *testing.T) {
 // processes is a drill.Cluster on loopback. Its silences are freezes of peers, whose workers go on.
 type processes struct {
 	*peertest.Processes
+	t       *testing.T
 	command string
 	flags   [][]string // of each peer
 	byName  map[string]*peertest.Process
@@ -59,7 +60,7 @@ type processes struct {
 }
 
 func newProcesses(t *testing.T, command string) *processes {
-	c := &processes{command: command, byName: map[string]*peertest.Process{}}
+	c := &processes{t: t, command: command, byName: map[string]*peertest.Process{}}
 	c.Processes = peertest.Cluster(t, 0, peertest.Options{
 		CPUs: 4, Args: []string{"--grace-period", grace.String()}, Each: func(i int) []string { return c.flags[i] },
 	})
@@ -119,4 +120,9 @@ func (c *processes) Heal() {
 	for _, name := range c.frozen {
 		c.byName[name].Resume()
 	}
+}
+
+func (c *processes) BreakLink(string, string) func() {
+	c.t.Skip("one link cannot be broken on loopback")
+	return nil
 }

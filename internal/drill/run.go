@@ -42,6 +42,8 @@ type Cluster interface {
 	// Silence cuts groups of machines off, or freezes them, until Heal.
 	Silence(groups ...[]string)
 	Heal()
+	// BreakLink lets nothing pass between two machines, until the result is called.
+	BreakLink(a, b string) (mend func())
 	// Kill ends a peer's process, Crash its machine, and Drain has it leave in order.
 	Kill(name string)
 	Crash(name string)

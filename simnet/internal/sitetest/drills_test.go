@@ -53,15 +53,25 @@ func (s drillSite) Start(name string, kind drill.Kind) {
 			break
 		}
 		cfg.Bootstrap = append(cfg.Bootstrap, s.addr(other))
-		if name == "laptop" || other == "laptop" {
-			s.SetLink(name, other, hosts.WAN)
-		}
+		s.SetLink(name, other, linkBetween(name, other))
 	}
 	if *peerLogs {
 		cfg.Logger = slog.New(slog.NewTextHandler(s.T.Output(), nil)).With("at", name)
 		cfg.Logger.Info("starting", "peer", s.id(name))
 	}
 	s.start(name, cfg)
+}
+
+func linkBetween(a, b string) hosts.Link {
+	if a == "laptop" || b == "laptop" {
+		return hosts.WAN
+	}
+	return hosts.LAN
+}
+
+func (s drillSite) BreakLink(a, b string) func() {
+	s.SetLink(a, b, hosts.Link{Latency: time.Hour})
+	return func() { s.SetLink(a, b, linkBetween(a, b)) }
 }
 
 func (s drillSite) Drain(name string) {
