@@ -112,3 +112,30 @@ func TestAJobEndsWhenItsLaptopIsGivenUp(t *testing.T) {
 	tw.ownerOf(laptop.job)
 	tw.wantNoJobs(15 * time.Second)
 }
+
+func TestATasksCallOfAnActorDoesNotTravelToTheLaptop(t *testing.T) {
+	for peers := 1; peers <= 3; peers++ {
+		tw := newCluster(t, peers, 2)
+		laptop, at := startOnLaptop(tw.sites[0]), tw.sites[0]
+		laptop.far = 25 * time.Millisecond
+		tw.run(time.Second)
+		laptop.handOver()
+		tw.run(time.Second)
+		actor := laptop.submit(laptop.define("new", &kind{do: func(s *site, e *msg.Execute) {
+			delete(s.queues, e.Worker)
+			s.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
+		}}, actorOpts(0, raygo.ActorOptions{NeedsCPU: true}))).Task()
+		tw.run(time.Second)
+		at.attach(laptop.job) // A process there is to the core what a task's worker is.
+		tw.run(time.Second)
+		call := raygo.NewTaskID(at.job, at.driver, 1)
+		at.step(&msg.Submit{
+			Task: call, Class: at.define("m", &kind{}, methodOpts(0)), Proc: at.driver,
+			Nested: []raygo.ObjectID{handleOf(actor)},
+		})
+		tw.run(laptop.far / 2)
+		if v := at.values[call.Object(0)]; v.Kind != msg.Inline {
+			t.Errorf("with %d peers, the answer before a message could reach the laptop is %+v", peers, v)
+		}
+	}
+}

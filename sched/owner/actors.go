@@ -25,6 +25,7 @@ type actor struct {
 	groups  []group
 	callers map[raygo.ProcID]*caller
 	busy    int  // see busyWith
+	held    int  // deliveries that wait for the log, and must not be overtaken
 	dirty   bool // it is in Group.dirty
 	ended   bool // its death was recorded
 

@@ -101,6 +101,7 @@ type delivery struct {
 	link   uint64 // Owner.links of the peer when they were given
 	tasks  []*task
 	awards []uint32
+	actor  *actor // set while it waits for the log
 }
 
 // Deliver sends the calls that may leave. It reports whether it did anything, which may have made
@@ -115,6 +116,7 @@ func (g *Group) Deliver() (did bool) {
 	g.dirty = g.dirty[:0]
 	for i, d := range g.committed {
 		g.committed[i] = nil
+		d.actor.held--
 		d.send()
 	}
 	g.committed = g.committed[:0]
@@ -168,7 +170,7 @@ func (a *actor) give() {
 	}
 	switch {
 	case len(d.tasks) == 0:
-	case o.log == nil, o.log.Tied() && (!life.Lasts || a.state.Options().IsProxy()):
+	case o.log == nil, o.log.Tied() && (!life.Lasts || a.state.Options().IsProxy()), a.held == 0 && d.endsWithOwner():
 		d.send()
 	default:
 		for _, t := range d.tasks {
@@ -176,9 +178,21 @@ func (a *actor) give() {
 		}
 		held := *d
 		held.tasks, held.awards = slices.Clone(d.tasks), slices.Clone(d.awards)
+		a.held++
+		held.actor = a
 		o.log.Later(func() { g.committed = append(g.committed, &held) })
 	}
 	clear(d.tasks)
+}
+
+// endsWithOwner reports whether the actor and all callers are beside the owner, and the calls were submitted in
+// this step. The next owner then knows both of a call and of its award, or of neither.
+func (d *delivery) endsWithOwner() bool {
+	o := d.o
+	needsLog := func(t *task) bool {
+		return t.state.Lasts || t.state.Created != o.g.step.Now.UnixNano() || o.peerOf(t.call.caller.proc) != d.peer
+	}
+	return o.endsWithOwner(d.peer) && !slices.ContainsFunc(d.tasks, needsLog)
 }
 
 // send hands the calls to the executor, in one message for each run of one class.

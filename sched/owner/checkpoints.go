@@ -18,7 +18,7 @@ const (
 // checkpointed sees to an actor whose checkpoints have changed.
 func (a *actor) checkpointed() {
 	o := a.o
-	if life := a.state.Life(); life != nil && life.Lasts && o.log != nil && o.log.Tied() {
+	if life := a.state.Life(); life != nil && life.Lasts && o.log != nil && !o.allLasts() {
 		o.uncommitted++
 		o.log.Hold(func() { o.uncommitted-- })
 	}

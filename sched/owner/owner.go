@@ -54,7 +54,7 @@ type Owner struct {
 	absent    map[string]bool              // peers that are waited for, and have not sent their Inventory since
 	unfetched map[raygo.ObjectID]time.Time // since when fetches of these have failed: see excuses
 
-	// uncommitted counts the checkpoints of detached actors that a tied log has yet to commit. They outlive the
+	// uncommitted counts the checkpoints of detached actors that the log has yet to commit. They outlive the
 	// program, so meanwhile even its own results wait.
 	uncommitted int
 
@@ -212,7 +212,8 @@ func (o *Owner) act(result job.Result) {
 func (o *Owner) tell(a msg.Answer) {
 	peer := o.peerOf(a.Reader())
 	_, isValue := a.(*msg.Notify)
-	if o.isTied() && !o.lasting[a.Reader()] && (!isValue || o.uncommitted == 0) {
+	endsWithOwner := o.isTied() && !o.lasting[a.Reader()] || o.endsWithOwner(peer)
+	if endsWithOwner && (!isValue || o.uncommitted == 0) {
 		o.g.host.Tell(peer, a)
 		return
 	}
@@ -221,6 +222,12 @@ func (o *Owner) tell(a msg.Answer) {
 			o.g.host.Tell(peer, a)
 		}
 	})
+}
+
+// endsWithOwner reports whether the processes at a peer cannot go on under another owner. They are the workers
+// beside the owner of a laptop's job, whose calls would else wait for the laptop if it is the only follower.
+func (o *Owner) endsWithOwner(peer string) bool {
+	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.allLasts()
 }
 
 // isTied reports whether the job's program would end with this owner.
