@@ -118,7 +118,9 @@ func (a *author) advanceWithActors(t *Task, peer string) Entry {
 	case t.At == "" || t.Number <= fixed:
 		return a.advance(t, peer)
 	case o.Actor != nil && a.IntN(5) > 0:
-		return &Yield{t.At, msg.Yielded{Task: t.ID, Award: t.Award, Outcome: msg.Outcome{Value: inline("repr")}}}
+		return &Yield{Peer: t.At, Yielded: msg.Yielded{
+			Task: t.ID, Award: t.Award, Outcome: msg.Outcome{Value: inline("repr")},
+		}}
 	}
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch n := a.IntN(6); {

@@ -14,7 +14,7 @@ func yieldStored(s *State, n uint32, from, to uint32) {
 	peer, award := t.At, t.Award
 	for i := from; i < to; i++ {
 		item := msg.Outcome{Index: i, Value: stored(t.ID.Object(i))}
-		s.Apply(&Yield{peer, msg.Yielded{Task: t.ID, Award: award, Outcome: item}}, nil)
+		s.Apply(&Yield{Peer: peer, Yielded: msg.Yielded{Task: t.ID, Award: award, Outcome: item}}, nil)
 	}
 }
 

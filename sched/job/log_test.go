@@ -79,7 +79,9 @@ func (a *author) advance(t *Task, peer string) Entry {
 	case t.Cancel != nil && a.IntN(2) == 0:
 		return &Overdue{Task: t.ID, Award: t.Award}
 	case t.options().Generator && t.Reached < 2:
-		return &Yield{t.At, msg.Yielded{Task: t.ID, Award: t.Award, Outcome: a.outcome(t.ID, t.Reached)}}
+		return &Yield{Peer: t.At, Yielded: msg.Yielded{
+			Task: t.ID, Award: t.Award, Outcome: a.outcome(t.ID, t.Reached),
+		}}
 	}
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch {
@@ -188,7 +190,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{
 				"Task.Soft", "Actor.Soft", "Borrow.Resumes",
-				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
+				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread", "MethodOptions.ReadOnly",
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
 			if sh.typ.Field(i).IsExported() && !local && !encoded {

@@ -239,7 +239,7 @@ func TestAClosedStreamStopsItsProducer(t *testing.T) {
 	s.do(&Give{taskID(1), "b"}, "")
 	for i := range uint32(2) {
 		item := msg.Outcome{Index: i, Value: stored(taskID(1).Object(i))}
-		s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}},
+		s.do(&Yield{Peer: "b", Yielded: msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}},
 			fmt.Sprintf("tell 1, %d produced", i+1))
 	}
 	s.do(&StreamTaken{Proc: driver, Task: taskID(1), N: 1}, "credit 1, free 1 at b")
@@ -277,7 +277,7 @@ func TestARetriedGeneratorGoesOnAfterItsLastItem(t *testing.T) {
 	s.do(submit(1, generator), "ready 1")
 	s.do(&Give{taskID(1), "b"}, "")
 	item := msg.Outcome{Value: inline("v")}
-	s.do(&Yield{"b", msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}}, "tell 1, 1 produced")
+	s.do(&Yield{Peer: "b", Yielded: msg.Yielded{Task: taskID(1), Award: 1, Outcome: item}}, "tell 1, 1 produced")
 	s.do(&PeerLost{Peer: "b"}, "FAILED 1, retry 1")
 	s.do(&Give{taskID(1), "c"}, "")
 	var a msg.Assigned

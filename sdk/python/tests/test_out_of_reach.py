@@ -11,9 +11,9 @@ from peers import PATIENCE, Cluster, run, until, write
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster() as cluster:
-        cluster.add(cpus=0)
-        cluster.add(cpus=2)
-        cluster.add(cpus=2)
+        cluster.add("--grace-period=6s", cpus=0)
+        cluster.add("--grace-period=6s", cpus=2)
+        cluster.add("--grace-period=6s", cpus=2)
         yield cluster
 
 
