@@ -117,6 +117,7 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 		return fmt.Errorf("decode a ref: want %d bytes, have %x", len(id), b)
 	}
 	copy(id[:], b[at:])
+	id = copyOf(id)
 	s := sessionFor(id)
 	if s == nil {
 		return fmt.Errorf("decode ref %s: this process has no session of its job", id)
@@ -157,12 +158,18 @@ var sessions struct {
 
 	decoding sync.Mutex                 // held while decoder is set
 	decoder  atomic.Pointer[attachment] // which of several decodes a value now
+	reading  atomic.Int32               // values that sessions decode now
 }
 
 // decode reads a copy of a value, and gives the refs in it to s. That matters where one process has several
 // sessions of a job, as the driver and the workers of a simulation are.
 func (s *attachment) decode(c *codec, p unsafe.Pointer, f ipc.Format, b []byte) error {
-	if c.traits.links && severalSessions() {
+	if !c.traits.links {
+		return c.decode(p, f, b, false)
+	}
+	sessions.reading.Add(1)
+	defer sessions.reading.Add(-1)
+	if severalSessions() {
 		defer s.decodeRefs()()
 	}
 	return c.decode(p, f, b, false)
@@ -176,6 +183,23 @@ func (s *attachment) decodeRefs() (done func()) {
 		sessions.decoder.Store(nil)
 		sessions.decoding.Unlock()
 	}
+}
+
+// copyOf returns the ID that a ref has in the job whose value is being decoded. If the value came from another
+// job, that is the ID of the ref's copy. A ref that the program decodes by itself keeps its ID.
+func copyOf(id words.ObjectID) words.ObjectID {
+	if sessions.reading.Load() == 0 || id.Index() == words.HandleIndex || id.Index() == words.StreamIndex {
+		return id
+	}
+	if s := sessions.decoder.Load(); s != nil {
+		return id.In(s.welcome.Job)
+	}
+	sessions.RLock()
+	defer sessions.RUnlock()
+	if len(sessions.open) == 0 {
+		return id
+	}
+	return id.In(sessions.open[0].welcome.Job) // It was the only one when the decoding began.
 }
 
 func severalSessions() bool {

@@ -159,7 +159,8 @@ const connLimit = ipc.MaxUnread
 func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 	dir, _ := os.Getwd()
 	h := &ipc.Hello{
-		Role: role, PID: os.Getpid(), Program: filepath.Base(os.Args[0]), OS: runtime.GOOS, Arch: runtime.GOARCH,
+		MapsRefs: true,
+		Role:     role, PID: os.Getpid(), Program: filepath.Base(os.Args[0]), OS: runtime.GOOS, Arch: runtime.GOARCH,
 		JobName: cmp.Or(c.jobName, filepath.Base(os.Args[0])), Functions: functionHashes(), LogToDriver: c.logToDriver,
 		Detached: c.detached, Attach: c.attach, Binaries: c.binaries, Dir: dir, Cleanup: c.cleanup, Expire: c.expire,
 		Waits: true, Script: c.script,

@@ -45,8 +45,9 @@ import (
 // is used as any other, but keeps nothing alive. A named creation, OpFindActor and OpNamedActors fail with
 // CodeNotKnownYet if too few peers answer. The peer keeps the highest sequence numbers of a process for itself.
 //
-// In the arguments and results of a call of such an actor, the peer replaces the ID of each nested ref by that of
-// a copy. So a value must have these IDs word for word.
+// In the arguments and results of a call of such an actor, each nested ref has a copy in the other job, whose ID
+// raygo.ObjectID.In gives. A reader applies that to the IDs in a value, except those of handles and streams. If
+// the job's Hello lacked MapsRefs, the peer replaces these IDs wherever the value has them word for word.
 //
 // # In the worker
 //

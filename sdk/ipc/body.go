@@ -49,6 +49,9 @@ type Hello struct {
 	Dumps bool `cbor:"24,keyasint,omitempty"` // a worker asks for the socket that Stack describes
 	// Script is set by a driver that submits its program: see ScriptName. The job must be Detached.
 	Script *Script `cbor:"30,keyasint,omitempty"`
+
+	// MapsRefs says that the program takes a ref of another job inside a value for that ref's copy in its own job.
+	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 }
 
 // MaxInvocation bounds a Hello's Args and Env together, in bytes: they go to every
@@ -119,6 +122,7 @@ type Welcome struct {
 	Namespace string `cbor:"19,keyasint,omitempty"` // the job's: see NamespaceVariable
 
 	Checkpoints bool `cbor:"35,keyasint,omitempty"` // see checkpoint.go
+	MapsRefs    bool `cbor:"45,keyasint,omitempty"` // as in the Hello that began the job
 }
 
 // Class is a function with the options of its calls.

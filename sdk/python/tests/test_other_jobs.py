@@ -21,6 +21,9 @@ LEAVE = """
         def length(self, key):
             return len(raygo.get(self.kept[key]))
 
+        def beside(self, pair):
+            return raygo.get(pair[0]), pair[1].hex()
+
         def parts(self):
             yield [raygo.put(b"x" * 300_000)]
             yield [Counter.remote()]
@@ -38,7 +41,11 @@ USE = """
     assert raygo.get([shelf.length.remote("large"), shelf.length.remote("task")]) == [1 << 20, 3]
     assert raygo.get(shelf.swap.remote(raygo.put(refs))) == refs
 
-    del refs  # only the copies are left
+    for padding in b"", bytes(1 << 20):  # an ID that is data stays as it is
+        pair = [refs["task"], refs["task"].binary(), padding]
+        assert raygo.get(shelf.beside.remote(pair)) == ("abc", pair[0].hex())
+
+    del refs, pair  # only the copies are left
     time.sleep(0.2)
     assert raygo.get(raygo.get(shelf.swap.remote(None))["large"]) == bytes(1 << 20)
     [large], [counter] = map(raygo.get, shelf.parts.remote())

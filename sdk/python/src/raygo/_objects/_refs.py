@@ -21,10 +21,12 @@ if TYPE_CHECKING:
 T = TypeVar("T", covariant=True)
 
 _NIL = b"\xff" * _wire.OBJECT_ID
+_STREAM = b"\xff\xff\xff\xfe"  # the index that stands for a whole stream
 
 
 class _Pickling(threading.local):
     refs: list[ObjectRef[Any]] | None = None  # those met in the value that this thread encodes
+    reads = False  # whether this thread decodes a value
 
 
 pickling = _Pickling()
@@ -57,7 +59,8 @@ class ObjectRef(Generic[T]):
         if not isinstance(id, Entry):
             if not isinstance(id, bytes) or len(id) != _wire.OBJECT_ID:
                 raise ValueError(f"an object's ID has {_wire.OBJECT_ID} bytes, got {id!r}")
-            id = _session.of_object(id).borrow(id)
+            session = _session.of_object(id)
+            id = session.borrow(id if id.startswith(session.job_id) else _copy_of(id, session.job_id))
         self._entry: Entry = id
 
     def __del__(self) -> None:
@@ -187,6 +190,15 @@ class ObjectRef(Generic[T]):
         else:
             keep_for_ever(self)
         return type(self), (entry.id,)
+
+
+def _copy_of(id: bytes, job: bytes) -> bytes:
+    """Return the ID that a ref inside a value of another job has in this one, as `raygo.ObjectID.In` does in Go."""
+    if not pickling.reads or id.endswith((_wire.HANDLE, _STREAM)):
+        return id
+    size = len(job)
+    process = bytes(a ^ b ^ c for a, b, c in zip(job, id[:size], id[size : 2 * size], strict=True))
+    return job + process + id[2 * size :]
 
 
 class _NoSession:

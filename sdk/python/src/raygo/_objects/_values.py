@@ -146,10 +146,20 @@ def encode_plain(value: Any) -> Encoded:
     return CBOR, [data], len(data), refs
 
 
+def unpickled(data: bytes | memoryview, buffers: list[Any] | None = None) -> Any:
+    """Unpickle a value. If it came from another job, the refs inside it become those of their copies."""
+    outer = pickling.reads  # a __setstate__ may call get
+    try:
+        pickling.reads = True
+        return pickle.loads(data, buffers=buffers)
+    finally:
+        pickling.reads = outer
+
+
 def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
     """Decode a value. With `in_place`, its arrays point into `data`, which must be aligned."""
     if form == PICKLE:
-        return pickle.loads(data)
+        return unpickled(data)
     if form == CBOR:
         return _cbor.loads(bytes(data), "surrogateescape")
     if form == RAW:
@@ -166,4 +176,4 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
         at += -at % ALIGNMENT
         pieces.append(data[at : at + size])
         at += size
-    return pickle.loads(pieces[0], buffers=pieces[1:])
+    return unpickled(pieces[0], pieces[1:])

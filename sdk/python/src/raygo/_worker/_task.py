@@ -136,7 +136,7 @@ class Task(Attempt):
         """Return the function, its positional arguments and its keywords."""
         function = self.function = self._functions.by_signature.get(self.cls.signature)
         if function and self.frame.startswith(_ONE_PICKLE, _EXECUTE.size):
-            args, kwargs, _ = pickle.loads(self.frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
+            args, kwargs, _ = _values.unpickled(self.frame[_EXECUTE.size + 7 :])  # pickle ignores what follows
         else:
             function, args, kwargs = self._prepare()
         if self.cancelled:  # while a module was imported
