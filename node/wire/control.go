@@ -181,7 +181,12 @@ type JobInfo struct {
 
 	// Hosts says that the job is Detached only in that it has a log, for the sake of its detached actors.
 	Hosts bool `cbor:"31,keyasint,omitempty"`
-	ByKey bool `cbor:"32,keyasint,omitempty"` // its submitter holds the cluster's key
+	ByKey bool `cbor:"32,keyasint,omitempty"` // its submitter has the names of the key's holders
+
+	MapsRefs bool `cbor:"45,keyasint,omitempty"` // as in the driver's Hello
+
+	// FormerUser is whose names its submitter had under the last release, if that was another user.
+	FormerUser string `cbor:"46,keyasint,omitempty"`
 }
 
 // User is whose names the job's actors have.

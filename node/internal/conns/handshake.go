@@ -215,6 +215,7 @@ func (p *Proc) welcome() error {
 		arena, w.ArenaSize, w.ViewBudget = j.Arena, j.ArenaSize, t.ViewBudget
 		w.Checkpoints = !j.HasOlderOwner()
 		w.Job, w.Detached, w.Namespace = j.ID, j.Detached, ipc.NamespaceOf(j.Env)
+		w.MapsRefs = j.MapsRefs
 	}
 	if p.self != nil {
 		w.GPUIDs, w.PID, w.Cleanup = p.self.GPUs(), p.pid, p.job.Cleanup

@@ -9,7 +9,8 @@
 //	arguments.go   a call on its way to the actor
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both
-//	value.go       the bytes of one value, and the IDs in them
+//	value.go       the bytes of one value
+//	older.go       changing the IDs in them, for programs of the last release
 //	kill.go        killing an actor of another job, and removing its placement group
 //	session.go     a connection to one job
 //

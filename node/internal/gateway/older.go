@@ -1,0 +1,75 @@
+package gateway
+
+import (
+	"bytes"
+	"io"
+
+	raygo "github.com/raygo/raygo"
+)
+
+// A value crosses to another job byte for byte, and the program that reads a ref in it works out the ID of the
+// copy: see ipc.Hello.MapsRefs. A program that was built before that needs the IDs changed for it. Only for such
+// a job are the bytes searched, which also changes an ID that the value has as data beside the ref.
+
+// copyChunk is how many bytes of a stored value are copied at once.
+const copyChunk = 1 << 20
+
+const idSize = len(raygo.ObjectID{})
+
+// renaming replaces the refs inside a value by those of their copies. An actor's handle stays as it is.
+type renaming struct {
+	from, to raygo.JobID
+	refs     map[raygo.ObjectID]bool
+}
+
+func newRenaming(from, to *session, nested []raygo.ObjectID) renaming {
+	r := renaming{from: from.welcome.Job, to: to.welcome.Job}
+	if to.welcome.MapsRefs || len(nested) == 0 {
+		return r
+	}
+	r.refs = make(map[raygo.ObjectID]bool, len(nested))
+	for _, id := range nested {
+		if id.Index() != raygo.HandleIndex && id.Index() != raygo.StreamIndex {
+			r.refs[id] = true
+		}
+	}
+	return r
+}
+
+// apply changes b in place. It need not know the format, since each has an ID word for word.
+func (r renaming) apply(b []byte) {
+	for len(r.refs) > 0 {
+		at := bytes.Index(b, r.from[:])
+		if at < 0 || len(b)-at < idSize {
+			return
+		}
+		if id := raygo.ObjectID(b[at:]); r.refs[id] {
+			id = id.In(r.to)
+			copy(b[at:], id[:])
+		}
+		b = b[at+1:]
+	}
+}
+
+// copy is io.Copy with apply.
+func (r renaming) copy(to io.Writer, from io.Reader, size uint64) error {
+	buffer, kept := make([]byte, min(size, copyChunk)), 0
+	for size > 0 {
+		chunk := buffer[:min(uint64(len(buffer)), uint64(kept)+size)]
+		n, err := io.ReadFull(from, chunk[kept:])
+		if err != nil {
+			return err
+		}
+		r.apply(chunk)
+		size -= uint64(n)
+		done := len(chunk)
+		if size > 0 { // an ID may go on in the next chunk
+			done -= idSize - 1
+		}
+		if _, err := to.Write(chunk[:done]); err != nil {
+			return err
+		}
+		kept = copy(buffer, chunk[done:])
+	}
+	return nil
+}
