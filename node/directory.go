@@ -20,7 +20,7 @@ const dialTime = 3 * time.Second
 func (n *Node) openNames() {
 	cfg := names.Config{
 		Self: n.self.ID, Client: n.cfg.Client, MeetWait: n.meetWait(), Loop: n.loop, Jobs: n.jobs, Mesh: n.mesh,
-		GuestOf:    func(user string) gateway.Dial { return n.conns.GuestOf(user) },
+		GuestOf:    func(users ...string) gateway.Dial { return n.conns.GuestOf(users...) },
 		Registerer: n.registry, Logger: n.log,
 	}
 	if n.cfg.JobLog != JobLogOff && !n.dir.Private && !n.cfg.Client {

@@ -78,7 +78,7 @@ func (n *Node) carryRare(e msg.Effect) {
 	case *msg.JobOpened:
 		n.jobs.Opened(e)
 		if j := n.jobs.Get(e.Job); j != nil {
-			n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User()})
+			n.loop.Later(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
 		}
 	case *msg.ClassKnown:
 		n.jobs.ClassKnown(e)

@@ -8,14 +8,20 @@ package member
 type Caller struct {
 	Identity string
 	HasKey   bool // it holds the cluster's key
+	Shares   bool // it has the names of the key's holders, without their rights to jobs
 }
+
+// ClusterUser is the user of the members that have the names of the key's holders. A peer that joined by a token
+// without a user has them too: such machines are what one person makes a cluster of.
+const ClusterUser = "cluster"
 
 // Caller is the identity that the certificate's holder acts as.
 func (c Certificate) Caller() Caller {
 	if !c.Role.Allows(RoleClient) {
 		return Caller{}
 	}
-	return Caller{Identity: c.Identity(), HasKey: c.Governs}
+	shares := c.User == ClusterUser || c.User == "" && c.Token != "" && c.Role == RolePeer
+	return Caller{Identity: c.Identity(), HasKey: c.Governs, Shares: shares && !c.Governs}
 }
 
 // MayUse reports whether the caller may use what belongs to an identity.
@@ -23,10 +29,21 @@ func (c Caller) MayUse(identity string) bool {
 	return c.HasKey || c.Identity != "" && c.Identity == identity
 }
 
+// IsClusters reports whether the caller has the names of the key's holders.
+func (c Caller) IsClusters() bool { return c.HasKey || c.Shares }
+
+// FormerUser is what User was under the last release if that differs, and is empty otherwise.
+func (c Caller) FormerUser() string {
+	if c.Shares {
+		return c.Identity
+	}
+	return ""
+}
+
 // User names whose actors' names the caller shares. The holders of the cluster's key may use each other's
 // jobs, so they are one user.
 func (c Caller) User() string {
-	if c.HasKey {
+	if c.IsClusters() {
 		return "key holder" // no identity: a peer's ID has no space, and a user's begins with "user"
 	}
 	return c.Identity

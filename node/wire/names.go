@@ -12,6 +12,7 @@ const (
 	NameRelease                     // end that reservation
 	NameList                        // which names does the user have?
 	NameHolds                       // the sender's jobs have the names in Keys; only older peers send and read it
+	NameEnd                         // of a client: do Op to Actor; needs msg.FeatureGrace
 )
 
 // NameAsk is a question about the names of actors, or of placement groups.
@@ -32,6 +33,14 @@ type NameAsk struct {
 	// in place of a name.
 	Group bool         `cbor:"9,keyasint,omitempty"`
 	ID    raygo.TaskID `cbor:"10,keyasint,omitempty"`
+
+	Op         raygo.Op `cbor:"11,keyasint,omitempty"`
+	FormerUser string   `cbor:"12,keyasint,omitempty"` // see JobInfo
+}
+
+// IsAbout reports whether the question is about the actors or groups of a user.
+func (q *NameAsk) IsAbout(user string) bool {
+	return user == q.User || user != "" && user == q.FormerUser
 }
 
 // NameAnswer is what one peer knows of a name.

@@ -56,7 +56,11 @@ func (x *Executor) mayForget(id raygo.TaskID) {
 }
 
 // SetUser says whose job it is. Its tasks may run in the bundles of that user's other jobs.
-func (j *Job) SetUser(user string) { j.user = user }
+func (j *Job) SetUser(user, former string) { j.user, j.formerUser = user, former }
+
+func (j *Job) mayUseGroupsOf(other *Job) bool {
+	return other.user == j.user || j.formerUser != "" && other.user == j.formerUser
+}
 
 // joinGroup has a new class take its slots from bundles.
 func (cl *Class) joinGroup(m *raygo.Membership) {
@@ -76,7 +80,7 @@ func (cl *Class) joinGroup(m *raygo.Membership) {
 func (cl *Class) lackingInBundles(next msg.NextTask) (lacks string) {
 	var suitable []*bundle
 	for _, b := range cl.group.bundles {
-		if cl.opts.Group.Allows(b.index) && b.job.user == cl.job.user && b.led.couldHold(&cl.demand) {
+		if cl.opts.Group.Allows(b.index) && cl.job.mayUseGroupsOf(b.job) && b.led.couldHold(&cl.demand) {
 			suitable = append(suitable, b)
 		}
 	}

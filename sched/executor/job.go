@@ -12,11 +12,12 @@ import (
 
 // Job is what an executor has of one job. The caller checks that messages come from its owner.
 type Job struct {
-	x        *Executor
-	id       raygo.JobID
-	user     string
-	classes  []*Class
-	attempts map[raygo.TaskID]*attempt // the latest of each task, until it is reported
+	x          *Executor
+	id         raygo.JobID
+	user       string
+	formerUser string // see msg.JobBelongs
+	classes    []*Class
+	attempts   map[raygo.TaskID]*attempt // the latest of each task, until it is reported
 
 	startFailures map[workerKind]*startFailure
 

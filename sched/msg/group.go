@@ -58,6 +58,9 @@ type GroupSeen struct {
 type JobBelongs struct {
 	Job  raygo.JobID
 	User string
+
+	// FormerUser is who its submitter was under the last release, if another. It may use that one's groups too.
+	FormerUser string
 }
 
 func (*GroupsEnded) effect() {}

@@ -95,6 +95,16 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 		return nil, nil
 	}
 	ev := p.batch.submit()
+	p.fillSubmit(ev, s, cl)
+	if p.keeps[s.Class] {
+		p.batch.events = append(p.batch.events, ev)
+		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
+	}
+	return ev, nil
+}
+
+// fillSubmit makes the core's event of a frame.
+func (p *Proc) fillSubmit(ev *msg.Submit, s *ipc.Submit, cl msg.ClassID) {
 	*ev = msg.Submit{
 		Task: s.Task, Class: cl, Proc: p.id, Parent: s.Parent, Args: bytes.Clone(s.Args.Raw),
 		Nested: p.counted(s.Args.Nested),
@@ -110,11 +120,6 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if len(s.Args.List) == 1 && p.requests[s.Class] { // the core reads this argument, and knows no frames
 		ev.Args = bytes.Clone(s.Args.List[0].Bytes)
 	}
-	if p.keeps[s.Class] {
-		p.batch.events = append(p.batch.events, ev)
-		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
-	}
-	return ev, nil
 }
 
 func (p *Proc) decodeResult(b []byte) (msg.Event, error) {

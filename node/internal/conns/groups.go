@@ -1,10 +1,10 @@
 package conns
 
 import (
+	"context"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,9 +18,11 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	foreign := !group.IsZero() && group.Job() != p.job.ID
 	switch r := o.Request; {
 	case r.Op == raygo.OpCreateGroup && r.Name != "" && r.Namespace != "":
-		return p.claim(s.Task, o)
+		return p.park(s, o, p.claim)
 	case r.Op == raygo.OpFindGroup && (foreign || group.IsZero() && r.Namespace != ""):
-		return p.findGroup(s.Task, o, group)
+		return p.park(s, o, func(ctx context.Context, task raygo.TaskID, o *raygo.Options) bool {
+			return p.findGroup(ctx, task, o, group)
+		})
 	case r.Op == raygo.OpRemoveGroup && foreign:
 		return p.removeGroup(s.Task, o, group)
 	}
@@ -28,15 +30,14 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 }
 
 // findGroup answers unless the job itself has the group.
-func (p *Proc) findGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
+func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
 	t := p.table
-	p.stepEarlier()
 	var found *msg.NameHolder
 	var err error
 	if group.IsZero() {
-		found, err = t.Names.Find(t.Loop.Context(), p.job.ID, p.nameIn(o))
+		found, err = t.Names.Find(ctx, p.job, p.nameIn(o))
 	} else {
-		found, err = t.Names.FindGroup(t.Loop.Context(), p.job, group)
+		found, err = t.Names.FindGroup(ctx, p.job, group)
 	}
 	switch {
 	case err != nil:
@@ -56,7 +57,7 @@ func (p *Proc) findGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID
 func (p *Proc) removeGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
 	t := p.table
 	p.stepEarlier()
-	err := gateway.RemoveGroup(t.Loop.Context(), t.GuestOf(p.job.User()), group)
+	err := t.Names.End(t.Loop.Context(), p.job, group, raygo.OpRemoveGroup)
 	if err != nil {
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	}

@@ -6,19 +6,17 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A job's owner knows only that job. So a process's own peer sees to the calls that concern others: those
-// about a name in a shared namespace, and those of another job's actor or placement group. The process is
-// not read meanwhile, since what it sends next may depend on the outcome.
+// about a name in a shared namespace, and those of another job's actor or placement group.
 
 // maxAnswer keeps a list of names within a frame.
 const maxAnswer = 8 << 20
 
-// beyondJob looks at a Submit of a class that is not plain. It reports whether it has answered it. Otherwise
+// beyondJob looks at a Submit of a class that is not plain. It reports whether it has taken it over. Otherwise
 // the Submit, which it may have changed, goes to the job's owner.
 func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 	var actor raygo.TaskID
@@ -32,12 +30,11 @@ func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 		s.Args.Nested = append(s.Args.Nested, s.Args.Nested[0]) // the call still holds the actor itself
 		s.Args.Nested[0] = p.proxyOf(actor).Object(raygo.HandleIndex)
 	case o.Actor != nil && o.Actor.Name != "" && o.Actor.Namespace != "":
-		return p.claim(s.Task, o)
+		return p.park(s, o, p.claim)
 	case r.Op == raygo.OpFindActor && r.Namespace != "":
-		return p.find(s.Task, o)
+		return p.park(s, o, p.find)
 	case r.Op == raygo.OpNamedActors:
-		p.answerCall(s.Task, o, p.listNames())
-		return true
+		return p.park(s, o, p.list)
 	case (r.Op == raygo.OpKillActor || r.Op == raygo.OpRestartActor) && foreign:
 		p.answerCall(s.Task, o, p.kill(actor, r.Op))
 		return true
@@ -62,11 +59,10 @@ func (p *Proc) nameIn(o *raygo.Options) msg.Key {
 }
 
 // claim gets the name for a new actor or placement group, or answers in its owner's place.
-func (p *Proc) claim(task raygo.TaskID, o *raygo.Options) (answered bool) {
+func (p *Proc) claim(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t := p.table
-	p.stepEarlier()
 	k := p.nameIn(o)
-	holder, settled, err := t.Names.Claim(t.Loop.Context(), task, k)
+	holder, settled, err := t.Names.Claim(ctx, p.job, task, k)
 	switch {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
@@ -97,15 +93,14 @@ func (p *Proc) claimSettled(answer raygo.ObjectID) {
 }
 
 // find answers unless the job itself has the actor. Its owner can tell whether that still lives.
-func (p *Proc) find(task raygo.TaskID, o *raygo.Options) (answered bool) {
+func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
 	t, r := p.table, o.Request
-	p.stepEarlier()
-	switch found, err := t.Names.Find(t.Loop.Context(), p.job.ID, p.nameIn(o)); {
+	switch found, err := t.Names.Find(ctx, p.job, p.nameIn(o)); {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	case found == nil:
 		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNoActor,
-			"no living actor has the name %q in namespace %q", r.Name, r.Namespace)))
+			"no living actor has the name %q in namespace %q, among those of this job's user", r.Name, r.Namespace)))
 	case found.ID.Job() == p.job.ID:
 		return false
 	default:
@@ -114,10 +109,13 @@ func (p *Proc) find(task raygo.TaskID, o *raygo.Options) (answered bool) {
 	return true
 }
 
-func (p *Proc) listNames() msg.Value {
-	t := p.table
-	p.stepEarlier()
-	actors, err := t.Names.List(t.Loop.Context(), p.job)
+func (p *Proc) list(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
+	p.answerCall(task, o, p.listNames(ctx))
+	return true
+}
+
+func (p *Proc) listNames(ctx context.Context) msg.Value {
+	actors, err := p.table.Names.List(ctx, p.job)
 	if err != nil {
 		return msg.Fail(asFailure(err))
 	}
@@ -148,7 +146,7 @@ func (p *Proc) answerKeys(ctx context.Context, question uint32, r *ipc.KeyReques
 func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
 	t := p.table
 	p.stepEarlier()
-	if err := gateway.Kill(t.Loop.Context(), t.GuestOf(p.job.User()), actor, raygo.Request{Op: op}); err != nil {
+	if err := t.Names.End(t.Loop.Context(), p.job, actor, op); err != nil {
 		return msg.Fail(asFailure(err))
 	}
 	return rawValue(nil)
@@ -161,7 +159,7 @@ func rawValue(b []byte) msg.Value {
 // answerWith answers with an ipc.FoundActor.
 func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *msg.NameHolder) {
 	if a.Unordered {
-		p.proxies.noteUnordered(a.ID)
+		p.table.Loop.Turn(func() { p.proxies.noteUnordered(a.ID) })
 	}
 	p.answerCall(task, o, rawValue(slices.Concat(a.ID[:], a.Meta)), a.ID.Object(raygo.HandleIndex))
 }

@@ -66,6 +66,8 @@ type Proc struct {
 	goodbye *ipc.Goodbye // its Goodbye, or nil; only the reader uses it
 	resends bool         // it sends what earlier attachments had sent; likewise
 
+	parked map[raygo.TaskID]*parkedCall // likewise
+
 	// The loop guards the rest.
 	outbox  loop.Outbox
 	pins    map[raygo.ObjectID]int
@@ -158,6 +160,9 @@ func (p *Proc) read() error {
 			if ev, err = p.decode(t, payload); err != nil {
 				break
 			}
+			if len(p.parked) > 0 {
+				ev = p.besideParked(ev)
+			}
 			if ev != nil {
 				p.batch.events = append(p.batch.events, ev)
 			}
@@ -210,6 +215,7 @@ func (p *Proc) Serve() {
 	}
 	p.hungUp.Store(true)
 	_ = p.conn.Close()
+	p.unparkAll()
 	p.releaseClasses()
 	t := p.table
 	t.Loop.Lock()

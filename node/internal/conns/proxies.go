@@ -2,6 +2,7 @@ package conns
 
 import (
 	"math"
+	"slices"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/gateway"
@@ -17,7 +18,7 @@ const maxProxies = 256
 // process's reader uses them.
 type proxies struct {
 	of        map[raygo.TaskID]*proxy // by the actor that each stands for
-	unordered map[raygo.TaskID]bool   // actors of which a lookup has said so
+	unordered map[raygo.TaskID]bool   // actors of which a lookup has said so; the loop guards this one
 	made      uint32
 	calls     uint64
 }
@@ -97,16 +98,16 @@ func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
 
 // guest is a proxy's attachment to the job of its actor.
 type guest struct {
-	job  raygo.JobID
-	user string // of the job that calls
+	job   raygo.JobID
+	users []string // of the job that calls: its present one, and any former one
 }
 
 // GuestOf lets the jobs of a user reach the actors of the same user's other jobs.
-func (t *Table) GuestOf(user string) gateway.Dial {
+func (t *Table) GuestOf(users ...string) gateway.Dial {
 	return func(job raygo.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)
 		p := t.NewProc(ours)
-		p.guest, p.copies = &guest{job, user}, true
+		p.guest, p.copies = &guest{job, users}, true
 		t.Loop.Go(p.serveDriver)
 		return theirs
 	}
@@ -119,7 +120,7 @@ func (p *Proc) admitGuest() error {
 	if err != nil {
 		return err
 	}
-	if j.User() != p.guest.user {
+	if j.User() == "" || !slices.Contains(p.guest.users, j.User()) {
 		return raygo.Fail(raygo.CodeNotYours, "it is of job %s, which belongs to %s: "+
 			"only that user's programs may use it", j.ID, j.BelongsTo)
 	}

@@ -59,7 +59,7 @@ func (p *Proc) admitForScript() (err error) {
 		if j, err = p.table.Jobs.NewJob(h, p.pid, os.Getuid()); err != nil {
 			return err
 		}
-		j.BelongsTo, j.ByKey, j.Isolation = own.BelongsTo, own.ByKey, own.Isolation
+		j.BelongsTo, j.ByKey, j.FormerUser, j.Isolation = own.BelongsTo, own.ByKey, own.FormerUser, own.Isolation
 	default:
 		return raygo.Fail(raygo.CodeRefused, "job %s does not have the code of %s, and cannot begin a job for it: "+
 			"submit that program itself", own.ID, h.Program)

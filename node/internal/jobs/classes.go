@@ -48,6 +48,9 @@ func (t *Table) newClassID() msg.ClassID {
 	}
 }
 
+// HoldClass is one more InternClass of a class that is held.
+func (j *Job) HoldClass(id msg.ClassID) { j.classes[id].holders++ }
+
 // ReleaseClasses undoes one InternClass for each number.
 func (j *Job) ReleaseClasses(ids ...msg.ClassID) {
 	var released []msg.ClassID

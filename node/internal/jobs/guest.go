@@ -46,7 +46,10 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	j.Own = t.Self.IsOwn(j.ID, &j.JobInfo, e.Owner)
 	if e.Owner != t.Self.ID { // not for a job from this peer's own log
 		j.BelongsTo = t.Mesh.Submitter(e.Owner, j.BelongsTo)
-		j.ByKey = j.ByKey && (t.Mesh.RoleOf(e.Owner) == member.RolePeer || t.Mesh.CallerAt(e.Owner).HasKey)
+		j.ByKey = j.ByKey && (t.Mesh.RoleOf(e.Owner) == member.RolePeer || t.Mesh.CallerAt(e.Owner).IsClusters())
+		if j.FormerUser != j.BelongsTo {
+			j.FormerUser = ""
+		}
 	}
 	j.logged.Store(j.Hosts)
 	j.Detached = j.Detached && !j.Hosts

@@ -112,7 +112,8 @@ func (t *Table) NewJob(h *ipc.Hello, pid, uid int) (*Job, error) {
 	if h.Script != nil && h.Detached {
 		j.submitted(h.Script)
 	}
-	j.Isolation, j.ByKey = t.RequireIsolation, t.Self.Caller().HasKey
+	j.Isolation, j.MapsRefs = t.RequireIsolation, h.MapsRefs
+	j.ByKey, j.FormerUser = t.Self.Caller().IsClusters(), t.Self.Caller().FormerUser()
 	j.Own = uid == os.Getuid() || uid == 0
 	if j.Own {
 		if j.Origin, err = t.Self.SignOrigin(j.ID, j.Detached); err != nil {
@@ -159,7 +160,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 		Job: j.ID, Driver: proc, Detached: j.Detached, Expire: max(expire, 0),
 		Info: wire.Encoded(&j.JobInfo), Platforms: j.Platforms,
 	})
-	t.Loop.Step(&msg.JobBelongs{Job: j.ID, User: j.User()})
+	t.Loop.Step(&msg.JobBelongs{Job: j.ID, User: j.User(), FormerUser: j.FormerUser})
 }
 
 // Detach removes a driver whose connection has ended. The loop is held.

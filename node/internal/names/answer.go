@@ -12,6 +12,9 @@ import (
 
 // Answer answers another member's question.
 func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wire.NameAnswer, error) {
+	if s.isClient(from) {
+		q.FormerUser = ""
+	}
 	switch {
 	case s.isClient(from) && (q.User != s.Mesh.CallerAt(from).User() || !q.All && q.Step != wire.NameFind):
 		return nil, raygo.Fail(raygo.CodeNotYours, "a client may ask only about the names of its own user")
@@ -24,6 +27,8 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 	var found []wire.NamedActor
 	var err error
 	switch {
+	case q.Step == wire.NameEnd:
+		err = s.end(ctx, q.Actor, raygo.Request{Op: q.Op}, q.User)
 	case q.Step == wire.NameList:
 		found, err = s.list(ctx, raygo.JobID{}, q)
 	case !q.ID.IsZero():
@@ -70,7 +75,7 @@ func (s *Service) addActors(a *wire.NameAnswer, q *wire.NameAsk, actors []sched.
 	for i := range actors {
 		actor, o := &actors[i], actors[i].Options
 		visible := o.Namespace != "" || actor.ID.Job() == q.Actor.Job()
-		if !visible || s.userOf(actor.ID, actor.Info) != q.User || !s.isHere(a, actor.ID, actor.Owner) {
+		if !visible || !q.IsAbout(s.userOf(actor.ID, actor.Info)) || !s.isHere(a, actor.ID, actor.Owner) {
 			continue
 		}
 		found := wire.NamedActor{
@@ -99,7 +104,7 @@ func (s *Service) isHere(a *wire.NameAnswer, id raygo.TaskID, owner string) bool
 func (s *Service) addGroups(a *wire.NameAnswer, q *wire.NameAsk, groups []sched.SharedGroup) {
 	for i := range groups {
 		g := &groups[i]
-		if s.userOf(g.ID, g.Info) == q.User && s.isHere(a, g.ID, g.Owner) {
+		if q.IsAbout(s.userOf(g.ID, g.Info)) && s.isHere(a, g.ID, g.Owner) {
 			a.Actors = append(a.Actors, wire.NamedActor{
 				Actor: g.ID, Namespace: g.Request.Namespace, Name: g.Request.Name, Created: g.Created,
 				Meta: g.Meta, Bundles: g.Request.Group.Bundles, At: g.At,

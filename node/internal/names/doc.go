@@ -9,6 +9,7 @@
 //	answer.go   answering that
 //	older.go    peers of the release before the directory
 //	groups.go   placement groups by their IDs
+//	end.go      ending an actor or a group of another job
 //	values.go   keys and values
 //	disk.go     the directory's files
 //

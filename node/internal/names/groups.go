@@ -24,7 +24,7 @@ func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, id raygo.TaskID) (
 }
 
 func askForGroup(j *jobs.Job, id raygo.TaskID) *wire.NameAsk {
-	return &wire.NameAsk{Step: wire.NameFind, User: j.User(), Group: true, ID: id}
+	return &wire.NameAsk{Step: wire.NameFind, User: j.User(), FormerUser: j.FormerUser, Group: true, ID: id}
 }
 
 // groupWithID finds one group or none, and the owner of its job. It first asks the last owner, if that is given.

@@ -4,13 +4,12 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The loop is held for all of this file.
+// The loop is held for all of this file, except for ownerOf.
 
 // jobName is a name as one job has or claims it.
 type jobName struct {
@@ -86,9 +85,8 @@ func (s *Service) peersOf(job raygo.JobID) (peers []string, hasLog bool) {
 	return peers, hasLog
 }
 
-// ownerOf needs no loop.
 func (s *Service) ownerOf(j *jobs.Job) string {
-	if j == nil || j.Owner() == "" {
+	if j.Owner() == "" {
 		return s.Self
 	}
 	return j.Owner()
@@ -115,13 +113,11 @@ func (s *Service) endHolder(e *msg.NameLost) {
 	s.Logger.Warn(kindOf(k)+" is ended: its name was given to another while its peer was cut off",
 		"id", id, "namespace", k.Namespace, "name", k.Name, "other", e.To, "fence", e.Fence)
 	s.Loop.Go(func() {
-		var err error
+		r := raygo.Request{Op: raygo.OpKillActor, Name: k.Name}
 		if k.Kind == msg.GroupKey {
-			err = gateway.RemoveGroup(s.Loop.Context(), s.GuestOf(k.User), id)
-		} else {
-			err = gateway.Kill(s.Loop.Context(), s.GuestOf(k.User), id, raygo.Request{Op: raygo.OpKillActor, Name: k.Name})
+			r = raygo.Request{Op: raygo.OpRemoveGroup}
 		}
-		if err != nil {
+		if err := s.end(s.Loop.Context(), id, r, k.User); err != nil {
 			s.Logger.Warn("end "+kindOf(k)+" that has lost its name", "id", id, "err", err)
 		}
 	})

@@ -17,7 +17,18 @@ import (
 const surveyAfter = 500 * time.Millisecond
 
 // Find returns the living actor or the placement group that has a name, or nil.
-func (s *Service) Find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.NameHolder, error) {
+//
+// One from the time when the job's machine was a user of its own is found while no other has its name.
+func (s *Service) Find(ctx context.Context, j *jobs.Job, k msg.Key) (*msg.NameHolder, error) {
+	holder, err := s.find(ctx, j.ID, k)
+	if holder != nil || err != nil || j.FormerUser == "" || s.Client {
+		return holder, err
+	}
+	k.User = j.FormerUser
+	return s.find(ctx, j.ID, k)
+}
+
+func (s *Service) find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.NameHolder, error) {
 	s.Loop.Lock()
 	holder := s.holderHere(k)
 	s.Loop.Unlock()
@@ -31,16 +42,22 @@ func (s *Service) Find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.Na
 
 // Claim gets a name for the job of a new actor or placement group, or returns the one that has it. The job's
 // owner decides between those of one job. Call settled inside a step of the core, when it has answered.
-func (s *Service) Claim(ctx context.Context, id raygo.TaskID, k msg.Key) (
+func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg.Key) (
 	holder *msg.NameHolder, settled func(), err error,
 ) {
+	if j.FormerUser != "" {
+		holder, err = s.Find(ctx, j, k)
+		if err != nil || holder != nil && holder.ID.Job() != j.ID {
+			return holder, nil, err
+		}
+	}
 	name, q := jobName{id.Job(), k}, askAbout(wire.NameClaim, k)
 	s.Loop.Lock()
 	s.claims[name]++
 	holder = s.holderHere(k)
 	peers, _ := s.peersOf(id.Job())
 	s.Loop.Unlock()
-	q.Actor, q.Owner = id, s.ownerOf(s.Jobs.Find(id.Job()))
+	q.Actor, q.Owner = id, s.ownerOf(j)
 
 	switch {
 	case holder == nil:
@@ -120,7 +137,8 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 // List returns the named actors of the job's user, and those in the job's anonymous namespace.
 func (s *Service) List(ctx context.Context, j *jobs.Job) ([]wire.NamedActor, error) {
 	return s.list(ctx, j.ID, &wire.NameAsk{
-		Step: wire.NameList, User: j.User(), Actor: raygo.NewTaskID(j.ID, 0, 0), Owner: s.ownerOf(j),
+		Step: wire.NameList, User: j.User(), FormerUser: j.FormerUser,
+		Actor: raygo.NewTaskID(j.ID, 0, 0), Owner: s.ownerOf(j),
 	})
 }
 

@@ -41,8 +41,8 @@ type Config struct {
 	Jobs     *jobs.Table
 	Mesh     *mesh.Mesh // nil for a peer that works alone
 
-	// GuestOf reaches the jobs of a user.
-	GuestOf func(user string) gateway.Dial
+	// GuestOf reaches the jobs of some users.
+	GuestOf func(users ...string) gateway.Dial
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger

@@ -2,6 +2,7 @@ package names
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -132,6 +135,7 @@ func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
 	all := *q
 	all.All = true
 	var a wire.NameAnswer
+	var refusal error
 	err := w.retry(func() string {
 		peers := slices.DeleteFunc(w.Mesh.Linked(), w.isClient)
 		if newer := slices.DeleteFunc(slices.Clone(peers), w.isOlder); len(newer) > 0 {
@@ -140,10 +144,11 @@ func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
 		if len(peers) == 0 {
 			return "no peer is reachable"
 		}
-		if err := w.Mesh.Ask(w.ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a); err != nil {
-			return err.Error()
+		refusal = w.Mesh.Ask(w.ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a)
+		if refusal == nil || remotes.FailedWith(refusal, raygo.CodeNotYours) {
+			return ""
 		}
-		return ""
+		return refusal.Error()
 	})
-	return a.Actors, err
+	return a.Actors, cmp.Or(err, refusal)
 }

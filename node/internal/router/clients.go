@@ -38,7 +38,7 @@ func (h *Handler) MayFetch(id string, k swarm.Key) bool {
 // no part in it, which a new owner waits to hear.
 func (h *Handler) heed(client string, m msg.Message) msg.Message {
 	if d, ok := m.(*msg.Directory); ok {
-		return ownPart(h.Mesh.CallerAt(client).User(), d)
+		return ownPart(h.Mesh.CallerAt(client).User(), d, h.isUnknown)
 	}
 	if holds, ok := m.(*msg.Holds); ok {
 		for _, id := range holds.Objects {
@@ -58,19 +58,25 @@ func (h *Handler) heed(client string, m msg.Message) msg.Message {
 }
 
 // ownPart returns what a client may say to the directory. It may ask and report about its own user, and has
-// no part in the log or in a founding.
-func ownPart(user string, m *msg.Directory) *msg.Directory {
+// no part in the log or in a founding. It cannot make this peer wait for one that does not exist.
+func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *msg.Directory {
 	own := &msg.Directory{Cancel: m.Cancel, Wanted: m.Wanted, Request: m.Request, Checked: m.Checked, Report: m.Report}
 	if m.Request != nil {
-		m.Request.Key.User = user
+		m.Request.Key.User, m.Request.Peers = user, slices.DeleteFunc(m.Request.Peers, isUnknown)
 	}
 	if m.Checked != nil {
-		m.Checked.Check.Key.User = user
+		m.Checked.Check.Key.User, m.Checked.Peers = user, slices.DeleteFunc(m.Checked.Peers, isUnknown)
 	}
 	if m.Report != nil {
 		m.Report.Names = slices.DeleteFunc(m.Report.Names, func(n msg.ReportedName) bool { return n.Key.User != user })
 	}
 	return own
+}
+
+func (h *Handler) isUnknown(peer string) bool {
+	h.Loop.Lock()
+	defer h.Loop.Unlock()
+	return peer != h.Self && h.Loop.Core().Presence(peer).Since.IsZero()
 }
 
 func (h *Handler) heeds(client string, id raygo.JobID) bool {

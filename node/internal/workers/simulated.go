@@ -37,7 +37,7 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 // startProxy starts the worker of a proxy. It has no process ID, since the peer's memory is not its own.
 func (w *worker) startProxy() (process, *ipc.Conn, error) {
 	return w.startGoroutine(0, func(ctx context.Context, conn *ipc.Conn) error {
-		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User()))
+		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User(), w.job.FormerUser))
 	})
 }
 

@@ -152,6 +152,7 @@ func (v *voter) Health(peer string) replica.Health {
 			return replica.Down
 		}
 		return replica.Dead
+	case d.draining && len(v.Candidates()) == 0: // The whole cluster stops, and any two voters may start it again.
 	case l.draining || l.transient && !slices.Contains(v.Candidates(), peer):
 		return replica.Leaving
 	}

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/simnet/hosts"
 )
 
@@ -95,12 +97,41 @@ func TestAShortSilenceFailsNothingAboutNames(t *testing.T) {
 		programs.Go(func() { _, errs[0] = raygo.Get(caller, tallyNext.Remote(caller, a)) })
 		programs.Go(func() { _, errs[1] = raygo.GetActor[*tally](finder, "tally") })
 		programs.Go(func() { errs[2] = newTally.Options(raygo.Named("other")).Remote(claimer).Err() })
-		time.Sleep(50 * time.Second)
+		time.Sleep(10 * time.Second)
+		here := raygo.Strategy(raygo.NodeAffinity(s.id("first"), false))
+		s.counts(claimer, newTally.Options(here).Remote(claimer), 1) // It does not wait behind the claim.
+		time.Sleep(40 * time.Second)
 		s.Heal()
 		programs.Wait()
 		for _, err := range errs {
 			s.check(err)
 		}
 		s.counts(caller, a, 3)
+	})
+}
+
+func TestOnePersonsMachinesHaveOneSetOfNames(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster()
+		s.start("second", s.by(s.token("first", day), "first"))
+		s.whole()
+		for name, user := range map[string]string{"laptop": "cluster", "guest": ""} {
+			var invite ipc.Invite
+			s.ask("first", ipc.Query{Op: ipc.QueryInvite, ID: "client", Filters: []string{"user=" + user}}, &invite)
+			s.start(name, node.Config{Client: true, Join: invite.Text})
+		}
+		for i, at := range []string{"second", "first", "laptop"} {
+			ctx, _ := s.mustSession(at, inShop)
+			s.counts(ctx, sharedTally.Remote(ctx), i+1)
+		}
+		guest, _ := s.mustSession("guest", inShop)
+		_, err := raygo.GetActor[*tally](guest, "tally")
+		s.failsWith(err, raygo.ErrNoActor)
+
+		ctx, a := s.findTally("laptop")
+		s.check(raygo.Kill(ctx, a))
+		s.counts(ctx, sharedTally.Remote(ctx), 1)
+		ctx, a = s.findTally("first")
+		s.counts(ctx, a, 2)
 	})
 }

@@ -1,0 +1,46 @@
+package names
+
+import (
+	"log/slog"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/replica"
+)
+
+func reopen(path string) (*disk, *msg.DirectoryStart) {
+	d, start := &disk{path: path, logger: slog.New(slog.DiscardHandler)}, &msg.DirectoryStart{}
+	d.read(start)
+	return d, start
+}
+
+func TestTheDirectorysFilesAreReadUnlessTheyAreNewer(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "directory", "local")
+	want := &msg.DirectoryStart{
+		Charter: &msg.Charter{Founding: msg.Founding{ID: 1}, Voters: []string{"a"}},
+		Records: []replica.Record{{ID: 1, Snapshot: &replica.Snapshot{State: []byte("state")}}, {ID: 1, Commit: 2}},
+	}
+	d, _ := reopen(path)
+	writes := []msg.DirectoryWrite{{Record: &want.Records[0]}, {Charter: want.Charter}, {Record: &want.Records[1]}}
+	for _, w := range writes {
+		if err := d.write(&w); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d, got := reopen(path)
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Fatal(diff)
+	}
+
+	if err := d.dir.Replace(logFile, format.Header(fileKind, msg.DirectoryVersion+1)); err != nil {
+		t.Fatal(err)
+	}
+	d, got = reopen(path)
+	if got.Records != nil || d.path != "" || !d.dir.Has(logFile) {
+		t.Errorf("a newer log gives %v, and the peer would write to %q", got.Records, d.path)
+	}
+}

@@ -1,0 +1,35 @@
+package names
+
+import (
+	"context"
+	"fmt"
+
+	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/internal/gateway"
+	"github.com/raygo/raygo/node/internal/jobs"
+	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/wire"
+)
+
+// End kills or restarts an actor of another job of the same user, or removes its placement group. A client that
+// shares the names of a job and has no right to attach to it lets a peer do that.
+func (s *Service) End(ctx context.Context, j *jobs.Job, id raygo.TaskID, op raygo.Op) error {
+	err := s.end(ctx, id, raygo.Request{Op: op}, j.User(), j.FormerUser)
+	if !s.Client || !j.ByKey || !remotes.FailedWith(err, raygo.CodeNotYours) || s.reachesOnlyOlder() {
+		return err
+	}
+	w, cancel := s.begin(ctx, j.ID, fmt.Sprintf("whether %s has ended", id))
+	defer cancel()
+	_, err = w.askThroughPeer(&wire.NameAsk{Step: wire.NameEnd, User: j.User(), Actor: id, Op: op})
+	return err
+}
+
+func (s *Service) end(ctx context.Context, id raygo.TaskID, r raygo.Request, users ...string) error {
+	switch r.Op {
+	case raygo.OpRemoveGroup:
+		return gateway.RemoveGroup(ctx, s.GuestOf(users...), id)
+	case raygo.OpKillActor, raygo.OpRestartActor:
+		return gateway.Kill(ctx, s.GuestOf(users...), id, r)
+	}
+	return raygo.Fail(raygo.CodeRefused, "request %d ends no actor and no placement group", r.Op)
+}

@@ -1,0 +1,27 @@
+package router
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/raygo/raygo/sched/msg"
+)
+
+func TestAClientSpeaksToTheDirectoryOnlyForItsUser(t *testing.T) {
+	own, other := msg.Key{User: "ann"}, msg.Key{User: "bob"}
+	said := &msg.Directory{
+		Request: &msg.DirectoryRequest{Key: other, Peers: []string{"known", "unknown"}},
+		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: other}},
+		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: other}, {Key: own}}},
+		Status:  &msg.DirectoryStatus{}, Log: &msg.DirectoryLog{}, Lost: &msg.NameLost{}, Poll: 1,
+	}
+	want := &msg.Directory{
+		Request: &msg.DirectoryRequest{Key: own, Peers: []string{"known"}},
+		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: own}},
+		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: own}}},
+	}
+	if diff := cmp.Diff(want, ownPart("ann", said, func(peer string) bool { return peer != "known" })); diff != "" {
+		t.Error(diff)
+	}
+}
