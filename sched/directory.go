@@ -7,6 +7,3 @@ func (c *Core) Directory() msg.DirectoryView { return c.directory.View() }
 
 // DirectoryWaits says what a msg.DirectoryRequest is waiting for.
 func (c *Core) DirectoryWaits(request uint64) string { return c.directory.Waits(request) }
-
-// DirectoryMisses lists the peers that a msg.DirectoryRecover would give up.
-func (c *Core) DirectoryMisses() []string { return c.directory.Missing() }

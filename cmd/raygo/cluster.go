@@ -112,6 +112,6 @@ same --user share their jobs.`,
 	cmd.Flags().StringVar(&role, "role", role, "role of the new machine: peer, client or read")
 	cmd.Flags().Var(lifetime.Flag(&ttl), "ttl", "how long the invite can be used, such as 12h or 30d")
 	cmd.Flags().StringVar(&user, "user", user,
-		"`NAME` of the machine's user; machines with the same name share jobs (default none)")
+		"`NAME` of the machine's user; machines with the same name share jobs and actors (default none)")
 	return cmd
 }

@@ -65,7 +65,7 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 	cmd.Flags().StringVar(&q.role, "role", q.role, "role of the new machines: peer, client or read")
 	cmd.Flags().Var(lifetime.Flag(&q.ttl), "ttl", "how long the token is valid, such as 12h or 30d")
 	cmd.Flags().StringVar(&q.user, "user", "",
-		"`NAME` of the machines' user; machines with the same name share jobs (default none)")
+		"`NAME` of the machines' user; machines with the same name share jobs and actors (default none)")
 	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,
 		"`MULTIADDR` of a peer to name in the token (repeatable; default some that run)")
 	return cmd

@@ -174,13 +174,8 @@ func (s *Service) founded(e *msg.DirectoryFounded) {
 	}
 }
 
-// Recover is a person's word that the peers out of reach are gone for good. It returns them. It must be called
-// inside a turn.
-func (s *Service) Recover() []string {
-	missing := s.Loop.Core().DirectoryMisses()
-	s.Loop.Step(&msg.DirectoryRecover{})
-	return missing
-}
+// Recover is a person's word that the peers out of reach are gone for good. It must be called inside a turn.
+func (s *Service) Recover() { s.Loop.Step(&msg.DirectoryRecover{}) }
 
 // HandOver waits until the directory does not count on this peer, which drains.
 func (s *Service) HandOver(ctx context.Context) {

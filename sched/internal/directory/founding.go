@@ -110,8 +110,8 @@ func (d *Directory) isMajority(isWith func(peer string) bool) bool {
 	return 2*len(with) > len(peers) || 2*len(with) == len(peers) && with[0] == peers[0]
 }
 
-// Missing lists the peers out of reach that the directory may be waiting for.
-func (d *Directory) Missing() []string {
+// missing lists the peers out of reach that the directory may be waiting for.
+func (d *Directory) missing() []string {
 	peers := union(slices.Sorted(maps.Keys(d.known)), d.keepers())
 	return slices.DeleteFunc(peers, func(p string) bool {
 		return p == d.self || d.isAlive(p) || d.presence.Get(p).GoneForGood()
@@ -120,7 +120,7 @@ func (d *Directory) Missing() []string {
 
 func (d *Directory) recover() {
 	d.mustMeet, d.pollAt = false, time.Time{}
-	for _, peer := range d.Missing() {
+	for _, peer := range d.missing() {
 		d.presence.Dead(&msg.PeerDead{Peer: peer, Reason: "a person has given it up", Word: msg.ProofPerson})
 	}
 }
@@ -143,7 +143,7 @@ func (d *Directory) objection() string {
 		return fmt.Sprintf("peer %s has not met its cluster yet; %s there", d.self, recoverAdvice)
 	case !d.isMajority(d.isAlive):
 		return fmt.Sprintf("peer %s reaches too few of the cluster: it misses %s; %s there",
-			d.self, some(d.Missing()), recoverAdvice)
+			d.self, some(d.missing()), recoverAdvice)
 	}
 	// A peer that was met would have asked for a directory if it had names. So only one that was never met, or
 	// one that an earlier directory has served, can have names that the new one would lack.
@@ -216,7 +216,8 @@ func (d *Directory) needsLeader() bool {
 		least = msg.ProofRefusal
 	}
 	missing := slices.DeleteFunc(slices.Clone(d.charter.Voters), d.reaches)
-	return len(missing) > 0 && !slices.ContainsFunc(missing, func(p string) bool { return d.presence.Get(p).Proof < least })
+	mayRun := func(peer string) bool { return d.presence.Get(peer).Proof < least }
+	return len(missing) > 0 && !slices.ContainsFunc(missing, mayRun)
 }
 
 func foundingAt(peer string) string {

@@ -281,7 +281,8 @@ func (l *leader) inUse(ck *check, holder *msg.NameHolder, awaitsClaimants bool) 
 	for _, w := range ck.waiters {
 		switch {
 		case w.reported != nil:
-			l.sendCommitted(w.from, &msg.Directory{Lost: &msg.NameLost{Name: *w.reported, To: holder.ID, Fence: ck.fence}})
+			lost := &msg.NameLost{Name: *w.reported, To: holder.ID, Fence: ck.fence}
+			l.sendCommitted(w.from, &msg.Directory{Lost: lost})
 		case !l.isAbandoned(w): // The owner has just said so, which needs no commit.
 			delete(l.open[w.from], w.ID)
 			l.d.send(w.from, &msg.Directory{Answer: &msg.DirectoryAnswer{ID: w.ID, Holder: holder}})
