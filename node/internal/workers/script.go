@@ -26,6 +26,8 @@ const (
 	scriptExitWait = time.Second
 	// shareWait is how long the end of a script waits for a second copy of its files. The copying goes on.
 	shareWait = 20 * time.Second
+	// endless is the lease at the only peer, which may be a laptop that sleeps. Nobody else can start a copy.
+	endless = 365 * 24 * time.Hour
 	// acceptPause follows a failure of a script's socket, as for want of descriptors.
 	acceptPause = 100 * time.Millisecond
 )
@@ -69,8 +71,12 @@ func (s *script) renewLease() {
 		s.pool.Loop.Lock()
 		core := s.pool.Loop.Core()
 		grace, ownerless := cmp.Or(core.Grace(), msg.DefaultGrace), core.OwnerlessSince(s.job.ID)
+		alone := s.job.Owner() == "" && ownerless.IsZero() && len(s.pool.Jobs.Remotes.Peers()) == 0
 		s.pool.Loop.Unlock()
 		deadline := l.renew(time.Now(), ownerless, grace)
+		if alone && len(s.pool.Jobs.Mesh.Absent()) == 0 {
+			deadline = time.Now().Add(endless)
+		}
 		if s.expired() {
 			s.process.Kill() // a cell has done that by itself
 			return

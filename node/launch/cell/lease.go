@@ -23,7 +23,11 @@ func (c *Cell) Lease(deadline time.Time) { c.order(&Order{Until: sinceBoot() + t
 
 // renew takes a new lease, and with the first begins to watch the clock.
 func (c *inside) renew(until time.Duration) {
-	if c.until.Swap(int64(until)) != 0 {
+	before := time.Duration(c.until.Load())
+	if before == 0 || sinceBoot() < before { // a peer does not know that its machine has slept
+		c.until.Store(int64(until))
+	}
+	if before != 0 {
 		return
 	}
 	go func() { // it ends with the process
