@@ -42,7 +42,7 @@ class _Driver(_driver.Driver):
         _repeatable.begin(self.job, self.setup["folder"])
         if threading.current_thread() is threading.main_thread():
             worker: Any = _AsWorker(self)
-            _stacks.install(worker)
+            _stacks.install(worker, dumps=False)
             _breakpoints.install(worker)
 
     @staticmethod

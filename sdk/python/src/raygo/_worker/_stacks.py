@@ -32,8 +32,12 @@ def dump_socket(worker: Session) -> int | None:
     return worker.descriptors[-1] if len(worker.descriptors) > 1 else None
 
 
-def install(worker: Session) -> None:
-    """Answer the peer's questions from now on. The main thread calls this."""
+def install(worker: Session, dumps: bool = True) -> None:
+    """Answer the peer's questions from now on. The main thread calls this.
+
+    `dumps` is only for a process that ends with its connection: the end of their socket causes one too, which can
+    crash an interpreter that is running.
+    """
     main = threading.get_ident()
 
     def answer(_payload: bytes) -> None:
@@ -46,7 +50,10 @@ def install(worker: Session) -> None:
         worker.send(_wire.frame(_wire.STACK, _cbor.dumps(stack)))
 
     worker.handlers[_wire.STACK] = answer
-    if (socket := dump_socket(worker)) is not None:
+    socket = dump_socket(worker)
+    if socket is not None and not dumps:
+        os.close(socket)
+    elif socket is not None:
         os.set_inheritable(socket, False)
         faulthandler.register(_DUMP_SIGNAL, socket, all_threads=True)
         armed = _thread.allocate_lock()
