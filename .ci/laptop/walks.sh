@@ -9,7 +9,7 @@ laptop_downloads() {
   cp .ci/laptop/embed.py "$into/embed/"
   python3 -m pip wheel -q --no-deps --wheel-dir "$into/wheels" ./sdk/python
   python3 -m pip download -q --only-binary :all: --python-version "${python##*python}" --dest "$into/wheels" \
-    "$into"/wheels/raygo-*.whl onnxruntime tokenizers pyarrow
+    "$into"/wheels/raygo-*.whl 'onnxruntime<2' 'tokenizers==0.22.*' pyarrow
   python3 -m pip install -q --root-user-action ignore --target "$1/hub" huggingface_hub
   PYTHONPATH=$1/hub python3 - "$into/embed/model" <<'END'
 import sys
