@@ -11,6 +11,7 @@ from peers import Cluster, run, write
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = [ROOT / "README.md", ROOT / "sdk/python/README.md", *sorted(ROOT.glob("docs/*.md"))]
+PAGES.remove(ROOT / "docs/tutorial.md")  # its steps build on each other, so test_tutorial.py runs them
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
