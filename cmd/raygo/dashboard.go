@@ -19,12 +19,12 @@ func newDashboard(s *shared) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dashboard [JOB]",
 		Short: "Show the cluster in a browser: what runs where, what waits and why, what failed",
-		Long: `Serve a live page of the cluster and open it in the browser, until Ctrl-C. With a
-JOB the page opens on that job.
+		Long: `Serve the cluster's dashboard and open it in the browser, until Ctrl-C. With a
+JOB it opens on that job.
 
-The page is served on loopback. Its address contains a token made for this run.
+It is served on loopback. Its address contains a token made for this run.
 Use --address MULTIADDR for a remote cluster; the role read is enough. If the peer
-goes away, the page waits for it.
+goes away, the dashboard waits for it.
 `,
 		Example: `  raygo dashboard
   raygo --address /ip4/10.0.0.1/tcp/4001/p2p/12D3… --join INVITE dashboard

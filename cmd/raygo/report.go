@@ -25,7 +25,7 @@ func newReport(s *shared) *cobra.Command {
 browser without a peer or a network. It contains error messages and output, but
 no values.
 
-Each section is limited to a few megabytes. The command and the page say what was
+Each section is limited to a few megabytes. The command and the file say what was
 left out.`,
 		Example: "  raygo report -o run.html\n  raygo report 3f2a -o - | gzip > run.html.gz",
 		Args:    cobra.MaximumNArgs(1),

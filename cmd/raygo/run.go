@@ -27,7 +27,7 @@ func newRun(s *shared) *cobra.Command {
 output are yours, signals reach it, and its exit code is raygo's. If no peer runs,
 raygo starts one for the program and removes it afterwards.
 
---dashboard serves the cluster's page while the program runs. On a terminal the page
+--dashboard serves the dashboard while the program runs. On a terminal the dashboard
 stays until Ctrl-C, so you can also inspect a program that fails at once.
 
 --address MULTIADDR runs the job on the cluster of a remote peer.
