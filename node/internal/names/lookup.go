@@ -16,6 +16,9 @@ import (
 // surveyAfter is how long a lookup waits for the directory alone.
 const surveyAfter = 500 * time.Millisecond
 
+// electionWait is how long a peer keeps a job's calls for the next owner, after it has given the last one up.
+const electionWait = 30 * time.Second
+
 // Find returns the living actor or the placement group that has a name, or nil.
 //
 // One from the time when the job's machine was a user of its own is found while no other has its name.
@@ -76,7 +79,7 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg
 		return holder, nil, err
 	}
 	// A process that ends first gets no answer, and its call may still be on its way to the owner.
-	lapse := time.AfterFunc(s.timeout(), func() {
+	lapse := time.AfterFunc(s.timeout()+electionWait, func() {
 		s.Loop.Turn(func() {
 			if !s.Loop.Stopped() {
 				s.Loop.Step(s.endClaim(name, id, true))
