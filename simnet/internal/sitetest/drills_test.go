@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/drill"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
@@ -17,9 +18,31 @@ import (
 
 var peerLogs = flag.Bool("peer-logs", false, "show what the peers of TestDrills log")
 
+// drillSample has each start, fault and role, and the drills that have failed once. .ci/run drills draws others.
+var drillSample = []string{
+	"submitted,3-peers,everything,short-silence,at-program,1",
+	"peer-submitted,3-peers,actors,power-off,at-owner,521",
+	"detached,3-peers,everything,silence,at-program,2",
+	"laptop,3-peers,everything,flapping,at-home,3",
+	"up,1-peers,everything,silence,at-all,4",
+	"laptop-detached,2-peers,everything,early-silence,at-home,5",
+	"peer,3-peers,everything,broken-link,at-host,6",
+	"peer,2-peers,tasks,large,detached-actor,power-off,at-follower,7",
+	"laptop,2-peers,tasks,streams,actors,groups,kill,at-owner,8",
+	"up,3-peers,everything,drain,at-owner,9",
+	"up-submitted,3-peers,tasks,actors,long-silence,at-program,10",
+	"submitted,3-peers,tasks,large,detached-actor,power-cycle,at-all,11",
+	"peer,5-peers,detached-actor,restart-alone,at-bystander,12",
+	"peer-submitted,5-peers,foreign-actor,named-actors,lost-link,at-program,549",
+}
+
 // Package drill has the laws, and the flags that choose other drills.
 func TestDrills(t *testing.T) {
-	for _, d := range drill.Chosen(t) {
+	sample := drillSample
+	if testmode.Reduced() {
+		sample = sample[:2]
+	}
+	for _, d := range drill.Chosen(t, sample...) {
 		t.Run(d.String(), func(t *testing.T) {
 			d.Run(t, func(t *testing.T, f func(*testing.T, drill.Cluster)) {
 				runSite(t, hosts.Config{Link: hosts.LAN, Seed: int64(d.Seed)}, func(s *site) { f(s.T, drillSite{s}) })
