@@ -79,6 +79,10 @@ type Failure struct {
 	// that came from a worker.
 	Actor string `cbor:"12,keyasint,omitempty"`
 	Inner []byte `cbor:"13,keyasint,omitempty"`
+	// Reason refines Code, and Object is the ID of what was lost. Either may be missing: the last release knows
+	// neither, and so a job's log has to leave them out.
+	Reason Reason `cbor:"14,keyasint,omitempty" joblog:"-"`
+	Object string `cbor:"15,keyasint,omitempty" joblog:"-"`
 	// The keys 30 and 31 are taken: see ipc.RefusalOf. So is 32, by Python.
 }
 

@@ -152,6 +152,7 @@ func (w *worker) watchDeadline() {
 	case !x.step.Now.Before(at):
 		limit := w.queue[0].class.opts.Timeout
 		w.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
+		w.killedFor.Reason = raygo.ReasonKilled
 		w.stop(true)
 	case !w.alarm.After(x.step.Now) || at.Before(w.alarm):
 		w.alarm = at

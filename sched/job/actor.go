@@ -195,7 +195,7 @@ func (constructor) cancel(t *Task, e *Cancel) {
 		return
 	}
 	t.cancellation().ask(e)
-	t.actor.kill("it was killed by " + t.job.whoAsks(e.Proc, raygo.TaskID{}))
+	t.actor.kill(raygo.ReasonKilled, "it was killed by "+t.job.whoAsks(e.Proc, raygo.TaskID{}))
 	if t.At == "" {
 		t.answerCancels(raygo.CancelNeverStarted)
 	}
@@ -226,18 +226,36 @@ func (constructor) settled(t *Task, why msg.Value) {
 	a := t.actor
 	switch {
 	case why.Failure != nil && why.Failure.Actor == "" && why.Failure.TaskID == t.ID.String():
-		a.die(why.Failure.Message, nil)
+		a.die(reasonOfDeath(why.Failure), why.Failure.Message, nil)
 	case t.Serves:
-		a.die("it ended itself", encoded(why))
+		a.die(raygo.ReasonExited, "it ended itself", encoded(why))
 	case why.Failure != nil:
-		a.die("an argument of its constructor failed: "+why.Failure.Error(), nil)
+		a.die(raygo.ReasonConstructor, "an argument of its constructor failed: "+why.Failure.Error(), nil)
 	case why.Code == raygo.CodeActorDied:
-		a.die("it ended itself in its constructor, or an argument came from a dead actor", encoded(why))
+		a.die(raygo.ReasonExited, "it ended itself in its constructor, or an argument came from a dead actor",
+			encoded(why))
 	default:
-		a.die("its constructor, or an argument of it, failed", encoded(why))
+		a.die(raygo.ReasonConstructor, "its constructor, or an argument of it, failed", encoded(why))
 	}
 	a.life = nil
 	a.mayGo()
+}
+
+// reasonOfDeath is the reason of an actor whose life a peer has failed.
+func reasonOfDeath(why *raygo.Failure) raygo.Reason {
+	switch why.Code {
+	case raygo.CodePeerDied:
+		return raygo.ReasonPeerGone
+	case raygo.CodeUnschedulable, raygo.CodePendingTimeout:
+		return cmp.Or(why.Reason, raygo.ReasonNoPlace)
+	case raygo.CodeSetup:
+		return raygo.ReasonSetup
+	case raygo.CodeGroupRemoved:
+		return raygo.ReasonGroupRemoved
+	case raygo.CodeWorkerCrashed, raygo.CodeOutOfMemory, raygo.CodeActorDied:
+		return raygo.ReasonCrashed
+	}
+	return raygo.ReasonConstructor
 }
 
 // encoded is a failure as a worker has sent it; nil for one that a peer has made.
@@ -290,7 +308,7 @@ func (a *Actor) mayRestart() bool {
 func (a *Actor) crashed(why *raygo.Failure) {
 	t := a.life
 	if a.Death != nil || !a.mayRestart() {
-		a.die(why.Message+a.restartsUsed(), nil)
+		a.die(reasonOfDeath(why), why.Message+a.restartsUsed(), nil)
 		a.failGroupWaits()
 		t.finishLife(msg.Fail(t.blame(why)))
 		return
@@ -322,7 +340,7 @@ func (a *Actor) restart(cause string) {
 	switch {
 	case a.Death != nil || a.Dying:
 	case !a.mayRestart():
-		a.kill(cause + a.restartsUsed())
+		a.kill(raygo.ReasonKilled, cause+a.restartsUsed())
 	case a.life.At != "":
 		a.Dying = true
 		a.interrupt(raygo.Fail(raygo.CodeWorkerCrashed, "%s", cause))
@@ -353,8 +371,8 @@ func (a *Actor) Unavailable(what string) *raygo.Failure {
 }
 
 // kill ends the actor and its process at once.
-func (a *Actor) kill(cause string) {
-	a.die(cause, nil)
+func (a *Actor) kill(reason raygo.Reason, cause string) {
+	a.die(reason, cause, nil)
 	a.failGroupWaits()
 	a.stopLife(true)
 }
@@ -366,7 +384,7 @@ func (a *Actor) unwanted() {
 		return
 	}
 	wasAlive := a.Alive()
-	a.die("no handle to it was left", nil)
+	a.die(raygo.ReasonUnwanted, "no handle to it was left", nil)
 	if wasAlive || a.Crash != nil {
 		a.stopLife(false)
 	} else {
@@ -383,12 +401,12 @@ func (a *Actor) stopLife(force bool) {
 }
 
 // die makes the actor a dead one, once. Its name is free, and its calls fail.
-func (a *Actor) die(cause string, inner []byte) {
+func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
 	if a.Death != nil {
 		return
 	}
 	s := a.job
-	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause)
+	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause).For(reason)
 	a.Death.Actor, a.Death.PID, a.Death.Inner = a.ID.String(), a.PID, inner
 	a.dropUnsafe()
 	s.dropCheckpoint(a.Checkpoint)
@@ -417,7 +435,7 @@ func (a *Actor) killCreated() {
 	created := slices.Clone(a.job.created[a.ID])
 	slices.SortFunc(created, func(x, y *Actor) int { return byTaskID(x.ID, y.ID) })
 	for _, child := range created {
-		child.kill(fmt.Sprintf("the process of %s, which created it, has ended", a))
+		child.kill(raygo.ReasonCreatorEnded, fmt.Sprintf("the process of %s, which created it, has ended", a))
 	}
 }
 

@@ -170,7 +170,7 @@ func (e *Damage) apply(s *State) {
 	}
 	o.dropCopy(s.Owner)
 	if !o.HasBytes() || o.Lost() && s.lineage[o.ID.Task()] == nil {
-		o.set(msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "the bytes of object %s are gone", o.ID))))
+		o.set(msg.Fail(cmp.Or(e.Failure, o.loss("the bytes of object %s are gone", o.ID))))
 	}
 }
 
@@ -265,7 +265,7 @@ func (e *FetchLost) apply(s *State) {
 		case (unreadable || c.Unreached > FetchPatience) && s.giveUp(o.ID):
 		case unreadable || c.Unreached > MaxFetches:
 			c.Unreached = 0
-			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost,
+			s.refuse(w, o.ID, msg.Fail(cmp.Or(e.Failure, o.loss(
 				"object %s could not be fetched from the peers that have it; a retry may succeed", o.ID))))
 			return
 		default:

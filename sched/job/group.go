@@ -409,13 +409,13 @@ func (g *PlacementGroup) failWork() {
 	for _, t := range g.tasks() {
 		switch {
 		case t.actor != nil:
-			t.actor.kill(gone.Message)
+			t.actor.kill(raygo.ReasonGroupRemoved, gone.Message)
 		case t.Settled:
 		case t.At == "":
 			t.fail(gone)
 		default:
 			t.stop(true)
-			t.fail(raygo.Fail(gone.Code, "it was killed, since %s", gone.Message))
+			t.fail(raygo.Fail(gone.Code, "it was killed, since %s", gone.Message).For(raygo.ReasonKilled))
 		}
 	}
 	for _, w := range g.Waiters {

@@ -64,7 +64,7 @@ func (e *ProgramEnded) apply(s *State) {
 	why := raygo.Fail(raygo.CodeCancelled, "the job's program has ended")
 	for _, a := range s.Actors() {
 		if a.life != nil && !a.life.Lasts {
-			a.kill("the program that created it has ended, and it was not detached")
+			a.kill(raygo.ReasonCreatorEnded, "the program that created it has ended, and it was not detached")
 		}
 	}
 	for _, t := range slices.Collect(s.Tasks) {

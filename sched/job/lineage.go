@@ -158,7 +158,7 @@ func (o *Object) rebuild() {
 		}
 	}
 	if len(t.Deps) < len(ln.Deps) {
-		t.fail(raygo.Fail(raygo.CodeObjectLost,
+		t.fail(o.loss(
 			"object %s was lost, and an argument of the task that made it is gone", o.ID))
 		return
 	}
@@ -185,21 +185,21 @@ func (o *Object) whyLost() *raygo.Failure {
 		if o.freed() || within(ln.Rebuilds, limit) {
 			return nil
 		}
-		return raygo.Fail(raygo.CodeObjectLost,
+		return o.loss(
 			"object %s was lost %s with the peers that held it; MaxRetries(%d) is used up (max attempts exceeded)",
 			o.ID, msg.Many(int(ln.Rebuilds)+1, "time"), limit)
 	case !s.Shared:
-		return raygo.Fail(raygo.CodeObjectLost, "object %s cannot be read any more: it was damaged on disk", o.ID)
+		return o.loss("object %s cannot be read any more: it was damaged on disk", o.ID)
 	case o.Copies != nil && o.Copies.WithOwner:
 		return raygo.Fail(raygo.CodeOwnerDied, "object %s: the peer that owned it died with its only copy, "+
 			"and it cannot be recomputed: it came from Put, or its task has MaxRetries(0)", o.ID)
 	case s.NoLineage:
-		return raygo.Fail(raygo.CodeObjectLost, lost+", and its job began at a peer with --no-lineage", o.ID)
+		return o.loss(lost+", and its job began at a peer with --no-lineage", o.ID)
 	case s.LineageFull:
-		return raygo.Fail(raygo.CodeObjectLost, lost+", and cannot be recomputed: "+
+		return o.loss(lost+", and cannot be recomputed: "+
 			"the job's lineage passed its limit of %d MiB", o.ID, MaxLineage>>20)
 	}
-	return raygo.Fail(raygo.CodeObjectLost,
+	return o.loss(
 		lost+", and cannot be recomputed: it came from Put, or its task was cancelled or has MaxRetries(0)", o.ID)
 }
 
@@ -227,4 +227,11 @@ func (o *Object) unlistRebuilding() {
 	if len(s.rebuilding[task]) == 0 {
 		delete(s.rebuilding, task)
 	}
+}
+
+// loss is the failure that says why the object is not to be had.
+func (o *Object) loss(format string, args ...any) *raygo.Failure {
+	f := raygo.Fail(raygo.CodeObjectLost, format, args...)
+	f.Object = o.ID.String()
+	return f
 }

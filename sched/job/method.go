@@ -24,7 +24,7 @@ func (method) admit(t *Task, nested []raygo.ObjectID) bool {
 		t.fail(raygo.Fail(raygo.CodeRefused, "the call names no actor"))
 	case a == nil:
 		t.fail(&raygo.Failure{
-			Code: raygo.CodeActorDied, Actor: id.String(),
+			Code: raygo.CodeActorDied, Reason: raygo.ReasonUnwanted, Actor: id.String(),
 			Message: "actor " + id.String() + " has died and no handle to it was left, or it is of another job",
 		})
 	case a.Death != nil:

@@ -33,7 +33,7 @@ func (request) submit(s *State, e *Submit, from *Proc) {
 		switch a := s.actors[actorOf(e.Nested)]; {
 		case a == nil:
 		case r.Op == raygo.OpKillActor:
-			a.kill(cause)
+			a.kill(raygo.ReasonKilled, cause)
 		default:
 			a.restart(cause)
 		}

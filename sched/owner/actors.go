@@ -194,7 +194,8 @@ func inOrderOfArrival(calls []*job.Task) []*job.Task {
 // endActors records the death of the living actors with their job.
 func (o *Owner) endActors(reason string) {
 	for _, a := range o.State.Actors() {
-		o.actor(a).recordEnd(raygo.Fail(raygo.CodeActorDied, "%s died: its job has ended: %s", a, reason))
+		death := raygo.Fail(raygo.CodeActorDied, "%s died: its job has ended: %s", a, reason)
+		o.actor(a).recordEnd(death.For(raygo.ReasonCreatorEnded))
 	}
 }
 

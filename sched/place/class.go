@@ -154,17 +154,19 @@ func (cl *Class) Unschedulable() *raygo.Failure {
 	case cl.never:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)
 	case cl.affineToNobody():
-		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is not there",
-			cl.opts.Strategy.Peer)
+		return unmetAffinity(cl.opts.Strategy.Peer, "which is not there")
 	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
-		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, but %s", cl.pl.cfg.Self, cl.refused)
+		return unmetAffinity(cl.pl.cfg.Self, "but "+cl.refused)
 	case cl.affineToUnfit():
-		return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which %s",
-			cl.opts.Strategy.Peer, cl.affinePeer().whyUnfit(&cl.opts))
+		return unmetAffinity(cl.opts.Strategy.Peer, "which "+cl.affinePeer().whyUnfit(&cl.opts))
 	case cl.pl.cfg.Alone:
 		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
 	}
 	return nil
+}
+
+func unmetAffinity(peer, why string) *raygo.Failure {
+	return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, %s", peer, why).For(raygo.ReasonAffinity)
 }
 
 // Push adds a ready task, behind those of its depth or in front of them.

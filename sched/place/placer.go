@@ -135,7 +135,7 @@ func (pl *Placer) PeerGone(id string) {
 	for _, cl := range slices.Clone(pl.classes) {
 		cl.reviewRefusals()
 		if cl.affineToNobody() {
-			cl.failAll(raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, which is gone", id))
+			cl.failAll(unmetAffinity(id, "which is gone"))
 		}
 	}
 }

@@ -301,6 +301,7 @@ func outOfReach(actor raygo.TaskID, err error) *raygo.Failure {
 	case jobIsGone(f):
 		return &raygo.Failure{
 			Code: raygo.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
+			Reason: raygo.ReasonCreatorEnded,
 		}
 	}
 	return unavailable(actor, err)

@@ -45,7 +45,7 @@ def _find(name: str) -> Path:
     known = {"base" if path == base else Path(path).name: Path(path) for path in reversed(info["envs"])}
     if name not in known:
         asked = shlex.join([Path(tool).name, *question])
-        sys.exit(f"environment {name!r} doesn't exist from the output of `{asked}`; this peer has {sorted(known)}")
+        sys.exit(f"`{asked}` shows no environment {name!r}; this peer has {sorted(known)}")
     return known[name]
 
 

@@ -87,7 +87,7 @@ class ActorMethod:
         return self.options(**options).remote(*(args or ()), **(kwargs or {}))
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
-        raise TypeError(f"Actor methods cannot be called directly: use actor.{self._method.name}.remote()")
+        raise TypeError(f"this method runs in its actor's process: call actor.{self._method.name}.remote()")
 
     def __repr__(self) -> str:
         return f"<method {self._method.name} of {self._actor!r}>"
@@ -222,7 +222,7 @@ class ActorClass(Generic[T]):
     def options(self, **options: Unpack[_actor_options.ActorOptions]) -> ActorClass[T]:
         """Return the same class with some options changed."""
         if "concurrency_groups" in options:
-            raise ValueError("Setting 'concurrency_groups' is not supported in '.options()': give them to remote()")
+            raise ValueError("concurrency_groups belong to the class: give them to remote(), not to options()")
         variant: ActorClass[T] = ActorClass(self._ray_template.cls, {**self._default_options, **options})
         variant._ray_template = self._ray_template
         return variant
@@ -257,11 +257,12 @@ class ActorClass(Generic[T]):
         return list({*super().__dir__(), *dir(self._ray_template.cls)})
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
-        raise TypeError(f"Actors cannot be instantiated directly: use {self._ray_template.cls.__name__}.remote()")
+        name = self._ray_template.cls.__name__
+        raise TypeError(f"{name}.remote() starts an actor, and {name}.__ray_actor_class__() makes a plain instance")
 
     def __mro_entries__(self, _bases: object) -> NoReturn:
         raise ActorClassInheritanceException(
-            f"Inheriting from actor classes is not currently supported. Derive from the class that {self.__name__} "
+            f"{self.__name__} cannot be a base class. Derive from the class that it "
             "was made of, its __ray_actor_class__, and decorate the new class with remote."
         )
 
@@ -329,14 +330,14 @@ def get_actor(name: str, namespace: str | None = None) -> ActorHandle[Any]:
     Raises ValueError if there is none.
     """
     if not name:
-        raise ValueError("get_actor() needs a name: please supply a non-empty value")
+        raise ValueError(f"get_actor() needs a name, got {name!r}")
     _actor_options.check_name("name", name)
     if namespace is not None:
         _actor_options.check_name("namespace", namespace)
     found = _actors.find(name, namespace)
     if found is None:
         raise ValueError(
-            f"Failed to look up actor with name {name!r}{f' in namespace {namespace!r}' if namespace else ''}. "
+            f"no living actor has the name {name!r}{f' in namespace {namespace!r}' if namespace else ''}. "
             "It was never created, has died or has lost its last handle, or it is in another namespace."
         )
     return ActorHandle(found)
@@ -349,7 +350,7 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
     """
     if not isinstance(actor, ActorHandle):
         _session.check_may_begin()
-        raise ValueError(f"kill() only supports actors, got {type(actor).__name__}: cancel() stops a task")
+        raise ValueError(f"kill() takes an actor's handle, got {type(actor).__name__}: cancel() stops a task")
     _actors.kill(actor._ray_target, may_restart=not no_restart)
 
 

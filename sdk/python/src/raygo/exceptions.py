@@ -45,6 +45,7 @@ class RayTaskError(RayError):
         self.cause = cause
         self.pid = pid
         self.peer = peer
+        self.ip: str | None = None  # `peer` says where the task ran
 
     def __str__(self) -> str:
         where = ", ".join(filter(None, (f"pid={self.pid}", f"peer={self.peer[-8:]}", self._actor_labels)))
@@ -150,13 +151,14 @@ def _warn_once(name: str) -> None:
 
     logging.getLogger(__name__).warning(
         f"raygo: a task raised {name}, which cannot be subclassed, so `except {name}` will not catch it. "
-        "This exception is raised as RayTaskError only. "
-        "You can use `ray_task_error.cause` to access the user exception."
+        "Catch RayTaskError, and find the original in its `cause`."
     )
 
 
 class TaskCancelledError(RayError):
-    """The task was cancelled, or a task that it depends on was."""
+    """The task was cancelled, or a task that it depends on was. `task_id` is the TaskID of that one."""
+
+    task_id: Any = None
 
 
 class GetTimeoutError(RayError, TimeoutError):
@@ -184,7 +186,9 @@ class OutOfMemoryError(RayError):
 
 
 class ObjectLostError(RayError):
-    """The value of an object is gone."""
+    """The value of an object is gone. `object_ref_hex` is the ID of the ref that was read."""
+
+    object_ref_hex = ""
 
 
 class ObjectFreedError(ObjectLostError):
@@ -209,6 +213,11 @@ class OutOfDiskError(RayError):
 
 class RuntimeEnvSetupError(RayError):
     """No worker could be started for the task."""
+
+    @property
+    def error_message(self) -> str:
+        """The text of the error."""
+        return str(self)
 
 
 class TaskUnschedulableError(RayError):
@@ -239,7 +248,7 @@ class RayActorError(RayError):
     def __init__(
         self,
         actor_id: str | None = None,
-        error_msg: str = "The actor experienced an error before finishing this task.",
+        error_msg: str = "the actor did not answer the call",
         actor_init_failed: bool = False,
     ) -> None:
         super().__init__(error_msg)
@@ -259,7 +268,7 @@ class ActorDiedError(RayActorError):
 class ActorUnschedulableError(ActorDiedError):
     """The actor is dead because no peer can ever run it."""
 
-    def __init__(self, error_message: str = "The actor cannot be scheduled.", actor_id: str | None = None) -> None:
+    def __init__(self, error_message: str = "no peer can run the actor", actor_id: str | None = None) -> None:
         super().__init__(actor_id, error_message)
 
 
@@ -312,6 +321,10 @@ class RayDirectTransportError(RayError):
 
 class TaskPlacementGroupRemoved(RayError):
     """The placement group of the task was removed."""
+
+
+class RpcError(RayError):
+    """Never raised."""
 
 
 class UserCodeException(RayError):

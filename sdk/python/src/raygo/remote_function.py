@@ -127,7 +127,7 @@ class RemoteFunction(Generic[Handle]):
         return code.epoch, _call.define(session, definition), code.ref
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
-        raise TypeError(f"Remote functions cannot be called directly: use {self._source.name}.remote()")
+        raise TypeError(f"this function runs as a task: call {self._source.name}.remote()")
 
     def __repr__(self) -> str:
         return f"<remote function {self._source.name}>"

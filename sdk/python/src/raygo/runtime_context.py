@@ -92,7 +92,7 @@ class Process:
 
 
 def _deprecated(instead: str) -> None:
-    warnings.warn(f"Ray has deprecated this. Use {instead} instead.", DeprecationWarning, stacklevel=3)
+    warnings.warn(f"this name is deprecated in favour of {instead}", DeprecationWarning, stacklevel=3)
 
 
 class RuntimeContext:
@@ -199,7 +199,7 @@ class RuntimeContext:
         """Say whether the task or call was cancelled. Raises RuntimeError in an async actor, as Ray does."""
         session = _session.active()
         if session and session.actor and session.actor.is_async:
-            raise RuntimeError("This method is not supported in an async actor. Catch asyncio.CancelledError instead.")
+            raise RuntimeError("an async actor learns of a cancel by asyncio.CancelledError: catch that")
         return bool(session and session.task and session.task.cancelled)
 
     def get_runtime_env_string(self) -> str:
@@ -228,7 +228,7 @@ class RuntimeContext:
         """A handle of this actor, which does not keep it alive. Raises RuntimeError outside an actor."""
         actor = _session.current().actor
         if actor is None:
-            raise RuntimeError("This method is only available in an actor.")
+            raise RuntimeError("current_actor was read outside an actor")
         return ActorHandle(Actor(actor.constructor.id, actor.constructor.cls.options[_wire.ACTOR][_wire.META], None))
 
     def get(self) -> dict[str, Any]:

@@ -98,7 +98,7 @@ _OF_CALLS = ("max_task_retries", "max_pending_calls", "enable_task_events")
 def _check_each(options: Mapping[str, Any], known: Mapping[str, Any], unlisted: Sequence[str], what: str) -> None:
     for name, value in options.items():
         if name not in known and name not in unlisted:
-            raise ValueError(f"Invalid option keyword {name} for {what}. There are: {', '.join(known)}")
+            raise ValueError(f"{what} have no option {name}. They have: {', '.join(known)}")
         if value is None:
             continue
         if not isinstance(value, _TYPES.get(name, object)):
@@ -115,9 +115,9 @@ def _shared(options: Mapping[str, Any]) -> dict[str, Any]:
 def check_name(what: str, name: object) -> None:
     """Raise TypeError or ValueError unless this can be a name or a namespace."""
     if not isinstance(name, str):
-        raise TypeError(f"{what} must be None or a string, got {name!r}")
+        raise TypeError(f"{what} is text, or None for none; got {name!r}")
     if not name:
-        raise ValueError(f"{what} cannot be an empty string: use None for none")
+        raise ValueError(f"{what} is empty: use None for none")
     if len(name.encode()) > _MAX_NAME:
         raise ValueError(f"{what} has {len(name.encode())} bytes; the limit is {_MAX_NAME}")
 
@@ -125,11 +125,11 @@ def check_name(what: str, name: object) -> None:
 def check(options: Mapping[str, Any]) -> None:
     """Raise ValueError or TypeError for a bad option of an actor."""
     _check_each(options, ActorOptions.__annotations__, _UNLISTED, "actors")
-    for key, what in (("name", "Actor name"), ("namespace", "namespace")):
+    for key, what in (("name", "an actor's name"), ("namespace", "namespace")):
         if options.get(key) is not None:
             check_name(what, options[key])
     if options.get("get_if_exists") and not options.get("name"):
-        raise ValueError("The actor name must be specified to use `get_if_exists`.")
+        raise ValueError("get_if_exists finds an actor by its name: give name= too")
     if options.get("lifetime") not in (None, "detached", "non_detached"):
         raise ValueError(f"lifetime must be 'detached', 'non_detached' or None, got {options['lifetime']!r}")
     for group, limit in (options.get("concurrency_groups") or {}).items():
@@ -143,7 +143,7 @@ def check(options: Mapping[str, Any]) -> None:
         raise ValueError("raygo has no tensor transport: tensors travel through the object store")
     if options.get("object_store_memory") is not None:
         warnings.warn(
-            "Setting 'object_store_memory' for actors is deprecated: it reserves nothing",
+            "object_store_memory reserves nothing for an actor: leave it out",
             DeprecationWarning,
             stacklevel=4,
         )
@@ -171,10 +171,10 @@ def encode(
     concurrency = given.get("max_concurrency", _ASYNC_CONCURRENCY if interface.is_async else 1)
     concurrent = interface.is_async or concurrency > 1
     if concurrent and given.get("allow_out_of_order_execution") is False:
-        kind = "async" if interface.is_async else "multi-threaded"
+        kind = "an async method" if interface.is_async else f"max_concurrency={concurrency}"
         raise ValueError(
-            f"If you're using {kind} actors, Ray can't execute actor tasks in order. "
-            "Set `allow_out_of_order_execution=True` to allow out-of-order execution."
+            f"{interface.name} has {kind}, so its calls overlap and keep no order: "
+            "leave out allow_out_of_order_execution=False"
         )
     # As in Ray: an actor that names no resource holds none, and one that names any holds a CPU too.
     names_any = given.keys() & {"num_cpus", "num_gpus", "accelerator_type"} or given.get("resources")
@@ -222,7 +222,7 @@ def check_method(options: Mapping[str, Any], yields: bool) -> None:
     shared = _shared(options)
     returns = shared.get("num_returns")
     if isinstance(returns, int) and returns < 0:
-        raise ValueError(f"num_returns must be >= 0, got {returns}")
+        raise ValueError(f"num_returns cannot be negative, got {returns}")
     if shared.pop("tensor_transport", None) not in (None, "object_store", "OBJECT_STORE"):
         raise ValueError("raygo has no tensor_transport: tensors travel through the object store")
     _options.check(shared, yields)

@@ -33,7 +33,7 @@ def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport
     {'a': 1}
     """
     if isinstance(value, ObjectRef):
-        raise TypeError("put() of an ObjectRef is not allowed: pass the ref as it is, or put a list that holds it")
+        raise TypeError("put() was given an ObjectRef: pass the ref as it is, or put a list that holds it")
     if _tensor_transport is not None:
         raise TypeError("put(): raygo has no _tensor_transport; values travel through the object store")
     if not isinstance(replicas, int) or not 0 <= replicas <= _MAX_REPLICAS:
@@ -78,7 +78,7 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
         if ref._entry.session is not session:
             if isinstance(ref._entry.session.error, NodeDiedError):
                 ref._entry.session.check()
-            raise stale(ref, "Ray objects")
+            raise stale(ref)
     if session.detached:
         values = _reach.repeating(session, timeout, lambda now, left: _store.get(now, refs, left))
     else:
@@ -168,7 +168,7 @@ def _wait(
         given = ray_waitables
         rest, given.before = given.before, None
     elif not isinstance(ray_waitables, list):
-        raise TypeError(f"wait() expected a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
+        raise TypeError(f"wait() takes a list of ObjectRefs or generators, got {type(ray_waitables).__name__}")
     if timeout is not None:
         _check_timeout(timeout)
     if not (size := len(ray_waitables)):
@@ -226,8 +226,8 @@ def _prepare(session: Session, items: list[Any], count: int) -> bool:
     if len(entries) + len(generators) < len(items):
         for item in items:
             if not isinstance(item, (ObjectRef, ObjectRefGenerator)):
-                raise TypeError(f"wait() expected a list of ObjectRefs or generators, found a {type(item).__name__}")
-        raise ValueError("wait() requires a list of unique refs")
+                raise TypeError(f"wait() takes a list of ObjectRefs or generators, found a {type(item).__name__}")
+        raise ValueError("wait() was given the same ref twice: list(dict.fromkeys(refs)) has each once")
     odd = [entry for entry in entries if not entry.asked or entry.session is not session]
     old = [e.id for e in odd if e.session is not session] + [g._task for g in generators if g._session is not session]
     if len(items) - len(old) < count:
@@ -292,6 +292,6 @@ def cancel(
     if session.forked:
         session.check()
     if force and (ray_waitable._entry.of_method if isinstance(ray_waitable, ObjectRef) else ray_waitable._of_method):
-        raise ValueError("force=True is not supported for the call of an actor's method: kill() ends the actor")
+        raise ValueError("force=True would kill the actor that has this call: leave it out, or use kill()")
     flags = bytes([bool(force) | bool(recursive) << 1])
     session.tell_job(_wire.frame(_wire.CANCEL, _wire.U32.pack(0) + ray_waitable.task_id() + flags))

@@ -84,7 +84,7 @@ class ClassNode(DAGNode):
     def __init__(self, cls: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         super().__init__(args, kwargs)
         if any(isinstance(node, (InputNode, InputAttributeNode)) for node in self._inputs()):
-            raise ValueError("InputNode handles user dynamic input, so it cannot be an argument of a constructor")
+            raise ValueError("an actor is made once for all inputs, so its constructor cannot take an InputNode")
         self._cls = cls
         self._last_call: DAGNode | None = None
 

@@ -99,7 +99,7 @@ def find(name: dict[int, Any], id: bytes) -> PlacementGroup:
     try:
         found = get(ask({OP: FIND} | name, id))
     except TaskPlacementGroupRemoved:
-        raise ValueError(f"Failed to look up placement group with name: {name.get(NAME, id.hex())}") from None
+        raise ValueError(f"there is no placement group {name.get(NAME, id.hex())!r}, or it was removed") from None
     group, meta = PlacementGroupID(found[: _wire.TASK_ID]), found[_wire.TASK_ID :]
     if meta:
         return PlacementGroup(group, pickle.loads(meta))
@@ -155,15 +155,15 @@ def membership(options: Mapping[str, Any], needs: Mapping[str, float], what: str
         return {ID: around[ID], BUNDLE: index, CAPTURE: True}
     if group in (None, "default") or group.is_empty:
         if index != -1:
-            raise ValueError("If placement group is not set, the value of bundle index must be -1.")
+            raise ValueError(f"placement_group_bundle_index={index} needs a placement_group")
         return None
     bundles = group.bundle_specs
     if index < -1 or (bundles and index >= len(bundles)):
-        raise ValueError(f"placement group bundle index {index} is invalid: the group has {len(bundles)} bundles")
+        raise ValueError(f"the placement group has no bundle {index}: use 0 to {len(bundles) - 1}, or -1 for any")
     if bundles and not any(all(bundle.get(name, 0) >= amount for name, amount in needs.items()) for bundle in bundles):
         request = {name: amount if amount % 1 else int(amount) for name, amount in needs.items() if amount}
         raise ValueError(
-            f"Cannot schedule {what} with the placement group because the resource request {request} "
-            f"cannot fit into any bundles for the placement group, {bundles}."
+            f"{what} needs {request}, and no bundle of its placement group has that much: {bundles}. "
+            "Enlarge a bundle, or ask for less: without num_cpus=0, that includes a CPU."
         )
     return {ID: group.id.binary(), BUNDLE: index, CAPTURE: bool(capture)}

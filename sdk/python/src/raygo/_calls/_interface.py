@@ -152,7 +152,7 @@ def resident() -> Resident:
     """Return the actor that lives in this process. Raises TypeError if there is none."""
     session = _session.active()
     if session is None or session.actor is None:
-        raise TypeError("exit_actor API is called on a non-actor worker: only the code of an actor can end it")
+        raise TypeError("exit_actor() was called outside an actor: kill(handle) ends one from there")
     return session.actor
 
 

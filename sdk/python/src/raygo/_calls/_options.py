@@ -77,9 +77,7 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
             if value:
                 _notices.no_effect(f"the option {name}", "peers keep no notes on a task")
         elif name not in Options.__annotations__ and name not in _ONLY_IN_GROUPS:
-            raise ValueError(
-                f"Invalid option keyword {name} for remote functions. Use one of {', '.join(Options.__annotations__)}"
-            )
+            raise ValueError(f"tasks have no option {name}. They have: {', '.join(Options.__annotations__)}")
         wanted = int if name in _LEAST else _TYPES.get(name, object)
         if value is not None and not isinstance(value, wanted):
             raise TypeError(f"{name} must be of type {wanted.__name__}, got {value!r}")
@@ -115,14 +113,11 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
 def _check_returns(count: object, yields: bool) -> None:
     if count in ("streaming", "dynamic"):
         if not yields:
-            raise ValueError(f"num_returns='{count}' can only be used with generator functions")
+            raise ValueError(f"num_returns='{count}' needs a function that yields")
     elif count is not None and not isinstance(count, (int, str)):
         raise TypeError(f"num_returns must be of type int or str, got {count!r}")
     elif count is not None and not (isinstance(count, int) and 0 <= count <= _wire.MAX_REFS):
-        raise ValueError(
-            f"num_returns must be a non-negative integer up to {_wire.MAX_REFS}, 'streaming' or 'dynamic', "
-            f"got {count!r}"
-        )
+        raise ValueError(f"num_returns is a count from 0 to {_wire.MAX_REFS}, 'streaming' or 'dynamic', got {count!r}")
 
 
 def _check_timeout(seconds: Any) -> None:

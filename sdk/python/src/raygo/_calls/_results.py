@@ -62,7 +62,7 @@ def results_of(function: Callable[..., Any], result: Any, count: int) -> Generat
         yield result
     elif count:
         if len(result) != count:
-            raise ValueError(f"Task returned {len(result)} objects, but num_returns={count}.")
+            raise ValueError(f"num_returns={count} asks for {count} values, and the task gave {len(result)}")
         yield from result
 
 
@@ -75,9 +75,9 @@ def _take(function: Callable[..., Any], generator: Any, count: int) -> Generator
             try:
                 yield next(items)
             except StopIteration:
-                raise ValueError(f"Task returned {i} objects, but num_returns={count}.") from None
+                raise ValueError(f"num_returns={count} asks for {count} values, and the task gave {i}") from None
         for _ in items:
-            surplus = f"Task returned more than num_returns={count} objects"
+            surplus = f"the task gave more values than num_returns={count} asks for"
             if count == 1:
                 raise ValueError(f"{surplus}: {_WAYS_OUT}")
             if count:  # as in Ray, the first ones are good

@@ -85,7 +85,7 @@ class Source:
         except TypeError as error:
             kind = "actor class" if isinstance(self.function, type) else "function"
             raise TypeError(
-                f"Could not serialize the {kind} {self.name}: {error}. "
+                f"the {kind} {self.name} cannot be pickled: {error}. "
                 "raygo.util.inspect_serializability shows which variable has it."
             ) from error
         for ref in refs:

@@ -27,11 +27,11 @@ class NodeAffinitySchedulingStrategy:
     ) -> None:
         self.node_id = node_id.hex() if isinstance(node_id, NodeID) else node_id
         if not isinstance(self.node_id, str) or not (self.node_id.isascii() and self.node_id.isalnum()):
-            raise ValueError(f"Invalid node_id {node_id!r}: it must be the NodeID of one of nodes()")
+            raise ValueError(f"node_id {node_id!r} names no peer: use the NodeID of one of nodes()")
         if _spill_on_unavailable and not soft:
-            raise ValueError("_spill_on_unavailable cannot be set when soft is False")
+            raise ValueError("_spill_on_unavailable needs soft=True")
         if _fail_on_unavailable and soft:
-            raise ValueError("_fail_on_unavailable cannot be set when soft is True")
+            raise ValueError("_fail_on_unavailable needs soft=False")
         self.soft = soft
         self._spill_on_unavailable = _spill_on_unavailable
         self._fail_on_unavailable = _fail_on_unavailable

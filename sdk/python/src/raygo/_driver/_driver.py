@@ -358,9 +358,9 @@ def init(
     if configure_logging:
         _configure_logger(logging_level, logging_format)
     if unknown := _config.without_rays_own(ignored):
-        raise RuntimeError(f"Unknown keyword argument(s) of init(): {', '.join(sorted(unknown))}")
+        raise RuntimeError(f"init() has no keyword {', '.join(sorted(unknown))}")
     if _system_config and address not in (None, "local"):
-        raise ValueError("When connecting to an existing cluster, _system_config must not be provided")
+        raise ValueError("_system_config sets up a private peer: leave it out, or leave out the address")
     job = job_config or JobConfig()
     namespace = namespace or job.ray_namespace or ""
     if namespace:
@@ -380,7 +380,7 @@ def init(
         if session and (session.is_worker or not session.error):
             if ignore_reinit_error:
                 return RayContext(session)
-            raise RuntimeError("Maybe you called init() twice? Call shutdown() first, or pass ignore_reinit_error=True")
+            raise RuntimeError("this process has a job already: call shutdown(), or pass ignore_reinit_error=True")
         place = kind.choose_place(address, offer, config, _temp_dir, stays=bool(detached or attach))
         settings = Settings(
             place=place._replace(own=place.own or bool(_system_config and config)),

@@ -89,9 +89,9 @@ def place(
         name = next(iter(given))
         if address is not None or variable == "RAY_ADDRESS":
             cluster = "an existing cluster" if address else "the cluster of $RAY_ADDRESS"
-            raise ValueError(f"When connecting to {cluster}, {name} must not be provided: it is a peer's setting")
+            raise ValueError(f"{name} is a peer's setting, and this program joins {cluster}: leave it out")
         if "labels" in given:  # tasks that select by them would wait for ever
-            raise ValueError("When $RAYGO_ADDRESS names a peer, labels must not be provided: they are that peer's")
+            raise ValueError("the peer that $RAYGO_ADDRESS names has labels of its own: leave out labels")
         _notices.no_effect(" ".join(_peer.flags(**given)), "$RAYGO_ADDRESS names the peer")
     flags = _peer.flags(**_config.overridden({**config, **given}))
     temp_dir = temp_dir or os.environ.get("RAY_TMPDIR") or None

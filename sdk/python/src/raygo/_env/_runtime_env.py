@@ -103,7 +103,7 @@ def begin_worker(setup: dict[str, Any]) -> None:
             import traceback
 
             traceback.print_exc()
-            sys.exit(f"Failed to execute the setup hook method: {error!r}")
+            sys.exit(f"worker_process_setup_hook raised {error!r}")
 
 
 def extend(env: Mapping[str, Any] | None, folder: str) -> None:

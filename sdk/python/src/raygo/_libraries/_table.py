@@ -16,13 +16,8 @@ from raygo._libraries import _lifetimes, _network, _peers, _places, _process, _s
 from raygo._libraries._rows import Around, Computed
 from raygo._objects import _bars
 from raygo._protocol import _wire
-from raygo.exceptions import RayError
 from raygo.runtime_context import RuntimeContext
 from raygo.util import annotations as stability
-
-
-class RpcError(RayError):
-    """The libraries catch it. Nothing raises it, since peers do not speak gRPC."""
 
 
 def _refused(why: str, *names: str) -> dict[str, Any]:
@@ -104,7 +99,6 @@ NAMES: dict[str, dict[str, Any]] = {
         "ActorClass.remote": Around(_places.start_actor),
         "ActorHandle._get_local_state": _lifetimes.actor_state,
     },
-    "ray.exceptions": {"RpcError": RpcError},
     "ray.experimental.tqdm_ray": {"RAY_TQDM_MAGIC": _bars.BAR},
     "ray.runtime_context": {
         "Process.core_worker": _process.CoreWorker(),

@@ -208,7 +208,7 @@ class _NoSession:
     forked = False
 
     def __getattr__(self, name: str) -> NoReturn:
-        raise ValueError("a ref from nil() or from_random() names no object, so its owner is unknown")
+        raise ValueError("a ref from nil() or from_random() names no object")
 
 
 class _Placeholder(ObjectRef[Any]):
@@ -274,8 +274,8 @@ def ids_in(session: Session, refs: list[ObjectRef[Any]]) -> list[bytes]:
     return [ref._entry.id for ref in refs]
 
 
-def stale(ref: object, what: str = "a Ray object") -> ValueError:
+def stale(ref: object) -> ValueError:
     """Make the error for a ref that has outlived its session."""
     if isinstance(ref, ObjectRef) and ref._entry.session.forked:
         return ValueError(f"cannot use {ref}: {FORKED}")
-    return ValueError(f"cannot use {what} whose owner is unknown: {ref} is from a session that has ended")
+    return ValueError(f"cannot use {ref}: it is from a session that has ended, so make the value again")

@@ -89,7 +89,7 @@ class Repeats:
             window, self._seen, self._timer = self._seen, {}, None
             for (out, _), seen in window.items():
                 if seen.held > 1:
-                    seen.last += f" [repeated {seen.held}x across cluster]{self._note}"
+                    seen.last += f" [repeated {seen.held}x by other workers]{self._note}"
                     self._note = ""
                 if seen.held:
                     write(out, seen.last + "\n")

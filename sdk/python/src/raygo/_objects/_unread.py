@@ -9,7 +9,7 @@ from raygo._objects._repeats import write
 from raygo._protocol import _failures
 
 _MAX_SHOWN = 20  # failures that differ; further ones are counted
-_HEAD = "Unhandled error (suppress with 'RAY_IGNORE_UNHANDLED_ERRORS=1'): "
+_HEAD = "Unhandled error, in a result that nobody read (RAY_IGNORE_UNHANDLED_ERRORS=1 hides these): "
 
 
 class Call:

@@ -10,12 +10,13 @@ import traceback
 from typing import Any, NamedTuple
 
 from raygo import exceptions
-from raygo._protocol import _cbor, _lacking, _wire
+from raygo._protocol import _cbor, _lacking, _reasons, _wire
+from raygo._protocol._ids import TaskID
 from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancelledError, UnserializableException
 
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
-_ACTOR, _INNER = 12, 13
+_ACTOR, _INNER, _REASON, _OBJECT = range(12, 16)
 _LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
 _ACTOR_LABELS = 32  # only Python reads it
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
@@ -38,19 +39,8 @@ _CLASSES: dict[int, type[RayError]] = {
     20: exceptions.NotKnownYetError,
     NAME_TAKEN: exceptions.ActorAlreadyExistsError,
 }
-_PEER_GONE = "which had it, is gone"
-# The phrases by which Ray's users and programs know why an actor died, by the peer's words.
-_DEATHS = {
-    "died: placement group": "The actor died because its placement group was removed: ",
-    "died: it was killed by": "The actor is dead because it was killed by `ray.kill`: ",
-    "which created it, has ended": "The actor is dead because its owner has died: ",
-    "died: its worker process": "The actor is dead because its worker process has died: ",
-    _PEER_GONE: "The actor died because its node has died. ",
-    "it is of another job": "It might be dead or it's from a different cluster: ",
-    "has ended with its job": "It might be dead or it's from a different cluster: ",
-}
-# The peer's words for an actor that found no place. test_actors.py checks each against a real peer.
-_NO_PLACE = ("its affinity is to peer", "this peer is private", "it was not scheduled within")
+_NO_PLACE = (_reasons.NO_PLACE, _reasons.AFFINITY)
+_ALLOW_OTHERS = "Use soft=True to allow other peers, or a fallback_strategy if a label_selector names this one."
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
 _OWN_FILES = (f"{_PACKAGE}/_", f"{_PACKAGE}/remote_function.py", f"{_PACKAGE}/actor.py")  # not in tracebacks
 _MAX_TEXT = 32 << 10
@@ -154,41 +144,57 @@ def report_of(data: bytes) -> str:
     if failure[_CODE] == _APP:
         return f"{failure.get(_FUNCTION)}() failed\n{failure.get(_STACK) or failure.get(_MESSAGE, '')}".rstrip()
     if failure[_CODE] == ACTOR_DIED:  # its peer tells of a crash, and its worker of a constructor's error
-        untold = any(words in failure.get(_MESSAGE, "") for words in (_PEER_GONE, *_NO_PLACE))
+        untold = _reason(failure) in (_reasons.PEER_GONE, *_NO_PLACE)
         return f"ActorDiedError: {failure[_MESSAGE]}" if untold else ""
     if failure[_CODE] == _CANCELLED or failure[_CODE] not in _CLASSES:
         return ""
     return f"{_CLASSES[failure[_CODE]].__name__}: {error_of(failure)}"
 
 
+def dead_actor(value: _wire.Value | None) -> str | None:
+    """Return the ID of the actor whose death a value reports, if it does."""
+    if value is None or value[:2] != (_wire.FAILED, ACTOR_DIED):
+        return None
+    return str(_cbor.loads(value[2]).get(_ACTOR, ""))
+
+
 def of_object(id: bytes, data: bytes) -> RayError:
     """Make the exception of a failed object. If what was lost is an argument, its task has failed."""
-    error = decode(data)
-    if type(error) is exceptions.ObjectReconstructionFailedError and id[: _wire.TASK_ID].hex() not in str(error):
+    failure = _cbor.loads(data)
+    error = error_of(failure)
+    if isinstance(error, exceptions.ObjectLostError):
+        error.object_ref_hex = id.hex()
+    lost = failure.get(_OBJECT) or failure.get(_MESSAGE, "")  # the last release names the object only there
+    if type(error) is exceptions.ObjectReconstructionFailedError and id[: _wire.TASK_ID].hex() not in lost:
         return RayTaskError("task", f"An argument could not be computed: {error}", error, 0, "").as_instanceof_cause()
     return error
 
 
-def explained(cls: type[RayError] | None, message: str) -> str:
-    """Add to the peer's reason for a task's failure the phrase by which Ray's users and programs know it.
+def _reason(failure: dict[int, Any]) -> int:
+    return failure.get(_REASON) or _reasons.guess(failure.get(_MESSAGE, ""))
 
-    Some cases have no code of their own, so they go by the peer's words. test_failures.py and test_cluster_utils.py
-    check those against real peers.
-    """
-    if cls is exceptions.NodeDiedError:
-        return f"Task failed because the node it was running on is dead or unavailable: {message}"
-    if cls is exceptions.TaskUnschedulableError and "its affinity is to peer" in message:
-        return (
-            f"{message}. The node specified via NodeAffinitySchedulingStrategy doesn't exist any more or is "
-            "infeasible. Use soft=True to allow others, or a fallback_strategy if a label_selector names the node."
-        )
-    if cls is exceptions.TaskTimeoutError:
-        return message.replace("ignored its context", "did not end at a KeyboardInterrupt, so its worker was killed")
-    if cls is TaskCancelledError:
-        return re.sub("^cancelled", "it was cancelled", message)
-    if cls is RaySystemError:
-        return re.sub("^job finished", "Job finishes before this task", message)
+
+def _advised(failure: dict[int, Any]) -> str:
+    """Return the peer's message, with what it means to a Python program."""
+    message: str = failure.get(_MESSAGE, "")
+    if _reason(failure) == _reasons.AFFINITY:
+        return f"{message}. {_ALLOW_OTHERS}"
+    if failure[_CODE] == _TIMEOUT and _reason(failure) == _reasons.KILLED:
+        return f"{message}: it did not end at a KeyboardInterrupt, so its worker was killed"
+    if failure[_CODE] == NAME_TAKEN:
+        return f"{message}. Choose another, or look that one up; get_if_exists=True does so for an actor."
     return message
+
+
+def _system_error(failure: dict[int, Any]) -> RayError:
+    """Make the exception of a failure that the task did not raise."""
+    cls, function = _CLASSES.get(failure[_CODE], RaySystemError), failure.get(_FUNCTION)
+    if cls is exceptions.TaskPlacementGroupRemoved and _reason(failure) == _reasons.KILLED:
+        cls = _KilledWithGroup
+    error = cls(f"{function}: {_advised(failure)}" if function else _advised(failure))
+    if isinstance(error, TaskCancelledError) and failure.get(_TASK):
+        error.task_id = TaskID(bytes.fromhex(failure[_TASK]))
+    return error
 
 
 def error_of(failure: dict[int, Any]) -> RayError:
@@ -199,13 +205,7 @@ def error_of(failure: dict[int, Any]) -> RayError:
     if failure[_CODE] == _CANCELLED and failure.get(_ACTOR):
         return _cancelled_in_actor(failure)
     if failure[_CODE] != _APP:
-        cls = _CLASSES.get(failure[_CODE], RaySystemError)
-        if cls is exceptions.TaskPlacementGroupRemoved and message.startswith("it was killed"):
-            cls = _KilledWithGroup
-        if failure[_CODE] == NAME_TAKEN:
-            message = re.sub(r"^the (name .*?) is taken", r"The \1 is already taken", message)
-            return cls(f"{message}. Please use a different name, or get_if_exists=True.")
-        return cls(f"{function}: {explained(cls, message)}" if function else message)
+        return _system_error(failure)
     stack = _with_lines(failure.get(_STACK, ""))
     stack += _lacking.advice(stack)
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
@@ -225,7 +225,7 @@ def error_of(failure: dict[int, Any]) -> RayError:
 
 def _cancelled_in_actor(failure: dict[int, Any]) -> RayError:
     """Make the error of a method that had begun. Ray's programs catch it as a RayTaskError too."""
-    cause = TaskCancelledError(explained(TaskCancelledError, failure.get(_MESSAGE, "")))
+    cause = _system_error(failure)
     pid, peer = failure.get(_PID, 0), failure.get(_PEER, "")
     return RayTaskError(
         failure.get(_FUNCTION, ""), f"TaskCancelledError: {cause}", cause, pid, peer
@@ -239,20 +239,17 @@ class _ActorSetupError(exceptions.ActorDiedError, exceptions.RuntimeEnvSetupErro
 def _actor_error(failure: dict[int, Any]) -> RayError:
     actor, message = failure.get(_ACTOR), failure.get(_MESSAGE, "")
     if failure[_CODE] == ACTOR_UNAVAILABLE:
-        state = "restarting" if " is restarting" in message else "unavailable"
-        return exceptions.ActorUnavailableError(actor, f"The actor is {state}: {message}")
-    if any(words in message for words in _NO_PLACE):
-        return exceptions.ActorUnschedulableError(explained(exceptions.TaskUnschedulableError, message), actor)
-    if "its worker could not be set up" in message:
+        return exceptions.ActorUnavailableError(actor, message)
+    if _reason(failure) in _NO_PLACE:
+        return exceptions.ActorUnschedulableError(_advised(failure), actor)
+    if _reason(failure) == _reasons.SETUP:
         return _ActorSetupError(actor, message)
     inner = _cbor.loads(failure[_INNER]) if failure.get(_INNER) else None
     if inner and inner[_CODE] != _APP:
         return exceptions.ActorDiedError(actor, f"{message}: {inner.get(_MESSAGE, '')}")
     cause = error_of(inner) if inner else None
     if not isinstance(cause, RayTaskError):
-        phrase = next((phrase for words, phrase in _DEATHS.items() if words in message), "")
-        return exceptions.ActorDiedError(actor, f"{phrase}{message}")
-    text = f"The actor died because of an error raised in its creation task, {cause}"
-    error = exceptions.ActorDiedError(actor, text, actor_init_failed=True)
+        return exceptions.ActorDiedError(actor, message)
+    error = exceptions.ActorDiedError(actor, f"{message}: {cause}", actor_init_failed=True)
     error.cause = cause
     return error

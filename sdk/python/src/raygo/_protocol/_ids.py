@@ -18,7 +18,7 @@ class UniqueID(bytes):
 
     def __new__(cls, id: bytes) -> Self:
         if not isinstance(id, bytes) or len(id) != cls._SIZE:
-            raise ValueError(f"a {cls.__name__} needs to have length {cls._SIZE}, in bytes; got {id!r}")
+            raise ValueError(f"a {cls.__name__} has {cls._SIZE} bytes, got {id!r}")
         return super().__new__(cls, id)
 
     @classmethod

@@ -226,8 +226,8 @@ class Task(Attempt):
                 function = Function(*(pickle.loads(cls.code) if cls.code else self._load(given[2], values)))
         except Exception as error:
             self.unloadable = error
-            what = f"actor with name {cls.function.partition('.')[0]}" if cls.constructs else "remote function"
-            raise RuntimeError(f"The {what} failed to import on the worker: {error!r}") from error
+            what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"
+            raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.signature == _wire.CODE_IN_ARGUMENT:

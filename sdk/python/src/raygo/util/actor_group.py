@@ -29,7 +29,7 @@ class ActorGroupMethod:
         return [getattr(member.actor, self._name).remote(*args, **kwargs) for member in self._group.actors]
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:
-        raise TypeError(f"ActorGroup methods cannot be called directly: use group.{self._name}.remote()")
+        raise TypeError(f"this method runs in the group's actors: call group.{self._name}.remote()")
 
 
 class ActorGroup:

@@ -11,7 +11,7 @@ from raygo.runtime_context import get_runtime_context
 
 V = TypeVar("V")
 
-_TIMED_OUT = "Timed out waiting for result"
+_NONE_LEFT = "every result was taken: has_next() says whether one is left"
 
 
 class ActorPool:
@@ -76,9 +76,9 @@ class ActorPool:
         the call is then given up.
         """
         if not self.has_next():
-            raise StopIteration("No more results to get")
+            raise StopIteration(_NONE_LEFT)
         if self._next_return_index not in self._index_to_future:
-            raise ValueError("It is not allowed to call get_next() after get_next_unordered().")
+            raise ValueError("get_next_unordered() has taken results out of order: take the rest with it too")
         future = self._index_to_future[self._next_return_index]
         key = tuple(future) if isinstance(future, list) else future
         return self._take([key], timeout, ignore_if_timedout)
@@ -86,7 +86,7 @@ class ActorPool:
     def get_next_unordered(self, timeout: float | None = None, ignore_if_timedout: bool = False) -> Any:
         """Return any result that is ready. Otherwise this is like `get_next`."""
         if not self.has_next():
-            raise StopIteration("No more results to get")
+            raise StopIteration(_NONE_LEFT)
         return self._take(list(self._future_to_actor), timeout, ignore_if_timedout)
 
     def _take(self, keys: list[Any], timeout: float | None, give_up: bool) -> Any:
@@ -95,8 +95,8 @@ class ActorPool:
         if ready:
             return get(self._retire(by_ref[ready[0]]))
         if give_up:
-            raise TimeoutError(f"{_TIMED_OUT}. The task {self._retire(keys[0])} has been ignored.")
-        raise TimeoutError(_TIMED_OUT)
+            raise TimeoutError(f"no result came within {timeout} s, so the pool has given up {self._retire(keys[0])}")
+        raise TimeoutError(f"no result came within {timeout} s; the calls go on")
 
     def _retire(self, key: Any) -> Any:
         """Forget a call and free its actor. Return what stands for its result."""
@@ -122,7 +122,7 @@ class ActorPool:
     def push(self, actor: Any) -> None:
         """Add an actor. Raises ValueError if the pool has it already."""
         if actor in self._idle_actors or any(actor == busy for _, busy in self._future_to_actor.values()):
-            raise ValueError("Actor already belongs to current ActorPool")
+            raise ValueError(f"the pool has {actor} already")
         self._return_actor(actor)
 
 

@@ -81,7 +81,7 @@ def remove_placement_group(placement_group: PlacementGroup) -> None:
 def get_placement_group(placement_group_name: str) -> PlacementGroup:
     """Return the group of this name in the job's namespace, whichever job made it. Raises ValueError if none has it."""
     if not placement_group_name:
-        raise ValueError("Please supply a non-empty value to get_placement_group")
+        raise ValueError("get_placement_group() needs a name")
     return _groups.find(_named(placement_group_name), b"")
 
 
@@ -116,36 +116,36 @@ def validate_placement_group(
     if bundle_label_selector is not None:
         _validate_bundle_label_selector(bundle_label_selector)
         if len(bundle_label_selector) != len(bundles):
-            raise ValueError("The length of `bundle_label_selector` should equal the length of `bundles`.")
+            raise ValueError(f"bundle_label_selector needs one selector for each of the {len(bundles)} bundles")
     if strategy not in _STRATEGIES:
-        raise ValueError(f"Invalid placement group strategy {strategy}. There are: {', '.join(_STRATEGIES)}")
+        raise ValueError(f"placement groups have no strategy {strategy}. They have: {', '.join(_STRATEGIES)}")
     if lifetime not in (None, "detached"):
-        raise ValueError(f"the `lifetime` of a placement group must be either `None` or 'detached', got {lifetime!r}")
+        raise ValueError(f"a placement group's lifetime is 'detached' or None, got {lifetime!r}")
 
 
 def _validate_bundles(bundles: Any) -> None:
     if not isinstance(bundles, list):
-        raise ValueError(f"bundles must be a list, got {type(bundles)}")
+        raise ValueError(f"a placement group takes a list of bundles, got {type(bundles)}")
     if not 0 < len(bundles) <= _MAX_BUNDLES:
-        raise ValueError(f"bundles must be a non-empty list of at most {_MAX_BUNDLES} resource dictionaries")
+        raise ValueError(f"a placement group has from 1 to {_MAX_BUNDLES} bundles, got {len(bundles)}")
     for bundle in bundles:
         if not _maps_text_to(bundle, (int, float)) or "bundle" in bundle or len(bundle) > _MAX_CUSTOM:
-            raise ValueError(f"bundles must be resource dictionaries such as {{'CPU': 1}}, got {bundle!r}")
+            raise ValueError(f"a bundle is a dict of amounts such as {{'CPU': 1}}, got {bundle!r}")
         if not any(bundle.values()):
-            raise ValueError(f"a bundle cannot be empty or have only 0 values, got {bundle!r}")
+            raise ValueError(f"a bundle has to reserve something, got {bundle!r}")
         if "object_store_memory" in bundle:
-            text = "Setting 'object_store_memory' for bundles is deprecated: no peer offers it"
+            text = "no peer offers object_store_memory: leave it out of the bundle"
             warnings.warn(text, DeprecationWarning, stacklevel=4)
 
 
 def _validate_bundle_label_selector(selectors: Any) -> None:
     if not isinstance(selectors, list) or not all(_maps_text_to(selector, str) for selector in selectors):
-        raise ValueError(f"bundle_label_selector must be a list of string dictionary selectors, got {selectors!r}")
+        raise ValueError(f"bundle_label_selector takes a list such as [{{'zone': 'a'}}], got {selectors!r}")
     try:
         for selector in selectors:
             _strategies._terms(selector)
     except ValueError as error:
-        raise ValueError(f"Invalid label selector provided in bundle_label_selector: {error}") from None
+        raise ValueError(f"bundle_label_selector: {error}") from None
 
 
 def _maps_text_to(value: object, kind: type | tuple[type, ...]) -> bool:

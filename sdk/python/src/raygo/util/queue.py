@@ -78,15 +78,15 @@ class Queue:
     def put_nowait_batch(self, items: Iterable[Any]) -> None:
         """Add all the items, or add none and raise Full."""
         if not isinstance(items, Iterable):
-            raise TypeError(f"Argument 'items' must be an Iterable, got {items!r}")
+            raise TypeError(f"put_nowait_batch() takes a list or another iterable, got {items!r}")
         get(self.actor.put_nowait_batch.remote(list(items)))
 
     def get_nowait_batch(self, num_items: int) -> list[Any]:
         """Take so many items, or take none and raise Empty."""
         if not isinstance(num_items, int):
-            raise TypeError(f"Argument 'num_items' must be an int, got {num_items!r}")
+            raise TypeError(f"get_nowait_batch() takes a whole number, got {num_items!r}")
         if num_items < 0:
-            raise ValueError(f"'num_items' must be nonnegative, got {num_items}")
+            raise ValueError(f"get_nowait_batch() takes a count of 0 or more, got {num_items}")
         return list(get(self.actor.get_nowait_batch.remote(num_items)))
 
     def shutdown(self, force: bool = False, grace_period_s: float = 5) -> None:
@@ -99,7 +99,7 @@ class Queue:
 
 def _patience(block: bool, timeout: float | None) -> float | None:
     if block and timeout is not None and timeout < 0:
-        raise ValueError(f"'timeout' must be a non-negative number, got {timeout}")
+        raise ValueError(f"timeout is None or seconds from 0 on, got {timeout}")
     return timeout if block else 0
 
 
@@ -142,13 +142,13 @@ class _QueueActor:
 
     def put_nowait_batch(self, items: list[Any]) -> None:
         if 0 < self.maxsize < self.qsize() + len(items):
-            raise Full(f"Cannot add {len(items)} items to queue of size {self.qsize()} and maxsize {self.maxsize}.")
+            raise Full(f"the queue holds {self.qsize()} of {self.maxsize} items, so {len(items)} more do not fit")
         for item in items:
             self.queue.put_nowait(item)
 
     def get_nowait_batch(self, num_items: int) -> list[Any]:
         if num_items > self.qsize():
-            raise Empty(f"Cannot get {num_items} items from queue of size {self.qsize()}.")
+            raise Empty(f"the queue holds {self.qsize()} items, and {num_items} were asked for")
         return [self.queue.get_nowait() for _ in range(num_items)]
 
 

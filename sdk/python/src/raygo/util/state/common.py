@@ -11,9 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from raygo import exceptions
 from raygo._calls import _cluster, _groups
-from raygo._protocol import _failures
 from raygo.util.state import _selectors
 
 STATES = {"RUNNING_IN_GET": "RUNNING", "RUNNING_IN_WAIT": "RUNNING"}
@@ -26,11 +24,6 @@ _ERRORS = {
     "PEER_DIED": "NODE_DIED",
     "SETUP_FAILED": "RUNTIME_ENV_SETUP_FAILED",
     "JOB_ENDED": "WORKER_DIED",
-}
-_EXPLAINED = {
-    "TASK_UNSCHEDULABLE_ERROR": exceptions.TaskUnschedulableError,
-    "NODE_DIED": exceptions.NodeDiedError,
-    "WORKER_DIED": exceptions.RaySystemError,
 }
 _PROGRAM_STATE = 32  # of a JobRow
 SUBMISSION_ID, ENTRYPOINT = "raygo.submission_id", "raygo.entrypoint"  # the metadata that JobSubmissionClient adds
@@ -131,8 +124,6 @@ class TaskState(Row):
     def __post_init__(self) -> None:
         if self.node_id and self.worker_pid:
             self.worker_id = _cluster.worker_id(self.job_id, self.node_id, self.worker_pid)
-        if self.error_type and self.error_message:
-            self.error_message = _failures.explained(_EXPLAINED.get(self.error_type), self.error_message)
 
 
 @dataclass
