@@ -291,6 +291,7 @@ func (w *chaos) block(t *dice) {
 		}
 		w.do(&msg.Blocked{
 			Worker: k.id, Task: k.queue[0].Task, Award: k.queue[0].Award, InWait: chance(t, 30), InRoom: chance(t, 30),
+			Paused: chance(t, 30),
 		})
 	}
 }

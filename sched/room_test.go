@@ -99,3 +99,21 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	s.failed(e.Object(0), raygo.CodeStoreFull)
 	s.free()
 }
+
+func TestAPausedGeneratorLendsItsCPUToNoGenerator(t *testing.T) {
+	s := newSim(t, 1)
+	o := opts()
+	o.Generator = true
+	generator := s.define(o)
+	first, second := s.submit(generator), s.submit(generator)
+	e := s.exec(first)
+	s.one(&msg.Blocked{Worker: e.Worker, Task: first, Award: e.Award, Paused: true})
+	s.ok(s.submit(s.define(opts())), "what the consumer needs")
+	s.expect("the second", s.state(second), raygo.PendingNodeAssignment)
+	if v, _ := s.c.Task(second); !strings.Contains(v.Reason, "paused generators") {
+		t.Errorf("the reason is %q", v.Reason)
+	}
+	s.unblock(first)
+	s.one(&msg.Result{Worker: e.Worker, Task: first, Award: e.Award})
+	s.expect("after the first", s.state(second), raygo.Running)
+}

@@ -162,6 +162,9 @@ func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, att
 	return c.exec.RunsNow(id)
 }
 
+// Callers has one of the calls that a worker's actor runs for each process that made some.
+func (c *Core) Callers(id msg.WorkerID) []raygo.TaskID { return c.exec.Callers(id) }
+
 // ClassCount is how many unfinished tasks a class has.
 type ClassCount struct {
 	Class    msg.ClassID

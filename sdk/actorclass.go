@@ -114,7 +114,7 @@ func (s *settings) settleConstructor() error {
 			o.CPU = words.Unit
 		}
 	}
-	actor.NeedsCPU = !s.cpuGiven && o.CPU == 0
+	actor.NeedsCPU = !s.cpuGiven && o.CPU == 0 && o.Group == nil
 	return s.settleCheckpoint()
 }
 

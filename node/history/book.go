@@ -40,6 +40,7 @@ type Book struct {
 	jobs      ring[ipc.JobRow]
 	elsewhere ring[ipc.JobRow] // jobs that this peer followed, as their owners said they ended
 	progress  map[raygo.TaskID]ipc.Note
+	awaits    map[raygo.TaskID][]string
 	peers     map[string]*string // interned peer names
 	runs      map[string]uint64  // incarnations of peers
 	replays   ring[*msg.Ended]
@@ -70,6 +71,7 @@ type Span struct {
 // NewBook returns an empty book that keeps the given number of ended attempts.
 func NewBook(attempts int) *Book {
 	return &Book{
+		awaits:   map[raygo.TaskID][]string{},
 		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
 		attempts: newAttempts(attempts), spans: ring[Span]{limit: maxSpans},
 		waits: ring[Wait]{limit: maxWaits}, transfers: ring[Transfer]{limit: maxTransfers},
@@ -88,6 +90,9 @@ func (b *Book) Ended(e *msg.Ended, cl *Class) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if len(b.awaits) > 0 {
+		delete(b.awaits, e.Task)
+	}
 	if len(b.progress) > 0 && e.Final {
 		delete(b.progress, e.Task)
 	}
@@ -192,12 +197,16 @@ func replaySize(e *msg.Ended) int {
 	return n
 }
 
-// Note takes a span or the progress of a running task.
+// Note takes a span, a wait or the progress of a running task.
 func (b *Book) Note(pid int, n *ipc.Note) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n.Span != "" {
 		b.spans.add(Span{Note: *n, PID: pid})
+		return
+	}
+	if n.Awaits != nil {
+		b.noteAwaits(n.Task, *n.Awaits)
 		return
 	}
 	if _, known := b.progress[n.Task]; known || len(b.progress) < maxProgress {

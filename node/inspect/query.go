@@ -159,6 +159,7 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 		live := attemptOf(&v, nil)
 		row := live.Row(in.id)
 		row.Resources, row.Reason, row.Progress = v.Demand, v.Reason, in.book.Progress(id)
+		row.Awaits = in.book.Awaits(id)
 		rows.Rows = append(rows.Rows, row)
 	}
 	in.state.Unlock()

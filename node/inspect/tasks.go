@@ -261,6 +261,7 @@ func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 	for i := range kept {
 		if !kept[i].record.State.Done() {
 			rows[i].Progress = in.book.Progress(kept[i].record.Task)
+			rows[i].Awaits = in.book.Awaits(kept[i].record.Task)
 		}
 		if kept[i].record.State < raygo.Running {
 			wait = append(wait, i)

@@ -239,6 +239,26 @@ func TestDaemonsEndWithTheirJob(t *testing.T) {
 	})
 }
 
+func TestDaemonsEndWithAWorkerThatTheyAreTiedTo(t *testing.T) {
+	tiers(t, func(t *testing.T, max Tier) {
+		l := running(t, Config{MaxTier: max})
+		s := Spec{Job: raygo.NewJobID()}
+		p := start(t, l, s, "family", "daemon")
+		daemon := mustFamily(t, p)[1]
+		others := mustFamily(t, start(t, l, s, "family", "daemon"))
+		others = append(others, mustFamily(t, start(t, l, Spec{Job: raygo.NewJobID()}, "family", "daemon"))...)
+		p.TieDescendants()
+		p.Kill()
+		<-p.Done()
+		gone(t, daemon)
+		for _, pid := range others {
+			if !alive(pid) {
+				t.Errorf("process %s of another worker has ended too", pid)
+			}
+		}
+	})
+}
+
 // A cell that is killed takes its workers along, and the next worker has a new one.
 func TestKilledCell(t *testing.T) {
 	tiers(t, func(t *testing.T, max Tier) {

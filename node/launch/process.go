@@ -104,6 +104,9 @@ func (p *Process) Kill() {
 	p.room.cell.Kill(p.started)
 }
 
+// TieDescendants has all that the process starts end with it, also outside its process group.
+func (p *Process) TieDescendants() { p.room.cell.TieDescendants(p.started) }
+
 // DrainOutput passes on, to Spec.Output, what the worker has written so far. When
 // it returns, every whole line written before the call was passed on.
 func (p *Process) DrainOutput() {

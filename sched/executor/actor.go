@@ -64,6 +64,28 @@ func (w *worker) current() *attempt {
 	return nil
 }
 
+// maxCallers bounds the answer of Callers.
+const maxCallers = 32
+
+// Callers has one of the calls that a worker's actor runs for each process that made some, the latest first.
+func (x *Executor) Callers(id msg.WorkerID) (calls []raygo.TaskID) {
+	w := x.workers[id]
+	if w == nil || w.actor == nil {
+		return nil
+	}
+	for _, g := range w.actor.groups {
+		for _, a := range slices.Backward(g.calls[:min(len(g.calls), g.limit)]) {
+			if len(calls) == maxCallers {
+				return calls
+			}
+			if !slices.ContainsFunc(calls, a.Task.Proc().Gave) {
+				calls = append(calls, a.Task)
+			}
+		}
+	}
+	return calls
+}
+
 // allWorkers yields the pool and then the actors.
 func (x *Executor) allWorkers(yield func(*worker) bool) {
 	for _, list := range [...][]*worker{x.order, x.actors} {

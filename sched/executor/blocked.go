@@ -13,6 +13,7 @@ const (
 	crowdReads  = 4 // see crowded
 
 	whyCrowded = "room in the object store: other tasks of its job wait for some already"
+	whyPaused  = "CPU (paused generators keep it from other generators until their items are taken)"
 )
 
 // blocked lends the CPU of a task that waits. The worker has dropped what was sent ahead.
@@ -26,10 +27,11 @@ func (x *Executor) blocked(e *msg.Blocked) {
 		w.takeBack(w.queue[len(w.queue)-1])
 	}
 	w.block(e.InRoom)
-	if !e.InRoom {
+	w.paused = e.Paused
+	if !e.InRoom && !e.Paused {
 		w.job.adviseOnBlocking()
 	}
-	if a.guest && !e.InRoom {
+	if a.guest && !e.InRoom && !e.Paused {
 		w.awaitChild()
 	}
 	a.state = raygo.RunningInGet
@@ -48,7 +50,7 @@ func (x *Executor) argsWait(e *msg.ArgsWait) {
 func (w *worker) block(awaitsStore bool) {
 	w.leaveClass()
 	w.queue[0].slot.lend()
-	w.state, w.childUntil = blocked, time.Time{}
+	w.state, w.childUntil, w.paused = blocked, time.Time{}, false
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, awaitsStore)
 }
 
@@ -130,6 +132,22 @@ func (cl *Class) crowded(next msg.NextTask) bool {
 	}
 	n := cl.x.count(func(w *worker) bool { return w.awaitsStore && w.job == cl.job })
 	return n >= crowdReads*cl.x.cpus() || n >= cl.x.cpus() && !next.Reads
+}
+
+// keptForPaused reports whether a generator could start only with CPU that paused ones of its job have lent. It
+// would pause too, so the limit that is to bound their memory would bound nothing. Other tasks may have that
+// CPU, because the consumer may need them before it takes the next item.
+func (cl *Class) keptForPaused() bool {
+	if !cl.opts.Generator || cl.demand.cpu == 0 {
+		return false
+	}
+	var lent raygo.Quantity
+	for _, w := range cl.x.order {
+		if w.state == blocked && w.paused && w.job == cl.job && w.queue[0].slot.ledger == cl.led {
+			lent += w.queue[0].class.demand.cpu
+		}
+	}
+	return lent > 0 && cl.led.free[cpu]-lent < cl.demand.cpu
 }
 
 func (j *Job) adviseOnBlocking() {

@@ -121,7 +121,7 @@ func (cl *Class) CheckBusy(from msg.Backlog) error {
 	if fits, _ := x.led.fits(&cl.demand); !fits || cl.demand.cpu > 0 && len(x.resume) > 0 {
 		return nil
 	}
-	if cl.yields(next, false) || cl.delaysChild(next) {
+	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused() {
 		return nil
 	}
 	if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||

@@ -99,7 +99,7 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 		return false
 	case cl.job == claimant.job && next.Depth > c.next.Depth:
 		return false
-	case claimant.crowded(c.next) || claimant.awaitsWorker():
+	case claimant.crowded(c.next) || claimant.awaitsWorker() || claimant.keptForPaused():
 		return false
 	case cl.opts.Priority != claimant.opts.Priority:
 		return cl.opts.Priority < claimant.opts.Priority

@@ -56,6 +56,7 @@ type worker struct {
 
 	noAhead     bool // its task turned out to be long
 	recalled    bool
+	paused      bool // its last block was that of a generator: see keptForPaused
 	awaitsStore bool // it is blocked for want of room in the object store
 	cancelled   bool // it is killed to cancel a task
 	sawDrain    bool // it was there when the peer began to drain

@@ -141,6 +141,7 @@ type Blocked struct {
 	Award  uint32
 	InWait bool
 	InRoom bool // it waits for room in the object store
+	Paused bool // it is a generator at a limit that its program has set
 }
 
 // Unblocked says that what a blocked task waited for is there.

@@ -144,7 +144,14 @@ type Note struct {
 	Done    int64        `cbor:"6,keyasint,omitempty"` // progress
 	Total   int64        `cbor:"7,keyasint,omitempty"`
 	In      *SpanContext `cbor:"8,keyasint,omitempty"` // the attempt's span, if Span should be exported
+
+	// Awaits names up to MaxAwaits tasks without which the attempt's whole process cannot go on. An empty
+	// list ends that wait.
+	Awaits *[]raygo.TaskID `cbor:"9,keyasint,omitempty"`
 }
+
+// MaxAwaits bounds Note.Awaits. Further tasks are ignored.
+const MaxAwaits = 16
 
 // ContextOver says that the context of some calls has ended. The unfinished ones are cancelled, and
 // fail with Why. There is no answer.
@@ -179,6 +186,9 @@ type Log struct {
 	Warning  bool     `cbor:"6,keyasint,omitempty"` // said by the peer itself
 	Hint     bool     `cbor:"7,keyasint,omitempty"` // advice on how the program is written
 	Actor    string   `cbor:"8,keyasint,omitempty"` // what the actor that wrote them calls itself, or its class
+
+	// Calls has, for each process whose calls that actor was running, one of them. Only peers use it.
+	Calls []raygo.TaskID `cbor:"9,keyasint,omitempty"`
 }
 
 // Query is a question about the state of a peer or its cluster.

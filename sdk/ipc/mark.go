@@ -69,6 +69,7 @@ const (
 	BlockWait BlockKind = 1 // Wait, AsCompleted
 	BlockRoom BlockKind = 2 // a put or a result, until the store has room
 	BlockCall BlockKind = 3 // a call, until Limits allow it
+	BlockItem BlockKind = 4 // a generator at a limit that its program has set, until an item is taken
 )
 
 // AppendBlocked writes a Blocked frame; Arg of the mark is the BlockKind.

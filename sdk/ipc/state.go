@@ -63,6 +63,8 @@ type TaskRow struct {
 	ActorID string `cbor:"23,keyasint,omitempty" json:"actor_id,omitempty"`
 	// GroupID is the placement group in which it takes its resources.
 	GroupID string `cbor:"24,keyasint,omitempty" json:"placement_group_id,omitempty"`
+	// Awaits are some of the tasks that it has been waiting for in a get, if its worker says so.
+	Awaits []string `cbor:"30,keyasint,omitempty" json:"awaits,omitempty"`
 }
 
 // ObjectRow is one object.

@@ -1,6 +1,8 @@
 package conns
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -10,13 +12,16 @@ import (
 // The Proc of a driver is a jobs.Driver. The loop is held for all of this file.
 
 // WantsOutput reports whether the process shows what tasks print.
-func (p *Proc) WantsOutput() bool { return p.hello.LogToDriver }
+func (p *Proc) WantsOutput() bool { return p.hello.LogToDriver || p.guest != nil }
 
 // Backlog is how many bytes wait for the process to read them.
 func (p *Proc) Backlog() int { return p.conn.Backlog() }
 
 // Show sends lines of output. If the process is far behind, they are dropped and counted.
 func (p *Proc) Show(l *ipc.Log) {
+	if p.guest != nil && !slices.ContainsFunc(l.Calls, p.id.Gave) {
+		return // another job sees only what its own calls write
+	}
 	if p.conn.Backlog() < softBacklog {
 		p.tellUnshown()
 		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })

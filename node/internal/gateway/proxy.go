@@ -13,6 +13,7 @@ import (
 // proxy is the worker of one proxy actor. One goroutine owns it.
 type proxy struct {
 	dial    Dial
+	show    func(*ipc.Log)
 	home    *session // the caller's job
 	life    ipc.Mark // the proxy's own task
 	actor   raygo.TaskID
@@ -52,14 +53,15 @@ type call struct {
 // errOver ends a proxy in good order.
 var errOver = errors.New("the proxy is not needed any more")
 
-// Serve is the worker of a proxy actor on conn. It returns when the peer ends it, or ctx ends.
-func Serve(ctx context.Context, conn *ipc.Conn, dial Dial) error {
+// Serve is the worker of a proxy actor on conn. It returns when the peer ends it, or ctx ends. show gets what
+// the actor writes during the proxy's calls.
+func Serve(ctx context.Context, conn *ipc.Conn, dial Dial, show func(*ipc.Log)) error {
 	home, err := open(ctx, conn, ipc.RoleWorker)
 	if err != nil {
 		return err
 	}
 	p := &proxy{
-		dial: dial, home: home, classes: map[uint32]*ipc.Class{},
+		dial: dial, show: show, home: home, classes: map[uint32]*ipc.Class{},
 		calls: map[raygo.TaskID]*call{}, sent: map[raygo.TaskID]*call{},
 	}
 	defer home.close()
@@ -191,6 +193,13 @@ func (p *proxy) fromHost(f frame) error {
 		room, err := ipc.ParseAlloced(f.payload)
 		if err == nil {
 			p.outward.room(&room)
+		}
+		return err
+	case ipc.TypeLog:
+		var lines ipc.Log
+		err := ipc.Unmarshal(f.payload, &lines)
+		if err == nil {
+			p.show(&lines)
 		}
 		return err
 	case ipc.TypeLimits:

@@ -22,6 +22,7 @@ type actor struct {
 func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
 	if !opts.IsProxy() {
 		w.actor.Store(&actor{id: id, class: opts.Class, title: opts.Class})
+		w.process.TieDescendants()
 	}
 }
 

@@ -35,7 +35,7 @@ func (w *worker) output(stderr bool, line []byte) {
 		source = w.source()
 		w.job.Print(&ipc.Log{
 			Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,
-			Lines: []string{text},
+			Lines: []string{text}, Calls: pool.Loop.Core().Callers(w.id),
 		})
 		queued = w.job.OutputQueued()
 	})
@@ -43,6 +43,12 @@ func (w *worker) output(stderr bool, line []byte) {
 		pool.Logger.Warn("keep a worker's output", "worker", w.id, "err", err)
 	}
 	w.waitForReader(queued)
+}
+
+// relay shows to the job of a proxy what the actor behind it has written in a call.
+func (w *worker) relay(l *ipc.Log) {
+	l.Calls = nil // they are of the actor's job
+	w.pool.Loop.Turn(func() { w.job.Print(l) })
 }
 
 // waitForReader leaves the worker's pipe unread while its output piles up, so that the task waits as

@@ -15,6 +15,7 @@ import (
 type process interface {
 	PID() int
 	Kill()
+	TieDescendants()
 	Done() <-chan struct{}
 	Exit() launch.Exit
 	DrainOutput()
@@ -37,7 +38,7 @@ func (w *worker) startProcess(spec launch.Spec) (process, *ipc.Conn, error) {
 // startProxy starts the worker of a proxy. It has no process ID, since the peer's memory is not its own.
 func (w *worker) startProxy() (process, *ipc.Conn, error) {
 	return w.startGoroutine(0, func(ctx context.Context, conn *ipc.Conn) error {
-		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User(), w.job.FormerUser))
+		return gateway.Serve(ctx, conn, w.pool.Conns.GuestOf(w.job.User(), w.job.FormerUser), w.relay)
 	})
 }
 
@@ -91,6 +92,9 @@ func (p *simulated) Done() <-chan struct{} { return p.done }
 
 // Exit is how it ended.
 func (p *simulated) Exit() launch.Exit { return p.exit }
+
+// TieDescendants does nothing: the worker has no processes of its own.
+func (p *simulated) TieDescendants() {}
 
 // DrainOutput does nothing: the worker writes to this process's own output.
 func (p *simulated) DrainOutput() {}

@@ -29,8 +29,9 @@ type inside struct {
 	plan   Plan
 	starts chan *started
 
-	mu      sync.Mutex     // guards workers, and keeps forks, exits and their reports in order
-	workers map[int]uint64 // IDs by process
+	mu      sync.Mutex      // guards workers, and keeps forks, exits and their reports in order
+	workers map[int]uint64  // IDs by process
+	tied    map[uint64]bool // the workers whose descendants end with them
 
 	interrupted bool         // see Cell.Interrupt; mu guards it and the next
 	withheld    []Report     // the ends of workers since then
@@ -177,6 +178,8 @@ func (c *inside) obey() (told bool) {
 		switch {
 		case o.Kill:
 			c.kill(o.ID)
+		case o.Tie:
+			c.tie(o.ID)
 		case o.Interrupt:
 			c.interrupt()
 		case o.Until != 0:
@@ -207,6 +210,7 @@ func (c *inside) start(s *started) {
 	defer c.mu.Unlock()
 	r := Report{ID: s.ID}
 	var errno unix.Errno
+	markChildren(s.ID)
 	pid, err := c.plan.execute(s)
 	switch {
 	case err == nil:
@@ -327,6 +331,10 @@ func (c *inside) reap() bool {
 			continue
 		}
 		_ = unix.Kill(-pid, unix.SIGKILL) // the ID is not reused while the group has members
+		if c.tied[id] {
+			delete(c.tied, id)
+			killMarked(id)
+		}
 		_ = send(c.conn, &Report{ID: id, Ended: true, Status: status})
 		select {
 		case c.fewer <- struct{}{}:

@@ -49,6 +49,7 @@ type Plan struct {
 type Order struct {
 	ID   uint64
 	Kill bool
+	Tie  bool // see Cell.TieDescendants
 	End  bool // end the whole cell at once
 	Dir  string
 	Args []string

@@ -135,7 +135,7 @@ def check(options: Mapping[str, Any]) -> None:
     for group, limit in (options.get("concurrency_groups") or {}).items():
         check_name("the name of a concurrency group", group)
         if not isinstance(limit, int) or limit < 1:
-            raise ValueError(f"max_concurrency must be greater than 0, but concurrency group {group!r} has {limit!r}")
+            raise ValueError(f"concurrency group {group!r} needs a limit of 1 or more, got {limit!r}")
     interval = options.get("checkpoint")
     if interval is not None and interval is not False and not 0 < interval <= _MAX_COUNT:
         raise ValueError(f"checkpoint must be True (with every call), or a number of seconds above 0, got {interval}")
