@@ -179,7 +179,7 @@ def test_a_crash_restarts_the_actor_and_repeats_only_calls_with_retries():
     before = log.add.remote("lost")
     assert raygo.get(log.__ray_call__.options(max_task_retries=1).remote(crash_once)) == ["start"]
     assert raygo.get(before) == 2
-    with pytest.raises(ActorDiedError, match="worker process has died.*(SIGKILL|killed)"):
+    with pytest.raises(ActorDiedError, match="died: its worker process.*(SIGKILL|killed)"):
         run(log, lambda _: os.kill(os.getpid(), signal.SIGKILL))
 
 
@@ -205,7 +205,7 @@ def test_an_actor_that_exits_cleans_up_in_order(tmp_path):
         with pytest.raises(RayActorError, match="exit_actor"):
             raygo.get(ref)
     assert raygo.get(before) and (tmp_path / "notes").read_text().split() == ["shutdown", "atexit", "del"]
-    with pytest.raises(TypeError, match="non-actor"):
+    with pytest.raises(TypeError, match="outside an actor"):
         raygo.actor.exit_actor()
 
 

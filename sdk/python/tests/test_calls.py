@@ -63,7 +63,7 @@ def test_a_bad_option_is_named(name, value):
 def test_several_results_or_none(session):
     assert add.options(num_returns=0).remote(1) is None
     assert raygo.get(add.options(num_returns=3).remote([1, 2], [3])) == [1, 2, 3]
-    with pytest.raises(ValueError, match="returned 2 objects"):
+    with pytest.raises(ValueError, match="the task gave 2"):
         raygo.get(add.options(num_returns=3).remote([1], [2])[0])
 
 
@@ -117,7 +117,7 @@ def test_wait_keeps_the_order_and_timeouts_leave_the_task_running(session, tmp_p
 def test_wait_notices_a_list_that_was_changed(session):
     _, rest = raygo.wait([raygo.put(i) for i in range(3)])
     rest[1] = rest[0]
-    with pytest.raises(ValueError, match="unique"):
+    with pytest.raises(ValueError, match="same ref twice"):
         raygo.wait(rest)
 
 

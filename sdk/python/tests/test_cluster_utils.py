@@ -39,13 +39,13 @@ def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
         ref = nap.remote()
         eventually((tmp_path / "runs").exists)
         cluster.remove_node(node)
-        with pytest.raises(raygo.exceptions.NodeDiedError, match=f"is dead or unavailable.*{node.node_id}"):
+        with pytest.raises(raygo.exceptions.NodeDiedError, match=f"which had it, is.*{node.node_id}"):
             raygo.get(ref, timeout=DEADLINE)
         waits = nap.remote().task_id().hex()
         eventually(lambda: state.get_task(waits))
         raygo.shutdown()
         cluster.connect()
-        assert eventually(lambda: state.get_task(waits).error_message).startswith("Job finishes before this task")
+        assert eventually(lambda: state.get_task(waits).error_message).startswith("job finished")
 
 
 def test_an_affinity_to_a_peer_that_is_gone_is_explained(no_session, tmp_path):

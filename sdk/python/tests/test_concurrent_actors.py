@@ -62,7 +62,7 @@ def test_threads_run_calls_side_by_side_and_each_knows_its_own():
     refs = [meeting.join.remote() for _ in range(9)]
     ids, threads = zip(*raygo.get(refs), strict=True)
     assert list(ids) == [ref.task_id().hex() for ref in refs] and len(set(threads)) == 3
-    with pytest.raises(ValueError, match="in order"):
+    with pytest.raises(ValueError, match="keep no order"):
         Meeting.options(allow_out_of_order_execution=False).remote()
 
 

@@ -88,3 +88,31 @@ def test_a_producer_waits_for_its_consumer_and_stops_without_one(monkeypatch):
     del items
     eventually(lambda: "stopped at" in sys.stdout.getvalue())
     assert "stopped at 2." in sys.stdout.getvalue()
+
+
+def test_a_limit_holds_beside_completed_and_keeps_other_generators_out(tmp_path):
+    @raygo.remote(_generator_backpressure_num_objects=2, num_cpus=4)
+    def produce(name):
+        for i in range(20):
+            (tmp_path / name).write_text(str(i))
+            yield i
+
+    first = produce.remote("first")
+    end = first.completed()
+    done = end.future()
+    raygo.wait([first])
+    second = produce.remote("second")
+    raygo.get(raygo.remote(abs).remote(0))  # gets a CPU only when the producer waits
+    assert not raygo.wait([end, second], timeout=0.2)[0]
+    assert {file.name: file.read_text() for file in tmp_path.iterdir()} == {"first": "1"}
+    assert len(list(first)) == 20 and done.result() is None
+    assert raygo.get(second.completed()) is None  # its consumer waits, so it runs to its end
+
+
+def test_completed_outlasts_its_generator_and_can_be_passed_on():
+    items, failing = count.remote(200), count.remote(200, KeyError("late"))
+    assert raygo.get(raygo.remote(lambda refs: raygo.get(refs)).remote([items.completed()])) == [None]
+    end = count.remote(200).completed()
+    assert raygo.get(end) is None
+    with pytest.raises(KeyError):
+        raygo.get(failing.completed(), timeout=100)

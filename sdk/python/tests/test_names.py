@@ -29,7 +29,7 @@ def test_an_id_survives_each_form(cls):
     id = cls.from_random()
     assert cls.from_hex(id.hex()) == cls.from_binary(id.binary()) == pickle.loads(pickle.dumps(id)) == id
     assert cls.nil().is_nil() and not id.is_nil()
-    with pytest.raises(ValueError, match="length"):
+    with pytest.raises(ValueError, match="bytes, got"):
         cls(b"short")
 
 
@@ -95,7 +95,7 @@ def test_a_placeholder_ref_travels_but_has_no_value(session):
     assert raygo.get(raygo.remote(lambda refs: refs).remote([nil, other])) == [nil, other]
     assert nil.is_nil() and not other.is_nil()
     for use in (raygo.get, raygo.cancel, raygo.remote(abs).remote, lambda ref: raygo.wait([ref])):
-        with pytest.raises(ValueError, match="owner is unknown"):
+        with pytest.raises(ValueError, match=r"names no object|session that has ended"):
             use(other)
 
 

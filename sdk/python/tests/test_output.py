@@ -18,7 +18,7 @@ def test_only_lines_of_other_workers_are_folded(monkeypatch):
     assert [repeats.holds(out, source, f"step {i}") for i, source in enumerate("aabc")] == [False, False, True, True]
     assert not repeats.holds(out, "b", "something else")
     repeats.flush()
-    assert out.getvalue().startswith("(c) step 3 [repeated 2x across cluster]")
+    assert out.getvalue().startswith("(c) step 3 [repeated 2x by other workers]")
 
 
 def test_the_driver_draws_the_bar_of_a_task(session, monkeypatch):

@@ -43,7 +43,7 @@ def test_a_group_is_found_entered_and_removed():
     assert placement_group_table()[group.id.hex()]["stats"]["scheduling_state"] == "FINISHED"
     total = raygo.cluster_resources()
     assert [total[f"{name}_{group.id.hex()}"] for name in ("CPU_group", "CPU_group_1", "bundle_group")] == [2, 1, 2000]
-    with pytest.raises(RaySystemError, match="is already taken"):
+    with pytest.raises(RaySystemError, match="is taken"):
         placement_group([{"CPU": 1}], name="pair")
 
     assert raygo.get(parent.options(scheduling_strategy=Inside(group, 0, True)).remote()) == group
@@ -57,7 +57,7 @@ def test_a_group_is_found_entered_and_removed():
         raygo.get(member.group_of_child.remote())
     with pytest.raises(TaskPlacementGroupRemoved):
         raygo.get(child.options(placement_group=group).remote())
-    with pytest.raises(ValueError, match="Failed to look up"):
+    with pytest.raises(ValueError, match="there is no placement group"):
         get_placement_group("pair")
     eventually(lambda: raygo.available_resources().get("CPU") == 4)
 
@@ -68,11 +68,11 @@ def test_a_group_that_does_not_fit_waits_and_refuses_bad_calls(capfd):
     assert not group.wait(0.05)
     assert placement_group_table(group)["bundles_to_node_id"] == {0: "", 1: ""}
     assert placement_group_table(group)["stats"]["scheduling_state"] == "INFEASIBLE"
-    with pytest.raises(ValueError, match="bundle index 2 is invalid"):
+    with pytest.raises(ValueError, match="has no bundle 2"):
         child.options(scheduling_strategy=Inside(group, 2)).remote()
     with pytest.raises(ValueError, match="cannot both"):
         child.options(placement_group=group, scheduling_strategy="SPREAD").remote()
-    with pytest.raises(ValueError, match="cannot fit into any bundles"):
+    with pytest.raises(ValueError, match="no bundle of its placement group has that much"):
         child.options(scheduling_strategy=Inside(group), num_gpus=1).remote()
     remove_placement_group(group)
     with pytest.raises(TaskPlacementGroupRemoved):

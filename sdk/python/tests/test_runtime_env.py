@@ -91,7 +91,7 @@ def test_a_conda_environment_is_found_and_activated(conda, tmp_path):
     assert value("os.getenv('ACTIVE'), os.getenv('CONDA_PREFIX')") == ("yes", str(tmp_path / "ours"))
     assert value("os.getenv('ACTIVE')", py_executable=sys.executable) is None
     for env, why in [
-        ({"conda": "other"}, "'other' doesn't exist.*'old', 'ours'"),
+        ({"conda": "other"}, "no environment 'other'.*'old', 'ours'"),
         ({"conda": tmp_path / "old"}, "has Python 3.1.0, and the driver"),
         ({"conda": {"dependencies": ["unsolvable"]}}, "unsolvable"),
         ({"conda": "any", "env_vars": {"CONDA_EXE": "", "PATH": "/nowhere"}}, "has no conda"),
@@ -185,7 +185,7 @@ def test_a_setup_hook_runs_first_in_each_worker(tmp_path):
     raygo.init(num_cpus=1, runtime_env={hook: lambda: os.environ.update(HOOK="given"), "working_dir": tmp_path})
     assert value("os.environ['HOOK']") == "given"
     assert value("os.environ['HOOK']", **{hook: "hooks.mark"}) == "named"
-    with pytest.raises(RuntimeEnvSetupError, match="setup hook.*ZeroDivisionError"):
+    with pytest.raises(RuntimeEnvSetupError, match="setup_hook raised ZeroDivisionError"):
         value("1", **{hook: lambda: 1 / 0})
 
 

@@ -22,7 +22,7 @@ def test_a_generator_gives_all_its_items_or_an_error():
 
     with pytest.raises(TypeError, match="return a list"):
         raygo.get(raygo.remote(lambda: count(1)).remote())
-    with pytest.raises(ValueError, match="more than num_returns=1"):
+    with pytest.raises(ValueError, match="more values than num_returns=1"):
         raygo.get(raygo.remote(num_returns=1)(count).remote(2))
     with raygo.Pool(1) as pool:
         for call in (lambda: pool.apply(count, [2]), lambda: pool.map(count, [2]), lambda: list(pool.imap(count, [2]))):

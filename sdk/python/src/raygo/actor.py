@@ -177,7 +177,7 @@ class _Template:
 
 
 class ActorClass(Generic[T]):
-    """What `remote` makes of a class. The attributes of that class can be read through it.
+    """What `remote` makes of a class. The attributes of that class can be read and set through it.
 
     These are the options of `remote` and `options`, beside those that place a task (`num_cpus`, `num_gpus`,
     `memory`, `resources`, `label_selector`, `scheduling_strategy`, `runtime_env` and so on). An actor holds its
@@ -252,6 +252,27 @@ class ActorClass(Generic[T]):
         if name == "_ray_template" or (name.startswith("__") and name.endswith("__")):
             raise AttributeError(f"'ActorClass' object has no attribute {name!r}")
         return getattr(self._ray_template.cls, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if self._is_class_variable(name):  # as in `Counter.made += 1`, which instances have to see
+            setattr(self._ray_template.cls, name, value)
+        else:
+            super().__setattr__(name, value)
+
+    def __delattr__(self, name: str) -> None:
+        if self._is_class_variable(name):
+            delattr(self._ray_template.cls, name)
+        else:
+            super().__delattr__(name)
+
+    def _is_class_variable(self, name: str) -> bool:
+        return not (name.startswith(("__", "_ray_", "_default_options")) or hasattr(type(self), name))
+
+    def __instancecheck__(self, instance: object) -> bool:
+        return isinstance(instance, self._ray_template.cls)
+
+    def __subclasscheck__(self, other: type) -> bool:
+        return issubclass(getattr(other, "__ray_actor_class__", other), self._ray_template.cls)
 
     def __dir__(self) -> list[str]:
         return list({*super().__dir__(), *dir(self._ray_template.cls)})

@@ -73,6 +73,8 @@ class RemoteFunction(Generic[Handle]):
                 return handle
             epoch, number, code = self._class = self._define(session)
         handle = _call.submit(session, number, self._returns, _call.pack(session, args, kwargs, code))
+        if type(handle) is ObjectRefGenerator and self._options.get("_generator_backpressure_num_objects"):
+            handle._own_limit = session.may_stall = True
         return handle
 
     def options(self, **options: Unpack[_options.Options]) -> RemoteFunction[Any]:

@@ -79,20 +79,28 @@ _TYPES: dict[str, type] = {
     "checkpoint": numbers.Real,
     "max_task_retries": int,
     "max_pending_calls": int,
+    "_actor_generator_backpressure_num_objects": int,
     "enable_tensor_transport": bool,
     "object_store_memory": object,
 }
-_LEAST = {"max_concurrency": 1, "max_restarts": -1, "max_task_retries": -1, "max_pending_calls": -1}
+_LEAST = {
+    "max_concurrency": 1,
+    "max_restarts": -1,
+    "max_task_retries": -1,
+    "max_pending_calls": -1,
+    "_actor_generator_backpressure_num_objects": -1,
+}
 _UNLISTED = (
     "placement_group",
     "placement_group_bundle_index",
     "placement_group_capture_child_tasks",
     "object_store_memory",
     "enable_tensor_transport",
+    "_actor_generator_backpressure_num_objects",
     "_labels",
     "_metadata",
 )
-_OF_CALLS = ("max_task_retries", "max_pending_calls", "enable_task_events")
+_OF_CALLS = ("max_task_retries", "max_pending_calls", "enable_task_events", "_actor_generator_backpressure_num_objects")
 
 
 def _check_each(options: Mapping[str, Any], known: Mapping[str, Any], unlisted: Sequence[str], what: str) -> None:
@@ -183,8 +191,6 @@ def encode(
     shared["max_retries"] = min(given.get("max_restarts", -1 if given.get("checkpoint") else 0), _MAX_COUNT)
     env = _runtime_env.of_class(given.get("runtime_env")) | _threads.of_class(cpus)
     encoded = _options.encode(shared, 1 if "name" in given else 0, env, what)
-    if not names_any:
-        _groups.membership(shared, {"CPU": 1 / _wire.UNIT}, what)  # in a group it needs a bundle that has some
     encoded[_wire.ACTOR] = {
         _wire.ACTOR_CLASS: interface.name,
         _wire.ACTOR_NAME: given.get("name", ""),
@@ -194,7 +200,7 @@ def encode(
         _wire.CONCURRENCY: min(concurrency, _MAX_CONCURRENCY),
         _wire.GROUPS: {name: min(n, _MAX_CONCURRENCY) for name, n in given.get("concurrency_groups", {}).items()},
         _wire.UNORDERED: given.get("allow_out_of_order_execution", concurrent),
-        _wire.NEEDS_CPU: not names_any,
+        _wire.NEEDS_CPU: not names_any and not _groups.may_lack_cpu(shared, encoded.get(_groups.GROUP)),
         _wire.META: meta,
     }
     if given.get("checkpoint"):

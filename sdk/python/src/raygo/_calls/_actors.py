@@ -165,6 +165,9 @@ def method(meta: bytes, name: str) -> Method:
     options: dict[str, Any] = {
         key: interface.options[key] for key in ("max_task_retries", "enable_task_events") if key in interface.options
     }
+    ahead = interface.options.get("_actor_generator_backpressure_num_objects")
+    if ahead and declared.yields:
+        options["_generator_backpressure_num_objects"] = ahead
     if declared.options:
         options |= pickle.loads(declared.options)
     return Method(interface, name, Source(_interface.Named(interface.name, name)), options)
@@ -186,7 +189,9 @@ def create(
 ) -> Actor:
     """Start an actor of the class in `source`. This waits only if the actor has a name, to learn whether it is free."""
     session, name = _current(), options.get("name")
-    if options.get("get_if_exists") and (living := find(options["name"], options.get("namespace"))):
+    if name:
+        session.tidy()  # the last handle of an actor with that name may have just gone
+    if options.get("get_if_exists") and (living := find(options["name"], options.get("namespace"), keep=True)):
         return living
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     meta = interface.encode()
@@ -200,18 +205,22 @@ def create(
         _wire.CLASS_CODE: code.data,
     }
     number, arguments = _call.define(session, definition), _call.pack(session, args, kwargs, code.ref)
-    id, session.made_actor = session.new_task_id(), True
+    id, session.may_stall = session.new_task_id(), True
     answer = _call.submit(session, number, 1 if name else 0, arguments, id)
     actor = Actor(id, meta, ObjectRef(session.own(id + HANDLE)))
     if name:
-        found = _found(_store.get(session, [answer], None)[0])
+        found = _found(session, answer, keep=True)
         if found.id != id:
             return found
     return actor
 
 
-def _found(answer: bytes) -> Actor:
-    return Actor(answer[:TASK_ID], answer[TASK_ID:], None)
+def _found(session: Session, answer: ObjectRef[bytes], keep: bool) -> Actor:
+    """Wait for an answer that names an actor. It holds that actor meanwhile, if that is of this job."""
+    (found,) = _store.get(session, [answer], None)
+    id = found[:TASK_ID]
+    counted = keep and id.startswith(session.job_id)
+    return Actor(id, found[TASK_ID:], ObjectRef(session.borrow(id + HANDLE)) if counted else None)
 
 
 def _request(session: Session, request: dict[int, Any], returns: int, nested: list[bytes]) -> Any:
@@ -220,13 +229,14 @@ def _request(session: Session, request: dict[int, Any], returns: int, nested: li
     return _call.submit(session, number, returns, (b"\0" + _wire.id_list(nested), ()))
 
 
-def find(name: str, namespace: str | None) -> Actor | None:
-    """Return the living actor of this name, if there is one."""
+def find(name: str, namespace: str | None, keep: bool = False) -> Actor | None:
+    """Return the living actor of this name, if there is one. With `keep`, the result keeps it alive."""
     session = _current()
+    session.tidy()
     request = {_OP: _FIND, _NAME: name, _NAMESPACE: _actor_options.namespace_of(session, namespace)}
     answer = _request(session, request, 1, [])
     try:
-        return _found(_store.get(session, [answer], None)[0])
+        return _found(session, answer, keep)
     except RaySystemError:
         if answer._entry.value and answer._entry.value[:2] == (_wire.FAILED, _failures.NO_ACTOR):
             return None

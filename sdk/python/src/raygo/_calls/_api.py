@@ -260,7 +260,10 @@ def _await_ready(session: Session, items: list[Any], count: int, due: int, timeo
             due = session.arrivals + count - len(_find_ready(items, count, fetch))
         return session.arrivals >= due
 
-    session.block(enough, timeout, _wire.IN_WAIT)
+    def needs() -> list[bytes]:
+        return [item.task_id().binary() for item in items if not _find_ready([item], 1, fetch=False)]
+
+    session.block(enough, timeout, _wire.IN_WAIT, needs if count == len(items) else None)
 
 
 def _check_timeout(timeout: float) -> None:

@@ -81,6 +81,7 @@ def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
     session = _session.current()
     if not session.has_actors:
         raise RaySystemError("the raygo-peer of this machine runs a release without placement groups: upgrade it")
+    session.may_stall = True
     options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
     number = _call.define(session, {_wire.CLASS_FUNCTION: "placement_group", _wire.CLASS_OPTIONS: options})
     section = b"\1" + _wire.SIZED.pack(_wire.ARG_INLINE, _values.RAW, len(argument)) + argument + _wire.NO_IDS
@@ -140,10 +141,22 @@ def current(session: Session) -> Mapping[int, Any]:
     return (getattr(task, "host", task).cls.options.get(GROUP) or {}) if task else {}
 
 
+def _choice(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    strategy = options.get("scheduling_strategy")
+    return vars(strategy) if isinstance(strategy, _strategies.PlacementGroupSchedulingStrategy) else options
+
+
+def may_lack_cpu(options: Mapping[str, Any], member: Mapping[int, Any] | None) -> bool:
+    """Say whether a call is in a group, and none of the bundles that it may run in is known to have a CPU."""
+    if member is None:
+        return False
+    bundles = getattr(_choice(options).get("placement_group"), "bundle_specs", [])
+    return not any(bundle.get("CPU") for index, bundle in enumerate(bundles) if member[BUNDLE] in (index, -1))
+
+
 def membership(options: Mapping[str, Any], needs: Mapping[str, float], what: str) -> dict[int, Any] | None:
     """Return the raygo.Membership of a call that needs these resources, or None if it runs in no group."""
-    strategy = options.get("scheduling_strategy")
-    given = vars(strategy) if isinstance(strategy, _strategies.PlacementGroupSchedulingStrategy) else options
+    strategy, given = options.get("scheduling_strategy"), _choice(options)
     group, index = given.get("placement_group", "default"), given.get("placement_group_bundle_index")
     capture = given.get("placement_group_capture_child_tasks")
     index = -1 if index is None else index

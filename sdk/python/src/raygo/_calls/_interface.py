@@ -101,12 +101,18 @@ def describe(cls: type) -> Interface:
     """Find the methods of a class."""
     functions = dict(inspect.getmembers(cls, _is_method))
     methods = {name: _method(function, takes_self=True) for name, function in BUILT_IN.items()}
-    methods["__init__"] = Method(() if cls.__init__ is object.__init__ else None, False, b"")  # type: ignore[misc]
+    methods["__init__"] = Method(() if _takes_nothing(cls) else None, False, b"")
     for name, function in functions.items():
         is_static = isinstance(inspect.getattr_static(cls, name, None), staticmethod)
         methods[name] = _method(function, takes_self=not is_static and not inspect.ismethod(function))
+    if type(cls).__call__ is not type.__call__:  # the metaclass decides what the constructor gets
+        methods["__init__"] = methods["__init__"]._replace(parameters=None)
     is_async = any(inspect.iscoroutinefunction(f) or inspect.isasyncgenfunction(f) for f in functions.values())
     return Interface(cls.__name__, is_async, methods, {})
+
+
+def _takes_nothing(cls: Any) -> bool:
+    return cls.__init__ is object.__init__ and cls.__new__ is object.__new__
 
 
 def _is_method(member: object) -> bool:
@@ -123,10 +129,11 @@ def _method(function: Callable[..., Any], takes_self: bool) -> Method:
         if getattr(layer, attribute, None) is not None
     }
     pickled = cloudpickle.dumps(options) if options else b""
-    return Method(_parameters(function, takes_self), yields(function) or yields(inner), pickled)
+    return Method(parameters_of(function, takes_self), yields(function) or yields(inner), pickled)
 
 
-def _parameters(function: Callable[..., Any], takes_self: bool) -> Parameters | None:
+def parameters_of(function: Callable[..., Any], takes_self: bool) -> Parameters | None:
+    """Return the parameters of a function, or None if it does not tell them."""
     try:
         found = list(_annotations.signature(function).parameters.values())
     except (TypeError, ValueError):

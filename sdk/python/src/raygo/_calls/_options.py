@@ -62,7 +62,6 @@ _ONLY_IN_GROUPS = ("placement_group", "placement_group_bundle_index", "placement
 _LONGEST = 100 * 365 * 86400  # seconds; Go counts them in nanoseconds
 _UNAVAILABLE_AFTER = 2 * 10**9  # nanoseconds in which a peer that has room has said so
 _AHEAD_ITEMS, _AHEAD_BYTES = 64, 16 << 20
-_UNBOUNDED = 1 << 60
 
 adjust: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None  # set once one of Ray's libraries is loaded
 
@@ -188,8 +187,8 @@ def encode(options: Mapping[str, Any], returns: int | str, env: dict[str, str], 
     if isinstance(returns, str):
         ahead = given.get("_generator_backpressure_num_objects")
         encoded[_wire.GENERATOR] = True
-        encoded[_wire.AHEAD_ITEMS] = _UNBOUNDED if ahead == -1 else ahead or _AHEAD_ITEMS
-        encoded[_wire.AHEAD_BYTES] = _UNBOUNDED if ahead else _AHEAD_BYTES
+        encoded[_wire.AHEAD_ITEMS] = _wire.UNBOUNDED if ahead == -1 else ahead or _AHEAD_ITEMS
+        encoded[_wire.AHEAD_BYTES] = _wire.UNBOUNDED if ahead else _AHEAD_BYTES
     return encoded
 
 

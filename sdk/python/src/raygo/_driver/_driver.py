@@ -16,7 +16,7 @@ from typing import Any
 
 from raygo._calls import _actor_options, _cluster, _job, _notices
 from raygo._calls._logging import LoggingConfig
-from raygo._driver import _config, _leave, _peer, _settings, _terminal
+from raygo._driver import _config, _ending, _leave, _peer, _settings, _terminal
 from raygo._driver._job_config import JobConfig
 from raygo._driver._settings import Place, Settings
 from raygo._env import _alias, _program, _runtime_env
@@ -101,7 +101,7 @@ class Driver(FutureSession):
 
     def close(self, exiting: bool = False) -> None:
         """End the job, and the peer if it is private. Raises if a detached job is not safe without them."""
-        unsafe = None
+        unsafe, self.closing = None, not self.error
         try:
             if not exiting:
                 self.arena.detach()
@@ -464,6 +464,7 @@ def ensure() -> Session:
         session = _session.active()
         if session is None:
             _session.check_may_begin()
+            _ending.check_may_begin()
             init()
         elif isinstance(session, Driver) and isinstance(session.error, NodeDiedError):
             # A bridge cannot start while its machine is offline.
@@ -504,6 +505,7 @@ def _on_sigterm(number: int, _frame: object) -> None:
 
 
 def _at_exit() -> None:
+    _ending.begin()
     try:
         shutdown(True)
     except ObjectLostError as error:

@@ -86,6 +86,11 @@ def packages() -> str:
     return _state.packages
 
 
+def is_at_driver() -> bool:
+    """Say whether this is a worker of the driver's own peer."""
+    return _state.at_driver
+
+
 def load(additions: bytes, function: bytes) -> Any:
     """Take up the modules that the driver has gained since `init`, and then unpickle a function."""
     global received

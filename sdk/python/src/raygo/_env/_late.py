@@ -15,6 +15,7 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
 from raygo._env import _imports, _search
+from raygo._env._drift import Drift
 
 if TYPE_CHECKING:
     from raygo._env._own import Source
@@ -30,6 +31,7 @@ class Watch:
         self._excludes = tuple(env.get("excludes", ()))
         self._work = os.path.abspath(os.path.expanduser(env["working_dir"])) if "working_dir" in env else None
         self._with_files = with_files
+        self._drift = Drift(shares_folder=self._work is None)
         self._seen: set[str] = set()  # in sys.modules
         self._modules: dict[str, str] = {}
         self._sys_path: list[str] = []
@@ -46,6 +48,7 @@ class Watch:
 
     def current(self, thorough: bool) -> bytes:
         """See `additions`. This runs for every call, so the usual answer must be quick."""
+        self._drift.check(thorough)
         if thorough or self._stale or len(sys.modules) != self._count or sys.path != self._sys_path:
             if self._look() or self._stale:
                 self._stale = False
@@ -58,6 +61,8 @@ class Watch:
         """Report whether the driver may have other modules than at the last look."""
         names, self._sys_path = set(sys.modules.copy()), list(sys.path)
         new = _search.own_modules(sorted(names - self._seen))
+        if new:
+            self._drift.add(new)
         self._seen, self._count, self._modules = names, len(names), self._modules | new
         self._path = _search.own_path()
         listed = [_importable_in(entry) for entry in self._path if self._with_files and entry != _search.LIBRARY]

@@ -52,7 +52,8 @@ def on_ready(ref: ObjectRef[Any], callback: Callable[[BaseException | None], obj
     entry = ref._entry
 
     def fire() -> None:
-        callback(entry.session.error if entry.value is None else None)
+        if not entry.session.closing:
+            callback(entry.session.error if entry.value is None else None)
 
     def call_off() -> None:
         with entry.session.lock:

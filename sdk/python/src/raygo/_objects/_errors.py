@@ -22,6 +22,7 @@ from raygo.exceptions import UnserializableException, _blank, _fill, _members, _
 _MAX_INLINE = 4 << 20  # bytes of fields in a failure; the others go to the store
 _COMPRESS_ABOVE = 64 << 10
 _MAX_DEPTH = 20  # of causes and groups
+_NO_TYPE = "the name of a remote class is no type: write super().method(), or Name.__ray_actor_class__"
 _ADVICE = {
     "read-only": "arrays reach a task read-only, since they are shared. Change a copy: array.copy()",
     "on __main__": "a spawned process cannot import the script: use get_context('fork'), raygo.Pool or a module",
@@ -78,6 +79,8 @@ def encode(
         packer.lost.append("this exception's fields are too large to send")
     if cause is error and isinstance(error, (ValueError, pickle.PicklingError)):
         packer.lost += [advice for sign, advice in _ADVICE.items() if sign in str(error.args[:1])]
+    if cause is error and type(error) is TypeError and "ActorClass" in str(error.args[:1]):
+        packer.lost.append(_NO_TYPE)
     actor = session.actor.labels() if session.actor else ""
     origin = _failures.Origin(function, task, attempt, session.peer, session.pid, actor)
     return _failures.encode(error, origin, data, packer.lost[:10], refusal)

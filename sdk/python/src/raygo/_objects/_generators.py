@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import threading
+import weakref
 from typing import Generic, NoReturn, TypeVar
 
 from raygo._objects import _reach
 from raygo._objects._refs import CompletionRef, ObjectRef
-from raygo._objects._session import Session, Stream
+from raygo._objects._session import Completion, Session, Stream
 from raygo._objects._unread import Call
 from raygo._protocol import _wire
 from raygo._protocol._ids import TaskID
@@ -30,6 +32,8 @@ class ObjectRefGenerator(Generic[T]):
     """
 
     _of_method = False
+    _own_limit = False  # its program has said how far it may be ahead
+    _completed: weakref.ref[CompletionRef] | None = None
 
     def __init__(self, session: Session, task: bytes) -> None:
         self._task = task
@@ -41,6 +45,9 @@ class ObjectRefGenerator(Generic[T]):
         return self._stream.session
 
     def __del__(self) -> None:
+        end = self._completed and self._completed()
+        if end and type(end._entry) is Completion:
+            end._entry.hold()  # the task runs on for it
         if self._of_method and not self._stream.ended:  # a stop could leave the actor's state half changed
             self._stream.unwanted = True
             self._stream.items.clear()
@@ -63,7 +70,7 @@ class ObjectRefGenerator(Generic[T]):
 
     def _block(self, timeout: float | None) -> bool:
         if not self._session.detached:
-            return self._session.block(self._ready, timeout)
+            return self._session.block(self._ready, timeout, needs=lambda: [self._task])
         try:
             return _reach.repeating(self._session, timeout, lambda _, left: self._session.block(self._ready, left))
         except GetTimeoutError:
@@ -106,10 +113,23 @@ class ObjectRefGenerator(Generic[T]):
     def completed(self) -> ObjectRef[None]:
         """Return a ref that is ready when the task has ended, and has its error if it failed.
 
-        The task no longer pauses for its consumer, and its items live as long as this ref.
+        A limit that the program has set stays in force, unless the ref is passed on, or the consumer itself waits
+        for it in a `get` without a timeout. Any wait for the ref lifts the default limit.
         """
         self._call.read = True
-        return CompletionRef(self._session.borrow(self._task + _wire.COMPLETED))
+        session, id = self._session, self._task + _wire.COMPLETED
+        with session.lock:
+            ref = self._completed and self._completed()
+            if ref:
+                return ref
+            if id in session.entries:
+                entry = session.borrow(id)
+            else:
+                entry = session.entries[id] = Completion(session, self._task, asked=self._own_limit or self._of_method)
+                entry.value = self._stream.outcome() if self._stream.ended else None
+            ref = CompletionRef(entry)
+            self._completed = weakref.ref(ref)
+        return ref
 
     _generator_ref = property(completed)
 
@@ -146,5 +166,6 @@ class ObjectRefGenerator(Generic[T]):
             if announced and announced is stream.failure:
                 entry.call, self._call.failure = self._call, announced[2]
             stream.taken += 1
+            stream.reader = threading.get_ident()
         session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(stream.taken)))
         return ref

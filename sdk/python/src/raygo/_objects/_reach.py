@@ -124,6 +124,8 @@ def _move_refs(earlier: Session, session: Session) -> None:
         for entry in entries.values():
             entry.session = session
             entry.asked = entry.coming = False
+            if type(entry) is _session.Completion:
+                entry.held = True  # by the Borrow below
             if entry.value is not None and entry.value[0] == _wire.ELSEWHERE:
                 entry.value = None  # the peer's store has been emptied
         session.entries |= entries

@@ -8,7 +8,7 @@ from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast
 
 from raygo._objects import _session
-from raygo._objects._session import Entry, Session
+from raygo._objects._session import Completion, Entry, Session
 from raygo._protocol import _wire
 from raygo._protocol._connection import FORKED
 from raygo._protocol._ids import JobID, TaskID
@@ -141,8 +141,16 @@ class ObjectRef(Generic[T]):
         return asyncio.wrap_future(awaited)
 
     def _on_completed(self, callback: Callable[[Any], object]) -> ObjectRef[T]:
-        """Call back with the value or the error. Libraries for Ray use this."""
-        self.future().add_done_callback(lambda done: callback(done.exception() or done.result()))
+        """Call back with the value or the error, unless the program ends first. Libraries for Ray use this."""
+        entry = self._entry
+
+        def call_back(done: Future[T]) -> None:
+            error, session = done.exception(), entry.session
+            is_over = session.closing or (session.is_worker and session.error)
+            if not (error and is_over):
+                callback(error or done.result())
+
+        self.future().add_done_callback(call_back)
         return self
 
     @property
@@ -250,6 +258,8 @@ def keep_for_ever(ref: ObjectRef[Any]) -> None:
     check_out_of_band(ref)
     entry = ref._entry
     entry.mark_read()
+    if type(entry) is Completion:
+        entry.hold()
     entry.session.borrow(entry.id)
     if entry.session.detached:
         entry.session.tell_job(_wire.id_frames(_wire.KEEP, [entry.id]))
@@ -271,6 +281,8 @@ def ids_in(session: Session, refs: list[ObjectRef[Any]]) -> list[bytes]:
         if ref._entry.session is not session:
             raise stale(ref)
         ref._entry.mark_read()
+        if type(ref._entry) is Completion:
+            ref._entry.hold()
     return [ref._entry.id for ref in refs]
 
 

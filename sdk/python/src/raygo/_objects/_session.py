@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import abc
 import contextlib
 import itertools
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
 
 ROUND_TRIP = 1.0  # seconds that the peer gets to say what is ready already, whatever a timeout says
 STORE_ABOVE = "RAY_max_direct_call_object_size"
+_NO_ITEMS: Value = (_wire.INLINE, 0, _cbor.dumps([]))
+
+Needs = Callable[[], list[bytes]]  # returns the tasks without which a wait cannot end
 
 
 class Entry:
@@ -54,6 +58,27 @@ class Entry:
             self.call.read = True
 
 
+class Completion(Entry):
+    """The end of a generator, which its consumer learns from the stream.
+
+    The peer's object is the list of all items, so a hold on it ends the generator's backpressure. That hold
+    is taken only when it is needed. The peer ignores the release of one that was never taken.
+    """
+
+    __slots__ = ("held",)
+
+    def __init__(self, session: Session, task: bytes, asked: bool) -> None:
+        super().__init__(session, task + _wire.COMPLETED, asked)
+        self.held = False
+
+    def hold(self) -> None:
+        """Make it an object like any other. A finalizer may call this."""
+        if not self.held:
+            self.held = True
+            self.session.send_later(_wire.id_frames(_wire.BORROW, [self.id]))
+            self.session.ask([self])
+
+
 class Stream:
     """How far a generator has come."""
 
@@ -66,6 +91,11 @@ class Stream:
         self.unwanted = False  # nobody takes its items, but its producer runs on
         self.failure: Value | None = None
         self.items: dict[bytes, Value] = {}  # announced and not yet taken
+        self.reader = _thread.get_ident()  # the thread that last took an item
+
+    def outcome(self) -> Value:
+        """Return the value of its `Completion`, once it has ended."""
+        return self.failure or _NO_ITEMS
 
 
 class _Pin:
@@ -107,6 +137,7 @@ class Session(Connection, abc.ABC):
         self.has_checkpoints: bool = welcome.get(35, False)
         self.has_actors: bool = welcome.get(18, False)
         long_lived = welcome.get(25, False)
+        self.notes_waits: bool = long_lived  # an older peer would take such a note for progress
         resends = long_lived and self.detached and not self.is_worker
         self.journal = _journal.Journal(self, self.job_id, self._process_id) if resends else None
 
@@ -114,7 +145,8 @@ class Session(Connection, abc.ABC):
         self.actor_lifetime = "non_detached"  # of actors that name none
         self.first_process = 0  # the number that a driver had in its first session of this job; 0 in that one
         self.actor: Resident | None = None  # if this process is one
-        self.made_actor = False
+        self.may_stall = False  # it has made something that holds resources: see `_stalls`
+        self.closing = False  # its program has asked for its end
         self.stalls = Stalls()
         self.local_mode = False
         self.epoch = object()  # replaced when functions are to be pickled anew
@@ -236,9 +268,11 @@ class Session(Connection, abc.ABC):
 
     def ask(self, entries: Sequence[Entry]) -> None:
         """Have the peer say when these objects are ready."""
-        self.send_later(_wire.id_frames(_wire.WANT, [entry.id for entry in entries], _wire.WANT_EXISTS))
         for entry in entries:
             entry.asked = True
+            if type(entry) is Completion:
+                entry.hold()
+        self.send_later(_wire.id_frames(_wire.WANT, [entry.id for entry in entries], _wire.WANT_EXISTS))
 
     def bring(self, entry: Entry) -> None:
         """Have the peer bring the bytes of a ready object to this machine, and say when it has."""
@@ -260,17 +294,19 @@ class Session(Connection, abc.ABC):
             self.send_later(_wire.id_frames(_wire.WANT, ids, _wire.WANT_VALUE))
         return answers
 
-    def block(self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET) -> bool:
+    def block(
+        self, condition: Condition, timeout: float | None = None, why: int = _wire.IN_GET, needs: Needs | None = None
+    ) -> bool:
         """Wait as `until` does. A task lends its CPU to others meanwhile."""
         if self.task is None or timeout == 0:
             return self._wait(condition, timeout)
         if self.until(condition, 0):
             return True
         with self.blocked(why):
-            return self._wait(condition, timeout)
+            return self._wait(condition, timeout, needs)
 
-    def _wait(self, condition: Condition, timeout: float | None) -> bool:
-        return self.stalls.until(self, condition, timeout) if self.made_actor else self.until(condition, timeout)
+    def _wait(self, condition: Condition, timeout: float | None, needs: Needs | None = None) -> bool:
+        return self.stalls.until(self, condition, timeout) if self.may_stall else self.until(condition, timeout)
 
     def blocked(self, why: int = _wire.IN_GET) -> contextlib.AbstractContextManager[None]:
         """Lend the task's CPU to others while it waits for them. A driver has none to lend."""
@@ -316,6 +352,9 @@ class Session(Connection, abc.ABC):
         if kind == STORED:
             value[2].pin = _Pin(self, id)
             value = (ELSEWHERE, value[1], value[2].size)
+        self._arrive(id, value)
+
+    def _arrive(self, id: bytes, value: Value) -> None:
         entry = self.entries.get(id)
         if entry is None:
             if (stream := self.streams.get(id[:TASK_ID])) and not stream.unwanted:
@@ -323,7 +362,7 @@ class Session(Connection, abc.ABC):
         elif entry.value is None:
             entry.value = value
             self.arrivals += 1
-            if kind == FAILED:
+            if value[0] == FAILED:
                 self.failures += 1
                 if entry.call:
                     entry.call.failure = value[2]
@@ -355,6 +394,9 @@ class Session(Connection, abc.ABC):
                     stream.failure = _journal.lost_while_away(payload[:TASK_ID] + _wire.STREAM)
             stream.ended |= ending > 0
             self.arrivals += 1
+            end = payload[:TASK_ID] + _wire.COMPLETED
+            if stream.ended and type(self.entries.get(end)) is Completion:
+                self._arrive(end, stream.outcome())
             if stream.unwanted:
                 self.skip_items(payload[:TASK_ID], stream)
 

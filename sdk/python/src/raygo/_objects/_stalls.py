@@ -1,7 +1,7 @@
-"""Long waits of a process that has made actors.
+"""Long waits of a process that has made actors, placement groups, or generators with a limit of its own.
 
-An actor holds its resources for life. So what the process waits for may never start: the last handle of an actor
-is in a cycle of garbage, or the program has made more actors than fit.
+These keep their resources while idle. So what the process waits for may never start: the last handle of an actor
+is in a cycle of garbage, or the program has made more of them than fit.
 """
 
 from __future__ import annotations
@@ -20,9 +20,12 @@ from raygo.exceptions import RayError
 _COLLECT_AFTER = 1.0  # seconds of one wait
 _WARN_AFTER = 15.0  # likewise; each later look takes twice as long to come
 _COLLECTING = 0.01  # the share of its time that a process may spend collecting garbage while it waits
-_ANSWER = 1.0  # seconds that the peer gets to list actors
+_ANSWER = 1.0  # seconds that the peer gets for each list
 _MAX_ROWS = _MAX_WARNINGS = 100
 _ID, _CLASS, _PEER, _RESOURCES, _REASON = 1, 2, 7, 9, 15  # fields of ipc.ActorRow
+_FUNCTION, _TASK_REASON = 3, 17  # of ipc.TaskRow
+_GROUP_REASON = 9  # of ipc.GroupRow
+_HOLDERS = "Actors and placement groups hold their resources until they end; `raygo list` shows both."
 
 
 class Session(Protocol):
@@ -39,11 +42,11 @@ class Session(Protocol):
 
 
 class Stalls:
-    """Collects garbage during a long wait, and has a driver name the actors that have not started."""
+    """Collects garbage during a long wait, and has a driver name what has not started."""
 
     def __init__(self) -> None:
         self.next_collection = 0.0
-        self._warned: set[str] = set()  # classes
+        self._warned: set[str] = set()  # classes and functions
 
     def collect_garbage(self) -> None:
         """Do what a waiting interpreter never would. Callers wait for `next_collection`, which bounds the cost."""
@@ -72,13 +75,22 @@ class Stalls:
                 look += look - start
 
     def _warn(self, session: Session, timeout: float) -> None:
-        filters = f"job_id={session.job}", "state=PENDING_CREATION"
-        for row in session.query("actors", filters=filters, limit=_MAX_ROWS, timeout=timeout).get(1) or ():
-            waits_for_room = row.get(_RESOURCES) and not row.get(_PEER)
-            if waits_for_room and row[_CLASS] not in self._warned and len(self._warned) < _MAX_WARNINGS:
-                self._warned.add(row[_CLASS])
-                write(
-                    sys.stderr,
-                    f"(raygo) actor {row[_CLASS]} ({row[_ID]}) has not started: {row.get(_REASON)}. "
-                    "Actors hold their resources until they end; `raygo list actors` shows them.\n",
-                )
+        def rows(what: str, *filters: str) -> list[dict[int, Any]]:
+            return session.query(what, filters=filters, limit=_MAX_ROWS, timeout=timeout).get(1) or []
+
+        job = f"job_id={session.job}"
+        for row in rows("actors", job, "state=PENDING_CREATION"):
+            if row.get(_RESOURCES) and not row.get(_PEER):
+                self._say(row[_CLASS], f"actor {row[_CLASS]} ({row[_ID]}) has not started: {row.get(_REASON)}")
+        if rows("tasks", job, "type=NORMAL_TASK", "state=RUNNING"):
+            return  # its end may make room
+        for row in rows("tasks", job, "type=NORMAL_TASK", "state=PENDING_NODE_ASSIGNMENT"):
+            self._say(row[_FUNCTION], f"task {row[_FUNCTION]} ({row[_ID]}) has not started: {row.get(_TASK_REASON)}")
+        for row in rows("placement_groups", "state=PENDING"):
+            if row[_ID].startswith(session.job):
+                self._say("a group", f"placement group {row[_ID]} is not reserved: {row.get(_GROUP_REASON)}")
+
+    def _say(self, kind: str, text: str) -> None:
+        if kind not in self._warned and len(self._warned) < _MAX_WARNINGS:
+            self._warned.add(kind)
+            write(sys.stderr, f"(raygo) {text}. {_HOLDERS}\n")

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import gc
+import threading
 from collections.abc import Sequence
 from time import monotonic
 from typing import Any
 
 from raygo._objects import _values
 from raygo._objects._refs import CompletionRef, DynamicObjectRefGenerator, ObjectRef, ids_in
-from raygo._objects._session import ROUND_TRIP, Entry, Session
+from raygo._objects._session import ROUND_TRIP, Completion, Entry, Session
 from raygo._objects._values import Encoded
 from raygo._protocol import _failures, _journal, _wire
 from raygo._protocol._wire import COMPLETED, ELSEWHERE, FAILED, INLINE, STORED, Value
@@ -159,7 +160,18 @@ def _settle(session: Session, entries: list[Entry], timeout: float | None) -> bo
     if unasked := [entry for entry in pending if not entry.asked]:
         session.ask(unasked)
         session.catch_up()
-    return session.block(settled, timeout)
+    if session.streams and timeout is None:
+        _unpause(session, pending)
+    return session.block(settled, timeout, needs=lambda: [e.id[: _wire.TASK_ID] for e in entries if e.value is None])
+
+
+def _unpause(session: Session, entries: list[Entry]) -> None:
+    """Let generators run to their end, if the very thread that would take their items waits for that."""
+    for entry in entries:
+        if type(entry) is Completion:
+            stream = session.streams.get(entry.id[: _wire.TASK_ID])
+            if stream and stream.reader == threading.get_ident():
+                entry.hold()
 
 
 def _fetch_from(session: Session, entries: list[Entry], start: int) -> dict[bytes, list[Value]]:

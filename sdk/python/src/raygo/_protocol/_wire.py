@@ -23,7 +23,7 @@ OBJECT_LOST, OBJECT_FREED = 8, 9  # codes of failures
 INLINE, STORED, FAILED, COMPOSITE, ELSEWHERE = range(1, 6)  # kinds of value
 ARG_INLINE, ARG_REF, ARG_GATHER, ARG_STREAM, ARG_SPAN = range(5)
 STATUS_OK, STATUS_FAILED, STATUS_RETRY, STATUS_NOT_STARTED, STATUS_CANCELLED = range(5)
-IN_GET, IN_WAIT, IN_ROOM, IN_CALL = range(4)  # what a task is blocked in
+IN_GET, IN_WAIT, IN_ROOM, IN_CALL, IN_ITEM = range(5)  # what a task is blocked in
 WANT_VALUE, WANT_LOCAL, WANT_EXISTS = b"\0", b"\1", b"\2"
 AWAY = 0x80  # in the format of a value that is ELSEWHERE: only other machines have its bytes
 
@@ -35,6 +35,7 @@ NUM_RETURNS, GENERATOR, FIXED_YIELDS, AHEAD_ITEMS, AHEAD_BYTES, NO_EVENTS, NAME,
 MEMOIZE = 23
 ACTOR, METHOD, REQUEST = range(25, 28)
 CODE_IN_ARGUMENT = "redefined"  # the signature of a class whose calls each bring their function
+UNBOUNDED = 1 << 60  # as AHEAD_ITEMS or AHEAD_BYTES
 UNIT = 10_000  # one CPU, or one of any other resource
 
 # Fields of the options ACTOR and METHOD: see actor.go.

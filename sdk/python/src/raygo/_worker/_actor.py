@@ -6,21 +6,22 @@ actor, and what cleans up.
 
 from __future__ import annotations
 
-import atexit
 import contextlib
+import contextvars
 import gc
 import inspect
 import os
 import signal
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from types import CoroutineType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from raygo._calls import _interface
 from raygo._objects._session import Session
 from raygo._protocol import _failures, _wire
+from raygo._worker import _process
 from raygo._worker._checkpoints import ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
@@ -56,6 +57,8 @@ class Host:
         self.constructor = Constructor(worker, task.frame, classes, functions)
         self._options: dict[int, Any] = task.cls.options[_wire.ACTOR]
         self.is_async = _interface.parse(self._options[_wire.META]).is_async
+        self.has_groups = bool(self._options.get(_wire.GROUPS))
+        self.context = contextvars.Context()  # as the constructor left it; each thread and async call gets a copy
         self._instance: Any = None
         self.saver: Saver | None = None
         if self._options.get(_wire.CHECKPOINT):
@@ -85,6 +88,7 @@ class Host:
         """Return a method of the class, even if an attribute of the instance has its name."""
         instance = self._instance
         found = inspect.getattr_static(type(instance), name, None) or _interface.BUILT_IN[name]
+        _process.explain_pid(found, self._worker.pid)
         bound: Callable[..., Any] = found.__get__(instance, type(instance)) if hasattr(found, "__get__") else found
         return bound
 
@@ -92,6 +96,17 @@ class Host:
         """Return what tells this actor from the others of its class in the text of an error."""
         shown = "" if self._instance is None else _repr_of(self._instance)
         return f"actor_id={self.constructor.id.hex()}" + (f", repr={shown}" if shown else "")
+
+    def is_constructing(self) -> bool:
+        """Say whether the constructor has yet to return."""
+        return self._instance is None
+
+    def kept_from_running(self) -> dict[bytes, str]:
+        """Return the names of the calls that cannot go on while this thread waits, by their IDs."""
+        own = current.get()
+        with self._worker.lock:
+            held = {group for group, lane in self._lanes.items() if lane.needs_this_thread()}
+            return {c.id: c.cls.name for c in self._calls.values() if c.cls.group in held and c is not own}
 
     def serve(self) -> NoReturn:
         """Live until the peer or the actor itself ends it, and then end the process."""
@@ -102,11 +117,8 @@ class Host:
             self._lanes[""] = self._loop = AsyncLane(self, self._limit(""))
         elif self._limit("") == 1:
             self._lanes[""] = self._main
-        result = self._construct()
+        result = self._live_in(self._loop) if self._loop else self._live()
         if not result:
-            self._title.set(self._options[_wire.ACTOR_CLASS])
-            self._serve_calls()
-            self._clean_up()
             if self._terminated:
                 self._crash(128 + signal.SIGTERM)
             result = self.constructor.farewell(_failures.encode_exit(self._last_word) if self._last_word else b"")
@@ -122,16 +134,37 @@ class Host:
         )
         return max(limit, 1)
 
-    def _construct(self) -> bytes:
+    def _live(self) -> bytes:
+        """Construct, serve and clean up. Return what `_construct` does."""
+        failure: bytes = _without_loop(self._construct())
+        if not failure:
+            self._serve_calls()
+            self._clean_up()
+        return failure
+
+    def _live_in(self, loop: AsyncLane) -> bytes:
+        """Do what `_live` does, in a loop that does not stop between the constructor and the last call."""
+        failure = loop.serve(self._construct(), lambda wake: self._worker.when(self._has_news, wake), self._chore)
+        if not failure:
+            self.context.copy().run(self._clean_up)
+        return failure
+
+    def _chore(self) -> Coroutine[Any, Any, None] | None:
+        """Return what the loop has to do beside the calls, now that there is news. None ends it."""
+        return self._save_as_asked(self.saver) if self.saver and not self._is_done() else None
+
+    async def _construct(self) -> bytes:
         """Make the instance. Return the Result frame if that fails."""
         start, construction = time.monotonic_ns(), self._initialize()
-        error = self._loop.run(construction) if self._loop else _without_loop(construction)
+        error = await construction if self._loop else _without_loop(construction)
+        self.context = contextvars.copy_context()
         if self._last_word:
             return b""
         if error is not None:
             # No call may ever tell of it.
             print(f"The constructor failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
             return self.constructor.outcome(start, error)
+        self._title.set(self._options[_wire.ACTOR_CLASS])
         self.constructor.announce(_title_of(self._instance))
         return b""
 
@@ -144,13 +177,10 @@ class Host:
                 self._instance = self.saver.restore(cls, checkpoint)
                 self.saver.watch(self._instance)
                 return None
-            instance = cls.__new__(cls)
-            pending = instance.__init__(*args, **kwargs)
-            if type(pending) is CoroutineType:
-                await pending
-            self._instance = instance
+            _process.explain_pid(cls.__init__, self._worker.pid)
+            self._instance = await _instantiate(cls, args, kwargs)
             if self.saver:
-                self.saver.watch(instance)
+                self.saver.watch(self._instance)
                 self.constructor.save(self.saver, INDEX)
         except SystemExit as exit:
             self.on_system_exit(exit)
@@ -159,13 +189,11 @@ class Host:
         return None
 
     def _serve_calls(self) -> None:
-        worker, queue = self._worker, self._main.queue
+        queue = self._main.queue
         while not self._is_done():
             try:
                 if self.saver and self.saver.asked:
-                    self._save_as_asked(self.saver)
-                elif self._loop:
-                    self._loop.run_until(lambda stop: worker.when(self._has_news, stop))
+                    _without_loop(self._save_as_asked(self.saver))
                 elif queue:
                     self._run_in_main(queue.popleft())
                 else:
@@ -173,7 +201,7 @@ class Host:
             except SystemExit as exit:  # of a signal handler
                 self.on_system_exit(exit)
 
-    def _save_as_asked(self, saver: Saver) -> None:
+    async def _save_as_asked(self, saver: Saver) -> None:
         """Save a checkpoint at a moment when no call runs. After the last one, only wait for the end."""
         from concurrent.futures import Future  # it takes long to import
 
@@ -183,18 +211,19 @@ class Host:
                 return
             pause = self._pause = Future()
         try:
-            self._await_quiet(last)
+            await self._await_quiet(last)
             self.constructor.save(saver, LAST_INDEX if last else INDEX)
             saver.changed = False
         except Exception as error:
             print(f"No checkpoint was saved, and the last one stays: {error}", file=sys.stderr, flush=True)
-        if last:
-            self._worker.until(self._is_done)
-        with self._worker.lock:
-            self._pause = None
-        pause.set_result(None)
+        finally:  # a method may cancel all tasks of its loop
+            if last:
+                self._worker.until(self._is_done)
+            with self._worker.lock:
+                self._pause = None
+            pause.set_result(None)
 
-    def _await_quiet(self, last: bool) -> None:
+    async def _await_quiet(self, last: bool) -> None:
         """Wait for the running calls. They may need one that is held back, so only the last checkpoint insists."""
         wait, began = self._quiet_wait, time.monotonic()
         while self._running:
@@ -202,7 +231,7 @@ class Host:
                 self._quiet_wait = min(2 * wait, _SHUTDOWN)
                 raise TimeoutError(f"some call has run for over {wait:g} s, and an actor is saved while none does")
             if self._loop:
-                self._loop.run_for(_QUIET_LOOK)
+                await self._loop.sleep(_QUIET_LOOK)
             else:
                 time.sleep(_QUIET_LOOK)
 
@@ -303,7 +332,7 @@ class Host:
             lane = other = type(self._loop)(self, self._limit(group))
             other.start(group)
         else:
-            lane = ThreadLane(group, self._limit(group), self._run)
+            lane = ThreadLane(group, self._limit(group), self._run, self.context)
         self._lanes[group] = lane
         return lane
 
@@ -339,7 +368,7 @@ class Host:
             return
         if exit.code is not None and not isinstance(exit.code, int):
             print(exit.code, file=sys.stderr)
-        atexit._run_exitfuncs()
+        _process.run_exit_handlers()
         self._crash(exit.code if isinstance(exit.code, int) else int(exit.code is not None))
 
     def terminate(self) -> bool:
@@ -374,13 +403,29 @@ class Host:
                 self._loop.run(pending)
         except BaseException as error:
             print(f"__ray_shutdown__ failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
-        atexit._run_exitfuncs()
+        _process.run_exit_handlers()
         self._instance = None
         if self.saver:
             self.saver.instance = None
         self._functions.by_signature.clear()  # they are bound to it
         self._functions.redefined.clear()
         gc.collect()  # closes the files that it has left open
+
+
+async def _instantiate(cls: Any, args: Any, kwargs: Any) -> Any:
+    """Do what calling a class does, but allow for an `async def __init__`."""
+    if type(cls).__call__ is not type.__call__ and not inspect.iscoroutinefunction(cls.__init__):
+        return cls(*args, **kwargs)
+    try:
+        _interface.check("__new__", _interface.parameters_of(cls.__new__, takes_self=True), args, kwargs)
+    except TypeError:  # Ray gives it no arguments, so programs have one that takes none
+        instance = cls.__new__(cls)
+    else:
+        instance = cls.__new__(cls, *args, **kwargs)
+    pending = instance.__init__(*args, **kwargs) if isinstance(instance, cls) else None
+    if type(pending) is CoroutineType:
+        await pending
+    return instance
 
 
 def _without_loop(coroutine: Any) -> Any:

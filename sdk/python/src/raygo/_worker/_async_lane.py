@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import threading
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from concurrent.futures import Future
 from time import monotonic_ns
 from types import AsyncGeneratorType, CoroutineType
@@ -18,6 +19,8 @@ from raygo._worker._method import Call, current
 
 class Host(Protocol):
     """What a lane needs of its actor: see `_actor.Host`."""
+
+    context: contextvars.Context
 
     def begin(self, call: Call) -> bool | Future[None]:
         """Say whether a call may begin, and count it as running if so. After a future, ask again."""
@@ -155,15 +158,47 @@ class AsyncLane:
                 # A method has stopped the loop.
         return done.result()
 
-    def run_for(self, seconds: float) -> None:
-        """Run the loop in this thread for a while."""
-        self.run(asyncio.sleep(seconds))
+    async def sleep(self, seconds: float) -> None:
+        """Let the calls run for a while."""
+        await asyncio.sleep(seconds)
 
-    def run_until(self, when: Callable[[Callable[[], object]], None]) -> None:
-        """Run the loop in this thread. `when` gets a function that ends that, which any thread may call."""
+    def serve(
+        self,
+        construction: Coroutine[Any, Any, bytes],
+        when: Callable[[Callable[[], object]], None],
+        chore: Callable[[], Coroutine[Any, Any, None] | None],
+    ) -> bytes:
+        """Run the loop in this thread. Return the failure of `construction`, if it has one.
+
+        Otherwise `when` gets a function by which any thread has the loop do a `chore`, again and again until there
+        is none. No task waits for that, since programs cancel all the tasks that they find.
+        """
         over = self._loop.create_future()
-        when(lambda: self._loop.call_soon_threadsafe(over.set_result, None))
+
+        def await_news(_done: object = None) -> None:
+            when(lambda: self._loop.call_soon_threadsafe(on_news))
+
+        def on_news() -> None:
+            work = chore()
+            if work:
+                self._loop.create_task(work).add_done_callback(await_news)
+            else:
+                over.set_result(None)
+
+        def go_on(constructed: asyncio.Task[bytes]) -> None:
+            if constructed.cancelled() or constructed.exception() or constructed.result():
+                over.set_result(None)
+            else:
+                await_news()
+
+        constructing = self._loop.create_task(construction)
+        constructing.add_done_callback(go_on)
         self.run(over)
+        return constructing.result()
+
+    def needs_this_thread(self) -> bool:
+        """Say whether this is the loop's thread."""
+        return asyncio._get_running_loop() is self._loop
 
     def _cancel(self, call: Call) -> None:
         if task := self._tasks.get(call):
@@ -177,7 +212,7 @@ class AsyncLane:
     def _fill(self) -> None:
         while self._queue and len(self._tasks) < self._limit:
             call = self._queue.popleft()
-            self._tasks[call] = self._loop.create_task(self._run(call))
+            self._tasks[call] = self._host.context.copy().run(self._loop.create_task, self._run(call))
             self._unbegun += 1
 
     async def _run(self, call: AsyncCall) -> None:

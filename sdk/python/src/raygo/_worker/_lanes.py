@@ -6,6 +6,7 @@ import signal
 import threading
 from collections import deque
 from collections.abc import Callable
+from contextvars import Context
 from queue import SimpleQueue
 from typing import Protocol
 
@@ -20,6 +21,9 @@ class Lane(Protocol):
 
     def cancel(self, call: Call) -> None:
         """Interrupt a call that has begun, if that can be done."""
+
+    def needs_this_thread(self) -> bool:
+        """Say whether none of the lane's calls can go on while the calling thread waits."""
 
 
 class MainLane:
@@ -36,11 +40,17 @@ class MainLane:
         """Let the call run on: an interrupt could leave the actor's state half changed."""
         call.note_cancel()
 
+    def needs_this_thread(self) -> bool:
+        """Say whether this is the main thread."""
+        return threading.current_thread() is threading.main_thread()
+
 
 class ThreadLane:
     """Calls that threads run. A thread is started when none is idle, and stays, with its thread-local data."""
 
-    def __init__(self, name: str, limit: int, run: Callable[[Call], None]) -> None:
+    def __init__(self, name: str, limit: int, run: Callable[[Call], None], context: Context) -> None:
+        self._context = context
+        self._newest: threading.Thread | None = None
         self._name = name
         self._limit = limit
         self._run = run
@@ -56,12 +66,18 @@ class ThreadLane:
         if self._threads < self._limit and self._added - sum(self._finished) > self._threads:
             self._finished.append(0)
             name = f"raygo-{self._name or 'actor'}-{self._threads}"
-            threading.Thread(target=self._serve, args=(self._threads,), name=name, daemon=True).start()
+            run = self._context.copy().run
+            self._newest = threading.Thread(target=run, args=(self._serve, self._threads), name=name, daemon=True)
+            self._newest.start()
             self._threads += 1
 
     def cancel(self, call: Call) -> None:
         """Let the call run on: a thread cannot be interrupted."""
         call.note_cancel()
+
+    def needs_this_thread(self) -> bool:
+        """Say whether this is the only thread that the lane may have."""
+        return self._limit == 1 and threading.current_thread() is self._newest
 
     def _serve(self, number: int) -> None:
         allow_signals()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import sys
 import threading
+from collections.abc import Iterator, Mapping
 from types import FunctionType
 from typing import Any
 
@@ -40,11 +41,20 @@ def _find(name: str) -> Any:
 def _in_sight() -> dict[str, Any]:
     """Find the script's functions that the task can name. A pool pickles in a thread of its own meanwhile."""
     found: dict[str, Any] = {}
-    frame = sys._current_frames().get(threading.main_thread().ident or 0)
-    while frame:
-        if frame.f_globals.get("__name__") == "__main__":
-            for value in [*frame.f_locals.values(), *frame.f_globals.values()]:
-                if type(value) in (FunctionType, _reducers.CACHED) and value.__module__ == "__main__":
-                    found.setdefault(value.__qualname__, value)
-        frame = frame.f_back
+    for scope in _scopes():
+        for value in list(scope.values()):
+            if type(value) in (FunctionType, _reducers.CACHED) and value.__module__ == "__main__":
+                found.setdefault(value.__qualname__, value)
     return found
+
+
+def _scopes() -> Iterator[Mapping[str, Any]]:
+    """Yield the variables of the script's code that runs, the main thread's first, and then those of its classes."""
+    frames = sys._current_frames()
+    for frame in (frames.pop(threading.main_thread().ident or 0, None), *frames.values()):
+        while frame:
+            if frame.f_globals.get("__name__") == "__main__":
+                yield from (frame.f_locals, frame.f_globals)
+            frame = frame.f_back
+    for cls in list(_reducers.received.values()):  # a method that awaits is on no thread's stack
+        yield from (method.__globals__ for method in list(vars(cls).values()) if type(method) is FunctionType)

@@ -45,6 +45,7 @@ class Class(Definition):
         self.code: bytes = definition.get(_wire.CLASS_CODE, b"")
         self.returns: int = self.options[_wire.NUM_RETURNS]
         self.streams: bool = self.options.get(_wire.GENERATOR, False)
+        self.own_limit = self.options.get(_wire.AHEAD_BYTES) == _wire.UNBOUNDED  # only the default limit counts bytes
         self.cpus: float = self.options.get(_wire.CPU, 0) / _wire.UNIT
         self.constructs = _wire.ACTOR in self.options
         self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
@@ -263,7 +264,7 @@ class Task(Attempt):
                 took = monotonic_ns() - start
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _PATIENCE):
-                    self._worker.block(self._may_go_on)
+                    self._worker.block(self._may_go_on, why=_wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
 
     def _begin_stream(self) -> None:
         self._ahead = deque()

@@ -10,6 +10,7 @@ from __future__ import annotations
 import _thread
 import contextlib
 import faulthandler
+import functools
 import gc
 import os
 import signal
@@ -27,8 +28,9 @@ from raygo._env import _threads
 from raygo._objects import _session
 from raygo._objects._futures import FutureSession
 from raygo._protocol import _cbor, _wire
+from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _breakpoints, _commands, _draining, _script, _stacks, _title
+from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _script, _stacks, _title
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -163,6 +165,21 @@ class Worker(FutureSession):
                 last = mine and not self._waiting
             if task and last:
                 self._take_cpu_back(task)
+
+    def _wait(self, condition: Condition, timeout: float | None, needs: _session.Needs | None = None) -> bool:
+        wait, task, host = functools.partial(super()._wait, condition), self.task, self._host
+        if needs is None or task is None or (timeout is not None and timeout <= _deadlocks.LONG):
+            return wait(timeout)
+        if wait(_deadlocks.LONG):
+            return True
+        if timeout is not None:
+            timeout -= _deadlocks.LONG
+        elif host:
+            _deadlocks.refuse_own_call(host, task, needs)
+        holds_up_all = threading.get_ident() == self._main and not (host and host.has_groups)
+        if holds_up_all and self.notes_waits:
+            return _deadlocks.watch(self, task, host, needs, wait, timeout)
+        return wait(timeout)
 
     def _lend_cpu(self, task: Task, why: int) -> None:
         if self._cpu == _HELD:

@@ -7,6 +7,9 @@ from typing import Any, TypeVar
 
 from raygo._calls import _actors
 from raygo._calls._api import get, wait
+from raygo._objects._refs import ObjectRef
+from raygo._protocol import _failures
+from raygo.actor import ActorHandle
 from raygo.runtime_context import get_runtime_context
 
 V = TypeVar("V")
@@ -17,6 +20,9 @@ _NONE_LEFT = "every result was taken: has_next() says whether one is left"
 class ActorPool:
     """Gives each value to an actor that is idle, or else to the next one that becomes so.
 
+    An actor leaves the pool when a call fails by its death. The last one stays until another is pushed, so that the
+    remaining values fail with the cause.
+
     >>> @raygo.remote
     ... class Doubler:
     ...     def double(self, n):
@@ -25,6 +31,8 @@ class ActorPool:
     >>> list(pool.map(lambda actor, n: actor.double.remote(n), [1, 2, 3]))
     [2, 4, 6]
     """
+
+    _dead: Any = None  # the actor that died last
 
     def __init__(self, actors: Iterable[Any]) -> None:
         # Libraries derive from this class and use these attributes, so they have Ray's names and types.
@@ -103,6 +111,10 @@ class ActorPool:
         index, actor = self._future_to_actor.pop(key)
         future = self._index_to_future.pop(index)
         self._next_return_index = max(self._next_return_index, index + 1)
+        if _has_died(actor, key[0] if isinstance(key, tuple) else key):
+            self._dead = actor
+            if self._idle_actors or self._future_to_actor:
+                return future
         self._return_actor(actor)
         return future
 
@@ -123,7 +135,15 @@ class ActorPool:
         """Add an actor. Raises ValueError if the pool has it already."""
         if actor in self._idle_actors or any(actor == busy for _, busy in self._future_to_actor.values()):
             raise ValueError(f"the pool has {actor} already")
+        if self._dead in self._idle_actors:
+            self._idle_actors.remove(self._dead)
         self._return_actor(actor)
+
+
+def _has_died(actor: Any, result: object) -> bool:
+    """Say whether a call has failed by the death of its own actor, and not of one that made an argument."""
+    dead = _failures.dead_actor(result._entry.value) if isinstance(result, ObjectRef) else None
+    return dead is not None and isinstance(actor, ActorHandle) and dead == actor._actor_id.hex()
 
 
 def list_named_actors(all_namespaces: bool = False) -> list[Any]:

@@ -1,16 +1,28 @@
-"""A queue that tasks and actors share. An actor holds its items."""
+"""A queue that tasks and actors share. An actor holds its items.
+
+A call that has had to wait takes and adds nothing: it only tells its caller to ask again. So no item goes to a
+caller that has died or given up meanwhile.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import math
 import queue
-from collections.abc import Iterable, Mapping
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from raygo._calls._api import get, wait
 from raygo.actor import ActorClass, kill
+from raygo.exceptions import RayError
 
 __all__ = ["Empty", "Full", "Queue"]
+
+_NO_SHOW = 0.25  # seconds after which a caller that was told to ask again may have gone
+_LONGEST = 10.0  # seconds that one call waits, so those of callers that have gone do not pile up
 
 
 class Empty(queue.Empty):
@@ -53,19 +65,46 @@ class Queue:
 
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
         """Add an item. Raises Full if there is no room after `timeout` seconds, or without `block` at once."""
-        get(self.actor.put.remote(item, _patience(block, timeout)))
+        for patience in _tries(block, timeout):
+            if get(self.actor.offer.remote(item, patience)):
+                return
+        raise Full
 
     async def put_async(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
         """Do what `put` does, without holding up the event loop."""
-        await self.actor.put.remote(item, _patience(block, timeout))
+        for patience in _tries(block, timeout):
+            if await self.actor.offer.remote(item, patience):
+                return
+        raise Full
 
     def get(self, block: bool = True, timeout: float | None = None) -> Any:
         """Take the oldest item. Raises Empty if there is none after `timeout` seconds, or without `block` at once."""
-        return get(self.actor.get.remote(_patience(block, timeout)))
+        for patience in _tries(block, timeout):
+            with self._taking(patience) as answer:
+                taken = get(answer)
+            if taken:
+                return taken[0]
+        raise Empty
 
     async def get_async(self, block: bool = True, timeout: float | None = None) -> Any:
         """Do what `get` does, without holding up the event loop."""
-        return await self.actor.get.remote(_patience(block, timeout))
+        for patience in _tries(block, timeout):
+            with self._taking(patience) as answer:
+                taken = await answer
+            if taken:
+                return taken[0]
+        raise Empty
+
+    @contextlib.contextmanager
+    def _taking(self, patience: float) -> Iterator[Any]:
+        """Ask for an item, and give it back if the wait for the answer is interrupted."""
+        answer = self.actor.take.remote(patience)
+        try:
+            yield answer
+        except (asyncio.CancelledError, KeyboardInterrupt):
+            with contextlib.suppress(RayError):  # the job is over
+                self.actor.give_back.options(num_returns=0).remote(answer)
+            raise
 
     def put_nowait(self, item: Any) -> None:
         """Add an item, or raise Full."""
@@ -97,16 +136,79 @@ class Queue:
             self.actor = None
 
 
-def _patience(block: bool, timeout: float | None) -> float | None:
+def _tries(block: bool, timeout: float | None) -> Iterator[float]:
+    """Yield how long each call may wait. The last one does not."""
     if block and timeout is not None and timeout < 0:
         raise ValueError(f"timeout is None or seconds from 0 on, got {timeout}")
-    return timeout if block else 0
+    deadline = time.monotonic() + (math.inf if timeout is None else timeout)
+    while block and time.monotonic() < deadline:
+        yield min(deadline - time.monotonic(), _LONGEST)
+    yield 0
+
+
+class _Line:
+    """Calls that wait for a condition, the oldest first."""
+
+    def __init__(self, condition: Callable[[], bool]) -> None:
+        self._condition = condition
+        self._waiting: dict[asyncio.Future[None], None] = {}
+        self._timer: asyncio.TimerHandle | None = None
+
+    async def wait(self, seconds: float) -> None:
+        if seconds <= 0:
+            return
+        turn = asyncio.get_running_loop().create_future()
+        self._waiting[turn] = None
+        try:
+            await asyncio.wait([turn], timeout=seconds)
+        finally:
+            self._waiting.pop(turn, None)
+
+    def wake_next(self) -> None:
+        """End the oldest wait. If its caller does not come back, the others get their chance."""
+        if self._waiting:
+            turn = next(iter(self._waiting))
+            del self._waiting[turn]
+            turn.set_result(None)
+            self._timer = self._timer or turn.get_loop().call_later(_NO_SHOW, self._wake_all)
+
+    def _wake_all(self) -> None:
+        while self._waiting and self._condition():
+            self.wake_next()
+        self._timer = None
+
+
+class _Items(asyncio.Queue[Any]):
+    """A queue that tells the calls that wait of each change."""
+
+    _queue: deque[Any]
+    _maxsize: int
+
+    def __init__(self, maxsize: int) -> None:
+        super().__init__(maxsize)
+        self.takers = _Line(lambda: not self.empty())
+        self.givers = _Line(lambda: not self.full())
+
+    def _put(self, item: Any) -> None:
+        super()._put(item)
+        self.takers.wake_next()
+
+    def _get(self) -> Any:
+        self.givers.wake_next()
+        return super()._get()
+
+    def put_first(self, item: Any) -> None:
+        """Undo a get, even if its room was filled meanwhile."""
+        limit, self._maxsize = self._maxsize, 0
+        self.put_nowait(item)
+        self._maxsize = limit
+        self._queue.rotate()
 
 
 class _QueueActor:
     def __init__(self, maxsize: int) -> None:
         self.maxsize = maxsize
-        self.queue: asyncio.Queue[Any] = asyncio.Queue(maxsize)
+        self.queue = _Items(maxsize)
 
     def qsize(self) -> int:
         return self.queue.qsize()
@@ -116,6 +218,25 @@ class _QueueActor:
 
     def full(self) -> bool:
         return self.queue.full()
+
+    async def offer(self, item: Any, patience: float) -> bool:
+        if self.queue.full():
+            await self.queue.givers.wait(patience)
+            return False
+        self.queue.put_nowait(item)
+        return True
+
+    async def take(self, patience: float) -> list[Any]:
+        if self.queue.empty():
+            await self.queue.takers.wait(patience)
+            return []
+        return [self.queue.get_nowait()]
+
+    def give_back(self, taken: list[Any]) -> None:
+        for item in taken:
+            self.queue.put_first(item)
+
+    # Programs call the next two on `Queue.actor`, to get a ref.
 
     async def put(self, item: Any, timeout: float | None = None) -> None:
         if timeout == 0 or not self.queue.full():

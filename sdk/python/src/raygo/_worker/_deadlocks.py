@@ -1,0 +1,115 @@
+"""Finds waits that can never end, because an actor that waits takes no call meanwhile.
+
+A process that a long wait holds up entirely tells its peer which tasks it needs, and lists of tasks show them. An
+actor with calls behind it follows those. A chain that leads back to it is only reported: it was not read at one
+moment, and a timeout or a kill may still break it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import sys
+from collections import deque
+from collections.abc import Callable
+from time import monotonic
+from typing import Any, Protocol
+
+from raygo._objects._attempt import Attempt
+from raygo._objects._session import Needs, Session
+from raygo._protocol import _cbor, _wire
+from raygo.exceptions import RayError
+
+LONG = 2.0  # seconds after which a wait is looked at; later looks come ever more rarely
+_RAREST = 60.0
+_ANSWER = 5.0  # seconds that the peer gets for each question
+_MAX_AWAITS = 16  # ipc.MaxAwaits
+_MAX_STEPS = 64  # tasks that one search looks at
+_MAX_ROWS = 1000
+_ID, _FUNCTION, _STATE, _ACTOR, _AWAITS = 1, 3, 4, 23, 30  # fields of ipc.TaskRow
+_WAY_OUT = "Return the ref instead of its value, await it in an async method, or raise max_concurrency."
+
+
+class Actor(Protocol):
+    """What is needed of `_actor.Host`."""
+
+    def kept_from_running(self) -> dict[bytes, str]:
+        """Return the names of the calls that cannot go on while this thread waits, by their IDs."""
+
+    def is_constructing(self) -> bool:
+        """Say whether the constructor has yet to return."""
+
+
+def refuse_own_call(actor: Actor, task: Attempt, needs: Needs) -> None:
+    """Raise if the wait is for a call that this very thread would have to run."""
+    behind = actor.kept_from_running()
+    for id in needs():
+        if id in behind:
+            raise RuntimeError(
+                f"deadlock: {task.cls.name}() waits for {behind[id]}() of its own actor, which cannot run meanwhile. "
+                f"Call the method on self. Or else: {_WAY_OUT}"
+            )
+
+
+def watch(
+    session: Session,
+    task: Attempt,
+    actor: Actor | None,
+    needs: Needs,
+    wait: Callable[[float], bool],
+    timeout: float | None,
+) -> bool:
+    """Go on with a long wait that holds up the whole process. Return False after `timeout`."""
+    deadline, pause = math.inf if timeout is None else monotonic() + timeout, LONG
+    try:
+        while True:
+            awaits = needs()[:_MAX_AWAITS]
+            _note(session, task, awaits)
+            if wait(min(pause, deadline - monotonic())):
+                return True
+            if monotonic() >= deadline:
+                return False
+            holds_up = actor and (actor.is_constructing() or actor.kept_from_running())
+            if holds_up and _report_cycle(session, task, awaits):
+                actor = None  # once is enough
+            pause = min(2 * pause, _RAREST)
+    finally:
+        _note(session, task, [])
+
+
+def _note(session: Session, task: Attempt, awaits: list[bytes]) -> None:
+    session.send_later(_wire.frame(_wire.NOTE, _cbor.dumps({1: task.id, 2: task.attempt, 9: awaits})))
+
+
+def _report_cycle(session: Session, task: Attempt, awaits: list[bytes]) -> bool:
+    """Search, breadth first, for a chain of waits from a call back to itself. Say whether there is one."""
+    chains = deque((id.hex(), f"{task.cls.name}()") for id in awaits)
+    seen: set[str] = set()
+    while chains and len(seen) < _MAX_STEPS:
+        id, chain = chains.popleft()
+        if id in seen:
+            continue
+        seen.add(id)
+        row = _unfinished(session, id)
+        if row is None:
+            continue
+        chain += f" waits for {row[_FUNCTION]}(), which"
+        if row.get(_ACTOR) and not row.get(_AWAITS):
+            running = _rows(session, "tasks", filters=(f"actor_id={row[_ACTOR]}", "state=RUNNING"))
+            row = next((other for other in running if other.get(_AWAITS)), row)
+            chain += f" is queued behind {row[_FUNCTION]}(), which"
+        if row[_ID] == task.id.hex():
+            print(f"raygo: deadlock: {chain.removesuffix(', which')}. {_WAY_OUT}", file=sys.stderr, flush=True)
+            return True
+        chains += [(other, chain) for other in row.get(_AWAITS, ())]
+    return False
+
+
+def _unfinished(session: Session, id: str) -> dict[int, Any] | None:
+    return next((row for row in _rows(session, "task", id=id) if row[_STATE] not in ("FINISHED", "FAILED")), None)
+
+
+def _rows(session: Session, what: str, **question: Any) -> list[dict[int, Any]]:
+    with contextlib.suppress(RayError, TimeoutError, ValueError):  # a task without events has no row
+        return session.query(what, limit=_MAX_ROWS, timeout=_ANSWER, **question).get(1) or []
+    return []
