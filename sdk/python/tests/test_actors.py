@@ -139,6 +139,7 @@ def test_a_name_is_unique_and_keeps_nothing_alive():
     assert list_named_actors() == ["diary"]
     assert run(log, lambda _: raygo.get_runtime_context().get_actor_name()) == "diary"
     assert run(log, lambda _: raygo.get_runtime_context().current_actor) == log
+    found = raygo.get_actor("diary")
     del log
     eventually(lambda: not list_named_actors())
     with pytest.raises(ValueError, match="diary"):

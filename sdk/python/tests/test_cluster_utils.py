@@ -39,7 +39,7 @@ def test_a_task_says_that_its_peer_or_its_job_has_ended(no_session, tmp_path):
         ref = nap.remote()
         eventually((tmp_path / "runs").exists)
         cluster.remove_node(node)
-        with pytest.raises(raygo.exceptions.NodeDiedError, match=f"which had it, is.*{node.node_id}"):
+        with pytest.raises(raygo.exceptions.NodeDiedError, match=f"{node.node_id}, which had it, is"):
             raygo.get(ref, timeout=DEADLINE)
         waits = nap.remote().task_id().hex()
         eventually(lambda: state.get_task(waits))

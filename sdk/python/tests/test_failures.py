@@ -141,7 +141,8 @@ def test_an_affinity_is_blamed_only_if_it_is_hard(soft):
     here = NodeAffinitySchedulingStrategy(raygo.get_runtime_context().get_node_id(), soft)
     ref = fail.options(num_cpus=5, scheduling_strategy=here).remote(None)
     for text in (str(error_of(ref)), eventually(lambda: state.get_task(ref)).error_message):
-        assert "CPU" in text and ("Use soft=True" in text) != soft
+        assert "CPU" in text and ("its affinity" in text) != soft
+    assert ("Use soft=True" in str(error_of(ref))) != soft
 
 
 def test_a_worker_that_has_ended_says_why():

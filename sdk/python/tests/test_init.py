@@ -23,7 +23,7 @@ def test_ray_address_names_the_peer_unless_raygo_address_does(monkeypatch, capsy
         monkeypatch.setenv("RAY_ADDRESS", cluster.gcs_address)
         assert [node.is_head_node for node in state.list_nodes()] == [True]
         assert not raygo.is_initialized()
-        with pytest.raises(ValueError, match="RAY_ADDRESS, num_cpus must not"):
+        with pytest.raises(ValueError, match=r"num_cpus is a peer's setting.*RAY_ADDRESS"):
             raygo.init(num_cpus=1)
         assert raygo.init()["node_id"] == cluster.head_node.node_id
         assert "$RAY_ADDRESS names" in capsys.readouterr().err

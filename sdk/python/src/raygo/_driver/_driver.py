@@ -380,7 +380,7 @@ def init(
         if session and (session.is_worker or not session.error):
             if ignore_reinit_error:
                 return RayContext(session)
-            raise RuntimeError("this process has a job already: call shutdown(), or pass ignore_reinit_error=True")
+            raise RuntimeError("init() ran twice in one job: call shutdown() first, or pass ignore_reinit_error=True")
         place = kind.choose_place(address, offer, config, _temp_dir, stays=bool(detached or attach))
         settings = Settings(
             place=place._replace(own=place.own or bool(_system_config and config)),
