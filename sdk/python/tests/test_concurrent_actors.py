@@ -138,6 +138,7 @@ def test_a_cancel_reaches_the_calls_that_came_after_it_but_not_those_that_clean_
                 self.cleanup = gate.wait.remote()
 
     gate, parent = Gate.remote(), Parent.remote()
+    raygo.get(gate.count.remote())  # its start could outlast the owner's patience with the cancelled call
     ref = parent.run.remote(gate)
     eventually((tmp_path / "begun").exists)
     raygo.cancel(ref)

@@ -359,7 +359,8 @@ def get_actor(name: str, namespace: str | None = None) -> ActorHandle[Any]:
     if found is None:
         raise ValueError(
             f"no living actor has the name {name!r}{f' in namespace {namespace!r}' if namespace else ''}. "
-            "It was never created, has died or has lost its last handle, or it is in another namespace."
+            "It was never created, has died or has lost its last handle, or it is in another namespace or of "
+            "another user: `raygo list actors` shows all."
         )
     return ActorHandle(found)
 
