@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from types import SimpleNamespace
 from typing import Any
 
-from raygo._calls import _cluster
-from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy
+from raygo import remote_function
+from raygo._calls import _cluster, _groups
+from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy, PlacementGroupSchedulingStrategy
 from raygo._libraries import _peers
 from raygo._objects import _session
 from raygo.actor import ActorClass
+from raygo.util import get_current_placement_group
 
 # The namespaces of the helpers that Data and Train start unasked, as detached actors that never end.
 _OF_HELPERS = {
@@ -27,11 +30,33 @@ def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: An
     """Give each job helpers of its own, which end with it. Detached ones would keep a machine for ever."""
     namespace = cls._default_options.get("namespace")
     if namespace not in _OF_HELPERS:
+        _ask_tune(cls.__ray_actor_class__, {"num_cpus": 0, **cls._default_options})
         return original(cls, *args, **kwargs)
     handle = original(cls.options(namespace=_session.current().job, lifetime="non_detached"), *args, **kwargs)
     if _helpers.get(namespace) != handle:  # only the first handle keeps it alive
         _helpers[namespace] = handle
     return handle
+
+
+def define_task(original: Callable[..., Any], function: remote_function.RemoteFunction[Any], *args: Any) -> Any:
+    """Let Tune see a task before it is sent."""
+    _ask_tune(function._function, {"num_cpus": 1, **function._options})
+    return original(function, *args)
+
+
+def _ask_tune(target: Any, options: Mapping[str, Any]) -> None:
+    """In a trial, Tune raises for a call that the trial has reserved nothing for. That call would wait for ever."""
+    hook = getattr(remote_function, "_task_launch_hook", None)  # the one for actors is the same
+    if hook is None:
+        return
+    strategy = options.get("scheduling_strategy")
+    inherits = strategy is None and options.get("placement_group", "default") == "default"
+    if inherits and _groups.current(_session.current()).get(_groups.CAPTURE):
+        strategy = PlacementGroupSchedulingStrategy(get_current_placement_group())
+    name = getattr(target, "__name__", "?")
+    cls, function = (name, "__init__") if isinstance(target, type) else ("", name)
+    needs = {"CPU": options["num_cpus"] or 0, "GPU": options.get("num_gpus") or 0, **(options.get("resources") or {})}
+    hook(SimpleNamespace(module_name=str(target.__module__), class_name=cls, function_name=function), needs, strategy)
 
 
 def find_actor(original: Callable[..., Any], name: str, namespace: str | None = None) -> Any:
@@ -70,7 +95,7 @@ def matches(labels: Mapping[str, str], selector: Mapping[str, str]) -> bool:
     for key, condition in selector.items():
         wanted = condition.removeprefix("!")
         values = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
-        if (labels.get(key) in map(str.strip, values)) == condition.startswith("!"):
+        if (labels.get(key) in [value.strip() for value in values]) == condition.startswith("!"):
             return False
     return True
 

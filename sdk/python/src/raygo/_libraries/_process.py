@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import functools
+import io
 import os
 import shutil
 import tempfile
@@ -60,6 +61,17 @@ def _drivers_folder() -> str:
             shutil.rmtree(folder, ignore_errors=True)
 
     return folder
+
+
+class _KeepsFileNames(cloudpickle.Pickler):  # type: ignore[misc]
+    dispatch_table = _values.Pickler.dispatch_table
+
+
+def dumps(obj: object, protocol: int | None = None, buffer_callback: Any = None) -> bytes:
+    """Pickle a trainable or a deployment so that its tracebacks name its file, as Ray's copy of cloudpickle does."""
+    file = io.BytesIO()
+    _KeepsFileNames(file, protocol, buffer_callback).dump(obj)
+    return file.getvalue()
 
 
 class Serialization:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 from collections.abc import Callable
 from types import GeneratorType
 from typing import Any, NamedTuple
@@ -67,3 +69,20 @@ def on_ready(ref: ObjectRef[Any], callback: Callable[[BaseException | None], obj
             return call_off
     fire()
     return call_off
+
+
+async def ready(ref: ObjectRef[Any]) -> ObjectRef[Any]:
+    """Wait until an object has a value or a failure, without fetching it. Return its ref."""
+    loop, came = asyncio.get_running_loop(), asyncio.Event()
+
+    def wake(_error: object) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(came.set)
+
+    call_off = on_ready(ref, wake)
+    try:
+        await came.wait()
+    finally:
+        call_off()
+    ref._entry.session.check()
+    return ref

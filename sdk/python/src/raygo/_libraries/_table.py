@@ -1,7 +1,7 @@
 """Every private name of Ray that its libraries need, and what stands behind it here.
 
-A row of a module that raygo has adds a name to it. A row of one of the wheel's modules replaces a name there. Each
-gives the true answer for a cluster of peers, or raises NotImplementedError with the reason.
+A row sets a name in one of raygo's modules when the first library is loaded, or in one of the wheel's when that is.
+Each gives the true answer for a cluster of peers, or raises NotImplementedError with the reason.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ NAMES: dict[str, dict[str, Any]] = {
         "_config": _network.GRPC_SETTINGS,
         "get_actor": Around(_places.find_actor),
         "ObjectRef._on_ready": _streams.on_ready,
+        "ObjectRef._ready": _streams.ready,
         "ObjectRefGenerator._consume_next_ref_n": _streams.consume,
         "ObjectRefGenerator._get_next_ref_n": _streams.peek,
         "ObjectRefGenerator._stream_exhausted": lambda generator: generator.is_finished(),
@@ -99,7 +100,9 @@ NAMES: dict[str, dict[str, Any]] = {
         "ActorClass.remote": Around(_places.start_actor),
         "ActorHandle._get_local_state": _lifetimes.actor_state,
     },
+    "ray.cloudpickle": {"dumps": _process.dumps},
     "ray.experimental.tqdm_ray": {"RAY_TQDM_MAGIC": _bars.BAR},
+    "ray.remote_function": {"RemoteFunction._define": Around(_places.define_task)},
     "ray.runtime_context": {
         "Process.core_worker": _process.CoreWorker(),
         "Process.get_serialization_context": staticmethod(_process.Serialization),

@@ -32,7 +32,6 @@ REFUSED = {
     "ray._private.node": _PROCESSES,
     "ray._private.workers": _PROCESSES,
     "ray.autoscaler._private.commands": _PROCESSES,
-    "ray.scripts": _PROCESSES,
     "ray.util.spark": _PROCESSES,
     "ray.dag.compiled_dag_node": _COMPILED,
     "ray.experimental.channel": _COMPILED,
