@@ -24,15 +24,23 @@ AFTER = {
         assert not [actor.class_name for actor in ray.util.state.list_actors() if actor.is_detached]
         assert ray.data.Dataset.deserialize_lineage(ray.data.range(3).serialize_lineage()).count() == 3
     """,
-    "Tune": "assert best == {'x': 3} and not results.errors",
+    "Tune": """
+        assert best == {"x": 3} and not results.errors
+        (error,) = tune.Tuner(lambda _: ray.get(ray.remote(lambda: 1).remote())).fit().errors
+        assert "PlacementGroupFactory" in str(error) and "main.py" in str(error), error
+    """,
     "Train": "assert RayTrainReportCallback.get_model(result.checkpoint).num_boosted_rounds() == 3",
     "Serve": """
         import ipaddress, psutil, pytest, requests
         assert requests.get("http://127.0.0.1:8000/?name=you").text == "Hello, you"
         assert requests.get("http://127.0.0.1:8000/").status_code == 500
+        from types import SimpleNamespace
+        handle = serve.get_app_handle("default")
+        with pytest.raises(AttributeError, match="'str' object"):  # the first answer has reached the second call
+            handle.remote(handle.remote(SimpleNamespace(query_params={"name": "x"}))).result()
         for _ in range(20):  # the failure races with the look at the result
             with pytest.raises(AttributeError, match="query_params"):
-                serve.get_app_handle("default").remote(None).result()
+                handle.remote(None).result()
         for listener in [each.laddr for each in psutil.net_connections() if each.status == "LISTEN"]:
             assert ipaddress.ip_address(listener.ip.removeprefix("::ffff:")).is_loopback, listener
         with pytest.raises(NotImplementedError, match="max_replicas_per_node"):

@@ -85,6 +85,10 @@ def exists(name):
 
 
 def lacking_methods():
+    # ObjectRef is compiled, but the names of its methods are there for tracebacks.
+    compiled = re.findall(rb"ray\._raylet\.ObjectRef\.(_[a-z]\w+)", (ROOT / "_raylet.so").read_bytes())
+    assert compiled
+    yield from (method for method in map(bytes.decode, compiled) if not hasattr(ray.ObjectRef, method))
     for (module, name), ours in CLASSES.items():
         (theirs,) = (node for node in ast.parse(FILES[module].read_bytes()).body if getattr(node, "name", "") == name)
         methods = [node.name for node in theirs.body if re.match("_[a-z]", getattr(node, "name", ""))]

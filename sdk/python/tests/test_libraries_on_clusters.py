@@ -1,0 +1,124 @@
+"""Ray's libraries on several peers: from a laptop, submitted, and while machines are lost."""
+
+import json
+import os
+import subprocess
+import time
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import test_libraries
+from peers import Cluster, write
+from test_libraries import EXAMPLES, PATIENCE, _surroundings, run_text  # noqa: F401
+
+pytestmark = [test_libraries.pytestmark, pytest.mark.long]
+
+# The first to call it names its peer, and waits to die with that.
+TRAP = """
+    import time
+    def trap():
+        try:
+            os.symlink(ray.get_runtime_context().get_node_id(), {!r})
+        except FileExistsError:
+            return
+        time.sleep(9999)
+"""
+WITH_A_TRAP = {
+    "Data": """
+        import numpy as np
+        class Widen:
+            def __call__(self, batch):
+                if 6 in batch["id"]:
+                    trap()
+                return {"id": batch["id"], "wide": np.ones((len(batch["id"]), 50_000))}
+        pool = ray.data.ActorPoolStrategy(size=1)
+        rows = ray.data.range(8, override_num_blocks=8).map_batches(Widen, compute=pool).take_all()
+        assert sorted(row["id"] for row in rows) == list(range(8))
+    """,
+    "Tune": """
+        from ray import tune
+        def objective(config):
+            trap()
+            return {"y": config["x"] * 2}
+        again = tune.RunConfig(failure_config=tune.FailureConfig(max_failures=2))
+        results = tune.Tuner(objective, param_space={"x": tune.grid_search([1, 2])}, run_config=again).fit()
+        assert sorted(result.metrics["y"] for result in results) == [2, 4]
+    """,
+    "Train": """
+        import tempfile, ray.train.xgboost
+        def loop():
+            trap()
+            ray.train.report({"y": 7}, checkpoint=ray.train.Checkpoint(tempfile.mkdtemp()))
+        again = ray.train.RunConfig(failure_config=ray.train.FailureConfig(max_failures=2))
+        two = ray.train.ScalingConfig(num_workers=2)
+        assert ray.train.xgboost.XGBoostTrainer(loop, scaling_config=two, run_config=again).fit().metrics == {"y": 7}
+    """,
+}
+
+
+@pytest.fixture
+def cluster():
+    with Cluster() as cluster:
+        yield cluster
+
+
+def wait_for(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.5)
+
+
+def peer_of(cluster, id):
+    return next(peer for peer in cluster.peers if peer.ready["addrs"][0].endswith(id))
+
+
+def all_examples():
+    return "\n".join(EXAMPLES[name] for name in ("Data", "Tune", "Train", "Serve")) + (
+        "import requests\nprint(total, best, bool(result.checkpoint), requests.get('http://127.0.0.1:8000?name=x').text)"
+    )
+
+
+def test_from_a_laptop(cluster):
+    env = os.environ | {"RAYGO_ADDRESS": cluster.add(cpus=3).ready["addrs"][0]}
+    env |= {name: str(cluster.dir / name) for name in ("XDG_RUNTIME_DIR", "XDG_DATA_HOME")}  # for the cluster's key
+    assert "25000 {'x': 3} True Hello, x" in run_text(cluster.shared, all_examples(), env=env).stdout
+
+
+def test_submitted(cluster):
+    peer = cluster.add(cpus=3)
+    script = write(cluster.shared, {"main.py": all_examples()}) / "main.py"
+    job = json.loads(peer.raygo("submit", "--format=json", script))["job_id"]
+    subprocess.run(["raygo", "wait", job], env=peer.env, timeout=PATIENCE)
+    assert "25000 {'x': 3} True Hello, x" in peer.raygo("logs", job)
+
+
+@pytest.mark.parametrize("library", WITH_A_TRAP)
+def test_a_run_survives_the_machine_that_it_works_on(cluster, library):
+    driver, _, _ = cluster.add(cpus=0), cluster.add(cpus=2), cluster.add(cpus=2)
+    sprung = cluster.dir / "sprung"
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(run_text, cluster.shared, TRAP.format(str(sprung)), WITH_A_TRAP[library], env=driver.env)
+        wait_for(lambda: sprung.is_symlink() or run.done())
+        assert not run.done(), run.result()
+        peer_of(cluster, os.readlink(sprung)).kill()
+        run.result()
+
+
+def test_an_application_outlives_its_program_and_the_first_machine(cluster):
+    def answers():
+        try:
+            with urllib.request.urlopen("http://127.0.0.1:8000/?name=x", timeout=10) as answer:
+                return answer.read() == b"Hello, x"
+        except OSError:
+            return False
+
+    first, second, _ = cluster.add(), cluster.add(), cluster.add()
+    run_text(cluster.shared, EXAMPLES["Serve"], env=first.env)
+    wait_for(answers)
+    first.kill()
+    wait_for(lambda: second.rows("actors", "--filter=class_name=ServeController", "--filter=state=ALIVE"))
+    wait_for(answers)
+    run_text(cluster.shared, "from ray import serve; serve.delete('default'); serve.shutdown()", env=second.env)
+    wait_for(lambda: not answers())
