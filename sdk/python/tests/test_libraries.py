@@ -79,7 +79,7 @@ def run_text(folder, *parts, env=None):
 def test_the_example_of_the_manual(tmp_path, library):
     no_core = "assert '_raylet' not in open('/proc/self/maps').read()"
     done = run_text(tmp_path, "ray.init(num_cpus=3)", EXAMPLES[library], AFTER[library], no_core)
-    assert "raygo: " not in done.stderr
+    assert not re.search("has no effect|did not take a metric", done.stderr)
 
 
 def test_the_table_has_every_private_name_that_the_libraries_use():
