@@ -11,7 +11,7 @@ import (
 func TestAScriptGetsACopyOfItsFolderOnlyWhereThatIsMissing(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	t.Chdir(t.TempDir())
-	folder := ipc.Marshal(&ipc.Folder{Files: []ipc.File{{Name: filepath.Join("data", "x"), Content: []byte("1")}}})
+	folder := &ipc.Folder{Files: []ipc.File{{Name: filepath.Join("data", "x"), Content: []byte("1")}}}
 	enter := func() string {
 		if err := enterFolder(folder); err != nil {
 			t.Fatal(err)
