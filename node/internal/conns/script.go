@@ -2,7 +2,6 @@ package conns
 
 import (
 	"maps"
-	"math"
 	"net"
 	"os"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -92,15 +90,12 @@ func (p *Proc) welcomeForScript(w *ipc.Welcome) {
 	w.Socket, w.GPUIDs, w.Detached = p.socket, p.script.GPUs, p.hello.Detached
 }
 
-// leaveScriptsJob ends the calls of a driver, as the end of a job of its own would. The loop is held.
+// leaveScriptsJob forgets a driver. Its calls go on, since some may be those of a detached actor. The loop
+// is held.
 func (p *Proc) leaveScriptsJob() {
 	s := p.script
 	s.drivers = slices.DeleteFunc(s.drivers, func(other *Proc) bool { return other == p })
 	if len(s.drivers) > 0 {
 		s.Inspect(s.drivers[0].probe)
-	}
-	if !p.hello.Detached {
-		why := raygo.Fail(raygo.CodeCancelled, "the process that called it has ended its session")
-		p.table.Loop.Step(&msg.Cancel{Proc: p.id, Why: why, Calls: []msg.Span{{To: math.MaxUint32}}})
 	}
 }
