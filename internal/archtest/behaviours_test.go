@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"flag"
@@ -15,6 +15,8 @@ import (
 
 // table is the file that lists behaviours and their tests.
 const table = "docs/behaviours.md"
+
+const updateCommand = "go test ./internal/archtest -update"
 
 var update = flag.Bool("update", false, "write the tests' names into "+table)
 
@@ -98,6 +100,7 @@ func (c *coverage) read(fset *token.FileSet, s source) {
 // names tests that exist or says why there is none, each number that a test
 // names has a row.
 func TestBehavioursAreThoseOfTheTests(t *testing.T) {
+	t.Chdir(moduleRoot)
 	c := covered(t)
 	if *update {
 		rewrite(t, c)
@@ -118,12 +121,12 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 		}
 		rows[number] = cell
 		if strings.TrimSpace(cell) == "" {
-			t.Errorf("%s: behaviour %s names no test: write one, with '// behaviour %s' above it, and run 'go test . "+
-				"-update'", table, number, number)
+			t.Errorf("%s: behaviour %s names no test: write one, with '// behaviour %s' above it, and run %q",
+				table, number, number, updateCommand)
 		}
 		for _, name := range testIn.FindAllStringSubmatch(cell, -1) {
 			if !c.tests[name[1]] {
-				t.Errorf("%s: behaviour %s names %s, which is no test: run 'go test . -update'", table, number, name[1])
+				t.Errorf("%s: behaviour %s names %s, which is no test: run %q", table, number, name[1], updateCommand)
 			}
 		}
 	}
@@ -134,14 +137,15 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 			t.Errorf("%s covers behaviour %s, which has no row in %s: add one that says what it is",
 				c.of[number][0], number, table)
 		case !strings.Contains(cell, "`"):
-			t.Errorf("%s covers behaviour %s, of which %s says %q: run 'go test . -update'",
-				c.of[number][0], number, table, cell)
+			t.Errorf("%s covers behaviour %s, of which %s says %q: run %q",
+				c.of[number][0], number, table, cell, updateCommand)
 		}
 	}
 }
 
 // TestLawsNameTheirTests does the same for the laws of ARCHITECTURE.md.
 func TestLawsNameTheirTests(t *testing.T) {
+	t.Chdir(moduleRoot)
 	c := covered(t)
 	text, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {

@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"go/ast"
@@ -49,6 +49,7 @@ func sources(t *testing.T) (*token.FileSet, []source) {
 }
 
 func TestEveryPackageHasAComment(t *testing.T) {
+	t.Chdir(moduleRoot)
 	_, all := sources(t)
 	said := map[*pkg]string{}
 	for _, s := range all {
@@ -82,6 +83,7 @@ const notForPrograms = "This package is a part of the peer, and not for programs
 
 // Import paths stay once they are released, so these cannot move under internal.
 func TestOtherPackagesSayThatTheyAreNotStable(t *testing.T) {
+	t.Chdir(moduleRoot)
 	_, all := sources(t)
 	for _, s := range all {
 		path := s.pkg.short()
@@ -102,6 +104,7 @@ var obvious = []string{
 }
 
 func TestExportedNamesAreDocumented(t *testing.T) {
+	t.Chdir(moduleRoot)
 	fset, all := sources(t)
 	for _, s := range all {
 		if s.test {
@@ -168,6 +171,7 @@ func undocumented(d *ast.GenDecl, missing func(*ast.Ident)) {
 var vague = []string{"util", "utils", "common", "types", "manager", "helper", "helpers", "misc", "base", "shared"}
 
 func TestPackagesAreNamedForWhatTheyOwn(t *testing.T) {
+	t.Chdir(moduleRoot)
 	for _, p := range packages(t) {
 		if name := filepath.Base(p.ImportPath); slices.Contains(vague, name) {
 			t.Errorf("package %s: %q says nothing of what is in it: name it for the one thing it owns", p.short(), name)

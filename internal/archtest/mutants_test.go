@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"encoding/json"
@@ -47,6 +47,7 @@ func readMutants(t *testing.T) []mutant {
 // TestMutants checks that every mutant fits the code. With -mutants N it runs the core's tests and
 // then 300 worlds against N of them, taken evenly from the list.
 func TestMutants(t *testing.T) {
+	t.Chdir(moduleRoot)
 	all := readMutants(t)
 	n, tried, caught := min(*mutantCount, len(all)), 0, 0
 	for i := range n {

@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"go/ast"
@@ -50,6 +50,7 @@ var anyOrder = map[string]string{
 // TestSchedIsPure holds the core to what replay needs: the same events give the
 // same effects.
 func TestSchedIsPure(t *testing.T) {
+	t.Chdir(moduleRoot)
 	for _, p := range core(t) {
 		pure(t, typed(t, p.ImportPath))
 	}
@@ -180,7 +181,7 @@ func (c *checked) order(t *testing.T, fn *ast.FuncDecl) {
 		if bad := c.visible(loop, sorted); bad != nil {
 			t.Errorf("%s: %s goes over a map and does at line %d what may depend on the order: "+
 				"go over slices.Sorted(maps.Keys(m)), or sort what it collects, or give the reason in anyOrder of "+
-				"arch_sched_test.go",
+				"sched_test.go",
 				c.fset.Position(loop.Pos()), fn.Name.Name, c.fset.Position(bad.Pos()).Line)
 		}
 		return true

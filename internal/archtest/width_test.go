@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"io/fs"
@@ -15,6 +15,7 @@ const maxColumns = 120
 // TestLinesFitAScreen checks all Go files and all Markdown. A row of a table cannot be wrapped, and
 // neither can what a command printed, so Markdown's tables and code blocks are left out.
 func TestLinesFitAScreen(t *testing.T) {
+	t.Chdir(moduleRoot)
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err

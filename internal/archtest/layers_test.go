@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"bytes"
@@ -14,6 +14,10 @@ import (
 
 // module is the path of this module; the tables below leave it out.
 const module = "github.com/raygo/raygo"
+
+// moduleRoot is where each test goes first. A change of directory in TestMain would be hidden from
+// go test, which would then keep a cached result although the files have changed.
+const moduleRoot = "../.."
 
 // A layer is a rule about what some packages of this module may import from it. A pattern is a
 // path within the module, or "." for the root. "a/..." is a and all below it, "a/*/..." only the latter.
@@ -154,6 +158,7 @@ func matches(patterns []string, path string) bool {
 }
 
 func TestImportsPointOneWay(t *testing.T) {
+	t.Chdir(moduleRoot)
 	own := packages(t)
 	for _, l := range layers {
 		ruled := 0
@@ -178,6 +183,7 @@ func TestImportsPointOneWay(t *testing.T) {
 }
 
 func TestProgramsStayThin(t *testing.T) {
+	t.Chdir(moduleRoot)
 	all, err := listed()
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +195,7 @@ func TestProgramsStayThin(t *testing.T) {
 		}
 		p := all[path]
 		if p == nil {
-			t.Errorf("package %s is gone: take it out of thin in arch_test.go", name)
+			t.Errorf("package %s is gone: take it out of thin in layers_test.go", name)
 			continue
 		}
 		for _, dep := range p.Deps {

@@ -1,4 +1,4 @@
-package raygo_test
+package archtest
 
 import (
 	"go/ast"
@@ -44,6 +44,7 @@ func anchors(page []byte) []string {
 var code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
 
 func TestDocumentsLinkToWhatIsThere(t *testing.T) {
+	t.Chdir(moduleRoot)
 	for _, doc := range documents(t) {
 		text, err := os.ReadFile(doc)
 		if err != nil {
@@ -69,10 +70,24 @@ func TestDocumentsLinkToWhatIsThere(t *testing.T) {
 	}
 }
 
+func TestTheReadmeLinksEveryPage(t *testing.T) {
+	t.Chdir(moduleRoot)
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, doc := range documents(t) {
+		if strings.HasPrefix(doc, "docs/") && !strings.Contains(string(readme), "]("+doc+")") {
+			t.Errorf("README.md does not link %s: add it to the table of the manual", doc)
+		}
+	}
+}
+
 // quoted finds names of the SDK in the manual: raygo.Name, p2p.Name.
 var quoted = regexp.MustCompile(`(?:^|[^/\w])(raygo|p2p)\.([A-Z][A-Za-z0-9]*)`)
 
 func TestDocumentsNameWhatTheSDKHas(t *testing.T) {
+	t.Chdir(moduleRoot)
 	_, all := sources(t)
 	have := map[string][]string{}
 	for _, s := range all {
