@@ -29,7 +29,8 @@ func Checkpoint(every time.Duration) Option {
 			return fmt.Errorf("Checkpoint: %s: want 0 (with every call) or more", every)
 		}
 		if state := s.f.state; state.Kind() != reflect.Pointer || !state.Implements(reflect.TypeFor[savable]()) {
-			return fmt.Errorf("Checkpoint: the state %s must be a pointer with MarshalBinary and UnmarshalBinary", state)
+			return fmt.Errorf("Checkpoint: the state %s must be a pointer with MarshalBinary and UnmarshalBinary",
+				state)
 		}
 		actor := s.actorOptions()
 		actor.Checkpoint, actor.CheckpointEvery = true, every

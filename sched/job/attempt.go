@@ -73,7 +73,8 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		}
 	}
 	if t.options().Actor != nil && t.actor.Checkpoint != nil {
-		a.Values = append(a.Values, msg.Resolved{ID: t.ID.Object(raygo.CheckpointIndex), Value: t.actor.Checkpoint.Value})
+		id := t.ID.Object(raygo.CheckpointIndex)
+		a.Values = append(a.Values, msg.Resolved{ID: id, Value: t.actor.Checkpoint.Value})
 	}
 	t.recovery().startAt(t, a)
 }

@@ -189,7 +189,8 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 		for i := range sh.typ.NumField() {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{
-				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object", "MethodOptions.ReadOnly",
+				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object",
+				"MethodOptions.ReadOnly",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
 			}, name)
 			encoded := slices.ContainsFunc(sh.fields, func(f *shape) bool { return f.index == i })
