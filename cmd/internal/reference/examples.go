@@ -18,7 +18,7 @@ var (
 	indented = regexp.MustCompile(`\n\n((?:    .*\n)+)`)
 	inline   = regexp.MustCompile("`([^`]+)`")
 	// output is text in code font that raygo writes, and that only looks like a command.
-	output = regexp.MustCompile(`^raygo job log|^\(raygo `)
+	output = regexp.MustCompile(`^raygo (job log|directory) \d|^\(raygo `)
 )
 
 // CheckExamples fails if the manual or the help shows a line that the command would refuse. newRoot
