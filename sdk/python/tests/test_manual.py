@@ -53,8 +53,11 @@ NOT_RUN = {
 CALL = re.compile(r"(^|[;|] )(\w+=\S+ )*raygo(-peer)? ")
 
 TRAIN = """
-    import ray
+    import pathlib, ray
     print(ray.get(ray.remote(lambda: "trained").remote()))
+    pathlib.Path("plots").mkdir(exist_ok=True)
+    for name in ("model.pt", "plots/loss.png"):
+        pathlib.Path(name).write_text(name)
 """
 
 
