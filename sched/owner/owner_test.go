@@ -99,17 +99,35 @@ func (b *bench) give(id raygo.TaskID) *msg.TaskResult {
 }
 
 func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
-	b := newBench(t, nil, raygo.DefaultOptions())
-	id := b.submit(1)
-	b.o.Report("b", b.give(id))
-	b.o.Request(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{id.Object(0)}})
-	if len(b.told)+len(b.freed) > 0 {
-		t.Fatalf("before the commit: told %v, freed %v", b.told, b.freed)
-	}
-	if b.commit(); len(b.told) != 1 || len(b.freed) != 1 {
-		t.Fatalf("after the commit: told %v, freed %v", b.told, b.freed)
+	for _, c := range []struct {
+		name     string
+		detached bool
+		caller   string // the peer of the process that is answered
+		early    int    // answers before the commit
+	}{
+		{name: "a caller at another peer", caller: "b"},
+		{name: "a caller beside the owner of a detached job", caller: "a", detached: true},
+		{name: "a caller that ends with the owner", caller: "a", early: 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := newBench(t, nil, raygo.DefaultOptions())
+			b.o.State.Detached = c.detached
+			b.o.Join(2, c.caller)
+			id := raygo.NewTaskID(jobID, 2, 1)
+			b.class.Submit(&msg.Submit{Task: id, Proc: 2})
+			b.o.Report("b", b.give(id))
+			b.o.Request(&msg.Release{Proc: 2, Objects: []raygo.ObjectID{id.Object(0)}})
+			if len(b.told) != c.early || len(b.freed) > 0 {
+				t.Fatalf("before the commit: told %v, freed %v", b.told, b.freed)
+			}
+			b.commit()
+			if len(b.told) != 1 || len(b.freed) != 1 {
+				t.Fatalf("after the commit: told %v, freed %v", b.told, b.freed)
+			}
+		})
 	}
 }
+
 func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
 	first := newBench(t, nil, raygo.DefaultOptions())
 	running := first.give(first.submit(1))
