@@ -20,22 +20,26 @@ type Actor struct {
 	ID                     raygo.TaskID
 	Class, Name, Namespace string
 	KeepAlive              bool
-	Options                *raygo.Options // of its constructor; to read
-	Created                time.Time
+	// Options are those of its constructor. They are shared, and must not be changed.
+	Options *raygo.Options
+	Created time.Time
 
 	State  string
 	Reason string         // why it takes no calls yet, or for now
 	Death  *raygo.Failure // nil unless it is dead
 
-	// Of its last incarnation.
+	// Peer, PID and Repr describe its latest incarnation. Repr is what the actor calls itself in
+	// lists.
 	Peer string
 	PID  int
 	Repr string
 
 	Restarts int
-	Calls    int // unfinished
+	// Calls is the number of its unfinished calls.
+	Calls int
 
-	// Of its checkpoint; zero if it has none.
+	// Saved and SavedBytes are the time and the size of its checkpoint. They are zero if it has
+	// none.
 	Saved      time.Time
 	SavedBytes uint64
 }

@@ -54,19 +54,23 @@ const (
 // DirectoryRequest asks the directory. It is repeated until there is a DirectoryAnswer or a DirectoryCancel,
 // and takes effect once.
 type DirectoryRequest struct {
-	ID    uint64      `cbor:"1,keyasint"` // no other request of this peer has it, in this run or another
-	Op    DirectoryOp `cbor:"2,keyasint"`
-	Key   Key         `cbor:"3,keyasint"`
-	Job   raygo.JobID `cbor:"4,keyasint,omitempty"` // that claims
-	Peers []string    `cbor:"5,keyasint,omitempty"` // its owner, and those with its log
-	Value []byte      `cbor:"6,keyasint,omitempty"`
+	// ID is unique among all requests of this peer, including those of its earlier runs.
+	ID  uint64      `cbor:"1,keyasint"`
+	Op  DirectoryOp `cbor:"2,keyasint"`
+	Key Key         `cbor:"3,keyasint"`
+	// Job is the job that claims the name. Only ClaimName sets it.
+	Job raygo.JobID `cbor:"4,keyasint,omitempty"`
+	// Peers are the owner of that job and the peers that keep its log.
+	Peers []string `cbor:"5,keyasint,omitempty"`
+	Value []byte   `cbor:"6,keyasint,omitempty"`
 }
 
 // DirectoryAnswer answers a DirectoryRequest.
 type DirectoryAnswer struct {
-	ID      uint64         `cbor:"1,keyasint"`
-	Holder  *NameHolder    `cbor:"2,keyasint,omitempty"`
-	Fence   uint64         `cbor:"3,keyasint,omitempty"` // of a claim that was granted
+	ID     uint64      `cbor:"1,keyasint"`
+	Holder *NameHolder `cbor:"2,keyasint,omitempty"`
+	// Fence is the fencing number of a claim that was granted. Later claims have higher numbers.
+	Fence   uint64         `cbor:"3,keyasint,omitempty"`
 	Count   int            `cbor:"4,keyasint,omitempty"`
 	Value   []byte         `cbor:"5,keyasint,omitempty"`
 	List    []string       `cbor:"6,keyasint,omitempty"`
@@ -86,21 +90,28 @@ type NameHolder struct {
 // DirectoryCancel gives a request up. It may still take effect.
 type DirectoryCancel struct{ ID uint64 }
 
-// NameCheck asks a peer whether a job still uses a name. The answer is a NameChecked.
+// NameCheck is the leader's question to a peer whether a job still uses a name. Only the job's
+// owner knows that. The answer is a NameChecked.
 type NameCheck struct {
 	Round uint64      `cbor:"1,keyasint"`
 	Key   Key         `cbor:"2,keyasint"`
 	Job   raygo.JobID `cbor:"3,keyasint"`
 }
 
-// NameChecked is what one peer knows of a job and a name.
+// NameChecked answers a NameCheck with what one peer knows of the job and the name.
 type NameChecked struct {
-	Check  NameCheck   `cbor:"1,keyasint"`
-	Claims bool        `cbor:"2,keyasint,omitempty"` // A process there has claimed it, and the owner has not answered.
-	Owns   bool        `cbor:"3,keyasint,omitempty"` // It owns the job, so without a Holder there is none.
+	Check NameCheck `cbor:"1,keyasint"`
+	// Claims says that a process at the sender has claimed the name for the job, and that the job's
+	// owner has not answered it yet.
+	Claims bool `cbor:"2,keyasint,omitempty"`
+	// Owns says that the sender owns the job. Only then does a nil Holder prove that nothing in the
+	// job has the name.
+	Owns   bool        `cbor:"3,keyasint,omitempty"`
 	Holder *NameHolder `cbor:"4,keyasint,omitempty"`
-	HasLog bool        `cbor:"5,keyasint,omitempty"` // The job may go on from its copy of the log.
-	Peers  []string    `cbor:"6,keyasint,omitempty"` // the job's owner, and those with its log
+	// HasLog says that the sender has a copy of the job's log, from which the job may go on.
+	HasLog bool `cbor:"5,keyasint,omitempty"`
+	// Peers are the job's owner and the peers that keep its log, as far as the sender knows them.
+	Peers []string `cbor:"6,keyasint,omitempty"`
 }
 
 // NameReport tells the directory of names in use. It has no answer but NameLost.

@@ -6,8 +6,7 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Effect is something for the caller to do. None of them may block. The types
-// are those of this file.
+// Effect is something that the core wants its caller to do. Carrying it out must not block.
 type Effect interface{ effect() }
 
 // StartWorker starts a worker process; the answer is WorkerStarted or
@@ -17,19 +16,19 @@ type StartWorker struct {
 	Job    raygo.JobID
 	Env    map[string]string
 	GPUs   []string
-	Memory int64 // that it may use; 0: it is not held to any
+	// Memory is the limit of the process in bytes, or 0 for no limit.
+	Memory int64
 }
 
-// StopWorker ends a worker: politely (it ends when idle), or at once. If its job is
-// over, Over says why, and the task that it runs first has a moment to clean up.
+// StopWorker ends a worker: at once if Kill is set, and otherwise when it is idle. If the worker's
+// job has ended, Over has the reason, and a running task first gets a moment to clean up.
 type StopWorker struct {
 	Worker WorkerID
 	Kill   bool
 	Over   string
 }
 
-// Execute hands a task to a worker. From is the number of items that a
-// generator's earlier attempts produced.
+// Execute hands a task to a worker. Most of its fields are copied from the task's [Assigned].
 type Execute struct {
 	Worker  WorkerID
 	Task    raygo.TaskID
@@ -49,10 +48,11 @@ type Fetch struct {
 	Task    raygo.TaskID
 	Award   uint32
 	Objects []raygo.ObjectID
-	Sources []Source // of those that may not be here
+	// Sources say where to find those of the Objects whose bytes may not be on this peer.
+	Sources []Source
 }
 
-// Unpin undoes a Fetch, answered or not.
+// Unpin releases the objects of a Fetch, whether or not that has been answered.
 type Unpin struct {
 	Task    raygo.TaskID
 	Award   uint32
@@ -77,7 +77,7 @@ type MemoKeep struct {
 // Resume gives a blocked task its CPU back.
 type Resume OnWorker
 
-// Recall asks a worker for the tasks it has not begun.
+// Recall asks a worker to give back the tasks that it has not begun. The answer is Returned.
 type Recall struct{ Worker WorkerID }
 
 // Stop cancels the context of an attempt, or keeps it from starting.
@@ -88,14 +88,20 @@ type Notify struct {
 	Proc   raygo.ProcID   `cbor:"1,keyasint"`
 	Object raygo.ObjectID `cbor:"2,keyasint"`
 	Value  Value          `cbor:"3,keyasint,omitempty"`
+	// Wanted says that this answers a Want of the process, whose mode is in Mode. Otherwise the
+	// process is told without having asked, as the submitter of a task is.
 	Wanted bool           `cbor:"4,keyasint,omitempty"`
 	Mode   raygo.WantMode `cbor:"5,keyasint,omitempty"`
-	Source *Source        `cbor:"6,keyasint,omitempty"` // set if the value is stored, and not surely here
+	// Source says where to fetch a stored value. It is nil if the bytes are certain to be at the
+	// process's peer.
+	Source *Source `cbor:"6,keyasint,omitempty"`
 
-	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"` // the refs inside the value, in a job with actors
+	// Nested lists the refs inside the value. It is set only in a job that has actors.
+	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"`
 }
 
-// StreamState tells a process how far a stream is.
+// StreamState tells a consumer how many items a generator has produced, and whether it has ended.
+// Failure is set if it has ended with one.
 type StreamState struct {
 	Proc     raygo.ProcID `cbor:"1,keyasint"`
 	Task     raygo.TaskID `cbor:"2,keyasint"`
@@ -118,13 +124,18 @@ type Cancelled struct {
 	Outcome raygo.CancelOutcome `cbor:"3,keyasint,omitempty"`
 }
 
-// Limits tells a process what it may send until it is told otherwise.
+// Limits is how a job's owner slows a process down. It holds until the next Limits.
 type Limits struct {
-	Proc   raygo.ProcID `cbor:"1,keyasint"`
-	Halt   bool         `cbor:"2,keyasint,omitempty"` // no calls
-	Inline uint32       `cbor:"3,keyasint,omitempty"` // larger values go to the object store; 0: raygo.InlineLimit
+	Proc raygo.ProcID `cbor:"1,keyasint"`
+	// Halt forbids the process to submit tasks.
+	Halt bool `cbor:"2,keyasint,omitempty"`
+	// Inline is the size in bytes above which values should go to the object store. 0 stands for
+	// raygo.InlineLimit.
+	Inline uint32 `cbor:"3,keyasint,omitempty"`
 
-	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"` // actors that it is not to call
+	// Full lists the actors that the process must not call, because they have as many of its
+	// unfinished calls as they may.
+	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"`
 }
 
 // Delete frees the bytes of a stored object.
@@ -132,9 +143,10 @@ type Delete struct{ Object raygo.ObjectID }
 
 // Ended is the record of an attempt that is over.
 type Ended struct {
-	Task     raygo.TaskID
-	Parent   raygo.TaskID
-	Actor    raygo.TaskID // that it creates or calls; zero for other tasks
+	Task   raygo.TaskID
+	Parent raygo.TaskID
+	// Actor is the actor that the task creates or calls. It is zero for other tasks.
+	Actor    raygo.TaskID
 	Job      raygo.JobID
 	Function string
 	Class    ClassID
@@ -142,23 +154,29 @@ type Ended struct {
 	Depth    int
 	PID      int
 	Worker   WorkerID
-	Peer     string // that had it, "" for this one or none
-	State    raygo.TaskState
-	Failure  Value
-	Created  time.Time
-	Started  time.Time
-	Ended    time.Time
-	Final    bool
-	Args     []byte
-	Values   []Resolved
+	// Peer is the peer that had the attempt. It is empty if that was this peer, or if none had it.
+	Peer    string
+	State   raygo.TaskState
+	Failure Value
+	Created time.Time
+	Started time.Time
+	Ended   time.Time
+	// Final says that no further attempt of the task follows.
+	Final  bool
+	Args   []byte
+	Values []Resolved
 }
 
-// JobDone says that nothing of a job is left.
+// JobDone says that nothing of a job is left at this peer: it has ended here, and its last worker
+// is gone.
 type JobDone struct {
-	Job              raygo.JobID
-	Finished, Failed int    // its tasks
-	Stopped          int    // of those that failed: they ended with it
-	Expired          string // why it ended by itself, if it did
+	Job raygo.JobID
+	// Finished and Failed count the job's tasks.
+	Finished, Failed int
+	// Stopped counts those of the failed tasks that were still unfinished when the job ended.
+	Stopped int
+	// Expired is the reason if the job ended by itself, and is empty otherwise.
+	Expired string
 }
 
 // Send says something to another peer's core.
@@ -192,8 +210,8 @@ type Warn struct {
 	Hint bool // advice on how the program is written, not a fault
 }
 
-// OOMKill records a kill by the memory guard; Victim is zero when there was
-// nobody to kill.
+// OOMKill records that the memory guard has killed a worker. Worker is zero if there was none to
+// kill.
 type OOMKill struct {
 	Worker   WorkerID
 	Task     raygo.TaskID

@@ -12,7 +12,7 @@ type ClassID uint32
 // WorkerID names a worker process of this peer, for its whole life.
 type WorkerID uint32
 
-// Event is something that happened. The types are those of this file.
+// Event is something that has happened at a peer. The core's caller passes each one to Step.
 type Event interface{ event() }
 
 // JobStarted says that a driver attached with a job of its own. Info is what
@@ -21,10 +21,10 @@ type JobStarted struct {
 	Job      raygo.JobID
 	Driver   raygo.ProcID
 	Detached bool
-	Expire   time.Duration // how long a detached one is kept that nobody uses; 0: for ever
-	Info     []byte
-	// Platforms are those that there are builds of the program for; none means
-	// all.
+	// Expire is how long a detached job is kept while nobody uses it. 0 means for ever.
+	Expire time.Duration
+	Info   []byte
+	// Platforms lists the platforms for which the program has a build. An empty list means all.
 	Platforms []string
 }
 
@@ -47,16 +47,22 @@ type ProcGone struct{ Proc raygo.ProcID }
 // ClassDefined makes a class known.
 type ClassDefined ClassOf
 
-// Submit asks for a call.
+// Submit asks the owner of a job to run a task. The process has chosen the task's ID itself.
 type Submit struct {
-	Task    raygo.TaskID     `cbor:"1,keyasint"`
-	Class   ClassID          `cbor:"2,keyasint,omitempty"`
-	Proc    raygo.ProcID     `cbor:"3,keyasint"`
-	Parent  raygo.TaskID     `cbor:"4,keyasint,omitempty"`
-	Args    []byte           `cbor:"5,keyasint,omitempty"` // passed on as it is
-	Deps    []raygo.ObjectID `cbor:"6,keyasint,omitempty"` // values the function needs
-	Nested  []raygo.ObjectID `cbor:"7,keyasint,omitempty"` // refs that travel inside arguments
-	Streams []raygo.TaskID   `cbor:"8,keyasint,omitempty"` // streams passed as arguments
+	Task   raygo.TaskID `cbor:"1,keyasint"`
+	Class  ClassID      `cbor:"2,keyasint,omitempty"`
+	Proc   raygo.ProcID `cbor:"3,keyasint"`
+	Parent raygo.TaskID `cbor:"4,keyasint,omitempty"`
+	// Args is the encoded argument section. The core passes it on without reading it.
+	Args []byte `cbor:"5,keyasint,omitempty"`
+	// Deps are the objects whose values the function needs. The task is not ready until all have
+	// one.
+	Deps []raygo.ObjectID `cbor:"6,keyasint,omitempty"`
+	// Nested are the refs inside the arguments. The task keeps them alive, and does not wait for
+	// them.
+	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"`
+	// Streams are the generators whose streams are passed as arguments.
+	Streams []raygo.TaskID `cbor:"8,keyasint,omitempty"`
 }
 
 // Put is a value that a process stored.
@@ -74,13 +80,17 @@ type Want struct {
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
-// Borrow adds holds of a process on objects; Release takes them away.
+// Borrow adds one hold of a process on each of the objects. An object is not freed while it is
+// held. Each hold needs a Release of its own.
 type Borrow struct {
 	Proc    raygo.ProcID     `cbor:"1,keyasint"`
 	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
-	ForJob  bool             `cbor:"3,keyasint,omitempty"` // a detached job itself holds them, once
+	// ForJob makes a detached job itself the holder, so that the objects outlast the process. The
+	// job holds an object once, however often it is asked to.
+	ForJob bool `cbor:"3,keyasint,omitempty"`
 
-	// Resumes stands in place of Objects for all that a driver's earlier processes held. An owner may skip it.
+	// Resumes is set instead of Objects by a driver that has attached again. It is about all that
+	// the driver's earlier attachments held. An owner may ignore it.
 	Resumes *Resumption `cbor:"4,keyasint,omitempty" joblog:"-"`
 }
 
@@ -88,7 +98,8 @@ type Borrow struct {
 type Release struct {
 	Proc    raygo.ProcID     `cbor:"1,keyasint"`
 	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
-	ForJob  bool             `cbor:"3,keyasint,omitempty"` // the job's own hold
+	// ForJob releases the job's own hold instead of the process's. See [Borrow].
+	ForJob bool `cbor:"3,keyasint,omitempty"`
 }
 
 // Result ends an attempt.
@@ -121,7 +132,7 @@ type Yield struct {
 	Outcome Outcome
 }
 
-// Started says that a task sent ahead begins.
+// Started says that a worker has begun a task which was waiting in its queue.
 type Started OnWorker
 
 // Printed says that the task which a worker runs has written output.
@@ -134,14 +145,19 @@ type OnWorker struct {
 	Award  uint32
 }
 
-// Blocked says that a running task waits; Unblocked that it could go on.
+// Blocked says that a running task has begun to wait, so that its CPU can be lent to other tasks.
+// If none of the three flags is set, it is listed as waiting in a Get.
 type Blocked struct {
 	Worker WorkerID
 	Task   raygo.TaskID
 	Award  uint32
+	// InWait says that it waits for some of several objects, as Wait does.
 	InWait bool
-	InRoom bool // it waits for room in the object store
-	Paused bool // it is a generator at a limit that its program has set
+	// InRoom says that it waits for room in the object store.
+	InRoom bool
+	// Paused says that it is a generator which is as far ahead of its consumer as its options
+	// allow.
+	Paused bool
 }
 
 // Unblocked says that what a blocked task waited for is there.
@@ -153,7 +169,7 @@ type Returned struct {
 	Tasks  []Mark
 }
 
-// Mark names one execution.
+// Mark names one attempt of a task, by the award under which the owner placed it.
 type Mark struct {
 	Task  raygo.TaskID `cbor:"1,keyasint"`
 	Award uint32       `cbor:"2,keyasint"`
@@ -175,7 +191,7 @@ type Cancel struct {
 	Why   *raygo.Failure `cbor:"7,keyasint,omitempty"`
 }
 
-// Span is calls of one process, by their numbers: From and what follows, before To.
+// Span is a range of the sequence numbers of one process's calls. It includes From and excludes To.
 type Span struct {
 	From uint32 `cbor:"1,keyasint"`
 	To   uint32 `cbor:"2,keyasint"`
@@ -224,7 +240,8 @@ type WorkerGone struct {
 // memory: the one that uses most beyond what its task asked for.
 type KillForMemory struct {
 	Reason string
-	Used   map[WorkerID]int64 // bytes of each worker's own; one that is missing uses none
+	// Used has the bytes that each worker uses by itself. A worker that is not listed uses none.
+	Used map[WorkerID]int64
 }
 
 // ArgsReady says that the bytes of a task's stored arguments are here and
@@ -234,13 +251,14 @@ type ArgsReady Mark
 // ArgsWait says that there is no room for a task's arguments yet.
 type ArgsWait Mark
 
-// ArgsFailed says that they cannot be had now. An object that was not found is in Missing
-// as often as there are peers that say they do not have it, each in Denied at the same
-// place, this one too if its store has nothing; once, with "", if none says so.
+// ArgsFailed answers a Fetch: the task's stored arguments cannot be brought here now.
 type ArgsFailed struct {
 	Task    raygo.TaskID
 	Award   uint32
 	Failure *raygo.Failure
+	// Missing and Denied are parallel lists: peer Denied[i] has said that it does not have object
+	// Missing[i]. That may be this peer. An object that was not found, and that no peer has denied,
+	// is listed once with an empty peer.
 	Missing []raygo.ObjectID
 	Denied  []string
 }
@@ -260,16 +278,21 @@ type ObjectLost struct {
 
 // PeerUp says that a peer can be reached, or that what is known of it changed.
 type PeerUp struct {
-	Peer        string
-	Incarnation uint64 // of its process: another one has forgotten everything
-	Tag         uint32 // of its processes
-	Totals      map[string]raygo.Quantity
-	Labels      map[string]string
-	Platform    string
-	Tier        string
-	Draining    bool
-	Transient   bool     // see Config
-	Features    Features // that both peers have
+	Peer string
+	// Incarnation identifies the run of the peer's process. A new one means that the peer has
+	// restarted, and has forgotten all that was in its memory.
+	Incarnation uint64
+	// Tag is the upper half of the IDs of the processes at that peer.
+	Tag uint32
+	// Totals are the resources that the peer offers. The map is nil for a client.
+	Totals    map[string]raygo.Quantity
+	Labels    map[string]string
+	Platform  string
+	Tier      string
+	Draining  bool
+	Transient bool // see Config
+	// Features are those that both peers have.
+	Features Features
 }
 
 // PeerDown says that a peer is dead, has left, or lost its link: all that was in
@@ -323,8 +346,7 @@ type ProgramHere struct{ Job raygo.JobID }
 // StoreUsed says how full the object store is, 0 to 1.
 type StoreUsed struct{ Used float64 }
 
-// Copied says that this peer has a copy of an object; Evicted that it has it no
-// more; Named what its CID is.
+// Copied says that this peer has got a copy of an object's bytes.
 type Copied struct{ Object raygo.ObjectID }
 
 // Evicted says that a copy was dropped.

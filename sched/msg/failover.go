@@ -8,20 +8,30 @@ import (
 // What is said so that a job outlives a link, and with a log its owner.
 // Package failover has the protocol.
 
-// Replica carries a message between two peers that keep a job's log.
+// Replica carries a raft message between two peers that keep a job's log.
 type Replica struct {
 	Job raygo.JobID     `cbor:"1,keyasint"`
 	Log replica.Message `cbor:"2,keyasint"`
 }
 
-// Owns says that the sender owns a job, and how far it has heard the receiver.
+// Owns tells an executor that the sender owns a job. The owner sends it after JobOpen, on each new
+// link, and whenever the term, the followers or Stalled change. An executor that accepts a new
+// owner or a new link answers Rejoin.
 type Owns struct {
-	Job       raygo.JobID `cbor:"1,keyasint"`
-	Term      uint32      `cbor:"2,keyasint"`
-	Followers []string    `cbor:"3,keyasint,omitempty"` // one of them will be the next owner
-	Stalled   bool        `cbor:"4,keyasint,omitempty"` // it cannot commit: expect a new owner
-	Session   uint64      `cbor:"5,keyasint,omitempty"`
-	Heard     uint64      `cbor:"6,keyasint,omitempty"`
+	Job raygo.JobID `cbor:"1,keyasint"`
+	// Term rises with each new owner. An executor never accepts an earlier term than its last.
+	Term uint32 `cbor:"2,keyasint"`
+	// Followers are the other peers that keep the job's log. The receiver will believe one of them
+	// that later says Owns with a higher term.
+	Followers []string `cbor:"3,keyasint,omitempty"`
+	// Stalled says that the owner cannot commit to the log, so the receiver should expect a new
+	// owner.
+	Stalled bool `cbor:"4,keyasint,omitempty"`
+	// Session is the receiver's session as the owner knows it, or 0 if it knows none.
+	Session uint64 `cbor:"5,keyasint,omitempty"`
+	// Heard is the number of the last message of that session that the owner has applied. The
+	// receiver repeats all later ones.
+	Heard uint64 `cbor:"6,keyasint,omitempty"`
 
 	// NoLog says that the job ends with its owner. Without a Session, this invites the receiver to begin
 	// one.
@@ -31,42 +41,54 @@ type Owns struct {
 	GoesOn bool `cbor:"8,keyasint,omitempty"`
 }
 
-// Rejoin accepts an owner. Session is 0 if the sender does not have the job open.
+// Rejoin answers Owns: the executor accepts the sender of that as the job's owner in this Term.
+// Session identifies the executor's session, and is 0 if it does not have the job open.
 type Rejoin struct {
 	Job     raygo.JobID `cbor:"1,keyasint"`
 	Term    uint32      `cbor:"2,keyasint"`
 	Session uint64      `cbor:"3,keyasint,omitempty"`
 
-	// NoLog says that the sender waits for no other owner, and so needs a JobOver if the receiver does not
-	// know the session. With a Term of 0 it asks just that, and accepts nothing.
+	// NoLog says that the sender waits for no other owner, so it needs a JobOver if the receiver
+	// does not know the session. With a Term of 0 the message only asks whether the session still
+	// counts, and accepts no owner.
 	NoLog bool `cbor:"4,keyasint,omitempty"`
 }
 
-// Awaits names objects whose values a process expects without asking: it made or borrowed them.
+// Awaits follows Rejoin. It names the objects that a process has submitted or borrowed, and whose
+// values it has not been told yet. The owner must send them, since an earlier Notify may have been
+// lost.
 type Awaits struct {
 	Job     raygo.JobID      `cbor:"1,keyasint"`
 	Proc    raygo.ProcID     `cbor:"2,keyasint"`
 	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
-// Inventory is what an executor has of a job. It comes in parts, and the last one has all tasks
-// and bundles.
+// Inventory is the last step of rejoining: the executor lists what it has of a job, and the owner
+// compares that with its own state. A long list comes in several messages.
 type Inventory struct {
-	Job     raygo.JobID      `cbor:"1,keyasint"`
-	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"` // whose bytes it has
-	Tasks   []Mark           `cbor:"3,keyasint,omitempty"`
-	Last    bool             `cbor:"4,keyasint,omitempty"`
-	Bundles []Holding        `cbor:"5,keyasint,omitempty"`
+	Job raygo.JobID `cbor:"1,keyasint"`
+	// Objects are stored objects whose bytes the executor has.
+	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
+	// Tasks are the attempts that the executor has. Only the last message has them, and the
+	// Bundles.
+	Tasks   []Mark    `cbor:"3,keyasint,omitempty"`
+	Last    bool      `cbor:"4,keyasint,omitempty"`
+	Bundles []Holding `cbor:"5,keyasint,omitempty"`
 }
 
-// Numbered gives the number of the sender's next message.
+// Numbered gives a number to the message that follows it on the link. A session's messages are
+// numbered from 1. The owner applies one only if its number is the next, so a repeated message has
+// no effect.
 type Numbered struct {
-	Job    raygo.JobID `cbor:"1,keyasint"`
-	N      uint64      `cbor:"2,keyasint"`
-	Urgent bool        `cbor:"3,keyasint,omitempty"` // the sender keeps much, and needs Committed soon
+	Job raygo.JobID `cbor:"1,keyasint"`
+	N   uint64      `cbor:"2,keyasint"`
+	// Urgent says that the sender keeps many bytes of unconfirmed messages, and needs a Committed
+	// soon.
+	Urgent bool `cbor:"3,keyasint,omitempty"`
 }
 
-// Committed says that a session's messages up to number N need never be said again.
+// Committed tells an executor that no owner will ask again for its session's messages up to number
+// N. The executor may then forget them.
 type Committed struct {
 	Job     raygo.JobID `cbor:"1,keyasint"`
 	Session uint64      `cbor:"2,keyasint"`
@@ -94,7 +116,8 @@ type LogWritten struct {
 type LogFound struct {
 	Job     raygo.JobID
 	Records []replica.Record
-	Short   bool // it may have lost its last records with the machine
+	// Short says that the file may lack its last records, because the machine went down.
+	Short bool
 }
 
 // HandOver asks for a job to be given to one of its followers. JobMoved follows at a

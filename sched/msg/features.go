@@ -24,8 +24,8 @@ const (
 	FeatureActors
 	// FeatureRejoin says that the peer keeps a job without a log while the link to its owner is broken.
 	FeatureRejoin
-	// FeatureGrace stands for all that came with the grace period: the peer can own a job whose program runs
-	// elsewhere, and takes part in the directory.
+	// FeatureGrace says that the peer can own a job whose program runs elsewhere, and takes part in
+	// the directory. It is named after the grace period, which came in the same release.
 	FeatureGrace
 )
 

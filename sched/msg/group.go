@@ -19,17 +19,21 @@ const (
 
 // Group describes a placement group, as the owner of its job knows it.
 type Group struct {
-	ID      raygo.TaskID
-	Request *raygo.Request // its name and its options; to read
+	ID raygo.TaskID
+	// Request has the group's name and options. It is shared, and must not be changed.
+	Request *raygo.Request
 	State   string
-	At      []string // the peer of each bundle; "" for none
+	// At has the peer of each bundle, or "" for a bundle that has none.
+	At []string
 
 	Reason     string // why it lacks bundles, or was removed
 	Infeasible bool   // the peers could not hold it even if they were idle
 	TooLarge   bool   // no peer could hold one of its bundles, with those that must be beside it
 
 	Created time.Time
-	Latency time.Duration // until it was first whole
+	// Latency is the time from its creation until all its bundles were first reserved.
+	Latency time.Duration
+	// Repairs counts how often lost bundles were placed again.
 	Repairs int
 }
 
@@ -68,7 +72,8 @@ func (*WatchGroup) effect()  {}
 func (*GroupSeen) event()    {}
 func (*JobBelongs) event()   {}
 
-// Survey asks a peer how much room it has. The answer is Room.
+// Survey is an owner's question to a peer how much room it has for bundles. The answer is a Room
+// with the same Round.
 type Survey struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
 	Round uint64      `cbor:"2,keyasint"`
@@ -76,24 +81,30 @@ type Survey struct {
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
-// Room is a peer's bid for bundles. It promises nothing.
+// Room answers a Survey. It reserves nothing, so a later Reserve may still be refused.
 type Room struct {
 	Job   raygo.JobID `cbor:"1,keyasint"`
 	Round uint64      `cbor:"2,keyasint"`
-	Free  Space       `cbor:"3,keyasint"`
-	Soon  Space       `cbor:"4,keyasint"` // all that no bundle, actor or long-running task holds
+	// Free is what is free now.
+	Free Space `cbor:"3,keyasint"`
+	// Soon is what will be free once short tasks have ended: all that no bundle, actor or
+	// long-running task holds.
+	Soon Space `cbor:"4,keyasint"`
 }
 
 // Space is some of one peer's resources.
 type Space struct {
-	Amounts map[string]raygo.Quantity `cbor:"1,keyasint,omitempty"` // all but GPUs; memory in bytes
-	GPUs    []raygo.Quantity          `cbor:"2,keyasint,omitempty"` // of each
+	// Amounts has every resource except GPUs. Memory is in bytes.
+	Amounts map[string]raygo.Quantity `cbor:"1,keyasint,omitempty"`
+	// GPUs has the share of each of the peer's GPUs.
+	GPUs []raygo.Quantity `cbor:"2,keyasint,omitempty"`
 }
 
 // Holding names the bundles that one try to place a group has put on a peer.
 type Holding struct {
 	Group raygo.TaskID `cbor:"1,keyasint"`
-	Award uint64       `cbor:"2,keyasint"` // of the try; no owner of the job uses it again
+	// Award numbers the try. No owner of the job uses the same number again.
+	Award uint64 `cbor:"2,keyasint"`
 }
 
 // Bundle is one of a group's bundles.

@@ -7,8 +7,9 @@ import raygo "github.com/raygo/raygo"
 // ProgramEnded says how the program of a job that this peer owns has ended. A job that hosts detached
 // actors goes on. Any other ends: a detached one at once, and the rest with the ProcGone of its driver.
 type ProgramEnded struct {
-	Job    raygo.JobID
-	State  string // as lists name it
+	Job raygo.JobID
+	// State is the final state of the program, such as FINISHED or FAILED.
+	State  string
 	Reason string
 	Exit   *int // its exit code, if that is known
 }

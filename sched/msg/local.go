@@ -17,11 +17,18 @@ type Resources struct {
 
 // Times and counts that owners and executors agree on.
 const (
-	StandFor    = 2 * time.Second        // a call stands so long
-	BriefFor    = 10 * time.Millisecond  // a brief one so long
-	LeaseIdle   = 100 * time.Millisecond // a slot whose task ended is kept so long for its owner
-	ReturnAfter = 300 * time.Millisecond // assigned tasks that find no room so long go back
-	MaxWant     = 256                    // slots that one call may ask for
+	// StandFor is how long an executor keeps offering slots for a Call.
+	StandFor = 2 * time.Second
+	// BriefFor takes the place of StandFor for a Call that is Brief.
+	BriefFor = 10 * time.Millisecond
+	// LeaseIdle is how long an executor keeps a slot whose task has ended for the same owner's next
+	// task.
+	LeaseIdle = 100 * time.Millisecond
+	// ReturnAfter is how long an assigned task normally waits for room before the executor gives it
+	// back.
+	ReturnAfter = 300 * time.Millisecond
+	// MaxWant is the most slots that one Call may ask for.
+	MaxWant = 256
 )
 
 // NextTask describes the task for which a class wants room.

@@ -8,8 +8,9 @@ const MaxClassID ClassID = 1<<31 - 1
 // Next is the number after id. After MaxClassID they begin again, so it may still be in use.
 func (id ClassID) Next() ClassID { return id%MaxClassID + 1 }
 
-// ClassesReleased says that no more calls of some classes will come, unless they are defined again. As an
-// event it speaks for this peer's processes. As a message it has its sender's numbers, and needs FeatureGrace.
+// ClassesReleased says that no more tasks of some classes will be submitted, unless the classes are
+// defined again. As an event it comes from this peer's processes. As a message it uses its sender's
+// class numbers, and goes only to peers with FeatureGrace.
 type ClassesReleased struct {
 	Classes []ClassID `cbor:"1,keyasint"`
 }
@@ -22,8 +23,11 @@ type ClassesFreed struct {
 
 // Resumption ties a driver of a detached job to its earlier processes: see job.Resume.
 type Resumption struct {
+	// First is the process ID of the driver's first attachment.
 	First raygo.ProcID `cbor:"1,keyasint"`
-	Done  bool         `cbor:"2,keyasint,omitempty"` // it holds all that it needs of theirs
+	// Done says that the driver has borrowed all that it still needs, so the holds of its earlier
+	// attachments can be released.
+	Done bool `cbor:"2,keyasint,omitempty"`
 }
 
 func (*ClassesReleased) event()   {}

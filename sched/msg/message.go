@@ -6,93 +6,130 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Message is what one core says to another. Whoever carries messages keeps those
-// between two cores in order and loses none, or says PeerDown to both. The tags
-// are the wire's: numbers are only ever added.
+// Message is what one core sends to another. The transport must deliver the messages between two
+// cores in order and without loss, or else report PeerDown to both. The CBOR keys in the struct
+// tags are the wire format: add new ones, and never use one again.
 type Message interface{ message() }
 
-// JobOpen tells an executor of a job before anything else of it. Info is for the
-// peers, not the cores: where the program is to be had.
+// JobOpen is an owner's first message to an executor about a job.
 type JobOpen struct {
-	Job      raygo.JobID `cbor:"1,keyasint"`
-	Info     []byte      `cbor:"2,keyasint,omitempty"`
-	Detached bool        `cbor:"3,keyasint,omitempty"` // it outlives its owner: Owns follows
+	Job raygo.JobID `cbor:"1,keyasint"`
+	// Info tells the receiving peer where to get the job's program. The cores pass it on unread.
+	Info []byte `cbor:"2,keyasint,omitempty"`
+	// Detached says that the job has a log, and so can outlive its owner.
+	Detached bool `cbor:"3,keyasint,omitempty"`
 }
 
-// JobOver ends a job on its executors.
+// JobOver goes from a job's owner to its executors, and ends the job there. In the other direction
+// it refuses a JobOpen.
 type JobOver struct {
 	Job    raygo.JobID `cbor:"1,keyasint"`
 	Reason string      `cbor:"2,keyasint,omitempty"`
-	Full   bool        `cbor:"3,keyasint,omitempty"` // it was not opened: the receiver has as many there as it may
-	Force  bool        `cbor:"4,keyasint,omitempty"` // its tasks have no time to clean up
+	// Full is set in a refusal. The executor already has as many of this owner's jobs open as it
+	// may.
+	Full bool `cbor:"3,keyasint,omitempty"`
+	// Force says that running tasks get no time to clean up.
+	Force bool `cbor:"4,keyasint,omitempty"`
 
 	// Session is set in the answer to a Rejoin. The job then ends only if that is still its session.
 	Session uint64 `cbor:"5,keyasint,omitempty"`
 }
 
-// ClassOf makes a class known under its sender's number.
+// ClassOf defines a class before the sender's first message about it. Each peer numbers classes by
+// itself, so Class is the sender's number, and the receiver keeps a table from that to its own.
 type ClassOf struct {
 	Class    ClassID       `cbor:"1,keyasint"`
 	Job      raygo.JobID   `cbor:"2,keyasint"`
 	Function string        `cbor:"3,keyasint"`
 	Options  raygo.Options `cbor:"4,keyasint"`
-	Def      []byte        `cbor:"5,keyasint,omitempty"` // the caller's own description
+	// Def is the class as the program encoded it. The core only compares it, to find equal classes.
+	Def []byte `cbor:"5,keyasint,omitempty"`
 }
 
-// Call asks for bids: room for Want tasks of a class. It stands at the executor until as many slots
-// were offered, or for StandFor. Another Call of the class takes its place.
+// Call is an owner's request for bids: it has Want ready tasks of a class. The executor keeps the
+// call, and offers slots as they become free, until it has offered Want of them or StandFor has
+// passed. A later Call for the same class replaces it, and Free ends it.
 type Call struct {
+	// Round numbers the owner's round of calls. Every Bid repeats it.
 	Round uint64  `cbor:"1,keyasint"`
 	Class ClassID `cbor:"2,keyasint"`
 	Want  int     `cbor:"3,keyasint"`
-	Depth int32   `cbor:"4,keyasint,omitempty"`
-	Quiet bool    `cbor:"5,keyasint,omitempty"` // no answer is wanted before there are slots
-	Brief bool    `cbor:"6,keyasint,omitempty"` // it stands for BriefFor only
-	Reads bool    `cbor:"7,keyasint,omitempty"` // the first of them reads stored values
+	// Depth is that of the first waiting task. See [NextTask].
+	Depth int32 `cbor:"4,keyasint,omitempty"`
+	// Quiet asks the executor not to answer until it has a slot, unless it can never offer one.
+	Quiet bool `cbor:"5,keyasint,omitempty"`
+	// Brief makes the call last for BriefFor instead of StandFor.
+	Brief bool `cbor:"6,keyasint,omitempty"`
+	// Reads says that the first waiting task has arguments in an object store.
+	Reads bool `cbor:"7,keyasint,omitempty"`
 
 	// Overdue says that the tasks have waited too long: what falls free is to be set aside until one
 	// slot can be offered. An executor that skips this still offers what happens to be free.
 	Overdue bool `cbor:"8,keyasint,omitempty"`
 }
 
-// Bid offers slots, which are reserved for a while, or says why there are none. Key 4 is retired.
+// Bid is an executor's answer to a Call. One call may get several bids, as slots become free. The
+// fields after Slots help the owner to estimate where a task would finish first. CBOR key 4 is
+// retired.
 type Bid struct {
-	Round   uint64  `cbor:"1,keyasint"`
-	Class   ClassID `cbor:"2,keyasint"` // the caller's number
-	Slots   int     `cbor:"3,keyasint,omitempty"`
-	Program bool    `cbor:"5,keyasint,omitempty"` // the job's program is here
-	Warm    int     `cbor:"6,keyasint,omitempty"` // idle workers of the job
-	Used    float64 `cbor:"7,keyasint,omitempty"` // CPUs in use, 0 to 1
-	Stored  float64 `cbor:"8,keyasint,omitempty"` // object store in use, 0 to 1
-	Reason  string  `cbor:"9,keyasint,omitempty"`
+	Round uint64 `cbor:"1,keyasint"`
+	// Class is the owner's number for the class.
+	Class ClassID `cbor:"2,keyasint"`
+	// Slots is how many more slots the executor has reserved for the class. It holds them until
+	// tasks are assigned to them, the owner sends Free, or the offer expires.
+	Slots int `cbor:"3,keyasint,omitempty"`
+	// Program says that the executor already has the job's program.
+	Program bool `cbor:"5,keyasint,omitempty"`
+	// Warm is the number of idle workers that could run the class.
+	Warm int `cbor:"6,keyasint,omitempty"`
+	// Used is the share of the executor's CPUs that is in use, from 0 to 1.
+	Used float64 `cbor:"7,keyasint,omitempty"`
+	// Stored is the share of its object store that is in use, from 0 to 1.
+	Stored float64 `cbor:"8,keyasint,omitempty"`
+	// Reason says why the executor will offer no slots. It is empty if the executor is only busy.
+	Reason string `cbor:"9,keyasint,omitempty"`
 }
 
-// Assign hands tasks to an executor. More says that others wait: the standing
-// call goes on.
+// Assign hands tasks of one class from their owner to an executor. They take offered or leased
+// slots, or wait there for room. The executor gives back those that it cannot start, with
+// StatusNotStarted in a Done.
 type Assign struct {
 	Class ClassID    `cbor:"1,keyasint"`
 	Tasks []Assigned `cbor:"2,keyasint"`
-	More  bool       `cbor:"3,keyasint,omitempty"`
+	// More says that further tasks wait at the owner, so its Call goes on. Otherwise the call ends.
+	More bool `cbor:"3,keyasint,omitempty"`
 
-	// Actor is empty, or has the incarnation that the tasks are calls of. It is a
-	// list because the generated codec leaves messages with a pointer to the slow one.
+	// Actor is empty for ordinary tasks. For calls of an actor, its one element is the incarnation
+	// that they are meant for. It is not a pointer, because the generated codec leaves messages
+	// with a pointer to the slow one.
 	Actor []Mark `cbor:"4,keyasint,omitempty"`
 }
 
-// Assigned is one task with all it needs.
+// Assigned is one task in an Assign, with all that an executor needs to run it.
 type Assigned struct {
-	Task    raygo.TaskID `cbor:"1,keyasint"`
-	Parent  raygo.TaskID `cbor:"2,keyasint"`
-	Attempt uint32       `cbor:"3,keyasint,omitempty"`
-	Award   uint32       `cbor:"4,keyasint"`
-	Depth   int32        `cbor:"5,keyasint,omitempty"`
-	Args    []byte       `cbor:"6,keyasint,omitempty"`
-	Values  []Resolved   `cbor:"7,keyasint,omitempty"`
-	Sources []Source     `cbor:"8,keyasint,omitempty"`
-	From    uint32       `cbor:"9,keyasint,omitempty"`
-	Taken   uint32       `cbor:"10,keyasint,omitempty"`
-	Stream  bool         `cbor:"11,keyasint,omitempty"`
-	Created int64        `cbor:"12,keyasint,omitempty"`
+	Task   raygo.TaskID `cbor:"1,keyasint"`
+	Parent raygo.TaskID `cbor:"2,keyasint"`
+	// Attempt counts the task's earlier attempts, so the first is 0.
+	Attempt uint32 `cbor:"3,keyasint,omitempty"`
+	// Award is the number of this placement. Every report repeats it, and the owner ignores reports
+	// whose award is not the current one.
+	Award uint32 `cbor:"4,keyasint"`
+	Depth int32  `cbor:"5,keyasint,omitempty"`
+	// Args is the encoded argument section, as it was submitted.
+	Args []byte `cbor:"6,keyasint,omitempty"`
+	// Values has the values of the refs among the arguments.
+	Values []Resolved `cbor:"7,keyasint,omitempty"`
+	// Sources says where to fetch the values that are stored.
+	Sources []Source `cbor:"8,keyasint,omitempty"`
+	// From is the index of the first item that a generator is to send. The owner has those before
+	// it from earlier attempts.
+	From uint32 `cbor:"9,keyasint,omitempty"`
+	// Taken is the generator's credit at its start. See [CreditTask].
+	Taken uint32 `cbor:"10,keyasint,omitempty"`
+	// Stream says that the task is a generator.
+	Stream bool `cbor:"11,keyasint,omitempty"`
+	// Created is when the task was submitted, in Unix nanoseconds.
+	Created int64 `cbor:"12,keyasint,omitempty"`
 }
 
 // Source says where the bytes of a stored object are.
@@ -104,82 +141,102 @@ type Source struct {
 	Holders []string       `cbor:"5,keyasint,omitempty"`
 }
 
-// Free gives reserved slots of a class back, and ends its standing call.
+// Free tells an executor that the owner has no use for the slots that were offered for a class. It
+// also ends the owner's Call.
 type Free struct {
 	Class ClassID `cbor:"1,keyasint"`
 }
 
-// Done reports ends of tasks, and how the owner stands with the classes named.
+// Done is an executor's report to an owner. It has the attempts that have ended, and the state of
+// each class whose slots have changed.
 type Done struct {
 	Results []TaskResult `cbor:"1,keyasint,omitempty"`
 	Stands  []Stand      `cbor:"2,keyasint,omitempty"`
 }
 
-// Stand is what an owner has at an executor for one class.
+// Stand tells an owner how many slots and tasks of one class it has at an executor. Each one
+// replaces the last.
 type Stand struct {
-	Class   ClassID `cbor:"1,keyasint"` // the owner's number
-	Slots   int     `cbor:"2,keyasint,omitempty"`
-	Running int     `cbor:"3,keyasint,omitempty"`
-	Seen    uint64  `cbor:"4,keyasint,omitempty"` // tasks assigned that have arrived
+	// Class is the owner's number for the class.
+	Class ClassID `cbor:"1,keyasint"`
+	// Slots is the number of leases: idle slots that are kept for the owner's next tasks, for
+	// LeaseIdle. They are no promise, since they end when anybody else needs the room.
+	Slots int `cbor:"2,keyasint,omitempty"`
+	// Running counts the attempts that have a slot, or are queued at a worker behind one that has.
+	Running int `cbor:"3,keyasint,omitempty"`
+	// Seen counts all tasks of the class that have arrived from this owner. The owner compares it
+	// with how many it has sent, because those still on their way will use up leases.
+	Seen uint64 `cbor:"4,keyasint,omitempty"`
 }
 
-// TaskResult is the end of one execution.
+// TaskResult says how one attempt has ended.
 type TaskResult struct {
-	Task     raygo.TaskID        `cbor:"1,keyasint"`
-	Award    uint32              `cbor:"2,keyasint"`
-	Status   raygo.Status        `cbor:"3,keyasint,omitempty"`
-	Run      time.Duration       `cbor:"4,keyasint,omitempty"`
-	Items    uint32              `cbor:"5,keyasint,omitempty"`
-	Outcomes []Outcome           `cbor:"6,keyasint,omitempty"`
-	Failure  *raygo.Failure      `cbor:"7,keyasint,omitempty"`  // StatusDied, or a Result's Refusal
-	Cancel   raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`  // StatusCancelled
-	Missing  []raygo.ObjectID    `cbor:"9,keyasint,omitempty"`  // as in ArgsFailed
-	Denied   []string            `cbor:"10,keyasint,omitempty"` // holders that said so
-	PID      int                 `cbor:"11,keyasint,omitempty"` // of the worker that had it
+	Task   raygo.TaskID  `cbor:"1,keyasint"`
+	Award  uint32        `cbor:"2,keyasint"`
+	Status raygo.Status  `cbor:"3,keyasint,omitempty"`
+	Run    time.Duration `cbor:"4,keyasint,omitempty"`
+	// Items is how many items a generator has yielded in all.
+	Items    uint32    `cbor:"5,keyasint,omitempty"`
+	Outcomes []Outcome `cbor:"6,keyasint,omitempty"`
+	// Failure is the cause of StatusDied, or the Refusal of the worker's [Result].
+	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
+	// Cancel is set with StatusCancelled, and says whether the attempt had begun.
+	Cancel raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`
+	// Missing and Denied name the arguments that could not be fetched, as in [ArgsFailed].
+	Missing []raygo.ObjectID `cbor:"9,keyasint,omitempty"`
+	Denied  []string         `cbor:"10,keyasint,omitempty"` // holders that said so
+	// PID is the process ID of the worker that had the attempt.
+	PID int `cbor:"11,keyasint,omitempty"`
 
 	// Only an owner on the executor's own machine is told these.
 	Worker  WorkerID `cbor:"-"`
 	Started int64    `cbor:"-"` // Unix nanoseconds; 0: it never began
 }
 
-// Yielded is an item of a generator.
+// Yielded takes one item of a generator from its executor to the owner. With index 0 for an actor's
+// constructor, it says that the actor is ready for calls.
 type Yielded struct {
 	Task    raygo.TaskID `cbor:"1,keyasint"`
 	Award   uint32       `cbor:"2,keyasint"`
 	Outcome Outcome      `cbor:"3,keyasint"`
-	PID     int          `cbor:"4,keyasint,omitempty"` // of an actor whose constructor has returned
+	// PID is set in that case only, and is the actor's process ID.
+	PID int `cbor:"4,keyasint,omitempty"`
 }
 
 // Fetched says that a call of an actor has its stored arguments and is in the worker's queue. An owner that
 // does not hear it waits for the call's end, so it needs no number in a session.
 type Fetched Mark
 
-// StopTask cancels an execution; Force ends its process.
+// StopTask is an owner's order to cancel an attempt. With Force, the executor kills its worker.
 type StopTask struct {
 	Task  raygo.TaskID `cbor:"1,keyasint"`
 	Award uint32       `cbor:"2,keyasint"`
 	Force bool         `cbor:"3,keyasint,omitempty"`
 }
 
-// RecallTasks asks for up to N tasks of a class that have not begun.
+// RecallTasks asks an executor to give back up to N assigned tasks of a class that have no slot
+// yet. The owner sends it when another peer is idle. The answer is a Done with the class's Stand.
 type RecallTasks struct {
 	Class ClassID `cbor:"1,keyasint"`
 	N     int     `cbor:"2,keyasint"`
 }
 
-// CreditTask tells a generator's executor how many items were taken.
+// CreditTask tells a generator's executor that consumers have taken or asked for N items. A
+// generator runs only so far ahead of that number as its options allow.
 type CreditTask struct {
 	Task raygo.TaskID `cbor:"1,keyasint"`
 	N    uint32       `cbor:"2,keyasint"`
 }
 
-// ProcJoined and ProcLeft tell a job's owner of processes attached elsewhere.
+// ProcJoined tells a job's owner that a process at the sender has attached to the job. It comes
+// before that process's first request.
 type ProcJoined struct {
 	Proc raygo.ProcID `cbor:"1,keyasint"`
 	Job  raygo.JobID  `cbor:"2,keyasint"`
 }
 
-// ProcLeft says that such a process ended.
+// ProcLeft tells a job's owner that a process at the sender has ended. The owner releases all that
+// the process held.
 type ProcLeft struct {
 	Proc raygo.ProcID `cbor:"1,keyasint"`
 
@@ -188,13 +245,12 @@ type ProcLeft struct {
 	Reason string `cbor:"3,keyasint,omitempty"`
 }
 
-// Holds tells an owner of copies that a peer has; Drops of copies that it has no
-// more.
+// Holds tells a job's owner that the sender has got copies of some objects.
 type Holds struct {
 	Objects []raygo.ObjectID `cbor:"1,keyasint"`
 }
 
-// Drops says that copies are gone.
+// Drops tells a job's owner that the sender no longer has its copies of some objects.
 type Drops struct {
 	Objects []raygo.ObjectID `cbor:"1,keyasint"`
 }
@@ -215,16 +271,17 @@ type CopyObject struct {
 	Source Source `cbor:"1,keyasint"`
 }
 
-// Leaving says that the sender drains: nothing more is to be placed there, and
-// what only it holds is to be copied elsewhere.
+// Leaving says that the sender is draining. Owners place no more tasks there, and have the objects
+// that only it holds copied elsewhere.
 type Leaving struct{}
 
-// RollCall asks which of the sender's tasks a peer has; Present answers.
+// RollCall is sent by an owner from time to time, to find tasks that an executor has lost without a
+// report. The answer is a Present with the same Number, which is never 0.
 type RollCall struct {
 	Number uint64 `cbor:"1,keyasint"`
 }
 
-// Present names the tasks that a peer has of another.
+// Present answers a RollCall with all tasks of the asker's jobs that the executor still has.
 type Present struct {
 	Number uint64         `cbor:"1,keyasint"`
 	Tasks  []raygo.TaskID `cbor:"2,keyasint,omitempty"`

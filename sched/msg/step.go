@@ -30,12 +30,22 @@ type Config struct {
 	NoLineage   bool // jobs that begin here do not make lost objects again
 	NoDecisions bool // keep no record of decisions, for worlds of a thousand peers
 
-	MaxWorkers int           // processes, blocked ones included; deeper tasks may exceed it; default 64
-	MaxTasks   int           // unfinished tasks, of all jobs; default 4 million
-	MaxArgs    int64         // bytes of their arguments; default 256 MiB
-	MaxValues  int64         // bytes of values that are not in the object store; default 1 GiB
-	HoldMemory bool          // workers are held to the Memory of what they run: each amount has its own
-	WorkerIdle time.Duration // an idle worker up to the CPU count is kept so long; default a minute
+	// MaxWorkers bounds the worker processes, blocked ones included. Deeper tasks may exceed it.
+	// The default is 64.
+	MaxWorkers int
+	// MaxTasks bounds the unfinished tasks of all jobs together. The default is 4 million.
+	MaxTasks int
+	// MaxArgs bounds the bytes of those tasks' arguments. The default is 256 MiB.
+	MaxArgs int64
+	// MaxValues bounds the bytes of the values that are not in the object store. The default is 1
+	// GiB.
+	MaxValues int64
+	// HoldMemory limits each worker to the Memory that its tasks ask for. Tasks that ask for
+	// different amounts then need different workers.
+	HoldMemory bool
+	// WorkerIdle is how long idle workers are kept, up to one for each CPU. The default is a
+	// minute.
+	WorkerIdle time.Duration
 }
 
 // Step is all that the parts of one core share: the time of the event that is being handled, the

@@ -14,7 +14,8 @@ const (
 	Composite                  // objects 1..Parts of the same task
 )
 
-// Value is an outcome. Bytes are opaque: only the two ends decode them.
+// Value is what is known of an object. Kind says which of the other fields are set. Peers never
+// decode Bytes: only the processes that write and read the value do.
 type Value struct {
 	Kind    ValueKind      `cbor:"1,keyasint,omitempty"`
 	Format  raygo.Format   `cbor:"2,keyasint,omitempty"`
@@ -29,7 +30,8 @@ type Value struct {
 // Fail is the value of an object that failed.
 func Fail(f *raygo.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
 
-// Sound is v, or a failure if v is nothing that a process may send as the value of object id.
+// Sound checks a value that a process has sent for object id. It returns v, or a failure if no
+// process may send such a value.
 func Sound(id raygo.ObjectID, v Value) Value {
 	if v.Kind == Stored && v.Store != id {
 		return Fail(raygo.Fail(raygo.CodeRefused, "a process sent the bytes of object %s as those of %s", v.Store, id))
