@@ -7,11 +7,16 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// arguments is how far a call has come to the host.
+// arguments is the state of a call on its way to the host, which is the actor's job.
 type arguments struct {
-	begun  bool             // the objects that its refs name are being copied
-	copies []raygo.ObjectID // hold those at the host
-	atHost raygo.TaskID     // set once it is submitted
+	// begun says that the outward copier has been asked to copy the objects that the arguments
+	// refer to.
+	begun bool
+	// copies are the proxy's holds at the host that keep those copies alive until the call is
+	// submitted.
+	copies []raygo.ObjectID
+	// atHost is the ID of the call in the host. It is zero until the call is submitted.
+	atHost raygo.TaskID
 }
 
 var errSeveralResults = raygo.Fail(raygo.CodeRefused,
@@ -19,7 +24,7 @@ var errSeveralResults = raygo.Fail(raygo.CodeRefused,
 
 // submitQueued submits calls in their order, until one has to wait.
 func (p *proxy) submitQueued() {
-	for len(p.queue) > 0 && !p.held {
+	for len(p.queue) > 0 && !p.halted {
 		c := p.queue[0]
 		if why := cannotCross(c); why != nil {
 			p.fail(c, failed(why))

@@ -18,27 +18,44 @@ const promiseClass = math.MaxUint32
 //
 // Its tables have only objects that it holds, so the limits of the two jobs bound them.
 type copier struct {
+	// from and to are the connections to the source job, which has the originals, and to the target
+	// job, which gets the copies.
 	from, to *session
 	lost     *raygo.Failure // why the source cannot be read any more; nil while it can
 
-	asked   map[raygo.ObjectID][]raygo.ObjectID // originals, by the answer that says which of them are new
-	owed    map[raygo.ObjectID]bool             // originals of promised copies; true once they are in large
-	handles map[raygo.ObjectID]int              // holds on originals, by the copy
-	marks   map[raygo.ObjectID]bool             // no objects: the answer follows those to earlier Wants
+	// asked has the promises that the target has not answered yet. The key is the ID of the answer,
+	// and the value lists the originals, which the copier holds meanwhile. The answer says which
+	// copies are new; the others exist already and need no work.
+	asked map[raygo.ObjectID][]raygo.ObjectID
+	// owed has the originals whose copies are promised and have no value yet. An entry is true
+	// exactly while its original is in large.
+	owed map[raygo.ObjectID]bool
+	// handles counts the copier's holds on actors' handles in the source, by the ID of the copy.
+	// They are released when the target says that nothing refers to the copy any more.
+	handles map[raygo.ObjectID]int
+	// barriers are made-up IDs that name no object. One ends each Want for originals, and the
+	// source answers it at once. So when its answer arrives, every original of that Want that
+	// already had a value has been reported.
+	barriers map[raygo.ObjectID]bool
 
-	large  []raygo.ObjectID // they have a value that must be fetched; only the first is, to pin little
-	pinned *value           // that of the first, while it waits for room
+	// large queues the originals whose values did not come with their Ready, and must be asked for.
+	// Only the first is asked for at a time, so that the copier pins at most one in the source's
+	// store.
+	large []raygo.ObjectID
+	// pinned is the stored value of large[0], while the copier waits for room for it in the target.
+	// It is nil at other times.
+	pinned *value
 }
 
 func newCopier(from, to *session) *copier {
 	return &copier{
 		from: from, to: to, asked: map[raygo.ObjectID][]raygo.ObjectID{}, owed: map[raygo.ObjectID]bool{},
-		handles: map[raygo.ObjectID]int{}, marks: map[raygo.ObjectID]bool{},
+		handles: map[raygo.ObjectID]int{}, barriers: map[raygo.ObjectID]bool{},
 	}
 }
 
 // idle reports whether all originals that had a value are copied.
-func (k *copier) idle() bool { return len(k.asked)+len(k.marks)+len(k.large) == 0 }
+func (k *copier) idle() bool { return len(k.asked)+len(k.barriers)+len(k.large) == 0 }
 
 // copiesOf returns the IDs that some objects have in the target.
 func (k *copier) copiesOf(ids []raygo.ObjectID) (copies []raygo.ObjectID) {
@@ -48,7 +65,8 @@ func (k *copier) copiesOf(ids []raygo.ObjectID) (copies []raygo.ObjectID) {
 	return copies
 }
 
-// begin promises copies of objects. Releasing holds at the target ends those that nothing else needs by then.
+// begin promises copies of some objects in the target. It returns holds that keep the copies alive.
+// The caller releases them at the target once something else refers to the copies.
 func (k *copier) begin(ids []raygo.ObjectID) (holds []raygo.ObjectID) {
 	for some := range slices.Chunk(ids, ipc.PushLimit) { // so that the answer comes unasked
 		originals := make([]raygo.ObjectID, len(some))
@@ -87,7 +105,8 @@ func (k *copier) readyAtTarget(id raygo.ObjectID, v *value) bool {
 	return holds > 0
 }
 
-// promised asks for the originals whose copies are new.
+// promised handles the target's answer to a promise, which has one byte for each original: 1 if its
+// copy is new. It asks the source for the values of the new ones, and releases the others.
 func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
 	var known, wanted, handles []raygo.ObjectID
 	for i, id := range originals {
@@ -109,9 +128,9 @@ func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
 	k.from.sendIDs(ipc.TypeRelease, known...)
 	k.to.want(ipc.WantExists, handles...)
 	if len(wanted) > 0 {
-		mark := k.from.newTask().Object(0)
-		k.marks[mark] = true
-		k.from.want(ipc.WantExists, append(wanted, mark)...)
+		barrier := k.from.newTask().Object(0)
+		k.barriers[barrier] = true
+		k.from.want(ipc.WantExists, append(wanted, barrier)...)
 	}
 }
 
@@ -119,8 +138,8 @@ func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
 func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
 	inLine, owed := k.owed[id]
 	switch {
-	case k.marks[id]:
-		delete(k.marks, id)
+	case k.barriers[id]:
+		delete(k.barriers, id)
 	case !owed, inLine && (k.large[0] != id || k.pinned != nil), !inLine && v.Kind == ipc.ValueStored:
 		return false
 	case v.Kind == ipc.ValueElsewhere:
@@ -181,7 +200,7 @@ func (k *copier) loseSource(why *raygo.Failure) {
 	owed := slices.Collect(maps.Keys(k.owed))
 	k.lost, k.large, k.pinned = why, nil, nil
 	clear(k.owed)
-	clear(k.marks)
+	clear(k.barriers)
 	clear(k.handles)
 	for _, id := range owed {
 		k.put(id, &value{Value: failed(why)})

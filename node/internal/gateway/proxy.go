@@ -10,30 +10,46 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// proxy is the worker of one proxy actor. One goroutine owns it.
+// proxy is the worker of one proxy actor. It stands between two jobs: home is the caller's, and the
+// host is the actor's. Only one goroutine uses it.
 type proxy struct {
-	dial    Dial
-	show    func(*ipc.Log)
-	home    *session // the caller's job
-	life    ipc.Mark // the proxy's own task
-	actor   raygo.TaskID
+	dial Dial
+	show func(*ipc.Log)
+	home *session // the caller's job
+	// creation is the attempt of the proxy's own constructor, which lasts as long as the proxy. A
+	// Stop for it ends the proxy.
+	creation ipc.Mark
+	// actor is the real actor, in the host.
+	actor raygo.TaskID
+	// classes are the classes that home has defined, by their numbers.
 	classes map[uint32]*ipc.Class
 
-	// The peer sends only so many calls ahead, which bounds these.
-	calls map[raygo.TaskID]*call // by their ID at home
-	queue []*call                // not submitted yet
-	sent  map[raygo.TaskID]*call // by their ID at the host
+	// calls has every unfinished call, by its ID at home. Each is also in either queue or sent. The
+	// peer sends a worker only so many calls ahead, which bounds all three.
+	calls map[raygo.TaskID]*call
+	// queue has the calls that are not submitted to the host yet, in their order of arrival.
+	queue []*call
+	// sent has the submitted calls, by their IDs in the host.
+	sent map[raygo.TaskID]*call
 
-	early credit // came before the Execute of its call
+	// early is the last Credit for an unknown call. A generator's first Credit comes just before
+	// its Execute.
+	early credit
 
 	host    *session        // the actor's job; nil until a call needs it
 	defined map[uint32]bool // classes that the host knows
-	held    bool            // the host takes no calls for now
+	// halted says that the host's last Limits forbid further calls.
+	halted bool
 
-	outward *copier   // to the host; nil without one
-	inward  *copier   // from the host; likewise
-	former  []*copier // from earlier hosts; they wait for an answer of home
-	waiting []*call   // for inward to be idle
+	// outward copies the objects behind arguments to the host, and inward copies those behind
+	// results back. Both are nil while there is no host.
+	outward *copier
+	inward  *copier // from the host; likewise
+	// former are the inward copiers of lost connections. Each stays until home has answered its
+	// promises, so that it can fail them.
+	former []*copier
+	// waiting are the calls whose next result has refs inside. They go on when inward is idle.
+	waiting []*call
 }
 
 type credit struct {
@@ -204,7 +220,7 @@ func (p *proxy) fromHost(f frame) error {
 		return err
 	case ipc.TypeLimits:
 		limits, err := ipc.ParseLimits(f.payload)
-		p.held = limits.Halt || len(limits.Full) > 0
+		p.halted = limits.Halt || len(limits.Full) > 0
 		return err
 	case ipc.TypeRefused:
 		return refusal(f.payload)
@@ -217,7 +233,7 @@ func (p *proxy) execute(x *ipc.Execute) {
 	c := &call{Execute: *x, options: &p.classes[x.Class].Options}
 	switch o := c.options; {
 	case o.Actor != nil && o.Actor.IsProxy():
-		p.life, p.actor = ipc.Mark{Task: x.Task, Award: x.Award}, *o.Actor.ProxyOf
+		p.creation, p.actor = ipc.Mark{Task: x.Task, Award: x.Award}, *o.Actor.ProxyOf
 		alive := ipc.Yield{Task: x.Task, Award: x.Award, Outcome: ipc.Outcome{Value: ipc.Value{Kind: ipc.ValueInline}}}
 		p.home.send(func(b []byte) []byte { return ipc.AppendYield(b, &alive) })
 	case o.Method != nil:
@@ -232,8 +248,8 @@ func (p *proxy) execute(x *ipc.Execute) {
 
 // stop cancels a call, or ends the proxy.
 func (p *proxy) stop(task raygo.TaskID) error {
-	if task == p.life.Task {
-		end := ipc.Result{Task: task, Award: p.life.Award, Status: ipc.StatusOK}
+	if task == p.creation.Task {
+		end := ipc.Result{Task: task, Award: p.creation.Award, Status: ipc.StatusOK}
 		p.home.send(func(b []byte) []byte { return ipc.AppendResult(b, &end) })
 		return errOver
 	}
@@ -260,7 +276,7 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 		p.failAll(p.calls, outOfReach(p.actor, err))
 		return false
 	}
-	p.host, p.defined, p.held = host, map[uint32]bool{}, false
+	p.host, p.defined, p.halted = host, map[uint32]bool{}, false
 	p.outward, p.inward = newCopier(p.home, host), newCopier(host, p.home)
 	return true
 }

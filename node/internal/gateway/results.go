@@ -7,21 +7,39 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// results is how far the results of a call, or its items, have come back. They are brought one at a time.
+// results is the state of a call's results, or of a generator's items, on their way back from the
+// host. They are brought home one at a time, in the order of their indexes.
 type results struct {
-	count    uint32           // that the host is known to have
-	complete bool             // there will be no more
-	failure  ipc.Value        // with which a stream has ended
-	values   map[uint32]value // by index, as the host has told them
-	next     uint32           // the index that is being brought
-	wanted   bool             // its value was asked for
-	copying  bool             // it waits for room at home, or for the copies of its refs
-	holds    []raygo.ObjectID // keep the copies of the refs inside those, at home
-	nested   bool             // the objects that those of the next name are being copied, or have been
-	outcomes []ipc.Outcome    // those before it, unless they are items
+	// count is how many results the host is known to have.
+	count uint32
+	// complete says that count is final.
+	complete bool
+	// failure is the failure with which a generator's stream has ended, if it has.
+	failure ipc.Value
+	// values has the values that the host has sent and that are not home yet, by index.
+	values map[uint32]value
+	// next is the index of the result that is being brought home. The next three flags are about
+	// that result.
+	next uint32
+	// wanted says that the host has been asked for its value.
+	wanted bool
+	// copying says that it waits for room in the store at home, or for the copies of the refs
+	// inside it.
+	copying bool
+	// holds keep the copies of those refs alive at home, until the Result or Yield that contains
+	// them is sent.
+	holds []raygo.ObjectID
+	// nested says that the inward copier has been given the refs inside it, so that this is done
+	// only once.
+	nested bool
+	// outcomes collects the results before next for the call's Result. A generator's items are
+	// yielded at once instead.
+	outcomes []ipc.Outcome
 
-	credit uint32 // items that the caller has taken
-	taken  uint32 // as the host was told
+	// credit is how many items the caller has taken.
+	credit uint32
+	// taken is how many items the host has been told are taken. It is never above credit or next.
+	taken uint32
 }
 
 // ready takes a Ready of the host, and reports whether it was for a call.
@@ -50,7 +68,8 @@ func (p *proxy) streamGrew(s *ipc.StreamState) {
 	}
 }
 
-// bring takes home what the host has of a call, until it has to wait.
+// bring copies a call's results from the host to home until it has to wait. It ends the call after
+// the last one.
 func (p *proxy) bring(c *call) {
 	for c.next < c.count && !c.copying {
 		v, known := c.values[c.next]
@@ -85,7 +104,8 @@ func (p *proxy) bring(c *call) {
 	}
 }
 
-// bringWaiting goes on with the calls that wait for the copies of refs, once all that can be made are.
+// bringWaiting continues the calls in waiting, once the inward copier has copied every object that
+// has a value.
 func (p *proxy) bringWaiting() {
 	if len(p.waiting) == 0 || !p.inward.idle() {
 		return
@@ -117,7 +137,8 @@ func (p *proxy) roomForResult(room *ipc.Resolved) {
 	p.bring(c)
 }
 
-// brought takes the next result or item, as it is at home.
+// brought records that the next result has arrived at home with the value v. An item is yielded at
+// once.
 func (p *proxy) brought(c *call, v ipc.Value, nested []raygo.ObjectID) {
 	out := ipc.Outcome{Index: c.next, Value: v, Nested: p.inward.copiesOf(nested)}
 	delete(c.values, c.next)

@@ -23,9 +23,11 @@ type session struct {
 	conn    *ipc.Conn
 	welcome *ipc.Welcome
 	arena   *os.File
-	seq     uint64
+	// seq is the sequence number of the next ID that newTask makes.
+	seq uint64
 
-	promises bool // the peer knows promiseClass
+	// promises says that promiseClass has been defined on this connection.
+	promises bool
 
 	frames chan frame // closed when the connection ends
 	done   chan struct{}
@@ -35,7 +37,8 @@ type session struct {
 type frame struct {
 	kind    ipc.Type
 	payload []byte
-	nested  []raygo.ObjectID // in the value of a Ready
+	// nested lists the refs inside the value of a Ready. They come in the Nested frame before it.
+	nested []raygo.ObjectID
 }
 
 // open speaks the handshake. It closes conn if that fails.

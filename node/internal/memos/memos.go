@@ -93,8 +93,9 @@ func (c *Cache) share(j *jobs.Job, m *wire.Memo) {
 	}
 }
 
-// ShareAll tells a follower all that share has said so far. That is due when it becomes a follower,
-// and when it rejoins: it may have missed some, or not have believed this peer yet. The loop is held.
+// ShareAll sends a follower all memoized calls of a job so far. Call it when the peer becomes a
+// follower, and when it rejoins: it may have missed some, or have ignored them because it had not
+// accepted this peer as the owner yet. The loop is held.
 func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 	r := c.Remotes.Get(peer)
 	if !j.MayRestart() || j.Followed == nil || j.Owner() != "" || r == nil ||
@@ -124,7 +125,8 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 	})
 }
 
-// Rejoined sees to a peer that has accepted this one as the owner of a job.
+// Rejoined handles a peer's Rejoin, by which it accepts this peer as the owner of a job. If the
+// peer is a follower and has the job open, it is sent the job's memoized calls again.
 func (c *Cache) Rejoined(peer string, m *msg.Rejoin) {
 	c.Loop.Turn(func() {
 		if j := c.Jobs.Get(m.Job); j != nil && m.Session != 0 {
@@ -133,7 +135,8 @@ func (c *Cache) Rejoined(peer string, m *msg.Rejoin) {
 	})
 }
 
-// Receive takes what the owner of a job says of a memoized call.
+// Receive stores a memoized call that a job's owner has shared with this peer. It ignores any other
+// sender.
 func (c *Cache) Receive(from string, body []byte) {
 	var m wire.Memo
 	if wire.Decoded(body, &m) != nil || len(m.Value.Bytes) > raygo.InlineLimit {
@@ -146,5 +149,5 @@ func (c *Cache) Receive(from string, body []byte) {
 	}
 }
 
-// EndJob drops what goes with a job. The loop is held.
+// EndJob forgets the memoized results that cannot outlast a job. The loop is held.
 func (c *Cache) EndJob(id raygo.JobID) { c.table.EndJob(id) }

@@ -31,11 +31,15 @@ type disk struct {
 	loop   *loop.Loop
 	logger *slog.Logger
 
-	// The loop guards the queue. It has a goroutine while it is not empty, which owns the other two fields. The
-	// log asks for one write at a time, and a charter replaces one that is still queued.
-	queue  []*msg.DirectoryWrite
-	dir    *joblog.Dir // nil until the folder exists
-	failed bool        // The log goes on in memory until its next snapshot.
+	// queue has the writes that are not done, with the current one first. The loop guards it. One
+	// goroutine runs while it is not empty, and only that uses dir and failed. The queue stays
+	// short: the log asks for one write at a time, and a new charter replaces one that is still
+	// queued.
+	queue []*msg.DirectoryWrite
+	dir   *joblog.Dir // nil until the folder exists
+	// failed says that a write of the log has failed. Appends are then skipped, and the log lives
+	// in memory until its next snapshot starts a new file.
+	failed bool
 }
 
 // read adds what is stored to the directory's start. The other peers replace a damaged file. Files that

@@ -14,7 +14,7 @@ import (
 
 // A group without a name is not in the directory. Its ID says which job has it, and that job's owner is asked.
 
-// watchPause is how far behind a job's knowledge of another job's placement group may be.
+// watchPause is the longest pause between two questions about a placement group of another job.
 const watchPause = time.Second
 
 // FindGroup returns the placement group of the job's user that has an ID, or nil if that is removed.
@@ -57,9 +57,9 @@ func (s *Service) groupWithID(ctx context.Context, job raygo.JobID, q *wire.Name
 		case hasOwner(r):
 			return ""
 		case last != "":
-			return s.doubt(r, append(asked, last))
+			return s.whyIncomplete(r, append(asked, last))
 		}
-		return s.doubt(r, append(asked, s.silentPeers()...))
+		return s.whyIncomplete(r, append(asked, s.silentPeers()...))
 	})
 	return found, owner, err
 }
@@ -96,7 +96,8 @@ func (s *Service) watch(e *msg.WatchGroup) {
 	})
 }
 
-// saw tells a job of a group that it watches, and reports whether it goes on watching.
+// saw passes the latest answer about a watched group to the core. It reports whether the job still
+// needs to watch the group.
 func (s *Service) saw(what msg.WatchGroup, found []wire.NamedActor, err error) (again bool) {
 	s.Loop.Turn(func() {
 		switch {

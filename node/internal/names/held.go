@@ -17,7 +17,8 @@ type jobName struct {
 	key msg.Key
 }
 
-// held lists the shared names in a job that this peer owns or has a copy of, or with a zero ID in all of them.
+// held lists the names with a namespace that one job uses, or all jobs if the ID is zero. It sees
+// the jobs that this peer owns or has a copy of.
 func (s *Service) held(job raygo.JobID) (names []msg.ReportedName) {
 	add := func(id raygo.TaskID, info []byte, k msg.Key) {
 		if k.Namespace != "" && (job.IsZero() || id.Job() == job) {
@@ -54,6 +55,7 @@ func (s *Service) holderHere(k msg.Key) *msg.NameHolder {
 	return holderOf(s.look(askAbout(wire.NameFind, k)).Actors)
 }
 
+// check answers the leader's question whether a job still uses a name.
 func (s *Service) check(c *msg.NameCheck) *msg.NameChecked {
 	a := &msg.NameChecked{Check: *c, Owns: s.Loop.Core().Decides(c.Job)}
 	a.Claims = s.claims[jobName{c.Job, c.Key}] > 0 && s.Jobs.Get(c.Job) != nil

@@ -159,7 +159,7 @@ func (s *Service) list(ctx context.Context, job raygo.JobID, q *wire.NameAsk) ([
 	var r *survey
 	err = w.retry(func() string {
 		r = s.askEach(w.ctx, s.everyone(q.User), q)
-		return s.doubt(r, append(s.olderMembers(q.User), append(owners.List, q.Owner)...))
+		return s.whyIncomplete(r, append(s.olderMembers(q.User), append(owners.List, q.Owner)...))
 	})
 	return r.actors(), err
 }

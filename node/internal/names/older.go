@@ -17,12 +17,18 @@ import (
 // This file can go with the support for that release.
 
 const (
-	reservedFor = 30 * time.Second // unless it is released, since its peer may die
-	maxReserved = 1 << 14          // With more, claims wait.
+	// reservedFor is how long a reservation lasts unless it is released. It must end by itself,
+	// because the peer that made it may die.
+	reservedFor = 30 * time.Second
+	maxReserved = 1 << 14 // With more, claims wait.
 )
 
+// older is the state of the protocol for names that the release before the directory speaks.
 type older struct {
-	members  map[string]string // that are not gone, each with its user if it is a client
+	// members has the members of that release that are not gone. The value is a client's user, or
+	// "" for a peer.
+	members map[string]string
+	// reserved has the names that this peer has promised to an actor that is being created.
 	reserved map[msg.Key]reservation
 }
 
@@ -86,20 +92,21 @@ func (w *wait) askOlder(q *wire.NameAsk) (*msg.NameHolder, error) {
 		}
 		asked := w.everyone(q.User)
 		r := w.askEach(w.ctx, asked, q)
-		doubt := w.doubt(r, slices.Concat(members, asked))
+		obstacle := w.whyIncomplete(r, slices.Concat(members, asked))
 		holder = holderOf(r.actors())
-		if q.Step == wire.NameClaim && (holder != nil || doubt != "") {
+		if q.Step == wire.NameClaim && (holder != nil || obstacle != "") {
 			w.askEach(context.WithoutCancel(w.ctx), asked, releaseOf(q))
 		}
 		if holder != nil {
 			return ""
 		}
-		return doubt
+		return obstacle
 	})
 	return holder, err
 }
 
-// askOlderFor is askOlder for a client. An older one has not asked the directory, so that comes first.
+// askOlderFor runs askOlder on behalf of a client. A client of the older release has not asked the
+// directory, so the directory is asked first.
 func (s *Service) askOlderFor(ctx context.Context, client string, q *wire.NameAsk) ([]wire.NamedActor, error) {
 	w, cancel := s.begin(ctx, raygo.JobID{}, whoHas(keyOf(q)))
 	defer cancel()

@@ -33,15 +33,16 @@ const (
 
 // Config is what a Service works with.
 type Config struct {
-	Self     string        // this peer's ID
-	Client   bool          // It only asks.
+	Self string // this peer's ID
+	// Client says that this member only asks the directory, and never keeps a part of it.
+	Client   bool
 	MeetWait time.Duration // see msg.DirectoryStart
 	Path     string        // the folder of the directory's files; with "" there are none
 	Loop     *loop.Loop
 	Jobs     *jobs.Table
 	Mesh     *mesh.Mesh // nil for a peer that works alone
 
-	// GuestOf reaches the jobs of some users.
+	// GuestOf returns a way to attach to any job of the given users.
 	GuestOf func(users ...string) gateway.Dial
 
 	Registerer prometheus.Registerer
@@ -51,15 +52,25 @@ type Config struct {
 // Service is one peer's client of the directory.
 type Service struct {
 	Config
-	disk           *disk
-	surveys, calls chan struct{} // semaphores for surveys, and for requests about values
-	unknown, lost  prometheus.Counter
+	disk *disk
+	// surveys and calls are semaphores. They bound the surveys, and the requests about values, that
+	// are under way.
+	surveys, calls chan struct{}
+	// unknown counts the requests that timed out, and lost counts the actors and groups that were
+	// ended because another got their name.
+	unknown, lost prometheus.Counter
 
-	// The loop guards the rest.
-	lastID  uint64
+	// lastID is the ID of the latest request. It starts at random, so that no earlier run has used
+	// it. The loop guards this field and those below.
+	lastID uint64
+	// answers has a channel for each request that waits for the directory, by the request's ID.
 	answers map[uint64]chan *msg.DirectoryAnswer
-	claims  map[jobName]int         // that this peer's processes have made, and owners have not answered
-	watched map[msg.WatchGroup]bool // Each has a goroutine.
+	// claims counts the claims that this peer's processes have made, and that the job's owner has
+	// not answered yet. They are reported to the leader's checks, so that such a name is not given
+	// away.
+	claims map[jobName]int
+	// watched has the placement groups of other jobs that a goroutine is polling.
+	watched map[msg.WatchGroup]bool
 	older   older
 }
 
@@ -174,7 +185,8 @@ func (s *Service) founded(e *msg.DirectoryFounded) {
 	}
 }
 
-// Recover is a person's word that the peers out of reach are gone for good. It must be called inside a turn.
+// Recover tells the directory that a person has declared the unreachable peers gone for good. It
+// must be called inside a turn.
 func (s *Service) Recover() { s.Loop.Step(&msg.DirectoryRecover{}) }
 
 // HandOver waits until the directory does not count on this peer, which drains.
@@ -189,13 +201,17 @@ func (s *Service) HandOver(ctx context.Context) {
 	}
 }
 
-// wait is the time in which one question of a process is answered. It outlasts any silence that is waited for.
+// wait is one question of a process while it is being answered. Its deadline is later than the time
+// at which a silent peer is given up, so that one lost peer does not make the question fail.
 type wait struct {
 	*Service
-	ctx       context.Context
-	job       raygo.JobID // It is told why it waits. Zero means none.
-	question  string      // completes "it is not known ..."
-	explainAt time.Time   // zero once that is done
+	ctx context.Context
+	// job is warned when the wait gets long. If it is zero, nobody is.
+	job raygo.JobID
+	// question completes the sentence "it is not known ..." in the error.
+	question string
+	// explainAt is when the job is to be warned. It is zero once that is done.
+	explainAt time.Time
 }
 
 func (s *Service) timeout() time.Duration {
@@ -225,7 +241,8 @@ func (w *wait) fail(why string) error {
 	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known %s: %s", w.question, why)
 }
 
-// retry calls try until that names no obstacle.
+// retry calls try, with growing pauses, until it returns no obstacle. At the deadline it fails with
+// the last obstacle.
 func (w *wait) retry(try func() (obstacle string)) error {
 	for pause := firstPause; ; pause = min(2*pause, longPause) {
 		obstacle := try()
@@ -239,7 +256,8 @@ func (w *wait) retry(try func() (obstacle string)) error {
 	}
 }
 
-// request asks the directory. A holder that comes from found first is the answer too.
+// request sends a request to the directory and waits for its answer. If a holder arrives on found
+// first, that is returned instead.
 func (w *wait) request(r msg.DirectoryRequest, found <-chan *msg.NameHolder) (*msg.DirectoryAnswer, error) {
 	answer := make(chan *msg.DirectoryAnswer, 1)
 	w.Loop.Turn(func() {

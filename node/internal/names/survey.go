@@ -19,12 +19,18 @@ import (
 )
 
 const (
-	answerWait = 2 * time.Second // for one peer, which is then asked again
-	maxAtOnce  = 64              // peers that one survey asks at a time
-	maxSurveys = 8               // at once at this peer, since another answers only so many questions at a time
+	// answerWait is how long a survey waits for one peer's answer. The next survey asks that peer
+	// again.
+	answerWait = 2 * time.Second
+	// maxAtOnce is how many peers one survey asks at a time.
+	maxAtOnce = 64
+	// maxSurveys is how many surveys this peer runs at a time, since another peer answers only so
+	// many questions at once.
+	maxSurveys = 8
 )
 
-// survey is what peers have said to one question.
+// survey has the answers of several peers to one question, by peer. A peer that did not answer has
+// no entry.
 type survey struct{ answers map[string]*wire.NameAnswer }
 
 func askAbout(step wire.NameStep, k msg.Key) *wire.NameAsk {
@@ -104,9 +110,10 @@ func (r *survey) actors() (all []wire.NamedActor) {
 	return slices.CompactFunc(all, func(a, b wire.NamedActor) bool { return a.Actor == b.Actor })
 }
 
-// doubt says why there may be more than a survey has found, or is empty. It needs the answers of some peers, and
-// of those that any answer names, unless they are gone.
-func (s *Service) doubt(r *survey, needed []string) string {
+// whyIncomplete says why a survey may have missed something, or returns "" if it is complete. A
+// complete survey has answers from the needed peers, and from every owner that an answer names,
+// except those that are gone.
+func (s *Service) whyIncomplete(r *survey, needed []string) string {
 	for _, id := range slices.Sorted(maps.Keys(r.answers)) {
 		switch a := r.answers[id]; {
 		case a.Unsure != "":
