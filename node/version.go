@@ -44,7 +44,7 @@ func Commit() string {
 }
 
 // VersionText is what the version command of a program prints: the release, the commit, and the newest
-// version of each protocol and stored format. docs/formats.md explains them.
+// version of each protocol and stored format. docs/reference/formats.md explains them.
 func VersionText(program string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s (%s, %s/%s)\n", program, Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)

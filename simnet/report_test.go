@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/simnet/world"
 )
 
-var report = flag.Bool("report", false, "measure placement at full size and write the table in docs/placement.md")
+var report = flag.Bool("report", false, "measure placement at full size, for the table in docs/develop/placement.md")
 
 // loads are what is measured: at full size, or at one that fits into a test run.
 func loads(full bool) (names []string, ls []world.Load) {
@@ -71,13 +71,13 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// tableHead begins the table with which docs/placement.md ends.
+// tableHead begins the table with which docs/develop/placement.md ends.
 const tableHead = `| load | peers | tasks | makespan | wait p50 | wait p99 | messages a task |
 |---|---|---|---|---|---|---|
 `
 
 func writeTable(t *testing.T, rows string) {
-	path := filepath.Join("..", "docs", "placement.md")
+	path := filepath.Join("..", "docs", "develop", "placement.md")
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func TestExamplesAreThoseThatRun(t *testing.T) {
 			run = append(run, plain(line))
 		}
 	}
-	for page, text := range files(t, "../../*.md", "../../docs/*.md") {
+	for page, text := range files(t, "../../*.md", "../../docs/*/*.md") {
 		for _, block := range goBlock.FindAllStringSubmatch(text, -1) {
 			if slices.ContainsFunc(notRun, func(piece string) bool { return strings.Contains(block[1], piece) }) {
 				continue

@@ -19,7 +19,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-var update = flag.Bool("update", false, "write docs/metrics.md")
+var update = flag.Bool("update", false, "write docs/reference/metrics.md")
 
 // family is one metric as a peer exports it.
 type family struct {
@@ -84,7 +84,7 @@ func families(text string) map[string]*family {
 	return all
 }
 
-// Names, units and types are those that users of Prometheus expect; docs/metrics.md, the
+// Names, units and types are those that users of Prometheus expect; docs/reference/metrics.md, the
 // dashboard and the alert rules speak of what there is.
 func TestMetrics(t *testing.T) {
 	text, all := exported(t)
@@ -117,10 +117,10 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// documented holds docs/metrics.md against the metrics.
+// documented holds docs/reference/metrics.md against the metrics.
 func documented(t *testing.T, all map[string]*family) {
 	t.Helper()
-	const path = "../../docs/metrics.md"
+	const path = "../../docs/reference/metrics.md"
 	old, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func expressions(t *testing.T) (all []string) {
 		}
 	}
 	for path, decode := range map[string]func([]byte, any) error{
-		"../../docs/alerts.yaml": yaml.Unmarshal, "../../docs/grafana/raygo.json": json.Unmarshal,
+		"../../docs/cluster/alerts.yaml": yaml.Unmarshal, "../../docs/cluster/grafana/raygo.json": json.Unmarshal,
 	} {
 		b, err := os.ReadFile(path)
 		if err != nil {

@@ -23,7 +23,7 @@ var (
 // measured is how many peers are measured at each size. They are those that join last.
 const measured = 3
 
-// TestScale measures what the full mesh costs a peer, and prints the table of docs/scale.md. One cluster
+// TestScale measures what the full mesh costs a peer, and prints the table of docs/reference/scale.md. One cluster
 // grows through all the sizes.
 func TestScale(t *testing.T) {
 	if *scaleSizes == "" {

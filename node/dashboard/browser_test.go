@@ -143,7 +143,7 @@ var pictures = flag.String("pictures", "", "write the pictures of README.md and 
 
 // TestPictures makes them anew:
 //
-//	go test ./node/dashboard -run TestPictures -pictures ../../docs
+//	go test ./node/dashboard -run TestPictures -pictures ../../docs/cluster
 func TestPictures(t *testing.T) {
 	if *pictures == "" {
 		t.Skip("this writes the pictures of the documents, and needs -pictures FOLDER")

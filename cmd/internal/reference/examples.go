@@ -34,7 +34,7 @@ func CheckExamples(t *testing.T, newRoot func() *cobra.Command) {
 			}
 		}
 	}
-	for _, pattern := range []string{"*.md", "docs/*.md", "sdk/python/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*/*.md", "sdk/python/*.md"} {
 		pages, _ := filepath.Glob(filepath.Join("..", "..", pattern))
 		for _, page := range pages {
 			text, err := os.ReadFile(page)

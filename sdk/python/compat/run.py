@@ -1,7 +1,7 @@
 """Runs Ray's own tests on raygo, from the checkout of Ray in $RAY_SOURCE, and counts.
 
 A test passes if every one of its cases does. A skip is no pass. The exit code is 0 if
-docs/ray-compatibility.md or docs/actors.md names every test of the chosen list that does not pass.
+docs/reference/ray-compatibility.md or docs/learn/actors.md names every test of the chosen list that does not pass.
 """
 
 import argparse
@@ -88,7 +88,8 @@ def main() -> int:
         list(threads.map(lambda file: run_file(file, files[file], results, args.timeout), files))
 
     failed = {test: why for test, why in failures(results).items() if test in chosen}
-    listed = "".join((HERE.parents[2] / "docs" / page).read_text() for page in ("ray-compatibility.md", "actors.md"))
+    pages = ("docs/reference/ray-compatibility.md", "docs/learn/actors.md")
+    listed = "".join((HERE.parents[2] / page).read_text() for page in pages)
     new = [test for test in failed if f"`{test}`" not in listed]
     for test, why in failed.items():
         print(f"{'NEW  ' if test in new else 'known'} {test}: {why}")

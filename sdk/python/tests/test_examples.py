@@ -26,7 +26,7 @@ def test_example(name, expected, tmp_path):
 
 
 def test_the_snippets_of_the_guide_run(tmp_path):
-    guide = (Path(__file__).resolve().parents[3] / "docs/python.md").read_text()
+    guide = (Path(__file__).resolve().parents[3] / "docs/learn/python.md").read_text()
     script = tmp_path / "guide.py"
     script.write_text("\n".join(re.findall(r"```python\n(.*?)```", guide, re.DOTALL)))
     done = subprocess.run([sys.executable, script], cwd=tmp_path, capture_output=True, text=True, timeout=300)

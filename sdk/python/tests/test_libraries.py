@@ -14,7 +14,7 @@ pytestmark = pytest.mark.skipif("LOOPBACK_ONLY" not in os.environ, reason="they 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAMS = Path(__file__).parent / "testdata/libraries"
 PATIENCE = 1200  # seconds; each of their processes spends several on imports
-PAGE = (ROOT / "docs/libraries.md").read_text()
+PAGE = (ROOT / "docs/learn/libraries.md").read_text()
 EXAMPLES = dict(re.findall(r"## (\w+)\n\n```python\n(.*?)```", PAGE, re.DOTALL))
 
 # What must hold after each example of the manual.

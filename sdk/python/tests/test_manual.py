@@ -10,13 +10,13 @@ import pytest
 from peers import Cluster, run, write
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGES = [ROOT / "README.md", ROOT / "sdk/python/README.md", *sorted(ROOT.glob("docs/*.md"))]
-PAGES.remove(ROOT / "docs/tutorial.md")  # its steps build on each other, so test_tutorial.py runs them
+PAGES = [ROOT / "README.md", ROOT / "sdk/python/README.md", *sorted(ROOT.glob("docs/*/*.md"))]
+PAGES.remove(ROOT / "docs/learn/tutorial.md")  # its steps build on each other, so test_tutorial.py runs them
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
-    "docs/jobs.md": ("import raygo", "assert raygo.get(epoch.remote(0, 1)) is None"),
-    "docs/python-clusters.md": (
+    "docs/learn/jobs.md": ("import raygo", "assert raygo.get(epoch.remote(0, 1)) is None"),
+    "docs/learn/python-clusters.md": (
         """
         import raygo
         train, data, png = raygo.remote(lambda data: len(data)), bytes(200_000), bytes(500)
@@ -26,7 +26,7 @@ AROUND = {
         """,
         "assert model == len(data) and len(raygo.get(small)) == 128",
     ),
-    "docs/ray-compatibility.md": (
+    "docs/reference/ray-compatibility.md": (
         """
         import raygo as ray
         download = embedding_of = lambda text: text
@@ -88,7 +88,7 @@ def peer():
 
 
 # test_examples.py runs python.md, and checks what it prints.
-@pytest.mark.parametrize("page", [page for page in pages_with(python_of) if page != "docs/python.md"])
+@pytest.mark.parametrize("page", [page for page in pages_with(python_of) if page != "docs/learn/python.md"])
 def test_python(page, peer, tmp_path):
     before, after = AROUND.get(page, ("", ""))
     script = "\n".join([textwrap.dedent(before), *python_of(ROOT / page), after])

@@ -1,4 +1,4 @@
-"""Types the indented commands of docs/tutorial.md into one shell, and waits where a reader would."""
+"""Types the indented commands of docs/learn/tutorial.md into one shell, and waits where a reader would."""
 
 import contextlib
 import os
@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from peers import until, write
 
-PAGE = (Path(__file__).resolve().parents[3] / "docs/tutorial.md").read_text()
+PAGE = (Path(__file__).resolve().parents[3] / "docs/learn/tutorial.md").read_text()
 ANSWER = "5,761,455 primes below 100,000,000"
 
 # While the folder "held" is there, a task signs in and waits. So the kill always hits a task that runs.

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from raygo._env import _alias
 
-SEE_TABLE = "docs/ray-compatibility.md says which of Ray's names raygo lacks, and why"
+SEE_TABLE = "docs/reference/ray-compatibility.md says which of Ray's names raygo lacks, and why"
 
 
 def attributes(

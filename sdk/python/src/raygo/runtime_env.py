@@ -1,4 +1,4 @@
-"""What the workers of a job or a task are set up with. See docs/python-clusters.md."""
+"""What the workers of a job or a task are set up with. See docs/learn/python-clusters.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tells a program that something of Ray's is absent or has no effect. docs/ray-compatibility.md lists them."""
+"""Tells a program what of Ray's is absent or has no effect. docs/reference/ray-compatibility.md lists them."""
 
 from __future__ import annotations
 

@@ -347,7 +347,7 @@ def init(
         detached: Let the job go on when this program ends; see `keep`. It needs a peer that stays.
         attach: The ID of a detached job to go on with.
         _temp_dir: Where a private peer has its files; by default $RAY_TMPDIR, else $TMPDIR.
-        _system_config: Ray's settings for its own processes. docs/ray-compatibility.md names those that count.
+        _system_config: Ray's settings for its own processes. docs/reference/ray-compatibility.md says which count.
         ignored: Ray's settings for its dashboard and its internals. A warning says that they have no effect.
 
     Raises:

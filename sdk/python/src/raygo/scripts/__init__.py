@@ -1,1 +1,1 @@
-"""The command `ray` that launchers find under `python -m raygo`. See docs/launchers.md."""
+"""The command `ray` that launchers find under `python -m raygo`. See docs/learn/launchers.md."""
