@@ -20,37 +20,49 @@ const (
 	RoleCommand Role = "command" // asks questions only: no job
 )
 
-// Hello is the body of the first frame.
+// Hello is the body of a process's first frame. It says what the process is. A driver also
+// describes its program, from which the peer makes a job.
 type Hello struct {
 	Role Role `cbor:"1,keyasint"`
 	PID  int  `cbor:"2,keyasint,omitempty"`
-	// base name of the executable; the peer reads its bytes through the process
+	// Program is the base name of the executable. The peer reads the file's bytes through the
+	// process.
 	Program string `cbor:"3,keyasint,omitempty"`
 	OS      string `cbor:"4,keyasint,omitempty"`
 	Arch    string `cbor:"5,keyasint,omitempty"`
 	JobName string `cbor:"6,keyasint,omitempty"`
 	// Functions maps each registered function's name to the hash of its
 	// signature; a worker's must contain what its driver's does.
-	Functions   map[string]string `cbor:"7,keyasint,omitempty"`
-	LogToDriver bool              `cbor:"8,keyasint,omitempty"`
-	Detached    bool              `cbor:"9,keyasint,omitempty"`
-	Attach      string            `cbor:"10,keyasint,omitempty"` // job ID
-	Binaries    map[string]string `cbor:"11,keyasint,omitempty"` // "os/arch" to path, other builds of the program
-	Args        []string          `cbor:"12,keyasint,omitempty"` // the driver's command line, which its workers get
-	Dir         string            `cbor:"13,keyasint,omitempty"` // working directory for workers
-	Env         []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
-	Cleanup     time.Duration     `cbor:"15,keyasint,omitempty"` // see CleanupOf
+	Functions map[string]string `cbor:"7,keyasint,omitempty"`
+	// LogToDriver asks for the output of the job's tasks, in Log frames.
+	LogToDriver bool `cbor:"8,keyasint,omitempty"`
+	// Detached asks for a job that outlives this driver.
+	Detached bool `cbor:"9,keyasint,omitempty"`
+	// Attach is the ID of a detached job that the driver joins, instead of starting a new one.
+	Attach string `cbor:"10,keyasint,omitempty"`
+	// Binaries has the paths of the program's builds for other platforms, by "os/arch".
+	Binaries map[string]string `cbor:"11,keyasint,omitempty"`
+	Args     []string          `cbor:"12,keyasint,omitempty"` // the driver's command line, which its workers get
+	Dir      string            `cbor:"13,keyasint,omitempty"` // working directory for workers
+	Env      []string          `cbor:"14,keyasint,omitempty"` // the driver's environment, for its workers: KEY=value
+	// Cleanup is how long running tasks get to clean up when the job ends. See [CleanupOf].
+	Cleanup time.Duration `cbor:"15,keyasint,omitempty"`
 	// Expire is how long an unused detached job is kept; 0 means for ever.
 	Expire time.Duration `cbor:"16,keyasint,omitempty"`
-	Python *Python       `cbor:"17,keyasint,omitempty"` // of a driver whose program has Python code
-	Spool  bool          `cbor:"18,keyasint,omitempty"` // a worker asks for one
+	// Python is set by a driver whose program has Python code.
+	Python *Python `cbor:"17,keyasint,omitempty"`
+	// Spool is set by a worker that wants a spool for its unsent results. See the package comment.
+	Spool bool `cbor:"18,keyasint,omitempty"`
 	// Waits says that the driver asks again when it is refused with CodeNotKnownYet.
 	Waits bool `cbor:"23,keyasint,omitempty"`
-	Dumps bool `cbor:"24,keyasint,omitempty"` // a worker asks for the socket that Stack describes
+	// Dumps is set by a worker that wants the socket that [Stack] describes.
+	Dumps bool `cbor:"24,keyasint,omitempty"`
 	// Script is set by a driver that submits its program: see ScriptName. The job must be Detached.
 	Script *Script `cbor:"30,keyasint,omitempty"`
 
-	// MapsRefs says that the program takes a ref of another job inside a value for that ref's copy in its own job.
+	// MapsRefs says that the program can read values from another job as they are: it turns each
+	// ref inside into the ID of that ref's copy. Without it, the peer rewrites those IDs. See
+	// actor.go.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 }
 
@@ -86,43 +98,58 @@ const (
 
 // CleanupOf returns the cleanup time that Hello.Cleanup stands for: 0 means DefaultCleanup, and a
 // negative value means none.
-func CleanupOf(said time.Duration) time.Duration {
-	if said == 0 {
+func CleanupOf(cleanup time.Duration) time.Duration {
+	if cleanup == 0 {
 		return DefaultCleanup
 	}
-	return min(max(said, 0), MaxCleanup)
+	return min(max(cleanup, 0), MaxCleanup)
 }
 
-// Welcome is the body of the answer to Hello.
+// Welcome is the peer's answer to a Hello that it accepts.
 type Welcome struct {
-	Version     uint16       `cbor:"1,keyasint"`
-	Job         raygo.JobID  `cbor:"2,keyasint"`
-	Proc        raygo.ProcID `cbor:"3,keyasint"`
-	Peer        string       `cbor:"4,keyasint"`
-	Socket      string       `cbor:"5,keyasint,omitempty"`
-	ArenaSize   uint64       `cbor:"6,keyasint,omitempty"` // length of the sparse arena file
-	InlineLimit int          `cbor:"7,keyasint"`
-	GPUIDs      []string     `cbor:"8,keyasint,omitempty"` // worker
-	PID         int          `cbor:"9,keyasint,omitempty"` // worker: its process ID as the machine sees it
-	ViewBudget  uint64       `cbor:"10,keyasint,omitempty"`
-	FirstSeq    uint32       `cbor:"11,keyasint,omitempty"` // first task sequence number to use
+	// Version is the version of the protocol that the peer has chosen.
+	Version uint16      `cbor:"1,keyasint"`
+	Job     raygo.JobID `cbor:"2,keyasint"`
+	// Proc is the ID that the peer gives to this process. It is part of the IDs of its tasks.
+	Proc   raygo.ProcID `cbor:"3,keyasint"`
+	Peer   string       `cbor:"4,keyasint"`
+	Socket string       `cbor:"5,keyasint,omitempty"`
+	// ArenaSize is the length of the job's arena, the sparse file that comes with this frame.
+	ArenaSize   uint64 `cbor:"6,keyasint,omitempty"`
+	InlineLimit int    `cbor:"7,keyasint"`
+	// GPUIDs are the GPUs that a worker may use.
+	GPUIDs []string `cbor:"8,keyasint,omitempty"`
+	// PID is a worker's process ID as the machine sees it, which may differ from what the worker
+	// sees.
+	PID        int    `cbor:"9,keyasint,omitempty"`
+	ViewBudget uint64 `cbor:"10,keyasint,omitempty"`
+	// FirstSeq is where the sequence numbers of the process's tasks begin.
+	FirstSeq uint32 `cbor:"11,keyasint,omitempty"`
 
-	Cleanup  time.Duration `cbor:"13,keyasint,omitempty"` // worker: as in its driver's Hello
-	Detached bool          `cbor:"12,keyasint,omitempty"` // the job outlives its driver: see Keep
-	Reads    bool          `cbor:"14,keyasint,omitempty"` // the peer has the read-only role
+	// Cleanup tells a worker the Cleanup of its driver's Hello.
+	Cleanup time.Duration `cbor:"13,keyasint,omitempty"`
+	// Detached says that the job outlives its driver. The process must then send Keep for objects
+	// whose IDs it gives away.
+	Detached bool `cbor:"12,keyasint,omitempty"`
+	Reads    bool `cbor:"14,keyasint,omitempty"` // the peer has the read-only role
 
 	// Spans is set if the peer reports spans, so calls should carry a SpanContext. Sampled is the
 	// share of new traces to report, from 0 to 1.
 	Spans   bool    `cbor:"16,keyasint,omitempty"`
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
 
-	Actors    bool `cbor:"18,keyasint,omitempty"` // the peer knows actors: see actor.go
-	LongLived bool `cbor:"25,keyasint,omitempty"` // see longlived.go
+	// Actors says that the peer knows actors and placement groups. See actor.go and group.go.
+	Actors bool `cbor:"18,keyasint,omitempty"`
+	// LongLived says that the peer knows Forget and Continue. See longlived.go.
+	LongLived bool `cbor:"25,keyasint,omitempty"`
 
-	Namespace string `cbor:"19,keyasint,omitempty"` // the job's: see NamespaceVariable
+	// Namespace is the job's namespace for names of actors. See [NamespaceVariable].
+	Namespace string `cbor:"19,keyasint,omitempty"`
 
-	Checkpoints bool `cbor:"35,keyasint,omitempty"` // see checkpoint.go
-	MapsRefs    bool `cbor:"45,keyasint,omitempty"` // as in the Hello that began the job
+	// Checkpoints says that the peer keeps actors' checkpoints. See checkpoint.go.
+	Checkpoints bool `cbor:"35,keyasint,omitempty"`
+	// MapsRefs repeats that field of the Hello that began the job.
+	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 }
 
 // Class is a function with the options of its calls.
@@ -134,16 +161,20 @@ type Class struct {
 	Code      []byte        `cbor:"5,keyasint,omitempty"` // a pickled Python function; peers do not read it
 }
 
-// Note carries a running task's span or progress.
+// Note is what a worker reports about a running task: a named span of time, its progress, or what
+// it waits for. There is no answer.
 type Note struct {
 	Task    raygo.TaskID `cbor:"1,keyasint"`
 	Attempt uint32       `cbor:"2,keyasint,omitempty"`
 	Span    string       `cbor:"3,keyasint,omitempty"`
 	Start   time.Time    `cbor:"4,keyasint,omitempty"`
 	End     time.Time    `cbor:"5,keyasint,omitempty"`
-	Done    int64        `cbor:"6,keyasint,omitempty"` // progress
-	Total   int64        `cbor:"7,keyasint,omitempty"`
-	In      *SpanContext `cbor:"8,keyasint,omitempty"` // the attempt's span, if Span should be exported
+	// Done and Total are the task's progress, in units of its own choice.
+	Done  int64 `cbor:"6,keyasint,omitempty"`
+	Total int64 `cbor:"7,keyasint,omitempty"`
+	// In is the span of the attempt, which becomes the parent of Span. It is set only if Span is to
+	// be exported.
+	In *SpanContext `cbor:"8,keyasint,omitempty"`
 
 	// Awaits names up to MaxAwaits tasks without which the attempt's whole process cannot go on. An empty
 	// list ends that wait.
@@ -183,11 +214,15 @@ type Log struct {
 	Peer     string   `cbor:"3,keyasint,omitempty"`
 	Stderr   bool     `cbor:"4,keyasint,omitempty"`
 	Lines    []string `cbor:"5,keyasint"`
-	Warning  bool     `cbor:"6,keyasint,omitempty"` // said by the peer itself
-	Hint     bool     `cbor:"7,keyasint,omitempty"` // advice on how the program is written
-	Actor    string   `cbor:"8,keyasint,omitempty"` // what the actor that wrote them calls itself, or its class
+	// Warning says that the lines are a warning from the peer, and not a task's output.
+	Warning bool `cbor:"6,keyasint,omitempty"`
+	// Hint says that they are the peer's advice on how the program is written.
+	Hint bool `cbor:"7,keyasint,omitempty"`
+	// Actor names the actor that wrote the lines: by what it calls itself, or else by its class.
+	Actor string `cbor:"8,keyasint,omitempty"`
 
-	// Calls has, for each process whose calls that actor was running, one of them. Only peers use it.
+	// Calls has one running call of that actor for each process that was calling it. Only peers
+	// read it.
 	Calls []raygo.TaskID `cbor:"9,keyasint,omitempty"`
 }
 
@@ -209,7 +244,8 @@ type Query struct {
 	To    time.Time `cbor:"10,keyasint,omitempty"`
 	Width int       `cbor:"11,keyasint,omitempty"`
 
-	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"` // of QueryKeys
+	// Keys is set for QueryKeys, Debug for QueryDebug, and Part for QueryFiles.
+	Keys  *KeyRequest   `cbor:"40,keyasint,omitempty"`
 	Debug *DebugRequest `cbor:"16,keyasint,omitempty"` // of QueryDebug
 	Part  *FilesPart    `cbor:"30,keyasint,omitempty"` // of QueryFiles
 }
@@ -250,9 +286,12 @@ const (
 // A QueryRecover with an ID says that peers are gone for good. The ID is that of a peer, or of a job that
 // waits for them, or one of these. The answer has that ID, and the peers.
 const (
-	RecoverPeers = "peers" // all that are out of reach
-	RecoverNames = "names" // the same
-	// RecoverEnded stands for the peers in Filters, by their provider's word. It needs the cluster's key.
+	// RecoverPeers stands for all peers that are out of reach.
+	RecoverPeers = "peers"
+	// RecoverNames means the same as RecoverPeers.
+	RecoverNames = "names"
+	// RecoverEnded stands for the peers in Filters, whose provider says that their machines have
+	// ended. Only a holder of the cluster's key may say so.
 	RecoverEnded = "ended"
 )
 

@@ -20,31 +20,44 @@ import (
 // Conn is one side of a connection between a peer and a process. One goroutine
 // at a time reads; any number write.
 type Conn struct {
-	c    wire
-	sock *nowait.Socket // c, nil for a pipe
+	// c is the socket, or one end of a pipe.
+	c wire
+	// sock is c for reads and writes that do not wait. It is nil for a pipe.
+	sock *nowait.Socket
 
-	// The reader's own: no lock, because there is one reader at a time.
-	in        []byte // bytes read and not yet returned are in[start:end]
-	start     int
-	end       int
-	received  uint64   // bytes so far
-	spoolFile *os.File // the other side's spool, or nil; set before the Welcome
-	passed    *os.File // goes with the Welcome, or nil
+	// in is the read buffer. The bytes that were read and not yet returned are in[start:end]. The
+	// fields from here to passed need no lock, because there is one reader at a time.
+	in    []byte
+	start int
+	end   int
+	// received counts all bytes read so far. It says where to go on in the other side's spool.
+	received uint64
+	// spoolFile is the other side's spool, or nil. It is set before the Welcome.
+	spoolFile *os.File
+	// passed is one more descriptor to send with the Welcome, or nil.
+	passed *os.File
 
-	mu     sync.Mutex // guards the fields from here to err
-	more   sync.Cond  // signalled when a write has ended or err is set
-	out    []byte     // frames not yet given to the kernel
-	spare  []byte
-	sent   uint64 // bytes that the kernel has taken
-	spool  []byte // this side's, mapped; or nil
-	away   int    // bytes that the connection's goroutine is giving to the kernel
-	flush  bool   // a goroutine is writing, and will also send new frames
-	err    error
+	mu   sync.Mutex // guards the fields from here to err
+	more sync.Cond  // signalled when a write has ended or err is set
+	out  []byte     // frames not yet given to the kernel
+	// spare is an empty buffer that takes the place of out while out is being written.
+	spare []byte
+	sent  uint64 // bytes that the kernel has taken
+	// spool is this side's own spool, mapped into memory, or nil.
+	spool []byte
+	// away is the size of the batch that writeLoop has taken from out and is still writing.
+	away int
+	// flush says that a goroutine is writing. Only one does at a time, which keeps frames in order.
+	flush bool
+	// err is the first error. No frame is accepted once it is set.
+	err error
+	// limit is the size of out above which Append waits. 0 means that it never waits.
 	limit  int
 	closed chan struct{}
 	once   sync.Once
 	writer sync.WaitGroup
-	kick   chan struct{}
+	// kick wakes writeLoop.
+	kick chan struct{}
 }
 
 // ErrClosed is returned by writes on a connection that has ended.

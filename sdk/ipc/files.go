@@ -18,7 +18,8 @@ const (
 	MaxJobFileBytes = 1 << 30
 )
 
-// FilesPart asks a peer for contents, instead of all peers for the list.
+// FilesPart turns a QueryFiles into a request for contents: it asks the peer Holder for the
+// manifest's data from Offset on.
 type FilesPart struct {
 	Holder string `cbor:"1,keyasint,omitempty"`
 	Offset int64  `cbor:"2,keyasint,omitempty"`
@@ -27,8 +28,10 @@ type FilesPart struct {
 // JobFiles answers QueryFiles.
 type JobFiles struct {
 	Manifest *Manifest `cbor:"1,keyasint,omitempty"` // nil if no peer that answers has one
-	Holders  []string  `cbor:"2,keyasint,omitempty"`
-	Data     []byte    `cbor:"3,keyasint,omitempty"` // alone, for a FilesPart; empty at the end
+	// Holders are the peers that have the files.
+	Holders []string `cbor:"2,keyasint,omitempty"`
+	// Data is the only field in the answer to a FilesPart. It is empty at the end of the data.
+	Data []byte `cbor:"3,keyasint,omitempty"`
 }
 
 // Manifest lists what a submitted program has left. Its data is the contents of Output and Files, one

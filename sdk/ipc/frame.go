@@ -16,10 +16,13 @@ const (
 
 // Limits of the protocol.
 const (
-	MaxFrame  = 16 << 20 // bytes of one frame after its length
-	PushLimit = 8 << 10  // a value up to this size is pushed to its submitter unasked
+	MaxFrame = 16 << 20 // bytes of one frame after its length
+	// PushLimit is the size up to which a result is sent to its submitter without a Want.
+	PushLimit = 8 << 10
 	MaxIDs    = raygo.MaxArgs
-	MaxUnread = 4 << 20 // bytes that a process may have ready to be sent: see Limits
+	// MaxUnread is how many bytes of frames a process may have queued for its peer. See "Limits" in
+	// the package comment.
+	MaxUnread = 4 << 20
 	headerLen = 5
 )
 

@@ -26,7 +26,8 @@ type KeyRequest struct {
 
 // KeyAnswer answers a KeyRequest.
 type KeyAnswer struct {
-	Count int      `cbor:"1,keyasint"` // of the keys that matched, before any change
+	// Count is the number of keys that matched, before the request changed anything.
+	Count int      `cbor:"1,keyasint"`
 	Value []byte   `cbor:"2,keyasint,omitempty"`
 	Keys  []string `cbor:"3,keyasint,omitempty"`
 }

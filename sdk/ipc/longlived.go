@@ -22,10 +22,13 @@ import raygo "github.com/raygo/raygo"
 // If the receipt fails, the job cannot say what it lacks. The driver then sends nothing again, and its new
 // attachment counts as its first.
 
-// Continue ties a driver to its earlier attachments to a detached job.
+// Continue ties a driver to its earlier attachments to a detached job. The comment above has the
+// steps.
 type Continue struct {
+	// First is the process ID of the attachment that the frame names.
 	First raygo.ProcID `cbor:"1,keyasint"`
-	Done  bool         `cbor:"2,keyasint,omitempty"`
+	// Done says that the driver has borrowed all that it still holds.
+	Done bool `cbor:"2,keyasint,omitempty"`
 }
 
 // AppendForget appends a Forget frame.

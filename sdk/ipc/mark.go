@@ -6,13 +6,16 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Mark names one execution: Resume, Stop, Started, and each of Returned.
+// Mark names one attempt of a task. It is the payload of Resume, Stop, Started, Blocked and
+// Unblocked, and Returned has a list of them.
 //
 //	task (20) · award uint32 · arg uint8
 type Mark struct {
 	Task  raygo.TaskID
 	Award uint32
-	Arg   uint8 // Stop: 1 when forced, so that the worker need not answer
+	// Arg is the BlockKind in Blocked. In Stop it is 1 if the stop is forced, so that the worker
+	// need not answer.
+	Arg uint8
 }
 
 // AppendMark writes a frame of type t that is one Mark.
@@ -142,10 +145,15 @@ func ParseCancelled(p []byte) (request uint32, o CancelOutcome, err error) {
 //
 //	flags uint8 (1 halt) · inline uint32 · [count uint32 · count × actor (20)]
 type Limits struct {
-	Halt   bool   // no Submit
-	Inline uint32 // larger values go to the store; 0: the Welcome's InlineLimit
+	// Halt forbids the process to send Submit.
+	Halt bool
+	// Inline is the size above which values should go to the store. 0 stands for
+	// Welcome.InlineLimit.
+	Inline uint32
 
-	Full []raygo.TaskID // actors that have as many unfinished calls of this process as they may
+	// Full lists the actors that the process must not call, because they have as many of its
+	// unfinished calls as they may.
+	Full []raygo.TaskID
 }
 
 // AppendLimits writes a Limits frame.

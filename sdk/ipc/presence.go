@@ -1,5 +1,5 @@
 package ipc
 
-// QueryPresence is answered by a []NodeRow for the peers in Filters, also those that lists no longer have.
-// The rows have only what the asked peer holds of their states.
+// QueryPresence asks what one peer believes of the peers in Filters, even of those that lists no
+// longer show. The answer is a []NodeRow in which only the fields about their states are set.
 const QueryPresence = "presence"

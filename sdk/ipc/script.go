@@ -47,19 +47,23 @@ type Script struct {
 	// StopTimeout is how long it may run after a cancel; 0 means DefaultStopTimeout.
 	StopTimeout time.Duration `cbor:"2,keyasint,omitempty"`
 
-	// These are for lists.
+	// Name, Command and Metadata only describe the job in lists.
 	Name     string            `cbor:"3,keyasint,omitempty"`
 	Command  []string          `cbor:"4,keyasint,omitempty"`
 	Metadata map[string]string `cbor:"5,keyasint,omitempty"`
 
 	// The peer makes the options of the task from these.
-	CPU        raygo.Quantity            `cbor:"6,keyasint,omitempty"`
-	GPU        raygo.Quantity            `cbor:"7,keyasint,omitempty"`
-	Memory     int64                     `cbor:"8,keyasint,omitempty"`
-	Custom     map[string]raygo.Quantity `cbor:"9,keyasint,omitempty"`
-	Selector   string                    `cbor:"10,keyasint,omitempty"`
-	Elsewhere  bool                      `cbor:"11,keyasint,omitempty"` // it never runs at this peer: more will come
-	AnyCommand bool                      `cbor:"12,keyasint,omitempty"` // it is no script and no Go package
+	CPU      raygo.Quantity            `cbor:"6,keyasint,omitempty"`
+	GPU      raygo.Quantity            `cbor:"7,keyasint,omitempty"`
+	Memory   int64                     `cbor:"8,keyasint,omitempty"`
+	Custom   map[string]raygo.Quantity `cbor:"9,keyasint,omitempty"`
+	Selector string                    `cbor:"10,keyasint,omitempty"`
+	// Elsewhere says that the program must not run at the peer that takes the submission. It waits
+	// for another.
+	Elsewhere bool `cbor:"11,keyasint,omitempty"`
+	// AnyCommand says that the program is an arbitrary command, and neither a script nor a Go
+	// package.
+	AnyCommand bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Check reports an error if a Script is beyond its limits.

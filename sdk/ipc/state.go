@@ -57,7 +57,7 @@ type TaskRow struct {
 	// The task that failed first, if this one only failed because an argument of it did.
 	CauseTaskID   string `cbor:"20,keyasint,omitempty" json:"cause_task_id,omitempty"`
 	CauseFuncName string `cbor:"21,keyasint,omitempty" json:"cause_func_name,omitempty"`
-	// its place among the calls of the process that made it
+	// Number is the task's position among the calls of the process that submitted it.
 	Number int `cbor:"22,keyasint,omitempty" json:"number"`
 	// ActorID is the actor that it creates or calls.
 	ActorID string `cbor:"23,keyasint,omitempty" json:"actor_id,omitempty"`
@@ -181,7 +181,8 @@ type WorkerRow struct {
 	Started  time.Time `cbor:"10,keyasint" json:"start_time"`
 	Calls    int       `cbor:"11,keyasint" json:"calls"`
 	RSS      int64     `cbor:"12,keyasint" json:"rss"`
-	ActorID  string    `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"` // that it is
+	// ActorID is set if the worker is the process of an actor.
+	ActorID string `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"`
 
 	// Only a dead worker has these. It has Crashed if its peer did not ask it to end. Exit is the exit
 	// code or signal, and after a crash the last line on stderr.
@@ -275,10 +276,12 @@ type Demand struct {
 	FuncName   string             `cbor:"2,keyasint" json:"func_name"`
 	Count      int                `cbor:"3,keyasint" json:"count"`
 	Infeasible string             `cbor:"4,keyasint,omitempty" json:"infeasible,omitempty"`
-	Waits      string             `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"` // a wait not for resources
+	// Waits is set if the tasks wait for something other than resources, and says for what.
+	Waits string `cbor:"5,keyasint,omitempty" json:"waits_for,omitempty"`
 	// Selector is what the labels of a peer must match. Others to fall back on follow after semicolons.
 	Selector string `cbor:"6,keyasint,omitempty" json:"label_selector,omitempty"`
-	// Apart says that they are bundles of a placement group which each need a new peer of their own.
+	// Apart says that these are bundles of a placement group, of which each needs a new peer of its
+	// own.
 	Apart bool `cbor:"7,keyasint,omitempty" json:"apart,omitempty"`
 }
 
