@@ -28,10 +28,14 @@ import (
 
 // Times of attaching to a job.
 const (
-	attachWait  = 15 * time.Second // for a job that changes hands
-	attachBrief = 3 * time.Second  // likewise, if the program asks again by itself
+	// attachWait is how long a program's attach waits for a job that is changing its owner.
+	attachWait = 15 * time.Second
+	// attachBrief takes the place of attachWait if the program asks again by itself.
+	attachBrief = 3 * time.Second
+	// attachRetry is the pause between two searches for the job.
 	attachRetry = 200 * time.Millisecond
-	shownLook   = 2 * time.Millisecond
+	// shownLook is the pause between two checks whether the owner has opened the job here.
+	shownLook = 2 * time.Millisecond
 )
 
 // maxNamed bounds the peers that an answer names.
@@ -200,7 +204,7 @@ func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) 
 	}
 }
 
-// usable returns a job that is open here and does not close, or nil.
+// usable returns a job that is open at this peer and is not leaving it, or nil.
 func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
@@ -212,12 +216,18 @@ func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
 
 // search collects what the peers say about a job.
 type search struct {
-	id      raygo.JobID
-	missing map[string]bool // peers that may have the job; false once they have answered
-	heard   bool            // some peer has the job or its log
-	why     string          // it has no owner
-	over    error           // the word of a peer that saw it end
-	last    error           // of one that only saw it leave
+	id raygo.JobID
+	// missing has the peers that may have the job. The value is true until the peer has answered.
+	missing map[string]bool
+	// heard says that some peer has the job or its log.
+	heard bool
+	// why is a peer's explanation of why the job has no owner.
+	why string
+	// over is the answer of a peer that saw the job end. It is final.
+	over error
+	// last is the answer of a peer that only saw the job leave. It counts if all peers have
+	// answered and none has the job.
+	last error
 }
 
 // add takes the answer of a peer.

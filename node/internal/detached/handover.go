@@ -21,7 +21,7 @@ const soleEvery = 50 * time.Millisecond
 func (k *Keeper) HandOver(ctx context.Context) error {
 	tick := time.NewTicker(soleEvery)
 	defer tick.Stop()
-	for said, sure := -1, false; ; {
+	for logged, sure := -1, false; ; {
 		k.Loop.Lock()
 		left := k.Loop.Core().SoleHere()
 		k.Loop.Unlock()
@@ -37,8 +37,8 @@ func (k *Keeper) HandOver(ctx context.Context) error {
 			}
 			left += a.Objects
 		}
-		if left != said {
-			said = left
+		if left != logged {
+			logged = left
 			k.Logger.Debug("handing over what only this peer has", "objects", left)
 		}
 		if left == 0 && sure {

@@ -36,8 +36,9 @@ type Config struct {
 	Mesh    *mesh.Mesh // nil for a peer that works alone
 	Book    *history.Book
 
-	Transient    bool // the peer's machine may go at any time
-	Client       bool // it is transient, and stops with its program
+	Transient bool // the peer's machine may go at any time
+	// Client says that the peer is a client: it is transient, and stops when its program does.
+	Client       bool
 	Simulated    bool // every peer has every program
 	DrainTimeout time.Duration
 	// AnnounceDrain tells the core and the other peers that this one is about to leave.
@@ -50,7 +51,9 @@ type Config struct {
 // Keeper looks after the detached jobs at one peer.
 type Keeper struct {
 	Config
-	publishing chan struct{} // held while a job's owner is published; a mutex would stop virtual time
+	// publishing is a lock that is held while a job's owner is published. It is a channel because
+	// waiting for a mutex would stop virtual time in tests.
+	publishing chan struct{}
 }
 
 // New makes a Keeper.

@@ -18,18 +18,27 @@ import (
 // compute again are at two peers that stay, or at the only one.
 
 const (
-	safeWait     = 2 * time.Second       // one question waits so long for the job to be safe
-	safeLook     = 5 * time.Millisecond  // between the first looks
-	safeLookMost = 50 * time.Millisecond // and between later ones
-	safePatience = 30 * time.Second      // without progress, besides the time for the bytes
-	safeRate     = 100e3                 // bytes a second that even a slow link moves
+	// safeWait is how long one question of a driver waits for the job to become safe.
+	safeWait = 2 * time.Second
+	// safeLook and safeLookMost are the first and the longest pause between two checks.
+	safeLook     = 5 * time.Millisecond
+	safeLookMost = 50 * time.Millisecond
+	// safeTimeout is how long a driver waits without progress before it is told of a failure. The
+	// time to move the remaining bytes at safeRate is added.
+	safeTimeout = 30 * time.Second
+	// safeRate is the bytes per second that even a slow link is expected to move.
+	safeRate = 100e3
 )
 
-// Progress is how far the wait of a driver for its job's safety has come. The loop guards it.
+// Progress records how far a driver's wait for its job's safety has come, from one question to the
+// next. The loop guards it.
 type Progress struct {
-	least   wire.SafeAnswer // the best answer so far
-	since   time.Time       // of that answer
-	problem time.Time       // when a disk first failed after it
+	// least is the first answer that had the fewest unsaved objects so far.
+	least wire.SafeAnswer
+	// since is when that answer came. The timeout counts from then.
+	since time.Time
+	// problem is when a failure to save was first reported after that, or zero.
+	problem time.Time
 }
 
 // AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
@@ -60,8 +69,8 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 		text += "; " + a.Problem
 		l.problem = cmp.Or(l.problem, now)
 	}
-	patience := safePatience + time.Duration(float64(a.Bytes)/safeRate*float64(time.Second))
-	if now.Sub(l.since) > patience || a.Problem != "" && now.Sub(l.problem) > safePatience/2 {
+	timeout := safeTimeout + time.Duration(float64(a.Bytes)/safeRate*float64(time.Second))
+	if now.Sub(l.since) > timeout || a.Problem != "" && now.Sub(l.problem) > safeTimeout/2 {
 		return nil, raygo.Fail(raygo.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
 	}
 	return &ipc.Safety{Text: text}, nil
@@ -123,7 +132,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID)
 	return a
 }
 
-// programGuess stands for the size of a program, when its transfer is given time.
+// programGuess is the size assumed for a program, to allow time for its transfer.
 const programGuess = 30 << 20
 
 func (k *Keeper) isDraining() bool {

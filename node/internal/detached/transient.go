@@ -16,8 +16,10 @@ import (
 
 const (
 	passOnLook = 250 * time.Millisecond // the longest pause between two tries to hand a job over
-	passOnWait = 10 * time.Second       // a client that stops waits so long until its jobs can do without it
-	driverWait = time.Second            // and so long of that for a program's connection to end
+	// passOnWait is how long a stopping client waits until its jobs can do without it.
+	passOnWait = 10 * time.Second
+	// driverWait is how much of that time it waits for a program's connection to end.
+	driverWait = time.Second
 )
 
 // logOf describes this peer's copy of a job's log. The loop is held.
@@ -48,7 +50,8 @@ func (k *Keeper) passOn(j *jobs.Job, term uint32) {
 	}
 }
 
-// PassAllOn is the last that a client does before it stops.
+// PassAllOn waits until a client's jobs are safe at other peers, and gives up its votes in their
+// logs. A client calls it just before it stops. At any other peer it does nothing.
 func (k *Keeper) PassAllOn() {
 	if !k.Client {
 		return

@@ -9,9 +9,12 @@ import (
 
 // The loop is held for all of this file.
 
-// classUse says who at this peer has defined a class. It is zero for one that another peer did.
+// classUse counts the users of a class at this peer. It is zero for a class that only another peer
+// has defined.
 type classUse struct {
-	key     string // in Job.interned
+	// key is the encoded class, under which Job.interned has it.
+	key string
+	// holders counts the calls of InternClass and HoldClass that have not been released.
 	holders int
 }
 

@@ -26,7 +26,8 @@ import (
 const (
 	programRetry = 500 * time.Millisecond
 	diskRetry    = 5 * time.Second
-	fetchLook    = 50 * time.Millisecond // how often a worker that waits for it looks at the last try
+	// fetchLook is how often a worker that waits for the program checks why the last fetch failed.
+	fetchLook = 50 * time.Millisecond
 )
 
 // Opened prepares to run tasks of another peer's job. The loop is held.
@@ -42,7 +43,7 @@ func (t *Table) Opened(e *msg.JobOpened) {
 	if err != nil {
 		t.Logger.Warn("a peer's description of its job", "peer", e.Owner, "job", e.Job, "err", err)
 	}
-	j.of.Store(&e.Owner)
+	j.owner.Store(&e.Owner)
 	j.Own = t.Self.IsOwn(j.ID, &j.JobInfo, e.Owner)
 	if e.Owner != t.Self.ID { // not for a job from this peer's own log
 		j.BelongsTo = t.Mesh.Submitter(e.Owner, j.BelongsTo)

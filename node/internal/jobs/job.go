@@ -26,37 +26,57 @@ const Platform = runtime.GOOS + "/" + runtime.GOARCH
 type Job struct {
 	wire.JobInfo // what other peers are told of it
 
-	ID         raygo.JobID
-	Guest      bool        // it was another peer's when it came here
-	Own        bool        // it runs as this peer's user: see package identity
+	ID raygo.JobID
+	// Guest says that another peer owned the job when it was opened here. It stays set if this peer
+	// takes the job over.
+	Guest bool
+	// Own says that the job's workers run as this peer's user. See package identity.
+	Own        bool
 	PythonCode *ipc.Python // JobInfo.Python, decoded; if set, the program is a bundle
 	Arena      *os.File
 	ArenaSize  uint64
 
-	// Followed is what to publish in the DHT, or nil. The loop guards it.
+	// Followed has the term and the followers of a job that this peer owns, as published in the
+	// DHT. It is nil if there are none to publish. The loop guards it.
 	Followed *msg.JobFollowed
 
-	table    *Table
-	of       atomic.Pointer[string] // its owner; nil for this peer
-	program  *launch.Program
-	drivers  []Driver
-	readers  map[string]bool // peers with drivers of this peer's job
-	pace     outputPace
-	reads    string // the owner that was told of drivers here
+	table *Table
+	// owner is the ID of the peer that owns the job, or nil if this peer does.
+	owner   atomic.Pointer[string]
+	program *launch.Program
+	drivers []Driver
+	// readers is kept at the owner. It has the other peers whose drivers want the job's output.
+	readers map[string]bool
+	pace    outputPace
+	// reads is the owner that has been asked to send output to this peer, or "" if none has.
+	reads string
+	// interned has the number of each class that processes here have defined, by its encoding.
 	interned map[string]msg.ClassID
-	classes  map[msg.ClassID]*classUse // those in interned, and those that other peers defined
-	ended    bool
-	handed   bool                   // this peer has owned it, and handed it over
-	left     bool                   // it closes here, and may go on elsewhere
-	end      *ipc.Goodbye           // how it ends, once that is known
-	exitCode *int                   // of its script, with end
-	binaries map[string]string      // paths of builds for other platforms
-	kept     chan struct{}          // closed once cid is set, or cannot be
-	keepNow  context.CancelFunc     // ends the wait of keepProgram; nil if there is none
-	cid      atomic.Pointer[string] // of the program, once it is kept
-	builds   map[string]string      // CIDs of binaries; complete when kept is closed
-	unusable string                 // why another peer's job cannot run here; likewise
-	cancel   context.CancelFunc     // stops background work for another peer's job
+	// classes has the interned classes, and those that other peers have defined.
+	classes map[msg.ClassID]*classUse
+	// ended says that the job's last task here has stopped, and that the table has dropped the job.
+	ended bool
+	// handed says that this peer once owned the job, and handed it to another.
+	handed bool
+	// left says that the job is closing at this peer only, and may go on elsewhere.
+	left bool
+	// end is how the job ends, or nil while that is not known.
+	end *ipc.Goodbye
+	// exitCode is the exit code of a submitted program, if it has ended by itself.
+	exitCode *int
+	binaries map[string]string // paths of builds for other platforms
+	// kept is closed when the work of storing or fetching the program is over, whether or not it
+	// has succeeded. cid, builds and unusable do not change afterwards.
+	kept chan struct{}
+	// keepNow makes keepProgram begin its copy at once. It is nil if no copy was planned.
+	keepNow context.CancelFunc
+	// cid is the content ID of the program, once that is known.
+	cid atomic.Pointer[string]
+	// builds has the content IDs of the binaries, by platform.
+	builds map[string]string
+	// unusable says why another peer's job cannot run here, or is empty.
+	unusable string
+	cancel   context.CancelFunc // stops background work for another peer's job
 
 	// lastDriver is how the latest program of a detached job ended; nil if that is not known.
 	lastDriver *ipc.Goodbye
@@ -65,8 +85,11 @@ type Job struct {
 	takeBackProgram func()
 	lentSize        uint64
 
-	logged     atomic.Bool  // it has a log, and is not detached
-	programEnd *ipc.Goodbye // how its program has ended, if it stays as a host
+	// logged says that the job has a log although it is not detached, for the sake of its detached
+	// actors.
+	logged atomic.Bool
+	// programEnd is how the program has ended, if the job stays as the host of detached actors.
+	programEnd *ipc.Goodbye
 
 	// lastFetch is why the last try to bring another peer's program failed.
 	lastFetch atomic.Pointer[error]
@@ -177,7 +200,7 @@ func (j *Job) IsOpen() bool { return j.table.running[j.ID] == j && !j.left }
 
 // Owner returns the peer that owns the job, or "" for this one.
 func (j *Job) Owner() string {
-	if p := j.of.Load(); p != nil {
+	if p := j.owner.Load(); p != nil {
 		return *p
 	}
 	return ""

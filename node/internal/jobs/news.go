@@ -45,8 +45,8 @@ func (j *Job) shareEnd(row *ipc.JobRow) {
 	j.table.tell(peers, &wire.JobNews{Job: j.ID, Row: ipc.Marshal(row)})
 }
 
-// cutOff says how the last program of a detached job ended, if that was before its end and no other
-// has attached since. Else it is nil. The loop is held.
+// cutOff returns how the last program of a detached job ended, if it failed or was stopped and no
+// other has attached since. Otherwise it returns nil. The loop is held.
 func (j *Job) cutOff() *ipc.Goodbye {
 	g := j.lastDriver
 	if g == nil || g.State == ipc.JobFinished {

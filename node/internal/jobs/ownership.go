@@ -13,7 +13,7 @@ func (t *Table) Took(e *msg.JobTook) {
 	if j == nil {
 		return
 	}
-	j.of.Store(nil)
+	j.owner.Store(nil)
 	j.reads = ""
 	t.Book.JobChanged(e.Job, j.Row(&sched.JobView{}))
 	if !e.Handed {
@@ -33,7 +33,7 @@ func (t *Table) Moved(e *msg.JobMoved) {
 		j.handed, j.Followed = true, nil
 		t.Mesh.DHT.DropOwner(j.ID)
 	}
-	j.of.Store(&e.Owner)
+	j.owner.Store(&e.Owner)
 	j.tellReads()
 }
 

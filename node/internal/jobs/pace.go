@@ -17,11 +17,16 @@ const (
 	pauseLapse  = 2 * time.Second
 )
 
-// outputPace is how a job's owner slows down the output of other peers. The loop guards it.
+// outputPace is the state of the back pressure on a job's output between peers. A peer whose
+// readers are behind asks the peers that send it output to pause. The loop guards it.
 type outputPace struct {
-	until   time.Time       // at an executor: when the owner's request lapses
-	writers map[string]bool // at the owner: the peers that are asked to pause; nil if none is
-	stuck   bool            // at the owner: it has given up on a driver that has not caught up since
+	// until is when another peer's request for a pause lapses. It is zero if there is none.
+	until time.Time
+	// writers are the peers that this one is asking to pause. It is nil unless keepPaused runs.
+	writers map[string]bool
+	// stuck says that a driver has read nothing for OutputWait. Nobody is asked to pause again
+	// until it has caught up.
+	stuck bool
 }
 
 func (p *outputPace) paused() bool { return !p.until.IsZero() && time.Now().Before(p.until) }

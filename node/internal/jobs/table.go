@@ -64,8 +64,9 @@ type Table struct {
 	taken prometheus.Counter
 
 	// The loop guards the rest.
-	running    map[raygo.JobID]*Job
-	keeping    map[raygo.JobID]*Job // running or ended, whose programs are still being copied
+	running map[raygo.JobID]*Job
+	// keeping has the jobs whose programs are still being copied, even if they have ended.
+	keeping    map[raygo.JobID]*Job
 	classes    map[msg.ClassID]*history.Class
 	nextClass  msg.ClassID
 	endedHere  uint64 // attempts that ended at this peer

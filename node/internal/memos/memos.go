@@ -149,5 +149,5 @@ func (c *Cache) Receive(from string, body []byte) {
 	}
 }
 
-// EndJob forgets the memoized results that cannot outlast a job. The loop is held.
+// EndJob forgets a job's calls whose results were still awaited. The loop is held.
 func (c *Cache) EndJob(id raygo.JobID) { c.table.EndJob(id) }
