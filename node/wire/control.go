@@ -29,10 +29,12 @@ const (
 	OpLeave                  // Body is a LeaveAsk; the answer is empty
 )
 
-// Ask is a question to another peer. The asker waits Wait milliseconds for the answer.
+// Ask is a question to another peer, on the control stream.
 type Ask struct {
-	ID   uint32 `cbor:"1,keyasint"`
-	Op   Op     `cbor:"2,keyasint"`
+	// ID is chosen by the asker, and every Answer repeats it.
+	ID uint32 `cbor:"1,keyasint"`
+	Op Op     `cbor:"2,keyasint"`
+	// Wait is how many milliseconds the asker waits for the answer.
 	Wait uint32 `cbor:"3,keyasint,omitempty"`
 	Body []byte `cbor:"4,keyasint,omitempty"`
 }
@@ -57,27 +59,36 @@ type ProgramAnswer struct {
 	Size uint64 `cbor:"2,keyasint"`
 }
 
-// ShowAsk asks a job's owner to make the job known to the asker, where a program
-// attaches to it.
+// ShowAsk asks a job's owner to open the job at the asker, because a program there wants to attach
+// to it. A peer that does not own the job answers with what it knows.
 type ShowAsk struct {
-	Job    raygo.JobID `cbor:"1,keyasint"`
-	Actors bool        `cbor:"2,keyasint,omitempty"` // only to call its actors, so it need not be detached
+	Job raygo.JobID `cbor:"1,keyasint"`
+	// Actors says that the asker only wants to call the job's actors, so the job need not be
+	// detached.
+	Actors bool `cbor:"2,keyasint,omitempty"`
 
 	// CopyOnly asks only how far the peer's copy of the log goes. Shown then says that it owns the job.
 	CopyOnly bool `cbor:"9,keyasint,omitempty"`
 }
 
-// ShowAnswer answers a ShowAsk. Shown means success. Heard means that the peer knows the job, but
-// another peer owns it or is taking it over.
+// ShowAnswer answers a ShowAsk.
 type ShowAnswer struct {
+	// Shown says that the peer owns the job, and is opening it at the asker.
 	Shown bool `cbor:"1,keyasint,omitempty"`
+	// Heard says that the peer has the job or its log, but cannot show it: another peer owns it, it
+	// has no owner, or it is ending.
 	Heard bool `cbor:"2,keyasint,omitempty"`
 
-	Why    string   `cbor:"3,keyasint,omitempty"` // with Heard: why the job has no owner, if that is known
-	Last   string   `cbor:"4,keyasint,omitempty"` // the job was here: what to say if no other peer has it
-	Absent []string `cbor:"5,keyasint,omitempty"` // some peers that the answering one knows and cannot reach
+	// Why may come with Heard, and says why the job has no owner.
+	Why string `cbor:"3,keyasint,omitempty"`
+	// Last is set if the job was at this peer and has left. It is what to tell the program if no
+	// other peer has the job.
+	Last string `cbor:"4,keyasint,omitempty"`
+	// Absent names some peers that this one knows and cannot reach. They may have the job.
+	Absent []string `cbor:"5,keyasint,omitempty"`
 
-	// For CopyOnly, a voter says where its copy ends.
+	// LastTerm and LastIndex are the position of the last entry in the peer's copy of the log. A
+	// voter sets them in its answer to CopyOnly.
 	LastTerm  uint64 `cbor:"9,keyasint,omitempty"`
 	LastIndex uint64 `cbor:"10,keyasint,omitempty"`
 }
@@ -97,9 +108,11 @@ type SafeAsk struct {
 
 // SafeAnswer answers a SafeAsk.
 type SafeAnswer struct {
-	Lacks   string `cbor:"1,keyasint,omitempty"` // what the job could still lose; empty if the driver may leave
-	Objects int    `cbor:"2,keyasint,omitempty"` // that remain to be saved
-	Bytes   uint64 `cbor:"3,keyasint,omitempty"` // that remain to be moved
+	// Lacks says what the job could still lose. It is empty if the driver may leave.
+	Lacks string `cbor:"1,keyasint,omitempty"`
+	// Objects and Bytes are how much remains to be saved.
+	Objects int    `cbor:"2,keyasint,omitempty"`
+	Bytes   uint64 `cbor:"3,keyasint,omitempty"`
 	Problem string `cbor:"4,keyasint,omitempty"` // the last failure to save, or a warning
 }
 
@@ -108,30 +121,38 @@ type ClockAnswer struct {
 	Now int64 `cbor:"1,keyasint"`
 }
 
-// LeaveAsk is the goodbye of a run of the asker.
+// LeaveAsk says goodbye: the asker's run with this Incarnation is stopping on purpose.
 type LeaveAsk struct {
 	Incarnation uint64 `cbor:"1,keyasint"`
 }
 
-// LostAsk names the members that the asker has no link to, with their last incarnations. It may bring news.
+// LostAsk compares notes about absent members with another peer.
 type LostAsk struct {
+	// Peers are the members to which the asker has no link, each with its last known incarnation.
 	Peers map[string]uint64 `cbor:"1,keyasint,omitempty"`
-	Gone  map[string]Word   `cbor:"2,keyasint,omitempty"`
+	// Gone brings the news that some members are gone for good.
+	Gone map[string]Word `cbor:"2,keyasint,omitempty"`
 }
 
-// LostAnswer says which of those are not missed, and which members the peer misses itself. Those in Left have
-// said goodbye, unless they are in Gone too.
+// LostAnswer answers a LostAsk.
 type LostAnswer struct {
-	Left []string        `cbor:"1,keyasint,omitempty"`
+	// Left are those of the asker's Peers that need not be waited for. They have said goodbye,
+	// unless they are in Gone too.
+	Left []string `cbor:"1,keyasint,omitempty"`
+	// Lost are the members that the answering peer misses itself.
 	Lost []string        `cbor:"2,keyasint,omitempty"`
 	Gone map[string]Word `cbor:"3,keyasint,omitempty"`
 }
 
-// Word says that a member is gone for good, with its disk.
+// Word is a statement that a member is gone for good, with its disk.
 type Word struct {
-	Provider    bool          `cbor:"1,keyasint,omitempty"` // its machine's provider says so; else a person
-	Incarnation uint64        `cbor:"2,keyasint,omitempty"` // its last run that was known then
-	Age         time.Duration `cbor:"3,keyasint,omitempty"` // how long ago that was said
+	// Provider says that the provider of the member's machine has made the statement. Otherwise a
+	// person has.
+	Provider bool `cbor:"1,keyasint,omitempty"`
+	// Incarnation is the member's latest run that was known at that time.
+	Incarnation uint64 `cbor:"2,keyasint,omitempty"`
+	// Age is how long ago the statement was made.
+	Age time.Duration `cbor:"3,keyasint,omitempty"`
 }
 
 // SoleAnswer counts the objects that are needed and that only the asker has.
@@ -161,31 +182,39 @@ type PauseLogs struct {
 
 // JobInfo is what executors are told of a job: the Info of msg.JobOpen.
 type JobInfo struct {
-	Name      string            `cbor:"1,keyasint,omitempty"`
-	Binary    string            `cbor:"2,keyasint,omitempty"` // the program's name, for display
+	Name   string `cbor:"1,keyasint,omitempty"`
+	Binary string `cbor:"2,keyasint,omitempty"` // the program's name, for display
+	// Functions has the hash of each registered function's signature, by name.
 	Functions map[string]string `cbor:"3,keyasint,omitempty"`
 	Dir       string            `cbor:"4,keyasint,omitempty"`
-	Logs      bool              `cbor:"5,keyasint,omitempty"`
-	Platforms []string          `cbor:"6,keyasint,omitempty"`  // os/arch of the builds that there are
-	Started   int64             `cbor:"7,keyasint,omitempty"`  // Unix nanoseconds
-	PID       int               `cbor:"8,keyasint,omitempty"`  // of the driver
-	Detached  bool              `cbor:"9,keyasint,omitempty"`  // it outlives its driver
-	Args      []string          `cbor:"10,keyasint,omitempty"` // its command line and environment, which workers get
-	Env       []string          `cbor:"11,keyasint,omitempty"`
-	BelongsTo string            `cbor:"12,keyasint,omitempty"` // the identity that submitted it
-	Cleanup   time.Duration     `cbor:"13,keyasint,omitempty"` // as in the driver's Hello
-	Python    []byte            `cbor:"20,keyasint,omitempty"` // likewise, in CBOR
-	Isolation string            `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
-	Origin    *Origin           `cbor:"25,keyasint,omitempty"`
-	Script    *Script           `cbor:"30,keyasint,omitempty"` // set if the job was submitted
+	// Logs says that the job's drivers want the output of its tasks.
+	Logs      bool     `cbor:"5,keyasint,omitempty"`
+	Platforms []string `cbor:"6,keyasint,omitempty"` // os/arch of the builds that there are
+	Started   int64    `cbor:"7,keyasint,omitempty"` // Unix nanoseconds
+	PID       int      `cbor:"8,keyasint,omitempty"` // of the driver
+	Detached  bool     `cbor:"9,keyasint,omitempty"` // it outlives its driver
+	// Args and Env are the driver's command line and environment, which workers get too.
+	Args      []string      `cbor:"10,keyasint,omitempty"`
+	Env       []string      `cbor:"11,keyasint,omitempty"`
+	BelongsTo string        `cbor:"12,keyasint,omitempty"` // the identity that submitted it
+	Cleanup   time.Duration `cbor:"13,keyasint,omitempty"` // as in the driver's Hello
+	// Python is the encoded ipc.Python of a program with Python code.
+	Python    []byte  `cbor:"20,keyasint,omitempty"`
+	Isolation string  `cbor:"24,keyasint,omitempty"` // the weakest tier that it may run in
+	Origin    *Origin `cbor:"25,keyasint,omitempty"`
+	Script    *Script `cbor:"30,keyasint,omitempty"` // set if the job was submitted
 
-	// Hosts says that the job is Detached only in that it has a log, for the sake of its detached actors.
+	// Hosts says that the job has a log only for the sake of its detached actors. Detached is then
+	// set too, although programs cannot attach to it.
 	Hosts bool `cbor:"31,keyasint,omitempty"`
-	ByKey bool `cbor:"32,keyasint,omitempty"` // its submitter has the names of the key's holders
+	// ByKey says that the submitter counts as a holder of the cluster's key. All of those are one
+	// user, and so share their names of actors.
+	ByKey bool `cbor:"32,keyasint,omitempty"`
 
 	MapsRefs bool `cbor:"45,keyasint,omitempty"` // as in the driver's Hello
 
-	// FormerUser is whose names its submitter had under the last release, if that was another user.
+	// FormerUser is the user that the submitter counted as under the last release, if that differs.
+	// The job can still find that user's names.
 	FormerUser string `cbor:"46,keyasint,omitempty"`
 }
 

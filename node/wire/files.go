@@ -12,7 +12,8 @@ type FilesAsk struct {
 	// Read asks for some of their data from Offset on.
 	Read   bool  `cbor:"2,keyasint,omitempty"`
 	Offset int64 `cbor:"3,keyasint,omitempty"`
-	// Offer asks the peer to copy the asker's, which are of Attempt. It is repeated until the answer is Held.
+	// Offer asks the receiver to copy the asker's files, which the program's attempt Attempt has
+	// left. The asker repeats it until the answer has Held.
 	Offer   bool   `cbor:"4,keyasint,omitempty"`
 	Attempt uint32 `cbor:"5,keyasint,omitempty"`
 }

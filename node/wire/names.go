@@ -12,7 +12,8 @@ const (
 	NameRelease                     // end that reservation
 	NameList                        // which names does the user have?
 	NameHolds                       // the sender's jobs have the names in Keys; only older peers send and read it
-	NameEnd                         // of a client: do Op to Actor; needs msg.FeatureGrace
+	// NameEnd asks a peer to apply Op to Actor on behalf of a client. It needs msg.FeatureGrace.
+	NameEnd
 )
 
 // NameAsk is a question about the names of actors, or of placement groups.
@@ -22,17 +23,23 @@ type NameAsk struct {
 	Namespace string   `cbor:"3,keyasint,omitempty"`
 	Name      string   `cbor:"4,keyasint,omitempty"`
 
-	// Actor is the one that would have the name. In a list, its job's anonymous namespace counts too.
+	// Actor is the actor that is to get the name, or to be ended. In NameList only its job matters:
+	// the names in that job's anonymous namespace are listed too.
 	Actor raygo.TaskID `cbor:"5,keyasint,omitempty"`
-	Owner string       `cbor:"6,keyasint,omitempty"` // of that job
+	// Owner is the peer that owns the job of Actor.
+	Owner string `cbor:"6,keyasint,omitempty"`
 
+	// Keys belongs to NameHolds, which only peers of the older release use.
 	Keys []uint64 `cbor:"7,keyasint,omitempty"`
-	All  bool     `cbor:"8,keyasint,omitempty"` // of a client: the peer asks all others, and gives the outcome
+	// All is set by a client. It asks the peer to put the question to all other members, and to
+	// answer with the outcome.
+	All bool `cbor:"8,keyasint,omitempty"`
 
-	// Group says that it is about placement groups, whose names are apart from those of actors. ID finds one
-	// in place of a name.
-	Group bool         `cbor:"9,keyasint,omitempty"`
-	ID    raygo.TaskID `cbor:"10,keyasint,omitempty"`
+	// Group says that the question is about placement groups, whose names are separate from those
+	// of actors.
+	Group bool `cbor:"9,keyasint,omitempty"`
+	// ID finds a placement group by its ID instead of its name.
+	ID raygo.TaskID `cbor:"10,keyasint,omitempty"`
 
 	Op         raygo.Op `cbor:"11,keyasint,omitempty"`
 	FormerUser string   `cbor:"12,keyasint,omitempty"` // see JobInfo
@@ -45,12 +52,21 @@ func (q *NameAsk) IsAbout(user string) bool {
 
 // NameAnswer is what one peer knows of a name.
 type NameAnswer struct {
-	Actors   []NamedActor `cbor:"1,keyasint,omitempty"` // living ones, of the jobs that it owns
-	Reserved bool         `cbor:"2,keyasint,omitempty"` // for another actor
-	Holders  []string     `cbor:"3,keyasint,omitempty"` // other peers that may have it
-	Members  int          `cbor:"4,keyasint,omitempty"` // peers that an older one counts, itself too
-	Unsure   string       `cbor:"5,keyasint,omitempty"` // why it cannot say that the name is free
-	Owns     bool         `cbor:"6,keyasint,omitempty"` // the job of the group with that ID
+	// Actors are the living actors or the groups that match, in the jobs that the peer owns.
+	Actors []NamedActor `cbor:"1,keyasint,omitempty"`
+	// Reserved refuses a NameClaim: the peer has reserved the name for another actor.
+	Reserved bool `cbor:"2,keyasint,omitempty"`
+	// Holders are the owners of other jobs in which the peer has seen a match. They must be asked
+	// too.
+	Holders []string `cbor:"3,keyasint,omitempty"`
+	// Members is set only by the older release. It is the number of peers that the sender knows,
+	// including itself.
+	Members int `cbor:"4,keyasint,omitempty"`
+	// Unsure says why the peer cannot tell that the name is free.
+	Unsure string `cbor:"5,keyasint,omitempty"`
+	// Owns says that the peer owns the job of the group with the ID that was asked for. So if
+	// Actors is empty, there is no such group.
+	Owns bool `cbor:"6,keyasint,omitempty"`
 }
 
 // NamedActor is a living actor that has a name, or a placement group that is not removed.
