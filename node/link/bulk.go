@@ -15,11 +15,13 @@ type bulks struct {
 	in, out atomic.Uint64 // bytes
 	writing atomic.Int32  // writes under way
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// ended says that the link has ended, so that no new stream is accepted.
 	ended   bool
 	streams map[*bulkStream]struct{}
 	count   [2]int // open streams, indexed by theirs and ours
-	n       atomic.Int32
+	// n is the sum of count, for reading without the mutex.
+	n atomic.Int32
 }
 
 // written returns how many bytes the streams have written, and whether a write is under way.

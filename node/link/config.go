@@ -63,12 +63,16 @@ type Hello struct {
 	Cluster     string    `cbor:"2,keyasint"`
 	Peer        string    `cbor:"3,keyasint"` // its peer ID; New fills it in
 	Incarnation uint64    `cbor:"4,keyasint"` // rises with every start of the peer
-	Session     uint64    `cbor:"5,keyasint"` // names the link; drawn by the opener
-	Advert      []byte    `cbor:"6,keyasint,omitempty"`
-	Addrs       []string  `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
-	Features    uint64    `cbor:"8,keyasint,omitempty"` // additions to the wire version, a bit each
+	// Session is a random number that the opener draws. It ties the link's two streams together,
+	// and the acceptor repeats it.
+	Session  uint64   `cbor:"5,keyasint"`
+	Advert   []byte   `cbor:"6,keyasint,omitempty"`
+	Addrs    []string `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
+	Features uint64   `cbor:"8,keyasint,omitempty"` // additions to the wire version, a bit each
 
-	Version uint16 `cbor:"-"` // the newest version both speak: set in what Up is given
+	// Version is the newest version that both sides speak. It is not sent: the mesh sets it in the
+	// Hello that it gives to Handler.Up.
+	Version uint16 `cbor:"-"`
 }
 
 // Handler is told what happens on links. For each peer, calls of Up and Down alternate, and Frames
@@ -109,16 +113,20 @@ type Config struct {
 	MaxQueue  [classes]int // bytes that wait to be sent to one peer, per class (8 MiB, 64 MiB)
 	MaxQueued int          // bytes that wait to be sent to all (512 MiB)
 	MaxBulk   int          // bulk streams with one peer, each way (64)
-	// frames a second that a peer may send, beyond a burst of twice that (200,000, 4,000,000)
+	// MaxRate is how many frames a second a peer may send in each class. It may send twice that in
+	// a burst. (200,000 and 4,000,000)
 	MaxRate [classes]int
 	Ping    time.Duration // how often the round trip is measured, with few links (2 s)
-	// a link ends when nothing was heard for that long, or a write or a frame made no progress (15 s)
-	Silence      time.Duration
-	Handshake    time.Duration    // the longest that a link takes to come up once there is a connection (10 s)
-	Dial         time.Duration    // the longest that dialling a peer takes (10 s)
-	Retry        [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)
-	RetryRefused time.Duration    // between dials to one that refuses (30 s)
-	// how long a peer that broke the protocol is refused; doubles each time up to 32-fold (10 s)
+	// Silence ends a link when nothing was heard for that long, or when a write or an incoming
+	// frame made no progress for that long. (15 s)
+	Silence   time.Duration
+	Handshake time.Duration    // the longest that a link takes to come up once there is a connection (10 s)
+	Dial      time.Duration    // the longest that dialling a peer takes (10 s)
+	Retry     [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)
+	// RetryRefused is the pause before another handshake with a peer that has refused one. (30 s)
+	RetryRefused time.Duration
+	// Ban is how long a peer that broke the protocol is refused. It doubles with each ban, up to 32
+	// times this value. (10 s)
 	Ban time.Duration
 
 	Registerer prometheus.Registerer // nil: not counted anywhere

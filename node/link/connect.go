@@ -81,7 +81,7 @@ func (m *Mesh) connect(id peer.ID, addrs []ma.Multiaddr) error {
 		return fmt.Errorf("link: connect to %s: %w", id, err)
 	}
 	m.kick()
-	if err := m.dial(m.life, id, addrs); err != nil {
+	if err := m.dial(m.ctx, id, addrs); err != nil {
 		m.unwait(e, up)
 		m.counts.failed.Add(1)
 		return fmt.Errorf("link: %w", err)
@@ -100,7 +100,7 @@ func (m *Mesh) await(e *entry, up chan error) error {
 	case err := <-up:
 		return err
 	case <-timer.C:
-	case <-m.life.Done():
+	case <-m.ctx.Done():
 		return ErrClosed
 	}
 	m.unwait(e, up)

@@ -15,8 +15,10 @@ const minBuffer, maxBuffer = 4 << 10, 64 << 10
 type reader struct {
 	s   io.Reader
 	buf []byte
-	w   int // buf[:w] has arrived and is not handed over
-	n   int // bytes of the last read
+	// w is the end of the buffered bytes: buf[:w] has arrived, and has not been handed over.
+	w int
+	// n is how many bytes the last read returned.
+	n int
 }
 
 // next reads once and returns the complete frames, which may be none. The caller may keep them. It

@@ -25,8 +25,10 @@ type link struct {
 	ins     [classes]in
 	wait    sync.WaitGroup // readers and writers
 
-	heard  atomic.Int64 // when something last arrived, in nanoseconds
-	pinged time.Time    // only keepUp uses it
+	// heard is when something last arrived on either stream, in Unix nanoseconds.
+	heard atomic.Int64
+	// pinged is when the last ping was sent. Only keepUp uses it.
+	pinged time.Time
 	trip   trip
 	bulk   bulks
 
@@ -39,12 +41,20 @@ type link struct {
 
 // in is the receiving state of one stream.
 type in struct {
-	handling        atomic.Bool  // the handler has the frames: nothing is read meanwhile
-	partial         atomic.Int64 // when the incomplete frame last grew, in nanoseconds; 0: there is none
-	frames, bytes   atomic.Uint64
-	tokens          float64 // frames the peer may still send; only the reader uses it
-	refilled        time.Time
-	partialAt, read int // bytes read when partial was set, and so far; only the reader uses them
+	// handling says that the Handler is busy with frames. Nothing is read meanwhile, so the silence
+	// is not the peer's fault.
+	handling atomic.Bool
+	// partial is when an incomplete frame last made progress, in Unix nanoseconds. It is 0 while no
+	// frame is incomplete.
+	partial       atomic.Int64
+	frames, bytes atomic.Uint64
+	// tokens and refilled are a token bucket for the frames that the peer may still send. Only the
+	// reader uses them.
+	tokens   float64
+	refilled time.Time
+	// partialAt and read count the bytes read until partial was set, and until now. Only the reader
+	// uses them.
+	partialAt, read int
 }
 
 func newLink(m *Mesh, id peer.ID, h Hello, streams [classes]network.Stream) *link {
@@ -249,9 +259,10 @@ func lost(err error) error {
 
 func broke(err error) error { return fmt.Errorf("the link broke: %w", err) }
 
-// trip measures the round trip.
+// trip measures a link's round-trip time, with one ping under way at a time.
 type trip struct {
-	mu       sync.Mutex
+	mu sync.Mutex
+	// number is that of the latest ping. A pong with another number is ignored.
 	number   uint64
 	sent     time.Time // zero: nothing is under way
 	mean     time.Duration

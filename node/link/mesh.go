@@ -21,16 +21,19 @@ type Mesh struct {
 	log    *slog.Logger
 	budget budget
 	counts counts
-	kicked chan struct{}   // wakes keepUp
-	dials  chan struct{}   // limits concurrent dials
-	opens  chan struct{}   // and openings, which must not wait for dials of the dead
-	life   context.Context // ends with Run
-	stop   context.CancelFunc
+	kicked chan struct{} // wakes keepUp
+	// dials and opens are semaphores for dials and for outgoing handshakes. They are separate so
+	// that a handshake never waits behind dials of dead peers.
+	dials chan struct{}
+	opens chan struct{}
+	ctx   context.Context // ends with Run
+	stop  context.CancelFunc
 
-	mu      sync.RWMutex
-	hello   Hello // what this peer sends
-	peers   map[string]*entry
-	live    map[string]*link // the links that are up
+	mu    sync.RWMutex
+	hello Hello // what this peer sends
+	peers map[string]*entry
+	live  map[string]*link // the links that are up
+	// parked lets the two streams of an incoming link find each other, whichever arrives first.
 	parked  map[parking]chan network.Stream
 	running bool
 	closing bool
@@ -93,7 +96,7 @@ func New(cfg Config) (*Mesh, error) {
 		kicked: make(chan struct{}, 1), dials: make(chan struct{}, maxDials), opens: make(chan struct{}, maxDials),
 		peers: map[string]*entry{}, live: map[string]*link{}, parked: map[parking]chan network.Stream{},
 	}
-	m.life, m.stop = context.WithCancel(context.Background())
+	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.budget.limit = int64(cfg.MaxQueued)
 	if cfg.Registerer != nil {
 		if err := cfg.Registerer.Register(m); err != nil {
@@ -188,7 +191,7 @@ func (m *Mesh) tracked(handle network.StreamHandler) network.StreamHandler {
 // mesh closes.
 func (m *Mesh) limit(s network.Stream) (free func() bool) {
 	_ = s.SetDeadline(time.Now().Add(m.cfg.Handshake))
-	return context.AfterFunc(m.life, func() { _ = s.Reset() })
+	return context.AfterFunc(m.ctx, func() { _ = s.Reset() })
 }
 
 // lower reports whether this peer has the lower ID, and so opens the streams.

@@ -30,7 +30,9 @@ const piece = 256 << 10
 // trim keeps.
 const keepSpare, keepIdle = 4 << 20, 32 << 10
 
-// out is the sending state of one stream.
+// out is the sending state of one stream. It also acknowledges what this side has read from the
+// stream. From the other end's acknowledgements it knows when a write cannot block, and may be made
+// "inline", in the caller's goroutine.
 type out struct {
 	s     io.Writer
 	limit int
@@ -43,22 +45,36 @@ type out struct {
 
 	framesOut, bytesOut, inlined atomic.Uint64
 
-	mu      sync.Mutex
-	buf     []byte // room for an acknowledgement, then frames
-	spare   []byte
-	queued  int // bytes in buf and in the write that is under way
-	active  bool
-	again   bool // Flush was called while active
-	closed  bool
-	sent    uint64               // bytes given to the stream
-	acked   uint64               // bytes that the other end has read
-	ends    [inlineWrites]uint64 // what sent was after each inline write that is not acknowledged
-	pending int                  // how many of ends are in use
-	taken   uint64               // bytes that our reader has read
-	told    uint64               // bytes that we have acknowledged
-	reads   int                  // reads since our last acknowledgement
-	beside  uint64               // the last result of bulk
-	clear   uint64               // once acked reaches this, no bulk data is ahead of us
+	mu sync.Mutex
+	// buf has the frames that wait for a flush. Unless it is empty, its first ackSize bytes are
+	// left free for an acknowledgement.
+	buf    []byte
+	spare  []byte
+	queued int // bytes in buf and in the write that is under way
+	// active says that a write is under way. There is at most one, which keeps frames in order.
+	active bool
+	// again says that flush was called during an inline write, so that another write must follow.
+	again  bool
+	closed bool
+	// sent counts the bytes given to the stream, and acked those that the other end has read. acked
+	// is never above sent.
+	sent  uint64
+	acked uint64
+	// ends has, for each inline write that is not acknowledged yet, the value of sent after it. The
+	// first pending elements are in use.
+	ends    [inlineWrites]uint64
+	pending int
+	// taken counts the bytes that this side has read from the stream, and told those of them that
+	// it has acknowledged.
+	taken uint64
+	told  uint64
+	reads int // reads since our last acknowledgement
+	// beside is the byte count that bulk last returned. A change means that bulk data has been
+	// written to the same connection since.
+	beside uint64
+	// clear is the value that acked must reach to show that this bulk data has left. Until then, no
+	// write is inline.
+	clear uint64
 }
 
 // budget limits the queued bytes of all links together.
@@ -203,7 +219,7 @@ func (o *out) write() {
 }
 
 // take removes the buffer for writing, with an acknowledgement in front if there is anything to
-// acknowledge. b is the part to write; whole goes back to give. The caller has the lock.
+// acknowledge. The caller writes b, and then passes whole to give. It has the lock.
 func (o *out) take() (b, whole []byte) {
 	o.room()
 	whole = o.buf

@@ -18,30 +18,45 @@ type entry struct {
 	id   peer.ID
 	name string
 
-	link        *link        // from before Up until after Down
-	incarnation uint64       // the highest seen
-	since       time.Time    // when link last changed
-	err         error        // why there is no link
-	waiting     []chan error // each is told once: a link is up, or is refused
+	// link is set from before Handler.Up until after Handler.Down. A new link waits until it is
+	// nil.
+	link *link
+	// incarnation is the highest that a link to the peer has had. A Hello with a lower one is
+	// refused.
+	incarnation uint64
+	since       time.Time // when link last changed
+	err         error     // why there is no link
+	// waiting has a channel for each caller that waits for a link. Each gets one result: nil when a
+	// link is up, or the reason for a refusal.
+	waiting []chan error
 
-	kept     bool
-	awaited  bool // see Await
-	addrs    []ma.Multiaddr
-	dialing  bool
-	dials    int       // failed dials in a row
-	unlinked int       // dials that succeeded since the last link
+	// kept says that the peer is dialled, at addrs, whenever it has no link. See Keep.
+	kept    bool
+	awaited bool // see Await
+	addrs   []ma.Multiaddr
+	dialing bool
+	dials   int // failed dials in a row
+	// unlinked counts the successful dials since the last link. It makes the backoff grow for a
+	// peer that takes connections and refuses links.
+	unlinked int
 	dialAt   time.Time // earliest time of the next dial
 
 	accepting int // inbound handshakes under way
 
+	// opening says that an outgoing handshake is under way.
 	opening bool
-	opens   int
-	openAt  time.Time
-	wanted  bool // there is a connection, and we should open a link over it
+	// opens counts the outgoing handshakes that have failed since the last link.
+	opens int
+	// openAt is the earliest time for the next one.
+	openAt time.Time
+	// wanted says that there is a connection, over which this peer should open a link.
+	wanted bool
 
-	bans    int
-	banned  time.Time // when the ban ends
-	shakes  float64   // token bucket for inbound handshakes
+	// bans counts the peer's recent bans. It starts again an hour after the last one has ended.
+	bans   int
+	banned time.Time // when the ban ends
+	// shakes and shakeAt are a token bucket for the peer's incoming handshakes.
+	shakes  float64
 	shakeAt time.Time
 }
 

@@ -220,7 +220,7 @@ func (m *Mesh) acceptTask(s network.Stream) {
 	case <-timer.C:
 		m.unpark(k)
 		_ = s.Reset()
-	case <-m.life.Done():
+	case <-m.ctx.Done():
 	}
 }
 
@@ -351,7 +351,7 @@ func (m *Mesh) taskOf(k parking) (network.Stream, error) {
 	select {
 	case s := <-c:
 		return s, nil
-	case <-m.life.Done():
+	case <-m.ctx.Done():
 		return nil, ErrClosed
 	case <-timer.C:
 		return nil, errors.New("its task stream did not come")
