@@ -27,10 +27,13 @@ const (
 
 // target is a peer that is dialled whenever there is no link to it.
 type target struct {
-	configured []string  // addresses from the user: with any, it is never given up
-	addrs      []string  // those that it has itself announced
-	until      time.Time // when to give up, unless it is linked or awaited
-	awaited    bool      // it is silent, and its grace period runs
+	// configured are the addresses that the user gave. A peer that has any is never given up.
+	configured []string
+	// addrs are the addresses that the peer has announced itself.
+	addrs []string
+	until time.Time // when to give up, unless it is linked or awaited
+	// awaited says that the peer is silent and its grace period is running, so it is dialled often.
+	awaited bool
 }
 
 // dialer decides which peers to keep links to: the configured ones, those of earlier runs, and

@@ -17,9 +17,11 @@ import (
 
 // Bounds of the peers that are remembered from one start to the next.
 const (
-	maxKnown     = 1024
-	forgetAfter  = 14 * 24 * time.Hour
-	likeliest    = 24 // so many are dialled most often, and remembered for keepLikely
+	maxKnown    = 1024
+	forgetAfter = 14 * 24 * time.Hour
+	// likeliest is how many of the best-ranked peers are dialled in every round of the search. They
+	// are remembered for keepLikely instead of forgetAfter.
+	likeliest    = 24
 	keepLikely   = 366 * 24 * time.Hour
 	knownKind    = "peers" // the file's format, of which there is version 1
 	maxAddrs     = 16
@@ -28,17 +30,20 @@ const (
 
 // knownPeer is a peer that was met, as it is kept on disk.
 type knownPeer struct {
-	Peer  string    `json:"peer"`
-	Addrs []string  `json:"addrs"`
-	Seen  time.Time `json:"seen"`           // when it was last seen alive
-	First time.Time `json:"first,omitzero"` // and when for the first time
-	// Gone says that it took leave, or that its machine says so. If it returns it will dial us.
+	Peer  string   `json:"peer"`
+	Addrs []string `json:"addrs"`
+	// Seen and First are when the peer was last and first seen alive.
+	Seen  time.Time `json:"seen"`
+	First time.Time `json:"first,omitzero"`
+	// Gone says that the peer's process has probably ended: it said goodbye, or its machine refuses
+	// connections. It ranks last, since it will dial this peer if it returns.
 	Gone bool `json:"gone,omitempty"`
 	// Incarnation is its latest run that is known here. The first release did not store it.
 	Incarnation uint64 `json:"incarnation,omitempty"`
-	// Left says that this run took leave, or that the peer is gone for good.
+	// Left says that the run in Incarnation has said goodbye, or that the peer is gone for good.
 	Left bool `json:"left,omitempty"`
-	// ForGood is when the latter was said: by a person, unless ByProvider is set.
+	// ForGood is when the peer was declared gone for good, or zero. A person did that, unless
+	// ByProvider is set.
 	ForGood    time.Time `json:"gone_for_good,omitzero"`
 	ByProvider bool      `json:"by_provider,omitempty"`
 }
@@ -61,11 +66,13 @@ func (p *knownPeer) odds(now time.Time) float64 {
 // even if its bootstrap peers are gone. It also keeps the evidence of their ends for the next run's table of
 // who is there. It is safe for concurrent use.
 type Known struct {
-	path  string
-	newer error // why the file must not be written
+	path string
+	// newer is set if a later release wrote the file. The file is then never overwritten.
+	newer error
 
-	mu      sync.Mutex // guards all below
-	byID    map[string]*knownPeer
+	mu   sync.Mutex // guards all below
+	byID map[string]*knownPeer
+	// changed says that the list differs from the file.
 	changed bool
 }
 
@@ -238,12 +245,12 @@ func (k *Known) returned(peer string) {
 
 func (p *knownPeer) forgetEnd() { p.Left, p.ForGood, p.ByProvider = false, time.Time{}, false }
 
-// goneForGood notes the word that a peer will not come back.
-func (k *Known) goneForGood(peer string, byProvider bool, said time.Time) {
+// goneForGood records that a provider or a person has declared that a peer will not come back.
+func (k *Known) goneForGood(peer string, byProvider bool, declared time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if p := k.byID[peer]; p != nil && !p.ByProvider {
-		p.Left, p.Gone, p.ForGood, p.ByProvider, k.changed = true, p.Gone || byProvider, said, byProvider, true
+		p.Left, p.Gone, p.ForGood, p.ByProvider, k.changed = true, p.Gone || byProvider, declared, byProvider, true
 	}
 }
 

@@ -100,7 +100,8 @@ type Mesh struct {
 	log         *slog.Logger
 	id          string
 	incarnation uint64
-	reads       bool // this member may only look
+	// reads says that this member has the read-only role.
+	reads bool
 
 	membership *member.Opened
 	keeper     *member.Keeper
@@ -111,7 +112,8 @@ type Mesh struct {
 	asks       *asks
 	roster     *roster
 	provided   provided
-	seekErr    atomic.Pointer[error] // of the last dial of a lost peer that failed
+	// seekErr is the error of the latest failed dial of a lost peer, for warnings.
+	seekErr atomic.Pointer[error]
 
 	advertising sync.Mutex // keeps this peer's adverts in order
 

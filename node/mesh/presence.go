@@ -13,7 +13,8 @@ import (
 
 // The core's table says who is there. This file enters the remembered peers into it, and reads it.
 
-// Recall gives the table the ends of peers that an earlier run has heard of. Call it before Run.
+// Recall tells the core's table which peers had left according to an earlier run. Call it before
+// Run.
 func (m *Mesh) Recall() {
 	if m == nil {
 		return
@@ -68,8 +69,8 @@ func (m *Mesh) lost() []string {
 	return lost
 }
 
-// Lost lists the members that are missed. A client is away too often to know who has left, so it takes the
-// word of one of the peers in responsive.
+// Lost lists the members that are absent without an explanation. A client is away too often to know
+// who has left, so it asks one of the peers in responsive.
 func (m *Mesh) Lost(ctx context.Context, responsive []string) []string {
 	if m == nil {
 		return nil

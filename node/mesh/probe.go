@@ -22,21 +22,32 @@ import (
 
 // Timing and limits of probes.
 const (
-	knockFirst = 100 * time.Millisecond // lets a peer that only lost its link redial first
-	knockEvery = 200 * time.Millisecond
-	knockFor   = 2 * time.Second // the failure detector has decided by then
-	maxKnocks  = 64              // at once; losing more links suggests that our own network is down
-	tryWithin  = time.Second     // random delay after a link comes up, since many do at once
-	manyLinks  = 64              // with fewer, that delay is shorter in proportion
-	tryFor     = time.Second
-	maxTries   = 8 // at once
+	// probeFirst is the pause before the first probe. It lets a peer that has only lost its link
+	// redial first.
+	probeFirst = 100 * time.Millisecond
+	probeEvery = 200 * time.Millisecond
+	// probeFor is how long a peer is probed. The failure detector has decided by then.
+	probeFor = 2 * time.Second
+	// maxProbes bounds the peers that are probed at once. If more links end together, it is
+	// probably this peer's own network that is down.
+	maxProbes = 64
+	// tryWithin bounds the random delay before a new link's addresses are tried, since many links
+	// come up at once.
+	tryWithin = time.Second
+	// manyLinks is the number of links below which that delay is shorter in proportion.
+	manyLinks = 64
+	tryFor    = time.Second
+	// maxTries bounds the peers whose addresses are tried at once.
+	maxTries = 8
 )
 
-// absence is the time between the end of a link and the next one to that peer.
+// absence is the state of the probe of one peer, from the end of its link until it has a new one.
 type absence struct {
 	cancel context.CancelFunc
-	mu     sync.Mutex // held while the gossip core is told, so that no report follows end
-	over   bool
+	// mu is held while the probe reports to the gossip core, so that no report comes after end.
+	mu sync.Mutex
+	// over says that the peer has a new link.
+	over bool
 }
 
 func (a *absence) end() {
@@ -46,10 +57,10 @@ func (a *absence) end() {
 	a.cancel()
 }
 
-// doors picks those of a peer's advertised TCP addresses that have the IP of its connection. The
-// sure ones are those at which we dialled it. Other IPs are useless: behind a router the same
+// listenAddrs picks those of a peer's advertised TCP addresses that have the IP of its connection.
+// The sure ones are those at which we dialled it. Other IPs are useless: behind a router the same
 // address may belong to another machine.
-func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
+func (m *Mesh) listenAddrs(id string, addrs []string) (sure, others []ma.Multiaddr) {
 	p, err := peer.Decode(id)
 	if err != nil {
 		return nil, nil
@@ -64,24 +75,24 @@ func (m *Mesh) doors(id string, addrs []string) (sure, others []ma.Multiaddr) {
 			if err != nil || len(info.Addrs) == 0 {
 				continue
 			}
-			door := info.Addrs[0]
-			if _, err := door.ValueForProtocol(ma.P_TCP); err != nil || len(door) != 2 || !door[0].Equal(&far[0]) {
+			addr := info.Addrs[0]
+			if _, err := addr.ValueForProtocol(ma.P_TCP); err != nil || len(addr) != 2 || !addr[0].Equal(&far[0]) {
 				continue
 			}
-			if c.Stat().Direction == network.DirOutbound && door.Equal(far) {
-				sure = append(sure, door)
+			if c.Stat().Direction == network.DirOutbound && addr.Equal(far) {
+				sure = append(sure, addr)
 			} else {
-				others = append(others, door)
+				others = append(others, addr)
 			}
 		}
 	}
 	return sure, others
 }
 
-// tryDoors checks which of these addresses accept a TCP connection while the peer lives. Only those
+// tryAddrs checks which of these addresses accept a TCP connection while the peer lives. Only those
 // count later, because a router also refuses connections for living peers. This is needed for links
 // that the other end opened.
-func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
+func (w *roster) tryAddrs(l *linkedPeer, listenAddrs []ma.Multiaddr) {
 	ctx := w.m.ctx
 	w.mu.Lock()
 	within := tryWithin * time.Duration(min(1+len(w.linked), manyLinks)) / manyLinks
@@ -95,43 +106,43 @@ func (w *roster) tryDoors(l *linkedPeer, doors []ma.Multiaddr) {
 	case w.tries <- struct{}{}:
 	}
 	defer func() { <-w.tries }()
-	for _, door := range doors {
+	for _, addr := range listenAddrs {
 		tryCtx, cancel := context.WithTimeout(ctx, tryFor)
-		c, err := (&manet.Dialer{}).DialContext(tryCtx, door)
+		c, err := (&manet.Dialer{}).DialContext(tryCtx, addr)
 		cancel()
 		if err != nil {
 			continue
 		}
 		_ = c.Close()
 		w.mu.Lock()
-		l.doors = append(l.doors, door)
+		l.listenAddrs = append(l.listenAddrs, addr)
 		w.mu.Unlock()
 	}
 }
 
-// knock dials a peer whose link has ended. If its machine refuses, the process is most likely gone
+// probe dials a peer whose link has ended. If its machine refuses, the process is most likely gone,
 // and the failure detector need not wait. That is no proof: a firewall or a tunnel refuses too.
-func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Multiaddr) {
-	defer func() { <-w.knocks }()
+func (w *roster) probe(ctx context.Context, id string, a *absence, listenAddrs []ma.Multiaddr) {
+	defer func() { <-w.probes }()
 	p, err := peer.Decode(id)
 	if err != nil {
 		return
 	}
-	timer := time.NewTimer(knockFirst)
+	timer := time.NewTimer(probeFirst)
 	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-			timer.Reset(knockEvery)
+			timer.Reset(probeEvery)
 		}
 		w.m.host.ClearBackoff(p)
 		_, err := w.m.host.Network().DialPeer(network.WithForceDirectDial(ctx, "is anything there"), p)
 		switch {
 		case err == nil:
 			return
-		case !allRefuse(err, doors):
+		case !allRefuse(err, listenAddrs):
 			continue
 		}
 		a.mu.Lock()
@@ -148,9 +159,9 @@ func (w *roster) knock(ctx context.Context, id string, a *absence, doors []ma.Mu
 func (w *roster) dialFailed(id string, err error) {
 	w.mu.Lock()
 	o := w.others[id]
-	refuses := o != nil && !o.died.IsZero() && allRefuse(err, o.doors)
+	refuses := o != nil && !o.died.IsZero() && allRefuse(err, o.listenAddrs)
 	if refuses {
-		o.doors = nil
+		o.listenAddrs = nil
 	}
 	w.mu.Unlock()
 	if refuses {
@@ -160,7 +171,7 @@ func (w *roster) dialFailed(id string, err error) {
 
 // allRefuse reports whether the dial tried at least one of these addresses and was refused at each
 // that it tried. A timeout is not a refusal.
-func allRefuse(err error, doors []ma.Multiaddr) bool {
+func allRefuse(err error, listenAddrs []ma.Multiaddr) bool {
 	var failed *swarm.DialError
 	if !errors.As(err, &failed) || failed.Skipped > 0 {
 		return false
@@ -168,7 +179,7 @@ func allRefuse(err error, doors []ma.Multiaddr) bool {
 	refused := false
 	for _, e := range failed.DialErrors {
 		switch {
-		case !slices.ContainsFunc(doors, e.Address.Equal):
+		case !slices.ContainsFunc(listenAddrs, e.Address.Equal):
 		case !errors.Is(e.Cause, syscall.ECONNREFUSED):
 			return false
 		default:

@@ -15,13 +15,17 @@ import (
 
 // Bounds of questions between peers.
 const (
-	maxOpenAsks  = 1024             // of this peer, not answered yet
-	maxPeerAsks  = 32               // of one other peer, under way here
-	AskWait      = 5 * time.Second  // for an answer, unless the context ends earlier
-	MaxAskWait   = 10 * time.Minute // the longest that a peer may request, to follow a log
-	peerLists    = 4                // concurrent long answers to one peer, for all its programs
-	answerParts  = 64               // buffered parts of one answer
-	sendPatience = 5 * time.Second  // for room in a link's queue, for an answer
+	// maxOpenAsks bounds this peer's questions that are not answered yet.
+	maxOpenAsks = 1024
+	// maxPeerAsks bounds the questions of one other peer that are being answered here.
+	maxPeerAsks = 32
+	// AskWait is how long a question waits for its answer, if its context has no deadline.
+	AskWait     = 5 * time.Second
+	MaxAskWait  = 10 * time.Minute // the longest that a peer may request, to follow a log
+	peerLists   = 4                // concurrent long answers to one peer, for all its programs
+	answerParts = 64               // buffered parts of one answer
+	// sendTimeout is how long a question or an answer waits for room in a link's queue.
+	sendTimeout = 5 * time.Second
 )
 
 // ErrPeerGone fails a question whose link has ended.
@@ -30,9 +34,10 @@ var ErrPeerGone = errors.New("the peer is gone")
 // Question is what another peer asks. Its role allows the Op.
 type Question struct {
 	*wire.Ask
-	From  string
-	Lists chan struct{} // bounds that peer's long answers: each holds a place
-	Part  func([]byte)  // sends a part of the answer before the last
+	From string
+	// Lists is a semaphore for the long answers to that peer. Hold a place in it while making one.
+	Lists chan struct{}
+	Part  func([]byte) // sends a part of the answer before the last
 }
 
 // asks are the questions to other peers that are not answered yet, and those of
@@ -49,7 +54,8 @@ type asks struct {
 type askState struct {
 	peer  string
 	parts chan *wire.Answer
-	gone  chan struct{} // closed when the peer is gone
+	// gone is closed when the link has ended, or when the asker has let parts overflow.
+	gone chan struct{}
 }
 
 func newAsks() *asks {
@@ -154,7 +160,7 @@ func (m *Mesh) Ask(ctx context.Context, peer string, op wire.Op, question, into 
 // sendControl sends a frame on a peer's control stream. Answers can be long, so it waits a little
 // if the queue is full.
 func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error {
-	deadline := time.Now().Add(sendPatience)
+	deadline := time.Now().Add(sendTimeout)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		err := m.Links.Send(peer, link.Control, frame)
 		if err == nil {

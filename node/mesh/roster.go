@@ -36,39 +36,54 @@ type roster struct {
 	core   *gossip.Core
 	events chan gossip.Event
 	ended  chan struct{}
-	knocks chan struct{} // semaphore for knock
-	tries  chan struct{} // semaphore for tryDoors
-	dead   atomic.Uint64 // peers that refused connections and were named dead
+	probes chan struct{} // semaphore for probe
+	tries  chan struct{} // semaphore for tryAddrs
+	// dead counts the peers that were declared dead early, because they refused connections.
+	dead atomic.Uint64
 
-	mu      sync.Mutex // guards all below
-	own     gossip.Advert
-	linked  map[string]*linkedPeer
-	absent  map[string]*absence // peers that lost their link and are being probed
-	others  map[string]*otherPeer
+	mu     sync.Mutex // guards all below
+	own    gossip.Advert
+	linked map[string]*linkedPeer
+	absent map[string]*absence // peers that lost their link and are being probed
+	// others has every other member that is known, with or without a link.
+	others map[string]*otherPeer
+	// firstUp is when the first link came up.
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
 }
 
 // linkedPeer is a peer to which there is a link. The roster's mutex guards it.
 type linkedPeer struct {
-	heard    bool           // something came from it since the last look
-	doors    []ma.Multiaddr // addresses at which it accepted connections
-	isPeer   bool           // by its role
-	features msg.Features   // that both sides have
+	// heard says that a frame has arrived on the task stream since the last tick.
+	heard bool
+	// listenAddrs are the addresses at which the peer was seen to accept connections. Only a
+	// refusal at one of these is evidence that its process has ended.
+	listenAddrs []ma.Multiaddr
+	// isPeer says that the member has the role of a peer, and is no client.
+	isPeer   bool
+	features msg.Features // that both sides have
 }
 
 // otherPeer is a peer of the cluster.
 type otherPeer struct {
-	advert  *gossip.Advert
-	learnt  time.Time    // when its advert arrived
-	host    string       // its machine's name, from its last answer
-	newLoad *gossip.Load // that the core has not been told; nil: none
+	advert *gossip.Advert
+	learnt time.Time // when its advert arrived
+	host   string    // its machine's name, from its last answer
+	// newLoad is the latest load that the scheduler has not been told of, or nil.
+	newLoad *gossip.Load
+	// suspect says that the failure detector suspects the peer.
 	suspect bool
-	leaves  bool      // it said that it leaves
-	died    time.Time // when gossip dropped it; this only limits how long it is dialled and listed
-	sighted time.Time // when others last heard it, after it was given up here
+	// leaves says that the peer has said goodbye.
+	leaves bool
+	// died is when gossip dropped the peer, or zero. It only limits how long the peer is dialled
+	// and listed: the core's table decides who is gone.
+	died time.Time
+	// sighted is when others last had news of the peer, after it was declared dead here.
+	sighted time.Time
 
-	doors []ma.Multiaddr // of its last link, until it has refused there
+	// listenAddrs are those of its last link. They are cleared once a refusal there has been
+	// reported.
+	listenAddrs []ma.Multiaddr
 }
 
 // lastNews is when a dead peer died, or was heard by others after that.
@@ -82,7 +97,7 @@ func (o *otherPeer) lastNews() time.Time {
 func newRoster(m *Mesh) (*roster, error) {
 	w := &roster{
 		m: m, events: make(chan gossip.Event, gossipInbox), ended: make(chan struct{}),
-		knocks: make(chan struct{}, maxKnocks), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
+		probes: make(chan struct{}, maxProbes), tries: make(chan struct{}, maxTries), linked: map[string]*linkedPeer{},
 		absent: map[string]*absence{}, others: map[string]*otherPeer{}, grace: m.cfg.Grace,
 	}
 	w.core = gossip.New(gossip.Config{Self: m.id, Incarnation: m.incarnation, Seed: m.incarnation, Verify: verified})
@@ -334,11 +349,13 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 		w.m.log.Warn("a peer's isolation is weaker than required: this peer's jobs do not run there",
 			"peer", id, "tier", a.Tier, "least", w.m.cfg.RequireIsolation)
 	}
-	sure, others := w.m.doors(id, a.Addrs)
-	if w.m.cfg.Host.Transport != nil { // a simulated network has no routers, and tryDoors cannot reach it
+	sure, others := w.m.listenAddrs(id, a.Addrs)
+	if w.m.cfg.Host.Transport != nil { // a simulated network has no routers, and tryAddrs cannot reach it
 		sure, others = append(sure, others...), nil
 	}
-	l := &linkedPeer{doors: sure, isPeer: role == member.RolePeer, features: msg.Features(h.Features) & msg.AllFeatures}
+	l := &linkedPeer{
+		listenAddrs: sure, isPeer: role == member.RolePeer, features: msg.Features(h.Features) & msg.AllFeatures,
+	}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
@@ -354,7 +371,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 		gone.end()
 	}
 	if len(sure) == 0 && len(others) > 0 && !w.m.reads {
-		w.m.work.Go(func() { w.tryDoors(l, others) })
+		w.m.work.Go(func() { w.tryAddrs(l, others) })
 	}
 	if !w.m.reads { // a reader takes no part in gossip
 		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})
@@ -378,43 +395,43 @@ func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
 // down records the end of a link. It reports whether the peer had said that it leaves.
 func (w *roster) down(id string) (left bool) {
 	w.mu.Lock()
-	var doors []ma.Multiaddr
+	var listenAddrs []ma.Multiaddr
 	if l := w.linked[id]; l != nil {
-		doors = l.doors
+		listenAddrs = l.listenAddrs
 	}
 	delete(w.linked, id)
 	if o := w.others[id]; o != nil {
-		o.doors = doors
+		o.listenAddrs = listenAddrs
 	}
 	if o := w.others[id]; o != nil && o.leaves {
 		o.died, left = time.Now(), true
 	}
 	w.mu.Unlock()
 	w.tell(&gossip.LinkDown{Peer: id})
-	if len(doors) > 0 && !left {
-		w.miss(id, doors)
+	if len(listenAddrs) > 0 && !left {
+		w.miss(id, listenAddrs)
 	}
 	return left
 }
 
 // miss starts to probe a peer whose link has ended.
-func (w *roster) miss(id string, doors []ma.Multiaddr) {
+func (w *roster) miss(id string, listenAddrs []ma.Multiaddr) {
 	if w.m.ctx.Err() != nil || w.m.reads {
 		return
 	}
 	select {
-	case w.knocks <- struct{}{}:
+	case w.probes <- struct{}{}:
 	default:
 		return // the detector waits a little longer
 	}
-	ctx, cancel := context.WithTimeout(w.m.ctx, knockFor)
+	ctx, cancel := context.WithTimeout(w.m.ctx, probeFor)
 	a := &absence{cancel: cancel}
 	w.mu.Lock()
 	w.absent[id] = a
 	w.mu.Unlock()
 	w.m.work.Go(func() {
 		defer cancel()
-		w.knock(ctx, id, a, doors)
+		w.probe(ctx, id, a, listenAddrs)
 		w.mu.Lock()
 		if w.absent[id] == a {
 			delete(w.absent, id)

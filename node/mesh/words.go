@@ -24,8 +24,8 @@ import (
 const (
 	lostWait = 2 * time.Second // for another peer's answer
 	askPause = time.Second     // between two questions
-	// lingering is how long the link of a dead peer can last. A peer that was seen later than that after a
-	// person's word has proved the person wrong.
+	// lingering is how long the link of a dead peer can last. If a peer was seen more than that
+	// after a person declared it gone, the person was wrong.
 	lingering = 15 * time.Second
 )
 
@@ -61,15 +61,17 @@ func (m *Mesh) tellAll(ctx context.Context, op wire.Op, news any, wait time.Dura
 	told.Wait()
 }
 
-// takeWord gives a word to the table, and remembers it if it holds there.
+// takeWord passes on to the core's table that a member was declared gone for good. If the table
+// accepts that, takeWord remembers it and reports true. It ignores a statement about a linked
+// member, or about one that has run since.
 func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 	_, err := peer.Decode(id)
 	if err != nil || id == m.id || m.IsLinked(id) {
 		return false
 	}
-	known, said := m.known.get(id), time.Now().Add(-max(word.Age, 0))
+	known, declared := m.known.get(id), time.Now().Add(-max(word.Age, 0))
 	ranAgain := word.Incarnation != 0 && word.Incarnation < known.Incarnation
-	if ranAgain || !word.Provider && known.Seen.After(said.Add(lingering)) {
+	if ranAgain || !word.Provider && known.Seen.After(declared.Add(lingering)) {
 		return false
 	}
 	death := goneByWord(id, word)
@@ -77,7 +79,7 @@ func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 	if !m.cfg.Handler.Presence(id).GoneForGood() {
 		return false
 	}
-	m.known.goneForGood(id, word.Provider, said)
+	m.known.goneForGood(id, word.Provider, declared)
 	if m.IsLinked(id) { // the link came meanwhile, and found nothing to withdraw
 		m.known.returned(id)
 		return false
@@ -121,7 +123,8 @@ func (m *Mesh) keepAsking(ctx context.Context) error {
 	}
 }
 
-// askWhoLeft learns of the goodbyes and words that this peer has missed, as it does while it is off.
+// askWhoLeft asks another peer about the absent members. That is how this peer learns of the
+// goodbyes and declarations that it missed while it was off.
 func (m *Mesh) askWhoLeft(ctx context.Context) {
 	absent := map[string]uint64{}
 	for _, id := range m.MayReturn() {
@@ -150,7 +153,7 @@ func (m *Mesh) askWhoLeft(ctx context.Context) {
 	}
 }
 
-// askOfLost asks one of the members, by chance. It returns nil if that gives no answer.
+// askOfLost asks a random peer among the members. It returns nil if there is no answer.
 func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk) *wire.LostAnswer {
 	members = slices.DeleteFunc(slices.Clone(members), func(id string) bool {
 		return m.RoleOf(id) != member.RolePeer || !m.known.Has(id) // a bridge has no address
