@@ -24,24 +24,27 @@ var ErrAdvert = errors.New("gossip: not a valid advert")
 // Advert is a peer's signed description of itself. Between two adverts of one peer, the higher
 // incarnation wins, then the higher sequence number.
 type Advert struct {
-	Peer        string                    `cbor:"1,keyasint"`
-	Incarnation uint64                    `cbor:"2,keyasint"` // of its process
-	Seq         uint64                    `cbor:"3,keyasint,omitempty"`
-	Addrs       []string                  `cbor:"4,keyasint,omitempty"`
-	Totals      map[string]raygo.Quantity `cbor:"5,keyasint,omitempty"`
-	Labels      map[string]string         `cbor:"6,keyasint,omitempty"`
-	Platform    string                    `cbor:"7,keyasint,omitempty"` // os/arch
-	Tier        string                    `cbor:"8,keyasint,omitempty"` // how workers are isolated
-	Version     string                    `cbor:"9,keyasint,omitempty"`
-	Draining    bool                      `cbor:"10,keyasint,omitempty"`
-	Wire        [2]uint16                 `cbor:"11,keyasint"` // versions it speaks
-	HTTP        string                    `cbor:"12,keyasint,omitempty"`
-	Left        bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
-	Pythons     []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
-	Sig         []byte                    `cbor:"15,keyasint,omitempty"` // over all other fields
-	Transient   bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
-	Grace       time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
-	SetsGrace   bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
+	Peer string `cbor:"1,keyasint"`
+	// Incarnation identifies the run of the peer's process, and rises with each restart. It is
+	// never 0.
+	Incarnation uint64 `cbor:"2,keyasint"`
+	// Seq rises whenever the peer changes its advert within one run.
+	Seq       uint64                    `cbor:"3,keyasint,omitempty"`
+	Addrs     []string                  `cbor:"4,keyasint,omitempty"`
+	Totals    map[string]raygo.Quantity `cbor:"5,keyasint,omitempty"`
+	Labels    map[string]string         `cbor:"6,keyasint,omitempty"`
+	Platform  string                    `cbor:"7,keyasint,omitempty"` // os/arch
+	Tier      string                    `cbor:"8,keyasint,omitempty"` // how workers are isolated
+	Version   string                    `cbor:"9,keyasint,omitempty"`
+	Draining  bool                      `cbor:"10,keyasint,omitempty"`
+	Wire      [2]uint16                 `cbor:"11,keyasint"` // versions it speaks
+	HTTP      string                    `cbor:"12,keyasint,omitempty"`
+	Left      bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
+	Pythons   []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
+	Sig       []byte                    `cbor:"15,keyasint,omitempty"` // over all other fields
+	Transient bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
+	Grace     time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
+	SetsGrace bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
 
 	later map[uint64]cbor.RawMessage // fields of a later version, which the signature also covers
 }

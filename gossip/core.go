@@ -55,7 +55,8 @@ type Frame struct {
 	Bytes []byte
 }
 
-// Heard says that something else came from a peer.
+// Heard says that something other than gossip has arrived from a peer, which shows that it is
+// alive.
 type Heard struct{ Peer string }
 
 // SelfAdvert is what this peer says of itself.
@@ -68,7 +69,7 @@ type SelfLoad struct {
 	Other  map[string]raygo.Quantity
 }
 
-// Learnt is an advert that came another way.
+// Learnt brings an advert that has arrived by another way than gossip.
 type Learnt struct{ Advert Advert }
 
 // Tick only lets time pass.
@@ -104,8 +105,10 @@ type Judged struct {
 	Incarnation uint64
 	Health      Health
 	Reason      string
-	Broken      bool // dead, and without a link
-	Refused     bool // and its addresses refuse connections
+	// Broken says that the peer was declared dead after its link had ended.
+	Broken bool
+	// Refused says that, in addition, its addresses refuse connections.
+	Refused bool
 }
 
 // Sighted reports that others hear a peer that this one gave up. It is a hint to dial it.
@@ -130,19 +133,24 @@ func (*Forgotten) effect() {}
 
 // Core joins view, rounds and detector. It is not safe for concurrent use.
 type Core struct {
-	cfg     Config
-	rng     *rand.Rand
-	view    *View
-	det     *Detector
-	links   map[string]bool
+	cfg  Config
+	rng  *rand.Rand
+	view *View
+	det  *Detector
+	// links has the peers to which there is a link.
+	links map[string]bool
+	// order is scratch space for neighbours.
 	order   []string
 	own     Load
 	changed bool // own has changed since the last round
+	// tickAt, roundAt and compAt are when the detector's next tick, the next digest of loads, and
+	// the next comparison of adverts are due.
 	tickAt  time.Time
 	roundAt time.Time
 	compAt  time.Time
 	started bool
-	out     []Effect
+	// out collects the effects of the current Step.
+	out []Effect
 }
 
 // New makes a core.
@@ -193,7 +201,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case *Tick: // judge peers only on a Tick, so that messages that have arrived count first
 		c.advance(now)
 	}
-	for _, v := range c.det.said {
+	for _, v := range c.det.verdicts {
 		if v.health == Gone {
 			delete(c.links, v.peer)
 			c.view.Bury(v.peer, v.incarnation)
@@ -203,7 +211,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 			Refused: v.refused,
 		})
 	}
-	c.det.said = c.det.said[:0]
+	c.det.verdicts = c.det.verdicts[:0]
 	return c.out
 }
 

@@ -55,12 +55,18 @@ const (
 type watched struct {
 	peer        string
 	incarnation uint64
-	heard       time.Time
-	asked       time.Time // when its timeouts started; zero: they are not running
-	pinged      time.Time // of the latest ping
-	health      Health
-	broken      bool
-	refused     bool // its addresses refuse connections
+	// heard is when something last arrived from the peer.
+	heard time.Time
+	// asked is the time from which its silence is measured. It is set by the first unanswered ping
+	// or the end of the link, and moves forward when others vouch for the peer or this machine
+	// stalls. It is zero while no timeout is running.
+	asked time.Time
+	// pinged is when the latest ping was sent.
+	pinged time.Time
+	health Health
+	// broken says that its link has ended.
+	broken  bool
+	refused bool // its addresses refuse connections
 }
 
 // verdict is a change in a peer's health.
@@ -79,11 +85,17 @@ type Detector struct {
 	times Times
 	rng   *rand.Rand
 	peers map[string]*watched
+	// order has the keys of peers, sorted.
 	order []string
-	next  int // whose turn it is to be pinged
-	due   time.Time
-	forgo int // ticks in a row that were late
-	said  []verdict
+	// next is the position in order at which the last round of pings stopped.
+	next int
+	// due is when the current tick should have come. A later tick shows that this machine has
+	// stalled.
+	due time.Time
+	// lateTicks counts the ticks in a row that came late.
+	lateTicks int
+	// verdicts collects changes of health, until the Core turns them into effects.
+	verdicts []verdict
 }
 
 // NewDetector makes a Detector that monitors no peers yet.
@@ -103,7 +115,7 @@ func (d *Detector) Up(now time.Time, peer string, incarnation uint64) {
 		d.order = slices.Insert(d.order, i, peer)
 	}
 	if w.health != Alive {
-		d.said = append(d.said, verdict{
+		d.verdicts = append(d.verdicts, verdict{
 			peer: peer, incarnation: incarnation, health: Alive, reason: "there is a link again",
 		})
 	}
@@ -131,7 +143,9 @@ func (d *Detector) Heard(now time.Time, peer string) {
 	w.heard, w.asked = now, time.Time{}
 	if w.health == Suspected {
 		w.health = Alive
-		d.said = append(d.said, verdict{peer: peer, incarnation: w.incarnation, health: Alive, reason: "it was heard"})
+		d.verdicts = append(d.verdicts, verdict{
+			peer: peer, incarnation: w.incarnation, health: Alive, reason: "it was heard",
+		})
 	}
 }
 
@@ -176,7 +190,7 @@ func (d *Detector) watches(peer string) bool { return d.peers[peer] != nil }
 
 // tick updates every peer's health. It returns the peers to ping and those to ask others about.
 func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
-	d.standAside(now)
+	d.allowForStall(now)
 	pinged := 0
 	for range d.order {
 		if pinged >= pingsARound {
@@ -205,7 +219,7 @@ func (d *Detector) tick(now time.Time) (ping, askAbout []string) {
 			d.declare(w, silent)
 		case w.health == Alive && (w.broken || silent >= d.times.Suspect):
 			w.health = Suspected
-			d.said = append(d.said, verdict{
+			d.verdicts = append(d.verdicts, verdict{
 				peer: p, incarnation: w.incarnation, health: Suspected, reason: "no answer for " + silent.String(),
 			})
 			askAbout = append(askAbout, p)
@@ -224,7 +238,7 @@ func (d *Detector) declare(w *watched, silent time.Duration) {
 	case w.broken:
 		reason = "its link broke and did not come back within " + silent.Round(time.Millisecond).String()
 	}
-	d.said = append(d.said, verdict{
+	d.verdicts = append(d.verdicts, verdict{
 		peer: w.peer, incarnation: w.incarnation, health: Gone, reason: reason, broken: w.broken,
 		refused: w.broken && w.refused,
 	})
@@ -233,16 +247,16 @@ func (d *Detector) declare(w *watched, silent time.Duration) {
 	d.order = slices.Delete(d.order, i, i+1)
 }
 
-// standAside extends all timeouts if the tick is late, because this machine was overloaded or
+// allowForStall extends all timeouts if the tick is late, because this machine was overloaded or
 // asleep and could not listen. It stops doing so after 20 late ticks in a row, so that dead peers
 // are still found.
-func (d *Detector) standAside(now time.Time) {
+func (d *Detector) allowForStall(now time.Time) {
 	late := now.Sub(d.due)
 	if d.due.IsZero() || late < d.times.Late {
-		d.forgo = 0
+		d.lateTicks = 0
 		return
 	}
-	if d.forgo++; d.forgo > 20 {
+	if d.lateTicks++; d.lateTicks > 20 {
 		return
 	}
 	for _, p := range d.order {

@@ -21,11 +21,15 @@ type View struct {
 	self   string
 	verify func(peer string, msg, sig []byte) bool
 	known  map[string]*entry
-	order  []string          // keys of known, sorted
-	graves map[string]uint64 // peer → its latest dead incarnation
-	beats  map[string]uint64 // peer → the highest beat heard of that incarnation
-	buried []string          // keys of graves, oldest first
-	turn   int               // where the next Digest starts
+	order  []string // keys of known, sorted
+	// graves has the latest incarnation of each peer that was declared dead. Adverts and loads of
+	// that incarnation or an earlier one are ignored, so that gossip cannot bring the peer back.
+	graves map[string]uint64
+	// beats has the highest Load.Beat heard of each incarnation in graves. A higher one shows that
+	// the peer still runs.
+	beats  map[string]uint64
+	buried []string // keys of graves, oldest first
+	turn   int      // where the next Digest starts
 
 	refused uint64 // adverts for which there was no room
 }
@@ -39,8 +43,10 @@ func (v *View) Refused() uint64 { return v.refused }
 type entry struct {
 	advert *Advert
 	load   *Load
-	sent   int // times that the load went out
-	quiet  int // calls of buryQuiet since the last news of it
+	// sent counts the digests that have carried this load. Those sent least often go first.
+	sent int
+	// quiet counts the calls of buryQuiet since the last news of the peer.
+	quiet int
 }
 
 // NewView makes the view of peer self. verify checks a signature by a peer's key;
@@ -289,8 +295,8 @@ func (v *View) Stamps(of []int, n int) []Stamp {
 	return out
 }
 
-// Compare compares some buckets with another peer's stamps. It returns the adverts that it lacks,
-// and the peers for which it has newer ones.
+// Compare compares some buckets of this view with another peer's stamps. It returns the adverts
+// that the other peer lacks, and the peers of which the other has newer adverts.
 func (v *View) Compare(of []int, theirs []Stamp) (lacks []*Advert, newer []string) {
 	have := map[string]Stamp{}
 	for _, s := range theirs {
