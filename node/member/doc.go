@@ -19,7 +19,7 @@
 // A [Token] is a secret signing key, with a [Grant] in which the cluster's key gives it a role, a user
 // and an expiry. Its holder signs its own certificate, which ends with the token. A member then
 // countersigns that with the admission key, and so it outlasts the token. chain.go has all chains,
-// and docs/cluster/trust.md says what they protect.
+// and docs/cluster/security.md says what they protect.
 //
 // # Invites
 //
