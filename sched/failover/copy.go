@@ -14,27 +14,56 @@ import (
 
 // Copy is a job's log at this peer, and the state that it leads to.
 type Copy struct {
-	f     *Jobs
-	id    raygo.JobID
-	log   *replica.Log
+	f   *Jobs
+	id  raygo.JobID
+	log *replica.Log
+
+	// state is what the log's entries lead to. At the owner it includes entries that are not
+	// committed yet. It is nil at a new follower until the first snapshot has come.
 	state *job.State
 
+	// touched is true while the copy is in Jobs.touched, to be run at the end of the step.
 	touched bool
-	recheck bool // peers, members or deadlines have changed
-	timer   time.Time
-	write   uint64 // that the log waits for
 
-	elected bool // this peer leads the log, and has not taken the job over yet
-	forced  bool // it does so without a majority, so the copy may lack committed entries
-	older   bool // a member could not follow a lazy log
+	// recheck says that peers, members or deadlines have changed, so that the owner must review its
+	// executors at the next run.
+	recheck bool
 
-	// While this peer owns the job:
-	roster       *Roster
+	// timer is the earliest time for which the copy has a timer set, or zero.
+	timer time.Time
+
+	// write is the number of the last WriteLog. Only a LogWritten with that number lets the log go
+	// on.
+	write uint64
+
+	// elected is true from this peer's election until it has taken the job over, which may have to
+	// wait for the job to close here. forced says that it leads without a majority, on a person's
+	// order, so the copy may lack committed entries.
+	elected bool
+	forced  bool
+
+	// older is true once the log has had a member without msg.FeatureGrace, which could not follow
+	// a lazy log.
+	older bool
+
+	// roster is set exactly while this peer owns the job. The fields below matter only then.
+	roster *Roster
+
+	// stalledSince is when the owner last became unable to commit.
 	stalledSince time.Time
-	held         []func()  // what a tied job holds back: see Hold
-	released     int       // how many have left held
-	unlisted     []string  // peers that have not said which tasks they have from earlier owners
-	closedBy     time.Time // those that have closed the job instead run none from then on
+
+	// held queues the actions that a tied job holds back: see Hold. They are kept here, and not in
+	// the log, so that they can be released if the followers die. released counts those that have
+	// left the queue.
+	held     []func()
+	released int
+
+	// unlisted are the peers that have not yet said which tasks they have from earlier owners.
+	unlisted []string
+
+	// closedBy is when the workers of those peers that have closed the job instead have surely
+	// ended.
+	closedBy time.Time
 }
 
 func (f *Jobs) newCopy(id raygo.JobID) *Copy {
@@ -104,17 +133,31 @@ func (c *Copy) State() (s *job.State, owner string) {
 
 // View describes a copy of a log. Its lists leave this peer out.
 type View struct {
-	Job        raygo.JobID
-	Owner      string   // empty if none is in reach
-	Stalled    bool     // this peer owns the job and cannot commit
-	Votes      bool     // this peer is a voter
-	CanMove    bool     // some peer in reach could own it, now or with a copy of the log
-	Voters     []string // have the whole log
-	Joining    []string // are getting it
-	Successors []string // voters that are in reach and stay
-	WaitsFor   []string // voters out of reach, if there can be no owner without them
+	Job raygo.JobID
 
-	LastTerm, LastIndex uint64 // of the copy's last entry
+	// Owner is the peer that leads the log, or "" if none is in reach.
+	Owner string
+
+	// Stalled says that this peer owns the job and cannot commit.
+	Stalled bool
+
+	// Votes says that this peer is a voter.
+	Votes bool
+
+	// CanMove says that some peer in reach could own the job, now or once it has a copy of the log.
+	CanMove bool
+
+	// Voters have the whole log, and the peers in Joining are still getting it. Successors are the
+	// voters to which the job could be handed over now.
+	Voters     []string
+	Joining    []string
+	Successors []string
+
+	// WaitsFor are the voters out of reach, if there can be no owner without them.
+	WaitsFor []string
+
+	// LastTerm and LastIndex are the position of the copy's last entry.
+	LastTerm, LastIndex uint64
 
 	// The job as far as this copy knows it.
 	Info                      []byte
@@ -214,7 +257,8 @@ func (c *Copy) peerChanged(peer string) {
 // Serves reports whether a peer has accepted this owner and has no reason to look for another.
 func (c *Copy) Serves(peer string) bool { return c.roster.Joined(peer) && !c.Stalled() }
 
-// recover ends the wait of a copy whose other voters are gone for good.
+// recover ends the wait of a copy whose other voters are gone for good. An outdated copy is
+// dropped, and any other goes on without them.
 func (c *Copy) recover(outdated bool) {
 	switch {
 	case len(c.log.WaitsFor()) == 0:

@@ -15,14 +15,24 @@ import (
 )
 
 const (
-	electionWait = 30 * time.Second // an executor allows so long for an election, once the owner is given up
-	warnAfter    = 3 * time.Second  // a program is told why it waits after so long
-	ackEvery     = 32               // messages of a session between two Committed
-	maxOutbox    = 512 << 20        // bytes that a session keeps; with more the job closes here
-	urgentAt     = 64 << 20         // bytes of those at which it asks for a commit
-	haltAt       = 16 << 20         // bytes of those at which processes make no more calls, while there is no owner
-	maxCopies    = 1 << 13          // logs at one peer; with more it turns invitations down
-	partSize     = 4096             // objects in one message
+	// electionWait is how long an executor allows for an election, once the owner is given up.
+	electionWait = 30 * time.Second
+	// warnAfter is how long a job waits for its owner or its majority before its programs are told
+	// why.
+	warnAfter = 3 * time.Second
+	// ackEvery is the number of a session's messages between two Committed.
+	ackEvery = 32
+	// maxOutbox bounds the bytes that a session keeps to send again. Above it the job closes at
+	// this peer.
+	maxOutbox = 512 << 20
+	// urgentAt is the size of those at which the session asks the owner for a commit.
+	urgentAt = 64 << 20
+	// haltAt is their size at which processes must make no more calls, while no owner is in reach.
+	haltAt = 16 << 20
+	// maxCopies bounds the logs at one peer. At the bound it turns invitations down.
+	maxCopies = 1 << 13
+	// partSize bounds the objects that one Inventory or Awaits names.
+	partSize = 4096
 )
 
 // Core is the rest of the scheduler, as failover needs it.
@@ -68,26 +78,49 @@ type Jobs struct {
 	peers *presence.Table
 	core  Core
 	self  string
-	disk  bool // logs are stored, by WriteLog
 
-	transient, draining bool // of this peer
+	// disk says that this peer stores its logs, by the effect WriteLog. Otherwise they are only in
+	// memory.
+	disk bool
 
-	links    map[string]*link
+	// transient says that this peer's machine may go at any time, and draining that the peer has
+	// begun to leave.
+	transient, draining bool
+
+	// links has the peers that can be reached now. A new link gets a new record.
+	links map[string]*link
+
+	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
+	// of other owners that it has open.
 	copies   map[raygo.JobID]*Copy
 	rosters  map[raygo.JobID]*Roster
 	sessions map[raygo.JobID]*Session
-	touched  []*Copy
-	full     []*Session
-	timers   timers.Heap[raygo.JobID]
-	writes   uint64
-	session  uint64 // the last one begun
-	stopped  bool
+
+	// touched has the copies that must run, and full the sessions whose outbox has passed
+	// maxOutbox. Run empties both at the end of the step.
+	touched []*Copy
+	full    []*Session
+
+	// timers says when the copy or the session of a job is due. Entries are never removed early, so
+	// some are stale.
+	timers timers.Heap[raygo.JobID]
+
+	// writes and session are the last numbers that were given to a WriteLog and to a session.
+	writes  uint64
+	session uint64
+
+	// stopped is true once this peer has given up its part in all logs, because it is shutting
+	// down.
+	stopped bool
 }
 
 // link is a peer in reach.
 type link struct {
 	Traits
-	number *msg.Numbered // of its next message
+
+	// number is the Numbered that has just come. It applies to the next message on this link, and
+	// is nil otherwise.
+	number *msg.Numbered
 }
 
 // New makes the failover of a peer. Call PeerChanged whenever the table reports a change.

@@ -13,7 +13,8 @@ import (
 // firstTerm is the term in which every job begins. A job without a log never has another.
 const firstTerm = 1
 
-// closed is how far a session has been heard once the owner has given it up.
+// closed is the N of a session's mark once the owner has given that session up. No message can
+// follow it.
 const closed = math.MaxUint64
 
 // GivenUp is the reason of the one JobOver that does not say that a job is over. It is part of the protocol.
@@ -21,13 +22,20 @@ const GivenUp = "its owner had declared this peer dead"
 
 // Roster is the owner's side of a job's sessions. Every job has one, for as long as this peer owns it.
 type Roster struct {
-	f         *Jobs
-	id        raygo.JobID
-	owner     Owner
-	executors map[string]*executor
-	announced msg.Owns // What the executors were last told.
+	f     *Jobs
+	id    raygo.JobID
+	owner Owner
 
-	// The marks say how far each session has been heard. They are in the job's log once it has one.
+	// executors has the other peers that have the job open, or may have.
+	executors map[string]*executor
+
+	// announced is what the executors were last told about the term, the followers and whether the
+	// owner can commit.
+	announced msg.Owns
+
+	// marks says how many messages of each session the owner has applied. log is the job's log, or
+	// nil if it has no followers. Once there is a log the marks are kept in it, so that the next
+	// owner knows them.
 	marks marks
 	log   *Copy
 
@@ -38,10 +46,20 @@ type Roster struct {
 
 // executor is a peer that has the job open, or may have.
 type executor struct {
-	joined    bool // It has accepted this owner, on its present link.
-	opening   bool // It was sent JobOpen on its present link, and has not answered that yet.
-	committed bool // The log has its session.
-	absent    bool // What can run elsewhere has been taken from it.
+	// joined says that the peer has accepted this owner on its present link. Its numbered messages
+	// count only then.
+	joined bool
+
+	// opening says that it was sent JobOpen on its present link, and has not answered that yet.
+	opening bool
+
+	// committed says that the log has committed its session, or need not. Its bids wait until then:
+	// see strays.go.
+	committed bool
+
+	// absent says that the peer is suspect, and that the tasks which can run elsewhere have been
+	// taken from it.
+	absent bool
 }
 
 type marks interface {
@@ -126,7 +144,8 @@ func (r *Roster) unlinked(peer string) {
 // decides reports whether this owner may give peers up. One that lacks a majority may be the one that is lost.
 func (r *Roster) decides() bool { return r.log == nil || r.log.Tied() || r.log.log.CanCommit() }
 
-// judge does what the table of peers says about an executor.
+// judge acts on the state of an executor without a link. It gives up one that is gone, and takes
+// the tasks that can run elsewhere from one that is suspect.
 func (r *Roster) judge(peer string) {
 	x := r.executors[peer]
 	if x == nil || r.f.links[peer] != nil || !r.decides() {

@@ -16,24 +16,45 @@ import (
 type Session struct {
 	f   *Jobs
 	job raygo.JobID
-	id  uint64
 
-	owner  string
-	last   msg.Owns             // the owner's last word
-	joined bool                 // on the present link
-	until  time.Time            // without an owner that can commit, the job closes here then
-	offers map[string]*msg.Owns // of peers that are not believed yet
+	// id tells this session from all others of this peer, those of its earlier runs included.
+	id uint64
 
-	ownerless time.Time // since when it has had no such owner
+	// owner is the peer that the session takes for the job's owner, and last is the latest Owns
+	// that it has accepted. last.Term is 0 before the first.
+	owner string
+	last  msg.Owns
 
-	// continues says that this peer has said things without numbers, before an invitation or as the owner.
-	// The session can then go on only with an owner that knows of its beginning.
+	// joined says that this peer has accepted the owner on the present link. While it is false,
+	// numbered messages only go into the outbox.
+	joined bool
+
+	// until is when the job closes here, unless it has an owner that can commit by then. It is zero
+	// while it has one.
+	until time.Time
+
+	// offers has the Owns of peers that say that they own the job, and are not believed yet: see
+	// believes.
+	offers map[string]*msg.Owns
+
+	// ownerless is when the wait for such an owner began. It is zero whenever until is.
+	ownerless time.Time
+
+	// continues says that this peer has sent messages without numbers, before an invitation or
+	// while it was the owner. Those cannot be repeated, so the session can go on only with an owner
+	// that knows of its beginning.
 	continues bool
 
-	said    uint64
-	outbox  replica.Outbox[msg.Message]
+	// lastNumber is the number of the session's latest message. outbox keeps the messages up to
+	// that one until the owner confirms that no later owner can need them.
+	lastNumber uint64
+	outbox     replica.Outbox[msg.Message]
+
+	// objects are the job's objects whose bytes are here, for the next Inventory.
 	objects Stored
-	procs   map[raygo.ProcID]*waits
+
+	// procs has the answers that each process here still waits for, to ask the next owner again.
+	procs map[raygo.ProcID]*waits
 }
 
 // Open begins a session with the owner of a job.
@@ -108,14 +129,14 @@ func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 		s.send(0, now)
 		return
 	}
-	s.said++
+	s.lastNumber++
 	s.Asked(now, options)
 	s.outbox.Add(again, sizeOf(again))
 	if s.outbox.Bytes() > maxOutbox {
 		s.f.full = append(s.f.full, s)
 	}
 	if s.joined {
-		s.send(s.said, now)
+		s.send(s.lastNumber, now)
 	}
 }
 
@@ -135,7 +156,7 @@ func (s *Session) Asked(message msg.Message, options *raygo.Options) {
 		if s.procs[m.Asker()] == nil {
 			s.procs[m.Asker()] = newWaits()
 		}
-		s.procs[m.Asker()].asked(s.said, m, options)
+		s.procs[m.Asker()].asked(s.lastNumber, m, options)
 	}
 }
 
@@ -219,7 +240,7 @@ func (s *Session) peerChanged(p msg.Presence) {
 	}
 }
 
-// choose accepts the word of each peer that it can believe, and starts or stops waiting for an owner.
+// choose accepts each offer that it can believe, and starts or stops waiting for an owner.
 func (s *Session) choose() {
 	for {
 		peers := slices.Sorted(maps.Keys(s.offers))
@@ -313,7 +334,8 @@ func (s *Session) canResume(mark replica.Mark) bool {
 	return ok && (!s.continues || mark.Session == s.id)
 }
 
-// repeat says all that an owner needs who has heard this peer up to mark.
+// repeat sends all that an owner needs who has applied this peer's messages up to mark: the open
+// questions of its processes, the later messages, and the Inventory.
 func (s *Session) repeat(mark replica.Mark, say func(n uint64, m msg.Message)) {
 	heard, tasks := s.heard(mark), s.f.core.Attempts(s.job)
 	for _, proc := range slices.Sorted(maps.Keys(s.procs)) {

@@ -13,6 +13,8 @@ import (
 // waits is the answers that one process has not had yet. An owner can die between committing a
 // request and answering it. The next one sees no waiter in the log, so it has to be asked again.
 type waits struct {
+	// questions are the requests that must be repeated to the next owner. results are the objects
+	// whose values the process gets without asking, and has not had yet.
 	questions map[question]asked
 	results   map[raygo.ObjectID]result
 }
@@ -31,7 +33,8 @@ type asked struct {
 	again msg.Message
 }
 
-// result is an object whose value comes unasked, as long as the process holds it.
+// result is an object whose value comes unasked, as long as the process holds it. n is the number
+// of the message that made the first hold, and refs counts the holds.
 type result struct {
 	n    uint64
 	refs int
