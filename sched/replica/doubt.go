@@ -6,10 +6,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// A member that lost unsynced writes with its machine may lack entries that it has acknowledged. If it
-// voted by what it has, a leader could be elected that lacks them too. So it is in doubt until it has
-// caught up with a leader. Meanwhile it helps to elect only the longest log of all voters, and needs to
-// have heard from each of them for that.
+// A member that lost unsynced writes with its machine may lack entries that it has acknowledged. If
+// it voted by what it has, a leader could be elected that lacks them too. So it sets
+// Log.mayLackEntries until it has caught up with a leader. Meanwhile it helps to elect only the
+// longest log of all voters, and needs to have heard from each of them for that.
 //
 // Terms, votes and changes of members are always synced, so only entries can be missing.
 
@@ -21,7 +21,7 @@ func (p position) compare(q position) int {
 }
 
 // Doubt says that a restored log may lack its last entries.
-func (l *Log) Doubt() { l.doubt = true }
+func (l *Log) Doubt() { l.mayLackEntries = true }
 
 func (l *Log) end() position {
 	term, err := l.store.Term(l.store.last())
@@ -51,7 +51,7 @@ func asksForVote(m *Message) bool {
 
 // mayElect reports whether this member may vote for a log that ends at a position, its own included.
 func (l *Log) mayElect(end position) bool {
-	return !l.doubt || l.count(func(m Member) bool {
+	return !l.mayLackEntries || l.count(func(m Member) bool {
 		return l.unheard(m) || m.Voter && m.ID != l.id && l.contacts[m.ID].end.compare(end) > 0
 	}) == 0
 }
@@ -62,14 +62,14 @@ func (l *Log) unheard(m Member) bool {
 	return m.Voter && m.ID != l.id && !c.lost && c.end == position{}
 }
 
-// checkDoubt ends the doubt when this member has committed an entry of its leader's term, and has all
-// that the leader has committed.
-func (l *Log) checkDoubt() {
-	if !l.doubt || l.leader() == 0 || l.hard.GetCommit() < l.leaderCommit {
+// checkCaughtUp clears mayLackEntries when this member has committed an entry of its leader's term,
+// and has all that the leader has committed.
+func (l *Log) checkCaughtUp() {
+	if !l.mayLackEntries || l.leader() == 0 || l.hard.GetCommit() < l.leaderCommit {
 		return
 	}
 	term, err := l.store.Term(l.hard.GetCommit())
 	if err == nil && term == l.hard.GetTerm() && (l.leader() == l.id || l.leaderCommit != 0) {
-		l.doubt, l.review = false, true
+		l.mayLackEntries, l.review = false, true
 	}
 }

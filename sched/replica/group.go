@@ -10,20 +10,40 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// group is who keeps a log, and when to look at that again.
-type group struct {
-	members  []Member // as of the applied index
-	lastID   uint64
-	contacts map[uint64]*contact
-	refused  map[string]bool // peers that turned an invitation down
-	retryAt  time.Time       // when they may be asked again
-	forced   bool            // see Force
-	pairedAt uint64          // the last index when the voters became two: see becomePair
+// membership says who keeps a log, and when to review that.
+type membership struct {
+	// members are the peers that keep the log, as of the applied index.
+	members []Member
 
-	review     bool // something about the members has changed
+	// lastID is the highest number that a member has ever had. Numbers are never used again.
+	lastID uint64
+
+	// contacts has a record for every member, by number. It may also have one for a peer whose
+	// membership this log has not applied yet.
+	contacts map[uint64]*contact
+
+	// refused has the peers that turned an invitation down. They are not asked again before
+	// retryAt.
+	refused map[string]bool
+	retryAt time.Time
+
+	// forced is true while this member goes on without a majority, on a person's order: see Force.
+	forced bool
+
+	// pairedAt is the log's last index at the time when three voters became two: see becomePair.
+	pairedAt uint64
+
+	// review says that something about the members has changed, so Run must call reviewMembers.
+	review bool
+
+	// lastLeader is the leader that this member has lost its link to, until there is a leader
+	// again. No election is started while that one may be right back.
 	lastLeader uint64
-	standAt    time.Time // for election
-	stood      int       // times without finding a leader
+
+	// standAt is when this member next stands for election, or zero. stood counts its tries that
+	// found no leader, and lengthens the wait.
+	standAt time.Time
+	stood   int
 }
 
 // Members lists the peers that keep the log, this one included. Voters have a whole copy. The slice
@@ -85,7 +105,7 @@ func (l *Log) WaitsFor() (peers []string) {
 		return nil
 	}
 	for _, m := range l.members {
-		needed := !l.reachesMajority() || l.doubt && l.leader() == raft.None && l.unheard(m)
+		needed := !l.reachesMajority() || l.mayLackEntries && l.leader() == raft.None && l.unheard(m)
 		if m.Voter && l.health(m.ID) >= Down && needed {
 			peers = append(peers, m.Peer)
 		}
@@ -99,8 +119,8 @@ func (l *Log) Force() {
 	if l.err != nil || l.WaitsFor() == nil {
 		return
 	}
-	l.doubt = false
-	if l.reachesMajority() { // only the doubt was in the way, so the best log in reach is elected
+	l.mayLackEntries = false
+	if l.reachesMajority() { // Only mayLackEntries was in the way, so the best log in reach is elected.
 		l.review = true
 		return
 	}
@@ -129,7 +149,7 @@ func (l *Log) health(id uint64) Health {
 func (l *Log) isSilent(id uint64) bool { return l.health(id) == Down || l.health(id) == Suspect }
 
 // count counts the members that f is true of.
-func (g *group) count(f func(Member) bool) (n int) {
+func (g *membership) count(f func(Member) bool) (n int) {
 	for _, m := range g.members {
 		if f(m) {
 			n++
@@ -138,9 +158,9 @@ func (g *group) count(f func(Member) bool) (n int) {
 	return n
 }
 
-func (g *group) voters() int { return g.count(func(m Member) bool { return m.Voter }) }
+func (g *membership) voters() int { return g.count(func(m Member) bool { return m.Voter }) }
 
-func (g *group) isVoter(id uint64) bool {
+func (g *membership) isVoter(id uint64) bool {
 	return g.count(func(m Member) bool { return m.Voter && m.ID == id }) > 0
 }
 
@@ -148,8 +168,8 @@ func (l *Log) reachesMajority() bool {
 	return 2*l.count(func(m Member) bool { return m.Voter && l.health(m.ID) < Down }) > l.voters()
 }
 
-// reviewGroup acts on the health of the members.
-func (l *Log) reviewGroup() {
+// reviewMembers acts on the health of the members.
+func (l *Log) reviewMembers() {
 	if l.due(l.retryAt) {
 		clear(l.refused)
 		l.retryAt = time.Time{}
@@ -312,7 +332,7 @@ func (l *Log) changeMembers(e *pb.Entry) {
 // may come back and need this vote. Then this peer keeps its log and waits.
 func (l *Log) standIn() bool {
 	var gone []uint64
-	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.doubt
+	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.mayLackEntries
 	for _, m := range l.members {
 		c := l.contacts[m.ID]
 		cannotLead := c.follows && (!c.unaware || c.lost)

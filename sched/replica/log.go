@@ -11,19 +11,33 @@ import (
 )
 
 const (
-	copies       = 3                      // members of a log, where there are so many peers
-	batchDelay   = 5 * time.Millisecond   // entries that nobody waits for are collected so long
-	batchBytes   = 256 << 10              // a batch of this size does not wait for the one before
-	pieceBytes   = 512 << 10              // in one message, about
-	flightBytes  = 4 << 20                // on the way to one follower
-	compactBytes = 16 << 20               // a shorter log is not worth a snapshot
-	maxPending   = 1 << 30                // bytes not committed; an owner with more resigns
-	heldBytes    = 256                    // what a held answer counts toward that
-	maxSnapshot  = 4 << 30                // a follower refuses a larger one
-	tickEvery    = 500 * time.Millisecond // a leader prods followers that are behind
-	standStep    = 200 * time.Millisecond // between the candidacies of two followers
-	formWait     = 5 * time.Second        // a new job's answers wait so long for its first followers
-	inviteAgain  = 10 * time.Second       // a peer that turned an invitation down is left alone so long
+	// copies is the number of members of a log, where there are so many peers.
+	copies = 3
+	// batchDelay is how long entries that nobody waits for are collected into one batch.
+	batchDelay = 5 * time.Millisecond
+	// batchBytes is the size at which a batch is proposed without waiting for the one before.
+	batchBytes = 256 << 10
+	// pieceBytes is about the most that one message carries. Larger batches and snapshots are
+	// split.
+	pieceBytes = 512 << 10
+	// flightBytes bounds what is on its way to one follower.
+	flightBytes = 4 << 20
+	// compactBytes is the size below which a log is not worth replacing by a snapshot.
+	compactBytes = 16 << 20
+	// maxPending bounds the bytes that are not committed. An owner with more resigns.
+	maxPending = 1 << 30
+	// heldBytes is what a held answer or a mark counts toward maxPending.
+	heldBytes = 256
+	// maxSnapshot is the size of the largest snapshot that a follower accepts.
+	maxSnapshot = 4 << 30
+	// tickEvery is how often a leader sends heartbeats while some follower is behind.
+	tickEvery = 500 * time.Millisecond
+	// standStep is the time between the candidacies of two followers.
+	standStep = 200 * time.Millisecond
+	// formWait is the longest that a new job's answers wait for its first followers.
+	formWait = 5 * time.Second
+	// inviteAgain is how long a peer that turned an invitation down is left alone.
+	inviteAgain = 10 * time.Second
 )
 
 // Why a log closes, other than by damage.
@@ -78,48 +92,102 @@ type Log struct {
 	// Batch has the entries that the owner has applied and not yet proposed. Append to it.
 	Batch []byte
 
-	host  Host
-	id    uint64
+	host Host
+
+	// id is this member's number, which is its ID in raft.
+	id uint64
+
 	node  *raft.RawNode
 	store storage
-	now   time.Time
-	err   error // why it is closed
 
+	// now is the time that the last Run was given.
+	now time.Time
+
+	// err says why the log is closed, and is nil while it is open. A closed log does nothing more.
+	err error
+
+	// applied is the index of the last committed entry that has been handled. A follower's state
+	// stands there. The owner's state is ahead, because it applies entries before it proposes them.
 	applied uint64
-	heard   map[string]Mark
-	partial []byte // the committed pieces of a large batch
-	hard    *pb.HardState
-	writing *raft.Ready // waits for the disk
+
+	// heard has each sender's mark, as of the host's state.
+	heard map[string]Mark
+
+	// partial collects the committed pieces of a large batch, which is applied with its last piece.
+	partial []byte
+
+	// hard is raft's current term, vote and commit index.
+	hard *pb.HardState
+
+	// writing is the output of raft that is being stored, or nil. Its messages are not sent, and
+	// its entries are not applied, until written is true.
+	writing *raft.Ready
 	written bool
 
-	doubt        bool   // the log may lack entries that it has acknowledged: see doubt.go
-	leaderCommit uint64 // the highest commit that a leader has named in an append that fitted
+	// mayLackEntries says that the log may have lost entries that it had acknowledged. That
+	// restricts its votes until it has caught up with a leader: see doubt.go.
+	mayLackEntries bool
 
-	group
+	// leaderCommit is the highest commit index that a leader has named meanwhile, in an append that
+	// matched this log. The log has not caught up before it has committed that much.
+	leaderCommit uint64
+
+	membership
 	owner
 }
 
 // owner is the part of a log that lasts for one term as its leader.
 type owner struct {
-	term     uint64          // 0 at a follower
-	last     uint64          // index of the last proposal
-	marks    map[string]Mark // that moved during Batch
-	held     []func()        // until Batch is committed
-	flights  []flight
-	pending  int       // bytes in flights
-	ending   bool      // the end of the log is to be proposed
-	ended    bool      // it has been
-	changeAt uint64    // index of the last change of members
-	draft    *Snapshot // taken ahead of the commit
-	formBy   time.Time // set while a new job waits for its first followers
-	batchAt  time.Time
-	tickAt   time.Time
-	news     news
+	// term is the term in which this peer owns the job. It is 0 at a follower, and at a new leader
+	// until its first entry is committed.
+	term uint64
 
-	awaited    bool // somebody waits for Batch to be committed
-	lazy       bool // see lazy.go
-	skipping   bool // Batch lacks entries, so the whole state takes its place
-	stateBytes int  // the size of the last such state
+	// last is the index of the last entry that was proposed.
+	last uint64
+
+	// marks and held belong to Log.Batch. marks are those that have moved since the last proposal,
+	// and are proposed with the batch. held are the functions to call once the batch is committed.
+	marks map[string]Mark
+	held  []func()
+
+	// flights has one element for each piece of a batch that is proposed and not committed, oldest
+	// first. pending is the sum of their bytes.
+	flights []flight
+	pending int
+
+	// ending says that the end of the log is still to be proposed, and ended that it has been.
+	ending bool
+	ended  bool
+
+	// changeAt is the index of the last change of members that was proposed. The next one waits
+	// until that is applied.
+	changeAt uint64
+
+	// draft is a snapshot of the owner's state, which is ahead of the commit. It replaces the log's
+	// entries once its index is committed.
+	draft *Snapshot
+
+	// formBy is set while a new job waits for its first followers, and says when that wait ends.
+	// Nothing that is held is released meanwhile.
+	formBy time.Time
+
+	// batchAt is when the batch is due although nobody waits for it, and tickAt is when raft is
+	// next ticked. Each is zero if nothing is due.
+	batchAt time.Time
+	tickAt  time.Time
+
+	news news
+
+	// awaited says that Hold was called for the batch, so it is proposed without waiting for
+	// batchAt.
+	awaited bool
+
+	// lazy says that entries may be put off and left out: see lazy.go. skipping says that Batch
+	// lacks some, so the whole state will be proposed in its place. stateBytes is the size of the
+	// last such state.
+	lazy       bool
+	skipping   bool
+	stateBytes int
 }
 
 // flight is a batch that is proposed and not yet committed.
@@ -131,7 +199,7 @@ type flight struct {
 func newLog(host Host, id uint64) *Log {
 	return &Log{
 		host: host, id: id, heard: map[string]Mark{}, store: storage{MemoryStorage: raft.NewMemoryStorage()},
-		group: group{contacts: map[uint64]*contact{}, refused: map[string]bool{}, review: true},
+		membership: membership{contacts: map[uint64]*contact{}, refused: map[string]bool{}, review: true},
 	}
 }
 
@@ -233,7 +301,7 @@ func (l *Log) Run(now time.Time) {
 		}
 		for l.drain() {
 			if l.review || l.due(l.retryAt) || l.due(l.standAt) || l.due(l.tickAt) {
-				l.reviewGroup()
+				l.reviewMembers()
 			}
 			for len(l.news.messages) > 0 && l.due(l.news.due) {
 				l.sendRaft(l.news.messages[0]) // which drops it

@@ -85,8 +85,11 @@ type Record struct {
 	Entries  []Entry   `cbor:"6,keyasint,omitempty"`
 
 	// These say how to write the record, and are no part of it.
-	Sync  bool `cbor:"-"` // it must outlive a loss of power, as must every record with a Snapshot
-	Doubt bool `cbor:"-"` // the log is still in doubt: call Log.Doubt after the next Restore too
+	Sync bool `cbor:"-"` // it must outlive a loss of power, as must every record with a Snapshot
+
+	// Doubt says that the log may still lack entries that it has acknowledged. Call Log.Doubt after
+	// the next Restore too.
+	Doubt bool `cbor:"-"`
 }
 
 func fromRaft(m *pb.Message) *Message {

@@ -30,9 +30,13 @@ func (l *Log) SetHeard(peer string, m Mark) { l.heard[peer], l.marks[peer] = m, 
 // Outbox keeps a sender's messages until they are committed. They are numbered from one. The zero
 // value is empty.
 type Outbox[T any] struct {
-	kept      []T
-	sizes     []int
-	bytes     int
+	// kept are the messages that are not committed, oldest first. sizes has the size of each, and
+	// bytes is the sum of those.
+	kept  []T
+	sizes []int
+	bytes int
+
+	// committed is the number of the last message that was dropped, so kept[0] has the next number.
 	committed uint64
 }
 

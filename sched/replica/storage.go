@@ -15,13 +15,27 @@ const entryOverhead = 160
 // storage is the log in memory: a snapshot and the entries after it.
 type storage struct {
 	*raft.MemoryStorage
-	base     *Snapshot // nil until a new member has received one
-	incoming *Snapshot // the pieces so far
-	received *Snapshot // whole, and given to raft
-	grown    int       // bytes committed since base
-	outdated bool      // base lacks a member, who would refuse it
-	wanted   bool      // raft has asked for it since
-	unsaved  bool      // base is not on disk
+
+	// base is the snapshot with which the log begins. It is nil until a new member has received
+	// one.
+	base *Snapshot
+
+	// incoming collects the pieces of a snapshot that is arriving. received is one that is whole
+	// and was given to raft. It becomes base when raft accepts it.
+	incoming *Snapshot
+	received *Snapshot
+
+	// grown is about how many bytes were committed since base. It decides when to take the next
+	// snapshot.
+	grown int
+
+	// outdated says that a member was added after base was taken. That member would refuse base, so
+	// raft does not get it. wanted says that raft has asked for it since, so a new one is due.
+	outdated bool
+	wanted   bool
+
+	// unsaved says that base is not on disk yet, so the next record must have it.
+	unsaved bool
 }
 
 // Snapshot implements raft.Storage.
@@ -59,7 +73,7 @@ func (l *Log) keep(rd *raft.Ready) {
 		l.hard = rd.HardState
 	}
 	must(l.store.Append(rd.Entries))
-	l.checkDoubt()
+	l.checkCaughtUp()
 	if c := l.contacts[l.leader()]; c != nil && !c.agreed {
 		term, err := l.store.Term(l.store.last())
 		c.agreed = err == nil && term == l.hard.GetTerm()
@@ -68,14 +82,14 @@ func (l *Log) keep(rd *raft.Ready) {
 
 // write stores what raft has ready, and reports whether that is done.
 func (l *Log) write(rd *raft.Ready) bool {
-	before, doubted := l.hard, l.doubt
+	before, mayHaveLacked := l.hard, l.mayLackEntries
 	l.keep(rd)
 	s := &l.store
 	vote := l.hard.GetTerm() != before.GetTerm() || l.hard.GetVote() != before.GetVote()
 	// Raft lets a restart forget a commit. But standIn relies on who the members are, so a change of
 	// them is on disk before anybody hears of it.
 	change := slices.ContainsFunc(rd.Entries, isChange) || slices.ContainsFunc(rd.CommittedEntries, isChange)
-	if s.base == nil || !rd.MustSync && !s.unsaved && !change && doubted == l.doubt {
+	if s.base == nil || !rd.MustSync && !s.unsaved && !change && mayHaveLacked == l.mayLackEntries {
 		return true
 	}
 	if l.term != 0 && !change { // a leader may write while its followers do: Ongaro's thesis, 10.2.1
@@ -85,7 +99,7 @@ func (l *Log) write(rd *raft.Ready) bool {
 		rd.Messages = nil
 	}
 	r := &Record{ID: l.id, Term: l.hard.GetTerm(), Vote: l.hard.GetVote(), Commit: l.hard.GetCommit()}
-	r.Sync, r.Doubt = vote || change, l.doubt
+	r.Sync, r.Doubt = vote || change, l.mayLackEntries
 	entries := rd.Entries
 	if s.unsaved {
 		r.Snapshot, entries, s.unsaved = s.base, s.between(s.base.Index, s.last()), false

@@ -13,14 +13,36 @@ const maxContacts = 64
 
 // contact is what this peer knows about another member. None of it is in the log.
 type contact struct {
-	peer        string
-	was         Health   // at the last PeerChanged
-	follows     bool     // it has accepted this peer as its leader, and this peer has accepted no other since
-	unaware     bool     // it may not know that the voters are two: see becomePair
-	agreed      bool     // it has led this peer or been led by it, and cannot have gone on alone since
-	lost        bool     // it says that it does not have the log
-	givenUp     bool     // this peer has answered in its name, and never speaks to it again
-	end         position // of its log, as it last said; zero if it has not
+	peer string
+
+	// was is the peer's health at the last PeerChanged.
+	was Health
+
+	// follows says that the member has accepted this peer as its leader, and that this peer has
+	// neither followed nor voted for another since. Of two voters, the leader may then go on alone
+	// if the other is silent: see standIn.
+	follows bool
+
+	// unaware says that the member may not know yet that only two voters are left. It could still
+	// elect a leader with the third: see becomePair.
+	unaware bool
+
+	// agreed says that the member has led this peer or been led by it, and cannot have gone on
+	// alone since. Of two voters, this peer may then go on alone if the other's process has ended.
+	agreed bool
+
+	// lost says that the member has answered that it does not have the log.
+	lost bool
+
+	// givenUp says that this peer answers raft in the member's name. So it never exchanges a
+	// message with the real one again.
+	givenUp bool
+
+	// end is where the member's log ends, as it last said. It is zero if it has not said.
+	end position
+
+	// sending is the snapshot that the member is being sent in pieces, or nil. sendingTerm is the
+	// term in which that began.
 	sending     *Snapshot
 	sendingTerm uint64
 }
@@ -178,9 +200,9 @@ func (l *Log) receiveRaft(m *Message) {
 		return
 	}
 	switch t := pb.MessageType(m.Type); {
-	case asksForVote(m) && !l.mayElect(position{m.LogTerm, m.Index}), t == pb.MsgTimeoutNow && l.doubt:
+	case asksForVote(m) && !l.mayElect(position{m.LogTerm, m.Index}), t == pb.MsgTimeoutNow && l.mayLackEntries:
 		return
-	case t == pb.MsgApp && l.doubt && m.Term >= l.hard.GetTerm():
+	case t == pb.MsgApp && l.mayLackEntries && m.Term >= l.hard.GetTerm():
 		// A leader that counts on a lost entry sends only appends that do not fit.
 		if term, err := l.store.Term(m.Index); err == nil && term == m.LogTerm {
 			l.leaderCommit = max(l.leaderCommit, m.Commit)
