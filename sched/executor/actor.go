@@ -13,23 +13,32 @@ const MaxActors = 4096
 
 const whyActors = "a process for another actor (limit reached)"
 
-// actor is a worker that has been sent a constructor. That attempt, its life, keeps the slot until the
-// process has gone. The worker has left the pool: it does not count against MaxWorkers, and no choice of a
-// worker looks at it.
+// actor is a worker that has been sent a constructor. That attempt, its creation task, keeps the
+// slot until the process has gone. The worker has left the pool: it does not count against
+// MaxWorkers, and no choice of a worker looks at it.
 //
 // Calls need no slot. They go to the worker as they come, since their owner has put them in order.
 type actor struct {
 	w        *worker
-	life     *attempt
-	fetching []*attempt // calls whose arguments are on their way
-	groups   []*callGroup
-	retired  bool // it has saved its last checkpoint, and begins no more calls
+	creation *attempt
+
+	// fetching has the calls whose stored arguments are being fetched. Each then moves into its
+	// concurrency group.
+	fetching []*attempt
+
+	groups []*concurrencyGroup
+
+	// retired says that the actor has saved its last checkpoint, and begins no more calls.
+	retired bool
 }
 
-// callGroup has the calls of one concurrency group that the worker has, the oldest first.
-type callGroup struct {
-	name  string
-	limit int // the first so many run
+// concurrencyGroup has the calls of one of an actor's concurrency groups that were sent to its
+// worker, oldest first. The first limit of them run, and the others wait in the worker.
+type concurrencyGroup struct {
+	name string
+
+	limit int
+
 	calls []*attempt
 }
 
@@ -38,11 +47,11 @@ func (cl *Class) suits(w *worker) bool { return cl.opts.Actor == nil || w.calls 
 
 // becomeActor takes the worker out of the pool, once it has been sent a constructor.
 func (w *worker) becomeActor() {
-	x, life := w.x, w.queue[0]
+	x, creation := w.x, w.queue[0]
 	w.leaveClass()
-	w.actor = &actor{w: w, life: life}
+	w.actor = &actor{w: w, creation: creation}
 	x.order, x.actors = without(x.order, w), append(x.actors, w)
-	life.reservedAt = 0 // how long an actor lives says nothing about tasks
+	creation.reservedAt = 0 // how long an actor lives says nothing about tasks
 }
 
 // actorID is the actor that the worker is; zero for a worker of the pool.
@@ -50,7 +59,7 @@ func (w *worker) actorID() raygo.TaskID {
 	if w.actor == nil {
 		return raygo.TaskID{}
 	}
-	return w.actor.life.Task
+	return w.actor.creation.Task
 }
 
 // current is the attempt that a worker executes; nil if there is none.
@@ -111,9 +120,9 @@ func (cl *Class) AssignCalls(m *msg.Assign) {
 // and has taken the call back by the time of this one's report.
 func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 	x, j := cl.x, cl.job
-	life := j.attempts[to.Task]
-	here := life != nil && life.Award == to.Award && life.worker != nil && life.worker.actor != nil
-	if !here || life.worker.actor.life != life || cl.opts.Method == nil || x.guests >= x.cfg.MaxTasks {
+	creation := j.attempts[to.Task]
+	here := creation != nil && creation.Award == to.Award && creation.worker != nil && creation.worker.actor != nil
+	if !here || creation.worker.actor.creation != creation || cl.opts.Method == nil || x.guests >= x.cfg.MaxTasks {
 		x.host.Report(Undeliverable(x.cfg.Self, call))
 		return
 	}
@@ -121,7 +130,7 @@ func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 		old.forget()
 		old.stop(false)
 	}
-	h, a := life.worker.actor, cl.newAttempt()
+	h, a := creation.worker.actor, cl.newAttempt()
 	a.Assigned = *call
 	a.admit()
 	a.worker = h.w
@@ -141,14 +150,14 @@ func Undeliverable(self string, call *msg.Assigned) msg.TaskResult {
 	}
 }
 
-func (h *actor) group(a *attempt) *callGroup {
+func (h *actor) group(a *attempt) *concurrencyGroup {
 	name := a.class.opts.Method.Group
 	for _, g := range h.groups {
 		if g.name == name {
 			return g
 		}
 	}
-	g := &callGroup{name: name, limit: h.life.class.opts.Actor.ConcurrencyOf(name)}
+	g := &concurrencyGroup{name: name, limit: h.creation.class.opts.Actor.ConcurrencyOf(name)}
 	h.groups = append(h.groups, g)
 	return g
 }
@@ -164,7 +173,8 @@ func (h *actor) execute(a *attempt) {
 	h.w.send(a)
 }
 
-// find returns the life or the call that the worker speaks of; nil if the news is stale.
+// find returns the creation task or the call that the worker speaks of, or nil if the news is
+// stale.
 func (h *actor) find(task raygo.TaskID, mark uint32) *attempt {
 	for _, g := range h.groups {
 		for _, a := range g.calls {
@@ -173,8 +183,8 @@ func (h *actor) find(task raygo.TaskID, mark uint32) *attempt {
 			}
 		}
 	}
-	if h.life.Task == task && h.life.mark == mark {
-		return h.life
+	if h.creation.Task == task && h.creation.mark == mark {
+		return h.creation
 	}
 	return nil
 }
@@ -197,14 +207,15 @@ func (h *actor) remove(a *attempt) {
 	}
 }
 
-// running is the oldest call that runs, or else the life.
+// running returns the oldest running call of the first group that has one, or else the creation
+// task.
 func (h *actor) running() *attempt {
 	for _, g := range h.groups {
 		if len(g.calls) > 0 {
 			return g.calls[0]
 		}
 	}
-	return h.life
+	return h.creation
 }
 
 // handleForActor takes an event if it is about an actor's worker or one of its calls.
@@ -257,7 +268,7 @@ func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor
 
 func (h *actor) yield(e *msg.Yield) {
 	x, a := h.w.x, h.find(e.Task, e.Award)
-	if a == h.life && !a.over && e.Outcome.IsCheckpoint() {
+	if a == h.creation && !a.over && e.Outcome.IsCheckpoint() {
 		h.saved(&e.Outcome)
 		return
 	}
@@ -266,7 +277,7 @@ func (h *actor) yield(e *msg.Yield) {
 		return
 	}
 	item := &msg.Yielded{Task: a.Task, Award: a.Award, Outcome: e.Outcome}
-	if a == h.life {
+	if a == h.creation {
 		if a.guest {
 			a.record(raygo.Finished, msg.Value{}, true)
 		}
@@ -282,7 +293,7 @@ func (h *actor) result(e *msg.Result) {
 	switch {
 	case a == nil:
 		x.host.Discard(e.Task, e.Outcomes)
-	case a == h.life:
+	case a == h.creation:
 		h.ended(e)
 	case e.Status == raygo.StatusNotStarted && a.cancelled:
 		h.dropUnbegun(a)
@@ -312,26 +323,27 @@ func (h *actor) dropUnbegun(a *attempt) {
 	a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
 }
 
-// ended handles the Result of the life: the constructor has failed, or the actor has ended in order.
+// ended handles the Result of the creation task: the constructor has failed, or the actor has ended
+// in order.
 func (h *actor) ended(e *msg.Result) {
-	x, life := h.w.x, h.life
+	x, creation := h.w.x, h.creation
 	switch failed := e.Status == raygo.StatusFailed || e.Status == raygo.StatusRetry; {
-	case life.over || life.cancelled:
+	case creation.over || creation.cancelled:
 		x.host.Discard(e.Task, e.Outcomes)
-		life.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
-	case failed && life.serves:
-		life.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes})
+		creation.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+	case failed && creation.serves:
+		creation.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes})
 	case failed:
 		r := msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes}
 		if e.Refusal != nil && e.Refusal.Code == raygo.CodeSetup { // a constructor that began is not run again
-			r.Failure = life.class.noteHealth(e)
+			r.Failure = creation.class.noteHealth(e)
 		}
-		life.end(r)
+		creation.end(r)
 	default:
 		x.host.Discard(e.Task, e.Outcomes)
 		why := msg.Fail(raygo.Fail(raygo.CodeActorDied, "its worker stopped it unexpectedly"))
-		why.Failure.TaskID = life.Task.String()
-		life.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
+		why.Failure.TaskID = creation.Task.String()
+		creation.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
 	}
 	if h.w.state != stopping {
 		h.w.stop(false)
@@ -342,42 +354,43 @@ func (h *actor) ended(e *msg.Result) {
 func (h *actor) stop(a *attempt, force bool) {
 	w, x := h.w, h.w.x
 	switch {
-	case a == h.life && force:
+	case a == h.creation && force:
 		w.stop(true)
 	case a.state == raygo.PendingArgsFetch:
 		h.dropUnbegun(a)
 	default:
 		x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
-		if a == h.life {
+		if a == h.creation {
 			x.step.AfterIf(raygo.ActorShutdown, w.executes, func() { w.stop(true) })
 		}
 	}
 }
 
-// gone handles the end of the process. The owner takes the calls back when it hears of the life's end,
-// and counts a try for each. So those with retries that surely have not begun are returned before.
+// gone handles the end of the process. The owner takes the calls back when it hears that the
+// creation task has ended, and counts a try for each. So calls with retries that surely have not
+// begun are returned before that.
 func (h *actor) gone(e *msg.WorkerGone) {
-	w, x, life := h.w, h.w.x, h.life
+	w, x, creation := h.w, h.w.x, h.creation
 	calls, unbegun := slices.Clone(h.fetching), slices.Clone(h.fetching)
 	for _, g := range h.groups {
 		calls = append(calls, g.calls...)
-		if g.limit == 1 && len(g.calls) > 0 && !life.class.opts.Actor.Unordered {
+		if g.limit == 1 && len(g.calls) > 0 && !creation.class.opts.Actor.Unordered {
 			unbegun = append(unbegun, g.calls[1:]...)
 		}
 	}
 	for _, a := range unbegun {
-		if a.class.opts.MaxRetries != 0 || life.class.opts.Checkpoints() {
+		if a.class.opts.MaxRetries != 0 || creation.class.opts.Checkpoints() {
 			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
 		}
 	}
 	w.queue, w.state = nil, stopping
-	life.release()
-	if life.over || life.cancelled {
-		life.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+	creation.release()
+	if creation.over || creation.cancelled {
+		creation.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
 	} else {
-		f := *w.causeOfDeath(life, e)
+		f := *w.causeOfDeath(creation, e)
 		f.PID, f.Message = w.pid, f.Message+", at peer "+x.cfg.Self
-		life.end(msg.TaskResult{Status: raygo.StatusDied, Failure: &f})
+		creation.end(msg.TaskResult{Status: raygo.StatusDied, Failure: &f})
 	}
 	why := raygo.Fail(raygo.CodeActorUnavailable, "the process of its actor has ended")
 	for _, a := range calls {

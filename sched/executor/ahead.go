@@ -11,12 +11,18 @@ import (
 )
 
 const (
-	aheadWork    = 4 * time.Millisecond  // work that may wait on one worker
-	aheadMax     = 256                   // tasks that may
-	aheadLongest = time.Millisecond      // slower classes are not sent ahead
-	aheadTurn    = 10 * time.Millisecond // a class keeps a worker so long while its equals wait
-	recallAfter  = 5 * time.Millisecond  // what waits behind a task that runs so long is recalled
-	singleRuns   = 64                    // after a task has printed, so many of its class go one by one
+	// aheadWork bounds the expected time of the tasks that wait on one worker.
+	aheadWork = 4 * time.Millisecond
+	// aheadMax bounds their number.
+	aheadMax = 256
+	// aheadLongest is the longest mean time of a class whose tasks are sent ahead.
+	aheadLongest = time.Millisecond
+	// aheadTurn is how long a class may keep a worker while classes of equal rank wait.
+	aheadTurn = 10 * time.Millisecond
+	// recallAfter is how long a task may run before those that wait behind it are recalled.
+	recallAfter = 5 * time.Millisecond
+	// singleRuns is how many tasks of a class are sent one by one after one has printed.
+	singleRuns = 64
 )
 
 // SendAhead fills the workers that execute the class with more of a backlog's tasks, if those are

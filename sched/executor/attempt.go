@@ -11,34 +11,60 @@ import (
 )
 
 const (
-	timeoutGrace = time.Second // past a task's Timeout, its worker is killed
-	spareMost    = 1024        // records of attempts that are kept to be used again
+	// timeoutGrace is how long a task may run past its Timeout before its worker is killed.
+	timeoutGrace = time.Second
+	// spareMost bounds the records of attempts that are kept for reuse.
+	spareMost = 1024
 )
 
 // attempt is one award of a task to this machine. It is in one place at a time: in its class's
 // queue, bound to a worker that starts, or in a worker's queue.
 type attempt struct {
 	msg.Assigned
-	class   *Class
-	ticket  ready.Ticket
-	state   raygo.TaskState
-	worker  *worker
-	stored  []raygo.ObjectID // arguments whose bytes have to be fetched
-	started int64            // Unix nanoseconds; 0: not yet
+	class  *Class
+	ticket ready.Ticket
+	state  raygo.TaskState
 
-	slot       reservation // held while it is bound to a worker, or first in a worker's queue
-	reservedAt int64       // when it got the slot, in Unix nanoseconds; 0: it has had none
+	// worker has the attempt in its queue, or is the actor that it calls. It is nil before that,
+	// also while the attempt is bound to a worker that starts.
+	worker *worker
 
-	// mark is the award that workers and fetches know it by. It rises when the attempt is taken off
-	// a worker, so that late news from there does not count.
+	// stored are the arguments whose bytes must be fetched before the task can run.
+	stored []raygo.ObjectID
+
+	// started is when the task began to run, in Unix nanoseconds, or 0 if it has not.
+	started int64
+
+	// slot is held exactly while the attempt is bound to a starting worker, or is first in a
+	// worker's queue. reservedAt is when it got the slot, in Unix nanoseconds. It is 0 without a
+	// slot, and for an actor.
+	slot       reservation
+	reservedAt int64
+
+	// mark is the number by which workers and fetches know the attempt. It begins as the award, and
+	// rises when the attempt is taken off a worker to wait here again, so that late news from that
+	// worker does not count.
 	mark uint32
 
-	guest     bool // another peer owns it
-	pinned    bool // a Fetch is out
+	// guest says that another peer owns the task, and has not had its report. Executor.guests
+	// counts these.
+	guest bool
+
+	// pinned is true from the Fetch of the stored arguments until their Unpin.
+	pinned bool
+
+	// cancelled says that the attempt was told to stop. forced says that its worker is to be killed
+	// for that, once it is certain that this attempt is the one that runs: see killSoon.
 	cancelled bool
-	forced    bool // see killSoon
-	serves    bool // it is an actor's life, and was recorded as finished when its constructor returned
-	over      bool // it was reported, or its job ended; it may still be on a worker
+	forced    bool
+
+	// serves marks an actor's creation task whose constructor has returned. It was recorded as
+	// finished then.
+	serves bool
+
+	// over says that the attempt was reported or replaced, or that its job has ended. It may still
+	// be on a worker, but its results are discarded.
+	over bool
 }
 
 func attemptOf(t *ready.Ticket) *attempt {
@@ -270,14 +296,14 @@ func (a *attempt) recycle() {
 
 // ran is how long an attempt took. Results come in batches, so a worker's own figure is believed
 // where it is plausible, and the start is moved back to match it.
-func (a *attempt) ran(said time.Duration) time.Duration {
+func (a *attempt) ran(reported time.Duration) time.Duration {
 	now := a.class.x.step.Now
 	seen := time.Duration(now.UnixNano() - a.started)
-	if said <= 0 || said >= seen && seen >= recallAfter {
+	if reported <= 0 || reported >= seen && seen >= recallAfter {
 		return seen
 	}
-	a.started = min(a.started, max(now.UnixNano()-int64(said), a.worker.since.UnixNano()))
-	return said
+	a.started = min(a.started, max(now.UnixNano()-int64(reported), a.worker.since.UnixNano()))
+	return reported
 }
 
 // detach takes an attempt off the worker. The next one is of the same class, and takes its slot.

@@ -92,7 +92,7 @@ func (a *attempt) takeCPUBack() bool {
 func (x *Executor) cpuForTasks(l *ledger) raygo.Quantity {
 	left := l.unbundled.free[cpu]
 	for _, w := range x.actors {
-		if slot := &w.actor.life.slot; slot.ledger == l && w.state != stopping {
+		if slot := &w.actor.creation.slot; slot.ledger == l && w.state != stopping {
 			left -= slot.demand.cpu
 		}
 	}

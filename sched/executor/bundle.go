@@ -14,12 +14,15 @@ import (
 // A bundle of a placement group is a reservation that has a ledger of its own. The group's classes take
 // their slots from there, so offers, leases, claims and lent CPUs work inside it as they do outside.
 const (
-	maxBundles = 1 << 16                // on this machine, of all jobs
-	reviewWait = 100 * time.Millisecond // bundles that wait look so often whether that is still of use
+	// maxBundles bounds the bundles on this machine, of all jobs together.
+	maxBundles = 1 << 16
+	// reviewWait is how often a waiting request checks whether its bundles can still come soon.
+	reviewWait = 100 * time.Millisecond
 )
 
-// group is what this machine has of a placement group. Its classes may be of several jobs.
-type group struct {
+// placementGroup is what this machine has of a placement group: its open bundles, and the classes
+// that run in it. Those may be of several jobs.
+type placementGroup struct {
 	classes []*Class
 	bundles []*bundle
 }
@@ -29,21 +32,30 @@ type bundle struct {
 	job     *Job
 	holding msg.Holding
 	index   int
-	slot    reservation // from the machine's ledger
-	led     *ledger
-	closed  bool
+
+	// slot holds the bundle's resources in the machine's ledger. led hands the same resources out
+	// to the group's tasks.
+	slot reservation
+	led  *ledger
+
+	closed bool
 }
 
 // request is a Reserve that waits for tasks to end.
 type request struct {
 	msg.Reserve
-	class *Class // stands for all its bundles among the claims
-	timed bool   // a timer is set
+
+	// class is a stand-in whose demand is the sum of the bundles, so that the request can have a
+	// claim.
+	class *Class
+
+	// timed is true while a timer is set to try the request again.
+	timed bool
 }
 
-func (x *Executor) group(id raygo.TaskID) *group {
+func (x *Executor) group(id raygo.TaskID) *placementGroup {
 	if x.groups[id] == nil {
-		x.groups[id] = &group{}
+		x.groups[id] = &placementGroup{}
 	}
 	return x.groups[id]
 }
@@ -128,10 +140,11 @@ func (x *Executor) Survey(m *msg.Survey) *msg.Room {
 	return room
 }
 
-// soon is the ledger as it will be once the tasks have ended that have run for less than patience. The CPU
-// of one that is blocked counts as free, since it may be waiting for the very group.
-func (x *Executor) soon(patience time.Duration) *ledger {
-	later, longAgo := x.led.emptied(), x.step.Now.Add(-patience).UnixNano()
+// soon returns the ledger as it will be once those tasks have ended that have run for less than
+// longRun. The CPU of a blocked task counts as free, since that task may be waiting for the very
+// group.
+func (x *Executor) soon(longRun time.Duration) *ledger {
+	later, longAgo := x.led.emptied(), x.step.Now.Add(-longRun).UnixNano()
 	for w := range x.allWorkers {
 		a := w.holder()
 		if a != nil && a.slot.ledger == x.led && w.state != stopping && (a.reservedAt < longAgo || a.class.lasts()) {
@@ -265,7 +278,8 @@ func (j *Job) Unreserve(h msg.Holding) {
 	}
 }
 
-// closeBundles follows the end of the job. It also takes the job's classes out of the groups of other jobs.
+// closeBundles closes all bundles of a job that has ended. It also takes the job's classes out of
+// the groups of other jobs.
 func (j *Job) closeBundles() {
 	j.withdrawRequests(everyHolding)
 	for _, cl := range j.classes {

@@ -14,7 +14,7 @@ const leastInterval = 10 * time.Millisecond
 func (j *Job) HandOverActors() {
 	j.handsOver = true
 	for _, w := range j.x.actors {
-		if h := w.actor; w.job == j && h.life.serves && h.handsOver() {
+		if h := w.actor; w.job == j && h.creation.serves && h.handsOver() {
 			h.ask(raygo.AskLastCheckpoint)
 		}
 	}
@@ -22,17 +22,17 @@ func (j *Job) HandOverActors() {
 
 // handsOver reports whether the peer has to stay for the actor's last checkpoint.
 func (h *actor) handsOver() bool {
-	return h.w.job.handsOver && h.life.class.opts.Checkpoints() && !h.life.over && !h.retired
+	return h.w.job.handsOver && h.creation.class.opts.Checkpoints() && !h.creation.over && !h.retired
 }
 
 // scheduleCheckpoint asks for the next checkpoint when it is due.
 func (h *actor) scheduleCheckpoint() {
-	opts := h.life.class.opts.Actor
+	opts := h.creation.class.opts.Actor
 	switch {
 	case h.handsOver():
 		h.ask(raygo.AskLastCheckpoint)
 	case opts.Checkpoint && opts.CheckpointEvery > 0:
-		runs := func() bool { return !h.life.over && !h.w.job.handsOver }
+		runs := func() bool { return !h.creation.over && !h.w.job.handsOver }
 		h.w.x.step.AfterIf(max(opts.CheckpointEvery, leastInterval), runs, func() {
 			h.ask(raygo.AskCheckpoint)
 			h.scheduleCheckpoint()
@@ -41,11 +41,11 @@ func (h *actor) scheduleCheckpoint() {
 }
 
 func (h *actor) ask(what uint32) {
-	h.w.x.step.Emit(&msg.Credit{Worker: h.w.id, Task: h.life.Task, N: what})
+	h.w.x.step.Emit(&msg.Credit{Worker: h.w.id, Task: h.creation.Task, N: what})
 }
 
 // saved passes on a checkpoint that belongs to no call.
 func (h *actor) saved(state *msg.Outcome) {
 	h.retired = h.retired || state.Index == raygo.LastCheckpointIndex
-	h.w.x.host.Send(h.w.job.id, &msg.Yielded{Task: h.life.Task, Award: h.life.Award, Outcome: *state})
+	h.w.x.host.Send(h.w.job.id, &msg.Yielded{Task: h.creation.Task, Award: h.creation.Award, Outcome: *state})
 }

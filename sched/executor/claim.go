@@ -15,17 +15,23 @@ import (
 // it goes ahead while the claim could not be met anyway, because of tasks that have run much longer
 // than its own do. When those end, only shorter ones are in the way, and they are waited for.
 const (
-	backfillFactor = 2           // a task is long-running at so many times the longest run of a class
-	backfillLeast  = time.Second // and not before this
+	// backfillFactor says when a task counts as long-running, for a class that wants to backfill:
+	// at so many times the longest run of that class.
+	backfillFactor = 2
+	// backfillLeast is the least time after which a task counts as long-running.
+	backfillLeast = time.Second
 
 	whyClaimed = "resources (the free ones are reserved for a task that has waited longer)"
 )
 
 // claim is a class's right to what falls free.
 type claim struct {
-	class   *Class
-	next    msg.NextTask
-	longest time.Duration // of the runs that have ended here while it stood; the guess for a class without any
+	class *Class
+	next  msg.NextTask
+
+	// longest is the longest run that has ended here while the claim stood. It is the guess for a
+	// class that has not run yet.
+	longest time.Duration
 }
 
 // Claim sets room aside for the class's next task, until that has a slot or Unclaim is called. A

@@ -21,46 +21,99 @@ const (
 // An owner on this machine asks it for room directly, by Room and Start. An owner at another peer
 // sends calls and tasks, which wait here for their turn (guest.go), and then take the same way.
 type Class struct {
-	x        *Executor
-	job      *Job
-	id       msg.ClassID
-	number   msg.ClassID // what its owner calls it
+	x   *Executor
+	job *Job
+
+	// id is this peer's number for the class. number is the owner's, which bids and stands must
+	// name.
+	id     msg.ClassID
+	number msg.ClassID
+
 	function string
 	opts     raygo.Options
-	demand   demand
-	led      *ledger // that its next slot comes from
-	group    *group  // nil unless it runs in a placement group
-	size     uint64  // rank.Size of opts
-	env      string
-	refusal  string // why it cannot run here; "" if it can
-	closed   bool
 
-	lacks string // what its last try for room lacked
-	claim *claim // nil, or one of Executor.claims
+	// demand is the resources that one task needs.
+	demand demand
 
-	workers   []*worker // execute it now and are not blocked
-	active    int       // attempts that have a slot or were sent ahead
-	runs      int       // attempts that have ended here
-	mean      time.Duration
-	longest   time.Duration // that an attempt has held its slot
-	aheadFrom int           // it is not sent ahead before so many runs: see printed
+	// led is the ledger from which the next slot comes. It is the machine's, unless the class runs
+	// in a placement group. Then each test for room points it to a bundle's.
+	led *ledger
+
+	// group is nil unless the class runs in a placement group.
+	group *placementGroup
+
+	// size is a hash of about how much a task needs: see rank.Size. The ranking assumes that
+	// classes of one size find room in the same places.
+	size uint64
+
+	// env identifies the class's environment. A worker serves only one.
+	env string
+
+	// refusal says why the class can never run on this machine, and is "" if it can.
+	refusal string
+
+	closed bool
+
+	// lacks names what was missing the last time that the class found no room. It serves only to
+	// explain a wait.
+	lacks string
+
+	// claim is the class's element of Executor.claims, or nil.
+	claim *claim
+
+	// workers are those that execute a task of the class now, and are not blocked. Tasks may be
+	// sent ahead to them.
+	workers []*worker
+
+	// active counts the attempts that have a slot or were sent ahead.
+	active int
+
+	// runs counts the attempts that have run here, and mean is the moving average of their times.
+	// longest is the longest time for which one has held its slot.
+	runs    int
+	mean    time.Duration
+	longest time.Duration
+
+	// aheadFrom is the value that runs must reach before tasks are sent ahead again: see printed.
+	aheadFrom int
 
 	// The rest is for an owner at another peer.
 
-	entry     rank.Entry  // wants room while queue has tasks or call.Want is above 0: see rerank
-	queue     ready.Queue // assigned tasks that have no slot
-	seen      uint64      // assigned tasks that have arrived
-	call      msg.Call    // the last one; Want counts down as slots are offered
+	// The fields from here on serve an owner at another peer.
+	//
+	// entry is the class's place in the ranking. It wants room while queue has tasks or call.Want
+	// is above 0, so rerank must follow each change of those.
+	entry rank.Entry
+
+	// queue has the assigned tasks that have no slot yet.
+	queue ready.Queue
+
+	// seen counts the tasks that this owner has assigned. A Stand names it, so that the owner knows
+	// which of its tasks the Stand accounts for.
+	seen uint64
+
+	// call is the owner's last call for bids, which stands until callUntil. Its Want counts down as
+	// slots are offered.
+	call      msg.Call
 	callUntil time.Time
 
+	// offers are the slots that were promised to the owner, and are held until offersUntil.
+	// newOffers counts those that no bid has named yet. It is 0 between steps.
 	offers      reservations
 	offersUntil time.Time
-	newOffers   int          // of offers, those that no bid has named yet; 0 between steps
-	leases      reservations // the class is in Executor.leased exactly while it has any
+	newOffers   int
+
+	// leases are slots whose tasks have ended. They are kept until leasesUntil for the owner's next
+	// tasks. The class is in Executor.leased exactly while it has any.
+	leases      reservations
 	leasesUntil time.Time
 
-	mustBid, mustStand      bool // at the end of the step
-	leaseTimed, returnTimed bool // a timer is set
+	// mustBid and mustStand say that Flush has to send the owner a Bid, even one without slots, and
+	// a Stand.
+	mustBid, mustStand bool
+
+	// leaseTimed and returnTimed are true while the timers for leaseDue and returnDue are set.
+	leaseTimed, returnTimed bool
 }
 
 // Define makes a class known. spec.Class is this peer's number for it.

@@ -33,50 +33,94 @@ type Host interface {
 
 // Executor is the state machine. It is not safe for concurrent use.
 type Executor struct {
-	cfg     msg.Config
-	step    *msg.Step
-	host    Host
-	led     *ledger
-	ranking *rank.Queue // shared with the owners on this machine
+	cfg  msg.Config
+	step *msg.Step
+	host Host
 
-	jobs    map[raygo.JobID]*Job
+	// led counts this machine's free resources. Each bundle has a ledger of its own besides.
+	led *ledger
+
+	// ranking decides which class gets the next turn. The owners on this machine share it.
+	ranking *rank.Queue
+
+	// jobs has the open jobs. One that has ended stays until its last worker is gone.
+	jobs map[raygo.JobID]*Job
+
+	// workers has every worker, from the order to start it until its process has ended. Each is
+	// also in exactly one of two lists: order has the pool that runs tasks, and actors those that
+	// have become actors. Both are sorted by age, so that no choice depends on the order of a map.
 	workers map[msg.WorkerID]*worker
-	order   []*worker  // by age, so that no choice depends on the order of a map
-	actors  []*worker  // by age; they are not in order
-	resume  []*attempt // were blocked, and wait for their CPU
+	order   []*worker
+	actors  []*worker
 
-	groups      map[raygo.TaskID]*group
-	bundles     []*bundle  // by age, with closed ones in which something still runs
-	requests    []*request // for bundles; they wait for tasks to end
-	bundleShare rank.Share // counts bundles, which take no turns
+	// resume queues the attempts that were blocked and now wait to get their CPU back. While one
+	// waits, no new task gets a CPU from the same ledger.
+	resume []*attempt
 
-	claims   []*claim // the oldest first, but see claimMet
-	leased   []*Class // have leases; at most maxLeased
-	bidding  []*Class // owe a Bid at the end of the step
-	standing []*Class // owe a Stand
+	// groups has the placement groups that have a bundle or a class here.
+	groups map[raygo.TaskID]*placementGroup
 
-	faults []fault // by age; at most maxFaults
+	// bundles has the bundles that hold resources, oldest first. That includes closed ones in which
+	// something still runs.
+	bundles []*bundle
 
-	childUntil time.Time // no worker's childUntil is later
-	childAlarm time.Time // a timer is set for then
+	// requests are the requests for bundles that wait for tasks to end, oldest first.
+	requests []*request
 
-	spare    []*attempt // records to be used again
+	// bundleShare counts the reservations of bundles, so that they count against no job's share. It
+	// takes no turns.
+	bundleShare rank.Share
+
+	// claims are the classes' rights to resources that fall free. An earlier one goes first. They
+	// are in the order of their making, except as claimMet changes it.
+	claims []*claim
+
+	// leased has exactly the classes that have leases, at most maxLeased.
+	leased []*Class
+
+	// bidding has the classes that owe their owner a Bid, and standing those that owe it a Stand.
+	// Flush sends those at the end of the step, and empties both.
+	bidding  []*Class
+	standing []*Class
+
+	// faults are the reasons why this machine cannot run some tasks, oldest first and at most
+	// maxFaults.
+	faults []fault
+
+	// childUntil is the latest worker.childUntil, so that after it no worker needs to be checked.
+	// childAlarm is the time for which delaysChild has set a timer.
+	childUntil time.Time
+	childAlarm time.Time
+
+	// spare has records of attempts for reuse. executes and records allocate the two most frequent
+	// effects in batches.
+	spare    []*attempt
 	executes slab.Of[msg.Execute]
 	records  slab.Of[msg.Ended]
 
-	nextWorker   msg.WorkerID
-	guests       int // attempts of other peers that are not reported yet
-	storeWaiters int // workers that wait for room in the object store
-	oomKills     int
-	storeUsed    float64
-	draining     bool
+	// nextWorker is the ID of the last worker that was started.
+	nextWorker msg.WorkerID
+
+	// guests counts the attempts whose guest is set, and storeWaiters the workers whose awaitsStore
+	// is. setCounted keeps each in step with its flags.
+	guests       int
+	storeWaiters int
+
+	// oomKills counts the workers that were killed for their memory, by this peer or by the kernel.
+	oomKills int
+
+	// storeUsed is how full the object store is, as last reported. Bids pass it on.
+	storeUsed float64
+
+	// draining is true once the peer has begun to leave. It then takes no tasks from other peers.
+	draining bool
 }
 
 // New makes an executor without jobs or workers.
 func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Executor {
 	return &Executor{
 		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
-		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*group{},
+		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*placementGroup{},
 	}
 }
 

@@ -12,28 +12,57 @@ import (
 
 // Job is what an executor has of one job. The caller checks that messages come from its owner.
 type Job struct {
-	x          *Executor
-	id         raygo.JobID
-	user       string
-	formerUser string // see msg.JobBelongs
-	classes    []*Class
-	attempts   map[raygo.TaskID]*attempt // the latest of each task, until it is reported
+	x  *Executor
+	id raygo.JobID
 
+	// user is whose job this is. Its tasks may run in the bundles of other jobs of that user, or of
+	// formerUser: see msg.JobBelongs.
+	user       string
+	formerUser string
+
+	classes []*Class
+
+	// attempts has the latest attempt of each task, until that is reported to the owner.
+	attempts map[raygo.TaskID]*attempt
+
+	// startFailures has the kinds of worker that do not start at present: see setup.go.
 	startFailures map[workerKind]*startFailure
 
-	share            rank.Share
-	workers          int
-	running          int // attempts that have a slot or were sent ahead
-	serving          int // of the attempts, the actors whose constructor has returned
-	finished, failed int // attempts for other peers
+	// share counts the job's slots, by which the ranking keeps jobs fair to each other.
+	share rank.Share
 
-	local     bool // this peer owns it
-	program   bool // its program is here
-	warmed    bool
-	ended     bool
-	handsOver bool // see HandOverActors
-	hurried   bool // its tasks have no time to clean up
+	// workers counts the job's workers in any state, actors included.
+	workers int
 
+	// running counts the attempts that have a slot or were sent ahead to a worker. serving counts
+	// the actors whose constructor has returned, which lists do not show as running.
+	running int
+	serving int
+
+	// finished and failed count the attempts that have ended here for an owner at another peer.
+	finished, failed int
+
+	// local says that this peer owns the job.
+	local bool
+
+	// program says that the job's program is on this machine, so its workers need no download.
+	program bool
+
+	// warmed is true once workers have been started ahead of need, which happens only once.
+	warmed bool
+
+	// ended is set by End. The record stays until the job's last worker is gone.
+	ended bool
+
+	// handsOver says that the job's actors were asked for their last checkpoint: see
+	// HandOverActors.
+	handsOver bool
+
+	// hurried says that the job was ended by force, so its tasks have no time to clean up.
+	hurried bool
+
+	// These record that the program has had the hint about short tasks, and the one about blocked
+	// workers.
 	advisedSize, advisedBlocked bool
 }
 

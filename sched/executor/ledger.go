@@ -21,9 +21,17 @@ const (
 // demand is what a class asks for.
 type demand struct {
 	cpu, gpu raygo.Quantity
-	amounts  []amount // all but GPUs, and none that is zero
-	missing  string   // a custom resource that this machine does not have
-	uses     uint64   // a bit for each resource that it takes: see usesBit
+
+	// amounts has all resources except GPUs, and none that is zero.
+	amounts []amount
+
+	// missing describes a custom resource that is needed and that this machine does not have, or is
+	// "".
+	missing string
+
+	// uses has a bit for each resource that is needed: see usesBit. Classes compete only if they
+	// share a bit.
+	uses uint64
 }
 
 // gpuBit stands for GPUs in demand.uses.
@@ -49,14 +57,23 @@ type amount struct {
 // ledger counts what is free. Law 3: free + held = total, exactly, for every
 // resource at every moment.
 type ledger struct {
+	// names, total and free have one element for each resource except GPUs, at the same index.
 	names       []string
 	total, free []raygo.Quantity
-	gpuIDs      []string
-	gpuFree     []raygo.Quantity
 
-	slots     int     // reservations that it has given
-	unbundled *ledger // what would be free if only bundles held anything; nil in a copy
-	bundle    *bundle // whose ledger it is; nil for that of the machine
+	// gpuIDs names each GPU, and gpuFree says how much of it is free.
+	gpuIDs  []string
+	gpuFree []raygo.Quantity
+
+	// slots counts the reservations that were taken from this ledger and are not released.
+	slots int
+
+	// unbundled is what would be free if only bundles held anything. It is nil in a copy.
+	unbundled *ledger
+
+	// bundle is the bundle whose resources the ledger counts. It is nil for the machine's own
+	// ledger.
+	bundle *bundle
 }
 
 func newLedger(r msg.Resources) *ledger {

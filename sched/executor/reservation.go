@@ -9,11 +9,20 @@ import (
 // any other way. A reservation has one holder at a time, which is an offer, a lease or an attempt, and
 // moves between them without passing through the ledger. The zero value holds nothing.
 type reservation struct {
-	ledger *ledger // nil: it holds nothing
+	// ledger is where the resources came from. It is nil if the reservation holds nothing.
+	ledger *ledger
+
 	demand *demand
-	share  *rank.Share // counts it, unless lent is set
-	gpus   []int       // indices of the GPUs that it holds, each by min(demand.gpu, 1)
-	lent   bool        // its CPU is back in the ledger while its task is blocked
+
+	// share counts the reservation in its Slots, except while lent is set.
+	share *rank.Share
+
+	// gpus are the indices of the GPUs that it holds. It has a whole one of each, or the fraction
+	// demand.gpu if that is less.
+	gpus []int
+
+	// lent says that the CPU is back in the ledger, because the task is blocked.
+	lent bool
 }
 
 // reserve takes a slot for a job. The demand must fit.

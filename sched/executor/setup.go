@@ -44,13 +44,19 @@ func (cl *Class) workerKind() workerKind {
 // startFailure is the state of a kind of worker whose last start has failed, or is held up.
 type startFailure struct {
 	reason string
-	tries  int      // failed starts in a row; workers that were started together count as one
-	class  *Class   // probes are started for it
-	gpus   []string // and with these
+
+	// tries counts the failed starts in a row. Workers that were started together count as one.
+	tries int
+
+	// class and gpus are what probes are started with.
+	class *Class
+	gpus  []string
 
 	// refuseUntil is zero until tries reaches startTries. No probe starts before it.
-	refuseUntil   time.Time
-	refusedInPass uint64 // the run of the ranking in which a task was last refused
+	refuseUntil time.Time
+
+	// refusedInPass is the run of the ranking in which a task was last refused: see refusesTasks.
+	refusedInPass uint64
 }
 
 // startFailure is nil if workers for the class start, or one is idle and so none has to.

@@ -9,18 +9,23 @@ import (
 )
 
 const (
-	idleOverLimit = time.Second // a worker beyond those that are kept warm may be idle so long
-	warmShare     = 4           // one in so many of MaxWorkers may be idle, over all pools
-	warmMost      = 64          // workers that are started ahead of need for one job
+	// idleOverLimit is how long a worker may be idle if more are idle than are kept warm.
+	idleOverLimit = time.Second
+	// warmShare says that one in so many of MaxWorkers are kept warm, over all pools.
+	warmShare = 4
+	// warmMost bounds the workers that are started ahead of need for one job.
+	warmMost = 64
 )
 
 // poolKey says which tasks a worker can serve. The job is part of it, so that no program can map
 // another's objects or meet its leftovers.
 type poolKey struct {
-	job    raygo.JobID
-	env    string
-	gpus   string
-	memory int64 // bytes that the worker is held to; 0: no limit
+	job  raygo.JobID
+	env  string
+	gpus string
+
+	// memory is the limit of the worker's memory in bytes, or 0 for none.
+	memory int64
 }
 
 type workerState uint8
@@ -35,39 +40,78 @@ const (
 
 // worker is a process of the user's program.
 type worker struct {
-	x     *Executor
-	id    msg.WorkerID
-	key   poolKey
-	job   *Job
-	proc  raygo.ProcID
-	pid   int
-	state workerState
-	since time.Time // when it last became idle, or got a slot
+	x   *Executor
+	id  msg.WorkerID
+	key poolKey
+	job *Job
 
+	// proc and pid identify the process in its job and on this machine. They are 0 until it has
+	// started.
+	proc raygo.ProcID
+	pid  int
+
+	state workerState
+
+	// since is when the worker last became idle, or busy after being idle.
+	since time.Time
+
+	// startedFor and gpus are what the worker was started with, so that a failed start can be tried
+	// again.
 	startedFor *Class
 	gpus       []string
 
-	actor *actor     // nil while it is in the pool
-	bound *attempt   // waits for its start, and has a slot already
-	queue []*attempt // it executes the first; the rest were sent ahead
+	// actor is nil while the worker is in the pool. It never returns there.
+	actor *actor
 
+	// bound is an attempt that has a slot and waits for this worker to start, or nil.
+	bound *attempt
+
+	// queue has the attempts that the worker was given, all of one class. It executes the first,
+	// which alone holds a slot. The others were sent ahead. Unless the worker is stopping, the
+	// queue has attempts exactly while it is busy or blocked.
+	queue []*attempt
+
+	// calls counts the tasks that the worker was given and has not returned. It is stopped when
+	// that reaches maxCalls, which is the smallest MaxCalls of the classes that it has served, or 0
+	// for no limit.
 	calls    int
-	maxCalls int // the smallest MaxCalls of the classes that it has served; 0: no limit
+	maxCalls int
 
-	noAhead     bool // its task turned out to be long
-	recalled    bool
-	paused      bool // its last block was that of a generator: see keptForPaused
-	awaitsStore bool // it is blocked for want of room in the object store
-	cancelled   bool // it is killed to cancel a task
-	sawDrain    bool // it was there when the peer began to drain
-	killedFor   *raygo.Failure
+	// noAhead says that the current task has turned out to be long, or has blocked, so no more are
+	// sent ahead. recalled says that the worker was asked to return those that it has. Both are
+	// cleared when the next task begins.
+	noAhead  bool
+	recalled bool
 
-	childUntil time.Time // while it is blocked, its CPU is kept for a child until then
+	// paused says that the worker last blocked because its generator waited for consumers: see
+	// keptForPaused.
+	paused bool
 
-	deadline time.Time // of the attempt that began last; zero: it has no Timeout
-	alarm    time.Time // a timer is set for then, to look at the deadline
+	// awaitsStore says that it is blocked until there is room in the object store.
+	awaitsStore bool
 
-	recallTimed, idleTimed bool // a timer is set
+	// cancelled says that it is being killed to cancel a task.
+	cancelled bool
+
+	// sawDrain says that it existed when the peer began to drain, so the same signal may end it:
+	// see preempted.
+	sawDrain bool
+
+	// killedFor is the failure to report for its task, if this peer kills it for a timeout, for
+	// memory or for a lost bundle.
+	killedFor *raygo.Failure
+
+	// childUntil is until when the CPU that the blocked worker has lent is kept for a child of its
+	// task: see child.go.
+	childUntil time.Time
+
+	// deadline is when the worker is killed if it still runs the attempt that began last. It is
+	// zero if that has no Timeout. alarm is the time for which a timer is set to check that.
+	deadline time.Time
+	alarm    time.Time
+
+	// recallTimed and idleTimed are true while the timers for recallDue and idleDue are set.
+	recallTimed, idleTimed bool
 }
 
 func (w *worker) executes() bool { return w.state == busy || w.state == blocked }
