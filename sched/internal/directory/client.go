@@ -16,15 +16,20 @@ const (
 
 // client is the part of every peer that asks the leader.
 type client struct {
-	following spell
-	requests  map[uint64]*request
+	// following is the leadership to which this peer sends its requests. It is zero if no leader is
+	// in reach.
+	following leadership
+
+	// requests has this peer's requests until they are answered. Each new leader is sent them all.
+	requests map[uint64]*request
 
 	// unreported has names that came into use while there was no leader. It holds no more than a directory does.
 	unreported map[msg.Key]msg.ReportedName
 }
 
-// spell is one unbroken time in which a leader serves this peer. A leader remembers nothing from one to the next.
-type spell struct {
+// leadership is one unbroken time in which a leader serves this peer. A leader remembers nothing
+// from one to the next, so a change of any field means that all must be sent again.
+type leadership struct {
 	peer   string // empty if there is no leader in reach
 	number uint64
 	link   *link
@@ -32,7 +37,9 @@ type spell struct {
 
 type request struct {
 	msg.DirectoryRequest
-	waits string // as the leader has said
+
+	// waits says why the request has no answer yet, as the leader has explained it.
+	waits string
 }
 
 func (d *Directory) ask(r msg.DirectoryRequest) {
@@ -91,8 +98,8 @@ func (d *Directory) report(r *msg.NameReport) {
 	}
 }
 
-// leaderInReach returns the spell of the leader with the highest term.
-func (d *Directory) leaderInReach() (best spell) {
+// leaderInReach returns the leadership of the leader with the highest term.
+func (d *Directory) leaderInReach() (best leadership) {
 	var serving []string
 	for peer, l := range d.links {
 		if l.serves != 0 {
@@ -102,11 +109,11 @@ func (d *Directory) leaderInReach() (best spell) {
 	slices.Sort(serving)
 	var term uint64
 	if d.leader != nil {
-		best, term = spell{peer: d.self, number: d.leader.spell}, d.voter.log.Term()
+		best, term = leadership{peer: d.self, number: d.leader.leadership}, d.voter.log.Term()
 	}
 	for _, peer := range serving {
 		if l := d.links[peer]; l.term > term {
-			best, term = spell{peer, l.serves, l}, l.term
+			best, term = leadership{peer, l.serves, l}, l.term
 		}
 	}
 	return best
@@ -120,7 +127,7 @@ func (d *Directory) follow() {
 		return
 	}
 	if next.peer == "" || d.charterWrite != 0 {
-		d.following = spell{}
+		d.following = leadership{}
 		return
 	}
 	d.following = next

@@ -19,30 +19,52 @@ type Directory struct {
 	seed      uint64
 	transient bool
 
-	running  bool
+	// running is true from DirectoryStart until the peer stops.
+	running bool
+
+	// isClient says that this peer only makes requests. It never votes or stores the charter.
 	isClient bool
+
 	draining bool
-	rand     *rand.Rand // its own, so that the directory changes no decision about tasks
-	dirty    bool       // Something may be due.
-	numbers  uint64     // the last one given to a write, a poll, a round of checks or a spell as the leader
 
-	links map[string]*link // with those that take part
-	inbox []*msg.Directory // from this peer to itself
+	// rand is the directory's own source, so that its use changes no decision about tasks.
+	rand *rand.Rand
 
+	// dirty says that something may be due, so Step has to run the directory's parts again.
+	dirty bool
+
+	// numbers is the last number that was given to a write, a poll, a round of checks or a
+	// leadership.
+	numbers uint64
+
+	// links has the peers and clients in reach whose release has a directory.
+	links map[string]*link
+
+	// inbox queues this peer's messages to itself.
+	inbox []*msg.Directory
+
+	// charter is the newest description of the directory and its voters that this peer knows.
+	// charterWrite is the number of the write that stores it, and is 0 once that is done. The peer
+	// follows no leader before then.
 	charter      msg.Charter
-	charterWrite uint64 // the write that stores it; 0 once that is done
+	charterWrite uint64
 
 	client
 	founder
-	voter  *voter  // nil without a copy of the log
-	leader *leader // nil unless this peer serves requests
+
+	// voter is nil unless this peer has a copy of the log. leader is nil unless it serves requests
+	// too.
+	voter  *voter
+	leader *leader
 }
 
 // link is a peer or a client in reach.
 type link struct {
 	isClient, transient, draining bool
 
-	serves, term uint64 // of its last status, if that was of this directory
+	// serves and term are from the peer's last status. serves is the number of its leadership, or 0
+	// if it does not lead this directory.
+	serves, term uint64
 }
 
 // New makes a peer's part in the directory.
@@ -277,7 +299,7 @@ func (d *Directory) written(number uint64) {
 func (d *Directory) sendStatus(peer string) {
 	status := &msg.DirectoryStatus{Charter: d.charter, Polls: d.poll != nil}
 	if d.leader != nil {
-		status.Serves = d.leader.spell
+		status.Serves = d.leader.leadership
 	}
 	if !d.isClient {
 		d.send(peer, &msg.Directory{Status: status})

@@ -26,20 +26,42 @@ const (
 
 // founder is the part of a peer that agrees with the others on founding.
 type founder struct {
-	known       map[string]knownPeer // the other peers that could found, or could have; at most presence.MaxRows
+	// known has the other peers that could found a directory, or could have. Majorities are counted
+	// among them. It has at most presence.MaxRows.
+	known map[string]knownPeer
+
 	incarnation uint64
-	mustMeet    bool // This peer was told of others, and has met none.
 
-	promised   string // the peer whose poll this one has agreed to
-	generation uint64 // see msg.PollAnswer
+	// mustMeet says that this peer was told of others and has met none. It agrees to no founding
+	// meanwhile.
+	mustMeet bool
 
-	poll      *poll // of this peer
+	// promised is the peer whose poll this one has agreed to, which may be itself, or "". It agrees
+	// to no other until that poll ends or that peer is gone.
+	promised string
+
+	// generation is the highest that a peer may have founded which went while it had this one's
+	// promise: see msg.PollAnswer.
+	generation uint64
+
+	// poll is this peer's own open poll, or nil. hasPolled is true once it has had one.
+	poll      *poll
 	hasPolled bool
-	wanted    bool // Another peer has asked for a poll.
-	pollAt    time.Time
-	pause     time.Duration
-	electing  time.Time // since when every poll has found voters that could elect
-	obstacle  string    // why the last poll has founded nothing
+
+	// wanted says that another peer has asked this one to poll.
+	wanted bool
+
+	// pollAt is the earliest time for the next poll. pause is the mean wait before it, which
+	// doubles with each poll that founds nothing.
+	pollAt time.Time
+	pause  time.Duration
+
+	// electing is since when every poll has found enough voters to elect a leader, or zero: see
+	// electionTime.
+	electing time.Time
+
+	// obstacle says why the last poll has founded nothing, for the programs that wait.
+	obstacle string
 }
 
 type knownPeer struct {

@@ -7,16 +7,26 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// leader serves requests for one spell. It changes the state at once, and answers when that is committed.
+// leader serves requests for one leadership. It changes the state at once, and answers when that is committed.
 type leader struct {
 	*voter
-	spell uint64
 
-	open     map[string]map[uint64]*waiter // the requests of each peer that have no answer yet
-	reported map[string]bool               // the peers that have reported all their names
-	early    []*waiter                     // They wait for those reports.
-	checks   map[msg.Key]*check
-	sweepAt  int // With so many names, all are checked.
+	// leadership is the number by which peers tell this time as the leader from others.
+	leadership uint64
+
+	// open has each peer's requests that have no answer yet, by their IDs.
+	open map[string]map[uint64]*waiter
+
+	// reported has the peers that have reported all their names to this leader. early has the
+	// requests that wait for those reports, or for the directory to be ratified.
+	reported map[string]bool
+	early    []*waiter
+
+	// checks has the names whose use is being checked.
+	checks map[msg.Key]*check
+
+	// sweepAt is the number of names at which all are checked again.
+	sweepAt int
 }
 
 // waiter is a request, or a reported name that another job has.
@@ -24,10 +34,12 @@ type waiter struct {
 	from string
 	*msg.DirectoryRequest
 	reported *msg.ReportedName
-	told     string // what it waits for
+
+	// told is the reason for its wait that the asker was last told, so that it is not sent twice.
+	told string
 }
 
-// lead begins and ends this peer's spells as the leader. A peer that has agreed to a founding serves nothing
+// lead begins and ends this peer's leaderships. A peer that has agreed to a founding serves nothing
 // meanwhile, since the new directory would lack it.
 func (d *Directory) lead() {
 	v := d.voter
@@ -40,7 +52,7 @@ func (d *Directory) lead() {
 	}
 	if d.leader == nil {
 		d.leader = &leader{
-			voter: v, spell: d.nextNumber(), open: map[string]map[uint64]*waiter{}, reported: map[string]bool{},
+			voter: v, leadership: d.nextNumber(), open: map[string]map[uint64]*waiter{}, reported: map[string]bool{},
 			checks: map[msg.Key]*check{},
 		}
 		d.announce()

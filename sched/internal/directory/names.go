@@ -21,12 +21,21 @@ const (
 
 // check finds out whether the job that has a name still uses it. It asks in rounds.
 type check struct {
-	key     msg.Key
-	round   uint64
-	fence   uint64                      // of the claim that the round is about
-	answers map[string]*msg.NameChecked // nil for a peer that has yet to answer
-	waiters []*waiter                   // since before the round
-	later   []*waiter                   // The round's answers may be older than these.
+	key msg.Key
+
+	// round is the number of the current round, and answers to others are ignored. fence is that of
+	// the claim which the round is about. The name is freed only if that is still its claim.
+	round uint64
+	fence uint64
+
+	// answers has each peer that was asked in this round. The value is nil until it has answered.
+	answers map[string]*msg.NameChecked
+
+	// waiters came before the round began. later came since, so the round's answers may be older
+	// than their requests.
+	waiters []*waiter
+	later   []*waiter
+
 	pause   time.Duration
 	resting bool // The round has come to its result, so a new waiter begins the next.
 }

@@ -19,25 +19,39 @@ const maxReceipts = 1 << 14
 // state is what the entries of the log lead to. Only apply changes it.
 type state struct {
 	founding msg.Founding
-	ratified bool   // Most peers have stored the charter.
-	fence    uint64 // the highest number so far
+
+	// ratified is true once most peers have stored this founding's charter. No request is served
+	// before that.
+	ratified bool
+
+	// fence is the highest fencing number so far. Each claim and each value that is written gets a
+	// higher one.
+	fence uint64
 
 	names  map[msg.Key]claim
 	values map[msg.Key]value
 
-	used  map[string]usage // by user
+	// used is what each user has of the directory's bounds, and total is the sum over all users.
+	used  map[string]usage
 	total usage
 
-	receipts     map[requestID]int // the Count of each answer
+	// receipts has the Count of the answer to each recent change of a value, so that a request
+	// which comes again is not applied twice. receiptOrder has the same requests, oldest first.
+	receipts     map[requestID]int
 	receiptOrder []requestID
 }
 
 // claim says which job has a name.
 type claim struct {
-	job       raygo.JobID
-	fence     uint64
-	claimants []string // peers whose processes may be about to use the name
-	peers     []string // the job's owner, then the other peers that may have the job
+	job   raygo.JobID
+	fence uint64
+
+	// claimants are the peers whose processes may be about to use the name.
+	claimants []string
+
+	// peers are the job's owner, and then the other peers that may have the job. They are asked
+	// whether the name is still in use.
+	peers []string
 }
 
 type value struct {

@@ -18,13 +18,23 @@ const steadyTime = 200 * time.Millisecond
 
 // voter is this peer's copy of the directory. It is the replica.Host of its log.
 type voter struct {
-	d        *Directory
-	founding uint64 // its ID
-	log      *replica.Log
-	state    *state
-	write    uint64 // the last one that the log has asked for
-	wakeAt   time.Time
-	steadyAt time.Time // steadyTime after the last change of members
+	d *Directory
+
+	// founding is the ID of the founding that this copy belongs to.
+	founding uint64
+
+	log   *replica.Log
+	state *state
+
+	// write is the number of the last write that the log has asked for.
+	write uint64
+
+	// wakeAt is the time for which the log's timer was last set.
+	wakeAt time.Time
+
+	// steadyAt is steadyTime after the last change of members. The lead is not handed over before
+	// it.
+	steadyAt time.Time
 }
 
 // begin founds a directory, from this peer's copy of the last one if it has any.

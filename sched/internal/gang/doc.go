@@ -19,6 +19,7 @@
 // holds anything, and two owners that each want most of the cluster cannot deadlock. The random pause lets
 // one of them win.
 //
-// A task counts as short until it has run for the patience, which is half as long as the oldest group has
-// waited, and at least a second. That bounds how long machines are kept idle for a try that fails.
+// A task counts as short until it has run for half as long as the oldest group has waited, and at
+// least for a second. Survey and Reserve carry that limit as Patience. It bounds how long machines
+// are kept idle for a try that fails.
 package gang

@@ -12,15 +12,22 @@ import (
 )
 
 const (
-	patienceLeast = time.Second
-	answerWait    = 250 * time.Millisecond // a round ends then, with the answers that it has
-	reserveWait   = 5 * time.Second        // a peer may take so much longer than the patience to answer Reserve
+	// minShortRun is the least time for which a running task counts as short, and so is waited for.
+	minShortRun = time.Second
+	// answerWait is how long a round waits before it ends with the answers that it has.
+	answerWait = 250 * time.Millisecond
+	// reserveWait is how long a peer may take to answer Reserve, beyond its wait for short tasks.
+	reserveWait = 5 * time.Second
 
-	pauseFirst   = 10 * time.Millisecond // between rounds; it doubles
-	pauseMost    = 500 * time.Millisecond
-	pausePerPeer = 2 * time.Millisecond // and is at least so long for each peer that was asked
+	// pauseFirst is the first pause between rounds. It doubles up to pauseMost.
+	pauseFirst = 10 * time.Millisecond
+	pauseMost  = 500 * time.Millisecond
+	// pausePerPeer is the least pause for each peer that was asked.
+	pausePerPeer = 2 * time.Millisecond
 
-	askLeast     = 32 // peers in a first round; each further one asks twice as many
+	// A first round asks askLeast peers, or askPerBundle for each bundle if that is more. Each
+	// further round asks twice as many.
+	askLeast     = 32
 	askPerBundle = 4
 )
 
@@ -44,48 +51,95 @@ type Placer struct {
 	job  raygo.JobID
 	self string
 
-	waiting  list.List // of *want, by age
+	// waiting and byID have a *want for each group that lacks bundles. waiting is in order of
+	// arrival, and arrivals counts the wants so far.
+	waiting  list.List
 	byID     map[raygo.TaskID]*want
 	arrivals uint64
 
-	shapes   map[string]*shape
-	feasible list.List       // of *shape: those that are repaired first, then by age
-	fresh    []*shape        // have a new group, and may have room for it
-	turn     *list.Element   // of feasible: see shapesInTurn
-	warned   map[string]bool // by the key of a shape
+	// shapes has the same groups by the bundles that they lack. No shape in it is empty.
+	shapes map[string]*shape
 
+	// feasible has a *shape for each that idle machines could hold. Those that repair a group come
+	// first, and then the oldest.
+	feasible list.List
+
+	// fresh are the shapes that have got a group since the last round, and may find room for it.
+	fresh []*shape
+
+	// turn is the element of feasible at which the next round after a pause goes on: see
+	// shapesInTurn.
+	turn *list.Element
+
+	// warned has the keys of the shapes that were reported as infeasible.
+	warned map[string]bool
+
+	// machines are the peers with all their resources. It is up to date, and so is each shape's
+	// verdict, only while judged is true.
 	machines []Machine
-	judged   bool      // machines is up to date, and so are the verdicts
-	last     []Machine // what was free in the last round
-	round    *round    // nil: none is open
-	number   uint64    // of the last round or try
-	failures int       // rounds since there was news
-	nextAt   time.Time // a timer is set for the next round; zero: none is
-	busy     bool      // it is planning, and must not begin to again
-	due      bool      // there was news meanwhile
-	paused   bool      // the next round follows a pause
+	judged   bool
+
+	// last is what was free in the last round.
+	last []Machine
+
+	// round is the survey that is being answered, or nil. There is at most one.
+	round *round
+
+	// number is the last one that was given to a round or a try. Its high bits are the owner's
+	// term.
+	number uint64
+
+	// failures counts the pauses since there was news. Each makes the next round wait longer and
+	// ask more peers.
+	failures int
+
+	// nextAt is the time for which the next round's timer is set, or zero.
+	nextAt time.Time
+
+	// busy is true during run, which this peer's own answers would otherwise enter again. due says
+	// that a round must begin as soon as none is open.
+	busy bool
+	due  bool
+
+	// paused says that the next round follows a pause, and so plans more shapes.
+	paused bool
 }
 
 // want is a group that lacks bundles.
 type want struct {
 	*shape
-	id      raygo.TaskID
+	id raygo.TaskID
+
+	// since is when the group began to wait, and arrival is its number in Placer.arrivals.
 	since   time.Time
 	arrival uint64
 
+	// inShape and inWaiting are its elements of shape.wants and Placer.waiting.
 	inShape, inWaiting *list.Element
 
-	refusal string // why its last try failed
-	try     *try
+	// refusal says why its last try failed.
+	refusal string
+
+	// try is the plan that is being reserved for it, or nil.
+	try *try
 }
 
 // round is a survey that is being answered.
 type round struct {
-	number     uint64
-	patience   time.Duration
-	shapes     []*shape
-	asked      int
-	silent     map[string]Machine
+	number uint64
+
+	// shortRun is how long a task may have run and still count as short in this round.
+	shortRun time.Duration
+
+	shapes []*shape
+
+	// asked counts the peers that were asked, and silent has those that have not answered. The
+	// round ends when it is empty.
+	asked  int
+	silent map[string]Machine
+
+	// free and soon have each peer that has answered, at the same index. free has its room now, and
+	// soon its room once short tasks have ended.
 	free, soon []Machine
 }
 
@@ -94,8 +148,11 @@ type try struct {
 	holding msg.Holding
 	began   time.Time
 	spots   []Spot
-	peers   []string
-	silent  map[string]bool
+
+	// peers were sent Reserve, and get Unreserve if the try fails. silent has the peers of the plan
+	// that have not agreed yet. The group is placed when it is empty.
+	peers  []string
+	silent map[string]bool
 }
 
 // termShift puts the owner's term into the high bits of an award, so that the next owner uses none again.
@@ -172,7 +229,7 @@ func (p *Placer) MachinesChanged() {
 // Joined says that a peer has come. Groups that have waited long for tasks to end may fit there at once.
 func (p *Placer) Joined() {
 	for w := range values[*want](&p.waiting) {
-		if w.try != nil && p.step.Now.Sub(w.try.began) > patienceLeast {
+		if w.try != nil && p.step.Now.Sub(w.try.began) > minShortRun {
 			p.abort(w, "")
 		}
 	}
@@ -252,11 +309,11 @@ func (p *Placer) beginRound() {
 	oldest := slices.MinFunc(wants, func(a, b *want) int { return a.since.Compare(b.since) })
 	p.number++
 	r := &round{
-		number: p.number, patience: max(patienceLeast, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
+		number: p.number, shortRun: max(minShortRun, p.step.Now.Sub(oldest.since)/2), silent: map[string]Machine{},
 		shapes: shapes,
 	}
 	p.round = r
-	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.patience}
+	survey := &msg.Survey{Job: p.job, Round: r.number, Patience: r.shortRun}
 	ask := func(m Machine) {
 		r.silent[m.Peer] = m
 		r.asked++
@@ -326,12 +383,12 @@ func (p *Placer) Room(peer string, m *msg.Room) {
 }
 
 // within is a copy of what a peer says it has, cut to what it could have.
-func within(said, total *msg.Space) msg.Space {
+func within(reported, total *msg.Space) msg.Space {
 	room := msg.Space{Amounts: map[string]raygo.Quantity{}}
 	for name, most := range total.Amounts {
-		room.Amounts[name] = max(0, min(said.Amounts[name], most))
+		room.Amounts[name] = max(0, min(reported.Amounts[name], most))
 	}
-	for _, q := range said.GPUs[:min(len(said.GPUs), len(total.GPUs))] {
+	for _, q := range reported.GPUs[:min(len(reported.GPUs), len(total.GPUs))] {
 		room.GPUs = append(room.GPUs, max(0, min(q, raygo.Unit)))
 	}
 	return room
@@ -367,7 +424,7 @@ func (p *Placer) endRound(r *round) {
 			i, _ := slices.BinarySearchFunc(wants, next, byTurn)
 			wants = slices.Insert(wants, i, next)
 		}
-		p.reserve(w, spots, r.patience)
+		p.reserve(w, spots, r.shortRun)
 	}
 	if someWait {
 		p.pause(r.asked)
@@ -375,7 +432,7 @@ func (p *Placer) endRound(r *round) {
 }
 
 // reserve asks each peer of a plan for its bundles.
-func (p *Placer) reserve(w *want, spots []Spot, patience time.Duration) {
+func (p *Placer) reserve(w *want, spots []Spot, shortRun time.Duration) {
 	p.number++
 	t := &try{
 		holding: msg.Holding{Group: w.id, Award: p.number}, began: p.step.Now, spots: spots, silent: map[string]bool{},
@@ -389,13 +446,13 @@ func (p *Placer) reserve(w *want, spots []Spot, patience time.Duration) {
 	for _, peer := range slices.Sorted(maps.Keys(shares)) {
 		if w.try == t {
 			t.peers = append(t.peers, peer)
-			p.host.Send(peer, &msg.Reserve{Holding: t.holding, Bundles: shares[peer], Patience: patience})
+			p.host.Send(peer, &msg.Reserve{Holding: t.holding, Bundles: shares[peer], Patience: shortRun})
 		}
 	}
 	if w.try != t {
 		return
 	}
-	p.step.AfterIf(patience+reserveWait, func() bool { return w.try == t }, func() {
+	p.step.AfterIf(shortRun+reserveWait, func() bool { return w.try == t }, func() {
 		p.abort(w, "peer "+slices.Min(slices.Collect(maps.Keys(t.silent)))+" did not free resources in time")
 		p.pause(0)
 	})

@@ -24,12 +24,23 @@ type shape struct {
 	key     string
 	options *raygo.GroupOptions
 	at      []string
-	repair  bool      // its one group has lost bundles
-	wants   list.List // the oldest first
+
+	// repair says that the shape has just one group, which was whole and has lost bundles. at then
+	// names the peers of the others.
+	repair bool
+
+	// wants has a *want for each of its groups, the oldest first.
+	wants list.List
 
 	verdict
-	inLine  *list.Element // in Placer.feasible; nil if it is infeasible or has no group left
-	blocked bool          // it found no room when it was last planned
+
+	// inLine is its element of Placer.feasible. It is nil if the shape is infeasible or has no
+	// group left.
+	inLine *list.Element
+
+	// blocked says that it found no room when it was last planned, so a new group of this shape
+	// needs no round of its own.
+	blocked bool
 }
 
 // values yields the values of a list, which must not change meanwhile.

@@ -14,7 +14,8 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// The window: what may wait in the worker behind the calls that run. It hides the round trip to there.
+// These bound the window: the calls that may wait in the worker behind those that run. The window
+// hides the round trip to the worker.
 const (
 	AheadCalls = 512
 	AheadBytes = 4 << 20
@@ -25,38 +26,71 @@ const compactAt = 1024
 
 // Call is an entry of a box.
 type Call struct {
-	Task   any // the record; only its keeper looks inside
-	Caller raygo.ProcID
-	Seq    uint64 // orders the calls of one caller
+	// Task is the owner's record of the call. The box never looks inside.
+	Task any
 
-	ready    bool // it has its arguments
-	reads    bool // some of them are stored
-	bytes    int
-	listed   bool // in the queue or in a lane
-	sent     bool
-	fetching bool // it is counted in its lane
-	ended    bool
+	Caller raygo.ProcID
+
+	// Seq orders the calls of one caller.
+	Seq uint64
+
+	// ready says that the call has its arguments and may leave. It is cleared when the call is
+	// sent. reads says that some arguments are in an object store, and bytes is the size of the
+	// others.
+	ready bool
+	reads bool
+	bytes int
+
+	// listed is true while the call is in the queue or in a lane, and sent while it is at the
+	// actor. They exclude each other.
+	listed bool
+	sent   bool
+
+	// fetching is true while the call counts in its lane's fetching.
+	fetching bool
+
+	// ended is set by End. An ended call stays listed until it is met there, or the lists are
+	// compacted.
+	ended bool
 }
 
 // lane has the calls of a caller that are held back. They are older than its calls in the queue.
 type lane struct {
-	caller   raygo.ProcID
-	held     []*Call // by Seq
-	fetching int     // sent calls whose stored arguments have yet to arrive
-	woken    bool    // it is in Box.woken
+	caller raygo.ProcID
+
+	// held are the calls, sorted by Seq.
+	held []*Call
+
+	// fetching counts the caller's sent calls whose stored arguments have yet to reach the actor.
+	// No call leaves the lane until it is 0.
+	fetching int
+
+	// woken is true while the lane is in Box.woken.
+	woken bool
 }
 
-// Box is not safe for concurrent use.
+// Box has the unfinished calls of one concurrency group. It is not safe for concurrent use.
 type Box struct {
-	limit   int // calls that run at once
+	// limit is how many calls the actor runs at once. ordered says that each caller's calls must
+	// leave in their order.
+	limit   int
 	ordered bool
 
+	// queue has the waiting calls in order of arrival. In an unordered box a call enters it only
+	// when it is ready.
 	queue []*Call
-	lanes map[raygo.ProcID]*lane
-	woken []*lane // may be able to go on
 
-	listed, stale        int // calls in the queue and the lanes, and those of them that have ended
-	sent, readers, bytes int // at the actor
+	// lanes has a lane for each caller whose calls are held back. woken are those whose first call
+	// may be able to leave now. They go before the queue.
+	lanes map[raygo.ProcID]*lane
+	woken []*lane
+
+	// listed counts the calls in the queue and the lanes, and stale those of them that have ended.
+	listed, stale int
+
+	// sent counts the calls at the actor, and readers those of them with stored arguments. bytes is
+	// the sum of their sizes.
+	sent, readers, bytes int
 }
 
 // New makes a box for a group that runs limit calls at once.

@@ -24,8 +24,14 @@ type Table struct {
 
 type row struct {
 	msg.Presence
-	incarnation uint64 // of the process that had the last link
-	saidGoodbye bool   // on that link
+
+	// incarnation identifies the peer's process that had the last link to this peer, and is 0 if
+	// none had. Presence.Incarnation may be of a later one that others have reported.
+	incarnation uint64
+
+	// saidGoodbye says that the peer has announced its stop on that link. The link's end then means
+	// that it has left.
+	saidGoodbye bool
 }
 
 // New makes an empty table. It calls changed after each change to the row of a peer without a link.

@@ -16,8 +16,11 @@ import (
 const MaxActive = 16
 
 const (
-	timeSlice  = 100 * time.Millisecond // an entry that is served stays active so long while its equals wait
-	keptGroups = 64                     // of one job; beyond these, a group is dropped when it is empty
+	// timeSlice is how long an entry that is being served stays active while its equals are
+	// suspended.
+	timeSlice = 100 * time.Millisecond
+	// keptGroups is how many groups a job may have before empty ones are dropped.
+	keptGroups = 64
 )
 
 // groupKey is what the entries of a group have in common, besides their job. The next task is part of

@@ -33,13 +33,21 @@ type Demand interface {
 
 // Share is one job's part of this machine. The zero value is ready for use.
 type Share struct {
-	// Slots counts the job's reservations here, without those whose CPU is lent. Their holder keeps it.
+	// Slots counts the job's reservations here, without those whose CPU is lent. The executor keeps
+	// it up to date.
 	Slots int
 
-	waiting int   // the sum of Tasks over the job's entries
-	served  int64 // the Queue's clock at the job's last turn, or longAgo before it came; never equal for two
-	groups  map[groupKey]*group
-	recent  *group // nil, or the one of groups that was last joined
+	// waiting is the sum of Need.Tasks over the job's entries.
+	waiting int
+
+	// served is the queue's clock at the job's last turn. Before its first turn it is longAgo less
+	// than the clock when the job first wanted one. It is never equal for two jobs that want room.
+	served int64
+
+	// groups has the job's entries that want room, by what they need. recent caches the group that
+	// was last joined, and may be nil.
+	groups map[groupKey]*group
+	recent *group
 }
 
 // Waiting counts the job's tasks that wait for room at this peer.
@@ -49,10 +57,17 @@ func (s *Share) Waiting() int { return s.waiting }
 type Need struct {
 	msg.NextTask
 
-	Tasks  int    // that wait at this peer; a call from another peer has none
-	Wanted bool   // false if it has no use for a turn, as when its tasks can run nowhere
-	Uses   uint64 // a bit for each resource of this machine that it would take
-	Kind   uint64 // a hash of its [Size] and of the peers where it can run
+	// Tasks counts the tasks that wait at this peer. A call for bids from another peer has none.
+	Tasks int
+
+	// Wanted is false if the entry has no use for a turn, as when its tasks can run nowhere.
+	Wanted bool
+
+	// Uses has a bit for each resource of this machine that a task would take.
+	Uses uint64
+
+	// Kind is a hash of the task's [Size] and of the peers where it can run.
+	Kind uint64
 }
 
 // Entry is one class's place in the queue. Its owner sets the exported fields once.
@@ -61,9 +76,13 @@ type Entry struct {
 	Share    *Share
 	Priority int
 
-	need   Need
-	served int64  // the Queue's clock when it last had a turn, or first wanted one
-	failed uint64 // the pass in which its turn found no room
+	need Need
+
+	// served is the queue's clock when the entry last had a turn, or first wanted one.
+	served int64
+
+	// failed is the last pass in which its turn found no room. It gets no other turn in that pass.
+	failed uint64
 
 	// An entry has a group exactly while need.Wanted is set. It is then either active, or suspended at
 	// heapIndex.
@@ -80,14 +99,23 @@ func (e *Entry) Active() bool { return e.active }
 type Queue struct {
 	step *msg.Step
 
+	// active has the entries that get turns. While sorted is true it is in order of rank, and all
+	// entries before cursor have found no room in this pass.
 	active []*Entry
-	sorted bool // active is in order of rank, and all before cursor have failed in this pass
+	sorted bool
 	cursor int
 
-	runs    uint64
-	pass    uint64 // counts the passes over the active entries
-	again   bool   // Run has to make one more
-	clock   int64  // rises whenever a value of served is given out
+	// runs counts the calls of Run.
+	runs uint64
+
+	// pass counts the passes over the active entries. again says that something has changed, so
+	// that Run has to make another.
+	pass  uint64
+	again bool
+
+	// clock is a counter, and no time. It rises whenever a value of served is given out.
+	clock int64
+
 	scratch []*Entry
 }
 

@@ -10,12 +10,23 @@ import (
 // Ticket stands for a task in a queue. It is a field of the task's record, so waiting allocates
 // nothing. A ticket is in at most one queue, and its Depth does not change meanwhile.
 type Ticket struct {
-	Task     any           // the record; only its keeper looks inside
-	Since    int64         // when the task became ready, in Unix nanoseconds; 0 once the attempt is over
-	Sent     int64         // when it was last sent to another peer
-	Estimate time.Duration // how long it was expected to take at the place that it got
-	Depth    int32         // 0 for a driver's task, 1 for its children, and so on
-	Reads    bool          // some of its arguments are in an object store
+	// Task is the record that the ticket is a field of. The queue never looks inside.
+	Task any
+
+	// Since is when the task became ready, in Unix nanoseconds. It is 0 once the attempt is over.
+	Since int64
+
+	// Sent is when the task was last sent to another peer, in Unix nanoseconds.
+	Sent int64
+
+	// Estimate is how long the task was expected to take at the place that it got.
+	Estimate time.Duration
+
+	// Depth is 0 for a driver's task, 1 for its children, and so on.
+	Depth int32
+
+	// Reads says that some of its arguments are in an object store.
+	Reads bool
 
 	queued     bool
 	prev, next *Ticket // its neighbours in its level; nil at the ends
@@ -27,8 +38,10 @@ func (t *Ticket) Queued() bool { return t.queued }
 // Queue holds a class's ready tasks: deeper ones first, so that children run before new parents,
 // and in order of arrival within a depth. No operation looks at other tasks than its own.
 type Queue struct {
-	levels []level // from shallow to deep; none is empty
-	n      int
+	// levels has one list for each depth that has tasks, from shallow to deep. None is empty.
+	levels []level
+
+	n int
 }
 
 // level is the list of the tasks of one depth.
