@@ -27,7 +27,7 @@ func (c *Core) Actor(id raygo.TaskID) (v msg.Actor, ok bool) {
 
 // defineAtOwner adds a class to a job that this peer owns. A follower of the last release could not read one
 // with checkpoints, so beside such a follower the job gets a class whose actors die at once and say why.
-func (cl *class) defineAtOwner() {
+func (cl *classHere) defineAtOwner() {
 	j := cl.job
 	if !cl.spec.Options.Checkpoints() || j.log == nil || !j.log.HasOlderMember() {
 		cl.own = j.own.Define(&cl.spec, cl.dispatcher(j.own.State))

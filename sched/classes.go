@@ -76,7 +76,7 @@ func (j *jobHere) sweepClasses() {
 		return
 	}
 	c, freed := j.c, &msg.ClassesFreed{Job: j.id}
-	isGone := func(cl *class) bool { return c.classes[cl.spec.Class] == nil }
+	isGone := func(cl *classHere) bool { return c.classes[cl.spec.Class] == nil }
 	for _, cl := range unused {
 		def := string(cl.spec.Def)
 		delete(c.classes, cl.spec.Class)
@@ -96,7 +96,7 @@ func (j *jobHere) sweepClasses() {
 }
 
 // unusedClasses are those that nothing needs, unless the job's state does.
-func (j *jobHere) unusedClasses() []*class {
+func (j *jobHere) unusedClasses() []*classHere {
 	used := j.run.BusyClasses()
 	for _, p := range j.c.peerOrder {
 		for _, cl := range p.theirs {
@@ -108,16 +108,18 @@ func (j *jobHere) unusedClasses() []*class {
 			used[call.Class] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(j.classes), func(cl *class) bool { return cl.held || used[cl.spec.Class] })
+	return slices.DeleteFunc(slices.Clone(j.classes), func(cl *classHere) bool {
+		return cl.held || used[cl.spec.Class]
+	})
 }
 
 // undefine takes classes out of the state of a job that this peer owns, and returns those that have gone.
-func (j *jobHere) undefine(classes []*class) []*class {
+func (j *jobHere) undefine(classes []*classHere) []*classHere {
 	if !j.mayExtendLog() {
 		return nil
 	}
 	needed := j.own.State.NeededClasses()
-	classes = slices.DeleteFunc(classes, func(cl *class) bool { return needed[cl.own.Number()] })
+	classes = slices.DeleteFunc(classes, func(cl *classHere) bool { return needed[cl.own.Number()] })
 	numbers := make([]uint32, len(classes))
 	for i, cl := range classes {
 		numbers[i] = cl.own.Number()

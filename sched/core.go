@@ -27,9 +27,13 @@ const maxKept = 1 << 16
 
 // Core is the state machine. It is not safe for concurrent use.
 type Core struct {
-	cfg  Config
+	cfg Config
+
+	// step has the time, the timers and the effects of the current step. All parts share it.
 	step msg.Step
 
+	// These are the parts that decide. The package's comment says what each is for. detached is
+	// package failover, which has the sessions of all jobs, and not only of detached ones.
 	presence *presence.Table
 	ranking  *rank.Queue
 	owners   *owner.Group
@@ -39,18 +43,39 @@ type Core struct {
 
 	directory *directory.Directory
 
-	jobs      map[raygo.JobID]*jobHere
-	classes   map[msg.ClassID]*class
-	procs     map[raygo.ProcID]*proc
+	// jobs has the jobs that are open here. One that has ended stays until its last worker is gone.
+	jobs map[raygo.JobID]*jobHere
+
+	// classes has the classes of the jobs that have not ended, by this peer's number for each.
+	classes map[msg.ClassID]*classHere
+
+	// procs has the processes that are attached here, and those at linked peers that belong to a
+	// job which this peer owns.
+	procs map[raygo.ProcID]*proc
+
+	// peers has the other peers to which there is a link now. peerOrder has the same ones, sorted
+	// by ID, for loops that must not depend on the order of a map.
 	peers     map[string]*peer
-	peerOrder []*peer // by ID
+	peerOrder []*peer
 
-	reports    []msg.TaskResult // of this peer's executor, for owners here
-	unsaid     unsaid           // of this peer's executor, for an owner elsewhere
-	dirtyPeers []*peer          // are told something at the end of the step
+	// reports queues what this peer's executor has reported for owners here, because an owner must
+	// not run inside a call of the executor. outgoing collects its reports for an owner at another
+	// peer. Both are empty between steps.
+	reports  []msg.TaskResult
+	outgoing reportBatch
 
+	// dirtyPeers are the peers for which something was collected, to be sent at the end of the
+	// step.
+	dirtyPeers []*peer
+
+	// nextClass is the last number that newClassID gave, without the bit ownClass.
 	nextClass msg.ClassID
-	draining  bool
+
+	// draining is true once this peer has begun to leave the cluster.
+	draining bool
+
+	// impostors counts the requests of peers that had no right to them, and pastBound the jobs and
+	// processes of other peers that were refused at a limit. Both are only reported.
 	impostors int
 	pastBound int
 }
@@ -65,7 +90,7 @@ func New(cfg Config) *Core {
 	cfg.WorkerIdle = cmp.Or(max(cfg.WorkerIdle, 0), time.Minute)
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
-		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*class{},
+		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},
 		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
@@ -131,7 +156,7 @@ func (c *Core) deliver() {
 func (c *Core) flush() {
 	c.placer.Flush()
 	c.exec.Flush()
-	c.unsaid.flush()
+	c.outgoing.flush()
 	for _, p := range c.dirtyPeers {
 		p.flush()
 	}

@@ -37,7 +37,8 @@ func (c *Core) Unsaved(id raygo.JobID, proc raygo.ProcID) (u Unsaved, ok bool) {
 // outlivesPeer reports whether a job that this peer owns could go on at another.
 func (j *jobHere) outlivesPeer() bool { return j.log != nil && j.log.View().CanMove }
 
-// finish ends a job on the word of a person or a timer. A detached job ends through its log.
+// finish ends a job because a person or a timer has asked for that. A job with a log ends once the
+// log has committed its end.
 func (j *jobHere) finish(e *msg.JobEnded) {
 	switch {
 	case j.ended || j.log == nil && j.session == nil:
@@ -58,8 +59,8 @@ func (j *jobHere) leave(reason string, force bool) {
 	j.end(reason, force)
 }
 
-// say tells the owner of a job with a session something that may have to be said again. It copies what
-// belongs to the core's caller.
+// say sends the job's owner at another peer a message that the session keeps, to repeat it after a
+// broken link. It copies what belongs to the core's caller.
 func (j *jobHere) say(message msg.Message) {
 	var options *raygo.Options
 	switch m := message.(type) {
@@ -68,47 +69,48 @@ func (j *jobHere) say(message msg.Message) {
 	case *msg.Release:
 		message = &msg.Release{Proc: m.Proc, Objects: slices.Clone(m.Objects), ForJob: m.ForJob}
 	}
-	j.c.unsaid.flush()
+	j.c.outgoing.flush()
 	j.session.Say(message, options)
 }
 
-// maxUnsaid keeps a batch of results far below one frame. The wire would split a longer one, and the
-// second half would have no number.
-const maxUnsaid = 256 << 10
+// maxReportBatch keeps a batch of results far below one frame. The wire would split a longer one,
+// and the second half would have no number.
+const maxReportBatch = 256 << 10
 
-// unsaid collects the reports of one step, so that they take one number of their session.
-type unsaid struct {
+// reportBatch collects the reports of one step for one session, so that they take one of its
+// numbers. It must be flushed before any other numbered message, to keep their order.
+type reportBatch struct {
 	session *failover.Session
 	done    msg.Done
 	bytes   int
 }
 
-func (u *unsaid) add(s *failover.Session, r msg.TaskResult) {
+func (b *reportBatch) add(s *failover.Session, r msg.TaskResult) {
 	size := 128
 	for i := range r.Outcomes {
 		size += 128 + len(r.Outcomes[i].Value.Bytes) + 32*len(r.Outcomes[i].Nested)
 	}
-	u.makeRoom(s, size)
+	b.makeRoom(s, size)
 	r.Outcomes = slices.Clone(r.Outcomes) // they belong to the core's caller
-	u.done.Results = append(u.done.Results, r)
+	b.done.Results = append(b.done.Results, r)
 }
 
-func (u *unsaid) addStand(s *failover.Session, stand msg.Stand) {
-	u.makeRoom(s, 64)
-	u.done.Stands = append(u.done.Stands, stand)
+func (b *reportBatch) addStand(s *failover.Session, stand msg.Stand) {
+	b.makeRoom(s, 64)
+	b.done.Stands = append(b.done.Stands, stand)
 }
 
-func (u *unsaid) makeRoom(s *failover.Session, size int) {
-	if s != u.session || u.bytes+size > maxUnsaid {
-		u.flush()
+func (b *reportBatch) makeRoom(s *failover.Session, size int) {
+	if s != b.session || b.bytes+size > maxReportBatch {
+		b.flush()
 	}
-	u.session, u.bytes = s, u.bytes+size
+	b.session, b.bytes = s, b.bytes+size
 }
 
-func (u *unsaid) flush() {
-	if u.session != nil {
-		u.session.Report(new(u.done))
-		*u = unsaid{}
+func (b *reportBatch) flush() {
+	if b.session != nil {
+		b.session.Report(new(b.done))
+		*b = reportBatch{}
 	}
 }
 
@@ -144,7 +146,7 @@ func (h failoverHost) Own(log *failover.Copy, state *job.State) bool {
 		c.step.Warn(j.id, "this peer continues the job, which peer %s owned until now (term %d)",
 			state.Owner, log.Term())
 	}
-	c.unsaid.flush()
+	c.outgoing.flush()
 	j.session, j.log, j.roster = nil, log, log.Proclaim(detachedOwner{j})
 	j.becomeOwner(state, uint64(log.Term()), log)
 	return true
@@ -197,7 +199,7 @@ func (h failoverHost) End(id raygo.JobID) {
 func (h failoverHost) Move(id raygo.JobID, owner string) {
 	j := h.c.jobs[id]
 	j.owner.forgetClasses(j)
-	j.owner, j.unbound = h.c.peers[owner], map[string][]*class{}
+	j.owner, j.unbound = h.c.peers[owner], map[string][]*classHere{}
 	j.owner.undefine(j)
 	for _, cl := range j.classes {
 		if def := string(cl.spec.Def); def != "" && cl.spec.Class&ownClass != 0 {
@@ -205,7 +207,7 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 		}
 	}
 	j.run.SetOwner(owner)
-	h.c.unsaid.flush()
+	h.c.outgoing.flush()
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 

@@ -15,13 +15,13 @@ func (h executorHost) Report(r msg.TaskResult) {
 	case j.owner == nil:
 		h.c.reports = append(h.c.reports, r)
 	default:
-		h.c.unsaid.add(j.session, r)
+		h.c.outgoing.add(j.session, r)
 	}
 }
 
 func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
 	if session := h.c.jobs[id].session; session != nil {
-		h.c.unsaid.addStand(session, s)
+		h.c.outgoing.addStand(session, s)
 	}
 }
 

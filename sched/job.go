@@ -17,41 +17,74 @@ import (
 
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.
 type jobHere struct {
-	c      *Core
-	id     raygo.JobID
-	run    *executor.Job
-	own    *owner.Owner // set while this peer owns it
-	owner  *peer        // set if another peer does
-	driver raygo.ProcID // the program that started it here; 0 if it began elsewhere
+	c  *Core
+	id raygo.JobID
 
-	roster     *failover.Roster  // set while this peer owns it
-	log        *failover.Copy    // set while this peer owns it, if followers are to keep its log
-	session    *failover.Session // set if another peer owns it
-	ending     *msg.JobEnded     // waits for the log
-	programEnd *msg.ProgramEnded // how its driver has ended, for an owner elsewhere
+	// run is the job at this peer's executor. Every job has one.
+	run *executor.Job
 
-	classes []*class
-	byDef   map[string]*class
-	unbound map[string][]*class // by Def: learnt from an earlier owner, or over an earlier link
-	full    map[string]bool     // peers that had no room for it, of which its driver was told
+	// own is set while this peer owns the job, and owner while another peer does. Until the job has
+	// ended, exactly one of them is set. owner may stand for a link that is down.
+	own   *owner.Owner
+	owner *peer
 
-	classChanges int // since the last sweep: see classes.go
+	// driver is the program that started the job at this peer. It is 0 if the job began elsewhere.
+	driver raygo.ProcID
 
-	ended bool // it only waits for its workers to go
+	// roster is set while this peer owns the job, and log too if followers are to keep its log.
+	// session is set while another peer owns it.
+	roster  *failover.Roster
+	log     *failover.Copy
+	session *failover.Session
+
+	// ending is an order to end the job that waits until the log has committed the end, or nil.
+	ending *msg.JobEnded
+
+	// programEnd says how the job's driver has ended, if another peer owns the job. It is sent
+	// along when the driver detaches.
+	programEnd *msg.ProgramEnded
+
+	// classes are all classes of the job at this peer. byDef finds the first one with a given Def,
+	// so that an owner keeps one record for equal classes of several peers.
+	classes []*classHere
+	byDef   map[string]*classHere
+
+	// unbound has, by Def, the classes that were learnt from an earlier owner or over an earlier
+	// link. Each is used again when the owner introduces an equal one.
+	unbound map[string][]*classHere
+
+	// full has the peers that had no room for the job, so that its driver is warned once for each.
+	full map[string]bool
+
+	// classChanges counts the classes that were defined or released since the last sweep: see
+	// classes.go.
+	classChanges int
+
+	// ended says that the job is over here, and only waits for its workers to go. done and cancels
+	// are emitted when they have: the job's last counts, and the answers to the cancels that were
+	// still open.
+	ended bool
 	done  msg.JobDone
 
-	cancels []msg.Cancelled // are answered when the workers are gone
+	cancels []msg.Cancelled
 }
 
-// class is a function with its options, in each part that knows it.
-type class struct {
-	spec msg.ClassOf // under this peer's number
-	job  *jobHere
-	run  *executor.Class
-	held bool // a process here has it defined
+// classHere is a function with its options as this peer has it. It ties together the records that
+// the parts keep of the class.
+type classHere struct {
+	// spec describes the class, under this peer's number for it.
+	spec msg.ClassOf
 
-	own    *owner.Class // set if this peer owns the job
-	placed *place.Class // own's dispatcher, if that calls for bids
+	job *jobHere
+	run *executor.Class
+
+	// held says that a process here has the class defined, so that it must not be swept.
+	held bool
+
+	// own is set while this peer owns the job. placed is then its dispatcher, if the class's tasks
+	// are placed by bids, and otherwise nil.
+	own    *owner.Class
+	placed *place.Class
 }
 
 // ownClass is set in the numbers that the core gives to classes, so that they differ from its caller's.
@@ -84,7 +117,7 @@ func (c *Core) ownJobs() []*jobHere {
 func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
-		byDef: map[string]*class{}, full: map[string]bool{},
+		byDef: map[string]*classHere{}, full: map[string]bool{},
 	}
 	c.jobs[id] = j
 	return j
@@ -132,9 +165,9 @@ func (j *jobHere) becomeOwner(state *job.State, term uint64, log owner.Log) {
 	o.Resume()
 }
 
-func (j *jobHere) define(spec msg.ClassOf) *class {
+func (j *jobHere) define(spec msg.ClassOf) *classHere {
 	spec.Function = cmp.Or(spec.Options.Name, spec.Function)
-	cl := &class{spec: spec, job: j}
+	cl := &classHere{spec: spec, job: j}
 	j.c.classes[spec.Class], j.classes = cl, append(j.classes, cl)
 	if len(spec.Def) > 0 && j.byDef[string(spec.Def)] == nil {
 		j.byDef[string(spec.Def)] = cl
@@ -151,7 +184,7 @@ func (j *jobHere) define(spec msg.ClassOf) *class {
 }
 
 // dispatcher chooses how the class's tasks reach executors.
-func (cl *class) dispatcher(state *job.State) owner.NewDispatcher {
+func (cl *classHere) dispatcher(state *job.State) owner.NewDispatcher {
 	switch o := &cl.spec.Options; {
 	case o.Method != nil:
 		return owner.ToActors(cl.run)
@@ -162,7 +195,7 @@ func (cl *class) dispatcher(state *job.State) owner.NewDispatcher {
 }
 
 // byBids has the class's tasks dispatched by calls for bids.
-func (cl *class) byBids(state *job.State) owner.NewDispatcher {
+func (cl *classHere) byBids(state *job.State) owner.NewDispatcher {
 	return func(tasks place.Owner) owner.Dispatcher {
 		cl.placed = cl.job.c.placer.Define(&cl.spec, state.Builds, cl.job.driver == 0, tasks, cl.run)
 		return cl.placed
@@ -173,7 +206,7 @@ func (cl *class) byBids(state *job.State) owner.NewDispatcher {
 var _ owner.Rerouter = (*place.Class)(nil)
 
 // learn defines a class that comes from another peer, under a new number.
-func (j *jobHere) learn(spec msg.ClassOf) *class {
+func (j *jobHere) learn(spec msg.ClassOf) *classHere {
 	spec.Class = j.c.newClassID()
 	j.c.emit(&msg.ClassKnown{Class: spec.Class, Job: j.id, Def: spec.Def})
 	return j.define(spec)
@@ -213,7 +246,7 @@ func (j *jobHere) end(reason string, force bool) {
 			j.roster.Close()
 		}
 		if j.session != nil {
-			j.c.unsaid.flush()
+			j.c.outgoing.flush()
 			j.session.Close()
 		}
 		j.roster, j.log, j.session = nil, nil, nil

@@ -55,7 +55,8 @@ func (c *Core) states(yield func(*job.State, string) bool) {
 	}
 }
 
-// Decides reports whether this peer owns a job and can go on with it, so that what it lacks the job has not.
+// Decides reports whether this peer owns a job and can commit. If so, an actor or a group that this
+// peer does not find in the job does not exist.
 func (c *Core) Decides(id raygo.JobID) bool {
 	for s, owner := range c.states {
 		if s.ID == id {

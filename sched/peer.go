@@ -10,33 +10,54 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// What another peer may make this one keep. A peer takes half as many programs, so honest ones stay
-// below.
+// These bound what another peer may make this one keep. A peer takes half as many programs, so
+// honest ones stay below.
 const (
-	maxTheirs     = 1 << 17 // classes
-	maxTheirJobs  = 1 << 13 // jobs that it owns
-	maxTheirProcs = 1 << 13 // its processes that are attached to jobs of ours
+	// maxTheirs bounds the classes that it has told of.
+	maxTheirs = 1 << 17
+	// maxTheirJobs bounds the jobs that it owns and has opened here.
+	maxTheirJobs = 1 << 13
+	// maxTheirProcs bounds its processes that are attached to jobs which this peer owns.
+	maxTheirProcs = 1 << 13
 )
 
 // peer is the link to another core: what each side has told the other. A new link is a new peer.
 type peer struct {
-	c         *Core
-	id        string
-	tag       uint32       // of its processes
-	features  msg.Features // that both peers have
+	c  *Core
+	id string
+
+	// tag is part of the ID of each of the peer's processes. It may attach only processes that have
+	// it.
+	tag uint32
+
+	// features are those that both peers have.
+	features msg.Features
+
 	draining  bool
 	transient bool
-	down      bool
 
-	opened  map[raygo.JobID]bool   // our jobs that it was told of; false if it could not open one
-	defined map[msg.ClassID]bool   // classes that it was told of, under our number
-	theirs  map[msg.ClassID]*class // classes that it told of, under its number
-	procs   int                    // its processes that are attached to jobs of ours
+	// down says that the link has ended. A job may still point to the record, but nothing is sent
+	// through it.
+	down bool
 
-	// What it is told at the end of the step.
+	// opened has the jobs of this peer that the other was told of. The value is false if it could
+	// not open one. It is still told when that job ends.
+	opened map[raygo.JobID]bool
+
+	// Each peer numbers classes by itself. defined has the classes that the other peer was told of,
+	// by this peer's numbers. theirs has those that it has told of, by its numbers.
+	defined map[msg.ClassID]bool
+	theirs  map[msg.ClassID]*classHere
+
+	// procs counts its processes in Core.procs. It is at most maxTheirProcs.
+	procs int
+
+	// These collect what the peer is sent at the end of the step, and dirty is true while it is in
+	// Core.dirtyPeers for that. done has the results of tasks that could not be taken. rolled is
+	// the number of a roll call to answer, or 0. frees are the objects that it may delete.
 	dirty  bool
 	done   msg.Done
-	rolled uint64 // its roll call
+	rolled uint64
 	frees  []raygo.ObjectID
 }
 
@@ -49,7 +70,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 		c.presence.Up(e.Peer, e.Incarnation)
 		p = &peer{
 			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[msg.ClassID]bool{},
-			theirs: map[msg.ClassID]*class{},
+			theirs: map[msg.ClassID]*classHere{},
 		}
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
 		c.peers[p.id], c.peerOrder = p, slices.Insert(c.peerOrder, i, p)
@@ -178,7 +199,7 @@ func (p *peer) open(j *jobHere) {
 }
 
 // introduce tells the peer of a class and its job, before the first message about it.
-func (p *peer) introduce(cl *class) {
+func (p *peer) introduce(cl *classHere) {
 	if p.defined[cl.spec.Class] {
 		return
 	}
@@ -198,7 +219,7 @@ func (p *peer) undefine(j *jobHere) {
 
 func (p *peer) forgetClasses(j *jobHere) {
 	p.undefine(j)
-	maps.DeleteFunc(p.theirs, func(_ msg.ClassID, cl *class) bool { return cl.job == j })
+	maps.DeleteFunc(p.theirs, func(_ msg.ClassID, cl *classHere) bool { return cl.job == j })
 }
 
 func (p *peer) forget(j *jobHere) {

@@ -13,12 +13,16 @@ import (
 // proc is a process of a job. It is attached to one peer, and its job is owned by one. Where the two
 // differ, both know the process, and its peer relays its requests and their answers.
 type proc struct {
-	id   raygo.ProcID
-	job  *jobHere
-	peer *peer // where it is attached; nil: here
+	id  raygo.ProcID
+	job *jobHere
 
-	// What the relaying peer knows of it.
-	refs   int // about so many
+	// peer is where the process is attached. It is nil for a process at this peer.
+	peer *peer
+
+	// refs and halted are kept only by a peer that relays for the process. refs estimates how many
+	// refs it holds, so that an idle worker with refs is not stopped. halted says that it was told
+	// to make no calls.
+	refs   int
 	halted bool
 }
 
@@ -113,7 +117,7 @@ func (c *Core) cancelForPerson(e *msg.Cancel) {
 	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
 
-func (p *proc) submit(cl *class, r *msg.Submit) {
+func (p *proc) submit(cl *classHere, r *msg.Submit) {
 	switch {
 	case cl == nil || cl.job != p.job:
 	case cl.own != nil:

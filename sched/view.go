@@ -95,7 +95,7 @@ func (c *Core) Demands() (all []executor.Demand) {
 }
 
 // backlog is the class's ready tasks if this peer owns them, else nil.
-func (cl *class) backlog() msg.Backlog {
+func (cl *classHere) backlog() msg.Backlog {
 	if cl.placed == nil {
 		return nil
 	}
