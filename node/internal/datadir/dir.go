@@ -187,11 +187,11 @@ func (d *Dir) Key() (crypto.PrivKey, error) {
 
 // Close lets another peer have the directory, and removes what is temporary. It does nothing for nil.
 func (d *Dir) Close() {
-	if d.unspare != nil {
-		defer d.unspare()
-	}
 	if d == nil {
 		return
+	}
+	if d.unspare != nil {
+		defer d.unspare()
 	}
 	if d.Private {
 		_ = os.RemoveAll(d.Path)

@@ -109,3 +109,27 @@ func TestANamedDirectoryServesOneHostAtATime(t *testing.T) {
 		l.release()
 	}
 }
+
+// systemd-tmpfiles enters a directory only if it gets an exclusive lock on it.
+func TestADirectoryInTmpIsSparedUntilItIsClosed(t *testing.T) {
+	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	d, err := Open(filepath.Join(t.TempDir(), "tmp", "data"), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cleaner, err := os.Open(d.scratch)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cleaner.Close()
+	if err := unix.Flock(int(cleaner.Fd()), unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {
+		t.Errorf("a cleaner's lock while the peer runs: %v", err)
+	}
+	d.Close()
+	if err := unix.Flock(int(cleaner.Fd()), unix.LOCK_EX); err != nil {
+		t.Errorf("a cleaner's lock afterwards: %v", err)
+	}
+}
+
+func TestClosingNoDirectoryDoesNothing(*testing.T) { (*Dir)(nil).Close() }
