@@ -56,3 +56,6 @@ func shellCommand(shell, code string, portable bool) []string {
 
 // isFunction reports whether the user's bash has exported a function of that name.
 func isFunction(name string) bool { return os.Getenv("BASH_FUNC_"+name+"%%") != "" }
+
+// isBuiltin reports whether a word looks commands up, which only a shell can. Most systems have no such program.
+func isBuiltin(name string) bool { return name == "command" || name == "type" || name == "hash" }

@@ -147,7 +147,7 @@ func (t *Template) fill(input []value, seq, slot int) (*command, error) {
 			c.args, shown = append(c.args, code), append(shown, quote(literal))
 		}
 	}
-	if !t.line && isFunction(t.words[0]) {
+	if !t.line && (isFunction(t.words[0]) || isBuiltin(t.words[0])) {
 		c.args = slices.Concat(shellCommand("bash", `"$@"`, false), []string{"bash"}, c.args)
 	}
 	c.env = append(c.env, "PARALLEL_SEQ="+strconv.Itoa(seq), "PARALLEL_JOBSLOT="+strconv.Itoa(slot))

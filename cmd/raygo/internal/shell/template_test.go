@@ -140,6 +140,7 @@ func TestALineRunsAsInTheUsersShell(t *testing.T) {
 		{"sh", "sh {1,2} a;b", []string{"echo $0 '{1,2}'"}},
 		{"sh", "1", []string{"false {} &> /dev/null; echo $?"}},
 		{"sh", "1 2 3 a;b", []string{"echo {1..3}"}},
+		{"bash", "a;b", []string{"command", "echo", "{}"}},
 		{"bash", "hello a;b", []string{"greet", "{}"}},
 	} {
 		t.Setenv("PARALLEL_SHELL", c.shell)
