@@ -28,6 +28,21 @@ func TestTheRecipesOfDeployHaveFlagsThatThePeerTakes(t *testing.T) {
 	}
 }
 
+func TestTheRecipesOfDeploySuitStrictSites(t *testing.T) {
+	image, _ := os.ReadFile("../../deploy/Containerfile")
+	for line := range strings.Lines(string(image)) {
+		if strings.HasPrefix(line, "FROM ") && !strings.HasPrefix(line, "FROM docker.io/") {
+			t.Errorf("podman needs the registry's name: %s", line)
+		}
+	}
+	pod, _ := os.ReadFile("../../deploy/kubernetes/peers.yaml")
+	for _, want := range []string{"seccompProfile:", "mountPath: /dev/shm", "--memory-high="} {
+		if !strings.Contains(string(pod), want) {
+			t.Errorf("the pod lacks %s", want)
+		}
+	}
+}
+
 func TestTheRecipesOfDeployLetAPeerStartAgain(t *testing.T) {
 	unit, _ := os.ReadFile("../../deploy/raygo-peer.service")
 	if !strings.Contains(string(unit), "\nRestart=on-failure") || strings.Contains(string(unit), "\nRestartPrevent") {

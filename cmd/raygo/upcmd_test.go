@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -51,5 +53,26 @@ func TestOnlySeveralTasksOfSrunMakeACluster(t *testing.T) {
 		if step := up.FindStep(func(name string) string { return env[name] }); (step != nil) != want {
 			t.Errorf("with %q the step is %+v", variables, step)
 		}
+	}
+}
+
+func TestAClusterThatIsOutOfReachIsNamed(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	here, err := up.Here()
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := filepath.Join(filepath.Dir(string(here)), "another-login-node")
+	const state = `{"version": 1, "config": {"command": "raygo up --ssh a"}}`
+	os.MkdirAll(other, 0o700)
+	os.WriteFile(filepath.Join(other, "state.json"), []byte(state), 0o600)
+	var out strings.Builder
+	code := run(t.Context(), []string{"down"}, &out, &out)
+	if code != exitFailed || !strings.Contains(out.String(), "another-login-node") {
+		t.Errorf("raygo down beside another machine's cluster: exit code %d: %s", code, &out)
+	}
+	os.Rename(other, string(here))
+	if advice := noPeerAdvice(); !strings.Contains(advice, "resumes it: raygo up --ssh a") {
+		t.Errorf("after the scaler's end: %s", advice)
 	}
 }

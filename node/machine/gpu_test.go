@@ -144,3 +144,19 @@ func TestModelsHaveRaysNames(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailingSMIIsNotPassedOverInSilence(t *testing.T) {
+	for script, want := range map[string]string{
+		"echo 'GPU 0: NVIDIA A100 (UUID: GPU-01)'; exit 15": "only the 1 GPUs it listed",
+		"exit 9": "the 2 GPUs in /proc/driver/nvidia",
+	} {
+		smi := filepath.Join(t.TempDir(), "smi")
+		if err := os.WriteFile(smi, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		m, err := Detect(t.Context(), Options{Root: tree(t, twoInProc), GPUs: -1, SMI: smi, Env: environment()})
+		if err != nil || !strings.Contains(m.GPUWarning, want) {
+			t.Errorf("%s: have %+v, %v", script, m, err)
+		}
+	}
+}

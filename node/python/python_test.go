@@ -192,3 +192,27 @@ func TestTheCacheIsBoundedInBytes(t *testing.T) {
 		}
 	}
 }
+
+// A conda environment is a whole installation. It has no pyvenv.cfg, and is on no PATH of a command that ssh runs.
+func TestASharedCondaEnvironmentIsUsed(t *testing.T) {
+	home, conda := t.TempDir(), installation(t, "3.13")
+	if err := os.WriteFile(write(t, home+"/.conda/environments.txt"), []byte(prefix(conda)+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("HOME", home)
+	for _, name := range []string{"PATH", "PYENV_ROOT", "UV_PYTHON_INSTALL_DIR"} {
+		t.Setenv(name, "")
+	}
+	found, err := Find(nil, exists, exists)
+	if err != nil || !slices.Equal(Versions(found), []string{"3.13"}) {
+		t.Errorf("found %v, %v", found, err)
+	}
+	own := Interpreter{Version: "3.13", Path: installation(t, "3.13")}
+	j := &Job{Away: true, Have: []Interpreter{own}, Program: &ipc.Python{Version: "3.13", Executable: conda}}
+	for blind, want := range map[string]string{"": conda, prefix(conda): own.Path} {
+		in, err := j.interpreterIn(&testRoom{blind: blind})
+		if err != nil || in.Path != want {
+			t.Errorf("workers that do not see %q get %s, %v", blind, in.Path, err)
+		}
+	}
+}

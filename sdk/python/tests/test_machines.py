@@ -1,11 +1,15 @@
-"""Hosts whose Python differs from the driver's, and a group's topology."""
+"""Hosts whose Python differs from the driver's, a group's topology, and small parts of Ray's API."""
 
 import sys
+import time
 
 import pytest
 from peers import Cluster, run
 
 import raygo
+from raygo._protocol import _cbor, _failures
+from raygo.runtime_env import RuntimeEnvConfig
+from raygo.util.queue import Queue
 
 
 def test_a_host_that_lacks_a_package_names_the_line_that_ships_it(tmp_path):
@@ -39,3 +43,40 @@ def test_a_topology_may_name_peers_but_no_racks(session):
         raygo.util.remove_placement_group(group)
     with pytest.raises(ValueError, match="bundle_label_selector"):
         raygo.util.placement_group([{"CPU": 1}], topology_strategy={"rack": "STRICT_PACK"})
+
+
+def test_errors_and_settings_have_the_fields_of_rays(session):
+    ref = raygo.remote(time.sleep).remote(600)
+    raygo.cancel(ref)
+    with pytest.raises(raygo.exceptions.TaskCancelledError) as cancelled:
+        raygo.get(ref)
+    assert cancelled.value.task_id == ref.task_id()
+    with pytest.raises(ZeroDivisionError) as failed:
+        raygo.get(raygo.remote(divmod).remote(1, 0))
+    assert failed.value.ip is None
+    lost = _failures.of_object(ref.binary(), _cbor.dumps({1: 9, 2: "it was freed"}))
+    assert lost.object_ref_hex == ref.hex()
+    assert raygo.exceptions.RuntimeEnvSetupError("no pip").error_message == "no pip"
+    assert issubclass(raygo.exceptions.RpcError, raygo.exceptions.RayError)
+    assert Queue().size() == 0
+    logged = raygo.remote(abs).options(runtime_env={"config": RuntimeEnvConfig(log_files=["setup.log"])})
+    assert raygo.get(logged.remote(-1)) == 1
+
+
+def test_an_actor_may_limit_all_its_generators(session):
+    @raygo.remote(_actor_generator_backpressure_num_objects=2, max_concurrency=2)
+    class Feed:
+        made = 0
+
+        def items(self):
+            for self.made in range(1, 100):  # noqa: B020
+                yield self.made
+
+        def count(self):
+            return self.made
+
+    feed = Feed.remote()
+    items = feed.items.remote()
+    for taken in range(1, 6):
+        next(items)
+        assert raygo.get(feed.count.remote()) <= taken + 2

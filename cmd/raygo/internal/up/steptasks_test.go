@@ -1,10 +1,12 @@
 package up
 
 import (
+	"net"
 	"os"
 	"strconv"
 	"testing"
 	"testing/fstest"
+	"time"
 )
 
 func TestInheritedVariablesMakeNoStep(t *testing.T) {
@@ -27,4 +29,35 @@ func TestInheritedVariablesMakeNoStep(t *testing.T) {
 			t.Errorf("%s: want that it runs once to be %v", name, tt.once)
 		}
 	}
+}
+
+// With WaitTime, Slurm ends a step soon after the first of its tasks has ended.
+func TestASurplusTaskStaysAsLongAsItsNodesFirst(t *testing.T) {
+	dir, err := os.MkdirTemp("", "rg") // a socket's path must be short
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	t.Setenv("XDG_RUNTIME_DIR", dir)
+	step, ended := &Step{Name: "7.0"}, make(chan struct{})
+	first, err := step.HoldSurplus()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer first.Close()
+	go func() {
+		defer close(ended)
+		step.Idle(t.Context())
+	}()
+	surplus, err := first.(net.Listener).Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-ended:
+		t.Error("it has ended before the first")
+	case <-time.After(50 * time.Millisecond):
+	}
+	surplus.Close()
+	<-ended
 }

@@ -1,0 +1,43 @@
+package up
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raygo/raygo/cmd/raygo/internal/provider"
+	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+)
+
+// longQueue is a provider whose machines never start.
+type longQueue struct {
+	provider.Provider
+	asked int
+}
+
+func (q *longQueue) Look(_ context.Context, machines []provider.Machine) (map[string]provider.State, error) {
+	q.asked++
+	return map[string]provider.State{machines[0].Name: provider.Queued}, nil
+}
+
+func TestSlurmIsAskedRarelyAboutAJobThatStaysQueued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, queue := &State{Config: Config{Slurm: true}}, new(longQueue)
+		s.Machines = []*scaler.Machine{{Machine: provider.Machine{Name: "m"}}}
+		l := newLoop(Dir(t.TempDir()), s, io.Discard)
+		l.from = queue
+		for range time.Hour / time.Second {
+			l.look(t.Context())
+			if l.looking {
+				(<-l.results)()
+			}
+			time.Sleep(time.Second)
+		}
+		l.calls.Wait()
+		if queue.asked < 60 || queue.asked > 70 {
+			t.Errorf("squeue ran %d times in an hour, and should about once a minute", queue.asked)
+		}
+	})
+}
