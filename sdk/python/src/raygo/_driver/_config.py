@@ -104,7 +104,7 @@ def translate(system_config: object) -> tuple[dict[str, Any], dict[str, str]]:
     """Return the settings of a peer, and the variables of its drivers, that `_system_config` stands for."""
     config = system_config or {}
     if not isinstance(config, Mapping):
-        raise TypeError(f"_system_config must be a dict, got {config!r}")
+        raise TypeError(f"_system_config is {config!r}: give a dict from the names of settings to their values")
     settings: dict[str, Any] = {}
     for key, flags in _FLAGS.items():
         value = config.get(key, os.environ.get(f"RAY_{key}"))
