@@ -4,6 +4,7 @@ import asyncio
 import io
 import os
 import sys
+import threading
 
 import pytest
 from peers import run, write
@@ -105,6 +106,49 @@ def test_an_actor_that_waits_for_itself_gets_an_error():
     for call in calls:
         with pytest.raises(RuntimeError, match=r"waits for \w*Clerk.echo\(\) of its own actor"):
             raygo.get(call)
+
+
+def test_one_thread_gets_an_error_if_all_wait_for_calls_behind_them():
+    @raygo.remote(max_concurrency=2)
+    class Desk:
+        def __init__(self):
+            self.both = threading.Barrier(2)
+
+        def echo(self):
+            return "answered"
+
+        def ask(self):
+            self.both.wait()
+            try:
+                return raygo.get(raygo.get_runtime_context().current_actor.echo.remote())
+            except RuntimeError as error:
+                return str(error)
+
+    desk = Desk.remote()
+    for _ in range(2):
+        answer, error = sorted(raygo.get([desk.ask.remote(), desk.ask.remote()]))
+        assert answer == "answered" and "and so does every other thread" in error
+
+
+def test_the_driver_is_told_of_a_paused_generator_that_keeps_a_call_waiting(monkeypatch):
+    @raygo.remote
+    class Feed:
+        def __init__(self):
+            sys.modules["raygo._worker._deadlocks"]._LONG_PAUSE = 0.1
+
+        @raygo.method(_generator_backpressure_num_objects=1)
+        def items(self):
+            yield from range(5)
+
+        def ping(self):
+            return "free"
+
+    monkeypatch.setattr(sys, "stderr", io.StringIO())
+    feed = Feed.remote()
+    items, ping = feed.items.remote(), feed.ping.remote()
+    eventually(lambda: "Feed.ping() cannot begin: the generator Feed.items()" in sys.stderr.getvalue())
+    assert raygo.get(list(items)) == [0, 1, 2, 3, 4]
+    assert raygo.get(ping) == "free"
 
 
 def test_the_driver_is_told_of_a_cycle_of_waits(monkeypatch):

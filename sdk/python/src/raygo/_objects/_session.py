@@ -308,6 +308,10 @@ class Session(Connection, abc.ABC):
     def _wait(self, condition: Condition, timeout: float | None, needs: Needs | None = None) -> bool:
         return self.stalls.until(self, condition, timeout) if self.may_stall else self.until(condition, timeout)
 
+    def pause(self, consumer_is_near: Condition, why: int) -> None:
+        """Hold a generator up until its consumer is near."""
+        self.block(consumer_is_near, why=why)
+
     def blocked(self, why: int = _wire.IN_GET) -> contextlib.AbstractContextManager[None]:
         """Lend the task's CPU to others while it waits for them. A driver has none to lend."""
         return contextlib.nullcontext()

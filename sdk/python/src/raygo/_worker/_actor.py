@@ -108,6 +108,16 @@ class Host:
             held = {group for group, lane in self._lanes.items() if lane.needs_this_thread()}
             return {c.id: c.cls.name for c in self._calls.values() if c.cls.group in held and c is not own}
 
+    def note_wait(self, tasks: list[bytes]) -> bool:
+        """Note which tasks this thread waits for. Say whether all threads of its group wait for calls behind them."""
+        with self._worker.lock:
+            for group, lane in self._lanes.items():
+                queued = {c.id for c in self._calls.values() if c.cls.group == group and not c.taken}
+                if isinstance(lane, ThreadLane) and lane.note_wait(tasks, queued):
+                    lane.note_wait([], queued)  # this wait is refused, so no other has to be
+                    return True
+        return False
+
     def serve(self) -> NoReturn:
         """Live until the peer or the actor itself ends it, and then end the process."""
         if self.is_async:

@@ -22,6 +22,7 @@ from raygo.exceptions import RayError
 
 LONG = 2.0  # seconds after which a wait is looked at; later looks come ever more rarely
 _RAREST = 60.0
+_LONG_PAUSE = 15.0  # seconds for which a consumer takes no item
 _ANSWER = 5.0  # seconds that the peer gets for each question
 _MAX_AWAITS = 16  # ipc.MaxAwaits
 _MAX_STEPS = 64  # tasks that one search looks at
@@ -39,9 +40,12 @@ class Actor(Protocol):
     def is_constructing(self) -> bool:
         """Say whether the constructor has yet to return."""
 
+    def note_wait(self, tasks: list[bytes]) -> bool:
+        """Note which tasks this thread waits for. Say whether all threads of its group wait for calls behind them."""
+
 
 def refuse_own_call(actor: Actor, task: Attempt, needs: Needs) -> None:
-    """Raise if the wait is for a call that this very thread would have to run."""
+    """Raise if the wait is for a call that this thread would have to run, or one that waits likewise."""
     behind = actor.kept_from_running()
     for id in needs():
         if id in behind:
@@ -49,6 +53,26 @@ def refuse_own_call(actor: Actor, task: Attempt, needs: Needs) -> None:
                 f"deadlock: {task.cls.name}() waits for {behind[id]}() of its own actor, which cannot run meanwhile. "
                 f"Call the method on self. Or else: {_WAY_OUT}"
             )
+    if actor.note_wait(needs()):
+        raise RuntimeError(
+            f"deadlock: {task.cls.name}() waits for a call of its own actor, and so does every other thread that "
+            f"could run it. Call the method on self. Or else: {_WAY_OUT}"
+        )
+
+
+def report_pause(actor: Actor, task: Attempt, wait: Callable[[float], bool]) -> bool:
+    """Wait while a generator is paused, until that has long kept a call from running. Say whether it has."""
+    while not wait(_LONG_PAUSE):
+        behind = actor.kept_from_running()
+        if behind:
+            print(
+                f"raygo: {next(iter(behind.values()))}() cannot begin: the generator {task.cls.name}() has the actor, "
+                "and is paused until its items are taken. Take them, drop the generator, or raise max_concurrency.",
+                file=sys.stderr,
+                flush=True,
+            )
+            return True
+    return False
 
 
 def watch(
@@ -69,12 +93,23 @@ def watch(
                 return True
             if monotonic() >= deadline:
                 return False
+            if actor and timeout is None:
+                refuse_own_call(actor, task, needs)  # on a busy machine, the call may have come only now
             holds_up = actor and (actor.is_constructing() or actor.kept_from_running())
             if holds_up and _report_cycle(session, task, awaits):
                 actor = None  # once is enough
             pause = min(2 * pause, _RAREST)
     finally:
         _note(session, task, [])
+
+
+def watch_thread(task: Attempt, actor: Actor, needs: Needs, wait: Callable[[float], bool]) -> bool:
+    """Go on with a wait of one thread that has no timeout. A call of its own actor may yet arrive behind it."""
+    pause = LONG
+    while not wait(pause):
+        refuse_own_call(actor, task, needs)
+        pause = min(2 * pause, _RAREST)
+    return True
 
 
 def _note(session: Session, task: Attempt, awaits: list[bytes]) -> None:

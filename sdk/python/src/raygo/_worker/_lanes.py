@@ -50,7 +50,8 @@ class ThreadLane:
 
     def __init__(self, name: str, limit: int, run: Callable[[Call], None], context: Context) -> None:
         self._context = context
-        self._newest: threading.Thread | None = None
+        self._own: set[threading.Thread] = set()
+        self._awaited: dict[threading.Thread, set[bytes]] = {}  # by those of them that wait without a timeout
         self._name = name
         self._limit = limit
         self._run = run
@@ -67,8 +68,9 @@ class ThreadLane:
             self._finished.append(0)
             name = f"raygo-{self._name or 'actor'}-{self._threads}"
             run = self._context.copy().run
-            self._newest = threading.Thread(target=run, args=(self._serve, self._threads), name=name, daemon=True)
-            self._newest.start()
+            thread = threading.Thread(target=run, args=(self._serve, self._threads), name=name, daemon=True)
+            self._own.add(thread)
+            thread.start()
             self._threads += 1
 
     def cancel(self, call: Call) -> None:
@@ -77,7 +79,15 @@ class ThreadLane:
 
     def needs_this_thread(self) -> bool:
         """Say whether this is the only thread that the lane may have."""
-        return self._limit == 1 and threading.current_thread() is self._newest
+        return self._limit == 1 and threading.current_thread() in self._own
+
+    def note_wait(self, tasks: list[bytes], queued: set[bytes]) -> bool:
+        """Note which tasks this thread waits for. Say whether all threads now wait for some of the lane's `queued`."""
+        thread = threading.current_thread()
+        if thread not in self._own:
+            return False
+        self._awaited[thread] = set(tasks)
+        return len(self._awaited) == self._limit and all(ids & queued for ids in self._awaited.values())
 
     def _serve(self, number: int) -> None:
         allow_signals()

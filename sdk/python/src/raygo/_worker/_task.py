@@ -264,7 +264,7 @@ class Task(Attempt):
                 took = monotonic_ns() - start
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _PATIENCE):
-                    self._worker.block(self._may_go_on, why=_wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
+                    self._worker.pause(self._may_go_on, _wire.IN_ITEM if self.cls.own_limit else _wire.IN_GET)
 
     def _begin_stream(self) -> None:
         self._ahead = deque()

@@ -58,6 +58,7 @@ class Worker(FutureSession):
         self._title = _title.Title()
         self._main = threading.get_ident()
         self._host: Host | None = None
+        self._told_of_pause = False
         # Guarded by the lock.
         self._running: Task | None = None
         self.known: dict[int, Class] = {}
@@ -176,10 +177,24 @@ class Worker(FutureSession):
             timeout -= _deadlocks.LONG
         elif host:
             _deadlocks.refuse_own_call(host, task, needs)
-        holds_up_all = threading.get_ident() == self._main and not (host and host.has_groups)
-        if holds_up_all and self.notes_waits:
-            return _deadlocks.watch(self, task, host, needs, wait, timeout)
-        return wait(timeout)
+        try:
+            holds_up_all = threading.get_ident() == self._main and not (host and host.has_groups)
+            if holds_up_all and self.notes_waits:
+                return _deadlocks.watch(self, task, host, needs, wait, timeout)
+            if host and timeout is None:
+                return _deadlocks.watch_thread(task, host, needs, wait)
+            return wait(timeout)
+        finally:
+            if host:
+                host.note_wait([])
+
+    def pause(self, consumer_is_near: Condition, why: int) -> None:
+        """Hold a generator up until its consumer is near. An actor says once that this keeps other calls waiting."""
+        task = self.task
+        if self._host and task and not self._told_of_pause:
+            wait = functools.partial(self.until, consumer_is_near)  # an actor lends no CPU
+            self._told_of_pause = _deadlocks.report_pause(self._host, task, wait)
+        super().pause(consumer_is_near, why)
 
     def _lend_cpu(self, task: Task, why: int) -> None:
         if self._cpu == _HELD:
