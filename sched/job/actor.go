@@ -11,9 +11,10 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// An actor is a task that does not end when its constructor returns. That task is the actor's life. Each of
-// its attempts is one incarnation, so awards fence old incarnations as they do old attempts, and a restart
-// is a retry. The actor's handle is an object without content, so handles are counted as refs are.
+// An actor is a task that does not end when its constructor returns. That task is the actor's
+// creation task. Each of its attempts is one incarnation, so awards fence old incarnations as they
+// do old attempts, and a restart is a retry. The actor's handle is an object without content, so
+// handles are counted as refs are.
 
 // How long an actor waits for its next start after it has crashed in its constructor.
 const (
@@ -21,38 +22,73 @@ const (
 	restartBackoffMax = 10 * time.Second
 )
 
-// Actor is the record of an actor. It stays while its life is unfinished or its handle has a record, so
-// that late calls are told the cause of death.
+// Actor is the record of an actor. It stays while its creation task is unfinished or its handle has
+// a record, so that late calls are told the cause of death.
 type Actor struct {
-	ID       raygo.TaskID
-	Number   uint32       // of its class
-	Creator  raygo.TaskID // the actor with whose incarnation it ends; zero for none
-	Created  int64        // Unix nanoseconds
+	// ID is the ID of the actor's creation task.
+	ID raygo.TaskID
+
+	// Number is the number of that task's class.
+	Number uint32
+
+	// Creator is the actor that created this one, or zero if this one does not depend on another.
+	// This actor is killed when its creator dies, or restarts without checkpoints.
+	Creator raygo.TaskID
+
+	// Created is when the actor was submitted, in Unix nanoseconds.
+	Created int64
+
+	// Restarts counts the restarts so far, which the option MaxRetries limits. Those of a Retired
+	// incarnation do not count.
 	Restarts uint32
 
-	// Of the last incarnation whose constructor has returned.
+	// Peer, PID and Repr describe the last incarnation whose constructor has returned: where it
+	// runs, its process, and the text by which it describes itself.
 	Peer string
 	PID  int
 	Repr string
 
-	Crash *raygo.Failure // why it last restarted, or is about to
-	Dying bool           // its incarnation is being killed for a restart
-	Death *raygo.Failure // what its calls fail with; nil while it lives
+	// Crash is the cause of the latest restart, which may still be under way. It is nil before the
+	// first one, and is not cleared afterwards.
+	Crash *raygo.Failure
 
-	Checkpoint *Checkpoint // what its next incarnation starts from; nil for its constructor
-	Unsafe     []Report    // what waits until the checkpoint of the first is at a second peer
-	Retired    bool        // the end of this incarnation is no crash, and uses up no restart
+	// Dying is true from the order to kill the incarnation for a restart until its executor reports
+	// the end. The incarnation gets no calls meanwhile.
+	Dying bool
 
-	Soft any // the owner's own notes; no part of the state
+	// Death is nil while the actor lives or may restart. Once set it is final, and all calls of the
+	// actor fail with it.
+	Death *raygo.Failure
 
-	job   *State
-	life  *Task // nil once that is settled
+	// Checkpoint is the state from which the next incarnation starts. If it is nil, that one runs
+	// the constructor.
+	Checkpoint *Checkpoint
+
+	// Unsafe queues the reports that do not count yet, oldest first. The first depends on bytes
+	// that may be only at the actor's peer. Secure takes reports from the front once those bytes
+	// are copied. All are dropped if the incarnation ends first.
+	Unsafe []Report
+
+	// Retired says that the current incarnation has sent its last report, because its peer is
+	// leaving or its state could not be saved. Its end uses up no restart.
+	Retired bool
+
+	// Soft is where the owner attaches its own record of the actor. It is not logged, and Apply
+	// never reads it.
+	Soft any
+
+	job *State
+
+	// creation is the actor's creation task. It is nil once that is settled, and then Death is set.
+	creation *Task
+
+	// calls are the actor's unfinished calls. A dead actor has none.
 	calls map[*Task]struct{}
 }
 
 type actorName struct{ namespace, name string }
 
-// maxRepr bounds what an actor calls itself.
+// maxRepr bounds Actor.Repr, in bytes.
 const maxRepr = 256
 
 // Class is the class of the actor's constructor.
@@ -61,11 +97,11 @@ func (a *Actor) Class() *Class { return a.job.class(a.Number) }
 // Options are the actor's own.
 func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
 
-// Life is the task that the actor is. It is nil only for a dead one.
-func (a *Actor) Life() *Task { return a.life }
+// Life returns the actor's creation task. It is nil only for a dead actor.
+func (a *Actor) Life() *Task { return a.creation }
 
 // Alive reports whether an incarnation takes calls.
-func (a *Actor) Alive() bool { return a.Death == nil && !a.Dying && a.life.Serves }
+func (a *Actor) Alive() bool { return a.Death == nil && !a.Dying && a.creation.Serves }
 
 // Restarting reports whether the actor is between two incarnations.
 func (a *Actor) Restarting() bool { return a.Death == nil && a.Crash != nil && !a.Alive() }
@@ -144,15 +180,15 @@ func (a *Actor) apply(s *State) {
 	}
 }
 
-// mayGo drops the record if nothing leads to it.
+// mayGo drops the actor's record once neither its creation task nor its handle is left.
 func (a *Actor) mayGo() {
-	if a.life == nil && a.handle() == nil {
+	if a.creation == nil && a.handle() == nil {
 		delete(a.job.actors, a.ID)
 		delete(a.job.groups.askers, a.ID)
 	}
 }
 
-// constructor is the role of an actor's life.
+// constructor is the role of an actor's creation task.
 type constructor struct{}
 
 func (constructor) submit(s *State, e *Submit, from *Proc) {
@@ -183,7 +219,7 @@ func (constructor) submit(s *State, e *Submit, from *Proc) {
 
 func (constructor) link(t *Task) {
 	t.actor = t.job.actors[t.ID]
-	t.actor.life = t
+	t.actor.creation = t
 }
 
 func (constructor) rerun(*Task) {}
@@ -207,13 +243,13 @@ func (constructor) ended(t *Task, e *End) {
 	case a.Dying:
 		a.crashed(a.Crash)
 	case a.Death != nil:
-		t.finishLife(msg.Fail(a.Death))
+		t.finishCreation(msg.Fail(a.Death))
 	case e.Status == raygo.StatusDied && f != nil && f.Code.Retriable() && len(e.Missing) == 0:
 		a.crashed(f)
 	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && a.Checkpoint != nil && !t.Serves:
 		a.notRestored(msg.Sound(t.ID.Object(0), e.Outcomes[0].Value))
 	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
-		t.finishLife(e.Outcomes[0].Value)
+		t.finishCreation(e.Outcomes[0].Value)
 	case t.Serves:
 		a.crashed(raygo.Fail(raygo.CodePeerDied, "peer %s does not have it any more", e.Peer))
 	default:
@@ -221,7 +257,7 @@ func (constructor) ended(t *Task, e *End) {
 	}
 }
 
-// settled is the actor's death, unless that came first.
+// settled makes the actor die with its creation task, unless it is dead already.
 func (constructor) settled(t *Task, why msg.Value) {
 	a := t.actor
 	switch {
@@ -237,11 +273,12 @@ func (constructor) settled(t *Task, why msg.Value) {
 	default:
 		a.die(raygo.ReasonConstructor, "its constructor, or an argument of it, failed", encoded(why))
 	}
-	a.life = nil
+	a.creation = nil
 	a.mayGo()
 }
 
-// reasonOfDeath is the reason of an actor whose life a peer has failed.
+// reasonOfDeath gives the reason for an actor's death when a peer, and not the program, has failed
+// its creation task.
 func reasonOfDeath(why *raygo.Failure) raygo.Reason {
 	switch why.Code {
 	case raygo.CodePeerDied:
@@ -266,8 +303,9 @@ func encoded(v msg.Value) []byte {
 	return v.Bytes
 }
 
-// finishLife settles a life. As a task it has failed only if its constructor never returned.
-func (t *Task) finishLife(why msg.Value) {
+// finishCreation settles an actor's creation task. That counts as a failed task only if the
+// constructor has not returned.
+func (t *Task) finishCreation(why msg.Value) {
 	if t.Serves {
 		t.settle(why)
 		t.leaveTree()
@@ -285,7 +323,7 @@ func (t *Task) serve(on bool) {
 
 // constructed notes that the constructor of the current incarnation has returned.
 func (a *Actor) constructed(repr []byte) {
-	s, t := a.job, a.life
+	s, t := a.job, a.creation
 	t.recordEnd(msg.Value{}, true)
 	s.Finished++
 	t.serve(true)
@@ -295,7 +333,7 @@ func (a *Actor) constructed(repr []byte) {
 		t.Pins = nil
 	}
 	if a.Death != nil {
-		a.stopLife(false)
+		a.stopCreation(false)
 	}
 	s.emit(ActorChanged{a})
 }
@@ -306,11 +344,11 @@ func (a *Actor) mayRestart() bool {
 
 // crashed handles the end of an incarnation that its executor has reported.
 func (a *Actor) crashed(why *raygo.Failure) {
-	t := a.life
+	t := a.creation
 	if a.Death != nil || !a.mayRestart() {
 		a.die(reasonOfDeath(why), why.Message+a.restartsUsed(), nil)
 		a.failGroupWaits()
-		t.finishLife(msg.Fail(t.blame(why)))
+		t.finishCreation(msg.Fail(t.blame(why)))
 		return
 	}
 	if !a.Dying {
@@ -335,20 +373,22 @@ func (a *Actor) restartsUsed() string {
 	return fmt.Sprintf("; it had used up its %s", msg.Many(int(a.Restarts), "restart"))
 }
 
-// restart kills the current incarnation, and the actor only if it has no restart left.
+// restart kills the current incarnation, so that another one starts. If no restart is left, it
+// kills the actor.
 func (a *Actor) restart(cause string) {
 	switch {
 	case a.Death != nil || a.Dying:
 	case !a.mayRestart():
 		a.kill(raygo.ReasonKilled, cause+a.restartsUsed())
-	case a.life.At != "":
+	case a.creation.At != "":
 		a.Dying = true
 		a.interrupt(raygo.Fail(raygo.CodeWorkerCrashed, "%s", cause))
-		a.life.stop(true)
+		a.creation.stop(true)
 	}
 }
 
-// interrupt ends what the current incarnation has, and what it made. Calls that it never got go on waiting.
+// interrupt takes back the calls that the current incarnation has, and kills the actors that it
+// created unless it has checkpoints. Calls that were not sent to it go on waiting.
 func (a *Actor) interrupt(why *raygo.Failure) {
 	a.Crash = why
 	a.dropUnsafe()
@@ -374,11 +414,12 @@ func (a *Actor) Unavailable(what string) *raygo.Failure {
 func (a *Actor) kill(reason raygo.Reason, cause string) {
 	a.die(reason, cause, nil)
 	a.failGroupWaits()
-	a.stopLife(true)
+	a.stopCreation(true)
 }
 
-// unwanted ends an actor whose last handle has gone. One that was made for the sake of its constructor
-// still gets to run that, unless the owner loses patience: see Unwanted.
+// unwanted ends an actor whose last handle has gone. A program may create an actor only for the
+// effects of its constructor, so a first constructor that has not returned may still run. The owner
+// limits how long that takes: see Unwanted.
 func (a *Actor) unwanted() {
 	if a.Death != nil {
 		return
@@ -386,21 +427,23 @@ func (a *Actor) unwanted() {
 	wasAlive := a.Alive()
 	a.die(raygo.ReasonUnwanted, "no handle to it was left", nil)
 	if wasAlive || a.Crash != nil {
-		a.stopLife(false)
+		a.stopCreation(false)
 	} else {
-		a.job.emit(Unwanted{a.life})
+		a.job.emit(Unwanted{a.creation})
 	}
 }
 
-// stopLife settles the life of a dead actor. The task lingers until its executor has stopped it.
-func (a *Actor) stopLife(force bool) {
-	if t := a.life; t != nil {
+// stopCreation settles the creation task of a dead actor. The task lingers until its executor has
+// stopped it.
+func (a *Actor) stopCreation(force bool) {
+	if t := a.creation; t != nil {
 		t.stop(force)
-		t.finishLife(msg.Fail(t.blame(a.Death)))
+		t.finishCreation(msg.Fail(t.blame(a.Death)))
 	}
 }
 
-// die makes the actor a dead one, once. Its name is free, and its calls fail.
+// die marks the actor as dead, unless it is already. It frees the actor's name, fails its calls and
+// kills the actors that it created. It does not stop the actor's process.
 func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
 	if a.Death != nil {
 		return
@@ -439,22 +482,22 @@ func (a *Actor) killCreated() {
 	}
 }
 
-// lifeResult is the result of a life. Its result 0 and its handle have their values from the start, and
-// its one item says that the constructor has returned.
-type lifeResult struct{}
+// creationResult is the resultKind of an actor's creation task. Its result 0 and its handle have
+// their values from the start, and its one item says that the constructor has returned.
+type creationResult struct{}
 
-func (lifeResult) promise(*Task, *Proc)                {}
-func (lifeResult) refer(*Task, raygo.ObjectID) *Object { return nil }
-func (lifeResult) finish(*Task, string, []msg.Outcome) {}
-func (lifeResult) fail(*Task, msg.Value)               {}
+func (creationResult) promise(*Task, *Proc)                {}
+func (creationResult) refer(*Task, raygo.ObjectID) *Object { return nil }
+func (creationResult) finish(*Task, string, []msg.Outcome) {}
+func (creationResult) fail(*Task, msg.Value)               {}
 
-func (lifeResult) yield(t *Task, from string, item msg.Outcome) {
+func (creationResult) yield(t *Task, from string, item msg.Outcome) {
 	t.job.discard(from, t.ID, item)
 	if !t.Serves && !t.actor.Dying {
 		t.actor.constructed(item.Value.Bytes)
 	}
 }
 
-func (lifeResult) check(*Task, []msg.Outcome) *raygo.Failure {
+func (creationResult) check(*Task, []msg.Outcome) *raygo.Failure {
 	return raygo.Fail(raygo.CodeRefused, "its worker ran the constructor as an ordinary task")
 }

@@ -45,7 +45,7 @@ func (s *State) addGiven(t *Task) {
 	s.given = append(s.given, t)
 }
 
-// takeBack notes that the task's executor has it no more.
+// takeBack notes that no executor has the task any more, so later reports of its award are ignored.
 func (t *Task) takeBack() {
 	s := t.job
 	last := pop(&s.given)

@@ -10,10 +10,19 @@ import (
 
 // Cancellation is how a task was cancelled.
 type Cancellation struct {
-	Why    *raygo.Failure  // the program's own reason, if it gave one
-	Alone  bool            // its children go on
-	Closed bool            // only because nobody wants more of its items
-	Asked  []msg.Cancelled // answers that are due once the outcome is certain (law 8)
+	// Why is the reason that the program gave, or nil if it gave none. The task fails with it.
+	Why *raygo.Failure
+
+	// Alone says that the cancel was not recursive, so the task's children go on.
+	Alone bool
+
+	// Closed says that the task is a generator, and was cancelled only because nobody wants more of
+	// its items. It may still run again for items that are lost.
+	Closed bool
+
+	// Asked has one answer for each request to cancel the task. They are held back until it is
+	// certain whether the task has stopped (law 8).
+	Asked []msg.Cancelled
 }
 
 func (t *Task) cancellation() *Cancellation {

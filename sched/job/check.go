@@ -53,11 +53,11 @@ func (s *State) Check() error {
 // checkActors verifies that calls are only at the living incarnation of their actor.
 func (s *State) checkActors() error {
 	for _, a := range s.actors {
-		if a.life == nil && (a.Death == nil || a.handle() == nil) || a.Death != nil && len(a.calls) > 0 {
+		if a.creation == nil && (a.Death == nil || a.handle() == nil) || a.Death != nil && len(a.calls) > 0 {
 			return fmt.Errorf("%s is neither living nor dead: %+v", a, *a)
 		}
 		for t := range a.calls {
-			if t.Settled || t.At != "" && (!a.Alive() || t.At != a.life.At) {
+			if t.Settled || t.At != "" && (!a.Alive() || t.At != a.creation.At) {
 				return fmt.Errorf("call %s is at peer %q, and %s is not alive there", t.ID, t.At, a)
 			}
 		}

@@ -22,18 +22,32 @@ const (
 
 // Checkpoint is a saved state of an actor.
 type Checkpoint struct {
+	// Value is the encoded state. It is always inline.
 	Value msg.Value
-	Refs  []raygo.ObjectID // They are pinned.
-	Saved int64            // When the owner got it, in Unix nanoseconds.
+
+	// Refs are the objects to which the state refers. Each has one of its TaskPins from this
+	// checkpoint, until the checkpoint is dropped.
+	Refs []raygo.ObjectID
+
+	// Saved is when the owner got the checkpoint, in Unix nanoseconds.
+	Saved int64
 }
 
 // Report is a checkpoint, the end of a call, or both, as an incarnation has reported them.
 type Report struct {
 	Checkpoint *Checkpoint
 	Call       *msg.TaskResult
-	Pins       []raygo.ObjectID // The refs inside the call's results.
-	Last       bool             // The incarnation takes no more calls.
-	Broken     bool             // Its state could not be saved, so the next one starts from the last checkpoint.
+
+	// Pins are the refs inside the call's results. They are pinned while the report waits in
+	// Actor.Unsafe.
+	Pins []raygo.ObjectID
+
+	// Last says that the incarnation takes no more calls. Its later reports do not count.
+	Last bool
+
+	// Broken says that the actor's state could not be saved, so the next incarnation starts from
+	// the checkpoint before. It implies Last.
+	Broken bool
 }
 
 // Secure says that the refs in the first of an actor's unsafe checkpoints would outlive its peer.
@@ -75,7 +89,7 @@ func (t *Task) savingActor(e *End) *Actor {
 		return nil
 	}
 	a := t.job.actors[actorOf(t.Pins)]
-	if !a.saves() || !a.Alive() || a.life.At != e.Peer {
+	if !a.saves() || !a.Alive() || a.creation.At != e.Peer {
 		return nil
 	}
 	return a
@@ -106,7 +120,7 @@ func (a *Actor) callEnded(t *Task, e *End) {
 	a.takeLater(&r)
 }
 
-// saved takes a checkpoint that no call has brought.
+// saved takes a checkpoint that the actor has sent by itself, and not with the end of a call.
 func (a *Actor) saved(e *Yield) {
 	if a.Death != nil || a.Dying {
 		return
@@ -117,7 +131,8 @@ func (a *Actor) saved(e *Yield) {
 	}
 }
 
-// takeNow takes a report that need not wait, and says whether it is one. With an interval, answers never wait.
+// takeNow applies a report at once if it need not wait in Unsafe, and reports whether it did. If
+// the actor saves at intervals (CheckpointEvery), its calls do not wait behind earlier reports.
 func (a *Actor) takeNow(r *Report) bool {
 	behindOthers := len(a.Unsafe) > 0 && (r.Call == nil || a.Options().CheckpointEvery == 0)
 	if behindOthers || r.Checkpoint != nil && len(r.Checkpoint.Refs) > 0 {
@@ -171,7 +186,7 @@ func (e *Secure) apply(s *State) {
 	}
 }
 
-// take makes a report count.
+// take applies a report: its checkpoint becomes the actor's, and its call ends.
 func (a *Actor) take(r *Report) {
 	s := a.job
 	if r.Checkpoint != nil {
@@ -199,7 +214,7 @@ func (a *Actor) retire(broken bool) {
 	switch {
 	case broken:
 		a.restart("its state could not be saved")
-	case a.life.At != a.job.Owner && a.life.options().Group == nil:
+	case a.creation.At != a.job.Owner && a.creation.options().Group == nil:
 		a.restart("its peer is leaving")
 	}
 }
@@ -226,8 +241,9 @@ func (a *Actor) dropUnsafe() {
 	a.Unsafe = nil
 }
 
-// resend has an interrupted call run in the next incarnation, unless it seems to be what ends them. A call
-// that had ended is not to blame.
+// resend has an interrupted call run again in the next incarnation. The call fails instead if too
+// many incarnations have ended while they ran it. One that had ended already, and only waited for a
+// checkpoint, is not counted.
 func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
 	a := t.actor
 	used, limit := &t.Crashes, max(MaxCallCrashes, t.options().MaxRetries)

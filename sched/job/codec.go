@@ -164,10 +164,15 @@ func (sh *shape) write(b []byte, v reflect.Value) []byte {
 
 // reader decodes entries. After the first fault it is bad and reads only zeros.
 type reader struct {
-	rest  []byte
-	bad   bool
-	last  string            // a run of entries names the same peer
-	spare [64]reflect.Value // by kind: the state keeps no entry, so one of each is enough
+	rest []byte
+	bad  bool
+
+	// last is the last string that was read. It is used again if the next is equal, which saves an
+	// allocation when a run of entries names the same peer.
+	last string
+
+	// spare has one reusable entry of each kind. That is enough, because the state keeps no entry.
+	spare [64]reflect.Value
 }
 
 // entry is valid until the next one is read.

@@ -9,25 +9,52 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// How often bytes are looked for whose holders live but are out of reach.
+// These limit the tries to fetch an object whose holders are alive but cannot be reached.
 const (
-	MaxFetches      = 10 // then whoever needs them fails
-	FetchPatience   = 3  // then they are made again, if they can be
+	// MaxFetches is the number of tries after which the task or process that needs the object
+	// fails.
+	MaxFetches = 10
+	// FetchPatience is the number of tries after which the object is made again, if it can be.
+	FetchPatience = 3
+	// FetchBackoff is the wait before the second try. It doubles each time, up to FetchBackoffMax.
 	FetchBackoff    = 100 * time.Millisecond
 	FetchBackoffMax = 5 * time.Second
 )
 
 // Copies says where the bytes of a stored object are.
 type Copies struct {
-	Holders   []string
-	Keepers   []string // the holders that do not drop it when memory is short
-	Maker     string   // the peer that made the bytes last
-	CID       string
-	Wanted    int    // keepers that there are to be
-	Unreached uint32 // tries to fetch it that taught nothing
-	WithOwner bool   // the last copy went with an owner of the job
-	Freed     bool   // the bytes were deleted because nobody needed them
-	Retained  uint64 // its part of Progress.Retained
+	// Holders are the peers, and the disks (see DiskOf), that have the bytes. The object is lost if
+	// there is none. State.copiesAt is the reverse index.
+	Holders []string
+
+	// Keepers are those of the Holders that do not drop their copy when memory is short.
+	Keepers []string
+
+	// Maker is the peer that made the bytes most recently.
+	Maker string
+
+	// CID is the content hash of the bytes, or "" until a holder has reported it. It is cleared
+	// when the object is made again.
+	CID string
+
+	// Wanted is the number of Keepers that the object should have, as Replicate has set it.
+	Wanted int
+
+	// Unreached counts the failed fetches by processes, in a row, that did not show any holder to
+	// lack the object. See MaxFetches.
+	Unreached uint32
+
+	// WithOwner says that the last copy was lost with a former owner of the job. It decides which
+	// failure a reader gets.
+	WithOwner bool
+
+	// Freed says that the bytes were deleted because nobody needed them. To make them again then
+	// does not count against MaxRetries.
+	Freed bool
+
+	// Retained is what this object adds to Progress.Retained: its size if the bytes are kept only
+	// for lineage, and otherwise 0.
+	Retained uint64
 }
 
 func (o *Object) copies() *Copies {
@@ -224,8 +251,8 @@ func (s *State) giveUp(ids ...raygo.ObjectID) (some bool) {
 	return some
 }
 
-// missed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. Only tries
-// that taught nothing count against the task.
+// missed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. A try
+// counts against MaxFetches only if it has told the job nothing new about who holds them.
 func (t *Task) missed(from string, ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
 	news := false
 	for i, id := range ids {

@@ -55,7 +55,8 @@ func (s *State) restoreForeign(g *PlacementGroup) {
 	s.groups.foreign[g.ID] = g
 }
 
-// unfollow follows the removal of a foreign group. Its record stays only for the classes that name it.
+// unfollow clears the record of a foreign group that was removed. The record stays only while
+// classes name the group.
 func (g *PlacementGroup) unfollow() {
 	s := g.job
 	g.Theirs, g.At = nil, nil

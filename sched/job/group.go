@@ -11,29 +11,54 @@ import (
 
 // Bounds on a job's placement groups.
 const (
-	MaxGroups   = 1 << 16 // that are not removed
-	keptRemoved = 1000    // records of removed ones; the oldest go
+	// MaxGroups bounds the groups that are not removed.
+	MaxGroups = 1 << 16
+	// keptRemoved bounds the records of removed groups. The oldest is dropped first.
+	keptRemoved = 1000
 )
 
 // PlacementGroup is the record of a placement group. Either all its bundles have a peer or none has, until
 // a peer is lost.
 type PlacementGroup struct {
-	ID      raygo.TaskID
-	Number  uint32 // of the class that created it
-	Meta    []byte
-	Keeper  raygo.ProcID // the process of a detached actor, with which it ends; 0 for none
-	Created int64        // Unix nanoseconds
+	ID raygo.TaskID
 
-	At      []string // the peer of each bundle; "" for none
-	Awards  []uint64 // under which that peer holds it
-	Placed  bool     // it has been whole
-	Removed string   // why it was; "" if it is not
+	// Number is the number of the class whose request created the group. That class has the group's
+	// name and options.
+	Number uint32
+
+	// Meta is the creator's own description of the group. Whoever looks the group up gets it back.
+	Meta []byte
+
+	// Keeper is the process of the detached actor that created the group, or 0. The group is
+	// removed when that process ends.
+	Keeper raygo.ProcID
+
+	// Created is when the group was requested, in Unix nanoseconds.
+	Created int64
+
+	// At and Awards have one element for each bundle. At is the peer that holds the bundle, or ""
+	// if none does. Awards is the number of the placement under which that peer holds it.
+	At     []string
+	Awards []uint64
+
+	// Placed is true once all bundles have been reserved. It stays true if some are lost later.
+	Placed bool
+
+	// Removed says why the group was removed. It is "" exactly while the group is not removed.
+	Removed string
+
+	// Waiters are the refs that resolve when the group is whole, and fail if it is removed first.
 	Waiters []GroupWaiter
 
-	Latency int64 // nanoseconds until it was first whole
-	Repairs int   // times that lost bundles were placed again
+	// Latency is the time from Created until the group was first whole, in nanoseconds.
+	Latency int64
 
-	Theirs []raygo.Bundle // of a foreign group, which has only ID, At, Removed and Waiters besides
+	// Repairs counts how often lost bundles were placed again.
+	Repairs int
+
+	// Theirs are the bundles of a group that belongs to another job. The record of such a foreign
+	// group uses only ID, At, Removed and Waiters besides.
+	Theirs []raygo.Bundle
 
 	job *State
 }
@@ -42,7 +67,9 @@ type PlacementGroup struct {
 type GroupWaiter struct {
 	Object raygo.ObjectID
 	Value  msg.Value
-	Asker  raygo.TaskID // the actor that has asked; zero for none
+
+	// Asker is the actor that made the request, or zero if no actor did: see Actor.failGroupWaits.
+	Asker raygo.TaskID
 }
 
 // Entries about placement groups.
@@ -79,20 +106,34 @@ type (
 	}
 )
 
-// groups are a job's placement groups.
+// groups has a job's placement groups, and their indexes.
 type groups struct {
-	byID    map[raygo.TaskID]*PlacementGroup
-	named   map[actorName]*PlacementGroup // that are not removed
-	classes map[raygo.TaskID][]*Class     // whose tasks run in each
-	removed []raygo.TaskID                // the oldest first
+	// byID has the job's own groups, with the removed ones that still have a record.
+	byID map[raygo.TaskID]*PlacementGroup
 
-	// These spare the end of a group, a process or an actor a search of the whole job.
-	members map[raygo.TaskID]map[*Task]struct{} // unfinished tasks, by group
-	keepers map[raygo.ProcID]bool               // may be the Keeper of a group
-	askers  map[raygo.TaskID]bool               // may be the Asker of a waiter
+	// named has those of them that have a name and are not removed.
+	named map[actorName]*PlacementGroup
 
-	foreign  map[raygo.TaskID]*PlacementGroup // they are not in byID
-	followed int                              // those of them that are not removed
+	// classes lists, for each group, the classes whose tasks run in it.
+	classes map[raygo.TaskID][]*Class
+
+	// removed lists the removed groups in byID, oldest first. It has at most keptRemoved.
+	removed []raygo.TaskID
+
+	// members has the unfinished tasks of each group, so that its removal needs no search of all
+	// tasks.
+	members map[raygo.TaskID]map[*Task]struct{}
+
+	// keepers has every process that is the Keeper of a group, and askers every actor that is the
+	// Asker of a waiter. Both may have others too. They spare the end of most processes and actors
+	// a search of all groups.
+	keepers map[raygo.ProcID]bool
+	askers  map[raygo.TaskID]bool
+
+	// foreign has the groups of other jobs that this job uses. They are not in byID. followed
+	// counts those that are not removed, for the limit maxForeign.
+	foreign  map[raygo.TaskID]*PlacementGroup
+	followed int
 }
 
 func newGroups() groups {
@@ -348,7 +389,7 @@ func (e *LoseBundles) apply(s *State) {
 	}
 }
 
-// loseBundlesAt follows the loss of a peer.
+// loseBundlesAt takes all bundles from a peer that is gone.
 func (s *State) loseBundlesAt(peer string) {
 	for _, g := range s.Groups() {
 		g.lose(func(i int) bool { return g.At[i] == peer })
@@ -375,7 +416,7 @@ func (g *PlacementGroup) lose(chosen func(bundle int) bool) {
 
 func (e *RemoveGroup) apply(s *State) { s.Group(e.ID).remove(e.Why) }
 
-// removeGroupsOf follows the end of a process.
+// removeGroupsOf removes the groups whose Keeper is a process that has ended.
 func (s *State) removeGroupsOf(p *Proc) {
 	if !s.groups.keepers[p.ID] {
 		return

@@ -46,8 +46,8 @@ func (t *Task) inherit() {
 	switch o := t.options().Actor; {
 	case o != nil && (o.KeepAlive || o.IsProxy()), t.parent != nil && t.parent.Lasts:
 		t.Lasts = true
-	case o == nil && t.actor != nil && t.actor.life != nil:
-		t.Lasts = t.actor.life.Lasts
+	case o == nil && t.actor != nil && t.actor.creation != nil:
+		t.Lasts = t.actor.creation.Lasts
 	}
 }
 
@@ -63,7 +63,7 @@ func (e *ProgramEnded) apply(s *State) {
 	}
 	why := raygo.Fail(raygo.CodeCancelled, "the job's program has ended")
 	for _, a := range s.Actors() {
-		if a.life != nil && !a.life.Lasts {
+		if a.creation != nil && !a.creation.Lasts {
 			a.kill(raygo.ReasonCreatorEnded, "the program that created it has ended, and it was not detached")
 		}
 	}
@@ -80,5 +80,5 @@ func (e *ProgramEnded) apply(s *State) {
 	s.keepAlive(0)
 }
 
-// driverLost is how a program has ended whose peer is gone.
+// driverLost is the entry that ends a job's program when its driver's peer is gone.
 var driverLost = ProgramEnded{State: "FAILED", Reason: "the peer of its driver is gone"}

@@ -15,14 +15,23 @@ import (
 // its tasks in sequence, so results 0 lie side by side in chunks, where a map of them all would miss
 // the CPU's cache at each look. Parts and items are in a map.
 type index[V comparable] struct {
-	job    raygo.JobID
-	n      int
+	job raygo.JobID
+
+	// n counts the values in chunks and other together.
+	n int
+
+	// chunks has the values for results 0, and no chunk in it is empty. other has the values for
+	// all other objects.
 	chunks map[chunkKey]*chunk[V]
 	other  map[raygo.ObjectID]V
 
-	// Tasks are submitted in one chunk and end in another, so the last few are kept at hand.
+	// recent caches the last few chunks that were used, because tasks are submitted in one chunk
+	// while they end in another.
 	recent [16]*chunk[V]
-	spare  *chunk[V] // empty; one call at a time would else allocate a chunk each
+
+	// spare is an empty chunk for reuse. Without it, a program that makes one call at a time would
+	// allocate a chunk for each.
+	spare *chunk[V]
 }
 
 type chunkKey struct {

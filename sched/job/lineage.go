@@ -17,10 +17,19 @@ const MaxRetained = 256 << 20
 // has a record, and it keeps the records of the task's arguments.
 type lineage struct {
 	Call
-	Rebuilds uint32 // runs for lost objects, which count against MaxRetries
-	Live     int    // records of its results; the lineage goes when this falls to 0
-	Last     uint32 // no result has a higher index
-	Cut      bool   // a generator that did not end by itself, after Last items
+
+	// Rebuilds counts how often the task has run again for lost objects. MaxRetries limits it.
+	Rebuilds uint32
+
+	// Live counts the task's results that have a record. The lineage is dropped when it falls to 0.
+	Live int
+
+	// Last bounds the indices of the task's results. For a generator it is the number of items.
+	Last uint32
+
+	// Cut marks a generator that failed or was closed after Last items. If it runs again, it is
+	// stopped at the same place.
+	Cut bool
 }
 
 func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.ObjectID{})) }

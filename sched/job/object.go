@@ -10,26 +10,62 @@ import (
 // Object is the record behind a ref: the value once there is one, and who still needs it. It goes
 // when nobody does (law 6).
 type Object struct {
-	ID        raygo.ObjectID
-	Value     msg.Value
-	Nested    []raygo.ObjectID // refs inside the value
-	Copies    *Copies          // nil unless it has been stored
-	Waiters   []Waiter
-	Submitter raygo.ProcID // is told of the value without asking
-	Maker     uint32       // the class of its task; 0 for none
+	ID raygo.ObjectID
 
-	Refs        int32 // holds of processes
-	TaskPins    int32 // unfinished tasks that need it
-	Contained   int32 // live objects that it is nested in
-	LineagePins int32 // finished tasks that would need it to run again
-	Untaken     bool  // an item that no consumer has taken
-	Kept        bool  // the job itself holds it
-	Put         bool  // a process made it, not a task
-	Anchored    bool  // the handle of a living actor that needs none
+	// Value has Kind None until the object is resolved, and again while a lost object is being made
+	// anew.
+	Value msg.Value
 
-	listed     bool // in State.unneeded
-	job        *State
-	dependents []*Task // wait for its value
+	// Nested are the refs inside the value. Each adds one to the Contained of the object that it
+	// names.
+	Nested []raygo.ObjectID
+
+	// Copies says where the bytes are. It is nil for an object that has never been stored.
+	Copies *Copies
+
+	// Waiters are the processes that have asked for the value and have not been answered.
+	Waiters []Waiter
+
+	// Submitter is a process that is told the value without asking, if it still holds a ref by
+	// then. Usually it is the one that submitted the task.
+	Submitter raygo.ProcID
+
+	// Maker is the number of the class of the object's task. It is 0 if no task makes the object,
+	// or if the class was dropped.
+	Maker uint32
+
+	// These count what keeps the object (law 6). Refs counts the holds of processes. TaskPins
+	// counts the unfinished tasks and the checkpoints that refer to it. Contained counts the
+	// objects that have it in Nested. Check verifies all three.
+	Refs      int32
+	TaskPins  int32
+	Contained int32
+
+	// LineagePins counts the finished tasks that would need the object to run again. They keep its
+	// record, but its bytes only if those could not be made again: see Object.retain.
+	LineagePins int32
+
+	// Untaken marks a generator's item that no consumer has taken yet. Its stream keeps it.
+	Untaken bool
+
+	// Kept says that a detached job holds the object itself. That hold is counted among those of
+	// the job's first driver.
+	Kept bool
+
+	// Put says that a process supplies the value, and no task.
+	Put bool
+
+	// Anchored marks the handle of a living actor with KeepAlive, which stays although nobody holds
+	// it.
+	Anchored bool
+
+	// listed is true while the object is in State.unneeded, so that it is added only once.
+	listed bool
+
+	job *State
+
+	// dependents are the tasks that wait for the value. Some may have been settled meanwhile.
+	dependents []*Task
 }
 
 // Waiter is a process that has asked for an object.
@@ -196,7 +232,8 @@ func (o *Object) addDependent(t *Task) {
 	o.dependents = append(o.dependents, t)
 }
 
-// wake lets the tasks go on that wait for the object.
+// wake tells the tasks that wait for the object that it has its value. Each fails if the value is a
+// failure, and otherwise becomes ready if it waits for nothing else.
 func (o *Object) wake() {
 	for _, t := range o.dependents {
 		t.waiting--

@@ -13,9 +13,15 @@ const MaxKept = 1 << 20
 
 // Proc is a process that is attached to the job.
 type Proc struct {
-	ID   raygo.ProcID
-	Peer string // where it is attached
+	ID raygo.ProcID
+
+	// Peer is the peer at which the process is attached. It is "" for a driver's first process that
+	// has ended, and whose record stays.
+	Peer string
+
 	Resumable
+
+	// refs counts the process's holds on each object. Object.Refs is the sum over all processes.
 	refs *index[int32]
 }
 

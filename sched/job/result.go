@@ -65,7 +65,7 @@ type (
 
 	// Unwanted says that an actor lost its last handle before its constructor returned. The owner appends
 	// Abort if that takes long.
-	Unwanted struct{ Life *Task }
+	Unwanted struct{ Life *Task } // Life is the actor's creation task.
 )
 
 // Results about objects.

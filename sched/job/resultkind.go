@@ -29,7 +29,7 @@ type resultKind interface {
 func kindsOf(o *raygo.Options) (resultKind, recovery) {
 	switch {
 	case o.Actor != nil:
-		return lifeResult{}, runAgain{}
+		return creationResult{}, runAgain{}
 	case o.Generator:
 		return streamResult{}, resumeStream{}
 	case o.Parts() > 0:

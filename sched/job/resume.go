@@ -11,12 +11,18 @@ import (
 
 // Resumable is what a job knows about a process of such a driver. It is zero for others.
 type Resumable struct {
-	First   raygo.ProcID // the driver's first process
-	Resends bool         // it is sending what earlier ones had sent
+	// First is the first process of the same driver. In that process's own record it is its own ID.
+	First raygo.ProcID
 
-	// Only the first process has these.
+	// Resends is true while the process sends again what the driver's earlier processes had sent.
+	// It may use their IDs meanwhile.
+	Resends bool
+
+	// Current and Last are set only in the record of the first process. Current is the driver's
+	// latest process. Last is the ID of the last Submit or Put that the job has received from any
+	// of them, so the driver sends again what came after it.
 	Current raygo.ProcID
-	Last    raygo.TaskID // of the last Submit or Put
+	Last    raygo.TaskID
 }
 
 // Resume is an entry that ties a process to the first one of its driver, which may be itself.

@@ -20,8 +20,10 @@ type role interface {
 	ended(t *Task, e *End)
 	// settled is told that the task's outcome is decided. why is its failure, if it has one.
 	settled(t *Task, why msg.Value)
-	// tied reports whether the task is of no use once its parent has failed, and its children once it has.
-	// That does not hold where an actor keeps refs, or is called for an effect.
+
+	// tied reports whether a failure spreads to and from the task: it is cancelled when its parent
+	// fails, and its children are when it fails. Actors and their calls are not tied, because an
+	// actor may keep refs, or be called for an effect.
 	tied() bool
 }
 

@@ -8,85 +8,172 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// State is all that is true of one job. Others read its exported fields, and those of its records;
-// only Apply writes them. It is not safe for concurrent use.
+// State is the replicated state of one job: its classes, processes, tasks, objects and actors.
+// Other packages may read its exported fields and those of its records, but only Apply writes them.
+// It is not safe for concurrent use.
 type State struct {
 	ID raygo.JobID
 	Start
 	Progress
-	Load   Load
-	Excess Load // of Load, the calls that came when the job had too many already
 
-	classes  []*Class // by number, from 1; nil for those in vacant
-	vacant   []uint32
-	plain    bool // all of them are
-	extended bool // see Extended
-	procs    map[raygo.ProcID]*Proc
-	tasks    *index[*Task] // unfinished
-	objects  *index[*Object]
-	streams  map[raygo.TaskID]*stream
-	lineage  map[raygo.TaskID]*lineage
+	// Load is the sum of what the job's records take of the owner's memory. It is updated with
+	// every record, and Check compares it with a recount.
+	Load Load
 
-	actors  map[raygo.TaskID]*Actor
-	named   map[actorName]*Actor      // living ones
-	created map[raygo.TaskID][]*Actor // living ones, by Creator
+	// Excess is the part of Load that comes from calls which were submitted while the job already
+	// had too many (Submit.Excess). Only its Calls and Args are used.
+	Excess Load
 
-	keptAlive int          // see KeptAlive
-	lastGiver raygo.ProcID // spares Giver a search
+	// classes has the class with number n at index n-1. The element of a class that Undefine has
+	// dropped is nil, and its number is in vacant until Define uses it again.
+	classes []*Class
+	vacant  []uint32
+
+	// plain is true as long as every class that was ever defined has plain options, which peers of
+	// every release understand. It never becomes true again.
+	plain bool
+
+	// extended is true once the log has an entry that a peer without msg.FeatureGrace cannot read.
+	extended bool
+
+	// procs are the attached processes. The record of a driver's first process may stay after that
+	// process has ended, to keep what it held: see State.leave.
+	procs map[raygo.ProcID]*Proc
+
+	// tasks are the tasks that are not settled. A settled task that an executor still has is in
+	// lingering instead.
+	tasks *index[*Task]
+
+	// objects has a record for each object that is needed, or that lineage refers to.
+	objects *index[*Object]
+
+	// streams and lineage are keyed by the ID of the task that they describe. Both may outlive that
+	// task.
+	streams map[raygo.TaskID]*stream
+	lineage map[raygo.TaskID]*lineage
+
+	// actors has the living actors, and the dead ones whose handle or creation task still has a
+	// record.
+	actors map[raygo.TaskID]*Actor
+
+	// named and created are indexes of the living actors. named finds one by its name, and created
+	// finds those that have a given actor as their Creator.
+	named   map[actorName]*Actor
+	created map[raygo.TaskID][]*Actor
+
+	// keptAlive counts the living actors and the unremoved placement groups that have the option
+	// KeepAlive. The job outlasts its program while this is above zero.
+	keptAlive int
+
+	// lastGiver caches the last answer of Giver's search, because IDs come in runs from one
+	// process.
+	lastGiver raygo.ProcID
 
 	groups groups
 
-	given []*Task // tasks that an executor has, in no order
-	// of them, those that are settled: their executors have yet to stop them
+	// given has exactly the tasks whose At is set, in no order. Task.slot is a task's index in it.
+	given []*Task
+
+	// lingering are those tasks in given that are settled already, for example by a cancel. Each
+	// stays here until its executor reports that the attempt has ended, or is lost.
 	lingering []*Task
-	copiesAt  map[string]map[raygo.ObjectID]*Object // by holder
+
+	// copiesAt lists, for each holder, the objects that have it in Copies.Holders. So the loss of a
+	// peer needs no search of all objects.
+	copiesAt map[string]map[raygo.ObjectID]*Object
 
 	// rebuilding has, by task, the indices of objects that were lost and have no new value yet. Each of
 	// them has a record.
 	rebuilding map[raygo.TaskID]map[uint32]bool
 
-	// These last for one Apply. The lists stand in for recursion, since chains of objects can be
-	// millions long.
-	out      []Result
-	quiet    bool // nobody reads the results
+	// out collects the results of the entry that is being applied. quiet is set during Replay,
+	// whose results nobody reads, so that none are collected.
+	out   []Result
+	quiet bool
+
+	// These work lists are empty between entries: sweep drains them at the end of each Apply. They
+	// replace recursion, because chains of objects can be millions long.
+	//
+	// unneeded has objects that may have lost their last hold. doomed has tasks with an argument
+	// that has failed. rebuilt has tasks that were just made from lineage, whose own arguments may
+	// be lost too.
 	unneeded []*Object
 	doomed   []doom
-	rebuilt  []*Task // whose arguments may be lost too
+	rebuilt  []*Task
 
+	// overs and notes allocate the two most frequent results in batches.
 	overs slab.Of[Over]
 	notes slab.Of[msg.Notify]
 }
 
-// Progress is what changes about a job as a whole.
+// Progress is the part of the state that is about the job as a whole, and that changes while it
+// runs.
 type Progress struct {
-	Owner            string // the peer that appends the entries
-	Term             uint64
-	Former           string // the owner before it
-	Shared           bool   // there has been another peer, so objects can be lost
-	DriverLeft       bool   // a detached job's first driver is gone
-	Finished, Failed int    // tasks
-	Kept             int    // objects that the job itself holds
-	LineageFull      bool   // some lineage was not kept for want of room
-	Retained         uint64 // stored bytes that are kept only for lineage
+	// Owner is the peer that appends entries, and Term is the term in which it was elected. Former
+	// is the owner before it, or "" if there was none. Elect sets all three.
+	Owner  string
+	Term   uint64
+	Former string
 
-	Program *ProgramEnded // how it has ended, if the job stays as a host; else nil
+	// Shared is true once the owner has met another peer. From then on objects can be lost with a
+	// peer, so the job keeps lineage.
+	Shared bool
+
+	// DriverLeft is true once the process of the job's first driver has gone.
+	DriverLeft bool
+
+	// Finished and Failed count the tasks that have succeeded and failed so far.
+	Finished, Failed int
+
+	// Kept counts the objects whose Object.Kept is set. It is at most MaxKept.
+	Kept int
+
+	// LineageFull is true once the lineage of some task was not kept because of MaxLineage. It
+	// serves only to explain why a lost object cannot be made again.
+	LineageFull bool
+
+	// Retained is the size of the stored objects that are kept only because lineage needs them. It
+	// is the sum of all Copies.Retained, and at most MaxRetained.
+	Retained uint64
+
+	// Program says how the job's program has ended, if the job goes on without it to host detached
+	// actors and placement groups. It is nil until then.
+	Program *ProgramEnded
 }
 
 // Load is what a job takes of its owner's memory.
 type Load struct {
-	Calls   int   // unfinished
-	Args    int64 // bytes of their arguments
-	Values  int64 // bytes of values that are not in the object store
-	Lineage int64 // bytes kept to make lost objects again
+	// Calls counts the unfinished tasks. An actor whose constructor has returned does not count.
+	Calls int
+
+	// Args is the size of those tasks' encoded arguments, in bytes.
+	Args int64
+
+	// Values is the size of the values that are kept in the state and not in an object store.
+	Values int64
+
+	// Lineage is the size of the calls that are kept to make lost objects again. It is at most
+	// MaxLineage.
+	Lineage int64
 }
 
 // Class is a function with its options.
 type Class struct {
 	Define
-	Number  uint32 // by which entries name it
-	Pending int    // its unfinished tasks
-	Soft    any    // the owner's own notes; no part of the state
 
+	// Number identifies the class in entries and records. It starts at 1.
+	Number uint32
+
+	// Pending counts the class's unfinished tasks, as Load.Calls does. A class is not dropped while
+	// it has any.
+	Pending int
+
+	// Soft is where the owner attaches its own record of the class. It is not logged, and Apply
+	// never reads it.
+	Soft any
+
+	// role, results and recovery are the three ways in which classes differ. Define chooses them
+	// from the options.
 	role     role
 	results  resultKind
 	recovery recovery
@@ -121,7 +208,7 @@ func (s *State) emit(r Result) {
 	}
 }
 
-// doom is a task that is to fail as its argument did.
+// doom is a task that must fail because an argument has failed. why is that argument's failure.
 type doom struct {
 	task *Task
 	why  msg.Value
@@ -182,8 +269,8 @@ func (e *PeerLost) apply(s *State) {
 	}
 	// Actors go first, since their end decides what becomes of their calls.
 	given := s.GivenTo(e.Peer)
-	lives := slices.DeleteFunc(slices.Clone(given), func(t *Task) bool { return t.options().Actor == nil })
-	for _, t := range slices.Concat(lives, given) {
+	creations := slices.DeleteFunc(slices.Clone(given), func(t *Task) bool { return t.options().Actor == nil })
+	for _, t := range slices.Concat(creations, given) {
 		if t.At == e.Peer { // else it has ended with one before it
 			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{
 				Status:  raygo.StatusDied,

@@ -11,25 +11,49 @@ import (
 
 // stream is what is known of a generator's items. It outlives its task until nobody holds it.
 type stream struct {
-	ID        raygo.TaskID
-	Consumers []raygo.ProcID // are told of each item
-	Produced  uint32         // items so far; it falls only when a fixed stream drops what it holds
-	Taken     uint32         // items below this were consumed; at most Produced
-	Asked     uint32         // items below this were asked for by ID; it may exceed Produced
-	All       bool           // the list of all items was asked for
-	Expected  int            // records of items, and of the list, that are still to come
-	Released  bool           // nobody holds the stream; refs to its items may still be held
-	Ended     bool           // its task is settled, and Produced is final
-	Failure   msg.Value      // why it ended; Kind None if it has not, or by itself
+	ID raygo.TaskID
 
-	// A fixed stream has exactly Limit items, which are held back until all are there.
-	Fixed  bool
-	Limit  int
-	Held   []msg.Outcome // all Produced items until it has Ended, and none after
-	HeldAt string        // the peer that made them
+	// Consumers are the processes that are told of each new item.
+	Consumers []raygo.ProcID
 
-	job  *State
-	task *Task // nil once it has ended
+	// Produced counts the items so far. It falls only when a fixed stream drops the items in Held.
+	Produced uint32
+
+	// Taken counts the items that consumers have taken, from item 0 on. It is at most Produced.
+	Taken uint32
+
+	// Asked is one more than the highest index that somebody has named before that item came, so it
+	// may exceed Produced. All says that somebody has asked for the list of all items. The producer
+	// must not wait for consumers before it has made those: see credit.
+	Asked uint32
+	All   bool
+
+	// Expected counts the records of items, and of the list, that still wait for their value. The
+	// producer of a released stream goes on while there are any.
+	Expected int
+
+	// Released says that nobody holds the stream any more. Refs to its items may still be held.
+	Released bool
+
+	// Ended says that the task is settled, and so Produced is final. Failure is then the task's
+	// failure, and has Kind None if the task succeeded.
+	Ended   bool
+	Failure msg.Value
+
+	// A Fixed stream must have exactly Limit items. They get their values together when the task
+	// ends, or all fail.
+	Fixed bool
+	Limit int
+
+	// Held has all items of a fixed stream until it has ended, and none afterwards. HeldAt is the
+	// peer that made them.
+	Held   []msg.Outcome
+	HeldAt string
+
+	job *State
+
+	// task is the generator. It is nil once the stream has ended.
+	task *Task
 }
 
 // maxListed bounds the list of a stream's items, so that it fits a frame.
@@ -102,7 +126,7 @@ func (st *stream) expect(o *Object) {
 	}
 }
 
-// unexpect notes that such a ref is gone.
+// unexpect undoes expect for a record that is freed before it got its value.
 func (st *stream) unexpect() {
 	st.Expected--
 	if st.Expected == 0 && st.Released {
@@ -247,7 +271,8 @@ func (st *stream) end(from string, v msg.Value) {
 	}
 }
 
-// settleLost sees to the items that were lost and that the last attempt did not make again.
+// settleLost handles the items that were lost and that the last attempt did not make again. After a
+// failed attempt they are rebuilt, and otherwise they fail.
 func (st *stream) settleLost() {
 	for o := range st.items(0, st.Produced) {
 		switch {

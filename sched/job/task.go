@@ -9,25 +9,56 @@ import (
 
 // Call is what a task was submitted with, and how often it has been tried.
 type Call struct {
-	ID      raygo.TaskID
-	Parent  raygo.TaskID
-	Args    []byte
-	Deps    []raygo.ObjectID // values that the function needs
-	Pins    []raygo.ObjectID // refs and streams inside its arguments
-	Created int64            // Unix nanoseconds
-	Number  uint32           // of its class
-	Depth   int32
+	ID raygo.TaskID
+
+	// Parent is the task that submitted this one. It is zero if a driver did.
+	Parent raygo.TaskID
+
+	// Args are the encoded arguments, which the core never decodes.
+	Args []byte
+
+	// Deps are the objects whose values the function needs, so the task waits for them. Pins are
+	// the refs and streams inside the arguments, for which it does not wait. An unfinished task
+	// keeps both kinds from being freed: see Object.TaskPins.
+	Deps []raygo.ObjectID
+	Pins []raygo.ObjectID
+
+	// Created is when the task was submitted, in Unix nanoseconds.
+	Created int64
+
+	// Number is the number of the task's class.
+	Number uint32
+
+	// Depth is how deeply the task is nested in other tasks. It is 0 for a task of a driver.
+	Depth int32
+
+	// Attempt numbers the current execution, from 0. It rises with each retry, and when the task
+	// runs again for a lost object.
 	Attempt uint32
-	Award   uint32 // rises whenever it is given to a peer
+
+	// Award identifies the task's latest placement, and changes whenever the task is given to a
+	// peer. A report that names another award is stale and is ignored. Its high bits are the
+	// owner's term: see termShift.
+	Award uint32
 }
 
 // Task is a call whose outcome is open. Its record goes once it is settled and no executor has it.
 type Task struct {
 	Call
-	At     string        // the peer that has it; "" for none
-	Cancel *Cancellation // nil unless somebody has cancelled it
 
-	// Failed tries, by cause. Each cause has a budget of its own.
+	// At is the peer whose executor has the task under Award, or "" if none has. The task is in
+	// State.given exactly while At is set.
+	At string
+
+	// Cancel is nil unless the task was cancelled. A cancelled task is never placed again: it is
+	// either settled, or waits for its executor to stop it.
+	Cancel *Cancellation
+
+	// These count the failed attempts by cause, because each cause has its own limit of retries.
+	// Crashes counts lost workers, peers and results. Errors counts the program's own errors and
+	// timeouts. Kills counts kills by the memory guard, and Fetches counts arguments that could not
+	// be fetched and stores that were full. Calls of actors use them differently: see
+	// Task.interrupt and Task.resend.
 	Crashes, Errors, Kills, Fetches uint32
 
 	// Reached counts the items that the current attempt has yielded or skipped.
@@ -40,24 +71,47 @@ type Task struct {
 	// stream had ended. They exclude each other, and are never cleared: see resumeStream.
 	Regen, Redo bool
 
-	Excess  bool // see Submit
-	Settled bool // its outcome is decided
-	// Serves marks an actor's life whose constructor has returned. It counts as finished until it restarts.
+	// Excess says that the task was submitted while the job had too many calls. It then counts in
+	// State.Excess too.
+	Excess bool
+
+	// Settled says that the task's outcome is decided. It is never cleared: a task that runs again
+	// for a lost object gets a new record.
+	Settled bool
+
+	// Serves marks an actor's creation task whose constructor has returned. Such a task only keeps
+	// its worker, so it counts as finished, and not in the job's Load, until the actor restarts.
 	Serves bool
+
 	// Lasts says that the task goes on when the job's program ends: see ProgramEnded.
 	Lasts bool
 	// Unsafe marks a call that has ended at its executor, and waits for a checkpoint: see Actor.Unsafe.
 	Unsafe bool
 
-	Soft any // the owner's own notes; no part of the state
+	// Soft is where the owner attaches its own record of the task. It is not logged, and Apply
+	// never reads it.
+	Soft any
 
-	job     *State
-	stream  *stream // of an unsettled generator that is not Regen; else it may be nil
-	actor   *Actor  // that it is or calls; it may be nil once the task is settled
-	waiting int32   // arguments without a value
-	slot    int32   // in State.given
+	job *State
 
-	parent, child, next, prev *Task // the tree of unfinished tasks, for cancelling
+	// stream is the generator's stream. It is set while a generator is not settled, unless that is
+	// Regen. For other tasks it may be nil.
+	stream *stream
+
+	// actor is the actor that the task creates or calls. It is nil for other tasks, and may be nil
+	// once the task is settled.
+	actor *Actor
+
+	// waiting counts the Deps that have no value yet. The task is in the dependents of each, and is
+	// ready when this falls to 0.
+	waiting int32
+
+	// slot is the task's index in State.given, while At is set.
+	slot int32
+
+	// These link the unfinished tasks into a tree, along which a cancel spreads. child is the
+	// youngest child, and next and prev are the older and the younger sibling.
+	parent, child, next, prev *Task
 }
 
 // Phase is where a task stands.
@@ -65,9 +119,9 @@ type Phase uint8
 
 // A task goes through the phases in this order, and back when it is tried again.
 const (
-	Waiting Phase = iota // for its arguments
-	Placing              // it needs an executor
-	Given                // an executor has it
+	Waiting Phase = iota // Some of its arguments have no value yet.
+	Placing              // It is ready, and needs an executor.
+	Given                // An executor has it.
 	Settled
 )
 
@@ -285,7 +339,7 @@ func (t *Task) fail(why *raygo.Failure) {
 	t.failWith(msg.Fail(f))
 }
 
-// blame returns a copy of a failure that names this attempt.
+// blame returns a copy of a failure with the task's ID, function and attempt filled in.
 func (t *Task) blame(why *raygo.Failure) *raygo.Failure {
 	f := *why
 	f.TaskID, f.Function, f.Attempt = t.ID.String(), t.Class().Function, int(t.Attempt)
@@ -307,8 +361,9 @@ func (t *Task) failWith(v msg.Value) {
 	t.leaveTree()
 }
 
-// settle takes the task out of the tables. If an executor still has it, it lingers until that one
-// reports.
+// settle decides the task's outcome: the failure v, or success if v is zero. It takes the task out
+// of the tables and releases its arguments. If an executor still has the task, it stays in
+// State.lingering until that executor reports.
 func (t *Task) settle(v msg.Value) {
 	s := t.job
 	t.Settled = true
